@@ -14,16 +14,16 @@ namespace {
 constexpr uint8_t kTypeMask = 0x0f;
 constexpr uint8_t kHasExpiry = 0x10;
 
-Error Corrupt(const char* what) {
+Error CorruptValue(const char* what) {
   return {.code = Code::kCorrupt, .what = std::string("checkpoint value: ") + what};
 }
 
 template <typename Collection>
 Result<ItemPtr> Adopt(std::string_view key, Type type, std::unique_ptr<Collection> collection,
                       int64_t expire_at_ms) {
-  if (!collection) return tl::unexpected(Corrupt("malformed collection"));
+  if (!collection) return tl::unexpected(CorruptValue("malformed collection"));
   if (collection->size() == 0 && type != Type::kStream) {
-    return tl::unexpected(Corrupt("empty collection"));
+    return tl::unexpected(CorruptValue("empty collection"));
   }
   return ItemPtr(ItemFactory::AdoptCollection(key, type, collection.release(), expire_at_ms));
 }
@@ -57,23 +57,23 @@ void EncodeValue(const Item& item, std::string& out) {
 }
 
 Result<ItemPtr> DecodeValue(std::string_view key, std::string_view value, uint64_t hash_seed) {
-  if (key.size() > UINT32_MAX) return tl::unexpected(Corrupt("key too long"));
-  if (value.empty()) return tl::unexpected(Corrupt("no kind"));
+  if (key.size() > UINT32_MAX) return tl::unexpected(CorruptValue("key too long"));
+  if (value.empty()) return tl::unexpected(CorruptValue("no kind"));
   const auto kind = static_cast<uint8_t>(value[0]);
-  if ((kind & ~(kTypeMask | kHasExpiry)) != 0) return tl::unexpected(Corrupt("unknown kind"));
+  if ((kind & ~(kTypeMask | kHasExpiry)) != 0) return tl::unexpected(CorruptValue("unknown kind"));
   value.remove_prefix(1);
 
   int64_t expire_at_ms = kNoExpiry;
   if ((kind & kHasExpiry) != 0) {
-    if (value.size() < sizeof(expire_at_ms)) return tl::unexpected(Corrupt("cut off"));
+    if (value.size() < sizeof(expire_at_ms)) return tl::unexpected(CorruptValue("cut off"));
     std::memcpy(&expire_at_ms, value.data(), sizeof(expire_at_ms));
-    if (expire_at_ms == kNoExpiry) return tl::unexpected(Corrupt("an expiry that is none"));
+    if (expire_at_ms == kNoExpiry) return tl::unexpected(CorruptValue("an expiry that is none"));
     value.remove_prefix(sizeof(expire_at_ms));
   }
   const auto type = static_cast<Type>(kind & kTypeMask);
   switch (type) {
     case Type::kString:
-      if (value.size() > UINT32_MAX) return tl::unexpected(Corrupt("string too long"));
+      if (value.size() > UINT32_MAX) return tl::unexpected(CorruptValue("string too long"));
       return ItemPtr(ItemFactory::NewString(key, value, expire_at_ms));
     case Type::kList:
       return Adopt(key, type, List::Decode(value), expire_at_ms);
@@ -86,7 +86,7 @@ Result<ItemPtr> DecodeValue(std::string_view key, std::string_view value, uint64
     case Type::kStream:
       return Adopt(key, type, Stream::Decode(value), expire_at_ms);
   }
-  return tl::unexpected(Corrupt("unknown type"));
+  return tl::unexpected(CorruptValue("unknown type"));
 }
 
 }  // namespace storage

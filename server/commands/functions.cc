@@ -82,7 +82,7 @@ void ChangeFunctions(
       });
 }
 
-void Run(Call& call, bool may_write) {
+void RunFunction(Call& call, bool may_write) {
   scripting::Engine* engine = call.runner() != nullptr ? call.runner()->scripts() : nullptr;
   if (engine == nullptr) return call.reply.Error("ERR This server runs no functions");
   engine->functions().Call(call, may_write);
@@ -124,8 +124,8 @@ void ReplyWrongArguments(SessionCall& call) {
 
 }  // namespace
 
-void FCall(Call& call) { Run(call, /*may_write=*/true); }
-void FCallRo(Call& call) { Run(call, /*may_write=*/false); }
+void FCall(Call& call) { RunFunction(call, /*may_write=*/true); }
+void FCallRo(Call& call) { RunFunction(call, /*may_write=*/false); }
 
 void FunctionLoad(SessionCall& call) {
   const auto options = call.args.subspan(2, call.args.size() - 3);

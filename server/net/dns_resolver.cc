@@ -22,7 +22,7 @@ constexpr int kClassInternet = 1;
 constexpr int kTypeSrv = 33;
 constexpr int kEdnsBytes = 1232;  // What passes everywhere in one packet: DNS Flag Day 2020.
 constexpr uint64_t kTimerMs = 50;
-constexpr size_t kAddressesMax = 1024;
+constexpr size_t kAnswerAddressesMax = 1024;
 constexpr char kLate[] = "no answer in time";
 constexpr char kChanged[] = "the servers of this machine have changed";
 
@@ -43,7 +43,7 @@ std::string JoinServers(const std::vector<std::string>& words) {
 AddressAnswer ReadAddresses(const ares_addrinfo& found) {
   AddressAnswer answer{.outcome = Lookup::kFound, .ttl_s = INT32_MAX};
   for (const ares_addrinfo_node* node = found.nodes; node != nullptr; node = node->ai_next) {
-    if (answer.records.size() == kAddressesMax) break;
+    if (answer.records.size() == kAnswerAddressesMax) break;
     answer.ttl_s = std::min(answer.ttl_s, static_cast<uint32_t>(std::max(node->ai_ttl, 0)));
     std::string address = HostText(node->ai_addr);
     const bool known =

@@ -11,7 +11,7 @@
 namespace server {
 namespace {
 
-constexpr uint64_t kTickMs = 200;
+constexpr uint64_t kHttpTickMs = 200;
 constexpr uint64_t kShardPatienceMs = 2000;
 constexpr uint64_t kIdleAtEndMs = 150;  // As for clients of the Redis protocol.
 
@@ -57,7 +57,7 @@ bool HttpServer::Listen() {
   readiness_.Begin(home_.monotonic_ms());
   uv_timer_start(
       tick_.get(), [](uv_timer_t* handle) { static_cast<HttpServer*>(handle->data)->OnTick(); },
-      kTickMs, kTickMs);
+      kHttpTickMs, kHttpTickMs);
   std::string error;
   for (const auto& listener : listeners_) {
     if (listener->Listen(static_cast<int>(home_.settings().tcp_backlog), error)) continue;

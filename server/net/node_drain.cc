@@ -7,7 +7,7 @@ namespace server {
 namespace {
 
 constexpr size_t kDrainWaitersMax = 64;
-constexpr uint64_t kLookEveryMs = 50;
+constexpr uint64_t kDrainPollMs = 50;
 
 }  // namespace
 
@@ -29,7 +29,7 @@ void Node::Drain(Shard& asker, const std::string& name,
 std::string Node::Undrain(const std::string& name) { return cluster_->Undrain(name).value_or(""); }
 
 void Node::WatchDrains() {
-  if (drains_.empty() || now_ms_ - last_drain_look_ms_ < kLookEveryMs) return;
+  if (drains_.empty() || now_ms_ - last_drain_look_ms_ < kDrainPollMs) return;
   last_drain_look_ms_ = now_ms_;
   std::vector<Drained> waiting;
   std::vector<std::pair<Drained, std::string>> ended;

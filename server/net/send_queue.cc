@@ -8,7 +8,7 @@
 namespace server {
 namespace {
 
-constexpr size_t kSentBytesMax = 1 << 20;  // Of what has left, more is not kept for long.
+constexpr size_t kSentPrefixBytesMax = 1 << 20;  // Of what has left, more is not kept for long.
 
 }  // namespace
 
@@ -65,7 +65,7 @@ void SendQueue::DropSent() {
   if (bulk_ends_.empty()) {
     bulk_.clear();
     bulk_begin_ = 0;
-  } else if (bulk_begin_ > kSentBytesMax && bulk_begin_ > bulk_.size() / 2) {
+  } else if (bulk_begin_ > kSentPrefixBytesMax && bulk_begin_ > bulk_.size() / 2) {
     bulk_.erase(0, bulk_begin_);
     for (size_t& end : bulk_ends_) end -= bulk_begin_;
     bulk_begin_ = 0;
@@ -73,7 +73,7 @@ void SendQueue::DropSent() {
     return;
   }
   // One large entry must not keep its memory for ever.
-  if (bulk_.capacity() > kSentBytesMax && bulk_.size() < bulk_.capacity() / 4) {
+  if (bulk_.capacity() > kSentPrefixBytesMax && bulk_.size() < bulk_.capacity() / 4) {
     bulk_.shrink_to_fit();
   }
 }

@@ -12,14 +12,14 @@
 namespace server {
 namespace {
 
-struct Answer {
+struct ReplicaCount {
   int64_t replicas = 0;
   raft::Index index = 0;
 };
 
 // "*2", ":replicas", ":index"
-Answer ParseAnswer(std::string_view reply) {
-  Answer answer;
+ReplicaCount ParseAnswer(std::string_view reply) {
+  ReplicaCount answer;
   const size_t first = reply.find(':');
   const size_t second = reply.find(':', first + 1);
   if (!reply.starts_with('*') || second == std::string::npos) return answer;
@@ -83,7 +83,7 @@ void Shard::AskForReplicas(const std::shared_ptr<ReplicaWait>& wait) {
         DeferredOf(ReplicasCall(write.index), partition_map_.FirstSlot(write.partition));
     question.forwards = true;  // The partition may have another leader since.
     question.answer = [this, wait, i](const std::string& reply) {
-      Answer found = ParseAnswer(reply);
+      ReplicaCount found = ParseAnswer(reply);
       // An older node cannot tell. What it has acknowledged is on a majority.
       if (reply.starts_with("-ERR ")) {
         const PartitionPlace* place = PlaceOf(wait->writes[i].partition);

@@ -8,7 +8,7 @@
 namespace server {
 namespace {
 
-constexpr size_t kHeaderBytes = 8 + 1 + 4 + 4;
+constexpr size_t kRowHeaderBytes = 8 + 1 + 4 + 4;
 
 template <typename T>
 void AppendNumber(T value, std::string& out) {
@@ -38,8 +38,8 @@ void MoveSome(std::string_view& from, std::string& out, size_t bytes_max) {
 
 // How much of a row has to be there before more can be said of it: all, once its header is.
 size_t BytesWanted(std::string_view row) {
-  if (row.size() < kHeaderBytes) return kHeaderBytes;
-  return kHeaderBytes + size_t{ReadNumber<uint32_t>(row.data() + 9)} +
+  if (row.size() < kRowHeaderBytes) return kRowHeaderBytes;
+  return kRowHeaderBytes + size_t{ReadNumber<uint32_t>(row.data() + 9)} +
          ReadNumber<uint32_t>(row.data() + 13);
 }
 
@@ -47,8 +47,8 @@ storage::CheckpointRow RowOf(std::string_view whole) {
   const size_t key_size = ReadNumber<uint32_t>(whole.data() + 9);
   return {.hash = ReadNumber<uint64_t>(whole.data()),
           .database = ReadNumber<uint8_t>(whole.data() + 8),
-          .key = whole.substr(kHeaderBytes, key_size),
-          .value = whole.substr(kHeaderBytes + key_size)};
+          .key = whole.substr(kRowHeaderBytes, key_size),
+          .value = whole.substr(kRowHeaderBytes + key_size)};
 }
 
 }  // namespace
@@ -83,7 +83,7 @@ storage::Status SnapshotRowJoiner::Add(std::string_view bytes, const Put& put) {
     const size_t taken = std::min(bytes.size(), wanted - begun_.size());
     begun_.append(bytes.substr(0, taken));
     bytes.remove_prefix(taken);
-    if (begun_.size() < kHeaderBytes || begun_.size() < BytesWanted(begun_)) continue;
+    if (begun_.size() < kRowHeaderBytes || begun_.size() < BytesWanted(begun_)) continue;
     const std::string row = std::exchange(begun_, {});
     if (auto status = put(RowOf(row)); !status) return status;
   }

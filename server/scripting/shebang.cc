@@ -27,28 +27,28 @@ bool ReadFlags(std::string_view& names, uint32_t& flags) {
   }
 }
 
-tl::unexpected<std::string> Fault(std::string what) { return tl::unexpected(std::move(what)); }
+tl::unexpected<std::string> BadShebang(std::string what) { return tl::unexpected(std::move(what)); }
 
 }  // namespace
 
 tl::expected<Shebang, std::string> ReadShebang(std::string_view source) {
   if (!source.starts_with("#!")) return Shebang{};
   const size_t end = source.find('\n');
-  if (end == std::string_view::npos) return Fault("Invalid script shebang");
+  if (end == std::string_view::npos) return BadShebang("Invalid script shebang");
   const std::optional<std::vector<std::string>> words = resp::SplitArgs(source.substr(0, end));
-  if (!words || words->empty()) return Fault("Invalid engine in script shebang");
+  if (!words || words->empty()) return BadShebang("Invalid engine in script shebang");
   if (words->front() != "#!lua") {
-    return Fault("Unexpected engine in script shebang: " + words->front());
+    return BadShebang("Unexpected engine in script shebang: " + words->front());
   }
   Shebang shebang{.flags = 0, .size = end};
   for (size_t i = 1; i < words->size(); ++i) {
     std::string_view option = (*words)[i];
     if (!option.starts_with("flags=")) {
-      return Fault("Unknown lua shebang option: " + (*words)[i]);
+      return BadShebang("Unknown lua shebang option: " + (*words)[i]);
     }
     option.remove_prefix(6);
     if (!ReadFlags(option, shebang.flags)) {
-      return Fault("Unexpected flag in script shebang: " + std::string(option));
+      return BadShebang("Unexpected flag in script shebang: " + std::string(option));
     }
   }
   return shebang;

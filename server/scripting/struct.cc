@@ -149,7 +149,7 @@ void PushInteger(lua_State* lua, uint64_t value, const Format& format) {
   lua_pushnumber(lua, static_cast<lua_Number>(static_cast<int64_t>(value)));
 }
 
-int Pack(lua_State* lua) {
+int PackStruct(lua_State* lua) {
   Format format(lua);
   int arg = 2;
   size_t position = 0;
@@ -187,7 +187,7 @@ int Pack(lua_State* lua) {
   return 1;
 }
 
-int Unpack(lua_State* lua) {
+int UnpackStruct(lua_State* lua) {
   Format format(lua);
   luaL_checkstring(lua, 2);
   const std::string_view data = ToString(lua, 2);
@@ -259,7 +259,7 @@ int Size(lua_State* lua) {
 
 int OpenStruct(lua_State* lua) {
   static constexpr luaL_Reg kFunctions[] = {
-      {"pack", Pack}, {"unpack", Unpack}, {"size", Size}, {nullptr, nullptr}};
+      {"pack", PackStruct}, {"unpack", UnpackStruct}, {"size", Size}, {nullptr, nullptr}};
   lua_newtable(lua);
   luaL_register(lua, nullptr, kFunctions);
   return 1;

@@ -21,7 +21,7 @@
 namespace server::commands {
 namespace {
 
-struct Query {
+struct SortQuery {
   bool descending = false;
   bool by_text = false;                // ALPHA
   std::optional<std::string_view> by;  // A pattern of keys; else elements are weighed themselves.
@@ -54,8 +54,8 @@ bool PatternsAreAllowed(Call& call, std::string_view option) {
 }
 
 // Empty after an error reply.
-std::optional<Query> ParseQuery(Call& call, bool may_store) {
-  Query query;
+std::optional<SortQuery> ParseQuery(Call& call, bool may_store) {
+  SortQuery query;
   const auto fail = [&call](std::string_view error) {
     call.reply.Error(error);
     return std::nullopt;
@@ -135,7 +135,7 @@ struct Range {
 };
 
 // LIMIT, which Redis cuts to what is there.
-Range Limit(const Query& query, size_t available) {
+Range Limit(const SortQuery& query, size_t available) {
   const auto size = static_cast<int64_t>(available);
   const int64_t first = std::clamp<int64_t>(query.offset, 0, size);
   const int64_t count = query.count < 0 ? size - first : std::min(query.count, size - first);
@@ -144,7 +144,7 @@ Range Limit(const Query& query, size_t available) {
 
 // The elements of a range, which is not empty, in the order of their collection. Where they are to
 // stay in it, DESC counts and reads from its end.
-std::vector<Entry> Elements(Call& call, storage::Item& item, const Query& query, Range range) {
+std::vector<Entry> Elements(Call& call, storage::Item& item, const SortQuery& query, Range range) {
   std::vector<Entry> entries;
   entries.reserve(range.count);
   const auto add = [&](std::string_view element) {
@@ -168,7 +168,7 @@ std::vector<Entry> Elements(Call& call, storage::Item& item, const Query& query,
 }
 
 // False if an element or its key is to be a number and is none.
-bool Weigh(Call& call, const Query& query, std::vector<Entry>& entries) {
+bool Weigh(Call& call, const SortQuery& query, std::vector<Entry>& entries) {
   bool all_numbers = true;
   storage::IntegerBuffer digits;
   for (Entry& entry : entries) {
@@ -190,7 +190,7 @@ bool Weigh(Call& call, const Query& query, std::vector<Entry>& entries) {
 
 // What is equal stays in the collection's order, but for a set: its order is another one on every
 // replica.
-void Order(Call& call, const Query& query, bool is_set, std::vector<Entry>& entries) {
+void OrderEntries(Call& call, const SortQuery& query, bool is_set, std::vector<Entry>& entries) {
   const auto is_before = [&query, is_set](const Entry& a, const Entry& b) {
     if (query.by_text && !query.by) return a.element < b.element;
     if (query.by_text) return a.text != b.text ? a.text < b.text : is_set && a.element < b.element;
@@ -202,7 +202,7 @@ void Order(Call& call, const Query& query, bool is_set, std::vector<Entry>& entr
   });
 }
 
-void Reply(Call& call, const Query& query, std::span<const Entry> entries) {
+void Reply(Call& call, const SortQuery& query, std::span<const Entry> entries) {
   call.reply.Array(entries.size() * std::max<size_t>(query.get.size(), 1));
   storage::IntegerBuffer digits;
   for (const Entry& entry : entries) {
@@ -215,7 +215,7 @@ void Reply(Call& call, const Query& query, std::span<const Entry> entries) {
   }
 }
 
-void Store(Call& call, const Query& query, std::span<const Entry> entries) {
+void Store(Call& call, const SortQuery& query, std::span<const Entry> entries) {
   std::vector<std::string> values;
   storage::IntegerBuffer digits;
   for (const Entry& entry : entries) {
@@ -236,8 +236,8 @@ void Store(Call& call, const Query& query, std::span<const Entry> entries) {
   });
 }
 
-void Run(Call& call, bool may_store) {
-  std::optional<Query> query = ParseQuery(call, may_store);
+void RunSort(Call& call, bool may_store) {
+  std::optional<SortQuery> query = ParseQuery(call, may_store);
   if (!query) return;
   call.set_reads(true);
   storage::Item* item = call.Find(call.args[1]);
@@ -263,7 +263,7 @@ void Run(Call& call, bool may_store) {
     if (!Weigh(call, *query, entries)) {
       return call.reply.Error("ERR One or more scores can't be converted into double");
     }
-    Order(call, *query, is_set, entries);
+    OrderEntries(call, *query, is_set, entries);
     wanted = wanted.subspan(limit.first, limit.count);
   }
   query->store ? Store(call, *query, wanted) : Reply(call, *query, wanted);
@@ -271,9 +271,9 @@ void Run(Call& call, bool may_store) {
 
 }  // namespace
 
-void Sort(Call& call) { Run(call, /*may_store=*/true); }
+void Sort(Call& call) { RunSort(call, /*may_store=*/true); }
 
-void SortRo(Call& call) { Run(call, /*may_store=*/false); }
+void SortRo(Call& call) { RunSort(call, /*may_store=*/false); }
 
 bool FindSortKeys(std::span<const std::string_view> args, std::vector<size_t>& places) {
   places.push_back(1);

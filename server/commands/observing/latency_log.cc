@@ -6,7 +6,7 @@ namespace server {
 namespace {
 
 constexpr size_t kColumns = 80;
-constexpr int kRows = 4;
+constexpr int kGraphRows = 4;
 constexpr std::string_view kLevels = "_o#";  // Of the sign at a column's top.
 
 std::string Ago(int64_t seconds) {
@@ -23,14 +23,14 @@ struct Column {
 
 char SignAt(const Column& column, int row) {
   const int levels = static_cast<int>(kLevels.size());
-  const int level = column.height - (kRows - row - 1) * levels;
+  const int level = column.height - (kGraphRows - row - 1) * levels;
   if (level < 0) return ' ';
   return level < levels ? kLevels[static_cast<size_t>(level)] : '|';
 }
 
 // Redis's sparkline.c: the columns, an empty line, and each label from top to bottom.
 void Draw(const std::vector<Column>& columns, std::string& out) {
-  for (int row = 0; row < kRows; ++row) {
+  for (int row = 0; row < kGraphRows; ++row) {
     for (const Column& column : columns) out += SignAt(column, row);
     out += '\n';
   }
@@ -74,7 +74,7 @@ std::string DrawLatency(std::string_view event, const LatencyEvent& latency, int
   std::string out = std::string(event) + " - high " + std::to_string(high->ms) + " ms, low " +
                     std::to_string(low->ms) + " ms (all time high " +
                     std::to_string(latency.max_ms) + " ms)\n" + std::string(kColumns, '-') + "\n";
-  const int levels = kRows * static_cast<int>(kLevels.size());
+  const int levels = kGraphRows * static_cast<int>(kLevels.size());
   const uint64_t range = std::max<uint64_t>(high->ms - low->ms, 1);
   std::vector<Column> columns;
   for (size_t i = 0; i < latency.samples.size(); ++i) {

@@ -56,7 +56,7 @@ void Begin(SessionCall& call, ChannelKind kind) {
   }
 }
 
-void End(SessionCall& call, ChannelKind kind) {
+void EndSubscriptions(SessionCall& call, ChannelKind kind) {
   auto& own = call.session.subscriptions.of(kind);
   const std::string_view word = WordsOf(kind).end;
   const auto end = [&](std::string_view name) {
@@ -99,9 +99,9 @@ void Post(SessionCall& call, ChannelKind kind) {
 }  // namespace
 
 void Subscribe(SessionCall& call) { Begin(call, ChannelKind::kPlain); }
-void Unsubscribe(SessionCall& call) { End(call, ChannelKind::kPlain); }
+void Unsubscribe(SessionCall& call) { EndSubscriptions(call, ChannelKind::kPlain); }
 void PSubscribe(SessionCall& call) { Begin(call, ChannelKind::kPattern); }
-void PUnsubscribe(SessionCall& call) { End(call, ChannelKind::kPattern); }
+void PUnsubscribe(SessionCall& call) { EndSubscriptions(call, ChannelKind::kPattern); }
 
 void SSubscribe(SessionCall& call) {
   if (call.session.denies_blocking) {
@@ -112,7 +112,7 @@ void SSubscribe(SessionCall& call) {
   Begin(call, ChannelKind::kSharded);
 }
 
-void SUnsubscribe(SessionCall& call) { End(call, ChannelKind::kSharded); }
+void SUnsubscribe(SessionCall& call) { EndSubscriptions(call, ChannelKind::kSharded); }
 
 void Publish(SessionCall& call) { Post(call, ChannelKind::kPlain); }
 

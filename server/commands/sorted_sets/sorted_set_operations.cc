@@ -18,7 +18,7 @@
 namespace server::commands {
 namespace {
 
-enum class Operation { kUnion, kInter, kDiff };
+enum class ScoredOperation { kUnion, kInter, kDiff };
 enum class Aggregate { kSum, kMin, kMax };
 
 class Source {
@@ -63,7 +63,7 @@ class Source {
 };
 
 struct Query {
-  Operation operation;
+  ScoredOperation operation;
   size_t numkeys_at = 1;    // The place of the number of keys.
   bool store = false;       // To the key at args[1].
   bool only_count = false;  // ZINTERCARD
@@ -126,7 +126,7 @@ bool ParseOptions(Call& call, std::span<const std::string_view> words, Query& qu
     call.reply.Error(error);
     return false;
   };
-  const bool has_weights = query.operation != Operation::kDiff && !query.only_count;
+  const bool has_weights = query.operation != ScoredOperation::kDiff && !query.only_count;
   while (!words.empty()) {
     const std::string_view word = words[0];
     size_t taken = 1;
@@ -209,13 +209,13 @@ std::vector<Scored> Subtract(Call& call, const std::vector<Source>& sources) {
 }
 
 std::vector<Scored> Combine(Call& call, std::vector<Source> sources, const Query& query) {
-  if (query.operation == Operation::kDiff) return Subtract(call, sources);
+  if (query.operation == ScoredOperation::kDiff) return Subtract(call, sources);
   // The smallest comes first, and bounds the work. Redis adds up in this order also: another would
   // give other last digits.
   std::stable_sort(sources.begin(), sources.end(),
                    [](const Source& a, const Source& b) { return a.size() < b.size(); });
-  return query.operation == Operation::kUnion ? Unite(call, sources, query.aggregate)
-                                              : Intersect(call, sources, query);
+  return query.operation == ScoredOperation::kUnion ? Unite(call, sources, query.aggregate)
+                                                    : Intersect(call, sources, query);
 }
 
 void ReplyMembers(Call& call, std::vector<Scored>& members, bool with_scores) {
@@ -233,12 +233,12 @@ void ReplyMembers(Call& call, std::vector<Scored>& members, bool with_scores) {
   }
 }
 
-constexpr std::string_view StoreEvent(Operation operation) {
-  if (operation == Operation::kUnion) return "zunionstore";
-  return operation == Operation::kInter ? "zinterstore" : "zdiffstore";
+constexpr std::string_view ScoredStoreEvent(ScoredOperation operation) {
+  if (operation == ScoredOperation::kUnion) return "zunionstore";
+  return operation == ScoredOperation::kInter ? "zinterstore" : "zdiffstore";
 }
 
-void Run(Call& call, std::string_view command, Query query) {
+void RunScoredOperation(Call& call, std::string_view command, Query query) {
   const std::span<const std::string_view> rest = call.args.subspan(query.numkeys_at + 1);
   const std::optional<int64_t> key_count = ParseInteger(call.args[query.numkeys_at]);
   if (!key_count) return call.reply.Error(kNotAnInteger);
@@ -258,7 +258,7 @@ void Run(Call& call, std::string_view command, Query query) {
   if (!query.store) return ReplyMembers(call, members, query.with_scores);
   const ResultKind kind = {.type = storage::Type::kSortedSet,
                            .event_class = KeyEvent::kSortedSet,
-                           .event = StoreEvent(query.operation)};
+                           .event = ScoredStoreEvent(query.operation)};
   size_t longest = 0;
   for (const auto& [member, score] : members) longest = std::max(longest, member.size());
   StoreResult(call, call.args[1], kind, members.size(), [&](storage::Item& item) {
@@ -272,26 +272,34 @@ void Run(Call& call, std::string_view command, Query query) {
 
 }  // namespace
 
-void ZUnion(Call& call) { Run(call, "zunion", {.operation = Operation::kUnion}); }
+void ZUnion(Call& call) {
+  RunScoredOperation(call, "zunion", {.operation = ScoredOperation::kUnion});
+}
 
-void ZInter(Call& call) { Run(call, "zinter", {.operation = Operation::kInter}); }
+void ZInter(Call& call) {
+  RunScoredOperation(call, "zinter", {.operation = ScoredOperation::kInter});
+}
 
-void ZDiff(Call& call) { Run(call, "zdiff", {.operation = Operation::kDiff}); }
+void ZDiff(Call& call) { RunScoredOperation(call, "zdiff", {.operation = ScoredOperation::kDiff}); }
 
 void ZInterCard(Call& call) {
-  Run(call, "zintercard", {.operation = Operation::kInter, .only_count = true});
+  RunScoredOperation(call, "zintercard",
+                     {.operation = ScoredOperation::kInter, .only_count = true});
 }
 
 void ZUnionStore(Call& call) {
-  Run(call, "zunionstore", {.operation = Operation::kUnion, .numkeys_at = 2, .store = true});
+  RunScoredOperation(call, "zunionstore",
+                     {.operation = ScoredOperation::kUnion, .numkeys_at = 2, .store = true});
 }
 
 void ZInterStore(Call& call) {
-  Run(call, "zinterstore", {.operation = Operation::kInter, .numkeys_at = 2, .store = true});
+  RunScoredOperation(call, "zinterstore",
+                     {.operation = ScoredOperation::kInter, .numkeys_at = 2, .store = true});
 }
 
 void ZDiffStore(Call& call) {
-  Run(call, "zdiffstore", {.operation = Operation::kDiff, .numkeys_at = 2, .store = true});
+  RunScoredOperation(call, "zdiffstore",
+                     {.operation = ScoredOperation::kDiff, .numkeys_at = 2, .store = true});
 }
 
 }  // namespace server::commands

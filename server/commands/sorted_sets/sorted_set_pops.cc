@@ -80,7 +80,7 @@ void PopOrWait(Call& call, Score which) {
   call.LogEffect({PopName(which), first.key.key});
 }
 
-void TakeSome(Call& call, const FirstKey& first, const PopRequest& request) {
+void TakeMembers(Call& call, const FirstKey& first, const PopRequest& request) {
   const Score which = request.from_back ? Score::kHighest : Score::kLowest;
   const size_t count = std::min(request.count, first.item->sorted_set().size());
   call.reply.Array(2);
@@ -90,8 +90,8 @@ void TakeSome(Call& call, const FirstKey& first, const PopRequest& request) {
   call.LogEffect({PopName(which), first.key.key, Decimal(static_cast<int64_t>(count)).view()});
 }
 
-constexpr PopKind kPopKind = {
-    .type = storage::Type::kSortedSet, .front = "min", .back = "max", .pop = TakeSome};
+constexpr PopKind kSortedSetPop = {
+    .type = storage::Type::kSortedSet, .front = "min", .back = "max", .pop = TakeMembers};
 
 }  // namespace
 
@@ -99,12 +99,12 @@ void ZPopMin(Call& call) { Pop(call, Score::kLowest); }
 
 void ZPopMax(Call& call) { Pop(call, Score::kHighest); }
 
-void ZMPop(Call& call) { PopSome(call, kPopKind); }
+void ZMPop(Call& call) { PopSome(call, kSortedSetPop); }
 
 void BZPopMin(Call& call) { PopOrWait(call, Score::kLowest); }
 
 void BZPopMax(Call& call) { PopOrWait(call, Score::kHighest); }
 
-void BZMPop(Call& call) { PopSomeOrWait(call, kPopKind); }
+void BZMPop(Call& call) { PopSomeOrWait(call, kSortedSetPop); }
 
 }  // namespace server::commands

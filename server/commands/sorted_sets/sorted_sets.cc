@@ -51,7 +51,7 @@ std::string_view Contradiction(const AddOptions& options, size_t pairs) {
 }
 
 // What is to become of one pair, decided before anything is touched.
-struct Outcome {
+struct AddOutcome {
   bool added = false;
   bool updated = false;
   bool skipped = false;  // The options forbade it.
@@ -59,10 +59,10 @@ struct Outcome {
   double score = 0;
 };
 
-Outcome Decide(const storage::SortedSet& set, std::string_view member, double score,
-               const AddOptions& options) {
+AddOutcome Decide(const storage::SortedSet& set, std::string_view member, double score,
+                  const AddOptions& options) {
   const std::optional<double> current = set.Score(member);
-  Outcome outcome{.score = score};
+  AddOutcome outcome{.score = score};
   if (!current) {
     outcome.skipped = options.xx;
     outcome.added = !options.xx;
@@ -95,7 +95,7 @@ void Add(Call& call, std::span<const std::string_view> pairs, const AddOptions& 
 
   int64_t added = 0;
   int64_t updated = 0;
-  Outcome last;
+  AddOutcome last;
   {
     std::optional<Change> change;
     storage::SortedSet& set = item->sorted_set();

@@ -21,7 +21,7 @@ struct FieldType {
   int width = 0;
 };
 
-struct Operation {
+struct FieldOperation {
   enum class Kind { kGet, kSet, kIncrement } kind = Kind::kGet;
   FieldType type;
   int64_t offset = 0;  // Bits.
@@ -51,16 +51,16 @@ std::optional<Overflow> ParseOverflow(std::string_view word) {
 }
 
 // How many arguments the subcommand takes; 0 for what is none.
-size_t ParseKind(std::string_view word, Operation::Kind& kind) {
-  if (EqualsIgnoreCase(word, "get")) return kind = Operation::Kind::kGet, 2;
-  if (EqualsIgnoreCase(word, "set")) return kind = Operation::Kind::kSet, 3;
-  if (EqualsIgnoreCase(word, "incrby")) return kind = Operation::Kind::kIncrement, 3;
+size_t ParseKind(std::string_view word, FieldOperation::Kind& kind) {
+  if (EqualsIgnoreCase(word, "get")) return kind = FieldOperation::Kind::kGet, 2;
+  if (EqualsIgnoreCase(word, "set")) return kind = FieldOperation::Kind::kSet, 3;
+  if (EqualsIgnoreCase(word, "incrby")) return kind = FieldOperation::Kind::kIncrement, 3;
   return 0;
 }
 
 // All that the call asks for, or nothing after an error reply.
-std::optional<std::vector<Operation>> ParseOperations(Call& call) {
-  std::vector<Operation> operations;
+std::optional<std::vector<FieldOperation>> ParseOperations(Call& call) {
+  std::vector<FieldOperation> operations;
   const auto fail = [&call](std::string_view error) {
     call.reply.Error(error);
     return std::nullopt;
@@ -75,7 +75,7 @@ std::optional<std::vector<Operation>> ParseOperations(Call& call) {
       i += 2;
       continue;
     }
-    Operation operation{.type = {}, .overflow = overflow};
+    FieldOperation operation{.type = {}, .overflow = overflow};
     const size_t taken = ParseKind(call.args[i], operation.kind);
     if (taken == 0 || taken > left) return fail(kSyntaxError);
     const std::optional<FieldType> type = ParseType(call.args[i + 1]);
@@ -84,7 +84,7 @@ std::optional<std::vector<Operation>> ParseOperations(Call& call) {
     const std::optional<int64_t> offset = ParseFieldOffset(call, call.args[i + 2], type->width);
     if (!offset) return std::nullopt;
     operation.offset = *offset;
-    if (operation.kind != Operation::Kind::kGet) {
+    if (operation.kind != FieldOperation::Kind::kGet) {
       const std::optional<int64_t> operand = ParseInteger(call.args[i + 3]);
       if (!operand) return fail(kNotAnInteger);
       operation.operand = *operand;
@@ -103,7 +103,7 @@ uint64_t ReadBits(std::string_view bytes, int64_t offset, int width) {
   return value;
 }
 
-int64_t ReadField(std::string_view bytes, const Operation& operation) {
+int64_t ReadField(std::string_view bytes, const FieldOperation& operation) {
   const int width = operation.type.width;
   const uint64_t bits = ReadBits(bytes, operation.offset, width);
   if (!operation.type.is_signed) return static_cast<int64_t>(bits);
@@ -113,7 +113,7 @@ int64_t ReadField(std::string_view bytes, const Operation& operation) {
 
 // Writes the lowest bits of `value` into a string that is long enough.
 void WriteField(Call& call, const storage::HashedKey& key, std::string_view bytes,
-                const Operation& operation, uint64_t value) {
+                const FieldOperation& operation, uint64_t value) {
   const int64_t first = operation.offset >> 3;
   const int64_t last = operation.last() >> 3;
   std::string part(bytes.substr(static_cast<size_t>(first), static_cast<size_t>(last - first + 1)));
@@ -141,7 +141,7 @@ Limits LimitsOf(const FieldType& type) {
 }
 
 // What is stored for `wanted`, or nothing where it does not fit and OVERFLOW says FAIL.
-std::optional<int64_t> Fit(Wide wanted, const Operation& operation) {
+std::optional<int64_t> Fit(Wide wanted, const FieldOperation& operation) {
   const Limits limits = LimitsOf(operation.type);
   if (wanted >= limits.min && wanted <= limits.max) return static_cast<int64_t>(wanted);
   switch (operation.overflow) {
@@ -150,7 +150,7 @@ std::optional<int64_t> Fit(Wide wanted, const Operation& operation) {
     case Overflow::kSaturate: {
       // As in Redis: what is SET so far below `max` that an int64_t cannot say how far, is too
       // high.
-      const bool is_high = wanted > limits.max || (operation.kind == Operation::Kind::kSet &&
+      const bool is_high = wanted > limits.max || (operation.kind == FieldOperation::Kind::kSet &&
                                                    limits.max - wanted > INT64_MAX);
       return static_cast<int64_t>(is_high ? limits.max : limits.min);
     }
@@ -164,16 +164,16 @@ std::optional<int64_t> Fit(Wide wanted, const Operation& operation) {
 }
 
 // True if the string has changed; where it `grew` for this, zeros are a change, too.
-bool RunOperation(Call& call, const storage::HashedKey& key, const Operation& operation,
+bool RunOperation(Call& call, const storage::HashedKey& key, const FieldOperation& operation,
                   bool grew) {
   const storage::Item* item = call.db().Find(key);
   const std::string_view bytes = item != nullptr ? item->string() : std::string_view();
   const int64_t before = ReadField(bytes, operation);
-  if (operation.kind == Operation::Kind::kGet) {
+  if (operation.kind == FieldOperation::Kind::kGet) {
     call.reply.Integer(before);
     return false;
   }
-  const bool adds = operation.kind == Operation::Kind::kIncrement;
+  const bool adds = operation.kind == FieldOperation::Kind::kIncrement;
   // A negative value for an unsigned field is a very large one.
   const Wide given = operation.type.is_signed || adds
                          ? static_cast<Wide>(operation.operand)
@@ -190,11 +190,11 @@ bool RunOperation(Call& call, const storage::HashedKey& key, const Operation& op
 }
 
 void RunAll(Call& call, bool may_write) {
-  const std::optional<std::vector<Operation>> operations = ParseOperations(call);
+  const std::optional<std::vector<FieldOperation>> operations = ParseOperations(call);
   if (!operations) return;
   int64_t last_written = -1;
-  for (const Operation& operation : *operations) {
-    if (operation.kind != Operation::Kind::kGet) {
+  for (const FieldOperation& operation : *operations) {
+    if (operation.kind != FieldOperation::Kind::kGet) {
       last_written = std::max(last_written, operation.last());
     }
   }
@@ -213,7 +213,7 @@ void RunAll(Call& call, bool may_write) {
 
   call.reply.Array(operations->size());
   size_t changes = 0;
-  for (const Operation& operation : *operations) {
+  for (const FieldOperation& operation : *operations) {
     if (RunOperation(call, key, operation, grows)) ++changes;
   }
   if (!grows && changes == 0) return;
