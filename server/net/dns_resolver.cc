@@ -1,5 +1,7 @@
 #include "server/net/dns_resolver.h"
 
+// The successor of ares_search needs c-ares 1.28; Debian 12 has 1.18 and Ubuntu 24.04 has 1.27.
+#define CARES_NO_DEPRECATED
 #include <ares.h>
 #include <netdb.h>
 #include <sys/socket.h>
@@ -136,6 +138,11 @@ bool DnsResolver::Open(std::string& why) {
     static_cast<DnsResolver*>(resolver)->OnSocket(fd, readable != 0, writable != 0);
   };
   options.sock_state_cb_data = this;
+#ifdef ARES_OPT_QUERY_CACHE
+  // Since 1.31 c-ares caches answers by default, which hides new pods until the TTL has passed.
+  mask |= ARES_OPT_QUERY_CACHE;
+  options.qcache_max_ttl = 0;
+#endif
   std::vector<char*> domains;  // c-ares copies them.
   for (const std::string& domain : options_.domains) {
     domains.push_back(const_cast<char*>(domain.c_str()));

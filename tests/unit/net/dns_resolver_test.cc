@@ -238,6 +238,15 @@ TEST_CASE_FIXTURE(ResolverFixture, "dns resolver: SRV records come with targets,
   CHECK(answer.ttl_s == 17);
 }
 
+TEST_CASE_FIXTURE(ResolverFixture, "dns resolver: no answer comes from a cache") {
+  Make({});
+  auto& records = server().srv["_bus._tcp.cache.test"];
+  for (const char* pod : {"c-0.test", "c-1.test"}) {
+    records.push_back({pod, 17001});
+    CHECK(Srv("_bus._tcp.cache.test").records == records);
+  }
+}
+
 TEST_CASE_FIXTURE(ResolverFixture, "dns resolver: a name is completed with the search domains") {
   Make({.servers = {server().address()}, .domains = {"no.test", "ns.svc.test"}});
   server().srv["_bus._tcp.cache.ns.svc.test"] = {{"c-0.test", 17001}};
