@@ -44,9 +44,9 @@ class Campaign:
         for name, count in calls.used.items():
             self.used[name] = self.used.get(name, 0) + count
 
-    def run(self, seconds, first=0):
+    def run(self, seconds: float, first: int = 0, rounds: int | None = None) -> None:
         deadline = time.monotonic() + seconds
-        while time.monotonic() < deadline:
+        while (self.rounds < rounds if rounds else time.monotonic() < deadline):
             self.round(first + self.rounds)
             self.rounds += 1
 
@@ -86,7 +86,7 @@ def both_servers(options):
 def compare(servers, options):
     campaign = Campaign(Pair(*servers), options.seed, options.commands)
     print(f"seed {options.seed}", flush=True)
-    campaign.run(options.seconds, getattr(options, "first_round", 0))
+    campaign.run(options.seconds, getattr(options, "first_round", 0), getattr(options, "rounds", None))
     print(campaign.summary())
     return 1 if campaign.divergences() else 0
 

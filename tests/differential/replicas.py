@@ -161,6 +161,7 @@ def main():
     parser.add_argument("--binary", required=True)
     parser.add_argument("--first", help="another program for the first node")
     parser.add_argument("--seconds", type=float, default=20)
+    parser.add_argument("--rounds", type=int, help="instead of a time")
     parser.add_argument("--seed", type=int, default=random.randrange(1 << 30))
     options = parser.parse_args()
     print(f"seed {options.seed}", flush=True)
@@ -173,7 +174,7 @@ def main():
             sender = Sender(cluster)
             calls = Batches(options.seed, read_commands(Connection(cluster.base, 3)))
             deadline = time.monotonic() + options.seconds
-            while time.monotonic() < deadline:
+            while (rounds < options.rounds if options.rounds else time.monotonic() < deadline):
                 for _ in range(100):
                     tag = calls.random.randrange(TAGS)
                     batch = calls.batch(tag)

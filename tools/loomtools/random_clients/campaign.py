@@ -7,6 +7,7 @@ import re
 import sys
 import tempfile
 import time
+from typing import NamedTuple
 
 from .. import process, resp, server
 from .calls import read_commands
@@ -49,11 +50,21 @@ def ends_or_is_ok(node: server.Server) -> bool:
     return node.is_running() and node.cluster_is_ok()
 
 
-def disturb(fleet: server.Fleet, scene: Scene, seconds: float) -> None:
-    """Until the time is over or something is wrong."""
+class Length(NamedTuple):
+    """A run lasts for this many random connections if that is given, and else for this time."""
+    seconds: float
+    connections: int | None
+
+
+def disturb(fleet: server.Fleet, scene: Scene, length: Length) -> None:
+    """Until the run is over or something is wrong."""
     choice = random.Random(f"{scene.seed}/restarts")
-    deadline = time.monotonic() + seconds
-    while time.monotonic() < deadline and not scene.failures:
+    deadline = time.monotonic() + length.seconds
+
+    def is_over() -> bool:
+        return scene.connections >= length.connections if length.connections else time.monotonic() >= deadline
+
+    while not is_over() and not scene.failures:
         for one in fleet.servers:
             one.check_ended()
         if scene.is_cluster:
@@ -96,7 +107,7 @@ def check_logs(fleet: server.Fleet, scene: Scene) -> None:
             scene.failures.append("\n  ".join([f"{one.name} logged:", *wrong[:40]]))
 
 
-def play(mode: str, seed: int, seconds: float, clients: int, preset: str, arguments: list[str]) -> Scene:
+def play(mode: str, seed: int, length: Length, clients: int, preset: str, arguments: list[str]) -> Scene:
     directory = tempfile.mkdtemp(prefix="random-clients-")
     with contextlib.ExitStack() as stack:
         fleet = stack.enter_context(start(mode, directory, preset, arguments))
@@ -108,7 +119,7 @@ def play(mode: str, seed: int, seconds: float, clients: int, preset: str, argume
         for thread in (changes, *controls, *others):
             thread.start()
         try:
-            disturb(fleet, scene, seconds)
+            disturb(fleet, scene, length)
             if not scene.failures:
                 finish(fleet, scene, changes, controls)
         except (process.WrongExit, TimeoutError, RuntimeError) as error:
@@ -127,10 +138,10 @@ def play(mode: str, seed: int, seconds: float, clients: int, preset: str, argume
     return scene
 
 
-def run(mode: str, seed: int, seconds: float, clients: int, preset: str, arguments: list[str]) -> bool:
+def run(mode: str, seed: int, length: Length, clients: int, preset: str, arguments: list[str]) -> bool:
     """Plays and reports; true if nothing was wrong."""
-    scene = play(mode, seed, seconds, clients, preset, arguments)
-    print(f"{mode}, seed {seed}, {seconds:.0f} s: {scene.connections} connections, {scene.commands} random commands, "
+    scene = play(mode, seed, length, clients, preset, arguments)
+    print(f"{mode}, seed {seed}: {scene.connections} connections, {scene.commands} random commands, "
           f"{scene.checked} answers checked, {len(scene.failures)} failures", flush=True)
     for failure in scene.failures:
         print(f"WRONG ({mode}, seed {seed}): {failure}", file=sys.stderr, flush=True)
