@@ -11,8 +11,8 @@ COPY raft raft
 COPY storage storage
 COPY discovery discovery
 COPY server server
+COPY tools tools
 RUN cmake --preset release -DBUILD_TESTING=OFF && cmake --build build/release --target loomcache
-COPY tools/image-root tools/
 COPY LICENSE /image/usr/share/doc/loomcache/copyright
 RUN tools/image-root build/release/loomcache /image \
     && mkdir -p /state/loomcache && chown -R 65532:65532 /state

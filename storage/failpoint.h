@@ -1,5 +1,6 @@
-// Named failpoints: places where a test can make the process crash, wait or fail. Compiled in only
-// with LOOM_FAILPOINTS (debug, asan, tsan presets); free otherwise. Configured by the environment:
+// Named failpoints: places where a test can make the process crash, wait or fail. They work in
+// programs linked with failpoints_on.cc: `loomcache_failpoints`, and every program of the debug,
+// asan and tsan presets. Configured by the environment:
 //   LOOMCACHE_FAILPOINTS=wal.before_sync=crash@100,checkpoint.after_ingest=sleep:50,wal.before_write=fail
 // `@N` acts on the Nth pass only; without it, on every pass. A crash is a SIGKILL.
 //
@@ -54,11 +55,10 @@ class FailpointSet {
   std::deque<Point> points_;  // Atomics do not move.
 };
 
-#ifdef LOOM_FAILPOINTS
 // True when the named operation is to fail. Crashes or sleeps by itself. Any thread.
 bool Failpoint(std::string_view name);
-#else
-constexpr bool Failpoint(std::string_view) { return false; }
-#endif
+
+// Whether failpoints work in this program.
+bool HasFailpoints();
 
 }  // namespace storage

@@ -1,56 +1,44 @@
-# One unit-test binary per folder: tests/unit/<folder>/*.cc against that folder's library.
+# The test programs, and what ctest runs.
 find_package(doctest REQUIRED)
+# The distribution's interpreter, which has the distribution's modules.
+set(Python3_EXECUTABLE /usr/bin/python3 CACHE FILEPATH "The Python that runs tests")
 
+loom_library(loom_test_main UNOPTIMISED SOURCES unit/main.cc LINK doctest::doctest)
+target_compile_definitions(loom_test_main PUBLIC DOCTEST_CONFIG_SUPER_FAST_ASSERTS)
+
+function(loom_test_program name)
+  loom_program(${name} UNOPTIMISED ${ARGN})
+  target_link_libraries(${name} PRIVATE loom_test_main)
+endfunction()
+
+# One program for each folder of tests/unit. Takes the arguments of loom_program.
 function(loom_unit_test folder)
-  cmake_parse_arguments(ARG "" "" "LINK" ${ARGN})
-  file(GLOB sources CONFIGURE_DEPENDS unit/${folder}/*.cc)
-  if(NOT sources)
-    return()
-  endif()
-  loom_together(files ${folder}_test ${sources})
-  add_executable(${folder}_test unit/main.cc ${files})
-  target_link_libraries(${folder}_test PRIVATE ${ARG_LINK} doctest::doctest)
+  loom_test_program(${folder}_test SOURCES unit/${folder}/*.cc ${ARGN})
   add_test(NAME unit.${folder} COMMAND ${folder}_test)
   set_tests_properties(unit.${folder} PROPERTIES LABELS unit TIMEOUT 120)
 endfunction()
 
 # Fakes that unit tests and the simulator share.
-file(GLOB simulation_sources CONFIGURE_DEPENDS simulation/simulated_*.cc)
-add_library(loom_simulated STATIC ${simulation_sources})
-target_link_libraries(loom_simulated PUBLIC loom_storage)
-
-file(GLOB raft_simulation_sources CONFIGURE_DEPENDS simulation/*.cc)
-list(REMOVE_ITEM raft_simulation_sources ${simulation_sources})
-list(FILTER raft_simulation_sources EXCLUDE REGEX "/partition_")
-file(GLOB partition_simulation_sources CONFIGURE_DEPENDS simulation/partition_*.cc)
+loom_library(loom_simulated SOURCES simulation/simulated_*.cc LINK loom_storage)
+loom_library(loom_test_tls UNOPTIMISED SOURCES tls/*.cc LINK PkgConfig::OPENSSL)
 
 # The linearizability checker, and as a program for histories in files.
-file(GLOB linearizability_sources CONFIGURE_DEPENDS linearizability/*.cc)
-list(FILTER linearizability_sources EXCLUDE REGEX "/main\\.cc$")
-loom_library(loom_linearizability SOURCES ${linearizability_sources} LINK PkgConfig::XXHASH)
-add_executable(check-history linearizability/main.cc)
-target_link_libraries(check-history PRIVATE loom_linearizability)
+loom_library(loom_linearizability SOURCES linearizability/*.cc EXCLUDE "/main.cc$" LINK PkgConfig::XXHASH)
+loom_program(check-history SOURCES linearizability/main.cc LINK loom_linearizability)
 
 # Whole clusters; tools/simulator runs them.
-file(GLOB cluster_simulation_sources CONFIGURE_DEPENDS simulation/cluster/*.cc)
-add_library(loom_cluster_simulation STATIC ${cluster_simulation_sources})
-target_link_libraries(loom_cluster_simulation
-                      PUBLIC loom_simulated loom_control loom_linearizability)
+loom_library(loom_cluster_simulation SOURCES simulation/cluster/*.cc
+             LINK loom_simulated loom_control loom_linearizability)
 
 loom_unit_test(simulation LINK loom_cluster_simulation loom_simulator)
-
 loom_unit_test(linearizability LINK loom_linearizability)
 loom_unit_test(resp LINK loom_resp)
-loom_unit_test(raft LINK loom_raft)
-if(TARGET raft_test)
-  target_sources(raft_test PRIVATE ${raft_simulation_sources})
-  target_compile_definitions(
-    raft_test PRIVATE LOOM_RAFT_SCENARIOS="${CMAKE_CURRENT_SOURCE_DIR}/unit/raft/scenarios")
-endif()
-loom_unit_test(storage LINK loom_simulated loom_storage Threads::Threads)
-if(TARGET storage_test)  # posix_disk_test.cc stands between the disk and the C library.
-  target_link_options(storage_test PRIVATE -Wl,--wrap=pwrite,--wrap=pread,--wrap=fdatasync)
-endif()
+loom_unit_test(raft SOURCES simulation/raft_*.cc simulation/sim_log.cc LINK loom_raft)
+target_compile_definitions(
+  raft_test PRIVATE LOOM_RAFT_SCENARIOS="${CMAKE_CURRENT_SOURCE_DIR}/unit/raft/scenarios")
+loom_unit_test(storage PRECOMPILE storage/keyspace.h LINK loom_simulated loom_storage Threads::Threads)
+# posix_disk_test.cc stands between the disk and the C library.
+target_link_options(storage_test PRIVATE -Wl,--wrap=pwrite,--wrap=pread,--wrap=fdatasync)
 loom_unit_test(discovery LINK loom_discovery)
 target_compile_definitions(
   discovery_test PRIVATE LOOM_ARRIVALS="${CMAKE_CURRENT_SOURCE_DIR}/unit/discovery/arrivals")
@@ -59,20 +47,14 @@ if(TARGET config_test)
   target_compile_definitions(config_test PRIVATE LOOM_README="${PROJECT_SOURCE_DIR}/README.md")
 endif()
 loom_unit_test(acl LINK loom_acl)
-loom_unit_test(partition LINK loom_simulated loom_partition)
-target_sources(partition_test PRIVATE ${partition_simulation_sources})
+loom_unit_test(partition SOURCES simulation/partition_*.cc PRECOMPILE server/partition/partition.h
+               LINK loom_simulated loom_partition)
 loom_unit_test(control LINK loom_control)
 loom_unit_test(http LINK loom_http loom_discovery)
-# Certificates for tests.
-add_library(loom_test_tls STATIC tls/certificates.cc)
-target_link_libraries(loom_test_tls PUBLIC loom_options PkgConfig::OPENSSL)
-
 loom_unit_test(net LINK loom_net loom_test_tls)
 
 # Larger than a unit test can be; LOOM_NODES=100 LOOM_PARTITIONS=1024 LOOM_ADDED=10 takes minutes.
-add_executable(large_cluster unit/main.cc unit/control/world.cc large_cluster.cc
-               ${PROJECT_SOURCE_DIR}/server/net/heartbeat_rows.cc)
-target_link_libraries(large_cluster PRIVATE loom_control doctest::doctest)
+loom_test_program(large_cluster SOURCES unit/control/world.cc large_cluster.cc LINK loom_net)
 add_test(NAME simulation.large_cluster COMMAND large_cluster)
 set_tests_properties(simulation.large_cluster PROPERTIES LABELS simulation TIMEOUT 300)
 loom_unit_test(crash LINK loom_crash_checker loom_crash_network)
@@ -80,22 +62,22 @@ loom_unit_test(load LINK loom_load)
 loom_unit_test(inspector LINK loom_inspector)
 
 # The deliberate faults of tools/mutate still fit the sources. Whether each is found takes long: by hand.
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME mutations.apply COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tools/mutate --check)
 set_tests_properties(mutations.apply PROPERTIES LABELS unit TIMEOUT 60)
 
 # Real processes: the loomcache of this build, or what LOOMCACHE_BINARY names.
-pkg_check_modules(HIREDIS REQUIRED IMPORTED_TARGET hiredis)
-file(GLOB INTEGRATION_SOURCES CONFIGURE_DEPENDS integration/*.cc)
 if(LOOM_SANITIZE)  # Their processes take no preloaded clock.
-  list(FILTER INTEGRATION_SOURCES EXCLUDE REGEX "/cluster_suspend_test\\.cc$")
+  set(needs_clock EXCLUDE "/cluster_suspend_test.cc$")
 endif()
-loom_together(INTEGRATION_FILES integration_test ${INTEGRATION_SOURCES})
-add_executable(integration_test unit/main.cc ${INTEGRATION_FILES})
-target_link_libraries(integration_test PRIVATE loom_discovery loom_storage loom_test_tls PkgConfig::HIREDIS doctest::doctest)
+loom_test_program(integration_test SOURCES integration/*.cc ${needs_clock}
+                  PRECOMPILE tests/integration/server_process.h
+                  LINK loom_discovery loom_storage loom_test_tls PkgConfig::HIREDIS)
+# The same objects as the server. The linker prefers these failpoints to those in a library.
+loom_program(loomcache_failpoints SOURCES ../storage/failpoints_on.cc LINK loom_main)
 target_compile_definitions(integration_test PRIVATE LOOMCACHE_BINARY="$<TARGET_FILE:loomcache>"
+                           LOOM_FAILPOINTS_BINARY="$<TARGET_FILE:loomcache_failpoints>"
                            LOOM_CLOCK_SHIM="$<TARGET_FILE:crash_clock>")
-add_dependencies(integration_test loomcache crash_clock)
+add_dependencies(integration_test loomcache loomcache_failpoints crash_clock)
 foreach(area
         acl blocking cluster disk forward handover health http instances listening malformed
         membership migrate observing password process repair saving scripts service sessions settings slots
@@ -103,6 +85,13 @@ foreach(area
   add_test(NAME integration.${area} COMMAND integration_test "--test-case=${area}:*")
   set_tests_properties(integration.${area} PROPERTIES LABELS integration TIMEOUT 300)
 endforeach()
+
+if(NOT LOOM_FAILPOINTS)
+  add_test(NAME integration.failpoints_refused COMMAND loomcache --port 0)
+  set_tests_properties(integration.failpoints_refused PROPERTIES LABELS integration TIMEOUT 60
+                       ENVIRONMENT LOOMCACHE_FAILPOINTS=wal.rotate=crash
+                       PASS_REGULAR_EXPRESSION "built without failpoints")
+endif()
 
 # Client libraries as people use them; the build folder's name is the preset's.
 cmake_path(GET PROJECT_BINARY_DIR FILENAME preset_name)
@@ -134,8 +123,7 @@ foreach(server single threads cluster)
   set_tests_properties(integration.random_clients_${server} PROPERTIES LABELS integration TIMEOUT 300)
 endforeach()
 # A benchmark, not a test: built with the rest, run by hand.
-add_executable(bench_keyspace bench_keyspace.cc)
-target_link_libraries(bench_keyspace PRIVATE loom_storage)
+loom_program(bench_keyspace SOURCES bench_keyspace.cc LINK loom_storage)
 if(TARGET PkgConfig::JEMALLOC)
   target_link_libraries(bench_keyspace PRIVATE PkgConfig::JEMALLOC)
 endif()

@@ -14,7 +14,7 @@ namespace {
 
 using scripting::Engine;
 
-void Run(Call& call, Engine::Given given, bool may_write) {
+void RunScript(Call& call, Engine::Given given, bool may_write) {
   scripting::Engine* engine = call.runner() != nullptr ? call.runner()->scripts() : nullptr;
   if (engine == nullptr) return call.reply.Error("ERR This server runs no scripts");
   engine->Eval(call, given, may_write);
@@ -22,10 +22,10 @@ void Run(Call& call, Engine::Given given, bool may_write) {
 
 }  // namespace
 
-void Eval(Call& call) { Run(call, Engine::Given::kSource, /*may_write=*/true); }
-void EvalRo(Call& call) { Run(call, Engine::Given::kSource, /*may_write=*/false); }
-void EvalSha(Call& call) { Run(call, Engine::Given::kDigest, /*may_write=*/true); }
-void EvalShaRo(Call& call) { Run(call, Engine::Given::kDigest, /*may_write=*/false); }
+void Eval(Call& call) { RunScript(call, Engine::Given::kSource, /*may_write=*/true); }
+void EvalRo(Call& call) { RunScript(call, Engine::Given::kSource, /*may_write=*/false); }
+void EvalSha(Call& call) { RunScript(call, Engine::Given::kDigest, /*may_write=*/true); }
+void EvalShaRo(Call& call) { RunScript(call, Engine::Given::kDigest, /*may_write=*/false); }
 
 void ScriptDebug(SessionCall& call) {
   if (EqualsIgnoreCase(call.args[2], "no")) return call.reply.Ok();

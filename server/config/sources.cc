@@ -24,14 +24,8 @@ std::string SettingNameOf(std::string_view variable) {
   return name;
 }
 
-// Read by storage/failpoint.cc where failpoints are compiled in. Elsewhere it is refused: a test
-// that believes in it would test nothing.
+// Not a setting: see storage/failpoint.h.
 constexpr std::string_view kFailpoints = "LOOMCACHE_FAILPOINTS";
-#ifdef LOOM_FAILPOINTS
-constexpr bool kHasFailpoints = true;
-#else
-constexpr bool kHasFailpoints = false;
-#endif
 
 bool Contains(std::string_view text, std::string_view part) {
   return text.find(part) != std::string::npos;
@@ -105,15 +99,12 @@ tl::expected<Environment, ConfigError> ReadEnvironment(std::span<const std::stri
     const std::string variable = entry.substr(0, equals);
     const std::string value = equals < entry.size() ? entry.substr(equals + 1) : std::string();
     if (discovery::IsSeedVariable(variable)) continue;
-    if (kHasFailpoints && variable == kFailpoints) continue;
+    if (variable == kFailpoints) continue;
 
     Directive directive{.where = "Reading the environment",
                         .text = entry,
                         .args = {SettingNameOf(variable), value}};
     const bool is_setting = FindSetting(directive.args[0]) != nullptr;
-    if (variable == kFailpoints) {
-      return tl::unexpected(BadDirective(directive, "this program was built without failpoints"));
-    }
     if (IsServiceLink(variable, value)) {
       if (!is_setting) continue;
       read.warnings.push_back(

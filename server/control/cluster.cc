@@ -1,8 +1,8 @@
 #include "server/control/cluster.h"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
+
+#include "server/logging/logging.h"
 
 namespace server {
 namespace {
@@ -158,10 +158,10 @@ void Cluster::Tick(uint64_t monotonic_ms, int64_t wall_ms) {
       // Until it is back and says otherwise, be it what it said before.
       node.unfit = Unfit::kBehind;
       peers_[name].heard_at = 0;
-      spdlog::warn("node {} at {}:{} is not connected any more", name, node.host, node.port);
+      logging::Warn("node {} at {}:{} is not connected any more", name, node.host, node.port);
     }
     if (!node.connected && connected) {
-      spdlog::info("node {} at {}:{} is connected", name, node.host, node.port);
+      logging::Info("node {} at {}:{} is connected", name, node.host, node.port);
     }
     node.connected = connected;
     const bool suspected = name != name_ && events_.suspected && events_.suspected(node.id);

@@ -1,9 +1,8 @@
 // Cluster: how it forms.
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 
 #include "server/control/cluster.h"
+#include "server/logging/logging.h"
 
 namespace server {
 namespace {
@@ -31,8 +30,8 @@ void Cluster::MaybePropose() {
   proposal_ = Proposal{Compose(present), {name_}};
   promised_to_ = name_;
   promised_at_ms_ = now_ms_;
-  spdlog::info("cluster {}: proposing with {} nodes", proposal_->registry.cluster_id,
-               present.size());
+  logging::Info("cluster {}: proposing with {} nodes", proposal_->registry.cluster_id,
+                present.size());
   if (!FormIfAllPromised()) ResendProposal();
 }
 

@@ -1,10 +1,9 @@
 // Cluster: where the leaderships of this node go. Back to where the ring wants them, and away from
 // here while this node had better not lead (DESIGN §5).
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 
 #include "server/control/cluster.h"
+#include "server/logging/logging.h"
 
 namespace server {
 namespace {
@@ -39,9 +38,9 @@ void Cluster::SetUnfit(Unfit unfit) {
   ClusterNode& own = nodes_.at(name_);
   if (own.unfit == unfit) return;
   if (IsLeft(unfit)) {
-    spdlog::warn("this node had better not lead: {}", WordOf(unfit));
+    logging::Warn("this node had better not lead: {}", WordOf(unfit));
   } else if (IsLeft(own.unfit)) {
-    spdlog::info("this node may lead again: it was {}", WordOf(own.unfit));
+    logging::Info("this node may lead again: it was {}", WordOf(own.unfit));
   }
   own.unfit = unfit;
   changed_ = announce_soon_ = true;

@@ -1,9 +1,8 @@
 // Cluster: the registry, from the control group to every node, and its edits.
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 
 #include "server/control/cluster.h"
+#include "server/logging/logging.h"
 
 namespace server {
 namespace {
@@ -63,10 +62,10 @@ void Cluster::Use(const Registry& registry) {
   }
   std::erase_if(peers_, [&](const auto& entry) { return !nodes_.contains(entry.first); });
   changed_ = announce_soon_ = true;
-  spdlog::info("cluster {} revision={} nodes={} partitions={}", registry.cluster_id,
-               registry.revision, registry.nodes.size(), places_.size());
+  logging::Info("cluster {} revision={} nodes={} partitions={}", registry.cluster_id,
+                registry.revision, registry.nodes.size(), places_.size());
   if (!registry.IsMember(name_)) {
-    spdlog::warn("node {} is no member of its cluster any more; its data may be removed", name_);
+    logging::Warn("node {} is no member of its cluster any more; its data may be removed", name_);
   }
   events_.adopted(*registry_);
 }
@@ -191,7 +190,7 @@ void Cluster::Control() {
   if (told_.size() > kToldMax) told_.clear();
   for (const std::string& event : decision.why) {
     const bool news = decision.next.has_value() || told_.insert(event).second;
-    if (news) spdlog::info("cluster {}: {}", registry_->cluster_id, event);
+    if (news) logging::Info("cluster {}: {}", registry_->cluster_id, event);
   }
   decided_at_ = decision.next ? 0 : registry_->revision;
   decided_ = std::move(facts);

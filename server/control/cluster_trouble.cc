@@ -1,10 +1,9 @@
 // Cluster: what an operator should hear of while it lasts: who is not there, and what waits for it.
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <set>
 
 #include "server/control/cluster.h"
+#include "server/logging/logging.h"
 
 namespace server {
 namespace {
@@ -65,7 +64,7 @@ void Cluster::TellOfTrouble() {
   if (now_ms_ - trouble_since_ms_ < kTroubleLastsMs) return;
   if (trouble_told_ms_ != 0 && now_ms_ - trouble_told_ms_ < kTellEveryMs) return;
   trouble_told_ms_ = now_ms_;
-  spdlog::warn("for {} s: {}", (now_ms_ - trouble_since_ms_) / 1000, trouble);
+  logging::Warn("for {} s: {}", (now_ms_ - trouble_since_ms_) / 1000, trouble);
 }
 
 }  // namespace server

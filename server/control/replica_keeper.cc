@@ -1,9 +1,9 @@
 #include "server/control/replica_keeper.h"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <cassert>
+
+#include "server/logging/logging.h"
 
 namespace server {
 namespace {
@@ -55,8 +55,8 @@ void ReplicaKeeper::OnLost(uint32_t partition, const std::string& reason, raft::
     replica.last = kUnknownPosition;
     if (std::exchange(replica.reborn, raft::kNobody) == raft::kNobody) return;
     replica.open = false;
-    spdlog::error("partition {} could not be born again here: {}; a restart tries once more",
-                  partition, reason);
+    logging::Error("partition {} could not be born again here: {}; a restart tries once more",
+                   partition, reason);
     return;
   }
   MarkLost(replica, reason);
@@ -69,8 +69,8 @@ void ReplicaKeeper::OnLost(uint32_t partition, const std::string& reason, raft::
 void ReplicaKeeper::MarkLost(Replica& replica, const std::string& reason) {
   if (replica.record.state == State::kLost) return;
   if (!reason.empty()) {  // Else it has been told.
-    spdlog::error("partition {} lost its replica {:016x}: {}; it waits for a new one",
-                  replica.record.partition, ReplicaIdOf(node_, replica.record.generation), reason);
+    logging::Error("partition {} lost its replica {:016x}: {}; it waits for a new one",
+                   replica.record.partition, ReplicaIdOf(node_, replica.record.generation), reason);
   }
   replica.record.state = State::kLost;
   replica.open = replica.concluding = false;
@@ -165,9 +165,9 @@ void ReplicaKeeper::Replace(uint32_t partition, const RegistryPlace& place) {
   if (!reborn || replica.last == raft::Position()) return Wipe(partition);
   if (replica.reborn != raft::kNobody || replica.last == kUnknownPosition || !events_.rebirth)
     return;
-  spdlog::warn("partition {} goes on from {}/{}, which replica {:016x} left", partition,
-               replica.last.term, replica.last.index,
-               ReplicaIdOf(node_, replica.record.generation));
+  logging::Warn("partition {} goes on from {}/{}, which replica {:016x} left", partition,
+                replica.last.term, replica.last.index,
+                ReplicaIdOf(node_, replica.record.generation));
   replica.reborn = wanted;
   replica.open = true;
   events_.rebirth(partition, wanted);
@@ -178,8 +178,8 @@ void ReplicaKeeper::Replace(uint32_t partition, const RegistryPlace& place) {
 void ReplicaKeeper::Conclude(Replica& replica) {
   if (!replica.open || replica.concluding || !events_.conclude) return;
   replica.concluding = true;
-  spdlog::warn("partition {} lost a majority of its replicas: what replica {:x} has is kept",
-               replica.record.partition, ReplicaIdOf(node_, replica.record.generation));
+  logging::Warn("partition {} lost a majority of its replicas: what replica {:x} has is kept",
+                replica.record.partition, ReplicaIdOf(node_, replica.record.generation));
   events_.conclude(replica.record.partition);
 }
 
@@ -298,7 +298,7 @@ void ReplicaKeeper::OnWiped(uint32_t partition, bool ok) {
     if (place->reborn == wanted) fresh.record.founders = {wanted};
     replicas_[partition] = fresh;
     if (Save()) {
-      spdlog::info("partition {} starts anew as replica {:016x}", partition, wanted);
+      logging::Info("partition {} starts anew as replica {:016x}", partition, wanted);
       return Open(replicas_[partition]);
     }
   }

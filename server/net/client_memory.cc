@@ -1,10 +1,9 @@
 // maxmemory-clients: clients that take the most memory are closed until the others fit.
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <string>
 #include <vector>
 
+#include "server/logging/logging.h"
 #include "server/net/node.h"
 #include "server/net/shard.h"
 
@@ -49,8 +48,8 @@ void Shard::LimitClientMemory() {
       largest = std::max(largest, node_.shard(i).stats().largest_client_bytes.get());
     }
     if (all <= limit || size < largest) return;
-    spdlog::info("evicting client {} at {}: its {} bytes are too many for maxmemory-clients",
-                 client->id, client->address, size);
+    logging::Info("evicting client {} at {}: its {} bytes are too many for maxmemory-clients",
+                  client->id, client->address, size);
     stats_.evicted_clients.Add();
     stats_.client_bytes.Set(bytes -= size);
     client->Close();

@@ -3,11 +3,10 @@
 // A client may send all of its commands before it reads the first reply. Once many replies wait, no
 // more of its commands run, but what it sends is still read and kept: otherwise each side would
 // wait for the other for ever.
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <utility>
 
+#include "server/logging/logging.h"
 #include "server/net/connection.h"
 #include "server/net/shard.h"
 
@@ -116,7 +115,7 @@ void Connection::CheckOutputLimits() {
 
 void Connection::CloseBecause(std::string_view why) {
   if (closed()) return;
-  spdlog::warn("closing client {} at {}: {}", id, address, why);
+  logging::Warn("closing client {} at {}: {}", id, address, why);
   Close();
 }
 

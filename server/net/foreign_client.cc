@@ -4,6 +4,7 @@
 #include <cassert>
 #include <utility>
 
+#include "server/net/peer_link.h"
 #include "server/net/shard.h"
 
 namespace server {
@@ -11,11 +12,6 @@ namespace {
 
 // At a time: whoever takes so much has made progress.
 constexpr size_t kPieceBytes = 256 << 10;
-
-bool ReadTargetAddress(const std::string& text, uint16_t port, sockaddr_storage& address) {
-  return uv_ip4_addr(text.c_str(), port, reinterpret_cast<sockaddr_in*>(&address)) == 0 ||
-         uv_ip6_addr(text.c_str(), port, reinterpret_cast<sockaddr_in6*>(&address)) == 0;
-}
 
 }  // namespace
 
@@ -39,7 +35,7 @@ void ForeignClient::Start(discovery::Resolver& resolver, Done done) {
       MakeHandle<uv_timer_t>([this](uv_timer_t* raw) { return uv_timer_init(loop_, raw); }, this);
   Patience();
   sockaddr_storage address{};
-  if (ReadTargetAddress(call_.host, call_.port, address)) return Connect(call_.host);
+  if (ReadAddress(call_.host, call_.port, address)) return Connect(call_.host);
   resolver.AskAddresses(call_.host, [self = self_](const discovery::AddressAnswer& answer) {
     if (*self != nullptr) (*self)->OnResolved(answer);
   });
@@ -52,7 +48,7 @@ void ForeignClient::OnResolved(const discovery::AddressAnswer& answer) {
 
 void ForeignClient::Connect(const std::string& text) {
   sockaddr_storage address{};
-  if (!ReadTargetAddress(text, call_.port, address)) return Finish(Failure::kConnecting);
+  if (!ReadAddress(text, call_.port, address)) return Finish(Failure::kConnecting);
   auto tcp = MakeHandle<uv_tcp_t>([this](uv_tcp_t* raw) { return uv_tcp_init(loop_, raw); }, this);
   if (!tcp) return Finish(Failure::kConnecting);
   uv_tcp_nodelay(tcp.get(), 1);

@@ -1,10 +1,9 @@
 #include "server/net/http_server.h"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <ctime>
 
+#include "server/logging/logging.h"
 #include "server/net/node.h"
 #include "server/net/shard.h"
 
@@ -49,7 +48,7 @@ bool HttpServer::Bind() {
   const bool bound = Listener::Bind(
       home_.loop(), settings.http_bind, {.number = static_cast<int>(settings.http_port)},
       [this](Handle<uv_stream_t> stream) { Accept(std::move(stream)); }, listeners_, error);
-  if (!bound) spdlog::error("cannot listen on {} for HTTP", error);
+  if (!bound) logging::Error("cannot listen on {} for HTTP", error);
   return bound;
 }
 
@@ -61,10 +60,10 @@ bool HttpServer::Listen() {
   std::string error;
   for (const auto& listener : listeners_) {
     if (listener->Listen(static_cast<int>(home_.settings().tcp_backlog), error)) continue;
-    spdlog::error("cannot listen for HTTP: {}", error);
+    logging::Error("cannot listen for HTTP: {}", error);
     return false;
   }
-  spdlog::info("HTTP is answered on port={}", home_.settings().http_port);
+  logging::Info("HTTP is answered on port={}", home_.settings().http_port);
   return true;
 }
 

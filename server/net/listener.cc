@@ -2,7 +2,6 @@
 
 #include <netdb.h>
 #include <netinet/in.h>
-#include <spdlog/spdlog.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -11,6 +10,8 @@
 #include <cassert>
 #include <cerrno>
 #include <cstring>
+
+#include "server/logging/logging.h"
 
 namespace server {
 namespace {
@@ -75,7 +76,7 @@ int BoundSocket(const addrinfo& address, const Listener::Port& port, Failure& fa
     setsockopt(fd, IPPROTO_IPV6, 26 /*IPV6_V6ONLY*/, &on, sizeof on);
   const auto mark = static_cast<uint32_t>(port.mark);
   if (mark != 0 && setsockopt(fd, SOL_SOCKET, SO_MARK, &mark, sizeof mark) != 0) {
-    spdlog::warn("cannot set socket-mark-id {}: {}", mark, std::strerror(errno));
+    logging::Warn("cannot set socket-mark-id {}: {}", mark, std::strerror(errno));
   }
   const bool bound =
       fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&

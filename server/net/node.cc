@@ -1,12 +1,12 @@
 #include "server/net/node.h"
 
-#include <spdlog/spdlog.h>
 #include <sys/resource.h>
 
 #include <algorithm>
 #include <csignal>
 #include <ctime>
 
+#include "server/logging/logging.h"
 #include "server/net/http_server.h"
 #include "server/net/node_users.h"
 #include "server/net/process_memory.h"
@@ -56,7 +56,7 @@ bool Node::Open() {
   PinThread(checkpoint_worker_.native_handle(), settings_->bgsave_cpulist);
   std::string error;
   if (!LoadTls(error)) {
-    spdlog::error("cannot set up TLS: {}", error);
+    logging::Error("cannot set up TLS: {}", error);
     return false;
   }
   for (const auto& shard : shards_) {
@@ -76,7 +76,7 @@ bool Node::RenameCommands() {
   for (const RenamedCommand& renamed : settings_->renamed_commands) {
     const std::string fault = command_names_.Rename(renamed.name, renamed.new_name);
     if (fault.empty()) continue;
-    spdlog::error("rename-command {} \"{}\": {}", renamed.name, renamed.new_name, fault);
+    logging::Error("rename-command {} \"{}\": {}", renamed.name, renamed.new_name, fault);
     return false;
   }
   return true;
@@ -87,8 +87,8 @@ bool Node::RenameCommands() {
 void Node::LimitClients() {
   const int64_t possible = ClientsPossible(settings_->maxclients);
   if (possible < settings_->maxclients) {
-    spdlog::warn("maxclients is {} and not {}: the limit on open files allows no more", possible,
-                 settings_->maxclients);
+    logging::Warn("maxclients is {} and not {}: the limit on open files allows no more", possible,
+                  settings_->maxclients);
     config_.LimitClients(possible);
     settings_ = std::make_shared<const Settings>(config_.settings());
   }
@@ -167,8 +167,8 @@ int Node::Run() {
     // Else what the machine still holds in memory may be lost before the next start.
     const storage::Status status =
         synced ? data_directory_->MarkCleanShutdown() : storage::Status();
-    if (!status) spdlog::error("{}", status.error().what);
-    spdlog::info("stopped");
+    if (!status) logging::Error("{}", status.error().what);
+    logging::Info("stopped");
   }
   return exit_code_;
 }
@@ -243,9 +243,9 @@ void Node::MaybeListen() {
     if (shard.index() != 0 && !shard.ListenForClients()) OnFatal("clients cannot be served");
   });
   // In Redis's words: tests and tools that start a server wait for them.
-  spdlog::info("Ready to accept connections{} port={} tls-port={} threads={} dir={}",
-               cluster_enabled_ && !formed() ? ", but in no cluster yet:" : "", settings_->port,
-               settings_->tls_port, shards_.size(), data_directory_->path());
+  logging::Info("Ready to accept connections{} port={} tls-port={} threads={} dir={}",
+                cluster_enabled_ && !formed() ? ", but in no cluster yet:" : "", settings_->port,
+                settings_->tls_port, shards_.size(), data_directory_->path());
   TellServiceManager(*settings_, "READY=1\nSTATUS=Ready to accept connections");
 }
 

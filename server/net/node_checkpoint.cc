@@ -1,8 +1,7 @@
 // Checkpoints of the whole node: BGSAVE, SAVE, and Redis's save points.
-#include <spdlog/spdlog.h>
-
 #include <ctime>
 
+#include "server/logging/logging.h"
 #include "server/net/node.h"
 
 namespace server {
@@ -55,7 +54,7 @@ void Node::CheckSavePoints(uint64_t monotonic_ms) {
       continue;
     last_save_try_ms_ = monotonic_ms;
     return Checkpoint(*shards_[0], [](const std::string& error) {
-      if (!error.empty()) spdlog::error("checkpoint by save point failed: {}", error);
+      if (!error.empty()) logging::Error("checkpoint by save point failed: {}", error);
     });
   }
 }

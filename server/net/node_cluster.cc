@@ -1,9 +1,8 @@
 // What the node does for its cluster: joins the pieces that form it, and creates its partitions.
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 
 #include "server/control/control_access.h"
+#include "server/logging/logging.h"
 #include "server/net/node.h"
 #include "server/net/random.h"
 
@@ -29,7 +28,7 @@ bool Node::StartCluster() {
   if (!meta.cluster.empty()) {
     known = DecodeRegistry(meta.cluster);
     if (!known) {
-      spdlog::error("{}: {}", data_directory_->path(), WhyNotARegistry(meta.cluster));
+      logging::Error("{}: {}", data_directory_->path(), WhyNotARegistry(meta.cluster));
       return false;
     }
     partitions_ = static_cast<uint32_t>(known->places.size());
@@ -55,8 +54,8 @@ bool Node::KeepOldPromises() {
   const uint64_t before_ms = data_directory_->meta().election_timeout_ms;
   const auto own_ms = static_cast<uint64_t>(settings_->election_timeout_ms);
   if (before_ms > own_ms) {
-    spdlog::info("election-timeout-ms was {} and is {}: for the first {} ms no replica here votes",
-                 before_ms, own_ms, before_ms);
+    logging::Info("election-timeout-ms was {} and is {}: for the first {} ms no replica here votes",
+                  before_ms, own_ms, before_ms);
     old_promises_ms_ = before_ms;
     for (const auto& shard : shards_) shard->peers().set_out_of_elections(true);
   }
@@ -80,8 +79,8 @@ void Node::EndOldPromises() {
 void Node::TellWhatCounts(const Registry& registry) const {
   const auto tell = [](const char* setting, int64_t here, size_t formed) {
     if (here == static_cast<int64_t>(formed)) return;
-    spdlog::warn("{} is {} here, but the cluster was formed with {}, and that is what counts",
-                 setting, here, formed);
+    logging::Warn("{} is {} here, but the cluster was formed with {}, and that is what counts",
+                  setting, here, formed);
   };
   tell("partitions", settings_->partitions, registry.places.size());
   tell("replication-factor", settings_->replication_factor, registry.replication_factor);

@@ -1,9 +1,9 @@
 // CONFIG, and what follows from a changed setting.
-#include <spdlog/spdlog.h>
 #include <strings.h>
 
 #include "resp/writer.h"
 #include "server/commands/session/session_replies.h"
+#include "server/logging/logging.h"
 #include "server/net/node.h"
 #include "server/net/node_users.h"
 
@@ -86,7 +86,7 @@ std::string Node::ConfigSet(const std::vector<std::pair<std::string, std::string
   }
   std::string why;
   if (TouchesTls(flat) && !LoadTls(why)) {
-    spdlog::warn("TLS goes on with the certificates that it has: {}", why);
+    logging::Warn("TLS goes on with the certificates that it has: {}", why);
     return refuse(flat[0], "Unable to update TLS configuration. Check server logs.");
   }
   if (!KeepWhatIsKept()) {
@@ -94,7 +94,7 @@ std::string Node::ConfigSet(const std::vector<std::pair<std::string, std::string
                   "The node cannot write down that it keeps less from now on: its disk is full or "
                   "fails");
   }
-  for (const std::string& warning : config_.TakeWarnings()) spdlog::warn("{}", warning);
+  for (const std::string& warning : config_.TakeWarnings()) logging::Warn("{}", warning);
   ApplySettings();
   users_->OnSettings(before.settings(), *settings_);
   return commands::OkReply();
@@ -136,12 +136,12 @@ void Node::ApplySettings() {
 void Node::ApplyLogLevel(const Settings& settings) {
   switch (settings.loglevel) {
     case LogLevel::kDebug:
-      return spdlog::set_level(spdlog::level::debug);
+      return logging::SetLevel(logging::Level::kDebug);
     case LogLevel::kVerbose:
     case LogLevel::kNotice:
-      return spdlog::set_level(spdlog::level::info);
+      return logging::SetLevel(logging::Level::kInfo);
     case LogLevel::kWarning:
-      return spdlog::set_level(spdlog::level::warn);
+      return logging::SetLevel(logging::Level::kWarn);
   }
 }
 

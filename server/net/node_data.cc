@@ -1,6 +1,5 @@
 // What a node finds on its disk when it starts: its name, its logs, its checkpoints, and which of
 // its replicas must not go on from them.
-#include <spdlog/spdlog.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -9,6 +8,7 @@
 
 #include "server/control/lost_replicas.h"
 #include "server/control/replica_id.h"
+#include "server/logging/logging.h"
 #include "server/net/instance_directory.h"
 #include "server/net/node.h"
 #include "storage/open_log.h"
@@ -100,7 +100,7 @@ size_t EvictionsAtOnce(int64_t tenacity) {
 bool Node::OpenData() {
   const std::string dir = InstanceDirectory(*settings_);
   if (MayOnlyRead(*settings_)) {
-    spdlog::warn("{} cannot be written: SAVE and BGSAVE will fail", dir);
+    logging::Warn("{} cannot be written: SAVE and BGSAVE will fail", dir);
     disk_ = storage::MakeVolatileDisk();
   }
   const uint32_t logs = cluster_enabled_ ? static_cast<uint32_t>(settings_->threads) : 1;
@@ -109,25 +109,26 @@ bool Node::OpenData() {
                                                       .boot_id = storage::CurrentBootId(),
                                                       .keeps = KeepsOf(*settings_)});
   if (!opened) {
-    spdlog::error("{}", opened.error().what);
+    logging::Error("{}", opened.error().what);
     return false;
   }
   data_directory_ = std::move(*opened);
   if (storage::Status claimed = ClaimDirectory(*settings_, dir, *disk_); !claimed) {
-    spdlog::warn("another instance may take this one's data for its own: {}", claimed.error().what);
+    logging::Warn("another instance may take this one's data for its own: {}",
+                  claimed.error().what);
   }
   if (dir != settings_->dir) {
-    spdlog::info("this instance has its data in {}", dir);
+    logging::Info("this instance has its data in {}", dir);
     // Redis with an append-only file would find its data whatever `dbfilename` is.
     const bool are_others = access((settings_->dir + "/node.meta").c_str(), F_OK) == 0;
     if (are_others && data_directory_->is_new()) {
-      spdlog::warn("it has none yet: what is in {} belongs to an instance with another dbfilename",
-                   settings_->dir);
+      logging::Warn("it has none yet: what is in {} belongs to an instance with another dbfilename",
+                    settings_->dir);
     }
   }
   if (data_directory_->is_new()) {
     for (const std::string& path : FilesOfRedis(*settings_)) {
-      spdlog::warn(
+      logging::Warn(
           "{} is Redis's and is not read: to have its data here, start redis-server with it and "
           "run "
           "tools/copy-from-redis",
@@ -138,20 +139,20 @@ bool Node::OpenData() {
   logs_ = meta.logs;
   node_id_ = meta.node_id;
   if (static_cast<int64_t>(meta.logs) > settings_->threads) {
-    spdlog::error("threads {} is less than the {} logs with which {} was created",
-                  settings_->threads, meta.logs, dir);
+    logging::Error("threads {} is less than the {} logs with which {} was created",
+                   settings_->threads, meta.logs, dir);
     return false;
   }
   const bool was_cluster = !meta.cluster.empty();
   if (!data_directory_->is_new() && was_cluster != cluster_enabled_ &&
       (was_cluster || !meta.cluster_id.empty())) {
-    spdlog::error("{} belongs to a node of a cluster; cluster-enabled must be yes", dir);
+    logging::Error("{} belongs to a node of a cluster; cluster-enabled must be yes", dir);
     return false;
   }
   // Alone it goes on with what is there, as Redis does; in a cluster the peers know better.
   if (meta.may_have_lost && meta.replicas.empty()) {
     if (storage::Status status = data_directory_->MarkComplete(); !status) {
-      spdlog::error("{}", status.error().what);
+      logging::Error("{}", status.error().what);
       return false;
     }
   }
@@ -183,11 +184,11 @@ bool Node::OpenStore() {
   }
   data_directory_->KeepReserve();
   if (!opened) {
-    spdlog::error("{}", opened.error().what);
+    logging::Error("{}", opened.error().what);
     return false;
   }
   if (opened->replaced) {
-    spdlog::error("{}; it is put aside as {}.damaged", opened->replaced->what, directory);
+    logging::Error("{}; it is put aside as {}.damaged", opened->replaced->what, directory);
   }
   store_ = std::move(opened->store);
   return true;
@@ -213,7 +214,7 @@ void Node::LoseWhatWasNotKept() {
     }
   }
   if (!settings_->appendonly && !lost_at_start_.empty()) {
-    spdlog::warn(
+    logging::Warn(
         "no log was kept of the {} replicas that were here (appendonly no): they wait for new ones",
         lost_at_start_.size());
   }
@@ -231,7 +232,7 @@ bool Node::OpenLogs() {
     made.insert(i);
   }
   const storage::Status status = data_directory_->MarkLogsMade(made);
-  if (!status) spdlog::error("{}", status.error().what);
+  if (!status) logging::Error("{}", status.error().what);
   return status.has_value();
 }
 
@@ -239,7 +240,7 @@ void Node::MarkLog(uint32_t log, bool failed) {
   OnShard(*shards_[0], [this, log, failed](Shard&) {
     const storage::Status status =
         failed ? data_directory_->MarkLogFailed(log) : data_directory_->MarkLogReplaced(log);
-    if (!status) spdlog::error("{}", status.error().what);
+    if (!status) logging::Error("{}", status.error().what);
   });
 }
 
@@ -259,7 +260,7 @@ bool Node::OpenLog(uint32_t i) {
     const uint64_t percent = total == 0 ? 100 : done * 100 / total;
     if (percent < shown + 10) return;
     shown = percent;
-    spdlog::info("log {} read {}% of {} bytes", i, percent, total);
+    logging::Info("log {} read {}% of {} bytes", i, percent, total);
   };
   auto log = storage::OpenLog(*data_directory_, *disk_, i, options.log, show);
   std::vector<uint32_t> replicas;  // That live in this log.
@@ -267,16 +268,17 @@ bool Node::OpenLog(uint32_t i) {
     if (LogOf(replica.partition) == i) replicas.push_back(replica.partition);
   }
   if (!log) {
-    spdlog::error("{}", log.error().what);
+    logging::Error("{}", log.error().what);
     if (meta.replicas.empty() || log.error().code == storage::Code::kInvalid) return false;
     for (const uint32_t partition : replicas) Lose(partition, "its log cannot be opened");
     shards_[i]->OpenLog(nullptr, options, {});
     return true;
   }
-  for (const storage::Error& damage : (*log)->damage()) spdlog::error("log {}: {}", i, damage.what);
+  for (const storage::Error& damage : (*log)->damage())
+    logging::Error("log {}: {}", i, damage.what);
   recovered_[i] = (*log)->TakeRecovered();
   if (meta.replicas.empty() && (!(*log)->damage().empty() || (*log)->lost_partitions())) {
-    spdlog::error("log {} is damaged; it is not used as if nothing were missing", i);
+    logging::Error("log {} is damaged; it is not used as if nothing were missing", i);
     return false;
   }
   for (const auto& [partition, reason] : FindLost(**log, recovered_[i], replicas)) {

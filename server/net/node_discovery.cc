@@ -1,9 +1,8 @@
 // Node: whom to dial, by the strategy that `discovery` chooses.
-#include <spdlog/spdlog.h>
-
 #include "discovery/dns_strategy.h"
 #include "discovery/pod_name.h"
 #include "discovery/static_seeds.h"
+#include "server/logging/logging.h"
 #include "server/net/node.h"
 
 namespace server {
@@ -23,8 +22,8 @@ bool Node::MakeDiscovery() {
                                                 .domain = settings_->discovery_dns_domain});
     options.fallback_port = static_cast<uint16_t>(settings_->cluster_port);
     options.seed = random_seed_;
-    spdlog::info("discovery by DNS service={} hostname={}", options.service,
-                 settings_->cluster_announce_hostname);
+    logging::Info("discovery by DNS service={} hostname={}", options.service,
+                  settings_->cluster_announce_hostname);
     discovery_ = std::make_unique<discovery::DnsStrategy>(options, shards_[0]->resolver());
     return true;
   }
@@ -32,7 +31,7 @@ bool Node::MakeDiscovery() {
   for (const std::string& seed : settings_->seeds) listed += (listed.empty() ? "" : ",") + seed;
   auto endpoints = discovery::ParseSeeds(listed);
   if (!endpoints) {
-    spdlog::error("seeds: {}", endpoints.error().what);
+    logging::Error("seeds: {}", endpoints.error().what);
     return false;
   }
   discovery_ = std::make_unique<discovery::FixedStrategy>(*std::move(endpoints));
@@ -42,8 +41,8 @@ bool Node::MakeDiscovery() {
 void Node::Discover() {
   discovery_->Tick(now_ms_, /*hurry=*/!formed_);
   while (const auto notice = discovery_->TakeNotice()) {
-    spdlog::log(notice->warning ? spdlog::level::warn : spdlog::level::info, "discovery: {}",
-                notice->text);
+    logging::Write(notice->warning ? logging::Level::kWarn : logging::Level::kInfo, "discovery: {}",
+                   notice->text);
   }
   if (discovery_->endpoints() == endpoints_) return;
   endpoints_ = discovery_->endpoints();
@@ -108,8 +107,8 @@ void Node::OnForeigner(const Announcement& announcement, const std::string& host
     if (foreigners_.size() == kForeignersMax || !foreigners_.insert(announcement.node).second) {
       return;
     }
-    spdlog::warn("node {} at {} belongs to another cluster, {}, and is refused; who has named it?",
-                 announcement.node, host, announcement.cluster);
+    logging::Warn("node {} at {} belongs to another cluster, {}, and is refused; who has named it?",
+                  announcement.node, host, announcement.cluster);
   });
 }
 

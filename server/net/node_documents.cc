@@ -1,9 +1,8 @@
 // The documents that all nodes have: who hears of them here. What needs to make something of them
 // listens in StartDocuments.
-#include <spdlog/spdlog.h>
-
 #include "raft/frame.h"
 #include "server/commands/functions.h"
+#include "server/logging/logging.h"
 #include "server/net/node.h"
 #include "server/net/node_users.h"
 #include "server/net/shared_passwords.h"
@@ -27,7 +26,7 @@ bool Node::StartUsers() {
   }
   users_ = std::make_unique<NodeUsers>(std::move(events));
   const std::string error = users_->Start(*settings_);
-  if (!error.empty()) spdlog::error("access control lists: {}", error);
+  if (!error.empty()) logging::Error("access control lists: {}", error);
   return error.empty();
 }
 
@@ -129,7 +128,7 @@ void Node::SaveDocuments(const std::string& copy) {
     return disk_->Rename(path + ".tmp", path);
   };
   if (const storage::Status status = save(); !status) {
-    spdlog::warn("no copy of the documents is kept here: {}", status.error().what);
+    logging::Warn("no copy of the documents is kept here: {}", status.error().what);
   }
 }
 

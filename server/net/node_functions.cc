@@ -1,10 +1,9 @@
 // Libraries of functions: of the documents that hold their code, what all threads run.
-#include <spdlog/spdlog.h>
-
 #include <memory>
 #include <utility>
 
 #include "server/commands/functions.h"
+#include "server/logging/logging.h"
 #include "server/net/node.h"
 #include "server/scripting/engine.h"
 
@@ -26,7 +25,7 @@ void Node::OnFunctions(const DocumentsPtr& all) {
     if (library) {
       functions->libraries.emplace(name, std::move(*library));
     } else {
-      spdlog::error("the functions of library {} cannot be used here: {}", name, library.error());
+      logging::Error("the functions of library {} cannot be used here: {}", name, library.error());
     }
   }
   functions_.Set(std::move(functions));

@@ -1,8 +1,7 @@
 // Which peers are alive, as this node hears them: the failure detectors, and who acts on them.
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 
+#include "server/logging/logging.h"
 #include "server/net/node.h"
 
 namespace server {
@@ -11,14 +10,14 @@ void Node::StartWatch() {
   move_bandwidth_.set_bytes_per_second(static_cast<uint64_t>(settings_->rebalance_bandwidth));
   PeerWatch::Events events;
   events.suspected = [this](raft::NodeId node) {
-    spdlog::warn("node {} is suspected: it is silent", NameOf(*shards_[0]->topology(), node));
+    logging::Warn("node {} is suspected: it is silent", NameOf(*shards_[0]->topology(), node));
     OnAllShards([node](Shard& shard) {
       shard.peers().OnSuspected(node);
       shard.Suspect(node);
     });
   };
   events.trusted = [this](raft::NodeId node) {
-    spdlog::info("node {} is heard again", NameOf(*shards_[0]->topology(), node));
+    logging::Info("node {} is heard again", NameOf(*shards_[0]->topology(), node));
     OnAllShards([node](Shard& shard) { shard.peers().OnTrusted(node); });
   };
   watch_ = std::make_unique<PeerWatch>(PeerWatch::OptionsOf(*settings_), std::move(events));
@@ -27,8 +26,8 @@ void Node::StartWatch() {
 void Node::WatchPeers() {
   pulses_.ForEachBeat([this](raft::NodeId node, uint64_t at_ms) {
     if (node == self()) return;  // The seeds name this node as well, and it dials itself.
-    if (spdlog::should_log(spdlog::level::debug)) {
-      spdlog::debug("node {} is heard at_ms={}", NameOf(*shards_[0]->topology(), node), at_ms);
+    if (logging::IsEnabled(logging::Level::kDebug)) {
+      logging::Debug("node {} is heard at_ms={}", NameOf(*shards_[0]->topology(), node), at_ms);
     }
     watch_->OnHeard(node, at_ms);
   });

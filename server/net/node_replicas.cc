@@ -1,8 +1,7 @@
 // The replicas of this node: what the keeper decides of them is carried out on their shards.
-#include <spdlog/spdlog.h>
-
 #include <utility>
 
+#include "server/logging/logging.h"
 #include "server/net/node.h"
 
 namespace server {
@@ -16,7 +15,7 @@ using Record = ReplicaKeeper::Record;
 
 bool Node::SaveMeta(const storage::NodeMeta& meta) {
   const storage::Status status = data_directory_->Save(meta);
-  if (!status) spdlog::error("{}", status.error().what);
+  if (!status) logging::Error("{}", status.error().what);
   return status.has_value();
 }
 
@@ -57,7 +56,7 @@ bool Node::MakeKeeper() {
   if (!data_directory_->meta().may_have_lost) return true;
   if (!SaveReplicas(keeper_->records())) return false;
   const storage::Status status = data_directory_->MarkComplete();
-  if (!status) spdlog::error("{}", status.error().what);
+  if (!status) logging::Error("{}", status.error().what);
   return status.has_value();
 }
 

@@ -1,10 +1,9 @@
 // Shutting down in order: a checkpoint if it is asked for, leaderships handed over, logs synced,
 // replies sent.
-#include <spdlog/spdlog.h>
-
 #include <csignal>
 #include <utility>
 
+#include "server/logging/logging.h"
 #include "server/net/http_server.h"
 #include "server/net/node.h"
 #include "server/net/service_manager.h"
@@ -26,11 +25,11 @@ constexpr uint64_t kBusyClientsMs = 1000;
 }  // namespace
 
 void Node::OnSignal(int signal) {
-  spdlog::info("received {}, shutting down", signal == SIGTERM ? "SIGTERM" : "SIGINT");
+  logging::Info("received {}, shutting down", signal == SIGTERM ? "SIGTERM" : "SIGINT");
   if (stage_ != Stage::kServing) {
     // As Redis: who presses Ctrl-C twice insists. Service managers may send SIGTERM twice.
     if (signal != SIGINT) return;
-    spdlog::warn("not waiting for the rest");
+    logging::Warn("not waiting for the rest");
     exit_code_ = 1;
     return Finish();
   }
@@ -52,7 +51,7 @@ void Node::RequestShutdown(Shard& asker, bool save, std::function<void(std::stri
       OnShard(asker, [done, error](Shard&) { done(error); });
     });
     if (stage_ != Stage::kServing) return;
-    spdlog::info("a client has sent SHUTDOWN, shutting down");
+    logging::Info("a client has sent SHUTDOWN, shutting down");
     BeginShutdown(save);
   });
 }
@@ -71,7 +70,7 @@ void Node::SaveLast() {
     saving_last_ = false;
     if (error.empty()) return HandOver();
     if (error == kCheckpointUnderWay) return;
-    spdlog::error("not shutting down: the checkpoint failed: {}", error);
+    logging::Error("not shutting down: the checkpoint failed: {}", error);
     stage_ = Stage::kServing;
     TellShutdownAskers(error);
   });
@@ -165,7 +164,7 @@ void Node::Finish() {
 
 void Node::OnFatal(const std::string& what) {
   OnShard(*shards_[0], [this, what](Shard&) {
-    spdlog::error("stopping: {}", what);
+    logging::Error("stopping: {}", what);
     exit_code_ = 1;
     Finish();
   });

@@ -1,10 +1,9 @@
 // Certificates: read at the start, and again when they are exchanged on the disk or by CONFIG SET.
 // What is wrong with them and those of other nodes.
-#include <spdlog/spdlog.h>
-
 #include <ctime>
 
 #include "discovery/static_seeds.h"
+#include "server/logging/logging.h"
 #include "server/net/node.h"
 #include "server/net/tls_context.h"
 
@@ -27,8 +26,8 @@ bool Node::LoadTls(std::string& error) {
   tls_fingerprint_ = std::move(fingerprint);
   certificate_expires_s_ = loaded->expires_s();
   if (loaded->expires_s() < std::time(nullptr) + kWarnBeforeS) {
-    spdlog::warn("a TLS certificate of this node ends in {} hours",
-                 (loaded->expires_s() - std::time(nullptr)) / 3600);
+    logging::Warn("a TLS certificate of this node ends in {} hours",
+                  (loaded->expires_s() - std::time(nullptr)) / 3600);
   }
   OnAllShards([loaded](Shard& shard) { shard.SetTls(loaded); });
   return true;
@@ -41,11 +40,11 @@ void Node::WatchCertificates() {
   if (fingerprint == tls_fingerprint_) return;
   std::string error;
   if (LoadTls(error)) {
-    spdlog::info("TLS certificates were exchanged");
+    logging::Info("TLS certificates were exchanged");
   } else {
     // Said once for each state of the files: half of them may have been written yet.
     tls_fingerprint_ = std::move(fingerprint);
-    spdlog::warn("TLS goes on with the certificates that it has: {}", error);
+    logging::Warn("TLS goes on with the certificates that it has: {}", error);
   }
 }
 
@@ -59,7 +58,7 @@ void Node::OnCallerFailed(const std::string& caller, const std::string& why) {
 
 void Node::Complain(Complaints& complaints, const std::string& text) {
   OnShard(*shards_[0], [this, &complaints, text](Shard&) {
-    if (complaints.IsNews(text, now_ms_)) spdlog::warn("tls-cluster: {}", text);
+    if (complaints.IsNews(text, now_ms_)) logging::Warn("tls-cluster: {}", text);
   });
 }
 

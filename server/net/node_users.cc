@@ -1,7 +1,6 @@
 #include "server/net/node_users.h"
 
 #include <fcntl.h>
-#include <spdlog/spdlog.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -12,6 +11,7 @@
 #include "server/acl/sha256.h"
 #include "server/commands/access.h"
 #include "server/config/text_file.h"
+#include "server/logging/logging.h"
 #include "server/net/shared_passwords.h"
 
 namespace server {
@@ -36,7 +36,7 @@ acl::User UserOf(const std::string& name, std::string_view rules, const acl::Use
   acl::User user(name, among.commands(), /*all_channels=*/false);
   for (const std::string& rule : acl::JoinSelectors(Words(rules)).rules) {
     const std::string_view why = user.Apply(rule);
-    if (!why.empty()) spdlog::warn("user {}: rule '{}' is left out: {}", name, rule, why);
+    if (!why.empty()) logging::Warn("user {}: rule '{}' is left out: {}", name, rule, why);
   }
   return user;
 }
@@ -95,7 +95,7 @@ std::string NodeUsers::Start(const Settings& settings) {
   }
   for (const auto& [name, user] : users.all()) {
     if (!user->enabled())
-      spdlog::info("user '{}' is disabled: there is no 'on' in its rules", name);
+      logging::Info("user '{}' is disabled: there is no 'on' in its rules", name);
   }
   own_ = all_ = std::make_shared<const acl::Users>(std::move(users));
   return {};
@@ -124,7 +124,7 @@ void NodeUsers::OnSettings(const Settings& before, const Settings& now) {
         return std::string();
       },
       [](const std::string& error) {
-        if (!error.empty()) spdlog::warn("requirepass is not the default user's: {}", error);
+        if (!error.empty()) logging::Warn("requirepass is not the default user's: {}", error);
       });
 }
 
@@ -206,7 +206,7 @@ void NodeUsers::SharePassword(const std::string& node,
       },
       [this](const std::string& error) {
         sharing_ = false;
-        if (!error.empty()) spdlog::debug("other nodes do not know the password yet: {}", error);
+        if (!error.empty()) logging::Debug("other nodes do not know the password yet: {}", error);
       });
 }
 
@@ -264,7 +264,7 @@ void NodeUsers::Load(UsersApi::Answer answer) {
 
 std::string NodeUsers::Save() const {
   if (ReplaceFile(file_, acl::WriteUsers(*all_))) return {};
-  spdlog::warn("the ACL file {} cannot be written: {}", file_, std::strerror(errno));
+  logging::Warn("the ACL file {} cannot be written: {}", file_, std::strerror(errno));
   return "ERR There was an error trying to save the ACLs. Please check the server logs for more "
          "information";
 }

@@ -26,11 +26,6 @@ constexpr uint64_t kConnectMs = 250;
 constexpr uint64_t kPatientDial = 4;
 constexpr uint64_t kDialStepMaxMs = 60;  // A little more than between two ticks.
 
-bool ReadAddress(const std::string& text, uint16_t port, sockaddr_storage& address) {
-  return uv_ip4_addr(text.c_str(), port, reinterpret_cast<sockaddr_in*>(&address)) == 0 ||
-         uv_ip6_addr(text.c_str(), port, reinterpret_cast<sockaddr_in6*>(&address)) == 0;
-}
-
 int FileOf(const Socket& socket) {
   int file = -1;
   (void)uv_fileno(reinterpret_cast<const uv_handle_t*>(socket.stream()), &file);
@@ -48,6 +43,11 @@ std::string HostText(const sockaddr* address) {
               sizeof text);
   }
   return text;
+}
+
+bool ReadAddress(const std::string& text, uint16_t port, sockaddr_storage& address) {
+  return uv_ip4_addr(text.c_str(), port, reinterpret_cast<sockaddr_in*>(&address)) == 0 ||
+         uv_ip6_addr(text.c_str(), port, reinterpret_cast<sockaddr_in6*>(&address)) == 0;
 }
 
 bool IsAddress(const std::string& text) {

@@ -25,6 +25,9 @@ namespace server {
 // The address without the port, as text.
 std::string HostText(const sockaddr* address);
 
+// False if the text is no IPv4 or IPv6 address.
+bool ReadAddress(const std::string& text, uint16_t port, sockaddr_storage& address);
+
 bool IsAddress(const std::string& text);  // And not a name.
 
 class PeerLink final : public Socket::User {

@@ -1,6 +1,5 @@
 #include "server/net/peers.h"
 
-#include <spdlog/spdlog.h>
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -8,6 +7,7 @@
 
 #include "raft/codec.h"
 #include "server/control/text_lines.h"
+#include "server/logging/logging.h"
 #include "server/net/inbound_patience.h"
 #include "server/net/node.h"
 #include "server/net/shard.h"
@@ -234,7 +234,7 @@ bool Peers::Start(const std::vector<std::string>& hosts, int bus_port) {
                      accept, listeners_, error) &&
       !listeners_.empty();
   for (const auto& listener : listeners_) listens = listens && listener->Listen(kBacklog, error);
-  if (!listens) spdlog::error("cannot listen for peers: {}", error);
+  if (!listens) logging::Error("cannot listen for peers: {}", error);
   return listens;
 }
 

@@ -1,8 +1,7 @@
 // Peers: what nodes say of themselves, and whom this one listens to.
-#include <spdlog/spdlog.h>
-
 #include "server/control/registry.h"
 #include "server/control/text_lines.h"
+#include "server/logging/logging.h"
 #include "server/net/node.h"
 #include "server/net/peers.h"
 #include "server/net/shard.h"
@@ -11,13 +10,13 @@ namespace server {
 
 bool Peers::Acceptable(const Announcement& announcement, const std::string& host) const {
   if (!CanSpeakWith(announcement)) {
-    spdlog::warn("node {} is refused: it speaks peer protocols {} to {}, this node {} to {}",
-                 announcement.node, announcement.protocol_min, announcement.protocol,
-                 kPeerProtocolMin, kPeerProtocol);
+    logging::Warn("node {} is refused: it speaks peer protocols {} to {}, this node {} to {}",
+                  announcement.node, announcement.protocol_min, announcement.protocol,
+                  kPeerProtocolMin, kPeerProtocol);
     return false;
   }
   if (announcement.features < feature_level_) {
-    spdlog::warn(
+    logging::Warn(
         "node {} is refused: it has features of level {}, and the cluster uses level {}: "
         "it runs an older version than all members have run",
         announcement.node, announcement.features, feature_level_);
@@ -67,11 +66,11 @@ void Peers::HearElectionTimeout(const std::string& name, uint64_t timeout_ms) {
   shard_.SetLive();
   const uint64_t own_ms = election_timeouts_.own_ms();
   if (shard_.index() != 0 || timeout_ms == own_ms) return;
-  spdlog::warn("node {} has election-timeout-ms {}, this node {}: they should be equal; {}", name,
-               timeout_ms, own_ms,
-               timeout_ms < own_ms
-                   ? "meanwhile reads are confirmed by a round of heartbeats, not by a lease"
-                   : "reads of that node's leaders are confirmed by a round of heartbeats");
+  logging::Warn("node {} has election-timeout-ms {}, this node {}: they should be equal; {}", name,
+                timeout_ms, own_ms,
+                timeout_ms < own_ms
+                    ? "meanwhile reads are confirmed by a round of heartbeats, not by a lease"
+                    : "reads of that node's leaders are confirmed by a round of heartbeats");
 }
 
 // What a leader promised before the pause is over by the end of an election timeout.

@@ -5,11 +5,12 @@
 #else
 #include <malloc.h>
 #endif
-#include <spdlog/spdlog.h>
 #include <unistd.h>
 
 #include <cstring>
 #include <fstream>
+
+#include "server/logging/logging.h"
 
 namespace server {
 
@@ -53,7 +54,7 @@ void PurgeInBackground() {
   bool on = true;
   if (const int error = mallctl("background_thread", nullptr, nullptr, &on, sizeof on);
       error != 0) {
-    spdlog::warn("freed memory returns to the system late: {}", std::strerror(error));
+    logging::Warn("freed memory returns to the system late: {}", std::strerror(error));
   }
 }
 

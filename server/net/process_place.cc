@@ -1,7 +1,6 @@
 #include "server/net/process_place.h"
 
 #include <sched.h>
-#include <spdlog/spdlog.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -9,6 +8,7 @@
 #include <fstream>
 
 #include "server/config/cpu_list.h"
+#include "server/logging/logging.h"
 
 namespace server {
 
@@ -29,7 +29,7 @@ bool OomScore::Apply(const Settings& settings) {
   std::ofstream file(kFile);
   file << std::clamp(score, -kMax, kMax) << std::flush;
   if (!file) {
-    spdlog::warn("cannot set {} to {}: {}", kFile, score, std::strerror(errno));
+    logging::Warn("cannot set {} to {}: {}", kFile, score, std::strerror(errno));
     return false;
   }
   if (settings.oom_score_adj == OomScoreAdj::kNo) before_.reset();
@@ -42,7 +42,7 @@ void PinThread(pthread_t thread, const std::string& cpus) {
   CPU_ZERO(&set);
   for (const int cpu : ParseCpuList(cpus).value_or(std::vector<int>())) CPU_SET(cpu, &set);
   const int error = pthread_setaffinity_np(thread, sizeof set, &set);
-  if (error != 0) spdlog::warn("cannot run on processors {}: {}", cpus, std::strerror(error));
+  if (error != 0) logging::Warn("cannot run on processors {}: {}", cpus, std::strerror(error));
 }
 
 }  // namespace server

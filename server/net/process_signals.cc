@@ -1,6 +1,5 @@
 #include "server/net/process_signals.h"
 
-#include <spdlog/spdlog.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -9,6 +8,8 @@
 #include <cstdlib>
 #include <cstring>
 #include <fstream>
+
+#include "server/logging/logging.h"
 
 namespace server {
 namespace {
@@ -47,8 +48,8 @@ void WritePidFile(const std::string& path) {
   file << getpid() << "\n";
   file.close();
   if (!file || path.size() >= sizeof pid_file) {
-    spdlog::warn("cannot write the pid file {}: {}", path,
-                 std::strerror(file ? ENAMETOOLONG : errno));
+    logging::Warn("cannot write the pid file {}: {}", path,
+                  std::strerror(file ? ENAMETOOLONG : errno));
     return;
   }
   std::memcpy(pid_file, path.c_str(), path.size() + 1);

@@ -1,11 +1,10 @@
 #include "server/net/script_host.h"
 
-#include <spdlog/spdlog.h>
-
 #include <array>
 
 #include "server/commands/observing/ticks.h"
 #include "server/commands/session/session_call.h"
+#include "server/logging/logging.h"
 #include "server/net/node.h"
 #include "server/net/shard.h"
 
@@ -53,9 +52,9 @@ bool ScriptHost::OnGoesOn(const scripting::Run& run) {
   }
   if (threshold_ms != 0 && now_ms >= serve_at_ms_) {
     if (!shard_.busy_with()) {
-      spdlog::warn("slow script: still running after {} ms; {} ends it: {}", now_ms - began_ms_,
-                   run.kind == scripting::Kind::kScript ? "SCRIPT KILL" : "FUNCTION KILL",
-                   run.name);
+      logging::Warn("slow script: still running after {} ms; {} ends it: {}", now_ms - began_ms_,
+                    run.kind == scripting::Kind::kScript ? "SCRIPT KILL" : "FUNCTION KILL",
+                    run.name);
     }
     shard_.ServeWhileBusy(run.kind);
     serve_at_ms_ = now_ms + kServiceMs;
@@ -75,9 +74,9 @@ void ScriptHost::OnDenied(acl::Denial denial) {
 }
 
 void ScriptHost::Log(scripting::LogLevel level, std::string_view text) {
-  static constexpr std::array kLevels = {spdlog::level::debug, spdlog::level::debug,
-                                         spdlog::level::info, spdlog::level::warn};
-  spdlog::log(kLevels[static_cast<size_t>(level)], "script: {}", text);
+  static constexpr std::array kLevels = {logging::Level::kDebug, logging::Level::kDebug,
+                                         logging::Level::kInfo, logging::Level::kWarn};
+  logging::Write(kLevels[static_cast<size_t>(level)], "script: {}", text);
 }
 
 }  // namespace server

@@ -1,6 +1,5 @@
 #include "server/net/service_manager.h"
 
-#include <spdlog/spdlog.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -9,6 +8,8 @@
 #include <cstddef>
 #include <cstdlib>
 #include <cstring>
+
+#include "server/logging/logging.h"
 
 namespace server {
 namespace {
@@ -46,11 +47,11 @@ bool IsSupervised(const Settings& settings) {
 void TellServiceManager(const Settings& settings, std::string_view state) {
   const char* const path = std::getenv(kSocketVariable);
   if (path == nullptr && settings.supervised == Supervised::kSystemd) {
-    spdlog::warn("'supervised systemd', but systemd does not listen: {} is not set",
-                 kSocketVariable);
+    logging::Warn("'supervised systemd', but systemd does not listen: {} is not set",
+                  kSocketVariable);
   }
   if (!IsSupervised(settings)) return;
-  if (!Send(path, state)) spdlog::warn("cannot tell systemd {}: {}", state, std::strerror(errno));
+  if (!Send(path, state)) logging::Warn("cannot tell systemd {}: {}", state, std::strerror(errno));
 }
 
 }  // namespace server

@@ -1,7 +1,5 @@
 #include "server/net/shard.h"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <cassert>
 #include <chrono>
@@ -11,6 +9,7 @@
 
 #include "server/commands/session/session_replies.h"
 #include "server/control/replica_id.h"
+#include "server/logging/logging.h"
 #include "server/net/node.h"
 #include "server/net/random.h"
 #include "server/net/script_host.h"
@@ -287,16 +286,16 @@ void Shard::OnRoleChanged(PartitionHost& host) {
   if (serves && host.settled_revision() != 0) OnSettled(host);
   host.served_mark = serves;
   if (serves) stats_.elections_won.Add();
-  spdlog::info("partition {} {} term={} log={}/{}", host.id(),
-               serves ? "became leader" : "ceased to lead", core.term(), core.last().term,
-               core.last().index);
+  logging::Info("partition {} {} term={} log={}/{}", host.id(),
+                serves ? "became leader" : "ceased to lead", core.term(), core.last().term,
+                core.last().index);
 }
 
 void Shard::Report(PartitionHost& host, bool error, const std::string& event) {
   if (error) {
-    spdlog::error("partition {} {}", host.id(), event);
+    logging::Error("partition {} {}", host.id(), event);
   } else {
-    spdlog::info("partition {} {}", host.id(), event);
+    logging::Info("partition {} {}", host.id(), event);
   }
 }
 

@@ -1,10 +1,9 @@
 // Checkpoints of a shard's partitions: paced between commands, one after another when asked for
 // all.
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <utility>
 
+#include "server/logging/logging.h"
 #include "server/net/shard.h"
 
 namespace server {
@@ -70,16 +69,16 @@ void Shard::OnCheckpointEnded(PartitionHost& host, const Checkpointer::Result& r
     case Checkpointer::Outcome::kDone:
       stats_.checkpoints.Add();
       history_.log_bytes_before = LogBytes(log_.get(), in_log_);
-      spdlog::info("partition {} checkpoint done log={}/{} keys={} bytes={} ms={}", host.id(),
-                   result.last.term, result.last.index, result.keys, result.bytes,
-                   result.duration_ms);
+      logging::Info("partition {} checkpoint done log={}/{} keys={} bytes={} ms={}", host.id(),
+                    result.last.term, result.last.index, result.keys, result.bytes,
+                    result.duration_ms);
       break;
     case Checkpointer::Outcome::kFailed:
       stats_.checkpoint_failures.Add();
-      spdlog::error("partition {} checkpoint failed: {}", host.id(), result.error);
+      logging::Error("partition {} checkpoint failed: {}", host.id(), result.error);
       break;
     case Checkpointer::Outcome::kAborted:
-      spdlog::info("partition {} checkpoint given up: {}", host.id(), result.error);
+      logging::Info("partition {} checkpoint given up: {}", host.id(), result.error);
       break;
   }
   RefuseWrites();

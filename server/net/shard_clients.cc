@@ -1,6 +1,5 @@
 // The connections of a shard, and what their session commands ask of the node.
 #include <arpa/inet.h>
-#include <spdlog/spdlog.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 
@@ -8,6 +7,7 @@
 
 #include "server/commands/access.h"
 #include "server/config/notify_events.h"
+#include "server/logging/logging.h"
 #include "server/net/keep_alive.h"
 #include "server/net/node.h"
 #include "server/net/shard.h"
@@ -50,7 +50,7 @@ bool Shard::BindPort(int64_t port, Way way) {
       {.number = static_cast<int>(port), .first = index_ == 0, .mark = settings_->socket_mark_id},
       [this, way](Handle<uv_stream_t> stream) { Accept(std::move(stream), way); }, listeners_,
       error);
-  if (!bound) spdlog::error("cannot listen on {}", error);
+  if (!bound) logging::Error("cannot listen on {}", error);
   return bound;
 }
 
@@ -63,7 +63,7 @@ bool Shard::BindClients() {
       &loop_, settings_->unixsocket, static_cast<int>(settings_->unixsocketperm),
       [this](Handle<uv_stream_t> stream) { Accept(std::move(stream), Way::kUnix); }, error);
   if (!listener) {
-    spdlog::error("cannot listen on {}: {}", settings_->unixsocket, error);
+    logging::Error("cannot listen on {}: {}", settings_->unixsocket, error);
     return false;
   }
   listeners_.push_back(std::move(listener));
@@ -74,7 +74,7 @@ bool Shard::ListenForClients() {
   std::string error;
   for (const auto& listener : listeners_) {
     if (listener->Listen(static_cast<int>(settings_->tcp_backlog), error)) continue;
-    spdlog::error("cannot listen for clients: {}", error);
+    logging::Error("cannot listen for clients: {}", error);
     return false;
   }
   return true;

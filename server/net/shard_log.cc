@@ -1,10 +1,9 @@
 // A shard's log, and what follows when it fails: its partitions are given up and restored by their
 // peers, into a log that is begun anew. Other shards' partitions serve on.
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <utility>
 
+#include "server/logging/logging.h"
 #include "server/net/node.h"
 #include "server/net/shard.h"
 
@@ -91,12 +90,13 @@ void Shard::OnLogFailed(const std::string& what) {
     return host->alone() || (host->partition().started() && host->IsOnlyVoter());
   });
   if (alone || !node_.formed()) {
-    spdlog::error("log of shard {} failed: {}; this node acknowledges nothing any more and stops",
-                  index_, what);
+    logging::Error("log of shard {} failed: {}; this node acknowledges nothing any more and stops",
+                   index_, what);
     return node_.OnFatal("the log cannot be written: " + what);
   }
-  spdlog::error("log of shard {} failed: {}; its partitions are given up, their peers restore them",
-                index_, what);
+  logging::Error(
+      "log of shard {} failed: {}; its partitions are given up, their peers restore them", index_,
+      what);
   node_.MarkLog(static_cast<uint32_t>(index_), /*failed=*/true);
   log_recovery_ = std::make_unique<LogRecovery>();
   for (const auto& host : hosts_) {
@@ -118,8 +118,8 @@ void Shard::StartWipe(Wipe wipe) {
         },
         [wipe, error] {
           if (!error->empty()) {
-            spdlog::error("partition {}: its checkpoint cannot be removed: {}", wipe.partition,
-                          *error);
+            logging::Error("partition {}: its checkpoint cannot be removed: {}", wipe.partition,
+                           *error);
           }
           wipe.done(error->empty());
         });
@@ -171,13 +171,13 @@ void Shard::ReopenLog() {
 
 void Shard::LogReopened(std::unique_ptr<storage::SharedLog> log, const std::string& error) {
   if (log == nullptr) {
-    spdlog::error("log of shard {} cannot be begun anew: {}", index_, error);
+    logging::Error("log of shard {} cannot be begun anew: {}", index_, error);
     log_recovery_->reopening = false;
     log_recovery_->next_try_ms = time_.monotonic_ms + kReopenEveryMs;
     return;
   }
-  spdlog::warn("log of shard {} begins anew; what it held is in {}{}", index_,
-               log_options_.log.directory, kAside);
+  logging::Warn("log of shard {} begins anew; what it held is in {}{}", index_,
+                log_options_.log.directory, kAside);
   // Before any replica is known to live in it.
   node_.MarkLog(static_cast<uint32_t>(index_), /*failed=*/false);
   const auto recovery = std::exchange(log_recovery_, nullptr);

@@ -1,12 +1,11 @@
 // What clients hear besides replies: messages of channels, keyspace notifications, and that copies
 // of keys are out of date.
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <map>
 
 #include "raft/bytes.h"
 #include "server/config/notify_events.h"
+#include "server/logging/logging.h"
 #include "server/net/node.h"
 #include "server/net/shard.h"
 #include "server/partition/errors.h"
@@ -38,7 +37,7 @@ int64_t Shard::Publish(ChannelKind kind, std::string_view channel, std::string_v
   if (topology_->cluster_enabled) {
     const std::string frame = FrameOf(kind, channel, message);
     const bool fits = frame.size() <= kPeerPayloadBytesMax;
-    if (!fits) spdlog::warn("a message of {} bytes reaches no other node", frame.size());
+    if (!fits) logging::Warn("a message of {} bytes reaches no other node", frame.size());
     for (const ClusterNode& node : topology_->nodes) {
       if (fits && node.id != topology_->self) peers_->Send(node.id, PeerFrame::kPublish, frame);
     }

@@ -1,7 +1,5 @@
 // Partitions that come to a shard and leave it while it runs, and commands for those that are not
 // here.
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <cassert>
 #include <tuple>
@@ -9,6 +7,7 @@
 
 #include "server/commands/session/session_replies.h"
 #include "server/control/replica_id.h"
+#include "server/logging/logging.h"
 #include "server/net/node.h"
 #include "server/net/shard.h"
 #include "server/partition/errors.h"
@@ -129,7 +128,7 @@ void Shard::RemovePartition(uint32_t partition) {
     // The round waits for one at a time.
     if (index == checkpoint_round_->next) NextCheckpoint();
   }
-  spdlog::info("partition {} closed", partition);
+  logging::Info("partition {} closed", partition);
   for (Deferred& command : waiting) AskElsewhere(partition, std::move(command));
 }
 

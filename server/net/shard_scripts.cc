@@ -1,10 +1,9 @@
 // Scripts on a shard, and its clients while one of them takes long.
-#include <spdlog/spdlog.h>
-
 #include <cstdlib>
 #include <tuple>
 #include <utility>
 
+#include "server/logging/logging.h"
 #include "server/net/connection.h"
 #include "server/net/listener.h"
 #include "server/net/node.h"
@@ -64,8 +63,8 @@ std::optional<scripting::Kind> Shard::NodeBusyWith() const {
 // A thread that is busy takes part in no orderly shutdown. What its script has changed is in no log
 // yet; all that was acknowledged is written.
 void Shard::EndNow() {
-  spdlog::warn("ends at once: a script is still running, and SHUTDOWN NOSAVE was asked for");
-  spdlog::shutdown();
+  logging::Warn("ends at once: a script is still running, and SHUTDOWN NOSAVE was asked for");
+  logging::Flush();
   std::_Exit(0);
 }
 

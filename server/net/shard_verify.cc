@@ -1,10 +1,9 @@
 // Comparing replicas: passes that CLUSTER VERIFY asks for, those of verify-interval, and this
 // shard's share of the walks, paced between commands.
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 
 #include "server/control/replica_id.h"
+#include "server/logging/logging.h"
 #include "server/net/node.h"
 #include "server/net/random.h"
 #include "server/net/shard.h"
@@ -70,7 +69,7 @@ void Shard::StartPass(PartitionHost& host, int tries,
 
 void Shard::OnPassEnded(PartitionHost& host, const Verifier::Outcome& outcome) {
   if (!outcome.error.empty()) {
-    spdlog::info("partition {} was not verified: {}", host.id(), outcome.error);
+    logging::Info("partition {} was not verified: {}", host.id(), outcome.error);
     return;
   }
   stats_.verify_passes.Add();
@@ -80,18 +79,18 @@ void Shard::OnPassEnded(PartitionHost& host, const Verifier::Outcome& outcome) {
     const std::string name = NameOf(*topology_, NodeOf(replica.node));
     if (replica.state == Verifier::Replica::State::kSilent) {
       stats_.verify_silent.Add();
-      spdlog::warn("partition {} verified without replica={}: it gave no answer log={}/{}",
-                   host.id(), name, outcome.at.term, outcome.at.index);
+      logging::Warn("partition {} verified without replica={}: it gave no answer log={}/{}",
+                    host.id(), name, outcome.at.term, outcome.at.index);
     } else if (replica.state == Verifier::Replica::State::kDiffers) {
-      spdlog::error("partition {} replica={} differs from leader={} log={}/{} ranges={} slots={}",
-                    host.id(), name, NameOf(*topology_, topology_->self), outcome.at.term,
-                    outcome.at.index, replica.differing.size(),
-                    SlotsOf(outcome.marker, replica.differing));
+      logging::Error("partition {} replica={} differs from leader={} log={}/{} ranges={} slots={}",
+                     host.id(), name, NameOf(*topology_, topology_->self), outcome.at.term,
+                     outcome.at.index, replica.differing.size(),
+                     SlotsOf(outcome.marker, replica.differing));
     }
   }
-  spdlog::info("partition {} verified log={}/{} keys={} ranges={} mismatches={} ms={}", host.id(),
-               outcome.at.term, outcome.at.index, outcome.keys, outcome.ranges_checked(),
-               outcome.mismatches(), outcome.duration_ms);
+  logging::Info("partition {} verified log={}/{} keys={} ranges={} mismatches={} ms={}", host.id(),
+                outcome.at.term, outcome.at.index, outcome.keys, outcome.ranges_checked(),
+                outcome.mismatches(), outcome.duration_ms);
 }
 
 // One partition at a time, each once in verify-interval while it is led here; the first passes are

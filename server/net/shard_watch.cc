@@ -1,11 +1,10 @@
 // What a shard looks after as time passes: a full log, coverage, loading, counters, dead
 // keys.
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <filesystem>
 #include <utility>
 
+#include "server/logging/logging.h"
 #include "server/net/node.h"
 #include "server/net/shard.h"
 
@@ -51,11 +50,11 @@ bool Shard::DiskIsShort() const {
 void Shard::OnLogFull(bool full) {
   log_is_full_ = full;
   if (full) {
-    spdlog::error(
+    logging::Error(
         "log of shard {}: no space for its next segment; writes are refused until there is",
         index_);
   } else {
-    spdlog::info("log of shard {}: there is space again; writes go on", index_);
+    logging::Info("log of shard {}: there is space again; writes go on", index_);
   }
   RefuseWrites();
 }
@@ -79,7 +78,7 @@ void Shard::WatchCoverage() {
     down = down || (since != 0 && time_.monotonic_ms - since > patience_ms);
   }
   if (down != cluster_is_down_ && index_ == 0) {
-    spdlog::warn("the cluster is {}", down ? "down: a partition has no leader" : "up again");
+    logging::Warn("the cluster is {}", down ? "down: a partition has no leader" : "up again");
   }
   cluster_is_down_ = down;
 }
@@ -91,10 +90,10 @@ void Shard::ShowLoading() {
     if (host->ready_mark || time_.monotonic_ms - host->load_began_ms <= 1000) continue;
     loading_shown_ms_ = time_.monotonic_ms;
     if (host->partition().started()) {
-      spdlog::info("partition {} replays its log", host->id());
+      logging::Info("partition {} replays its log", host->id());
     } else {
-      spdlog::info("partition {} loads its checkpoint keys={}/{}", host->id(), host->loaded_keys(),
-                   host->keys_to_load());
+      logging::Info("partition {} loads its checkpoint keys={}/{}", host->id(), host->loaded_keys(),
+                    host->keys_to_load());
     }
   }
 }

@@ -1,12 +1,13 @@
 #include "server/net/socket.h"
 
 #include <linux/sockios.h>
-#include <spdlog/spdlog.h>
 #include <sys/ioctl.h>
 
 #include <algorithm>
 #include <array>
 #include <utility>
+
+#include "server/logging/logging.h"
 
 namespace server {
 namespace {
@@ -17,7 +18,7 @@ constexpr size_t kEncryptInOneGoBytes = 1 << 20;
 
 }  // namespace
 
-void Socket::User::OnTlsFailed(const std::string& why) { spdlog::debug("TLS: {}", why); }
+void Socket::User::OnTlsFailed(const std::string& why) { logging::Debug("TLS: {}", why); }
 
 struct Socket::Sending {
   uv_write_t request{};

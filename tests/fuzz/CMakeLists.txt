@@ -6,6 +6,7 @@ project(loomcache_fuzz LANGUAGES CXX)
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
 set(CMAKE_CXX_FLAGS "-O1 -gline-tables-only -fno-omit-frame-pointer -fno-sanitize-recover=all")
 cmake_path(SET root NORMALIZE ${CMAKE_CURRENT_SOURCE_DIR}/../..)
 
@@ -18,6 +19,7 @@ function(fuzz_library name)
   list(TRANSFORM ARGN PREPEND ${root}/ OUTPUT_VARIABLE patterns)
   file(GLOB sources CONFIGURE_DEPENDS ${patterns})
   add_library(${name} STATIC ${sources})
+  set_target_properties(${name} PROPERTIES UNITY_BUILD ON)
 endfunction()
 
 function(fuzz_target name)
@@ -29,7 +31,7 @@ endfunction()
 fuzz_library(resp resp/parser.cc resp/split_args.cc)
 fuzz_library(values storage/item.cc storage/number.cc storage/value_codec.cc storage/rdb/*.cc storage/types/*.cc)
 fuzz_library(wal storage/shared_log*.cc storage/partition_log.cc storage/tail_mark.cc storage/tolerant_file.cc
-             server/partition/batch.cc tests/simulation/simulated_disk*.cc)
+             storage/failpoints_off.cc server/partition/batch.cc tests/simulation/simulated_disk*.cc)
 fuzz_library(peer raft/codec.cc raft/frame.cc raft/core/configuration.cc discovery/static_seeds.cc
              server/commands/cluster/topology.cc server/control/announcement.cc server/control/registry.cc
              server/net/heartbeat_rows.cc server/net/send_queue.cc server/partition/snapshot_rows.cc)

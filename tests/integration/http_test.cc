@@ -146,7 +146,6 @@ TEST_CASE("http: a loop that does not turn is named, and the others are asked al
   CHECK(HttpGet(served.http, "/livez").status == 200);
 }
 
-#ifdef LOOM_FAILPOINTS  // Other builds refuse them.
 TEST_CASE("http: a node that loads is alive, and not ready before it has loaded") {
   const TemporaryFolder folder;
   const uint16_t port = FreePorts(2);
@@ -164,7 +163,6 @@ TEST_CASE("http: a node that loads is alive, and not ready before it has loaded"
   REQUIRE(WaitFor([&] { return HttpGet(http, "/readyz").status == 200; }));
   CHECK(Client(port).Call({"PING"}) == "PONG");
 }
-#endif
 
 TEST_CASE(
     "http: nodes of a cluster are ready once it serves, and not while their partitions have no "

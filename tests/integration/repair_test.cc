@@ -122,7 +122,6 @@ TEST_CASE("repair: a checkpoint store that cannot be opened is put aside") {
   CheckServesWithout(cluster, writer, 0);
 }
 
-#ifdef LOOM_FAILPOINTS  // Other builds refuse them.
 TEST_CASE("repair: a sync that fails gives up the replicas of its log, and the process goes on") {
   LivingCluster::Options options;
   SUBCASE("of all partitions") { options.arguments = {"--threads", "1"}; }
@@ -138,7 +137,6 @@ TEST_CASE("repair: a sync that fails gives up the replicas of its log, and the p
   CHECK(cluster.LogOf(2).find("begins anew") != std::string::npos);
   CheckServesWithout(cluster, writer, 0);
 }
-#endif
 
 TEST_CASE("repair: after a power loss with everysec a node comes back as another replica") {
   LivingCluster cluster({.arguments = {"--appendfsync", "everysec"}});

@@ -86,8 +86,10 @@ ServerProcess::~ServerProcess() {
 }
 
 void ServerProcess::Start() {
-  std::vector<std::string> arguments = {options_.program, "--port", std::to_string(options_.port),
-                                        "--dir", options_.directory};
+  const bool needs_failpoints = std::getenv("LOOMCACHE_FAILPOINTS") != nullptr;
+  const std::string program = needs_failpoints ? LOOM_FAILPOINTS_BINARY : options_.program;
+  std::vector<std::string> arguments = {program, "--port", std::to_string(options_.port), "--dir",
+                                        options_.directory};
   arguments.insert(arguments.end(), options_.arguments.begin(), options_.arguments.end());
   std::vector<char*> argv;
   argv.reserve(arguments.size() + 1);

@@ -55,6 +55,7 @@ class ServerProcess {
   ServerProcess(const ServerProcess&) = delete;
   ServerProcess& operator=(const ServerProcess&) = delete;
 
+  // While LOOMCACHE_FAILPOINTS is set, runs the server that is linked with failpoints instead.
   void Start();
   bool WaitReady() const;  // PING is answered with PONG.
   void Kill();             // -9

@@ -80,7 +80,6 @@ TEST_CASE("service: systemd hears that the server is ready, and that it stops") 
   CHECK(systemd.Next() == "STOPPING=1");
 }
 
-#ifdef LOOM_FAILPOINTS  // Other builds refuse them.
 TEST_CASE("service: systemd does not hear of a shutdown that is refused") {
   const TemporaryFolder folder;
   const Listener systemd(folder.path() + "/notify");
@@ -98,7 +97,6 @@ TEST_CASE("service: systemd does not hear of a shutdown that is refused") {
   CHECK(server.Terminate());
   CHECK(systemd.Next() == "STOPPING=1");
 }
-#endif
 
 TEST_CASE("service: with daemonize it goes to the background, and its pid file says where") {
   const TemporaryFolder folder;

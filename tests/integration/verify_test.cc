@@ -144,7 +144,6 @@ TEST_CASE("verify: all replicas are equal while writes go on") {
   CHECK(cluster.Info("verify_silent_replicas") == 0);
 }
 
-#ifdef LOOM_FAILPOINTS  // Other builds refuse them.
 TEST_CASE("verify: one lost effect on one follower is found, and the node named") {
   Cluster cluster(2,
                   {"--verify-interval", "0"});  // Else the first pass of a node may be under way.
@@ -169,7 +168,6 @@ TEST_CASE("verify: one lost effect on one follower is found, and the node named"
   CAPTURE(after);
   CHECK(Count(after, "equal=2 differing=0 silent=0 mismatches=0") == kPartitions);
 }
-#endif
 
 TEST_CASE("verify: a node that is away is named, and not called equal") {
   Cluster cluster;

@@ -15,11 +15,6 @@ using storage::Status;
 
 constexpr uint64_t kMillion = 1'000'000;
 
-void Overwrite(std::string& target, uint64_t offset, std::string_view bytes) {
-  if (target.size() < offset + bytes.size()) target.resize(offset + bytes.size());
-  std::copy(bytes.begin(), bytes.end(), target.begin() + static_cast<std::ptrdiff_t>(offset));
-}
-
 Status Failed(Code code, std::string_view operation, const std::string& path) {
   const char* why = code == Code::kNoSpace ? ": no space left (simulated)" : ": EIO (simulated)";
   return tl::unexpected(Error{code, std::string(operation) + " " + path + why});
@@ -222,6 +217,11 @@ Result<std::vector<std::string>> SimulatedDisk::List(const std::string& director
     if (name.find('/') == std::string::npos) names.push_back(name);
   }
   return names;
+}
+
+void Overwrite(std::string& target, uint64_t offset, std::string_view bytes) {
+  if (target.size() < offset + bytes.size()) target.resize(offset + bytes.size());
+  std::copy(bytes.begin(), bytes.end(), target.begin() + static_cast<std::ptrdiff_t>(offset));
 }
 
 }  // namespace sim

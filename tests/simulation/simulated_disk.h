@@ -127,4 +127,7 @@ class SimulatedDisk : public storage::Disk {
   bool power_is_off_ = false;
 };
 
+// Writes into the contents of a file, which grow as needed.
+void Overwrite(std::string& target, uint64_t offset, std::string_view bytes);
+
 }  // namespace sim

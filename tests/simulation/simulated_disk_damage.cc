@@ -9,11 +9,6 @@ namespace {
 constexpr uint64_t kSectorBytes = 512;
 constexpr uint64_t kPageBytes = 4096;
 
-void Overwrite(std::string& target, uint64_t offset, std::string_view bytes) {
-  if (target.size() < offset + bytes.size()) target.resize(offset + bytes.size());
-  std::copy(bytes.begin(), bytes.end(), target.begin() + static_cast<std::ptrdiff_t>(offset));
-}
-
 }  // namespace
 
 // The kernel writes back in any order, so each piece of an unsynced write has a fate of its own.

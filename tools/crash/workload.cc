@@ -45,7 +45,7 @@ Step Transfer(const std::string& object, const std::string& unique, std::mt19937
           .is_write = true};
 }
 
-std::string TextOf(const redisReply& reply) {
+std::string CopyText(const redisReply& reply) {
   if (reply.type == REDIS_REPLY_INTEGER) return std::to_string(reply.integer);
   if (reply.type == REDIS_REPLY_NIL) return "(nil)";
   return reply.str == nullptr ? "" : std::string(reply.str, reply.len);
@@ -116,12 +116,12 @@ std::string JournalId(const Step& transfer) { return transfer.wire[3][2]; }
 
 std::vector<std::string> StringsOf(const redisReply& reply) {
   std::vector<std::string> strings;
-  for (size_t i = 0; i < reply.elements; ++i) strings.push_back(TextOf(*reply.element[i]));
+  for (size_t i = 0; i < reply.elements; ++i) strings.push_back(CopyText(*reply.element[i]));
   return strings;
 }
 
 std::string Canonical(const Step& step, const redisReply& reply) {
-  if (reply.type != REDIS_REPLY_ARRAY) return TextOf(reply);
+  if (reply.type != REDIS_REPLY_ARRAY) return CopyText(reply);
   std::vector<std::string> elements = StringsOf(reply);
   if (step.operation[0] == "SMEMBERS") std::ranges::sort(elements);
   if (step.operation[0] == "TRANSFER") elements.resize(2);  // Not the length of the journal.

@@ -1,5 +1,4 @@
 // Runs the whole-cluster simulator over seeds: see tools/simulate.
-#include <spdlog/spdlog.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
@@ -15,6 +14,7 @@
 #include <random>
 #include <string>
 
+#include "server/logging/logging.h"
 #include "tests/simulation/cluster/sim_cluster.h"
 #include "tools/simulator/options.h"
 #include "tools/simulator/report.h"
@@ -150,7 +150,7 @@ int RunMany(const Options& options) {
 }  // namespace
 
 int main(int count, char** words) {
-  spdlog::set_level(spdlog::level::off);  // What nodes do stands in the journal.
+  server::logging::SetLevel(server::logging::Level::kOff);  // What nodes do stands in the journal.
   std::string error;
   auto parsed =
       simulator::ParseOptions({words + 1, words + count}, std::getenv("LOOM_SEED"), error);

@@ -17,7 +17,7 @@ namespace {
 
 using State = Verifier::Replica::State;
 
-struct Round {
+struct VerifyRound {
   NodeApi& node;  // Outlives the node's sessions and what they asked for.
   TopologyPtr topology;
   std::vector<uint32_t> partitions;
@@ -36,7 +36,7 @@ std::string Describe(const Topology& topology, raft::NodeId id) {
   return node->name + " at=" + node->host + ":" + std::to_string(node->port);
 }
 
-void AddLines(Round& round, uint32_t partition, const Verifier::Outcome& outcome) {
+void AddLines(VerifyRound& round, uint32_t partition, const Verifier::Outcome& outcome) {
   const std::string begin = "partition=" + std::to_string(partition) + " ";
   if (!outcome.error.empty()) {
     round.lines.push_back(begin + "error=" + outcome.error);
@@ -72,7 +72,7 @@ void AddLines(Round& round, uint32_t partition, const Verifier::Outcome& outcome
   round.silent += count(State::kSilent);
 }
 
-void Go(const std::shared_ptr<Round>& round) {
+void Go(const std::shared_ptr<VerifyRound>& round) {
   if (round->next < round->partitions.size()) {
     const uint32_t partition = round->partitions[round->next++];
     return round->node.Verify(partition, [round, partition](const Verifier::Outcome& outcome) {
@@ -100,7 +100,7 @@ void ClusterVerify(SessionCall& call) {
     return call.reply.Error("ERR wrong number of arguments for 'cluster|verify' command");
   }
   if (!topology->formed) return call.reply.Error("CLUSTERDOWN Hash slot not served");
-  Round round{.node = call.node, .topology = topology, .partitions = {}, .answer = {}};
+  VerifyRound round{.node = call.node, .topology = topology, .partitions = {}, .answer = {}};
   const auto led_here = [&](uint32_t id) {
     return topology->partitions[id].leader == topology->self;
   };
@@ -133,7 +133,7 @@ void ClusterVerify(SessionCall& call) {
     }
   }
   round.answer = call.session.Defer();
-  Go(std::make_shared<Round>(std::move(round)));
+  Go(std::make_shared<VerifyRound>(std::move(round)));
 }
 
 }  // namespace server::commands

@@ -164,7 +164,7 @@ void StoreRange(Call& call, const RangeQuery& query, const storage::SortedSet* s
   });
 }
 
-void Run(Call& call, RangeQuery query) {
+void RunRangeQuery(Call& call, RangeQuery query) {
   if (!ParseOptions(call, query)) return;
   if (!OptionsAgree(call, query)) return;
   if (!ParseBounds(call, query)) return;
@@ -178,20 +178,28 @@ void Run(Call& call, RangeQuery query) {
 
 }  // namespace
 
-void ZRange(Call& call) { Run(call, {}); }
+void ZRange(Call& call) { RunRangeQuery(call, {}); }
 
-void ZRangeStore(Call& call) { Run(call, {.key_at = 2, .store = true}); }
+void ZRangeStore(Call& call) { RunRangeQuery(call, {.key_at = 2, .store = true}); }
 
-void ZRevRange(Call& call) { Run(call, {.by = By::kRank, .direction = Direction::kReverse}); }
-
-void ZRangeByScore(Call& call) { Run(call, {.by = By::kScore, .direction = Direction::kForward}); }
-
-void ZRevRangeByScore(Call& call) {
-  Run(call, {.by = By::kScore, .direction = Direction::kReverse});
+void ZRevRange(Call& call) {
+  RunRangeQuery(call, {.by = By::kRank, .direction = Direction::kReverse});
 }
 
-void ZRangeByLex(Call& call) { Run(call, {.by = By::kLex, .direction = Direction::kForward}); }
+void ZRangeByScore(Call& call) {
+  RunRangeQuery(call, {.by = By::kScore, .direction = Direction::kForward});
+}
 
-void ZRevRangeByLex(Call& call) { Run(call, {.by = By::kLex, .direction = Direction::kReverse}); }
+void ZRevRangeByScore(Call& call) {
+  RunRangeQuery(call, {.by = By::kScore, .direction = Direction::kReverse});
+}
+
+void ZRangeByLex(Call& call) {
+  RunRangeQuery(call, {.by = By::kLex, .direction = Direction::kForward});
+}
+
+void ZRevRangeByLex(Call& call) {
+  RunRangeQuery(call, {.by = By::kLex, .direction = Direction::kReverse});
+}
 
 }  // namespace server::commands

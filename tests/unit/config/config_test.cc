@@ -235,12 +235,7 @@ TEST_CASE("config: a fault on the command line or in the environment says so") {
   CHECK(Contains(LoadError({.arguments = {"-x"}}), ">>> '-x'\nBad directive"));
   CHECK(Contains(LoadError({.environment = {"LOOMCACHE_HZ=x"}}),
                  "Reading the environment\n>>> 'LOOMCACHE_HZ=x'\n"));
-#ifdef LOOM_FAILPOINTS
   CHECK(Loaded({.environment = {"LOOMCACHE_FAILPOINTS=wal.rotate=crash"}}).settings().port != 0);
-#else
-  CHECK(Contains(LoadError({.environment = {"LOOMCACHE_FAILPOINTS=wal.rotate=crash"}}),
-                 "LOOMCACHE_FAILPOINTS"));
-#endif
 }
 
 TEST_CASE("config: a cluster node's settings must agree") {

@@ -12,9 +12,9 @@ namespace {
 
 using Words = std::vector<std::string>;
 
-class Stage {
+class MigrateStage {
  public:
-  Stage() : session_(node_.Connect(1)) {}
+  MigrateStage() : session_(node_.Connect(1)) {}
 
   std::string Migrate(const std::vector<std::string_view>& more = {}) {
     std::vector<std::string_view> words = {"MIGRATE", "there", "7000", "k", "2", "500"};
@@ -51,7 +51,7 @@ const std::string kValue = "*2\r\n:-1\r\n$3\r\nabc\r\n";
 const std::string kRestore = "*4\r\n$7\r\nRESTORE\r\n$1\r\nk\r\n$1\r\n0\r\n$3\r\nabc\r\n";
 
 TEST_CASE("migrate: a key that changes on its way goes once more before it is deleted") {
-  Stage stage;
+  MigrateStage stage;
   CHECK(stage.Migrate() == "");
   CHECK(stage.Answer(":7\r\n") == std::vector<Words>{{"watch", "k"}});
   CHECK(stage.Answer(kValue) == std::vector<Words>{{"pttl", "k"}, {"dump", "k"}});
@@ -77,7 +77,7 @@ TEST_CASE("migrate: what the other server does not confirm stays") {
            ForeignOutcome{.refused = "NOAUTH Authentication required.", .errors = {}},
            ForeignOutcome{.failure = Failure::kReading, .refused = {}, .errors = {}},
        }) {
-    Stage stage;
+    MigrateStage stage;
     stage.Migrate();
     stage.Answer(":7\r\n");
     stage.Answer(kValue);
@@ -88,7 +88,7 @@ TEST_CASE("migrate: what the other server does not confirm stays") {
 }
 
 TEST_CASE("migrate: a copy is not deleted, and a missing key goes nowhere") {
-  Stage stage;
+  MigrateStage stage;
   stage.Migrate({"COPY"});
   stage.Answer(kValue);
   stage.AnswerThere({.refused = {}, .errors = {""}});

@@ -7,10 +7,10 @@
 namespace server {
 namespace {
 
-constexpr storage::PartitionId kPartition = 3;
+constexpr storage::PartitionId kSentPartition = 3;
 
 void Fill(sim::MemoryStore& store) {
-  auto writer = *store.NewWriter(kPartition, storage::CheckpointStore::Kind::kFull);
+  auto writer = *store.NewWriter(kSentPartition, storage::CheckpointStore::Kind::kFull);
   uint64_t hash = 0;
   for (const size_t size : {0, 1, 16, 17, 18, 300, 5000, 3}) {
     REQUIRE(writer->Put({.hash = ++hash,
@@ -30,7 +30,7 @@ TEST_CASE("snapshot rows: pieces of any size make up the same rows, also of larg
   Fill(store);
   for (const size_t piece_bytes : {1, 2, 17, 18, 100, 1000, 4999, 1 << 20}) {
     CAPTURE(piece_bytes);
-    const auto reader = *store.NewReader(kPartition);
+    const auto reader = *store.NewReader(kSentPartition);
     SnapshotRowCutter cutter(*reader);
     SnapshotRowJoiner joiner;
     sim::MemoryStore::Rows rows;
@@ -44,14 +44,14 @@ TEST_CASE("snapshot rows: pieces of any size make up the same rows, also of larg
       }));
     }
     CHECK(joiner.whole());
-    CHECK(rows == store.Find(kPartition)->rows);
+    CHECK(rows == store.Find(kSentPartition)->rows);
   }
 }
 
 TEST_CASE("snapshot rows: a stream that ends within a row is not whole") {
   sim::MemoryStore store;
   Fill(store);
-  const auto reader = *store.NewReader(kPartition);
+  const auto reader = *store.NewReader(kSentPartition);
   SnapshotRowCutter cutter(*reader);
   std::string all;
   REQUIRE(cutter.Fill(all, 1 << 20));

@@ -11,25 +11,14 @@
 #include <set>
 #include <tuple>
 
+#include "tests/unit/storage/temporary_directory.h"
+
 namespace {
 
 using storage::CheckpointInfo;
 using storage::CheckpointStore;
 using storage::Code;
 using Kind = storage::CheckpointStore::Kind;
-
-class TemporaryDirectory {
- public:
-  TemporaryDirectory() {
-    std::string pattern = std::filesystem::temp_directory_path() / "loom-checkpoint-XXXXXX";
-    path_ = mkdtemp(pattern.data());
-  }
-  ~TemporaryDirectory() { std::filesystem::remove_all(path_); }
-  const std::string& path() const { return path_; }
-
- private:
-  std::string path_;
-};
 
 using RowKey = std::tuple<int, uint64_t, std::string>;
 using StoreModel = std::map<RowKey, std::string>;

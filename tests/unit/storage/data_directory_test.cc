@@ -10,25 +10,13 @@
 
 #include "tests/simulation/random.h"
 #include "tests/simulation/simulated_disk.h"
+#include "tests/unit/storage/temporary_directory.h"
 
 namespace {
 
 using storage::Code;
 using storage::DataDirectory;
 using storage::NodeMeta;
-
-class TemporaryDirectory {
- public:
-  TemporaryDirectory() {
-    std::string pattern = std::filesystem::temp_directory_path() / "loom-directory-XXXXXX";
-    path_ = mkdtemp(pattern.data());
-  }
-  ~TemporaryDirectory() { std::filesystem::remove_all(path_); }
-  const std::string& path() const { return path_; }
-
- private:
-  std::string path_;
-};
 
 struct DirectoryFixture {
   TemporaryDirectory temporary;

@@ -19,7 +19,7 @@ using storage::Code;
 using storage::PartitionId;
 using storage::SharedLog;
 
-constexpr PartitionId kPartitions = 4;
+constexpr PartitionId kLogPartitions = 4;
 
 struct State {
   raft::HardState hard_state;
@@ -124,7 +124,7 @@ class FaultsWorkload {
     const bool damaged = !log_->damage().empty();
     if (damaged) REQUIRE(damages_);
     totals_.damaged_lives += damaged ? 1 : 0;
-    for (PartitionId id = 0; id < kPartitions; ++id) {
+    for (PartitionId id = 0; id < kLogPartitions; ++id) {
       CAPTURE(id);
       Model& model = models_[id];
       const auto found = recovered.find(id);
@@ -268,7 +268,7 @@ class FaultsWorkload {
   }
 
   void Step() {
-    const PartitionId id = static_cast<PartitionId>(random_.Below(kPartitions));
+    const PartitionId id = static_cast<PartitionId>(random_.Below(kLogPartitions));
     switch (random_.Below(16)) {
       case 0:
         return HardState(id);

@@ -1,4 +1,4 @@
-#include "server/net/log_file.h"
+#include "server/logging/log_file.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>

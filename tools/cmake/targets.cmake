@@ -1,0 +1,80 @@
+# How our targets are compiled. docs/development/building.md gives the reasons and the times.
+
+set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD_REQUIRED ON)
+set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
+set(CMAKE_OPTIMIZE_DEPENDENCIES ON)  # A static library need not wait for those that it links.
+
+# A wrong answer is worse than a restart: assertions stay on in every build (NDEBUG is never defined).
+set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1")
+set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g")
+set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g")
+set(CMAKE_CXX_FLAGS_MINSIZEREL "-Os")
+
+add_compile_options(-Wall -Wextra -Wpedantic -Wshadow -Wconversion
+                    $<$<CXX_COMPILER_ID:Clang>:-Wno-sign-conversion>)  # As in g++.
+# A release is the same wherever its checkout is.
+add_compile_options($<$<CONFIG:Release>:-ffile-prefix-map=${PROJECT_SOURCE_DIR}=.>)
+
+add_library(loom_options INTERFACE)
+target_include_directories(loom_options INTERFACE ${PROJECT_SOURCE_DIR})
+if(LOOM_SANITIZE)
+  target_compile_options(loom_options INTERFACE -fsanitize=${LOOM_SANITIZE} -fno-omit-frame-pointer
+                         -fno-sanitize-recover=all)
+  target_link_options(loom_options INTERFACE -fsanitize=${LOOM_SANITIZE})
+endif()
+
+# loom_library(name ...) and loom_program(name ...) take:
+#   SOURCES pattern...  relative to the calling folder
+#   EXCLUDE regex       sources to leave out
+#   LINK library...
+#   PRECOMPILE header   a header that most sources include, relative to the repository
+#   UNOPTIMISED         for code that takes longer to optimise than to run
+function(loom_library name)
+  add_library(${name} STATIC)
+  loom_configure_target(${name} ${ARGN})
+endfunction()
+
+function(loom_program name)
+  add_executable(${name})
+  loom_configure_target(${name} ${ARGN})
+endfunction()
+
+function(loom_configure_target name)
+  cmake_parse_arguments(ARG "UNOPTIMISED" "EXCLUDE;PRECOMPILE" "SOURCES;LINK" ${ARGN})
+  file(GLOB sources CONFIGURE_DEPENDS ${ARG_SOURCES})
+  if(ARG_EXCLUDE)
+    list(FILTER sources EXCLUDE REGEX ${ARG_EXCLUDE})
+  endif()
+  target_sources(${name} PRIVATE ${sources})
+  target_link_libraries(${name} PUBLIC loom_options ${ARG_LINK})
+  if(ARG_UNOPTIMISED)
+    target_compile_options(${name} PRIVATE -O0)
+  endif()
+  if(LOOM_UNITY)
+    loom_group_sources(${name} ${sources})
+  endif()
+  if(ARG_PRECOMPILE AND CMAKE_BUILD_TYPE STREQUAL Debug)
+    target_precompile_headers(${name} PRIVATE ${PROJECT_SOURCE_DIR}/${ARG_PRECOMPILE})
+  endif()
+endfunction()
+
+# Most compile time goes into headers and their templates, so sources share translation units. A
+# release has one unit for each target and folder of server/. A debug build cuts these into batches,
+# which are quick to recompile after an edit.
+function(loom_group_sources target)
+  set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
+  set(batch_size 8)
+  set(index 0)
+  foreach(source IN LISTS ARGN)
+    cmake_path(RELATIVE_PATH source BASE_DIRECTORY ${PROJECT_SOURCE_DIR} OUTPUT_VARIABLE path)
+    string(REGEX REPLACE "^(server/)?([a-z]+).*" "\\2" group ${path})
+    if(CMAKE_BUILD_TYPE STREQUAL Debug)
+      math(EXPR batch "${index} / ${batch_size}")
+      math(EXPR index "${index} + 1")
+      string(APPEND group _${batch})
+    endif()
+    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${group})
+  endforeach()
+endfunction()
