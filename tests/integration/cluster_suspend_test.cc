@@ -30,7 +30,7 @@ using std::chrono::steady_clock;
 
 namespace {
 
-constexpr size_t kKeys = 10;
+constexpr size_t kLeasedKeys = 10;
 
 class SuspendableNode {
  public:
@@ -86,11 +86,11 @@ std::vector<std::string> AnswersAfter(const std::function<void(SuspendableNode&)
   std::vector<std::string> keys;
   const auto find_keys = [&] {  // Leadership comes back to it after a while.
     keys.clear();
-    for (int i = 0; i < 100 && keys.size() < kKeys; ++i) {
+    for (int i = 0; i < 100 && keys.size() < kLeasedKeys; ++i) {
       const std::string key = "key" + std::to_string(i);
       if (Cluster::LeaderOf(SlotOf(key), leader) == leader) keys.push_back(key);
     }
-    return keys.size() == kKeys;
+    return keys.size() == kLeasedKeys;
   };
   REQUIRE(WaitFor(find_keys));
   std::vector<std::unique_ptr<RawClient>> clients;
@@ -102,7 +102,7 @@ std::vector<std::string> AnswersAfter(const std::function<void(SuspendableNode&)
   }
 
   node.Stop();
-  for (size_t i = 0; i < kKeys; ++i) REQUIRE(clients[i]->Send("GET " + keys[i] + "\r\n"));
+  for (size_t i = 0; i < kLeasedKeys; ++i) REQUIRE(clients[i]->Send("GET " + keys[i] + "\r\n"));
   size_t written = 0;
   for (const std::string& key : keys) {
     written += WaitFor([&] {
@@ -113,7 +113,7 @@ std::vector<std::string> AnswersAfter(const std::function<void(SuspendableNode&)
     });
   }
   resume(node);
-  REQUIRE(written == kKeys);
+  REQUIRE(written == kLeasedKeys);
   std::vector<std::string> answers;
   for (const auto& client : clients) answers.push_back(client->Read(64, std::chrono::seconds(1)));
   return answers;

@@ -14,7 +14,8 @@ using integration::TemporaryFolder;
 
 namespace {
 
-const std::vector<std::string> kTwoThreads = {"--appendonly", "no", "--save", "", "--threads", "2"};
+const std::vector<std::string> kTwoListeners = {"--appendonly", "no", "--save", "",
+                                                "--threads",    "2"};
 
 std::string Bulk(const std::string& text) {
   return "$" + std::to_string(text.size()) + "\r\n" + text + "\r\n";
@@ -31,7 +32,7 @@ void Expect(RawClient& client, const std::string& line, const std::string& expec
 
 TEST_CASE("listening: messages reach channels and patterns on all threads, and are counted") {
   const TemporaryFolder folder;
-  ServerProcess server({.port = 0, .directory = folder.path(), .arguments = kTwoThreads});
+  ServerProcess server({.port = 0, .directory = folder.path(), .arguments = kTwoListeners});
   REQUIRE(server.WaitReady());
   Client publisher(server.port());
   CHECK(publisher.Call({"PUBLISH", "news", "x"}) == "0");
@@ -53,7 +54,7 @@ TEST_CASE("listening: messages reach channels and patterns on all threads, and a
 
 TEST_CASE("listening: in a transaction a message leaves in its turn") {
   const TemporaryFolder folder;
-  ServerProcess server({.port = 0, .directory = folder.path(), .arguments = kTwoThreads});
+  ServerProcess server({.port = 0, .directory = folder.path(), .arguments = kTwoListeners});
   REQUIRE(server.WaitReady());
   RawClient listener(server.port());
   Expect(listener, "HELLO 3", "%7\r\n");
@@ -70,7 +71,7 @@ TEST_CASE("listening: in a transaction a message leaves in its turn") {
 
 TEST_CASE("listening: copies that a client keeps are called out of date, once") {
   const TemporaryFolder folder;
-  ServerProcess server({.port = 0, .directory = folder.path(), .arguments = kTwoThreads});
+  ServerProcess server({.port = 0, .directory = folder.path(), .arguments = kTwoListeners});
   REQUIRE(server.WaitReady());
   RawClient reader(server.port());
   Expect(reader, "HELLO 3", "%7\r\n");
@@ -89,7 +90,7 @@ TEST_CASE("listening: copies that a client keeps are called out of date, once") 
 
 TEST_CASE("listening: whoever keeps copies of more keys than are remembered is told") {
   const TemporaryFolder folder;
-  std::vector<std::string> arguments = kTwoThreads;
+  std::vector<std::string> arguments = kTwoListeners;
   arguments.insert(arguments.end(), {"--tracking-table-max-keys", "1"});
   ServerProcess server({.port = 0, .directory = folder.path(), .arguments = arguments});
   REQUIRE(server.WaitReady());
@@ -109,7 +110,7 @@ TEST_CASE("listening: whoever keeps copies of more keys than are remembered is t
 
 TEST_CASE("listening: keyspace notifications come when the change is there") {
   const TemporaryFolder folder;
-  ServerProcess server({.port = 0, .directory = folder.path(), .arguments = kTwoThreads});
+  ServerProcess server({.port = 0, .directory = folder.path(), .arguments = kTwoListeners});
   REQUIRE(server.WaitReady());
   Client writer(server.port());
   CHECK(writer.Call({"CONFIG", "SET", "notify-keyspace-events", "Kx"}) == "OK");
