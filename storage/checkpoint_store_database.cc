@@ -251,6 +251,7 @@ Status CheckpointDatabase::Drop(PartitionId partition) {
 
 Status CheckpointDatabase::OpenFamilies(Mode mode) {
   options_.create_if_missing = mode != Mode::kReadOnly;
+  options_.allow_fallocate = false;  // On a full disk, preallocation would use up the reserve.
   options_.paranoid_checks = mode == Mode::kStrict;
   if (mode == Mode::kReadOnly) options_.info_log = std::make_shared<Silence>();
   std::vector<std::string> names;

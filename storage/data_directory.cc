@@ -336,6 +336,7 @@ Status DataDirectory::Save(const NodeMeta& meta) {
   if (!status && status.error().code == Code::kNoSpace) {
     ReleaseReserve();
     status = Write(text);
+    KeepReserve();
   }
   if (status) meta_ = meta;
   return status;
@@ -374,7 +375,7 @@ void DataDirectory::ReleaseReserve() { (void)disk_.Remove(path_ + "/reserve"); }
 void DataDirectory::KeepReserve() {
   const std::string path = path_ + "/reserve";
   if (disk_.Open(path)) return;
-  for (uint64_t bytes = kReserveBytesMax; bytes >= kReserveBytesMin; bytes /= 2) {
+  for (uint64_t bytes = kReserveBytesMax; bytes >= kReserveBytesMin; bytes -= kReserveBytesMin) {
     if (disk_.CreatePreallocated(path, bytes)) return;
   }
 }

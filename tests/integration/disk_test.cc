@@ -147,7 +147,7 @@ TEST_CASE("disk: a server starts on a full one, serves reads, and writes once th
     CAPTURE(refusal);
     REQUIRE(IsRefusal(refusal));
   }
-  for (int restart = 0; restart < 2; ++restart) {
+  for (int restart = 0; restart < 4; ++restart) {
     CAPTURE(restart);
     server.Kill();
     disk.Fill();
