@@ -102,3 +102,24 @@ TEST_CASE("instances: CONFIG GET maxclients is what the limit on open files allo
   CHECK(reply == "[maxclients, 872]");  // 128 are the server's own.
   CHECK(client.Call({"INFO", "clients"}).find("maxclients:872\r\n") != std::string::npos);
 }
+
+TEST_CASE("instances: a node of a cluster refuses the data of a single server, which stays") {
+  for (const std::string appendonly : {"yes", "no"}) {
+    CAPTURE(appendonly);
+    const TemporaryFolder folder;
+    ServerProcess single({.directory = folder.path(), .arguments = {"--appendonly", appendonly}});
+    REQUIRE(single.WaitReady());
+    CHECK(Client(single.port()).Call({"SET", "name", "single"}) == "OK");
+    CHECK(single.Terminate());
+
+    ServerProcess node({.port = single.port(),
+                        .directory = folder.path(),
+                        .arguments = {"--cluster-enabled", "yes", "--seeds",
+                                      "127.0.0.1:" + std::to_string(single.port() + 10000)}});
+    REQUIRE_FALSE(node.WaitReady());
+
+    single.Start();
+    REQUIRE(single.WaitReady());
+    CHECK(GetName(single) == "single");
+  }
+}
