@@ -4,7 +4,7 @@
 #include <map>
 
 #include "server/commands/command_categories.h"
-#include "server/commands/command_docs.h"
+#include "server/commands/docs/command_doc.h"
 #include "server/commands/internal_command.h"
 #include "server/commands/key_positions.h"
 #include "server/commands/session/session.h"
@@ -33,15 +33,14 @@ acl::Channels ChannelsOf(std::string_view name) {
 
 // One for each key specification, from the flags that COMMAND INFO shows of it.
 std::vector<uint8_t> KeyAccessOf(const Command& row) {
-  const commands::CommandDoc* doc = commands::FindCommandDoc(row.name);
   std::vector<uint8_t> access;
-  for (size_t i = 0; doc != nullptr; ++i) {
-    const std::string_view flags = commands::KeySpecFlags(doc->key_specs, i);
-    if (flags.empty()) break;
-    const auto has = [&](std::string_view flag) { return flags.find(flag) != std::string::npos; };
-    const bool writes = has("+insert") || has("+update") || has("+delete");
+  for (const commands::KeyDoc& key : commands::DocOf(row.name).key_specs()) {
+    const auto has = [&](std::string_view flag) {
+      return key.flags.find(flag) != std::string::npos;
+    };
+    const bool writes = has("insert") || has("update") || has("delete");
     access.push_back(
-        static_cast<uint8_t>((has("+access") ? acl::kReads : 0) | (writes ? acl::kWrites : 0)));
+        static_cast<uint8_t>((has("access") ? acl::kReads : 0) | (writes ? acl::kWrites : 0)));
   }
   if (access.empty()) access = {(row.flags & kWrite) != 0 ? kReadsAndWrites : acl::kReads};
   return access;

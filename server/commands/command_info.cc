@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "server/commands/command_categories.h"
-#include "server/commands/command_docs.h"
+#include "server/commands/docs/doc_replies.h"
 #include "server/commands/errors.h"
 #include "server/commands/key_positions.h"
 #include "server/commands/node_api.h"
@@ -24,7 +24,7 @@ const Command* FindByFullName(const CommandNames& names, std::string_view name) 
 }
 
 void ReplyInfo(resp::Writer& reply, const Command& row) {
-  const CommandDoc* doc = FindCommandDoc(row.name);
+  const CommandDoc& doc = DocOf(row.name);
   reply.Array(10);
   reply.Bulk(row.name);
   reply.Integer(row.arity);
@@ -37,28 +37,10 @@ void ReplyInfo(resp::Writer& reply, const Command& row) {
   const std::vector<std::string_view> categories = CategoryNames(row);
   reply.Set(categories.size());
   for (const std::string_view category : categories) reply.Simple("@" + std::string(category));
-  doc != nullptr ? ReplyText(reply, doc->tips) : reply.Set(0);
-  doc != nullptr ? ReplyText(reply, doc->key_specs) : reply.Set(0);
+  ReplyTips(reply, doc);
+  ReplyKeySpecs(reply, doc);
   row.subcommands.empty() ? reply.Set(0) : reply.Array(row.subcommands.size());
   for (const Command& subcommand : row.subcommands) ReplyInfo(reply, subcommand);
-}
-
-void ReplyDocs(resp::Writer& reply, const Command& row) {
-  const CommandDoc* doc = FindCommandDoc(row.name);
-  const size_t extra_pairs = doc != nullptr ? static_cast<size_t>(doc->extra_pairs) : 0;
-  reply.Bulk(row.name);
-  reply.Map(3 + extra_pairs + (row.subcommands.empty() ? 0 : 1));
-  reply.Bulk("summary");
-  reply.Bulk(row.summary);
-  reply.Bulk("since");
-  reply.Bulk(row.since);
-  reply.Bulk("group");
-  reply.Bulk(row.group);
-  if (doc != nullptr) ReplyText(reply, doc->extra);
-  if (row.subcommands.empty()) return;
-  reply.Bulk("subcommands");
-  reply.Map(row.subcommands.size());
-  for (const Command& subcommand : row.subcommands) ReplyDocs(reply, subcommand);
 }
 
 void ReplyAll(resp::Writer& reply) {
@@ -177,12 +159,12 @@ bool HasWord(std::span<const std::string_view> words, std::string_view wanted) {
 // What the arguments say of the key's use, where the command's row must cover all; else `flags`.
 std::string_view FlagsByUse(const Command& row, std::span<const std::string_view> given, size_t key,
                             std::string_view flags) {
-  constexpr std::string_view kReads = "~2\n+RO\n+access";
-  constexpr std::string_view kOverwrites = "~2\n+OW\n+update";
-  constexpr std::string_view kChanges = "~3\n+RW\n+access\n+update";
+  constexpr std::string_view kReads = "RO access";
+  constexpr std::string_view kOverwrites = "OW update";
+  constexpr std::string_view kChanges = "RW access update";
   if (row.name == "set") return HasWord(given.subspan(3), "get") ? kChanges : kOverwrites;
   if (row.name == "sort" && key > 0) return kOverwrites;
-  if (row.name == "migrate") return "~3\n+RW\n+access\n+delete";
+  if (row.name == "migrate") return "RW access delete";
   if (row.name == "bitfield") {
     return HasWord(given.subspan(2), "set") || HasWord(given.subspan(2), "incrby") ? kChanges
                                                                                    : kReads;
@@ -196,46 +178,16 @@ void CommandGetKeysAndFlags(SessionCall& call) {
   if (row == nullptr) return;
   const auto keys = KeysOfGiven(call, *row, given);
   if (!keys) return;
-  const CommandDoc* doc = FindCommandDoc(row->name);
+  const std::span<const KeyDoc> specs = DocOf(row->name).key_specs();
   call.reply.Array(keys->size());
   // The keys stand in the order of their specifications, and only the last covers more than one.
   std::string_view flags;
   for (size_t i = 0; i < keys->size(); ++i) {
-    const std::string_view own = doc != nullptr ? KeySpecFlags(doc->key_specs, i) : flags;
-    if (!own.empty()) flags = own;
-    const std::string_view shown = FlagsByUse(*row, given, i, flags);
+    if (i < specs.size()) flags = specs[i].flags;
     call.reply.Array(2);
     call.reply.Bulk(given[(*keys)[i]]);
-    shown.empty() ? call.reply.Set(0) : ReplyText(call.reply, shown);
+    ReplyDocFlags(call.reply, FlagsByUse(*row, given, i, flags));
   }
-}
-
-void CommandHelp(SessionCall& call) {
-  static constexpr std::string_view kLines[] = {
-      "COMMAND <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
-      "(no subcommand)",
-      "    Return details about all Redis commands.",
-      "COUNT",
-      "    Return the total number of commands in this Redis server.",
-      "LIST",
-      "    Return a list of all commands in this Redis server.",
-      "INFO [<command-name> ...]",
-      "    Return details about multiple Redis commands.",
-      "    If no command names are given, documentation details for all",
-      "    commands are returned.",
-      "DOCS [<command-name> ...]",
-      "    Return documentation details about multiple Redis commands.",
-      "    If no command names are given, documentation details for all",
-      "    commands are returned.",
-      "GETKEYS <full-command>",
-      "    Return the keys from a full Redis command.",
-      "GETKEYSANDFLAGS <full-command>",
-      "    Return the keys and the access flags from a full Redis command.",
-      "HELP",
-      "    Prints this help.",
-  };
-  call.reply.Array(std::size(kLines));
-  for (const std::string_view line : kLines) call.reply.Simple(line);
 }
 
 }  // namespace server::commands

@@ -1,7 +1,8 @@
-// COMMAND and its subcommands, answered out of the rows and the generated documentation.
+// COMMAND and its subcommands, answered out of the rows and the documentation table.
 #pragma once
 
 #include "server/commands/command.h"
+#include "server/commands/docs/help.h"
 #include "server/commands/session/session_call.h"
 
 namespace server::commands {
@@ -10,7 +11,6 @@ void CommandCount(SessionCall& call);
 void CommandDocs(SessionCall& call);
 void CommandGetKeys(SessionCall& call);
 void CommandGetKeysAndFlags(SessionCall& call);
-void CommandHelp(SessionCall& call);
 void CommandInfo(SessionCall& call);
 void CommandList(SessionCall& call);
 void CommandAll(SessionCall& call);
@@ -18,27 +18,26 @@ void CommandAll(SessionCall& call);
 // clang-format off
 inline constexpr Command kCommandSubcommands[] = {
     {"command|count", 2, kLoading | kStale | kConnection, {}, nullptr, CommandCount,
-     "server", "2.8.13", "Get total number of Redis commands"},
+     "server", "2.8.13", "Counts the commands"},
     {"command|docs", -2, kLoading | kStale | kConnection, {}, nullptr, CommandDocs,
-     "server", "7.0.0", "Get array of specific Redis command documentation"},
+     "server", "7.0.0", "Shows the summaries and arguments of commands"},
     {"command|getkeys", -4, kLoading | kStale | kConnection, {}, nullptr, CommandGetKeys,
-     "server", "2.8.13", "Extract keys given a full Redis command"},
+     "server", "2.8.13", "Finds the keys in the command line that follows"},
     {"command|getkeysandflags", -4, kLoading | kStale | kConnection, {}, nullptr, CommandGetKeysAndFlags,
-     "server", "7.0.0", "Extract keys and access flags given a full Redis command"},
-    {"command|help", 2, kLoading | kStale | kConnection, {}, nullptr, CommandHelp,
-     "server", "5.0.0", "Show helpful text about the different subcommands"},
+     "server", "7.0.0", "Finds the keys in the command line that follows, and their use"},
+    {"command|help", 2, kLoading | kStale | kConnection, {}, nullptr, Help,
+     "server", "5.0.0", "Lists the subcommands"},
     {"command|info", -2, kLoading | kStale | kConnection, {}, nullptr, CommandInfo,
-     "server", "2.8.13",
-     "Get array of specific Redis command details, or all when no argument is given."},
+     "server", "2.8.13", "Shows the arity, flags and key positions of commands"},
     {"command|list", -2, kLoading | kStale | kConnection, {}, nullptr, CommandList,
-     "server", "7.0.0", "Get an array of Redis command names"},
+     "server", "7.0.0", "Names the commands"},
 };
 // clang-format on
 
 // clang-format off
 inline constexpr Command kCommandCommands[] = {
     {"command", -1, kLoading | kStale | kConnection, {}, nullptr, CommandAll,
-     "server", "2.8.13", "Get array of Redis command details", kCommandSubcommands},
+     "server", "2.8.13", "Describes every command, like COMMAND INFO", kCommandSubcommands},
 };
 // clang-format on
 

@@ -27,10 +27,10 @@ inline constexpr Command kDocumentCommands[] = {
     // EncodeDocuments of all, as one bulk string; those that are no newer than `since` without their
     // bytes. Null: nothing is newer.
     {"documents.read", 3, kRead, {1, 1, 1}, DocumentsRead, nullptr,
-     "generic", "7.0.0", "Get the documents that all nodes have"},
+     "generic", "7.0.0", "Internal: reads the documents that all nodes share"},
     // The new revision; 0 if `expected` is not in force, and nothing was changed.
     {"documents.change", -5, kWrite, {1, 1, 1}, DocumentsChange, nullptr,
-     "generic", "7.0.0", "Change documents that all nodes have"},
+     "generic", "7.0.0", "Internal: changes the documents that all nodes share"},
 };
 // clang-format on
 

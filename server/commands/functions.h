@@ -6,6 +6,7 @@
 
 #include <string_view>
 
+#include "server/commands/docs/help.h"
 #include "server/commands/scripts.h"
 
 namespace server::commands {
@@ -18,7 +19,6 @@ void FCallRo(Call& call);
 void FunctionDelete(SessionCall& call);
 void FunctionDump(SessionCall& call);
 void FunctionFlush(SessionCall& call);
-void FunctionHelp(SessionCall& call);
 void FunctionKill(SessionCall& call);
 void FunctionList(SessionCall& call);
 void FunctionLoad(SessionCall& call);
@@ -28,32 +28,32 @@ void FunctionStats(SessionCall& call);
 // clang-format off
 inline constexpr Command kFunctionSubcommands[] = {
     {"function|delete", 3, kWrite | kNoScript, {}, nullptr, FunctionDelete,
-     "scripting", "7.0.0", "Delete a function by name"},
+     "scripting", "7.0.0", "Removes a library with its functions"},
     {"function|dump", 2, kNoScript, {}, nullptr, FunctionDump,
-     "scripting", "7.0.0", "Dump all functions into a serialized binary payload"},
+     "scripting", "7.0.0", "Serialises all libraries for FUNCTION RESTORE"},
     {"function|flush", -2, kWrite | kNoScript, {}, nullptr, FunctionFlush,
-     "scripting", "7.0.0", "Deleting all functions"},
-    {"function|help", 2, kLoading | kStale, {}, nullptr, FunctionHelp,
-     "scripting", "7.0.0", "Show helpful text about the different subcommands"},
+     "scripting", "7.0.0", "Removes all libraries"},
+    {"function|help", 2, kLoading | kStale, {}, nullptr, Help,
+     "scripting", "7.0.0", "Lists the subcommands"},
     {"function|kill", 2, kNoScript | kAllowBusy, {}, nullptr, FunctionKill,
-     "scripting", "7.0.0", "Kill the function currently in execution."},
+     "scripting", "7.0.0", "Stops the running function unless it has written"},
     {"function|list", -2, kNoScript, {}, nullptr, FunctionList,
-     "scripting", "7.0.0", "List information about all the functions"},
+     "scripting", "7.0.0", "Describes libraries and their functions"},
     {"function|load", -3, kWrite | kGrows | kNoScript, {}, nullptr, FunctionLoad,
-     "scripting", "7.0.0", "Create a function with the given arguments (name, code, description)"},
+     "scripting", "7.0.0", "Stores a library from its source code"},
     {"function|restore", -3, kWrite | kGrows | kNoScript, {}, nullptr, FunctionRestore,
-     "scripting", "7.0.0", "Restore all the functions on the given payload"},
+     "scripting", "7.0.0", "Stores libraries that FUNCTION DUMP has serialised"},
     {"function|stats", 2, kNoScript | kAllowBusy, {}, nullptr, FunctionStats,
-     "scripting", "7.0.0", "Return information about the function currently running (name, description, duration)"},
+     "scripting", "7.0.0", "Shows the running function, and counts libraries and functions"},
 };
 
 inline constexpr Command kFunctionCommands[] = {
     {"fcall", -3, kRunsScript | kMayWrite, {0, 0, 0, 2}, FCall, nullptr,
-     "scripting", "7.0.0", "Invoke a function"},
+     "scripting", "7.0.0", "Runs a function of a library atomically"},
     {"fcall_ro", -3, kRunsScript | kRead, {0, 0, 0, 2}, FCallRo, nullptr,
-     "scripting", "7.0.0", "Invoke a read-only function"},
+     "scripting", "7.0.0", "Runs a function that may not write"},
     {"function", -2, 0, {}, nullptr, nullptr,
-     "scripting", "7.0.0", "A container for function commands", kFunctionSubcommands},
+     "scripting", "7.0.0", "Manages libraries of Lua functions", kFunctionSubcommands},
 };
 // clang-format on
 

@@ -35,13 +35,13 @@ inline constexpr Command kHttpCommands[] = {
     // *6: 1 found, 0 not, -1 a precondition failed, -2 not changed; tag; type; milliseconds to live
     // or -1; length; value, or nil where it is not asked for. Of a key that is not there: *1.
     {"http.get", 6, kRead, {1, 2, 1}, HttpGet, nullptr,
-     "generic", "7.0.0", "Get a value for HTTP data access"},
+     "generic", "7.0.0", "Internal: reads a key for an HTTP request"},
     // *2: 1 created, 0 replaced, -1 a precondition failed; the tag.
     {"http.put", 8, kWrite | kGrows, {1, 2, 1}, HttpPut, nullptr,
-     "generic", "7.0.0", "Set a value for HTTP data access"},
+     "generic", "7.0.0", "Internal: stores a key for an HTTP request"},
     // 1 deleted, 0 not there, -1 a precondition failed.
     {"http.delete", 5, kWrite, {1, 2, 1}, HttpDelete, nullptr,
-     "generic", "7.0.0", "Delete a key for HTTP data access"},
+     "generic", "7.0.0", "Internal: deletes a key for an HTTP request"},
 };
 // clang-format on
 

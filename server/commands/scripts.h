@@ -5,6 +5,7 @@
 
 #include "server/commands/call.h"
 #include "server/commands/command.h"
+#include "server/commands/docs/help.h"
 #include "server/commands/session/session_call.h"
 #include "server/scripting/run.h"
 
@@ -18,7 +19,6 @@ void EvalShaRo(Call& call);
 void ScriptDebug(SessionCall& call);
 void ScriptExists(SessionCall& call);
 void ScriptFlush(SessionCall& call);
-void ScriptHelp(SessionCall& call);
 void ScriptKill(SessionCall& call);
 void ScriptLoad(SessionCall& call);
 
@@ -35,30 +35,30 @@ inline constexpr uint32_t kRunsScript =
 // clang-format off
 inline constexpr Command kScriptSubcommands[] = {
     {"script|debug", 3, kNoScript, {}, nullptr, ScriptDebug,
-     "scripting", "3.2.0", "Set the debug mode for executed scripts."},
+     "scripting", "3.2.0", "Accepts only NO: there is no script debugger"},
     {"script|exists", -3, kNoScript, {}, nullptr, ScriptExists,
-     "scripting", "2.6.0", "Check existence of scripts in the script cache."},
+     "scripting", "2.6.0", "Tells which of the scripts are cached"},
     {"script|flush", -2, kNoScript, {}, nullptr, ScriptFlush,
-     "scripting", "2.6.0", "Remove all the scripts from the script cache."},
-    {"script|help", 2, kLoading | kStale, {}, nullptr, ScriptHelp,
-     "scripting", "5.0.0", "Show helpful text about the different subcommands"},
+     "scripting", "2.6.0", "Forgets all cached scripts"},
+    {"script|help", 2, kLoading | kStale, {}, nullptr, Help,
+     "scripting", "5.0.0", "Lists the subcommands"},
     {"script|kill", 2, kNoScript | kAllowBusy, {}, nullptr, ScriptKill,
-     "scripting", "2.6.0", "Kill the script currently in execution."},
+     "scripting", "2.6.0", "Stops the running script unless it has written"},
     {"script|load", 3, kNoScript | kStale, {}, nullptr, ScriptLoad,
-     "scripting", "2.6.0", "Load the specified Lua script into the script cache."},
+     "scripting", "2.6.0", "Caches a script and returns its SHA-1"},
 };
 
 inline constexpr Command kScriptCommands[] = {
     {"eval", -3, kRunsScript | kMayWrite, {0, 0, 0, 2}, Eval, nullptr,
-     "scripting", "2.6.0", "Execute a Lua script server side"},
+     "scripting", "2.6.0", "Runs a Lua script atomically"},
     {"eval_ro", -3, kRunsScript | kRead, {0, 0, 0, 2}, EvalRo, nullptr,
-     "scripting", "7.0.0", "Execute a read-only Lua script server side"},
+     "scripting", "7.0.0", "Runs a Lua script that may not write"},
     {"evalsha", -3, kRunsScript | kMayWrite, {0, 0, 0, 2}, EvalSha, nullptr,
-     "scripting", "2.6.0", "Execute a Lua script server side"},
+     "scripting", "2.6.0", "Runs a cached script, named by its SHA-1"},
     {"evalsha_ro", -3, kRunsScript | kRead, {0, 0, 0, 2}, EvalShaRo, nullptr,
-     "scripting", "7.0.0", "Execute a read-only Lua script server side"},
+     "scripting", "7.0.0", "Runs a cached script that may not write"},
     {"script", -2, 0, {}, nullptr, nullptr,
-     "scripting", "2.6.0", "A container for Lua scripts management commands", kScriptSubcommands},
+     "scripting", "2.6.0", "Manages cached Lua scripts", kScriptSubcommands},
 };
 // clang-format on
 

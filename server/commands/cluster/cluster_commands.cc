@@ -6,6 +6,7 @@
 #include "discovery/slots.h"
 #include "server/commands/cluster/cluster_enabled.h"
 #include "server/commands/cluster/cluster_view.h"
+#include "server/commands/docs/help.h"
 #include "server/commands/node_api.h"
 #include "server/commands/session/session_replies.h"
 
@@ -162,55 +163,7 @@ void ClusterForget(SessionCall& call) {
 }
 
 void ClusterHelp(SessionCall& call) {
-  if (!RequireCluster(call)) return;
-  static constexpr std::string_view kLines[] = {
-      "CLUSTER <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
-      "COUNT-FAILURE-REPORTS <node-id>",
-      "    Return number of failure reports for <node-id>.",
-      "COUNTKEYSINSLOT <slot>",
-      "    Return the number of keys in <slot>.",
-      "DRAIN <node-id>",
-      "    Move the replicas of a node to others, and answer when none is left on it. It stays a",
-      "    member, and is given nothing until UNDRAIN.",
-      "FORGET <node-id>",
-      "    Move the replicas of a node to others, then remove it.",
-      "GETKEYSINSLOT <slot> <count>",
-      "    Return key names stored by current node in a slot.",
-      "HEALTH",
-      "    Return how this node hears each of its peers: phi, circuit breaker, last heartbeat, "
-      "link.",
-      "INFO",
-      "    Return information about the cluster.",
-      "KEYSLOT <key>",
-      "    Return the hash slot for <key>.",
-      "MYID",
-      "    Return the node id.",
-      "NODES",
-      "    Return cluster configuration seen by node. Output format:",
-      "    <id> <ip:port> <flags> <master> <pings> <pongs> <epoch> <link> <slot> ...",
-      "REBALANCE STATUS",
-      "    Return how far the replicas are from where they should be.",
-      "REPLICAS <node-id>",
-      "    Return <node-id> replicas.",
-      "SAVECONFIG",
-      "    Force saving cluster configuration on disk.",
-      "SLOTS",
-      "    Return information about slots range mappings. Each range is made of:",
-      "    start, end, master and replicas IP addresses, ports and ids",
-      "SHARDS",
-      "    Return information about slot range mappings and the nodes associated with them.",
-      "LINKS",
-      "    Return information about all network links between this node and its peers.",
-      "    Output format is an array where each array element is a map containing attributes of a "
-      "link",
-      "UNDRAIN <node-id>",
-      "    Give a node that was drained its share again.",
-      "VERIFY [<partition>]",
-      "    Compare the replicas of the partitions that this node leads, at one index of the log.",
-      "HELP",
-      "    Prints this help.",
-  };
-  ReplyLines(call.reply, kLines);
+  if (RequireCluster(call)) Help(call);
 }
 
 }  // namespace server::commands

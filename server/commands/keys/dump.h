@@ -20,16 +20,13 @@ std::string PayloadOf(Call& call, const storage::Item& item);
 // clang-format off
 inline constexpr Command kDumpCommands[] = {
     {"dump", 2, kRead, {1, 1, 1}, Dump, nullptr,
-     "generic", "2.6.0",
-     "Return a serialized version of the value stored at the specified key."},
+     "generic", "2.6.0", "Serialises a value for RESTORE"},
     {"restore", -4, kWrite | kGrows | kDangerous, {1, 1, 1}, Restore, nullptr,
-     "generic", "2.6.0",
-     "Create a key using the provided serialized value, previously obtained using DUMP."},
+     "generic", "2.6.0", "Stores a value that DUMP has serialised"},
     {"restore-asking", -4, kWrite | kGrows | kDangerous | kAsking, {1, 1, 1}, Restore, nullptr,
-     "server", "3.0.0", "An internal command for migrating keys in a cluster"},
+     "server", "3.0.0", "Like RESTORE, as MIGRATE of a Redis Cluster sends it"},
     {"migrate", -6, kWrite | kMovableKeys | kDangerous, {3, 3, 1, 0, FindMigrateKeys},
-     nullptr, Migrate, "generic", "2.6.0",
-     "Atomically transfer a key from a Redis instance to another one."},
+     nullptr, Migrate, "generic", "2.6.0", "Moves or copies keys to another server"},
 };
 // clang-format on
 

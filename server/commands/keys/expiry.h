@@ -18,24 +18,23 @@ void Persist(Call& call);
 // clang-format off
 inline constexpr Command kExpiryCommands[] = {
     {"expire", -3, kWrite | kFast, {1, 1, 1}, Expire, nullptr,
-     "generic", "1.0.0", "Set a key's time to live in seconds"},
+     "generic", "1.0.0", "Makes a key expire after some seconds"},
     {"pexpire", -3, kWrite | kFast, {1, 1, 1}, PExpire, nullptr,
-     "generic", "2.6.0", "Set a key's time to live in milliseconds"},
+     "generic", "2.6.0", "Makes a key expire after some milliseconds"},
     {"expireat", -3, kWrite | kFast, {1, 1, 1}, ExpireAt, nullptr,
-     "generic", "1.2.0", "Set the expiration for a key as a UNIX timestamp"},
+     "generic", "1.2.0", "Makes a key expire at a Unix time in seconds"},
     {"pexpireat", -3, kWrite | kFast, {1, 1, 1}, PExpireAt, nullptr,
-     "generic", "2.6.0",
-     "Set the expiration for a key as a UNIX timestamp specified in milliseconds"},
+     "generic", "2.6.0", "Makes a key expire at a Unix time in milliseconds"},
     {"ttl", 2, kRead | kFast | kNoTouch, {1, 1, 1}, Ttl, nullptr,
-     "generic", "1.0.0", "Get the time to live for a key in seconds"},
+     "generic", "1.0.0", "Counts the seconds until a key expires"},
     {"pttl", 2, kRead | kFast | kNoTouch, {1, 1, 1}, PTtl, nullptr,
-     "generic", "2.6.0", "Get the time to live for a key in milliseconds"},
+     "generic", "2.6.0", "Counts the milliseconds until a key expires"},
     {"expiretime", 2, kRead | kFast | kNoTouch, {1, 1, 1}, ExpireTime, nullptr,
-     "generic", "7.0.0", "Get the expiration Unix timestamp for a key"},
+     "generic", "7.0.0", "Tells when a key expires, as Unix time in seconds"},
     {"pexpiretime", 2, kRead | kFast | kNoTouch, {1, 1, 1}, PExpireTime, nullptr,
-     "generic", "7.0.0", "Get the expiration Unix timestamp for a key in milliseconds"},
+     "generic", "7.0.0", "Tells when a key expires, as Unix time in milliseconds"},
     {"persist", 2, kWrite | kFast, {1, 1, 1}, Persist, nullptr,
-     "generic", "2.2.0", "Remove the expiration from a key"},
+     "generic", "2.2.0", "Cancels the expiry of a key"},
 };
 // clang-format on
 

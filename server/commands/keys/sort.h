@@ -20,10 +20,9 @@ inline constexpr Command kSortCommands[] = {
     {"sort", -2, kWrite | kGrows | kDangerous | kMovableKeys,
      {.first = 1, .last = 1, .step = 1, .find = FindSortKeys},
      Sort, nullptr,
-     "generic", "1.0.0", "Sort the elements in a list, set or sorted set"},
+     "generic", "1.0.0", "Orders the elements of a collection, and can store them"},
     {"sort_ro", -2, kRead | kDangerous | kMovableKeys, {1, 1, 1}, SortRo, nullptr,
-     "generic", "7.0.0",
-     "Sort the elements in a list, set or sorted set. Read-only variant of SORT."},
+     "generic", "7.0.0", "Orders the elements of a collection"},
 };
 // clang-format on
 

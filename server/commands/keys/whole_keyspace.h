@@ -16,17 +16,17 @@ void FlushAll(Call& call);
 // clang-format off
 inline constexpr Command kWholeKeyspaceCommands[] = {
     {"dbsize", 1, kRead | kFast | kAllKeys, {}, DbSize, nullptr,
-     "server", "1.0.0", "Return the number of keys in the selected database"},
+     "server", "1.0.0", "Counts the keys of the current database"},
     {"keys", 2, kRead | kAllKeys | kDangerous, {}, Keys, nullptr,
-     "generic", "1.0.0", "Find all keys matching the given pattern"},
+     "generic", "1.0.0", "Lists the keys whose names match a pattern"},
     {"scan", -2, kRead | kAllKeys, {}, Scan, nullptr,
-     "generic", "2.8.0", "Incrementally iterate the keys space"},
+     "generic", "2.8.0", "Lists keys a batch at a time"},
     {"randomkey", 1, kRead | kAllKeys, {}, RandomKey, nullptr,
-     "generic", "1.0.0", "Return a random key from the keyspace"},
+     "generic", "1.0.0", "Picks a key at random"},
     {"flushdb", -1, kWrite | kAllKeys | kDangerous, {}, FlushDb, nullptr,
-     "server", "1.0.0", "Remove all keys from the current database"},
+     "server", "1.0.0", "Empties the current database"},
     {"flushall", -1, kWrite | kAllKeys | kDangerous, {}, FlushAll, nullptr,
-     "server", "1.0.0", "Remove all keys from all databases"},
+     "server", "1.0.0", "Empties every database"},
 };
 // clang-format on
 

@@ -2,12 +2,12 @@
 #pragma once
 
 #include "server/commands/command.h"
+#include "server/commands/docs/help.h"
 #include "server/commands/session/session_call.h"
 
 namespace server::commands {
 
 void MemoryDoctor(SessionCall& call);
-void MemoryHelp(SessionCall& call);
 void MemoryMallocStats(SessionCall& call);
 void MemoryPurge(SessionCall& call);
 void MemoryStats(SessionCall& call);
@@ -16,22 +16,22 @@ void MemoryUsage(Call& call);
 // clang-format off
 inline constexpr Command kMemorySubcommands[] = {
     {"memory|doctor", 2, 0, {}, nullptr, MemoryDoctor,
-     "server", "4.0.0", "Outputs memory problems report"},
-    {"memory|help", 2, kLoading | kStale, {}, nullptr, MemoryHelp,
-     "server", "4.0.0", "Show helpful text about the different subcommands"},
+     "server", "4.0.0", "Explains unusual use of memory"},
+    {"memory|help", 2, kLoading | kStale, {}, nullptr, Help,
+     "server", "4.0.0", "Lists the subcommands"},
     {"memory|malloc-stats", 2, 0, {}, nullptr, MemoryMallocStats,
-     "server", "4.0.0", "Show allocator internal stats"},
+     "server", "4.0.0", "Prints the allocator's own report"},
     {"memory|purge", 2, 0, {}, nullptr, MemoryPurge,
-     "server", "4.0.0", "Ask the allocator to release memory"},
+     "server", "4.0.0", "Returns unused pages to the operating system"},
     {"memory|stats", 2, 0, {}, nullptr, MemoryStats,
-     "server", "4.0.0", "Show memory usage details"},
+     "server", "4.0.0", "Breaks the use of memory down by purpose"},
     {"memory|usage", -3, kRead | kNoTouch, {2, 2, 1}, MemoryUsage, nullptr,
-     "server", "4.0.0", "Estimate the memory usage of a key"},
+     "server", "4.0.0", "Tells how many bytes a key and its value take"},
 };
 
 inline constexpr Command kMemoryCommands[] = {
     {"memory", -2, 0, {}, nullptr, nullptr,
-     "server", "4.0.0", "A container for memory diagnostics commands", kMemorySubcommands},
+     "server", "4.0.0", "Inspects the use of memory", kMemorySubcommands},
 };
 // clang-format on
 

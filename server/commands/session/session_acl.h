@@ -2,6 +2,7 @@
 #pragma once
 
 #include "server/commands/command.h"
+#include "server/commands/docs/help.h"
 #include "server/commands/session/session_call.h"
 
 namespace server::commands {
@@ -11,7 +12,6 @@ void AclDelUser(SessionCall& call);
 void AclDryRun(SessionCall& call);
 void AclGenPass(SessionCall& call);
 void AclGetUser(SessionCall& call);
-void AclHelp(SessionCall& call);
 void AclList(SessionCall& call);
 void AclLoad(SessionCall& call);
 void AclLog(SessionCall& call);
@@ -25,37 +25,36 @@ inline constexpr uint32_t kAclFlags = kNoScript | kLoading | kStale;
 // clang-format off
 inline constexpr Command kAclSubcommands[] = {
     {"acl|cat", -2, kAclFlags, {}, nullptr, AclCat,
-     "server", "6.0.0", "List the ACL categories or the commands inside a category"},
+     "server", "6.0.0", "Names the command categories, or the commands of one"},
     {"acl|deluser", -3, kAdmin | kAclFlags, {}, nullptr, AclDelUser,
-     "server", "6.0.0", "Remove the specified ACL users and the associated rules"},
+     "server", "6.0.0", "Deletes users and closes their connections"},
     {"acl|dryrun", -4, kAdmin | kAclFlags, {}, nullptr, AclDryRun,
-     "server", "7.0.0",
-     "Returns whether the user can execute the given command without executing the command."},
+     "server", "7.0.0", "Tells whether a user may run a command"},
     {"acl|genpass", -2, kAclFlags, {}, nullptr, AclGenPass,
-     "server", "6.0.0", "Generate a pseudorandom secure password to use for ACL users"},
+     "server", "6.0.0", "Makes a random password, of 256 bits by default"},
     {"acl|getuser", 3, kAdmin | kAclFlags, {}, nullptr, AclGetUser,
-     "server", "6.0.0", "Get the rules for a specific ACL user"},
-    {"acl|help", 2, kLoading | kStale, {}, nullptr, AclHelp,
-     "server", "6.0.0", "Show helpful text about the different subcommands"},
+     "server", "6.0.0", "Shows a user's permissions"},
+    {"acl|help", 2, kLoading | kStale, {}, nullptr, Help,
+     "server", "6.0.0", "Lists the subcommands"},
     {"acl|list", 2, kAdmin | kAclFlags, {}, nullptr, AclList,
-     "server", "6.0.0", "List the current ACL rules in ACL config file format"},
+     "server", "6.0.0", "Shows every user as a line of an ACL file"},
     {"acl|load", 2, kAdmin | kAclFlags, {}, nullptr, AclLoad,
-     "server", "6.0.0", "Reload the ACLs from the configured ACL file"},
+     "server", "6.0.0", "Replaces all users by those in aclfile"},
     {"acl|log", -2, kAdmin | kAclFlags, {}, nullptr, AclLog,
-     "server", "6.0.0", "List latest events denied because of ACLs in place"},
+     "server", "6.0.0", "Shows or clears the record of denied commands and logins"},
     {"acl|save", 2, kAdmin | kAclFlags, {}, nullptr, AclSave,
-     "server", "6.0.0", "Save the current ACL rules in the configured ACL file"},
+     "server", "6.0.0", "Writes all users to aclfile"},
     {"acl|setuser", -3, kAdmin | kAclFlags, {}, nullptr, AclSetUser,
-     "server", "6.0.0", "Modify or create the rules for a specific ACL user"},
+     "server", "6.0.0", "Applies rules to a user, which is created if need be"},
     {"acl|users", 2, kAdmin | kAclFlags, {}, nullptr, AclUsers,
-     "server", "6.0.0", "List the username of all the configured ACL rules"},
+     "server", "6.0.0", "Names the users"},
     {"acl|whoami", 2, kAclFlags, {}, nullptr, AclWhoAmI,
-     "server", "6.0.0", "Return the name of the user associated to the current connection"},
+     "server", "6.0.0", "Names this connection's user"},
 };
 
 inline constexpr Command kAclCommands[] = {
     {"acl", -2, 0, {}, nullptr, nullptr,
-     "server", "6.0.0", "A container for Access List Control commands ", kAclSubcommands},
+     "server", "6.0.0", "Manages users and their permissions", kAclSubcommands},
 };
 // clang-format on
 

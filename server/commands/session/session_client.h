@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "server/commands/command.h"
+#include "server/commands/docs/help.h"
 #include "server/commands/session/session_call.h"
 #include "server/commands/session/session_tracking.h"
 
@@ -15,7 +16,6 @@ inline constexpr std::string_view kBadClientName =
     "ERR Client names cannot contain spaces, newlines or special characters.";
 
 void ClientGetName(SessionCall& call);
-void ClientHelp(SessionCall& call);
 void ClientId(SessionCall& call);
 void ClientInfo(SessionCall& call);
 void ClientKill(SessionCall& call);
@@ -32,59 +32,55 @@ void ClientUnpause(SessionCall& call);
 // clang-format off
 inline constexpr Command kClientSubcommands[] = {
     {"client|caching", 3, kNoScript | kLoading | kStale | kConnection, {}, nullptr, ClientCaching,
-     "connection", "6.0.0", "Instruct the server about tracking or not keys in the next request"},
+     "connection", "6.0.0", "Decides whether the keys of the next command are tracked"},
     {"client|getname", 2, kNoScript | kLoading | kStale | kConnection, {}, nullptr, ClientGetName,
-     "connection", "2.6.9", "Get the current connection name"},
+     "connection", "2.6.9", "Shows this connection's name"},
     {"client|getredir", 2, kNoScript | kLoading | kStale | kConnection, {}, nullptr, ClientGetRedir,
-     "connection", "6.0.0", "Get tracking notifications redirection client ID if any"},
-    {"client|help", 2, kLoading | kStale | kConnection, {}, nullptr, ClientHelp,
-     "connection", "5.0.0", "Show helpful text about the different subcommands"},
+     "connection", "6.0.0", "Shows which client receives this connection's invalidations"},
+    {"client|help", 2, kLoading | kStale | kConnection, {}, nullptr, Help,
+     "connection", "5.0.0", "Lists the subcommands"},
     {"client|id", 2, kNoScript | kLoading | kStale | kConnection, {}, nullptr, ClientId,
-     "connection", "5.0.0", "Returns the client ID for the current connection"},
+     "connection", "5.0.0", "Shows this connection's id"},
     {"client|info", 2, kNoScript | kLoading | kStale | kConnection, {}, nullptr, ClientInfo,
-     "connection", "6.2.0", "Returns information about the current client connection."},
+     "connection", "6.2.0", "Describes this connection"},
     {"client|kill", -3,
      kAdmin | kNoScript | kLoading | kStale | kConnection, {}, nullptr, ClientKill,
-     "connection", "2.4.0", "Kill the connection of a client"},
+     "connection", "2.4.0", "Closes the connections that match"},
     {"client|list", -2,
      kAdmin | kNoScript | kLoading | kStale | kConnection, {}, nullptr, ClientList,
-     "connection", "2.4.0", "Get the list of client connections"},
+     "connection", "2.4.0", "Describes the connections, one a line"},
     {"client|no-evict", 3,
      kAdmin | kNoScript | kLoading | kStale | kConnection, {}, nullptr, ClientNoEvict,
-     "connection", "7.0.0", "Set client eviction mode for the current connection"},
+     "connection", "7.0.0", "Exempts this connection from maxmemory-clients"},
     {"client|no-touch", 3, kNoScript | kLoading | kStale | kConnection, {}, nullptr, ClientNoTouch,
-     "connection", "7.2.0",
-     "Controls whether commands sent by the client will alter the LRU/LFU of the keys they "
-     "access."},
+     "connection", "7.2.0", "Keeps this connection's commands from marking keys as used"},
     {"client|pause", -3,
      kAdmin | kNoScript | kLoading | kStale | kConnection, {}, nullptr, ClientPause,
-     "connection", "2.9.50", "Stop processing commands from clients for some time"},
+     "connection", "2.9.50", "Holds back all commands, or writes, for some milliseconds"},
     {"client|reply", 3, kNoScript | kLoading | kStale | kConnection, {}, nullptr, ClientReply,
-     "connection", "3.2.0", "Instruct the server whether to reply to commands"},
+     "connection", "3.2.0", "Turns this connection's replies off or on, or skips the next"},
     {"client|setinfo", 4, kNoScript | kLoading | kStale | kConnection, {}, nullptr, ClientSetInfo,
-     "connection", "7.2.0", "Set client or connection specific info"},
+     "connection", "7.2.0", "Records the name or version of the client library"},
     {"client|setname", 3, kNoScript | kLoading | kStale | kConnection, {}, nullptr, ClientSetName,
-     "connection", "2.6.9", "Set the current connection name"},
+     "connection", "2.6.9", "Names this connection"},
     {"client|tracking", -3, kNoScript | kLoading | kStale | kConnection, {}, nullptr, ClientTracking,
-     "connection", "6.0.0", "Enable or disable server assisted client side caching support"},
+     "connection", "6.0.0", "Turns invalidation messages for a client's cache on or off"},
     {"client|trackinginfo", 2,
      kNoScript | kLoading | kStale | kConnection, {}, nullptr, ClientTrackingInfo,
-     "connection", "6.2.0",
-     "Return information about server assisted client side caching for the current connection"},
+     "connection", "6.2.0", "Shows this connection's tracking options"},
     {"client|unblock", -3,
      kAdmin | kNoScript | kLoading | kStale | kConnection, {}, nullptr, ClientUnblock,
-     "connection", "5.0.0",
-     "Unblock a client blocked in a blocking command from a different connection"},
+     "connection", "5.0.0", "Ends another client's wait in a blocking command"},
     {"client|unpause", 2,
      kAdmin | kNoScript | kLoading | kStale | kConnection, {}, nullptr, ClientUnpause,
-     "connection", "6.2.0", "Resume processing of clients that were paused"},
+     "connection", "6.2.0", "Ends a pause early"},
 };
 // clang-format on
 
 // clang-format off
 inline constexpr Command kClientCommands[] = {
     {"client", -2, 0, {}, nullptr, nullptr,
-     "connection", "2.4.0", "A container for client connection commands", kClientSubcommands},
+     "connection", "2.4.0", "Inspects and controls connections", kClientSubcommands},
 };
 // clang-format on
 

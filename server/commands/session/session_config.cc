@@ -35,21 +35,4 @@ void ConfigResetStat(SessionCall& call) {
   call.reply.Ok();
 }
 
-void ConfigHelp(SessionCall& call) {
-  static constexpr std::string_view kLines[] = {
-      "CONFIG <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
-      "GET <pattern>",
-      "    Return parameters matching the glob-like <pattern> and their values.",
-      "SET <directive> <value>",
-      "    Set the configuration <directive> to <value>.",
-      "RESETSTAT",
-      "    Reset statistics reported by the INFO command.",
-      "REWRITE",
-      "    Rewrite the configuration file.",
-      "HELP",
-      "    Prints this help.",
-  };
-  ReplyLines(call.reply, kLines);
-}
-
 }  // namespace server::commands

@@ -2,12 +2,12 @@
 #pragma once
 
 #include "server/commands/command.h"
+#include "server/commands/docs/help.h"
 #include "server/commands/session/session_call.h"
 
 namespace server::commands {
 
 void ConfigGet(SessionCall& call);
-void ConfigHelp(SessionCall& call);
 void ConfigResetStat(SessionCall& call);
 void ConfigRewrite(SessionCall& call);
 void ConfigSet(SessionCall& call);
@@ -15,22 +15,22 @@ void ConfigSet(SessionCall& call);
 // clang-format off
 inline constexpr Command kConfigSubcommands[] = {
     {"config|get", -3, kAdmin | kNoScript | kLoading | kStale, {}, nullptr, ConfigGet,
-     "server", "2.0.0", "Get the values of configuration parameters"},
-    {"config|help", 2, kLoading | kStale, {}, nullptr, ConfigHelp,
-     "server", "5.0.0", "Show helpful text about the different subcommands"},
+     "server", "2.0.0", "Shows the settings whose names match the patterns"},
+    {"config|help", 2, kLoading | kStale, {}, nullptr, Help,
+     "server", "5.0.0", "Lists the subcommands"},
     {"config|resetstat", 2, kAdmin | kNoScript | kLoading | kStale, {}, nullptr, ConfigResetStat,
-     "server", "2.0.0", "Reset the stats returned by INFO"},
+     "server", "2.0.0", "Sets the counters of INFO back to zero"},
     {"config|rewrite", 2, kAdmin | kNoScript | kLoading | kStale, {}, nullptr, ConfigRewrite,
-     "server", "2.8.0", "Rewrite the configuration file with the in memory configuration"},
+     "server", "2.8.0", "Saves changed settings in the configuration file"},
     {"config|set", -4, kAdmin | kNoScript | kLoading | kStale, {}, nullptr, ConfigSet,
-     "server", "2.0.0", "Set configuration parameters to the given values"},
+     "server", "2.0.0", "Changes settings: all of them, or none"},
 };
 // clang-format on
 
 // clang-format off
 inline constexpr Command kConfigCommands[] = {
     {"config", -2, 0, {}, nullptr, nullptr,
-     "server", "2.0.0", "A container for server configuration commands", kConfigSubcommands},
+     "server", "2.0.0", "Reads and changes settings", kConfigSubcommands},
 };
 // clang-format on
 

@@ -91,29 +91,25 @@ bool MayDebug(const SessionCall& call) {
          address.starts_with("::1:");
 }
 
-void Help(SessionCall& call) {
+void DebugHelp(SessionCall& call) {
   static constexpr std::string_view kLines[] = {
-      "DEBUG <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
+      "DEBUG <subcommand>, one of:",
       "DIGEST",
-      "    Output a hex signature representing the current DB content.",
+      "    Hashes all keys and values.",
       "DIGEST-VALUE <key> [<key> ...]",
-      "    Output a hex signature of the values of all the specified keys.",
-      "ERROR <string>",
-      "    Return a Redis protocol error with <string> as message. Useful for clients",
-      "    unit tests to simulate Redis errors.",
-      "OBJECT <key>",
-      "    Show low level info about `key` and associated value.",
-      "PROTOCOL <type>",
-      "    Reply with a test value of the specified type. <type> can be: string,",
-      "    integer, double, null, array, set, map, verbatim, true, false.",
-      "SET-ACTIVE-EXPIRE <0|1>",
-      "    Setting it to 0 disables expiring keys in background when they are not",
-      "    accessed (otherwise the Redis behavior). Setting it to 1 reenables back the",
-      "    default.",
-      "SLEEP <seconds>",
-      "    Stop the server for <seconds>. Decimals allowed.",
+      "    Hashes the value of each key.",
+      "ERROR <text>",
+      "    Answers with the text as an error.",
       "HELP",
-      "    Prints this help.",
+      "    Lists the subcommands.",
+      "OBJECT <key>",
+      "    Describes how a value is stored.",
+      "PROTOCOL (string|integer|double|null|array|set|map|verbatim|true|false)",
+      "    Answers with a sample of that RESP type.",
+      "SET-ACTIVE-EXPIRE (0|1)",
+      "    Turns the background search for expired keys off or on.",
+      "SLEEP <seconds>",
+      "    Blocks this connection's thread.",
   };
   ReplyLines(call.reply, kLines);
 }
@@ -139,7 +135,7 @@ void Debug(SessionCall& call) {
   }
   if (EqualsIgnoreCase(name, "set-active-expire") && count == 3) return SetActiveExpire(call);
   if (EqualsIgnoreCase(name, "protocol") && count == 3) return Protocol(call);
-  if (EqualsIgnoreCase(name, "help") && count == 2) return Help(call);
+  if (EqualsIgnoreCase(name, "help") && count == 2) return DebugHelp(call);
   call.reply.Error("ERR unknown subcommand or wrong number of arguments for '" +
                    std::string(name.substr(0, 128)) + "'. Try DEBUG HELP.");
 }

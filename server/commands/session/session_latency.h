@@ -2,13 +2,13 @@
 #pragma once
 
 #include "server/commands/command.h"
+#include "server/commands/docs/help.h"
 #include "server/commands/session/session_call.h"
 
 namespace server::commands {
 
 void LatencyDoctor(SessionCall& call);
 void LatencyGraph(SessionCall& call);
-void LatencyHelp(SessionCall& call);
 void LatencyHistogram(SessionCall& call);
 void LatencyHistory(SessionCall& call);
 void LatencyLatest(SessionCall& call);
@@ -19,25 +19,24 @@ inline constexpr uint32_t kLatencyFlags = kAdmin | kNoScript | kLoading | kStale
 // clang-format off
 inline constexpr Command kLatencySubcommands[] = {
     {"latency|doctor", 2, kLatencyFlags, {}, nullptr, LatencyDoctor,
-     "server", "2.8.13", "Return a human readable latency analysis report."},
+     "server", "2.8.13", "Explains the recorded delays"},
     {"latency|graph", 3, kLatencyFlags, {}, nullptr, LatencyGraph,
-     "server", "2.8.13", "Return a latency graph for the event."},
-    {"latency|help", 2, kLoading | kStale, {}, nullptr, LatencyHelp,
-     "server", "2.8.13", "Show helpful text about the different subcommands."},
+     "server", "2.8.13", "Draws the delays of an event as text"},
+    {"latency|help", 2, kLoading | kStale, {}, nullptr, Help,
+     "server", "2.8.13", "Lists the subcommands"},
     {"latency|histogram", -2, kLatencyFlags, {}, nullptr, LatencyHistogram,
-     "server", "7.0.0",
-     "Return the cumulative distribution of latencies of a subset of commands or all."},
+     "server", "7.0.0", "Shows how the run times of commands are distributed"},
     {"latency|history", 3, kLatencyFlags, {}, nullptr, LatencyHistory,
-     "server", "2.8.13", "Return timestamp-latency samples for the event."},
+     "server", "2.8.13", "Lists the delays of an event with their times"},
     {"latency|latest", 2, kLatencyFlags, {}, nullptr, LatencyLatest,
-     "server", "2.8.13", "Return the latest latency samples for all events."},
+     "server", "2.8.13", "Shows the last and the longest delay of each event"},
     {"latency|reset", -2, kLatencyFlags, {}, nullptr, LatencyReset,
-     "server", "2.8.13", "Reset latency data for one or more events."},
+     "server", "2.8.13", "Forgets the delays of events, of all if none is named"},
 };
 
 inline constexpr Command kLatencyCommands[] = {
     {"latency", -2, 0, {}, nullptr, nullptr,
-     "server", "2.8.13", "A container for latency diagnostics commands", kLatencySubcommands},
+     "server", "2.8.13", "Inspects recorded delays", kLatencySubcommands},
 };
 // clang-format on
 

@@ -139,26 +139,6 @@ void PubSubNumPat(SessionCall& call) {
   call.reply.Integer(static_cast<int64_t>(call.node.subscribers().size(ChannelKind::kPattern)));
 }
 
-void PubSubHelp(SessionCall& call) {
-  static constexpr std::string_view kLines[] = {
-      "PUBSUB <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
-      "CHANNELS [<pattern>]",
-      "    Return the currently active channels matching a <pattern> (default: '*').",
-      "NUMPAT",
-      "    Return number of subscriptions to patterns.",
-      "NUMSUB [<channel> ...]",
-      "    Return the number of subscribers for the specified channels, excluding",
-      "    pattern subscriptions(default: no channels).",
-      "SHARDCHANNELS [<pattern>]",
-      "    Return the currently active shard level channels matching a <pattern> (default: '*').",
-      "SHARDNUMSUB [<shardchannel> ...]",
-      "    Return the number of subscribers for the specified shard level channel(s)",
-      "HELP",
-      "    Prints this help.",
-  };
-  ReplyLines(call.reply, kLines);
-}
-
 void ForgetSubscriptions(SessionCall& call) {
   for (const ChannelKind kind :
        {ChannelKind::kPlain, ChannelKind::kPattern, ChannelKind::kSharded}) {

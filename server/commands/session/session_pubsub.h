@@ -2,6 +2,7 @@
 #pragma once
 
 #include "server/commands/command.h"
+#include "server/commands/docs/help.h"
 #include "server/commands/session/session_call.h"
 
 namespace server::commands {
@@ -22,7 +23,6 @@ void PubSubNumPat(SessionCall& call);
 void PubSubNumSub(SessionCall& call);
 void PubSubShardChannels(SessionCall& call);
 void PubSubShardNumSub(SessionCall& call);
-void PubSubHelp(SessionCall& call);
 
 // Ends all that the session listens to, without a word to it.
 void ForgetSubscriptions(SessionCall& call);
@@ -33,39 +33,38 @@ inline constexpr uint32_t kPublishes = kPubSub | kLoading | kStale | kFast | kMa
 // clang-format off
 inline constexpr Command kPubSubSubcommands[] = {
     {"pubsub|channels", -2, kPubSub | kLoading | kStale, {}, nullptr, PubSubChannels,
-     "pubsub", "2.8.0", "List active channels"},
-    {"pubsub|help", 2, kLoading | kStale, {}, nullptr, PubSubHelp,
-     "pubsub", "6.2.0", "Show helpful text about the different subcommands"},
+     "pubsub", "2.8.0", "Names the channels that have subscribers"},
+    {"pubsub|help", 2, kLoading | kStale, {}, nullptr, Help,
+     "pubsub", "6.2.0", "Lists the subcommands"},
     {"pubsub|numpat", 2, kPubSub | kLoading | kStale, {}, nullptr, PubSubNumPat,
-     "pubsub", "2.8.0", "Get the count of unique patterns pattern subscriptions"},
+     "pubsub", "2.8.0", "Counts the patterns that have subscribers"},
     {"pubsub|numsub", -2, kPubSub | kLoading | kStale, {}, nullptr, PubSubNumSub,
-     "pubsub", "2.8.0", "Get the count of subscribers for channels"},
+     "pubsub", "2.8.0", "Counts the subscribers of each channel"},
     {"pubsub|shardchannels", -2, kPubSub | kLoading | kStale, {}, nullptr, PubSubShardChannels,
-     "pubsub", "7.0.0", "List active shard channels"},
+     "pubsub", "7.0.0", "Names the shard channels that have subscribers"},
     {"pubsub|shardnumsub", -2, kPubSub | kLoading | kStale, {}, nullptr, PubSubShardNumSub,
-     "pubsub", "7.0.0", "Get the count of subscribers for shard channels"},
+     "pubsub", "7.0.0", "Counts the subscribers of each shard channel"},
 };
 
 inline constexpr Command kPubSubCommands[] = {
     {"subscribe", -2, kListens, {}, nullptr, Subscribe,
-     "pubsub", "2.0.0", "Listen for messages published to the given channels"},
+     "pubsub", "2.0.0", "Starts receiving the messages of channels"},
     {"unsubscribe", -1, kListens, {}, nullptr, Unsubscribe,
-     "pubsub", "2.0.0", "Stop listening for messages posted to the given channels"},
+     "pubsub", "2.0.0", "Cancels SUBSCRIBE, for all channels if none is named"},
     {"psubscribe", -2, kListens, {}, nullptr, PSubscribe,
-     "pubsub", "2.0.0", "Listen for messages published to channels matching the given patterns"},
+     "pubsub", "2.0.0", "Starts receiving the messages of channels that match patterns"},
     {"punsubscribe", -1, kListens, {}, nullptr, PUnsubscribe,
-     "pubsub", "2.0.0",
-     "Stop listening for messages posted to channels matching the given patterns"},
+     "pubsub", "2.0.0", "Cancels PSUBSCRIBE, for all patterns if none is named"},
     {"ssubscribe", -2, kListens, {1, -1, 1}, nullptr, SSubscribe,
-     "pubsub", "7.0.0", "Listen for messages published to the given shard channels"},
+     "pubsub", "7.0.0", "Starts receiving the messages of shard channels"},
     {"sunsubscribe", -1, kListens, {1, -1, 1}, nullptr, SUnsubscribe,
-     "pubsub", "7.0.0", "Stop listening for messages posted to the given shard channels"},
+     "pubsub", "7.0.0", "Cancels SSUBSCRIBE, for all channels if none is named"},
     {"publish", 3, kPublishes, {}, PublishInside, Publish,
-     "pubsub", "2.0.0", "Post a message to a channel"},
+     "pubsub", "2.0.0", "Sends a message to a channel's subscribers"},
     {"spublish", 3, kPublishes, {1, 1, 1}, SPublishInside, SPublish,
-     "pubsub", "7.0.0", "Post a message to a shard channel"},
+     "pubsub", "7.0.0", "Sends a message to a shard channel's subscribers"},
     {"pubsub", -2, 0, {}, nullptr, nullptr,
-     "pubsub", "2.8.0", "A container for Pub/Sub commands", kPubSubSubcommands},
+     "pubsub", "2.8.0", "Inspects subscriptions", kPubSubSubcommands},
 };
 // clang-format on
 

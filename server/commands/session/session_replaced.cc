@@ -33,15 +33,4 @@ void NoModules(SessionCall& call) { call.reply.Error("ERR Modules are not suppor
 
 void ModuleList(SessionCall& call) { call.reply.Array(0); }
 
-void ModuleHelp(SessionCall& call) {
-  static constexpr std::string_view kLines[] = {
-      "MODULE <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
-      "LIST",
-      "    Return a list of loaded modules.",
-      "HELP",
-      "    Prints this help.",
-  };
-  ReplyLines(call.reply, kLines);
-}
-
 }  // namespace server::commands

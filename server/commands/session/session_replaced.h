@@ -3,11 +3,11 @@
 #pragma once
 
 #include "server/commands/command.h"
+#include "server/commands/docs/help.h"
 #include "server/commands/session/session_call.h"
 
 namespace server::commands {
 
-void ModuleHelp(SessionCall& call);
 void ModuleList(SessionCall& call);
 void NoFailover(SessionCall& call);
 void NoModules(SessionCall& call);
@@ -16,37 +16,36 @@ void ReplicaOf(SessionCall& call);
 
 // clang-format off
 inline constexpr Command kModuleSubcommands[] = {
-    {"module|help", 2, kLoading | kStale, {}, nullptr, ModuleHelp,
-     "server", "5.0.0", "Show helpful text about the different subcommands"},
+    {"module|help", 2, kLoading | kStale, {}, nullptr, Help,
+     "server", "5.0.0", "Lists the subcommands"},
     {"module|list", 2, kAdmin | kNoScript, {}, nullptr, ModuleList,
-     "server", "4.0.0", "List all modules loaded by the server"},
+     "server", "4.0.0", "Returns an empty list"},
     {"module|load", -3, kAdmin | kNoScript | kNoAsyncLoading, {}, nullptr, NoModules,
-     "server", "4.0.0", "Load a module"},
+     "server", "4.0.0", "Refused: there are no modules"},
     {"module|loadex", -3, kAdmin | kNoScript | kNoAsyncLoading, {}, nullptr, NoModules,
-     "server", "7.0.0", "Load a module with extended parameters"},
+     "server", "7.0.0", "Refused: there are no modules"},
     {"module|unload", 3, kAdmin | kNoScript | kNoAsyncLoading, {}, nullptr, NoModules,
-     "server", "4.0.0", "Unload a module"},
+     "server", "4.0.0", "Refused: there are no modules"},
 };
 // clang-format on
 
 // clang-format off
 inline constexpr Command kReplacedCommands[] = {
     {"failover", -1, kAdmin | kNoScript | kStale, {}, nullptr, NoFailover,
-     "server", "6.2.0",
-     "Start a coordinated failover between this server and one of its replicas."},
+     "server", "6.2.0", "Refused: Raft elects leaders"},
     {"module", -2, 0, {}, nullptr, nullptr,
-     "server", "4.0.0", "A container for module commands", kModuleSubcommands},
+     "server", "4.0.0", "Exists for compatibility: there are no modules", kModuleSubcommands},
     {"psync", -3, kAdmin | kNoScript | kNoAsyncLoading | kNoMulti, {}, nullptr, NoReplicationStream,
-     "server", "2.8.0", "Internal command used for replication"},
+     "server", "2.8.0", "Refused: there is no replication stream to follow"},
     {"replconf", -1,
      kAdmin | kNoScript | kLoading | kStale | kAllowBusy, {}, nullptr, NoReplicationStream,
-     "server", "3.0.0", "An internal command for configuring the replication stream"},
+     "server", "3.0.0", "Refused: there is no replication stream to follow"},
     {"replicaof", 3, kAdmin | kNoScript | kStale | kNoAsyncLoading, {}, nullptr, ReplicaOf,
-     "server", "5.0.0", "Make the server a replica of another instance, or promote it as master."},
+     "server", "5.0.0", "Accepts only NO ONE: partitions are replicated by Raft"},
     {"slaveof", 3, kAdmin | kNoScript | kStale | kNoAsyncLoading, {}, nullptr, ReplicaOf,
-     "server", "1.0.0", "Make the server a replica of another instance, or promote it as master."},
+     "server", "1.0.0", "Accepts only NO ONE: partitions are replicated by Raft"},
     {"sync", 1, kAdmin | kNoScript | kNoAsyncLoading | kNoMulti, {}, nullptr, NoReplicationStream,
-     "server", "1.0.0", "Internal command used for replication"},
+     "server", "1.0.0", "Refused: there is no replication stream to follow"},
 };
 // clang-format on
 

@@ -81,22 +81,4 @@ void SlowLogReset(SessionCall& call) {
       [](resp::Writer& reply, const std::vector<int>&) { reply.Ok(); });
 }
 
-void SlowLogHelp(SessionCall& call) {
-  static constexpr std::string_view kLines[] = {
-      "SLOWLOG <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
-      "GET [<count>]",
-      "    Return top <count> entries from the slowlog (default: 10, -1 mean all).",
-      "    Entries are made of:",
-      "    id, timestamp, time in microseconds, arguments array, client IP and port,",
-      "    client name",
-      "LEN",
-      "    Return the length of the slowlog.",
-      "RESET",
-      "    Reset the slowlog.",
-      "HELP",
-      "    Prints this help.",
-  };
-  ReplyLines(call.reply, kLines);
-}
-
 }  // namespace server::commands

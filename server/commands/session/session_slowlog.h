@@ -2,30 +2,30 @@
 #pragma once
 
 #include "server/commands/command.h"
+#include "server/commands/docs/help.h"
 #include "server/commands/session/session_call.h"
 
 namespace server::commands {
 
 void SlowLogGet(SessionCall& call);
-void SlowLogHelp(SessionCall& call);
 void SlowLogLen(SessionCall& call);
 void SlowLogReset(SessionCall& call);
 
 // clang-format off
 inline constexpr Command kSlowLogSubcommands[] = {
     {"slowlog|get", -2, kAdmin | kLoading | kStale, {}, nullptr, SlowLogGet,
-     "server", "2.2.12", "Get the slow log's entries"},
-    {"slowlog|help", 2, kLoading | kStale, {}, nullptr, SlowLogHelp,
-     "server", "6.2.0", "Show helpful text about the different subcommands"},
+     "server", "2.2.12", "Shows the latest slow commands: 10 by default, all with -1"},
+    {"slowlog|help", 2, kLoading | kStale, {}, nullptr, Help,
+     "server", "6.2.0", "Lists the subcommands"},
     {"slowlog|len", 2, kAdmin | kLoading | kStale, {}, nullptr, SlowLogLen,
-     "server", "2.2.12", "Get the slow log's length"},
+     "server", "2.2.12", "Counts the recorded slow commands"},
     {"slowlog|reset", 2, kAdmin | kLoading | kStale, {}, nullptr, SlowLogReset,
-     "server", "2.2.12", "Clear all entries from the slow log"},
+     "server", "2.2.12", "Forgets the recorded slow commands"},
 };
 
 inline constexpr Command kSlowLogCommands[] = {
     {"slowlog", -2, 0, {}, nullptr, nullptr,
-     "server", "2.2.12", "A container for slow log commands", kSlowLogSubcommands},
+     "server", "2.2.12", "Inspects the record of slow commands", kSlowLogSubcommands},
 };
 // clang-format on
 

@@ -21,19 +21,18 @@ void Watch(SessionCall& call);
 inline constexpr Command kTransactionCommands[] = {
     {"multi", 1,
      kNoScript | kLoading | kStale | kFast | kAllowBusy | kTransaction, {}, nullptr, Multi,
-     "transactions", "1.2.0", "Mark the start of a transaction block"},
+     "transactions", "1.2.0", "Starts queueing commands for a transaction"},
     {"exec", 1, kNoScript | kLoading | kStale | kSkipSlowlog | kTransaction, {}, nullptr, Exec,
-     "transactions", "1.2.0", "Execute all commands issued after MULTI"},
+     "transactions", "1.2.0", "Runs the queued commands atomically"},
     {"discard", 1,
      kNoScript | kLoading | kStale | kFast | kAllowBusy | kTransaction, {}, nullptr, Discard,
-     "transactions", "2.0.0", "Discard all commands issued after MULTI"},
+     "transactions", "2.0.0", "Drops the queued commands"},
     {"watch", -2,
      kNoScript | kLoading | kStale | kFast | kAllowBusy | kTransaction, {1, -1, 1}, nullptr, Watch,
-     "transactions", "2.2.0",
-     "Watch the given keys to determine execution of the MULTI/EXEC block"},
+     "transactions", "2.2.0", "Makes the next EXEC fail if any of the keys changes"},
     {"unwatch", 1,
      kNoScript | kLoading | kStale | kFast | kAllowBusy | kTransaction, {}, nullptr, Unwatch,
-     "transactions", "2.2.0", "Forget about all watched keys"},
+     "transactions", "2.2.0", "Cancels WATCH"},
 };
 // clang-format on
 

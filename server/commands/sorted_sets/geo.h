@@ -33,34 +33,26 @@ void ReplyDistance(Call& call, double distance);
 // clang-format off
 inline constexpr Command kGeoCommands[] = {
     {"geoadd", -5, kWrite | kGrows, {1, 1, 1}, GeoAdd, nullptr,
-     "geo", "3.2.0",
-     "Add one or more geospatial items in the geospatial index represented using a sorted set"},
+     "geo", "3.2.0", "Stores members with their coordinates in a sorted set"},
     {"geodist", -4, kRead, {1, 1, 1}, GeoDist, nullptr,
-     "geo", "3.2.0", "Returns the distance between two members of a geospatial index"},
+     "geo", "3.2.0", "Measures the distance between two members"},
     {"geohash", -2, kRead, {1, 1, 1}, GeoHash, nullptr,
-     "geo", "3.2.0", "Returns members of a geospatial index as standard geohash strings"},
+     "geo", "3.2.0", "Encodes the positions of members as geohashes"},
     {"geopos", -2, kRead, {1, 1, 1}, GeoPos, nullptr,
-     "geo", "3.2.0", "Returns longitude and latitude of members of a geospatial index"},
+     "geo", "3.2.0", "Reads the coordinates of members"},
     {"georadius", -6, kWrite | kGrows | kMovableKeys, {1, 1, 1, 0, FindGeoRadiusKeys},
-     GeoRadius, nullptr, "geo", "3.2.0",
-     "Query a sorted set representing a geospatial index to fetch members matching a given "
-     "maximum distance from a point"},
+     GeoRadius, nullptr, "geo", "3.2.0", "Finds the members around a point, and can store them"},
     {"georadius_ro", -6, kRead, {1, 1, 1}, GeoRadiusRo, nullptr,
-     "geo", "3.2.10", "A read-only variant for GEORADIUS"},
+     "geo", "3.2.10", "Finds the members around a point"},
     {"georadiusbymember", -5, kWrite | kGrows | kMovableKeys, {1, 1, 1, 0, FindGeoRadiusKeys},
      GeoRadiusByMember, nullptr, "geo", "3.2.0",
-     "Query a sorted set representing a geospatial index to fetch members matching a given "
-     "maximum distance from a member"},
+     "Finds the members around a member, and can store them"},
     {"georadiusbymember_ro", -5, kRead, {1, 1, 1}, GeoRadiusByMemberRo, nullptr,
-     "geo", "3.2.10", "A read-only variant for GEORADIUSBYMEMBER"},
+     "geo", "3.2.10", "Finds the members around a member"},
     {"geosearch", -7, kRead, {1, 1, 1}, GeoSearch, nullptr,
-     "geo", "6.2.0",
-     "Query a sorted set representing a geospatial index to fetch members inside an area of a box "
-     "or a circle."},
+     "geo", "6.2.0", "Finds the members within a circle or a box"},
     {"geosearchstore", -8, kWrite | kGrows, {1, 2, 1}, GeoSearchStore, nullptr,
-     "geo", "6.2.0",
-     "Query a sorted set representing a geospatial index to fetch members inside an area of a box "
-     "or a circle, and store the result in another key."},
+     "geo", "6.2.0", "Stores the result of GEOSEARCH"},
 };
 // clang-format on
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "server/commands/command.h"
+#include "server/commands/docs/help.h"
 #include "server/commands/session/session_call.h"
 #include "server/commands/streams/stream_keys.h"
 
@@ -23,7 +24,6 @@ void XGroupCreate(Call& call);
 void XGroupCreateConsumer(Call& call);
 void XGroupDelConsumer(Call& call);
 void XGroupDestroy(Call& call);
-void XGroupHelp(SessionCall& call);
 void XGroupSetId(Call& call);
 // stream_pending.cc
 void XAck(Call& call);
@@ -34,85 +34,66 @@ void XClaim(Call& call);
 // stream_info.cc
 void XInfoConsumers(Call& call);
 void XInfoGroups(Call& call);
-void XInfoHelp(SessionCall& call);
 void XInfoStream(Call& call);
 
 // clang-format off
 inline constexpr Command kXGroupSubcommands[] = {
     {"xgroup|create", -5, kWrite | kGrows, {2, 2, 1}, XGroupCreate, nullptr,
-     "stream", "5.0.0", "Create a consumer group."},
+     "stream", "5.0.0", "Adds a group that reads after an id, or after the last entry with $"},
     {"xgroup|createconsumer", 5, kWrite | kGrows, {2, 2, 1}, XGroupCreateConsumer, nullptr,
-     "stream", "6.2.0", "Create a consumer in a consumer group."},
+     "stream", "6.2.0", "Adds a consumer to a group"},
     {"xgroup|delconsumer", 5, kWrite, {2, 2, 1}, XGroupDelConsumer, nullptr,
-     "stream", "5.0.0", "Delete a consumer from a consumer group."},
+     "stream", "5.0.0", "Removes a consumer with its pending entries"},
     {"xgroup|destroy", 4, kWrite, {2, 2, 1}, XGroupDestroy, nullptr,
-     "stream", "5.0.0", "Destroy a consumer group."},
-    {"xgroup|help", 2, kLoading | kStale, {}, nullptr, XGroupHelp,
-     "stream", "5.0.0", "Show helpful text about the different subcommands"},
+     "stream", "5.0.0", "Removes a group"},
+    {"xgroup|help", 2, kLoading | kStale, {}, nullptr, Help,
+     "stream", "5.0.0", "Lists the subcommands"},
     {"xgroup|setid", -5, kWrite, {2, 2, 1}, XGroupSetId, nullptr,
-     "stream", "5.0.0", "Set a consumer group to an arbitrary last delivered ID value."},
+     "stream", "5.0.0", "Moves the position from which a group reads"},
 };
 
 inline constexpr Command kXInfoSubcommands[] = {
     {"xinfo|consumers", 4, kRead, {2, 2, 1}, XInfoConsumers, nullptr,
-     "stream", "5.0.0", "List the consumers in a consumer group"},
+     "stream", "5.0.0", "Describes the consumers of a group"},
     {"xinfo|groups", 3, kRead, {2, 2, 1}, XInfoGroups, nullptr,
-     "stream", "5.0.0", "List the consumer groups of a stream"},
-    {"xinfo|help", 2, kLoading | kStale, {}, nullptr, XInfoHelp,
-     "stream", "5.0.0", "Show helpful text about the different subcommands"},
+     "stream", "5.0.0", "Describes the groups of a stream"},
+    {"xinfo|help", 2, kLoading | kStale, {}, nullptr, Help,
+     "stream", "5.0.0", "Lists the subcommands"},
     {"xinfo|stream", -3, kRead, {2, 2, 1}, XInfoStream, nullptr,
-     "stream", "5.0.0", "Get information about a stream"},
+     "stream", "5.0.0", "Describes a stream"},
 };
 
 inline constexpr Command kStreamCommands[] = {
     {"xack", -4, kWrite | kFast, {1, 1, 1}, XAck, nullptr,
-     "stream", "5.0.0",
-     "Marks a pending message as correctly processed, effectively removing it from the pending "
-     "entries list of the consumer group. Return value of the command is the number of messages "
-     "successfully acknowledged, that is, the IDs we were actually able to resolve in the PEL."},
+     "stream", "5.0.0", "Removes entries from a group's pending list"},
     {"xadd", -5, kWrite | kGrows | kFast, {1, 1, 1}, XAdd, nullptr,
-     "stream", "5.0.0", "Appends a new entry to a stream"},
+     "stream", "5.0.0", "Adds an entry to the end of a stream"},
     {"xautoclaim", -6, kWrite | kFast, {1, 1, 1}, XAutoClaim, nullptr,
-     "stream", "6.2.0",
-     "Changes (or acquires) ownership of messages in a consumer group, as if the messages were "
-     "delivered to the specified consumer."},
+     "stream", "6.2.0", "Finds idle pending entries and gives them to a consumer"},
     {"xclaim", -6, kWrite | kFast, {1, 1, 1}, XClaim, nullptr,
-     "stream", "5.0.0",
-     "Changes (or acquires) ownership of a message in a consumer group, as if the message was "
-     "delivered to the specified consumer."},
+     "stream", "5.0.0", "Gives the named pending entries to a consumer"},
     {"xdel", -3, kWrite | kFast, {1, 1, 1}, XDel, nullptr,
-     "stream", "5.0.0",
-     "Removes the specified entries from the stream. Returns the number of items actually deleted, "
-     "that may be different from the number of IDs passed in case certain IDs do not exist."},
+     "stream", "5.0.0", "Deletes entries of a stream"},
     {"xgroup", -2, 0, {}, nullptr, nullptr,
-     "stream", "5.0.0", "A container for consumer groups commands", kXGroupSubcommands},
+     "stream", "5.0.0", "Manages the consumer groups of a stream", kXGroupSubcommands},
     {"xinfo", -2, 0, {}, nullptr, nullptr,
-     "stream", "5.0.0", "A container for stream introspection commands", kXInfoSubcommands},
+     "stream", "5.0.0", "Inspects streams", kXInfoSubcommands},
     {"xlen", 2, kRead | kFast, {1, 1, 1}, XLen, nullptr,
-     "stream", "5.0.0", "Return the number of entries in a stream"},
+     "stream", "5.0.0", "Counts the entries of a stream"},
     {"xpending", -3, kRead, {1, 1, 1}, XPending, nullptr,
-     "stream", "5.0.0",
-     "Return information and entries from a stream consumer group pending entries list, that are "
-     "messages fetched but never acknowledged."},
+     "stream", "5.0.0", "Shows the entries that a group has read and not acknowledged"},
     {"xrange", -4, kRead, {1, 1, 1}, XRange, nullptr,
-     "stream", "5.0.0",
-     "Return a range of elements in a stream, with IDs matching the specified IDs interval"},
+     "stream", "5.0.0", "Reads the entries between two ids"},
     {"xread", -4, kRead | kBlocking | kMovableKeys, {.find = XReadKeys}, XRead, nullptr,
-     "stream", "5.0.0",
-     "Return never seen elements in multiple streams, with IDs greater than the ones reported by "
-     "the caller for each stream. Can block."},
+     "stream", "5.0.0", "Reads entries after an id from streams, and can wait for them"},
     {"xreadgroup", -7, kWrite | kBlocking | kMovableKeys, {.find = XReadGroupKeys}, XReadGroup,
-     nullptr, "stream", "5.0.0",
-     "Return new entries from a stream using a consumer group, or access the history of the "
-     "pending entries for a given consumer. Can block."},
+     nullptr, "stream", "5.0.0", "Reads entries as a consumer of a group, and can wait for them"},
     {"xrevrange", -4, kRead, {1, 1, 1}, XRevRange, nullptr,
-     "stream", "5.0.0",
-     "Return a range of elements in a stream, with IDs matching the specified IDs interval, in "
-     "reverse order (from greater to smaller IDs) compared to XRANGE"},
+     "stream", "5.0.0", "Reads the entries between two ids, newest first"},
     {"xsetid", -3, kWrite | kGrows | kFast, {1, 1, 1}, XSetId, nullptr,
-     "stream", "5.0.0", "An internal command for replicating stream values"},
+     "stream", "5.0.0", "Overwrites the last id and the counters of a stream"},
     {"xtrim", -4, kWrite, {1, 1, 1}, XTrim, nullptr,
-     "stream", "5.0.0", "Trims the stream to (approximately if '~' is passed) a certain size"},
+     "stream", "5.0.0", "Deletes the oldest entries of a stream"},
 };
 // clang-format on
 

@@ -23,20 +23,19 @@ std::optional<int64_t> ParseFieldOffset(Call& call, std::string_view text, int w
 // clang-format off
 inline constexpr Command kBitmapCommands[] = {
     {"getbit", 3, kRead | kFast, {1, 1, 1}, GetBit, nullptr,
-     "bitmap", "2.2.0", "Returns the bit value at offset in the string value stored at key"},
+     "bitmap", "2.2.0", "Reads one bit of a string"},
     {"setbit", 4, kWrite | kGrows, {1, 1, 1}, SetBit, nullptr,
-     "bitmap", "2.2.0", "Sets or clears the bit at offset in the string value stored at key"},
+     "bitmap", "2.2.0", "Writes one bit of a string and returns the previous one"},
     {"bitcount", -2, kRead, {1, 1, 1}, BitCount, nullptr,
-     "bitmap", "2.6.0", "Count set bits in a string"},
+     "bitmap", "2.6.0", "Counts the 1 bits of a string"},
     {"bitpos", -3, kRead, {1, 1, 1}, BitPos, nullptr,
-     "bitmap", "2.8.7", "Find first bit set or clear in a string"},
+     "bitmap", "2.8.7", "Finds the first 0 or 1 bit of a string"},
     {"bitop", -4, kWrite | kGrows, {2, -1, 1}, BitOp, nullptr,
-     "bitmap", "2.6.0", "Perform bitwise operations between strings"},
+     "bitmap", "2.6.0", "Stores the AND, OR, XOR or NOT of strings"},
     {"bitfield", -2, kWrite | kGrows, {1, 1, 1}, BitField, nullptr,
-     "bitmap", "3.2.0", "Perform arbitrary bitfield integer operations on strings"},
+     "bitmap", "3.2.0", "Reads, writes and adds to integers packed into a string"},
     {"bitfield_ro", -2, kRead | kFast, {1, 1, 1}, BitFieldRo, nullptr,
-     "bitmap", "6.0.0",
-     "Perform arbitrary bitfield integer operations on strings. Read-only variant of BITFIELD"},
+     "bitmap", "6.0.0", "Reads integers packed into a string"},
 };
 // clang-format on
 

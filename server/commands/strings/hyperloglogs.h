@@ -15,16 +15,15 @@ void PfSelfTest(SessionCall& call);
 // clang-format off
 inline constexpr Command kHyperLogLogCommands[] = {
     {"pfadd", -2, kWrite | kGrows | kFast, {1, 1, 1}, PfAdd, nullptr,
-     "hyperloglog", "2.8.9", "Adds the specified elements to the specified HyperLogLog."},
+     "hyperloglog", "2.8.9", "Records elements in a HyperLogLog"},
     {"pfcount", -2, kRead, {1, -1, 1}, PfCount, nullptr,
-     "hyperloglog", "2.8.9",
-     "Return the approximated cardinality of the set(s) observed by the HyperLogLog at key(s)."},
+     "hyperloglog", "2.8.9", "Estimates how many distinct elements HyperLogLogs have seen"},
     {"pfmerge", -2, kWrite | kGrows, {1, -1, 1}, PfMerge, nullptr,
-     "hyperloglog", "2.8.9", "Merge N different HyperLogLogs into a single one."},
+     "hyperloglog", "2.8.9", "Stores the union of HyperLogLogs"},
     {"pfdebug", 3, kWrite | kGrows | kAdmin, {2, 2, 1}, PfDebug, nullptr,
-     "hyperloglog", "2.8.9", "Internal commands for debugging HyperLogLog values"},
+     "hyperloglog", "2.8.9", "Shows or converts the encoding of a HyperLogLog"},
     {"pfselftest", 1, kAdmin, {}, nullptr, PfSelfTest,
-     "hyperloglog", "2.8.9", "An internal command for testing HyperLogLog values"},
+     "hyperloglog", "2.8.9", "Checks the HyperLogLog implementation"},
 };
 // clang-format on
 

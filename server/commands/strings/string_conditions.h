@@ -34,10 +34,9 @@ void Digest(Call& call);
 // clang-format off
 inline constexpr Command kStringConditionCommands[] = {
     {"delex", -2, kWrite | kFast, {1, 1, 1}, DelEx, nullptr,
-     "string", "8.4.0",
-     "Conditionally removes the specified key based on value or digest comparison."},
+     "string", "8.4.0", "Deletes a key, optionally depending on its string or its digest"},
     {"digest", 2, kRead | kFast, {1, 1, 1}, Digest, nullptr,
-     "string", "8.4.0", "Returns the XXH3 hash of a string value."},
+     "string", "8.4.0", "Hashes a string with XXH3"},
 };
 // clang-format on
 

@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "server/commands/command.h"
-#include "server/commands/command_docs.h"
 #include "server/commands/key_positions.h"
 
 namespace server {
@@ -74,23 +73,6 @@ TEST_CASE("command table: keys are told by first, last and step, or by their cou
   CHECK(KeysOf({"sintercard", "2", "a", "b", "limit", "1"}) == Args{"a", "b"});
   CHECK(KeysOf({"sintercard", "3", "a", "b"}) == Args{"<invalid>"});
   CHECK(KeysOf({"sintercard", "x", "a", "b"}) == Args{"<invalid>"});
-}
-
-TEST_CASE("command docs: the generated texts are found, and read back as RESP2 and RESP3") {
-  const commands::CommandDoc* doc = commands::FindCommandDoc("get");
-  REQUIRE((doc != nullptr));
-  CHECK((commands::FindCommandDoc("nosuchcommand") == nullptr));
-  CHECK(commands::KeySpecFlags(doc->key_specs, 0) == "~2\n+RO\n+access");
-  CHECK(commands::KeySpecFlags(doc->key_specs, 1).empty());
-
-  std::string out;
-  resp::Writer writer(out, 3);
-  commands::ReplyText(writer, "%1\n$a\n~2\n+b\n:3");
-  CHECK(out == "%1\r\n$1\r\na\r\n~2\r\n+b\r\n:3\r\n");
-  out.clear();
-  writer.set_version(2);
-  commands::ReplyText(writer, "%1\n$a\n~2\n+b\n:3");
-  CHECK(out == "*2\r\n$1\r\na\r\n*2\r\n+b\r\n:3\r\n");
 }
 
 }  // namespace

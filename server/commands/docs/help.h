@@ -1,0 +1,10 @@
+// The HELP subcommand of every container, made from the rows of its subcommands.
+#pragma once
+
+#include "server/commands/command.h"
+
+namespace server::commands {
+
+void Help(SessionCall& call);
+
+}  // namespace server::commands
