@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "server/config/config.h"
+#include "server/config/information.h"
 #include "server/logging/destinations.h"
 #include "server/logging/logging.h"
 #include "server/net/command_line.h"
@@ -18,6 +19,7 @@
 #include "server/net/process_memory.h"
 #include "server/net/process_signals.h"
 #include "server/net/service_manager.h"
+#include "server/net/start_check.h"
 #include "storage/failpoint.h"
 
 namespace {
@@ -40,6 +42,17 @@ bool GoToBackground(const server::Settings& settings) {
   return false;
 }
 
+int Check(server::Config& config) {
+  server::logging::SetLevel(server::logging::Level::kOff);
+  for (const std::string& warning : config.TakeWarnings()) {
+    std::fprintf(stderr, "warning: %s\n", warning.c_str());
+  }
+  const std::vector<std::string> faults = server::CheckStart(config.settings());
+  for (const std::string& fault : faults) std::fprintf(stderr, "%s\n", fault.c_str());
+  if (faults.empty()) std::puts("The configuration is valid.");
+  return faults.empty() ? 0 : 1;
+}
+
 int Run(server::Config config) {
   int exit_code = 1;
   {
@@ -60,10 +73,12 @@ int main(int argc, char** argv) {
   for (char** variable = environ; *variable != nullptr; ++variable)
     sources.environment.emplace_back(*variable);
   sources.standard_input = &std::cin;
-  if (const auto text = server::Config::Information(sources.arguments)) {
-    std::fputs(text->c_str(), stdout);
-    return 0;
+  if (const auto text = server::Information(sources.arguments)) {
+    std::fputs(*text ? (*text)->c_str() : text->error().c_str(), *text ? stdout : stderr);
+    return *text ? 0 : 1;
   }
+  const bool only_checks = !sources.arguments.empty() && sources.arguments[0] == "--check-config";
+  if (only_checks) sources.arguments.erase(sources.arguments.begin());
   auto config = server::Config::Load(sources);
   server::HideSecrets(argc, argv);
   if (!config) {
@@ -75,6 +90,7 @@ int main(int argc, char** argv) {
     std::fputs("LOOMCACHE_FAILPOINTS: this program was built without failpoints\n", stderr);
     return 1;
   }
+  if (only_checks) return Check(*config);
   if (!GoTo(config->settings().dir)) return 1;
   if (!server::logging::OpenDestinations(config->settings())) return 1;
   server::Node::ApplyLogLevel(config->settings());

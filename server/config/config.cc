@@ -11,6 +11,7 @@
 #include "server/config/environment.h"
 #include "server/config/glob.h"
 #include "server/config/sources.h"
+#include "server/config/suggestion.h"
 #include "server/config/version.h"
 
 namespace server {
@@ -19,23 +20,6 @@ namespace {
 constexpr int64_t kClusterPortOffset = 10000;  // As in Redis Cluster.
 
 constexpr const char* kImmutable = "can't set immutable config";
-
-constexpr std::string_view kUsage =
-    R"(Usage: loomcache [/path/to/loomcache.conf] [--setting value ...] [-]
-       loomcache - (read the configuration from standard input)
-       loomcache -v or --version
-       loomcache -h or --help
-
-Every setting can also be given as an environment variable: LOOMCACHE_MAXMEMORY for maxmemory.
-The command line overrules the environment, and the environment the file.
-
-Examples:
-       loomcache (run with the defaults)
-       echo 'maxmemory 128mb' | loomcache -
-       loomcache /etc/loomcache.conf --loglevel verbose
-       loomcache --port 7001 --dir a --cluster-enabled yes --bootstrap-expect 3
-                 --seeds 127.0.0.1:17001,127.0.0.1:17002,127.0.0.1:17003
-)";
 
 tl::unexpected<ConfigError> Refuse(const std::string& why) {
   return tl::unexpected(
@@ -143,15 +127,6 @@ int64_t ClampHz(int64_t hz) { return std::clamp<int64_t>(hz, 1, 500); }  // As R
 
 }  // namespace
 
-std::optional<std::string> Config::Information(std::span<const std::string> arguments) {
-  if (arguments.empty()) return std::nullopt;
-  if (arguments[0] == "--version" || arguments[0] == "-v") {
-    return "LoomCache server v=" + std::string(kVersion) + " bits=64\n";
-  }
-  if (arguments[0] == "--help" || arguments[0] == "-h") return std::string(kUsage);
-  return std::nullopt;
-}
-
 Config::Config() : origins_(AllSettings().size(), Origin::kDefault) {
   for (const Setting& setting : AllSettings()) {
     if (setting.is_refused() || (setting.only_in_files && setting.takes_many())) continue;
@@ -219,7 +194,9 @@ tl::expected<void, ConfigError> Config::Apply(const std::vector<Directive>& dire
       continue;
     }
     if (setting == nullptr) {
-      return tl::unexpected(BadDirective(directive, "Bad directive or wrong number of arguments"));
+      const std::string hint = SuggestSetting(directive.args[0], origin == Origin::kCommandLine);
+      return tl::unexpected(
+          BadDirective(directive, "Bad directive or wrong number of arguments" + hint));
     }
     // Lists grow by several lines of one source, and begin anew with the next source.
     if (OriginOf(*setting) != origin) Clear(*setting, settings_);

@@ -33,9 +33,6 @@ class Config {
     std::istream* standard_input = nullptr;     // Read where the arguments have "-".
   };
 
-  // The text to print, for --version and --help; the program then ends.
-  static std::optional<std::string> Information(std::span<const std::string> arguments);
-
   [[nodiscard]] static tl::expected<Config, ConfigError> Load(const Sources& sources);
 
   // Stays where it is as long as the Config does, and changes with Set.

@@ -32,6 +32,8 @@ constexpr std::string_view kStatistics = "no such statistics are kept";
 constexpr std::string_view kStreams = "XADD does not know IDMP";
 constexpr std::string_view kThreads = "each of 'threads' reads, runs and answers commands";
 
+constexpr std::string_view kNoHelp;  // The kind has the reason.
+
 constexpr IgnoredKind Text(std::string_view why) { return {IgnoredKind::Shape::kText, why}; }
 constexpr IgnoredKind Bool(std::string_view why) { return {IgnoredKind::Shape::kBool, why}; }
 constexpr IgnoredKind Integer(std::string_view why) { return {IgnoredKind::Shape::kInteger, why}; }
@@ -40,7 +42,7 @@ constexpr IgnoredKind Memory(std::string_view why) { return {IgnoredKind::Shape:
 // Of other versions than 7.0, whose CONFIG does not know it.
 Setting Other(std::string_view name, std::string_view default_text, SettingKind kind,
               std::string_view alias = {}) {
-  return {name, When::kAtStart, default_text, kind, alias, /*only_in_files=*/true};
+  return {name, When::kAtStart, default_text, kind, kNoHelp, alias, /*only_in_files=*/true};
 }
 
 }  // namespace
@@ -52,13 +54,14 @@ std::span<const Setting> ForeignSettings() {  // NOLINT(readability-function-siz
       {"aof-load-truncated", When::kAnyTime, "yes",
        FixedKind{"yes", "a log that ends in the middle of an entry is always cut there"}},
       {"cluster-replica-no-failover", When::kAnyTime, "no",
-       FixedKind{"no", "every replica may be elected: see CLUSTER DRAIN"},
+       FixedKind{"no", "every replica may be elected: see CLUSTER DRAIN"}, kNoHelp,
        "cluster-slave-no-failover"},
       {"enable-module-command", When::kAtStart, "no", FixedKind{"no", "modules are not supported"}},
       {"enable-protected-configs", When::kAtStart, "no",
        FixedKind{"no", "what Redis protects is fixed at the start"}},
-      {"replica-announce-ip", When::kAnyTime, "", FixedKind{"", kAnnounced}, "slave-announce-ip"},
-      {"replica-announce-port", When::kAnyTime, "0", FixedKind{"0", kAnnounced},
+      {"replica-announce-ip", When::kAnyTime, "", FixedKind{"", kAnnounced}, kNoHelp,
+       "slave-announce-ip"},
+      {"replica-announce-port", When::kAnyTime, "0", FixedKind{"0", kAnnounced}, kNoHelp,
        "slave-announce-port"},
       // Ignoring another value would weaken security, or leave out data.
       Other("cluster-bus-port-protected-mode", "no",
@@ -80,7 +83,7 @@ std::span<const Setting> ForeignSettings() {  // NOLINT(readability-function-siz
       {"activerehashing", When::kAnyTime, "yes", Bool("tables always grow in small steps")},
       {"always-show-logo", When::kAtStart, "no", Bool("there is no logo")},
       {"aof-disable-auto-gc", When::kAnyTime, "no", Bool(kLog)},
-      {"aof_rewrite_cpulist", When::kAtStart, "", Text(kLog), "aof-rewrite-cpulist"},
+      {"aof_rewrite_cpulist", When::kAtStart, "", Text(kLog), kNoHelp, "aof-rewrite-cpulist"},
       {"aof-rewrite-incremental-fsync", When::kAnyTime, "yes", Bool(kLog)},
       {"aof-timestamp-enabled", When::kAnyTime, "no", Bool(kLog)},
       {"aof-use-rdb-preamble", When::kAnyTime, "yes", Bool(kLog)},
@@ -92,7 +95,7 @@ std::span<const Setting> ForeignSettings() {  // NOLINT(readability-function-siz
       {"cluster-link-sendbuf-limit", When::kAnyTime, "0", Memory("links have fixed limits")},
       {"cluster-node-timeout", When::kAnyTime, "15000", Integer(kFailures)},
       {"cluster-migration-barrier", When::kAnyTime, "1", Integer(kMoves)},
-      {"cluster-replica-validity-factor", When::kAnyTime, "10", Integer(kFailures),
+      {"cluster-replica-validity-factor", When::kAnyTime, "10", Integer(kFailures), kNoHelp,
        "cluster-slave-validity-factor"},
       {"crash-log-enabled", When::kAnyTime, "yes", Bool(kCrash)},
       {"crash-memcheck-enabled", When::kAnyTime, "yes", Bool(kCrash)},
@@ -107,10 +110,10 @@ std::span<const Setting> ForeignSettings() {  // NOLINT(readability-function-siz
       {"lazyfree-lazy-user-del", When::kAnyTime, "yes", Bool(kFreeing)},
       {"lazyfree-lazy-user-flush", When::kAnyTime, "yes", Bool(kFreeing)},
       {"list-compress-depth", When::kAnyTime, "0", Integer(kEncodings)},
-      {"masterauth", When::kAnyTime, "", Text(kReplication), "primaryauth"},
-      {"masteruser", When::kAnyTime, "", Text(kReplication), "primaryuser"},
+      {"masterauth", When::kAnyTime, "", Text(kReplication), kNoHelp, "primaryauth"},
+      {"masteruser", When::kAnyTime, "", Text(kReplication), kNoHelp, "primaryuser"},
       {"min-replicas-max-lag", When::kAnyTime, "10",
-       Integer("a replica counts while it answers its leader"), "min-slaves-max-lag"},
+       Integer("a replica counts while it answers its leader"), kNoHelp, "min-slaves-max-lag"},
       {"no-appendfsync-on-rewrite", When::kAnyTime, "no", Bool(kLog)},
       {"proc-title-template", When::kAnyTime, "{title} {listen-addr} {server-mode}",
        Text(kProcess)},
@@ -126,17 +129,17 @@ std::span<const Setting> ForeignSettings() {  // NOLINT(readability-function-siz
       {"repl-diskless-sync", When::kAnyTime, "yes", Bool(kReplication)},
       {"repl-diskless-sync-delay", When::kAnyTime, "5", Integer(kReplication)},
       {"repl-diskless-sync-max-replicas", When::kAnyTime, "0", Integer(kReplication)},
-      {"repl-ping-replica-period", When::kAnyTime, "10", Integer(kReplication),
+      {"repl-ping-replica-period", When::kAnyTime, "10", Integer(kReplication), kNoHelp,
        "repl-ping-slave-period"},
       {"repl-timeout", When::kAnyTime, "60", Integer(kReplication)},
       {"replica-announced", When::kAnyTime, "yes", Bool(kReplication)},
       {"replica-ignore-disk-write-errors", When::kAnyTime, "no", Bool(kReplication)},
-      {"replica-ignore-maxmemory", When::kAnyTime, "yes", Bool(kReplication),
+      {"replica-ignore-maxmemory", When::kAnyTime, "yes", Bool(kReplication), kNoHelp,
        "slave-ignore-maxmemory"},
-      {"replica-lazy-flush", When::kAnyTime, "no", Bool(kFreeing), "slave-lazy-flush"},
-      {"replica-priority", When::kAnyTime, "100", Integer(kReplication), "slave-priority"},
-      {"replica-read-only", When::kAnyTime, "yes", Bool(kReplication), "slave-read-only"},
-      {"replica-serve-stale-data", When::kAnyTime, "yes", Bool(kReplication),
+      {"replica-lazy-flush", When::kAnyTime, "no", Bool(kFreeing), kNoHelp, "slave-lazy-flush"},
+      {"replica-priority", When::kAnyTime, "100", Integer(kReplication), kNoHelp, "slave-priority"},
+      {"replica-read-only", When::kAnyTime, "yes", Bool(kReplication), kNoHelp, "slave-read-only"},
+      {"replica-serve-stale-data", When::kAnyTime, "yes", Bool(kReplication), kNoHelp,
        "slave-serve-stale-data"},
       {"sanitize-dump-payload", When::kAnyTime, "no", Text("payloads are always checked")},
       {"set-proc-title", When::kAtStart, "yes", Bool(kProcess)},
@@ -232,7 +235,8 @@ std::span<const Setting> ForeignSettings() {  // NOLINT(readability-function-siz
       Other("watchdog-period", "0", Integer(kDebugging)),
 
       // Refused: who asks for it would miss data, commands or a service.
-      Other("replicaof", "", ReplicaOfValue(), "slaveof"),
+      {"replicaof", When::kAtStart, "", ReplicaOfValue(),
+       "Refused unless `no one`: replication is by Raft.", "slaveof", /*only_in_files=*/true},
       {"loadmodule", When::kAtStart, "",
        RefusedKind{"there are no modules, and so none of their commands and types of values"}},
       {"sentinel", When::kAtStart, "",

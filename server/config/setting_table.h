@@ -15,6 +15,7 @@
 #include <string>
 #include <string_view>
 #include <variant>
+#include <vector>
 
 #include "server/config/settings.h"
 
@@ -77,6 +78,7 @@ struct Setting {
   When when;
   std::string_view default_text;
   SettingKind kind;
+  std::string_view help = {};   // For --help and docs/configuration.md.
   std::string_view alias = {};  // Another name of the same setting.
   bool only_in_files = false;   // CONFIG does not know it, as that of Redis 7.0 does not.
 
@@ -85,6 +87,14 @@ struct Setting {
 };
 
 std::span<const Setting> AllSettings();
+
+struct SettingTopic {
+  std::string_view title;
+  std::vector<Setting> settings;
+};
+
+// This server's own settings, in the order of the manual.
+std::span<const SettingTopic> SettingTopics();
 
 // Those of AllSettings that are Redis's or Valkey's alone (foreign_settings.cc).
 std::span<const Setting> ForeignSettings();

@@ -8,6 +8,7 @@
 
 #include "discovery/env_seeds.h"
 #include "resp/split_args.h"
+#include "server/config/suggestion.h"
 
 namespace server {
 namespace {
@@ -115,7 +116,8 @@ tl::expected<Environment, ConfigError> ReadEnvironment(std::span<const std::stri
       // Without the value, which may be a secret.
       read.warnings.push_back(
           variable + " is ignored: there is no setting '" + directive.args[0] +
-          "'. Variables that begin with LOOMCACHE_ are settings: LOOMCACHE_MAXMEMORY is maxmemory");
+          "'. Variables that begin with LOOMCACHE_ are settings: LOOMCACHE_MAXMEMORY is maxmemory" +
+          SuggestSetting(directive.args[0]));
     } else {
       if (value.empty() && directive.args[0] == "requirepass") {
         read.warnings.push_back(

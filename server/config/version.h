@@ -1,4 +1,4 @@
-// The version that --version, INFO and error messages name.
+// The one definition of the version. The build reads it from here, for packages and man pages.
 #pragma once
 
 #include <string_view>

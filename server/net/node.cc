@@ -13,6 +13,7 @@
 #include "server/net/process_signals.h"
 #include "server/net/random.h"
 #include "server/net/service_manager.h"
+#include "server/net/start_check.h"
 #include "storage/open_log.h"
 
 namespace server {
@@ -73,13 +74,9 @@ bool Node::Open() {
 }
 
 bool Node::RenameCommands() {
-  for (const RenamedCommand& renamed : settings_->renamed_commands) {
-    const std::string fault = command_names_.Rename(renamed.name, renamed.new_name);
-    if (fault.empty()) continue;
-    logging::Error("rename-command {} \"{}\": {}", renamed.name, renamed.new_name, fault);
-    return false;
-  }
-  return true;
+  const std::string fault = ApplyRenames(*settings_, command_names_);
+  if (!fault.empty()) logging::Error("{}", fault);
+  return fault.empty();
 }
 
 // maxclients is what the limit on open files allows, as in Redis, less what the server itself

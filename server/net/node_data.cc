@@ -11,6 +11,7 @@
 #include "server/logging/logging.h"
 #include "server/net/instance_directory.h"
 #include "server/net/node.h"
+#include "server/net/start_check.h"
 #include "storage/open_log.h"
 #include "storage/unwritable_store.h"
 #include "storage/volatile_disk.h"
@@ -82,8 +83,8 @@ storage::EvictionPolicy EvictionOf(const Settings& settings) {
 
 // As Redis, a server that is asked to keep nothing needs no directory that it can write.
 bool MayOnlyRead(const Settings& settings) {
-  const bool keeps = settings.cluster_enabled || settings.appendonly || !settings.save.empty();
-  return !keeps && access(settings.dir.empty() ? "." : settings.dir.c_str(), W_OK) != 0;
+  return !KeepsData(settings) &&
+         access(settings.dir.empty() ? "." : settings.dir.c_str(), W_OK) != 0;
 }
 
 // Redis lets a command wait for so many microseconds (evict.c, evictionTimeLimitUs). Here keys are
@@ -130,8 +131,7 @@ bool Node::OpenData() {
     for (const std::string& path : FilesOfRedis(*settings_)) {
       logging::Warn(
           "{} is Redis's and is not read: to have its data here, start redis-server with it and "
-          "run "
-          "tools/copy-from-redis",
+          "run loomcache-copy-from-redis (tools/copy-from-redis in the sources)",
           path);
     }
   }

@@ -1,0 +1,127 @@
+// The settings of clusters.
+#include "server/config/setting_rows.h"
+#include "server/config/special_values.h"
+
+namespace server::setting_rows {
+namespace {
+
+// In the order of the enumerators in settings.h.
+constexpr std::string_view kDiscoveryKinds[] = {"static", "env", "dns"};
+constexpr std::string_view kEndpointTypes[] = {"ip", "hostname", "unknown-endpoint"};
+constexpr std::string_view kReadConsistencies[] = {"lease", "readindex"};
+
+}  // namespace
+
+std::vector<Setting> ClusterRows() {
+  return {
+      {"cluster-enabled", When::kAtStart, "no", BoolKind{&Settings::cluster_enabled},
+       "Run as a node of a cluster."},
+      {"cluster-port", When::kAtStart, "0", IntegerKind{&Settings::cluster_port, 0, 65535},
+       "Port for other nodes. 0 means `port` + 10000."},
+      {"bootstrap-expect", When::kAtStart, "0", IntegerKind{&Settings::bootstrap_expect, 0, 1000},
+       "Nodes that must see each other to form a new cluster. 0 means the number of seeds. "
+       "Required with `discovery dns`."},
+      {"partitions", When::kAtStart, "16", IntegerKind{&Settings::partitions, 1, 1024},
+       "Number of Raft groups that share the keyspace. Fixed when the cluster forms."},
+      {"replication-factor", When::kAtStart, "3", IntegerKind{&Settings::replication_factor, 1, 9},
+       "Replicas of each partition. Fixed when the cluster forms."},
+      {"node-zone", When::kAtStart, "", TextKind{&Settings::node_zone},
+       "This node's failure zone. A partition's replicas are placed in different zones."},
+      {"cluster-forward", When::kAnyTime, "no", BoolKind{&Settings::cluster_forward},
+       "Forward commands to their leader instead of answering `MOVED`, so that clients need no "
+       "cluster support."},
+      {"read-consistency", When::kAnyTime, "lease",
+       Enum<&Settings::read_consistency>(kReadConsistencies),
+       "How a leader proves for a read that it still leads: by its lease, or by a round trip to a "
+       "majority."},
+      {"cluster-election-wait", When::kAnyTime, "1000",
+       IntegerKind{&Settings::cluster_election_wait, 0, 60000},
+       "Milliseconds that a command waits for a leader before it gets `CLUSTERDOWN`."},
+      {"cluster-require-full-coverage", When::kAnyTime, "no",
+       BoolKind{&Settings::cluster_require_full_coverage},
+       "Refuse all keys while any partition has had no leader for `cluster-election-wait`, instead "
+       "of that partition's keys only."},
+      {"cluster-allow-reads-when-down", When::kAnyTime, "no",
+       BoolKind{&Settings::cluster_allow_reads_when_down},
+       "Exempt reads from `cluster-require-full-coverage`."},
+      {"min-replicas-to-write", When::kAnyTime, "0",
+       IntegerKind{&Settings::min_replicas_to_write, 0, kIntMax},
+       "Refuse writes with `NOREPLICAS` while fewer followers answer the leader. A write needs a "
+       "majority in any case.",
+       "min-slaves-to-write"},
+      {"rebalance-max-moves", When::kAnyTime, "2",
+       IntegerKind{&Settings::rebalance_max_moves, 0, 1024},
+       "Partitions whose replicas move at a time. 0 stops moves. The value on the control group's "
+       "leader counts."},
+      {"rebalance-bandwidth", When::kAnyTime, "100mb",
+       MemoryKind{&Settings::rebalance_bandwidth, 0, INT64_MAX},
+       "Bytes per second that a node sends to move replicas. 0 means no limit. Restoring lost "
+       "replicas is exempt."},
+      {"verify-interval", When::kAnyTime, "86400",
+       IntegerKind{&Settings::verify_interval, 0, 31536000},
+       "Seconds in which each leader compares its replicas once, like `CLUSTER VERIFY`. 0 means "
+       "never."},
+  };
+}
+
+std::vector<Setting> DiscoveryRows() {
+  return {
+      {"discovery", When::kAtStart, "static", Enum<&Settings::discovery>(kDiscoveryKinds),
+       "How nodes find each other: by `seeds`, by environment variables, or by DNS."},
+      {"seeds", When::kAtStart, "", SeedsValue(),
+       "Cluster ports of the nodes: `host:port,host:port,[ipv6]:port`."},
+      {"discovery-dns-service", When::kAtStart, "", TextKind{&Settings::discovery_dns_service},
+       "Headless Service that `discovery dns` looks up, with or without its domain."},
+      {"discovery-dns-domain", When::kAtStart, "", TextKind{&Settings::discovery_dns_domain},
+       "Domain of the Kubernetes cluster, such as `cluster.local`. If empty, the search domains "
+       "are used."},
+      {"discovery-dns-servers", When::kAtStart, "", DnsServersValue(),
+       "DNS servers as `address:port,...`, instead of the system's."},
+      {"pod-name", When::kAtStart, "", TextKind{&Settings::pod_name},
+       "With `discovery dns`, the start of the announced host name. If empty, `POD_NAME` or "
+       "`HOSTNAME`."},
+      {"pod-namespace", When::kAtStart, "", TextKind{&Settings::pod_namespace},
+       "With `discovery dns`, the namespace in the announced host name. If empty, "
+       "`POD_NAMESPACE`."},
+      {"cluster-announce-ip", When::kAtStart, "", TextKind{&Settings::cluster_announce_ip},
+       "Address given to clients and peers, instead of the one that peers see."},
+      {"cluster-announce-hostname", When::kAtStart, "",
+       TextKind{&Settings::cluster_announce_hostname}, "Host name given to clients and peers."},
+      {"cluster-announce-port", When::kAtStart, "0",
+       IntegerKind{&Settings::cluster_announce_port, 0, 65535},
+       "Port given to clients. 0 means `port`."},
+      {"cluster-announce-tls-port", When::kAtStart, "0",
+       IntegerKind{&Settings::cluster_announce_tls_port, 0, 65535},
+       "Port given to TLS clients. 0 means `tls-port`."},
+      {"cluster-announce-bus-port", When::kAtStart, "0",
+       IntegerKind{&Settings::cluster_announce_bus_port, 0, 65535},
+       "Port given to peers. 0 means `cluster-port`."},
+      {"cluster-preferred-endpoint-type", When::kAnyTime, "ip",
+       Enum<&Settings::cluster_preferred_endpoint_type>(kEndpointTypes),
+       "How `MOVED` and `CLUSTER SLOTS` name a node."},
+  };
+}
+
+std::vector<Setting> FailoverRows() {
+  return {
+      {"election-timeout-ms", When::kAtStart, "500",
+       IntegerKind{&Settings::election_timeout_ms, 50, 60000},
+       "Silence of a leader after which another is elected. Use the same value on all nodes."},
+      {"heartbeat-interval-ms", When::kAtStart, "50",
+       IntegerKind{&Settings::heartbeat_interval_ms, 5, 10000},
+       "Time between a leader's heartbeats: at most half of `election-timeout-ms`."},
+      {"phi-threshold", When::kAtStart, "8", IntegerKind{&Settings::phi_threshold, 1, 100},
+       "A peer is suspected once the probability of so late a heartbeat is below 10 to the power "
+       "of minus this."},
+      {"phi-window", When::kAtStart, "200", IntegerKind{&Settings::phi_window, 10, 10000},
+       "Heartbeat intervals from which that probability is estimated."},
+      {"phi-min-std-deviation-ms", When::kAtStart, "20",
+       IntegerKind{&Settings::phi_min_std_deviation_ms, 1, 60000},
+       "Least deviation assumed for those intervals. Raise it with `heartbeat-interval-ms`."},
+      {"phi-acceptable-pause-ms", When::kAtStart, "150",
+       IntegerKind{&Settings::phi_acceptable_pause_ms, 0, 60000},
+       "How much later than the mean a heartbeat may be. Raise it with `heartbeat-interval-ms`."},
+  };
+}
+
+}  // namespace server::setting_rows

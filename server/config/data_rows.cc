@@ -1,0 +1,109 @@
+// The settings of storage, memory and encodings.
+#include "server/config/setting_rows.h"
+#include "server/config/special_values.h"
+
+namespace server::setting_rows {
+namespace {
+
+// In the order of the enumerators in settings.h.
+constexpr std::string_view kAppendFsyncs[] = {"everysec", "always", "no"};
+constexpr std::string_view kMaxmemoryPolicies[] = {
+    "volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl",
+    "allkeys-lru",  "allkeys-lfu",  "allkeys-random",  "noeviction"};
+
+}  // namespace
+
+std::vector<Setting> StorageRows() {
+  return {
+      {"dir", When::kAtStart, ".", TextKind{&Settings::dir},
+       "Data directory, created if missing. Relative paths in other settings start there. With "
+       "`appendonly no` and no save points it may be read-only."},
+      {"appendonly", When::kAtStartHere, "yes", BoolKind{&Settings::appendonly},
+       "Keep a write-ahead log. Without it only checkpoints survive a restart."},
+      {"appendfsync", When::kAnyTime, "everysec", Enum<&Settings::appendfsync>(kAppendFsyncs),
+       "When the log is synced: before each reply, once a second, or when the kernel decides. In a "
+       "cluster the default is `always`."},
+      {"save", When::kAnyTime, "3600 1 300 100 60 10000", SaveValue(),
+       "`seconds changes`, repeated: write a checkpoint when both have accumulated. An empty value "
+       "leaves only `checkpoint-wal-size`."},
+      {"stop-writes-on-bgsave-error", When::kAnyTime, "yes",
+       BoolKind{&Settings::stop_writes_on_bgsave_error},
+       "If there are save points, refuse a partition's writes with `MISCONF` while its checkpoint "
+       "fails. It is retried every 5 seconds."},
+      {"wal-segment-size", When::kAtStart, "64mb",
+       MemoryKind{&Settings::wal_segment_size, kMegabyte, kGigabyte},
+       "Size of one file of the write-ahead log."},
+      {"checkpoint-wal-size", When::kAnyTime, "256mb",
+       MemoryKind{&Settings::checkpoint_wal_size, kMegabyte, INT64_MAX},
+       "Log written since the last checkpoint, over all partitions, that triggers the next."},
+      {"dbfilename", When::kAtStartHere, "dump.rdb", TextKind{&Settings::dbfilename},
+       "No such file is written. The name separates servers that share a `dir`: with another than "
+       "the default, data is in `<dir>/<name>.d`. A new name starts without data."},
+      {"appenddirname", When::kAtStart, "appendonlydir", TextKind{&Settings::appenddirname},
+       "Only separates servers that share a `dir`, like `dbfilename`."},
+      {"appendfilename", When::kAtStart, "appendonly.aof", TextKind{&Settings::appendfilename},
+       "Only separates servers that share a `dir`, like `dbfilename`."},
+      {"cluster-config-file", When::kAtStart, "nodes.conf",
+       TextKind{&Settings::cluster_config_file},
+       "Only separates nodes that share a `dir`, like `dbfilename`."},
+  };
+}
+
+std::vector<Setting> MemoryRows() {
+  return {
+      {"maxmemory", When::kAnyTime, "0", MemoryKind{&Settings::maxmemory, 0, INT64_MAX},
+       "Memory for this node's keys and values. 0 means no limit. A partition must fit on every "
+       "node that has a replica of it."},
+      {"maxmemory-policy", When::kAnyTime, "noeviction",
+       Enum<&Settings::maxmemory_policy>(kMaxmemoryPolicies),
+       "Which keys are evicted at `maxmemory`. The volatile policies take only keys that expire. "
+       "`noeviction` refuses growing writes with `OOM`."},
+      {"maxmemory-samples", When::kAnyTime, "5",
+       IntegerKind{&Settings::maxmemory_samples, 1, kIntMax},
+       "Keys sampled for each eviction. More is more exact, and slower."},
+      {"maxmemory-eviction-tenacity", When::kAnyTime, "10",
+       IntegerKind{&Settings::maxmemory_eviction_tenacity, 0, 100},
+       "How much eviction one command waits for. 100 means all that is needed."},
+      {"lfu-log-factor", When::kAnyTime, "10", IntegerKind{&Settings::lfu_log_factor, 0, kIntMax},
+       "The higher it is, the more uses it takes to raise a key's LFU counter."},
+      {"lfu-decay-time", When::kAnyTime, "1", IntegerKind{&Settings::lfu_decay_time, 0, kIntMax},
+       "Idle minutes that lower a key's LFU counter by one."},
+      {"hz", When::kAnyTime, "10", IntegerKind{&Settings::hz, 0, kIntMax},
+       "Searches for expired keys per second, clamped to between 1 and 500."},
+  };
+}
+
+std::vector<Setting> EncodingRows() {
+  return {
+      {"hash-max-listpack-entries", When::kAnyTime, "512",
+       IntegerKind{&Settings::hash_max_listpack_entries, 0, INT64_MAX},
+       "Most fields of a compact hash.", "hash-max-ziplist-entries"},
+      {"hash-max-listpack-value", When::kAnyTime, "64",
+       MemoryKind{&Settings::hash_max_listpack_value, 0, INT64_MAX},
+       "Longest field or value of a compact hash.", "hash-max-ziplist-value"},
+      {"list-max-listpack-size", When::kAnyTime, "-2",
+       IntegerKind{&Settings::list_max_listpack_size, INT32_MIN, kIntMax},
+       "Size of a list's blocks: a number of elements, or -1 to -5 for 4 to 64 kB.",
+       "list-max-ziplist-size"},
+      {"set-max-intset-entries", When::kAnyTime, "512",
+       IntegerKind{&Settings::set_max_intset_entries, 0, INT64_MAX},
+       "Most members of a compact set of integers."},
+      {"zset-max-listpack-entries", When::kAnyTime, "128",
+       IntegerKind{&Settings::zset_max_listpack_entries, 0, INT64_MAX},
+       "Most members of a compact sorted set.", "zset-max-ziplist-entries"},
+      {"zset-max-listpack-value", When::kAnyTime, "64",
+       MemoryKind{&Settings::zset_max_listpack_value, 0, INT64_MAX},
+       "Longest member of a compact sorted set.", "zset-max-ziplist-value"},
+      {"hll-sparse-max-bytes", When::kAnyTime, "3000",
+       MemoryKind{&Settings::hll_sparse_max_bytes, 0, INT64_MAX},
+       "Size up to which a HyperLogLog stays sparse."},
+      {"stream-node-max-bytes", When::kAnyTime, "4096",
+       MemoryKind{&Settings::stream_node_max_bytes, 0, INT64_MAX},
+       "Size of a stream's blocks. Trimming with `~` removes whole blocks."},
+      {"stream-node-max-entries", When::kAnyTime, "100",
+       IntegerKind{&Settings::stream_node_max_entries, 0, INT64_MAX},
+       "Most entries in a block of a stream."},
+  };
+}
+
+}  // namespace server::setting_rows

@@ -1,0 +1,13 @@
+// Finds what a misspelt setting was meant to be.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+namespace server {
+
+// ". Did you mean 'maxmemory'?", to follow a message; empty if no name is close. On the command
+// line the program's own options are candidates too.
+std::string SuggestSetting(std::string_view misspelt, bool on_command_line = false);
+
+}  // namespace server
