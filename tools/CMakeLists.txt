@@ -2,10 +2,14 @@
 
 loom_library(loom_inspector SOURCES inspector/*.cc EXCLUDE "/main.cc$" LINK loom_storage)
 loom_program(loomcache_inspect SOURCES inspector/main.cc LINK loom_inspector)
+set_target_properties(loomcache_inspect PROPERTIES OUTPUT_NAME loomcache-inspect)
+add_subdirectory(packaging)
 
 if(NOT BUILD_TESTING)
   return()
 endif()
+
+loom_program(settings_page UNOPTIMISED SOURCES settings_page.cc LINK loom_config)
 
 loom_library(loom_crash_checker SOURCES crash/checker.cc)
 loom_program(crash_client SOURCES crash/*.cc EXCLUDE "/(checker|clock_shim).cc$"

@@ -137,9 +137,11 @@ int main(int count, char** words) {
   const std::optional<Arguments> arguments =
       Parse(std::vector<std::string_view>(words + 1, words + count));
   if (!arguments) {
-    std::cerr << "usage: " << words[0]
-              << " <dir> [--partition N] [--records] [--verify] [--json] [--force]\n";
-    return kCannot;
+    const bool is_asked_for = count == 2 && std::string_view(words[1]) == "--help";
+    (is_asked_for ? std::cout : std::cerr)
+        << "usage: " << words[0]
+        << " <dir> [--partition N] [--records] [--verify] [--json] [--force]\n";
+    return is_asked_for ? 0 : kCannot;
   }
   return Run(*arguments);
 }
