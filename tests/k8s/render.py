@@ -243,7 +243,7 @@ def add_labels(thing, pairs):
             for field, value in place.items():
                 if field == "matchLabels" or (field == "labels" and "name" not in place):
                     value.update(pairs)
-                elif field != "namespaceSelector":
+                elif field not in ("namespaceSelector", "groups"):
                     visit(value)
 
     visit(thing.get("spec", {}))

@@ -2,13 +2,14 @@
 
 import os
 import re
+from pathlib import Path
 
 import schema
 from image import ROOT
 from render import containers, identity, pod_specs, references
 
-# Made by hand before deploying (k8s/README.md), unless an overlay generates it.
-EXTERNAL_SECRETS = {"loomcache-password": {"password"},
+# Made by hand before deploying (docs/kubernetes.md), unless an overlay generates it.
+EXTERNAL_SECRETS = {"loomcache-password": {"password"}, "loomcache-users": {"users.conf"},
                     "loomcache-tls": {"tls.crt", "tls.key", "ca.crt"}}
 PROBE_PATHS = {"livenessProbe": "/livez", "startupProbe": "/livez", "readinessProbe": "/readyz"}
 SHUTDOWN_SECONDS = 15  # What the server may take after SIGTERM, with a margin.
@@ -17,9 +18,7 @@ PREFIX = "LOOMCACHE_"
 
 def known_settings():
     """The names of the server's settings that take a value, from its own table."""
-    path = os.path.join(ROOT, "server", "config", "setting_table.cc")
-    with open(path, encoding="utf-8") as file:
-        table = file.read()
+    table = "".join(path.read_text() for path in Path(ROOT).glob("server/config/*_rows.cc"))
     rows = re.findall(r'\{"([a-z0-9-]+)",\s*When::\w+,\s*"[^"]*",\s*(\w+)', table)
     return {name for name, kind in rows if kind != "RefusedKind"}
 
@@ -191,6 +190,9 @@ def volumes(m):
     for name, path in m.settings().items():
         if name.startswith("tls-") and name.endswith("-file") and m.secret_at(path) is None:
             yield f"{name}: no Secret has a file {path}"
+    for path in m.container.get("args", ()):
+        if m.secret_at(path) is None:
+            yield f"args: no Secret has a file {path}"
 
 
 def probes(m):

@@ -7,6 +7,7 @@ import runpy
 import shutil
 import subprocess
 import unittest
+from pathlib import Path
 
 import dashboard
 import image
@@ -62,7 +63,7 @@ class Overlays(unittest.TestCase):
         self.assertEqual(kinds["single"], always)
         self.assertEqual(kinds["ha"], always)
         self.assertEqual(kinds["dev"], always | {"Secret", "Ingress"})
-        self.assertEqual(kinds["everything"], always | {"Ingress", "ServiceMonitor"})
+        self.assertEqual(kinds["everything"], always | {"Ingress", "ServiceMonitor", "PrometheusRule"})
 
     def test_two_clusters_in_a_namespace_do_not_touch_each_other(self):
         one, other = (render.render(FOLDERS[name]) for name in ("everything", "prefixed"))
@@ -84,6 +85,15 @@ class Overlays(unittest.TestCase):
             with self.subTest(name):
                 settings = rules.Manifests(render.render(folder)).settings()
                 self.assertEqual(settings["protected-mode"], "yes")
+
+    def test_the_image_tag_is_the_version_of_the_server(self) -> None:
+        tag = container(render.render(FOLDERS["ha"]))["image"].split(":")[1]
+        self.assertIn(f'kVersion = "{tag}"', Path(image.ROOT, "server/config/version.h").read_text())
+
+    def test_every_component_and_example_is_checked(self) -> None:
+        checked = render.read(FOLDERS["everything"], "kustomization.yaml")
+        for folder in [*Path(image.ROOT).glob("k8s/components/*"), *Path(image.ROOT).glob("k8s/examples/*")]:
+            self.assertIn(f"{folder.relative_to(image.ROOT)}\n", checked)
 
     def test_the_dashboard_is_what_its_generator_makes(self):
         generator = runpy.run_path(os.path.join(image.ROOT, "tools", "generate-dashboard"))
@@ -205,7 +215,7 @@ MUTATIONS = (
     ("Ingress to nobody", lambda t: spec(t, "Ingress")["rules"][0]["http"]["paths"][0]["backend"][
         "service"].update(name="loomcache-http"), "the Ingress's backend"),
     ("metrics twice", lambda t: spec(t, "ServiceMonitor")["selector"]["matchLabels"].pop(
-        "app.kubernetes.io/component"), "selects 2 Services"),
+        "app.kubernetes.io/component"), "selects 3 Services"),
     ("monitored port", lambda t: spec(t, "ServiceMonitor")["endpoints"][0].update(port="metrics"),
      "port metrics is not there"),
     ("one after the other", lambda t: spec(t, "StatefulSet").update(podManagementPolicy="OrderedReady"),

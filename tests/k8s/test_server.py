@@ -12,6 +12,7 @@ import base64
 import contextlib
 import http.client
 import os
+import re
 import socket
 import ssl
 import subprocess
@@ -19,6 +20,7 @@ import sys
 import tempfile
 import time
 import unittest
+from pathlib import Path
 
 import dashboard
 import image
@@ -35,6 +37,7 @@ PATIENCE_SECONDS = 60
 NAMESPACE = "test"
 DOMAIN = "cluster.local"
 PASSWORD = "a-password"
+USERS = "user shop on >shop-password ~shop:* +@all -@dangerous\n"
 
 
 def free_ports(count):
@@ -72,7 +75,8 @@ class Certificates:
     def __init__(self):
         self.directory = tempfile.TemporaryDirectory(prefix="loomcache-k8s-tls-")
         new_key = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"]
-        self.openssl("req", "-x509", *new_key, "-keyout", "ca.key", "-out", "ca.crt", "-subj", "/CN=ca")
+        self.openssl("req", "-x509", *new_key, "-keyout", "ca.key", "-out", "ca.crt", "-subj", "/CN=ca",
+                     "-addext", "keyUsage=critical,keyCertSign")
         self.openssl("req", *new_key, "-keyout", "tls.key", "-out", "tls.csr", "-subj", "/CN=loomcache")
         self.openssl("x509", "-req", "-in", "tls.csr", "-CA", "ca.crt", "-CAkey", "ca.key",
                      "-CAcreateserial", "-out", "tls.crt")
@@ -97,7 +101,7 @@ class Pod:
         self.host = "127.0.0.1"
         self.start({**dockerfile.environment, **manifests.environment(), **dict(extra_environment)},
                    {"port": self.port, "cluster-port": bus_port, "http-port": self.http_port,
-                    **certificates.settings(manifests)})
+                    **certificates.settings(manifests)}, manifests)
 
     @classmethod
     def of_several(cls, manifests, dockerfile, certificates, number, address, dns):
@@ -106,13 +110,17 @@ class Pod:
         pod.start({**dockerfile.environment, **manifests.environment(f"loomcache-{number}", NAMESPACE)},
                   {"bind": address, "http-bind": address, "cluster-announce-ip": address,
                    "discovery-dns-servers": f"127.0.0.1:{dns.port}", "discovery-dns-domain": DOMAIN,
-                   **certificates.settings(manifests)})
+                   **certificates.settings(manifests)}, manifests)
         return pod
 
-    def start(self, environment, settings):
+    def start(self, environment, settings, manifests):
         self.directory = tempfile.TemporaryDirectory(prefix="loomcache-k8s-")
         settings["dir"] = self.directory.name
         arguments = [str(word) for name, value in settings.items() for word in ("--" + name, value)]
+        for path in manifests.container.get("args", ()):
+            assert manifests.secret_at(path) == ("loomcache-users", "users.conf")
+            Path(self.directory.name, "users.conf").write_text(USERS)
+            arguments.insert(0, "users.conf")
         self.log = tempfile.TemporaryFile(mode="w+", encoding="utf-8")
         self.process = subprocess.Popen([BINARY, *arguments], env=environment, stdout=self.log,
                                         stderr=subprocess.STDOUT, cwd=self.directory.name)
@@ -287,6 +295,21 @@ class Formed(unittest.TestCase):
                         raise ConnectionError("closed")
         for pod in pods:
             pod.stop()
+
+    def test_a_user_of_the_secret_reaches_its_keys_through_any_pod_of_the_load_balancer(self) -> None:
+        for visits, pod in enumerate(self.form("everything"), 1):
+            with Connection(pod.port, pod.host) as connection:
+                with self.assertRaisesRegex(ReplyError, "NOAUTH"):
+                    connection.call("GET", "shop:0")
+                connection.call("AUTH", "shop", "shop-password")
+                self.assertEqual({connection.call("INCR", f"shop:{key}") for key in range(20)}, {visits})
+                with self.assertRaisesRegex(ReplyError, "NOPERM"):
+                    connection.call("GET", "other")
+
+    def test_the_alerts_use_metrics_that_pods_have(self) -> None:
+        used = set(re.findall(r"loomcache_\w+", render.read(image.ROOT, "k8s/components/alerts/rules.yaml")))
+        self.assertTrue(used)
+        self.assertEqual(used - dashboard.exposed(self.form("everything")[0].get("/metrics")[1]), set())
 
     def test_what_the_ingress_lets_in_reads_and_writes_any_key_on_any_pod(self):
         pods = self.form("dev")

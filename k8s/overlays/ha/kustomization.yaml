@@ -11,6 +11,9 @@ resources:
 #   - ../../components/service-monitor
 #   - ../../components/dashboard
 #   - ../../components/tls
+#   - ../../components/alerts
+#   - ../../components/external
+#   - ../../components/users
 configMapGenerator:
   - name: loomcache
     behavior: merge

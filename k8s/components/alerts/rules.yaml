@@ -1,0 +1,133 @@
+# After a change, tools/generate-alerts-page updates docs/alerts.md.
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata:
+  name: loomcache
+  labels:
+    app.kubernetes.io/name: loomcache
+    # As in components/service-monitor: the Helm release of your kube-prometheus-stack.
+    release: kube-prometheus-stack
+spec:
+  groups:
+    - name: loomcache
+      rules:
+        - alert: LoomCacheUnavailable
+          expr: >-
+            max by (namespace, job) (max_over_time(loomcache_ready[6h])) == 1 unless max by (namespace, job)
+            (loomcache_ready) == 1
+          for: 2m
+          labels:
+            severity: critical
+          annotations:
+            summary: No node is ready.
+            description: >-
+              Check whether the pods run and can be scheduled. Read /readyz and the log of those that run. Do
+              not delete volumes.
+        - alert: LoomCacheNoLeader
+          expr: count without (partition) (loomcache_raft_has_leader == 0)
+          for: 1m
+          labels:
+            severity: critical
+          annotations:
+            summary: A node knows no leader for some partitions, and refuses their keys.
+            description: >-
+              Bring a majority of nodes back. If they run, check the cluster port between them with CLUSTER
+              HEALTH.
+        - alert: LoomCacheReplicasDiffer
+          expr: increase(loomcache_verify_mismatches_total[1d]) > 0
+          for: 1m
+          labels:
+            severity: critical
+          annotations:
+            summary: Replicas of a partition hold different data.
+            description: >-
+              Run CLUSTER VERIFY on this node; its log names the node that differs. Save that volume for a bug
+              report, then restart that node with an empty one.
+        - alert: LoomCacheCheckpointFailing
+          expr: loomcache_checkpoints_failing > 0
+          for: 5m
+          labels:
+            severity: critical
+          annotations:
+            summary: Checkpoints fail, so the log grows and writes may be refused.
+            description: Read the cause in the log of this node. Usually the volume is full and must be enlarged.
+        - alert: LoomCacheNodeMissing
+          expr: min by (namespace, job) (loomcache_cluster_nodes - loomcache_cluster_nodes_connected) > 0
+          for: 10m
+          labels:
+            severity: warning
+          annotations:
+            summary: A member is unreachable. Losing another may stop partitions.
+            description: >-
+              Find it with CLUSTER HEALTH and restart it. If it is gone for good, replace it or run CLUSTER
+              FORGET. Postpone upgrades.
+        - alert: LoomCacheNotReady
+          expr: loomcache_ready == 0
+          for: 15m
+          labels:
+            severity: warning
+          annotations:
+            summary: A node runs but does not serve.
+            description: Read /readyz of this node, which names the failing check.
+        - alert: LoomCacheReplicaBehind
+          expr: max without (partition) (loomcache_raft_lag_entries) > 10000
+          for: 15m
+          labels:
+            severity: warning
+          annotations:
+            summary: A replica does not catch up.
+            description: Check the disk, CPU limit and network of this node, or reduce the write rate.
+        - alert: LoomCacheFrequentElections
+          expr: max without (partition) (changes(loomcache_raft_term[10m])) > 5
+          for: 15m
+          labels:
+            severity: warning
+          annotations:
+            summary: Leaders keep changing, and each change pauses clients.
+            description: >-
+              Look for CPU throttling, packet loss (CLUSTER HEALTH) and very large values (SLOWLOG GET).
+        - alert: LoomCacheSlowDisk
+          expr: rate(loomcache_wal_sync_seconds_sum[5m]) / rate(loomcache_wal_sync_seconds_count[5m]) > 0.05
+          for: 15m
+          labels:
+            severity: warning
+          annotations:
+            summary: Syncing the log takes over 50 ms on average.
+            description: Give the volume more IOPS, or move the node to a faster storage class.
+        - alert: LoomCacheVolumeFilling
+          expr: >-
+            kubelet_volume_stats_available_bytes{persistentvolumeclaim=~"data-.*loomcache-[0-9]+"} /
+            kubelet_volume_stats_capacity_bytes < 0.2
+          for: 10m
+          labels:
+            severity: warning
+          annotations:
+            summary: Less than a fifth of a volume is free.
+            description: Enlarge the claim. A node with a full disk refuses writes.
+        - alert: LoomCacheMemoryFull
+          expr: >-
+            loomcache_memory_dataset_bytes / (loomcache_memory_max_bytes > 0) > 0.9 unless
+            increase(loomcache_evicted_keys_total[1h]) > 0
+          for: 10m
+          labels:
+            severity: warning
+          annotations:
+            summary: Data takes over 90 % of maxmemory, and nothing is being evicted.
+            description: >-
+              Raise maxmemory and the memory limit, add nodes, or choose a maxmemory-policy that evicts.
+        - alert: LoomCacheTooManyClients
+          expr: loomcache_clients_connected / loomcache_clients_max > 0.9
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: Over 90 % of maxclients are connected.
+            description: Look for a connection leak with CLIENT LIST. Then set timeout or raise maxclients.
+        - alert: LoomCacheCertificateExpiring
+          expr: loomcache_tls_certificate_expiry_timestamp_seconds - time() < 7 * 86400
+          for: 10m
+          labels:
+            severity: warning
+          annotations:
+            summary: A TLS certificate expires within a week.
+            description: Renew it. The server reads the new files without a restart.
