@@ -1,0 +1,41 @@
+"""The manual's checker names each kind of mistake, and accepts its correction."""
+
+import sys
+import unittest
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "tools"))
+from loomtools.docs import Manual  # noqa: E402
+
+# A text with a gap, what is right there, and what is wrong.
+CASES = [
+    ("[a](docs/{}.md)", "limits", "limitz"),
+    ("[a](docs/limits.md#{})", "not-supported", "unsupported"),
+    ("`tools/{}`", "run", "walk"),
+    ("`{} key`", "HGETALL", "HGETAL"),
+    ("`CLUSTER {}`", "DRAIN", "KILL"),
+    ("```sh\nredis-cli -c -p 1 {} a\n```", "GET", "PUT"),
+    ("`{}`", "cluster-forward", "cluster-forwards"),
+    ("`{} no`", "appendonly", "apendonly"),
+    ("`CONFIG SET {} 1`", "hz", "hertz"),
+    ("```sh\nloomcache --port 1 \\\n  --{} 2\n```", "threads", "thread"),
+    ("```yaml\n- LOOMCACHE_{}=1\n```", "MAXMEMORY", "MEMORY"),
+    ("```conf\n{} 1\n```", "tls-port", "ssl-port"),
+    ("`loomcache_{}`", "ready", "steady"),
+    ("| message | cause |\n| `cannot {} on` | |", "listen", "hear"),
+]
+
+
+class Checker(unittest.TestCase):
+    def test_each_mistake_is_named(self) -> None:
+        manual = Manual(ROOT)
+        for text, right, wrong in CASES:
+            with self.subTest(text):
+                self.assertEqual(list(manual.missing_in(ROOT / "README.md", text.format(right))), [])
+                ((_, missing),) = manual.missing_in(ROOT / "README.md", text.format(wrong))
+                self.assertIn(wrong.lower(), missing.lower())
+
+
+if __name__ == "__main__":
+    unittest.main()
