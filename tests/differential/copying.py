@@ -11,7 +11,6 @@ import contextlib
 import os
 import pathlib
 import random
-import shutil
 import signal
 import subprocess
 import sys
@@ -25,6 +24,9 @@ from replies import show
 from servers import Pair, Server, free_port
 from syntax import read_commands
 from wire import Connection
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tools"))
+from loomtools.reference import is_comparable  # noqa: E402
 
 TOOL = pathlib.Path(__file__).resolve().parents[2] / "tools" / "copy-from-redis"
 SKIPPED = 77  # As ctest knows it.
@@ -104,7 +106,7 @@ def main():
     parser.add_argument("--binary", required=True)
     parser.add_argument("--seed", type=int, default=random.randrange(1 << 30))
     options = parser.parse_args()
-    if shutil.which("redis-server") is None:
+    if not is_comparable():
         return SKIPPED
     print(f"seed {options.seed}", flush=True)
     with tempfile.TemporaryDirectory(prefix="loomcache-copying-") as folder, contextlib.ExitStack() as stack:

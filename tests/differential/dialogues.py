@@ -5,12 +5,14 @@ import argparse
 import pathlib
 import re
 import shlex
-import shutil
 import sys
 import tempfile
 
 from servers import Server, free_port
 from wire import Connection, Lost, parse_all
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tools"))
+from loomtools.reference import is_comparable  # noqa: E402
 
 FILE = pathlib.Path(__file__).with_name("dialogues.txt")
 SKIPPED = 77
@@ -112,7 +114,7 @@ def main() -> int:
     parser.add_argument("--threads", help="of loomcache")
     parser.add_argument("--show", action="store_true", help="all that redis-server answers")
     options = parser.parse_args()
-    if shutil.which(options.reference) is None:
+    if not is_comparable(options.reference):
         return SKIPPED
     more = ["--threads", options.threads] if options.threads else []
     different = 0

@@ -16,6 +16,7 @@ from contextlib import contextmanager
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tools"))
 from info_fields import READ_BY  # noqa: E402
+from loomtools.reference import is_comparable  # noqa: E402
 from loomtools.resp import Connection  # noqa: E402
 
 Info = dict[str, str]
@@ -176,8 +177,9 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--binary", required=True)
     binary = os.path.abspath(parser.parse_args().binary)
-    for appendonly in ("no", "yes"):
-        check_fields(binary, appendonly)
+    if is_comparable():
+        for appendonly in ("no", "yes"):
+            check_fields(binary, appendonly)
     check_values(binary)
     check_http_users(binary)
     return 0

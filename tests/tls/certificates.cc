@@ -20,8 +20,10 @@ void Must(bool ok) {
   if (!ok) std::abort();  // Of a test's own making.
 }
 
-void AddExtension(X509* certificate, int kind, const std::string& value) {
-  X509_EXTENSION* extension = X509V3_EXT_conf_nid(nullptr, nullptr, kind, value.c_str());
+void AddExtension(X509* certificate, X509* issuer, int kind, const std::string& value) {
+  X509V3_CTX context{};
+  X509V3_set_ctx(&context, issuer, certificate, nullptr, nullptr, 0);
+  X509_EXTENSION* extension = X509V3_EXT_conf_nid(nullptr, &context, kind, value.c_str());
   Must(extension != nullptr && X509_add_ext(certificate, extension, -1) == 1);
   X509_EXTENSION_free(extension);
 }
@@ -63,8 +65,16 @@ Authority::Certificate Authority::Sign(const Key& key, const std::string& name, 
                                   0) == 1);
   Must(X509_set_issuer_name(
            raw, certificate_ ? X509_get_subject_name(certificate_.get()) : subject) == 1);
-  if (!certificate_) AddExtension(raw, NID_basic_constraints, "critical,CA:TRUE");
-  if (!usage.empty()) AddExtension(raw, NID_ext_key_usage, usage);
+  // Strict verifiers, such as Python 3.13, require the identifiers and an authority's key usage.
+  X509* const authority = certificate_ ? certificate_.get() : raw;
+  AddExtension(raw, authority, NID_subject_key_identifier, "hash");
+  if (certificate_) {
+    AddExtension(raw, authority, NID_authority_key_identifier, "keyid");
+  } else {
+    AddExtension(raw, authority, NID_basic_constraints, "critical,CA:TRUE");
+    AddExtension(raw, authority, NID_key_usage, "critical,keyCertSign");
+  }
+  if (!usage.empty()) AddExtension(raw, authority, NID_ext_key_usage, usage);
   Must(X509_sign(raw, certificate_ ? key_.get() : key.get(), EVP_sha256()) != 0);
   return certificate;
 }

@@ -119,7 +119,8 @@ TEST_CASE("tls: whoever refuses says what is wrong, and who is refused hears it"
   lacking.tls_cert_file = ours.path + "/server.crt";
   lacking.tls_key_file = ours.path + "/server.key";
   const auto [refused, refusing] = why(*Load(lacking), *context);
-  CHECK(refused == "it refuses this side: sslv3 alert unsupported certificate");
+  CHECK(refused.starts_with("it refuses this side: ssl"));  // "sslv3", or "ssl/tls" since 3.2.
+  CHECK(refused.ends_with(" alert unsupported certificate"));
   CHECK(refusing.ends_with(": its extendedKeyUsage lacks clientAuth"));
 
   const auto server = context->AcceptPeer();

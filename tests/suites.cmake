@@ -1,0 +1,81 @@
+# What ctest runs besides the unit tests.
+
+# The distribution's interpreter, which has the distribution's modules.
+set(python /usr/bin/python3)
+set(server $<TARGET_FILE:loomcache>)
+cmake_path(GET PROJECT_BINARY_DIR FILENAME preset)
+
+# Runs a command in the repository's root. The first part of the name is the label. Exit code 77 skips it.
+function(loom_test name timeout)
+  string(REGEX MATCH "^[a-z0-9]+" label ${name})
+  if(label STREQUAL nightly)
+    set(only CONFIGURATIONS Nightly)
+  endif()
+  add_test(NAME ${name} COMMAND ${ARGN} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} ${only})
+  set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT ${timeout} SKIP_RETURN_CODE 77)
+endfunction()
+
+# The deliberate faults still fit the sources. Whether the tests find each is checked by hand: tools/mutate.
+loom_test(unit.mutations 60 tools/mutate --check)
+loom_test(docs.checker 60 ${python} tests/docs/test_checker.py)
+loom_test(docs.settings 60 settings_page --check docs/configuration.md)
+if(PROJECT_BINARY_DIR STREQUAL ${PROJECT_SOURCE_DIR}/build/release)  # Which tools/run and tools/package use.
+  loom_test(docs.readme 300 ${python} tests/docs/test_readme.py)
+  loom_test(package 300 ${python} tests/package/test_install.py ${PROJECT_BINARY_DIR})
+  set_tests_properties(docs.readme package PROPERTIES RUN_SERIAL ON)
+endif()
+
+foreach(area
+        acl blocking cluster disk forward handover health http instances listening malformed
+        membership migrate observing password process repair saving scripts service sessions settings slots
+        standalone tls transactions verify)
+  loom_test(integration.${area} 300 integration_test "--test-case=${area}:*")
+endforeach()
+if(NOT LOOM_FAILPOINTS)
+  loom_test(integration.failpoints_refused 60 env LOOMCACHE_FAILPOINTS=wal.rotate=crash ${server} --check-config)
+  set_tests_properties(integration.failpoints_refused PROPERTIES PASS_REGULAR_EXPRESSION "built without failpoints")
+endif()
+loom_test(integration.check_config 120 ${python} tests/integration/check_config.py ${server})
+loom_test(integration.redis_py 300 tools/clients --preset ${preset})
+loom_test(integration.metrics 120 ${python} tests/integration/metrics_check.py --binary ${server})
+loom_test(integration.info 120 ${python} tests/integration/info_check.py --binary ${server})
+loom_test(integration.pods 300 tools/pods check --preset ${preset} --relaxed)
+
+loom_test(differential.coverage 60 tools/diff-test --binary ${server} --coverage --check)
+foreach(script dialogues copying copying_blocked)
+  loom_test(differential.${script} 180 ${python} tests/differential/${script}.py --binary ${server})
+endforeach()
+
+foreach(area alerts compose manifests)
+  loom_test(k8s.${area} 60 ${python} tests/k8s/test_${area}.py)
+endforeach()
+foreach(area backup scale server)
+  loom_test(k8s.${area} 300 ${python} tests/k8s/test_${area}.py ${server})
+endforeach()
+
+# Randomised tests do a fixed amount of work, and print their seed. It is fixed where rare, unknown differences
+# would otherwise come and go. Their nightly twins run for a time, with fresh seeds.
+set(crash_test tools/crash-test --preset ${preset} --built --must-have-namespaces)
+loom_test(integration.crash 300 ${crash_test} --rounds 7 --in-order --faults
+          kill-majority,halves,pause-leader,deaf-leader,shuffling-links,kill-all,rolling-restart)
+loom_test(nightly.crash 3600 ${crash_test} --rounds 100)
+
+foreach(kind single threads cluster)
+  set(random_clients tools/random-clients --preset ${preset} --server ${kind})
+  loom_test(integration.random_clients_${kind} 300 ${random_clients} --connections 400 --seed 1)
+  loom_test(nightly.random_clients_${kind} 3600 ${random_clients} --seconds 200)
+endforeach()
+
+loom_test(differential 300 tools/diff-test --binary ${server} --rounds 100 --seed 2)
+loom_test(nightly.differential 3600 tools/diff-test --binary ${server} --minutes 10)
+
+set(replicas ${python} tests/differential/replicas.py --binary ${server})
+loom_test(differential.replicas 300 ${replicas} --rounds 12)
+loom_test(nightly.replicas 3600 ${replicas} --seconds 600)
+
+loom_test(fuzz 900 tools/fuzz --runs 5000 --seed 1)
+loom_test(nightly.fuzz 3600 tools/fuzz --seconds 150)
+
+loom_test(simulation.large_cluster 300 large_cluster)
+loom_test(simulation.fresh_seeds 600 simulator --seeds $<IF:$<CONFIG:Debug>,30,300> --jobs 2)
+loom_test(nightly.simulation 3600 simulator --minutes 10 --jobs 2)
