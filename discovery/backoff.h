@@ -1,5 +1,5 @@
-// How long to wait before trying again: twice as long each time up to a limit, and by chance a part
-// of that, so that those who lost the same peer do not come back in step (FAULTS N7). Pure.
+// Exponential backoff with a limit. Jitter shortens each delay by a random part, so that nodes that
+// lost the same peer do not redial in step. Pure.
 #pragma once
 
 #include <algorithm>

@@ -6,9 +6,8 @@
 //      ▲                                           ▲                           │
 //      └────────── the first good sign ────────────┴──── the probe failed ─────┘
 //
-// It is asked about nothing else: votes, heartbeats and appends always go out, and the first good
-// sign closes it, in any state. A breaker that kept a recovered follower out would remove
-// redundancy (FAULTS N10).
+// Votes, heartbeats and appends bypass the breaker, and the first sign of life closes it from any
+// state. A breaker that kept a recovered follower out would remove redundancy.
 #pragma once
 
 #include <cstdint>

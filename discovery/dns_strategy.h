@@ -2,9 +2,9 @@
 // their TTL says. Where there are none, the addresses of the service's name, with this node's own
 // port.
 //
-// DNS only ever adds. An answer that names fewer nodes than the one before may be stale, partial or
-// a lie, so what it leaves out is dialled on until good answers have left it out for `forget_ms`;
-// an answer without anybody, and none at all, change nothing (FAULTS M9).
+// An answer that names fewer nodes than the previous one may be stale, partial or wrong. An omitted
+// node is therefore still dialled until good answers have omitted it for `forget_ms`. Empty answers
+// and failed lookups change nothing.
 #pragma once
 
 #include <cstdint>

@@ -5,10 +5,10 @@
 // distributed as those of the window were. A peer is suspected once phi reaches the threshold. That
 // is a guess, whatever its value: who acts on it asks for votes, and Raft alone decides.
 //
-// Two bounds keep what was learnt from misleading (FAULTS N9). The deviation is never taken for
-// less than a minimum, and a pause is allowed on top of the mean, so that jitter on a quiet network
-// is no failure. And an interval is learnt as no longer than what was tolerable when it ended, and
-// silence of `silence_max_ms` is suspicious whatever was learnt, so that no bad hour blinds it.
+// The estimate is bounded on both sides. The deviation has a floor and a pause is allowed on top of
+// the mean, so that jitter on a quiet network is not taken for a failure. Each sample is capped at
+// the silence that was tolerable when it ended, and `silence_max_ms` of silence is always
+// suspicious, so that one long outage does not hide the next.
 #pragma once
 
 #include <cstddef>

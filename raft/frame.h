@@ -4,9 +4,9 @@
 //   length u32 of all that follows the checksum | XXH3 u64 of the same | version u8 | kind u8 |
 //   partition u32 | incarnation u64 | from u16 | to u16 | payload
 //
-// The incarnation tells a group from an earlier one of the same number, `from` and `to` are the
-// generations of the replicas that speak: a message to or from a life before is dropped (FAULTS
-// C19, C34). What a `kind` and its payload mean is the transport's business.
+// The incarnation distinguishes a group from an earlier one with the same number. `from` and `to`
+// are the generations of the two replicas: a message to or from an earlier generation is dropped,
+// because a re-created replica has none of its state. The transport defines `kind` and the payload.
 #pragma once
 
 #include <cstdint>

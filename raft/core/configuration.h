@@ -28,8 +28,8 @@ Configuration StepTowards(const Configuration& from, const Configuration& target
 // The second half of a joint change.
 Configuration LeaveJoint(const Configuration& joint);
 
-// The configurations of a log from the last committed one on. One takes effect when it is appended
-// and is taken back when its entry is truncated (FAULTS C8).
+// The configurations in a log, starting at the last committed one. A configuration takes effect
+// when its entry is appended and is rolled back if that entry is truncated (Raft thesis §4.1).
 class ConfigurationHistory {
  public:
   ConfigurationHistory(Index index, Configuration configuration);

@@ -87,8 +87,7 @@ bool Core::WantsTick(uint64_t now_ms) const {
 bool Core::Step(NodeId from, const Message& message) {
   if (from == kNobody || from == options_.id) return false;
   if (TermOf(message) > kTermMax || IsDisruptive(message)) return false;
-  // Who is no member any more has nothing to answer to: its term, whatever brought it there, is not
-  // to bring down those who stay (FAULTS C21).
+  // Ignore replies from a removed member: its higher term must not depose the group's leader.
   if (role_ == Role::kLeader && IsReply(message) && !configuration().IsMember(from)) return false;
 
   // Asking for a vote before the term exists, or a promise for it, makes no term.
@@ -105,15 +104,14 @@ bool Core::Step(NodeId from, const Message& message) {
 void Core::StoredUpTo(Index index) {
   if (index <= log_.stored()) return;
   log_.StoredUpTo(index);
-  if (role_ == Role::kLeader) MaybeCommit();  // Only now a leader counts its own copy (FAULTS C17).
+  if (role_ == Role::kLeader) MaybeCommit();  // A leader counts its own copy only once stored.
 }
 
 bool Core::SnapshotInstalled(const SnapshotInfo& info) {
-  if (info.last.index <= commit_)
-    return false;  // Late, and never moves anything back (FAULTS C11).
+  if (info.last.index <= commit_) return false;  // A late snapshot must not roll state back.
   if (role_ != Role::kFollower) BecomeFollower(term_);
 
-  // What follows in the log is not touched: it may be acknowledged already (FAULTS C13).
+  // Keep the entries after the snapshot: they may have been acknowledged already.
   const bool keeps_log = log_.TermAt(info.last.index) == info.last.term;
   if (keeps_log) {
     log_.MoveBase(info.last);

@@ -4,13 +4,13 @@
 // No I/O, no clock, no thread. Time is the monotonic milliseconds that Tick is given, randomness a
 // seed. Sources: the Raft paper, Ongaro's thesis, and the design of etcd's raft.
 //
-// The lease is only as good as the time it is told: Tick with a clock read *after* the bytes of a
-// message have arrived, then Step it; and ask HasLease with a clock read just then (FAULTS C4, C6).
+// Leases need fresh clock readings, because the process can pause at any point. Tick with a time
+// read *after* a message arrived, then Step it. Call HasLease with a time read just before.
 //
-// Whether others are alive is judged by another clock, which counts only the time in which this
-// process could have heard them: a step of Tick counts at most two heartbeat intervals. After a
-// longer one (a long command, SIGSTOP, a throttled container) what they said waits in the sockets,
-// and is read before anybody is given up (FAULTS P2, O7). Promises and leases run by the real one.
+// Peers' liveness is judged by a second, "attentive" clock, which one Tick advances by at most two
+// heartbeat intervals. After a longer pause (a long command, SIGSTOP, a throttled container) the
+// messages waiting in the sockets are read before any peer times out. Leases, and the time for
+// which a voter withholds its vote, use the real clock.
 #pragma once
 
 #include <optional>
@@ -49,9 +49,9 @@ class Core {
     size_t inflight_messages_max = 256;
     size_t uncommitted_bytes_max = 64 << 20;  // Proposals are refused beyond it.
     size_t window_bytes_max = 32 << 20;       // Entries kept in memory for followers.
-    // A follower that answers heartbeats and takes no append for so long, and for a second more for
-    // each MiB that is on its way to it, counts as not reachable (FAULTS N12). 0 means 4 times the
-    // election timeout.
+    // A follower that answers heartbeats but accepts no append for this long, plus a second for
+    // each MiB in flight, counts as unreachable: the path may drop large packets only. 0 means 4
+    // times the election timeout.
     uint64_t stall_timeout_ms = 0;
   };
 
@@ -121,8 +121,8 @@ class Core {
   std::optional<Index> Propose(EntryKind kind, Payload payload);
   bool CanPropose() const;
   // Starts the change to these voters and learners; the core leaves the joint configuration by
-  // itself. False if this is not a leader with a committed entry of its own, or a change is under
-  // way (FAULTS C7), or `target` is not sound.
+  // itself. False if `target` is invalid, this is not a leader that has committed in its term, or a
+  // change is in progress: overlapping changes could form disjoint majorities.
   bool ProposeConfiguration(const Configuration& target);
 
   void StoredUpTo(Index index);
@@ -177,8 +177,8 @@ class Core {
   const std::vector<Progress>& followers() const { return followers_; }
   // Of a leader: `node` has answered within the last election timeout. True of the leader itself.
   bool IsActive(NodeId node) const;
-  // Of a leader: `node` is active, takes what is appended, and lacks at most `entries_max` of the
-  // log. What makes a learner fit to vote (Raft thesis §4.2.1, FAULTS C26).
+  // On a leader: whether `node` is active, accepts appends and is at most `entries_max` behind.
+  // Promoting a learner earlier could stall commits (Raft thesis §4.2.1).
   bool IsCaughtUp(NodeId node, Index entries_max) const;
 
  private:

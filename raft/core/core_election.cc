@@ -125,7 +125,7 @@ void Core::RequestVotes() {
     if (role_ == Role::kPreCandidate) {
       Send(voter, PreVoteRequest{.term = term_ + 1, .last = log_.last()});
     } else {
-      // Our own vote is on disk before anyone can answer it (FAULTS C1).
+      // Store our own vote first, so that a restart cannot lead to a second vote in this term.
       Promise(voter, VoteRequest{.term = term_, .last = log_.last(), .forced = forced_});
     }
   };
@@ -243,7 +243,7 @@ bool Core::On(NodeId from, const VoteReply& reply) {
 
 bool Core::On(NodeId from, const TimeoutNow& message) {
   if (message.term != term_ || from != leader_ || role_ != Role::kFollower) return false;
-  if (!MayCampaign()) return false;  // FAULTS C25.
+  if (!MayCampaign()) return false;  // A leadership transfer does not override eligibility.
   Campaign(/*forced=*/true);
   return true;
 }

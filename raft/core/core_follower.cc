@@ -53,7 +53,7 @@ bool Core::On(NodeId from, const Append& append) {
     Send(from, reply);
     return true;
   } else {
-    // Only a conflict truncates: an old message must not cut off what a newer one brought (C14).
+    // Only a conflict truncates: a delayed message must not remove entries that a newer one added.
     size_t known = 0;
     while (known < append.entries.size() &&
            log_.TermAt(append.entries[known].index) == append.entries[known].term) {
@@ -63,7 +63,7 @@ bool Core::On(NodeId from, const Append& append) {
     reply.match = append.prev.index + append.entries.size();
     CommitTo(std::min(append.commit, reply.match));
   }
-  // An acknowledgement says "on disk", not "received" (FAULTS C16).
+  // Acknowledge only stored entries: the leader counts the acknowledgement as a durable copy.
   Emit(from, reply, /*promise=*/reply.match > log_.stored());
   return true;
 }
@@ -111,7 +111,8 @@ bool Core::On(NodeId from, const Heartbeat& heartbeat) {
     return false;
   }
   if (!AcceptLeader(from, heartbeat.term)) return false;
-  // More than we have acknowledged in this term it does not say (FAULTS C18).
+  // A heartbeat's commit index never exceeds what we acknowledged in this term. If our log is
+  // shorter, we have lost entries.
   if (heartbeat.commit <= log_.last().index) {
     CommitTo(heartbeat.commit);
   } else {

@@ -30,7 +30,7 @@ void Core::TickLeader() {
   if (attentive_ms_ >= quorum_until_ms_ && !IsSoleVoter()) CheckQuorum();
 }
 
-// Who cannot reach a majority makes way, instead of misleading its clients (FAULTS C24).
+// A leader that cannot reach a majority steps down, so that its clients can find the new one.
 void Core::CheckQuorum() {
   const uint64_t heard_ms = QuorumValue(configuration(), [&](NodeId id) -> uint64_t {
     if (id == options_.id) return attentive_ms_;
@@ -189,7 +189,7 @@ uint64_t Core::StartRead() {
 }
 
 uint64_t Core::ReadConfirmed() const {
-  if (!OwnTermCommitted()) return 0;  // What earlier terms committed is not known yet (FAULTS C3).
+  if (!OwnTermCommitted()) return 0;  // The commit index may still be stale. Raft thesis §6.4.
   return IsSoleVoter() ? rounds_.current() : confirmed_round_;
 }
 

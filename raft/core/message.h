@@ -72,7 +72,7 @@ struct TimeoutNow {
   Term term = 0;
 };
 
-// A piece of a snapshot. Pieces belong together if term and transfer are equal (FAULTS C12).
+// A chunk of a snapshot. Term and transfer identify the snapshot, so that two are never mixed.
 struct SnapshotChunk {
   Term term = 0;
   uint64_t transfer = 0;  // Counted by the leader. The same snapshot sent anew is another one.

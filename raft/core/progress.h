@@ -62,7 +62,7 @@ struct Progress {
   bool moved = false;            // `match` rose since the last heartbeat was answered.
   uint64_t confirmed_round = 0;  // The latest round that it answered.
   uint64_t heard_ms = 0;         // When it last answered in time, by the attentive clock; 0: never.
-  // A black hole for what is large (FAULTS N12): it answers rounds, and receives no entry.
+  // These detect a path that drops large packets: the follower answers rounds but gets no entry.
   Index received = 0;           // The end of its log when it last answered a round.
   uint64_t round_heard_ms = 0;  // When it last answered a new round, by the attentive clock.
   uint64_t stalled_ms = 0;      // How long it has been answering without receiving.

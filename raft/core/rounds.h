@@ -1,7 +1,6 @@
-// Numbers the rounds in which a leader asks its followers whether it still leads, and remembers
-// when each round left. An answer names its round, so that an answer to an old question never
-// confirms a new read (FAULTS C5), and a lease counts from the sending of the round that was
-// answered.
+// Numbers the rounds in which a leader confirms its leadership, and records when each was sent. A
+// reply names its round, so a delayed reply never confirms a newer read, and a lease starts when
+// the confirmed round was sent.
 #pragma once
 
 #include <array>

@@ -2,11 +2,11 @@
 // passing them on, and, where the control group's leader is, editing it. On the home shard's
 // thread.
 //
-// Forming (DESIGN §7) happens once. When `bootstrap-expect` nodes have reached each other and none
-// of them knows a cluster, the one with the smallest name proposes the first registry. Only when
-// every member has promised to take part (kPrepare, kPrepared) does it write it to its disk and
-// send it to the others (kRegistry), again and again until they say they have it. From then on
-// kRegistry carries every newer one, to whoever announces an older one.
+// A cluster forms once (docs/internals/membership.md). When `bootstrap-expect` nodes have reached
+// each other and none knows a cluster, the one with the smallest name proposes the first registry.
+// Once every member has agreed (kPrepare, kPrepared), the proposer stores it and sends it
+// (kRegistry) until all confirm it. Afterwards kRegistry carries the newest revision to any node
+// that announces an older one.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
-// Cluster: where the leaderships of this node go. Back to where the ring wants them, and away from
-// here while this node had better not lead (DESIGN §5).
+// Cluster: hands leaderships over to the preferred replicas, and away from this node while it is
+// unfit to lead (docs/internals/failover.md).
 #include <algorithm>
 
 #include "server/control/cluster.h"

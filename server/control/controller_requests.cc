@@ -14,7 +14,7 @@ bool IsConnected(const ControlFacts& facts, std::string_view name) {
                      [&](const NodeFacts& node) { return node.name == name && node.connected; });
 }
 
-// Whether the others can do without this one (FAULTS C27, M6).
+// Why the cluster cannot do without this node, if so. A removal must leave each group a quorum.
 std::optional<std::string> WhyNotWithout(const Registry& registry, const ControlFacts& facts,
                                          std::string_view name) {
   size_t stay = 0;

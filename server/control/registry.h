@@ -19,16 +19,16 @@ inline constexpr size_t kRegistryNodesMax = 1000;
 inline constexpr size_t kReplicasMax = 16;      // Of one partition.
 inline constexpr size_t kControlVotersMax = 5;  // Wanted of the control group.
 
-// What versions of this program can do beyond the first one: each includes those below it. The
-// cluster's level is raised once all its members have it, and never lowered: from then on the
-// registry may hold what an older version would not understand, and none is let in (FAULTS P7).
+// Feature levels; each includes the lower ones. The cluster's level is raised once all members
+// support it, and is never lowered. The registry may then hold data that an older version would not
+// understand, so older versions can no longer join.
 inline constexpr uint32_t kFeatureDrain = 1;              // Nodes may be drained.
 inline constexpr uint32_t kFeatureAgain = 1;              // PeerFrame::kAnnouncementAgain.
 inline constexpr uint32_t kFeatureLevel = kFeatureAgain;  // Of this program.
 
 struct RegistryNode {
-  // A node that left or was replaced stays listed as removed: its id is never used again (M5). One
-  // that is drained stays a member, and is given nothing; it needs kFeatureDrain.
+  // A node that left or was replaced stays listed as removed, so that its id is never reused. A
+  // draining node stays a member but is assigned no replicas; that state needs kFeatureDrain.
   enum class State : uint8_t { kActive, kDraining, kLeaving, kRemoved };
 
   std::string name;  // 40 hex digits.

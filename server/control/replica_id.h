@@ -1,10 +1,9 @@
 // How nodes and their replicas are numbered.
 //
-// A voter never forgets: a replica that may have lost what it promised comes back under a new Raft
-// id, so that its group never mistakes it for the one that made the promises (FAULTS C19). So a
-// Raft group knows replicas, whose id is the node's with the replica's generation in the low 16
-// bits. A replica of generation 0 is one of its group's founders; all that came later have a higher
-// one, and no generation of a node and partition is ever used twice.
+// A replica that may have lost its vote or acknowledged entries is re-created under a new Raft id.
+// Under the old id it could vote twice, or help elect a leader that lacks committed entries. A
+// replica's id is its node's id with the replica's generation in the low 16 bits. Only a group's
+// founders have generation 0, and no generation is used twice for the same node and partition.
 #pragma once
 
 #include <cstdint>

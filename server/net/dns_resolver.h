@@ -1,6 +1,6 @@
-// discovery::Resolver by c-ares, on the loop of one shard: no thread waits for a name, libuv's few
-// workers least of all (FAULTS M10). Reads /etc/hosts and /etc/resolv.conf (servers, search
-// domains, ndots); asks with EDNS, and over TCP what was truncated all the same.
+// discovery::Resolver implemented with c-ares on one shard's loop, so that an unresponsive DNS
+// server blocks no thread. Reads /etc/hosts and /etc/resolv.conf (servers, search domains, ndots).
+// Queries use EDNS and are repeated over TCP if the answer is truncated.
 //
 // On the loop's thread only, and gone before the loop is closed.
 #pragma once

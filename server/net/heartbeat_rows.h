@@ -8,8 +8,8 @@
 //        before; the rows listed replace or join them. The count tells whether both ends agree.
 //   row: partition u32 | from u16 | to u16 | term u64 | value u64 | round u64
 //
-// So idle traffic grows with nodes and not with partitions (DESIGN §5). Frames of a connection
-// arrive in order or not at all; a new connection begins with nothing kept.
+// Idle traffic therefore grows with the number of nodes, not of partitions. A connection delivers
+// frames in order or not at all, and a new connection starts without remembered rows.
 #pragma once
 
 #include <cstdint>

@@ -146,7 +146,7 @@ int Node::Run() {
   while (bound.load() < shards_.size()) std::this_thread::yield();
   running_ = true;  // From here on a shard is touched by its own thread only.
   running_.notify_all();
-  // Who probes is answered from the start on, also while partitions are loaded (FAULTS O8).
+  // Answer probes while partitions load, or a liveness probe would kill a node that starts slowly.
   if (http_ && !http_->Listen()) OnFatal("probes cannot be answered");
   shards_[0]->Run();
   for (std::thread& thread : threads_) thread.join();

@@ -1,4 +1,4 @@
-// A connection's replies in order, each released when its gate opens (DESIGN §2, rule 1).
+// A connection's replies in order, each released when its gate opens (docs/internals/sessions.md).
 //
 // Replies are written into one buffer; marks say which stretch of it waits for what. Neighbours
 // that wait for the same gate share a mark, so a pipeline of writes costs one. A reply that comes

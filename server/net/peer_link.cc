@@ -84,7 +84,7 @@ void PeerLink::Tick(uint64_t monotonic_ms) {
   dial_age_ms_ += std::min(monotonic_ms - now_ms_, kDialStepMaxMs);
   now_ms_ = monotonic_ms;
   if (socket_ == nullptr && !dialling_ && monotonic_ms >= redial_at_ms_) Resolve();
-  // A lookup is waited for: the resolver answers in bounded time (FAULTS M10).
+  // A lookup needs no timeout here: the resolver has its own.
   const bool connects = dialled_ != nullptr || socket_ != nullptr;
   const bool is_quick = dialled_ != nullptr && dials_ % kPatientDial != kPatientDial - 1;
   const uint64_t patience_ms = is_quick ? kConnectMs : kDialPatienceMs;

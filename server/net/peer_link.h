@@ -83,8 +83,8 @@ class PeerLink final : public Socket::User {
   void Close() { Break(/*refused=*/false); }  // To be dialled again.
   void DialSoon() { redial_at_ms_ = 0; }      // If it is down: with the next tick.
 
-  // Where frames are put; Flush sends them. Null while the link is down, or is so far behind that
-  // more would only be memory (FAULTS N8): what is not sent is lost, and Raft sends it again.
+  // The queue that Flush sends. Null while the link is down or its backlog is at the limit, which
+  // bounds the memory spent on a dead peer. The caller then drops the frame, and Raft resends it.
   SendQueue* Queue();
   std::string* Buffer() {  // For small frames, which leave first.
     SendQueue* queue = Queue();

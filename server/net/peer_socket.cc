@@ -11,7 +11,8 @@
 namespace server {
 namespace {
 
-// Unacknowledged bytes for so long: the peer has vanished (FAULTS N6).
+// Close a connection whose bytes stay unacknowledged this long. Otherwise writes to a vanished peer
+// would succeed for minutes.
 constexpr int kUserTimeoutMs = 5000;
 constexpr int kUnsentBytesMax = 128 << 10;
 // TCP's own minimum of 200 ms is most of an election timeout. Delayed acknowledgements take 40 ms.

@@ -425,8 +425,7 @@ void Peers::Deliver(const Envelope& envelope, raft::Message message) {
   });
 }
 
-// What was meant for an earlier life of this replica, or comes to one that is not born yet, is
-// dropped: neither may speak for the other (FAULTS C19, C34).
+// Drop messages for another generation of this replica: generations share neither votes nor logs.
 PartitionHost* Peers::HostMeant(Shard& shard, const Envelope& envelope) {
   PartitionHost* host = shard.host(envelope.partition);
   if (host == nullptr || GenerationOf(host->replica_id()) != envelope.to) return nullptr;

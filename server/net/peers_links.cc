@@ -93,8 +93,8 @@ PeerLink::Verdict Peers::OnLinkUp(PeerLink& link, const Announcement& announceme
   return Verdict::kAccept;
 }
 
-// An address that a node left may be another's by now (FAULTS M2). If that one was heard to be
-// there, the link is its own from now on: it may have no other.
+// A node's old address may now belong to another node. If that node was heard from this address,
+// the link is reassigned to it, because it may have no other.
 bool Peers::IsMeant(PeerLink& link, raft::NodeId id) {
   const auto found = found_links_.find(&link);
   if (found == found_links_.end() || found->second == id) return true;

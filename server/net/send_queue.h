@@ -1,7 +1,6 @@
-// What waits to be sent on a peer link, in the order in which it is to leave: small messages on
-// whose arrival leadership hangs first, then entries and snapshots, in pieces. A heartbeat that
-// comes later overtakes what has not been handed to the socket, so that no single large entry
-// starves it (FAULTS C35).
+// The frames waiting to be sent on one peer link. Small frames that leadership depends on go first,
+// then entries and snapshots, in chunks. A heartbeat overtakes everything not yet handed to the
+// socket, so that a large entry cannot delay it and cause an election.
 //
 // A frame too large for one piece travels as parts (PeerFrame::kPart), each a frame of its own:
 //   kind u8 of the whole | last u8 (0 or 1) | bytes

@@ -155,8 +155,8 @@ void Shard::EndTurn() {
   }
 }
 
-// While a long command goes on its leaders' and followers' trust would run out; one that is stuck,
-// and does not come here, is to lose it (DESIGN §5).
+// Keeps heartbeats flowing during a long command, which would otherwise cause elections. A stuck
+// command never gets here, so its shard loses its leaderships, as it should.
 void Shard::OnProgress() {
   const uint64_t now_ms = ReadNs() / 1'000'000;
   if (now_ms - alive_said_ms_ < static_cast<uint64_t>(settings_->heartbeat_interval_ms)) return;

@@ -1,6 +1,5 @@
-// One thread with one libuv loop. Owns its connections, its partitions with their log, and its
-// links to peers; shares nothing with other shards but mailboxes, snapshots and counters (DESIGN
-// §4).
+// One thread with one libuv loop. Owns its connections, its partitions with their log, and its peer
+// links. Shards share only mailboxes, snapshots and counters (docs/internals/threads.md).
 //
 // What happens in a loop turn only marks what it touched; at the turn's end, before the loop
 // sleeps, EndTurn seals and replicates what the partitions have, writes the log, and sends replies
@@ -120,8 +119,8 @@ class Shard final : public NodeApi, private PartitionHost::Owner {
   void ResumeSoon(const Connection& connection) { to_resume_.push_back(connection.number()); }
   char* read_buffer() { return read_buffer_.get(); }
   static constexpr size_t kReadBufferBytes = 64 << 10;
-  // Reads the clock that leases are checked against: after the bytes of a command were read, so
-  // that a pause before it never serves a stale read (FAULTS C4).
+  // Reads the clock used for lease checks. Call it after reading a command's bytes: a reading taken
+  // before a process pause could make an expired lease look valid.
   void RefreshMonotonicTime() { UpdateTime(); }
   uint64_t monotonic_ms() const { return time_.monotonic_ms; }
   uint64_t turn_ns() const { return turn_ns_; }  // The same clock, when it was read last.

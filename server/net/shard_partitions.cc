@@ -237,8 +237,7 @@ bool Shard::TryElsewhere(uint32_t partition, Deferred& command) {
   return true;
 }
 
-// A failover is a pause, not an error (DESIGN §2), also where the leader was and its replica is
-// gone.
+// Commands wait during a failover instead of failing, even if the local replica has been removed.
 void Shard::AskElsewhere(uint32_t partition, Deferred command) {
   if (TryElsewhere(partition, command)) return;
   if (elsewhere_.size() >= kElsewhereMax || elsewhere_bytes_ + command.bytes > kElsewhereBytesMax) {

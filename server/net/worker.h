@@ -1,5 +1,5 @@
-// A thread that does what would stall a loop. One for a shard's log, one for the node's
-// checkpoints: a slow disk under one never keeps the other waiting (FAULTS O6).
+// A thread for work that would stall a loop. Each log and the node's checkpoints have their own, so
+// that a slow checkpoint never holds up a log sync, as it could in a shared pool.
 #pragma once
 
 #include <condition_variable>

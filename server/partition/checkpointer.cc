@@ -91,7 +91,7 @@ bool Checkpointer::Advance(size_t bytes_max) {
     if (slice.rows() > 0) WriteSlice(std::move(slice));
     return true;
   }
-  // The state at the captured index is real only once that entry is committed (DESIGN §6).
+  // Wait for the captured entry to commit: until then another leader may replace it.
   const raft::Position captured = running_->info.snapshot.last;
   if (partition_.commit() < captured.index) return false;
   const std::optional<raft::Term> term = partition_.replica().core().log().TermAt(captured.index);

@@ -1,5 +1,5 @@
-// Takes one partition's checkpoint: captures its keyspace in slices between commands, has them
-// written and ingested on a worker, and releases the log below it (DESIGN §6). Runs on the
+// Takes one partition's checkpoint: captures its keyspace in slices between commands, has a worker
+// write and ingest them, and releases the log below it (docs/internals/storage.md). Runs on the
 // partition's thread.
 #pragma once
 

@@ -2,11 +2,10 @@
 // way, in which order, and what becomes of it when links break and leaders move. No I/O, no clock.
 // One for each shard: what is for one partition passes through that partition's shard alone.
 //
-// Commands for one partition run in the order in which they came here. They leave in that order,
-// and a leader that has refused one refuses all that were sent with it (CallFence); those that
-// certainly did not run are then run again in order, once every answer is in. A command whose
-// answer is lost with a link is never sent again if it writes: nobody knows whether it ran (FAULTS
-// C28).
+// Commands for one partition are sent and run in arrival order. A leader that refuses one refuses
+// all that were sent with it (CallFence). Once every reply is in, the commands that certainly did
+// not run are retried in order. A write whose reply was lost is never resent, because it may have
+// run.
 #pragma once
 
 #include <cstdint>

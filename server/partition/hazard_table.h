@@ -1,5 +1,5 @@
-// Remembers which log index last wrote a key, so that a read never reveals an uncommitted write
-// (DESIGN §2, rule 2). Fixed size: keys that share a place only wait a little longer than needed.
+// Records which log index last wrote a key, so that a read never reveals an uncommitted write. The
+// size is fixed: keys that share a bucket only wait a little longer than necessary.
 #pragma once
 
 #include <array>

@@ -1,6 +1,6 @@
 // One partition of the keyspace on this node: its keys, its Raft replica, and the rules that make
-// replies linearizable (DESIGN §2). Runs on its shard's thread; knows neither sockets nor libuv, so
-// the simulator runs it as it is.
+// replies linearizable (docs/internals/replication.md). Runs on its shard's thread. It uses neither
+// sockets nor libuv, so the simulator runs it unchanged.
 //
 // A command's way: Admit says whether it may run; Execute runs it at once, collects its effects in
 // the open batch and says which commit index its reply waits for; once per loop turn Seal proposes
@@ -183,9 +183,9 @@ class Partition final : public raft::StateMachine,
   void FollowTime(const TurnTime& time) { time_ = &time; }
   uint64_t monotonic_ms() const { return time_->monotonic_ms; }
 
-  // Decided before a command runs (DESIGN §2, rule 0). `monotonic_ms` must have been read after the
-  // command was, or a pause in between would serve a stale read (FAULTS C4, P2). Before a command
-  // that needs memory others keys may be evicted.
+  // Decides whether a command may run; once it has changed memory it can no longer be refused. Read
+  // `monotonic_ms` after the command's bytes, or a pause in between could allow a stale read. May
+  // evict keys if the command needs memory.
   Admission Admit(const Command& command, bool stale, uint64_t monotonic_ms);
   void set_reads_by_round(bool by_round) { reads_by_round_ = by_round; }
   // Values take other encodings when they are written next.

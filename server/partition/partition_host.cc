@@ -149,8 +149,8 @@ void PartitionHost::StartReplica(const raft::SnapshotInfo& snapshot) {
     restored.hard_state = {.term = snapshot.last.term};
   }
   if (!LogContinues(snapshot.last)) {
-    // The log ends below its checkpoint, or belongs to another history: a snapshot was ingested
-    // just before the end, and the log was to be reset (FAULTS C10); or it is not kept at all.
+    // The log ends below its checkpoint or conflicts with it. Either the process stopped between
+    // ingesting a snapshot and resetting the log, or no log is kept.
     restored.last = snapshot.last;
     if (environment_.log != nullptr && recovered.last != snapshot.last) {
       environment_.log->Reset(id(), snapshot.last);

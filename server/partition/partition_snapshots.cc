@@ -77,8 +77,8 @@ void PartitionHost::OnSnapshotChunk(Partition&, raft::NodeId from,
   // The one that is being loaded, again: refused, it would be sent once more at once.
   if (loading_snapshot_ != 0 && chunk.info.last.index == loading_snapshot_) return;
   if (chunk.sequence != 0 || (receiver_ && receiver_->Replaces(chunk))) return reply(0, false);
-  // Late (FAULTS C11), or so it will be once the one that is being loaded is there: on disk that
-  // one is already, and an older one is not to take its place.
+  // A snapshot must not roll state back. That includes the snapshot being loaded, which is already
+  // on disk.
   if (chunk.info.last.index <= std::max(partition_.commit(), loading_snapshot_)) {
     return reply(0, false);
   }

@@ -21,9 +21,9 @@ struct Reconfiguration {
 
 // The next step of this core towards exactly these voters. kNone where it does not lead.
 //
-// Who is wanted and not there is added as a learner. Once it is caught up it replaces a voter that
-// is not wanted, if a majority of the voters that come of it are caught up and alive (FAULTS C26,
-// C27): a change never makes a group weaker than it was.
+// A wanted replica that is missing is added as a learner. Once caught up it replaces an unwanted
+// voter, provided that a majority of the resulting voters is alive and caught up. Otherwise the
+// change could leave the group unable to commit.
 Reconfiguration NextStep(const raft::Core& core, const std::vector<raft::NodeId>& wanted);
 
 // Whether the committed configuration is these voters, and nobody else is a member.

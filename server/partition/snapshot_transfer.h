@@ -1,7 +1,7 @@
-// Brings a follower that is too far behind up to the newest checkpoint: the sender streams a
-// consistent view of it, the receiver writes it into files of its own and ingests them at once
-// (DESIGN §6). Both run on the partition's thread and leave reading and writing to the executor.
-// What a chunk holds is drawn in snapshot_rows.h.
+// Sends the newest checkpoint to a follower that has fallen too far behind. The sender streams a
+// consistent view; the receiver writes its own files and ingests them atomically
+// (docs/internals/replication.md). Both run on the partition's thread and leave I/O to the
+// executor. snapshot_rows.h describes a chunk's contents.
 #pragma once
 
 #include <cstdint>
@@ -76,7 +76,7 @@ class SnapshotReceiver {
                    Ingested ingested);
   ~SnapshotReceiver();
 
-  // Whether the chunk is of this transfer (FAULTS C12), or of one that was given up for it.
+  // Whether the chunk belongs to this transfer, or to an older one that this one replaced.
   bool Continues(const raft::SnapshotChunk& chunk) const;
   bool Replaces(const raft::SnapshotChunk& chunk) const;
   void OnChunk(const raft::SnapshotChunk& chunk);

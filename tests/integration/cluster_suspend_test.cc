@@ -121,7 +121,7 @@ std::vector<std::string> AnswersAfter(const std::function<void(SuspendableNode&)
 
 }  // namespace
 
-// Fault C4: the requests wait in the leader's sockets while others are elected.
+// The requests wait in the old leader's sockets while a new leader is elected.
 TEST_CASE("cluster: a leader whose machine was suspended gives no stale answer when it goes on") {
   for (const std::string& answer : AnswersAfter([](SuspendableNode& node) { node.Resume(); })) {
     CHECK(answer.find("old") == std::string::npos);

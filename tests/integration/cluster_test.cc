@@ -165,7 +165,7 @@ TEST_CASE("cluster: after kill -9 of a leader writes go on, and the node comes b
   CHECK(cluster.Call({"GET", "key0"}) == "again");
 }
 
-// Faults C4 and P2: the request waits in the paused leader's socket while another node is elected.
+// The request waits in the paused leader's socket while another node is elected.
 TEST_CASE("cluster: a leader that was paused gives no stale answer when it goes on") {
   Cluster cluster;
   REQUIRE(cluster.WaitOk());

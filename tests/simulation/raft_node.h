@@ -48,7 +48,7 @@ class RaftNode : public raft::StateMachine, public raft::Transport {
   bool rebuild_due() const { return rebuild_due_; }
   // Snapshots installed under a log that had gone past them meanwhile.
   size_t installed_under_log() const { return installed_under_log_; }
-  // One of those took away what followed it, which may have been acknowledged (FAULTS C13).
+  // Whether such a snapshot dropped the entries after it, which may have been acknowledged.
   bool tail_dropped() const { return tail_dropped_; }
 
  private:

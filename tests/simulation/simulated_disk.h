@@ -1,5 +1,5 @@
-// A disk in memory with every fault that FAULTS.md names for one. Each file has what a reader sees
-// (the kernel's memory), what is on the platter, and the writes on their way from one to the other.
+// An in-memory disk with the storage faults of docs/internals/faults.md. Each file has its visible
+// contents (the page cache), its durable contents, and the writes pending between the two.
 // Names (creations, renames, removals) are durable at once, as the Disk interface promises.
 //
 // How a simulator uses it, one disk a node, all from the disk's own seed:
@@ -65,9 +65,8 @@ class SimulatedDisk : public storage::Disk {
   // Each returns the path of its file, or nothing when there is none to be damaged. Only paths that
   // contain `part` are chosen from.
   //
-  // Flips a bit of what was written and synced. The file's newest synced write is spared unless
-  // asked for: a log cannot tell damage to it from a torn write while nothing was written behind it
-  // (FAULTS S3).
+  // Flips a bit of synced data. Spares the file's newest synced write unless `newest_too`: until
+  // something is written after it, a log cannot distinguish damage there from a torn write.
   std::optional<std::string> FlipBit(const std::string& part = "", bool newest_too = false);
   // A sector that was written and synced cannot be read until it is written again. Spares likewise.
   std::optional<std::string> LoseSector(const std::string& part = "");

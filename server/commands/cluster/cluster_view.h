@@ -16,11 +16,10 @@ struct SlotRange {
   std::vector<raft::NodeId> followers;
 };
 
-// All ranges, by slot. While a partition elects its leader, one of its replicas stands in as owner,
-// so that the map keeps covering all slots: commands sent there wait or are redirected (DESIGN §2),
-// where a hole in the map would make clients fail. So it is with a leader whose address is not
-// known yet; should no replica's be, this node stands in. Slots of partitions without a place are
-// left out.
+// All ranges, ordered by slot. While a partition's leader or its address is unknown, one of its
+// replicas is listed as the owner, or this node if no replica's address is known. Commands sent
+// there wait or are redirected, whereas a gap in the map would make clients fail. Partitions
+// without a placement are omitted.
 std::vector<SlotRange> SlotRanges(const Topology& topology);
 
 // The ranges of one owner, merged wherever they touch, whatever their followers are.

@@ -85,7 +85,7 @@ TEST_CASE("phi: with the defaults a peer that beats every 50 ms is missed after 
 }
 
 TEST_CASE("phi: the same moment on a steady link is no certainty, and two beats missed are none") {
-  // N9: without a floor a link without jitter would make any delay a failure.
+  // Without a floor, any delay on a link without jitter would look like a failure.
   PhiDetector detector({});
   const uint64_t last_ms = Hear(detector, 0, 50, 1000);
   CHECK_FALSE(detector.Suspects(last_ms + 150));
@@ -100,7 +100,7 @@ TEST_CASE("phi: the first heartbeats are judged by what is expected of any peer"
 }
 
 TEST_CASE("phi: a long outage does not blind it to the next one") {
-  // N9: learnt as they were, one interval of an hour among 200 would allow for a day of silence.
+  // Uncapped, a single one-hour sample among 200 would make the detector tolerate long silences.
   PhiDetector detector({});
   uint64_t now_ms = Hear(detector, 0, 50, 400);
   detector.Heard(now_ms += 3'600'000);

@@ -1,4 +1,4 @@
-// What a leader logs, applied by a follower, gives the same contents: FAULTS C30.
+// A follower that applies the leader's logged effects ends up with the same contents.
 #include <cstdlib>
 #include <random>
 

@@ -1,4 +1,4 @@
-// Keys that die by the clock, without anyone asking for them (DESIGN §2).
+// Active expiry: keys expire even if no command accesses them.
 #include <doctest/doctest.h>
 
 #include "tests/unit/partition/host_fixture.h"

@@ -1,4 +1,4 @@
-// What becomes of replies that wait when leadership is lost (DESIGN §2, rules 3 and 6).
+// The outcome of gated replies when leadership is lost (docs/internals/replication.md).
 #include <doctest/doctest.h>
 
 #include "tests/unit/partition/host_fixture.h"

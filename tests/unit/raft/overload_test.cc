@@ -106,7 +106,7 @@ TEST_CASE("raft: a follower that needs a snapshot gets one while writes go on") 
   }
 }
 
-// FAULTS N12: what is small passes, what is large does not.
+// An MTU black hole: small heartbeats arrive, large appends do not.
 TEST_CASE("raft: a leader whose appends vanish in a black hole makes way") {
   for (const uint64_t seed : sim::Seeds(20)) {
     CAPTURE(seed);
@@ -136,7 +136,7 @@ TEST_CASE("raft: followers whose disks are slow are not taken for cut off") {
   CHECK(cluster.Leader()->replica().core().term() == term);
 }
 
-// FAULTS O7: a container's quota lets everybody run for some milliseconds of each hundred.
+// A container's CPU quota lets each node run for only a few milliseconds in every hundred.
 TEST_CASE("raft: nodes that are throttled for 100 ms at a time hold no elections") {
   for (const uint64_t seed : sim::Seeds(10)) {
     CAPTURE(seed);
