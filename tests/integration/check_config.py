@@ -43,7 +43,7 @@ class CheckConfig(unittest.TestCase):
 
     def test_it_names_the_fault_that_a_start_names(self) -> None:
         for lines, message in FAULTS.items():
-            for options in (["--check-config"], []):
+            for options in [["--check-config"], []]:
                 with self.subTest(lines=lines, options=options):
                     code, output = self.call(lines, *options)
                     self.assertEqual(code, 1)

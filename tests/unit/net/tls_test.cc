@@ -111,8 +111,9 @@ TEST_CASE("tls: whoever refuses says what is wrong, and who is refused hears it"
     return std::pair(client->error(), server->error());
   };
   const auto [dialling, accepting] = why(*context, *Load(theirs.settings));
-  CHECK(dialling == "its certificate is refused here: certificate signature failure");
-  CHECK(accepting == "it refuses this side: tlsv1 alert decrypt error");
+  CHECK(dialling ==
+        "its certificate is refused here: self-signed certificate in certificate chain");
+  CHECK(accepting == "it refuses this side: tlsv1 alert unknown ca");
 
   ours.authority.Issue(ours.path + "/server.crt", ours.path + "/server.key", 3600, "serverAuth");
   Settings lacking = ours.settings;
