@@ -79,6 +79,10 @@ int main(int argc, char** argv) {
   }
   const bool only_checks = !sources.arguments.empty() && sources.arguments[0] == "--check-config";
   if (only_checks) sources.arguments.erase(sources.arguments.begin());
+  if (only_checks && !sources.arguments.empty() && sources.arguments[0].empty()) {
+    std::fputs("--check-config: the file name is empty\n", stderr);
+    return 1;
+  }
   auto config = server::Config::Load(sources);
   server::HideSecrets(argc, argv);
   if (!config) {
@@ -97,5 +101,12 @@ int main(int argc, char** argv) {
   if (!GoToBackground(config->settings())) return 1;
   for (const std::string& warning : config->TakeWarnings()) server::logging::Warn("{}", warning);
   server::PurgeInBackground();  // Behind the fork.
-  return Run(std::move(*config));
+  const std::string logfile = config->settings().logfile;
+  const int exit_code = Run(std::move(*config));
+  if (exit_code != 0 && !logfile.empty()) {
+    std::error_code ignored;
+    std::fprintf(stderr, "loomcache failed; the reason is in %s\n",
+                 std::filesystem::absolute(logfile, ignored).c_str());
+  }
+  return exit_code;
 }

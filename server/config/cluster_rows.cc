@@ -17,7 +17,7 @@ std::vector<Setting> ClusterRows() {
       {"cluster-enabled", When::kAtStart, "no", BoolKind{&Settings::cluster_enabled},
        "Run as a node of a cluster."},
       {"cluster-port", When::kAtStart, "0", IntegerKind{&Settings::cluster_port, 0, 65535},
-       "Port for other nodes. 0 means `port` + 10000."},
+       "Port for other nodes. 0 means `port` + 10000, or `tls-port` + 10000 with `port 0`."},
       {"bootstrap-expect", When::kAtStart, "0", IntegerKind{&Settings::bootstrap_expect, 0, 1000},
        "Nodes that must see each other to form a new cluster. 0 means the number of seeds. "
        "Required with `discovery dns`."},

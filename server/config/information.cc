@@ -50,6 +50,7 @@ std::string ListSettings() {
 
 tl::expected<std::string, std::string> ExplainSetting(std::string_view name) {
   if (name.starts_with("--")) name.remove_prefix(2);
+  if (name == "include") return "include\n  Reads another configuration file at this point.\n";
   const Setting* const setting = FindSetting(name);
   if (setting == nullptr) {
     return tl::unexpected("No such setting; --help settings lists them" + SuggestSetting(name) +

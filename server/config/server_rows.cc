@@ -32,7 +32,7 @@ std::vector<Setting> NetworkRows() {
       {"socket-mark-id", When::kAtStart, "0", IntegerKind{&Settings::socket_mark_id, 0, UINT32_MAX},
        "Mark on the sockets where clients connect, for routing and firewall rules. 0 sets none."},
       {"bind-source-addr", When::kAtStartHere, "", SourceAddressValue(),
-       "Local address of outgoing connections."},
+       "Local address of connections to other nodes."},
       {"unixsocket", When::kAtStart, "", TextKind{&Settings::unixsocket},
        "Path of a Unix socket for clients."},
       {"unixsocketperm", When::kAtStart, "0", UnixSocketPermValue(),

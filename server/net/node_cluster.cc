@@ -35,8 +35,9 @@ bool Node::StartCluster() {
   } else if (recovered_[0].contains(0) || store_->Info(0).value_or(std::nullopt)) {
     // A node stores nothing before it is a member. Taken for partition 0, this data would be out of
     // reach, and its log could replace entries that the cluster has committed.
-    logging::Error("{} belongs to a single server; a node of a cluster needs an empty dir",
-                   data_directory_->path());
+    logging::Error(
+        "{} belongs to a single server; for a node of a cluster, set dir to a new folder",
+        data_directory_->path());
     return false;
   }
   if (!KeepOldPromises() || !MakeKeeper()) return false;

@@ -1,12 +1,12 @@
 #include "server/net/start_check.h"
 
-#include <fcntl.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
 
+#include "server/net/listener.h"
 #include "server/net/node_users.h"
 #include "server/net/tls_context.h"
 
@@ -15,7 +15,7 @@ namespace {
 
 // Why the path cannot be used with this `mode` of access(2), or created together with its parents.
 std::string WhyUnusable(const std::filesystem::path& path, int mode) {
-  if (faccessat(AT_FDCWD, path.c_str(), mode, AT_EACCESS) == 0) return {};
+  if (eaccess(path.c_str(), mode) == 0) return {};
   if (errno != ENOENT || !path.has_relative_path()) return std::strerror(errno);
   return WhyUnusable(path.parent_path(), W_OK | X_OK);
 }
@@ -26,12 +26,32 @@ std::string WhyNoLogFile(const std::string& path) {
                                                       : WhyUnusable(path, W_OK);
 }
 
+// Binds to a port that the kernel chooses, since a running server may have the real one.
+std::string WhyNoListener(const std::vector<std::string>& hosts) {
+  uv_loop_t loop;
+  if (const int status = uv_loop_init(&loop); status != 0) return uv_strerror(status);
+  std::vector<std::unique_ptr<Listener>> listeners;
+  std::string error;
+  const bool bound = Listener::Bind(&loop, hosts, {}, nullptr, listeners, error);
+  listeners.clear();
+  uv_run(&loop, UV_RUN_DEFAULT);  // Frees the closed handles.
+  uv_loop_close(&loop);
+  return bound ? "" : error;
+}
+
+// A start creates `dir`, but no other folder for the socket.
+std::string WhyNoUnixSocket(const Settings& settings) {
+  const std::filesystem::path folder = std::filesystem::path(settings.unixsocket).parent_path();
+  if (folder == settings.dir || eaccess(folder.c_str(), W_OK | X_OK) == 0) return {};
+  return std::strerror(errno);
+}
+
 // A start changes into `dir` instead, after creating it.
 void ResolveFileNames(Settings& settings) {
   for (std::string* name :
-       {&settings.logfile, &settings.aclfile, &settings.tls_cert_file, &settings.tls_key_file,
-        &settings.tls_client_cert_file, &settings.tls_client_key_file, &settings.tls_ca_cert_file,
-        &settings.tls_ca_cert_dir}) {
+       {&settings.logfile, &settings.unixsocket, &settings.aclfile, &settings.tls_cert_file,
+        &settings.tls_key_file, &settings.tls_client_cert_file, &settings.tls_client_key_file,
+        &settings.tls_ca_cert_file, &settings.tls_ca_cert_dir}) {
     if (name->empty()) continue;
     const std::filesystem::path joined = std::filesystem::path(settings.dir) / *name;
     std::error_code ignored;
@@ -64,6 +84,12 @@ std::vector<std::string> CheckStart(Settings settings) {
        WhyUnusable(settings.dir + "/", KeepsData(settings) ? W_OK | X_OK : X_OK));
   if (!settings.logfile.empty()) {
     note("cannot open the log file " + settings.logfile + ": ", WhyNoLogFile(settings.logfile));
+  }
+  if (settings.port != 0 || settings.tls_port != 0)
+    note("cannot listen on ", WhyNoListener(settings.bind));
+  if (settings.http_port != 0) note("cannot listen on ", WhyNoListener(settings.http_bind));
+  if (!settings.unixsocket.empty()) {
+    note("cannot listen on " + settings.unixsocket + ": ", WhyNoUnixSocket(settings));
   }
   CommandNames names;
   note("", ApplyRenames(settings, names));

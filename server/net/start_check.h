@@ -15,8 +15,8 @@ bool KeepsData(const Settings& settings);
 // Carries out every rename-command. Returns the first fault, or an empty string.
 std::string ApplyRenames(const Settings& settings, CommandNames& names);
 
-// Why these settings would not start a server for the current user. Creates, locks and binds
-// nothing, so it works beside a running server, and finds neither busy ports nor damaged data.
+// Why these settings would not start a server for the current user. Changes nothing, so it works
+// beside a running server. It neither tries the ports nor reads the data in `dir`.
 std::vector<std::string> CheckStart(Settings settings);
 
 }  // namespace server

@@ -17,6 +17,8 @@ FAULTS = {
     "aclfile missing.acl": "missing.acl",
     "tls-port 1\ntls-cert-file missing.pem": "cannot set up TLS",
     "dir test.conf": "cannot use dir",
+    "bind 127.0.0.1/8": "cannot listen on 127.0.0.1/8",
+    "port 0\nunixsocket missing/socket": "missing/socket: ",
     "logfile /": "cannot open the log file",
 }
 
@@ -43,11 +45,14 @@ class CheckConfig(unittest.TestCase):
 
     def test_it_names_the_fault_that_a_start_names(self) -> None:
         for lines, message in FAULTS.items():
-            for options in [["--check-config"], []]:
-                with self.subTest(lines=lines, options=options):
-                    code, output = self.call(lines, *options)
+            for option in ("--check-config", ""):
+                with self.subTest(lines=lines, option=option):
+                    code, output = self.call(lines, *option.split())
                     self.assertEqual(code, 1)
                     self.assertIn(message, output)
+
+    def test_a_failed_start_names_its_log_file(self) -> None:
+        self.assertIn(f"{self.folder.resolve()}/data/server.log", self.call("logfile server.log")[1])
 
 
 if __name__ == "__main__":
