@@ -36,8 +36,9 @@ class Installed(unittest.TestCase):
     def test_the_tools_run_a_cluster_and_inspect_its_data(self) -> None:
         port = server.free_ports(3)
         try:
-            self.call("loomcache-cluster", "start", "--base-port", port, "--", "--bind", "127.0.0.1")
-            self.assertEqual(self.call("redis-cli", "-c", "-p", port, "SET", "a", "1"), "OK")
+            self.call("loomcache-cluster", "start", "--base-port", port, "--", "--bind", "127.0.0.1",
+                      "--requirepass", "secret")
+            self.assertEqual(self.call("redis-cli", "-c", "-p", port, "-a", "secret", "SET", "a", "1"), "OK")
         finally:
             self.call("loomcache-cluster", "stop", "--base-port", port)
         self.assertIn("partition", self.call("loomcache-inspect", "loomcache/cluster/node-1"))
@@ -52,7 +53,8 @@ class Installed(unittest.TestCase):
     def test_the_configuration_is_valid_with_its_examples(self) -> None:
         self.configuration.write_text(re.sub(r"(?m)^#(?=[a-z])", "", self.configuration.read_text()))
         self.assertIn("valid", self.call("loomcache", "--check-config", self.configuration, "--dir", ".",
-                                         "--logfile", "log", "--tls-port", 0, "--tls-cluster", "no"))
+                                         "--logfile", "log", "--tls-port", 0, "--tls-cluster", "no",
+                                         "--unixsocket", "socket"))
 
     def test_units_name_the_prefix_and_a_changed_configuration_stays(self) -> None:
         self.configuration.write_text("port 1\n")

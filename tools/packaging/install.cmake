@@ -37,7 +37,7 @@ set(runtime loomcache)
 install_template(loomcache.service "${prefix}/lib/systemd/system/loomcache.service")
 set(description "LoomCache (%i)")
 set(name %i)
-set(state loomcache/instances/%i)
+set(state loomcache-instances/%i)  # Outside the main server's dir, which a restore replaces.
 set(runtime loomcache-%i)
 install_template(loomcache.service "${prefix}/lib/systemd/system/loomcache@.service")
 
