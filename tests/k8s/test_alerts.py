@@ -17,6 +17,8 @@ CLAIM = '{persistentvolumeclaim="data-loomcache-0"}'
 # A sample a minute, in promtool's notation: "a+bxN" starts at a and adds b, N times.
 HEALTHY = {
     "loomcache_ready": "1x60",
+    'kube_statefulset_replicas{statefulset="loomcache"}': "3x60",
+    'kube_statefulset_status_replicas_ready{statefulset="loomcache"}': "3x60",
     'loomcache_raft_has_leader{partition="0"}': "1x60",
     'loomcache_raft_lag_entries{partition="0"}': "3x60",
     'loomcache_raft_term{partition="0"}': "1x50 2x10",
@@ -42,6 +44,7 @@ CASES: list[tuple[str, dict[str, str]]] = [
     ("", {"loomcache_memory_max_bytes": "100x60", "loomcache_evicted_keys_total": "0+5x60"}),
     ("Unavailable", {"loomcache_ready": "1x30 stale"}),
     ("Unavailable NotReady", {"loomcache_ready": "1x30 0x30"}),
+    ("NoPodReady", {'kube_statefulset_status_replicas_ready{statefulset="loomcache"}': "0x60"}),
     ("NoLeader", {'loomcache_raft_has_leader{partition="0"}': "1x55 0x5"}),
     ("ReplicasDiffer", {"loomcache_verify_mismatches_total": "0x10 1x50"}),
     ("CheckpointFailing", {"loomcache_checkpoints_failing": "1x60"}),

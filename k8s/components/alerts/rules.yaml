@@ -19,10 +19,19 @@ spec:
           labels:
             severity: critical
           annotations:
-            summary: No node is ready.
+            summary: No node is ready, though one was within the last six hours.
             description: >-
               Check whether the pods run and can be scheduled. Read /readyz and the log of those that run. Do
               not delete volumes.
+        - alert: LoomCacheNoPodReady
+          expr: >-
+            kube_statefulset_status_replicas_ready{statefulset=~".*loomcache"} == 0 and kube_statefulset_replicas > 0
+          for: 15m
+          labels:
+            severity: critical
+          annotations:
+            summary: Kubernetes reports no ready pod. This also covers pods that never started.
+            description: Read the events in kubectl describe pod. Look for a missing Secret, image, volume or machine.
         - alert: LoomCacheNoLeader
           expr: count without (partition) (loomcache_raft_has_leader == 0)
           for: 1m
