@@ -159,7 +159,7 @@ int main(int count, char** words) {
     std::printf("%s", simulator::kUsage);
     return 0;
   }
-  Options options = std::move(*parsed);
+  Options options = *parsed;
   if (options.seed) {
     options.first = *options.seed;
     options.seeds_max = 1;
