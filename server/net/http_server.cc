@@ -68,6 +68,11 @@ bool HttpServer::Listen() {
 }
 
 bool HttpServer::Leave() {
+  // A call ahead of closing, so that no connection arrives between the last accept and the close.
+  if (!std::exchange(is_leaving_, true)) {
+    for (const auto& listener : listeners_) listener->IgnoreNewConnections();
+    return false;
+  }
   // Who has connected already is answered: a socket that closes with connections it has not
   // accepted resets them, and what was asked on them has an unknown fate.
   for (const auto& listener : listeners_) listener->AcceptPending();

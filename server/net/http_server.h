@@ -95,6 +95,7 @@ class HttpServer {
   HttpConnection::Events events_;
   http::Readiness readiness_;
   std::vector<std::unique_ptr<Listener>> listeners_;
+  bool is_leaving_ = false;
   std::list<std::unique_ptr<HttpConnection>> connections_;
   std::map<ReportKind, std::shared_ptr<Poll>> polls_;  // The last of each kind.
   Handle<uv_timer_t> tick_;

@@ -1,5 +1,6 @@
 #include "server/net/listener.h"
 
+#include <linux/filter.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
@@ -237,6 +238,22 @@ bool Listener::Listen(int backlog, std::string& error) {
   if (result == 0 && file_ && !file_->IsOurs()) result = UV_EADDRINUSE;
   if (result != 0) error = (file_ ? file_->path() + ": " : "") + uv_strerror(result);
   return result == 0;
+}
+
+void Listener::IgnoreNewConnections() {
+  constexpr uint32_t kTcpFlagsOffset = 13;
+  constexpr uint32_t kSyn = 0x02;
+  sock_filter drop_syn[] = {
+      BPF_STMT(BPF_LD | BPF_B | BPF_ABS, kTcpFlagsOffset),
+      BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, kSyn, 0, 1),
+      BPF_STMT(BPF_RET | BPF_K, 0),
+      BPF_STMT(BPF_RET | BPF_K, UINT32_MAX),
+  };
+  const sock_fprog program = {.len = std::size(drop_syn), .filter = drop_syn};
+  int fd = -1;
+  if (uv_fileno(reinterpret_cast<uv_handle_t*>(server_.get()), &fd) != 0) return;
+  // Where the kernel refuses filters, a client that connects at the last moment is reset.
+  (void)setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof program);
 }
 
 void Listener::AcceptPending() {

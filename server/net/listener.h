@@ -38,6 +38,9 @@ class Listener {
   // Takes in who has connected already: what is closed with its listener meets a reset, after which
   // no client knows what became of its command.
   void AcceptPending();
+  // For a TCP listener that is about to close. Handshakes that have begun still complete. A later
+  // client is refused when it repeats its SYN, so it knows that it has sent nothing.
+  void IgnoreNewConnections();
   ~Listener();
 
  private:
