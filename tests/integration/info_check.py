@@ -139,7 +139,10 @@ def check_values(binary: str) -> None:
         client.call("CONFIG", "RESETSTAT")
         wait("statistics are not reset", lambda: number("keyspace_misses") == 0)
         assert number("total_eviction_exceeded_time") == 0
-        assert number("used_cpu_user_main_thread") <= number("used_cpu_user")
+        # The kernel estimates the split into user and system time for each on its own. Only the sums are exact.
+        thread, process = info(client), info(client)
+        assert (0 < float(thread["used_cpu_user_main_thread"]) + float(thread["used_cpu_sys_main_thread"])
+                <= float(process["used_cpu_user"]) + float(process["used_cpu_sys"]))
     print("values agree with what was done")
 
 
