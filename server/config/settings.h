@@ -1,5 +1,5 @@
 // Every setting's value, as the server reads it. Filled by Config, from the rows of
-// setting_table.cc, which say what each is called, what it may be and what it is unless set.
+// the *_rows.cc files, which say what each is called, what it may be and what it is unless set.
 #pragma once
 
 #include <array>
