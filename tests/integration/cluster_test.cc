@@ -245,8 +245,10 @@ TEST_CASE("cluster: what voters promised holds over a restart that lowers the el
   };
   cluster.RestartAll({"--election-timeout-ms", "500"});
   // A leader that was cut off when they stopped might still serve reads.
-  CHECK_FALSE(WaitFor(is_served, std::chrono::seconds(3)));
+  // A GET waits for a leader, so what counts is when it is answered, not when it was sent.
+  const auto earliest = std::chrono::steady_clock::now() + std::chrono::seconds(3);
   CHECK(WaitFor(is_served));
+  CHECK((std::chrono::steady_clock::now() >= earliest));
   cluster.RestartAll({});
   CHECK(WaitFor(is_served, std::chrono::seconds(4)));
 }
