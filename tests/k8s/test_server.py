@@ -31,6 +31,7 @@ from test_manifests import FOLDERS
 sys.path.insert(0, os.path.join(image.ROOT, "tools"))
 from loomtools import own_network, process  # noqa: E402
 from loomtools.resp import Connection, ReplyError  # noqa: E402
+from loomtools.server import wait_until  # noqa: E402
 
 BINARY = ""
 PATIENCE_SECONDS = 60
@@ -258,6 +259,10 @@ class Formed(unittest.TestCase):
             self.addCleanup(pods[-1].__exit__)
         for pod in pods:
             pod.await_status("/readyz", 200)
+        # cluster_size counts the nodes that lead, and pods can be ready before leadership has spread.
+        with pods[0].connect() as connection:
+            wait_until(lambda: b"cluster_size:3" in connection.call("CLUSTER", "INFO"), PATIENCE_SECONDS,
+                       "every pod leads a partition")
         return pods
 
     def test_pods_are_a_cluster_that_sends_clients_to_pods_by_their_names(self):
@@ -279,7 +284,7 @@ class Formed(unittest.TestCase):
         pods = self.form("everything")
         trusted = ssl.create_default_context(cafile=self.certificates.path("ca.crt"))
         trusted.check_hostname = False
-        with socket.create_connection((pods[0].host, 6380)) as plain:
+        with socket.create_connection((pods[0].host, 6380), PATIENCE_SECONDS) as plain:
             with trusted.wrap_socket(plain) as secured:
                 secured.sendall(f"AUTH {PASSWORD}\r\nCLUSTER INFO\r\n".encode())
                 received = b""
