@@ -15,6 +15,7 @@
 #include "server/commands/block_request.h"
 #include "server/commands/command_runner.h"
 #include "server/commands/key_event.h"
+#include "server/commands/key_scope.h"
 #include "storage/keyspace.h"
 #include "storage/types/collections.h"
 
@@ -85,7 +86,7 @@ class Call {
     // these log what came of it.
     const storage::Thresholds* thresholds = &storage::kDefaultThresholds;
     int databases = storage::kDatabases;  // That may be named.
-    bool clustered = false;               // Then there is only the first of them.
+    KeyScope scope = KeyScope::kAll;
   };
 
   Call(std::span<const std::string_view> arguments, resp::Writer& writer, const Context& context)
@@ -99,7 +100,7 @@ class Call {
 
   int database() const { return context_.database; }
   bool has_database(int64_t index) const { return index >= 0 && index < context_.databases; }
-  bool clustered() const { return context_.clustered; }
+  KeyScope scope() const { return context_.scope; }
   bool applying() const { return context_.applying; }
   // Whether a command that only reads may tidy up, and log it (PFCOUNT's cache): not on a follower.
   bool may_tidy() const { return context_.may_expire; }

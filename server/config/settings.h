@@ -223,6 +223,8 @@ struct Settings {
 
   // Of Redis's settings that are accepted and change nothing here: what they were set to, by name.
   std::map<std::string, std::string, std::less<>> without_effect;
+
+  bool forwards() const { return cluster_forward; }
 };
 
 }  // namespace server

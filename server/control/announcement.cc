@@ -153,6 +153,7 @@ std::string Encode(const Announcement& announcement) {
   text += "replicas=" + std::to_string(announcement.replicas) +
           "\nprotocol-min=" + std::to_string(announcement.protocol_min) +
           "\nfeatures=" + std::to_string(announcement.features) +
+          "\ncalls=" + std::to_string(announcement.call_format) +
           "\ndocuments=" + std::to_string(announcement.documents) + "\n";
   text += "knows=";
   for (size_t i = 0; i < announcement.knows.size() && i < kKnowsMax; ++i) {
@@ -192,6 +193,7 @@ std::optional<Announcement> DecodeAnnouncement(std::string_view text) {
     if (key == "replicas") announcement.replicas = ParseNumber<uint64_t>(value).value_or(0);
     if (key == "protocol-min") announcement.protocol_min = ParseNumber<int>(value).value_or(0);
     if (key == "features") announcement.features = ParseNumber<uint32_t>(value).value_or(0);
+    if (key == "calls") announcement.call_format = ParseNumber<uint32_t>(value).value_or(1);
     if (key == "documents") {
       announcement.documents = ParseNumber<uint64_t>(value).value_or(0);
     }

@@ -8,7 +8,7 @@
 //   term>:<last index>,...  forget=<name>,... unfit=<why it had better not lead, or no>
 //   memory-level=<bytes>
 //   drain=<name>,...  undrain=<name>,...  knows=<name>@<host>:<bus port>,...
-//   documents=<revision>
+//   documents=<revision>  calls=<format>
 //   stranded=<partition>:<generation>:<last term>:<last index>:<voter>+...:<outgoing voter>+...,...
 #pragma once
 
@@ -29,6 +29,9 @@ namespace server {
 // the newest that both know. What an older version skips without harm needs no new one.
 inline constexpr int kPeerProtocol = 3;
 inline constexpr int kPeerProtocolMin = 3;
+// The newest format of forwarded calls that this program accepts. Format 2 adds SWAPDB and MOVE.
+// Unlike a feature level it is agreed per peer, so it does not prevent a downgrade.
+inline constexpr uint32_t kCallFormat = 2;
 
 // One group that a node leads, and up to which revision of the registry its committed members are
 // those that were wanted.
@@ -67,10 +70,11 @@ struct Announcement {
   int protocol = kPeerProtocol;
   int protocol_min = kPeerProtocolMin;
   uint32_t features = 0;  // See kFeatureLevel.
-  std::string cluster;    // Empty: knows none yet.
-  std::string node;       // 40 hex digits.
-  int port = 0;           // 0: only with TLS.
-  int tls_port = 0;       // 0: none.
+  uint32_t call_format = 1;
+  std::string cluster;  // Empty: knows none yet.
+  std::string node;     // 40 hex digits.
+  int port = 0;         // 0: only with TLS.
+  int tls_port = 0;     // 0: none.
   int bus_port = 0;
   std::string ip;        // cluster-announce-ip, or empty: what the peer sees.
   std::string hostname;  // cluster-announce-hostname, or empty.

@@ -32,6 +32,7 @@ Cluster::Cluster(const Settings& settings, std::string name, std::string new_clu
   self.host = settings.cluster_announce_ip;
   self.hostname = settings.cluster_announce_hostname;
   self.zone = settings.node_zone;
+  self.call_format = kCallFormat;
   self.connected = true;
   if (known) Use(*known);
 }
@@ -78,13 +79,12 @@ void Cluster::OnAnnouncement(const Announcement& announcement, int64_t wall_ms,
   if (node.host.empty()) node.host = from;
   node.hostname = announcement.hostname;
   node.zone = announcement.zone;
+  node.call_format = announcement.call_format;
   node.unfit = announcement.unfit;
   node.memory_level = announcement.memory_level;
+  changed_ = changed_ || node != before;
   node.heard_ms = wall_ms;
   peer.said = announcement;
-  changed_ = changed_ || before.port != node.port || before.tls_port != node.tls_port ||
-             before.host != node.host || before.hostname != node.hostname ||
-             before.unfit != node.unfit || before.memory_level != node.memory_level;
 
   const bool behind = registry_ && announcement.registry < registry_->revision;
   if (!behind) peer.behind_ms = 0;
@@ -208,6 +208,7 @@ void Cluster::Announce() {
   Announcement announcement;
   announcement.features = events_.features;
   announcement.cluster = registry_ ? registry_->cluster_id : "";
+  announcement.call_format = self.call_format;
   announcement.node = name_;
   announcement.port = self.port;
   announcement.tls_port = self.tls_port;

@@ -124,6 +124,8 @@ class Connection final : public Session, public Socket::User {
   void Postpone(const Pending& pending);
   bool IsPaused(const Command& command, std::span<const std::string_view> args) const;
   void RunPostponed();
+  bool Forwards() const;  // Instead of answering MOVED.
+  KeyScope scope() const;
   void Enqueue(Pending& pending, resp::Writer& reply);
   std::string_view RefusalToQueue(const Command& command, uint32_t partition);
   void RunInSession(const Command& command, std::span<const std::string_view> args);

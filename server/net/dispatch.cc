@@ -63,6 +63,13 @@ bool RunsWhileBusy(const Command& command) {
 
 }  // namespace
 
+bool Connection::Forwards() const { return forwards || shard_.settings().forwards(); }
+
+KeyScope Connection::scope() const {
+  if (!shard_.topology()->cluster_enabled) return KeyScope::kAll;
+  return ScopeInCluster(Forwards(), shard_.partitions());
+}
+
 void Connection::Dispatch(Pending& pending) {
   if (restricted && held_ && !postponed_.empty()) [[unlikely]]
     return Postpone(pending);
@@ -186,6 +193,8 @@ void Connection::Enqueue(Pending& pending, resp::Writer& reply) {
   };
   if ((command.flags & kNoMulti) != 0)
     return refuse("ERR Command not allowed inside a transaction");
+  if ((command.flags & kAllKeys) != 0 && shard_.partitions() > 1)
+    return refuse("ERR A transaction runs in one partition, and this command needs all of them");
   // What waits for EXEC takes memory whatever it does later.
   if (shard_.OutOfMemory()) return refuse(kOutOfMemoryError);
   if (command.handler != nullptr) {
@@ -225,7 +234,7 @@ bool Connection::Route(const Command& command, Args args, Destination& to,
   bool same = true;
   const auto visit = [&](std::string_view key) {
     const uint16_t slot = discovery::SlotOf(key);
-    same = same && (!to.has_keys || slot == to.slot);
+    same = same && (!to.has_keys || MayCombine(scope(), shard_.partition_map(), slot, to.slot));
     to.slot = slot;
     to.has_keys = true;
   };
@@ -256,21 +265,23 @@ bool Connection::ClusterServes(const Command& command, std::string& error) const
 void Connection::RunOnPartition(Pending& pending, resp::Writer& reply) {
   const Command& command = *pending.command;
   const bool many = shard_.topology()->cluster_enabled;
-  if ((command.flags & kAllKeys) != 0 && many) return RunOnAllPartitions(pending);
+  if ((command.flags & kAllKeys) != 0 && scope() != KeyScope::kAll)
+    return RunOnAllPartitions(pending);
 
   Destination to;
   if (many) {
     std::string error;
     if (!Route(command, pending.parsed.args, to, error)) {
       const bool splits = error == kCrossSlotError && (command.flags & kEachKey) != 0 &&
-                          shard_.settings().cluster_forward;
+                          shard_.settings().forwards();
       if (splits && ClusterServes(command, error)) return RunByKey(pending);
       reply.Error(error);
       return CloseReply(nullptr, {});
     }
   }
   if ((command.flags & kBlocking) != 0) return RunBlocking(pending, to.partition, to.slot);
-  if (many && !to.has_keys && (command.flags & kNoMandatoryKeys) != 0) [[unlikely]]
+  if ((command.flags & kNoMandatoryKeys) != 0 && !to.has_keys && scope() != KeyScope::kAll)
+      [[unlikely]]
     return RunKeylessScript(pending, to);
   PartitionHost* host = shard_.host(to.partition);
   if (host == nullptr || host->has_waiting() || shard_.forwards(to.partition)) {
@@ -285,8 +296,7 @@ void Connection::RunOnPartition(Pending& pending, resp::Writer& reply) {
     case Admission::kNoLeader:
       return Forward(pending, to.partition, to.slot);
     case Admission::kMoved: {
-      if (forwards || shard_.settings().cluster_forward)
-        return Forward(pending, to.partition, to.slot);
+      if (Forwards()) return Forward(pending, to.partition, to.slot);
       const std::string error = shard_.MovedError(to.slot, partition.leader(), encrypted);
       if (error.empty()) return Forward(pending, to.partition, to.slot);
       reply.Error(error);
@@ -315,7 +325,8 @@ void Connection::RunOnPartition(Pending& pending, resp::Writer& reply) {
                   .touches = !no_touch,
                   .client = id,
                   .tracker = tracker ? TrackerNow() : nullptr,
-                  .user = rights.get()};
+                  .user = rights.get(),
+                  .any_slot = many && Forwards()};
   if (pending.has_key && pending.host == host) request.first_key = pending.first_key;
   const Gate gate = partition.Execute(request, reply);
   if (gate.index != 0 && gate.index == partition.open_index())
@@ -355,6 +366,7 @@ std::shared_ptr<const Tracker> Connection::TrackerNow() const {
 Deferred Connection::Defer(const Command& command, Args args, uint16_t slot) const {
   PartitionCall call = CallOf(command, args, database, resp_version);
   call.stale = readonly;
+  call.any_slot = Forwards();
   call.client = id;
   call.tracker = TrackerNow();
   call.touches = !no_touch;
@@ -401,7 +413,8 @@ void Connection::RunOnAllPartitions(Pending& pending) {
     if (shard_.Leads(partition)) NoteWriteElsewhere(*pending.command, partition);
   }
   reply_reserved_ = false;
-  FanOut::Run(shard_, *pending.command, pending.parsed.args, resp_version, Defer());
+  FanOut::Run(shard_, CallOf(*pending.command, pending.parsed.args, database, resp_version),
+              Defer());
   reply_reserved_ = false;
 }
 

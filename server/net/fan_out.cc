@@ -15,7 +15,6 @@
 namespace server {
 namespace {
 
-using Args = std::span<const std::string_view>;
 using Answer = std::function<void(std::string)>;
 
 template <typename T>
@@ -32,17 +31,13 @@ std::string_view HeadOf(std::string_view reply) {
   return end == std::string_view::npos ? std::string_view() : reply.substr(1, end - 1);
 }
 
-Deferred OnOnePartition(const Command& command, Args args, int resp_version) {
-  return DeferredOf(CallOf(command, args, /*database=*/0, resp_version), /*slot=*/0);
-}
-
 // Those that this node leads; or all, where it forwards: then one node answers for the cluster.
 std::vector<uint32_t> AskedPartitions(const Shard& shard) {
   const Topology& topology = *shard.topology();
   std::vector<uint32_t> asked;
   for (uint32_t id = 0; id < topology.partitions.size(); ++id) {
     const bool led = topology.partitions[id].leader == topology.self;
-    if (led || shard.settings().cluster_forward) asked.push_back(id);
+    if (led || shard.settings().forwards()) asked.push_back(id);
   }
   return asked;
 }
@@ -75,11 +70,11 @@ std::string RewriteScanReply(std::string_view reply, uint32_t partition,
   return ScanReply(0, elements);
 }
 
-void Scan(Shard& shard, const Command& command, Args args, int resp_version, Answer answer) {
+void Scan(Shard& shard, PartitionCall call, Answer answer) {
+  std::vector<std::string>& args = call.steps.front().args;
   const std::vector<uint32_t> asked = AskedPartitions(shard);
   const uint32_t partitions = shard.partitions();
   const std::optional<uint64_t> cursor = Number<uint64_t>(args[1]);
-  std::vector<std::string> own(args.begin(), args.end());
   ScanCursor at;
   if (cursor) at = {*cursor / partitions, static_cast<uint32_t>(*cursor % partitions)};
   // A partition that moved away is skipped: its keys are the new leader's.
@@ -91,14 +86,39 @@ void Scan(Shard& shard, const Command& command, Args args, int resp_version, Ans
     }
   }
   if (cursor && partition == partitions) return answer(ScanReply(0, "*0\r\n"));
-  if (cursor) own[1] = std::to_string(partition == at.partition ? at.inner : 0);
+  if (cursor) args[1] = std::to_string(partition == at.partition ? at.inner : 0);
   if (partition == partitions) partition = 0;  // Somebody has to refuse the malformed cursor.
-  const std::vector<std::string_view> views(own.begin(), own.end());
-  Deferred deferred = OnOnePartition(command, views, resp_version);
+  Deferred deferred = DeferredOf(std::move(call), /*slot=*/0);
   deferred.answer = [partition, asked, partitions, answer](const std::string& reply) {
     answer(RewriteScanReply(reply, partition, asked, partitions));
   };
   shard.OnPartition(partition, std::move(deferred));
+}
+
+// Repeating a partial swap cannot complete it, so it starts only if every leader can take part.
+std::string_view WhyNoSwap(const Topology& topology) {
+  if (!topology.formed) return kClusterDownError;
+  for (const PartitionPlace& placement : topology.partitions) {
+    const ClusterNode* leader = topology.Find(placement.leader);
+    if (leader == nullptr || !leader->connected) return kClusterDownError;
+    if (leader->call_format < 2) return "ERR SWAPDB is not possible until all nodes are upgraded";
+  }
+  return {};
+}
+
+void SwapDatabases(Shard& shard, const PartitionCall& call, const Answer& answer) {
+  const std::string_view why = WhyNoSwap(*shard.topology());
+  if (!why.empty()) return answer(commands::ErrorReply(why));
+  Deferred swap = DeferredOf(call, /*slot=*/0);
+  swap.forwards = true;
+  std::vector<CommandPart> parts;
+  for (uint32_t partition = 0; partition < shard.partitions(); ++partition) {
+    parts.push_back({partition, swap});
+  }
+  RunParts(shard, std::move(parts),
+           [command = swap.command, answer](const std::vector<std::string>& replies) {
+             answer(MergeReplies(*command, replies));
+           });
 }
 
 bool IsError(const std::string& reply) { return reply.starts_with('-'); }
@@ -159,19 +179,21 @@ std::string MergeReplies(const Command& command, std::span<const std::string> re
   return *value;
 }
 
-void FanOut::Run(Shard& shard, const Command& command, Args args, int resp_version, Answer answer) {
-  if (command.name == "scan") return Scan(shard, command, args, resp_version, std::move(answer));
+void FanOut::Run(Shard& shard, PartitionCall call, Answer answer) {
+  const Command& command = *call.steps.front().command;
+  if (command.name == "scan") return Scan(shard, std::move(call), std::move(answer));
+  if (command.name == "swapdb") return SwapDatabases(shard, call, answer);
   const std::vector<uint32_t> asked = AskedPartitions(shard);
   if (asked.empty()) {
     // A node without keys answers as an empty one.
     if (command.name == "dbsize") return answer(":0\r\n");
     if (command.name == "keys") return answer("*0\r\n");
-    if (command.name == "randomkey") return answer(resp_version == 3 ? "_\r\n" : "$-1\r\n");
+    if (command.name == "randomkey") return answer(call.resp_version == 3 ? "_\r\n" : "$-1\r\n");
     return answer("+OK\r\n");
   }
   std::vector<CommandPart> parts;
   for (const uint32_t partition : asked) {
-    parts.push_back({partition, OnOnePartition(command, args, resp_version)});
+    parts.push_back({partition, DeferredOf(call, /*slot=*/0)});
   }
   RunParts(shard, std::move(parts), [&command, answer](std::vector<std::string> replies) {
     // RANDOMKEY: of the keys that the partitions have drawn the first counts.

@@ -1,6 +1,6 @@
 // Commands on the whole keyspace of a cluster node (DBSIZE, KEYS, SCAN, RANDOMKEY, FLUSHALL,
 // FLUSHDB): run on each partition that this node leads, as in Redis Cluster they act on the keys of
-// the node that is asked.
+// the node that is asked. SWAPDB always runs on all partitions.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "server/commands/command.h"
-#include "server/partition/deferred.h"
+#include "server/partition/partition_call.h"
 
 namespace server {
 
@@ -19,8 +19,8 @@ class Shard;
 
 class FanOut {
  public:
-  static void Run(Shard& shard, const Command& command, std::span<const std::string_view> args,
-                  int resp_version, std::function<void(std::string reply)> answer);
+  // `call` has one step.
+  static void Run(Shard& shard, PartitionCall call, std::function<void(std::string reply)> answer);
 };
 
 // What one partition does of a command on several. `answer` of the command is RunParts' to set.

@@ -21,7 +21,7 @@ void RunWhereItsKeysAre(Shard& shard, const Deferred& script, uint32_t partition
   attempt.answer = [&shard, script, wanted, moves](std::string reply) {
     if (!*wanted || moves == 0) return script.answer(std::move(reply));
     const uint32_t there = shard.partition_map().PartitionOf(**wanted);
-    if (!shard.Leads(there) && !script.forwards && !shard.settings().cluster_forward) {
+    if (!shard.Leads(there) && !script.forwards && !shard.settings().forwards()) {
       return script.answer(std::move(reply));
     }
     Deferred again = script;

@@ -11,9 +11,7 @@
 namespace server {
 
 ScriptHost::ScriptHost(Shard& shard)
-    : shard_(shard),
-      engine_(shard.node().scripts(), shard.node().functions(), this,
-              shard.settings().cluster_enabled) {}
+    : shard_(shard), engine_(shard.node().scripts(), shard.node().functions(), this) {}
 
 const CommandNames& ScriptHost::command_names() const { return shard_.command_names(); }
 

@@ -46,7 +46,7 @@ Forwarder::Events Shard::ForwarderEvents() {
 // False: it is not to be forwarded. What another node has forwarded is not sent on: that node looks
 // on by itself.
 bool Shard::Forward(uint32_t partition, raft::NodeId leader, Deferred& command) {
-  const bool wanted = command.forwards || settings_->cluster_forward;
+  const bool wanted = command.forwards || settings_->forwards();
   if (!wanted || !command.call || command.forwarded) return false;
   forwarder_.Forward(partition, leader, std::move(command), time_.monotonic_ms,
                      static_cast<uint64_t>(settings_->cluster_election_wait));
@@ -77,6 +77,7 @@ void Shard::OnCall(raft::NodeId from, uint32_t partition, std::string_view paylo
   }
   // The same answer as the calls before it got, which brings it back to where they are.
   if (call_fence_.IsOver(header, partition)) return answer("-MOVED 0 :0\r\n");
+  call->any_slot = true;
   Deferred command = DeferredOf(std::move(*call), /*slot=*/0);
   command.forwarded = true;
   command.answer = answer;

@@ -27,7 +27,7 @@ void Shard::KillScript(scripting::Kind kind, std::function<void(std::string)> an
 }
 
 void Shard::ShareScript(std::optional<std::string_view> source, std::function<void()> done) {
-  if (!topology_->cluster_enabled || !settings_->cluster_forward) return done();
+  if (!topology_->cluster_enabled || !settings_->forwards()) return done();
   constexpr uint64_t kWaitMs = 1000;
   (void)scripts();  // Makes what keeps the answers.
   ScriptHost::Sharing& sharing = scripts_->sharing();

@@ -200,7 +200,7 @@ bool Connection::Transaction::WatchedChanged(Partition& partition) const {
 
 // Before the session changes anything: would the partition run the transaction now?
 void Connection::Transaction::Check(std::function<void()> proceed) {
-  if ((*self_)->forwards || shard_.settings().cluster_forward) return proceed();
+  if ((*self_)->Forwards()) return proceed();
   for (const QueuedCommand& queued : commands_) {
     if (IsOnKeys(queued)) call_.steps.push_back({queued.command, {}, 0, {}});
   }
@@ -243,6 +243,7 @@ void Connection::Transaction::RunInSession(size_t next, size_t end, std::functio
 void Connection::Transaction::FillSteps(Connection& connection) {
   call_.transaction = true;
   call_.resp_version = connection.resp_version;
+  call_.any_slot = connection.Forwards();
   call_.client = connection.id;
   const std::optional<bool> caching = std::exchange(connection.caching, caching_);
   call_.tracker = connection.TrackerNow();
@@ -396,7 +397,7 @@ void Connection::Transaction::End(std::string reply) {
   std::exchange(answer_, nullptr)(std::move(reply));
 }
 
-// All keys of the queue must lie in one slot. False: the error has been replied.
+// All keys of the queue must be in one KeyScope. False: the error has been replied.
 bool Connection::RouteQueue(const std::vector<QueuedCommand>& commands, resp::Writer& reply,
                             Destination& to) const {
   for (const QueuedCommand& command : commands) {
@@ -408,7 +409,8 @@ bool Connection::RouteQueue(const std::vector<QueuedCommand>& commands, resp::Wr
       reply.Error(error);
       return false;
     }
-    if (to.has_keys && its.has_keys && its.slot != to.slot) {
+    if (to.has_keys && its.has_keys &&
+        !MayCombine(scope(), shard_.partition_map(), its.slot, to.slot)) {
       reply.Error(kCrossSlotError);
       return false;
     }

@@ -53,7 +53,7 @@ Deferred WatchElsewhere(const WatchedKey& key, const std::shared_ptr<Watching>& 
 
 void Connection::Watch(SessionCall& call) {
   const bool many = shard_.topology()->cluster_enabled;
-  const bool elsewhere = many && (forwards || shard_.settings().cluster_forward);
+  const bool elsewhere = many && Forwards();
   if (!elsewhere && !watch) watch = std::make_shared<WatchState>();
   auto watching = std::make_shared<Watching>();
   watching->missing = call.args.size() - 1;

@@ -150,7 +150,8 @@ Call::Context Partition::ContextFor(const Request& request) {
                      (request.command == nullptr || (request.command->flags & kNoTouch) == 0),
           .thresholds = &thresholds_,
           .databases = options_.databases,
-          .clustered = options_.clustered};
+          .scope = options_.clustered ? ScopeInCluster(request.any_slot, options_.partitions)
+                                      : KeyScope::kAll};
 }
 
 Gate Partition::Execute(const Request& request, resp::Writer& reply) {

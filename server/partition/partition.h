@@ -86,6 +86,7 @@ struct Request {
   std::shared_ptr<const Tracker> tracker =
       nullptr;                      // Of a client that keeps copies of what it reads.
   const acl::User* user = nullptr;  // See Call::user.
+  bool any_slot = false;            // The client's node forwards; see KeyScope.
 };
 
 class Partition final : public raft::StateMachine,
@@ -148,8 +149,8 @@ class Partition final : public raft::StateMachine,
     bool reads_by_round = false;          // read-consistency readindex; see set_reads_by_round.
     storage::Thresholds thresholds;       // See set_thresholds.
     int databases = storage::kDatabases;  // See Call::Context.
-    bool clustered = false;               // The same.
-    uint32_t partitions = 1;              // Of the cluster: they share its slots.
+    bool clustered = false;
+    uint32_t partitions = 1;  // Of the cluster: they share its slots.
     int64_t unknown_after_ms =
         1500;  // A gated reply waits this long without a leader, then is "unknown".
   };

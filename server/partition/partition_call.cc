@@ -49,7 +49,8 @@ Gate RunStep(const PartitionCall& call, const PartitionCall::Step& step, Partiti
                   .touches = call.touches,
                   .client = call.client,
                   .tracker = call.tracker,
-                  .user = call.rights.get()};
+                  .user = call.rights.get(),
+                  .any_slot = call.any_slot};
   if (call.session) call.session->Complete(request);
   const size_t begin = writer.out().size();
   const uint64_t began = ReadTicks();

@@ -35,6 +35,7 @@ struct PartitionCall {
   std::vector<Step> steps;   // One, unless it is a transaction. See WatchStep() for conditions.
   bool transaction = false;  // All steps run in one turn, and their replies form one array.
   bool stale = false;        // READONLY: a follower may answer.
+  bool any_slot = false;     // See Request. Not encoded: it holds for every forwarded call.
   int resp_version = 2;
   // For news of what the client reads and writes; see Request. They do not travel to other nodes.
   uint64_t client = 0;

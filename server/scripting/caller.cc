@@ -27,7 +27,7 @@ bool AsksToBlock(std::span<const std::string_view> args) {
   return false;
 }
 
-// A script stays in the slot of its keys, or else of the first key that it uses.
+// A script stays in the slot or partition of its keys, or else of the first key that it uses.
 std::string_view WhyElsewhere(Run& run, const Command& command,
                               std::span<const std::string_view> args) {
   CommandRunner& here = *run.call.runner();
@@ -47,7 +47,8 @@ std::string_view WhyElsewhere(Run& run, const Command& command,
     same = same && run.slot == slot;
   });
   if (!local) return "ERR Script attempted to access a non local key in a cluster node";
-  return same ? "" : "ERR Script attempted to access keys that do not hash to the same slot";
+  if (same || run.call.scope() != KeyScope::kSlot) return {};
+  return "ERR Script attempted to access keys that do not hash to the same slot";
 }
 
 }  // namespace
@@ -119,7 +120,7 @@ std::string_view Caller::WhyNot(Run& run, const Command& command,
     const std::string_view refusal = run.call.runner()->RefusalOf(judged);
     if (!refusal.empty()) return refusal;
   }
-  if (!cluster_) return {};
+  if (run.call.scope() == KeyScope::kAll) return {};
   // What a script of one partition can see of them is no whole.
   if ((command.flags & kAllKeys) != 0) return kNotFromScripts;
   return WhyElsewhere(run, command, args);

@@ -13,8 +13,8 @@ namespace server::scripting {
 
 class Caller {
  public:
-  // `host` may be null. In a cluster a script stays in the slot of its keys.
-  Caller(Host* host, bool cluster) : host_(host), cluster_(cluster) {}
+  // `host` may be null.
+  explicit Caller(Host* host) : host_(host) {}
 
   // The reply is appended to `reply`, in the script's version of RESP. If the command must not run,
   // the reason comes back instead, as an error reply says it. In `args` it gets its own name.
@@ -29,7 +29,6 @@ class Caller {
                           std::span<const std::string_view> args) const;
 
   Host* const host_;
-  const bool cluster_;
 };
 
 }  // namespace server::scripting

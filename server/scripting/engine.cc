@@ -16,11 +16,8 @@ constexpr std::string_view kNoScript = "NOSCRIPT No matching script. Please use 
 
 }  // namespace
 
-Engine::Engine(Library& library, const FunctionStore& functions, Host* host, bool cluster)
-    : library_(library),
-      cluster_(cluster),
-      interpreter_(Kind::kScript, host, cluster),
-      functions_(functions, host, cluster) {
+Engine::Engine(Library& library, const FunctionStore& functions, Host* host)
+    : library_(library), interpreter_(Kind::kScript, host), functions_(functions, host) {
   generation_ = library_.generation();
 }
 
@@ -42,7 +39,7 @@ void Engine::Eval(Call& call, Given given, bool may_write) {
          .function = script->function,
          .keys = *keys,
          .may_write = may_write},
-        cluster_, interpreter_);
+        interpreter_);
 }
 
 tl::expected<std::string, std::string> Engine::Load(std::string_view source) {

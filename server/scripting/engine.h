@@ -28,7 +28,7 @@ namespace server::scripting {
 class Engine {
  public:
   // `host` may be null.
-  Engine(Library& library, const FunctionStore& functions, Host* host, bool cluster);
+  Engine(Library& library, const FunctionStore& functions, Host* host);
   ~Engine();
 
   // EVAL and EVALSHA: args[1] is the source, or its SHA-1.
@@ -57,7 +57,6 @@ class Engine {
   void FollowLibrary();
 
   Library& library_;
-  const bool cluster_;
   Interpreter interpreter_;
   Functions functions_;
   uint64_t generation_ = 0;

@@ -10,8 +10,8 @@
 
 namespace server::scripting {
 
-Functions::Functions(const FunctionStore& store, Host* host, bool cluster)
-    : store_(store), cluster_(cluster), interpreter_(Kind::kFunction, host, cluster) {}
+Functions::Functions(const FunctionStore& store, Host* host)
+    : store_(store), interpreter_(Kind::kFunction, host) {}
 
 void Functions::Call(server::Call& call, bool may_write) {
   FollowStore();
@@ -26,7 +26,7 @@ void Functions::Call(server::Call& call, bool may_write) {
          .function = loaded.function,
          .keys = *keys,
          .may_write = may_write},
-        cluster_, interpreter_);
+        interpreter_);
 }
 
 tl::expected<FunctionLibraryPtr, std::string> Functions::Read(std::string_view code,

@@ -21,7 +21,7 @@ namespace server::scripting {
 class Functions {
  public:
   // `host` may be null.
-  Functions(const FunctionStore& store, Host* host, bool cluster);
+  Functions(const FunctionStore& store, Host* host);
 
   void Call(server::Call& call, bool may_write);
 
@@ -45,7 +45,6 @@ class Functions {
   void Load(const FunctionLibraryPtr& library);
 
   const FunctionStore& store_;
-  const bool cluster_;
   Interpreter interpreter_;
   uint64_t generation_ = 0;
   FunctionSetPtr loaded_ = std::make_shared<const FunctionSet>();

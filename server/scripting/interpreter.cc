@@ -38,8 +38,7 @@ struct Interpreter::State {
   LuaState lua = NewState(random, memory);
 };
 
-Interpreter::Interpreter(Kind kind, Host* host, bool cluster)
-    : kind_(kind), host_(host), caller_(host, cluster) {
+Interpreter::Interpreter(Kind kind, Host* host) : kind_(kind), host_(host), caller_(host) {
   Open();
 }
 

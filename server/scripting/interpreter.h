@@ -28,7 +28,7 @@ inline constexpr std::chrono::milliseconds kStoredLoadingMax(10'000);
 class Interpreter {
  public:
   // A function's interpreter has other globals than a script's.
-  Interpreter(Kind kind, Host* host, bool cluster);
+  Interpreter(Kind kind, Host* host);
   ~Interpreter();
 
   // A number for the function that the text is, or why there is none.

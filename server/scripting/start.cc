@@ -13,9 +13,9 @@ namespace {
 constexpr Command kWriter = {"eval", -3, kWrite, {}, nullptr, nullptr, "", "", ""};
 constexpr Command kGrower = {"eval", -3, kWrite | kGrows, {}, nullptr, nullptr, "", "", ""};
 
-std::string_view WhyNot(const Call& call, const Startable& what, bool cluster) {
+std::string_view WhyNot(const Call& call, const Startable& what) {
   if ((what.flags & kWithoutShebang) != 0) return {};
-  if ((what.flags & kNoCluster) != 0 && cluster) {
+  if ((what.flags & kNoCluster) != 0 && call.scope() != KeyScope::kAll) {
     return "ERR Can not run script on cluster, 'no-cluster' flag is set.";
   }
   if ((what.flags & kNoWrites) != 0) return {};
@@ -41,8 +41,8 @@ std::optional<size_t> ReadKeyCount(Call& call, std::string_view not_a_number) {
   return std::nullopt;
 }
 
-void Start(Call& call, const Startable& what, bool cluster, Interpreter& interpreter) {
-  const std::string_view why_not = WhyNot(call, what, cluster);
+void Start(Call& call, const Startable& what, Interpreter& interpreter) {
+  const std::string_view why_not = WhyNot(call, what);
   if (!why_not.empty()) return call.reply.Error(why_not);
   const std::span<const std::string_view> values = call.args.subspan(3);
   const auto keys = values.first(what.keys);

@@ -24,6 +24,6 @@ struct Startable {
   size_t keys = 0;
   bool may_write = true;  // As far as the command allows it.
 };
-void Start(Call& call, const Startable& what, bool cluster, Interpreter& interpreter);
+void Start(Call& call, const Startable& what, Interpreter& interpreter);
 
 }  // namespace server::scripting

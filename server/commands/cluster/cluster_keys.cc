@@ -84,12 +84,17 @@ bool RunOnPartition(SessionCall& call, const Command& row, uint16_t slot) {
   deferred.stale = true;  // They ask what this node holds, as a leader or as a follower.
   deferred.slot = slot;
   deferred.bytes = sizeof(Deferred);
-  deferred.run = [own, &row, version = call.reply.version()](Partition& on, std::string& out) {
+  deferred.run = [own, &row, version = call.reply.version(), database = call.session.database](
+                     Partition& on, std::string& out) {
     const std::vector<std::string_view> views(own->begin(), own->end());
     resp::Writer writer(out, version);
-    return on.Execute(
-        {.command = &row, .args = views, .raw = {}, .database = 0, .stale = true, .first_key = {}},
-        writer);
+    return on.Execute({.command = &row,
+                       .args = views,
+                       .raw = {},
+                       .database = database,
+                       .stale = true,
+                       .first_key = {}},
+                      writer);
   };
   deferred.answer = call.session.Defer();
   call.node.OnPartition(partition, std::move(deferred));

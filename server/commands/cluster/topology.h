@@ -26,11 +26,13 @@ struct ClusterNode {
   int tls_port = 0;      // For clients with TLS; 0: none.
   int bus_port = 0;      // For peers.
   std::string zone;
+  uint32_t call_format = 1;  // See kCallFormat.
   bool connected = false;
   bool suspected = false;  // It has been silent for too long, as far as this node hears.
   Unfit unfit = Unfit::kNo;
   uint64_t memory_level = 0;  // How large a partition may be there; 0: there is no maxmemory.
   int64_t heard_ms = 0;       // Unix time of its last message; 0: never.
+  bool operator==(const ClusterNode&) const = default;
 
   // Whether clients can be sent there. Of a member that was not heard yet it is not known.
   bool has_address() const { return (port != 0 || tls_port != 0) && !host.empty(); }

@@ -9,7 +9,6 @@
 namespace server::commands {
 
 void Move(Call& call) {
-  if (call.clustered()) return call.reply.Error("ERR MOVE is not allowed in cluster mode");
   const std::optional<int64_t> index = ParseInteger(call.args[2]);
   if (!index) return call.reply.Error(kNotAnInteger);
   if (!FitsInt32(*index)) return call.reply.Error(kNotA32BitInteger);
@@ -29,7 +28,6 @@ void Move(Call& call) {
 }
 
 void SwapDb(Call& call) {
-  if (call.clustered()) return call.reply.Error("ERR SWAPDB is not allowed in cluster mode");
   const std::optional<int64_t> first = ParseInteger(call.args[1]);
   if (!first || !FitsInt32(*first)) return call.reply.Error("ERR invalid first DB index");
   const std::optional<int64_t> second = ParseInteger(call.args[2]);

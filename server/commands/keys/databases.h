@@ -1,4 +1,4 @@
-// Commands between databases. A cluster has one only.
+// Commands between databases. A key's slot is the same in all of them.
 #pragma once
 
 #include "server/commands/command.h"

@@ -197,9 +197,6 @@ void Copy(Call& call) {
       return call.reply.Error(kSyntaxError);
     }
   }
-  if (call.clustered() && to_database != 0) {
-    return call.reply.Error("ERR Copying to another database is not allowed in cluster mode");
-  }
 
   const storage::HashedKey from = call.Hash(call.args[1]);
   const storage::HashedKey to = call.Hash(call.args[2]);

@@ -289,13 +289,15 @@ void Migrate(SessionCall& call) {
   uint16_t slot = 0;
   const Topology& topology = *call.node.topology();
   if (topology.cluster_enabled && !options->keys.empty()) {
-    slot = discovery::SlotOf(options->keys.front());
-    const bool same = std::ranges::all_of(
-        options->keys, [slot](const std::string& key) { return discovery::SlotOf(key) == slot; });
-    if (!same) return call.reply.Error(kCrossSlotError);
     if (!topology.formed) return call.reply.Error("CLUSTERDOWN Hash slot not served");
-    partition = discovery::PartitionMap(static_cast<uint32_t>(topology.partitions.size()))
-                    .PartitionOf(slot);
+    const discovery::PartitionMap map(static_cast<uint32_t>(topology.partitions.size()));
+    const KeyScope scope = ScopeInCluster(call.node.settings().forwards(), map.partitions());
+    slot = discovery::SlotOf(options->keys.front());
+    const bool together = std::ranges::all_of(options->keys, [&](const std::string& key) {
+      return MayCombine(scope, map, slot, discovery::SlotOf(key));
+    });
+    if (!together) return call.reply.Error(kCrossSlotError);
+    partition = map.PartitionOf(slot);
   }
   std::make_shared<Migration>(call, std::move(*options), partition, slot)->Start();
 }

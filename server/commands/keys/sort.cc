@@ -45,7 +45,7 @@ bool PatternsAreAllowed(Call& call, std::string_view option) {
     call.reply.Error("ERR " + std::string(option) + " option of SORT denied " + std::string(why));
     return false;
   };
-  if (call.clustered()) return deny("in Cluster mode.");
+  if (call.scope() != KeyScope::kAll) return deny("in Cluster mode.");
   const acl::User* user = call.user();
   if (user != nullptr && !MayReadAllKeys(*user, *FindCommand(call.args[0]), call.args)) {
     return deny("due to insufficient ACL permissions.");

@@ -74,9 +74,6 @@ void Select(SessionCall& call) {
   const std::optional<int64_t> index = ParseInteger(call.args[1]);
   if (!index) return call.reply.Error(kNotAnInteger);
   if (!FitsInt32(*index)) return call.reply.Error(kNotA32BitInteger);
-  if (call.node.settings().cluster_enabled && *index != 0) {
-    return call.reply.Error("ERR SELECT is not allowed in cluster mode");
-  }
   if (*index < 0 || *index >= call.node.settings().databases)
     return call.reply.Error(kNoSuchDatabase);
   call.session.database = static_cast<int>(*index);

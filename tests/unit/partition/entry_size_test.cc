@@ -58,7 +58,7 @@ struct SmallEntries : HostFixture {
 
   scripting::Library library;
   scripting::FunctionStore functions;
-  scripting::Engine engine{library, functions, nullptr, /*cluster=*/true};
+  scripting::Engine engine{library, functions, nullptr};
 };
 
 }  // namespace

@@ -32,7 +32,7 @@ TEST_CASE("session: SELECT takes as many databases as there are, and only the fi
         "-ERR value is out of range, value must between -2147483648 and 2147483647\r\n");
   CHECK(session.database == 15);
   node.values.cluster_enabled = true;
-  CHECK(node.Run(session, {"select", "1"}) == "-ERR SELECT is not allowed in cluster mode\r\n");
+  CHECK(node.Run(session, {"select", "1"}) == "+OK\r\n");
   CHECK(node.Run(session, {"select", "0"}) == "+OK\r\n");
 }
 
