@@ -9,9 +9,10 @@ namespace server {
 struct KeyWait {
   enum class End : int {
     kNone,
-    kGone,     // The client has left.
-    kTimeout,  // CLIENT UNBLOCK
-    kError,    // CLIENT UNBLOCK ... ERROR
+    kGone,      // The client has left.
+    kTimeout,   // CLIENT UNBLOCK
+    kError,     // CLIENT UNBLOCK ... ERROR
+    kLinkLost,  // The node that forwarded the command cannot be reached.
   };
   std::atomic<End> end = End::kNone;  // Set by the client's side; the partition looks in each tick.
   std::atomic<bool> waits = false;    // Set by the partition: the command found nothing to do.

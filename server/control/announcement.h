@@ -29,8 +29,8 @@ namespace server {
 // the newest that both know. What an older version skips without harm needs no new one.
 inline constexpr int kPeerProtocol = 3;
 inline constexpr int kPeerProtocolMin = 3;
-// The newest format of forwarded calls that this program accepts. Format 2 adds SWAPDB and MOVE.
-// Unlike a feature level it is agreed per peer, so it does not prevent a downgrade.
+// The newest format of forwarded calls that this program accepts. Format 2 adds SWAPDB, MOVE and
+// CallOrigin. Unlike a feature level it is agreed per peer, so it does not prevent a downgrade.
 inline constexpr uint32_t kCallFormat = 2;
 
 // One group that a node leads, and up to which revision of the registry its committed members are

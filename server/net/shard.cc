@@ -383,7 +383,7 @@ bool Shard::GiveUpLeaderships(bool waits) {
 
 void Shard::OnLinkBroken(raft::NodeId node) {
   for (const auto& host : hosts_) host->OnLinkBroken(node);
-  forwarder_.OnLinkBroken(node);
+  GiveUpCalls(node);
   if (!scripts_) return;
   scripts_->sharing().heard.OnGone(node);
   scripts_->sharing().sent.erase(node);

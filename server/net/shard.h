@@ -194,7 +194,7 @@ class Shard final : public NodeApi, private PartitionHost::Owner {
   bool LeaveClients(int64_t silent_ms, bool busy);
   void OnLinkBroken(raft::NodeId node);
   void Suspect(raft::NodeId node);  // Its process is gone, or so it seems.
-  void GiveUpCalls(raft::NodeId node) { forwarder_.OnLinkBroken(node); }
+  void GiveUpCalls(raft::NodeId node);
   bool AwaitsAnswers(raft::NodeId node) const { return forwarder_.Awaits(node); }
   // WAIT, on behalf of a client that has made `writes`, until it is `gone` (wait.cc).
   void WaitForReplicas(std::vector<ClientWrites::Write> writes, int64_t replicas,

@@ -25,7 +25,7 @@ void Hear(const PartitionCall& script, scripting::Library& library) {
 Forwarder::Events Shard::ForwarderEvents() {
   return {.send =
               [this](raft::NodeId to, uint32_t partition, const CallHeader& header,
-                     const PartitionCall& call) {
+                     const PartitionCall& call, raft::Term) {
                 if (!SentScripts::Concern(call)) {
                   return peers_->SendCall(to, partition, header, call);
                 }
@@ -53,6 +53,11 @@ bool Shard::Forward(uint32_t partition, raft::NodeId leader, Deferred& command) 
   return true;
 }
 
+void Shard::GiveUpCalls(raft::NodeId node) {
+  forwarder_.OnLinkBroken(node);
+  called_waits_.OnLinkBroken(node);
+}
+
 bool Shard::TakeElsewhere(PartitionHost& host, raft::NodeId leader, Deferred& command) {
   return Forward(host.id(), NodeOf(leader), command);
 }
@@ -76,14 +81,14 @@ void Shard::OnCall(raft::NodeId from, uint32_t partition, std::string_view paylo
     if (call->rights == nullptr) return answer(commands::ErrorReply(kUnknownUserError));
   }
   // The same answer as the calls before it got, which brings it back to where they are.
-  if (call_fence_.IsOver(header, partition)) return answer("-MOVED 0 :0\r\n");
+  if (call_fence_.IsOver(header, partition)) return answer(commands::ErrorReply(kCallRefusedError));
   call->any_slot = true;
   Deferred command = DeferredOf(std::move(*call), /*slot=*/0);
   command.forwarded = true;
   command.answer = answer;
   if ((command.command->flags & kBlocking) != 0) {
     command.wait = std::make_shared<KeyWait>();
-    called_waits_.Add(header, command.wait);
+    called_waits_.Add(from, header, command.wait);
   }
   OnPartition(partition, std::move(command));
 }

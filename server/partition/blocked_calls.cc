@@ -31,10 +31,25 @@ bool Concerns(const Command& command, const storage::Item* item) {
   }
 }
 
-std::string TimeoutReply(const Deferred& command) {
+KeyWait::End EndOf(const Deferred& command) {
+  return command.wait ? command.wait->end.load() : KeyWait::End::kNone;
+}
+
+void Unblock(const Deferred& command, KeyWait::End end) {
+  if (end == KeyWait::End::kGone) return;
+  if (end == KeyWait::End::kError)
+    return command.answer(commands::ErrorReply(kClientUnblockedError));
+  if (end == KeyWait::End::kLinkLost) return command.answer(commands::ErrorReply(kUnblockedError));
   std::string reply;
   resp::Writer(reply, command.call->resp_version).NullArray();
-  return reply;
+  command.answer(std::move(reply));
+}
+
+// 0: none.
+uint64_t DeadlineOf(const PartitionCall& call, int64_t timeout_ms, uint64_t now_ms) {
+  if (timeout_ms == 0) return 0;
+  const int64_t waited_ms = call.began_ms ? static_cast<int64_t>(now_ms) - *call.began_ms : 0;
+  return now_ms + static_cast<uint64_t>(timeout_ms - std::clamp<int64_t>(waited_ms, 0, timeout_ms));
 }
 
 }  // namespace
@@ -45,6 +60,9 @@ size_t BlockedCalls::with_timeout() const {
 }
 
 void BlockedCalls::Run(Deferred command) {
+  // It may have waited for a leader. An element taken now would reach no client.
+  const KeyWait::End end = EndOf(command);
+  if (end == KeyWait::End::kGone || end == KeyWait::End::kLinkLost) return Unblock(command, end);
   BlockRequest request;
   std::string reply;
   const Gate gate = server::Run(*command.call, partition_, reply, &request);
@@ -60,9 +78,7 @@ void BlockedCalls::Park(Deferred command, BlockRequest request) {
   }
   if (command.wait) command.wait->waits.store(true, std::memory_order_relaxed);
   const uint64_t deadline_ms =
-      request.timeout_ms == 0
-          ? 0
-          : partition_.monotonic_ms() + static_cast<uint64_t>(request.timeout_ms);
+      DeadlineOf(*command.call, request.timeout_ms, partition_.monotonic_ms());
   const uint64_t id = ++last_;
   partition_.key_waits().Add(id, DatabaseOf(command), request.keys);
   if (HearsOfEnd(*command.command)) ++hearing_of_end_;
@@ -104,7 +120,7 @@ void BlockedCalls::Serve(const KeyWaits::Key& key) {
     const auto entry = blocked_.find(id);
     if (entry == blocked_.end()) continue;
     const Deferred& command = entry->second.command;
-    if (command.wait && command.wait->end.load() != KeyWait::End::kNone) continue;
+    if (EndOf(command) != KeyWait::End::kNone) continue;
     if (!Concerns(*command.command, item)) continue;
     if (!MayRun(command)) continue;  // Leadership is moving: EndAll comes, or a tick asks again.
     BlockRequest request{.keys = {}, .timeout_ms = 0, .args = {}, .changed = &key.name};
@@ -118,16 +134,9 @@ void BlockedCalls::Tick(uint64_t monotonic_ms) {
   for (auto entry = blocked_.begin(); entry != blocked_.end();) {
     const auto here = entry++;
     const Blocked& blocked = here->second;
-    const KeyWait::End end =
-        blocked.command.wait ? blocked.command.wait->end.load() : KeyWait::End::kNone;
+    const KeyWait::End end = EndOf(blocked.command);
     const bool late = blocked.deadline_ms != 0 && monotonic_ms >= blocked.deadline_ms;
-    if (end == KeyWait::End::kNone && !late) continue;
-    const Deferred command = Take(here);
-    if (end == KeyWait::End::kError) {
-      command.answer(commands::ErrorReply(kClientUnblockedError));
-    } else if (end != KeyWait::End::kGone) {
-      command.answer(TimeoutReply(command));
-    }
+    if (end != KeyWait::End::kNone || late) Unblock(Take(here), end);
   }
 }
 

@@ -40,11 +40,17 @@ inline constexpr std::string_view kTooLargeToForwardError =
     "ERR The command is too large for cluster-forward: send it to the node that leads the key";
 inline constexpr std::string_view kTransactionTooLargeError =
     "EXECABORT Transaction discarded because of: it cannot write so much at once";
+// Between nodes only: the sender of a call is to look for the leader again.
+inline constexpr std::string_view kCallRefusedError = "MOVED 0 :0";
 // Nobody knows.
 inline constexpr std::string_view kUncertainError =
     "UNCERTAIN The command may or may not have been executed: leadership was lost before it was "
     "committed";
 inline constexpr std::string_view kPartlyExecutedError =
     "UNCERTAIN The command was executed for a part of the keys only";
+
+constexpr bool IsErrorReply(std::string_view reply, std::string_view error) {
+  return reply.starts_with('-') && reply.substr(1).starts_with(error);
+}
 
 }  // namespace server

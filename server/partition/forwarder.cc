@@ -1,6 +1,7 @@
 #include "server/partition/forwarder.h"
 
 #include <algorithm>
+#include <set>
 #include <vector>
 
 #include "raft/bytes.h"
@@ -15,6 +16,9 @@ namespace {
 using commands::ErrorReply;
 
 bool SaysMoved(std::string_view reply) { return reply.starts_with("-MOVED "); }
+bool SaysDeposed(std::string_view reply) {
+  return IsErrorReply(reply, kUncertainError) || IsErrorReply(reply, kNotExecutedError);
+}
 bool Writes(const Deferred& command) {
   return (command.command->flags & (kWrite | kMayWrite)) != 0;
 }
@@ -44,16 +48,20 @@ Forwarder::Forwarder(uint64_t sender, uint16_t shard, Events events)
 
 // False: it has been answered.
 bool Forwarder::Admit(const Deferred& command) {
-  if (calls_ < kCallsMax && bytes_ + command.bytes <= kBytesMax) return true;
-  // What is too large by itself stays so, however often it is tried.
-  command.answer(
-      ErrorReply(command.bytes > kBytesMax ? kTooLargeToForwardError : kClusterDownError));
+  const bool too_large = command.bytes > kCallBytesMax;
+  if (!too_large && calls_ < kCallsMax && bytes_ + command.bytes <= kBytesMax) return true;
+  command.answer(ErrorReply(too_large ? kTooLargeToForwardError : kClusterDownError));
   return false;
 }
 
 void Forwarder::Forward(uint32_t partition, raft::NodeId leader, Deferred command, uint64_t now_ms,
-                        uint64_t patience_ms) {
+                        uint64_t timeout_ms, raft::Term term) {
   if (!Admit(command)) return;
+  now_ms_ = now_ms;
+  timeout_ms_ = timeout_ms;
+  ++calls_;
+  bytes_ += command.bytes;
+
   Line& line = lines_[partition];
   if (line.calls.empty()) {
     line.to = leader;
@@ -61,19 +69,25 @@ void Forwarder::Forward(uint32_t partition, raft::NodeId leader, Deferred comman
   }
   line.held = line.held || line.to != leader;
   const bool looks = !line.held || line.to == raft::kNobody;  // Not behind calls under way.
-  if (looks && command.give_up_ms == 0) command.give_up_ms = now_ms + patience_ms;
-  if (!line.held) {
-    const CallHeader header{sender_, shard_, line.attempt, ++last_id_};
-    line.held = leader == raft::kNobody || !events_.send(leader, partition, header, *command.call);
-  }
-  if (!line.held) ++forwarded_;
-  Add(line, std::move(command), line.held ? 0 : std::max<uint64_t>(now_ms, 1));
-}
+  if (looks && command.give_up_ms == 0) command.give_up_ms = now_ms + timeout_ms;
+  const CallHeader header{sender_, shard_, line.attempt, ++last_id_};
+  line.held = line.held || leader == raft::kNobody ||
+              !events_.send(leader, partition, header, *command.call, term);
+  Call call{.id = header.id,
+            .client = command.call->client,
+            .partition = partition,
+            .to = leader,
+            .command = std::move(command)};
+  if (line.held) return line.calls.push_back(std::move(call));
 
-void Forwarder::Add(Line& line, Deferred command, uint64_t sent_ms) {
-  ++calls_;
-  bytes_ += command.bytes;
-  line.calls.push_back({last_id_, sent_ms, /*ended=*/false, std::move(command)});
+  ++forwarded_;
+  call.term = term;
+  SetState(call, State::kSent);
+  if (!call.command.wait) return line.calls.push_back(std::move(call));
+  // Only the leader knows whether it blocks. CLIENT UNBLOCK assumes that it does.
+  call.command.wait->waits.store(true, std::memory_order_relaxed);
+  blocked_.emplace(header.id, std::move(call));
+  if (line.calls.empty()) lines_.erase(partition);
 }
 
 void Forwarder::Release(const Call& call) {
@@ -81,117 +95,202 @@ void Forwarder::Release(const Call& call) {
   bytes_ -= call.command.bytes;
 }
 
-void Forwarder::OnReply(uint32_t partition, const CallHeader& header, std::string reply) {
-  const auto found = lines_.find(partition);
-  if (found == lines_.end() || header.sender != sender_) return;
-  Line& line = found->second;
-  // Mostly the first one's. What was not sent has the id of a call before it.
-  const auto call = std::find_if(line.calls.begin(), line.calls.end(), [&](const Call& each) {
-    return each.sent_ms != 0 && each.id == header.id;
-  });
-  if (call == line.calls.end()) return;
-  if (SaysMoved(reply)) {
-    call->sent_ms = 0;
-    line.held = true;
-    return;
+// Null unless a reply or a receipt is expected.
+Forwarder::Call* Forwarder::Find(uint32_t partition, uint64_t id) {
+  Call* call = nullptr;
+  if (const auto blocked = blocked_.find(id); blocked != blocked_.end()) {
+    call = &blocked->second;
+  } else if (const auto line = lines_.find(partition); line != lines_.end()) {
+    const auto found = std::ranges::lower_bound(line->second.calls, id, {}, &Call::id);
+    if (found != line->second.calls.end() && found->id == id) call = &*found;
   }
-  Release(*call);
-  const Answer answer = std::move(call->command.answer);
-  line.calls.erase(call);
-  if (line.calls.empty()) lines_.erase(found);
-  answer(std::move(reply));
+  return call != nullptr && call->state != State::kIdle ? call : nullptr;
 }
 
-void Forwarder::LoseAnswers(Line& line, const std::function<bool(const Call&)>& is_lost,
-                            std::vector<Answer>& unknown) {
-  std::erase_if(line.calls, [&](Call& call) {
-    if (call.sent_ms == 0 || !is_lost(call)) return false;
-    line.held = true;
-    call.sent_ms = 0;
-    if (!Writes(call.command)) return false;
-    Release(call);
-    unknown.push_back(std::move(call.command.answer));
-    return true;
+void Forwarder::ForEachCall(const std::function<void(Call&)>& visit) {
+  for (auto& [partition, line] : lines_) std::ranges::for_each(line.calls, visit);
+  for (auto& [id, call] : blocked_) visit(call);
+}
+
+void Forwarder::SetState(Call& call, State state) {
+  call.state = state;
+  call.since_ms = now_ms_;
+  if (state != State::kSent && !call.command.wait) lines_.at(call.partition).held = true;
+}
+
+void Forwarder::OnReply(uint32_t partition, const CallHeader& header, std::string reply) {
+  Call* call = header.sender == sender_ ? Find(partition, header.id) : nullptr;
+  if (call == nullptr) return;
+  if (SaysMoved(reply)) return SetState(*call, State::kIdle);
+  if (call->term != 0 && SaysDeposed(reply)) return LoseReply(*call);
+  Complete(*call, std::move(reply));
+}
+
+void Forwarder::Complete(Call& call, std::string reply) {
+  PinEarlierCalls(call);
+  Release(call);
+  const Answer answer = std::move(call.command.answer);
+  const uint64_t id = call.id;
+  const auto line = lines_.find(call.partition);
+  if (blocked_.erase(id) == 0) {
+    std::deque<Call>& calls = line->second.calls;
+    calls.erase(std::ranges::lower_bound(calls, id, {}, &Call::id));
+    if (calls.empty()) lines_.erase(line);
+  }
+  answer(std::move(reply));  // Last: the client may send more from within.
+}
+
+// `call` has run, or may have. Repeating an earlier call of its client would reorder the pipeline.
+void Forwarder::PinEarlierCalls(const Call& call) {
+  const auto line = lines_.find(call.partition);
+  if (call.term == 0 || call.client == 0 || line == lines_.end()) return;
+  for (Call& earlier : line->second.calls) {
+    if (earlier.id >= call.id) return;
+    if (earlier.client == call.client) earlier.repeatable = false;
+  }
+}
+
+void Forwarder::OnReceipts(uint32_t partition, CommittedReceipts committed) {
+  for (Receipt& receipt : committed.receipts) {
+    Call* call = Find(partition, receipt.id);
+    if (call == nullptr) continue;  // Usually the reply has come first.
+    call->repeatable = false;
+    receipt.reply.empty() ? PinEarlierCalls(*call) : Complete(*call, std::move(receipt.reply));
+  }
+  ForEachCall([&](Call& call) {
+    if (call.partition != partition || call.term == 0 || call.state == State::kIdle) return;
+    if (committed.incomplete) call.repeatable = false;
+    // A deposed leader may still send the reply of a call that cannot be repeated.
+    if (call.term >= committed.term || (call.state == State::kSent && !call.repeatable)) return;
+    SetState(call, State::kIdle);
+    call.command.give_up_ms = 0;
   });
+}
+
+void Forwarder::LoseReply(Call& call) {
+  if (call.state != State::kSent) return;
+  if (call.command.wait) call.command.give_up_ms = 0;  // It may have blocked for hours.
+  if (!Writes(call.command)) return SetState(call, State::kIdle);
+  if (call.term == 0) call.repeatable = false;
+  if (call.command.wait) PinEarlierCalls(call);  // Their line does not wait for its outcome.
+  SetState(call, call.term == 0 ? State::kIdle : State::kInDoubt);
 }
 
 void Forwarder::OnLinkBroken(raft::NodeId node) {
-  std::vector<Answer> unknown;
-  for (auto& [partition, line] : lines_) {
-    if (line.to == node)
-      LoseAnswers(
-          line, [](const Call&) { return true; }, unknown);
-  }
-  DropEmptyLines();
-  // Last: an answered client may send more from within.
-  for (const Answer& answer : unknown) answer(ErrorReply(kUncertainError));
+  ForEachCall([&](Call& call) {
+    if (call.to == node) LoseReply(call);
+  });
+  for (const Answer& answer : TakeFailed()) answer(ErrorReply(kUncertainError));
 }
 
 bool Forwarder::Awaits(raft::NodeId node) const {
   return std::ranges::any_of(lines_, [node](const auto& each) {
-    return each.second.to == node && std::ranges::any_of(each.second.calls, [](const Call& call) {
-             return call.sent_ms != 0 && !call.command.wait;
-           });
+    return each.second.to == node &&
+           std::ranges::count(each.second.calls, State::kSent, &Call::state) > 0;
   });
 }
 
 bool Forwarder::CanStartAgain(const Line& line) {
-  return line.held && std::none_of(line.calls.begin(), line.calls.end(),
-                                   [](const Call& call) { return call.sent_ms != 0; });
+  return line.held && std::ranges::all_of(
+                          line.calls, [](const Call& call) { return call.state == State::kIdle; });
 }
 
-void Forwarder::EndWaits(uint32_t partition, Line& line) {
-  for (Call& call : line.calls) {
-    if (!call.command.wait || call.sent_ms == 0 || call.ended) continue;
-    // Whoever leads knows whether it waits; here it counts as if it did.
-    call.command.wait->waits.store(true, std::memory_order_relaxed);
-    const KeyWait::End end = call.command.wait->end.load();
-    if (end == KeyWait::End::kNone) continue;
-    call.ended = true;
-    events_.end(line.to, partition, {sender_, shard_, line.attempt, call.id}, end);
+void Forwarder::SendEnd(Call& call, KeyWait::End end) {
+  call.ended = true;
+  events_.end(call.to, call.partition, {.sender = sender_, .shard = shard_, .id = call.id}, end);
+}
+
+void Forwarder::CheckTimeouts(Call& call) {
+  if (call.state == State::kIdle) return;
+  const KeyWait::End end = call.command.wait ? call.command.wait->end.load() : KeyWait::End::kNone;
+  const bool undecided = call.state == State::kInDoubt && now_ms_ >= call.since_ms + timeout_ms_;
+  if (undecided || end == KeyWait::End::kGone) {
+    call.repeatable = false;
+    SetState(call, State::kIdle);
+  } else if (end != KeyWait::End::kNone && !call.ended) {
+    SendEnd(call, end);
+  } else if (!call.command.wait && now_ms_ >= call.since_ms + kAnswerPatienceMs) {
+    LoseReply(call);
   }
 }
 
-void Forwarder::DropEmptyLines() {
+// With receipts a client loses its connection here, so the rest of its pipeline is not run either.
+std::vector<Forwarder::Answer> Forwarder::TakeFailed() {
+  std::set<uint64_t> disconnected;
+  ForEachCall([&](const Call& call) {
+    if (call.failed() && call.term != 0 && call.client != 0) disconnected.insert(call.client);
+  });
+  std::vector<Answer> failed;
+  const auto take = [&](Call& call) {
+    if (!call.failed() && !disconnected.contains(call.client)) return false;
+    if (call.command.wait) SendEnd(call, KeyWait::End::kGone);
+    Release(call);
+    failed.push_back(std::move(call.command.answer));
+    return true;
+  };
+  for (auto& [partition, line] : lines_) std::erase_if(line.calls, take);
   std::erase_if(lines_, [](const auto& each) { return each.second.calls.empty(); });
+  for (auto each = blocked_.begin(); each != blocked_.end();) {
+    each = take(each->second) ? blocked_.erase(each) : std::next(each);
+  }
+  return failed;
+}
+
+std::vector<Forwarder::Call> Forwarder::TakeRetries() {
+  std::vector<Call> retries;
+  for (auto each = lines_.begin(); each != lines_.end();) {
+    const auto line = each++;
+    if (!CanStartAgain(line->second)) continue;
+    std::ranges::move(line->second.calls, std::back_inserter(retries));
+    lines_.erase(line);
+  }
+  for (auto each = blocked_.begin(); each != blocked_.end();) {
+    const auto call = each++;
+    if (call->second.state != State::kIdle) continue;
+    retries.push_back(std::move(call->second));
+    blocked_.erase(call);
+  }
+  return retries;
 }
 
 void Forwarder::Tick(uint64_t now_ms) {
-  if (lines_.empty()) return;
-  std::vector<Answer> unknown;
-  std::vector<std::pair<uint32_t, Call>> again;
-  // What waits for keys may do so for ever: it ends with its link.
-  const auto is_late = [&](const Call& call) {
-    return !call.command.wait && now_ms >= call.sent_ms + kAnswerPatienceMs;
-  };
-  for (auto& [partition, line] : lines_) {
-    EndWaits(partition, line);
-    LoseAnswers(line, is_late, unknown);
-    if (!CanStartAgain(line)) continue;
-    for (Call& call : line.calls) again.emplace_back(partition, std::move(call));
-    line.calls.clear();
-  }
-  DropEmptyLines();
-  for (auto& [partition, call] : again) {
+  now_ms_ = now_ms;
+  if (calls_ == 0) return;
+  ForEachCall([this](Call& call) { CheckTimeouts(call); });
+  const std::vector<Answer> failed = TakeFailed();
+  for (Call& call : TakeRetries()) {
     Release(call);
     if (call.command.give_up_ms != 0 && now_ms >= call.command.give_up_ms) {
       call.command.answer(ErrorReply(kClusterDownError));
     } else {
-      events_.again(partition, std::move(call.command));
+      events_.again(call.partition, std::move(call.command));
     }
   }
-  for (const Answer& answer : unknown) answer(ErrorReply(kUncertainError));
+  for (const Answer& answer : failed) answer(ErrorReply(kUncertainError));
 }
 
-void CalledWaits::Add(const CallHeader& header, const std::shared_ptr<KeyWait>& wait) {
-  std::erase_if(waits_, [](const auto& each) { return each.second.expired(); });
-  waits_[{header.sender, header.id}] = wait;
+void CalledWaits::Add(raft::NodeId from, const CallHeader& header,
+                      const std::shared_ptr<KeyWait>& wait) {
+  if (waits_.size() >= sweep_at_) {
+    std::erase_if(waits_, [](const auto& each) { return each.second.state.expired(); });
+    sweep_at_ = 2 * waits_.size();
+  }
+  waits_[{header.sender, header.id}] = {from, wait};
+}
+
+// Otherwise the clients of a dead node would still take elements.
+void CalledWaits::OnLinkBroken(raft::NodeId node) {
+  std::erase_if(waits_, [node](const auto& each) {
+    if (each.second.from != node) return false;
+    if (const auto wait = each.second.state.lock()) wait->end.store(KeyWait::End::kLinkLost);
+    return true;
+  });
 }
 
 void CalledWaits::End(const CallHeader& header, KeyWait::End end) {
   const auto found = waits_.find({header.sender, header.id});
   if (found == waits_.end()) return;
-  if (const auto wait = found->second.lock()) wait->end.store(end);
+  if (const auto wait = found->second.state.lock()) wait->end.store(end);
   waits_.erase(found);
 }
 

@@ -4,8 +4,8 @@
 //
 // Commands for one partition are sent and run in arrival order. A leader that refuses one refuses
 // all that were sent with it (CallFence). Once every reply is in, the commands that certainly did
-// not run are retried in order. A write whose reply was lost is never resent, because it may have
-// run.
+// not run are retried in order. A write whose reply was lost is resent only if the log proves that
+// it did not run (receipts.h).
 #pragma once
 
 #include <cstdint>
@@ -39,9 +39,9 @@ bool TakeCallHeader(std::string_view& bytes, CallHeader& header);
 class Forwarder {
  public:
   struct Events {
-    // Puts the call on its way. False: no link, and nothing was sent.
+    // Sends the call. False: no link, and nothing was sent. For `term` see CallOrigin.
     std::function<bool(raft::NodeId to, uint32_t partition, const CallHeader& header,
-                       const PartitionCall& call)>
+                       const PartitionCall& call, raft::Term term)>
         send;
     // Ends a call that waits for keys there (BLPOP), since its client has left or was unblocked.
     std::function<void(raft::NodeId to, uint32_t partition, const CallHeader& header,
@@ -51,8 +51,9 @@ class Forwarder {
     std::function<void(uint32_t partition, Deferred command)> again;
   };
 
-  static constexpr size_t kCallsMax = 10'000;
-  static constexpr size_t kBytesMax = 64 << 20;
+  static constexpr size_t kCallsMax = 100'000;
+  static constexpr size_t kBytesMax = 1 << 30;
+  static constexpr size_t kCallBytesMax = 64 << 20;
   static constexpr uint64_t kAnswerPatienceMs = 10'000;
 
   Forwarder(uint64_t sender, uint16_t shard, Events events);
@@ -61,49 +62,72 @@ class Forwarder {
   bool busy(uint32_t partition) const { return !lines_.empty() && lines_.contains(partition); }
   // `command` has a call. Its answer comes, or in the end an error. `leader`: as far as known now;
   // if that is this node or nobody, it runs when those before it have, and looks again.
-  // `patience_ms`: for how long a leader is looked for.
+  // `timeout_ms` bounds the wait for a leader, and that for a receipt. `term` is the leader's, or 0
+  // if there will be no receipts.
   void Forward(uint32_t partition, raft::NodeId leader, Deferred command, uint64_t now_ms,
-               uint64_t patience_ms);
+               uint64_t timeout_ms, raft::Term term = 0);
   void OnReply(uint32_t partition, const CallHeader& header, std::string reply);
+  void OnReceipts(uint32_t partition, CommittedReceipts committed);
   void OnLinkBroken(raft::NodeId node);
   // Whether an answer of this node is under way; those of calls that wait for keys do not count.
   bool Awaits(raft::NodeId node) const;
   void Tick(uint64_t now_ms);
 
+  uint64_t sender() const { return sender_; }
   size_t calls() const { return calls_; }
   uint64_t forwarded() const { return forwarded_; }
 
  private:
+  enum class State {
+    kIdle,  // No reply is expected: it runs again, or fails if it must not.
+    kSent,
+    kInDoubt,  // The reply is lost, and the log has yet to show whether it ran.
+  };
   struct Call {
     uint64_t id = 0;
-    uint64_t sent_ms = 0;  // And not answered since: it may run. 0: it certainly has not.
-    bool ended = false;    // Events::end was told.
+    uint64_t client = 0;
+    uint32_t partition = 0;
+    raft::NodeId to = raft::kNobody;
+    raft::Term term = 0;
+    State state = State::kIdle;
+    uint64_t since_ms = 0;   // In this state.
+    bool repeatable = true;  // False: it may have run, or a later call of its client has.
+    bool ended = false;      // Events::end was called.
     Deferred command;
+
+    bool failed() const { return state == State::kIdle && !repeatable; }
   };
   struct Line {
     raft::NodeId to = raft::kNobody;
     uint64_t attempt = 0;
-    bool held = false;  // Nothing more is sent before all that was sent is answered.
-    std::deque<Call> calls;
+    bool held = false;       // Nothing more is sent before all that was sent is answered.
+    std::deque<Call> calls;  // By id.
   };
 
   using Answer = std::function<void(std::string reply)>;
 
   bool Admit(const Deferred& command);
-  void Add(Line& line, Deferred command, uint64_t sent_ms);
   void Release(const Call& call);
-  // Calls whose answers will not come, for which `is_lost` is true. `unknown` takes those that may
-  // have written; others may run again.
-  void LoseAnswers(Line& line, const std::function<bool(const Call&)>& is_lost,
-                   std::vector<Answer>& unknown);
-  void DropEmptyLines();
-  void EndWaits(uint32_t partition, Line& line);
+  Call* Find(uint32_t partition, uint64_t id);
+  void ForEachCall(const std::function<void(Call&)>& visit);
+  void SetState(Call& call, State state);
+  void Complete(Call& call, std::string reply);
+  void PinEarlierCalls(const Call& call);
+  void LoseReply(Call& call);
+  void CheckTimeouts(Call& call);
+  void SendEnd(Call& call, KeyWait::End end);
+  std::vector<Answer> TakeFailed();
+  std::vector<Call> TakeRetries();
   static bool CanStartAgain(const Line& line);
 
   const uint64_t sender_;
   const uint16_t shard_;
   const Events events_;
   std::map<uint32_t, Line> lines_;  // By partition; none is empty.
+  // Blocking calls that were sent, by id. They may never be answered, so no line waits for them.
+  std::map<uint64_t, Call> blocked_;
+  uint64_t now_ms_ = 0;
+  uint64_t timeout_ms_ = 0;
   uint64_t last_attempt_ = 0;
   uint64_t last_id_ = 0;
   size_t calls_ = 0;
@@ -125,11 +149,17 @@ class CallFence {
 // On the other side as well: the calls that wait for keys, to be ended by their callers.
 class CalledWaits {
  public:
-  void Add(const CallHeader& header, const std::shared_ptr<KeyWait>& wait);
+  void Add(raft::NodeId from, const CallHeader& header, const std::shared_ptr<KeyWait>& wait);
+  void OnLinkBroken(raft::NodeId node);
   void End(const CallHeader& header, KeyWait::End end);
 
  private:
-  std::map<std::pair<uint64_t, uint64_t>, std::weak_ptr<KeyWait>> waits_;  // By sender and id.
+  struct Wait {
+    raft::NodeId from;
+    std::weak_ptr<KeyWait> state;
+  };
+  std::map<std::pair<uint64_t, uint64_t>, Wait> waits_;  // By sender and id.
+  size_t sweep_at_ = 0;  // Size at which finished waits are removed.
 };
 
 }  // namespace server

@@ -35,6 +35,7 @@ void Partition::Start(const raft::Replica::Restored& restored) {
 
 void Partition::ReplaceKeyspace(std::unique_ptr<storage::Keyspace> keyspace) {
   watches_.AllChanged();
+  receipts_.OnGap();
   digest_task_.reset();
   keyspace->set_access_clock(access_clock());
   keyspace_ = std::move(keyspace);
@@ -222,6 +223,12 @@ bool Partition::ExpireIfDue(int database, std::string_view key) {
   return is_due;
 }
 
+CommittedReceipts Partition::TakeReceipts() {
+  if (!started() || replica_->rebuilding()) return {};
+  const raft::Index index = std::min(commit_, executed());
+  return receipts_.Take({.term = replica_->core().log().TermAt(index).value_or(0), .index = index});
+}
+
 void Partition::AddWaiter(const Gate& gate, uint64_t token) {
   waiters_.push_back({gate, token, time_->monotonic_ms});
 }
@@ -339,6 +346,7 @@ void Partition::Apply(const raft::Entry& entry) {
           *keyspace_, *marker, raft::Position{.term = entry.term, .index = entry.index});
       continue;
     }
+    if (receipts_.Read(parsed.args, entry.index)) continue;
     if (storage::Failpoint("partition.skip_effect")) continue;
     const Command* command = CommandOf(parsed.args);
     // An effect that this version does not know: going on would make replicas differ for ever.
@@ -396,6 +404,7 @@ void Partition::OnTruncated(const raft::Core::Truncation& truncation) {
   std::erase_if(news_, [&](const KeyNews& news) {
     return news.index > truncation.last_kept && !news.event.empty();
   });
+  receipts_.OnGap();
   watches_.AllChanged();
   serving_ = false;
   if (truncation.ours_alone) {

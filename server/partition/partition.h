@@ -28,6 +28,7 @@
 #include "server/partition/hazard_table.h"
 #include "server/partition/key_news.h"
 #include "server/partition/key_waits.h"
+#include "server/partition/receipts.h"
 #include "server/partition/remote_watches.h"
 #include "server/partition/tracked_keys.h"
 #include "server/partition/watch_list.h"
@@ -230,6 +231,13 @@ class Partition final : public raft::StateMachine,
   // there, or has been gone before.
   bool ExpireIfDue(int database, std::string_view key);
 
+  // Logs the reply of the write that has just run. See receipts.h.
+  void LogReceipt(const ReceiptKey& key, std::string_view reply) {
+    AddReceipt(key, reply, time_->wall_ms, batch_);
+  }
+  void set_receipt_sender(uint64_t sender) { receipts_.set_sender(sender); }
+  CommittedReceipts TakeReceipts();
+
   // Who waits for keys of this partition; whoever has run a command here looks what has changed.
   KeyWaits& key_waits() { return key_waits_; }
   // Which classes of events (KeyEvent) somebody listens to.
@@ -365,6 +373,7 @@ class Partition final : public raft::StateMachine,
   HazardTable hazards_;
   WatchList watches_;
   RemoteWatches remote_watches_;
+  ReceiptReader receipts_;
   KeyWaits key_waits_;
   std::optional<uint16_t> wanted_slot_;
   std::deque<KeyNews> news_;  // That are not committed yet.

@@ -12,8 +12,9 @@ namespace server {
 namespace {
 
 // A call, little-endian:
-//   flags u8 (1 transaction, 2 stale, 4 user) | RESP version u8 | with 4: user's name |
-//   steps u32 | each step
+//   flags u8 (1 transaction, 2 stale, 4 user, 8 origin) | RESP version u8 | with 4: user's name |
+//   with 8: origin | steps u32 | each step
+//   origin: term u64 | client u64 | waited_ms u64 | touches u8 | tracks u8 | no_loop u8
 //   step: kind u8 | 0, a reply: length u32, bytes | 1, a command: database u8, count u32 of
 //   arguments, each: length u32, bytes | 2, a watched key: database u8, key, reply |
 //   3, a script for the node: count u8 of sources, each: length u32, bytes |
@@ -22,6 +23,7 @@ namespace {
 constexpr uint8_t kTransactionFlag = 1;
 constexpr uint8_t kStaleFlag = 2;
 constexpr uint8_t kUserFlag = 4;
+constexpr uint8_t kOriginFlag = 8;
 enum class StepKind : uint8_t { kReply, kCommand, kWatch, kScript, kReplicas };
 
 // For admission.
@@ -136,6 +138,35 @@ Gate RunTransaction(const PartitionCall& call, Partition& partition, std::string
   return last;
 }
 
+Gate RunSteps(const PartitionCall& call, Partition& partition, std::string& out,
+              BlockRequest* block) {
+  if (call.transaction) return RunTransaction(call, partition, out);
+  resp::Writer writer(out, call.resp_version);
+  const PartitionCall::Step& step = call.steps.front();
+  if (step.command == &kReplicas) return CountReplicas(step, partition, writer);
+  if (step.command != &kWatch) return RunStep(call, step, partition, writer, block);
+  writer.Integer(static_cast<int64_t>(partition.WatchRemotely(step.database, step.args[1])));
+  return {};
+}
+
+void PutOrigin(const CallOrigin& origin, std::string& out) {
+  for (const uint64_t number : {origin.term, origin.client, origin.waited_ms}) {
+    raft::PutInteger(number, out);
+  }
+  for (const bool flag : {origin.touches, origin.tracks, origin.no_loop}) {
+    out.push_back(static_cast<char>(flag));
+  }
+}
+
+CallOrigin TakeOrigin(raft::Reader& in) {
+  return {.term = in.Take<uint64_t>(),
+          .client = in.Take<uint64_t>(),
+          .waited_ms = in.TakeAtMost(INT64_MAX),
+          .touches = in.TakeBool(),
+          .tracks = in.TakeBool(),
+          .no_loop = in.TakeBool()};
+}
+
 void PutBytes(std::string_view bytes, std::string& out) {
   raft::PutInteger(static_cast<uint32_t>(bytes.size()), out);
   out.append(bytes);
@@ -234,13 +265,20 @@ PartitionCall ScriptCall(std::optional<std::string_view> source) {
 bool IsScriptCall(const PartitionCall& call) { return call.steps.front().command == &kScript; }
 
 Gate Run(const PartitionCall& call, Partition& partition, std::string& out, BlockRequest* block) {
-  if (call.transaction) return RunTransaction(call, partition, out);
-  resp::Writer writer(out, call.resp_version);
-  const PartitionCall::Step& step = call.steps.front();
-  if (step.command == &kReplicas) return CountReplicas(step, partition, writer);
-  if (step.command != &kWatch) return RunStep(call, step, partition, writer, block);
-  writer.Integer(static_cast<int64_t>(partition.WatchRemotely(step.database, step.args[1])));
-  return {};
+  if (!call.origin || call.origin->term == 0) return RunSteps(call, partition, out, block);
+  // The sender repeats the call once this term has ended without a receipt.
+  if (call.origin->term != partition.replica().core().term()) {
+    resp::Writer(out, 2).Error(kCallRefusedError);
+    return {};
+  }
+  const size_t begin = out.size();
+  const Gate gate = RunSteps(call, partition, out, block);
+  // A write that changed nothing needs a receipt only if its reply cannot leave at once.
+  const bool writes = partition.serving() && (call.strictest()->flags & (kWrite | kMayWrite)) != 0;
+  if (writes && gate.index != 0 && out.size() > begin) {
+    partition.LogReceipt(call.receipt, std::string_view(out).substr(begin));
+  }
+  return gate;
 }
 
 Deferred DeferredOf(PartitionCall call, uint16_t slot) {
@@ -256,12 +294,13 @@ Deferred DeferredOf(PartitionCall call, uint16_t slot) {
   return deferred;
 }
 
-void Encode(const PartitionCall& call, std::string& out) {
-  out.push_back(static_cast<char>((call.transaction ? kTransactionFlag : 0) |
-                                  (call.stale ? kStaleFlag : 0) |
-                                  (call.user.empty() ? 0 : kUserFlag)));
+void Encode(const PartitionCall& call, const std::optional<CallOrigin>& origin, std::string& out) {
+  out.push_back(
+      static_cast<char>((call.transaction ? kTransactionFlag : 0) | (call.stale ? kStaleFlag : 0) |
+                        (call.user.empty() ? 0 : kUserFlag) | (origin ? kOriginFlag : 0)));
   out.push_back(static_cast<char>(call.resp_version));
   if (!call.user.empty()) PutBytes(call.user, out);
+  if (origin) PutOrigin(*origin, out);
   raft::PutInteger(static_cast<uint32_t>(call.steps.size()), out);
   for (const PartitionCall::Step& step : call.steps) {
     if (step.command == nullptr) {
@@ -302,8 +341,10 @@ std::optional<PartitionCall> DecodePartitionCall(std::string_view bytes) {
   call.stale = (flags & kStaleFlag) != 0;
   call.resp_version = in.Take<uint8_t>();
   if ((flags & kUserFlag) != 0) call.user = TakeBytes(in);
+  if ((flags & kOriginFlag) != 0) call.origin = TakeOrigin(in);
   const auto count = in.Take<uint32_t>();
-  if (!in.ok() || flags > (kTransactionFlag | kStaleFlag | kUserFlag)) return std::nullopt;
+  if (!in.ok() || flags > (kTransactionFlag | kStaleFlag | kUserFlag | kOriginFlag))
+    return std::nullopt;
   if (call.resp_version != 2 && call.resp_version != 3) return std::nullopt;
   if (!call.transaction && count != 1) return std::nullopt;
   for (uint32_t i = 0; i < count; ++i) {

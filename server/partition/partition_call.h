@@ -24,6 +24,17 @@ class TransactionSession {
   virtual void Complete(Request& request) const = 0;
 };
 
+// What a node with cluster-standalone adds to a call that it forwards. Needs call format 2.
+struct CallOrigin {
+  raft::Term term = 0;  // The call runs in this term only, and a write gets a receipt. 0: neither.
+  uint64_t client = 0;
+  uint64_t waited_ms = 0;  // Of a blocking command's timeout.
+  bool touches = true;
+  bool tracks = false;   // CLIENT TRACKING covers this call.
+  bool no_loop = false;  // See TrackingClient.
+  bool operator==(const CallOrigin&) const = default;
+};
+
 struct PartitionCall {
   struct Step {
     const Command* command = nullptr;  // Null: what a transaction answers here is known: `reply`.
@@ -37,7 +48,11 @@ struct PartitionCall {
   bool stale = false;        // READONLY: a follower may answer.
   bool any_slot = false;     // See Request. Not encoded: it holds for every forwarded call.
   int resp_version = 2;
-  // For news of what the client reads and writes; see Request. They do not travel to other nodes.
+  std::optional<CallOrigin> origin;
+  ReceiptKey receipt;  // Set by the receiving node.
+  // Monotonic time from which a blocking command's timeout counts, if not from when it runs.
+  std::optional<int64_t> began_ms;
+  // See Request. Other nodes learn of these three through CallOrigin only.
   uint64_t client = 0;
   std::shared_ptr<const Tracker> tracker = nullptr;
   bool touches = true;
@@ -83,7 +98,8 @@ Deferred DeferredOf(PartitionCall call, uint16_t slot);
 
 // The bytes that go to another node; see partition_call.cc. Decode: nullopt for what is malformed,
 // or for a command that this version does not have; bytes from outside, so nothing is asserted.
-void Encode(const PartitionCall& call, std::string& out);
+void Encode(const PartitionCall& call, const std::optional<CallOrigin>& origin, std::string& out);
+inline void Encode(const PartitionCall& call, std::string& out) { Encode(call, call.origin, out); }
 std::optional<PartitionCall> DecodePartitionCall(std::string_view bytes);
 
 }  // namespace server

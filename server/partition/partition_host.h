@@ -108,7 +108,7 @@ class PartitionHost final : private Partition::Owner {
     uint64_t held_log_bytes_max = 1 << 30;
     size_t snapshot_chunk_bytes = 256 << 10;
     int64_t election_wait_ms = 1000;  // cluster-election-wait
-    size_t waiting_commands_max = 10000;
+    size_t waiting_commands_max = 100'000;
     size_t waiting_bytes_max = 64 << 20;
   };
 

@@ -32,7 +32,7 @@ struct Stage {
       /*shard=*/3,
       {.send =
            [this](raft::NodeId to, uint32_t partition, const CallHeader& header,
-                  const PartitionCall& call) {
+                  const PartitionCall& call, raft::Term) {
              CHECK(partition == kPartition);
              if (!linked) return false;
              sent.push_back({to, header, call.steps[0].args[1]});
