@@ -41,6 +41,10 @@ loom_test(integration.metrics 120 ${python} tests/integration/metrics_check.py -
 loom_test(integration.info 120 ${python} tests/integration/info_check.py --binary ${server})
 loom_test(integration.pods 300 tools/pods check --preset ${preset} --relaxed)
 
+foreach(area failover one_server sentinel)
+  loom_test(replicated.${area} 300 ${python} tests/replicated/test_${area}.py ${server})
+endforeach()
+
 loom_test(differential.coverage 60 tools/diff-test --binary ${server} --coverage --check)
 foreach(script dialogues copying copying_blocked)
   loom_test(differential.${script} 180 ${python} tests/differential/${script}.py --binary ${server})
@@ -68,6 +72,8 @@ endforeach()
 
 loom_test(differential 300 tools/diff-test --binary ${server} --rounds 100 --seed 2)
 loom_test(nightly.differential 3600 tools/diff-test --binary ${server} --minutes 10)
+loom_test(differential.standalone 300 tools/diff-test --binary ${server} --standalone --rounds 44 --seed 2)
+loom_test(nightly.standalone 3600 tools/diff-test --binary ${server} --standalone --minutes 10)
 
 set(replicas ${python} tests/differential/replicas.py --binary ${server})
 loom_test(differential.replicas 300 ${replicas} --rounds 12)

@@ -30,7 +30,9 @@ const FunctionStore& StoreOf(const SessionCall& call) {
 
 // The cluster has one set of functions, and clients send what changes functions to every node, as
 // Redis needs it. What has been done for all by the first node is no error on the others.
-bool IsSentToEveryNode(const SessionCall& call) { return call.node.topology()->cluster_enabled; }
+bool IsSentToEveryNode(const SessionCall& call) {
+  return call.node.topology()->cluster_enabled && !call.node.settings().cluster_standalone;
+}
 
 // Returns an error reply's text, or nothing.
 using Edit = std::function<std::string(FunctionSet& functions)>;

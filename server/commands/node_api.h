@@ -27,6 +27,7 @@
 namespace server {
 
 struct Observations;
+class StandaloneApi;
 class UsersApi;
 namespace scripting {
 class Engine;
@@ -48,6 +49,10 @@ class NodeApi {
   // Runs `work` on this thread once what runs now has ended, a whole transaction for instance.
   virtual void AtEndOfTurn(std::function<void()> work) { work(); }
 
+  // Runs `work` on this thread after the delay, unless the node has stopped by then.
+  virtual void After(int64_t /*delay_ms*/, std::function<void()> work) { work(); }
+  virtual StandaloneApi* standalone() { return nullptr; }  // Null without cluster-standalone.
+
   // With cluster-forward, tells all nodes that can be reached of a script that was loaded here, or,
   // without a source, that all scripts are to be forgotten. `done`: they have heard.
   virtual void ShareScript(std::optional<std::string_view> /*source*/, std::function<void()> done) {
@@ -67,7 +72,7 @@ class NodeApi {
   virtual void ConfigRewrite(std::function<void(std::string reply)> answer) = 0;
   virtual void ConfigResetStat() = 0;
 
-  // INFO's text, all shards together.
+  // INFO's text, all shards together. `sections` are in lower case.
   virtual void Info(std::vector<std::string> sections,
                     std::function<void(std::string text)> answer) = 0;
 

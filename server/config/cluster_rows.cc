@@ -30,6 +30,13 @@ std::vector<Setting> ClusterRows() {
       {"cluster-forward", When::kAnyTime, "no", BoolKind{&Settings::cluster_forward},
        "Forward commands to their leader instead of answering `MOVED`, so that clients need no "
        "cluster support."},
+      {"cluster-standalone", When::kAtStart, "no", BoolKind{&Settings::cluster_standalone},
+       "Present the cluster as one Redis with replicas, in which every node accepts every command. "
+       "Changes the defaults to `cluster-enabled yes`, `partitions 1` and `cluster-election-wait "
+       "3000`."},
+      {"cluster-follower-reads", When::kAnyTime, "no", BoolKind{&Settings::cluster_follower_reads},
+       "As a follower, answer reads from the local replica, which may be behind. `READONLY` does "
+       "this for one connection."},
       {"read-consistency", When::kAnyTime, "lease",
        Enum<&Settings::read_consistency>(kReadConsistencies),
        "How a leader proves for a read that it still leads: by its lease, or by a round trip to a "
@@ -61,6 +68,24 @@ std::vector<Setting> ClusterRows() {
        IntegerKind{&Settings::verify_interval, 0, 31536000},
        "Seconds in which each leader compares its replicas once, like `CLUSTER VERIFY`. 0 means "
        "never."},
+  };
+}
+
+std::vector<Setting> SentinelRows() {
+  return {
+      {"sentinel-master-name", When::kAtStart, "mymaster",
+       TextKind{&Settings::sentinel_master_name},
+       "Name by which Sentinel clients ask for the leader. Needs `cluster-standalone`."},
+      {"sentinel-port", When::kAtStart, "0", IntegerKind{&Settings::sentinel_port, 0, 65535},
+       "Port that answers as Redis Sentinel, usually 26379. 0 means none. Needs "
+       "`cluster-standalone`."},
+      {"sentinel-announce-port", When::kAtStart, "0",
+       IntegerKind{&Settings::sentinel_announce_port, 0, 65535},
+       "Sentinel port given to clients. 0 means `sentinel-port`."},
+      {"sentinel-requirepass", When::kAtStart, "", TextKind{&Settings::sentinel_requirepass},
+       "Password of `sentinel-port`, to which `requirepass` and ACL users do not apply."},
+      {"sentinel-tls", When::kAtStart, "no", BoolKind{&Settings::sentinel_tls},
+       "Speak TLS on `sentinel-port`, and send its clients to `tls-port`."},
   };
 }
 

@@ -67,6 +67,7 @@ std::string FaultOfPorts(const Settings& settings) {
       {"tls-port", settings.tls_port},
       {"cluster-port", settings.cluster_enabled ? settings.cluster_port : 0},
       {"http-port", settings.http_port},
+      {"sentinel-port", settings.sentinel_port},
   };
   for (const auto* one = std::begin(ports); one != std::end(ports); ++one) {
     const auto* same = std::find_if(std::begin(ports), one,
@@ -83,6 +84,37 @@ std::string FaultOfHttp(const Settings& settings) {
   if (settings.http_port != 0) return {};
   if (settings.http_tls) return "'http-tls yes' needs an 'http-port'";
   if (settings.http_data) return "'http-data yes' needs an 'http-port'";
+  return {};
+}
+
+std::string FaultOfStandalone(const Settings& settings) {
+  if (!settings.cluster_standalone) return {};
+  if (!settings.cluster_enabled) return "'cluster-standalone yes' contradicts 'cluster-enabled no'";
+  if (settings.partitions == 1) return {};
+  return "'cluster-standalone yes' needs 'partitions 1', so that one leader has all keys; with "
+         "more, use 'cluster-forward yes'";
+}
+
+std::string FaultOfSentinel(const Settings& settings) {
+  // It becomes a field of INFO and of events.
+  const std::string& name = settings.sentinel_master_name;
+  if (name.empty() ||
+      std::ranges::any_of(name, [](unsigned char c) { return c <= ' ' || c == ','; })) {
+    return "'sentinel-master-name' must be a word without commas or control characters";
+  }
+  if (!settings.cluster_standalone) {
+    if (settings.sentinel_port != 0) return "'sentinel-port' needs 'cluster-standalone yes'";
+    if (name != FindSetting("sentinel-master-name")->default_text)
+      return "'sentinel-master-name' needs 'cluster-standalone yes'";
+  }
+  if (settings.sentinel_tls && settings.tls_port == 0)
+    return "'sentinel-tls yes' needs a 'tls-port'";
+  if (settings.sentinel_port != 0) return {};
+  if (settings.sentinel_tls) return "'sentinel-tls yes' needs a 'sentinel-port'";
+  if (settings.sentinel_announce_port != 0)
+    return "'sentinel-announce-port' needs a 'sentinel-port'";
+  if (!settings.sentinel_requirepass.empty())
+    return "'sentinel-requirepass' needs a 'sentinel-port'";
   return {};
 }
 
@@ -168,6 +200,7 @@ tl::expected<Config, ConfigError> Config::Load(const Sources& sources) {
   if (auto applied = config.Apply(command_line->directives, Origin::kCommandLine); !applied) {
     return tl::unexpected(applied.error());
   }
+  if (config.settings_.cluster_standalone) config.SetStandaloneDefaults();
   if (std::string fault = FillFromEnvironment(sources.environment, config.settings_);
       !fault.empty()) {
     return Refuse(fault);
@@ -230,10 +263,21 @@ tl::expected<void, ConfigError> Config::Settle() {
   }
   for (const std::string& fault :
        {settings_.cluster_enabled ? FaultOfCluster(settings_) : FaultOfSingleServer(settings_),
-        FaultOfPorts(settings_), FaultOfHttp(settings_), FaultOfFileNames(settings_)}) {
+        FaultOfStandalone(settings_), FaultOfSentinel(settings_), FaultOfPorts(settings_),
+        FaultOfHttp(settings_), FaultOfFileNames(settings_)}) {
     if (!fault.empty()) return Refuse(fault);
   }
   return {};
+}
+
+void Config::SetStandaloneDefaults() {
+  const auto is_unset = [this](std::string_view name) {
+    return OriginOf(*FindSetting(name)) == Origin::kDefault;
+  };
+  if (is_unset("cluster-enabled")) settings_.cluster_enabled = true;
+  if (is_unset("partitions")) settings_.partitions = 1;
+  // These clients do not retry, so the wait covers a lost machine and a split vote.
+  if (is_unset("cluster-election-wait")) settings_.cluster_election_wait = 3000;
 }
 
 void Config::SettleCluster() {

@@ -69,6 +69,7 @@ class Config {
   Config();
   tl::expected<void, ConfigError> Apply(const std::vector<Directive>& directives, Origin origin);
   tl::expected<void, ConfigError> Settle();
+  void SetStandaloneDefaults();
   void SettleCluster();
   void WarnOfIgnored(const std::vector<const Setting*>& settings);
   Origin& OriginOf(const Setting& setting);

@@ -240,7 +240,8 @@ std::span<const Setting> ForeignSettings() {  // NOLINT(readability-function-siz
       {"loadmodule", When::kAtStart, "",
        RefusedKind{"there are no modules, and so none of their commands and types of values"}},
       {"sentinel", When::kAtStart, "",
-       RefusedKind{"this server is no Sentinel, and needs none: replicas elect their leader"}},
+       RefusedKind{"this server needs no Sentinel: set 'cluster-standalone yes', 'sentinel-port' "
+                   "and 'sentinel-master-name' on the data nodes"}},
   };
   return kSettings;
 }

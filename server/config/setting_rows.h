@@ -36,6 +36,7 @@ std::vector<Setting> EncodingRows();
 
 // cluster_rows.cc
 std::vector<Setting> ClusterRows();
+std::vector<Setting> SentinelRows();
 std::vector<Setting> DiscoveryRows();
 std::vector<Setting> FailoverRows();
 

@@ -1,5 +1,7 @@
 #include "server/config/setting_table.h"
 
+#include <algorithm>
+
 #include "server/config/setting_rows.h"
 
 namespace server {
@@ -12,6 +14,7 @@ std::span<const SettingTopic> SettingTopics() {
       {"Storage", setting_rows::StorageRows()},     {"Memory", setting_rows::MemoryRows()},
       {"Encodings", setting_rows::EncodingRows()},  {"Cluster", setting_rows::ClusterRows()},
       {"Discovery", setting_rows::DiscoveryRows()}, {"Failover", setting_rows::FailoverRows()},
+      {"Sentinel", setting_rows::SentinelRows()},
   };
   return kTopics;
 }
@@ -26,6 +29,16 @@ std::span<const Setting> AllSettings() {
     return all;
   }();
   return kAll;
+}
+
+bool IsSharedSetting(std::string_view name) {
+  const Setting* setting = FindSetting(name);
+  if (setting == nullptr) return false;
+  const auto is_in = [setting](const std::vector<Setting>& rows) {
+    return std::ranges::find(rows, setting->name, &Setting::name) != rows.end();
+  };
+  return setting->name == "notify-keyspace-events" || setting->name == "min-replicas-to-write" ||
+         is_in(setting_rows::MemoryRows()) || is_in(setting_rows::EncodingRows());
 }
 
 }  // namespace server

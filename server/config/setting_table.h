@@ -117,4 +117,8 @@ std::string FormatLine(const Setting& setting, const Settings& settings);
 inline constexpr std::string_view kNotMemory = "argument must be a memory value";
 std::optional<int64_t> ParseMemory(std::string_view text);
 
+// Whether CONFIG SET reaches all nodes with cluster-standalone. These settings decide how commands
+// run, which happens on the leader whichever node the client has reached.
+bool IsSharedSetting(std::string_view name);
+
 }  // namespace server

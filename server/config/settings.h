@@ -221,10 +221,20 @@ struct Settings {
   int64_t rebalance_max_moves = 0;    // 0: nothing moves for balance or a drain.
   int64_t rebalance_bandwidth = 0;    // Bytes a second that this node sends; 0: no limit.
 
+  // A cluster as one Redis.
+  bool cluster_standalone = false;
+  bool cluster_follower_reads = false;
+  bool sentinel_tls = false;
+  int64_t sentinel_port = 0;           // 0: none.
+  int64_t sentinel_announce_port = 0;  // 0: the real one.
+  std::string sentinel_master_name;
+  std::string sentinel_requirepass;  // Empty: none.
+
   // Of Redis's settings that are accepted and change nothing here: what they were set to, by name.
   std::map<std::string, std::string, std::less<>> without_effect;
 
-  bool forwards() const { return cluster_forward; }
+  bool forwards() const { return cluster_forward || cluster_standalone; }
+  bool appears_as_cluster() const { return cluster_enabled && !cluster_standalone; }
 };
 
 }  // namespace server

@@ -153,6 +153,7 @@ std::string Encode(const Announcement& announcement) {
   text += "replicas=" + std::to_string(announcement.replicas) +
           "\nprotocol-min=" + std::to_string(announcement.protocol_min) +
           "\nfeatures=" + std::to_string(announcement.features) +
+          "\nsentinel-port=" + std::to_string(announcement.sentinel_port) +
           "\ncalls=" + std::to_string(announcement.call_format) +
           "\ndocuments=" + std::to_string(announcement.documents) + "\n";
   text += "knows=";
@@ -173,6 +174,8 @@ std::optional<Announcement> DecodeAnnouncement(std::string_view text) {
     if (key == "port") announcement.port = ParseNumber<int>(value).value_or(0);
     if (key == "tls-port") announcement.tls_port = ParseNumber<int>(value).value_or(0);
     if (key == "bus-port") announcement.bus_port = ParseNumber<int>(value).value_or(0);
+    if (key == "sentinel-port")
+      announcement.sentinel_port = ParseNumber<uint16_t>(value).value_or(0);
     if (key == "ip") announcement.ip = value;
     if (key == "hostname") announcement.hostname = value;
     if (key == "zone") announcement.zone = value;

@@ -8,7 +8,7 @@
 //   term>:<last index>,...  forget=<name>,... unfit=<why it had better not lead, or no>
 //   memory-level=<bytes>
 //   drain=<name>,...  undrain=<name>,...  knows=<name>@<host>:<bus port>,...
-//   documents=<revision>  calls=<format>
+//   documents=<revision>  calls=<format>  sentinel-port=
 //   stranded=<partition>:<generation>:<last term>:<last index>:<voter>+...:<outgoing voter>+...,...
 #pragma once
 
@@ -71,10 +71,11 @@ struct Announcement {
   int protocol_min = kPeerProtocolMin;
   uint32_t features = 0;  // See kFeatureLevel.
   uint32_t call_format = 1;
-  std::string cluster;  // Empty: knows none yet.
-  std::string node;     // 40 hex digits.
-  int port = 0;         // 0: only with TLS.
-  int tls_port = 0;     // 0: none.
+  std::string cluster;    // Empty: knows none yet.
+  std::string node;       // 40 hex digits.
+  int port = 0;           // 0: only with TLS.
+  int tls_port = 0;       // 0: none.
+  int sentinel_port = 0;  // 0: none.
   int bus_port = 0;
   std::string ip;        // cluster-announce-ip, or empty: what the peer sees.
   std::string hostname;  // cluster-announce-hostname, or empty.

@@ -29,6 +29,9 @@ Cluster::Cluster(const Settings& settings, std::string name, std::string new_clu
   self.bus_port =
       static_cast<int>(settings.cluster_announce_bus_port != 0 ? settings.cluster_announce_bus_port
                                                                : settings.cluster_port);
+  self.sentinel_port =
+      static_cast<int>(settings.sentinel_announce_port != 0 ? settings.sentinel_announce_port
+                                                            : settings.sentinel_port);
   self.host = settings.cluster_announce_ip;
   self.hostname = settings.cluster_announce_hostname;
   self.zone = settings.node_zone;
@@ -74,6 +77,7 @@ void Cluster::OnAnnouncement(const Announcement& announcement, int64_t wall_ms,
   const ClusterNode before = node;
   node.port = announcement.port;
   node.tls_port = announcement.tls_port;
+  node.sentinel_port = announcement.sentinel_port;
   node.bus_port = announcement.bus_port;
   if (!announcement.ip.empty()) node.host = announcement.ip;
   if (node.host.empty()) node.host = from;
@@ -124,6 +128,7 @@ void Cluster::OnLeader(uint32_t partition, raft::NodeId leader, raft::Term term)
   if (!newer || (term == place->term && leader == place->leader)) return;
   place->term = term;
   place->leader = leader;
+  if (leader != raft::kNobody) place->last_leader = leader;
   if (partition != kControlGroup) leads_since_ms_[partition] = leader == self() ? now_ms_ : 0;
   if (leader == self()) announce_soon_ = true;
   changed_ = true;
@@ -212,6 +217,7 @@ void Cluster::Announce() {
   announcement.node = name_;
   announcement.port = self.port;
   announcement.tls_port = self.tls_port;
+  announcement.sentinel_port = self.sentinel_port;
   announcement.bus_port = self.bus_port;
   announcement.ip = settings_.cluster_announce_ip;
   announcement.hostname = self.hostname;
@@ -251,6 +257,7 @@ void Cluster::Rebuild() {
   auto topology = std::make_shared<Topology>();
   topology->cluster_enabled = true;
   topology->formed = formed();
+  if (registry_) topology->cluster_id = registry_->cluster_id;
   topology->self = self();
   for (const auto& [name, node] : nodes_) {
     if (registry_ && name != name_ && !registry_->IsMember(name)) continue;

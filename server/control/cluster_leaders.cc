@@ -64,7 +64,8 @@ void Cluster::MoveLeaders() {
   if (!formed()) return;
   if (IsLeft(nodes_.at(name_).unfit)) return LeaveLeaderships();
   leaving_.clear();
-  BalanceLeaders();
+  // Moving the only leader back would spread no load, and would undo SENTINEL FAILOVER.
+  if (!settings_.cluster_standalone) BalanceLeaders();
 }
 
 // Leaderships go to where the ring wants them, a few at a time, once their node is there, settled

@@ -23,6 +23,7 @@ enum class PeerFrame : uint8_t {
   kAnnouncementAgain = 11,  // Nothing is new since the last one. Only to who has kFeatureAgain.
   kCallEnd = 13,            // Of a call that waits for keys: see Forwarder::Events.
   kPublish = 12,            // A message for the receiver's listeners: see shard_messages.cc.
+  kRelay = 14,              // See relay.h.
   kDigest = 16,             // One replica's report to its partition's verifier: see digest_task.h.
 };
 

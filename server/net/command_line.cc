@@ -11,9 +11,11 @@ namespace {
 
 // Of the settings that a command line may have. Those of Redis that have no effect here count too.
 // The rules of a `--user` hold passwords.
-constexpr std::array<std::string_view, 6> kSecretOptions = {
-    "--requirepass", "--masterauth",        "--primaryauth",
-    "--user",        "--tls-key-file-pass", "--tls-client-key-file-pass"};
+constexpr std::array<std::string_view, 7> kSecretOptions = {
+    "--requirepass",         "--masterauth",
+    "--primaryauth",         "--user",
+    "--tls-key-file-pass",   "--tls-client-key-file-pass",
+    "--sentinel-requirepass"};
 
 bool NamesSecret(std::string_view option) {
   return std::any_of(kSecretOptions.begin(), kSecretOptions.end(), [&](std::string_view secret) {

@@ -278,8 +278,15 @@ std::function<void(std::string reply)> Connection::Defer() {
     Connection* connection = *self;
     if (connection == nullptr || connection->closed()) return;
     if (holds) connection->held_ = false;
-    if (reply.starts_with('-')) connection->shard_.CountFailure(*command, reply);
+    if (reply.starts_with('-')) {
+      if (!connection->TranslateError(reply)) return;
+      connection->shard_.CountFailure(*command, reply);
+    }
     connection->output_.Fill(place, discard ? std::string() : std::move(reply));
+    if (connection->output_.unfilled() == 0) {
+      connection->forwarded_bytes_ = 0;
+      if (std::exchange(connection->draining_, false)) connection->held_ = false;
+    }
     connection->shard_.WantsFlush(*connection);
   };
 }
@@ -342,12 +349,14 @@ void Connection::OnWritten(size_t size, int status) {
 
 void Connection::OnGatesFailed(const Partition* partition, raft::Index above,
                                std::string_view error) {
+  if (IsStandalone() && output_.WouldFail(partition, above)) Abandon();
   gated_since_ns_ = 0;
   output_.Fail(partition, above, error);
   shard_.WantsFlush(*this);
 }
 
 void Connection::Forget(const Partition* partition, std::string_view error) {
+  if (IsStandalone() && output_.WouldFail(partition, 0)) Abandon();
   gated_since_ns_ = 0;
   output_.Forget(partition, error);
   shard_.WantsFlush(*this);

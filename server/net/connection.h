@@ -21,6 +21,7 @@ class Users;
 }
 class PartitionHost;
 class Shard;
+struct Topology;
 
 // Session commands that may be answered later. What they change (functions, users, settings,
 // tracking) counts for the client's very next command, which therefore waits for that.
@@ -60,6 +61,8 @@ class Connection final : public Session, public Socket::User {
   // So have the users. `anew`: only the default user stays logged in.
   void OnUsers(const acl::Users& before, const acl::Users& users, bool anew);
   void OnPause(bool begins);  // CLIENT PAUSE, or its end.
+  void RestrictToSentinel();  // Before Start.
+  void PushSentinelEvents(const Topology& before);
   bool closed() const { return socket_ == nullptr; }
   // No more of its commands run, and what it sends is dropped. It still gets the replies that it is
   // owed; then it is closed.
@@ -139,6 +142,15 @@ class Connection final : public Session, public Socket::User {
   void Forward(Pending& pending, uint32_t partition, uint16_t slot);
   void NoteWriteElsewhere(const Command& command, uint32_t partition);  // wait.cc
   void CloseReply(Partition* partition, const Gate& gate);
+  void SubmitBlocking(uint32_t partition, const Deferred& command);
+
+  // cluster-standalone (connection_standalone.cc).
+  bool IsStandalone() const;
+  bool MayReadStale(const Command& command) const;
+  bool MustDrainBefore(const Command& command) const;
+  bool PublishesOnLeader() const;
+  bool TranslateError(std::string& reply);  // False: the connection was closed instead.
+  void Abandon();
 
   // Transactions (transaction.cc).
   struct Destination {
@@ -181,8 +193,9 @@ class Connection final : public Session, public Socket::User {
   std::vector<Pending> pipeline_;  // Reused; `pipeline_size_` of them are in use.
   size_t pipeline_size_ = 0;
 
-  size_t sending_bytes_ = 0;  // With libuv, until OnWritten.
-  size_t queued_bytes_ = 0;   // Of arguments in `queued`, unless that is empty.
+  size_t sending_bytes_ = 0;    // With libuv, until OnWritten.
+  size_t queued_bytes_ = 0;     // Of arguments in `queued`, unless that is empty.
+  size_t forwarded_bytes_ = 0;  // Of calls for a leader, since no reply was last outstanding.
   int64_t over_soft_limit_since_ms_ = 0;
   int64_t received_ms_ = 0;  // Unix time at which it sent something last.
   size_t unsent_bytes_ = 0;  // See WatchProgress; likewise the next two.
@@ -197,6 +210,7 @@ class Connection final : public Session, public Socket::User {
   // that came behind it must not overtake it.
   bool held_ = false;
   std::deque<QueuedCommand> postponed_;  // What Postpone keeps.
+  bool draining_ = false;                // Held until no reply is outstanding.
   bool wants_flush_ = false;
   bool leaving_ = false;
   bool half_closed_ = false;                   // The client sends no more.

@@ -19,6 +19,9 @@ constexpr size_t kOutputPauseBytesUnauthenticated = 16 << 10;  // CVE-2025-21605
 // Nor while so many of its replies are still to come from elsewhere: a pipeline of forwarded
 // commands must not grow without bound.
 constexpr size_t kRepliesMissingMax = 10'000;
+// Other nodes get less, since all clients share the limits of the Forwarder and of the link.
+constexpr size_t kForwardedCallsMax = 256;
+constexpr size_t kForwardedBytesMax = 4 << 20;
 
 // Of the input of a client that reads slowly so much is kept, and the rest waits on its side.
 constexpr size_t kInputWhileOutputWaitsMax = 64 << 20;
@@ -31,6 +34,9 @@ constexpr uint64_t kStalledMs = 5000;
 }  // namespace
 
 bool Connection::TakesMore() const {
+  const bool forwarded_much =
+      output_.unfilled() >= kForwardedCallsMax || forwarded_bytes_ >= kForwardedBytesMax;
+  if (forwarded_much && shard_.settings().cluster_enabled && Forwards()) return false;
   const size_t limit = authenticated ? kOutputPauseBytes : kOutputPauseBytesUnauthenticated;
   return !held_ && !yielded_ && output_bytes() < limit && output_.unfilled() < kRepliesMissingMax;
 }

@@ -66,6 +66,7 @@ void Shard::SetPause(int64_t until_ms, bool writes_only) {
 }
 
 void Connection::OnPause(bool begins) {
+  if (sentinel) return;
   paused = begins;
   restricted = begins || !authenticated || rights != nullptr;
   if (begins || postponed_.empty()) return;

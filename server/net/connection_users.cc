@@ -3,6 +3,7 @@
 
 #include "server/commands/access.h"
 #include "server/commands/denial.h"
+#include "server/commands/standalone/sentinel.h"
 #include "server/net/connection.h"
 #include "server/net/shard.h"
 #include "server/partition/partition_call.h"
@@ -39,8 +40,20 @@ bool KeepsPasswords(const acl::User& before, const acl::User& now) {
 
 }  // namespace
 
+void Connection::RestrictToSentinel() {
+  sentinel = restricted = true;
+  paused = false;
+  rights = nullptr;
+  authenticated = shard_.settings().sentinel_requirepass.empty();
+  parser_.set_authenticated(authenticated);
+}
+
 bool Connection::RefuseByRights(const Command& command, std::span<const std::string_view> args,
                                 std::string& error) {
+  if (sentinel && !commands::RunsOnSentinelPort(command)) {
+    error = "ERR unknown command '" + std::string(command.name) + "' on the Sentinel port";
+    return true;
+  }
   if (!authenticated && (command.flags & kNoAuth) == 0) {
     error = "NOAUTH Authentication required.";
     return true;
@@ -77,7 +90,7 @@ void Connection::SetUserOf(PartitionCall& call) const {
 // Whose user is gone, or may not hear any more what it listens to, is closed. What it asked for
 // last is still answered: it may have been that very change.
 void Connection::OnUsers(const acl::Users& before, const acl::Users& users, bool anew) {
-  if (ended()) return;
+  if (ended() || sentinel) return;
   const acl::UserPtr now = users.Find(user);
   const bool stays = now != nullptr && (!anew || user == acl::kDefaultUser);
   if (stays && MayListen(subscriptions, *now)) {

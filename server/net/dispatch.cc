@@ -96,6 +96,10 @@ void Connection::Dispatch(Pending& pending) {
   last_command = &command;
   if (paused && IsPaused(command, pending.parsed.args)) [[unlikely]]
     return Postpone(pending);
+  if (forwarded_bytes_ != 0 && MustDrainBefore(command)) [[unlikely]] {
+    draining_ = true;
+    return Postpone(pending);
+  }
   if (!shard_.command_names().as_in_rows()) [[unlikely]] {
     // It goes on under its own name: into the log, and maybe to other nodes.
     pending.parsed.args[0] = NameOf(command);
@@ -108,7 +112,7 @@ void Connection::Dispatch(Pending& pending) {
   }
   shard_.stats().commands.Add();
   const size_t begin = output_.buffer().size();
-  if (command.session != nullptr) {
+  if (command.session != nullptr && (command.handler == nullptr || !PublishesOnLeader())) {
     RunInSession(command, pending.parsed.args);
   } else {
     RunOnPartition(pending, reply);
@@ -231,6 +235,7 @@ bool Connection::Route(const Command& command, Args args, Destination& to,
                        std::string& error) const {
   to = {};
   if (!shard_.topology()->cluster_enabled) return true;
+  if (shard_.settings().cluster_standalone) return ClusterServes(command, error);
   bool same = true;
   const auto visit = [&](std::string_view key) {
     const uint16_t slot = discovery::SlotOf(key);
@@ -251,7 +256,7 @@ bool Connection::Route(const Command& command, Args args, Destination& to,
 
 bool Connection::ClusterServes(const Command& command, std::string& error) const {
   if (!shard_.topology()->formed) {
-    error = "CLUSTERDOWN Hash slot not served";
+    error = IsStandalone() ? kNoLeaderError : "CLUSTERDOWN Hash slot not served";
     return false;
   }
   if (!shard_.cluster_is_down()) [[likely]]
@@ -259,6 +264,7 @@ bool Connection::ClusterServes(const Command& command, std::string& error) const
   const bool reads = shard_.settings().cluster_allow_reads_when_down;
   if (reads && (command.flags & kWrite) == 0) return true;
   error = reads ? kClusterDownReadsOnlyError : kClusterDownError;
+  if (IsStandalone()) error = kNoLeaderError;
   return false;
 }
 
@@ -284,12 +290,13 @@ void Connection::RunOnPartition(Pending& pending, resp::Writer& reply) {
       [[unlikely]]
     return RunKeylessScript(pending, to);
   PartitionHost* host = shard_.host(to.partition);
-  if (host == nullptr || host->has_waiting() || shard_.forwards(to.partition)) {
+  const bool stale = many && MayReadStale(command);
+  if (host == nullptr || host->has_waiting() || shard_.forwards(to.partition, stale)) {
     return Forward(pending, to.partition, to.slot);
   }
 
   Partition& partition = host->partition();
-  const Admission admission = partition.Admit(command, readonly, shard_.monotonic_ms());
+  const Admission admission = partition.Admit(command, stale, shard_.monotonic_ms());
   switch (admission) {
     case Admission::kYes:
       break;
@@ -320,7 +327,7 @@ void Connection::RunOnPartition(Pending& pending, resp::Writer& reply) {
                   .args = pending.parsed.args,
                   .raw = pending.parsed.raw,
                   .database = database,
-                  .stale = readonly,
+                  .stale = stale,
                   .first_key = {},
                   .touches = !no_touch,
                   .client = id,
@@ -343,12 +350,26 @@ void Connection::RunBlocking(Pending& pending, uint32_t partition, uint16_t slot
   Deferred deferred = Defer(*pending.command, pending.parsed.args, slot);
   key_wait = deferred.wait = std::make_shared<KeyWait>();
   held_ = true;
-  deferred.answer = [self = self_, command = pending.command](const std::string& reply) {
+  SubmitBlocking(partition, deferred);
+}
+
+void Connection::SubmitBlocking(uint32_t partition, const Deferred& command) {
+  Deferred deferred = command;
+  deferred.answer = [self = self_, partition, command](std::string reply) {
     Connection* connection = *self;
     if (connection == nullptr || connection->closed()) return;
+    if (connection->IsStandalone() && IsErrorReply(reply, kUnblockedError)) {
+      // It goes on waiting at the next leader, once the partition has finished changing its role.
+      return connection->shard_.AtEndOfTurn([self, partition, command] {
+        if (*self != nullptr) (*self)->SubmitBlocking(partition, command);
+      });
+    }
     connection->held_ = false;
     connection->key_wait.reset();
-    if (reply.starts_with('-')) connection->shard_.CountFailure(*command, reply);
+    if (reply.starts_with('-')) {
+      if (!connection->TranslateError(reply)) return;
+      connection->shard_.CountFailure(*command.command, reply);
+    }
     connection->output_.buffer() += reply;
     connection->CloseReply(nullptr, {});
     connection->shard_.WantsFlush(*connection);
@@ -365,7 +386,9 @@ std::shared_ptr<const Tracker> Connection::TrackerNow() const {
 
 Deferred Connection::Defer(const Command& command, Args args, uint16_t slot) const {
   PartitionCall call = CallOf(command, args, database, resp_version);
-  call.stale = readonly;
+  call.stale = MayReadStale(command);
+  if ((command.flags & kBlocking) != 0 && IsStandalone())
+    call.began_ms = static_cast<int64_t>(shard_.monotonic_ms());
   call.any_slot = Forwards();
   call.client = id;
   call.tracker = TrackerNow();
@@ -381,6 +404,7 @@ void Connection::Forward(Pending& pending, uint32_t partition, uint16_t slot) {
   pending.deferred = true;
   NoteWriteElsewhere(*pending.command, partition);
   Deferred deferred = Defer(*pending.command, pending.parsed.args, slot);
+  if (!deferred.stale) forwarded_bytes_ += deferred.bytes;
   reply_reserved_ = false;
   deferred.answer = Defer();
   reply_reserved_ = false;

@@ -2,10 +2,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/commands/keys/databases.h"
+#include "server/commands/standalone/roles.h"
 #include "server/control/text_lines.h"
 #include "server/net/info_parts.h"
 #include "server/net/info_section.h"
 #include "server/net/script_host.h"
+#include "server/partition/partition_call.h"
 
 namespace server {
 namespace {
@@ -20,7 +23,43 @@ std::string DescribePeer(const PeerStatus& peer) {
          ",breaker_opened=" + std::to_string(peer.breaker_opened);
 }
 
+bool IsAsked(const std::vector<std::string>& sections, std::string_view name, bool by_default) {
+  if (sections.empty()) return by_default;
+  return std::ranges::any_of(sections, [&](const std::string& section) {
+    return section == name || section == "all" || section == "everything" ||
+           (section == "default" && by_default);
+  });
+}
+
+// A follower's own counts lack the client's last writes. They serve if the leader is slow to
+// answer, because INFO must work during an election. `done` gets the lines of DescribeDatabases.
+void AskLeaderForDatabases(Shard& shard, std::function<void(std::optional<std::string>)> done) {
+  constexpr int64_t kTimeoutMs = 100;
+  const auto once = std::make_shared<decltype(done)>(std::move(done));
+  const auto on_reply = [once](const std::string& reply) {
+    std::optional<std::string> lines;
+    if (reply.starts_with('$')) lines = reply.substr(reply.find('\n') + 1);
+    if (*once) std::exchange(*once, nullptr)(std::move(lines));
+  };
+  const std::string_view args[] = {"databases.info"};
+  Deferred question = DeferredOf(CallOf(*FindCommand(args[0]), args, 0, 2), /*slot=*/0);
+  question.answer = on_reply;
+  shard.OnPartition(0, std::move(question));
+  shard.After(kTimeoutMs, [on_reply] { on_reply(""); });
+}
+
 }  // namespace
+
+void Node::InfoParts::AddDatabase(std::string_view name, std::string_view counts) {
+  if (!name.starts_with("db")) return;
+  DatabaseCount& count = databases[ParseNumber<int>(name.substr(2)).value_or(0)];
+  int field = 0;
+  ForEachPart(counts, ',', [&](std::string_view part) {
+    const uint64_t number = ParseNumber<uint64_t>(part).value_or(0);
+    (field == 0 ? count.keys : field == 1 ? count.expires : count.ttl_weighted) += number;
+    ++field;
+  });
+}
 
 InfoReport Shard::DescribeForInfo() const {
   InfoReport report;
@@ -62,16 +101,11 @@ InfoReport Shard::DescribeForInfo() const {
     saved.total += progress.total;
     leading += host->partition().serving() ? 1 : 0;
     // As DBSIZE: who adds up the nodes of a cluster counts each key once.
-    const bool counts = !settings_->cluster_enabled || host->partition().serving();
+    if (settings_->appears_as_cluster() && !host->partition().serving()) continue;
     const storage::Keyspace& keyspace = host->partition().keyspace();
-    for (int index = 0; counts && index < keyspace.databases_in_use(); ++index) {
-      const storage::Database& database = keyspace.database(index);
-      if (database.size() == 0) continue;
-      expiring += database.expiring_size();
-      const auto ttl = static_cast<uint64_t>(database.average_expiry_ms(time_.wall_ms));
-      out += "db" + std::to_string(index) + "=" + std::to_string(database.size()) + "," +
-             std::to_string(database.expiring_size()) + "," +
-             std::to_string(ttl * database.expiring_size()) + "\n";
+    out += commands::DescribeDatabases(keyspace, time_.wall_ms);
+    for (int index = 0; index < keyspace.databases_in_use(); ++index) {
+      expiring += keyspace.database(index).expiring_size();
     }
   }
   const auto add = [&out](std::string_view name, uint64_t value) {
@@ -169,19 +203,9 @@ void Node::InfoWith(Shard& asker, const std::vector<std::string>& sections,
           if (key == "peer") return parts.peers.emplace_back(value), void();
           if (key.starts_with("rebalance_"))
             return parts.rebalance.emplace_back(key, value), void();
-          if (!key.starts_with("db")) {
-            auto& sums = key.starts_with("errorstat_") ? parts.errors : parts.sums;
-            sums[std::string(key)] += ParseNumber<uint64_t>(value).value_or(0);
-            return;
-          }
-          InfoParts::DatabaseCount& count =
-              parts.databases[ParseNumber<int>(key.substr(2)).value_or(0)];
-          int field = 0;
-          ForEachPart(value, ',', [&](std::string_view part) {
-            const uint64_t number = ParseNumber<uint64_t>(part).value_or(0);
-            (field == 0 ? count.keys : field == 1 ? count.expires : count.ttl_weighted) += number;
-            ++field;
-          });
+          if (key.starts_with("db")) return parts.AddDatabase(key, value);
+          auto& sums = key.starts_with("errorstat_") ? parts.errors : parts.sums;
+          sums[std::string(key)] += ParseNumber<uint64_t>(value).value_or(0);
         });
         for (InfoReport& own : *reports) {
           parts.commands.push_back(std::move(own.commands));
@@ -190,8 +214,23 @@ void Node::InfoWith(Shard& asker, const std::vector<std::string>& sections,
           parts.largest_output_bytes =
               std::max(parts.largest_output_bytes, own.largest_output_bytes);
         }
-        answer(InfoText(asker, sections, parts));
+        FinishInfo(asker, sections, std::move(parts), answer);
       });
+}
+
+void Node::FinishInfo(Shard& asker, const std::vector<std::string>& sections, InfoParts parts,
+                      const std::function<void(std::string)>& answer) const {
+  const bool asks_leader = standalone_ && IsAsked(sections, "keyspace", /*by_default=*/true) &&
+                           !asker.Leads(0) && commands::ReplicaSetFor(asker, {}).master_is_up;
+  if (!asks_leader) return answer(InfoText(asker, sections, parts));
+  AskLeaderForDatabases(asker, [this, &asker, sections, parts = std::move(parts),
+                                answer](const std::optional<std::string>& lines) mutable {
+    if (lines) {
+      parts.databases.clear();
+      ForEachLine(*lines, std::bind_front(&InfoParts::AddDatabase, &parts));
+    }
+    answer(InfoText(asker, sections, parts));
+  });
 }
 
 std::string Node::InfoText(Shard& asker, const std::vector<std::string>& wanted,
@@ -199,13 +238,7 @@ std::string Node::InfoText(Shard& asker, const std::vector<std::string>& wanted,
   const Settings& settings = asker.settings();
   auto& sums = parts.sums;
   const auto asked = [&](std::string_view name, bool by_default = true) {
-    if (wanted.empty()) return by_default;
-    return std::any_of(wanted.begin(), wanted.end(), [&](std::string section) {
-      std::transform(section.begin(), section.end(), section.begin(),
-                     [](unsigned char c) { return std::tolower(c); });
-      return section == name || section == "all" || section == "everything" ||
-             (section == "default" && by_default);
-    });
+    return IsAsked(wanted, name, by_default);
   };
   std::string text;
   const auto append_text = [&](const std::string& section) {
@@ -218,7 +251,7 @@ std::string Node::InfoText(Shard& asker, const std::vector<std::string>& wanted,
   if (asked("memory")) append_text(MemorySection(parts, settings));
   if (asked("persistence")) append_text(PersistenceSection(asker, parts));
   if (asked("stats")) append_text(StatsSection(parts));
-  if (asked("replication")) append_text(ReplicationSection(parts));
+  if (asked("replication")) append_text(ReplicationSection(asker, parts));
   if (asked("cpu")) append_text(CpuSection(parts));
   if (asked("modules")) append(InfoSection("Modules"));
   if (asked("commandstats", /*by_default=*/false)) append_text(CommandStats(parts.commands));
@@ -234,7 +267,7 @@ std::string Node::InfoText(Shard& asker, const std::vector<std::string>& wanted,
   }
   if (asked("cluster")) {
     InfoSection section("Cluster");
-    section.Add("cluster_enabled", settings.cluster_enabled ? 1 : 0);
+    section.Add("cluster_enabled", settings.appears_as_cluster() ? 1 : 0);
     for (const auto& [name, value] : parts.rebalance) section.Add(name, value);
     section.Add("verify_passes", sums["verify_passes"]);
     section.Add("verify_ranges_checked", sums["verify_ranges"]);

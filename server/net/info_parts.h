@@ -23,6 +23,7 @@ struct Node::InfoParts {
     const auto found = sums.find(name);
     return found == sums.end() ? 0 : found->second;
   }
+  void AddDatabase(std::string_view name, std::string_view counts);  // See DescribeDatabases.
 
   std::map<int, DatabaseCount> databases;
   std::map<std::string, uint64_t, std::less<>> sums;

@@ -12,6 +12,7 @@
 #include <filesystem>
 #include <span>
 
+#include "server/commands/standalone/roles.h"
 #include "server/config/version.h"
 #include "server/net/info_parts.h"
 #include "server/net/info_section.h"
@@ -65,10 +66,8 @@ constexpr IdleField kIdleStats[] = {
     {"reply_buffer_expands"},
 };
 constexpr IdleField kIdleReplication[] = {
-    {"connected_slaves"},
     {"master_failover_state", "no-failover"},
     {"master_replid2", "0000000000000000000000000000000000000000"},
-    {"master_repl_offset"},
     {"second_repl_offset", "-1"},
     {"repl_backlog_active"},
     {"repl_backlog_size"},
@@ -168,7 +167,7 @@ std::string Node::ServerSection(const Shard& asker) const {
   section.Add("redis_git_sha1", "00000000");
   section.Add("redis_git_dirty", 0);
   section.Add("redis_build_id", kBuildId);
-  section.Add("redis_mode", settings.cluster_enabled ? "cluster" : "standalone");
+  section.Add("redis_mode", settings.appears_as_cluster() ? "cluster" : "standalone");
   section.Add("loomcache_version", kVersion);
   section.Add("os", std::string(system.sysname) + " " + system.release + " " + system.machine);
   section.Add("arch_bits", 64);
@@ -292,10 +291,18 @@ std::string Node::StatsSection(const InfoParts& parts) const {
   return section.text();
 }
 
-std::string Node::ReplicationSection(const InfoParts& parts) const {
+std::string Node::ReplicationSection(Shard& asker, const InfoParts& parts) const {
   InfoSection section("Replication");
-  section.Add("role", "master");
-  section.Add("master_replid", node_id_);
+  if (standalone_) {
+    for (const auto& [name, value] : commands::RoleFields(commands::ReplicaSetFor(asker, {}))) {
+      section.Add(name, value);
+    }
+  } else {
+    section.Add("role", "master");
+    section.Add("connected_slaves", 0);
+    section.Add("master_replid", node_id_);
+    section.Add("master_repl_offset", 0);
+  }
   Add(section, kIdleReplication);
   section.Add("partitions_hosted", parts.sum("hosted"));
   section.Add("partitions_leading", parts.sum("leading"));

@@ -53,6 +53,7 @@ bool Node::Open() {
   for (size_t i = 0; i < threads; ++i) {
     shards_.push_back(std::make_unique<Shard>(*this, static_cast<int>(i), settings_, topology));
   }
+  if (settings_->cluster_standalone) standalone_ = std::make_unique<Standalone>(*shards_[0]);
   PinThread(free_worker_.native_handle(), settings_->bio_cpulist);
   PinThread(checkpoint_worker_.native_handle(), settings_->bgsave_cpulist);
   std::string error;
@@ -213,6 +214,7 @@ void Node::OnTick(uint64_t monotonic_ms) {
     keeper_->Tick(monotonic_ms);
     WatchReplicas(monotonic_ms);
     WatchDrains();
+    if (standalone_) standalone_->Tick();
     if (old_promises_ms_ != 0) EndOldPromises();
   }
   WatchDocuments();

@@ -31,6 +31,7 @@
 #include "server/net/process_place.h"
 #include "server/net/rate.h"
 #include "server/net/shard.h"
+#include "server/net/standalone.h"
 #include "server/net/worker.h"
 #include "server/partition/bandwidth.h"
 #include "server/scripting/function_store.h"
@@ -73,6 +74,7 @@ class Node {
   int64_t certificate_expires_s() const { return certificate_expires_s_.load(); }
   bool AdmitClient();  // maxclients; every admitted one ends with ClientGone.
   void ClientGone() { clients_.fetch_sub(1, std::memory_order_relaxed); }
+  Standalone* standalone() const { return standalone_.get(); }  // Null without cluster-standalone.
   Subscribers& subscribers() { return subscribers_; }
   ClientPlaces& client_places() { return client_places_; }
   const ClientPlaces& client_places() const { return client_places_; }
@@ -167,6 +169,8 @@ class Node {
 
  private:
   struct InfoParts;
+  void FinishInfo(Shard& asker, const std::vector<std::string>& sections, InfoParts parts,
+                  const std::function<void(std::string)>& answer) const;
   std::string InfoText(Shard& asker, const std::vector<std::string>& wanted,
                        InfoParts& parts) const;
   void InfoWith(Shard& asker, const std::vector<std::string>& sections, const MemoryReport& memory,
@@ -177,7 +181,7 @@ class Node {
   std::string ClientsSection(const InfoParts& parts) const;
   std::string PersistenceSection(const Shard& asker, const InfoParts& parts) const;
   std::string StatsSection(const InfoParts& parts) const;
-  std::string ReplicationSection(const InfoParts& parts) const;
+  std::string ReplicationSection(Shard& asker, const InfoParts& parts) const;
   static std::string CpuSection(const InfoParts& parts);
   // info_commands.cc
   using ShardCommands = std::vector<std::vector<CommandStat>>;
@@ -264,6 +268,7 @@ class Node {
   std::shared_ptr<const Settings> settings_;
   // What any thread may read.
   const bool cluster_enabled_;
+  std::unique_ptr<Standalone> standalone_;
   uint32_t logs_ = 1;
   std::string node_id_;
   std::unique_ptr<storage::Disk> disk_;

@@ -19,6 +19,13 @@ std::string RandomName() {
   return name;
 }
 
+std::string WhyNotStandalone(const Settings& settings, const Registry& registry) {
+  if (!settings.cluster_standalone || registry.places.size() == 1) return {};
+  return "'cluster-standalone yes' needs a cluster of one partition, and this one has " +
+         std::to_string(registry.places.size()) +
+         ": use 'cluster-forward yes', or copy the data into a new cluster";
+}
+
 }  // namespace
 
 bool Node::StartCluster() {
@@ -29,6 +36,10 @@ bool Node::StartCluster() {
     known = DecodeRegistry(meta.cluster);
     if (!known) {
       logging::Error("{}: {}", data_directory_->path(), WhyNotARegistry(meta.cluster));
+      return false;
+    }
+    if (const std::string why = WhyNotStandalone(*settings_, *known); !why.empty()) {
+      logging::Error("{}", why);
       return false;
     }
     partitions_ = static_cast<uint32_t>(known->places.size());
@@ -100,6 +111,10 @@ Cluster::Events Node::ClusterEvents() {
     home.peers().Send(to, kind, payload);
   };
   events.save = [this](const Registry& registry) {
+    if (const std::string why = WhyNotStandalone(*settings_, registry); !why.empty()) {
+      OnFatal(why);
+      return false;
+    }
     storage::NodeMeta changed = data_directory_->meta();
     changed.cluster_id = registry.cluster_id;
     changed.cluster = Encode(registry);
@@ -175,6 +190,7 @@ void Node::PublishTopology(TopologyPtr topology) {
     topology = std::move(not_yet);
   }
   OnAllShards([topology](Shard& shard) { shard.SetTopology(topology); });
+  if (standalone_) standalone_->OnTopology();
 }
 
 void Node::OnLeader(uint32_t partition, raft::NodeId leader, raft::Term term) {

@@ -118,11 +118,20 @@ const OutputQueue::Blocked* OutputQueue::TakeBlocked() {
   return &marks_.front().blocked;
 }
 
+bool OutputQueue::Fails(const Mark& mark, const Partition* partition, raft::Index above) const {
+  return mark.place == 0 && mark.blocked.partition == partition && !IsOpen(mark) &&
+         mark.blocked.gate.FailsAbove(above);
+}
+
+bool OutputQueue::WouldFail(const Partition* partition, raft::Index above) const {
+  return std::ranges::any_of(marks_,
+                             [&](const Mark& mark) { return Fails(mark, partition, above); });
+}
+
 void OutputQueue::Fail(const Partition* partition, raft::Index above, std::string_view error) {
   size_t offset = ready_;
   for (Mark& mark : marks_) {
-    const bool waits = mark.place == 0 && mark.blocked.partition == partition && !IsOpen(mark);
-    if (waits && mark.blocked.gate.FailsAbove(above)) {
+    if (Fails(mark, partition, above)) {
       std::string replacement;
       for (uint32_t i = 0; i < mark.replies; ++i) replacement.append(error);
       bytes_.replace(offset, mark.size, replacement);

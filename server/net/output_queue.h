@@ -47,6 +47,7 @@ class OutputQueue {
   // Replies of `partition` whose closed gates fail (Gate::FailsAbove) become `error` (with CRLF,
   // once for each).
   void Fail(const Partition* partition, raft::Index above, std::string_view error);
+  bool WouldFail(const Partition* partition, raft::Index above) const;
 
   // `partition` is going away: its open replies may leave, the others become `error`.
   void Forget(const Partition* partition, std::string_view error);
@@ -68,6 +69,7 @@ class OutputQueue {
     std::string reply;  // Of a reserved place.
   };
   bool IsOpen(const Mark& mark) const;
+  bool Fails(const Mark& mark, const Partition* partition, raft::Index above) const;
 
   std::string bytes_;
   size_t head_ = 0;    // Sent up to here.

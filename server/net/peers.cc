@@ -395,6 +395,10 @@ void Peers::OnFrame(const Announcement& from, raft::NodeId from_id,
       return OnCallEnd(frame);
     case PeerFrame::kPublish:
       return shard_.OnPublish(frame.payload);
+    case PeerFrame::kRelay:
+      if (Standalone* standalone = shard_.node().standalone())
+        standalone->OnFrame(from_id, frame.payload);
+      return;
     case PeerFrame::kDigest:
       return DeliverDigest({.partition = frame.header.partition,
                             .from = ReplicaIdOf(from_id, frame.header.from_generation),

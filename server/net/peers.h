@@ -33,6 +33,7 @@
 #include "server/net/peer_pulses.h"
 #include "server/net/stats.h"
 #include "server/net/unsent_frames.h"
+#include "server/partition/partition_call.h"
 
 namespace server {
 
@@ -80,7 +81,8 @@ class Peers {
   void Send(raft::NodeId to, PeerFrame kind, std::string_view payload);
   // Of a client, and back: see forwarder.h. False: there is no link, or it is far behind.
   bool SendCall(raft::NodeId to, uint32_t partition, const CallHeader& header,
-                const PartitionCall& call);
+                const PartitionCall& call, const std::optional<CallOrigin>& origin = {});
+  size_t QueuedBytes(raft::NodeId to) const;
   void SendCallEnd(raft::NodeId to, uint32_t partition, const CallHeader& header, KeyWait::End end);
   void SendCallReply(raft::NodeId to, uint32_t partition, const CallHeader& header,
                      std::string_view reply);

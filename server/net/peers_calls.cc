@@ -17,7 +17,7 @@ constexpr std::string_view kReplyTooLarge =
 }  // namespace
 
 bool Peers::SendCall(raft::NodeId to, uint32_t partition, const CallHeader& header,
-                     const PartitionCall& call) {
+                     const PartitionCall& call, const std::optional<CallOrigin>& origin) {
   PeerLink* link = OrderedLinkTo(to);
   SendQueue* queue = link != nullptr ? link->Queue() : nullptr;
   constexpr uint32_t kKnowsCalls = 1;  // The release before would drop it without a word.
@@ -27,11 +27,16 @@ bool Peers::SendCall(raft::NodeId to, uint32_t partition, const CallHeader& head
                                        .partition = partition,
                                        .incarnation = incarnation_});
   Encode(header, out);
-  Encode(call, out);
+  Encode(call, origin, out);
   queue->EndBulk();
   link->carries_ordered = true;
   ++link->messages_sent;
   return true;
+}
+
+size_t Peers::QueuedBytes(raft::NodeId to) const {
+  const PeerLink* link = LinkTo(to);
+  return link != nullptr ? link->queued_bytes() : 0;
 }
 
 void Peers::SendCallReply(raft::NodeId to, uint32_t partition, const CallHeader& header,

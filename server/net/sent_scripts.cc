@@ -26,6 +26,7 @@ bool SentScripts::Concern(const PartitionCall& call) {
 
 std::optional<PartitionCall> SentScripts::Complete(const PartitionCall& call,
                                                    scripting::Library& library) {
+  if (std::exchange(generation_, library.generation()) != library.generation()) Forget();
   std::optional<PartitionCall> completed;
   for (size_t i = 0; i < call.steps.size(); ++i) {
     const PartitionCall::Step& step = call.steps[i];
@@ -34,7 +35,6 @@ std::optional<PartitionCall> SentScripts::Complete(const PartitionCall& call,
     if (runs == commands::Eval || runs == commands::EvalRo) Learn(step.args[1], library);
     if (runs != commands::EvalSha && runs != commands::EvalShaRo) continue;
 
-    if (std::exchange(generation_, library.generation()) != library.generation()) Forget();
     if (digests_.size() >= kKeptMax) Forget();
     std::string digest = scripting::LowerCase(step.args[1]);
     // A transaction would not say in a way that is quickly found that a script is unknown.

@@ -133,6 +133,9 @@ void Shard::EndTurn() {
   for (const uint64_t number : std::exchange(to_resume_, {})) {
     if (Connection* connection = FindConnection(number)) connection->Resume();
   }
+  // Peers learn of a subscription or a setting before the client that made it gets its reply.
+  Standalone* const shared = index_ == 0 ? node_.standalone() : nullptr;
+  if (shared != nullptr && shared->Flush()) peers_->Flush();
   for (size_t i = 0; i < to_flush_.size(); ++i) {
     Connection* connection = FindConnection(to_flush_[i]);
     if (connection == nullptr) continue;
@@ -140,6 +143,7 @@ void Shard::EndTurn() {
     connection->FlushOutput();
   }
   to_flush_.clear();
+  if (shared != nullptr) shared->Flush();
   peers_->Flush();
   alive_said_ms_ = time_.monotonic_ms;
   connections_.FreeRemoved();
@@ -206,7 +210,7 @@ void Shard::OnTick() {
   if (!retiring_.empty()) ContinueRetiring();
   if (log_recovery_) ContinueLogRecovery();
   if (!elsewhere_.empty()) AskElsewhereAgain();
-  forwarder_.Tick(time_.monotonic_ms);
+  TickForwarder();
   if (scripts_) scripts_->sharing().heard.Tick(time_.monotonic_ms);
   bool expiry_is_due = expiring_;
   for (expire_credit_ += settings_->hz * static_cast<int64_t>(kTickMs); expire_credit_ >= 1000;
@@ -327,7 +331,8 @@ uint32_t Shard::OwnPartition() const {
 
 void Shard::OnPartition(uint32_t partition, Deferred command) {
   // What came earlier runs earlier, wherever that is.
-  if (forwards(partition) && Forward(partition, LeaderElsewhere(partition), command)) return;
+  if (forwards(partition, command.stale) && Forward(partition, LeaderElsewhere(partition), command))
+    return;
   if (PartitionHost* local = RunningHost(partition)) return local->Submit(std::move(command));
   Shard* owner = node_.ShardOf(partition);
   if (owner == nullptr || owner == this) return AskElsewhere(partition, std::move(command));

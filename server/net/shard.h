@@ -91,6 +91,7 @@ class Shard final : public NodeApi, private PartitionHost::Owner {
   PartitionHost* host(uint32_t partition) const {
     return partition < hosts_by_partition_.size() ? hosts_by_partition_[partition] : nullptr;
   }
+  PartitionHost* RunningHost(uint32_t partition) const;
   const std::vector<std::unique_ptr<PartitionHost>>& hosts() const { return hosts_; }
   uint32_t partitions() const { return partition_map_.partitions(); }
   // Whether this node leads it, as far as is known here.
@@ -105,7 +106,7 @@ class Shard final : public NodeApi, private PartitionHost::Owner {
   // --- Connections.
   bool BindClients();       // To the configured addresses; false (logged) if that is not possible.
   bool ListenForClients();  // On those; likewise.
-  enum class Way { kPlain, kTls, kUnix };
+  enum class Way { kPlain, kTls, kUnix, kSentinel };
   static bool IsFromHere(const uv_stream_t* tcp);        // The client is on this machine.
   static std::string AddressOf(const uv_stream_t* tcp);  // The client's: "ip:port".
   void Accept(Handle<uv_stream_t> stream, Way way);
@@ -169,7 +170,7 @@ class Shard final : public NodeApi, private PartitionHost::Owner {
   PartitionHost::Live LiveNow() const;
   void SetLive();  // Tells all partitions.
   void NoteSettings();
-  void SetTopology(TopologyPtr topology) { topology_ = std::move(topology); }
+  void SetTopology(TopologyPtr topology);
   void SetDocuments(DocumentsPtr documents) { documents_ = std::move(documents); }
   bool loading() const;
   // To who is in step with the log; with `waits`, only to the fittest, who may have to catch up.
@@ -207,10 +208,15 @@ class Shard final : public NodeApi, private PartitionHost::Owner {
                std::string_view channel, std::string_view message);
   void Invalidate(const std::shared_ptr<const Tracker>& reader,
                   const std::vector<std::string>& keys);
+  void TellReader(const std::shared_ptr<const Tracker>& reader,
+                  const std::vector<std::string>& keys);
+  void ForgetCopies();       // All that any client keeps.
+  void InvalidateAllHere();  // Tells this node's clients only, and forgets nothing.
+  TrackedKeys& tracked_keys() { return tracked_keys_; }
   void TellBrokenRedirect(const Tracker& reader);
 
   // --- Commands that other nodes' leaders run for our clients (shard_forward.cc).
-  bool forwards(uint32_t partition) const { return forwarder_.busy(partition); }
+  bool forwards(uint32_t partition, bool stale) const;  // It must queue behind forwarded calls.
   void OnCall(raft::NodeId from, uint32_t partition, std::string_view payload);
   void OnCallReply(uint32_t partition, std::string_view payload);
   void OnCallEnd(std::string_view payload);
@@ -224,6 +230,8 @@ class Shard final : public NodeApi, private PartitionHost::Owner {
 
   // NodeApi
   void AtEndOfTurn(std::function<void()> work) override { errands_.push_back(std::move(work)); }
+  void After(int64_t delay_ms, std::function<void()> work) override;
+  StandaloneApi* standalone() override;
   const Settings& settings() const override { return *settings_; }
   const TopologyPtr& topology() const override { return topology_; }
   int64_t wall_ms() const override { return time_.wall_ms; }
@@ -306,11 +314,8 @@ class Shard final : public NodeApi, private PartitionHost::Owner {
 
   int64_t PublishHere(ChannelKind kind, std::string_view channel, std::string_view message);
   void TellReaders(const KeyNews& news);
-  void TellReader(const std::shared_ptr<const Tracker>& reader,
-                  const std::vector<std::string>& keys);
   void TellBroadcasts();
   uint16_t EventClasses() const;
-  void ForgetCopies();  // All that any client keeps.
   void ForgetTrackedKeys();
 
   // Partitions come and go (shard_partitions.cc).
@@ -324,7 +329,7 @@ class Shard final : public NodeApi, private PartitionHost::Owner {
   const PartitionPlace* PlaceOf(uint32_t partition) const;
   const raft::Progress* BestSuccessor(const raft::Core& core, bool waits = false) const;
   Forwarder::Events ForwarderEvents();
-  PartitionHost* RunningHost(uint32_t partition) const;
+  void TickForwarder();
   raft::NodeId LeaderElsewhere(uint32_t partition) const;
   bool TryElsewhere(uint32_t partition, Deferred& command);
   bool Forward(uint32_t partition, raft::NodeId leader, Deferred& command);
@@ -376,7 +381,6 @@ class Shard final : public NodeApi, private PartitionHost::Owner {
   struct ReplicaWait;
   void AskForReplicas(const std::shared_ptr<ReplicaWait>& wait);
   void ContinueWait(const std::shared_ptr<ReplicaWait>& wait);
-  void After(int64_t delay_ms, std::function<void()> work);
   void OnCheckpointEnded(PartitionHost& host, const Checkpointer::Result& result);
 
   Node& node_;

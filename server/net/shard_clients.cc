@@ -57,6 +57,8 @@ bool Shard::BindPort(int64_t port, Way way) {
 bool Shard::BindClients() {
   if (settings_->port != 0 && !BindPort(settings_->port, Way::kPlain)) return false;
   if (settings_->tls_port != 0 && !BindPort(settings_->tls_port, Way::kTls)) return false;
+  if (settings_->sentinel_port != 0 && !BindPort(settings_->sentinel_port, Way::kSentinel))
+    return false;
   if (index_ != 0 || settings_->unixsocket.empty()) return true;
   std::string error;
   auto listener = Listener::BindPath(
@@ -105,10 +107,11 @@ bool Shard::IsProtectedFrom(uv_stream_t* stream) const {
 void Shard::Accept(Handle<uv_stream_t> stream, Way way) {
   stats_.connections_received.Add();
   const bool unix_socket = way == Way::kUnix;
+  const bool encrypted = way == Way::kTls || (way == Way::kSentinel && settings_->sentinel_tls);
   // Who has not shaken hands yet cannot be told in TLS why not.
   const auto refuse = [&](std::string_view why) {
     stats_.connections_rejected.Add();
-    if (way != Way::kTls) SendAndForget(stream.get(), why);
+    if (!encrypted) SendAndForget(stream.get(), why);
   };
   if (!unix_socket && IsProtectedFrom(stream.get())) {
     return refuse(
@@ -119,7 +122,8 @@ void Shard::Accept(Handle<uv_stream_t> stream, Way way) {
   if (!node_.AdmitClient()) return refuse("-ERR max number of clients reached\r\n");
   uv_stream_t* raw = stream.get();
   Connection& connection =
-      AddConnection(std::move(stream), way == Way::kTls ? tls_->AcceptClient() : nullptr);
+      AddConnection(std::move(stream), encrypted ? tls_->AcceptClient() : nullptr);
+  if (way == Way::kSentinel) connection.RestrictToSentinel();
   connection.unix_socket = unix_socket;
   if (unix_socket) {
     connection.address = connection.local_address = settings_->unixsocket + ":0";
@@ -186,6 +190,8 @@ void Shard::Remove(Connection& connection) {
     }
   }
   Monitor(connection, false);
+  if (connection.tracking && node_.standalone() != nullptr)
+    node_.standalone()->OnTrackingClientGone(connection.id);
   connections_.Remove(connection.number());
   stats_.connections.Set(stats_.connections.get() - 1);
   node_.ClientGone();
@@ -262,6 +268,8 @@ void Shard::SetLive() {
 
 // --- NodeApi
 
+StandaloneApi* Shard::standalone() { return node_.standalone(); }
+
 void Shard::ConfigGet(std::vector<std::string> patterns, int resp_version,
                       std::function<void(std::string)> answer) {
   node_.OnHome(
@@ -275,7 +283,13 @@ void Shard::ConfigGet(std::vector<std::string> patterns, int resp_version,
 void Shard::ConfigSet(std::vector<std::pair<std::string, std::string>> pairs,
                       std::function<void(std::string)> answer) {
   node_.OnHome(
-      *this, [pairs = std::move(pairs)](Node& node) { return node.ConfigSet(pairs); },
+      *this,
+      [pairs = std::move(pairs)](Node& node) {
+        std::string reply = node.ConfigSet(pairs);
+        if (node.standalone() != nullptr && !reply.starts_with('-'))
+          node.standalone()->ShareSettings(pairs);
+        return reply;
+      },
       std::move(answer));
 }
 

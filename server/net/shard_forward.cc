@@ -20,20 +20,67 @@ void Hear(const PartitionCall& script, scripting::Library& library) {
   }
 }
 
+bool SendsOrigin(const Shard& shard, raft::NodeId to, uint32_t partition) {
+  if (!shard.settings().cluster_standalone || partition == kControlGroup) return false;
+  const ClusterNode* node = shard.topology()->Find(to);
+  return node != nullptr && node->call_format >= 2;
+}
+
+// 0 if this node would see no receipts.
+raft::Term ReceiptTerm(const Shard& shard, raft::NodeId leader, uint32_t partition) {
+  const PartitionHost* host = shard.RunningHost(partition);
+  if (host == nullptr || !SendsOrigin(shard, leader, partition)) return 0;
+  return host->partition().replica().core().term();
+}
+
+CallOrigin OriginOf(const PartitionCall& call, raft::Term term, uint64_t now_ms) {
+  const int64_t waited_ms = call.began_ms ? static_cast<int64_t>(now_ms) - *call.began_ms : 0;
+  return {.term = term,
+          .client = call.client,
+          .waited_ms = static_cast<uint64_t>(std::max<int64_t>(waited_ms, 0)),
+          .touches = call.touches,
+          .tracks = call.tracker != nullptr,
+          .no_loop = call.tracker != nullptr && call.tracker->state->no_loop};
+}
+
+void AdoptOrigin(Shard& shard, raft::NodeId from, const CallOrigin& origin, PartitionCall& call) {
+  call.client = ForeignClientId(from, origin.client);
+  call.began_ms =
+      static_cast<int64_t>(shard.monotonic_ms()) - static_cast<int64_t>(origin.waited_ms);
+  call.touches = origin.touches;
+  if (Standalone* standalone = shard.node().standalone())
+    call.tracker = standalone->trackers().For(from, origin);
+}
+
 }  // namespace
+
+// With cluster-standalone, a stale read has no forwarded command of its own client before it.
+bool Shard::forwards(uint32_t partition, bool stale) const {
+  return forwarder_.busy(partition) && !(stale && settings_->cluster_standalone);
+}
+
+void Shard::TickForwarder() {
+  if (PartitionHost* local = settings_->cluster_standalone ? host(0) : nullptr) {
+    forwarder_.OnReceipts(0, local->partition().TakeReceipts());
+  }
+  forwarder_.Tick(time_.monotonic_ms);
+}
 
 Forwarder::Events Shard::ForwarderEvents() {
   return {.send =
               [this](raft::NodeId to, uint32_t partition, const CallHeader& header,
-                     const PartitionCall& call, raft::Term) {
+                     const PartitionCall& call, raft::Term term) {
+                std::optional<CallOrigin> origin;
+                if (SendsOrigin(*this, to, partition))
+                  origin = OriginOf(call, term, monotonic_ms());
                 if (!SentScripts::Concern(call)) {
-                  return peers_->SendCall(to, partition, header, call);
+                  return peers_->SendCall(to, partition, header, call, origin);
                 }
                 (void)scripts();  // Makes what keeps them.
                 auto& sent = scripts_->sharing().sent;
                 const auto completed = sent[to].Complete(call, node_.scripts());
                 const bool is_sent =
-                    peers_->SendCall(to, partition, header, completed ? *completed : call);
+                    peers_->SendCall(to, partition, header, completed ? *completed : call, origin);
                 if (!is_sent) sent.erase(to);
                 return is_sent;
               },
@@ -49,7 +96,8 @@ bool Shard::Forward(uint32_t partition, raft::NodeId leader, Deferred& command) 
   const bool wanted = command.forwards || settings_->forwards();
   if (!wanted || !command.call || command.forwarded) return false;
   forwarder_.Forward(partition, leader, std::move(command), time_.monotonic_ms,
-                     static_cast<uint64_t>(settings_->cluster_election_wait));
+                     static_cast<uint64_t>(settings_->cluster_election_wait),
+                     ReceiptTerm(*this, leader, partition));
   return true;
 }
 
@@ -80,9 +128,15 @@ void Shard::OnCall(raft::NodeId from, uint32_t partition, std::string_view paylo
     call->rights = users().all()->Find(call->user);
     if (call->rights == nullptr) return answer(commands::ErrorReply(kUnknownUserError));
   }
+  // Small calls may have large replies, which would overflow the link and be lost.
+  constexpr size_t kQueuedBytesMax = 16 << 20;
+  if (call->origin && peers_->QueuedBytes(from) > kQueuedBytesMax)
+    return answer(commands::ErrorReply(kCallThrottledError));
   // The same answer as the calls before it got, which brings it back to where they are.
   if (call_fence_.IsOver(header, partition)) return answer(commands::ErrorReply(kCallRefusedError));
   call->any_slot = true;
+  call->receipt = {header.sender, header.id};
+  if (call->origin) AdoptOrigin(*this, from, *call->origin, *call);
   Deferred command = DeferredOf(std::move(*call), /*slot=*/0);
   command.forwarded = true;
   command.answer = answer;

@@ -4,6 +4,7 @@
 #include <map>
 
 #include "raft/bytes.h"
+#include "server/commands/standalone/sentinel_events.h"
 #include "server/config/notify_events.h"
 #include "server/logging/logging.h"
 #include "server/net/node.h"
@@ -42,7 +43,16 @@ int64_t Shard::Publish(ChannelKind kind, std::string_view channel, std::string_v
       if (fits && node.id != topology_->self) peers_->Send(node.id, PeerFrame::kPublish, frame);
     }
   }
-  return PublishHere(kind, channel, message);
+  const auto elsewhere = static_cast<int64_t>(subscribers().CountRemoteReceivers(kind, channel));
+  return PublishHere(kind, channel, message) + elsewhere;
+}
+
+void Shard::SetTopology(TopologyPtr topology) {
+  const TopologyPtr before = std::exchange(topology_, std::move(topology));
+  if (!settings_->cluster_standalone) return;
+  const ReplicaSet now = ReplicaSetOf(*topology_, *settings_, {});
+  if (SentinelEventsBetween(ReplicaSetOf(*before, *settings_, {}), now).empty()) return;
+  connections_.ForEach([&](Connection& connection) { connection.PushSentinelEvents(*before); });
 }
 
 int64_t Shard::PublishHere(ChannelKind kind, std::string_view channel, std::string_view message) {
@@ -91,7 +101,7 @@ void Shard::OnPublish(std::string_view frame) {
 // As in Redis Cluster every node with a replica of the slot takes part.
 std::string Shard::ShardChannelError(const Session& session,
                                      std::span<const std::string_view> channels) const {
-  if (!topology_->cluster_enabled) return {};
+  if (!settings_->appears_as_cluster()) return {};
   const uint16_t slot = discovery::SlotOf(channels.front());
   for (const std::string_view channel : channels) {
     if (discovery::SlotOf(channel) != slot) return std::string(kCrossSlotError);
@@ -110,6 +120,11 @@ std::string Shard::ShardChannelError(const Session& session,
 
 void Shard::OnNews(PartitionHost&, const std::vector<KeyNews>& news) {
   const int64_t events = settings_->notify_keyspace_events;
+  // Clients of a cluster subscribe on every node, and would get each event several times.
+  const auto notify = [this](const std::string& channel, const std::string& message) {
+    settings_->cluster_standalone ? Publish(ChannelKind::kPlain, channel, message)
+                                  : PublishHere(ChannelKind::kPlain, channel, message);
+  };
   for (const KeyNews& each : news) {
     if (each.event.empty()) {
       each.all_keys ? ForgetCopies() : TellReaders(each);
@@ -117,10 +132,10 @@ void Shard::OnNews(PartitionHost&, const std::vector<KeyNews>& news) {
     }
     const std::string database = "@" + std::to_string(each.database) + "__:";
     if ((events & kNotifyKeyspace) != 0) {
-      PublishHere(ChannelKind::kPlain, "__keyspace" + database + each.key, each.event);
+      notify("__keyspace" + database + each.key, each.event);
     }
     if ((events & kNotifyKeyevent) != 0) {
-      PublishHere(ChannelKind::kPlain, "__keyevent" + database + each.event, each.key);
+      notify("__keyevent" + database + each.event, each.key);
     }
   }
 }
@@ -129,7 +144,9 @@ void Shard::OnNews(PartitionHost&, const std::vector<KeyNews>& news) {
 // message for each prefix.
 void Shard::TellReaders(const KeyNews& news) {
   for (const std::shared_ptr<const Tracker>& reader : news.readers) {
-    if (reader->prefixes.empty()) {
+    if (reader->node != raft::kNobody) {
+      node_.standalone()->Invalidate(*reader, news.key);
+    } else if (reader->prefixes.empty()) {
       TellReader(reader, {news.key});
     } else {
       const auto prefix = std::ranges::find_if(
@@ -212,6 +229,11 @@ void Shard::TellBrokenRedirect(const Tracker& reader) {
 void Shard::ForgetCopies() {
   if (std::exchange(copies_forgotten_, true)) return;
   tracked_keys_.Forget();
+  if (Standalone* shared = node_.standalone()) shared->InvalidateAll();
+  InvalidateAllHere();
+}
+
+void Shard::InvalidateAllHere() {
   node_.OnAllShards([](Shard& shard) {
     shard.connections_.ForEach([&](const Connection& connection) {
       if (connection.tracker) shard.TellReader(connection.tracker, {});

@@ -83,6 +83,7 @@ void Shard::AddPartition(const PartitionHost::Options& options, const PartitionF
   hosts_by_partition_[id] = &host;
   if (HasSlots(host)) {
     host.partition().set_tracked_keys(&tracked_keys_);
+    host.partition().set_receipt_sender(forwarder_.sender());
     host.partition().set_paused(paused());
     host.partition().set_event_classes(EventClasses());
     host.partition().set_replicas_min(settings_->min_replicas_to_write);

@@ -250,9 +250,6 @@ void Connection::Transaction::FillSteps(Connection& connection) {
   connection.caching = caching;
   call_.touches = !connection.no_touch;
   connection.SetUserOf(call_);
-  // Only the leader that watches them knows whether keys have changed.
-  const auto is_elsewhere = [](const WatchedKey& key) { return key.state != nullptr; };
-  call_.stale = connection.readonly && std::ranges::none_of(watched_, is_elsewhere);
   if (in_place_ && (in_session_ || connection.restricted)) call_.session = shared_from_this();
 
   call_.steps.resize(commands_.size());
@@ -283,6 +280,11 @@ void Connection::Transaction::FillSteps(Connection& connection) {
   for (const WatchedKey& key : watched_) {
     if (key.state) call_.steps.push_back(WatchStep(key.database, key.key, key.state->reply));
   }
+  // Only the leader that watches them knows whether keys have changed.
+  const auto is_elsewhere = [](const WatchedKey& key) { return key.state != nullptr; };
+  const Command* strictest = call_.strictest();
+  call_.stale = connection.MayReadStale(strictest != nullptr ? *strictest : exec_) &&
+                std::ranges::none_of(watched_, is_elsewhere);
 }
 
 void Connection::Transaction::RunOnPartition() {
@@ -311,6 +313,7 @@ void Connection::Transaction::RunOnPartition() {
       return Gate{};
     };
   }
+  if (!deferred.stale) connection.forwarded_bytes_ += deferred.bytes;
   deferred.encrypted = connection.encrypted;
   deferred.answer = [self = shared_from_this()](std::string reply) {
     self->OnReply(std::move(reply));

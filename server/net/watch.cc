@@ -37,8 +37,10 @@ Deferred WatchHere(const WatchedKey& key, const std::shared_ptr<WatchState>& wat
 }
 
 // Whoever leads looks after the key.
-Deferred WatchElsewhere(const WatchedKey& key, const std::shared_ptr<Watching>& watching) {
+Deferred WatchElsewhere(const WatchedKey& key, uint64_t client,
+                        const std::shared_ptr<Watching>& watching) {
   PartitionCall question;
+  question.client = client;
   question.steps.push_back(WatchStep(key.database, key.key, {}));
   Deferred deferred = DeferredOf(std::move(question), /*slot=*/0);
   deferred.answer = [watching, state = key.state](std::string reply) {
@@ -62,7 +64,8 @@ void Connection::Watch(SessionCall& call) {
     WatchedKey key{database, std::string(arg), nullptr};
     if (elsewhere) key.state = std::make_shared<WatchedState>();
     watched.push_back(key);
-    Deferred deferred = elsewhere ? WatchElsewhere(key, watching) : WatchHere(key, watch, watching);
+    Deferred deferred =
+        elsewhere ? WatchElsewhere(key, id, watching) : WatchHere(key, watch, watching);
     if (!elsewhere) deferred.command = &call.command;
     deferred.stale = readonly && !elsewhere;
     deferred.forwards = forwards;

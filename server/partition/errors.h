@@ -9,6 +9,8 @@ namespace server {
 // Not executed.
 inline constexpr std::string_view kLoadingError = "LOADING Redis is loading the dataset in memory";
 inline constexpr std::string_view kClusterDownError = "CLUSTERDOWN The cluster is down";
+inline constexpr std::string_view kNoLeaderError =
+    "LOADING This node has no leader yet: a majority of the nodes must be up and connected";
 inline constexpr std::string_view kCrossSlotError =
     "CROSSSLOT Keys in request don't hash to the same slot";
 inline constexpr std::string_view kOutOfMemoryError =
@@ -42,6 +44,8 @@ inline constexpr std::string_view kTransactionTooLargeError =
     "EXECABORT Transaction discarded because of: it cannot write so much at once";
 // Between nodes only: the sender of a call is to look for the leader again.
 inline constexpr std::string_view kCallRefusedError = "MOVED 0 :0";
+// Likewise, after it has read the replies that are queued for it.
+inline constexpr std::string_view kCallThrottledError = "MOVED 0 :0 throttled";
 // Nobody knows.
 inline constexpr std::string_view kUncertainError =
     "UNCERTAIN The command may or may not have been executed: leadership was lost before it was "

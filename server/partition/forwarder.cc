@@ -121,6 +121,7 @@ void Forwarder::SetState(Call& call, State state) {
 void Forwarder::OnReply(uint32_t partition, const CallHeader& header, std::string reply) {
   Call* call = header.sender == sender_ ? Find(partition, header.id) : nullptr;
   if (call == nullptr) return;
+  if (IsErrorReply(reply, kCallThrottledError)) call->command.give_up_ms = 0;
   if (SaysMoved(reply)) return SetState(*call, State::kIdle);
   if (call->term != 0 && SaysDeposed(reply)) return LoseReply(*call);
   Complete(*call, std::move(reply));

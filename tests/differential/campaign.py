@@ -10,11 +10,12 @@ import accepted
 import coverage
 from calls import Calls
 from data import Data
+from databases import Databases
 from findings import Findings
 from messages import Messages
 from old_payloads import OldPayloads
 from payloads import Payloads
-from servers import Pair, Server, free_port
+from servers import Pair, Server, ThreeNodes, free_port, replicated
 from sessions import Sessions
 from syntax import read_commands
 from waiting import Waiting
@@ -22,7 +23,7 @@ from watching import Watching
 
 # Each takes its turn.
 KINDS = (Data, Data, Messages, Data, Sessions, Data, Waiting, Watching,
-         Payloads, OldPayloads)
+         Payloads, OldPayloads, Databases)
 
 
 class Campaign:
@@ -75,6 +76,10 @@ def both_servers(options):
         servers = []
         # Ours needs no permission for DEBUG.
         for binary, *more in ((options.reference, "--enable-debug-command", "yes"), (options.binary,)):
+            if servers and getattr(options, "standalone", False):
+                fleet = replicated.LoomCache(binary, ["--save", ""])
+                servers.append(ThreeNodes(stack.enter_context(fleet)))
+                break
             port = options.port + len(servers) if options.port else free_port()
             own = f"{folder}/{len(servers)}"
             os.mkdir(own)

@@ -1,6 +1,7 @@
 """The two servers that are compared, and one connection to each of them in each protocol."""
 
 import contextlib
+import itertools
 import pathlib
 import socket
 import subprocess
@@ -10,7 +11,7 @@ import time
 from wire import Connection, Lost, parse_all
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "tools"))
-from loomtools import process  # noqa: E402
+from loomtools import process, replicated  # noqa: E402
 
 
 def free_port():
@@ -43,6 +44,9 @@ class Server:
         self.process.wait()
         raise SystemExit(f"{self.words[0]} does not answer: {self.output.read_text()[-1000:]}")
 
+    def next_port(self) -> int:
+        return self.port
+
     def revive(self):
         """True if it had ended."""
         if self.process is None or self.process.poll() is None:
@@ -55,6 +59,17 @@ class Server:
             process.stop(self.process, self.words[0])
 
 
+class ThreeNodes(Server):
+    """A cluster with cluster-standalone. Each new connection goes to the next node."""
+
+    def __init__(self, fleet: replicated.Replicated) -> None:
+        super().__init__(None, fleet.ports[0])
+        self.ports = itertools.cycle(fleet.ports)
+
+    def next_port(self) -> int:
+        return next(self.ports)
+
+
 class Pair:
     """The reference first, then ours."""
 
@@ -62,7 +77,7 @@ class Pair:
         self.servers, self.connections = servers, {}
 
     def connect(self, protocol):
-        return [Connection(server.port, protocol) for server in self.servers]
+        return [Connection(server.next_port(), protocol) for server in self.servers]
 
     def both(self, protocol=2):
         if protocol not in self.connections:

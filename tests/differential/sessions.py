@@ -59,7 +59,7 @@ class Sessions:
         """The first call that is answered otherwise."""
         self.pair.exchange(CLEAN)
         self.compared += len(steps)
-        theirs, ours = (converse(server.port, self.protocol, steps) for server in self.pair.servers)
+        theirs, ours = (converse(server.next_port(), self.protocol, steps) for server in self.pair.servers)
         for at in sorted(theirs.keys() | ours.keys()):
             a, b = theirs.get(at, []), ours.get(at, [])
             words = steps[min(at, len(steps) - 1)].words

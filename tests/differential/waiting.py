@@ -102,7 +102,7 @@ class Waiting:
         """Whoever is answered otherwise."""
         self.pair.flush()
         self.compared += len(steps)
-        theirs, ours = (self.play(server.port, steps) for server in self.pair.servers)
+        theirs, ours = (self.play(server.next_port(), steps) for server in self.pair.servers)
         for step, a, b in zip(steps, theirs, ours):
             if len(a) != len(b) or not all(same(step.words, *both) for both in zip(a, b)):
                 words = step.words[-1] if step.transaction else step.words

@@ -1,5 +1,6 @@
 #include "server/commands/cluster/cluster_commands.h"
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -36,7 +37,13 @@ bool IsUp(const Topology& topology, const SlotCounts& counts, bool full_coverage
 }  // namespace
 
 bool RequireCluster(SessionCall& call) {
-  if (call.node.settings().cluster_enabled) return true;
+  // Clients switch to their cluster mode if one of these succeeds.
+  constexpr std::string_view kProbes[] = {"cluster|info", "cluster|nodes", "cluster|shards",
+                                          "cluster|slots"};
+  const Settings& settings = call.node.settings();
+  const bool hidden =
+      settings.cluster_standalone && std::ranges::count(kProbes, call.command.name) > 0;
+  if (settings.cluster_enabled && !hidden) return true;
   call.reply.Error("ERR This instance has cluster support disabled");
   return false;
 }

@@ -12,20 +12,12 @@
 namespace server::commands {
 namespace {
 
-// Of an address as a session has it, "ip:port" or "[ip]:port".
-std::string HostOf(std::string_view address) {
-  std::string_view host = address.substr(0, address.rfind(':'));
-  if (host.starts_with('[')) host = host.substr(1, host.size() - 2);
-  return std::string(host);
-}
-
 // The nodes that clients can be told of, as this client is to see them. A node that has not found
 // out its own address yet has it from who reached it there.
 Topology ShownTo(const SessionCall& call) {
   Topology shown = *call.node.topology();
   for (ClusterNode& node : shown.nodes) {
-    const bool reached = node.id == shown.self && node.host.empty() && !call.session.unix_socket;
-    if (reached) node.host = HostOf(call.session.local_address);
+    if (node.id == shown.self && node.host.empty()) node.host = call.session.LocalHost();
   }
   return shown;
 }

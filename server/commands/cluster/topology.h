@@ -19,12 +19,13 @@ Unfit UnfitFromWord(std::string_view word);  // kNo for one that is not known.
 
 struct ClusterNode {
   raft::NodeId id = raft::kNobody;
-  std::string name;      // 40 hex digits, as CLUSTER NODES prints it.
-  std::string host;      // An address that reaches it; empty while unknown.
-  std::string hostname;  // cluster-announce-hostname, or empty.
-  int port = 0;          // For clients; 0: only with TLS.
-  int tls_port = 0;      // For clients with TLS; 0: none.
-  int bus_port = 0;      // For peers.
+  std::string name;       // 40 hex digits, as CLUSTER NODES prints it.
+  std::string host;       // An address that reaches it; empty while unknown.
+  std::string hostname;   // cluster-announce-hostname, or empty.
+  int port = 0;           // For clients; 0: only with TLS.
+  int tls_port = 0;       // For clients with TLS; 0: none.
+  int bus_port = 0;       // For peers.
+  int sentinel_port = 0;  // 0: none.
   std::string zone;
   uint32_t call_format = 1;  // See kCallFormat.
   bool connected = false;
@@ -44,8 +45,9 @@ struct ClusterNode {
 
 struct PartitionPlace {
   raft::NodeId leader = raft::kNobody;
-  raft::Term term = 0;                 // In which it leads.
-  std::vector<raft::NodeId> replicas;  // The preferred leader first.
+  raft::Term term = 0;                       // In which it leads.
+  std::vector<raft::NodeId> replicas;        // The preferred leader first.
+  raft::NodeId last_leader = raft::kNobody;  // Stays set during an election.
 };
 
 struct Topology {
@@ -56,6 +58,7 @@ struct Topology {
   std::vector<ClusterNode> nodes;
   std::vector<PartitionPlace> partitions;
   PartitionPlace control;  // The control group's.
+  std::string cluster_id;
 
   const ClusterNode* Find(raft::NodeId id) const {
     for (const ClusterNode& node : nodes) {

@@ -8,6 +8,21 @@
 
 namespace server::commands {
 
+std::string DescribeDatabases(const storage::Keyspace& keyspace, int64_t now_ms) {
+  std::string lines;
+  for (int index = 0; index < keyspace.databases_in_use(); ++index) {
+    const storage::Database& database = keyspace.database(index);
+    if (database.size() == 0) continue;
+    const auto ttl = static_cast<uint64_t>(database.average_expiry_ms(now_ms));
+    lines += "db" + std::to_string(index) + "=" + std::to_string(database.size()) + "," +
+             std::to_string(database.expiring_size()) + "," +
+             std::to_string(ttl * database.expiring_size()) + "\n";
+  }
+  return lines;
+}
+
+void DatabasesInfo(Call& call) { call.reply.Bulk(DescribeDatabases(call.keyspace(), call.now_ms)); }
+
 void Move(Call& call) {
   const std::optional<int64_t> index = ParseInteger(call.args[2]);
   if (!index) return call.reply.Error(kNotAnInteger);

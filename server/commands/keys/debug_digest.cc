@@ -188,7 +188,8 @@ void DebugDigest(SessionCall& call) {
   std::vector<uint32_t> partitions;
   if (!topology.cluster_enabled) partitions.push_back(0);
   for (uint32_t id = 0; topology.cluster_enabled && id < topology.partitions.size(); ++id) {
-    if (topology.partitions[id].leader == topology.self) partitions.push_back(id);
+    if (topology.partitions[id].leader == topology.self || call.node.settings().cluster_standalone)
+      partitions.push_back(id);
   }
   if (partitions.empty()) return call.reply.Simple(HexOf({}));
   auto gathering = std::make_shared<Gathering>();
@@ -199,6 +200,7 @@ void DebugDigest(SessionCall& call) {
   };
   for (size_t i = 0; i < partitions.size(); ++i) {
     Deferred deferred = OnPartition(kDigestKeys, {"debug"}, 0);
+    deferred.stale = call.node.settings().cluster_standalone;  // As on a replica of Redis.
     deferred.answer = Expect(gathering, i);
     call.node.OnPartition(partitions[i], std::move(deferred));
   }
@@ -228,6 +230,7 @@ void AskKey(SessionCall& call, const Command& command, std::string_view key,
             std::function<void(std::string)> answer) {
   const Topology& topology = *call.node.topology();
   Deferred deferred = OnPartition(command, {"debug", std::string(key)}, call.session.database);
+  deferred.stale = call.node.settings().cluster_standalone;
   deferred.answer = std::move(answer);
   uint32_t partition = 0;
   if (topology.cluster_enabled) {

@@ -11,8 +11,12 @@ namespace {
 constexpr std::string_view kHidden = "(redacted)";
 
 bool IsSecretSetting(std::string_view name) {
-  static constexpr std::string_view kSecret[] = {"requirepass", "masterauth", "masteruser",
-                                                 "tls-key-file-pass", "tls-client-key-file-pass"};
+  static constexpr std::string_view kSecret[] = {"requirepass",
+                                                 "masterauth",
+                                                 "masteruser",
+                                                 "tls-key-file-pass",
+                                                 "tls-client-key-file-pass",
+                                                 "sentinel-requirepass"};
   return std::any_of(std::begin(kSecret), std::end(kSecret),
                      [&](std::string_view secret) { return EqualsIgnoreCase(name, secret); });
 }

@@ -76,6 +76,7 @@ class Session {
   bool monitors = false;  // MONITOR; see NodeApi::Monitor.
   bool unix_socket = false;
   bool encrypted = false;  // By TLS.
+  bool sentinel = false;   // On sentinel-port: always `restricted`, and not an ACL user.
   ReplyMode reply_mode = ReplyMode::kOn;
 
   bool readonly = false;  // READONLY: followers may answer.
@@ -112,6 +113,13 @@ class Session {
   virtual void Exec(SessionCall& call) = 0;   // Runs `queued`.
   virtual void Watch(SessionCall& call) = 0;  // Watches the keys args[1..].
   virtual void Wait(SessionCall& call, int64_t replicas, int64_t timeout_ms) = 0;
+
+  // The address at which the client has reached this node; empty for a Unix socket.
+  std::string LocalHost() const {
+    if (unix_socket) return {};
+    const std::string host = local_address.substr(0, local_address.rfind(':'));
+    return host.starts_with('[') ? host.substr(1, host.size() - 2) : host;
+  }
 
   void ForgetTransaction() {
     in_multi = false;

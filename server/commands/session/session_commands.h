@@ -18,6 +18,7 @@
 #include "server/commands/session/session_server.h"
 #include "server/commands/session/session_slowlog.h"
 #include "server/commands/session/session_transaction.h"
+#include "server/commands/standalone/sentinel.h"
 
 namespace server::commands {
 
@@ -35,7 +36,7 @@ constexpr auto JoinRows(const Command (&... families)[kSizes]) {
 inline constexpr auto kSessionRows =
     JoinRows(kConnectionCommands, kClientCommands, kAclCommands, kTransactionCommands,
              kServerCommands, kConfigCommands, kPubSubCommands, kMemoryCommands, kSlowLogCommands,
-             kLatencyCommands, kReplacedCommands, kClusterCommands);
+             kLatencyCommands, kReplacedCommands, kClusterCommands, kSentinelCommands);
 
 inline constexpr std::span<const Command> kSessionCommands = kSessionRows;
 

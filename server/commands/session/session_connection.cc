@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 
+#include "server/acl/sha256.h"
 #include "server/commands/access.h"
 #include "server/commands/cluster/cluster_enabled.h"
 #include "server/commands/denial.h"
@@ -13,6 +14,7 @@
 #include "server/commands/session/session_client.h"
 #include "server/commands/session/session_pubsub.h"
 #include "server/commands/session/session_replies.h"
+#include "server/commands/standalone/roles.h"
 #include "server/commands/users_api.h"
 #include "storage/keyspace.h"
 
@@ -22,7 +24,25 @@ namespace {
 constexpr std::string_view kWrongPassword =
     "WRONGPASS invalid username-password pair or user is disabled.";
 
+// Hashes are compared, so that the time taken reveals nothing about the password.
+bool AuthenticateToSentinel(SessionCall& call, std::string_view user, std::string_view password) {
+  const std::string& required = call.node.settings().sentinel_requirepass;
+  if (user != acl::kDefaultUser ||
+      (!required.empty() && acl::Sha256(password) != acl::Sha256(required))) {
+    NoteFailedLogin(call.node, call.session, call.args[0], user);
+    return false;
+  }
+  call.session.authenticated = true;
+  return true;
+}
+
+bool HasNoPassword(SessionCall& call) {
+  return call.session.sentinel ? call.node.settings().sentinel_requirepass.empty()
+                               : call.node.users().all()->default_user()->no_password();
+}
+
 bool Authenticate(SessionCall& call, std::string_view user, std::string_view password) {
+  if (call.session.sentinel) return AuthenticateToSentinel(call, user, password);
   const acl::Users& users = *call.node.users().all();
   const acl::UserPtr found = users.Authenticate(user, password);
   if (found == nullptr) {
@@ -36,7 +56,7 @@ bool Authenticate(SessionCall& call, std::string_view user, std::string_view pas
 
 void ReplyHello(SessionCall& call) {
   resp::Writer& reply = call.reply;
-  reply.Map(7);
+  reply.Map(call.session.sentinel ? 6 : 7);
   reply.Bulk("server");
   reply.Bulk("redis");  // Clients compare it.
   reply.Bulk("version");
@@ -46,9 +66,15 @@ void ReplyHello(SessionCall& call) {
   reply.Bulk("id");
   reply.Integer(static_cast<int64_t>(call.session.id));
   reply.Bulk("mode");
-  reply.Bulk(call.node.settings().cluster_enabled ? "cluster" : "standalone");
-  reply.Bulk("role");
-  reply.Bulk("master");
+  if (call.session.sentinel) {
+    reply.Bulk("sentinel");
+  } else {
+    const bool follows =
+        call.node.standalone() != nullptr && !ReplicaSetFor(call.node, {}).is_master();
+    reply.Bulk(call.node.settings().appears_as_cluster() ? "cluster" : "standalone");
+    reply.Bulk("role");
+    reply.Bulk(follows ? "replica" : "master");
+  }
   reply.Bulk("modules");
   reply.Array(0);
 }
@@ -88,7 +114,7 @@ void Quit(SessionCall& call) {
 void Auth(SessionCall& call) {
   if (call.args.size() > 3) return call.reply.Error(kSyntaxError);
   const bool names_user = call.args.size() == 3;
-  if (!names_user && call.node.users().all()->default_user()->no_password()) {
+  if (!names_user && HasNoPassword(call)) {
     return call.reply.Error(
         "ERR AUTH <password> called without any password configured for the default user. Are you "
         "sure your configuration is correct?");

@@ -49,7 +49,8 @@ void ReplyOne(SessionCall& call, ChannelKind kind, std::string_view word,
 
 void Begin(SessionCall& call, ChannelKind kind) {
   for (const std::string_view name : call.args.subspan(1)) {
-    if (call.session.subscriptions.of(kind).emplace(name).second) {
+    // A client of the Sentinel port must not get the application's messages.
+    if (call.session.subscriptions.of(kind).emplace(name).second && !call.session.sentinel) {
       call.node.subscribers().Add(kind, name, call.session.place);
     }
     ReplyOne(call, kind, WordsOf(kind).begin, &name);
@@ -136,7 +137,8 @@ void PubSubNumSub(SessionCall& call) { ReplyCounts(call, ChannelKind::kPlain); }
 void PubSubShardNumSub(SessionCall& call) { ReplyCounts(call, ChannelKind::kSharded); }
 
 void PubSubNumPat(SessionCall& call) {
-  call.reply.Integer(static_cast<int64_t>(call.node.subscribers().size(ChannelKind::kPattern)));
+  call.reply.Integer(static_cast<int64_t>(
+      call.node.subscribers().Channels(ChannelKind::kPattern, nullptr).size()));
 }
 
 void ForgetSubscriptions(SessionCall& call) {

@@ -2,8 +2,10 @@
 
 #include <string>
 
+#include "server/commands/node_api.h"
 #include "server/commands/numbers.h"
 #include "server/commands/session/session_replies.h"
+#include "server/commands/standalone/roles.h"
 
 namespace server::commands {
 
@@ -14,9 +16,11 @@ void NoReplicationStream(SessionCall& call) {
 }
 
 void ReplicaOf(SessionCall& call) {
-  // This node is a master already, and scripts say so to every node to make sure.
+  // Scripts send this to a master to make sure that it is one.
   if (EqualsIgnoreCase(call.args[1], "no") && EqualsIgnoreCase(call.args[2], "one")) {
-    return call.reply.Ok();
+    const bool follows =
+        call.node.standalone() != nullptr && !ReplicaSetFor(call.node, {}).is_master();
+    return follows ? NoFailover(call) : call.reply.Ok();
   }
   call.reply.Error(
       "ERR REPLICAOF is not supported: every partition is replicated by Raft; set cluster-enabled "
@@ -24,6 +28,10 @@ void ReplicaOf(SessionCall& call) {
 }
 
 void NoFailover(SessionCall& call) {
+  if (call.node.standalone() != nullptr) {
+    return call.reply.Error("ERR Raft elects the master; to change it, use SENTINEL FAILOVER " +
+                            call.node.settings().sentinel_master_name);
+  }
   call.reply.Error(
       "ERR FAILOVER is not supported: Raft elects the leader of every partition by itself, and "
       "SHUTDOWN hands leadership over first");

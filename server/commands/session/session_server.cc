@@ -10,6 +10,7 @@
 #include "server/commands/numbers.h"
 #include "server/commands/scripts.h"
 #include "server/commands/session/session_replies.h"
+#include "server/commands/standalone/roles.h"
 #include "server/scripting/long_scripts.h"
 
 namespace server::commands {
@@ -128,15 +129,16 @@ void Shutdown(SessionCall& call) {
 void Info(SessionCall& call) {
   std::vector<std::string> sections;
   for (const std::string_view section : call.args.subspan(1)) sections.push_back(Lower(section));
+  if (call.session.sentinel) return call.reply.Verbatim(SentinelInfo(call, sections), "txt");
   auto answer = call.session.Defer();
   call.node.Info(std::move(sections),
                  [answer = std::move(answer), version = call.reply.version()](
                      const std::string& text) { answer(VerbatimReply(text, version)); });
 }
 
-// A master's form. Offsets are those of Raft logs, one for each partition: there is no single one
-// to name, and no replica follows a stream.
 void Role(SessionCall& call) {
+  if (call.node.standalone() != nullptr) return ReplyRole(call);
+  // Each partition has its own log, so there is no single offset to name.
   call.reply.Array(3);
   call.reply.Bulk("master");
   call.reply.Integer(0);

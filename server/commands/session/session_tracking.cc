@@ -11,6 +11,7 @@
 #include "server/commands/node_api.h"
 #include "server/commands/numbers.h"
 #include "server/commands/session/session_replies.h"
+#include "server/commands/standalone/roles.h"
 
 namespace server::commands {
 namespace {
@@ -163,6 +164,11 @@ void ClientTracking(SessionCall& call) {
   }
   const std::string objection = Objection(call.session, *options);
   if (!objection.empty()) return call.reply.Error(objection);
+  if (options->broadcast && call.node.standalone() != nullptr) {
+    const ReplicaSet set = ReplicaSetFor(call.node, {});
+    if (set.Find(set.self) == nullptr)
+      return call.reply.Error("ERR BCAST needs a node that holds a replica");
+  }
   Begin(call, *options);
 }
 

@@ -8,6 +8,7 @@
 #include <array>
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <mutex>
 #include <string>
@@ -32,18 +33,32 @@ class Subscribers {
   // Who gets a message on this channel: `kind` is kPlain or kSharded.
   std::vector<Receiver> Find(ChannelKind kind, std::string_view channel) const;
 
-  // Channels with listeners that match `pattern`, or all.
+  size_t CountHere(ChannelKind kind, std::string_view name) const;
+  size_t size(ChannelKind kind) const;  // Names with subscribers on this node.
+
+  // With cluster-standalone, nodes report how many subscribers they have. `on_change` is set before
+  // any client connects, and is called on the thread of Add or Remove.
+  using OnChange = std::function<void(ChannelKind kind, std::string_view name)>;
+  void set_on_change(OnChange on_change) { on_change_ = std::move(on_change); }
+  void SetRemote(uint64_t node, ChannelKind kind, std::string_view name, size_t count);
+  void RemoveNode(uint64_t node);
+  size_t CountRemoteReceivers(ChannelKind kind, std::string_view channel) const;
+
+  // These include what other nodes have reported. A null `pattern` matches all channels.
   std::vector<std::string> Channels(ChannelKind kind, const std::string_view* pattern) const;
   size_t Count(ChannelKind kind, std::string_view channel) const;
-  size_t size(ChannelKind kind) const;
 
  private:
   using Listeners = std::map<std::string, std::vector<ClientPlace>, std::less<>>;
   const Listeners& of(ChannelKind kind) const { return listeners_[static_cast<size_t>(kind)]; }
+  using Counts = std::map<std::string, size_t, std::less<>>;
+  size_t CountRemote(ChannelKind kind, std::string_view name) const;  // With the lock held.
 
+  OnChange on_change_;
   mutable std::mutex mutex_;
-  std::array<Listeners, 3> listeners_;  // By ChannelKind.
-  std::atomic<size_t> count_ = 0;       // Of pairs of a name and a client.
+  std::array<Listeners, 3> listeners_;                // By ChannelKind.
+  std::map<uint64_t, std::array<Counts, 3>> remote_;  // By node and ChannelKind.
+  std::atomic<size_t> count_ = 0;                     // Of pairs of a name and a client.
 };
 
 }  // namespace server

@@ -23,6 +23,7 @@ struct TrackingClient {
 struct Tracker {
   std::shared_ptr<TrackingClient> state;
   uint64_t client = 0;  // Its id.
+  uint64_t node = 0;    // Set for a client of another node; see RemoteTrackers.
   ClientPlace place;
   ClientPlace listener;               // The connection that is to hear of changes,
   bool redirected = false;            // which may be another client's.

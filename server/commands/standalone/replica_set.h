@@ -1,0 +1,61 @@
+// The only partition of a cluster with cluster-standalone, seen as a master with replicas.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "server/commands/cluster/topology.h"
+#include "server/config/settings.h"
+
+namespace server {
+
+class Session;
+
+// How far each node's log reaches. Clients get these indexes as replication offsets.
+using ReplicaOffsets = std::map<raft::NodeId, raft::Index>;
+
+struct ReplicaSet {
+  struct Member {
+    raft::NodeId id = raft::kNobody;
+    std::string name;
+    std::string host;
+    int port = 0;
+    int sentinel_port = 0;  // Where the client can send SENTINEL; 0: nowhere.
+    bool up = false;
+    raft::Index offset = 0;
+
+    std::string Address() const;  // "host:port", or "[host]:port".
+  };
+
+  std::string name;             // sentinel-master-name
+  std::string id;               // The cluster's.
+  std::vector<Member> members;  // Nodes with a replica and a known address.
+  raft::NodeId self = raft::kNobody;
+  raft::NodeId master_id = raft::kNobody;  // The last known leader.
+  bool master_is_up = false;               // It still leads, as far as this node knows.
+  raft::Term epoch = 0;
+  size_t quorum = 1;
+  int64_t down_after_ms = 0;
+
+  const Member* Find(raft::NodeId node) const;
+  const Member* master() const { return Find(master_id); }
+  bool is_master() const { return master_is_up && master_id == self; }
+  std::vector<Member> Replicas() const;        // All but the master.
+  std::vector<Member> OtherSentinels() const;  // All but this node.
+  size_t CountUp() const;
+};
+
+// How a client has connected, which decides the addresses that it is given.
+struct ClientRoute {
+  bool encrypted = false;
+  bool sentinel = false;
+  std::string local_host = {};
+};
+ClientRoute RouteOf(const Session& session);
+
+ReplicaSet ReplicaSetOf(const Topology& topology, const Settings& settings,
+                        const ClientRoute& client, const ReplicaOffsets& offsets = {});
+
+}  // namespace server

@@ -1,0 +1,23 @@
+// How ROLE, HELLO and INFO describe a node with cluster-standalone.
+#pragma once
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "server/commands/session/session_call.h"
+#include "server/commands/standalone/replica_set.h"
+
+namespace server::commands {
+
+ReplicaSet ReplicaSetFor(NodeApi& node, const ClientRoute& client);
+
+void ReplyRole(SessionCall& call);
+
+// The fields of INFO replication that depend on the role.
+std::vector<std::pair<std::string, std::string>> RoleFields(const ReplicaSet& set);
+
+// INFO on the Sentinel port. `sections` are in lower case.
+std::string SentinelInfo(const SessionCall& call, const std::vector<std::string>& sections);
+
+}  // namespace server::commands

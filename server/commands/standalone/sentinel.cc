@@ -1,0 +1,259 @@
+#include "server/commands/standalone/sentinel.h"
+
+#include <algorithm>
+#include <functional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "server/commands/access.h"
+#include "server/commands/docs/help.h"
+#include "server/commands/errors.h"
+#include "server/commands/node_api.h"
+#include "server/commands/numbers.h"
+#include "server/commands/session/session_replies.h"
+#include "server/commands/standalone/roles.h"
+#include "server/commands/standalone/standalone_api.h"
+#include "server/commands/users_api.h"
+
+namespace server::commands {
+namespace {
+
+using InstanceFields = std::vector<std::pair<std::string_view, std::string>>;
+using SetCondition = std::function<bool(const ReplicaSet&)>;
+using SetReply = std::function<void(const ReplicaSet&, resp::Writer&)>;
+
+// False after an error reply. Tools take "unknown command" to mean that this is no Sentinel.
+bool RequireSentinel(SessionCall& call) {
+  if (call.node.standalone() != nullptr) return true;
+  call.reply.Error(
+      "ERR unknown command 'sentinel': it needs a cluster with 'cluster-standalone yes'");
+  return false;
+}
+
+bool RequireMasterName(SessionCall& call) {
+  if (!RequireSentinel(call)) return false;
+  if (call.args[2] == call.node.settings().sentinel_master_name) return true;
+  call.reply.Error("ERR No such master with that name");
+  return false;
+}
+
+void PollUntil(NodeApi& node, const SetCondition& ready, int64_t left_ms,
+               const std::function<void()>& done) {
+  constexpr int64_t kPollMs = 10;
+  // Followers learn of a new leader just before it reports role:master, which clients verify.
+  constexpr int64_t kSettleMs = 20;
+  if (left_ms <= 0 || ready(ReplicaSetFor(node, {}))) return node.After(kSettleMs, done);
+  node.After(kPollMs,
+             [&node, ready, left_ms, done] { PollUntil(node, ready, left_ms - kPollMs, done); });
+}
+
+// Replies once the replica set is `ready`, or after the timeout.
+void ReplyWhen(SessionCall& call, const SetCondition& ready, int64_t timeout_ms,
+               const SetReply& write) {
+  const ClientRoute route = RouteOf(call.session);
+  if (const ReplicaSet set = ReplicaSetFor(call.node, route); ready(set))
+    return write(set, call.reply);
+  PollUntil(call.node, ready, timeout_ms,
+            [&node = call.node, route, write, version = call.reply.version(),
+             answer = call.session.Defer()] {
+              std::string reply;
+              resp::Writer writer(reply, version);
+              write(ReplicaSetFor(node, route), writer);
+              answer(std::move(reply));
+            });
+}
+
+// A client that is told of no master backs off, often for longer than the election takes.
+void ReplyAfterElection(SessionCall& call, const SetReply& write) {
+  const auto decided = [](const ReplicaSet& set) {
+    return set.master_is_up || set.CountUp() < set.quorum;
+  };
+  ReplyWhen(call, decided, call.node.settings().cluster_election_wait, write);
+}
+
+// There are no pings, and no link has commands pending. Clients still expect these fields.
+void WriteInstance(const std::string& name, const std::string& role,
+                   const ReplicaSet::Member& member, const ReplicaSet& set,
+                   const InstanceFields& more, resp::Writer& reply) {
+  InstanceFields fields = {{"name", name},
+                           {"ip", member.host},
+                           {"port", std::to_string(member.port)},
+                           {"runid", member.name},
+                           {"flags", member.up ? role : "s_down," + role + ",disconnected"},
+                           {"link-pending-commands", "0"},
+                           {"link-refcount", "1"},
+                           {"last-ping-sent", "0"},
+                           {"last-ok-ping-reply", "0"},
+                           {"last-ping-reply", "0"},
+                           {"down-after-milliseconds", std::to_string(set.down_after_ms)}};
+  if (role != "sentinel") {
+    fields.insert(fields.end(),
+                  {{"info-refresh", "0"}, {"role-reported", role}, {"role-reported-time", "0"}});
+  }
+  fields.insert(fields.end(), more.begin(), more.end());
+  reply.Map(fields.size());
+  for (const auto& [field, value] : fields) {
+    reply.Bulk(field);
+    reply.Bulk(value);
+  }
+}
+
+void WriteMaster(const ReplicaSet& set, resp::Writer& reply) {
+  if (set.master() == nullptr) return reply.Error("ERR This node has not heard of a leader yet");
+  ReplicaSet::Member master = *set.master();
+  master.up = set.master_is_up;
+  const std::string replicas = std::to_string(set.Replicas().size());
+  WriteInstance(set.name, "master", master, set,
+                {{"config-epoch", std::to_string(set.epoch)},
+                 {"num-slaves", replicas},
+                 {"num-other-sentinels", std::to_string(set.OtherSentinels().size())},
+                 {"quorum", std::to_string(set.quorum)},
+                 {"failover-timeout", std::to_string(StandaloneApi::kHandOverMs)},
+                 {"parallel-syncs", replicas}},
+                reply);
+}
+
+std::string_view WhyNoFailover(const SessionCall& call, const ReplicaSet& set) {
+  const bool anonymous = call.session.sentinel && call.node.settings().sentinel_requirepass.empty();
+  if (anonymous && (NeedsPassword(*call.node.users().all()) ||
+                    !call.node.users().all()->default_user()->allows_all())) {
+    return "NOPERM This port has no password: send SENTINEL FAILOVER to the client port, or set "
+           "sentinel-requirepass";
+  }
+  if (set.CountUp() < std::max<size_t>(set.quorum, 2))
+    return "NOGOODSLAVE No suitable replica to promote";
+  return set.master_is_up ? "" : "INPROG Failover already in progress";
+}
+
+}  // namespace
+
+bool RunsOnSentinelPort(const Command& command) {
+  constexpr std::string_view kNames[] = {
+      "auth",  "client|getname", "client|id", "client|setinfo", "client|setname",
+      "hello", "info",           "ping",      "psubscribe",     "punsubscribe",
+      "quit",  "role",           "subscribe", "unsubscribe"};
+  return command.group == "sentinel" || command.name.starts_with("command") ||
+         std::ranges::find(kNames, command.name) != std::end(kNames);
+}
+
+// Sentinel would name a master that is down. Null makes a client ask the next node instead.
+void SentinelMasterAddress(SessionCall& call) {
+  if (!RequireSentinel(call)) return;
+  if (call.args[2] != call.node.settings().sentinel_master_name) return call.reply.NullArray();
+  ReplyAfterElection(call, [](const ReplicaSet& set, resp::Writer& reply) {
+    if (!set.master_is_up) return reply.NullArray();
+    reply.Array(2);
+    reply.Bulk(set.master()->host);
+    reply.Bulk(std::to_string(set.master()->port));
+  });
+}
+
+void SentinelMaster(SessionCall& call) {
+  if (RequireMasterName(call)) ReplyAfterElection(call, WriteMaster);
+}
+
+void SentinelMasters(SessionCall& call) {
+  if (!RequireSentinel(call)) return;
+  ReplyAfterElection(call, [](const ReplicaSet& set, resp::Writer& reply) {
+    if (set.master() == nullptr) return reply.Array(0);
+    reply.Array(1);
+    WriteMaster(set, reply);
+  });
+}
+
+void SentinelReplicas(SessionCall& call) {
+  if (!RequireMasterName(call)) return;
+  const ReplicaSet set = ReplicaSetFor(call.node, RouteOf(call.session));
+  const ReplicaSet::Member* master = set.master();
+  const std::vector<ReplicaSet::Member> replicas = set.Replicas();
+  call.reply.Array(replicas.size());
+  for (const ReplicaSet::Member& replica : replicas) {
+    WriteInstance(replica.Address(), "slave", replica, set,
+                  {{"master-link-down-time", "0"},
+                   {"master-link-status", replica.up && set.master_is_up ? "ok" : "err"},
+                   {"master-host", master != nullptr ? master->host : "?"},
+                   {"master-port", std::to_string(master != nullptr ? master->port : 0)},
+                   {"slave-priority", "100"},
+                   {"slave-repl-offset", std::to_string(replica.offset)},
+                   {"replica-announced", "1"}},
+                  call.reply);
+  }
+}
+
+void SentinelSentinels(SessionCall& call) {
+  if (!RequireMasterName(call)) return;
+  const ReplicaSet set = ReplicaSetFor(call.node, RouteOf(call.session));
+  std::vector<ReplicaSet::Member> others = set.OtherSentinels();
+  call.reply.Array(others.size());
+  for (ReplicaSet::Member& other : others) {
+    other.port = other.sentinel_port;
+    WriteInstance(other.name, "sentinel", other, set,
+                  {{"last-hello-message", "0"}, {"voted-leader", "?"}, {"voted-leader-epoch", "0"}},
+                  call.reply);
+  }
+}
+
+// Exporters parse the beginning of these texts.
+void SentinelCheckQuorum(SessionCall& call) {
+  if (!RequireMasterName(call)) return;
+  const ReplicaSet set = ReplicaSetFor(call.node, {});
+  const std::string usable = std::to_string(set.CountUp()) + " usable Sentinels. ";
+  if (set.CountUp() < set.quorum) {
+    return call.reply.Error("NOQUORUM " + usable + "An election needs " +
+                            std::to_string(set.quorum));
+  }
+  call.reply.Simple("OK " + usable + "Quorum and failover authorization can be reached");
+}
+
+void SentinelMyId(SessionCall& call) {
+  const Topology& topology = *call.node.topology();
+  if (RequireSentinel(call)) call.reply.Bulk(NameOf(topology, topology.self));
+}
+
+// It never grants the vote that a real Sentinel may ask for with this command.
+void SentinelIsMasterDown(SessionCall& call) {
+  if (!RequireSentinel(call)) return;
+  const std::optional<int64_t> port = ParseInteger(call.args[3]);
+  if (!port || !ParseInteger(call.args[4])) return call.reply.Error(kNotAnInteger);
+  const ReplicaSet set = ReplicaSetFor(call.node, RouteOf(call.session));
+  const ReplicaSet::Member* master = set.master();
+  const bool is_master = master != nullptr && master->host == call.args[2] && master->port == *port;
+  call.reply.Array(3);
+  call.reply.Integer(is_master && !set.master_is_up ? 1 : 0);
+  call.reply.Bulk("*");
+  call.reply.Integer(0);
+}
+
+void SentinelFailover(SessionCall& call) {
+  if (!RequireMasterName(call)) return;
+  const ReplicaSet before = ReplicaSetFor(call.node, {});
+  if (const std::string_view why = WhyNoFailover(call, before); !why.empty())
+    return call.reply.Error(why);
+  call.node.standalone()->RequestHandOver(before.master_id, before.epoch);
+  const auto moved = [old = before.master_id](const ReplicaSet& set) {
+    return set.master_id != old;
+  };
+  ReplyWhen(call, moved, StandaloneApi::kHandOverMs + before.down_after_ms,
+            [moved](const ReplicaSet& set, resp::Writer& reply) {
+              moved(set) ? reply.Ok()
+                         : reply.Error("NOGOODSLAVE No replica has caught up and is fit to lead");
+            });
+}
+
+void SentinelPendingScripts(SessionCall& call) {
+  if (RequireSentinel(call)) call.reply.Array(0);
+}
+
+void SentinelRefused(SessionCall& call) {
+  if (!RequireSentinel(call)) return;
+  const std::string_view advice = call.command.summary.substr(call.command.summary.find(':'));
+  call.reply.Error("ERR " + UpperName(call.command.name) + " is not supported" +
+                   std::string(advice));
+}
+
+void SentinelHelp(SessionCall& call) {
+  if (RequireSentinel(call)) Help(call);
+}
+
+}  // namespace server::commands

@@ -1,0 +1,47 @@
+"""Calls on keys in 16 databases, mixed with the commands that work between them."""
+
+import re
+
+from calls import Calls, Step
+from contents import differing
+from data import Data
+from findings import Difference
+from words import ANY_KEY
+
+DATABASES = 16
+BATCHES = 40
+BETWEEN = ("select {db}", "select {db}", "select {db}", "move {key} {db}", "move {key} {db}",
+           "copy {key} {key} db {db}", "swapdb {db} {other}", "dbsize", "keys *", "flushdb")
+
+
+def between_databases(calls: Calls) -> list[str]:
+    first, second = calls.random.choices(range(DATABASES + 1), k=2)  # The last does not exist.
+    return calls.random.choice(BETWEEN).format(db=first, other=second, key=calls.random.choice(ANY_KEY)).split(" ")
+
+
+class Databases(Data):
+    def round(self) -> None:
+        self.protocol = self.random.choice((2, 3))
+        steps = []
+        for _ in range(BATCHES):
+            words = [between_databases(self.calls) for _ in range(3)]
+            steps += [Step(words, transaction=True)] if self.random.random() < 0.2 else map(Step, words)
+            steps += self.calls.batch(10)
+        if found := self.difference(steps):
+            self.findings.add(found, steps, self.difference, f"RESP{self.protocol}")
+        self.pair.reset()
+
+    def difference(self, steps: list[Step]) -> Difference | None:
+        self.pair.reset()
+        self.pair.flush()
+        for _, found in self.differences(steps):
+            return found
+        for database in range(DATABASES):
+            self.compared += 1
+            self.pair.exchange([["SELECT", str(database)]])
+            if key_and_values := differing(self.pair):
+                return Difference("select", "other contents", *key_and_values[1:])
+        theirs, ours = (re.findall(rb"db\d+:keys=\d+", text) for text in self.pair.exchange([["INFO", "keyspace"]]))
+        if theirs != ours:
+            return Difference("select", "other INFO keyspace", (b"+", b" ".join(theirs)), (b"+", b" ".join(ours)))
+        return None

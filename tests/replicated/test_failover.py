@@ -1,0 +1,104 @@
+"""What clients of a single Redis see when a node fails."""
+
+import concurrent.futures
+import signal
+import threading
+from collections.abc import Callable
+
+from fixture import ThreeNodes, info, main, pipeline
+
+
+class Failover(ThreeNodes):
+    def check_exactly_once(self, fail: Callable[[], object]) -> None:
+        """Counters and a queue are busy on both followers while `fail` runs. Any error fails the test."""
+        followers = self.fleet.replicas()
+        followers[0].call("FLUSHALL")
+        done = threading.Event()
+
+        def produce(number: int) -> list[int]:
+            client, pushed = self.connect(followers[number % 2]), []
+            while not done.is_set():
+                pushed.append(client.call("INCR", "last"))
+                pipeline(client, f"RPUSH queue {pushed[-1]}", "MULTI", "INCR a", "INCR b", "EXEC")
+            client.call("RPUSH", "queue", 0)
+            return pushed
+
+        def consume(number: int) -> list[int]:
+            client = self.connect(followers[number % 2])
+            return list(iter(lambda: int(client.call("BLPOP", "queue", 0)[1]), 0))
+
+        def await_progress() -> None:
+            goal = followers[0].call("INCRBY", "last", 0) + 100
+            self.eventually(lambda: followers[0].call("INCRBY", "last", 0) > goal, True)
+
+        with concurrent.futures.ThreadPoolExecutor(16) as pool:
+            results = [pool.map(work, range(8)) for work in (produce, consume)]
+            try:
+                await_progress()
+                fail()
+                await_progress()
+            finally:
+                done.set()
+            pushed, popped = (sorted(item for items in each for item in items) for each in results)
+        self.assertEqual(pushed, list(range(1, len(pushed) + 1)))
+        self.assertEqual(popped, pushed)
+        self.assertEqual(followers[1].call("MGET", "last", "a", "b"), [b"%d" % len(pushed)] * 3)
+
+    def test_writes_run_once_when_the_leader_is_killed(self) -> None:
+        self.start()
+        for _ in range(5):
+            leader = self.fleet.master()
+            self.check_exactly_once(leader.kill)
+            leader.start()
+            self.fleet.wait_complete()
+
+    def test_writes_run_once_when_the_leader_falls_silent(self) -> None:
+        self.start("--threads", "2")
+        self.addCleanup(self.leader.signal, signal.SIGCONT)
+        self.check_exactly_once(lambda: self.leader.signal(signal.SIGSTOP))
+        last = self.follower.call("GET", "last")
+        self.leader.signal(signal.SIGCONT)  # It now reads calls that were repeated elsewhere.
+        self.fleet.wait_complete()
+        self.assertEqual(self.leader.call("GET", "last"), last)
+
+    def test_writes_run_once_through_handovers(self) -> None:
+        self.start()
+        self.check_exactly_once(lambda: [self.other.call("SENTINEL", "FAILOVER", "mymaster") for _ in range(6)])
+
+    def test_a_blocked_client_of_a_dead_node_takes_nothing(self) -> None:
+        self.start()
+        self.connect(self.follower).send("BLPOP", "queue", 0)
+        self.wait_blocked(1)
+        self.follower.kill()
+        self.wait_blocked(0)
+        self.assertEqual(pipeline(self.connect(self.other), "RPUSH queue job", "LLEN queue"), [1, 1])
+
+    def test_databases_survive_a_checkpoint_and_a_restart(self) -> None:
+        self.start()
+        pipeline(self.connect(self.follower), "SELECT 15", "MSET a 1 b 2", "MOVE b 3", "SAVE", "SWAPDB 3 4")
+        digest = self.leader.call("DEBUG", "DIGEST")
+        for node in self.fleet.servers:
+            node.kill()
+        for node in self.fleet.servers:
+            node.start()
+        for node in self.fleet.servers:
+            self.eventually(lambda: node.answers("DEBUG", "DIGEST"), digest)
+        self.assertEqual(pipeline(self.connect(self.other), "SELECT 4", "GET b"), ["OK", b"2"])
+
+    def test_a_node_without_a_majority_sends_its_clients_away(self) -> None:
+        self.start("--cluster-election-wait", "200")
+        subscriber, writer, late = (self.connect(self.leader) for _ in range(3))
+        subscriber.call("SUBSCRIBE", "news")
+        self.follower.kill()
+        self.other.kill()
+        with self.assertRaises(ConnectionError):
+            self.refused("^LOADING", writer, "SET", "a", 1)  # Only if the lease has ended; else it is closed.
+            writer.read()
+        self.refused("^LOADING .* majority", late, "GET", "a")
+        self.assertRaises(ConnectionError, late.read)
+        self.assertRaises(ConnectionError, subscriber.read)
+        self.assertEqual([info(self.leader)[name] for name in ("role", "master_link_status")], ["slave", "down"])
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,121 @@
+"""Clients of different nodes see one server."""
+
+import signal
+import subprocess
+
+from fixture import ThreeNodes, info, main, pipeline
+
+
+class OneServer(ThreeNodes):
+    def test_roles_are_those_of_a_master_with_replicas(self) -> None:
+        self.start()
+        pipeline(self.connect(self.follower), "SELECT 3", "SET a 1", "WAIT 2 0")
+        for node in self.fleet.servers:
+            shown = info(node)
+            self.assertEqual((shown["redis_mode"], shown["cluster_enabled"]), ("standalone", "0"))
+            self.assertEqual(shown["db3"], "keys=1,expires=0,avg_ttl=0")
+            self.assertEqual(shown["master_replid"], info(self.leader)["master_replid"])
+            for probe in ("INFO", "NODES", "SLOTS", "SHARDS"):
+                self.refused("cluster support disabled", node, "CLUSTER", probe)
+            self.assertIn(b"cluster_state:ok", node.call("CLUSTER", "STATUS"))
+            self.assertEqual(len(node.call("CLUSTER", "MEMBERS").splitlines()), 3)
+        _, offset, replicas = self.leader.call("ROLE")
+        self.assertCountEqual(
+            replicas, [[b"127.0.0.1", b"%d" % node.port, b"%d" % offset] for node in (self.follower, self.other)])
+        self.assertRegex(info(self.leader)["slave1"], rf"^ip=127.0.0.1,port=\d+,state=online,offset={offset},lag=0$")
+        self.eventually(lambda: self.other.call("ROLE"),
+                        [b"slave", b"127.0.0.1", self.leader.port, b"connected", offset])
+        self.assertEqual(info(self.other)["master_link_status"], "up")
+        self.assertIn(b"replica", self.other.call("HELLO"))
+        self.refused("SENTINEL FAILOVER", self.other, "REPLICAOF", "NO", "ONE")
+
+    def test_subscribers_count_wherever_they_are_until_their_node_dies(self) -> None:
+        self.start("--threads", "2")
+        plain, pattern = self.connect(self.follower), self.connect(self.other)
+        plain.call("SUBSCRIBE", "news")
+        pattern.call("PSUBSCRIBE", "n*")
+        for node in self.fleet.servers:
+            self.eventually(lambda: pipeline(self.connect(node), "PUBSUB NUMSUB news", "PUBSUB NUMPAT"),
+                            [[b"news", 1], 1])
+        for node in self.fleet.servers:
+            self.assertEqual(node.call("PUBLISH", "news", node.port), 2)
+            self.assertEqual((int(plain.read()[2]), int(pattern.read()[3])), (node.port, node.port))
+        self.other.kill()
+        self.eventually(lambda: self.leader.call("PUBSUB", "NUMPAT"), 0)
+        self.other.start()
+        self.eventually(lambda: self.other.answers("PUBSUB", "CHANNELS"), [b"news"])
+
+    def test_notifications_enabled_on_one_node_reach_all_once(self) -> None:
+        self.start()
+        subscribers = [self.connect(node) for node in self.fleet.servers]
+        for subscriber in subscribers:
+            subscriber.call("PSUBSCRIBE", "__keyevent@*")
+        pipeline(self.connect(self.follower), "CONFIG SET notify-keyspace-events EA timeout 99",
+                 "SELECT 2", "SET a 1", "MOVE a 5")
+        for subscriber in subscribers:
+            self.assertEqual([subscriber.read()[2] for _ in range(3)],
+                             [b"__keyevent@2__:set", b"__keyevent@2__:move_from", b"__keyevent@5__:move_to"])
+        self.assertEqual(self.leader.call("CONFIG", "GET", "timeout")[1], b"0")
+
+    def test_copies_are_invalidated_by_writes_and_by_a_new_leader(self) -> None:
+        self.start("--threads", "2")
+        reader, listener = self.connect(self.follower), self.connect(self.follower)
+        reader.call("CLIENT", "TRACKING", "ON", "NOLOOP", "REDIRECT", listener.call("CLIENT", "ID"))
+        listener.call("SUBSCRIBE", "__redis__:invalidate")
+        pipeline(reader, "MGET own a b", "SET own 1")
+        self.other.call("SET", "a", 1)
+        self.assertEqual(listener.read()[2], [b"a"])
+        self.leader.kill()
+        self.assertIsNone(listener.read()[2])
+
+    def test_a_local_command_does_not_overtake_a_forwarded_one(self) -> None:
+        self.start()
+        client = self.connect(self.follower)
+        for count in range(1, 30):
+            self.assertIn(b"keys=%d," % count, pipeline(client, f"SET k{count} 1", "INFO keyspace")[1])
+
+    def test_a_follower_reads_by_itself_only_when_told(self) -> None:
+        self.start()
+        client = self.connect(self.follower)
+        self.assertEqual(pipeline(client, "SET a 1", "GET a"), ["OK", b"1"])
+        self.assertEqual(info(self.follower)["keyspace_hits"], "0")
+        client.call("CONFIG", "SET", "cluster-follower-reads", "yes")
+        self.assertEqual(client.call("EVAL", "return redis.call('incr', 'a')", 0), 2)
+        self.assertEqual(pipeline(client, "INCR a", "GET a"), [3, b"3"])
+        client.call("WATCH", "a")
+        self.assertEqual(pipeline(client, "GET a", "UNWATCH"), [b"3", "OK"])
+        self.assertEqual(info(self.follower)["keyspace_hits"], "0")
+
+        self.eventually(lambda: client.call("GET", "a"), b"3")
+        self.other.kill()
+        self.leader.signal(signal.SIGSTOP)
+        self.addCleanup(self.leader.signal, signal.SIGCONT)
+        self.connect(self.follower).send("SET", "b", 1)
+        self.assertEqual(client.call("GET", "a"), b"3")
+
+    def test_rights_hold_in_every_database_and_in_forwarded_scripts(self) -> None:
+        self.start()
+        self.other.call("ACL", "SETUSER", "app", "on", ">secret", "~app:*", "+@all", "-select", "+select|1")
+        client = self.connect(self.follower)
+        self.assertEqual(pipeline(client, "AUTH app secret", "SELECT 1", "SET app:a 1"), ["OK"] * 3)
+        self.refused("NOPERM", client, "SELECT", 2)
+        self.refused("NOPERM", client, "MOVE", "other", 2)
+        self.refused("can't access", client, "EVAL", "return redis.call('get', 'other')", 0)
+
+    def test_a_long_pipeline_passes_through_a_follower(self) -> None:
+        self.start()
+        subprocess.run(["redis-cli", "-p", str(self.follower.port), "--pipe"], input=b"INCR a\r\n" * 150_000,
+                       check=True, stdout=subprocess.DEVNULL)
+        self.assertEqual(self.other.call("GET", "a"), b"150000")
+
+    def test_large_replies_pass_through_a_follower(self) -> None:
+        self.start()
+        value = b"x" * 2_000_000
+        client = self.connect(self.follower)
+        client.call("SET", "a", value)
+        client.socket.sendall(b"GET a\r\n" * 200)
+        self.assertEqual(sum(client.read() == value for _ in range(200)), 200)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,95 @@
+"""A master with two replicas and Sentinel: as LoomCache with cluster-standalone, or as Redis."""
+
+import pathlib
+import tempfile
+from collections.abc import Sequence
+from typing import Any
+
+from . import server
+
+NODES = 3
+NAME = "mymaster"
+
+
+def fields(reply: list[bytes]) -> dict[str, str]:
+    """An instance as SENTINEL describes it."""
+    return {name.decode(): value.decode() for name, value in zip(reply[::2], reply[1::2])}
+
+
+class Replicated(server.Fleet):
+    """Starts when it is entered. The first NODES servers hold the data, and the last NODES are Sentinels."""
+
+    def __init__(self) -> None:
+        super().__init__([], tempfile.mkdtemp(prefix="loomcache-replicated-"))
+        base = server.free_ports(2 * NODES)
+        self.ports = list(range(base, base + NODES))
+        self.sentinel_ports = [port + NODES for port in self.ports]
+
+    def __enter__(self) -> Any:
+        try:
+            for each in self.servers:
+                each.start()
+            for each in self.servers:
+                each.wait_ready()
+            self.wait_complete()
+        except BaseException as error:
+            self.__exit__(type(error))
+            raise
+        return self
+
+    def with_role(self, role: bytes) -> list[server.Server]:
+        return [node for node in self.servers[:NODES] if (node.answers("ROLE") or [None])[0] == role]
+
+    def master(self) -> server.Server:
+        found: list[server.Server] = []
+
+        def is_unique() -> bool:
+            found[:] = self.with_role(b"master")
+            return len(found) == 1
+        server.wait_until(is_unique, 120, "one master")
+        return found[0]
+
+    def replicas(self) -> list[server.Server]:
+        master = self.master()
+        return [node for node in self.servers[:NODES] if node is not master]
+
+    def is_complete(self) -> bool:
+        """Every Sentinel sees the master, its replicas and the other Sentinels as healthy."""
+        for sentinel in self.servers[-NODES:]:
+            replicas, others = (sentinel.answers("SENTINEL", kind, NAME) or [] for kind in ("REPLICAS", "SENTINELS"))
+            states = [(each["flags"], each.get("master-link-status")) for each in map(fields, replicas + others)]
+            if states != [("slave", "ok")] * (NODES - 1) + [("sentinel", None)] * (NODES - 1):
+                return False
+        return True
+
+    def wait_complete(self) -> None:
+        server.wait_until(self.is_complete, 120, "a master with all its replicas")
+
+
+class LoomCache(Replicated):
+    def __init__(self, program: str, arguments: Sequence[str] = ()) -> None:
+        super().__init__()
+        seeds = ",".join(f"127.0.0.1:{port + 10000}" for port in self.ports)
+        for port, sentinel_port in zip(self.ports, self.sentinel_ports):
+            settings = ["--cluster-standalone", "yes", "--seeds", seeds, "--sentinel-port", str(sentinel_port)]
+            self.servers.append(
+                server.Server(f"node {port}", program, port, f"{self.directory}/{port}", [*settings, *arguments]))
+
+
+class Redis(Replicated):
+    """Sentinel has its default timeouts."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        first = f"127.0.0.1 {self.ports[0]}"
+        for port in self.ports:
+            self.add(port, "" if port == self.ports[0] else f"replicaof {first}")
+        for port in self.sentinel_ports:
+            self.add(port, f"sentinel monitor {NAME} {first} 2", "--sentinel")
+
+    def add(self, port: int, setting: str, *arguments: str) -> None:
+        added = server.Server(f"redis-server {port}", "redis-server", port, f"{self.directory}/{port}", arguments)
+        file = pathlib.Path(added.directory, "redis.conf")
+        file.write_text(f"bind 127.0.0.1\n{setting}\n")
+        added.command.insert(1, str(file))
+        self.servers.append(added)
