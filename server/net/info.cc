@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "server/commands/keys/databases.h"
+#include "server/commands/peer_commands.h"
 #include "server/commands/standalone/roles.h"
 #include "server/control/text_lines.h"
 #include "server/net/info_parts.h"
@@ -41,8 +42,8 @@ void AskLeaderForDatabases(Shard& shard, std::function<void(std::optional<std::s
     if (reply.starts_with('$')) lines = reply.substr(reply.find('\n') + 1);
     if (*once) std::exchange(*once, nullptr)(std::move(lines));
   };
-  const std::string_view args[] = {"databases.info"};
-  Deferred question = DeferredOf(CallOf(*FindCommand(args[0]), args, 0, 2), /*slot=*/0);
+  const std::string_view args[] = {commands::kDatabasesInfo.name};
+  Deferred question = DeferredOf(CallOf(commands::kDatabasesInfo, args, 0, 2), /*slot=*/0);
   question.answer = on_reply;
   shard.OnPartition(0, std::move(question));
   shard.After(kTimeoutMs, [on_reply] { on_reply(""); });

@@ -6,6 +6,7 @@
 #include "raft/bytes.h"
 #include "server/commands/command.h"
 #include "server/commands/observing/ticks.h"
+#include "server/commands/peer_commands.h"
 #include "server/partition/errors.h"
 
 namespace server {
@@ -178,6 +179,7 @@ std::string_view TakeBytes(raft::Reader& in) { return in.TakeBytes(in.Take<uint3
 const Command* CommandOf(const std::vector<std::string>& args) {
   if (args.empty()) return nullptr;
   const Command* command = FindCommand(args[0]);
+  if (command == nullptr) command = commands::FindPeerCommand(args[0]);
   if (command != nullptr && !command->subcommands.empty() && args.size() >= 2) {
     command = FindSubcommand(*command, args[1]);
   }

@@ -37,12 +37,14 @@ bool IsUp(const Topology& topology, const SlotCounts& counts, bool full_coverage
 }  // namespace
 
 bool RequireCluster(SessionCall& call) {
-  // Clients switch to their cluster mode if one of these succeeds.
-  constexpr std::string_view kProbes[] = {"cluster|info", "cluster|nodes", "cluster|shards",
-                                          "cluster|slots"};
+  // Clients switch to their cluster mode if CLUSTER INFO, NODES or SLOTS succeeds.
+  constexpr std::string_view kAlsoStandalone[] = {
+      "cluster|drain",   "cluster|forget", "cluster|health",    "cluster|help",   "cluster|links",
+      "cluster|members", "cluster|myid",   "cluster|rebalance", "cluster|status", "cluster|undrain",
+      "cluster|verify",  "readonly",       "readwrite"};
   const Settings& settings = call.node.settings();
   const bool hidden =
-      settings.cluster_standalone && std::ranges::count(kProbes, call.command.name) > 0;
+      settings.cluster_standalone && std::ranges::count(kAlsoStandalone, call.command.name) == 0;
   if (settings.cluster_enabled && !hidden) return true;
   call.reply.Error("ERR This instance has cluster support disabled");
   return false;

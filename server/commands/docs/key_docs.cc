@@ -43,7 +43,6 @@ constexpr CommandDoc kKeyDocs[] = {
     {.name = "digest", .complexity = "O(bytes)", .arguments = "key",
      .keys = {OneKey(1, "RO access")}},
     {.name = "documents.change", .complexity = "O(documents)"},
-    {.name = "databases.info", .complexity = "O(databases)"},
     {.name = "documents.read", .complexity = "O(documents)"},
     {.name = "dump", .complexity = "O(size of the value)", .arguments = "key",
      .keys = {OneKey(1, "RO access")}, .tips = "nondeterministic_output"},

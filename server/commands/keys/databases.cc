@@ -5,6 +5,7 @@
 #include "server/commands/call.h"
 #include "server/commands/errors.h"
 #include "server/commands/numbers.h"
+#include "server/commands/peer_commands.h"
 
 namespace server::commands {
 

@@ -11,14 +11,11 @@ namespace server::commands {
 // A line "db<index>=<keys>,<keys that expire>,<sum of their TTLs in ms>" for each database in use.
 std::string DescribeDatabases(const storage::Keyspace& keyspace, int64_t now_ms);
 
-void DatabasesInfo(Call& call);
 void Move(Call& call);
 void SwapDb(Call& call);
 
 // clang-format off
 inline constexpr Command kDatabaseCommands[] = {
-    {"databases.info", 1, kRead, {}, DatabasesInfo, nullptr,
-     "generic", "7.0.0", "Internal: counts the leader's keys for INFO on a follower"},
     {"move", 3, kWrite | kFast, {1, 1, 1}, Move, nullptr,
      "generic", "1.0.0", "Transfers a key to another database"},
     {"swapdb", 3, kWrite | kFast | kDangerous | kAllKeys, {}, SwapDb, nullptr,

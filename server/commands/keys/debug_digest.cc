@@ -10,7 +10,9 @@
 #include "server/commands/call.h"
 #include "server/commands/node_api.h"
 #include "server/commands/numbers.h"
+#include "server/commands/peer_commands.h"
 #include "server/commands/sha1.h"
+#include "server/partition/partition_call.h"
 #include "storage/types/stream.h"
 
 namespace server::commands {
@@ -110,20 +112,8 @@ std::string HexOf(const Sha1Digest& digest) {
   return text;
 }
 
-// What is past its deadline counts as long as it is there.
-void DigestValue(Call& call) {
-  call.ReadsWholeKeyspace();
-  Sha1Digest digest = {};
-  const storage::Item* item = call.db().Find(call.Hash(call.args[1]));
-  if (item != nullptr) AddValue(digest, *item);
-  call.reply.Simple(HexOf(digest));
-}
-
 constexpr Command kDigestKeys = {
     "debug|digest", 1, kRead, {}, DigestKeys, nullptr, "server", "", "Digest of all keys"};
-constexpr Command kDigestValue = {"debug|digest-value", 2,       kRead,    {1, 1, 1},
-                                  DigestValue,          nullptr, "server", "",
-                                  "Digest of a value"};
 
 Deferred OnPartition(const Command& command, std::vector<std::string> args, int database) {
   Deferred deferred;
@@ -183,6 +173,15 @@ std::string Join(const std::vector<std::string>& replies) {
 
 }  // namespace
 
+// What is past its deadline counts as long as it is there.
+void DigestValue(Call& call) {
+  call.ReadsWholeKeyspace();
+  Sha1Digest digest = {};
+  const storage::Item* item = call.db().Find(call.Hash(call.args[1]));
+  if (item != nullptr) AddValue(digest, *item);
+  call.reply.Simple(HexOf(digest));
+}
+
 void DebugDigest(SessionCall& call) {
   const Topology& topology = *call.node.topology();
   std::vector<uint32_t> partitions;
@@ -230,7 +229,10 @@ void AskKey(SessionCall& call, const Command& command, std::string_view key,
             std::function<void(std::string)> answer) {
   const Topology& topology = *call.node.topology();
   Deferred deferred = OnPartition(command, {"debug", std::string(key)}, call.session.database);
-  deferred.stale = call.node.settings().cluster_standalone;
+  if (call.node.settings().cluster_standalone) {
+    const std::string_view args[] = {command.name, key};
+    deferred = DeferredOf(CallOf(command, args, call.session.database, 2), /*slot=*/0);
+  }
   deferred.answer = std::move(answer);
   uint32_t partition = 0;
   if (topology.cluster_enabled) {

@@ -11,6 +11,7 @@
 #include "server/commands/keys/debug_digest.h"
 #include "server/commands/node_api.h"
 #include "server/commands/numbers.h"
+#include "server/commands/peer_commands.h"
 #include "server/commands/session/session_replies.h"
 #include "server/commands/session/session_server.h"
 #include "storage/value_codec.h"
@@ -59,25 +60,6 @@ void Protocol(SessionCall& call) {
       "string|integer|double|null|array|set|map|verbatim|true|false");
 }
 
-void DescribeObject(Call& call) {
-  const storage::Item* item = call.Find(call.args[1]);
-  if (item == nullptr) return call.reply.Error(kNoSuchKey);
-  std::string value;
-  storage::EncodeValue(*item, value);
-  const storage::AccessClock* clock = call.keyspace().access_clock();
-  const int64_t idle_s = clock == nullptr ? 0 : clock->IdleSeconds(item->access());
-  char address[24];
-  std::snprintf(address, sizeof address, "%p", static_cast<const void*>(item));
-  call.reply.Simple(
-      "Value at:" + std::string(address) + " refcount:1 encoding:" + item->encoding() +
-      " serializedlength:" + std::to_string(value.size()) +
-      " lru:" + std::to_string(item->access()) + " lru_seconds_idle:" + std::to_string(idle_s));
-}
-
-constexpr Command kDescribeObject = {"debug|object",       2,       kRead | kNoTouch, {1, 1, 1},
-                                     DescribeObject,       nullptr, "server",         "",
-                                     "How a value is kept"};
-
 void SetActiveExpire(SessionCall& call) {
   call.node.SetActiveExpiry(std::atoi(std::string(call.args[2]).c_str()) != 0);
   call.reply.Ok();
@@ -115,6 +97,21 @@ void DebugHelp(SessionCall& call) {
 }
 
 }  // namespace
+
+void DescribeObject(Call& call) {
+  const storage::Item* item = call.Find(call.args[1]);
+  if (item == nullptr) return call.reply.Error(kNoSuchKey);
+  std::string value;
+  storage::EncodeValue(*item, value);
+  const storage::AccessClock* clock = call.keyspace().access_clock();
+  const int64_t idle_s = clock == nullptr ? 0 : clock->IdleSeconds(item->access());
+  char address[24];
+  std::snprintf(address, sizeof address, "%p", static_cast<const void*>(item));
+  call.reply.Simple(
+      "Value at:" + std::string(address) + " refcount:1 encoding:" + item->encoding() +
+      " serializedlength:" + std::to_string(value.size()) +
+      " lru:" + std::to_string(item->access()) + " lru_seconds_idle:" + std::to_string(idle_s));
+}
 
 void Debug(SessionCall& call) {
   if (!MayDebug(call)) {
