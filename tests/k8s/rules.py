@@ -209,7 +209,7 @@ def settings(m):
     for name in sorted(set(given) - known_settings()):
         yield f"{name} is no setting of the server"
     for name, port in (("port", "redis"), ("cluster-port", "bus"), ("http-port", "http"),
-                       ("tls-port", "redis-tls")):
+                       ("tls-port", "redis-tls"), ("sentinel-port", "sentinel")):
         value = given.get(name, "6379" if name == "port" else None)
         if value is not None and value != str(m.ports.get(port)):
             yield f"{name} is {value}, and the container's port {port} is {m.ports.get(port)}"

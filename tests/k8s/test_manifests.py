@@ -15,7 +15,7 @@ import render
 import rules
 import schema
 
-FOLDERS = {name: os.path.join(image.ROOT, "k8s", "overlays", name) for name in ("single", "ha", "dev")}
+FOLDERS = {name: os.path.join(image.ROOT, "k8s", "overlays", name) for name in ("single", "ha", "dev", "replicated")}
 for FOLDER in ("everything", "prefixed"):
     FOLDERS[FOLDER] = os.path.join(os.path.dirname(os.path.abspath(__file__)), FOLDER)
 

@@ -259,6 +259,8 @@ class Formed(unittest.TestCase):
             self.addCleanup(pods[-1].__exit__)
         for pod in pods:
             pod.await_status("/readyz", 200)
+        if overlay == "replicated":
+            return pods
         # cluster_size counts the nodes that lead, and pods can be ready before leadership has spread.
         with pods[0].connect() as connection:
             wait_until(lambda: b"cluster_size:3" in connection.call("CLUSTER", "INFO"), PATIENCE_SECONDS,
@@ -279,6 +281,17 @@ class Formed(unittest.TestCase):
         self.assertEqual(dashboard.metrics() - dashboard.exposed(metrics), set())
         for pod in pods:
             pod.stop()
+
+    def test_replicated_pods_are_one_redis_whose_sentinels_name_a_pod(self) -> None:
+        pods = self.form("replicated")
+        for count, pod in enumerate(pods, 1):
+            with pod.connect() as connection, Connection(26379, pod.host) as sentinel:
+                connection.call("SELECT", 1)
+                connection.call("RPUSH", "a", "job")
+                connection.call("RPOPLPUSH", "a", "b")
+                self.assertEqual(connection.call("LLEN", "b"), count)
+                self.assertRegex(b":".join(sentinel.call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")),
+                                 rb"^loomcache-\d\.loomcache-headless\..*:6379$")
 
     def test_with_the_tls_component_nodes_and_clients_speak_tls(self):
         pods = self.form("everything")
