@@ -41,9 +41,10 @@ loom_test(integration.metrics 120 ${python} tests/integration/metrics_check.py -
 loom_test(integration.info 120 ${python} tests/integration/info_check.py --binary ${server})
 loom_test(integration.pods 300 tools/pods check --preset ${preset} --relaxed)
 
-foreach(area failover one_server sentinel)
+foreach(area failover one_server partitions sentinel)
   loom_test(replicated.${area} 300 ${python} tests/replicated/test_${area}.py ${server})
 endforeach()
+loom_test(replicated.redis_py 120 tools/sentinel-clients --preset ${preset} --failovers 3 redis-py)
 
 loom_test(differential.coverage 60 tools/diff-test --binary ${server} --coverage --check)
 foreach(script dialogues copying copying_blocked)
@@ -63,8 +64,11 @@ set(crash_test tools/crash-test --preset ${preset} --built --must-have-namespace
 loom_test(integration.crash 300 ${crash_test} --rounds 7 --in-order --faults
           kill-majority,halves,pause-leader,deaf-leader,shuffling-links,kill-all,rolling-restart)
 loom_test(nightly.crash 3600 ${crash_test} --rounds 100)
+loom_test(replicated.crash 300 ${crash_test} --standalone --rounds 4 --in-order --faults
+          kill-leader,deaf-leader,shuffling-links,kill-all)
+loom_test(nightly.crash_standalone 3600 ${crash_test} --standalone --rounds 100)
 
-foreach(kind single threads cluster)
+foreach(kind single threads cluster standalone)
   set(random_clients tools/random-clients --preset ${preset} --server ${kind})
   loom_test(integration.random_clients_${kind} 300 ${random_clients} --connections 400 --seed 1)
   loom_test(nightly.random_clients_${kind} 3600 ${random_clients} --seconds 200)

@@ -6,7 +6,12 @@ import tomllib
 
 from replies import show
 
-ROWS = tomllib.loads(pathlib.Path(__file__).with_name("differences.toml").read_text())["difference"]
+TABLES = tomllib.loads(pathlib.Path(__file__).with_name("differences.toml").read_text())
+ROWS = TABLES["difference"]
+
+
+def include_standalone() -> None:
+    ROWS.extend(TABLES["standalone"])
 
 
 def why(command, kind="", theirs=None):

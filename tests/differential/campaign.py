@@ -73,10 +73,11 @@ def both_servers(options):
     """Each with a folder of its own, until the end."""
     with contextlib.ExitStack() as stack:
         folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="loomcache-diff-"))
-        servers = []
+        servers: list[Server] = []
         # Ours needs no permission for DEBUG.
         for binary, *more in ((options.reference, "--enable-debug-command", "yes"), (options.binary,)):
             if servers and getattr(options, "standalone", False):
+                accepted.include_standalone()
                 fleet = replicated.LoomCache(binary, ["--save", ""])
                 servers.append(ThreeNodes(stack.enter_context(fleet)))
                 break

@@ -2,6 +2,7 @@
 
 import re
 
+import accepted
 from calls import Calls, Step
 from contents import differing
 from data import Data
@@ -35,7 +36,8 @@ class Databases(Data):
         self.pair.reset()
         self.pair.flush()
         for _, found in self.differences(steps):
-            return found
+            if self.changes(found.command) or not accepted.why(found.command, found.kind, found.theirs):
+                return found
         for database in range(DATABASES):
             self.compared += 1
             self.pair.exchange([["SELECT", str(database)]])

@@ -123,12 +123,16 @@ TEST_CASE("cluster: three nodes share the slots, send clients to the leader, and
     CHECK(client.Call({"EXEC"}) == "[1, OK, x]");
   }
 
-  SUBCASE("only database 0 exists") {
+  SUBCASE("a key has the same slot in every database, and SWAPDB reaches all partitions") {
+    for (const char* key : {"a", "b", "c", "d"}) {
+      CHECK(cluster.Call({"SET", key, "1"}) == "OK");
+      CHECK(cluster.Call({"MOVE", key, "1"}) == "1");
+      CHECK(cluster.Call({"EXISTS", key}) == "0");
+    }
     Client client(cluster.ports()[0]);
-    CHECK(client.Call({"SELECT", "0"}) == "OK");
-    CHECK(client.Call({"SELECT", "1"}) == "-ERR SELECT is not allowed in cluster mode");
-    CHECK(cluster.Call({"COPY", "{a}1", "{a}2", "DB", "1"}) ==
-          "-ERR Copying to another database is not allowed in cluster mode");
+    CHECK(client.Call({"SELECT", "1"}) == "OK");
+    CHECK(client.Call({"SWAPDB", "0", "1"}) == "OK");
+    for (const char* key : {"a", "b", "c", "d"}) CHECK(cluster.Call({"GET", key}) == "1");
   }
 
   SUBCASE("node ids have 40 hex digits and CLUSTER NODES marks the one asked") {

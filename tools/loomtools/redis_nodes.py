@@ -149,9 +149,16 @@ class Target:
     def client(self, database):
         if self.cluster is None:
             return self.connect(database)
-        if database != 0:
-            raise SystemExit(f"a cluster has one database, and the old server holds keys in database {database}, too")
-        return self.cluster
+        if database == 0:
+            return self.cluster
+        if not self.forwards:  # The cluster client of redis-py cannot select a database.
+            raise SystemExit(f"the old server holds keys in database {database}: copying them into a cluster needs"
+                             " 'cluster-forward yes' there")
+        return self.connect(database)
+
+    @functools.cached_property
+    def forwards(self) -> bool:
+        return self.connect(0).config_get("cluster-forward").get("cluster-forward") == "yes"
 
     def nodes(self):
         """Those that take writes."""

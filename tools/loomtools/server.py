@@ -54,6 +54,7 @@ class Server:
         self.port = port
         self.directory = directory
         self.command = [*wrapper, program, "--port", str(port), "--dir", directory, *arguments]
+        self.standalone = "--cluster-standalone" in arguments
         self.process = None
         self.may_fail = False  # It was killed, or started with a fault that may end it.
         os.makedirs(directory, exist_ok=True)
@@ -61,10 +62,10 @@ class Server:
     def start(self, environment=None):
         self.check_ended()
         self.may_fail = False
-        self.log = open(os.path.join(self.directory, "log"), "ab")
-        self.process = subprocess.Popen(
-            self.command, stdin=subprocess.DEVNULL, stdout=self.log, stderr=subprocess.STDOUT,
-            env={**os.environ, **(environment or {})})
+        with open(os.path.join(self.directory, "log"), "ab") as log:
+            self.process = subprocess.Popen(
+                self.command, stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT,
+                env={**os.environ, **(environment or {})})
         return self
 
     def is_running(self):
@@ -88,7 +89,7 @@ class Server:
         return self
 
     def cluster_is_ok(self):
-        state = self.answers("CLUSTER", "INFO")
+        state = self.answers("CLUSTER", "STATUS" if self.standalone else "INFO")
         return state is not None and b"cluster_state:ok" in state
 
     def kill(self, number=signal.SIGKILL):
@@ -215,7 +216,7 @@ class Fleet:
         last, since = None, time.monotonic()
         while time.monotonic() < deadline:
             slots = [[line.split()[8:] for line in
-                      sorted(server.call("CLUSTER", "NODES").decode().splitlines())]
+                      sorted(server.call("CLUSTER", "MEMBERS" if server.standalone else "NODES").decode().splitlines())]
                      for server in self.servers]
             if slots != last:
                 last, since = slots, time.monotonic()

@@ -38,14 +38,17 @@ struct Stage {
              sent.push_back({to, header, call.steps[0].args[1]});
              return true;
            },
+       .end = [this](raft::NodeId, uint32_t, const CallHeader&, KeyWait::End) { ++ended; },
        .again = [this](uint32_t, Deferred command) { Forward(std::move(command)); }}};
 
   void Forward(Deferred command) {
-    forwarder.Forward(kPartition, leader, std::move(command), now_ms, kPatienceMs);
+    forwarder.Forward(kPartition, leader, std::move(command), now_ms, kPatienceMs, term);
   }
   void Ask(const std::string& name, const std::string& key) {
-    Deferred command = name == "set" ? DeferredOf(CallFor({name, key, "value"}), 0)
-                                     : DeferredOf(CallFor({name, key}), 0);
+    PartitionCall call = name == "get" ? CallFor({name, key}) : CallFor({name, key, "0"});
+    call.client = client;
+    Deferred command = DeferredOf(std::move(call), 0);
+    if (name == "blpop") command.wait = wait = std::make_shared<KeyWait>();
     command.answer = [this, key](const std::string& reply) {
       told.push_back(key + " " + reply.substr(0, reply.find_first_of(" \r")));
     };
@@ -54,6 +57,12 @@ struct Stage {
   void Reply(size_t at, const std::string& reply) {
     forwarder.OnReply(kPartition, sent[at].header, reply);
   }
+  // Node 3 has been elected, and the local replica has applied an entry of its term.
+  void Elect(std::vector<Receipt> receipts = {}, bool incomplete = false) {
+    leader = 3;
+    forwarder.OnReceipts(kPartition, {std::move(receipts), incomplete, ++term});
+    forwarder.Tick(now_ms);
+  }
   std::string Keys() const {
     std::string keys;
     for (const Sent& each : sent) keys += each.key;
@@ -61,6 +70,10 @@ struct Stage {
   }
 
   raft::NodeId leader = 2;
+  raft::Term term = 0;
+  uint64_t client = 1;
+  std::shared_ptr<KeyWait> wait;
+  int ended = 0;
   bool linked = true;
   uint64_t now_ms = 5000;
   std::vector<Sent> sent;
@@ -192,6 +205,102 @@ TEST_CASE("forwarder: commands behind others wait for them, wherever the leader 
   stage.leader = 2;
   stage.forwarder.Tick(stage.now_ms);
   CHECK(stage.Keys() == "ab");
+}
+
+TEST_CASE("forwarder: the log decides about writes whose replies are lost") {
+  Stage stage;
+  stage.term = 4;
+  for (const char* key : {"a", "b"}) stage.Ask("set", key);
+  stage.forwarder.OnLinkBroken(2);
+  stage.forwarder.OnReceipts(kPartition, {{}, false, 4});
+  stage.forwarder.Tick(stage.now_ms);
+  REQUIRE(stage.told.empty());
+  REQUIRE(stage.Keys() == "ab");
+
+  SUBCASE("a receipt answers one, and the other runs again") {
+    stage.Elect({{9, stage.sent[0].header.id, "+OK\r\n"}});
+    CHECK(stage.told == Told{"a +OK"});
+    CHECK(stage.Keys() == "abb");
+    return;
+  }
+  SUBCASE("not after a snapshot") { stage.Elect({}, /*incomplete=*/true); }
+  SUBCASE("not if the reply was too large") { stage.Elect({{9, stage.sent[0].header.id, ""}}); }
+  SUBCASE("not while the term lasts") { stage.forwarder.Tick(stage.now_ms + kPatienceMs); }
+  CHECK(stage.told == Told{"a -UNCERTAIN", "b -UNCERTAIN"});
+  CHECK(stage.Keys() == "ab");
+  CHECK(stage.forwarder.calls() == 0);
+}
+
+TEST_CASE("forwarder: a read is not repeated behind a later write of its client") {
+  Stage stage;
+  stage.term = 4;
+  stage.Ask("get", "a");
+  stage.client = 2;
+  stage.Ask("get", "b");
+  stage.Ask("set", "c");
+  stage.forwarder.OnLinkBroken(2);
+  stage.Elect({{9, stage.sent[2].header.id, "+OK\r\n"}});
+  CHECK(stage.told == Told{"c +OK", "b -UNCERTAIN"});
+  CHECK(stage.Keys() == "abca");
+}
+
+TEST_CASE("forwarder: a blocked call delays no retry, and is freed when its client leaves") {
+  Stage stage;
+  stage.Ask("blpop", "a");
+  stage.linked = false;
+  stage.Ask("set", "b");
+  stage.linked = true;
+  stage.forwarder.Tick(stage.now_ms);
+  REQUIRE(stage.Keys() == "ab");
+  stage.Reply(1, "+OK\r\n");
+
+  stage.wait->end = KeyWait::End::kGone;
+  stage.forwarder.Tick(stage.now_ms);
+  CHECK(stage.ended == 1);
+  CHECK(stage.forwarder.calls() == 0);
+}
+
+TEST_CASE("forwarder: a call that has blocked for long moves to the next leader") {
+  Stage stage;
+  stage.term = 4;
+  stage.Ask("blpop", "a");
+  stage.now_ms += 100 * kPatienceMs;
+  stage.Elect();
+  CHECK(stage.told.empty());
+  CHECK(stage.Keys() == "aa");
+}
+
+TEST_CASE("receipts: a replica reports those of its own node once they are committed") {
+  Batch batch;
+  AddReceipt({.sender = 11, .id = 1}, ":5\r\n", 0, batch);
+  AddReceipt({.sender = 12, .id = 2}, ":6\r\n", 0, batch);
+  AddReceipt({.sender = 11, .id = 3}, std::string(kReceiptReplyBytesMax + 1, 'x'), 0, batch);
+  const std::string payload = batch.Take();
+  ReceiptReader receipts;
+  receipts.set_sender(11);
+  CHECK(receipts.Take({}).incomplete);
+
+  BatchReader effects(payload);
+  int database = 0;
+  for (resp::Parser::Command effect; effects.Next(database, effect);)
+    CHECK(receipts.Read(effect.args, 8));
+  CHECK(receipts.Take({.term = 1, .index = 7}).receipts.empty());
+  const CommittedReceipts committed = receipts.Take({.term = 1, .index = 8});
+  CHECK_FALSE(committed.incomplete);
+  REQUIRE(committed.receipts.size() == 2);
+  CHECK(committed.receipts[0].reply == ":5\r\n");
+  CHECK(committed.receipts[1].id == 3);
+  CHECK(committed.receipts[1].reply.empty());
+}
+
+TEST_CASE("forwarder: a call's origin survives encoding, and a cut call is refused") {
+  PartitionCall call = CallFor({"get", "a"});
+  call.origin = {.term = 3, .client = 4, .waited_ms = 5, .touches = false, .tracks = true};
+  std::string bytes;
+  Encode(call, bytes);
+  CHECK(DecodePartitionCall(bytes) == call);
+  for (size_t size = 0; size < bytes.size(); ++size)
+    CHECK_FALSE(DecodePartitionCall(bytes.substr(0, size)));
 }
 
 TEST_CASE("forwarder: only so much is under way") {

@@ -10,6 +10,7 @@ GOALS = {
     ("always-p16", "set", "rps"): (">=", 1.2),
     ("types", None, "rps"): (">=", 1.0), ("types", None, "cpu_us"): ("<=", 1.0),
     ("cluster", "set", "rps"): (">=", 2.0), ("cluster", "set", "cpu_us"): ("<=", 0.6),
+    ("standalone", None, "cpu_us"): ("<=", 1.03),
     ("partitions", "set", "rps"): (">=", 0.9),
 }
 

@@ -1,10 +1,12 @@
 """Throughput, latency and CPU per operation, against redis-server on one node and on three."""
 
+import argparse
 import os
 import subprocess
 
 from .. import resp, server
 from . import measure
+from .table import Table
 
 IN_MEMORY = ("--appendonly", "no", "--save", "")
 ALWAYS = ("--appendonly", "yes", "--appendfsync", "always", "--save", "")
@@ -131,6 +133,33 @@ def partitions(options, table):
                         fleet.nodes(), requests=requests, keys=1_000_000, pipeline=pipeline)))
             table.rows("partitions", "set", found["many"], found["one"],
                        f"16 partitions (against 1), pipeline {pipeline}")
+
+
+def standalone(options: argparse.Namespace, table: Table) -> None:
+    """cluster-standalone against a plain cluster of one partition. CPU is the leader's alone."""
+    def start(name: str, *settings: str) -> server.Fleet:
+        return server.loomcache_cluster(
+            os.path.join(options.dir, name), "--threads", "1", "--partitions", "1", "--save", "", *settings)
+
+    def compare(operation: str, pipeline: int, requests: int, through: str) -> None:
+        def run(_: str, fleet: server.Fleet) -> measure.Sample:
+            follower, *_others, leader = sorted(
+                fleet.servers, key=lambda node: resp.info(node.port)["partitions_leading"])
+            port = leader.port if through == "leader" else follower.port
+            return measure.with_cpu(leader, requests, lambda: measure.redis_benchmark(
+                port, operation, requests, pipeline=pipeline, keys=100_000))
+        found = measure.interleaved(options.rounds, {"ours": ours, "plain": plain}, run)
+        table.rows("standalone", operation, found["ours"], found["plain"],
+                   f"standalone (against a plain cluster), {through}, pipeline {pipeline}")
+
+    with start("standalone", "--cluster-standalone", "yes") as ours, start("plain") as plain:
+        for pipeline, requests in ((1, 200_000), (16, 2_000_000)):
+            for operation in ("set", "get"):
+                compare(operation, pipeline, options.scaled(requests), "leader")
+        for node in plain.servers:
+            node.call("CONFIG", "SET", "cluster-forward", "yes")
+        for operation in ("set", "get"):
+            compare(operation, 1, options.scaled(200_000), "follower")
 
 
 def suite(options, table):

@@ -8,7 +8,7 @@ import struct
 import subprocess
 import time
 
-from .. import resp, server
+from .. import replicated, resp, server
 
 SMALL_DISK_MB = 512
 
@@ -131,10 +131,16 @@ class Cluster(server.Fleet):
         for node in self.servers:
             if node.is_running():
                 try:
+                    if node.standalone:
+                        return self.only_range(node)
                     return resp.slot_ranges(node.port, host=node.host, timeout=2.0)
                 except (OSError, ConnectionError, resp.ReplyError):
                     pass
         return []
+
+    def only_range(self, asked: server.Server) -> list[tuple[int, int, list[int]]]:
+        leader = int(replicated.fields(asked.call("SENTINEL", "MASTER", replicated.NAME, timeout=2.0))["port"])
+        return [(0, 16383, [leader, *(node.port for node in self.servers if node.port != leader)])]
 
     def mend(self):
         if self.network:

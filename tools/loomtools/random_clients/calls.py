@@ -158,6 +158,7 @@ acl setuser <user> resetkeys ~str* -@dangerous|+@all
 acl setuser <user> resetchannels|allchannels
 acl deluser <user>
 cluster info|nodes|slots|shards
+sentinel master|replicas|failover mymaster
 command count
 time
 """.strip().splitlines()

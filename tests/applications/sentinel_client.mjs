@@ -1,0 +1,20 @@
+// Writes through Sentinel, as tools/sentinel-clients drives it: sentinel_client.mjs ioredis|node-redis PORT...
+import { setTimeout as sleep } from "node:timers/promises";
+import Redis from "ioredis";
+import { createSentinel } from "redis";
+
+const [library, ...ports] = process.argv.slice(2);
+const sentinels = ports.map((port) => ({ host: "127.0.0.1", port: Number(port) }));
+const ignore = () => {};
+
+let add;
+if (library === "ioredis") {
+  const client = new Redis({ name: "mymaster", sentinels }).on("error", ignore);
+  add = (member) => client.sadd(library, member);
+} else {
+  const client = await createSentinel({ name: "mymaster", sentinelRootNodes: sentinels }).on("error", ignore).connect();
+  add = (member) => client.sAdd(library, member);
+}
+for (let number = 0; ; await sleep(5)) {
+  await add(String(number)).then(() => console.log(`${number++} ${Date.now() / 1000}`), ignore);
+}

@@ -1,0 +1,61 @@
+"""Keys and databases in a cluster of several partitions, which cannot appear as one Redis."""
+
+import subprocess
+import sys
+
+from fixture import ThreeNodes, info, main, pipeline, replicated
+
+# With two partitions, "a" and "d" are in one, and "b" and "c" in the other. All have different slots.
+COPY_SCRIPT = "return redis.call('copy', KEYS[1], ARGV[1], 'replace')"
+
+
+class TwoPartitions(replicated.LoomCache):
+    def __init__(self) -> None:
+        super().__init__(sys.argv[1], "--cluster-standalone no --sentinel-port 0 --cluster-enabled yes"
+                                      " --partitions 2 --cluster-forward yes".split())
+
+    def wait_complete(self) -> None:
+        self.wait_healed()
+        self.wait_settled()
+
+
+class Partitions(ThreeNodes):
+    def setUp(self) -> None:
+        self.fleet = self.enterContext(TwoPartitions())
+
+    def test_keys_of_one_partition_combine_while_the_node_forwards(self) -> None:
+        for node in self.fleet.servers:
+            client = self.connect(node)
+            self.assertEqual(pipeline(client, "WATCH d", "MULTI", "DEL d", "RPUSH a x", "EXEC")[-1][1], 1)
+            self.assertEqual(client.call("EVAL", COPY_SCRIPT, 1, "a", "d"), 1)
+            self.assertEqual(client.call("BLPOP", "a", "d", 0), [b"a", b"x"])
+            self.refused("^CROSSSLOT", client, "RENAME", "d", "b")
+            self.refused("non local key", client, "EVAL", COPY_SCRIPT, 1, "a", "b")
+            client.call("CONFIG", "SET", "cluster-forward", "no")
+            self.refused("^CROSSSLOT", client, "RENAME", "d", "a")
+            self.refused("^MOVED|same slot", client, "EVAL", COPY_SCRIPT, 1, "a", "d")
+
+    def test_commands_on_a_whole_database_use_the_selected_one(self) -> None:
+        client = self.connect(self.fleet.servers[0])
+        pipeline(client, "SET c 0", "SELECT 1", "MSET a 1 b 2", "SWAPDB 1 2", "SELECT 2")
+        self.assertEqual(pipeline(client, "DBSIZE", "KEYS *", "SCAN 0", "SCAN 1"),
+                         [2, [b"b", b"a"], [b"1", [b"b"]], [b"0", [b"a"]]])
+        self.assertEqual(sum(int(info(node).get("db2", "keys=0")[5]) for node in self.fleet.servers), 2)
+        self.assertEqual(pipeline(client, "FLUSHDB", "DBSIZE", "SELECT 0", "DBSIZE"), ["OK", 0, "OK", 1])
+        client.call("MULTI")
+        self.refused("runs in one partition", client, "SWAPDB", 0, 1)
+
+    def test_a_node_refuses_to_present_them_as_one_redis(self) -> None:
+        node = self.fleet.servers[0]
+        node.stop()
+        for more, error in ((["--partitions", "2"], "needs 'partitions 1'"), (["--partitions", "1"], "this one has 2"),
+                            (["--partitions", "1", "--sentinel-master-name", "a,b"], "must be a word"),
+                            (["--cluster-standalone", "no", "--sentinel-port", "1"], "needs 'cluster-standalone yes'")):
+            ended = subprocess.run([*node.command, "--cluster-standalone", "yes", *more],
+                                   capture_output=True, text=True, timeout=30, check=False)
+            self.assertEqual(ended.returncode, 1)
+            self.assertIn(error, ended.stdout + ended.stderr)
+
+
+if __name__ == "__main__":
+    main()
