@@ -3,6 +3,7 @@
 #pragma once
 
 #include <atomic>
+#include <cstdint>
 
 namespace server {
 
@@ -16,6 +17,7 @@ struct KeyWait {
   };
   std::atomic<End> end = End::kNone;  // Set by the client's side; the partition looks in each tick.
   std::atomic<bool> waits = false;    // Set by the partition: the command found nothing to do.
+  std::atomic<uint64_t> call_id = 0;  // Set by the Forwarder.
 };
 
 }  // namespace server

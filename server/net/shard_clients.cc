@@ -190,6 +190,7 @@ void Shard::Remove(Connection& connection) {
     }
   }
   Monitor(connection, false);
+  if (connection.key_wait) forwarder_.OnClientGone(*connection.key_wait);
   if (connection.tracking && node_.standalone() != nullptr)
     node_.standalone()->OnTrackingClientGone(connection.id);
   connections_.Remove(connection.number());

@@ -118,14 +118,16 @@ std::string Shard::ShardChannelError(const Session& session,
   return moved.empty() ? std::string(kClusterDownError) : moved;
 }
 
-void Shard::OnNews(PartitionHost&, const std::vector<KeyNews>& news) {
+void Shard::OnNews(PartitionHost& host, const std::vector<KeyNews>& news) {
   const int64_t events = settings_->notify_keyspace_events;
   // Clients of a cluster subscribe on every node, and would get each event several times.
   const auto notify = [this](const std::string& channel, const std::string& message) {
     settings_->cluster_standalone ? Publish(ChannelKind::kPlain, channel, message)
                                   : PublishHere(ChannelKind::kPlain, channel, message);
   };
+  const bool leader_tracks = settings_->cluster_standalone && !host.partition().serving();
   for (const KeyNews& each : news) {
+    if (each.all_keys && leader_tracks && !tracked_keys_.has_readers()) continue;
     if (each.event.empty()) {
       each.all_keys ? ForgetCopies() : TellReaders(each);
       continue;

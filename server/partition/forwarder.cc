@@ -86,6 +86,7 @@ void Forwarder::Forward(uint32_t partition, raft::NodeId leader, Deferred comman
   if (!call.command.wait) return line.calls.push_back(std::move(call));
   // Only the leader knows whether it blocks. CLIENT UNBLOCK assumes that it does.
   call.command.wait->waits.store(true, std::memory_order_relaxed);
+  call.command.wait->call_id = header.id;
   blocked_.emplace(header.id, std::move(call));
   if (line.calls.empty()) lines_.erase(partition);
 }
@@ -199,6 +200,12 @@ bool Forwarder::CanStartAgain(const Line& line) {
 void Forwarder::SendEnd(Call& call, KeyWait::End end) {
   call.ended = true;
   events_.end(call.to, call.partition, {.sender = sender_, .shard = shard_, .id = call.id}, end);
+}
+
+void Forwarder::OnClientGone(const KeyWait& wait) {
+  const auto found = blocked_.find(wait.call_id);
+  if (found == blocked_.end() || found->second.command.wait.get() != &wait) return;
+  SendEnd(found->second, KeyWait::End::kGone);
 }
 
 void Forwarder::CheckTimeouts(Call& call) {

@@ -69,6 +69,8 @@ class Forwarder {
   void OnReply(uint32_t partition, const CallHeader& header, std::string reply);
   void OnReceipts(uint32_t partition, CommittedReceipts committed);
   void OnLinkBroken(raft::NodeId node);
+  // Tells the leader ahead of the next Tick, so that it gives this client no element meanwhile.
+  void OnClientGone(const KeyWait& wait);
   // Whether an answer of this node is under way; those of calls that wait for keys do not count.
   bool Awaits(raft::NodeId node) const;
   void Tick(uint64_t now_ms);

@@ -28,6 +28,7 @@ class TrackedKeys {
   void Sweep();  // Forgets those that have left.
 
   bool empty() const { return !any_on_; }  // Nobody is to be told of anything.
+  bool has_readers() const { return !readers_.empty() || !broadcasts_.empty(); }
   size_t keys() const { return readers_.size(); }
   size_t items() const { return items_; }  // Pairs of a key and a client.
   // Who has to hear that the key changed, by the client `by` (0: nobody's).

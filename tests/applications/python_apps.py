@@ -102,8 +102,8 @@ def rspamd(works: bool) -> None:
     ask = start_rspamd(int(os.environ["FREE_PORT"]))
 
     def mail(number: int) -> bytes:
-        stem = "".join(chr(ord("k") + int(digit)) for digit in f"{number:04}")
-        return b"\n" + " ".join(f"z{stem}{letter}x" for letter in "abcdefghijklmnop").encode()
+        words = " ".join(f"{letter}word{number}" for letter in "abcdefghijklmnop")
+        return f"Content-Type: text/plain\n\n{words}\n".encode()
     if works:
         return follow(lambda number: "BAYES_SPAM" in ask("checkv2", mail(number))["symbols"])
     ask("learnham", mail(JOBS))

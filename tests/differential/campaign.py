@@ -20,6 +20,7 @@ from sessions import Sessions
 from syntax import read_commands
 from waiting import Waiting
 from watching import Watching
+from wire import Connection
 
 # Each takes its turn.
 KINDS = (Data, Data, Messages, Data, Sessions, Data, Waiting, Watching,
@@ -78,6 +79,7 @@ def both_servers(options):
         for binary, *more in ((options.reference, "--enable-debug-command", "yes"), (options.binary,)):
             if servers and getattr(options, "standalone", False):
                 accepted.include_standalone()
+                Connection(servers[0].port).ask("CONFIG", "SET", "appendonly", "yes")  # As the nodes have it.
                 fleet = replicated.LoomCache(binary, ["--save", ""])
                 servers.append(ThreeNodes(stack.enter_context(fleet)))
                 break

@@ -255,8 +255,9 @@ TEST_CASE("forwarder: a blocked call delays no retry, and is freed when its clie
   stage.Reply(1, "+OK\r\n");
 
   stage.wait->end = KeyWait::End::kGone;
-  stage.forwarder.Tick(stage.now_ms);
+  stage.forwarder.OnClientGone(*stage.wait);
   CHECK(stage.ended == 1);
+  stage.forwarder.Tick(stage.now_ms);
   CHECK(stage.forwarder.calls() == 0);
 }
 
