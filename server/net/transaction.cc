@@ -23,6 +23,7 @@
 namespace server {
 namespace {
 
+// Stands for a session command in the partition's array. SUBSCRIBE may have no reply or several.
 constexpr std::string_view kPlaceholder = ":0\r\n";
 
 // PUBLISH: where the commands on keys run, if there are any.
@@ -273,8 +274,8 @@ void Connection::Transaction::FillSteps(Connection& connection) {
       connection.RunQueuedInSession(queued, [&](std::string reply) { replies_[i] = reply; });
     }
     if (!IsInSession(i)) continue;
-    replaced_[i] = !replies_[i];
-    step.reply = replies_[i].value_or(std::string(kPlaceholder));
+    replaced_[i] = true;
+    step.reply = kPlaceholder;
   }
   database_after_ = std::exchange(connection.database, database);
   for (const WatchedKey& key : watched_) {
@@ -342,8 +343,8 @@ bool Connection::Transaction::Take(size_t step, const std::vector<std::string>& 
                                    if (--self->missing_ == 0 && self->proceed_)
                                      std::exchange(self->proceed_, nullptr)();
                                  });
-  replaced_[step] = !replies_[step];
-  reply.Raw(replies_[step] ? std::string_view(*replies_[step]) : kPlaceholder);
+  replaced_[step] = true;
+  reply.Raw(kPlaceholder);
   reply.set_version(connection->resp_version);
   return true;
 }
