@@ -4,6 +4,9 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
 
 namespace server {
 
@@ -18,6 +21,11 @@ struct KeyWait {
   std::atomic<End> end = End::kNone;  // Set by the client's side; the partition looks in each tick.
   std::atomic<bool> waits = false;    // Set by the partition: the command found nothing to do.
   std::atomic<uint64_t> call_id = 0;  // Set by the Forwarder.
+
+  // The partition's shard only. The arguments with XREAD's "$" replaced by an id: a new leader
+  // would take it for a later entry.
+  std::vector<std::string> resolved;
+  std::function<void(const std::vector<std::string>& args)> on_resolved;
 };
 
 }  // namespace server

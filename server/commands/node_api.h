@@ -20,6 +20,7 @@
 #include "server/commands/observing/memory_report.h"
 #include "server/commands/session/session.h"
 #include "server/commands/session/subscribers.h"
+#include "server/commands/standalone/replica_set.h"
 #include "server/config/settings.h"
 #include "server/partition/deferred.h"
 #include "server/partition/verifier.h"
@@ -73,7 +74,7 @@ class NodeApi {
   virtual void ConfigResetStat() = 0;
 
   // INFO's text, all shards together. `sections` are in lower case.
-  virtual void Info(std::vector<std::string> sections,
+  virtual void Info(std::vector<std::string> sections, const ClientRoute& client,
                     std::function<void(std::string text)> answer) = 0;
 
   // Runs `work` on every shard with its number and what it has noted, then `done` here.

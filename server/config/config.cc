@@ -41,11 +41,11 @@ std::string FaultOfCluster(const Settings& settings) {
                ? "'discovery env' needs LOOMCACHE_SEEDS=host:port,... or "
                  "LOOMCACHE_SEED_<n>=host:port "
                  "in the environment, or Services loomcache-<n> with a port named bus"
-               : "'cluster-enabled yes' needs 'seeds host:port,...', the cluster ports of the "
+               : "a node of a cluster needs 'seeds host:port,...', the cluster ports of the "
                  "nodes";
   }
   if (settings.port == 0 && settings.tls_port == 0) {
-    return "'cluster-enabled yes' needs a 'port' or 'tls-port' that clients can be sent to";
+    return "a node of a cluster needs a 'port' or 'tls-port' that clients can be sent to";
   }
   if (settings.cluster_port > UINT16_MAX) {
     return "'cluster-port' is 'port' + 10000 unless set, which is above 65535 here: set "

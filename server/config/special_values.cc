@@ -235,7 +235,7 @@ std::string ParseReplicaOf(Settings& /*settings*/, Arguments arguments) {
   if (arguments.empty()) return {};
   const bool is_none = arguments.size() == 2 && strcasecmp(arguments[0].c_str(), "no") == 0 &&
                        strcasecmp(arguments[1].c_str(), "one") == 0;
-  return is_none ? "" : "not supported: replication is by Raft: see cluster-enabled and seeds";
+  return is_none ? "" : "not supported: replication is by Raft: see cluster-standalone and seeds";
 }
 
 }  // namespace

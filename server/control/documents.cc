@@ -18,7 +18,7 @@ constexpr uint64_t kFirstReadEveryMs = 20;  // Clients wait for it.
 constexpr uint64_t kAnswerMs = 500;         // Then it may be lost. Doubles: it may also be large.
 constexpr uint64_t kCopyAfterMs = 2000;     // Elections take less.
 constexpr int kTriesMax = 100;
-// More than Forwarder::kAnswerPatienceMs, after which the answer says more exactly what happened.
+// More than Forwarder::kReplyTimeoutMs, after which the answer says more exactly what happened.
 constexpr uint64_t kChangeMs = 12'000;
 
 PartitionCall CallFor(std::span<const std::string_view> args) {

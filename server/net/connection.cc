@@ -75,6 +75,8 @@ void Connection::OnReceived(std::string_view bytes) {
   if (ended()) return;
   // Read after the bytes were: a lease that holds now held after the commands were sent.
   shard_.RefreshMonotonicTime();
+  if (pipeline_used_leader_ && !held_ && output_.empty() && input_bytes() == 0)
+    pipeline_used_leader_ = false;
   parser_.Feed(bytes);
   RunCommands();
   StartOrStopReading();  // Before more is read.
@@ -124,12 +126,12 @@ void Connection::RunPipelines() {
   while (!ended()) {
     // Who has not authenticated may do so with the next command, and is held to other limits until
     // then.
-    const size_t count_max = authenticated ? kPipelineMax : 1;
+    const size_t count_max = IsTrusted() ? kPipelineMax : 1;
     const bool more = ReadPipeline(count_max);
     Prefetch();
     RunPipeline();
     CountPipeline(since_ns);
-    parser_.set_authenticated(authenticated);
+    parser_.set_authenticated(IsTrusted());
     if (pipeline_size_ == kPipelineMax) shard_.OnProgress();
     CheckOutputLimits();  // Before the next commands: their replies may be large.
     if (!more) break;

@@ -146,6 +146,8 @@ class Connection final : public Session, public Socket::User {
 
   // cluster-standalone (connection_standalone.cc).
   bool IsStandalone() const;
+  bool IsTrusted() const;  // False: it has the small buffers of a client that has not logged in.
+  void CountForwarded(const Deferred& command);
   bool MayReadStale(const Command& command) const;
   bool MustDrainBefore(const Command& command) const;
   bool PublishesOnLeader() const;
@@ -195,7 +197,7 @@ class Connection final : public Session, public Socket::User {
 
   size_t sending_bytes_ = 0;    // With libuv, until OnWritten.
   size_t queued_bytes_ = 0;     // Of arguments in `queued`, unless that is empty.
-  size_t forwarded_bytes_ = 0;  // Of calls for a leader, since no reply was last outstanding.
+  size_t forwarded_bytes_ = 0;  // Sent to a leader; reset when all replies have come.
   int64_t over_soft_limit_since_ms_ = 0;
   int64_t received_ms_ = 0;  // Unix time at which it sent something last.
   size_t unsent_bytes_ = 0;  // See WatchProgress; likewise the next two.
@@ -210,6 +212,7 @@ class Connection final : public Session, public Socket::User {
   // that came behind it must not overtake it.
   bool held_ = false;
   std::deque<QueuedCommand> postponed_;  // What Postpone keeps.
+  bool pipeline_used_leader_ = false;    // Until the client has all replies and sends more.
   bool draining_ = false;                // Held until no reply is outstanding.
   bool wants_flush_ = false;
   bool leaving_ = false;

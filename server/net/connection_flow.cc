@@ -19,7 +19,7 @@ constexpr size_t kOutputPauseBytesUnauthenticated = 16 << 10;  // CVE-2025-21605
 // Nor while so many of its replies are still to come from elsewhere: a pipeline of forwarded
 // commands must not grow without bound.
 constexpr size_t kRepliesMissingMax = 10'000;
-// Other nodes get less, since all clients share the limits of the Forwarder and of the link.
+// The bounds are lower where commands are forwarded, because all clients share one link.
 constexpr size_t kForwardedCallsMax = 256;
 constexpr size_t kForwardedBytesMax = 4 << 20;
 
@@ -37,13 +37,13 @@ bool Connection::TakesMore() const {
   const bool forwarded_much =
       output_.unfilled() >= kForwardedCallsMax || forwarded_bytes_ >= kForwardedBytesMax;
   if (forwarded_much && shard_.settings().cluster_enabled && Forwards()) return false;
-  const size_t limit = authenticated ? kOutputPauseBytes : kOutputPauseBytesUnauthenticated;
+  const size_t limit = IsTrusted() ? kOutputPauseBytes : kOutputPauseBytesUnauthenticated;
   return !held_ && !yielded_ && output_bytes() < limit && output_.unfilled() < kRepliesMissingMax;
 }
 
 // How much input is kept while no commands run.
 size_t Connection::InputMax() const {
-  if (!authenticated) return kInputUnauthenticatedMax;
+  if (!IsTrusted()) return kInputUnauthenticatedMax;
   const auto limit = static_cast<size_t>(shard_.settings().client_query_buffer_limit);
   if (stalled_) return limit + 1;  // Beyond the limit RunCommands closes it.
   // Half of the limit: what one read brings must not exceed it.
@@ -97,7 +97,7 @@ void Connection::WatchProgress() {
   const bool waits = unread_ && (sending_bytes_ > 0 || key_wait);
   if (progressed || !waits) progressed_at_ms_ = now_ms;
   stalled_ = now_ms - progressed_at_ms_ >= kStalledMs;
-  if (stalled_ && !authenticated) return CloseBecause("it does not read its replies");
+  if (stalled_ && !IsTrusted()) return CloseBecause("it does not read its replies");
   StartOrStopReading();
 }
 

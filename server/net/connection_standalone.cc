@@ -13,12 +13,23 @@ namespace server {
 // The HTTP port translates the errors of a cluster itself.
 bool Connection::IsStandalone() const { return shard_.settings().cluster_standalone && !forwards; }
 
+bool Connection::IsTrusted() const {
+  return authenticated && !(sentinel && shard_.settings().sentinel_requirepass.empty());
+}
+
+void Connection::CountForwarded(const Deferred& command) {
+  if (command.stale) return;
+  pipeline_used_leader_ = true;
+  if (!command.wait)
+    forwarded_bytes_ += command.bytes;  // A blocking command holds the rest anyway.
+}
+
 // A read must not overtake the client's own forwarded commands. After WATCH, an old value would let
 // EXEC overwrite a newer one. A script may write.
 bool Connection::MayReadStale(const Command& command) const {
   const Settings& settings = shard_.settings();
   if (readonly && !settings.cluster_standalone) return true;
-  return (readonly || settings.cluster_follower_reads) && forwarded_bytes_ == 0 &&
+  return (readonly || settings.cluster_follower_reads) && !pipeline_used_leader_ &&
          watched.empty() && (command.flags & (kWrite | kMayWrite)) == 0;
 }
 

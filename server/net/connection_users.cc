@@ -45,7 +45,7 @@ void Connection::RestrictToSentinel() {
   paused = false;
   rights = nullptr;
   authenticated = shard_.settings().sentinel_requirepass.empty();
-  parser_.set_authenticated(authenticated);
+  parser_.set_authenticated(false);
 }
 
 bool Connection::RefuseByRights(const Command& command, std::span<const std::string_view> args,

@@ -350,6 +350,7 @@ void Connection::RunBlocking(Pending& pending, uint32_t partition, uint16_t slot
   Deferred deferred = Defer(*pending.command, pending.parsed.args, slot);
   key_wait = deferred.wait = std::make_shared<KeyWait>();
   held_ = true;
+  CountForwarded(deferred);
   SubmitBlocking(partition, deferred);
 }
 
@@ -404,7 +405,7 @@ void Connection::Forward(Pending& pending, uint32_t partition, uint16_t slot) {
   pending.deferred = true;
   NoteWriteElsewhere(*pending.command, partition);
   Deferred deferred = Defer(*pending.command, pending.parsed.args, slot);
-  if (!deferred.stale) forwarded_bytes_ += deferred.bytes;
+  CountForwarded(deferred);
   reply_reserved_ = false;
   deferred.answer = Defer();
   reply_reserved_ = false;

@@ -179,14 +179,16 @@ InfoReport Shard::DescribeForInfo() const {
   return report;
 }
 
-void Node::Info(Shard& asker, std::vector<std::string> sections,
+void Node::Info(Shard& asker, std::vector<std::string> sections, const ClientRoute& client,
                 std::function<void(std::string)> answer) {
-  Memory(asker, [this, &asker, sections = std::move(sections), answer = std::move(answer)](
-                    const MemoryReport& memory) { InfoWith(asker, sections, memory, answer); });
+  Memory(asker,
+         [this, &asker, sections = std::move(sections), client, answer = std::move(answer)](
+             const MemoryReport& memory) { InfoWith(asker, sections, client, memory, answer); });
 }
 
 void Node::InfoWith(Shard& asker, const std::vector<std::string>& sections,
-                    const MemoryReport& memory, const std::function<void(std::string)>& answer) {
+                    const ClientRoute& client, const MemoryReport& memory,
+                    const std::function<void(std::string)>& answer) {
   // Each shard fills in its own; the messages that come back make it visible here.
   auto reports = std::make_shared<std::vector<InfoReport>>(shards_.size());
   OnEveryShard(
@@ -197,9 +199,10 @@ void Node::InfoWith(Shard& asker, const std::vector<std::string>& sections,
         own = shard.DescribeForInfo();
         return own.counters;
       },
-      [this, &asker, reports, sections, memory, answer](const std::string& joined) {
+      [this, &asker, reports, sections, client, memory, answer](const std::string& joined) {
         InfoParts parts;
         parts.memory = memory;
+        parts.client = client;
         ForEachLine(joined, [&](std::string_view key, std::string_view value) {
           if (key == "peer") return parts.peers.emplace_back(value), void();
           if (key.starts_with("rebalance_"))

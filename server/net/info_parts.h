@@ -35,6 +35,7 @@ struct Node::InfoParts {
   std::vector<std::vector<CommandStat>> commands;  // By shard.
   ErrorCounts errors;
   MemoryReport memory;
+  ClientRoute client;
 };
 
 }  // namespace server

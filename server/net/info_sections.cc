@@ -294,7 +294,8 @@ std::string Node::StatsSection(const InfoParts& parts) const {
 std::string Node::ReplicationSection(Shard& asker, const InfoParts& parts) const {
   InfoSection section("Replication");
   if (standalone_) {
-    for (const auto& [name, value] : commands::RoleFields(commands::ReplicaSetFor(asker, {}))) {
+    for (const auto& [name, value] :
+         commands::RoleFields(commands::ReplicaSetFor(asker, parts.client))) {
       section.Add(name, value);
     }
   } else {

@@ -135,7 +135,7 @@ class Node {
   void OnEveryShard(Shard& asker, std::function<std::string(Shard&)> work,
                     std::function<void(std::string)> answer);
   void Memory(Shard& asker, std::function<void(const MemoryReport& memory)> answer);
-  void Info(Shard& asker, std::vector<std::string> sections,
+  void Info(Shard& asker, std::vector<std::string> sections, const ClientRoute& client,
             std::function<void(std::string)> answer);
   void Drain(Shard& asker, const std::string& name, std::function<void(std::string error)> answer);
   void Checkpoint(Shard& asker, std::function<void(std::string error)> answer);
@@ -173,8 +173,8 @@ class Node {
                   const std::function<void(std::string)>& answer) const;
   std::string InfoText(Shard& asker, const std::vector<std::string>& wanted,
                        InfoParts& parts) const;
-  void InfoWith(Shard& asker, const std::vector<std::string>& sections, const MemoryReport& memory,
-                const std::function<void(std::string)>& answer);
+  void InfoWith(Shard& asker, const std::vector<std::string>& sections, const ClientRoute& client,
+                const MemoryReport& memory, const std::function<void(std::string)>& answer);
   std::string MemorySection(const InfoParts& parts, const Settings& settings) const;
   // info_sections.cc
   std::string ServerSection(const Shard& asker) const;

@@ -324,7 +324,7 @@ void Peers::TakeLate() {
 void Peers::Tick(uint64_t monotonic_ms) {
   for (const auto& link : links_) link->Tick(monotonic_ms);
   DialUnreached(monotonic_ms);
-  GiveUpCalls(monotonic_ms);
+  AbandonCalls(monotonic_ms);
   if (doubt_end_ms_ != 0 && monotonic_ms >= doubt_end_ms_) {
     doubt_end_ms_ = 0;
     shard_.SetLive();
@@ -354,6 +354,13 @@ void Peers::OnInboundClosed(Inbound& inbound) {
   const auto held = std::find_if(inbound_.begin(), inbound_.end(),
                                  [&](const auto& other) { return other.get() == &inbound; });
   if (held == inbound_.end()) return;
+  // Replies may have been lost with it. With receipts, finding out which costs the clients nothing.
+  if (shard_.settings().cluster_standalone && inbound.node() != raft::kNobody) {
+    Shard& home = shard_.node().shard(0);
+    home.mailbox().Post([&home, node = inbound.node()] {
+      if (home.RunningHost(0) != nullptr) home.AbandonCalls(node);
+    });
+  }
   removed_inbound_.push_back(std::move(*held));
   inbound_.erase(held);
 }

@@ -173,7 +173,7 @@ class Peers {
   void OnBeat(raft::NodeId node);
   void OnLinkFailed(raft::NodeId node);
   void OnLinkIsUp(raft::NodeId node);
-  void GiveUpCalls(uint64_t monotonic_ms);
+  void AbandonCalls(uint64_t monotonic_ms);
 
   Shard& shard_;
   ElectionTimeouts election_timeouts_;

@@ -40,11 +40,11 @@ void Peers::OnTrusted(raft::NodeId node) {
   if (connected(node)) health.breaker.OnGood();
 }
 
-void Peers::GiveUpCalls(uint64_t monotonic_ms) {
+void Peers::AbandonCalls(uint64_t monotonic_ms) {
   for (auto& [node, health] : health_) {
     if (health.calls_end_ms == 0 || monotonic_ms < health.calls_end_ms) continue;
     health.calls_end_ms = 0;
-    shard_.GiveUpCalls(node);
+    shard_.AbandonCalls(node);
   }
 }
 

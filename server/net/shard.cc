@@ -133,7 +133,7 @@ void Shard::EndTurn() {
   for (const uint64_t number : std::exchange(to_resume_, {})) {
     if (Connection* connection = FindConnection(number)) connection->Resume();
   }
-  // Peers learn of a subscription or a setting before the client that made it gets its reply.
+  // Send a subscription or a setting to the peers first, so that its client rarely outruns it.
   Standalone* const shared = index_ == 0 ? node_.standalone() : nullptr;
   if (shared != nullptr && shared->Flush()) peers_->Flush();
   for (size_t i = 0; i < to_flush_.size(); ++i) {
@@ -388,7 +388,7 @@ bool Shard::GiveUpLeaderships(bool waits) {
 
 void Shard::OnLinkBroken(raft::NodeId node) {
   for (const auto& host : hosts_) host->OnLinkBroken(node);
-  GiveUpCalls(node);
+  AbandonCalls(node);
   if (!scripts_) return;
   scripts_->sharing().heard.OnGone(node);
   scripts_->sharing().sent.erase(node);

@@ -195,7 +195,7 @@ class Shard final : public NodeApi, private PartitionHost::Owner {
   bool LeaveClients(int64_t silent_ms, bool busy);
   void OnLinkBroken(raft::NodeId node);
   void Suspect(raft::NodeId node);  // Its process is gone, or so it seems.
-  void GiveUpCalls(raft::NodeId node);
+  void AbandonCalls(raft::NodeId node);
   bool AwaitsAnswers(raft::NodeId node) const { return forwarder_.Awaits(node); }
   // WAIT, on behalf of a client that has made `writes`, until it is `gone` (wait.cc).
   void WaitForReplicas(std::vector<ClientWrites::Write> writes, int64_t replicas,
@@ -241,7 +241,8 @@ class Shard final : public NodeApi, private PartitionHost::Owner {
                  std::function<void(std::string)> answer) override;
   void ConfigRewrite(std::function<void(std::string)> answer) override;
   void ConfigResetStat() override;
-  void Info(std::vector<std::string> sections, std::function<void(std::string)> answer) override;
+  void Info(std::vector<std::string> sections, const ClientRoute& client,
+            std::function<void(std::string)> answer) override;
   size_t shards() const override;
   void Observe(std::function<void(size_t, Observations&)> work,
                std::function<void()> done) override;

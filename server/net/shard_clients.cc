@@ -309,8 +309,9 @@ void Shard::ConfigResetStat() {
       [](const std::string&) {});
 }
 
-void Shard::Info(std::vector<std::string> sections, std::function<void(std::string)> answer) {
-  node_.Info(*this, std::move(sections), std::move(answer));
+void Shard::Info(std::vector<std::string> sections, const ClientRoute& client,
+                 std::function<void(std::string)> answer) {
+  node_.Info(*this, std::move(sections), client, std::move(answer));
 }
 
 void Shard::ForEachSession(SessionWork work, std::function<void(std::string)> answer) {

@@ -33,6 +33,14 @@ raft::Term ReceiptTerm(const Shard& shard, raft::NodeId leader, uint32_t partiti
   return host->partition().replica().core().term();
 }
 
+// Small calls may have large replies, which would overflow the link and be lost.
+bool IsCongested(Shard& shard, raft::NodeId to, uint32_t partition) {
+  constexpr size_t kReplyBytesWaitingMax = 16 << 20;
+  const PartitionHost* host = shard.host(partition);
+  const size_t held = host != nullptr ? host->partition().held_reply_bytes() : 0;
+  return shard.peers().QueuedBytes(to) + held > kReplyBytesWaitingMax;
+}
+
 CallOrigin OriginOf(const PartitionCall& call, raft::Term term, uint64_t now_ms) {
   const int64_t waited_ms = call.began_ms ? static_cast<int64_t>(now_ms) - *call.began_ms : 0;
   return {.term = term,
@@ -101,7 +109,7 @@ bool Shard::Forward(uint32_t partition, raft::NodeId leader, Deferred& command) 
   return true;
 }
 
-void Shard::GiveUpCalls(raft::NodeId node) {
+void Shard::AbandonCalls(raft::NodeId node) {
   forwarder_.OnLinkBroken(node);
   called_waits_.OnLinkBroken(node);
 }
@@ -128,9 +136,7 @@ void Shard::OnCall(raft::NodeId from, uint32_t partition, std::string_view paylo
     call->rights = users().all()->Find(call->user);
     if (call->rights == nullptr) return answer(commands::ErrorReply(kUnknownUserError));
   }
-  // Small calls may have large replies, which would overflow the link and be lost.
-  constexpr size_t kQueuedBytesMax = 16 << 20;
-  if (call->origin && peers_->QueuedBytes(from) > kQueuedBytesMax)
+  if (call->origin && IsCongested(*this, from, partition))
     return answer(commands::ErrorReply(kCallThrottledError));
   // The same answer as the calls before it got, which brings it back to where they are.
   if (call_fence_.IsOver(header, partition)) return answer(commands::ErrorReply(kCallRefusedError));
@@ -142,6 +148,14 @@ void Shard::OnCall(raft::NodeId from, uint32_t partition, std::string_view paylo
   command.answer = answer;
   if ((command.command->flags & kBlocking) != 0) {
     command.wait = std::make_shared<KeyWait>();
+    if (command.call->origin) {
+      command.wait->on_resolved = [answer,
+                                   row = command.command](const std::vector<std::string>& args) {
+        std::string notice(1, kResolvedMark);
+        Encode(CallOf(*row, std::vector<std::string_view>(args.begin(), args.end()), 0, 2), notice);
+        answer(notice);
+      };
+    }
     called_waits_.Add(from, header, command.wait);
   }
   OnPartition(partition, std::move(command));
@@ -154,7 +168,8 @@ void Shard::OnCallReply(uint32_t partition, std::string_view payload) {
     return scripts_->sharing().heard.OnConfirmed(header.sender, header.id);
   }
   // SCRIPT FLUSH was sent there.
-  if (scripts_ && payload.starts_with("-NOSCRIPT ")) scripts_->sharing().sent.clear();
+  const std::string_view reply = payload.substr(payload.starts_with(kOwnErrorMark) ? 1 : 0);
+  if (scripts_ && reply.starts_with("-NOSCRIPT ")) scripts_->sharing().sent.clear();
   forwarder_.OnReply(partition, header, std::string(payload));
 }
 

@@ -79,9 +79,8 @@ void Standalone::CheckLeader() {
   leader_deadline_ms_ = 0;
   home_.ForgetCopies();
   if (set_.master_is_up) {
-    return logging::Warn(
-        "the leader at {} seems to lack 'cluster-standalone yes': set it on all nodes",
-        set_.master()->Address());
+    return logging::Warn("the leader at {} runs a long command, or lacks 'cluster-standalone yes'",
+                         set_.master()->Address());
   }
   home_.ForEachSession(
       [this](Session& session, std::string&) {

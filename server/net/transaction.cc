@@ -314,7 +314,7 @@ void Connection::Transaction::RunOnPartition() {
       return Gate{};
     };
   }
-  if (!deferred.stale) connection.forwarded_bytes_ += deferred.bytes;
+  connection.CountForwarded(deferred);
   deferred.encrypted = connection.encrypted;
   deferred.answer = [self = shared_from_this()](std::string reply) {
     self->OnReply(std::move(reply));

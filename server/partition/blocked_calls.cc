@@ -63,6 +63,7 @@ void BlockedCalls::Run(Deferred command) {
   // It may have waited for a leader. An element taken now would reach no client.
   const KeyWait::End end = EndOf(command);
   if (end == KeyWait::End::kGone || end == KeyWait::End::kLinkLost) return Unblock(command, end);
+  UseResolvedArguments(command);
   BlockRequest request;
   std::string reply;
   const Gate gate = server::Run(*command.call, partition_, reply, &request);
@@ -71,7 +72,9 @@ void BlockedCalls::Run(Deferred command) {
 }
 
 void BlockedCalls::Park(Deferred command, BlockRequest request) {
-  if (!request.args.empty()) {
+  if (!request.args.empty() && request.args != command.call->steps.front().args) {
+    if (command.wait) command.wait->resolved = request.args;
+    if (command.wait && command.wait->on_resolved) command.wait->on_resolved(request.args);
     PartitionCall call = *command.call;
     call.steps.front().args = std::move(request.args);
     command.call = std::make_shared<const PartitionCall>(std::move(call));

@@ -23,6 +23,12 @@ bool Writes(const Deferred& command) {
   return (command.command->flags & (kWrite | kMayWrite)) != 0;
 }
 
+void KeepResolved(std::string_view encoded, const Deferred& command) {
+  const std::optional<PartitionCall> call = DecodePartitionCall(encoded);
+  if (!command.wait || !call || call->steps.front().command != command.command) return;
+  command.wait->resolved = call->steps.front().args;
+}
+
 }  // namespace
 
 void Encode(const CallHeader& header, std::string& out) {
@@ -57,6 +63,7 @@ bool Forwarder::Admit(const Deferred& command) {
 void Forwarder::Forward(uint32_t partition, raft::NodeId leader, Deferred command, uint64_t now_ms,
                         uint64_t timeout_ms, raft::Term term) {
   if (!Admit(command)) return;
+  UseResolvedArguments(command);
   now_ms_ = now_ms;
   timeout_ms_ = timeout_ms;
   ++calls_;
@@ -122,6 +129,8 @@ void Forwarder::SetState(Call& call, State state) {
 void Forwarder::OnReply(uint32_t partition, const CallHeader& header, std::string reply) {
   Call* call = header.sender == sender_ ? Find(partition, header.id) : nullptr;
   if (call == nullptr) return;
+  if (reply.starts_with(kOwnErrorMark)) return Complete(*call, reply.substr(1));
+  if (reply.starts_with(kResolvedMark)) return KeepResolved(reply.substr(1), call->command);
   if (IsErrorReply(reply, kCallThrottledError)) call->command.give_up_ms = 0;
   if (SaysMoved(reply)) return SetState(*call, State::kIdle);
   if (call->term != 0 && SaysDeposed(reply)) return LoseReply(*call);
@@ -153,7 +162,9 @@ void Forwarder::PinEarlierCalls(const Call& call) {
 }
 
 void Forwarder::OnReceipts(uint32_t partition, CommittedReceipts committed) {
+  std::pair<uint64_t, raft::Term> fence;
   for (Receipt& receipt : committed.receipts) {
+    if (const auto sent = fences_.find(receipt.id); sent != fences_.end()) fence = *sent;
     Call* call = Find(partition, receipt.id);
     if (call == nullptr) continue;  // Usually the reply has come first.
     call->repeatable = false;
@@ -162,8 +173,11 @@ void Forwarder::OnReceipts(uint32_t partition, CommittedReceipts committed) {
   ForEachCall([&](Call& call) {
     if (call.partition != partition || call.term == 0 || call.state == State::kIdle) return;
     if (committed.incomplete) call.repeatable = false;
+    const bool fenced = call.id < fence.first && call.term == fence.second;
+    if (!fenced && call.term >= committed.term) return;
     // A deposed leader may still send the reply of a call that cannot be repeated.
-    if (call.term >= committed.term || (call.state == State::kSent && !call.repeatable)) return;
+    if (call.state == State::kSent && !call.repeatable) return;
+    if (fenced && call.command.wait) SendEnd(call, KeyWait::End::kGone);
     SetState(call, State::kIdle);
     call.command.give_up_ms = 0;
   });
@@ -171,7 +185,8 @@ void Forwarder::OnReceipts(uint32_t partition, CommittedReceipts committed) {
 
 void Forwarder::LoseReply(Call& call) {
   if (call.state != State::kSent) return;
-  if (call.command.wait) call.command.give_up_ms = 0;  // It may have blocked for hours.
+  // The time for which it has run or blocked was not spent looking for a leader.
+  if (call.command.wait || call.term != 0) call.command.give_up_ms = 0;
   if (!Writes(call.command)) return SetState(call, State::kIdle);
   if (call.term == 0) call.repeatable = false;
   if (call.command.wait) PinEarlierCalls(call);  // Their line does not wait for its outcome.
@@ -217,9 +232,25 @@ void Forwarder::CheckTimeouts(Call& call) {
     SetState(call, State::kIdle);
   } else if (end != KeyWait::End::kNone && !call.ended) {
     SendEnd(call, end);
-  } else if (!call.command.wait && now_ms_ >= call.since_ms + kAnswerPatienceMs) {
+  } else if (!call.command.wait && now_ms_ >= call.since_ms + kReplyTimeoutMs) {
+    if (call.term != 0 && !Writes(call.command)) call.repeatable = false;  // It would take as long.
     LoseReply(call);
   }
+}
+
+// A link may break while its leader stays. Then no new term decides the calls in doubt.
+void Forwarder::SendFence() {
+  constexpr uint64_t kFenceEveryMs = 100;
+  const Call* doubtful = nullptr;
+  ForEachCall([&](const Call& call) {
+    if (call.state == State::kInDoubt) doubtful = &call;
+  });
+  if (doubtful == nullptr) return fences_.clear();
+  if (now_ms_ < next_fence_ms_) return;
+  const CallHeader header{sender_, shard_, ++last_attempt_, ++last_id_};
+  if (!events_.send(doubtful->to, doubtful->partition, header, FenceCall(), doubtful->term)) return;
+  fences_[header.id] = doubtful->term;
+  next_fence_ms_ = now_ms_ + kFenceEveryMs;
 }
 
 // With receipts a client loses its connection here, so the rest of its pipeline is not run either.
@@ -265,6 +296,7 @@ void Forwarder::Tick(uint64_t now_ms) {
   now_ms_ = now_ms;
   if (calls_ == 0) return;
   ForEachCall([this](Call& call) { CheckTimeouts(call); });
+  SendFence();
   const std::vector<Answer> failed = TakeFailed();
   for (Call& call : TakeRetries()) {
     Release(call);

@@ -24,7 +24,7 @@ namespace server {
 // Says of a call which one it is. Little-endian before the call's bytes: sender u64 | shard u16 |
 // attempt u64 | id u64. Before those of a reply: sender u64 | id u64, and the shard in between.
 struct CallHeader {
-  uint64_t sender = 0;   // A shard's life: drawn by chance when it starts.
+  uint64_t sender = 0;   // Random for each shard and each start.
   uint16_t shard = 0;    // Of the sending node: there the reply goes.
   uint64_t attempt = 0;  // Calls of one partition that were sent to one leader in a row.
   uint64_t id = 0;       // Rises.
@@ -47,14 +47,14 @@ class Forwarder {
     std::function<void(raft::NodeId to, uint32_t partition, const CallHeader& header,
                        KeyWait::End end)>
         end = {};
-    // It did not run: to be run by whoever leads now. May come back by Forward at once.
+    // It did not run: the current leader is to run it. May come back by Forward at once.
     std::function<void(uint32_t partition, Deferred command)> again;
   };
 
   static constexpr size_t kCallsMax = 100'000;
   static constexpr size_t kBytesMax = 1 << 30;
   static constexpr size_t kCallBytesMax = 64 << 20;
-  static constexpr uint64_t kAnswerPatienceMs = 10'000;
+  static constexpr uint64_t kReplyTimeoutMs = 10'000;
 
   Forwarder(uint64_t sender, uint16_t shard, Events events);
 
@@ -117,6 +117,7 @@ class Forwarder {
   void PinEarlierCalls(const Call& call);
   void LoseReply(Call& call);
   void CheckTimeouts(Call& call);
+  void SendFence();
   void SendEnd(Call& call, KeyWait::End end);
   std::vector<Answer> TakeFailed();
   std::vector<Call> TakeRetries();
@@ -128,6 +129,8 @@ class Forwarder {
   std::map<uint32_t, Line> lines_;  // By partition; none is empty.
   // Blocking calls that were sent, by id. They may never be answered, so no line waits for them.
   std::map<uint64_t, Call> blocked_;
+  std::map<uint64_t, raft::Term> fences_;  // Those that were sent, by id.
+  uint64_t next_fence_ms_ = 0;
   uint64_t now_ms_ = 0;
   uint64_t timeout_ms_ = 0;
   uint64_t last_attempt_ = 0;

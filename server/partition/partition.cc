@@ -237,6 +237,7 @@ void Partition::TakeReady(std::vector<uint64_t>& tokens) {
   while (!waiters_.empty() && IsOpen(waiters_.front().gate)) {
     tokens.push_back(waiters_.front().token);
     waiters_.pop_front();
+    held_reply_bytes_ = 0;
   }
 }
 

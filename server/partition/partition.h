@@ -237,6 +237,10 @@ class Partition final : public raft::StateMachine,
   }
   void set_receipt_sender(uint64_t sender) { receipts_.set_sender(sender); }
   CommittedReceipts TakeReceipts();
+  ReceiptFences& fences() { return fences_; }
+  // Bytes of the replies for other nodes that have begun to wait since a gate last opened.
+  void CountHeldReply(size_t bytes) { held_reply_bytes_ += bytes; }
+  size_t held_reply_bytes() const { return waiters_.empty() ? 0 : held_reply_bytes_; }
 
   // Who waits for keys of this partition; whoever has run a command here looks what has changed.
   KeyWaits& key_waits() { return key_waits_; }
@@ -374,6 +378,8 @@ class Partition final : public raft::StateMachine,
   WatchList watches_;
   RemoteWatches remote_watches_;
   ReceiptReader receipts_;
+  ReceiptFences fences_;
+  size_t held_reply_bytes_ = 0;
   KeyWaits key_waits_;
   std::optional<uint16_t> wanted_slot_;
   std::deque<KeyNews> news_;  // That are not committed yet.

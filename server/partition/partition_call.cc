@@ -267,20 +267,36 @@ PartitionCall ScriptCall(std::optional<std::string_view> source) {
 bool IsScriptCall(const PartitionCall& call) { return call.steps.front().command == &kScript; }
 
 Gate Run(const PartitionCall& call, Partition& partition, std::string& out, BlockRequest* block) {
-  if (!call.origin || call.origin->term == 0) return RunSteps(call, partition, out, block);
-  // The sender repeats the call once this term has ended without a receipt.
-  if (call.origin->term != partition.replica().core().term()) {
+  if (!call.origin) return RunSteps(call, partition, out, block);
+  // The sender repeats the call once its term has ended, or its fence is logged, without a receipt.
+  const raft::Term term = call.origin->term;
+  if (term != 0 && (term != partition.replica().core().term() ||
+                    partition.fences().Refuses(term, call.receipt))) {
     resp::Writer(out, 2).Error(kCallRefusedError);
     return {};
   }
   const size_t begin = out.size();
   const Gate gate = RunSteps(call, partition, out, block);
-  // A write that changed nothing needs a receipt only if its reply cannot leave at once.
-  const bool writes = partition.serving() && (call.strictest()->flags & (kWrite | kMayWrite)) != 0;
-  if (writes && gate.index != 0 && out.size() > begin) {
-    partition.LogReceipt(call.receipt, std::string_view(out).substr(begin));
+  const std::string_view reply = std::string_view(out).substr(begin);
+  if (term != 0 && partition.serving() && !reply.empty()) {
+    const Command* command = call.strictest();
+    if (command == &commands::kFence) partition.fences().Add(term, call.receipt);
+    // A write that changed nothing needs a receipt only if its reply cannot leave at once.
+    const bool writes = (command->flags & (kWrite | kMayWrite)) != 0 && gate.index != 0;
+    if (writes || command == &commands::kFence) partition.LogReceipt(call.receipt, reply);
   }
+  if (!gate.open()) partition.CountHeldReply(reply.size());
+  if (reply.starts_with('-')) out.insert(begin, 1, kOwnErrorMark);  // A script may return MOVED.
   return gate;
+}
+
+PartitionCall FenceCall() { return CallOf(commands::kFence, {&commands::kFence.name, 1}, 0, 2); }
+
+void UseResolvedArguments(Deferred& command) {
+  if (!command.wait || command.wait->resolved.empty()) return;
+  PartitionCall call = *command.call;
+  call.steps.front().args = command.wait->resolved;
+  command.call = std::make_shared<const PartitionCall>(std::move(call));
 }
 
 Deferred DeferredOf(PartitionCall call, uint16_t slot) {

@@ -28,12 +28,16 @@ class TransactionSession {
 struct CallOrigin {
   raft::Term term = 0;  // The call runs in this term only, and a write gets a receipt. 0: neither.
   uint64_t client = 0;
-  uint64_t waited_ms = 0;  // Of a blocking command's timeout.
+  uint64_t waited_ms = 0;  // How long a blocking command has waited already.
   bool touches = true;
   bool tracks = false;   // CLIENT TRACKING covers this call.
   bool no_loop = false;  // See TrackingClient.
   bool operator==(const CallOrigin&) const = default;
 };
+
+// Replies to a call with an origin may start with one of these bytes, as no RESP reply does.
+inline constexpr char kOwnErrorMark = 1;  // The command ran and returned the error that follows.
+inline constexpr char kResolvedMark = 2;  // It has blocked; the encoded call to repeat follows.
 
 struct PartitionCall {
   struct Step {
@@ -80,6 +84,12 @@ PartitionCall::Step WatchStep(int database, std::string key, std::string reply);
 // How many replicas beside the leader hold the log up to `index`, for WAIT; 0: up to the last
 // write. The reply is an array: that number, and the index.
 PartitionCall ReplicasCall(raft::Index index);
+
+// Makes the leader refuse all earlier calls of the sender in this term, and gets a receipt.
+PartitionCall FenceCall();
+
+// Makes a blocking command that is repeated use KeyWait::resolved, if there is one.
+void UseResolvedArguments(Deferred& command);
 
 // Tells another node of a script that a client has loaded (SCRIPT LOAD), or without a source that
 // all are to be forgotten (SCRIPT FLUSH). It is for the node, so it is not to be run. A version

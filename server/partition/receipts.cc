@@ -25,6 +25,16 @@ void AddReceipt(const ReceiptKey& key, std::string_view reply, int64_t now_ms, B
   batch.AddCommand(/*database=*/0, effect, now_ms);
 }
 
+void ReceiptFences::Add(raft::Term term, const ReceiptKey& fence) {
+  if (std::exchange(term_, term) != term) ids_.clear();
+  ids_[fence.sender] = fence.id;
+}
+
+bool ReceiptFences::Refuses(raft::Term term, const ReceiptKey& call) const {
+  const auto fence = ids_.find(call.sender);
+  return term == term_ && fence != ids_.end() && call.id < fence->second;
+}
+
 bool ReceiptReader::Read(std::span<const std::string_view> effect, raft::Index index) {
   if (effect.size() != 3 || effect[0] != kReceiptEffect) return false;
   raft::Reader key(effect[1]);

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <span>
 #include <string>
 #include <string_view>
@@ -25,6 +26,17 @@ struct ReceiptKey {
 inline constexpr size_t kReceiptReplyBytesMax = 1 << 20;
 
 void AddReceipt(const ReceiptKey& key, std::string_view reply, int64_t now_ms, Batch& batch);
+
+// On the leader: the newest FenceCall of each sender in the current term.
+class ReceiptFences {
+ public:
+  void Add(raft::Term term, const ReceiptKey& fence);
+  bool Refuses(raft::Term term, const ReceiptKey& call) const;
+
+ private:
+  raft::Term term_ = 0;
+  std::map<uint64_t, uint64_t> ids_;  // By sender.
+};
 
 struct Receipt {
   raft::Index index = 0;

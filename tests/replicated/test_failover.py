@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import signal
+import subprocess
 import threading
 from collections.abc import Callable
 
@@ -64,6 +65,32 @@ class Failover(ThreeNodes):
     def test_writes_run_once_through_handovers(self) -> None:
         self.start()
         self.check_exactly_once(lambda: [self.other.call("SENTINEL", "FAILOVER", "mymaster") for _ in range(6)])
+
+    def test_writes_run_once_when_links_break_and_the_leader_stays(self) -> None:
+        self.start()
+        idle = self.connect(self.other)
+        idle.send("BLPOP", "empty", 4)
+        for node in (self.leader, self.follower) * 2:
+            reset = ["ss", "--kill", "--tcp", "dst", f"127.0.0.1:{node.port + 10000}"]
+            ended: list[bytes] = []
+            self.check_exactly_once(lambda: ended.append(subprocess.run(reset, capture_output=True).stdout))
+            if b"ESTAB" not in ended[0]:
+                self.skipTest("this system does not let ss close sockets")
+        self.assertIsNone(idle.read())
+
+    def test_a_blocked_reader_misses_no_entry_of_a_stream(self) -> None:
+        self.start()
+        readers = [self.connect(node) for node in (self.follower, self.other)]
+        for reader in readers:
+            reader.send("XREAD", "BLOCK", 0, "STREAMS", "events", "$")
+        self.wait_blocked(2)
+        for node in (self.follower, self.other):
+            node.call("GET", "a")  # Its reply follows all that the leader has sent there.
+        self.leader.signal(signal.SIGSTOP)
+        self.addCleanup(self.leader.signal, signal.SIGCONT)
+        added = self.follower.call("XADD", "events", "*", "a", 1)
+        for reader in readers:
+            self.assertEqual(reader.read(), [[b"events", [[added, [b"a", b"1"]]]]])
 
     def test_a_blocked_client_of_a_dead_node_takes_nothing(self) -> None:
         self.start()

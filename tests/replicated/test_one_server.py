@@ -81,7 +81,7 @@ class OneServer(ThreeNodes):
         self.assertEqual(info(self.follower)["keyspace_hits"], "0")
         client.call("CONFIG", "SET", "cluster-follower-reads", "yes")
         self.assertEqual(client.call("EVAL", "return redis.call('incr', 'a')", 0), 2)
-        self.assertEqual(pipeline(client, "INCR a", "GET a"), [3, b"3"])
+        self.assertEqual(pipeline(client, "INCR a", "CLIENT GETNAME", *["GET a"] * 600)[-1], b"3")
         client.call("WATCH", "a")
         self.assertEqual(pipeline(client, "GET a", "UNWATCH"), [b"3", "OK"])
         self.assertEqual(info(self.follower)["keyspace_hits"], "0")
@@ -115,6 +115,13 @@ class OneServer(ThreeNodes):
         client.call("SET", "a", value)
         client.socket.sendall(b"GET a\r\n" * 200)
         self.assertEqual(sum(client.read() == value for _ in range(200)), 200)
+        # These wait for the commit, and are then released together.
+        self.assertEqual(pipeline(client, "SETRANGE a 0 x", *["GET a"] * 100).count(value), 100)
+
+    def test_an_error_of_a_script_is_not_taken_for_a_refusal(self) -> None:
+        self.start()
+        self.refused("^MOVED 1 x", self.follower, "EVAL", "redis.call('incr', 'a') return {err='MOVED 1 x'}", 0)
+        self.assertEqual(self.follower.call("GET", "a"), b"1")
 
 
 if __name__ == "__main__":

@@ -80,6 +80,7 @@ class Sentinel(ThreeNodes):
             self.assertEqual(len(client.call("SENTINEL", "MASTERS")), 1)
             self.assertIn(b"sentinel", client.call("HELLO", 2, "AUTH", "default", "anything"))
             self.refused("^NOPERM", client, "SENTINEL", "FAILOVER", NAME)
+            self.refused("64 subscriptions", client, "SUBSCRIBE", "x" * 129)
             for command in ("RESET", "GET a", "CONFIG GET *", "MULTI", "CLIENT LIST", "PUBLISH a b", "SHUTDOWN"):
                 self.refused("unknown command", client, *command.split())
 

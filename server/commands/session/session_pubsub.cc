@@ -1,5 +1,6 @@
 #include "server/commands/session/session_pubsub.h"
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -47,7 +48,20 @@ void ReplyOne(SessionCall& call, ChannelKind kind, std::string_view word,
   call.session.reply_mode == ReplyMode::kOn ? call.reply.Raw(message) : call.session.Push(message);
 }
 
+// The Sentinel port may have no password, and must not let a client take the data's memory.
+bool FitsSentinelPort(const SessionCall& call, ChannelKind kind) {
+  constexpr int64_t kSubscriptionsMax = 64;
+  constexpr size_t kNameBytesMax = 128;
+  const auto names = call.args.subspan(1);
+  return CountFor(call.session, kind) + std::ssize(names) <= kSubscriptionsMax &&
+         std::ranges::all_of(names,
+                             [](std::string_view name) { return name.size() <= kNameBytesMax; });
+}
+
 void Begin(SessionCall& call, ChannelKind kind) {
+  if (call.session.sentinel && !FitsSentinelPort(call, kind)) {
+    return call.reply.Error("ERR The Sentinel port allows 64 subscriptions of up to 128 bytes");
+  }
   for (const std::string_view name : call.args.subspan(1)) {
     // A client of the Sentinel port must not get the application's messages.
     if (call.session.subscriptions.of(kind).emplace(name).second && !call.session.sentinel) {

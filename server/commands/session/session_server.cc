@@ -131,7 +131,7 @@ void Info(SessionCall& call) {
   for (const std::string_view section : call.args.subspan(1)) sections.push_back(Lower(section));
   if (call.session.sentinel) return call.reply.Verbatim(SentinelInfo(call, sections), "txt");
   auto answer = call.session.Defer();
-  call.node.Info(std::move(sections),
+  call.node.Info(std::move(sections), RouteOf(call.session),
                  [answer = std::move(answer), version = call.reply.version()](
                      const std::string& text) { answer(VerbatimReply(text, version)); });
 }

@@ -35,7 +35,8 @@ struct Stage {
                   const PartitionCall& call, raft::Term) {
              CHECK(partition == kPartition);
              if (!linked) return false;
-             sent.push_back({to, header, call.steps[0].args[1]});
+             (call == FenceCall() ? fences : sent)
+                 .push_back({to, header, call == FenceCall() ? "" : call.steps[0].args[1]});
              return true;
            },
        .end = [this](raft::NodeId, uint32_t, const CallHeader&, KeyWait::End) { ++ended; },
@@ -77,6 +78,7 @@ struct Stage {
   bool linked = true;
   uint64_t now_ms = 5000;
   std::vector<Sent> sent;
+  std::vector<Sent> fences;
   std::vector<std::string> told;
 };
 
@@ -138,9 +140,9 @@ TEST_CASE("forwarder: an answer is not waited for longer than its patience") {
   Stage stage;
   stage.Ask("set", "a");
   stage.Ask("get", "b");
-  stage.forwarder.Tick(stage.now_ms + Forwarder::kAnswerPatienceMs - 1);
+  stage.forwarder.Tick(stage.now_ms + Forwarder::kReplyTimeoutMs - 1);
   CHECK(stage.told.empty());
-  stage.forwarder.Tick(stage.now_ms + Forwarder::kAnswerPatienceMs);
+  stage.forwarder.Tick(stage.now_ms + Forwarder::kReplyTimeoutMs);
   CHECK(stage.told == Told{"b -CLUSTERDOWN", "a -UNCERTAIN"});
   CHECK_FALSE(stage.forwarder.busy(kPartition));
 }
@@ -221,6 +223,18 @@ TEST_CASE("forwarder: the log decides about writes whose replies are lost") {
     stage.Elect({{9, stage.sent[0].header.id, "+OK\r\n"}});
     CHECK(stage.told == Told{"a +OK"});
     CHECK(stage.Keys() == "abb");
+    return;
+  }
+  SUBCASE("the receipt of a fence lets both run again in the same term") {
+    REQUIRE(stage.fences.size() == 1);
+    const uint64_t fence = stage.fences[0].header.id;
+    stage.forwarder.OnReceipts(kPartition, {{{9, fence, "+OK\r\n"}}, false, 4});
+    stage.forwarder.Tick(stage.now_ms);
+    REQUIRE(stage.Keys() == "abab");
+    ReceiptFences leader;
+    leader.Add(4, {11, fence});
+    CHECK(leader.Refuses(4, {11, stage.sent[1].header.id}));
+    CHECK_FALSE(leader.Refuses(4, {11, stage.sent[2].header.id}));
     return;
   }
   SUBCASE("not after a snapshot") { stage.Elect({}, /*incomplete=*/true); }

@@ -134,7 +134,7 @@ class FakeNode final : public NodeApi {
     answer("+rewritten\r\n");
   }
   void ConfigResetStat() override { asked.push_back("resetstat"); }
-  void Info(std::vector<std::string> sections,
+  void Info(std::vector<std::string> sections, const ClientRoute&,
             std::function<void(std::string text)> answer) override {
     asked = std::move(sections);
     answer("# Server\r\n");
