@@ -167,9 +167,10 @@ void Shard::OnCallReply(uint32_t partition, std::string_view payload) {
   if (scripts_ && header.attempt == kScriptAttempt) {
     return scripts_->sharing().heard.OnConfirmed(header.sender, header.id);
   }
-  // SCRIPT FLUSH was sent there.
+  // The leader has flushed its scripts, or refused a call that may have carried a source.
   const std::string_view reply = payload.substr(payload.starts_with(kOwnErrorMark) ? 1 : 0);
-  if (scripts_ && reply.starts_with("-NOSCRIPT ")) scripts_->sharing().sent.clear();
+  if (scripts_ && (reply.starts_with("-NOSCRIPT ") || reply.starts_with("-MOVED ")))
+    scripts_->sharing().sent.clear();
   forwarder_.OnReply(partition, header, std::string(payload));
 }
 

@@ -131,7 +131,10 @@ void Forwarder::OnReply(uint32_t partition, const CallHeader& header, std::strin
   if (call == nullptr) return;
   if (reply.starts_with(kOwnErrorMark)) return Complete(*call, reply.substr(1));
   if (reply.starts_with(kResolvedMark)) return KeepResolved(reply.substr(1), call->command);
-  if (IsErrorReply(reply, kCallThrottledError)) call->command.give_up_ms = 0;
+  if (IsErrorReply(reply, kCallThrottledError) && call->command.give_up_ms != 0) {
+    // The leader is there. The calls behind this one are refused too, and must not time out.
+    ForEachCall([](Call& each) { each.command.give_up_ms = 0; });
+  }
   if (SaysMoved(reply)) return SetState(*call, State::kIdle);
   if (call->term != 0 && SaysDeposed(reply)) return LoseReply(*call);
   Complete(*call, std::move(reply));

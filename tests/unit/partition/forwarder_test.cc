@@ -318,6 +318,16 @@ TEST_CASE("forwarder: a call's origin survives encoding, and a cut call is refus
     CHECK_FALSE(DecodePartitionCall(bytes.substr(0, size)));
 }
 
+TEST_CASE("forwarder: calls behind a throttled one do not time out") {
+  Stage stage;
+  for (const char* key : {"a", "b"}) stage.Ask("get", key);
+  stage.Reply(0, "-MOVED 0 :0 throttled\r\n");
+  stage.Reply(1, "-MOVED 0 :0\r\n");
+  stage.forwarder.Tick(stage.now_ms + 2 * kPatienceMs);
+  CHECK(stage.told.empty());
+  CHECK(stage.Keys() == "abab");
+}
+
 TEST_CASE("forwarder: only so much is under way") {
   Stage stage;
   for (size_t i = 0; i <= Forwarder::kCallsMax; ++i) stage.Ask("get", "a");
