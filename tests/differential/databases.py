@@ -1,6 +1,7 @@
 """Calls on keys in 16 databases, mixed with the commands that work between them."""
 
 import re
+import time
 
 import accepted
 from calls import Calls, Step
@@ -43,7 +44,13 @@ class Databases(Data):
             self.pair.exchange([["SELECT", str(database)]])
             if key_and_values := differing(self.pair):
                 return Difference("select", "other contents", *key_and_values[1:])
-        theirs, ours = (re.findall(rb"db\d+:keys=\d+", text) for text in self.pair.exchange([["INFO", "keyspace"]]))
-        if theirs != ours:
-            return Difference("select", "other INFO keyspace", (b"+", b" ".join(theirs)), (b"+", b" ".join(ours)))
-        return None
+        return self.other_counts()
+
+    def other_counts(self) -> Difference | None:
+        for _ in range(20):
+            texts = self.pair.exchange([["INFO", "keyspace"]])
+            theirs, ours = (b" ".join(re.findall(rb"db\d+:keys=\d+", text)) for text in texts)
+            if theirs == ours:
+                return None
+            time.sleep(0.05)  # An expired key counts until its server's next expiry cycle.
+        return Difference("select", "other INFO keyspace", (b"+", theirs), (b"+", ours))
