@@ -216,7 +216,7 @@ void Standalone::RequestHandOver(raft::NodeId leader, raft::Term term) {
 void Standalone::TryHandOver() {
   if (set_.epoch != hand_over_term_) return;
   std::vector<ClusterNode> nodes = home_.topology()->nodes;
-  std::ranges::rotate(nodes, std::ranges::find(nodes, set_.self, &ClusterNode::id));
+  std::rotate(nodes.begin(), std::ranges::find(nodes, set_.self, &ClusterNode::id), nodes.end());
   for (const ClusterNode& node : nodes) {
     if (!node.connected || node.suspected || node.unfit != Unfit::kNo) continue;
     if (!home_.TransferLeadership(0, node.id)) continue;

@@ -80,11 +80,8 @@ void Forwarder::Forward(uint32_t partition, raft::NodeId leader, Deferred comman
   const CallHeader header{sender_, shard_, line.attempt, ++last_id_};
   line.held = line.held || leader == raft::kNobody ||
               !events_.send(leader, partition, header, *command.call, term);
-  Call call{.id = header.id,
-            .client = command.call->client,
-            .partition = partition,
-            .to = leader,
-            .command = std::move(command)};
+  Call call{.id = header.id, .partition = partition, .to = leader, .command = std::move(command)};
+  call.client = call.command.call->client;
   if (line.held) return line.calls.push_back(std::move(call));
 
   ++forwarded_;
