@@ -114,7 +114,6 @@ class Connection::Transaction final : public TransactionSession,
   int database_after_ = 0;
   PartitionCall call_;
   std::vector<std::optional<std::string>> replies_;  // Of the session's commands.
-  std::vector<bool> replaced_;  // Where the partition's array has a placeholder.
   std::function<void()> proceed_;
   std::function<void(std::string)> answer_;
 };
@@ -130,10 +129,7 @@ Connection::Transaction::Transaction(Connection& connection, const Command& exec
       database_(connection.database),
       has_keys_(std::ranges::any_of(commands_, IsOnKeys)) {
   for (size_t i = 0; i < commands_.size(); ++i) in_session_ = in_session_ || IsInSession(i);
-  if (in_session_) {
-    replies_.resize(commands_.size());
-    replaced_.resize(commands_.size());
-  }
+  if (in_session_) replies_.resize(commands_.size());
   const auto is_migrate = [](const QueuedCommand& queued) {
     return queued.command->handler == nullptr && (queued.command->flags & kMovableKeys) != 0;
   };
@@ -273,9 +269,7 @@ void Connection::Transaction::FillSteps(Connection& connection) {
       // The commands behind it need to know; it counts for the session once the others have run.
       connection.RunQueuedInSession(queued, [&](std::string reply) { replies_[i] = reply; });
     }
-    if (!IsInSession(i)) continue;
-    replaced_[i] = true;
-    step.reply = kPlaceholder;
+    if (IsInSession(i)) step.reply = kPlaceholder;
   }
   database_after_ = std::exchange(connection.database, database);
   for (const WatchedKey& key : watched_) {
@@ -343,7 +337,6 @@ bool Connection::Transaction::Take(size_t step, const std::vector<std::string>& 
                                    if (--self->missing_ == 0 && self->proceed_)
                                      std::exchange(self->proceed_, nullptr)();
                                  });
-  replaced_[step] = true;
   reply.Raw(kPlaceholder);
   reply.set_version(connection->resp_version);
   return true;
@@ -380,13 +373,12 @@ void Connection::Transaction::OnReply(std::string reply) {
 
 // `array` is the partition's: what the session has answered since goes into its places.
 void Connection::Transaction::EndWith(const std::string& array) {
-  if (std::ranges::find(replaced_, true) == replaced_.end()) return End(array);
   std::string_view rest = array;
   std::string reply(rest.substr(0, rest.find("\r\n") + 2));
   rest.remove_prefix(reply.size());
   for (size_t i = 0; i < commands_.size(); ++i) {
     const size_t size = resp::ReplySize(rest);
-    reply += replaced_[i] ? std::string_view(*replies_[i]) : rest.substr(0, size);
+    reply += IsInSession(i) ? std::string_view(*replies_[i]) : rest.substr(0, size);
     rest.remove_prefix(size);
   }
   End(std::move(reply));
