@@ -44,7 +44,7 @@ loom_library(loom_partition
                   tl::expected)
 target_link_libraries(loom_partition PRIVATE PkgConfig::LUA)
 loom_library(loom_storage SOURCES storage/*.cc storage/*/*.cc EXCLUDE "/failpoints_o(n|ff).cc$"
-             PRECOMPILE storage/keyspace.h
+             PRECOMPILE storage/keyspace/keyspace.h
              LINK loom_raft_core loom_failpoints RocksDB::rocksdb-shared PkgConfig::XXHASH
                   ${LZF_LIBRARY} tl::expected)
 loom_library(loom_control SOURCES server/control/*.cc LINK loom_partition loom_logging)
@@ -58,9 +58,9 @@ loom_library(loom_http SOURCES server/http/*.cc LINK tl::expected ${HTTP_PARSER_
 target_include_directories(loom_http SYSTEM PRIVATE ${HTTP_PARSER_INCLUDE})
 loom_library(loom_resp SOURCES resp/*.cc)
 if(LOOM_FAILPOINTS)
-  loom_library(loom_failpoints SOURCES storage/failpoints_on.cc LINK loom_storage)
+  loom_library(loom_failpoints SOURCES storage/disk/failpoints_on.cc LINK loom_storage)
 else()
-  loom_library(loom_failpoints SOURCES storage/failpoints_off.cc)
+  loom_library(loom_failpoints SOURCES storage/disk/failpoints_off.cc)
 endif()
 
 # Objects, since the tests link them into a second server that has failpoints.

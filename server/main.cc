@@ -20,7 +20,7 @@
 #include "server/net/process_signals.h"
 #include "server/net/service_manager.h"
 #include "server/net/start_check.h"
-#include "storage/failpoint.h"
+#include "storage/disk/failpoint.h"
 
 namespace {
 

@@ -34,7 +34,7 @@ loom_unit_test(resp LINK loom_resp)
 loom_unit_test(raft SOURCES simulation/raft_*.cc simulation/sim_log.cc LINK loom_raft)
 target_compile_definitions(
   raft_test PRIVATE LOOM_RAFT_SCENARIOS="${CMAKE_CURRENT_SOURCE_DIR}/unit/raft/scenarios")
-loom_unit_test(storage PRECOMPILE storage/keyspace.h LINK loom_simulated loom_storage Threads::Threads)
+loom_unit_test(storage PRECOMPILE storage/keyspace/keyspace.h LINK loom_simulated loom_storage Threads::Threads)
 # posix_disk_test.cc stands between the disk and the C library.
 target_link_options(storage_test PRIVATE -Wl,--wrap=pwrite,--wrap=pread,--wrap=fdatasync)
 loom_unit_test(discovery LINK loom_discovery)
@@ -63,7 +63,7 @@ loom_test_program(integration_test SOURCES integration/*.cc ${needs_clock}
                   PRECOMPILE tests/integration/server_process.h
                   LINK loom_discovery loom_storage loom_test_tls PkgConfig::HIREDIS)
 # The same objects as the server. The linker prefers these failpoints to those in a library.
-loom_program(loomcache_failpoints SOURCES ../storage/failpoints_on.cc LINK loom_main)
+loom_program(loomcache_failpoints SOURCES ../storage/disk/failpoints_on.cc LINK loom_main)
 target_compile_definitions(integration_test PRIVATE LOOMCACHE_BINARY="$<TARGET_FILE:loomcache>"
                            LOOM_FAILPOINTS_BINARY="$<TARGET_FILE:loomcache_failpoints>"
                            LOOM_CLOCK_SHIM="$<TARGET_FILE:crash_clock>")

@@ -13,9 +13,9 @@
 #include <string>
 #include <vector>
 
-#include "storage/capture.h"
-#include "storage/keyspace.h"
-#include "storage/value_codec.h"
+#include "storage/checkpoint/capture.h"
+#include "storage/keyspace/keyspace.h"
+#include "storage/keyspace/value_codec.h"
 
 namespace storage {
 namespace {

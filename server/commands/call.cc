@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "server/commands/errors.h"
-#include "storage/change_count.h"
+#include "storage/keyspace/change_count.h"
 #include "storage/types/field_deadlines.h"
 
 namespace server {

@@ -16,7 +16,7 @@
 #include "server/commands/command_runner.h"
 #include "server/commands/key_event.h"
 #include "server/commands/key_scope.h"
-#include "storage/keyspace.h"
+#include "storage/keyspace/keyspace.h"
 #include "storage/types/collections.h"
 
 namespace server {

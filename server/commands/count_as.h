@@ -4,7 +4,7 @@
 #include <cstddef>
 
 #include "server/commands/call.h"
-#include "storage/change_count.h"
+#include "storage/keyspace/change_count.h"
 
 namespace server::commands {
 

@@ -3,7 +3,7 @@
 
 #include <string_view>
 
-#include "storage/item.h"
+#include "storage/keyspace/item.h"
 
 namespace server::commands {
 

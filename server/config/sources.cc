@@ -25,7 +25,7 @@ std::string SettingNameOf(std::string_view variable) {
   return name;
 }
 
-// Not a setting: see storage/failpoint.h.
+// Not a setting: see storage/disk/failpoint.h.
 constexpr std::string_view kFailpoints = "LOOMCACHE_FAILPOINTS";
 
 bool Contains(std::string_view text, std::string_view part) {

@@ -6,7 +6,7 @@
 #include <span>
 #include <string>
 
-#include "storage/shared_log.h"
+#include "storage/wal/shared_log.h"
 
 namespace server {
 

@@ -25,7 +25,7 @@
 
 #include "server/control/announcement.h"
 #include "server/control/registry.h"
-#include "storage/data_directory.h"
+#include "storage/disk/data_directory.h"
 
 namespace server {
 

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "server/config/settings.h"
-#include "storage/file.h"
+#include "storage/disk/file.h"
 
 namespace server {
 

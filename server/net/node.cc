@@ -14,7 +14,7 @@
 #include "server/net/random.h"
 #include "server/net/service_manager.h"
 #include "server/net/start_check.h"
-#include "storage/open_log.h"
+#include "storage/wal/open_log.h"
 
 namespace server {
 namespace {

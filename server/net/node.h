@@ -37,9 +37,9 @@
 #include "server/scripting/function_store.h"
 #include "server/scripting/library.h"
 #include "server/scripting/long_scripts.h"
-#include "storage/checkpoint_store.h"
-#include "storage/data_directory.h"
-#include "storage/file.h"
+#include "storage/checkpoint/checkpoint_store.h"
+#include "storage/disk/data_directory.h"
+#include "storage/disk/file.h"
 
 namespace server {
 

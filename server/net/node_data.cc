@@ -12,9 +12,9 @@
 #include "server/net/instance_directory.h"
 #include "server/net/node.h"
 #include "server/net/start_check.h"
-#include "storage/open_log.h"
-#include "storage/unwritable_store.h"
-#include "storage/volatile_disk.h"
+#include "storage/checkpoint/unwritable_store.h"
+#include "storage/disk/volatile_disk.h"
+#include "storage/wal/open_log.h"
 
 namespace server {
 namespace {

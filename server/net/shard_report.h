@@ -13,7 +13,7 @@
 #include "server/commands/observing/command_times.h"
 #include "server/commands/observing/histogram.h"
 #include "server/net/stats.h"
-#include "storage/shared_log.h"
+#include "storage/wal/shared_log.h"
 
 namespace server {
 

@@ -11,8 +11,8 @@
 
 #include "raft/core/types.h"
 #include "server/partition/executor.h"
-#include "storage/capture.h"
-#include "storage/checkpoint_store.h"
+#include "storage/checkpoint/capture.h"
+#include "storage/checkpoint/checkpoint_store.h"
 
 namespace server {
 

@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "raft/core/types.h"
-#include "storage/digest_walk.h"
+#include "storage/keyspace/digest_walk.h"
 
 namespace server {
 

@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "server/partition/executor.h"
-#include "storage/shared_log.h"
+#include "storage/wal/shared_log.h"
 
 namespace server {
 

@@ -5,8 +5,8 @@
 
 #include "server/commands/command_of.h"
 #include "server/commands/errors.h"
-#include "storage/change_count.h"
-#include "storage/failpoint.h"
+#include "storage/disk/failpoint.h"
+#include "storage/keyspace/change_count.h"
 #include "storage/types/field_deadlines.h"
 
 namespace server {

@@ -32,9 +32,9 @@
 #include "server/partition/remote_watches.h"
 #include "server/partition/tracked_keys.h"
 #include "server/partition/watch_list.h"
-#include "storage/eviction.h"
-#include "storage/keyspace.h"
-#include "storage/shared_log.h"
+#include "storage/keyspace/eviction.h"
+#include "storage/keyspace/keyspace.h"
+#include "storage/wal/shared_log.h"
 
 namespace server {
 

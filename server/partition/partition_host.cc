@@ -8,7 +8,7 @@
 #include "server/partition/errors.h"
 #include "server/partition/partition_call.h"
 #include "server/partition/refusals.h"
-#include "storage/failpoint.h"
+#include "storage/disk/failpoint.h"
 
 namespace server {
 namespace {

@@ -21,8 +21,8 @@
 #include "server/partition/snapshot_transfer.h"
 #include "server/partition/stranded.h"
 #include "server/partition/verifier.h"
-#include "storage/checkpoint_store.h"
-#include "storage/shared_log.h"
+#include "storage/checkpoint/checkpoint_store.h"
+#include "storage/wal/shared_log.h"
 
 namespace server {
 

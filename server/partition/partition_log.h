@@ -7,7 +7,7 @@
 #include <string>
 
 #include "raft/replica.h"
-#include "storage/shared_log.h"
+#include "storage/wal/shared_log.h"
 
 namespace server {
 

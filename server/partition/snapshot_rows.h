@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "storage/checkpoint_store.h"
+#include "storage/checkpoint/checkpoint_store.h"
 
 namespace server {
 

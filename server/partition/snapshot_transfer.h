@@ -11,7 +11,7 @@
 
 #include "raft/core/message.h"
 #include "server/partition/executor.h"
-#include "storage/checkpoint_store.h"
+#include "storage/checkpoint/checkpoint_store.h"
 
 namespace server {
 

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "server/commands/session/tracker.h"
-#include "storage/key_hash.h"
+#include "storage/keyspace/key_hash.h"
 
 namespace server {
 

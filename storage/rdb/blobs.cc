@@ -4,8 +4,8 @@
 #include <cstring>
 #include <limits>
 
-#include "storage/number.h"
 #include "storage/rdb/reader.h"
+#include "storage/types/number.h"
 
 namespace storage::rdb {
 namespace {

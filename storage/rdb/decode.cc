@@ -6,12 +6,12 @@
 #include <string>
 #include <vector>
 
-#include "storage/number.h"
 #include "storage/rdb/blobs.h"
 #include "storage/rdb/format.h"
 #include "storage/rdb/stream.h"
 #include "storage/types/collections.h"
 #include "storage/types/field_deadlines.h"
+#include "storage/types/number.h"
 
 namespace storage::rdb {
 namespace {

@@ -10,10 +10,10 @@
 #include <string_view>
 
 #include "storage/function_ref.h"
+#include "storage/keyspace/value_codec.h"
 #include "storage/rdb/format.h"
 #include "storage/rdb/reader.h"
 #include "storage/types/thresholds.h"
-#include "storage/value_codec.h"
 
 namespace storage::rdb {
 

@@ -5,13 +5,13 @@
 #include <cstdio>
 #include <cstring>
 
-#include "storage/number.h"
 #include "storage/rdb/format.h"
 #include "storage/rdb/listpack.h"
 #include "storage/rdb/stream.h"
 #include "storage/rdb/writer.h"
 #include "storage/types/collections.h"
 #include "storage/types/field_deadlines.h"
+#include "storage/types/number.h"
 
 namespace storage::rdb {
 namespace {

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "storage/function_ref.h"
-#include "storage/item.h"
+#include "storage/keyspace/item.h"
 
 namespace storage::rdb {
 

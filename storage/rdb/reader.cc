@@ -6,8 +6,8 @@
 #include <limits>
 #include <optional>
 
-#include "storage/number.h"
 #include "storage/rdb/format.h"
+#include "storage/types/number.h"
 
 namespace storage::rdb {
 namespace {

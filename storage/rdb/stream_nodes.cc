@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <optional>
 
-#include "storage/number.h"
 #include "storage/rdb/blobs.h"
+#include "storage/types/number.h"
 
 namespace storage::rdb {
 namespace {

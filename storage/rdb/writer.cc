@@ -4,8 +4,8 @@
 
 #include <optional>
 
-#include "storage/number.h"
 #include "storage/rdb/format.h"
+#include "storage/types/number.h"
 
 namespace storage::rdb {
 namespace {

@@ -26,7 +26,7 @@
 #include <string>
 #include <string_view>
 
-#include "storage/number.h"
+#include "storage/types/number.h"
 
 namespace storage {
 

@@ -8,7 +8,7 @@
 #include <optional>
 #include <string_view>
 
-#include "storage/number.h"
+#include "storage/types/number.h"
 
 namespace storage {
 

@@ -16,7 +16,7 @@
 #include "server/net/heartbeat_rows.h"
 #include "server/net/send_queue.h"
 #include "server/partition/snapshot_rows.h"
-#include "storage/value_codec.h"
+#include "storage/keyspace/value_codec.h"
 #include "tests/fuzz/require.h"
 
 namespace {

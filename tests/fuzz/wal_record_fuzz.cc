@@ -14,9 +14,9 @@
 #include <vector>
 
 #include "server/partition/batch.h"
-#include "storage/shared_log.h"
-#include "storage/shared_log_segment.h"
-#include "storage/tail_mark.h"
+#include "storage/wal/shared_log.h"
+#include "storage/wal/shared_log_segment.h"
+#include "storage/wal/tail_mark.h"
 #include "tests/fuzz/require.h"
 #include "tests/simulation/simulated_disk.h"
 

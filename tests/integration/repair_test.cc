@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "storage/data_directory.h"
+#include "storage/disk/data_directory.h"
 #include "tests/integration/client.h"
 #include "tests/integration/living_cluster.h"
 

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "storage/checkpoint_store.h"
+#include "storage/checkpoint/checkpoint_store.h"
 
 namespace sim {
 

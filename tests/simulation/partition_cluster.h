@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "server/partition/partition_host.h"
-#include "storage/shared_log.h"
+#include "storage/wal/shared_log.h"
 #include "tests/simulation/memory_store.h"
 #include "tests/simulation/queued_executor.h"
 #include "tests/simulation/random.h"

@@ -24,7 +24,7 @@
 #include <utility>
 #include <vector>
 
-#include "storage/file.h"
+#include "storage/disk/file.h"
 #include "tests/simulation/random.h"
 #include "tests/simulation/simulated_disk_faults.h"
 

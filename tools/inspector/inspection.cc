@@ -7,10 +7,10 @@
 #include <algorithm>
 #include <filesystem>
 
-#include "storage/shared_log_recovery.h"
-#include "storage/shared_log_segment.h"
-#include "storage/tail_mark.h"
-#include "storage/tolerant_file.h"
+#include "storage/disk/tolerant_file.h"
+#include "storage/wal/shared_log_recovery.h"
+#include "storage/wal/shared_log_segment.h"
+#include "storage/wal/tail_mark.h"
 
 namespace inspector {
 namespace {

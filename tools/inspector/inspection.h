@@ -9,10 +9,10 @@
 #include <string>
 #include <vector>
 
-#include "storage/checkpoint_store.h"
-#include "storage/data_directory.h"
-#include "storage/file.h"
-#include "storage/partition_log.h"
+#include "storage/checkpoint/checkpoint_store.h"
+#include "storage/disk/data_directory.h"
+#include "storage/disk/file.h"
+#include "storage/wal/partition_log.h"
 #include "tools/inspector/segment_scan.h"
 
 namespace inspector {

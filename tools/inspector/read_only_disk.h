@@ -3,7 +3,7 @@
 
 #include <memory>
 
-#include "storage/file.h"
+#include "storage/disk/file.h"
 
 namespace inspector {
 

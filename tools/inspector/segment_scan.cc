@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "storage/shared_log_segment.h"
+#include "storage/wal/shared_log_segment.h"
 
 namespace inspector {
 namespace {

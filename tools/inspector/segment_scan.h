@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "storage/file.h"
-#include "storage/shared_log_format.h"
+#include "storage/disk/file.h"
+#include "storage/wal/shared_log_format.h"
 
 namespace inspector {
 

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "server/commands/command.h"
-#include "storage/keyspace.h"
+#include "storage/keyspace/keyspace.h"
 
 namespace server::commands {
 

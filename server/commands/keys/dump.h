@@ -5,7 +5,7 @@
 
 #include "server/commands/command.h"
 #include "server/commands/session/session_call.h"
-#include "storage/item.h"
+#include "storage/keyspace/item.h"
 
 namespace server::commands {
 

@@ -16,7 +16,7 @@
 #include "server/commands/session/session_replies.h"
 #include "server/commands/standalone/roles.h"
 #include "server/commands/users_api.h"
-#include "storage/keyspace.h"
+#include "storage/keyspace/keyspace.h"
 
 namespace server::commands {
 namespace {

@@ -14,7 +14,7 @@
 #include "server/commands/peer_commands.h"
 #include "server/commands/session/session_replies.h"
 #include "server/commands/session/session_server.h"
-#include "storage/value_codec.h"
+#include "storage/keyspace/value_codec.h"
 
 namespace server::commands {
 namespace {

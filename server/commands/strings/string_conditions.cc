@@ -5,7 +5,7 @@
 #include "server/commands/call.h"
 #include "server/commands/errors.h"
 #include "server/commands/numbers.h"
-#include "storage/key_hash.h"
+#include "storage/keyspace/key_hash.h"
 
 namespace server::commands {
 

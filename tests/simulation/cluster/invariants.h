@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "storage/digest.h"
+#include "storage/keyspace/digest.h"
 #include "tests/simulation/cluster/sim_node.h"
 
 namespace sim {

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "storage/shared_log.h"
+#include "storage/wal/shared_log.h"
 #include "tests/simulation/cluster/event_queue.h"
 #include "tests/simulation/cluster/fault_kind.h"
 #include "tests/simulation/cluster/network.h"

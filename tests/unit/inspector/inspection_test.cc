@@ -10,8 +10,8 @@
 #include <set>
 #include <sstream>
 
-#include "storage/data_directory.h"
-#include "storage/shared_log.h"
+#include "storage/disk/data_directory.h"
+#include "storage/wal/shared_log.h"
 #include "tools/inspector/print.h"
 #include "tools/inspector/read_only_disk.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstdio>
 
-#include "storage/digest.h"
+#include "storage/keyspace/digest.h"
 #include "storage/types/field_deadlines.h"
 
 namespace server {

@@ -12,7 +12,7 @@
 #include "server/commands/call.h"
 #include "server/commands/command.h"
 #include "server/commands/key_positions.h"
-#include "storage/keyspace.h"
+#include "storage/keyspace/keyspace.h"
 
 namespace server {
 

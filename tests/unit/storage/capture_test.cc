@@ -1,4 +1,4 @@
-#include "storage/capture.h"
+#include "storage/checkpoint/capture.h"
 
 #include <doctest/doctest.h>
 
@@ -7,9 +7,9 @@
 #include <string>
 #include <tuple>
 
-#include "storage/change_count.h"
+#include "storage/keyspace/change_count.h"
+#include "storage/keyspace/value_codec.h"
 #include "storage/types/collections.h"
-#include "storage/value_codec.h"
 #include "tests/unit/storage/random_seed.h"
 
 namespace storage {

@@ -9,7 +9,7 @@
 #include <random>
 #include <set>
 
-#include "storage/checkpoint_store.h"
+#include "storage/checkpoint/checkpoint_store.h"
 
 namespace {
 

@@ -1,4 +1,4 @@
-#include "storage/checkpoint_store.h"
+#include "storage/checkpoint/checkpoint_store.h"
 
 #include <doctest/doctest.h>
 #include <unistd.h>

@@ -1,4 +1,4 @@
-#include "storage/data_directory.h"
+#include "storage/disk/data_directory.h"
 
 #include <doctest/doctest.h>
 #include <xxhash.h>

@@ -1,4 +1,4 @@
-#include "storage/digest.h"
+#include "storage/keyspace/digest.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "storage/digest_walk.h"
+#include "storage/keyspace/digest_walk.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "storage/eviction.h"
+#include "storage/keyspace/eviction.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "storage/failpoint.h"
+#include "storage/disk/failpoint.h"
 
 #include <doctest/doctest.h>
 

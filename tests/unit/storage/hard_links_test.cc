@@ -9,7 +9,7 @@
 #include <memory>
 #include <string>
 
-#include "storage/checkpoint_store.h"
+#include "storage/checkpoint/checkpoint_store.h"
 
 namespace {
 

@@ -1,4 +1,4 @@
-#include "storage/number.h"
+#include "storage/types/number.h"
 
 #include <doctest/doctest.h>
 

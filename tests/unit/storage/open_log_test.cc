@@ -1,5 +1,5 @@
 // What the data directory remembers of its logs, and what opening one makes of it.
-#include "storage/open_log.h"
+#include "storage/wal/open_log.h"
 
 #include <doctest/doctest.h>
 

@@ -10,7 +10,7 @@
 #include <functional>
 #include <string>
 
-#include "storage/file.h"
+#include "storage/disk/file.h"
 
 namespace {
 

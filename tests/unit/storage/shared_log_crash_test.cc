@@ -6,7 +6,7 @@
 #include <map>
 #include <random>
 
-#include "storage/shared_log.h"
+#include "storage/wal/shared_log.h"
 #include "tests/simulation/simulated_disk.h"
 
 namespace {

@@ -10,7 +10,7 @@
 #include <map>
 #include <utility>
 
-#include "storage/shared_log.h"
+#include "storage/wal/shared_log.h"
 #include "tests/simulation/simulated_disk.h"
 
 namespace {

@@ -1,4 +1,4 @@
-#include "storage/shared_log_format.h"
+#include "storage/wal/shared_log_format.h"
 
 #include <doctest/doctest.h>
 

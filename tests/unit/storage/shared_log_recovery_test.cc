@@ -1,9 +1,9 @@
-#include "storage/shared_log_recovery.h"
+#include "storage/wal/shared_log_recovery.h"
 
 #include <doctest/doctest.h>
 
-#include "storage/shared_log_segment.h"
-#include "storage/tail_mark.h"
+#include "storage/wal/shared_log_segment.h"
+#include "storage/wal/tail_mark.h"
 #include "tests/simulation/simulated_disk.h"
 
 using namespace storage;

@@ -1,4 +1,4 @@
-#include "storage/shared_log.h"
+#include "storage/wal/shared_log.h"
 
 #include <doctest/doctest.h>
 #include <unistd.h>
@@ -7,8 +7,8 @@
 #include <filesystem>
 #include <thread>
 
-#include "storage/shared_log_segment.h"
-#include "storage/tail_mark.h"
+#include "storage/wal/shared_log_segment.h"
+#include "storage/wal/tail_mark.h"
 #include "tests/simulation/simulated_disk.h"
 
 namespace {

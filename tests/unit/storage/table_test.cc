@@ -1,4 +1,4 @@
-#include "storage/table.h"
+#include "storage/keyspace/table.h"
 
 #include <doctest/doctest.h>
 
@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "storage/key_hash.h"
+#include "storage/keyspace/key_hash.h"
 #include "tests/unit/storage/random_seed.h"
 
 namespace storage {

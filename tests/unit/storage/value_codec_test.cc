@@ -1,4 +1,4 @@
-#include "storage/value_codec.h"
+#include "storage/keyspace/value_codec.h"
 
 #include <doctest/doctest.h>
 

@@ -1,0 +1,89 @@
+#include "storage/disk/volatile_disk.h"
+
+#include <algorithm>
+#include <cstring>
+#include <map>
+#include <string>
+#include <utility>
+
+namespace storage {
+namespace {
+
+using Bytes = std::shared_ptr<std::string>;
+
+class MemoryFile : public File {
+ public:
+  explicit MemoryFile(Bytes bytes) : bytes_(std::move(bytes)) {}
+
+  Status WriteAt(uint64_t offset, std::string_view bytes) override {
+    if (bytes_->size() < offset + bytes.size()) bytes_->resize(offset + bytes.size());
+    bytes_->replace(offset, bytes.size(), bytes);
+    return {};
+  }
+  Status SyncData() override { return {}; }
+  Result<size_t> ReadAt(uint64_t offset, char* out, size_t size) const override {
+    if (offset >= bytes_->size()) return size_t{0};
+    const size_t count = std::min(size, bytes_->size() - offset);
+    std::memcpy(out, bytes_->data() + offset, count);
+    return count;
+  }
+  Result<uint64_t> Size() const override { return uint64_t{bytes_->size()}; }
+
+ private:
+  const Bytes bytes_;
+};
+
+class VolatileDisk : public Disk {
+ public:
+  Result<std::unique_ptr<File>> CreatePreallocated(const std::string& path,
+                                                   uint64_t size) override {
+    files_[path] = std::make_shared<std::string>(size, '\0');
+    return std::make_unique<MemoryFile>(files_[path]);
+  }
+
+  Result<std::unique_ptr<File>> Open(const std::string& path) override {
+    if (const auto found = files_.find(path); found != files_.end()) {
+      return std::make_unique<MemoryFile>(found->second);
+    }
+    Result<std::unique_ptr<File>> real = real_->Open(path);
+    if (!real) return tl::unexpected(real.error());
+    const Result<uint64_t> size = (*real)->Size();
+    if (!size) return tl::unexpected(size.error());
+    auto bytes = std::make_shared<std::string>(*size, '\0');
+    const Result<size_t> read = (*real)->ReadAt(0, bytes->data(), bytes->size());
+    if (!read) return tl::unexpected(read.error());
+    bytes->resize(*read);
+    files_[path] = bytes;
+    return std::make_unique<MemoryFile>(std::move(bytes));
+  }
+
+  Status Remove(const std::string& path) override {
+    files_.erase(path);
+    return {};
+  }
+
+  Status Rename(const std::string& from, const std::string& to) override {
+    const auto found = files_.find(from);
+    if (found == files_.end())
+      return tl::unexpected(Error{Code::kNotFound, from + " is not there"});
+    files_[to] = found->second;
+    files_.erase(from);
+    return {};
+  }
+
+  Status MakeDirectory(const std::string& /*path*/) override { return {}; }
+
+  Result<std::vector<std::string>> List(const std::string& directory) const override {
+    return real_->List(directory);
+  }
+
+ private:
+  const std::unique_ptr<Disk> real_ = MakePosixDisk();
+  std::map<std::string, Bytes> files_;
+};
+
+}  // namespace
+
+std::unique_ptr<Disk> MakeVolatileDisk() { return std::make_unique<VolatileDisk>(); }
+
+}  // namespace storage

@@ -1,0 +1,102 @@
+#include "storage/keyspace/digest_walk.h"
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+#include <cassert>
+#include <utility>
+
+namespace storage {
+namespace {
+
+// Reading a database before it is cleared takes a pause; above so many keys the walk is given up.
+constexpr size_t kKeysReadBeforeClear = 4096;
+// Above so many keys changed ahead of it the walk hurries, so that its memory stays bounded.
+constexpr size_t kKnownKeysMax = size_t{1} << 17;
+constexpr size_t kHurryKeys = 16;
+
+// What a key costs beside the bytes of its value: a cache miss or two, and its hashes.
+constexpr size_t kKeyCost = 64;
+constexpr size_t kElementCost = 32;
+constexpr size_t kKeysAtOnce = 16;
+
+size_t CostOf(const Item& item) {
+  return kKeyCost + item.value_size() * (item.type() == Type::kString ? 1 : kElementCost);
+}
+
+}  // namespace
+
+DigestWalk::DigestWalk(const Keyspace& keyspace, size_t ranges, RangeOf range_of)
+    : keyspace_(keyspace),
+      databases_(keyspace.databases_in_use()),
+      range_of_(std::move(range_of)),
+      digests_(ranges) {}
+
+DigestWalk::KeyId DigestWalk::IdOf(int database, std::string_view key) {
+  const XXH128_hash_t hash =
+      XXH3_128bits_withSeed(key.data(), key.size(), static_cast<uint64_t>(database));
+  return {.low = hash.low64, .high = hash.high64};
+}
+
+bool DigestWalk::IsPassed(int database, uint64_t hash) const {
+  if (database != database_) return database < database_;
+  return hash < Database::HashAt(cursor_);
+}
+
+void DigestWalk::Add(int database, const Item& item) {
+  digests_[range_of_(item.key())].Add(Digest(database, item));
+}
+
+void DigestWalk::BeforeChange(int database, const HashedKey& key) {
+  if (done() || lost_) return;
+  if (!IsPassed(database, key.hash) && !cleared_[static_cast<size_t>(database)] &&
+      known_.insert(IdOf(database, key.key)).second) {
+    if (const Item* item = keyspace_.database(database).Find(key)) Add(database, *item);
+  }
+  if (known_.size() > kKnownKeysMax) ReadSome(kHurryKeys);
+}
+
+void DigestWalk::BeforeClear(int database) {
+  if (done() || lost_ || database < database_) return;
+  const auto at = static_cast<size_t>(database);
+  if (std::exchange(cleared_[at], true)) return;
+  if (keyspace_.database(database).size() > kKeysReadBeforeClear) {
+    lost_ = true;
+    known_.clear();
+    return;
+  }
+  keyspace_.database(database).Scan(0, SIZE_MAX, [&](const Item& item) {
+    const HashedKey key = keyspace_.Hash(item.key());
+    if (!IsPassed(database, key.hash) && !known_.contains(IdOf(database, key.key))) {
+      Add(database, item);
+    }
+  });
+}
+
+void DigestWalk::Step(size_t cost_max) {
+  for (size_t cost = 0; !done() && !lost_ && cost < cost_max;) cost += ReadSome(kKeysAtOnce);
+}
+
+// Goes on by about so many keys; what that cost.
+size_t DigestWalk::ReadSome(size_t keys) {
+  if (done()) return 0;
+  size_t cost = kKeyCost;  // Of looking at buckets that may be empty.
+  if (!cleared_[static_cast<size_t>(database_)]) {
+    const int database = database_;
+    cursor_ = keyspace_.database(database).Scan(cursor_, keys, [&](const Item& item) {
+      // After segments have merged, a bucket may begin before the place where the walk stands.
+      if (IsPassed(database, keyspace_.Hash(item.key()).hash)) return;
+      if (!known_.empty() && known_.contains(IdOf(database, item.key()))) return;
+      Add(database, item);
+      cost += CostOf(item);
+    });
+  } else {
+    cursor_ = 0;
+  }
+  if (cursor_ != 0) return cost;
+  ++database_;
+  if (done()) known_ = {};
+  return cost;
+}
+
+}  // namespace storage

@@ -1,0 +1,28 @@
+#include "storage/wal/open_log.h"
+
+namespace storage {
+
+Result<std::unique_ptr<SharedLog>> OpenLog(
+    DataDirectory& directory, Disk& disk, uint32_t number, SharedLog::Options options,
+    const std::function<void(uint64_t done, uint64_t total)>& progress) {
+  options.directory = directory.WalDirectory(number);
+  options.must_exist = directory.meta().made_logs.contains(number);
+  const bool failed = directory.meta().failed_logs.contains(number);
+  if (failed) {
+    if (Status status = disk.MakeDirectory(options.directory); !status) {
+      return tl::unexpected(status.error());
+    }
+    if (Status status = SharedLog::Discard(disk, options); !status) {
+      return tl::unexpected(status.error());
+    }
+  }
+  Result<std::unique_ptr<SharedLog>> log = SharedLog::Open(disk, options, progress);
+  // The mark goes once the new log remembers by itself what was lost.
+  if (!log || !failed || (*log)->HasPending()) return log;
+  if (Status status = directory.MarkLogReplaced(number); !status) {
+    return tl::unexpected(status.error());
+  }
+  return log;
+}
+
+}  // namespace storage
