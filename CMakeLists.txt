@@ -33,21 +33,22 @@ include(tools/cmake/targets.cmake)
 
 # Each library links only what it may include. Ninja compiles in this order, so the largest come
 # first: otherwise one core finishes them while the others are idle.
-loom_library(loom_net SOURCES server/net/*.cc PRECOMPILE server/net/node.h
-             LINK loom_control loom_http PkgConfig::UV PkgConfig::CARES PkgConfig::OPENSSL
+loom_library(loom_net SOURCES server/node/*.cc server/admin/*.cc server/shard/*.cc
+             server/client/*.cc server/peer/*.cc server/io/*.cc PRECOMPILE server/node/node.h
+             LINK loom_cluster loom_http PkgConfig::UV PkgConfig::CARES PkgConfig::OPENSSL
                   Threads::Threads)
 loom_library(loom_partition
              SOURCES server/commands/*.cc server/commands/*/*.cc server/partition/*.cc
-                     server/scripting/*.cc
-             PRECOMPILE server/commands/call.h
+                     server/scripting/*.cc server/call/*.cc
+             PRECOMPILE server/call/call.h
              LINK loom_resp loom_raft loom_storage loom_discovery loom_config loom_acl loom_http
                   tl::expected)
 target_link_libraries(loom_partition PRIVATE PkgConfig::LUA)
-loom_library(loom_storage SOURCES storage/*.cc storage/*/*.cc EXCLUDE "/failpoints_o(n|ff).cc$"
+loom_library(loom_storage SOURCES storage/*/*.cc EXCLUDE "/failpoints_o(n|ff).cc$"
              PRECOMPILE storage/keyspace/keyspace.h
              LINK loom_raft_core loom_failpoints RocksDB::rocksdb-shared PkgConfig::XXHASH
                   ${LZF_LIBRARY} tl::expected)
-loom_library(loom_control SOURCES server/control/*.cc LINK loom_partition loom_logging)
+loom_library(loom_cluster SOURCES server/cluster/*.cc LINK loom_partition loom_logging)
 loom_library(loom_config SOURCES server/config/*.cc LINK loom_resp loom_discovery tl::expected)
 loom_library(loom_raft_core SOURCES raft/core/*.cc)
 loom_library(loom_discovery SOURCES discovery/*.cc LINK tl::expected)

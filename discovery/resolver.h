@@ -1,5 +1,5 @@
 // What names stand for, asked of somebody who may take his time. Real answers come from
-// server/net/dns_resolver.h; tests script theirs.
+// server/io/dns_resolver.h; tests script theirs.
 #pragma once
 
 #include <cstdint>

@@ -12,14 +12,14 @@
 
 #include "server/config/config.h"
 #include "server/config/information.h"
+#include "server/io/process_memory.h"
+#include "server/io/process_signals.h"
+#include "server/io/service_manager.h"
 #include "server/logging/destinations.h"
 #include "server/logging/logging.h"
-#include "server/net/command_line.h"
-#include "server/net/node.h"
-#include "server/net/process_memory.h"
-#include "server/net/process_signals.h"
-#include "server/net/service_manager.h"
-#include "server/net/start_check.h"
+#include "server/node/command_line.h"
+#include "server/node/node.h"
+#include "server/node/start_check.h"
 #include "storage/disk/failpoint.h"
 
 namespace {

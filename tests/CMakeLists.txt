@@ -26,7 +26,7 @@ loom_program(check-history SOURCES linearizability/main.cc LINK loom_linearizabi
 
 # Whole clusters; tools/simulator runs them.
 loom_library(loom_cluster_simulation SOURCES simulation/cluster/*.cc
-             LINK loom_simulated loom_control loom_linearizability)
+             LINK loom_simulated loom_cluster loom_linearizability)
 
 loom_unit_test(simulation LINK loom_cluster_simulation loom_simulator)
 loom_unit_test(linearizability LINK loom_linearizability)
@@ -44,12 +44,16 @@ loom_unit_test(config LINK loom_config)
 loom_unit_test(acl LINK loom_acl)
 loom_unit_test(partition SOURCES simulation/partition_*.cc PRECOMPILE server/partition/partition.h
                LINK loom_simulated loom_partition)
-loom_unit_test(control LINK loom_control)
+loom_unit_test(cluster LINK loom_cluster)
 loom_unit_test(http LINK loom_http loom_discovery)
-loom_unit_test(net LINK loom_net loom_test_tls)
+loom_unit_test(io LINK loom_net loom_test_tls)
+loom_unit_test(peer LINK loom_net)
+loom_unit_test(client LINK loom_net)
+loom_unit_test(shard LINK loom_net)
+loom_unit_test(node LINK loom_net)
 
 # Larger than a unit test can be; LOOM_NODES=100 LOOM_PARTITIONS=1024 LOOM_ADDED=10 takes minutes.
-loom_test_program(large_cluster SOURCES unit/control/world.cc large_cluster.cc LINK loom_net)
+loom_test_program(large_cluster SOURCES unit/cluster/world.cc large_cluster.cc LINK loom_net)
 
 loom_unit_test(crash LINK loom_crash_checker loom_crash_network)
 loom_unit_test(load LINK loom_load)

@@ -11,8 +11,8 @@
 #include <string>
 
 #include "raft/frame.h"
-#include "server/net/heartbeat_rows.h"
-#include "tests/unit/control/world.h"
+#include "server/peer/heartbeat_rows.h"
+#include "tests/unit/cluster/world.h"
 
 namespace server {
 namespace {

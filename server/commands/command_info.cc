@@ -4,12 +4,12 @@
 #include <string>
 #include <vector>
 
+#include "server/call/errors.h"
+#include "server/call/key_positions.h"
+#include "server/call/numbers.h"
 #include "server/commands/command_categories.h"
 #include "server/commands/docs/doc_replies.h"
-#include "server/commands/errors.h"
-#include "server/commands/key_positions.h"
 #include "server/commands/node_api.h"
-#include "server/commands/numbers.h"
 #include "server/config/glob.h"
 
 namespace server::commands {

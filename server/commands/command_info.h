@@ -1,7 +1,7 @@
 // COMMAND and its subcommands, answered out of the rows and the documentation table.
 #pragma once
 
-#include "server/commands/command.h"
+#include "server/call/command.h"
 #include "server/commands/docs/help.h"
 #include "server/commands/session/session_call.h"
 

@@ -3,7 +3,8 @@
 #include <array>
 #include <cassert>
 
-#include "server/commands/command.h"
+#include "server/call/command.h"
+#include "server/call/numbers.h"
 #include "server/commands/command_info.h"
 #include "server/commands/document_keys.h"
 #include "server/commands/functions.h"
@@ -17,7 +18,6 @@
 #include "server/commands/keys/sort.h"
 #include "server/commands/keys/whole_keyspace.h"
 #include "server/commands/lists/lists.h"
-#include "server/commands/numbers.h"
 #include "server/commands/scripts.h"
 #include "server/commands/session/session_commands.h"
 #include "server/commands/sets/sets.h"

@@ -3,7 +3,7 @@
 
 #include <cstddef>
 
-#include "server/commands/call.h"
+#include "server/call/call.h"
 #include "storage/keyspace/change_count.h"
 
 namespace server::commands {

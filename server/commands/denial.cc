@@ -1,6 +1,6 @@
 #include "server/commands/denial.h"
 
-#include "server/commands/access.h"
+#include "server/call/access.h"
 #include "server/commands/node_api.h"
 #include "server/commands/session/session_client_filter.h"
 #include "server/commands/users_api.h"

@@ -1,9 +1,9 @@
 #include "server/commands/document_keys.h"
 
 #include "raft/bytes.h"
-#include "server/commands/call.h"
-#include "server/commands/errors.h"
-#include "server/commands/numbers.h"
+#include "server/call/call.h"
+#include "server/call/errors.h"
+#include "server/call/numbers.h"
 
 namespace server::commands {
 namespace {

@@ -1,4 +1,4 @@
-// Named documents in one hash of the control group: what server/control/documents.h asks its leader
+// Named documents in one hash of the control group: what server/cluster/documents.h asks its leader
 // for. Ordinary commands on an ordinary key, so that they are forwarded, gated and replicated as
 // any other; what they log is HSET and HDEL, which every version knows.
 //
@@ -15,7 +15,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/commands/command.h"
+#include "server/call/command.h"
 
 namespace server::commands {
 

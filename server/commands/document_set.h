@@ -1,4 +1,4 @@
-// The documents that all nodes have, and what one may ask of them: see server/control/documents.h.
+// The documents that all nodes have, and what one may ask of them: see server/cluster/documents.h.
 #pragma once
 
 #include <cstdint>

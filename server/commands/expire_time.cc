@@ -2,8 +2,8 @@
 
 #include <limits>
 
-#include "server/commands/errors.h"
-#include "server/commands/numbers.h"
+#include "server/call/errors.h"
+#include "server/call/numbers.h"
 
 namespace server::commands {
 

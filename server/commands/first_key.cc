@@ -4,8 +4,8 @@
 #include <cmath>
 #include <limits>
 
-#include "server/commands/errors.h"
-#include "server/commands/numbers.h"
+#include "server/call/errors.h"
+#include "server/call/numbers.h"
 
 namespace server::commands {
 namespace {

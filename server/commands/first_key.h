@@ -7,7 +7,7 @@
 #include <span>
 #include <string_view>
 
-#include "server/commands/call.h"
+#include "server/call/call.h"
 
 namespace server::commands {
 

@@ -5,10 +5,10 @@
 #include <utility>
 #include <vector>
 
+#include "server/call/numbers.h"
+#include "server/call/replies.h"
 #include "server/commands/node_api.h"
-#include "server/commands/numbers.h"
 #include "server/commands/scripts.h"
-#include "server/commands/session/session_replies.h"
 #include "server/config/glob.h"
 #include "server/scripting/engine.h"
 #include "server/scripting/function_payload.h"

@@ -1,6 +1,6 @@
 // FUNCTION and FCALL. The functions themselves run in server/scripting/.
 //
-// Each library is a document that all nodes have (server/control/documents.h): "function/" and its
+// Each library is a document that all nodes have (server/cluster/documents.h): "function/" and its
 // name, with the code that FUNCTION LOAD was given.
 #pragma once
 

@@ -6,9 +6,9 @@
 #include <cassert>
 #include <optional>
 
-#include "server/commands/call.h"
-#include "server/commands/errors.h"
-#include "server/commands/numbers.h"
+#include "server/call/call.h"
+#include "server/call/errors.h"
+#include "server/call/numbers.h"
 
 namespace server::commands {
 namespace {

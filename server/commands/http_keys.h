@@ -20,7 +20,7 @@
 
 #include <string>
 
-#include "server/commands/command.h"
+#include "server/call/command.h"
 
 namespace server::commands {
 

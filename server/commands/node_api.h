@@ -12,9 +12,9 @@
 #include <utility>
 #include <vector>
 
+#include "server/call/command_names.h"
 #include "server/commands/cluster/peer_status.h"
 #include "server/commands/cluster/topology.h"
-#include "server/commands/command_names.h"
 #include "server/commands/document_set.h"
 #include "server/commands/keys/foreign_call.h"
 #include "server/commands/observing/memory_report.h"
@@ -164,7 +164,7 @@ class NodeApi {
   // CLUSTER REBALANCE STATUS, as lines "name:value".
   virtual void RebalanceStatus(std::function<void(std::string text)> answer) { answer(""); }
 
-  // The documents that all nodes have, and changes to them: see server/control/documents.h.
+  // The documents that all nodes have, and changes to them: see server/cluster/documents.h.
   virtual DocumentsPtr documents() const { return std::make_shared<const DocumentSet>(); }
   virtual void ChangeDocuments(DocumentEdit /*edit*/,
                                std::function<void(std::string error)> answer) {

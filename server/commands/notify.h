@@ -3,7 +3,7 @@
 
 #include <string_view>
 
-#include "server/commands/call.h"
+#include "server/call/call.h"
 
 namespace server::commands {
 

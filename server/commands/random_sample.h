@@ -8,7 +8,7 @@
 #include <string_view>
 #include <unordered_set>
 
-#include "server/commands/call.h"
+#include "server/call/call.h"
 #include "server/commands/secret_hash.h"
 
 namespace server::commands {

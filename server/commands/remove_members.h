@@ -4,7 +4,7 @@
 #include <optional>
 #include <string_view>
 
-#include "server/commands/call.h"
+#include "server/call/call.h"
 #include "server/commands/count_as.h"
 #include "server/commands/notify.h"
 

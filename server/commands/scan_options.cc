@@ -1,7 +1,7 @@
 #include "server/commands/scan_options.h"
 
-#include "server/commands/errors.h"
-#include "server/commands/numbers.h"
+#include "server/call/errors.h"
+#include "server/call/numbers.h"
 #include "server/config/glob.h"
 
 namespace server::commands {

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "server/commands/call.h"
+#include "server/call/call.h"
 
 namespace server::commands {
 

@@ -3,9 +3,9 @@
 #include <cassert>
 #include <string>
 
+#include "server/call/numbers.h"
+#include "server/call/replies.h"
 #include "server/commands/node_api.h"
-#include "server/commands/numbers.h"
-#include "server/commands/session/session_replies.h"
 #include "server/scripting/engine.h"
 #include "server/scripting/long_scripts.h"
 

@@ -3,8 +3,8 @@
 
 #include <optional>
 
-#include "server/commands/call.h"
-#include "server/commands/command.h"
+#include "server/call/call.h"
+#include "server/call/command.h"
 #include "server/commands/docs/help.h"
 #include "server/commands/session/session_call.h"
 #include "server/scripting/run.h"

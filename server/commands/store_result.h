@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "server/commands/call.h"
+#include "server/call/call.h"
 
 namespace server::commands {
 

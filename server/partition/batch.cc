@@ -6,7 +6,7 @@
 #include <limits>
 #include <utility>
 
-#include "server/commands/call.h"
+#include "server/call/call.h"
 
 namespace server {
 namespace {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "resp/writer.h"
-#include "server/commands/session/session_replies.h"
+#include "server/call/replies.h"
 #include "server/partition/errors.h"
 #include "server/partition/partition_call.h"
 

@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/commands/block_request.h"
+#include "server/call/block_request.h"
 #include "server/partition/deferred.h"
 #include "server/partition/partition.h"
 

@@ -7,7 +7,7 @@
 #include <memory>
 #include <string>
 
-#include "server/commands/key_wait.h"
+#include "server/call/key_wait.h"
 #include "server/partition/partition.h"
 
 namespace server {

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "raft/bytes.h"
-#include "server/commands/command.h"
-#include "server/commands/session/session_replies.h"
+#include "server/call/command.h"
+#include "server/call/replies.h"
 #include "server/partition/errors.h"
 #include "server/partition/partition_call.h"
 

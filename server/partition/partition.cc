@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <cassert>
 
-#include "server/commands/command_of.h"
-#include "server/commands/errors.h"
+#include "server/call/command_of.h"
+#include "server/call/errors.h"
 #include "storage/disk/failpoint.h"
 #include "storage/keyspace/change_count.h"
 #include "storage/types/field_deadlines.h"

@@ -4,9 +4,9 @@
 #include <charconv>
 
 #include "raft/bytes.h"
-#include "server/commands/command.h"
-#include "server/commands/observing/ticks.h"
-#include "server/commands/peer_commands.h"
+#include "server/call/command.h"
+#include "server/call/peer_commands.h"
+#include "server/call/ticks.h"
 #include "server/partition/errors.h"
 
 namespace server {

@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <cassert>
 
-#include "server/commands/session/session_replies.h"
-#include "server/control/replica_id.h"
+#include "server/call/replies.h"
 #include "server/partition/errors.h"
 #include "server/partition/partition_call.h"
 #include "server/partition/refusals.h"
+#include "server/partition/replica_id.h"
 #include "storage/disk/failpoint.h"
 
 namespace server {

@@ -1,8 +1,8 @@
 // PartitionHost: checkpoints that travel, to followers that are too far behind and from the leader.
 #include <algorithm>
 
-#include "server/control/replica_id.h"
 #include "server/partition/partition_host.h"
+#include "server/partition/replica_id.h"
 
 namespace server {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "server/control/replica_id.h"
+#include "server/partition/replica_id.h"
 
 namespace server {
 namespace {

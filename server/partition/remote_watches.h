@@ -9,7 +9,7 @@
 #include <memory>
 #include <utility>
 
-#include "server/commands/watch_state.h"
+#include "server/call/watch_state.h"
 
 namespace server {
 

@@ -1,5 +1,5 @@
 // What a replica says of a group that has had no leader for seconds: perhaps it will never have one
-// again (server/control/remains.h).
+// again (server/cluster/quorum_recovery.h).
 #pragma once
 
 #include "raft/core/types.h"

@@ -10,7 +10,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "server/commands/session/tracker.h"
+#include "server/call/tracker.h"
 #include "storage/keyspace/key_hash.h"
 
 namespace server {

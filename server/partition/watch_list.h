@@ -8,7 +8,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "server/commands/watch_state.h"
+#include "server/call/watch_state.h"
 
 namespace server {
 

@@ -1,11 +1,11 @@
 #include "server/scripting/caller.h"
 
 #include "discovery/slots.h"
-#include "server/commands/access.h"
-#include "server/commands/call.h"
-#include "server/commands/command_names.h"
-#include "server/commands/key_positions.h"
-#include "server/commands/numbers.h"
+#include "server/call/access.h"
+#include "server/call/call.h"
+#include "server/call/command_names.h"
+#include "server/call/key_positions.h"
+#include "server/call/numbers.h"
 
 namespace server::scripting {
 namespace {

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "server/commands/sha1.h"
+#include "server/call/sha1.h"
 
 namespace server::scripting {
 

@@ -3,8 +3,8 @@
 #include <optional>
 #include <utility>
 
-#include "server/commands/call.h"
-#include "server/commands/errors.h"
+#include "server/call/call.h"
+#include "server/call/errors.h"
 #include "server/scripting/digest.h"
 #include "server/scripting/shebang.h"
 #include "server/scripting/start.h"

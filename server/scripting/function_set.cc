@@ -4,7 +4,7 @@
 #include <set>
 
 #include "resp/split_args.h"
-#include "server/commands/numbers.h"
+#include "server/call/numbers.h"
 #include "server/scripting/digest.h"
 
 namespace server::scripting {

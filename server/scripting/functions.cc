@@ -4,7 +4,7 @@
 #include <optional>
 #include <utility>
 
-#include "server/commands/call.h"
+#include "server/call/call.h"
 #include "server/scripting/digest.h"
 #include "server/scripting/start.h"
 

@@ -3,7 +3,7 @@
 #include <cassert>
 #include <utility>
 
-#include "server/commands/call.h"
+#include "server/call/call.h"
 #include "server/scripting/compile.h"
 #include "server/scripting/lua_errors.h"
 #include "server/scripting/random.h"

@@ -3,7 +3,7 @@
 #include <chrono>
 #include <utility>
 
-#include "server/commands/call.h"
+#include "server/call/call.h"
 
 namespace server::scripting {
 namespace {

@@ -4,10 +4,10 @@
 #include <cmath>
 #include <span>
 
-#include "server/commands/access.h"
-#include "server/commands/call.h"
-#include "server/commands/session/session_replies.h"
-#include "server/commands/sha1.h"
+#include "server/call/access.h"
+#include "server/call/call.h"
+#include "server/call/replies.h"
+#include "server/call/sha1.h"
 #include "server/scripting/digest.h"
 #include "server/scripting/interpreter.h"
 #include "server/scripting/lua_errors.h"

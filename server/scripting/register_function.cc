@@ -6,7 +6,7 @@
 #include <string_view>
 #include <utility>
 
-#include "server/commands/numbers.h"
+#include "server/call/numbers.h"
 #include "server/scripting/interpreter.h"
 #include "server/scripting/lua_errors.h"
 #include "server/scripting/read_only.h"

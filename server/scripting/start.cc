@@ -1,9 +1,9 @@
 #include "server/scripting/start.h"
 
 #include "discovery/slots.h"
-#include "server/commands/call.h"
-#include "server/commands/command.h"
-#include "server/commands/numbers.h"
+#include "server/call/call.h"
+#include "server/call/command.h"
+#include "server/call/numbers.h"
 #include "server/scripting/shebang.h"
 
 namespace server::scripting {

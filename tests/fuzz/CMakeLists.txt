@@ -33,8 +33,8 @@ fuzz_library(values storage/keyspace/item.cc storage/types/number.cc storage/key
 fuzz_library(wal storage/shared_log*.cc storage/wal/partition_log.cc storage/wal/tail_mark.cc storage/disk/tolerant_file.cc
              storage/disk/failpoints_off.cc server/partition/batch.cc tests/simulation/simulated_disk*.cc)
 fuzz_library(peer raft/codec.cc raft/frame.cc raft/core/configuration.cc discovery/static_seeds.cc
-             server/commands/cluster/topology.cc server/control/announcement.cc server/control/registry.cc
-             server/net/heartbeat_rows.cc server/net/send_queue.cc server/partition/snapshot_rows.cc)
+             server/commands/cluster/topology.cc server/cluster/announcement.cc server/cluster/registry.cc
+             server/peer/heartbeat_rows.cc server/peer/send_queue.cc server/partition/snapshot_rows.cc)
 
 fuzz_target(resp_parser resp)
 fuzz_target(restore values)

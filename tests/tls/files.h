@@ -9,7 +9,7 @@
 #include <string>
 
 #include "server/config/settings.h"
-#include "server/net/tls_context.h"
+#include "server/io/tls_context.h"
 #include "tests/tls/certificates.h"
 
 namespace test_tls {

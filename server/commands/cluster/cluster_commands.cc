@@ -5,11 +5,11 @@
 #include <vector>
 
 #include "discovery/slots.h"
+#include "server/call/replies.h"
 #include "server/commands/cluster/cluster_enabled.h"
 #include "server/commands/cluster/cluster_view.h"
 #include "server/commands/docs/help.h"
 #include "server/commands/node_api.h"
-#include "server/commands/session/session_replies.h"
 
 namespace server::commands {
 namespace {

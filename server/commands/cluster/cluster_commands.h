@@ -2,7 +2,7 @@
 // partitions it leads at the moment.
 #pragma once
 
-#include "server/commands/command.h"
+#include "server/call/command.h"
 #include "server/commands/session/session_call.h"
 
 namespace server::commands {

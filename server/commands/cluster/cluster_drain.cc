@@ -2,10 +2,10 @@
 #include <algorithm>
 #include <string>
 
+#include "server/call/replies.h"
 #include "server/commands/cluster/cluster_commands.h"
 #include "server/commands/cluster/cluster_enabled.h"
 #include "server/commands/node_api.h"
-#include "server/commands/session/session_replies.h"
 
 namespace server::commands {
 namespace {

@@ -7,12 +7,12 @@
 #include <vector>
 
 #include "discovery/partition_map.h"
-#include "server/commands/call.h"
+#include "server/call/call.h"
+#include "server/call/errors.h"
+#include "server/call/numbers.h"
 #include "server/commands/cluster/cluster_commands.h"
 #include "server/commands/cluster/cluster_enabled.h"
-#include "server/commands/errors.h"
 #include "server/commands/node_api.h"
-#include "server/commands/numbers.h"
 
 namespace server::commands {
 namespace {

@@ -6,11 +6,11 @@
 #include <vector>
 
 #include "discovery/partition_map.h"
+#include "server/call/numbers.h"
 #include "server/commands/cluster/cluster_commands.h"
 #include "server/commands/cluster/cluster_enabled.h"
 #include "server/commands/node_api.h"
-#include "server/commands/numbers.h"
-#include "server/control/replica_id.h"
+#include "server/partition/replica_id.h"
 
 namespace server::commands {
 namespace {

@@ -12,7 +12,7 @@
 
 namespace server {
 
-// Why a node had better not lead, the worst last. As nodes tell each other; see control/fitness.h.
+// Why a node had better not lead, the worst last. As nodes tell each other; see cluster/fitness.h.
 enum class Unfit { kNo, kBusy, kSlow, kFull, kBehind, kStopping };
 std::string_view WordOf(Unfit unfit);        // "no", "busy", "slow", "full", "behind", "stopping".
 Unfit UnfitFromWord(std::string_view word);  // kNo for one that is not known.

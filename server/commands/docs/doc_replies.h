@@ -4,7 +4,7 @@
 #include <string_view>
 
 #include "resp/writer.h"
-#include "server/commands/command.h"
+#include "server/call/command.h"
 #include "server/commands/docs/command_doc.h"
 
 namespace server::commands {

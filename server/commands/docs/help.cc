@@ -3,7 +3,7 @@
 #include <cctype>
 #include <string>
 
-#include "server/commands/command_names.h"
+#include "server/call/command_names.h"
 #include "server/commands/docs/argument_doc.h"
 #include "server/commands/docs/command_doc.h"
 #include "server/commands/session/session_call.h"

@@ -1,7 +1,7 @@
 // The HELP subcommand of every container, made from the rows of its subcommands.
 #pragma once
 
-#include "server/commands/command.h"
+#include "server/call/command.h"
 
 namespace server::commands {
 

@@ -2,9 +2,9 @@
 #include <unordered_set>
 #include <vector>
 
-#include "server/commands/errors.h"
+#include "server/call/errors.h"
+#include "server/call/numbers.h"
 #include "server/commands/hashes/hash_fields.h"
-#include "server/commands/numbers.h"
 #include "server/commands/secret_hash.h"
 
 namespace server::commands {

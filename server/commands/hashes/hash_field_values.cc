@@ -3,9 +3,9 @@
 #include <string>
 #include <vector>
 
-#include "server/commands/errors.h"
+#include "server/call/errors.h"
+#include "server/call/numbers.h"
 #include "server/commands/hashes/hash_fields.h"
-#include "server/commands/numbers.h"
 
 namespace server::commands {
 namespace {

@@ -4,10 +4,10 @@
 #include <string>
 #include <vector>
 
-#include "server/commands/errors.h"
+#include "server/call/errors.h"
+#include "server/call/numbers.h"
 #include "server/commands/expire_time.h"
 #include "server/commands/notify.h"
-#include "server/commands/numbers.h"
 #include "storage/types/field_deadlines.h"
 
 namespace server::commands {

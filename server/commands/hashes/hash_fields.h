@@ -9,8 +9,8 @@
 #include <span>
 #include <string_view>
 
-#include "server/commands/call.h"
-#include "server/commands/command.h"
+#include "server/call/call.h"
+#include "server/call/command.h"
 
 namespace server::commands {
 

@@ -2,10 +2,10 @@
 #include <cmath>
 #include <string>
 
-#include "server/commands/call.h"
-#include "server/commands/errors.h"
+#include "server/call/call.h"
+#include "server/call/errors.h"
+#include "server/call/numbers.h"
 #include "server/commands/hashes/hashes.h"
-#include "server/commands/numbers.h"
 
 namespace server::commands {
 namespace {

@@ -1,8 +1,8 @@
 // HSCAN and HRANDFIELD.
-#include "server/commands/call.h"
-#include "server/commands/errors.h"
+#include "server/call/call.h"
+#include "server/call/errors.h"
+#include "server/call/numbers.h"
 #include "server/commands/hashes/hashes.h"
-#include "server/commands/numbers.h"
 #include "server/commands/random_sample.h"
 #include "server/commands/scan_options.h"
 

@@ -4,9 +4,9 @@
 #include <optional>
 #include <string>
 
-#include "server/commands/call.h"
+#include "server/call/call.h"
+#include "server/call/errors.h"
 #include "server/commands/count_as.h"
-#include "server/commands/errors.h"
 #include "server/commands/remove_members.h"
 
 namespace server::commands {

@@ -1,7 +1,7 @@
 // Commands on hashes.
 #pragma once
 
-#include "server/commands/command.h"
+#include "server/call/command.h"
 
 namespace server::commands {
 

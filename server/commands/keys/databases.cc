@@ -2,10 +2,10 @@
 
 #include <optional>
 
-#include "server/commands/call.h"
-#include "server/commands/errors.h"
-#include "server/commands/numbers.h"
-#include "server/commands/peer_commands.h"
+#include "server/call/call.h"
+#include "server/call/errors.h"
+#include "server/call/numbers.h"
+#include "server/call/peer_commands.h"
 
 namespace server::commands {
 

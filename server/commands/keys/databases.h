@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "server/commands/command.h"
+#include "server/call/command.h"
 #include "storage/keyspace/keyspace.h"
 
 namespace server::commands {

@@ -7,11 +7,11 @@
 #include <vector>
 
 #include "discovery/partition_map.h"
-#include "server/commands/call.h"
+#include "server/call/call.h"
+#include "server/call/numbers.h"
+#include "server/call/peer_commands.h"
+#include "server/call/sha1.h"
 #include "server/commands/node_api.h"
-#include "server/commands/numbers.h"
-#include "server/commands/peer_commands.h"
-#include "server/commands/sha1.h"
 #include "server/partition/partition_call.h"
 #include "storage/types/stream.h"
 

@@ -8,7 +8,7 @@
 #include <functional>
 #include <string>
 
-#include "server/commands/command.h"
+#include "server/call/command.h"
 #include "server/commands/session/session_call.h"
 
 namespace server::commands {

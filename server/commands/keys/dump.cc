@@ -2,9 +2,9 @@
 
 #include <utility>
 
-#include "server/commands/call.h"
-#include "server/commands/errors.h"
-#include "server/commands/numbers.h"
+#include "server/call/call.h"
+#include "server/call/errors.h"
+#include "server/call/numbers.h"
 #include "storage/rdb/decode.h"
 #include "storage/rdb/encode.h"
 #include "storage/rdb/payload.h"

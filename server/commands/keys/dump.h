@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "server/commands/command.h"
+#include "server/call/command.h"
 #include "server/commands/session/session_call.h"
 #include "storage/keyspace/item.h"
 

@@ -1,9 +1,9 @@
 #include "server/commands/keys/expiry.h"
 
-#include "server/commands/call.h"
-#include "server/commands/errors.h"
+#include "server/call/call.h"
+#include "server/call/errors.h"
+#include "server/call/numbers.h"
 #include "server/commands/expire_time.h"
-#include "server/commands/numbers.h"
 
 namespace server::commands {
 namespace {

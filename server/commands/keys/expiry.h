@@ -1,7 +1,7 @@
 // Commands on the time a key has left.
 #pragma once
 
-#include "server/commands/command.h"
+#include "server/call/command.h"
 
 namespace server::commands {
 

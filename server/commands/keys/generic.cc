@@ -5,10 +5,10 @@
 #include <utility>
 #include <vector>
 
-#include "server/commands/call.h"
+#include "server/call/call.h"
+#include "server/call/errors.h"
+#include "server/call/numbers.h"
 #include "server/commands/count_as.h"
-#include "server/commands/errors.h"
-#include "server/commands/numbers.h"
 #include "server/commands/type_name.h"
 #include "storage/types/field_deadlines.h"
 #include "storage/types/stream.h"

@@ -1,7 +1,7 @@
 // Commands on keys of any type.
 #pragma once
 
-#include "server/commands/command.h"
+#include "server/call/command.h"
 #include "server/commands/command_info.h"
 #include "server/commands/docs/help.h"
 #include "server/commands/session/session_call.h"

@@ -9,13 +9,13 @@
 #include <string>
 #include <vector>
 
-#include "server/commands/access.h"
-#include "server/commands/call.h"
-#include "server/commands/command.h"
+#include "server/call/access.h"
+#include "server/call/call.h"
+#include "server/call/command.h"
+#include "server/call/errors.h"
+#include "server/call/numbers.h"
 #include "server/commands/count_as.h"
-#include "server/commands/errors.h"
 #include "server/commands/index_range.h"
-#include "server/commands/numbers.h"
 #include "server/commands/store_result.h"
 
 namespace server::commands {

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/commands/command.h"
+#include "server/call/command.h"
 
 namespace server::commands {
 

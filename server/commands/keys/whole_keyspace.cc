@@ -1,9 +1,9 @@
 #include "server/commands/keys/whole_keyspace.h"
 
-#include "server/commands/call.h"
+#include "server/call/call.h"
+#include "server/call/errors.h"
+#include "server/call/numbers.h"
 #include "server/commands/count_as.h"
-#include "server/commands/errors.h"
-#include "server/commands/numbers.h"
 #include "server/commands/scan_options.h"
 #include "server/commands/type_name.h"
 

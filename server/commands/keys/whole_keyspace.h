@@ -2,7 +2,7 @@
 // partition and merges the replies.
 #pragma once
 
-#include "server/commands/command.h"
+#include "server/call/command.h"
 
 namespace server::commands {
 

@@ -3,13 +3,13 @@
 #include <limits>
 #include <vector>
 
-#include "server/commands/call.h"
+#include "server/call/call.h"
+#include "server/call/errors.h"
+#include "server/call/numbers.h"
 #include "server/commands/count_as.h"
-#include "server/commands/errors.h"
 #include "server/commands/index_range.h"
 #include "server/commands/lists/lists.h"
 #include "server/commands/notify.h"
-#include "server/commands/numbers.h"
 
 namespace server::commands {
 namespace {

@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
-#include "server/commands/call.h"
-#include "server/commands/numbers.h"
+#include "server/call/call.h"
+#include "server/call/numbers.h"
 
 namespace server::commands {
 

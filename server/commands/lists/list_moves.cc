@@ -1,8 +1,8 @@
 // From one list to another: RPOPLPUSH and LMOVE, and those that wait: BRPOPLPUSH, BLMOVE.
 #include <string>
 
-#include "server/commands/call.h"
-#include "server/commands/errors.h"
+#include "server/call/call.h"
+#include "server/call/errors.h"
 #include "server/commands/first_key.h"
 #include "server/commands/lists/list_ends.h"
 #include "server/commands/lists/lists.h"

@@ -2,9 +2,9 @@
 #include <algorithm>
 #include <string>
 
-#include "server/commands/call.h"
+#include "server/call/call.h"
+#include "server/call/errors.h"
 #include "server/commands/count_as.h"
-#include "server/commands/errors.h"
 #include "server/commands/first_key.h"
 #include "server/commands/lists/list_ends.h"
 #include "server/commands/lists/lists.h"

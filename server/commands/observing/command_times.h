@@ -10,7 +10,7 @@
 #include <memory>
 #include <vector>
 
-#include "server/commands/command.h"
+#include "server/call/command.h"
 #include "server/commands/observing/histogram.h"
 
 namespace server {

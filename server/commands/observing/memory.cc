@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/commands/call.h"
-#include "server/commands/errors.h"
+#include "server/call/call.h"
+#include "server/call/errors.h"
+#include "server/call/numbers.h"
+#include "server/call/replies.h"
 #include "server/commands/node_api.h"
-#include "server/commands/numbers.h"
 #include "server/commands/observing/memory_doctor.h"
-#include "server/commands/session/session_replies.h"
 
 namespace server::commands {
 namespace {

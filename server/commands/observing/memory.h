@@ -1,7 +1,7 @@
 // MEMORY: what keys and the process take.
 #pragma once
 
-#include "server/commands/command.h"
+#include "server/call/command.h"
 #include "server/commands/docs/help.h"
 #include "server/commands/session/session_call.h"
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "server/commands/command_names.h"
-#include "server/commands/numbers.h"
+#include "server/call/command_names.h"
+#include "server/call/numbers.h"
 
 namespace server::commands {
 namespace {

@@ -11,12 +11,12 @@
 #include <string_view>
 #include <vector>
 
-#include "server/commands/command.h"
-#include "server/commands/key_wait.h"
-#include "server/commands/session/client_place.h"
-#include "server/commands/session/subscriptions.h"
-#include "server/commands/session/tracker.h"
-#include "server/commands/watch_state.h"
+#include "server/call/client_address.h"
+#include "server/call/command.h"
+#include "server/call/key_wait.h"
+#include "server/call/subscriptions.h"
+#include "server/call/tracker.h"
+#include "server/call/watch_state.h"
 
 namespace server {
 

@@ -1,7 +1,7 @@
 // ACL: the users, what they may do, and who was refused what.
 #pragma once
 
-#include "server/commands/command.h"
+#include "server/call/command.h"
 #include "server/commands/docs/help.h"
 #include "server/commands/session/session_call.h"
 

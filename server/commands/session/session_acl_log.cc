@@ -2,11 +2,11 @@
 #include <algorithm>
 #include <string>
 
-#include "server/commands/errors.h"
+#include "server/call/errors.h"
+#include "server/call/numbers.h"
+#include "server/call/replies.h"
 #include "server/commands/node_api.h"
-#include "server/commands/numbers.h"
 #include "server/commands/session/session_acl.h"
-#include "server/commands/session/session_replies.h"
 #include "server/commands/users_api.h"
 
 namespace server::commands {

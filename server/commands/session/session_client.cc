@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <string>
 
-#include "server/commands/errors.h"
+#include "server/call/errors.h"
+#include "server/call/numbers.h"
+#include "server/call/replies.h"
 #include "server/commands/node_api.h"
-#include "server/commands/numbers.h"
 #include "server/commands/session/session_client_filter.h"
-#include "server/commands/session/session_replies.h"
 
 namespace server::commands {
 namespace {

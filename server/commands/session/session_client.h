@@ -3,7 +3,7 @@
 
 #include <string_view>
 
-#include "server/commands/command.h"
+#include "server/call/command.h"
 #include "server/commands/docs/help.h"
 #include "server/commands/session/session_call.h"
 #include "server/commands/session/session_tracking.h"

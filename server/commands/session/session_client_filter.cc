@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "server/commands/numbers.h"
+#include "server/call/numbers.h"
 
 namespace server::commands {
 namespace {

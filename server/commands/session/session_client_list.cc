@@ -6,12 +6,12 @@
 #include <utility>
 #include <vector>
 
-#include "server/commands/errors.h"
+#include "server/call/errors.h"
+#include "server/call/numbers.h"
+#include "server/call/replies.h"
 #include "server/commands/node_api.h"
-#include "server/commands/numbers.h"
 #include "server/commands/session/session_client.h"
 #include "server/commands/session/session_client_filter.h"
-#include "server/commands/session/session_replies.h"
 #include "server/commands/users_api.h"
 
 namespace server::commands {

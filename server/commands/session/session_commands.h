@@ -5,8 +5,8 @@
 #include <cstddef>
 #include <span>
 
+#include "server/call/command.h"
 #include "server/commands/cluster/cluster_commands.h"
-#include "server/commands/command.h"
 #include "server/commands/observing/memory.h"
 #include "server/commands/session/session_acl.h"
 #include "server/commands/session/session_client.h"

@@ -4,9 +4,9 @@
 #include <utility>
 #include <vector>
 
-#include "server/commands/errors.h"
+#include "server/call/errors.h"
+#include "server/call/replies.h"
 #include "server/commands/node_api.h"
-#include "server/commands/session/session_replies.h"
 
 namespace server::commands {
 

@@ -1,7 +1,7 @@
 // CONFIG. The node has one configuration, so that all of it answers later.
 #pragma once
 
-#include "server/commands/command.h"
+#include "server/call/command.h"
 #include "server/commands/docs/help.h"
 #include "server/commands/session/session_call.h"
 

@@ -1,7 +1,7 @@
 // Commands on the connection itself: who it is, what it speaks, which database it has selected.
 #pragma once
 
-#include "server/commands/command.h"
+#include "server/call/command.h"
 #include "server/commands/session/session_call.h"
 
 namespace server::commands {

@@ -6,13 +6,13 @@
 #include <string>
 #include <thread>
 
-#include "server/commands/call.h"
-#include "server/commands/errors.h"
+#include "server/call/call.h"
+#include "server/call/errors.h"
+#include "server/call/numbers.h"
+#include "server/call/peer_commands.h"
+#include "server/call/replies.h"
 #include "server/commands/keys/debug_digest.h"
 #include "server/commands/node_api.h"
-#include "server/commands/numbers.h"
-#include "server/commands/peer_commands.h"
-#include "server/commands/session/session_replies.h"
 #include "server/commands/session/session_server.h"
 #include "storage/keyspace/value_codec.h"
 

@@ -2,11 +2,11 @@
 
 #include <map>
 
+#include "server/call/internal_command.h"
+#include "server/call/numbers.h"
+#include "server/call/replies.h"
 #include "server/commands/ask_shards.h"
-#include "server/commands/internal_command.h"
-#include "server/commands/numbers.h"
 #include "server/commands/observing/latency_doctor.h"
-#include "server/commands/session/session_replies.h"
 
 namespace server::commands {
 namespace {

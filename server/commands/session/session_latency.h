@@ -1,7 +1,7 @@
 // LATENCY: what took long on this node, and how long its commands take.
 #pragma once
 
-#include "server/commands/command.h"
+#include "server/call/command.h"
 #include "server/commands/docs/help.h"
 #include "server/commands/session/session_call.h"
 

@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
-#include "server/commands/call.h"
+#include "server/call/call.h"
+#include "server/call/replies.h"
 #include "server/commands/node_api.h"
-#include "server/commands/session/session_replies.h"
 
 namespace server::commands {
 namespace {

@@ -1,7 +1,7 @@
 // SUBSCRIBE, PUBLISH and their kin. Messages reach connections through Session::Push.
 #pragma once
 
-#include "server/commands/command.h"
+#include "server/call/command.h"
 #include "server/commands/docs/help.h"
 #include "server/commands/session/session_call.h"
 

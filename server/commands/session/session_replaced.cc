@@ -2,9 +2,9 @@
 
 #include <string>
 
+#include "server/call/numbers.h"
+#include "server/call/replies.h"
 #include "server/commands/node_api.h"
-#include "server/commands/numbers.h"
-#include "server/commands/session/session_replies.h"
 #include "server/commands/standalone/roles.h"
 
 namespace server::commands {

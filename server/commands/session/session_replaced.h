@@ -2,7 +2,7 @@
 // instead.
 #pragma once
 
-#include "server/commands/command.h"
+#include "server/call/command.h"
 #include "server/commands/docs/help.h"
 #include "server/commands/session/session_call.h"
 

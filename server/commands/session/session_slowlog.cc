@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
+#include "server/call/numbers.h"
+#include "server/call/replies.h"
 #include "server/commands/ask_shards.h"
 #include "server/commands/node_api.h"
-#include "server/commands/numbers.h"
-#include "server/commands/session/session_replies.h"
 
 namespace server::commands {
 namespace {

@@ -1,7 +1,7 @@
 // SLOWLOG: the commands of this node that took longest.
 #pragma once
 
-#include "server/commands/command.h"
+#include "server/call/command.h"
 #include "server/commands/docs/help.h"
 #include "server/commands/session/session_call.h"
 

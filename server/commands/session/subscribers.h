@@ -15,8 +15,8 @@
 #include <string_view>
 #include <vector>
 
-#include "server/commands/session/client_place.h"
-#include "server/commands/session/subscriptions.h"
+#include "server/call/client_address.h"
+#include "server/call/subscriptions.h"
 
 namespace server {
 

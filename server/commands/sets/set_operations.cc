@@ -4,11 +4,11 @@
 #include <unordered_set>
 #include <vector>
 
-#include "server/commands/call.h"
+#include "server/call/call.h"
+#include "server/call/errors.h"
+#include "server/call/numbers.h"
 #include "server/commands/count_as.h"
-#include "server/commands/errors.h"
 #include "server/commands/notify.h"
-#include "server/commands/numbers.h"
 #include "server/commands/secret_hash.h"
 #include "server/commands/sets/sets.h"
 #include "server/commands/store_result.h"

@@ -4,7 +4,7 @@
 #include <optional>
 #include <string_view>
 
-#include "server/commands/command.h"
+#include "server/call/command.h"
 #include "server/commands/sorted_sets/geo_hash.h"
 
 namespace server::commands {

@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
-#include "server/commands/call.h"
-#include "server/commands/errors.h"
-#include "server/commands/numbers.h"
+#include "server/call/call.h"
+#include "server/call/errors.h"
+#include "server/call/numbers.h"
 #include "server/commands/sorted_sets/geo.h"
 #include "server/commands/sorted_sets/geo_area.h"
 

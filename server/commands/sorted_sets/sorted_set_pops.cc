@@ -2,12 +2,12 @@
 #include <algorithm>
 #include <string>
 
-#include "server/commands/call.h"
+#include "server/call/call.h"
+#include "server/call/errors.h"
+#include "server/call/numbers.h"
 #include "server/commands/count_as.h"
-#include "server/commands/errors.h"
 #include "server/commands/first_key.h"
 #include "server/commands/notify.h"
-#include "server/commands/numbers.h"
 #include "server/commands/sorted_sets/sorted_sets.h"
 
 namespace server::commands {

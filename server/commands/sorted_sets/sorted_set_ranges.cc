@@ -5,10 +5,10 @@
 #include <utility>
 #include <vector>
 
-#include "server/commands/call.h"
-#include "server/commands/errors.h"
+#include "server/call/call.h"
+#include "server/call/errors.h"
+#include "server/call/numbers.h"
 #include "server/commands/index_range.h"
-#include "server/commands/numbers.h"
 #include "server/commands/sorted_sets/score_range.h"
 #include "server/commands/sorted_sets/sorted_sets.h"
 #include "server/commands/store_result.h"

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "server/call/replies.h"
 #include "server/commands/node_api.h"
-#include "server/commands/session/session_replies.h"
 #include "server/commands/standalone/standalone_api.h"
 
 namespace server::commands {

@@ -1,7 +1,7 @@
 // SENTINEL, in the shapes of Redis Sentinel 7.0: every node is a Sentinel of its own cluster.
 #pragma once
 
-#include "server/commands/command.h"
+#include "server/call/command.h"
 #include "server/commands/session/session_call.h"
 
 namespace server::commands {

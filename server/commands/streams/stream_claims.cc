@@ -3,9 +3,9 @@
 #include <string>
 #include <vector>
 
-#include "server/commands/call.h"
-#include "server/commands/errors.h"
-#include "server/commands/numbers.h"
+#include "server/call/call.h"
+#include "server/call/errors.h"
+#include "server/call/numbers.h"
 #include "server/commands/streams/stream_effects.h"
 #include "server/commands/streams/stream_ids.h"
 #include "server/commands/streams/stream_replies.h"

@@ -2,7 +2,7 @@
 
 #include <vector>
 
-#include "server/commands/numbers.h"
+#include "server/call/numbers.h"
 #include "server/commands/streams/stream_ids.h"
 
 namespace server::commands {

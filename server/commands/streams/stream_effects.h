@@ -6,7 +6,7 @@
 #include <span>
 #include <string_view>
 
-#include "server/commands/call.h"
+#include "server/call/call.h"
 #include "server/commands/streams/stream_groups.h"
 #include "storage/types/stream.h"
 

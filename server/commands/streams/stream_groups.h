@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "server/commands/call.h"
+#include "server/call/call.h"
 #include "storage/types/stream.h"
 
 namespace server::commands {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "server/commands/numbers.h"
+#include "server/call/numbers.h"
 
 namespace server::commands {
 namespace {

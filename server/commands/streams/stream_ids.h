@@ -5,7 +5,7 @@
 #include <optional>
 #include <string_view>
 
-#include "server/commands/call.h"
+#include "server/call/call.h"
 #include "storage/types/stream_id.h"
 
 namespace server::commands {

@@ -1,6 +1,6 @@
 #include "server/commands/streams/stream_keys.h"
 
-#include "server/commands/numbers.h"
+#include "server/call/numbers.h"
 
 namespace server::commands {
 namespace {

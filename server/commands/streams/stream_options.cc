@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "server/commands/errors.h"
-#include "server/commands/numbers.h"
+#include "server/call/errors.h"
+#include "server/call/numbers.h"
 #include "server/commands/streams/stream_ids.h"
 
 namespace server::commands {

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "server/commands/call.h"
+#include "server/call/call.h"
 #include "storage/types/stream.h"
 
 namespace server::commands {

@@ -2,10 +2,10 @@
 #include <algorithm>
 #include <vector>
 
-#include "server/commands/call.h"
+#include "server/call/call.h"
+#include "server/call/errors.h"
+#include "server/call/numbers.h"
 #include "server/commands/count_as.h"
-#include "server/commands/errors.h"
-#include "server/commands/numbers.h"
 #include "server/commands/streams/stream_groups.h"
 #include "server/commands/streams/stream_ids.h"
 #include "server/commands/streams/stream_replies.h"

@@ -1,7 +1,7 @@
 #include "server/commands/streams/stream_replies.h"
 
-#include "server/commands/errors.h"
-#include "server/commands/numbers.h"
+#include "server/call/errors.h"
+#include "server/call/numbers.h"
 
 namespace server::commands {
 

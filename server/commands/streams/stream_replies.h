@@ -3,8 +3,8 @@
 
 #include <string_view>
 
-#include "server/commands/call.h"
-#include "server/commands/errors.h"
+#include "server/call/call.h"
+#include "server/call/errors.h"
 #include "server/commands/streams/stream_ids.h"
 #include "storage/types/stream.h"
 

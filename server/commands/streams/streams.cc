@@ -4,10 +4,10 @@
 #include <span>
 #include <vector>
 
-#include "server/commands/call.h"
+#include "server/call/call.h"
+#include "server/call/errors.h"
+#include "server/call/numbers.h"
 #include "server/commands/count_as.h"
-#include "server/commands/errors.h"
-#include "server/commands/numbers.h"
 #include "server/commands/streams/stream_ids.h"
 #include "server/commands/streams/stream_options.h"
 #include "server/commands/streams/stream_replies.h"

@@ -1,7 +1,7 @@
 // Commands on streams.
 #pragma once
 
-#include "server/commands/command.h"
+#include "server/call/command.h"
 #include "server/commands/docs/help.h"
 #include "server/commands/session/session_call.h"
 #include "server/commands/streams/stream_keys.h"

@@ -3,9 +3,9 @@
 
 #include <algorithm>
 
-#include "server/commands/call.h"
-#include "server/commands/errors.h"
-#include "server/commands/numbers.h"
+#include "server/call/call.h"
+#include "server/call/errors.h"
+#include "server/call/numbers.h"
 #include "server/commands/strings/bits.h"
 #include "server/commands/strings/strings.h"
 

@@ -3,7 +3,7 @@
 
 #include <optional>
 
-#include "server/commands/command.h"
+#include "server/call/command.h"
 
 namespace server::commands {
 

@@ -4,9 +4,9 @@
 #include <limits>
 #include <string>
 
-#include "server/commands/call.h"
+#include "server/call/call.h"
+#include "server/call/numbers.h"
 #include "server/commands/count_as.h"
-#include "server/commands/numbers.h"
 #include "server/commands/strings/hll_value.h"
 
 namespace server::commands {

@@ -1,7 +1,7 @@
 // Commands that count distinct elements by estimate.
 #pragma once
 
-#include "server/commands/command.h"
+#include "server/call/command.h"
 #include "server/commands/session/session_call.h"
 
 namespace server::commands {

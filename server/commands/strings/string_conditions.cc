@@ -2,9 +2,9 @@
 
 #include <cstdio>
 
-#include "server/commands/call.h"
-#include "server/commands/errors.h"
-#include "server/commands/numbers.h"
+#include "server/call/call.h"
+#include "server/call/errors.h"
+#include "server/call/numbers.h"
 #include "storage/keyspace/key_hash.h"
 
 namespace server::commands {

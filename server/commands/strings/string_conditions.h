@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "server/commands/command.h"
+#include "server/call/command.h"
 
 namespace server::commands {
 

@@ -1,9 +1,9 @@
 // Parts of strings: APPEND, STRLEN, GETRANGE, SETRANGE.
 #include <algorithm>
 
-#include "server/commands/call.h"
-#include "server/commands/errors.h"
-#include "server/commands/numbers.h"
+#include "server/call/call.h"
+#include "server/call/errors.h"
+#include "server/call/numbers.h"
 #include "server/commands/strings/strings.h"
 
 namespace server::commands {

@@ -5,11 +5,11 @@
 #include <cassert>
 #include <string>
 
-#include "server/commands/call.h"
+#include "server/call/call.h"
+#include "server/call/errors.h"
+#include "server/call/numbers.h"
 #include "server/commands/count_as.h"
-#include "server/commands/errors.h"
 #include "server/commands/expire_time.h"
-#include "server/commands/numbers.h"
 #include "server/commands/strings/string_conditions.h"
 
 namespace server::commands {

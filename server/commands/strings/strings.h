@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-#include "server/commands/command.h"
+#include "server/call/command.h"
 
 namespace server::commands {
 

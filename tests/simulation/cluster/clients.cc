@@ -30,7 +30,7 @@ server::Gate RunOne(server::Partition& partition, const Words& words, bool as_ca
   return partition.Execute(request, writer);
 }
 
-// As EXEC runs them (server/net/transaction.cc): in one turn, as one entry.
+// As EXEC runs them (server/client/transaction.cc): in one turn, as one entry.
 server::Gate RunAll(server::Partition& partition, const std::vector<Words>& commands, bool as_came,
                     std::string& reply) {
   if (commands.size() == 1) return RunOne(partition, commands[0], as_came, reply);

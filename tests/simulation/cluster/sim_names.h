@@ -7,7 +7,7 @@
 #include <cstdio>
 #include <string>
 
-#include "server/control/replica_id.h"
+#include "server/partition/replica_id.h"
 
 namespace sim {
 

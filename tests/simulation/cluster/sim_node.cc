@@ -10,13 +10,13 @@
 namespace sim {
 namespace {
 
-constexpr Time kTick = 10 * kMillisecond;           // server/net/shard.cc
-constexpr Time kCheckpointPace = 1 * kMillisecond;  // server/net/shard_checkpoints.cc
+constexpr Time kTick = 10 * kMillisecond;           // server/shard/shard.cc
+constexpr Time kCheckpointPace = 1 * kMillisecond;  // server/shard/shard_checkpoints.cc
 constexpr size_t kCheckpointSliceBytes = 128 << 10;
 constexpr uint64_t kExpireEveryMs = 100;  // hz 10
 constexpr size_t kExpireSampleKeys = 20;
 constexpr size_t kLetterBytes = 256;             // Most are not larger.
-constexpr raft::Index kTransferEntriesMax = 64;  // server/net/shard.cc
+constexpr raft::Index kTransferEntriesMax = 64;  // server/shard/shard.cc
 
 }  // namespace
 
@@ -119,7 +119,7 @@ void SimNode::EndProcess(bool machine_too) {
   world_.OnProcessEnded(*this, machine_too);
 }
 
-// As server/net/node_shutdown.cc does it, but for a fixed time.
+// As server/node/node_shutdown.cc does it, but for a fixed time.
 void SimNode::Shutdown() {
   if (!running_ || paused()) return;
   Note("shuts down");

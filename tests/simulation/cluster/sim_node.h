@@ -18,11 +18,11 @@
 #include <string>
 #include <vector>
 
+#include "server/cluster/cluster.h"
+#include "server/cluster/fitness.h"
+#include "server/cluster/peer_watch.h"
+#include "server/cluster/replica_keeper.h"
 #include "server/config/settings.h"
-#include "server/control/cluster.h"
-#include "server/control/fitness.h"
-#include "server/control/peer_watch.h"
-#include "server/control/replica_keeper.h"
 #include "server/partition/host_ticks.h"
 #include "server/partition/log_writer.h"
 #include "server/partition/partition_host.h"

@@ -1,12 +1,12 @@
 // What a simulated node does for its cluster: joins the pieces that form it and keep its registry,
-// and opens and wipes replicas as the keeper asks, as server/net/node_cluster.cc and
-// server/net/shard_partitions.cc do.
+// and opens and wipes replicas as the keeper asks, as server/node/node_cluster.cc and
+// server/shard/shard_partitions.cc do.
 #include <algorithm>
 #include <cassert>
 
 #include "raft/bytes.h"
-#include "server/commands/session/session_replies.h"
-#include "server/control/control_access.h"
+#include "server/call/replies.h"
+#include "server/cluster/control_access.h"
 #include "server/partition/errors.h"
 #include "tests/simulation/cluster/sim_node.h"
 
@@ -62,7 +62,7 @@ void SimNode::StartCluster() {
   cluster_->Tick(clock_.monotonic_ms(), clock_.wall_ms());
 }
 
-// As server/net/node_health.cc does it, with production's defaults.
+// As server/node/node_health.cc does it, with production's defaults.
 void SimNode::StartWatch() {
   server::Settings settings;
   settings.election_timeout_ms = static_cast<int64_t>(world_.plan().election_timeout_ms);

@@ -1,4 +1,4 @@
-#include "server/commands/access.h"
+#include "server/call/access.h"
 
 #include <doctest/doctest.h>
 

@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "server/commands/command.h"
-#include "server/commands/key_positions.h"
+#include "server/call/command.h"
+#include "server/call/key_positions.h"
 
 namespace server {
 namespace {

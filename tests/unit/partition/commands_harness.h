@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 
-#include "server/commands/call.h"
-#include "server/commands/command.h"
-#include "server/commands/key_positions.h"
+#include "server/call/call.h"
+#include "server/call/command.h"
+#include "server/call/key_positions.h"
 #include "storage/keyspace/keyspace.h"
 
 namespace server {

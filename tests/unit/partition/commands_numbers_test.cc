@@ -3,8 +3,8 @@
 #include <cmath>
 #include <limits>
 
+#include "server/call/numbers.h"
 #include "server/commands/index_range.h"
-#include "server/commands/numbers.h"
 #include "server/commands/sorted_sets/score_range.h"
 
 namespace server::commands {

@@ -6,7 +6,7 @@
 #include <map>
 #include <optional>
 
-#include "server/commands/command.h"
+#include "server/call/command.h"
 #include "server/partition/partition_call.h"
 #include "tests/simulation/random.h"
 

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/commands/command_of.h"
+#include "server/call/command_of.h"
 #include "server/partition/partition_host.h"
 
 namespace server {

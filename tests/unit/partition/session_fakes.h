@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "resp/writer.h"
-#include "server/commands/access.h"
+#include "server/call/access.h"
 #include "server/commands/node_api.h"
 #include "server/commands/session/session.h"
 #include "server/commands/session/session_call.h"

@@ -1,4 +1,4 @@
-#include "server/commands/sha1.h"
+#include "server/call/sha1.h"
 
 #include <doctest/doctest.h>
 

@@ -1,0 +1,128 @@
+// HTTP data access: /v1/keys/<key>. What a request means is http/key_request.h's; here is who may
+// ask, and the way to the keys.
+#include "server/admin/http_server.h"
+#include "server/call/access.h"
+#include "server/commands/users_api.h"
+#include "server/http/key_request.h"
+#include "server/http/target.h"
+#include "server/node/node.h"
+#include "server/shard/shard.h"
+
+namespace server {
+namespace {
+
+http::Response ResponseFor(const http::HttpError& error) {
+  http::Response response = http::TextResponse(error.status, error.what);
+  if (error.status == 415) response.headers.push_back({"Accept-Encoding", "identity"});
+  if (error.status == 405) response.headers.push_back({"Allow", "GET, HEAD, PUT, DELETE"});
+  return response;
+}
+
+// Certainly not done.
+http::Response NotNow(const std::string& why) {
+  http::Response response = http::TextResponse(503, why);
+  response.headers.push_back({"Retry-After", "1"});
+  return response;
+}
+
+http::Response ShuttingDown() {
+  http::Response response = NotNow("the node is shutting down");
+  response.close = true;
+  return response;
+}
+
+std::optional<http::Credentials> CredentialsOf(const http::Request& request) {
+  const auto header = request.Find("authorization");
+  std::optional<http::Credentials> given = header ? http::ParseBasic(*header) : std::nullopt;
+  if (given && given->user.empty()) given->user = "default";
+  return given;
+}
+
+// Without a password only who is on this machine, as for clients of the Redis protocol; and nobody
+// whom a page of another name in a browser here sends (DNS rebinding).
+bool IsProtectedFrom(const HttpConnection& client, const http::Request& head) {
+  return !client.from_here() || !http::IsPlainHost(head.Find("host").value_or("127.0.0.1"));
+}
+
+}  // namespace
+
+bool HttpServer::IsForKeys(const http::Request& request) {
+  return request.path.starts_with(http::kKeysPath);
+}
+
+std::optional<http::Response> HttpServer::RefuseKeys(const HttpConnection& client,
+                                                     const http::Request& head) const {
+  const Settings& settings = home_.settings();
+  if (!settings.http_data) {
+    return http::TextResponse(404, "there is nothing here: http-data is 'no'");
+  }
+  const acl::Users& users = *home_.users().all();
+  const std::optional<http::Credentials> given = CredentialsOf(head);
+  const bool open = !NeedsPassword(users);
+  if (open && settings.protected_mode && IsProtectedFrom(client, head)) {
+    return http::TextResponse(403,
+                              "protected mode: no password is set, so only clients on this "
+                              "machine are answered, and only by its address");
+  }
+  if (!given && !open) return http::ErrorResponse("NOAUTH Authentication required.");
+  if (given && users.Authenticate(given->user, given->password) == nullptr) {
+    return http::ErrorResponse("WRONGPASS invalid username-password pair or user is disabled.");
+  }
+  if (node_.stopping()) return ShuttingDown();
+  const auto parsed = http::ParseKeyRequest(head);
+  if (!parsed) return ResponseFor(parsed.error());
+  return std::nullopt;
+}
+
+void HttpServer::OnKeys(HttpConnection& client, http::Request request, Answer answer) {
+  const Settings& settings = home_.settings();
+  if (node_.stopping()) return answer(ShuttingDown());  // Since its head came.
+  if (!HasRoomForCommand()) return answer(NotNow("too many keys are being asked for"));
+  auto parsed = http::ParseKeyRequest(request);
+  if (!parsed) return answer(ResponseFor(parsed.error()));
+  if (request.body.size() > static_cast<uint64_t>(settings.proto_max_bulk_len)) {
+    return answer(http::TextResponse(413, "the value is larger than proto-max-bulk-len"));
+  }
+  std::unique_ptr<LocalClient>& commands = client.commands();
+  if (!commands || !commands->connected()) {
+    commands = LocalClient::Connect(home_, client.address());
+  }
+  if (!commands) return answer(http::ErrorResponse("ERR max number of clients reached"));
+
+  auto run = [this, &client, key = std::move(*parsed), value = std::move(request.body),
+              answer]() mutable { Run(client, key, std::move(value), answer); };
+  // Each request says anew who asks; without a word it is the default user.
+  const std::optional<http::Credentials> given = CredentialsOf(request);
+  if (!given && home_.users().all()->all().size() == 1) return run();
+  const http::Credentials who = given.value_or(http::Credentials{"default", ""});
+  const std::vector<std::string> auth = {"http.auth", who.user, who.password};
+  commands->Call(auth, [run = std::move(run), answer](std::optional<http::Reply> reply) mutable {
+    if (!reply) return answer(http::TextResponse(503, "the connection to the keyspace was lost"));
+    if (reply->kind == http::Reply::Kind::kError) return answer(http::ErrorResponse(reply->text));
+    run();
+  });
+}
+
+// `client` outlives its commands, and so what is called with their replies.
+void HttpServer::Run(HttpConnection& client, const http::KeyRequest& key, std::string value,
+                     Answer answer) {
+  const bool is_large = value.size() > http::kValueAtOnceBytes;
+  const std::vector<std::string> command = http::CommandFor(key, std::move(value));
+  client.commands()->Call(command, [=, this, &client](std::optional<http::Reply> reply) {
+    // The other end keeps what it has read until the next command comes, which may take long.
+    if (is_large) client.commands().reset();
+    if (!reply) return answer(http::LostResponse(key.method));
+    const uint64_t left_out = http::BytesLeftOut(key, *reply);
+    if (left_out == 0) return answer(http::ResponseFor(key, std::move(*reply)));
+    // Twice: it leaves one buffer while it comes into the next.
+    if (!HasRoomForAnswer(2 * left_out)) {
+      return answer(NotNow("too much is being read from this node at the same time"));
+    }
+    client.Expect(2 * left_out);
+    http::KeyRequest whole = key;
+    whole.whole = true;
+    Run(client, whole, {}, answer);
+  });
+}
+
+}  // namespace server

@@ -1,0 +1,146 @@
+#include "server/call/call.h"
+
+#include <algorithm>
+#include <cassert>
+#include <string>
+#include <vector>
+
+#include "server/call/errors.h"
+#include "storage/keyspace/change_count.h"
+#include "storage/types/field_deadlines.h"
+
+namespace server {
+
+// SplitMix64: one addition and a few multiplications, and any seed is a good one.
+uint64_t Call::Random() {
+  assert(context_.random != nullptr);
+  uint64_t bits = (*context_.random += 0x9E3779B97F4A7C15u);
+  bits = (bits ^ (bits >> 30)) * 0xBF58476D1CE4E5B9u;
+  bits = (bits ^ (bits >> 27)) * 0x94D049BB133111EBu;
+  return bits ^ (bits >> 31);
+}
+
+bool Call::IsExpired(const storage::Item& item) const {
+  if (context_.applying) return false;  // A key lives until the log says otherwise.
+  const int64_t deadline_ms = item.expire_at_ms();
+  return deadline_ms != storage::kNoExpiry && deadline_ms <= now_ms;
+}
+
+storage::Item* Call::ExpireIfDue(int database, storage::Item* item, const storage::HashedKey& key) {
+  if (!IsExpired(*item)) {
+    return item->fields_expire() ? ExpireFieldsIfDue(database, item, key) : item;
+  }
+  // A stale read on a follower hides the key, and leaves it for the leader to delete.
+  if (context_.may_expire) {
+    db(database).Delete(key);
+    if (context_.deaths != nullptr) ++context_.deaths->expired;
+    if (context_.log != nullptr) {
+      const std::string_view effect[] = {"del", key.key};
+      context_.log->Log(database, effect);
+    }
+    if (context_.events != nullptr) {
+      context_.events->OnKeyEvent(KeyEvent::kExpired, "expired", database, key.key);
+    }
+  }
+  return nullptr;
+}
+
+// Elsewhere than on the leader fields stay until it has logged that they are gone.
+storage::Item* Call::ExpireFieldsIfDue(int database, storage::Item* item,
+                                       const storage::HashedKey& key) {
+  if (!context_.may_expire || item->hash().deadlines()->first() > now_ms) return item;
+  std::vector<std::string> due = item->hash().deadlines()->DueBy(now_ms);
+  // What the log cannot take now is deleted with the next entry.
+  const size_t room = LogRoom();
+  size_t bytes = LoggedBytes(key.key);
+  const auto too_many = std::ranges::find_if(
+      due, [&](const std::string& field) { return (bytes += LoggedBytes(field)) > room; });
+  due.erase(too_many, due.end());
+  if (due.empty()) return item;
+  const bool emptied = due.size() == item->hash().size();
+  db(database).BeginChange(item, key);
+  std::vector<std::string_view> effect = {"hdel", key.key};
+  for (const std::string& field : due) {
+    Progress();
+    item->hash().Delete(field);
+    effect.push_back(field);
+  }
+  db(database).EndChange(item, key);
+  if (context_.log != nullptr) context_.log->Log(database, effect);
+  Notify(KeyEvent::kHash, "hexpired", key.key, database);
+  if (emptied) Notify(KeyEvent::kGeneric, "del", key.key, database);
+  return emptied ? nullptr : item;
+}
+
+Call::FoundString Call::FindString(const storage::HashedKey& key) {
+  storage::Item* item = Find(key);
+  if (item == nullptr) return {};
+  if (item->type() != storage::Type::kString) {
+    reply.Error(commands::kWrongType);
+    return {.ok = false, .item = nullptr, .value = {}};
+  }
+  return {.ok = true, .item = item, .value = item->string()};
+}
+
+Call::Found<storage::Hash> Call::FindHash(const storage::HashedKey& key) {
+  storage::Item* item = FindTyped(key, storage::Type::kHash);
+  if (item == nullptr) return {.ok = !wrong_type_};
+  return {.ok = true, .item = item, .value = &item->hash()};
+}
+
+Call::Found<storage::List> Call::FindList(const storage::HashedKey& key) {
+  storage::Item* item = FindTyped(key, storage::Type::kList);
+  if (item == nullptr) return {.ok = !wrong_type_};
+  return {.ok = true, .item = item, .value = &item->list()};
+}
+
+Call::Found<storage::Set> Call::FindSet(const storage::HashedKey& key) {
+  storage::Item* item = FindTyped(key, storage::Type::kSet);
+  if (item == nullptr) return {.ok = !wrong_type_};
+  return {.ok = true, .item = item, .value = &item->set()};
+}
+
+Call::Found<storage::Stream> Call::FindStream(const storage::HashedKey& key) {
+  storage::Item* item = FindTyped(key, storage::Type::kStream);
+  if (item == nullptr) return {.ok = !wrong_type_};
+  return {.ok = true, .item = item, .value = &item->stream()};
+}
+
+Call::Found<storage::SortedSet> Call::FindSortedSet(const storage::HashedKey& key) {
+  storage::Item* item = FindTyped(key, storage::Type::kSortedSet);
+  if (item == nullptr) return {.ok = !wrong_type_};
+  return {.ok = true, .item = item, .value = &item->sorted_set()};
+}
+
+storage::Item* Call::FindTyped(const storage::HashedKey& key, storage::Type type) {
+  wrong_type_ = false;
+  storage::Item* item = Find(key);
+  if (item == nullptr || item->type() == type) return item;
+  reply.Error(commands::kWrongType);
+  wrong_type_ = true;
+  return nullptr;
+}
+
+void Call::LogEffect(std::initializer_list<std::string_view> command) {
+  LogEffect(std::span<const std::string_view>(command.begin(), command.size()));
+}
+
+void Call::LogEffect(std::span<const std::string_view> command) {
+  if (context_.log == nullptr) return;
+  storage::CountChanges(context_.keyspace, 1);  // What expires or is evicted counts for nothing.
+  context_.log->Log(context_.database, command);
+}
+
+void Call::Block(std::span<const std::string_view> keys, int64_t timeout_ms,
+                 std::span<const std::string_view> as_args) {
+  assert(may_block() && !keys.empty());
+  context_.block->keys.assign(keys.begin(), keys.end());
+  context_.block->timeout_ms = timeout_ms;
+  if (!as_args.empty()) context_.block->args.assign(as_args.begin(), as_args.end());
+}
+
+void Call::ReadsWholeKeyspace() {
+  if (context_.gate != nullptr) context_.gate->OnReadAll();
+}
+
+}  // namespace server

@@ -1,0 +1,30 @@
+#include "server/call/command_names.h"
+
+#include "server/acl/catalogue.h"
+#include "server/call/command_of.h"
+
+namespace server {
+
+std::string CommandNames::Rename(std::string_view from, std::string_view to) {
+  const Command* const row = Find(from);
+  // Said twice, as by a file and the command line.
+  const Command* const own = FindCommand(from);
+  if (row == nullptr && own != nullptr && (to.empty() || Find(to) == own)) return {};
+  if (row == nullptr) return "No such command in rename-command";
+  renamed_[acl::Lower(from)] = nullptr;
+  if (to.empty()) return {};
+  if (Find(to) != nullptr) return "Target command name already exists";
+  renamed_[acl::Lower(to)] = row;
+  return {};
+}
+
+const Command* CommandNames::Resolve(std::span<const std::string_view> args) const {
+  return SubcommandOf(Find(args[0]), args);
+}
+
+const Command* CommandNames::FindRenamed(std::string_view name) const {
+  const auto found = renamed_.find(acl::Lower(name));
+  return found == renamed_.end() ? FindCommand(name) : found->second;
+}
+
+}  // namespace server

@@ -1,0 +1,21 @@
+// The row of a whole call, whose subcommand is an argument.
+#pragma once
+
+#include <span>
+#include <string_view>
+
+#include "server/call/command.h"
+
+namespace server {
+
+// `command` is that of the name, or null. Null if there is none.
+inline const Command* SubcommandOf(const Command* command, std::span<const std::string_view> args) {
+  if (command == nullptr || command->subcommands.empty() || args.size() < 2) return command;
+  return FindSubcommand(*command, args[1]);
+}
+
+inline const Command* CommandOf(std::span<const std::string_view> args) {
+  return SubcommandOf(FindCommand(args[0]), args);
+}
+
+}  // namespace server

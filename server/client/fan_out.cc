@@ -1,0 +1,205 @@
+#include "server/client/fan_out.h"
+
+#include <algorithm>
+#include <charconv>
+#include <memory>
+#include <optional>
+#include <random>
+
+#include "server/call/replies.h"
+#include "server/io/system_random.h"
+#include "server/partition/errors.h"
+#include "server/partition/partition_call.h"
+#include "server/shard/shard.h"
+
+namespace server {
+namespace {
+
+using Answer = std::function<void(std::string)>;
+
+template <typename T>
+std::optional<T> Number(std::string_view text) {
+  T value{};
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
+  return value;
+}
+
+// The first line of a reply without its sigil and CRLF.
+std::string_view HeadOf(std::string_view reply) {
+  const size_t end = reply.find("\r\n");
+  return end == std::string_view::npos ? std::string_view() : reply.substr(1, end - 1);
+}
+
+// Those that this node leads; or all, where it forwards: then one node answers for the cluster.
+std::vector<uint32_t> AskedPartitions(const Shard& shard) {
+  const Topology& topology = *shard.topology();
+  std::vector<uint32_t> asked;
+  for (uint32_t id = 0; id < topology.partitions.size(); ++id) {
+    const bool led = topology.partitions[id].leader == topology.self;
+    if (led || shard.settings().forwards()) asked.push_back(id);
+  }
+  return asked;
+}
+
+// A cluster's cursor is inner * partitions + partition, where inner is the partition's own.
+struct ScanCursor {
+  uint64_t inner = 0;
+  uint32_t partition = 0;
+};
+
+std::string ScanReply(uint64_t cursor, std::string_view elements) {
+  const std::string digits = std::to_string(cursor);
+  return "*2\r\n$" + std::to_string(digits.size()) + "\r\n" + digits + "\r\n" +
+         std::string(elements);
+}
+
+// Takes a partition's reply apart and puts the cluster's cursor in.
+std::string RewriteScanReply(std::string_view reply, uint32_t partition,
+                             const std::vector<uint32_t>& asked, uint32_t partitions) {
+  if (!reply.starts_with("*2\r\n$")) return std::string(reply);  // An error.
+  std::string_view rest = reply.substr(4);
+  rest.remove_prefix(rest.find("\r\n") + 2);
+  const size_t end = rest.find("\r\n");
+  const uint64_t inner = Number<uint64_t>(rest.substr(0, end)).value_or(0);
+  const std::string_view elements = rest.substr(end + 2);
+  if (inner != 0) return ScanReply(inner * partitions + partition, elements);
+  for (const uint32_t next : asked) {
+    if (next > partition) return ScanReply(next, elements);
+  }
+  return ScanReply(0, elements);
+}
+
+void Scan(Shard& shard, PartitionCall call, Answer answer) {
+  std::vector<std::string>& args = call.steps.front().args;
+  const std::vector<uint32_t> asked = AskedPartitions(shard);
+  const uint32_t partitions = shard.partitions();
+  const std::optional<uint64_t> cursor = Number<uint64_t>(args[1]);
+  ScanCursor at;
+  if (cursor) at = {*cursor / partitions, static_cast<uint32_t>(*cursor % partitions)};
+  // A partition that moved away is skipped: its keys are the new leader's.
+  uint32_t partition = partitions;
+  for (const uint32_t id : asked) {
+    if (id >= at.partition) {
+      partition = id;
+      break;
+    }
+  }
+  if (cursor && partition == partitions) return answer(ScanReply(0, "*0\r\n"));
+  if (cursor) args[1] = std::to_string(partition == at.partition ? at.inner : 0);
+  if (partition == partitions) partition = 0;  // Somebody has to refuse the malformed cursor.
+  Deferred deferred = DeferredOf(std::move(call), /*slot=*/0);
+  deferred.answer = [partition, asked, partitions, answer](const std::string& reply) {
+    answer(RewriteScanReply(reply, partition, asked, partitions));
+  };
+  shard.OnPartition(partition, std::move(deferred));
+}
+
+// Repeating a partial swap cannot complete it, so it starts only if every leader can take part.
+std::string_view WhyNoSwap(const Topology& topology) {
+  if (!topology.formed) return kClusterDownError;
+  for (const PartitionPlace& placement : topology.partitions) {
+    const ClusterNode* leader = topology.Find(placement.leader);
+    if (leader == nullptr || !leader->connected) return kClusterDownError;
+    if (leader->call_format < 2) return "ERR SWAPDB is not possible until all nodes are upgraded";
+  }
+  return {};
+}
+
+void SwapDatabases(Shard& shard, const PartitionCall& call, const Answer& answer) {
+  const std::string_view why = WhyNoSwap(*shard.topology());
+  if (!why.empty()) return answer(commands::ErrorReply(why));
+  Deferred swap = DeferredOf(call, /*slot=*/0);
+  swap.forwards = true;
+  std::vector<CommandPart> parts;
+  for (uint32_t partition = 0; partition < shard.partitions(); ++partition) {
+    parts.push_back({partition, swap});
+  }
+  RunParts(shard, std::move(parts),
+           [command = swap.command, answer](const std::vector<std::string>& replies) {
+             answer(MergeReplies(*command, replies));
+           });
+}
+
+bool IsError(const std::string& reply) { return reply.starts_with('-'); }
+
+std::string MergeErrors(const Command& command, std::span<const std::string> replies) {
+  const bool all = std::ranges::all_of(replies, IsError);
+  if ((command.flags & kWrite) == 0 || all) {
+    const auto uncertain = std::ranges::find_if(
+        replies, [](const std::string& reply) { return reply.starts_with("-UNCERTAIN"); });
+    return uncertain != replies.end() ? *uncertain : *std::ranges::find_if(replies, IsError);
+  }
+  return commands::ErrorReply(kPartlyExecutedError);
+}
+
+}  // namespace
+
+void RunParts(Shard& shard, std::vector<CommandPart> parts,
+              std::function<void(std::vector<std::string> replies)> done) {
+  struct Gathering {
+    std::vector<std::string> replies;
+    size_t missing;
+    std::function<void(std::vector<std::string>)> done;
+  };
+  auto gathering = std::make_shared<Gathering>(
+      Gathering{std::vector<std::string>(parts.size()), parts.size(), std::move(done)});
+  for (size_t i = 0; i < parts.size(); ++i) {
+    parts[i].command.answer = [gathering, i](std::string reply) {
+      gathering->replies[i] = std::move(reply);
+      if (--gathering->missing == 0) gathering->done(std::move(gathering->replies));
+    };
+    shard.OnPartition(parts[i].partition, std::move(parts[i].command));
+  }
+}
+
+std::string MergeReplies(const Command& command, std::span<const std::string> replies) {
+  if (std::ranges::any_of(replies, IsError)) return MergeErrors(command, replies);
+  int64_t sum = 0;
+  size_t elements = 0;
+  std::string joined;
+  const std::string* value = nullptr;
+  char kind = 0;
+  for (const std::string& reply : replies) {
+    kind = kind == 0 ? reply[0] : kind;
+    if (reply[0] == ':') {
+      sum += Number<int64_t>(HeadOf(reply)).value_or(0);
+    } else if (reply[0] == '*' || reply[0] == '~') {
+      const std::string_view head = HeadOf(reply);
+      elements += Number<size_t>(head).value_or(0);
+      joined += std::string_view(reply).substr(head.size() + 3);
+    }
+    const auto is_null = [](const std::string& of) {
+      return of.starts_with("$-1") || of.starts_with("_");
+    };
+    if (value == nullptr || is_null(*value)) value = &reply;
+  }
+  if (kind == ':') return ":" + std::to_string(sum) + "\r\n";
+  if (kind == '*' || kind == '~') return kind + std::to_string(elements) + "\r\n" + joined;
+  return *value;
+}
+
+void FanOut::Run(Shard& shard, PartitionCall call, Answer answer) {
+  const Command& command = *call.steps.front().command;
+  if (command.name == "scan") return Scan(shard, std::move(call), std::move(answer));
+  if (command.name == "swapdb") return SwapDatabases(shard, call, answer);
+  const std::vector<uint32_t> asked = AskedPartitions(shard);
+  if (asked.empty()) {
+    // A node without keys answers as an empty one.
+    if (command.name == "dbsize") return answer(":0\r\n");
+    if (command.name == "keys") return answer("*0\r\n");
+    if (command.name == "randomkey") return answer(call.resp_version == 3 ? "_\r\n" : "$-1\r\n");
+    return answer("+OK\r\n");
+  }
+  std::vector<CommandPart> parts;
+  for (const uint32_t partition : asked) {
+    parts.push_back({partition, DeferredOf(call, /*slot=*/0)});
+  }
+  RunParts(shard, std::move(parts), [&command, answer](std::vector<std::string> replies) {
+    // RANDOMKEY: of the keys that the partitions have drawn the first counts.
+    if (command.name == "randomkey") std::ranges::shuffle(replies, std::mt19937_64(RandomBits()));
+    answer(MergeReplies(command, replies));
+  });
+}
+
+}  // namespace server

@@ -1,0 +1,362 @@
+#include "server/cluster/controller.h"
+
+#include <algorithm>
+
+#include "server/cluster/control_ring.h"
+#include "server/cluster/quorum_recovery.h"
+
+namespace server {
+namespace {
+
+using State = RegistryNode::State;
+
+// One round of decisions, each a small edit of `next_`.
+class Round {
+ public:
+  Round(const Registry& registry, const ControlFacts& facts, TargetCache& cache)
+      : registry_(registry), facts_(facts), cache_(cache), next_(registry) {
+    for (const NodeFacts& node : facts.nodes) by_name_[node.name] = &node;
+  }
+
+  Decision Run() {
+    RaiseFeatures();
+    Repair();
+    GoOnFromRemains();
+    TakeIn();
+    Describe();
+    StartLeaving();
+    StartDraining();
+    Move();
+    MoveControl();
+    FinishLeaving();
+    if (next_ == registry_) return {std::nullopt, std::move(why_)};
+    next_.revision = registry_.revision + 1;
+    for (const uint32_t partition : touched_) next_.PlaceOf(partition)->since = next_.revision;
+    return {std::move(next_), std::move(why_)};
+  }
+
+ private:
+  const NodeFacts* FactsOf(const RegistryNode& node) const {
+    const auto found = by_name_.find(node.name);
+    return found == by_name_.end() ? nullptr : found->second;
+  }
+  bool IsConnected(raft::NodeId node) const {
+    const RegistryNode* listed = next_.Find(node);
+    const NodeFacts* facts = listed == nullptr ? nullptr : FactsOf(*listed);
+    return facts != nullptr && facts->connected;
+  }
+  bool HasLeader(uint32_t partition) const { return facts_.settled.contains(partition); }
+  bool IsSettled(uint32_t partition) const {
+    if (touched_.contains(partition)) return false;
+    const auto found = facts_.settled.find(partition);
+    return found != facts_.settled.end() && found->second >= registry_.PlaceOf(partition)->since;
+  }
+
+  void Change(uint32_t partition, raft::NodeId from, raft::NodeId to) {
+    next_.PlaceOf(partition)->Replace(from, to);
+    touched_.insert(partition);
+  }
+  void ForEachGroup(const std::function<void(uint32_t, RegistryPlace&)>& visit) {
+    for (uint32_t id = 0; id < next_.places.size(); ++id) visit(id, next_.places[id]);
+    visit(kControlGroup, next_.control);
+  }
+
+  // A lost replica comes back under a new generation, and only then is the old one wiped. So while
+  // its group has no leader nothing is given up: what is left on the disks may be all there is.
+  void Repair() {
+    for (const NodeFacts& node : facts_.nodes) {
+      const RegistryNode* listed = next_.Find(std::string_view(node.name));
+      if (listed == nullptr || listed->state == State::kRemoved || !node.connected) continue;
+      for (const LostReplica& lost : node.lost) {
+        const RegistryPlace* place = next_.PlaceOf(lost.partition);
+        const raft::NodeId replica = ReplicaIdOf(listed->id(), lost.generation);
+        if (place == nullptr || place->ReplicaOn(listed->id()) != replica) continue;
+        if (!HasLeader(lost.partition)) continue;
+        const std::optional<raft::NodeId> fresh = place->NextReplicaOn(listed->id());
+        if (!fresh) continue;
+        Change(lost.partition, replica, *fresh);
+        why_.push_back("partition " + std::to_string(lost.partition) + " gets a new replica on " +
+                       node.name + ": the old one is lost");
+      }
+    }
+  }
+
+  // A majority of a partition's replicas is lost: nobody can promise any more that nothing is
+  // missing, and the one that reaches furthest is the best there is. It goes on alone; the others
+  // join it once it does, as for any partition with too few replicas, and give up what they had
+  // only then. Where all disks are gone too, the partition begins empty on one of the nodes that
+  // came in their place.
+  void GoOnFromRemains() {
+    for (uint32_t id = 0; id < next_.places.size(); ++id) {
+      RegistryPlace& place = next_.places[id];
+      if (HasLeader(id) || touched_.contains(id)) continue;
+      const std::optional<Remains> remains = FindRemains(next_, facts_, id);
+      if (!remains) continue;
+      const std::optional<raft::NodeId> fresh = place.NextReplicaOn(remains->home);
+      if (!fresh) continue;
+      Change(id, raft::kNobody, *fresh);
+      for (const raft::NodeId replica : std::vector(place.replicas)) {
+        if (replica != *fresh) Change(id, replica, raft::kNobody);
+      }
+      place.reborn = *fresh;
+      why_.push_back(
+          "partition " + std::to_string(id) + " lost a majority of its replicas: it goes on from " +
+          std::to_string(remains->reaches.term) + "/" + std::to_string(remains->reaches.index) +
+          " on " + next_.Find(remains->home)->name);
+    }
+  }
+
+  // Once all members have a feature. Who is away may come back with a version that has it not.
+  void RaiseFeatures() {
+    uint32_t level = kFeatureLevel;
+    for (const RegistryNode& node : next_.nodes) {
+      if (node.state == State::kRemoved) continue;
+      const NodeFacts* facts = FactsOf(node);
+      level = std::min(level, facts != nullptr && facts->connected ? facts->features : 0);
+    }
+    if (level <= next_.feature_level) return;
+    next_.feature_level = level;
+    why_.push_back("all members have features of level " + std::to_string(level));
+  }
+
+  void TakeIn() {
+    for (const NodeFacts& node : facts_.nodes) {
+      if (!node.connected || !node.cluster.empty() || next_.Find(std::string_view(node.name)))
+        continue;
+      if (node.features < next_.feature_level) {
+        why_.push_back("node " + node.name +
+                       " is refused: its version is older than the cluster's");
+        continue;
+      }
+      const std::optional<raft::NodeId> id = NodeIdOf(node.name);
+      if (!id || next_.Find(*id) || next_.nodes.size() >= kRegistryNodesMax) continue;
+      RegistryNode fresh{node.name, node.stable_name, node.zone, State::kActive, *id};
+      if (RegistryNode* old = Namesake(node)) {
+        const NodeFacts* facts = FactsOf(*old);
+        if (facts != nullptr && (facts->connected || facts->gone_ms < kGoneAfterMs)) {
+          if (facts->connected) {
+            why_.push_back("node " + node.name + " is refused: " + old->name + " is there as " +
+                           node.stable_name);
+          }
+          continue;
+        }
+        why_.push_back("node " + node.name + " replaces " + old->name + " as " + node.stable_name);
+        fresh.seat = old->seat;
+        old->state = State::kRemoved;
+        const raft::NodeId gone = old->id();
+        ForEachGroup([&](uint32_t partition, RegistryPlace& place) {
+          const raft::NodeId replica = place.ReplicaOn(gone);
+          // Where nobody leads, the others may be lost as well: then it is known that this one
+          // holds nothing more, while a new one might seem to (see FindRemains).
+          if (replica == raft::kNobody || !HasLeader(partition)) return;
+          Change(partition, replica, *place.NextReplicaOn(*id));
+        });
+        Forget(gone);
+      } else {
+        why_.push_back("node " + node.name + " joins");
+      }
+      next_.nodes.push_back(std::move(fresh));
+    }
+  }
+
+  RegistryNode* Namesake(const NodeFacts& newcomer) {
+    if (newcomer.stable_name.empty()) return nullptr;
+    for (RegistryNode& node : next_.nodes) {
+      if (node.state != State::kRemoved && node.stable_name == newcomer.stable_name) return &node;
+    }
+    return nullptr;
+  }
+
+  // Nodes move to other addresses and zones.
+  void Describe() {
+    for (RegistryNode& node : next_.nodes) {
+      const NodeFacts* facts = node.state == State::kRemoved ? nullptr : FactsOf(node);
+      if (facts == nullptr || !facts->connected) continue;
+      if (!facts->stable_name.empty()) node.stable_name = facts->stable_name;
+      node.zone = facts->zone;
+    }
+  }
+
+  void StartLeaving() {
+    for (const std::string& name : facts_.forget) {
+      if (WhyNotForget(next_, facts_, name)) continue;
+      const RegistryNode* node = next_.Find(std::string_view(name));
+      next_.Find(node->id())->state = State::kLeaving;
+      why_.push_back("node " + name + " is to leave" + WhatIsLeft());
+    }
+  }
+
+  void StartDraining() {
+    for (const std::string& name : facts_.drain) {
+      const RegistryNode* node = next_.Find(std::string_view(name));
+      if (node == nullptr || WhyNotDrain(next_, facts_, name)) continue;
+      next_.Find(node->id())->state = State::kDraining;
+      why_.push_back("node " + name + " is drained" + WhatIsLeft());
+    }
+    for (const std::string& name : facts_.undrain) {
+      const RegistryNode* node = next_.Find(std::string_view(name));
+      if (node == nullptr || node->state != State::kDraining) continue;
+      next_.Find(node->id())->state = State::kActive;
+      why_.push_back("node " + name + " is drained no more");
+    }
+  }
+
+  // Said where fewer copies will be left than were asked for.
+  std::string WhatIsLeft() const {
+    const size_t left = RingOf(next_).size();
+    if (left >= next_.replication_factor) return "";
+    return ": each partition will have " + std::to_string(left) + " replicas, not " +
+           std::to_string(next_.replication_factor);
+  }
+
+  void Move() {
+    // One that nobody leads, and that nobody may ever lead again, holds up no other.
+    size_t unsettled = 0;
+    for (uint32_t id = 0; id < next_.places.size(); ++id) {
+      unsettled += IsSettled(id) || facts_.leaderless.contains(id) ? 0 : 1;
+    }
+    const discovery::Placement& target = cache_.Of(next_);
+    // Who leaves goes first: somebody waits for it.
+    for (const bool leaving : {true, false}) {
+      for (uint32_t id = 0; id < next_.places.size(); ++id) {
+        std::vector<raft::NodeId> nodes;
+        for (const uint64_t seat : target.replicas[id]) nodes.push_back(NodeOnSeat(next_, seat));
+        if (!nodes.empty()) MoveOne(id, nodes, leaving, unsettled);
+      }
+    }
+  }
+
+  void MoveOne(uint32_t id, const std::vector<raft::NodeId>& target, bool only_leaving,
+               size_t& unsettled) {
+    RegistryPlace& place = next_.places[id];
+    raft::NodeId out = raft::kNobody;
+    for (const raft::NodeId replica : place.replicas) {
+      if (Has(target, NodeOf(replica))) continue;
+      const bool leaves = IsLeaving(replica);
+      if (only_leaving && !leaves) continue;
+      // The one that is of least use goes first.
+      if (out == raft::kNobody || (leaves && !IsConnected(replica))) out = replica;
+    }
+    raft::NodeId in = raft::kNobody;
+    for (const raft::NodeId node : target) {
+      if (in == raft::kNobody && place.ReplicaOn(node) == raft::kNobody && IsConnected(node)) {
+        in = node;
+      }
+    }
+    if (only_leaving && out == raft::kNobody) return;
+    if (out == raft::kNobody && in == raft::kNobody) return Order(place, target);
+    const bool short_of = place.replicas.size() < target.size();
+    const bool too_many = place.replicas.size() > target.size();
+    if (short_of) out = raft::kNobody;  // First come the new ones.
+    if (in == raft::kNobody && !too_many) return;
+    if (too_many) in = raft::kNobody;
+
+    // A replica that is lost with its node and never came to vote holds up its group: nothing is
+    // unsettled by giving it up.
+    const bool stuck = HasLeader(id) && !IsSettled(id) && out != raft::kNobody && IsLeaving(out) &&
+                       !IsConnected(out) && !touched_.contains(id);
+    if (!stuck && (!IsSettled(id) || unsettled >= facts_.moves_max)) return;
+    if (!stuck) ++unsettled;
+    std::optional<raft::NodeId> fresh = raft::kNobody;
+    if (in != raft::kNobody) fresh = place.NextReplicaOn(in);
+    if (!fresh) return;
+    Change(id, out, *fresh);
+    why_.push_back("partition " + std::to_string(id) + " moves");
+  }
+
+  // Who leads by preference is a matter of order alone.
+  static void Order(RegistryPlace& place, const std::vector<raft::NodeId>& target) {
+    if (place.replicas.size() != target.size()) return;
+    std::vector<raft::NodeId> ordered;
+    for (const raft::NodeId node : target) {
+      const raft::NodeId replica = place.ReplicaOn(node);
+      if (replica == raft::kNobody) return;
+      ordered.push_back(replica);
+    }
+    place.replicas = std::move(ordered);
+  }
+
+  void MoveControl() {
+    if (!IsSettled(kControlGroup)) return;
+    const std::vector<discovery::RingNode> ring = RingOf(next_);
+    const uint32_t wanted = ControlVoters(ring.size());
+    RegistryPlace& place = next_.control;
+    raft::NodeId out = raft::kNobody;
+    for (const raft::NodeId replica : place.replicas) {
+      if (IsLeaving(replica)) out = replica;
+    }
+    if (out == raft::kNobody && place.replicas.size() > wanted) out = LeastUseful(place);
+    raft::NodeId in = raft::kNobody;
+    const bool room = place.replicas.size() - (out != raft::kNobody ? 1 : 0) < wanted;
+    // All of them in the ring's order: those that are cut off are passed over.
+    const auto order = discovery::Place(ring, 1, static_cast<uint32_t>(ring.size()));
+    for (const uint64_t seat : order.replicas[0]) {
+      const raft::NodeId node = NodeOnSeat(next_, seat);
+      if (room && in == raft::kNobody && place.ReplicaOn(node) == raft::kNobody &&
+          IsConnected(node)) {
+        in = node;
+      }
+    }
+    // Who goes stays until somebody can take its place: two voters of three survive no failure.
+    if (in == raft::kNobody && place.replicas.size() <= wanted) return;
+    std::optional<raft::NodeId> fresh = raft::kNobody;
+    if (in != raft::kNobody) fresh = place.NextReplicaOn(in);
+    if (fresh) Change(kControlGroup, out, *fresh);
+  }
+
+  raft::NodeId LeastUseful(const RegistryPlace& place) const {
+    for (const raft::NodeId replica : place.replicas) {
+      if (!IsConnected(replica)) return replica;
+    }
+    return place.replicas.back();
+  }
+
+  // A node has left when every group runs without it.
+  void FinishLeaving() {
+    for (RegistryNode& node : next_.nodes) {
+      if (node.state != State::kLeaving) continue;
+      bool needed = false;
+      ForEachGroup([&](uint32_t partition, const RegistryPlace& place) {
+        const bool was = std::any_of(place.past.begin(), place.past.end(),
+                                     [&](raft::NodeId id) { return NodeOf(id) == node.id(); });
+        needed =
+            needed || place.ReplicaOn(node.id()) != raft::kNobody || (was && !IsSettled(partition));
+      });
+      if (needed) continue;
+      node.state = State::kRemoved;
+      why_.push_back("node " + node.name + " has left");
+      Forget(node.id());
+    }
+  }
+
+  // Its id never comes back, so its generations are of no use.
+  void Forget(raft::NodeId node) {
+    ForEachGroup([&](uint32_t, RegistryPlace& place) {
+      std::erase_if(place.past, [&](raft::NodeId id) { return NodeOf(id) == node; });
+    });
+  }
+
+  bool IsLeaving(raft::NodeId replica) const {
+    const RegistryNode* node = next_.Find(replica);
+    return node == nullptr || node->state != State::kActive;
+  }
+  static bool Has(const std::vector<raft::NodeId>& ids, raft::NodeId id) {
+    return std::find(ids.begin(), ids.end(), id) != ids.end();
+  }
+
+  const Registry& registry_;
+  const ControlFacts& facts_;
+  TargetCache& cache_;
+  Registry next_;
+  std::map<std::string, const NodeFacts*> by_name_;
+  std::set<uint32_t> touched_;
+  std::vector<std::string> why_;
+};
+
+}  // namespace
+
+Decision Decide(const Registry& registry, const ControlFacts& facts, TargetCache& cache) {
+  return Round(registry, facts, cache).Run();
+}
+
+}  // namespace server

@@ -1,0 +1,271 @@
+#include "server/cluster/documents.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <utility>
+
+#include "server/call/command.h"
+#include "server/commands/document_keys.h"
+#include "server/partition/errors.h"
+
+namespace server {
+namespace {
+
+constexpr std::string_view kKey = "documents";  // In the control group.
+constexpr uint64_t kReadEveryMs = 250;
+constexpr uint64_t kFirstReadEveryMs = 20;  // Clients wait for it.
+constexpr uint64_t kAnswerMs = 500;         // Then it may be lost. Doubles: it may also be large.
+constexpr uint64_t kCopyAfterMs = 2000;     // Elections take less.
+constexpr int kTriesMax = 100;
+// More than Forwarder::kReplyTimeoutMs, after which the answer says more exactly what happened.
+constexpr uint64_t kChangeMs = 12'000;
+
+PartitionCall CallFor(std::span<const std::string_view> args) {
+  return CallOf(*FindCommand(args[0]), args, /*database=*/0, /*resp_version=*/2);
+}
+
+// Of a bulk reply; nullopt for any other.
+std::optional<std::string_view> BulkOf(std::string_view reply) {
+  const size_t line = reply.find("\r\n");
+  if (!reply.starts_with('$') || reply.size() < line + 4) return std::nullopt;
+  return reply.substr(line + 2, reply.size() - line - 4);
+}
+
+// Who leads the control group runs a version without documents: there are none.
+bool IsOlder(std::string_view reply) {
+  return reply.starts_with('-') && reply.substr(1).starts_with(kUnknownCallError);
+}
+
+commands::DocumentRows RowsOf(const DocumentSet& documents) {
+  commands::DocumentRows rows{.revision = documents.revision, .rows = {}};
+  for (const auto& [name, document] : documents.all) {
+    rows.rows.push_back({name, document.revision, document.bytes});
+  }
+  return rows;
+}
+
+// What `rows` leaves out is in `present`. Nullopt: it is not.
+std::optional<DocumentSet> Join(commands::DocumentRows rows, const DocumentSet& present) {
+  DocumentSet next{.revision = rows.revision, .all = {}};
+  for (commands::DocumentRow& row : rows.rows) {
+    const Document* known = present.Find(row.name);
+    if (!row.bytes && (known == nullptr || known->revision != row.revision)) return std::nullopt;
+    if (!row.bytes) row.bytes = known->bytes;
+    next.all.emplace(std::move(row.name), Document{std::move(*row.bytes), row.revision});
+  }
+  return next;
+}
+
+bool IsSame(const DocumentSet& before, const DocumentSet& after, std::string_view prefix) {
+  const auto next = [&](auto at, const DocumentSet& in) {
+    return at != in.all.end() && at->first.starts_with(prefix) ? &*at : nullptr;
+  };
+  auto old_at = before.all.lower_bound(prefix);
+  auto new_at = after.all.lower_bound(prefix);
+  for (;; ++old_at, ++new_at) {
+    const auto* old_one = next(old_at, before);
+    const auto* new_one = next(new_at, after);
+    if (old_one == nullptr || new_one == nullptr) return old_one == new_one;
+    if (old_one->first != new_one->first) return false;
+    if (old_one->second.revision != new_one->second.revision) return false;
+  }
+}
+
+}  // namespace
+
+Documents::Documents(Events events, std::string_view copy)
+    : events_(std::move(events)),
+      alive_(std::make_shared<bool>(true)),
+      all_(std::make_shared<const DocumentSet>()),
+      answer_ms_(kAnswerMs) {
+  auto rows = copy.empty() ? std::nullopt : commands::DecodeDocuments(copy);
+  auto saved = rows ? Join(std::move(*rows), {}) : std::nullopt;
+  if (!saved) return;
+  has_copy_ = true;
+  all_ = std::make_shared<const DocumentSet>(std::move(*saved));
+}
+
+Documents::~Documents() { *alive_ = false; }
+
+void Documents::Listen(std::string prefix, Hear hear) {
+  if (known_) hear(all_);
+  listeners_.push_back({std::move(prefix), std::move(hear)});
+}
+
+void Documents::OnAnnounced(uint64_t revision) {
+  announced_ = std::max(announced_, revision);
+  if (announced_ > all_->revision && known_) Read();
+}
+
+void Documents::Tick(uint64_t monotonic_ms, bool leads) {
+  now_ms_ = monotonic_ms;
+  if (began_ms_ == 0) began_ms_ = now_ms_;
+  if (!known_ && has_copy_ && now_ms_ - began_ms_ >= kCopyAfterMs) Know();
+  const bool wants = !known_ || leads || announced_ > all_->revision;
+  if (reading_ && now_ms_ - asked_ms_ >= answer_ms_) {
+    reading_ = false;
+    answer_ms_ *= 2;
+  }
+  if (wants && now_ms_ >= next_read_ms_) Read();
+  if (awaits_ == Awaits::kRead && now_ms_ - first_asked_ms_ >= first_answer_ms_) {
+    first_answer_ms_ *= 2;
+    ReadForFirst();
+  }
+}
+
+void Documents::EndLateChanges(uint64_t monotonic_ms) {
+  if (now_ms_ == 0) {  // What came before the first call had no clock.
+    for (Waiting& each : waiting_) each.since_ms = monotonic_ms;
+  }
+  now_ms_ = monotonic_ms;
+  std::vector<Done> late;
+  while (!waiting_.empty() && now_ms_ - waiting_.front().since_ms >= kChangeMs) {
+    late.push_back(std::move(waiting_.front().done));
+    waiting_.pop_front();
+  }
+  if (late.empty()) return;
+  ++question_;
+  changing_ = false;
+  const bool is_unknown = std::exchange(awaits_, Awaits::kNothing) == Awaits::kChange;
+  std::string_view error = is_unknown ? kUncertainError : kClusterDownError;
+  for (const Done& done : late) done(std::string(std::exchange(error, kClusterDownError)));
+  if (is_unknown) Read();  // Perhaps it was done all the same.
+  RunNext();
+}
+
+void Documents::Read() {
+  if (reading_) return;
+  reading_ = true;
+  asked_ms_ = now_ms_;
+  next_read_ms_ = now_ms_ + (known_ ? kReadEveryMs : kFirstReadEveryMs);
+  const std::string since = std::to_string(all_->revision);
+  const std::array<std::string_view, 3> args = {"documents.read", kKey, since};
+  events_.run(CallFor(args), [this, alive = alive_](const std::string& reply) {
+    if (!*alive) return;
+    reading_ = false;
+    answer_ms_ = kAnswerMs;
+    OnRead(reply);
+  });
+}
+
+void Documents::OnRead(const std::string& reply) {
+  if (const auto bulk = BulkOf(reply)) {
+    auto rows = commands::DecodeDocuments(*bulk);
+    if (!rows || rows->revision <= all_->revision) return;
+    const uint64_t newest = rows->revision;
+    auto next = Join(std::move(*rows), *all_);
+    if (!next) {  // The copy is not of these: they are read once more, from the beginning.
+      all_ = std::make_shared<const DocumentSet>();
+      announced_ = std::max(announced_, newest);
+      return;
+    }
+    Take(std::move(*next));
+  } else if (reply != "$-1\r\n" && !IsOlder(reply)) {
+    return;  // Not to be had now.
+  }
+  Know();
+}
+
+void Documents::Know() {
+  if (std::exchange(known_, true)) return;
+  // That there are none is worth a copy, too: else no start would do without that group.
+  if (!has_copy_ && events_.save) events_.save(commands::EncodeDocuments(RowsOf(*all_)));
+  has_copy_ = true;
+  for (const Listener& listener : listeners_) listener.hear(all_);
+  if (events_.known) events_.known();
+  RunNext();
+}
+
+void Documents::Take(DocumentSet next) {
+  const DocumentsPtr before =
+      std::exchange(all_, std::make_shared<const DocumentSet>(std::move(next)));
+  if (events_.save) events_.save(commands::EncodeDocuments(RowsOf(*all_)));
+  if (!known_) return;
+  for (const Listener& listener : listeners_) {
+    if (!IsSame(*before, *all_, listener.prefix)) listener.hear(all_);
+  }
+}
+
+void Documents::Change(DocumentEdit edit, Done done) {
+  waiting_.push_back({std::move(edit), std::move(done), now_ms_});
+  RunNext();
+}
+
+void Documents::RunNext() {
+  if (changing_ || !known_ || waiting_.empty()) return;
+  changing_ = true;
+  RunFirst(/*is_newest=*/false);
+}
+
+void Documents::RunFirst(bool is_newest) {
+  DocumentChanges edited = waiting_.front().edit(*all_);
+  const bool changes = edited && !edited->empty();
+  if (!changes && !is_newest) return ReadAndRunFirst();
+  if (!changes) return Finish(edited ? "" : edited.error());
+  const uint64_t expected = all_->revision;
+  const std::string revision = std::to_string(expected);
+  std::vector<std::string_view> args = {"documents.change", kKey, revision};
+  for (const DocumentChange& wanted : *edited) {
+    args.insert(args.end(), {wanted.bytes ? "put" : "delete", wanted.name});
+    if (wanted.bytes) args.push_back(*wanted.bytes);
+  }
+  PartitionCall call = CallFor(args);
+  awaits_ = Awaits::kChange;
+  events_.run(std::move(call), [this, alive = alive_, changes = std::move(*edited), expected,
+                                question = ++question_](const std::string& reply) {
+    if (*alive && question == question_) OnChanged(changes, expected, reply);
+  });
+}
+
+void Documents::ReadAndRunFirst() {
+  first_answer_ms_ = kAnswerMs;
+  ReadForFirst();
+}
+
+void Documents::ReadForFirst() {
+  awaits_ = Awaits::kRead;
+  first_asked_ms_ = now_ms_;
+  const std::string since = std::to_string(all_->revision);
+  const std::array<std::string_view, 3> args = {"documents.read", kKey, since};
+  events_.run(CallFor(args),
+              [this, alive = alive_, question = ++question_](const std::string& newer) {
+                if (!*alive || question != question_) return;
+                OnRead(newer);
+                RunFirst(/*is_newest=*/true);
+              });
+}
+
+void Documents::OnChanged(const std::vector<DocumentChange>& changes, uint64_t expected,
+                          const std::string& reply) {
+  if (!reply.starts_with(':')) {
+    const std::string error = reply.substr(1, reply.find("\r\n") - 1);
+    Read();  // Perhaps it was done all the same.
+    return Finish(error);
+  }
+  if (reply == ":0\r\n") {
+    if (++waiting_.front().tries >= kTriesMax) return Finish(std::string(kClusterDownError));
+    return ReadAndRunFirst();  // Another node was faster: what it did comes first.
+  }
+  if (all_->revision == expected) {  // Else it has been read meanwhile.
+    DocumentSet next = *all_;
+    next.revision = expected + 1;
+    for (const DocumentChange& wanted : changes) {
+      next.all.erase(wanted.name);
+      if (wanted.bytes) next.all[wanted.name] = {*wanted.bytes, next.revision};
+    }
+    Take(std::move(next));
+  }
+  Finish("");
+}
+
+void Documents::Finish(const std::string& error) {
+  awaits_ = Awaits::kNothing;
+  const Done done = std::move(waiting_.front().done);
+  waiting_.pop_front();
+  done(error);
+  changing_ = false;
+  RunNext();
+}
+
+}  // namespace server

@@ -1,0 +1,46 @@
+#include "server/cluster/memory_level.h"
+
+#include <algorithm>
+
+namespace server {
+namespace {
+
+// What would be in use if every partition was cut to `level`.
+uint64_t BytesAt(std::span<const PartitionMemory> partitions, uint64_t level) {
+  uint64_t sum = 0;
+  for (const PartitionMemory& partition : partitions) {
+    sum += std::max(partition.fixed_bytes, std::min(partition.bytes, level));
+  }
+  return sum;
+}
+
+}  // namespace
+
+uint64_t MemoryLevel(std::span<const PartitionMemory> partitions, uint64_t maxmemory) {
+  if (partitions.empty()) return maxmemory;
+  const uint64_t used = BytesAt(partitions, UINT64_MAX);
+  if (used <= maxmemory) {
+    uint64_t largest = 0;
+    for (const PartitionMemory& partition : partitions) {
+      largest = std::max(largest, partition.bytes);
+    }
+    return largest + (maxmemory - used) / partitions.size();
+  }
+  // The highest that fits lies between these two.
+  uint64_t fits = 0;
+  uint64_t above = maxmemory + 1;
+  while (above - fits > 1) {
+    const uint64_t middle = fits + (above - fits) / 2;
+    (BytesAt(partitions, middle) <= maxmemory ? fits : above) = middle;
+  }
+  return fits;
+}
+
+uint64_t RoundedMemoryLevel(uint64_t level, uint64_t before) {
+  const uint64_t step = level / 128;
+  const bool holds = before <= level && level - before <= 2 * step;
+  // 0 would say that there is no limit.
+  return holds && before != 0 ? before : std::max<uint64_t>(level - step, 1);
+}
+
+}  // namespace server

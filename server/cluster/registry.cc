@@ -1,0 +1,344 @@
+#include "server/cluster/registry.h"
+
+#include <algorithm>
+#include <cassert>
+#include <set>
+
+#include "server/cluster/announcement.h"
+#include "server/cluster/text_lines.h"
+
+namespace server {
+namespace {
+
+// An older program refuses what it does not understand by the version: it says so and stops.
+constexpr std::string_view kFirstVersion = "2";  // Of a cluster with a member of feature level 0.
+constexpr std::string_view kVersion = "3";
+constexpr size_t kTextMax = 255;  // Of a stable name or a zone.
+
+bool IsPlain(char c) { return c > ' ' && c < 0x7f && c != '%' && c != '=' && c != ','; }
+
+constexpr char kDigits[] = "0123456789abcdef";
+
+// Free text from settings and peers must not end a field or a line.
+std::string Escaped(std::string_view text) {
+  std::string out;
+  for (const char c : text.substr(0, kTextMax)) {
+    if (IsPlain(c)) {
+      out += c;
+    } else {
+      const auto byte = static_cast<unsigned char>(c);
+      out += {'%', kDigits[byte >> 4], kDigits[byte & 15]};
+    }
+  }
+  return out;
+}
+
+std::optional<std::string> Unescaped(std::string_view text) {
+  std::string out;
+  for (size_t at = 0; at < text.size(); ++at) {
+    if (text[at] != '%') {
+      if (!IsPlain(text[at])) return std::nullopt;
+      out += text[at];
+      continue;
+    }
+    const auto byte = text.size() - at < 3 ? std::nullopt
+                                           : ParseNumber<unsigned char>(text.substr(at + 1, 2), 16);
+    if (!byte) return std::nullopt;
+    out += static_cast<char>(*byte);
+    at += 2;
+  }
+  if (out.size() > kTextMax) return std::nullopt;
+  return out;
+}
+
+std::string Hex(raft::NodeId id) {
+  std::string out(16, '0');
+  for (size_t i = 16; i-- > 0; id >>= 4) out[i] = kDigits[id & 15];
+  return out;
+}
+
+std::optional<raft::NodeId> ParseId(std::string_view text) {
+  return ParseNumber<raft::NodeId>(text, 16);
+}
+
+std::string_view NameOf(RegistryNode::State state) {
+  switch (state) {
+    case RegistryNode::State::kActive:
+      return "active";
+    case RegistryNode::State::kDraining:
+      return "draining";
+    case RegistryNode::State::kLeaving:
+      return "leaving";
+    case RegistryNode::State::kRemoved:
+      return "removed";
+  }
+  return "";
+}
+
+std::optional<RegistryNode::State> ParseState(std::string_view text) {
+  for (const auto state : {RegistryNode::State::kActive, RegistryNode::State::kDraining,
+                           RegistryNode::State::kLeaving, RegistryNode::State::kRemoved}) {
+    if (text == NameOf(state)) return state;
+  }
+  return std::nullopt;
+}
+
+std::vector<std::string_view> Fields(std::string_view text) {
+  std::vector<std::string_view> fields;
+  ForEachPart(text, ' ', [&](std::string_view part) { fields.push_back(part); });
+  return fields;
+}
+
+std::string Encode(const std::vector<raft::NodeId>& ids) {
+  std::string text;
+  for (const raft::NodeId id : ids) text += (text.empty() ? "" : ",") + Hex(id);
+  return text;
+}
+
+std::optional<std::vector<raft::NodeId>> ParseIds(std::string_view text) {
+  std::vector<raft::NodeId> ids;
+  bool sound = true;
+  ForEachPart(text, ',', [&](std::string_view part) {
+    const auto id = ParseId(part);
+    sound = sound && id && NodeOf(*id) != raft::kNobody && ids.size() < kRegistryNodesMax;
+    if (sound) ids.push_back(*id);
+  });
+  if (!sound) return std::nullopt;
+  return ids;
+}
+
+// <since> <replicas> <past> <reborn>
+std::string Encode(const RegistryPlace& place) {
+  return std::to_string(place.since) + " " + Encode(place.replicas) + " " + Encode(place.past) +
+         " " + (place.reborn == raft::kNobody ? "" : Hex(place.reborn));
+}
+
+std::optional<RegistryPlace> ParsePlace(std::string_view text) {
+  const std::vector<std::string_view> fields = Fields(text);
+  if (fields.size() < 2 || fields.size() > 4) return std::nullopt;
+  RegistryPlace place;
+  const auto since = ParseNumber<uint64_t>(fields[0]);
+  auto replicas = ParseIds(fields[1]);
+  auto past = ParseIds(fields.size() > 2 ? fields[2] : std::string_view());
+  if (!since || !replicas || !past) return std::nullopt;
+  place.since = *since;
+  place.replicas = std::move(*replicas);
+  place.past = std::move(*past);
+  if (fields.size() == 4) {
+    const auto reborn = ParseId(fields[3]);
+    if (!reborn) return std::nullopt;
+    place.reborn = *reborn;
+  }
+  return place;
+}
+
+// <name> <state> <seat> <stable name> <zone>
+std::optional<RegistryNode> ParseNode(std::string_view text) {
+  const std::vector<std::string_view> fields = Fields(text);
+  if (fields.size() < 3 || fields.size() > 5 || !NodeIdOf(fields[0])) return std::nullopt;
+  const auto state = ParseState(fields[1]);
+  const auto seat = ParseId(fields[2]);
+  const auto stable = Unescaped(fields.size() > 3 ? fields[3] : std::string_view());
+  const auto zone = Unescaped(fields.size() > 4 ? fields[4] : std::string_view());
+  if (!state || !seat || *seat == raft::kNobody || !stable || !zone) return std::nullopt;
+  return RegistryNode{std::string(fields[0]), *stable, *zone, *state, *seat};
+}
+
+bool IsSound(const Registry& registry, const RegistryPlace& place) {
+  if (place.since < 1 || place.since > registry.revision) return false;
+  if (place.replicas.empty() || place.replicas.size() > kReplicasMax) return false;
+  std::set<raft::NodeId> nodes;
+  for (const raft::NodeId replica : place.replicas) {
+    // Whoever counts votes must not count one node twice.
+    if (registry.Find(NodeOf(replica)) == nullptr || !nodes.insert(NodeOf(replica)).second) {
+      return false;
+    }
+  }
+  std::set<raft::NodeId> past;
+  for (const raft::NodeId replica : place.past) {
+    const raft::NodeId present = place.ReplicaOn(NodeOf(replica));
+    if (present != raft::kNobody && present <= replica) return false;
+    if (!past.insert(NodeOf(replica)).second) return false;
+  }
+  return place.reborn == raft::kNobody || place.ReplicaOn(NodeOf(place.reborn)) == place.reborn;
+}
+
+bool IsSound(const Registry& registry) {
+  if (!NodeIdOf(registry.cluster_id) || registry.revision < 1) return false;
+  if (registry.replication_factor < 1 || registry.replication_factor > kReplicasMax) return false;
+  if (registry.nodes.empty() || registry.nodes.size() > kRegistryNodesMax) return false;
+  if (registry.places.empty() || registry.places.size() > kControlGroup) return false;
+  std::set<raft::NodeId> ids;
+  std::set<raft::NodeId> seats;
+  for (const RegistryNode& node : registry.nodes) {
+    if (!ids.insert(node.id()).second) return false;
+    if (node.state == RegistryNode::State::kDraining && registry.feature_level < kFeatureDrain) {
+      return false;
+    }
+    if (node.state != RegistryNode::State::kRemoved && !seats.insert(node.seat).second)
+      return false;
+  }
+  return IsSound(registry, registry.control) &&
+         std::all_of(registry.places.begin(), registry.places.end(),
+                     [&](const RegistryPlace& place) { return IsSound(registry, place); });
+}
+
+}  // namespace
+
+raft::NodeId RegistryNode::id() const { return NodeIdOf(name).value_or(raft::kNobody); }
+
+raft::NodeId RegistryPlace::ReplicaOn(raft::NodeId node) const {
+  for (const raft::NodeId replica : replicas) {
+    if (NodeOf(replica) == NodeOf(node)) return replica;
+  }
+  return raft::kNobody;
+}
+
+std::optional<raft::NodeId> RegistryPlace::NextReplicaOn(raft::NodeId node) const {
+  Generation last = 0;
+  for (const auto* list : {&replicas, &past}) {
+    for (const raft::NodeId replica : *list) {
+      if (NodeOf(replica) == NodeOf(node)) last = std::max(last, GenerationOf(replica));
+    }
+  }
+  if (last == kGenerationMask) return std::nullopt;
+  return ReplicaIdOf(node, static_cast<Generation>(last + 1));
+}
+
+void RegistryPlace::Replace(raft::NodeId from, raft::NodeId to) {
+  assert(from != raft::kNobody || to != raft::kNobody);
+  const auto found = std::find(replicas.begin(), replicas.end(), from);
+  if (from != raft::kNobody) {
+    assert(found != replicas.end());
+    std::erase_if(past, [&](raft::NodeId id) { return NodeOf(id) == NodeOf(from); });
+    past.push_back(from);
+    if (reborn == from) reborn = raft::kNobody;
+  }
+  if (to == raft::kNobody) {
+    replicas.erase(found);
+  } else if (from == raft::kNobody) {
+    replicas.push_back(to);
+  } else {
+    *found = to;
+  }
+}
+
+const RegistryNode* Registry::Find(std::string_view name) const {
+  for (const RegistryNode& node : nodes) {
+    if (node.name == name) return &node;
+  }
+  return nullptr;
+}
+
+const RegistryNode* Registry::Find(raft::NodeId node) const {
+  for (const RegistryNode& listed : nodes) {
+    if (listed.id() == NodeOf(node)) return &listed;
+  }
+  return nullptr;
+}
+
+RegistryNode* Registry::Find(raft::NodeId node) {
+  return const_cast<RegistryNode*>(static_cast<const Registry*>(this)->Find(node));
+}
+
+bool Registry::IsMember(std::string_view name) const {
+  const RegistryNode* node = Find(name);
+  return node != nullptr && node->state != RegistryNode::State::kRemoved;
+}
+
+const RegistryPlace* Registry::PlaceOf(uint32_t partition) const {
+  if (partition == kControlGroup) return &control;
+  return partition < places.size() ? &places[partition] : nullptr;
+}
+
+RegistryPlace* Registry::PlaceOf(uint32_t partition) {
+  return const_cast<RegistryPlace*>(static_cast<const Registry*>(this)->PlaceOf(partition));
+}
+
+std::vector<raft::NodeId> Registry::NodesOf(uint32_t partition) const {
+  std::vector<raft::NodeId> ids;
+  for (const raft::NodeId replica : PlaceOf(partition)->replicas) ids.push_back(NodeOf(replica));
+  return ids;
+}
+
+// Lines of key=value, ids in hexadecimal, free text with %XX:
+//   version=3  cluster=<40 hex>  revision=<n>  replication-factor=<n>
+//   features=<level>                              at least 1; version 2 has none, which is level 0
+//   node=<name> <state> <seat> <stable name> <zone>
+//   control=<since> <replicas> <past> <reborn>
+//   place=<since> <replicas> <past> <reborn>      one a partition, in order
+std::string Encode(const Registry& registry) {
+  const bool first = registry.feature_level == 0;
+  std::string text = "version=" + std::string(first ? kFirstVersion : kVersion) +
+                     "\ncluster=" + registry.cluster_id +
+                     "\nrevision=" + std::to_string(registry.revision) +
+                     "\nreplication-factor=" + std::to_string(registry.replication_factor) + "\n";
+  if (!first) text += "features=" + std::to_string(registry.feature_level) + "\n";
+  for (const RegistryNode& node : registry.nodes) {
+    text += "node=" + node.name + " " + std::string(NameOf(node.state)) + " " + Hex(node.seat) +
+            " " + Escaped(node.stable_name) + " " + Escaped(node.zone) + "\n";
+  }
+  text += "control=" + Encode(registry.control) + "\n";
+  for (const RegistryPlace& place : registry.places) text += "place=" + Encode(place) + "\n";
+  return text;
+}
+
+std::optional<Registry> DecodeRegistry(std::string_view text) {
+  Registry registry;
+  bool versioned = false;
+  bool controlled = false;
+  bool sound = true;
+  ForEachLine(text, [&](std::string_view key, std::string_view value) {
+    if (key == "version") versioned = value == kVersion || value == kFirstVersion;
+    if (key == "features") registry.feature_level = ParseNumber<uint32_t>(value).value_or(0);
+    if (key == "cluster") registry.cluster_id = value;
+    if (key == "revision") registry.revision = ParseNumber<uint64_t>(value).value_or(0);
+    if (key == "replication-factor") {
+      registry.replication_factor = ParseNumber<uint32_t>(value).value_or(0);
+    }
+    if (key == "node" && sound) {
+      auto node = ParseNode(value);
+      sound = node.has_value() && registry.nodes.size() < kRegistryNodesMax;
+      if (sound) registry.nodes.push_back(std::move(*node));
+    }
+    if ((key == "place" || key == "control") && sound) {
+      auto place = ParsePlace(value);
+      sound = place.has_value() && registry.places.size() < kControlGroup;
+      if (!sound) return;
+      controlled = controlled || key == "control";
+      if (key == "control") registry.control = std::move(*place);
+      if (key == "place") registry.places.push_back(std::move(*place));
+    }
+  });
+  // A text that was cut short still ends its last line.
+  if (!versioned || !controlled || !sound || !text.ends_with('\n')) return std::nullopt;
+  if (registry.feature_level > kFeatureLevel) return std::nullopt;
+  if (!IsSound(registry)) return std::nullopt;
+  return registry;
+}
+
+std::string WhyNotARegistry(std::string_view text) {
+  std::string version;
+  uint32_t features = 0;
+  ForEachLine(text, [&](std::string_view key, std::string_view value) {
+    if (key == "version") version = value;
+    if (key == "features") features = ParseNumber<uint32_t>(value).value_or(0);
+  });
+  if (!version.empty() && version != kVersion && version != kFirstVersion) {
+    return "its cluster document is of version " + version + ", this program reads versions " +
+           std::string(kFirstVersion) + " and " + std::string(kVersion);
+  }
+  if (features > kFeatureLevel) {
+    return "its cluster uses features of level " + std::to_string(features) +
+           ", this program knows those up to level " + std::to_string(kFeatureLevel) +
+           ": a node cannot go back to an older version once all have run the newer one";
+  }
+  return "its cluster document is damaged";
+}
+
+uint64_t RevisionOf(std::string_view text) {
+  const auto registry = DecodeRegistry(text);
+  return registry ? registry->revision : 0;
+}
+
+}  // namespace server

@@ -1,0 +1,107 @@
+#include "server/cluster/relay.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "raft/bytes.h"
+
+namespace server {
+
+Relay::Relay(uint64_t seed, Events events) : events_(std::move(events)), last_stream_(seed >> 1) {}
+
+void Relay::SetPeers(std::span<const raft::NodeId> nodes) {
+  for (auto each = peers_.begin(); each != peers_.end();) {
+    const auto peer = each++;
+    if (std::ranges::find(nodes, peer->first) != nodes.end()) continue;
+    Reset(peer->first, peer->second);
+    peers_.erase(peer);
+  }
+  for (const raft::NodeId node : nodes) {
+    if (peers_.try_emplace(node).second) Restart(node);
+  }
+}
+
+void Relay::Restart(raft::NodeId to) {
+  const auto peer = peers_.find(to);
+  if (peer == peers_.end()) return;
+  peer->second.outgoing = {.stream = ++last_stream_};
+  events_.started(to);
+}
+
+// A message, little-endian:
+//   kind u8 | number u64 | name: length u32, bytes | value: length u32, bytes
+void Relay::Send(raft::NodeId to, const RelayMessage& message) {
+  const auto peer = peers_.find(to);
+  if (peer == peers_.end()) return;
+  std::string& out = peer->second.queued;
+  out.push_back(static_cast<char>(message.kind));
+  raft::PutInteger(message.number, out);
+  for (const std::string_view text : {message.name, message.value}) {
+    raft::PutInteger(static_cast<uint32_t>(text.size()), out);
+    out += text;
+  }
+  has_queued_ = true;
+}
+
+void Relay::Broadcast(const RelayMessage& message) {
+  for (const auto& [node, peer] : peers_) Send(node, message);
+}
+
+// A frame:
+//   stream u64 | sequence u64 | the receiver's stream that is to restart, or 0 u64 | message*
+bool Relay::Flush() {
+  if (!std::exchange(has_queued_, false)) return false;
+  for (auto& [node, peer] : peers_) {
+    if (peer.queued.empty()) continue;
+    std::string frame;
+    raft::PutInteger(peer.outgoing.stream, frame);
+    raft::PutInteger(peer.outgoing.sequence++, frame);
+    raft::PutInteger<uint64_t>(peer.in_sync ? 0 : peer.expected.stream, frame);
+    frame += std::exchange(peer.queued, {});
+    events_.send(node, frame);
+  }
+  return true;
+}
+
+void Relay::OnFrame(raft::NodeId from, std::string_view frame, uint64_t now_ms) {
+  raft::Reader in(frame);
+  const Cursor cursor{.stream = in.Take<uint64_t>(), .sequence = in.Take<uint64_t>()};
+  const auto to_restart = in.Take<uint64_t>();
+  if (!in.ok()) return;
+  // A peer's first frame may arrive before SetPeers names it.
+  Peer& peer = peers_[from];
+  if (peer.outgoing.stream == 0 || peer.outgoing.stream == to_restart) Restart(from);
+
+  if (cursor.sequence == 0) {
+    events_.reset(from);
+    peer.in_sync = true;
+  } else if (cursor != peer.expected) {
+    Reset(from, peer);
+  }
+  peer.expected = {cursor.stream, cursor.sequence + 1};
+  peer.heard_ms = now_ms;
+  while (peer.in_sync && !in.AtEnd()) {
+    const RelayMessage message{.kind = static_cast<RelayMessage::Kind>(in.Take<uint8_t>()),
+                               .number = in.Take<uint64_t>(),
+                               .name = in.TakeBytes(in.Take<uint32_t>()),
+                               .value = in.TakeBytes(in.Take<uint32_t>())};
+    in.ok() ? events_.received(from, message) : Reset(from, peer);
+  }
+}
+
+void Relay::Tick(uint64_t now_ms) {
+  for (auto& [node, peer] : peers_) {
+    if (now_ms > peer.heard_ms + kSilenceMsMax) Reset(node, peer);
+  }
+}
+
+bool Relay::InSync(raft::NodeId from) const {
+  const auto peer = peers_.find(from);
+  return peer != peers_.end() && peer->second.in_sync;
+}
+
+void Relay::Reset(raft::NodeId node, Peer& peer) {
+  if (std::exchange(peer.in_sync, false)) events_.reset(node);
+}
+
+}  // namespace server

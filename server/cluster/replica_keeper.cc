@@ -1,0 +1,339 @@
+#include "server/cluster/replica_keeper.h"
+
+#include <algorithm>
+#include <cassert>
+
+#include "server/logging/logging.h"
+
+namespace server {
+namespace {
+
+constexpr uint64_t kRetryMs = 3000;  // After the disk refused.
+
+}  // namespace
+
+ReplicaKeeper::ReplicaKeeper(raft::NodeId node, std::vector<Record> records, Events events)
+    : node_(node), events_(std::move(events)) {
+  for (Record& record : records) {
+    const uint32_t partition = record.partition;
+    replicas_[partition] = {.record = std::move(record)};
+  }
+}
+
+void ReplicaKeeper::Start() {
+  assert(!started_);
+  started_ = true;
+  Reconcile();
+}
+
+void ReplicaKeeper::SetRegistry(const Registry& registry) {
+  if (registry_ && registry_->revision >= registry.revision) return;
+  registry_ = registry;
+  if (started_) Reconcile();
+}
+
+void ReplicaKeeper::LoseAtStart(
+    const std::map<uint32_t, std::string>& reasons,
+    const std::function<raft::Position(uint32_t partition)>& last_on_disk) {
+  assert(!started_);
+  for (auto& [partition, replica] : replicas_) {
+    if (replica.record.state == State::kWiping) continue;
+    if (const auto found = reasons.find(partition); found != reasons.end()) {
+      MarkLost(replica, found->second);
+    }
+    if (replica.record.state == State::kLost) replica.last = last_on_disk(partition);
+  }
+  // If this fails, what was found once will be found again at the next start.
+  if (!reasons.empty()) Save();
+}
+
+void ReplicaKeeper::OnLost(uint32_t partition, const std::string& reason, raft::Position last) {
+  const auto found = replicas_.find(partition);
+  if (found == replicas_.end() || found->second.record.state == State::kWiping) return;
+  Replica& replica = found->second;
+  if (replica.record.state == State::kLost) {
+    replica.last = kUnknownPosition;
+    if (std::exchange(replica.reborn, raft::kNobody) == raft::kNobody) return;
+    replica.open = false;
+    logging::Error("partition {} could not be born again here: {}; a restart tries once more",
+                   partition, reason);
+    return;
+  }
+  MarkLost(replica, reason);
+  // What the process read at its start is out of date: its host may have written.
+  replica.last = last;
+  Save();  // As at the start.
+  Reconcile();
+}
+
+void ReplicaKeeper::MarkLost(Replica& replica, const std::string& reason) {
+  if (replica.record.state == State::kLost) return;
+  if (!reason.empty()) {  // Else it has been told.
+    logging::Error("partition {} lost its replica {:016x}: {}; it waits for a new one",
+                   replica.record.partition, ReplicaIdOf(node_, replica.record.generation), reason);
+  }
+  replica.record.state = State::kLost;
+  replica.open = replica.concluding = false;
+  replica.stranded.reset();
+}
+
+void ReplicaKeeper::OnSettled(uint32_t partition, uint64_t revision) {
+  uint64_t& known = settled_[partition];
+  if (revision <= known) return;
+  known = revision;
+  if (!started_ || !registry_) return;
+  if (const RegistryPlace* place = registry_->PlaceOf(partition)) Reconcile(partition, *place);
+}
+
+void ReplicaKeeper::Tick(uint64_t now_ms) {
+  now_ms_ = now_ms;
+  if (!started_) return;
+  if (unsaved_) {
+    if (now_ms < save_again_ms_) return;
+    save_again_ms_ = now_ms + kRetryMs;
+    if (Save()) Reconcile();
+    return;
+  }
+  if (now_ms < next_retry_ms_) return;
+  bool due = false;
+  next_retry_ms_ = UINT64_MAX;
+  for (auto& [partition, replica] : replicas_) {
+    if (replica.retry_ms == 0) continue;
+    if (!due && now_ms >= replica.retry_ms) {
+      replica.retry_ms = 0;
+      due = true;
+    } else {
+      next_retry_ms_ = std::min(next_retry_ms_, replica.retry_ms);
+    }
+  }
+  if (due) Reconcile();
+}
+
+void ReplicaKeeper::RetryLater(Replica& replica) {
+  replica.retry_ms = now_ms_ + kRetryMs;
+  next_retry_ms_ = std::min(next_retry_ms_, replica.retry_ms);
+}
+
+void ReplicaKeeper::Reconcile() {
+  if (!started_) return;
+  std::vector<uint32_t> open;  // Opening may fail, and then changes the map.
+  for (const auto& [partition, replica] : replicas_) open.push_back(partition);
+  for (const uint32_t partition : open) {
+    const auto found = replicas_.find(partition);
+    if (found == replicas_.end()) continue;
+    if (found->second.record.state == State::kWiping) Wipe(partition);
+    // Without a registry too: a group goes on with what its members hold.
+    if (found->second.record.state == State::kLive && !found->second.open) Open(found->second);
+  }
+  if (!registry_) return;
+  // A copy: the events may bring a newer one.
+  const Registry registry = *registry_;
+  for (uint32_t partition = 0; partition < registry.places.size(); ++partition) {
+    Reconcile(partition, registry.places[partition]);
+  }
+  Reconcile(kControlGroup, registry.control);
+}
+
+void ReplicaKeeper::Reconcile(uint32_t partition, const RegistryPlace& place) {
+  const raft::NodeId wanted = place.ReplicaOn(node_);
+  const auto found = replicas_.find(partition);
+  if (found == replicas_.end()) {
+    if (wanted != raft::kNobody) Create(partition, wanted, place);
+    return;
+  }
+  Replica& replica = found->second;
+  if (replica.record.state == State::kWiping) return Wipe(partition);
+  if (wanted == raft::kNobody) {
+    if (replica.open) Want(partition, place);
+    // Until the group runs without it, its copy may be the one that makes a majority, or the one
+    // that is left.
+    const auto settled = settled_.find(partition);
+    const bool done = settled != settled_.end() && settled->second >= place.since;
+    if (done) Wipe(partition);
+    return;
+  }
+  if (GenerationOf(wanted) > replica.record.generation) return Replace(partition, place);
+  if (replica.open) Want(partition, place);
+}
+
+// By a replica of a higher generation.
+void ReplicaKeeper::Replace(uint32_t partition, const RegistryPlace& place) {
+  Replica& replica = replicas_.at(partition);
+  const raft::NodeId wanted = place.ReplicaOn(node_);
+  const bool reborn = place.reborn == wanted;
+  if (reborn && replica.record.state == State::kLive) return Conclude(replica);
+  if (!reborn || replica.last == raft::Position()) return Wipe(partition);
+  if (replica.reborn != raft::kNobody || replica.last == kUnknownPosition || !events_.rebirth)
+    return;
+  logging::Warn("partition {} goes on from {}/{}, which replica {:016x} left", partition,
+                replica.last.term, replica.last.index,
+                ReplicaIdOf(node_, replica.record.generation));
+  replica.reborn = wanted;
+  replica.open = true;
+  events_.rebirth(partition, wanted);
+}
+
+// What it has is in memory, or in a log that goes on: it is brought to an end before a new replica
+// can begin with it.
+void ReplicaKeeper::Conclude(Replica& replica) {
+  if (!replica.open || replica.concluding || !events_.conclude) return;
+  replica.concluding = true;
+  logging::Warn("partition {} lost a majority of its replicas: what replica {:x} has is kept",
+                replica.record.partition, ReplicaIdOf(node_, replica.record.generation));
+  events_.conclude(replica.record.partition);
+}
+
+void ReplicaKeeper::OnConcluded(uint32_t partition, const raft::Position& last) {
+  const auto found = replicas_.find(partition);
+  if (found == replicas_.end() || !found->second.concluding) return;
+  MarkLost(found->second, "");
+  found->second.last = last;
+  if (Save()) Reconcile();  // Else Tick does, once it is written down.
+}
+
+void ReplicaKeeper::OnStranded(uint32_t partition, std::optional<Stranded> stranded) {
+  const auto found = replicas_.find(partition);
+  if (found != replicas_.end()) found->second.stranded = std::move(stranded);
+}
+
+void ReplicaKeeper::OnReborn(uint32_t partition) {
+  const auto found = replicas_.find(partition);
+  if (found == replicas_.end() || found->second.reborn == raft::kNobody) return;
+  Replica& replica = found->second;
+  const Record before = replica.record;
+  replica.record = {.partition = partition,
+                    .generation = GenerationOf(replica.reborn),
+                    .state = State::kLive,
+                    .founders = {replica.reborn}};
+  if (!Save()) {
+    // The next start does it once more.
+    replica.record = before;
+    return;
+  }
+  replica.reborn = raft::kNobody;
+  if (registry_) Reconcile(partition, *registry_->PlaceOf(partition));
+}
+
+// The first record of this partition here.
+void ReplicaKeeper::Create(uint32_t partition, raft::NodeId wanted, const RegistryPlace& place) {
+  const Generation generation = GenerationOf(wanted);
+  Replica replica{.record = {.partition = partition, .generation = generation}};
+  // All were lost with their disks: it founds its group anew.
+  if (place.reborn == wanted) replica.record.founders = {wanted};
+  if (generation == 0) {
+    if (place.since == 1) {  // Its members are the first ones still.
+      replica.record.founders = place.replicas;
+    } else {
+      // A founder that learns of its cluster so late does not know the first members any more. It
+      // promised nothing yet, so a replica that joins can take its place.
+      replica.record.state = State::kLost;
+    }
+  }
+  replicas_[partition] = std::move(replica);
+  if (!Save()) {
+    replicas_.erase(partition);
+    return;
+  }
+  if (replicas_[partition].record.state == State::kLive) Open(replicas_[partition]);
+}
+
+void ReplicaKeeper::Open(Replica& replica) {
+  const uint32_t partition = replica.record.partition;
+  replica.open = true;                                // OnLost, from within, takes it back.
+  replica.stranded = Stranded{kUnknownPosition, {}};  // Until its host says how it is.
+  const std::vector<raft::NodeId> founders = replica.record.founders;
+  events_.open(partition, ReplicaIdOf(node_, replica.record.generation), founders);
+  const auto found = replicas_.find(partition);
+  if (found == replicas_.end() || !found->second.open || !registry_) return;
+  if (const RegistryPlace* place = registry_->PlaceOf(partition)) Want(partition, *place);
+}
+
+void ReplicaKeeper::Want(uint32_t partition, const RegistryPlace& place) {
+  events_.want(partition, place.replicas, place.since);
+}
+
+void ReplicaKeeper::Wipe(uint32_t partition) {
+  Replica& replica = replicas_.at(partition);
+  if (replica.wiping || replica.retry_ms > now_ms_) return;
+  if (replica.record.state != State::kWiping) {
+    const State before = std::exchange(replica.record.state, State::kWiping);
+    if (!Save()) {
+      replica.record.state = before;
+      RetryLater(replica);
+      return;
+    }
+  }
+  replica.open = false;
+  replica.wiping = true;
+  events_.wipe(partition, [this, partition](bool ok) { OnWiped(partition, ok); });
+}
+
+void ReplicaKeeper::OnWiped(uint32_t partition, bool ok) {
+  Replica& replica = replicas_.at(partition);
+  assert(replica.wiping);
+  replica.wiping = false;
+  const RegistryPlace* place = registry_ ? registry_->PlaceOf(partition) : nullptr;
+  const raft::NodeId wanted = place == nullptr ? raft::kNobody : place->ReplicaOn(node_);
+  const Record wiped = replica.record;
+  if (!ok || place == nullptr) {
+    RetryLater(replica);
+    return;
+  }
+  if (wanted != raft::kNobody && GenerationOf(wanted) <= wiped.generation) {
+    // It is still wanted and gone: it began to be wiped for a registry that is not known here any
+    // more. To everybody it is lost.
+    replica.record.state = State::kLost;
+    if (!Save()) {
+      replica.record = wiped;
+      RetryLater(replica);
+    }
+    return;
+  }
+  replicas_.erase(partition);
+  if (wanted == raft::kNobody) {
+    if (Save()) return;
+  } else {
+    Replica fresh{.record = {.partition = partition, .generation = GenerationOf(wanted)}};
+    // All were lost, and nobody had anything: it founds its group anew.
+    if (place->reborn == wanted) fresh.record.founders = {wanted};
+    replicas_[partition] = fresh;
+    if (Save()) {
+      logging::Info("partition {} starts anew as replica {:016x}", partition, wanted);
+      return Open(replicas_[partition]);
+    }
+  }
+  replicas_[partition] = Replica{.record = wiped};
+  RetryLater(replicas_[partition]);
+}
+
+bool ReplicaKeeper::Save() {
+  unsaved_ = !events_.save(records());
+  return !unsaved_;
+}
+
+std::vector<LostReplica> ReplicaKeeper::lost() const {
+  std::vector<LostReplica> lost;
+  for (const auto& [partition, replica] : replicas_) {
+    if (replica.record.state != State::kLost) continue;
+    lost.push_back({partition, replica.record.generation, replica.last});
+  }
+  return lost;
+}
+
+std::vector<StrandedReplica> ReplicaKeeper::stranded() const {
+  std::vector<StrandedReplica> stranded;
+  for (const auto& [partition, replica] : replicas_) {
+    if (!replica.open || !replica.stranded) continue;
+    stranded.push_back({partition, replica.record.generation, *replica.stranded});
+    stranded.back().what.members.learners.clear();
+  }
+  return stranded;
+}
+
+std::vector<ReplicaKeeper::Record> ReplicaKeeper::records() const {
+  std::vector<Record> records;
+  for (const auto& [partition, replica] : replicas_) records.push_back(replica.record);
+  return records;
+}
+
+}  // namespace server

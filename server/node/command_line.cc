@@ -1,0 +1,71 @@
+#include "server/node/command_line.h"
+
+#include <algorithm>
+#include <array>
+#include <cstring>
+#include <string_view>
+#include <utility>
+
+namespace server {
+namespace {
+
+// Of the settings that a command line may have. Those of Redis that have no effect here count too.
+// The rules of a `--user` hold passwords.
+constexpr std::array<std::string_view, 7> kSecretOptions = {
+    "--requirepass",         "--masterauth",
+    "--primaryauth",         "--user",
+    "--tls-key-file-pass",   "--tls-client-key-file-pass",
+    "--sentinel-requirepass"};
+
+bool NamesSecret(std::string_view option) {
+  return std::any_of(kSecretOptions.begin(), kSecretOptions.end(), [&](std::string_view secret) {
+    return std::equal(option.begin(), option.end(), secret.begin(), secret.end(),
+                      [](char a, char b) { return (a >= 'A' && a <= 'Z' ? a + 32 : a) == b; });
+  });
+}
+
+// Never longer than what it stands for, and of one length for all secrets that are worth the name.
+std::string Hidden(size_t size) { return std::string(std::min<size_t>(size, 3), '*'); }
+
+}  // namespace
+
+std::vector<std::string> WithoutSecrets(std::vector<std::string> arguments) {
+  bool is_secret = false;
+  bool needs_value =
+      false;  // As ReadCommandLine: the next argument is one, whatever it looks like.
+  for (std::string& argument : arguments) {
+    if (std::exchange(needs_value, false) || !argument.starts_with("--")) {
+      if (is_secret) argument = Hidden(argument.size());
+      continue;
+    }
+    // Option and value may come in one argument.
+    const size_t end = std::min(argument.find_first_of(" \t"), argument.size());
+    const std::string_view option = std::string_view(argument).substr(0, end);
+    is_secret = NamesSecret(option);
+    needs_value = end == argument.size() && option != "--save";
+    if (is_secret && end < argument.size()) {
+      argument = argument.substr(0, end + 1) + Hidden(argument.size() - end - 1);
+    }
+  }
+  return arguments;
+}
+
+void HideSecrets(int argc, char** argv) {
+  if (argc < 2) return;
+  // The kernel has them one behind the other, and shows this memory.
+  char* const begin = argv[1];
+  char* end = begin;
+  for (int i = 1; i < argc; ++i) {
+    if (argv[i] != end) return;
+    end += std::strlen(argv[i]) + 1;
+  }
+  std::string shown;
+  for (const std::string& argument : WithoutSecrets({argv + 1, argv + argc})) {
+    shown += argument;
+    shown.push_back('\0');
+  }
+  shown.resize(static_cast<size_t>(end - begin), '\0');
+  std::copy(shown.begin(), shown.end(), begin);
+}
+
+}  // namespace server

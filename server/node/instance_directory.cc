@@ -1,0 +1,84 @@
+#include "server/node/instance_directory.h"
+
+#include <fcntl.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include <filesystem>
+#include <fstream>
+#include <string_view>
+#include <system_error>
+
+namespace server {
+namespace {
+
+constexpr std::string_view kDefaultName = "dump.rdb";
+
+// The first name that is not the default: what tells this instance from others.
+std::string NameOf(const Settings& settings) {
+  if (settings.dbfilename != kDefaultName) return settings.dbfilename;
+  if (settings.appenddirname != "appendonlydir") return settings.appenddirname;
+  if (settings.appendfilename != "appendonly.aof") return settings.appendfilename;
+  const std::string nodes = std::filesystem::path(settings.cluster_config_file).filename().string();
+  const bool differs = settings.cluster_enabled && !nodes.empty() && nodes != "nodes.conf";
+  return differs ? nodes : std::string(kDefaultName);
+}
+
+bool Exists(const std::string& path) {
+  std::error_code ignored;
+  return std::filesystem::exists(path, ignored);
+}
+
+std::string OwnerOf(const std::string& directory) {
+  std::ifstream file(directory + "/instance");
+  std::string name;
+  std::getline(file, name);
+  return name;
+}
+
+// As storage::DataDirectory locks it.
+bool IsInUse(const std::string& directory) {
+  const int lock = open((directory + "/LOCK").c_str(), O_RDWR | O_CLOEXEC);
+  if (lock < 0) return false;
+  const bool is_free = flock(lock, LOCK_EX | LOCK_NB) == 0;
+  close(lock);
+  return !is_free;
+}
+
+}  // namespace
+
+std::string InstanceDirectory(const Settings& settings) {
+  const std::string directory = settings.dir.empty() ? "." : settings.dir;
+  const std::string name = NameOf(settings);
+  const std::string own = directory + "/" + (name.empty() ? "unnamed" : name) + ".d";
+  const bool is_default = name == kDefaultName;
+  if (!Exists(directory + "/node.meta")) return is_default ? directory : own;
+  const std::string owner = OwnerOf(directory);
+  if (!owner.empty()) return owner == name ? directory : own;
+  return Exists(own + "/node.meta") || (!is_default && IsInUse(directory)) ? own : directory;
+}
+
+storage::Status ClaimDirectory(const Settings& settings, const std::string& directory,
+                               storage::Disk& disk) {
+  const std::string path = directory + "/instance";
+  const bool is_shared = directory == (settings.dir.empty() ? "." : settings.dir);
+  if (!is_shared || Exists(path)) return {};
+  const std::string text = NameOf(settings) + "\n";
+  auto file = disk.CreatePreallocated(path + ".tmp", text.size());
+  if (!file) return tl::unexpected(file.error());
+  if (storage::Status status = (*file)->WriteAt(0, text); !status) return status;
+  if (storage::Status status = (*file)->SyncData(); !status) return status;
+  return disk.Rename(path + ".tmp", path);
+}
+
+std::vector<std::string> FilesOfRedis(const Settings& settings) {
+  std::vector<std::string> found;
+  for (const std::string& name :
+       {settings.dbfilename, settings.appenddirname, settings.appendfilename}) {
+    const std::string path = settings.dir + "/" + name;
+    if (!name.empty() && Exists(path)) found.push_back(path);
+  }
+  return found;
+}
+
+}  // namespace server

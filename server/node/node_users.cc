@@ -1,0 +1,284 @@
+#include "server/node/node_users.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdio>
+#include <cstring>
+
+#include "server/acl/sha256.h"
+#include "server/call/access.h"
+#include "server/config/text_file.h"
+#include "server/logging/logging.h"
+#include "server/node/shared_passwords.h"
+
+namespace server {
+namespace {
+
+constexpr std::string_view kPrefix = "acl/";
+constexpr std::string_view kDefaultUserDocument = "acl/default";
+
+std::vector<std::string_view> Words(std::string_view text) {
+  std::vector<std::string_view> words;
+  while (!text.empty()) {
+    const size_t end = std::min(text.find(' '), text.size());
+    words.push_back(text.substr(0, end));
+    text.remove_prefix(std::min(end + 1, text.size()));
+  }
+  return words;
+}
+
+// Rules that a program of this version has written, or of another: what it does not know it leaves
+// out, so a command that is not here is neither allowed nor denied.
+acl::User UserOf(const std::string& name, std::string_view rules, const acl::Users& among) {
+  acl::User user(name, among.commands(), /*all_channels=*/false);
+  for (const std::string& rule : acl::JoinSelectors(Words(rules)).rules) {
+    const std::string_view why = user.Apply(rule);
+    if (!why.empty()) logging::Warn("user {}: rule '{}' is left out: {}", name, rule, why);
+  }
+  return user;
+}
+
+bool AllowsAllChannels(const Settings& settings) {
+  return settings.acl_pubsub_default == AclPubsubDefault::kAllChannels;
+}
+
+bool HasPassword(const acl::User& user, const std::string& hash) {
+  return std::ranges::find(user.passwords(), hash) != user.passwords().end();
+}
+
+std::string ReadFile(const std::string& path, std::string& text) {
+  auto read = ReadTextFile(path);
+  if (!read) return "Error loading ACLs, opening file '" + path + "': " + read.error();
+  text = std::move(*read);
+  return {};
+}
+
+// The old file or the new one is there at all times.
+bool ReplaceFile(const std::string& path, std::string_view text) {
+  const std::string temporary = path + ".tmp-" + std::to_string(getpid());
+  const int fd = open(temporary.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+  if (fd < 0) return false;
+  const bool written =
+      write(fd, text.data(), text.size()) == static_cast<ssize_t>(text.size()) && fsync(fd) == 0;
+  const bool good = close(fd) == 0 && written && std::rename(temporary.c_str(), path.c_str()) == 0;
+  if (!good) (void)std::remove(temporary.c_str());
+  return good;
+}
+
+}  // namespace
+
+NodeUsers::NodeUsers(Events events) : events_(std::move(events)) {}
+
+std::string NodeUsers::Start(const Settings& settings) {
+  file_ = settings.aclfile;
+  password_ = settings.requirepass;
+  if (!file_.empty() && !settings.users.empty()) {
+    return "users are defined in the configuration and in an ACL file: only one of both may be";
+  }
+  acl::Users users(MakeCatalogue(), AllowsAllChannels(settings));
+  users.SetDefaultPassword(settings.requirepass);
+  for (const std::vector<std::string>& line : settings.users) {
+    std::vector<std::string_view> rules(line.begin(), line.end());
+    rules[0] = "reset";
+    // A new user says nothing of payloads; `reset` would.
+    const bool is_new = users.Find(line[0]) == nullptr;
+    const std::string error = users.Set(line[0], std::span(rules).subspan(is_new ? 1 : 0));
+    if (!error.empty()) return "user '" + line[0] + "': " + error;
+  }
+  if (!file_.empty()) {
+    std::string text;
+    if (std::string error = ReadFile(file_, text); !error.empty()) return error;
+    if (std::string errors = acl::ReadUsers(text, file_, users); !errors.empty()) return errors;
+  }
+  for (const auto& [name, user] : users.all()) {
+    if (!user->enabled())
+      logging::Info("user '{}' is disabled: there is no 'on' in its rules", name);
+  }
+  own_ = all_ = std::make_shared<const acl::Users>(std::move(users));
+  return {};
+}
+
+void NodeUsers::Publish(bool anew) {
+  all_ = documents_ ? std::make_shared<const acl::Users>(Joined(*documents_)) : own_;
+  events_.publish(all_, anew);
+}
+
+void NodeUsers::OnSettings(const Settings& before, const Settings& now) {
+  const bool password = before.requirepass != now.requirepass;
+  password_ = now.requirepass;
+  if (!password && before.acl_pubsub_default == now.acl_pubsub_default) return;
+  acl::Users users = *own_;
+  users.set_all_channels_by_default(AllowsAllChannels(now));
+  if (password) users.SetDefaultPassword(now.requirepass);
+  own_ = std::make_shared<const acl::Users>(std::move(users));
+  Publish();
+  const std::string name = std::string(kPrefix) + std::string(acl::kDefaultUser);
+  if (!password || !documents_ || documents_->Find(name) == nullptr) return;
+  // ACL SETUSER has made the default user the whole cluster's.
+  Change(
+      [word = now.requirepass](acl::Users& all) {
+        all.SetDefaultPassword(word);
+        return std::string();
+      },
+      [](const std::string& error) {
+        if (!error.empty()) logging::Warn("requirepass is not the default user's: {}", error);
+      });
+}
+
+void NodeUsers::OnDocuments(const DocumentsPtr& all) {
+  documents_ = all;
+  const acl::UsersPtr before = all_;
+  Publish();
+  NoteRemoved(*before, *all_);
+}
+
+void NodeUsers::NoteRemoved(const acl::Users& before, const acl::Users& now) {
+  constexpr size_t kKeptMax = 100;
+  for (const auto& [name, user] : before.all()) {
+    const acl::UserPtr same = now.Find(name);
+    if (same == nullptr || same == user) continue;
+    for (const std::string& hash : user->passwords()) {
+      if (!HasPassword(*same, hash)) removed_.push_back({name, hash});
+    }
+  }
+  while (removed_.size() > kKeptMax) removed_.pop_front();
+}
+
+// Redis needs ACL SETUSER on every node, and there it is an error to remove a password that the
+// user does not have. Here the first node removes it for all, so that on the others it has just
+// gone.
+bool NodeUsers::EditWithRemoved(acl::Users& users, const UsersApi::Edit& edit) const {
+  const acl::Users before = users;
+  for (auto password = removed_.rbegin(); password != removed_.rend(); ++password) {
+    const acl::UserPtr user = before.Find(password->user);
+    if (user == nullptr || user->no_password()) continue;
+    const std::string rule = "#" + password->hash;
+    const std::string_view rules[] = {rule};
+    users = before;
+    if (!users.Set(password->user, rules).empty() || !edit(users).empty()) continue;
+    const acl::UserPtr edited = users.Find(password->user);
+    if (edited == nullptr || !HasPassword(*edited, password->hash)) return true;
+  }
+  return false;
+}
+
+// What the documents say counts, else what this node's configuration does.
+acl::Users NodeUsers::Joined(const DocumentSet& documents) const {
+  acl::Users users = *own_;
+  for (auto at = documents.all.lower_bound(kPrefix); at != documents.all.end(); ++at) {
+    if (!at->first.starts_with(kPrefix)) break;
+    const std::string name = at->first.substr(kPrefix.size());
+    if (at->second.bytes.empty()) {
+      users.Delete(name);
+    } else {
+      users.Put(UserOf(name, at->second.bytes, users));
+    }
+  }
+  const bool is_clusters = documents.Find(kDefaultUserDocument) != nullptr;
+  if (!password_.empty() && !is_clusters) {
+    acl::User user = *users.default_user();
+    for (const std::string& hash : SharedPasswords(documents)) (void)user.Apply("#" + hash);
+    users.Put(std::move(user));
+  }
+  return users;
+}
+
+void NodeUsers::SharePassword(const std::string& node,
+                              const std::function<bool(std::string_view node)>& is_member) {
+  const std::string hash = password_.empty() ? "" : acl::Sha256(password_);
+  if (!documents_ || sharing_) return;
+  if (ChangeSharedPassword(*documents_, node, hash, is_member).documents.empty()) return;
+  sharing_ = true;
+  events_.change_documents(
+      [this, node, hash, is_member](const DocumentSet& present) -> DocumentChanges {
+        PasswordChange change = ChangeSharedPassword(present, node, hash, is_member);
+        const Document* const known = present.Find(kDefaultUserDocument);
+        if (known != nullptr && !(change.added.empty() && change.retired.empty())) {
+          acl::User user = UserOf(std::string(acl::kDefaultUser), known->bytes, *own_);
+          for (const std::string& added : change.added) (void)user.Apply("#" + added);
+          for (const std::string& retired : change.retired) (void)user.Apply("!" + retired);
+          change.documents.push_back({std::string(kDefaultUserDocument), user.Text()});
+        }
+        return std::move(change.documents);
+      },
+      [this](const std::string& error) {
+        sharing_ = false;
+        if (!error.empty()) logging::Debug("other nodes do not know the password yet: {}", error);
+      });
+}
+
+void NodeUsers::Change(const UsersApi::Edit& edit, UsersApi::Answer answer) {
+  if (!events_.change_documents) {
+    acl::Users users = *own_;
+    if (const std::string error = edit(users); !error.empty()) return answer(error);
+    own_ = std::make_shared<const acl::Users>(std::move(users));
+    Publish();
+    return answer("");
+  }
+  events_.change_documents(
+      [this, edit](const DocumentSet& present) -> DocumentChanges {
+        acl::Users users = Joined(present);
+        const acl::Users before = users;
+        if (std::string error = edit(users); !error.empty()) {
+          users = before;
+          if (!EditWithRemoved(users, edit)) return tl::unexpected(std::move(error));
+        }
+        std::vector<DocumentChange> changes;
+        for (const auto& [name, user] : users.all()) {
+          if (before.Find(name) == user) continue;
+          changes.push_back({std::string(kPrefix) + name, user->Text()});
+        }
+        for (const auto& [name, user] : before.all()) {
+          // An empty one also hides whom a node's configuration has.
+          if (users.Find(name) == nullptr) changes.push_back({std::string(kPrefix) + name, ""});
+        }
+        return changes;
+      },
+      std::move(answer));
+}
+
+void NodeUsers::Load(UsersApi::Answer answer) {
+  std::string text;
+  if (const std::string error = ReadFile(file_, text); !error.empty()) {
+    return answer("ERR " + error);
+  }
+  acl::Users read = *own_;
+  if (const std::string errors = acl::ReadUsers(text, file_, read); !errors.empty()) {
+    return answer("ERR " + errors +
+                  "WARNING: ACL errors detected, no change to the previously active ACL rules was "
+                  "performed");
+  }
+  Change(
+      [read](acl::Users& users) {
+        users = read;
+        return std::string();
+      },
+      [this, answer = std::move(answer)](const std::string& error) {
+        if (error.empty()) Publish(/*anew=*/true);
+        answer(error);
+      });
+}
+
+std::string NodeUsers::Save() const {
+  if (ReplaceFile(file_, acl::WriteUsers(*all_))) return {};
+  logging::Warn("the ACL file {} cannot be written: {}", file_, std::strerror(errno));
+  return "ERR There was an error trying to save the ACLs. Please check the server logs for more "
+         "information";
+}
+
+std::vector<std::vector<std::string>> NodeUsers::Lines(const std::string& requirepass) const {
+  acl::Users plain(all_->commands(), all_->all_channels_by_default());
+  plain.SetDefaultPassword(requirepass);
+  std::vector<std::vector<std::string>> lines;
+  for (const auto& [name, user] : all_->all()) {
+    const bool is_plain =
+        user == all_->default_user() && user->Text() == plain.default_user()->Text();
+    if (!is_plain) lines.push_back({name, user->Text()});
+  }
+  return lines;
+}
+
+}  // namespace server

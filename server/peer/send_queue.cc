@@ -1,0 +1,106 @@
+#include "server/peer/send_queue.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/cluster/peer_frame.h"
+
+namespace server {
+namespace {
+
+constexpr size_t kSentPrefixBytesMax = 1 << 20;  // Of what has left, more is not kept for long.
+
+}  // namespace
+
+std::string& SendQueue::BeginBulk(const raft::FrameHeader& header) {
+  header_ = header;
+  frame_begin_ = raft::BeginFrame(header, bulk_);
+  return bulk_;
+}
+
+void SendQueue::EndBulk() {
+  if (bulk_.size() - frame_begin_ > 2 * kPieceBytes) return CutIntoParts();
+  raft::EndFrame(frame_begin_, bulk_);
+  bulk_ends_.push_back(bulk_.size());
+}
+
+// The frame's payload is replaced by its parts. Rare: most frames fit.
+void SendQueue::CutIntoParts() {
+  const size_t payload_begin = frame_begin_ + raft::kFramePrefixBytes + raft::kFrameHeaderBytes;
+  const std::string payload = bulk_.substr(payload_begin);
+  bulk_.resize(frame_begin_);
+  raft::FrameHeader header = header_;
+  header.kind = static_cast<uint8_t>(PeerFrame::kPart);
+  for (size_t at = 0; at < payload.size(); at += kPieceBytes) {
+    const size_t size = std::min(kPieceBytes, payload.size() - at);
+    const size_t begin = raft::BeginFrame(header, bulk_);
+    bulk_.push_back(static_cast<char>(header_.kind));
+    bulk_.push_back(at + size == payload.size() ? 1 : 0);
+    bulk_.append(payload, at, size);
+    raft::EndFrame(begin, bulk_);
+    bulk_ends_.push_back(bulk_.size());
+  }
+}
+
+bool SendQueue::Take(std::string& out) {
+  out.clear();
+  std::swap(out, urgent_);
+  if (bulk_ends_.empty()) return !out.empty();
+
+  size_t end = bulk_ends_.front();
+  bulk_ends_.pop_front();
+  while (!bulk_ends_.empty() && bulk_ends_.front() - bulk_begin_ <= kPieceBytes) {
+    end = bulk_ends_.front();
+    bulk_ends_.pop_front();
+  }
+  out.append(bulk_, bulk_begin_, end - bulk_begin_);
+  bulk_begin_ = end;
+  DropSent();
+  return true;
+}
+
+// A link that is the bottleneck of a long catch-up never runs empty, so what waits is moved to the
+// front from time to time: when less waits than has left, which moves each byte once on average.
+void SendQueue::DropSent() {
+  if (bulk_ends_.empty()) {
+    bulk_.clear();
+    bulk_begin_ = 0;
+  } else if (bulk_begin_ > kSentPrefixBytesMax && bulk_begin_ > bulk_.size() / 2) {
+    bulk_.erase(0, bulk_begin_);
+    for (size_t& end : bulk_ends_) end -= bulk_begin_;
+    bulk_begin_ = 0;
+  } else {
+    return;
+  }
+  // One large entry must not keep its memory for ever.
+  if (bulk_.capacity() > kSentPrefixBytesMax && bulk_.size() < bulk_.capacity() / 4) {
+    bulk_.shrink_to_fit();
+  }
+}
+
+void SendQueue::Clear() {
+  urgent_.clear();
+  bulk_ = {};
+  bulk_begin_ = 0;
+  bulk_ends_.clear();
+}
+
+std::optional<raft::FrameReader::Frame> PartJoiner::Add(const raft::FrameReader::Frame& part) {
+  constexpr size_t kHeadBytes = 2;
+  if (bad_ || part.payload.size() < kHeadBytes ||
+      payload_.size() + part.payload.size() > payload_bytes_max_) {
+    bad_ = true;
+    return std::nullopt;
+  }
+  const auto kind = static_cast<uint8_t>(part.payload[0]);
+  const bool last = part.payload[1] != 0;
+  payload_.append(part.payload.substr(kHeadBytes));
+  if (!last) return std::nullopt;
+  joined_ = std::exchange(payload_, {});
+  raft::FrameReader::Frame whole = part;
+  whole.header.kind = kind;
+  whole.payload = joined_;
+  return whole;
+}
+
+}  // namespace server

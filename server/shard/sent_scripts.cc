@@ -1,0 +1,65 @@
+#include "server/shard/sent_scripts.h"
+
+#include <algorithm>
+#include <functional>
+#include <memory>
+#include <utility>
+
+#include "server/commands/scripts.h"
+#include "server/scripting/digest.h"
+
+namespace server {
+namespace {
+
+constexpr size_t kKeptMax = 10'000;
+
+}  // namespace
+
+bool SentScripts::Concern(const PartitionCall& call) {
+  return std::ranges::any_of(call.steps, [](const PartitionCall::Step& step) {
+    if (step.command == nullptr) return false;
+    const auto runs = step.command->handler;
+    return runs == commands::Eval || runs == commands::EvalRo || runs == commands::EvalSha ||
+           runs == commands::EvalShaRo;
+  });
+}
+
+std::optional<PartitionCall> SentScripts::Complete(const PartitionCall& call,
+                                                   scripting::Library& library) {
+  if (std::exchange(generation_, library.generation()) != library.generation()) Forget();
+  std::optional<PartitionCall> completed;
+  for (size_t i = 0; i < call.steps.size(); ++i) {
+    const PartitionCall::Step& step = call.steps[i];
+    if (step.command == nullptr || step.command->handler == nullptr) continue;
+    const auto runs = step.command->handler;
+    if (runs == commands::Eval || runs == commands::EvalRo) Learn(step.args[1], library);
+    if (runs != commands::EvalSha && runs != commands::EvalShaRo) continue;
+
+    if (digests_.size() >= kKeptMax) Forget();
+    std::string digest = scripting::LowerCase(step.args[1]);
+    // A transaction would not say in a way that is quickly found that a script is unknown.
+    if (!call.transaction && digests_.contains(digest)) continue;
+    const scripting::Library::Source source = library.Find(digest);
+    if (source == nullptr) continue;
+    if (!completed) completed = call;
+    PartitionCall::Step& whole = completed->steps[i];
+    whole.command = FindCommand(runs == commands::EvalSha ? "eval" : "eval_ro");
+    whole.args[0] = whole.command->name;
+    whole.args[1] = *source;
+    digests_.insert(std::move(digest));
+  }
+  return completed;
+}
+
+void SentScripts::Learn(const std::string& source, scripting::Library& library) {
+  if (learnt_.size() >= kKeptMax) learnt_.clear();
+  if (!learnt_.insert(std::hash<std::string>()(source)).second) return;
+  library.Add(scripting::Digest(source).hex(), std::make_shared<const std::string>(source));
+}
+
+void SentScripts::Forget() {
+  digests_.clear();
+  learnt_.clear();
+}
+
+}  // namespace server

@@ -1,0 +1,147 @@
+#include "server/cluster/quorum_recovery.h"
+
+#include <doctest/doctest.h>
+
+#include "tests/unit/cluster/world.h"
+
+namespace server {
+namespace {
+
+constexpr raft::Position kEarly = {.term = 2, .index = 90};
+constexpr raft::Position kLate = {.term = 3, .index = 10};
+
+// Nodes 1, 2, ... that are all connected; partition 0 lives on the first three.
+struct GroupOfThree {
+  GroupOfThree() {
+    registry.revision = 9;
+    for (int i = 1; i <= 5; ++i) {
+      const raft::NodeId id = *NodeIdOf(NameOf(i));
+      registry.nodes.push_back({.name = NameOf(i), .stable_name = {}, .zone = {}, .seat = id});
+      facts.nodes.push_back({.name = NameOf(i),
+                             .cluster = {},
+                             .stable_name = {},
+                             .zone = {},
+                             .connected = true,
+                             .registry = 9,
+                             .lost = {},
+                             .stranded = {}});
+    }
+    registry.places = {{.since = 1, .replicas = {At(1), At(2), At(3)}, .past = {}}};
+  }
+
+  raft::NodeId At(int node, Generation generation = 0) const {
+    return ReplicaIdOf(*NodeIdOf(NameOf(node)), generation);
+  }
+  NodeFacts& Facts(int node) { return facts.nodes[static_cast<size_t>(node - 1)]; }
+  void IsLost(int node, raft::Position last, Generation generation = 0) {
+    Facts(node).lost = {{0, generation, last}};
+  }
+  void IsStranded(int node, raft::Position last, std::vector<raft::NodeId> voters,
+                  Generation generation = 0) {
+    Facts(node).stranded = {{0, generation, {last, {std::move(voters), {}, {}}}}};
+  }
+  // The number of the node whose replica is gone on from; 0: there is nothing to be done yet.
+  int Home() const {
+    const std::optional<Remains> remains = FindRemains(registry, facts, 0);
+    for (int i = 1; remains && i <= 5; ++i) {
+      if (remains->home == NodeOf(At(i))) return i;
+    }
+    return 0;
+  }
+
+  Registry registry;
+  ControlFacts facts;
+};
+
+}  // namespace
+
+TEST_CASE("remains: the furthest replica is gone on from, sound or lost") {
+  for (const bool sound_is_further : {true, false}) {
+    GroupOfThree cluster;
+    cluster.IsStranded(1, sound_is_further ? kLate : kEarly,
+                       {cluster.At(1), cluster.At(2), cluster.At(3)});
+    cluster.IsLost(2, sound_is_further ? kEarly : kLate);
+    cluster.IsLost(3, {});
+    CHECK(cluster.Home() == (sound_is_further ? 1 : 2));
+  }
+}
+
+TEST_CASE("remains: nothing is given up while a majority is sound, or may be") {
+  GroupOfThree cluster;
+  const std::vector<raft::NodeId> members{cluster.At(1), cluster.At(2), cluster.At(3)};
+  cluster.IsStranded(1, kEarly, members);
+  cluster.IsStranded(2, kEarly, members);
+  cluster.IsLost(3, kLate);
+  CHECK(cluster.Home() == 0);
+  cluster.Facts(2).stranded.clear();
+  CHECK(cluster.Home() == 0);  // It may load, or follow a leader.
+  cluster.IsLost(2, kUnknownPosition);
+  CHECK(cluster.Home() == 0);
+  cluster.IsLost(2, kEarly);
+  cluster.Facts(2).connected = false;
+  CHECK(cluster.Home() == 0);
+  cluster.Facts(2).connected = true;
+  CHECK(cluster.Home() == 3);
+}
+
+// Two replicas were lost while their leader was still taken for one, and wiped for new ones, which
+// it could not take in any more.
+TEST_CASE("remains: a sound replica whose new peers never joined it is gone on from") {
+  GroupOfThree cluster;
+  RegistryPlace& place = cluster.registry.places[0];
+  place = {.since = 8,
+           .replicas = {cluster.At(1), cluster.At(2, 1), cluster.At(3, 1)},
+           .past = {cluster.At(2), cluster.At(3)}};
+  cluster.IsStranded(1, kEarly, {cluster.At(1), cluster.At(2), cluster.At(3)});
+  cluster.IsStranded(2, {}, {}, 1);
+  cluster.IsStranded(3, {}, {}, 1);
+  CHECK(cluster.Home() == 1);
+  cluster.Facts(3).registry = 7;  // It may not have wiped the old one yet, which then votes.
+  CHECK(cluster.Home() == 0);
+}
+
+// Its replica was to move from node 4 to node 3.
+TEST_CASE("remains: a replica that is to go, and has more or may still elect, is not passed over") {
+  GroupOfThree cluster;
+  RegistryPlace& place = cluster.registry.places[0];
+  place.since = 8;
+  place.past = {cluster.At(4)};
+  cluster.IsStranded(1, kEarly, {cluster.At(1), cluster.At(2), cluster.At(3)});
+  cluster.IsLost(2, kEarly);
+  cluster.IsLost(3, {});
+  CHECK(cluster.Home() == 1);
+  cluster.IsStranded(4, kLate, {cluster.At(1), cluster.At(2), cluster.At(3)});
+  CHECK(cluster.Home() == 0);
+  cluster.IsStranded(4, kEarly, {cluster.At(1), cluster.At(2), cluster.At(4)});
+  CHECK(cluster.Home() == 0);  // With node 1.
+  cluster.IsStranded(4, kUnknownPosition, {});
+  CHECK(cluster.Home() == 0);  // It loads.
+  cluster.Facts(4) = {
+      .name = NameOf(4), .cluster = {}, .stable_name = {}, .zone = {}, .lost = {}, .stranded = {}};
+  CHECK(cluster.Home() == 0);  // It is away, with what it has.
+}
+
+// The group had gone on from node 1 alone, whose disk is gone before anybody joined it.
+TEST_CASE("remains: what was passed over before is better than nothing") {
+  GroupOfThree cluster;
+  RegistryPlace& place = cluster.registry.places[0];
+  place = {.since = 8,
+           .replicas = {cluster.At(1, 1)},
+           .past = {cluster.At(1), cluster.At(2), cluster.At(3)},
+           .reborn = cluster.At(1, 1)};
+  cluster.registry.nodes[0].state = RegistryNode::State::kRemoved;
+  cluster.registry.nodes[4].seat = NodeOf(cluster.At(1));  // Node 5 came in its place.
+  cluster.IsLost(2, kEarly);
+  cluster.IsLost(3, kLate);
+  CHECK(cluster.Home() == 3);
+  cluster.Facts(3).lost[0].last = kUnknownPosition;
+  CHECK(cluster.Home() == 0);
+  cluster.Facts(3).connected = false;
+  CHECK(cluster.Home() == 0);
+  cluster.Facts(3).connected = true;
+  cluster.Facts(3).lost.clear();
+  cluster.Facts(2).lost.clear();
+  CHECK(cluster.Home() == 5);
+}
+
+}  // namespace server

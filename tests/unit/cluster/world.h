@@ -1,0 +1,157 @@
+// Nodes of a cluster with a network that loses, repeats and delays, and a control group that is one
+// value: what it committed stays, and one node leads it. Each node has production's Cluster and
+// ReplicaKeeper, and hosts that are no more than a name.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "server/cluster/cluster.h"
+#include "server/cluster/replica_keeper.h"
+#include "tests/simulation/random.h"
+
+namespace server {
+
+std::string NameOf(int node);  // From 1; the lower number comes first.
+
+class World {
+ public:
+  // A group's host on one node.
+  struct Host {
+    raft::NodeId replica = raft::kNobody;
+    std::vector<raft::NodeId> founders;
+    std::vector<raft::NodeId> wanted;
+    uint64_t revision = 0;
+  };
+
+  struct Node {
+    int number = 0;  // Of its name.
+    raft::NodeId id = raft::kNobody;
+    std::unique_ptr<ReplicaKeeper> keeper;
+    std::unique_ptr<Cluster> cluster;
+    std::map<uint32_t, Host> hosts;
+    std::string address;
+    // On its disk.
+    std::optional<Registry> saved;
+    std::vector<ReplicaKeeper::Record> records;
+    std::map<uint32_t, raft::NodeId> data;  // Whose log and checkpoint it holds.
+    raft::Position reach;                   // Where they end.
+    int saves = 0;
+    bool disk_fails = false;
+    bool cut = false;
+    uint32_t features = kFeatureLevel;  // Of the version that it starts.
+    // It dies at the save or wipe so many steps from now; -1: never. Each has two steps: before
+    // it takes effect, and after.
+    int dies_in = -1;
+    bool dead = false;
+    TopologyPtr topology;
+  };
+
+  static constexpr size_t kMovesAtOnce = 2;  // rebalance-max-moves
+
+  World(int nodes, int expect, uint64_t seed = 1, int partitions_wanted = 16);
+  ~World();
+
+  // Another node, with an empty disk. `address` is its host name; its own if empty.
+  int Add(const std::string& address = "");
+  void Start(int i);
+  void Stop(int i);
+  void Run(uint64_t ms);
+  bool RunUntil(const std::function<bool()>& done, uint64_t ms_max = 60'000);
+
+  Node& at(int i) { return *nodes_[static_cast<size_t>(i - 1)]; }
+  const Node& at(int i) const { return *nodes_[static_cast<size_t>(i - 1)]; }
+  int size() const { return static_cast<int>(nodes_.size()); }
+  raft::NodeId IdOf(int i) const { return at(i).id; }
+  Settings& SettingsOf(int i) { return *own_settings_[static_cast<size_t>(i - 1)]; }
+
+  // One cluster, and all its members know it.
+  bool AllFormed() const;
+  // The newest committed registry; revision 1 is read from node `i`.
+  const Registry& Newest() const;
+  // Every group runs with the replicas that the newest registry names, on nodes that are up.
+  bool Quiet() const { return WhyNotQuiet().empty(); }
+  std::string WhyNotQuiet() const;
+
+  sim::Random random;
+  uint64_t drop_percent = 0;
+  uint64_t duplicate_percent = 0;
+  uint64_t delay_percent = 0;
+  bool hold_prepared = false;
+  // What the control group commits, and nobody is told.
+  bool lose_edit_outcomes = false;
+  bool hold_leaders = false;  // Transfers fail.
+  bool hold_groups = false;   // Groups do not change their members.
+
+  // What the groups' configurations are: which replicas vote. Changed by their leaders.
+  std::map<uint32_t, std::vector<raft::NodeId>> voters;
+  int transfers = 0;  // Of leaderships that were asked for.
+  // Replicas that began empty beside others, so that all that the partition holds was sent there.
+  size_t copies = 0;
+  // For so long a copy is under way, at the least.
+  uint64_t copy_ms = 0;
+  const int partitions;
+  size_t unsettled_max = 0;  // Partitions at once, not counting those repaired.
+
+  // The replica's disk is damaged: noticed at once, or at the next start of a node that is down.
+  void Damage(int i, uint32_t partition);
+  // The node is down, and may have forgotten something of each partition.
+  void LoseAll(int i);
+  // See Node::dies_in.
+  void DieIn(int i, int steps) { at(i).dies_in = steps; }
+  int LeaderOf(uint32_t partition) const;  // 0: nobody.
+  void PassLead(uint32_t partition);       // To the next member that can lead.
+  uint64_t now() const { return now_; }
+
+ private:
+  struct Letter {
+    int from;
+    int to;
+    PeerFrame kind;
+    std::shared_ptr<const std::string> payload;
+  };
+  struct Group {
+    int leader = 0;
+    raft::Term term = 0;
+    uint64_t ready_ms = 0;  // When the copy that is under way is whole; 0: none is.
+    uint64_t led_ms = 0;    // When it had a leader last.
+  };
+
+  int IndexOf(raft::NodeId id) const;
+  bool IsUp(int i) const { return i != 0 && at(i).cluster != nullptr; }
+  bool Linked(int a, int b) const;
+  void Post(int from, int to, PeerFrame kind, std::string_view payload);
+  bool Step(int i);  // False if the node is dead, or dies here.
+  Cluster::Events EventsOf(int i);
+  ReplicaKeeper::Events KeeperEventsOf(int i);
+  void TurnGroups();
+  void TurnGroup(uint32_t partition);
+  void TellStranded(uint32_t partition);
+  void Deliver();
+  bool IsOpen(uint32_t partition, raft::NodeId replica) const;
+  bool CanLead(uint32_t partition, int i) const;
+  size_t Unsettled() const;
+
+  Settings settings_;
+  std::vector<std::unique_ptr<Settings>> own_settings_;
+  std::vector<std::unique_ptr<Node>> nodes_;
+  std::deque<Letter> letters_;
+  std::shared_ptr<const std::string> last_payload_;           // Mostly the next one is the same.
+  std::vector<std::pair<int, std::function<void()>>> later_;  // On a node that is up.
+  std::map<uint32_t, Group> groups_;
+  std::map<uint32_t, std::set<raft::NodeId>> lived_;  // Every replica that ever held data.
+  std::set<std::pair<uint32_t, raft::NodeId>> damaged_;
+  std::optional<std::string> committed_;
+  std::optional<Registry> newest_;  // What that says.
+  std::map<raft::NodeId, int> index_of_;
+  uint64_t now_ = 1000;
+  int lives_ = 0;
+  int last_number_ = 0;
+};
+
+}  // namespace server

@@ -1,0 +1,125 @@
+#include "server/peer/send_queue.h"
+
+#include <doctest/doctest.h>
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "server/cluster/peer_frame.h"
+
+namespace {
+
+using raft::FrameReader;
+using server::PartJoiner;
+using server::PeerFrame;
+using server::SendQueue;
+
+constexpr auto kRaft = static_cast<uint8_t>(PeerFrame::kRaft);
+constexpr auto kPart = static_cast<uint8_t>(PeerFrame::kPart);
+
+void PutBulk(SendQueue& queue, uint32_t partition, const std::string& payload) {
+  queue.BeginBulk({.kind = kRaft, .partition = partition}) += payload;
+  queue.EndBulk();
+}
+
+void PutUrgent(SendQueue& queue, const std::string& payload) {
+  raft::AppendFrame({.kind = static_cast<uint8_t>(PeerFrame::kHeartbeats)}, payload,
+                    queue.urgent());
+}
+
+// The payloads of what was written, large frames put together again.
+struct Receiver {
+  FrameReader reader{1 << 30};
+  PartJoiner parts{1 << 30};
+  std::vector<std::string> payloads;
+  std::vector<uint32_t> partitions;
+
+  void Feed(std::string_view bytes) {
+    reader.Feed(bytes);
+    FrameReader::Frame frame;
+    while (reader.Next(frame) == FrameReader::Outcome::kFrame) {
+      std::optional<FrameReader::Frame> whole = frame;
+      if (frame.header.kind == kPart) whole = parts.Add(frame);
+      if (!whole) continue;
+      payloads.emplace_back(whole->payload);
+      partitions.push_back(whole->header.partition);
+    }
+  }
+};
+
+}  // namespace
+
+TEST_CASE("send queue: what is urgent leaves first, and all of it in one write if it is little") {
+  SendQueue queue;
+  PutBulk(queue, 1, "entries");
+  PutBulk(queue, 2, "more entries");
+  PutUrgent(queue, "heartbeats");
+  std::string out;
+  Receiver receiver;
+  REQUIRE(queue.Take(out));
+  receiver.Feed(out);
+  CHECK(receiver.payloads == std::vector<std::string>{"heartbeats", "entries", "more entries"});
+  CHECK_FALSE(queue.Take(out));
+  CHECK(queue.bytes() == 0);
+}
+
+TEST_CASE("send queue: a heartbeat waits for one piece of a large entry, not for all of it") {
+  SendQueue queue;
+  std::string large(64 << 20, 'x');
+  for (size_t i = 0; i < large.size(); i += 4096) large[i] = static_cast<char>(i >> 12);
+  PutBulk(queue, 7, large);
+  PutBulk(queue, 8, "small");
+  std::string out;
+  Receiver receiver;
+  size_t written = 0;
+  for (int i = 0; queue.Take(out); ++i) {
+    CHECK(out.size() < 2 * SendQueue::kPieceBytes);
+    receiver.Feed(out);
+    written += out.size();
+    if (i == 3) PutUrgent(queue, "now");
+    if (i == 4) REQUIRE(receiver.payloads == std::vector<std::string>{"now"});
+  }
+  CHECK(written < large.size() + large.size() / 100);
+  REQUIRE(receiver.payloads.size() == 3);
+  CHECK(receiver.payloads[1] == large);
+  CHECK(receiver.payloads[2] == "small");
+  CHECK(receiver.partitions == std::vector<uint32_t>{0, 7, 8});
+}
+
+TEST_CASE("send queue: a queue that never runs empty keeps no memory of what has left") {
+  SendQueue queue;
+  const std::string payload(60'000, 'x');
+  std::string out;
+  Receiver receiver;
+  const auto count = [&] {
+    receiver.Feed(out);
+    const size_t received = receiver.payloads.size();
+    receiver.payloads.clear();
+    return received;
+  };
+  for (int i = 0; i < 10; ++i) PutBulk(queue, 1, payload);
+  size_t received = 0;
+  for (int i = 0; i < 2000; ++i) {
+    PutBulk(queue, 1, payload);
+    REQUIRE(queue.Take(out));
+    received += count();
+    REQUIRE(queue.bytes() > 9 * payload.size());
+    REQUIRE(queue.memory() < 8 << 20);
+  }
+  while (queue.Take(out)) received += count();
+  CHECK(received == 2010);
+}
+
+TEST_CASE("send queue: parts that are malformed or make too much are noticed") {
+  PartJoiner parts(100);
+  CHECK_FALSE(parts.Add({.header = {.kind = kPart}, .payload = "x"}));
+  CHECK(parts.bad());
+
+  PartJoiner small(100);
+  const std::string part = std::string("\x02\x00", 2) + std::string(60, 'x');
+  CHECK_FALSE(small.Add({.header = {.kind = kPart}, .payload = part}));
+  CHECK_FALSE(small.bad());
+  CHECK_FALSE(small.Add({.header = {.kind = kPart}, .payload = part}));
+  CHECK(small.bad());
+}
