@@ -15,7 +15,7 @@ constexpr size_t kHeldBytesMax = 256 << 20;  // Of requests and answers, over al
 // Probes are not to be kept out by clients that hold their connections, whether they are silent,
 // send a request bit by bit or do not take an answer. Who has kept us waiting for longest goes: a
 // probe is among the newest. Only those whose requests are being run are left alone.
-bool HttpServer::MakeRoom() {
+bool HttpServer::EvictSome() {
   std::erase_if(connections_, [](const auto& connection) { return connection->closed(); });
   if (connections_.size() < kConnectionsMax) return true;
   HttpConnection* slowest = nullptr;

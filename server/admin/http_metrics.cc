@@ -265,8 +265,8 @@ std::string HttpServer::MetricsText(const Reports& reports) {
   Groups(reports, out);
   out.Begin(Type::kGauge, "loop_turn_seconds", "Mean time between a shard's looks at the clock.");
   for (size_t i = 0; i < node_.shards(); ++i) {
-    const auto turn_ms = static_cast<double>(node_.shard(i).stats().turn_ms.get());
-    out.Sample(turn_ms / 1e3, {{"shard", std::to_string(i)}});
+    const auto iteration_ms = static_cast<double>(node_.shard(i).stats().iteration_ms.get());
+    out.Sample(iteration_ms / 1e3, {{"shard", std::to_string(i)}});
   }
   if (const int64_t expires_s = node_.certificate_expires_s(); expires_s != 0) {
     out.Gauge("tls_certificate_expiry_timestamp_seconds",

@@ -84,7 +84,7 @@ bool HttpServer::Leave() {
 
 void HttpServer::Accept(Handle<uv_stream_t> stream) {
   auto session = home_.settings().http_tls ? home_.tls()->AcceptClient() : nullptr;
-  if (!MakeRoom()) {
+  if (!EvictSome()) {
     if (session) return;  // Who has not shaken hands yet cannot be told in TLS why not.
     const std::string text = http::FormatResponse(Refusal(503, "too many clients"),
                                                   {.close = true, .unix_s = std::time(nullptr)});

@@ -67,7 +67,7 @@ class HttpServer {
   static void Finish(std::shared_ptr<Poll> poll);
 
   // http_room.cc
-  bool MakeRoom();
+  bool EvictSome();
   void LimitRequests();
   bool HasRoomForAnswer(uint64_t bytes) const;
   bool HasRoomForCommand() const;

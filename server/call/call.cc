@@ -51,7 +51,7 @@ storage::Item* Call::ExpireFieldsIfDue(int database, storage::Item* item,
   if (!context_.may_expire || item->hash().deadlines()->first() > now_ms) return item;
   std::vector<std::string> due = item->hash().deadlines()->DueBy(now_ms);
   // What the log cannot take now is deleted with the next entry.
-  const size_t room = LogRoom();
+  const size_t room = LogBytesLeft();
   size_t bytes = LoggedBytes(key.key);
   const auto too_many = std::ranges::find_if(
       due, [&](const std::string& field) { return (bytes += LoggedBytes(field)) > room; });

@@ -173,7 +173,7 @@ class Call {
   // How many bytes may still be logged. The arguments were found to fit. A command whose effect
   // may be larger (SPOP names what it took) looks before it changes anything: an entry that is too
   // large for the log cannot be replicated.
-  size_t LogRoom() const { return context_.log != nullptr ? context_.log->Room() : SIZE_MAX; }
+  size_t LogBytesLeft() const { return context_.log != nullptr ? context_.log->Room() : SIZE_MAX; }
   void LogEffect(std::initializer_list<std::string_view> command);
   void LogEffect(std::span<const std::string_view> command);
 

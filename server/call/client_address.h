@@ -5,10 +5,10 @@
 
 namespace server {
 
-struct ClientPlace {
+struct ClientAddress {
   uint32_t shard = 0;
   uint64_t connection = 0;  // Its number there, which is never used again.
-  bool operator==(const ClientPlace&) const = default;
+  bool operator==(const ClientAddress&) const = default;
 };
 
 }  // namespace server

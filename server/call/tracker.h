@@ -24,8 +24,8 @@ struct Tracker {
   std::shared_ptr<TrackingClient> state;
   uint64_t client = 0;  // Its id.
   uint64_t node = 0;    // Set for a client of another node; see RemoteTrackers.
-  ClientPlace place;
-  ClientPlace listener;               // The connection that is to hear of changes,
+  ClientAddress place;
+  ClientAddress listener;             // The connection that is to hear of changes,
   bool redirected = false;            // which may be another client's.
   std::vector<std::string> prefixes;  // With BCAST, and then at least one, which may be "".
   // By OFF, or another ON: the connection knows the one that counts.

@@ -98,7 +98,7 @@ void Scan(Shard& shard, PartitionCall call, Answer answer) {
 // Repeating a partial swap cannot complete it, so it starts only if every leader can take part.
 std::string_view WhyNoSwap(const Topology& topology) {
   if (!topology.formed) return kClusterDownError;
-  for (const PartitionPlace& placement : topology.partitions) {
+  for (const PartitionPlacement& placement : topology.partitions) {
     const ClusterNode* leader = topology.Find(placement.leader);
     if (leader == nullptr || !leader->connected) return kClusterDownError;
     if (leader->call_format < 2) return "ERR SWAPDB is not possible until all nodes are upgraded";

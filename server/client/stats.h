@@ -83,7 +83,7 @@ struct ShardStats {
   Counter log_is_full;
   Counter log_write_ms;
   Counter over_memory;  // Keys take more than they may.
-  Counter turn_ms;
+  Counter iteration_ms;
 
   // CONFIG RESETSTAT: what counts events; not what is open or stored now.
   void Reset() {

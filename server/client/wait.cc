@@ -86,7 +86,7 @@ void Shard::AskForReplicas(const std::shared_ptr<ReplicaWait>& wait) {
       ReplicaCount found = ParseAnswer(reply);
       // An older node cannot tell. What it has acknowledged is on a majority.
       if (reply.starts_with("-ERR ")) {
-        const PartitionPlace* place = PlaceOf(wait->writes[i].partition);
+        const PartitionPlacement* place = PlaceOf(wait->writes[i].partition);
         found.replicas = place == nullptr ? 0 : static_cast<int64_t>(place->replicas.size() / 2);
       }
       // From now on it waits for what was written before, not for what others write meanwhile.

@@ -52,7 +52,7 @@ ClusterNode& Cluster::NodeNamed(const std::string& name) {
   return node;
 }
 
-PartitionPlace* Cluster::PlaceOf(uint32_t partition) {
+PartitionPlacement* Cluster::PlaceOf(uint32_t partition) {
   if (partition == kControlGroup) return &control_;
   return partition < places_.size() ? &places_[partition] : nullptr;
 }
@@ -97,7 +97,7 @@ void Cluster::OnAnnouncement(const Announcement& announcement, int64_t wall_ms,
   for (const Leadership& lead : announcement.leads) {
     OnLeader(lead.partition, node.id, lead.term);
     // Not what an older leader says: a newer one may have taken back in whom that one dismissed.
-    const PartitionPlace* place = PlaceOf(lead.partition);
+    const PartitionPlacement* place = PlaceOf(lead.partition);
     if (place == nullptr || place->term != lead.term || place->leader != node.id) continue;
     events_.settled(lead.partition, lead.settled);
   }
@@ -115,7 +115,7 @@ void Cluster::OnReached(const Announcement& announcement, const std::string& hos
 }
 
 void Cluster::OnLeader(uint32_t partition, raft::NodeId leader, raft::Term term) {
-  PartitionPlace* place = PlaceOf(partition);
+  PartitionPlacement* place = PlaceOf(partition);
   if (place == nullptr) return;
   leader = NodeOf(leader);
   // Only a host of this node knows of nobody: it led, and cannot reach a majority any more.
@@ -238,7 +238,7 @@ void Cluster::Announce() {
     if (registry_ || name == name_ || !node.connected || node.host.empty()) continue;
     announcement.knows.push_back({name, {node.host, static_cast<uint16_t>(node.bus_port)}});
   }
-  const auto lead = [&](uint32_t partition, const PartitionPlace& place) {
+  const auto lead = [&](uint32_t partition, const PartitionPlacement& place) {
     if (place.leader != self.id || IsLostHere(partition)) return;
     const auto settled = own_settled_.find(partition);
     const bool known = settled != own_settled_.end() && settled->second.term == place.term;
@@ -266,13 +266,13 @@ void Cluster::Rebuild() {
   topology->partitions = places_;
   topology->control = control_;
   // Who does not answer is not named: commands wait for whom the others elect, or for its return.
-  const auto leave_out = [&](PartitionPlace& place) {
+  const auto leave_out = [&](PartitionPlacement& place) {
     const ClusterNode* leader = topology->Find(place.leader);
     if (leader != nullptr && leader->suspected) place.leader = raft::kNobody;
   };
   std::for_each(topology->partitions.begin(), topology->partitions.end(), leave_out);
   leave_out(topology->control);
-  for (const PartitionPlace& place : places_)
+  for (const PartitionPlacement& place : places_)
     topology->epoch = std::max(topology->epoch, place.term);
   events_.publish(std::move(topology));
 }

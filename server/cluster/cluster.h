@@ -138,7 +138,7 @@ class Cluster {
   };
 
   ClusterNode& NodeNamed(const std::string& name);
-  PartitionPlace* PlaceOf(uint32_t partition);
+  PartitionPlacement* PlaceOf(uint32_t partition);
   bool IsStranger(const Announcement& announcement) const;
   void Rebuild();  // The topology; published at the next tick or at once when leaders change.
   void Announce();
@@ -186,8 +186,8 @@ class Cluster {
   std::optional<Registry> registry_;
   std::map<std::string, ClusterNode> nodes_;  // By name, this one and those not taken in included.
   std::map<std::string, Peer> peers_;         // By name, without this one.
-  std::vector<PartitionPlace> places_;
-  PartitionPlace control_;
+  std::vector<PartitionPlacement> places_;
+  PartitionPlacement control_;
   std::vector<uint64_t> leads_since_ms_;  // Per partition, while this node leads it.
   std::map<uint32_t, Leadership> own_settled_;
   std::vector<LostReplica> lost_;           // As announced last.

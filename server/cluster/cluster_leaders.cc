@@ -26,7 +26,7 @@ bool IsLeft(Unfit unfit) {
 }  // namespace
 
 bool Cluster::KnowsLeaders() const {
-  return std::all_of(places_.begin(), places_.end(), [this](const PartitionPlace& place) {
+  return std::all_of(places_.begin(), places_.end(), [this](const PartitionPlacement& place) {
     return std::any_of(nodes_.begin(), nodes_.end(), [&](const auto& entry) {
       const ClusterNode& node = entry.second;
       return node.id == place.leader && (node.id == self() || node.has_address());
@@ -75,7 +75,7 @@ void Cluster::BalanceLeaders() {
   last_balance_ms_ = now_ms_;
   size_t transfers = 0;
   for (uint32_t id = 0; id < places_.size() && transfers < kTransfersAtOnce; ++id) {
-    const PartitionPlace& place = places_[id];
+    const PartitionPlacement& place = places_[id];
     const raft::NodeId preferred = registry_->places[id].replicas.front();
     if (place.leader != self() || NodeOf(preferred) == self()) continue;
     if (now_ms_ - leads_since_ms_[id] < kLeadBeforeTransferMs ||

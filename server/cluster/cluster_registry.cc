@@ -142,7 +142,7 @@ ControlFacts Cluster::Facts() const {
     facts.drain.insert(peer.said.drain.begin(), peer.said.drain.end());
     facts.undrain.insert(peer.said.undrain.begin(), peer.said.undrain.end());
   }
-  const auto own_lead = [&](uint32_t partition, const PartitionPlace& place) {
+  const auto own_lead = [&](uint32_t partition, const PartitionPlacement& place) {
     if (place.leader != self() || IsLostHere(partition)) return;
     const auto settled = own_settled_.find(partition);
     const bool known = settled != own_settled_.end() && settled->second.term == place.term;

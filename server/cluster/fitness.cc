@@ -38,7 +38,7 @@ Unfit Fitness::Update(uint64_t now_ms, const Measured& measured) {
   const bool behind = latch(behind_, measured.to_apply, kBehindEntries);
   const bool full = full_.Update(passed_ms, measured.log_full, !measured.log_full);
   const bool slow = latch(slow_, measured.write_ms, kSlowWriteMs);
-  const bool busy = latch(busy_, measured.turn_ms, kLongTurnMs);
+  const bool busy = latch(busy_, measured.iteration_ms, kLongTurnMs);
   if (measured.stopping) return Unfit::kStopping;
   if (behind) return Unfit::kBehind;
   if (full) return Unfit::kFull;

@@ -18,7 +18,7 @@ class Fitness {
     uint64_t to_apply = 0;  // Entries in a log here that were not run yet; of the worst partition.
     bool log_full = false;  // A log refuses writes, because there is no space for it.
     uint64_t write_ms = 0;  // How long the writes of the slowest log take: LogWriter::write_ms.
-    uint64_t turn_ms = 0;   // How long the turns of the busiest loop take, on average.
+    uint64_t iteration_ms = 0;  // How long the turns of the busiest loop take, on average.
   };
 
   // What the node is at `now_ms`, which never goes back. Call it several times a second.

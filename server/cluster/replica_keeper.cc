@@ -196,7 +196,7 @@ void ReplicaKeeper::OnStranded(uint32_t partition, std::optional<Stranded> stran
   if (found != replicas_.end()) found->second.stranded = std::move(stranded);
 }
 
-void ReplicaKeeper::OnReborn(uint32_t partition) {
+void ReplicaKeeper::OnRecreated(uint32_t partition) {
   const auto found = replicas_.find(partition);
   if (found == replicas_.end() || found->second.reborn == raft::kNobody) return;
   Replica& replica = found->second;

@@ -52,7 +52,7 @@ class ReplicaKeeper {
     std::function<void(uint32_t partition, std::vector<raft::NodeId> voters, uint64_t revision)>
         want;
     // Creates the host on what the lost replica left, as the only member of its group: see
-    // PartitionHost::Options::reborn. Calls OnReborn when the host says so. May be empty: such a
+    // PartitionHost::Options::reborn. Calls OnRecreated when the host says so. May be empty: such a
     // replica then stays lost.
     std::function<void(uint32_t partition, raft::NodeId replica)> rebirth;
     // See PartitionHost::Conclude. Closes the host then, and calls OnConcluded. May be empty: such
@@ -86,7 +86,7 @@ class ReplicaKeeper {
   // What `conclude` asked for: the host is closed, and its checkpoint holds all up to `last`.
   void OnConcluded(uint32_t partition, const raft::Position& last);
   // The host that `rebirth` made stands on its own now.
-  void OnReborn(uint32_t partition);
+  void OnRecreated(uint32_t partition);
   // The partition's leader says that its committed members are those that the registry wanted at
   // `revision`. Cluster passes these on, of leaders that no newer term is known to have replaced.
   void OnSettled(uint32_t partition, uint64_t revision);

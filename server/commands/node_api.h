@@ -113,7 +113,7 @@ class NodeApi {
   virtual void Track(std::shared_ptr<const Tracker> tracker,
                      std::function<void(std::string reply)> answer) = 0;
   // Of the client with this id, if it is connected.
-  virtual std::optional<ClientPlace> PlaceOf(uint64_t client) const = 0;
+  virtual std::optional<ClientAddress> PlaceOf(uint64_t client) const = 0;
 
   // Checkpoints of all partitions of this node. `answer` gets an empty string, or what went wrong.
   virtual void Checkpoint(std::function<void(std::string error)> answer) = 0;

@@ -289,7 +289,7 @@ void Node::JudgeFitness() {
     measured.to_apply = std::max(measured.to_apply, stats.entries_to_apply.get());
     measured.log_full = measured.log_full || stats.log_is_full.get() != 0;
     measured.write_ms = std::max(measured.write_ms, stats.log_write_ms.get());
-    measured.turn_ms = std::max(measured.turn_ms, stats.turn_ms.get());
+    measured.iteration_ms = std::max(measured.iteration_ms, stats.iteration_ms.get());
   }
   const Unfit unfit = fitness_.Update(now_ms_, measured);
   // Who has just been taken in serves nobody before it knows the users: see PublishTopology.

@@ -93,14 +93,14 @@ class Node {
   void OnLost(uint32_t partition, const std::string& reason,
               raft::Position last = kUnknownPosition);
   void OnSettled(uint32_t partition, raft::Term term, uint64_t revision);
-  void OnReborn(uint32_t partition);
+  void OnRecreated(uint32_t partition);
   void OnStranded(uint32_t partition, const std::optional<Stranded>& stranded);
   void OnConcluded(uint32_t partition, const raft::Position& last);
   // It came on a link that `from` dialled.
   void OnAnnouncement(const Announcement& announcement, const std::string& from);
   void OnReached(const Announcement& announcement, const std::string& host);
   // It is of another cluster, and was refused.
-  void OnForeigner(const Announcement& announcement, const std::string& host);
+  void OnForeignNode(const Announcement& announcement, const std::string& host);
   // There is no link to or from another node because of TLS; `caller` is the address that dialled.
   void OnDialFailed(const discovery::Endpoint& endpoint, const std::string& why);
   void OnCallerFailed(const std::string& caller, const std::string& why);

@@ -102,7 +102,7 @@ void Node::OnReached(const Announcement& announcement, const std::string& host) 
   });
 }
 
-void Node::OnForeigner(const Announcement& announcement, const std::string& host) {
+void Node::OnForeignNode(const Announcement& announcement, const std::string& host) {
   OnShard(*shards_[0], [this, announcement, host](Shard&) {
     if (foreigners_.size() == kForeignersMax || !foreigners_.insert(announcement.node).second) {
       return;

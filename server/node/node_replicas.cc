@@ -75,7 +75,7 @@ void Node::OpenReplica(uint32_t partition, raft::NodeId replica,
   const Shard::PartitionFiles files{.store = store_.get(),
                                     .logged = settings_->appendonly || partition == kControlGroup};
   PartitionHost::Options options = OptionsOf(partition, replica, founders);
-  options.reborn = reborn;
+  options.recreated = reborn;
   OnShard(*ShardOf(partition),
           [files, options](Shard& owner) { owner.OpenPartition(options, files); });
 }
@@ -104,9 +104,9 @@ void Node::OnSettled(uint32_t partition, raft::Term term, uint64_t revision) {
   });
 }
 
-void Node::OnReborn(uint32_t partition) {
+void Node::OnRecreated(uint32_t partition) {
   shards_[0]->mailbox().Post([this, partition] {
-    if (keeper_) keeper_->OnReborn(partition);
+    if (keeper_) keeper_->OnRecreated(partition);
   });
 }
 

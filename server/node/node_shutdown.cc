@@ -96,7 +96,7 @@ void Node::ContinueShutdown() {
         *shards_[0],
         [this, waits](Shard& shard) {
           // Again and again: a transfer may fail, or a leadership come back.
-          return std::string(cluster_ && shard.GiveUpLeaderships(waits) ? 1 : 0, 'x');
+          return std::string(cluster_ && shard.HandOverLeaderships(waits) ? 1 : 0, 'x');
         },
         [this](const std::string& leading) {
           asking_shards_ = false;

@@ -25,9 +25,10 @@ struct Deferred {
   uint64_t deadline_ms = 0;                       // Monotonic; set when it begins to wait.
   // What `run` does, if another node may do it as well; see Forwarder.
   std::shared_ptr<const PartitionCall> call;
-  uint64_t give_up_ms = 0;  // Monotonic: until when a leader elsewhere is looked for; 0: not yet.
-  bool forwards = false;    // Whatever cluster-forward says.
-  bool forwarded = false;   // By another node, which looks on by itself.
+  uint64_t forward_deadline_ms =
+      0;                   // Monotonic: until when a leader elsewhere is looked for; 0: not yet.
+  bool forwards = false;   // Whatever cluster-forward says.
+  bool forwarded = false;  // By another node, which looks on by itself.
   std::shared_ptr<KeyWait> wait;  // Of a client of this node whose command may wait for keys.
 };
 

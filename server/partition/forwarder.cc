@@ -76,7 +76,7 @@ void Forwarder::Forward(uint32_t partition, raft::NodeId leader, Deferred comman
   }
   line.held = line.held || line.to != leader;
   const bool looks = !line.held || line.to == raft::kNobody;  // Not behind calls under way.
-  if (looks && command.give_up_ms == 0) command.give_up_ms = now_ms + timeout_ms;
+  if (looks && command.forward_deadline_ms == 0) command.forward_deadline_ms = now_ms + timeout_ms;
   const CallHeader header{sender_, shard_, line.attempt, ++last_id_};
   line.held = line.held || leader == raft::kNobody ||
               !events_.send(leader, partition, header, *command.call, term);
@@ -128,9 +128,9 @@ void Forwarder::OnReply(uint32_t partition, const CallHeader& header, std::strin
   if (call == nullptr) return;
   if (reply.starts_with(kOwnErrorMark)) return Complete(*call, reply.substr(1));
   if (reply.starts_with(kResolvedMark)) return KeepResolved(reply.substr(1), call->command);
-  if (IsErrorReply(reply, kCallThrottledError) && call->command.give_up_ms != 0) {
+  if (IsErrorReply(reply, kCallThrottledError) && call->command.forward_deadline_ms != 0) {
     // The leader is there. The calls behind this one are refused too, and must not time out.
-    ForEachCall([](Call& each) { each.command.give_up_ms = 0; });
+    ForEachCall([](Call& each) { each.command.forward_deadline_ms = 0; });
   }
   if (SaysMoved(reply)) return SetState(*call, State::kIdle);
   if (call->term != 0 && SaysDeposed(reply)) return LoseReply(*call);
@@ -179,14 +179,14 @@ void Forwarder::OnReceipts(uint32_t partition, CommittedReceipts committed) {
     if (call.state == State::kSent && !call.repeatable) return;
     if (fenced && call.command.wait) SendEnd(call, KeyWait::End::kGone);
     SetState(call, State::kIdle);
-    call.command.give_up_ms = 0;
+    call.command.forward_deadline_ms = 0;
   });
 }
 
 void Forwarder::LoseReply(Call& call) {
   if (call.state != State::kSent) return;
   // The time for which it has run or blocked was not spent looking for a leader.
-  if (call.command.wait || call.term != 0) call.command.give_up_ms = 0;
+  if (call.command.wait || call.term != 0) call.command.forward_deadline_ms = 0;
   if (!Writes(call.command)) return SetState(call, State::kIdle);
   if (call.term == 0) call.repeatable = false;
   if (call.command.wait) PinEarlierCalls(call);  // Their line does not wait for its outcome.
@@ -300,7 +300,7 @@ void Forwarder::Tick(uint64_t now_ms) {
   const std::vector<Answer> failed = TakeFailed();
   for (Call& call : TakeRetries()) {
     Release(call);
-    if (call.command.give_up_ms != 0 && now_ms >= call.command.give_up_ms) {
+    if (call.command.forward_deadline_ms != 0 && now_ms >= call.command.forward_deadline_ms) {
       call.command.answer(ErrorReply(kClusterDownError));
     } else {
       events_.again(call.partition, std::move(call.command));

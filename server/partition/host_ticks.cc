@@ -8,8 +8,8 @@ void HostTicks::Remove(PartitionHost& host) {
 }
 
 void HostTicks::Watch(PartitionHost& host) {
-  if (host.restless_mark) return;
-  host.restless_mark = true;
+  if (host.busy_mark) return;
+  host.busy_mark = true;
   restless_.push_back(&host);
 }
 
@@ -23,7 +23,7 @@ void HostTicks::Tick(uint64_t monotonic_ms, uint64_t heartbeat_interval_ms) {
     return;
   }
   last_beat_ = beat;
-  for (PartitionHost* host : restless_) host->restless_mark = false;
+  for (PartitionHost* host : restless_) host->busy_mark = false;
   restless_.clear();
   for (PartitionHost* host : hosts_) {
     if (!host->TickQuietly(monotonic_ms)) host->Tick(monotonic_ms);

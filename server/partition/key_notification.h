@@ -12,7 +12,7 @@
 
 namespace server {
 
-struct KeyNews {
+struct KeyNotification {
   raft::Index index = 0;  // Of the entry that has to be committed first.
   int database = 0;
   std::string key = {};

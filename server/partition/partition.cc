@@ -118,7 +118,7 @@ Admission Partition::Admit(const Command& command, bool stale, uint64_t monotoni
   if (!reads_by_round_ && !replica_->HasLease(monotonic_ms)) return Admission::kNoLeader;
   // A script has its room made before it begins: what it has read must not go before it writes.
   if ((command.flags & (kGrows | kMayWrite)) != 0 && over_memory()) [[unlikely]] {
-    if (running_ == nullptr) has_room_ = MakeRoom();
+    if (running_ == nullptr) has_room_ = EvictSome();
     if ((command.flags & kGrows) != 0 && !has_room_) return Admission::kOutOfMemory;
   }
   return Admission::kYes;
@@ -169,9 +169,9 @@ Gate Partition::Execute(const Request& request, resp::Writer& reply) {
 
   Call call(request.args, reply, ContextFor(request));
   if (request.first_key) call.set_first_key(*request.first_key);
-  const size_t news_before = news_.size();
+  const size_t news_before = notifications_.size();
   request.command->handler(call);
-  if (news_.size() > news_before && !running_wrote_) [[unlikely]]
+  if (notifications_.size() > news_before && !running_wrote_) [[unlikely]]
     ChangedNothing(news_before);
   running_ = nullptr;
   if (request.tracker != nullptr) [[unlikely]]
@@ -184,9 +184,9 @@ Gate Partition::Execute(const Request& request, resp::Writer& reply) {
   }
   if (running_read_gate_ > commit_) gate.index = running_read_gate_;
   if (reads_by_round_ && serving_) {
-    if (turn_read_round_ == 0) turn_read_round_ = replica_->StartRead();
-    if (!ReadConfirmed(turn_read_round_)) {
-      gate.read = turn_read_round_;
+    if (iteration_read_round_ == 0) iteration_read_round_ = replica_->StartRead();
+    if (!ReadConfirmed(iteration_read_round_)) {
+      gate.read = iteration_read_round_;
       has_round_gates_ = true;
     }
   }
@@ -316,14 +316,14 @@ void Partition::Flush() {
   if (!started()) return;
   Seal();
   replica_->Flush();
-  turn_read_round_ = 0;
+  iteration_read_round_ = 0;
   const bool serving = replica_->IsServing();
   if (serving != serving_) {
     serving_ = serving;
     owner_.OnRoleChanged(*this);
   }
   FollowLog();
-  if (!news_.empty()) TellNews();
+  if (!notifications_.empty()) SendNotifications();
   if (!waiters_.empty() && waiters_.front().gate.read != 0 && IsOpen(waiters_.front().gate)) {
     owner_.OnGatesOpened(*this);
   }
@@ -393,7 +393,7 @@ std::optional<raft::Position> Partition::MarkForDigest(const DigestMarker& marke
 void Partition::OnCommitted(raft::Index commit) {
   assert(commit >= commit_);
   commit_ = std::min(commit, replaced_above_);
-  if (!news_.empty()) TellNews();
+  if (!notifications_.empty()) SendNotifications();
   if (!waiters_.empty()) owner_.OnGatesOpened(*this);
 }
 
@@ -402,7 +402,7 @@ void Partition::OnCommitted(raft::Index commit) {
 void Partition::OnTruncated(const raft::Core::Truncation& truncation) {
   hazards_.Forget();  // Nothing is shown until the state is rebuilt from what is committed.
   // What did not happen is no news; that copies are dropped for nothing does no harm.
-  std::erase_if(news_, [&](const KeyNews& news) {
+  std::erase_if(notifications_, [&](const KeyNotification& news) {
     return news.index > truncation.last_kept && !news.event.empty();
   });
   receipts_.OnGap();
@@ -429,7 +429,7 @@ void Partition::OnRoleChanged() {
   // A round of an earlier term must not confirm a read: others may have led, and written, since.
   const raft::Term term = IsLeader() ? replica_->core().term() : 0;
   if (term != read_term_) {
-    turn_read_round_ = 0;
+    iteration_read_round_ = 0;
     if (std::exchange(has_round_gates_, false)) {
       FailGates(raft::kIndexMax, GateFailure::kNotExecuted);
     }

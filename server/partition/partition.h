@@ -62,7 +62,7 @@ enum class Admission {
 };
 
 // What the clocks said when a loop turn began, or when what it works on had arrived.
-struct TurnTime {
+struct IterationTime {
   int64_t wall_ms = 0;        // Unix.
   uint64_t monotonic_ms = 0;  // Never goes back.
 };
@@ -125,7 +125,8 @@ class Partition final : public raft::StateMachine,
       return 0;
     }
     // Committed, in order.
-    virtual void OnNews(Partition& /*partition*/, const std::vector<KeyNews>& /*news*/) {}
+    virtual void OnNotifications(Partition& /*partition*/,
+                                 const std::vector<KeyNotification>& /*news*/) {}
     virtual scripting::Engine* scripts() { return nullptr; }  // See CommandRunner.
     // See Partition::OnRan.
     virtual void OnRan(const Request& /*request*/, uint64_t /*ticks*/) {}
@@ -182,7 +183,7 @@ class Partition final : public raft::StateMachine,
   // The clocks, once per loop turn: Unix milliseconds, and monotonic ones.
   void SetTime(int64_t wall_ms, uint64_t monotonic_ms);
   // Instead of SetTime: the owner's clocks, where they are. `time` outlives this.
-  void FollowTime(const TurnTime& time) { time_ = &time; }
+  void FollowTime(const IterationTime& time) { time_ = &time; }
   uint64_t monotonic_ms() const { return time_->monotonic_ms; }
 
   // Decides whether a command may run; once it has changed memory it can no longer be refused. Read
@@ -213,7 +214,7 @@ class Partition final : public raft::StateMachine,
     return max - std::min(batch_.bytes(), max);
   }
   // On a leader that is over its memory: false if nothing can be evicted.
-  bool MakeRoom();
+  bool EvictSome();
   // What Admit says to writes that it would have run; kYes lets them.
   void RefuseWrites(Admission refused) { writes_refused_ = refused; }
   bool serving() const { return serving_; }
@@ -325,7 +326,7 @@ class Partition final : public raft::StateMachine,
   void LogAsIs(int database) override;
   void Log(int database, std::span<const std::string_view> command) override;
   // CommandRunner
-  void RunInside(const Command& command, std::span<const std::string_view> args, int database,
+  void RunNested(const Command& command, std::span<const std::string_view> args, int database,
                  resp::Writer& reply) override;
   int64_t Publish(ChannelKind kind, std::string_view channel, std::string_view message) override {
     return owner_.Publish(kind, channel, message);
@@ -358,10 +359,10 @@ class Partition final : public raft::StateMachine,
   void FailUndecided();
   void FailGates(raft::Index above, GateFailure failure);
   void FollowLog();  // The core may have appended entries of its own.
-  void AddNews(KeyNews news);
+  void AddNotification(KeyNotification news);
   void TellIfNew(int database, const storage::HashedKey& key);
   void ChangedNothing(size_t first);
-  void TellNews();
+  void SendNotifications();
   void TrackReads(const Request& request);
   void TellReaders(int database, std::string_view key);
   raft::Index changing_index() const { return applying_ ? applying_index_ : open_index_; }
@@ -382,7 +383,7 @@ class Partition final : public raft::StateMachine,
   size_t held_reply_bytes_ = 0;
   KeyWaits key_waits_;
   std::optional<uint16_t> wanted_slot_;
-  std::deque<KeyNews> news_;  // That are not committed yet.
+  std::deque<KeyNotification> notifications_;  // That are not committed yet.
   uint16_t event_classes_ = 0;
   TrackedKeys* tracked_keys_ = nullptr;
   std::unique_ptr<DigestTask> digest_task_;  // Walks over keyspace_.
@@ -406,15 +407,15 @@ class Partition final : public raft::StateMachine,
   storage::EvictionPolicy eviction_;
   size_t evictions_at_once_ = 0;
   bool paused_ = false;
-  bool has_room_ = true;  // What MakeRoom said last.
+  bool has_room_ = true;  // What EvictSome said last.
   storage::Evictor evictor_;
   raft::Index commit_ = 0;
   raft::Index replaced_above_ = raft::kIndexMax;  // See OnTruncated.
   raft::Index open_index_ = 1;
-  bool has_round_gates_ = false;  // Some may wait for a round of this term.
-  uint64_t turn_read_round_ = 0;  // readindex: one round serves a turn's reads.
-  TurnTime own_time_;
-  const TurnTime* time_ = &own_time_;
+  bool has_round_gates_ = false;       // Some may wait for a round of this term.
+  uint64_t iteration_read_round_ = 0;  // readindex: one round serves a turn's reads.
+  IterationTime own_time_;
+  const IterationTime* time_ = &own_time_;
   raft::Term read_term_ = 0;  // Reads wait for rounds of this term.
   uint64_t random_;
   std::array<uint64_t, storage::kDatabases> expire_cursors_{};

@@ -40,7 +40,7 @@ void PartitionHost::MaybeCheckpoint() {
   }
   if (concluding_) return ContinueConcluding();
   // From its next checkpoint on nothing is left of the group that it was in.
-  if (reborn_ && partition_.serving() && !checkpoint_running()) StartCheckpoint();
+  if (recreated_ && partition_.serving() && !checkpoint_running()) StartCheckpoint();
   if (checkpoint_wanted_ && !checkpoint_running()) {
     checkpoint_wanted_ = false;
     StartCheckpoint();
@@ -64,7 +64,7 @@ void PartitionHost::OnCheckpointEnded(const Checkpointer::Result& result) {
   if (result.outcome == Outcome::kDone) {
     checkpoint_failed_ = false;
     ReleaseLog();
-    if (std::exchange(reborn_, false)) environment_.owner.OnReborn(*this);
+    if (std::exchange(recreated_, false)) environment_.owner.OnRecreated(*this);
   }
   if (on_checkpoint) on_checkpoint(*this, result);
 }

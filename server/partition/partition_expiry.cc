@@ -75,7 +75,7 @@ void Partition::set_eviction(const storage::EvictionPolicy& policy, size_t keys_
 }
 
 // As Redis does, it stops after a while although more is to go: a command must not wait for that.
-bool Partition::MakeRoom() {
+bool Partition::EvictSome() {
   if (paused_) return true;  // As Redis: what may run now does not grow the data.
   if (!serving_ || !replica_->CanPropose()) return false;
   for (size_t evicted = 0; over_memory(); ++evicted) {

@@ -114,7 +114,7 @@ void PartitionHost::Load() {
       return Lose("cannot load its checkpoint: " + loaded->error);
     }
     if (loaded->keyspace) partition_.ReplaceKeyspace(std::move(loaded->keyspace));
-    if (loaded->snapshot.last.index == 0 || options_.reborn) {
+    if (loaded->snapshot.last.index == 0 || options_.recreated) {
       loaded->snapshot.configuration = options_.initial;
     }
     if (checkpointer_) checkpointer_->set_newest(loaded->snapshot.last);
@@ -124,12 +124,12 @@ void PartitionHost::Load() {
 
 void PartitionHost::StartReplica(const raft::SnapshotInfo& snapshot) {
   const storage::SharedLog::Recovered& recovered = options_.recovered;
-  if (options_.reborn && recovered.corrupt) {
+  if (options_.recreated && recovered.corrupt) {
     // It goes on from its checkpoint alone, and its log is sound from here on.
     options_.recovered = {};
     if (environment_.log != nullptr) environment_.log->Reset(id(), snapshot.last, {});
   }
-  if (options_.reborn && shared_log_ != nullptr) {
+  if (options_.recreated && shared_log_ != nullptr) {
     shared_log_->IgnoreConfigurationsTo(recovered.last.index);
   }
   raft::Replica::Restored restored;
@@ -345,7 +345,7 @@ bool PartitionHost::HasNothingToWaitFor() const {
                                  settled_revision() == wanted_revision_;
   return IsAtRest() && members_are_right && partition_.idle() && waiting_.empty() &&
          blocked_.empty() && !sender_ && !receiver_ && !checkpoint_running() &&
-         !checkpoint_wanted_ && !rebuilding_ && !reborn_ && !verifier_.running() &&
+         !checkpoint_wanted_ && !rebuilding_ && !recreated_ && !verifier_.running() &&
          !verifier_.digesting();
 }
 

@@ -42,7 +42,8 @@ class PartitionHost final : private Partition::Owner {
                             std::string_view /*message*/) {
       return 0;
     }
-    virtual void OnNews(PartitionHost& /*host*/, const std::vector<KeyNews>& /*news*/) {}
+    virtual void OnNotifications(PartitionHost& /*host*/,
+                                 const std::vector<KeyNotification>& /*news*/) {}
     virtual scripting::Engine* scripts() { return nullptr; }
     virtual void OnRan(const Request& /*request*/, uint64_t /*ticks*/) {}
     virtual void OnNested(const Command& /*command*/, uint64_t /*ticks*/,
@@ -58,8 +59,8 @@ class PartitionHost final : private Partition::Owner {
     }
     // settled_revision() moved.
     virtual void OnSettled(PartitionHost& /*host*/) {}
-    // See Options::reborn: what made it so is on the disk now.
-    virtual void OnReborn(PartitionHost& /*host*/) {}
+    // See Options::recreated: what made it so is on the disk now.
+    virtual void OnRecreated(PartitionHost& /*host*/) {}
     // Its group has had no leader for seconds; nullopt: it has one. Once that is known, and again
     // when it changes.
     virtual void OnStranded(PartitionHost& /*host*/, const std::optional<Stranded>& /*stranded*/) {}
@@ -98,8 +99,8 @@ class PartitionHost final : private Partition::Owner {
     raft::Configuration initial;  // Members of a group that has no history yet.
     storage::SharedLog::Recovered recovered;
     // All that its checkpoint and log hold counts as committed, and `initial` is its group now,
-    // whatever they say. Until OnReborn a restart has to ask for this again.
-    bool reborn = false;
+    // whatever they say. Until OnRecreated a restart has to ask for this again.
+    bool recreated = false;
     uint64_t checkpoint_log_bytes =
         256 << 20;  // Log since the last checkpoint that asks for one; 0: never.
     uint64_t kept_log_bytes = 16 << 20;  // Log kept below a checkpoint for slow followers.
@@ -137,9 +138,9 @@ class PartitionHost final : private Partition::Owner {
   void SetLive(const Live& live);
 
   // The shard's.
-  bool active_mark = false;    // It is listed to be flushed.
-  bool restless_mark = false;  // It is listed to be looked at in every tick (HostTicks).
-  bool ready_mark = false;     // The node does not wait for it any more.
+  bool active_mark = false;  // It is listed to be flushed.
+  bool busy_mark = false;    // It is listed to be looked at in every tick (HostTicks).
+  bool ready_mark = false;   // The node does not wait for it any more.
   uint64_t load_began_ms = 0;
   bool served_mark = false;             // It has said that this leads.
   std::optional<uint64_t> verified_ms;  // Monotonic: the last pass of its own accord, about.
@@ -242,8 +243,9 @@ class PartitionHost final : private Partition::Owner {
   int64_t Publish(ChannelKind kind, std::string_view channel, std::string_view message) override {
     return environment_.owner.Publish(kind, channel, message);
   }
-  void OnNews(Partition& /*partition*/, const std::vector<KeyNews>& news) override {
-    environment_.owner.OnNews(*this, news);
+  void OnNotifications(Partition& /*partition*/,
+                       const std::vector<KeyNotification>& news) override {
+    environment_.owner.OnNotifications(*this, news);
   }
   scripting::Engine* scripts() override { return environment_.owner.scripts(); }
   void OnRan(const Request& request, uint64_t ticks) override {
@@ -333,7 +335,7 @@ class PartitionHost final : private Partition::Owner {
   uint64_t checkpoint_began_ms_ = 0;
   bool checkpoint_failed_ = false;
   uint64_t retry_checkpoint_ms_ = 0;  // After that.
-  bool reborn_ = options_.reborn;
+  bool recreated_ = options_.recreated;
   bool checkpoint_wanted_ = false;  // A follower needs one, and the newest is of no use to it.
   bool lost_ = false;
   uint64_t leaderless_since_ms_ = 0;  // 0: it has a leader.

@@ -34,7 +34,7 @@ uint64_t PartitionHost::settled_revision() const {
 void PartitionHost::Reconfigure(uint64_t monotonic_ms) {
   // One that is being born again stays alone until that is on its disk: a restart would make it
   // sole voter once more, beside those that it had taken in.
-  if (reborn_ || wanted_.empty() || monotonic_ms < reconfigure_at_ms_) return;
+  if (recreated_ || wanted_.empty() || monotonic_ms < reconfigure_at_ms_) return;
   reconfigure_at_ms_ = monotonic_ms + kReconfigureEveryMs;
   const raft::Core& core = partition_.replica().core();
   if (!core.OwnTermCommitted()) return;

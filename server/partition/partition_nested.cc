@@ -9,7 +9,7 @@
 
 namespace server {
 
-void Partition::RunInside(const Command& command, std::span<const std::string_view> args,
+void Partition::RunNested(const Command& command, std::span<const std::string_view> args,
                           int database, resp::Writer& reply) {
   Request request = *running_;  // For the same client.
   request.command = &command;

@@ -46,7 +46,7 @@ void Partition::OnClear(int database) {
     return keyspace_->database(database).Find(keyspace_->Hash(key)) != nullptr;
   });
   if (tracked_keys_ != nullptr && !tracked_keys_->empty()) {
-    AddNews({.index = changing_index(), .database = database, .all_keys = true});
+    AddNotification({.index = changing_index(), .database = database, .all_keys = true});
   }
   if (watches_.empty()) return;
   const storage::Database& cleared = keyspace_->database(database);
@@ -58,11 +58,11 @@ void Partition::OnClear(int database) {
 void Partition::OnKeyEvent(KeyEvent kind, std::string_view event, int database,
                            std::string_view key) {
   if ((event_classes_ & static_cast<uint16_t>(kind)) == 0) return;
-  AddNews({.index = open_index_,
-           .database = database,
-           .key = std::string(key),
-           .event = std::string(event),
-           .readers = {}});
+  AddNotification({.index = open_index_,
+                   .database = database,
+                   .key = std::string(key),
+                   .event = std::string(event),
+                   .readers = {}});
 }
 
 // Before a change: a key that is not there yet is about to be.
@@ -75,9 +75,9 @@ void Partition::TellIfNew(int database, const storage::HashedKey& key) {
 // What a command has told (from the `first` news on) that wrote nothing, such as that a key was
 // missed, waits for what the command has read: an entry of its own may never come.
 void Partition::ChangedNothing(size_t first) {
-  const raft::Index before = first > 0 ? news_[first - 1].index : 0;
-  for (size_t i = first; i < news_.size(); ++i) {
-    news_[i].index = std::max(before, running_read_gate_);
+  const raft::Index before = first > 0 ? notifications_[first - 1].index : 0;
+  for (size_t i = first; i < notifications_.size(); ++i) {
+    notifications_[i].index = std::max(before, running_read_gate_);
   }
 }
 
@@ -85,11 +85,11 @@ void Partition::ChangedNothing(size_t first) {
 void Partition::TellReaders(int database, std::string_view key) {
   auto readers = tracked_keys_->Take(key, running_ != nullptr ? running_->client : 0);
   if (readers.empty()) return;
-  AddNews({.index = changing_index(),
-           .database = database,
-           .key = std::string(key),
-           .event = {},
-           .readers = std::move(readers)});
+  AddNotification({.index = changing_index(),
+                   .database = database,
+                   .key = std::string(key),
+                   .event = {},
+                   .readers = std::move(readers)});
 }
 
 // After it has run: what it has changed itself it has read in its new state.
@@ -99,18 +99,18 @@ void Partition::TrackReads(const Request& request) {
                    [&](std::string_view key) { tracked_keys_->Remember(key, request.tracker); });
 }
 
-void Partition::AddNews(KeyNews news) {
-  if (!news_.empty()) news.index = std::max(news.index, news_.back().index);
-  news_.push_back(std::move(news));
+void Partition::AddNotification(KeyNotification news) {
+  if (!notifications_.empty()) news.index = std::max(news.index, notifications_.back().index);
+  notifications_.push_back(std::move(news));
 }
 
-void Partition::TellNews() {
-  std::vector<KeyNews> told;
-  while (!news_.empty() && news_.front().index <= commit_) {
-    told.push_back(std::move(news_.front()));
-    news_.pop_front();
+void Partition::SendNotifications() {
+  std::vector<KeyNotification> told;
+  while (!notifications_.empty() && notifications_.front().index <= commit_) {
+    told.push_back(std::move(notifications_.front()));
+    notifications_.pop_front();
   }
-  if (!told.empty()) owner_.OnNews(*this, told);
+  if (!told.empty()) owner_.OnNotifications(*this, told);
 }
 
 }  // namespace server

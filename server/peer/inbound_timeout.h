@@ -10,12 +10,12 @@
 
 namespace server {
 
-class InboundPatience {
+class InboundTimeout {
  public:
   static constexpr uint64_t kUntilNamedMs = 3000;
   static constexpr uint64_t kSilenceMs = 30'000;
 
-  explicit InboundPatience(uint64_t now_ms) : since_ms_(now_ms) {}
+  explicit InboundTimeout(uint64_t now_ms) : since_ms_(now_ms) {}
 
   // Bytes have come. They prolong nothing for who has not said its name.
   void Heard(uint64_t now_ms) {

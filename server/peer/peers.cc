@@ -78,7 +78,7 @@ class Peers::Inbound final : public Socket::User {
     peers_.shard_.node().OnCallerFailed(from_, why);
   }
   void OnReceived(std::string_view bytes) override {
-    if (!peers_.amid_turn_) peers_.TakeLate();
+    if (!peers_.mid_iteration_) peers_.TakeLate();
     receiving_ = true;
     ReadFrames(bytes);
     receiving_ = false;
@@ -142,7 +142,7 @@ class Peers::Inbound final : public Socket::User {
   bool OnAnnouncement(std::string_view text) {
     const bool first = node_ == raft::kNobody;
     // Mostly it says what it said before.
-    if (peers_.amid_turn_) return KeepAnnouncement(text);
+    if (peers_.mid_iteration_) return KeepAnnouncement(text);
     if (first || text != announcement_text_) {
       std::optional<Announcement> announcement = DecodeAnnouncement(text);
       if (!announcement) return false;
@@ -199,7 +199,7 @@ class Peers::Inbound final : public Socket::User {
   uint64_t messages_received_ = 0;
   uint64_t bytes_received_ = 0;
   PeerTraffic* traffic_ = nullptr;  // Once it is named.
-  InboundPatience patience_{peers_.attentive_ms_};
+  InboundTimeout patience_{peers_.attentive_ms_};
 };
 
 class Peers::PartitionTransport final : public raft::Transport {
@@ -298,13 +298,13 @@ void Peers::CountSent(PeerLink& link) {
 }
 
 void Peers::ReceiveNow() {
-  if (amid_turn_ || late_bytes_ > kLateBytesMax) return;
+  if (mid_iteration_ || late_bytes_ > kLateBytesMax) return;
   if (!late_buffer_) late_buffer_ = std::make_unique<char[]>(Shard::kReadBufferBytes);
-  amid_turn_ = true;
+  mid_iteration_ = true;
   for (size_t i = inbound_.size(); i > 0; --i) {  // Some may close.
     inbound_[i - 1]->ReceiveNow(late_buffer_.get(), Shard::kReadBufferBytes);
   }
-  amid_turn_ = false;
+  mid_iteration_ = false;
 }
 
 void Peers::KeepLate(size_t bytes, std::function<void()> work) {
@@ -368,7 +368,7 @@ void Peers::OnInboundClosed(Inbound& inbound) {
 void Peers::OnFrame(const Announcement& from, raft::NodeId from_id,
                     const raft::FrameReader::Frame& frame) {
   const bool is_raft = frame.header.kind == static_cast<uint8_t>(PeerFrame::kRaft);
-  if (amid_turn_ && (!is_raft || shard_.host(frame.header.partition) != nullptr)) {
+  if (mid_iteration_ && (!is_raft || shard_.host(frame.header.partition) != nullptr)) {
     return KeepLate(frame.payload.size(),
                     [this, from, from_id, header = frame.header, own = std::string(frame.payload)] {
                       OnFrame(from, from_id, {header, own});
@@ -419,7 +419,7 @@ void Peers::OnFrame(const Announcement& from, raft::NodeId from_id,
 void Peers::Deliver(const Envelope& envelope, raft::Message message) {
   if (out_of_elections_ && IsOfElection(message)) return;
   if (shard_.host(envelope.partition) != nullptr) {
-    if (amid_turn_) {
+    if (mid_iteration_) {
       return KeepLate(
           0, [this, envelope, message = std::move(message)] { Deliver(envelope, message); });
     }

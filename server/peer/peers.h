@@ -211,7 +211,7 @@ class Peers {
   uint64_t last_tick_ms_ = 0;
   uint64_t last_inbound_look_ms_ = 0;
   std::vector<std::unique_ptr<Inbound>> removed_inbound_;
-  bool amid_turn_ = false;  // ReceiveNow is at work: nothing of this shard may be changed.
+  bool mid_iteration_ = false;  // ReceiveNow is at work: nothing of this shard may be changed.
   std::deque<std::function<void()>> late_;  // What it has kept for the end of the turn.
   size_t late_bytes_ = 0;
   std::unique_ptr<char[]> late_buffer_;

@@ -25,7 +25,7 @@ bool Peers::Acceptable(const Announcement& announcement, const std::string& host
   // Two clusters that meet by mistake refuse each other; one that knows none yet may listen.
   const bool foreign =
       !announcement.cluster.empty() && !cluster_id_.empty() && announcement.cluster != cluster_id_;
-  if (foreign) shard_.node().OnForeigner(announcement, host);
+  if (foreign) shard_.node().OnForeignNode(announcement, host);
   return !foreign;
 }
 
@@ -76,7 +76,7 @@ void Peers::HearElectionTimeout(const std::string& name, uint64_t timeout_ms) {
 // What a leader promised before the pause is over by the end of an election timeout.
 void Peers::DoubtLeases(uint64_t monotonic_ms) {
   // Amid a command nothing is changed. It does not see the time pass, so this is noticed again.
-  if (cluster_id_.empty() || amid_turn_ || shard_.busy_with()) return;
+  if (cluster_id_.empty() || mid_iteration_ || shard_.busy_with()) return;
   const bool is_new = doubt_end_ms_ == 0;
   doubt_end_ms_ = monotonic_ms + election_timeouts_.own_ms();
   if (is_new) shard_.SetLive();

@@ -79,7 +79,7 @@ std::string_view Caller::Execute(Run& run, const Command& command, std::span<std
   if (host_ != nullptr) host_->OnCommand(command, args, run.database);
   resp::Writer writer(reply, run.resp_version);
   if (command.handler != nullptr) {
-    run.call.runner()->RunInside(command, args, run.database, writer);
+    run.call.runner()->RunNested(command, args, run.database, writer);
     return {};
   }
   const bool ran = host_ != nullptr && host_->RunInSession(command, args, run.database, writer);

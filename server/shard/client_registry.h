@@ -12,7 +12,7 @@ namespace server {
 
 class ClientPlaces {
  public:
-  void Add(uint64_t client, const ClientPlace& place) {
+  void Add(uint64_t client, const ClientAddress& place) {
     const std::lock_guard lock(mutex_);
     places_.emplace(client, place);
   }
@@ -20,7 +20,7 @@ class ClientPlaces {
     const std::lock_guard lock(mutex_);
     places_.erase(client);
   }
-  std::optional<ClientPlace> Find(uint64_t client) const {
+  std::optional<ClientAddress> Find(uint64_t client) const {
     const std::lock_guard lock(mutex_);
     const auto found = places_.find(client);
     return found == places_.end() ? std::nullopt : std::optional(found->second);
@@ -28,7 +28,7 @@ class ClientPlaces {
 
  private:
   mutable std::mutex mutex_;
-  std::unordered_map<uint64_t, ClientPlace> places_;
+  std::unordered_map<uint64_t, ClientAddress> places_;
 };
 
 }  // namespace server

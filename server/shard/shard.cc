@@ -67,7 +67,7 @@ Shard::Shard(Node& node, int index, std::shared_ptr<const Settings> settings, To
   pace_ =
       MakeHandle<uv_timer_t>([this](uv_timer_t* raw) { return uv_timer_init(&loop_, raw); }, this);
   uv_prepare_start(before_sleep_.get(),
-                   [](uv_prepare_t* handle) { static_cast<Shard*>(handle->data)->EndTurn(); });
+                   [](uv_prepare_t* handle) { static_cast<Shard*>(handle->data)->EndIteration(); });
   uv_timer_start(
       tick_.get(), [](uv_timer_t* handle) { static_cast<Shard*>(handle->data)->OnTick(); }, kTickMs,
       kTickMs);
@@ -122,7 +122,7 @@ void Shard::UpdateTime() {
 
 // Before the loop sleeps. What one step yields may open gates for the next, so partitions come
 // first, then the log, then replies and frames.
-void Shard::EndTurn() {
+void Shard::EndIteration() {
   if (!errands_.empty()) RunErrands();
   FlushPartitions();
   while (log_writer_.Write() && !active_.empty()) FlushPartitions();
@@ -315,7 +315,7 @@ std::string Shard::MovedError(uint16_t slot, raft::NodeId leader, bool encrypted
 }
 
 bool Shard::Leads(uint32_t partition) const {
-  const PartitionPlace* place = PlaceOf(partition);
+  const PartitionPlacement* place = PlaceOf(partition);
   return place != nullptr && place->leader == topology_->self;
 }
 
@@ -372,7 +372,7 @@ bool Shard::TransferLeadership(uint32_t partition, raft::NodeId to) {
   return true;
 }
 
-bool Shard::GiveUpLeaderships(bool waits) {
+bool Shard::HandOverLeaderships(bool waits) {
   bool has_successors = false;
   for (const auto& host : hosts_) {
     if (!host->partition().started()) continue;

@@ -2,8 +2,8 @@
 // links. Shards share only mailboxes, snapshots and counters (docs/internals/threads.md).
 //
 // What happens in a loop turn only marks what it touched; at the turn's end, before the loop
-// sleeps, EndTurn seals and replicates what the partitions have, writes the log, and sends replies
-// and frames: each once.
+// sleeps, EndIteration seals and replicates what the partitions have, writes the log, and sends
+// replies and frames: each once.
 #pragma once
 
 #include <map>
@@ -175,7 +175,7 @@ class Shard final : public NodeApi, private PartitionHost::Owner {
   bool loading() const;
   // To who is in step with the log; with `waits`, only to the fittest, who may have to catch up.
   // True while it leads something that a member who stays could take.
-  bool GiveUpLeaderships(bool waits);
+  bool HandOverLeaderships(bool waits);
   ShardReport Report(ReportKind kind) const;
   MemoryReport DescribeMemory() const;
   InfoReport DescribeForInfo() const;
@@ -262,7 +262,7 @@ class Shard final : public NodeApi, private PartitionHost::Owner {
                                 std::span<const std::string_view> channels) const override;
   void Track(std::shared_ptr<const Tracker> tracker,
              std::function<void(std::string reply)> answer) override;
-  std::optional<ClientPlace> PlaceOf(uint64_t client) const override;
+  std::optional<ClientAddress> PlaceOf(uint64_t client) const override;
   void Checkpoint(std::function<void(std::string)> answer) override;
   bool checkpoint_running() const override;
   int64_t last_checkpoint_s() const override;
@@ -299,12 +299,12 @@ class Shard final : public NodeApi, private PartitionHost::Owner {
   void OnGatesFailed(PartitionHost& host, raft::Index above, GateFailure failure) override;
   void OnRoleChanged(PartitionHost& host) override;
   void OnReady(const std::vector<uint64_t>& connections) override;
-  void OnNews(PartitionHost& host, const std::vector<KeyNews>& news) override;
+  void OnNotifications(PartitionHost& host, const std::vector<KeyNotification>& news) override;
   void OnRan(const Request& request, uint64_t ticks) override;
   void Report(PartitionHost& host, bool error, const std::string& event) override;
   void OnLost(PartitionHost& host, const std::string& reason) override;
   void OnSettled(PartitionHost& host) override;
-  void OnReborn(PartitionHost& host) override;
+  void OnRecreated(PartitionHost& host) override;
   void OnStranded(PartitionHost& host, const std::optional<Stranded>& stranded) override;
   void OnConcluded(PartitionHost& host, const raft::Position& last) override;
   bool AdmitBulk(raft::NodeId node) override { return peers_->Admit(NodeOf(node)); }
@@ -314,7 +314,7 @@ class Shard final : public NodeApi, private PartitionHost::Owner {
   bool TakeElsewhere(PartitionHost& host, raft::NodeId leader, Deferred& command) override;
 
   int64_t PublishHere(ChannelKind kind, std::string_view channel, std::string_view message);
-  void TellReaders(const KeyNews& news);
+  void TellReaders(const KeyNotification& news);
   void TellBroadcasts();
   uint16_t EventClasses() const;
   void ForgetTrackedKeys();
@@ -327,7 +327,7 @@ class Shard final : public NodeApi, private PartitionHost::Owner {
   void Retire(PartitionHost& host, const std::string& reason);
   void ContinueRetiring();
   bool IsInStep(const raft::Core& core, const raft::Progress& follower) const;
-  const PartitionPlace* PlaceOf(uint32_t partition) const;
+  const PartitionPlacement* PlaceOf(uint32_t partition) const;
   const raft::Progress* BestSuccessor(const raft::Core& core, bool waits = false) const;
   Forwarder::Events ForwarderEvents();
   void TickForwarder();
@@ -353,7 +353,7 @@ class Shard final : public NodeApi, private PartitionHost::Owner {
   bool IsProtectedFrom(uv_stream_t* stream) const;
   bool BindPort(int64_t port, Way way);
   void UpdateTime();
-  void EndTurn();
+  void EndIteration();
   void OnTick();
   void FlushPartitions();
   void FreeGarbage(PartitionHost& host);
@@ -471,7 +471,7 @@ class Shard final : public NodeApi, private PartitionHost::Owner {
   bool busy_running_ = false;
   bool reads_clients_ = false;
   bool stopping_ = false;  // Being destroyed: timers that are left do nothing.
-  TurnTime time_;          // That partitions follow.
+  IterationTime time_;     // That partitions follow.
   uint64_t turn_ns_ = 0;
   uint64_t alive_said_ms_ = 0;  // Heartbeats could leave then.
   uint64_t ticks_ = 0;

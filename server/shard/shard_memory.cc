@@ -62,7 +62,7 @@ bool Shard::OutOfMemory() {
     Partition& partition = host->partition();
     if (!partition.serving() || !partition.over_memory()) return false;
     OnActive(*host);
-    return !partition.MakeRoom();
+    return !partition.EvictSome();
   });
 }
 
@@ -74,7 +74,7 @@ void Shard::KeepWithinMemory() {
     Partition& partition = host->partition();
     if (!partition.serving() || !partition.over_memory()) continue;
     if (deadline_ns == 0) deadline_ns = ReadNs() + kEvictBudgetNs;
-    while (partition.over_memory() && ReadNs() < deadline_ns && partition.MakeRoom()) {
+    while (partition.over_memory() && ReadNs() < deadline_ns && partition.EvictSome()) {
     }
     OnActive(*host);
   }

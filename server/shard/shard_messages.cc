@@ -110,7 +110,7 @@ std::string Shard::ShardChannelError(const Session& session,
   if (!topology_->formed || partition >= topology_->partitions.size()) {
     return "CLUSTERDOWN Hash slot not served";
   }
-  const PartitionPlace& place = topology_->partitions[partition];
+  const PartitionPlacement& place = topology_->partitions[partition];
   const auto& replicas = place.replicas;
   const bool here = std::ranges::find(replicas, topology_->self) != replicas.end();
   if (here || place.leader == topology_->self) return {};
@@ -118,7 +118,7 @@ std::string Shard::ShardChannelError(const Session& session,
   return moved.empty() ? std::string(kClusterDownError) : moved;
 }
 
-void Shard::OnNews(PartitionHost& host, const std::vector<KeyNews>& news) {
+void Shard::OnNotifications(PartitionHost& host, const std::vector<KeyNotification>& news) {
   const int64_t events = settings_->notify_keyspace_events;
   // Clients of a cluster subscribe on every node, and would get each event several times.
   const auto notify = [this](const std::string& channel, const std::string& message) {
@@ -126,7 +126,7 @@ void Shard::OnNews(PartitionHost& host, const std::vector<KeyNews>& news) {
                                   : PublishHere(ChannelKind::kPlain, channel, message);
   };
   const bool leader_tracks = settings_->cluster_standalone && !host.partition().serving();
-  for (const KeyNews& each : news) {
+  for (const KeyNotification& each : news) {
     if (each.all_keys && leader_tracks && !tracked_keys_.has_readers()) continue;
     if (each.event.empty()) {
       each.all_keys ? ForgetCopies() : TellReaders(each);
@@ -144,7 +144,7 @@ void Shard::OnNews(PartitionHost& host, const std::vector<KeyNews>& news) {
 
 // Clients that hear of every change under a prefix are told of a turn's changes at once, with a
 // message for each prefix.
-void Shard::TellReaders(const KeyNews& news) {
+void Shard::TellReaders(const KeyNotification& news) {
   for (const std::shared_ptr<const Tracker>& reader : news.readers) {
     if (reader->node != raft::kNobody) {
       node_.standalone()->Invalidate(*reader, news.key);
@@ -249,7 +249,7 @@ void Shard::ForgetTrackedKeys() {
   if (settings_->tracking_table_max_keys == 0) return;
   const uint64_t share = static_cast<uint64_t>(settings_->tracking_table_max_keys) / node_.shards();
   while (tracked_keys_.keys() > std::max<uint64_t>(share, 1)) {
-    KeyNews news;
+    KeyNotification news;
     news.readers = tracked_keys_.TakeAny(news.key);
     TellReaders(news);
   }
@@ -267,7 +267,7 @@ void Shard::Track(std::shared_ptr<const Tracker> tracker,
       [answer = std::move(answer)](const std::string&) { answer("+OK\r\n"); });
 }
 
-std::optional<ClientPlace> Shard::PlaceOf(uint64_t client) const {
+std::optional<ClientAddress> Shard::PlaceOf(uint64_t client) const {
   return node_.client_places().Find(client);
 }
 

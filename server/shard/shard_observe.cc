@@ -39,7 +39,7 @@ void Shard::OnRan(const Request& request, uint64_t ticks) {
   const uint64_t ns = command_watch_.SlowNsOf(ticks);
   if (!command_watch_.IsSlow(ns)) [[likely]]
     return;
-  const std::optional<ClientPlace> place = PlaceOf(request.client);
+  const std::optional<ClientAddress> place = PlaceOf(request.client);
   if (!place) return OnSlowCommand(*request.command, request.args, ns, nullptr);
   node_.OnShard(
       node_.shard(static_cast<uint16_t>(place->shard)),

@@ -139,7 +139,7 @@ void Shard::OnSettled(PartitionHost& host) {
   node_.OnSettled(host.id(), host.partition().replica().core().term(), host.settled_revision());
 }
 
-void Shard::OnReborn(PartitionHost& host) { node_.OnReborn(host.id()); }
+void Shard::OnRecreated(PartitionHost& host) { node_.OnRecreated(host.id()); }
 
 void Shard::OnStranded(PartitionHost& host, const std::optional<Stranded>& stranded) {
   node_.OnStranded(host.id(), stranded);
@@ -207,7 +207,7 @@ PartitionHost* Shard::RunningHost(uint32_t partition) const {
 }
 
 // Null: there is no such partition, as far as is known.
-const PartitionPlace* Shard::PlaceOf(uint32_t partition) const {
+const PartitionPlacement* Shard::PlaceOf(uint32_t partition) const {
   if (partition == kControlGroup) return &topology_->control;
   return partition < topology_->partitions.size() ? &topology_->partitions[partition] : nullptr;
 }
@@ -216,7 +216,7 @@ const PartitionPlace* Shard::PlaceOf(uint32_t partition) const {
 raft::NodeId Shard::LeaderElsewhere(uint32_t partition) const {
   const PartitionHost* local = host(partition);
   const bool knows = local != nullptr && local->partition().started();
-  const PartitionPlace* place = PlaceOf(partition);
+  const PartitionPlacement* place = PlaceOf(partition);
   const raft::NodeId known = place != nullptr ? place->leader : raft::kNobody;
   const raft::NodeId leader = knows ? NodeOf(local->partition().leader()) : known;
   return leader == topology_->self ? raft::kNobody : leader;

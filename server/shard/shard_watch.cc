@@ -104,7 +104,7 @@ void Shard::MeasureFitness() {
   ticked_at_ms_ = time_.monotonic_ms;
   constexpr double kNewest = 0.125;
   mean_tick_ms_ += kNewest * (static_cast<double>(tick_ms) - mean_tick_ms_);
-  stats_.turn_ms.Set(static_cast<uint64_t>(mean_tick_ms_));
+  stats_.iteration_ms.Set(static_cast<uint64_t>(mean_tick_ms_));
   stats_.log_is_full.Set(log_is_full_ ? 1 : 0);
   stats_.log_write_ms.Set(log_writer_.write_ms());
   uint64_t to_apply = 0;

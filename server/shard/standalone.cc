@@ -177,7 +177,7 @@ void Standalone::InvalidateAll() {
 
 void Standalone::InvalidateHere(uint64_t client, std::string_view key) {
   Node& node = home_.node();
-  const std::optional<ClientPlace> address = node.client_places().Find(client);
+  const std::optional<ClientAddress> address = node.client_places().Find(client);
   if (!address) return OnTrackingClientGone(client);
   node.OnShard(node.shard(address->shard),
                [number = address->connection, own = std::string(key)](Shard& shard) {

@@ -52,7 +52,7 @@ void PartitionNode::Start(bool born_again) {
   if (id_ <= founders) {
     for (raft::NodeId id = 1; id <= founders; ++id) options.initial.voters.push_back(id);
   }
-  options.reborn = born_again;
+  options.recreated = born_again;
   if (born_again) options.initial = {{id_}, {}, {}};
   auto recovered = log_->TakeRecovered();
   if (const auto found = recovered.find(kPartition); found != recovered.end()) {

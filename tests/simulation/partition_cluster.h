@@ -67,7 +67,7 @@ class PartitionNode final : private server::PartitionHost::Owner, private raft::
   }
   void OnRoleChanged(server::PartitionHost&) override {}
   void OnReady(const std::vector<uint64_t>&) override {}
-  void OnReborn(server::PartitionHost&) override { reborn = true; }
+  void OnRecreated(server::PartitionHost&) override { reborn = true; }
   std::string MovedError(uint16_t, raft::NodeId leader, bool) const override {
     return "MOVED 0 " + std::to_string(leader);
   }

@@ -74,7 +74,7 @@ bool RunOnPartition(SessionCall& call, const Command& row, uint16_t slot) {
   if (topology.partitions.empty()) return false;
   const discovery::PartitionMap map(static_cast<uint32_t>(topology.partitions.size()));
   const uint32_t partition = map.PartitionOf(slot);
-  const PartitionPlace& place = topology.partitions[partition];
+  const PartitionPlacement& place = topology.partitions[partition];
   const bool follows = std::ranges::count(place.replicas, topology.self) > 0;
   if (place.leader != topology.self && !(follows && call.session.readonly)) return false;
 

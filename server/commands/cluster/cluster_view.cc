@@ -18,7 +18,7 @@ bool HasAddress(const Topology& topology, raft::NodeId id) {
   return node != nullptr && (id == topology.self || node->has_address());
 }
 
-raft::NodeId OwnerOf(const Topology& topology, const PartitionPlace& place) {
+raft::NodeId OwnerOf(const Topology& topology, const PartitionPlacement& place) {
   if (HasAddress(topology, place.leader)) return place.leader;
   for (const raft::NodeId replica : place.replicas) {
     if (IsReachable(topology, replica)) return replica;
@@ -44,7 +44,7 @@ std::vector<SlotRange> SlotRanges(const Topology& topology) {
   if (!topology.formed || topology.partitions.empty()) return ranges;
   const discovery::PartitionMap map(static_cast<uint32_t>(topology.partitions.size()));
   for (uint32_t partition = 0; partition < map.partitions(); ++partition) {
-    const PartitionPlace& place = topology.partitions[partition];
+    const PartitionPlacement& place = topology.partitions[partition];
     SlotRange range{
         map.FirstSlot(partition), map.LastSlot(partition), OwnerOf(topology, place), {}};
     if (topology.Find(range.owner) == nullptr) continue;
@@ -80,7 +80,7 @@ SlotCounts CountSlots(const Topology& topology) {
   if (!topology.formed || topology.partitions.empty()) return counts;
   const discovery::PartitionMap map(static_cast<uint32_t>(topology.partitions.size()));
   for (uint32_t partition = 0; partition < map.partitions(); ++partition) {
-    const PartitionPlace& place = topology.partitions[partition];
+    const PartitionPlacement& place = topology.partitions[partition];
     const uint32_t slots = map.LastSlot(partition) - map.FirstSlot(partition) + 1u;
     counts.assigned += slots;
     if (place.leader == raft::kNobody) {
@@ -96,7 +96,7 @@ SlotCounts CountSlots(const Topology& topology) {
 
 uint64_t EpochOf(const Topology& topology, raft::NodeId node) {
   uint64_t epoch = 0;
-  for (const PartitionPlace& place : topology.partitions) {
+  for (const PartitionPlacement& place : topology.partitions) {
     if (place.leader == node) epoch = std::max<uint64_t>(epoch, place.term);
   }
   return epoch;

@@ -43,7 +43,7 @@ struct ClusterNode {
   }
 };
 
-struct PartitionPlace {
+struct PartitionPlacement {
   raft::NodeId leader = raft::kNobody;
   raft::Term term = 0;                       // In which it leads.
   std::vector<raft::NodeId> replicas;        // The preferred leader first.
@@ -56,8 +56,8 @@ struct Topology {
   raft::NodeId self = raft::kNobody;
   uint64_t epoch = 0;  // The highest term seen of any partition: rises with every election.
   std::vector<ClusterNode> nodes;
-  std::vector<PartitionPlace> partitions;
-  PartitionPlace control;  // The control group's.
+  std::vector<PartitionPlacement> partitions;
+  PartitionPlacement control;  // The control group's.
   std::string cluster_id;
 
   const ClusterNode* Find(raft::NodeId id) const {

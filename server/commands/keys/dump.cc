@@ -122,7 +122,7 @@ void Restore(Call& call) {
   // Other nodes may be of a version that reads no newer payload.
   std::string own;
   if (payload->version > storage::rdb::kVersionOfDeadlines) own = PayloadOf(call, *item);
-  if (LoggedBytes(key.key) + LoggedBytes(own) + kOtherWordsBytes > call.LogRoom()) {
+  if (LoggedBytes(key.key) + LoggedBytes(own) + kOtherWordsBytes > call.LogBytesLeft()) {
     return call.reply.Error(kTooMuchAtOnce);
   }
   if (exists) call.db().Delete(key);

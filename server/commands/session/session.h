@@ -51,7 +51,7 @@ class Session {
   virtual ~Session() = default;
 
   uint64_t id = 0;
-  ClientPlace place;
+  ClientAddress place;
   std::string address;  // "ip:port", or the socket's path followed by ":0".
   std::string local_address;
   int file_descriptor = -1;  // For CLIENT LIST only.

@@ -137,11 +137,11 @@ void SPublish(SessionCall& call) {
   Post(call, ChannelKind::kSharded);
 }
 
-void PublishInside(Call& call) {
+void PublishNested(Call& call) {
   call.reply.Integer(call.runner()->Publish(ChannelKind::kPlain, call.args[1], call.args[2]));
 }
 
-void SPublishInside(Call& call) {
+void SPublishNested(Call& call) {
   call.reply.Integer(call.runner()->Publish(ChannelKind::kSharded, call.args[1], call.args[2]));
 }
 

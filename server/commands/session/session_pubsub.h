@@ -16,8 +16,8 @@ void SUnsubscribe(SessionCall& call);
 void Publish(SessionCall& call);
 void SPublish(SessionCall& call);
 // The same amid the commands of a transaction or script, when their turn has come.
-void PublishInside(Call& call);
-void SPublishInside(Call& call);
+void PublishNested(Call& call);
+void SPublishNested(Call& call);
 void PubSubChannels(SessionCall& call);
 void PubSubNumPat(SessionCall& call);
 void PubSubNumSub(SessionCall& call);
@@ -59,9 +59,9 @@ inline constexpr Command kPubSubCommands[] = {
      "pubsub", "7.0.0", "Starts receiving the messages of shard channels"},
     {"sunsubscribe", -1, kListens, {1, -1, 1}, nullptr, SUnsubscribe,
      "pubsub", "7.0.0", "Cancels SSUBSCRIBE, for all channels if none is named"},
-    {"publish", 3, kPublishes, {}, PublishInside, Publish,
+    {"publish", 3, kPublishes, {}, PublishNested, Publish,
      "pubsub", "2.0.0", "Sends a message to a channel's subscribers"},
-    {"spublish", 3, kPublishes, {1, 1, 1}, SPublishInside, SPublish,
+    {"spublish", 3, kPublishes, {1, 1, 1}, SPublishNested, SPublish,
      "pubsub", "7.0.0", "Sends a message to a shard channel's subscribers"},
     {"pubsub", -2, 0, {}, nullptr, nullptr,
      "pubsub", "2.8.0", "Inspects subscriptions", kPubSubSubcommands},

@@ -19,8 +19,8 @@ namespace {
 using Mode = Session::TrackingMode;
 
 struct Options {
-  uint64_t redirect = 0;                // 0: to this client.
-  std::optional<ClientPlace> listener;  // Where that client is.
+  uint64_t redirect = 0;                  // 0: to this client.
+  std::optional<ClientAddress> listener;  // Where that client is.
   std::vector<std::string> prefixes;
   bool broadcast = false;
   bool opt_in = false;

@@ -6,7 +6,7 @@
 
 namespace server {
 
-void Subscribers::Add(ChannelKind kind, std::string_view name, const ClientPlace& client) {
+void Subscribers::Add(ChannelKind kind, std::string_view name, const ClientAddress& client) {
   std::unique_lock lock(mutex_);
   listeners_[static_cast<size_t>(kind)][std::string(name)].push_back(client);
   ++count_;
@@ -14,7 +14,7 @@ void Subscribers::Add(ChannelKind kind, std::string_view name, const ClientPlace
   if (on_change_) on_change_(kind, name);
 }
 
-void Subscribers::Remove(ChannelKind kind, std::string_view name, const ClientPlace& client) {
+void Subscribers::Remove(ChannelKind kind, std::string_view name, const ClientAddress& client) {
   std::unique_lock lock(mutex_);
   Listeners& listeners = listeners_[static_cast<size_t>(kind)];
   const auto found = listeners.find(name);
@@ -31,12 +31,12 @@ std::vector<Subscribers::Receiver> Subscribers::Find(ChannelKind kind,
   if (count_.load(std::memory_order_acquire) == 0) return receivers;
   const std::lock_guard lock(mutex_);
   if (const auto found = of(kind).find(channel); found != of(kind).end()) {
-    for (const ClientPlace& client : found->second) receivers.push_back({client, {}, false});
+    for (const ClientAddress& client : found->second) receivers.push_back({client, {}, false});
   }
   if (kind != ChannelKind::kPlain) return receivers;
   for (const auto& [pattern, clients] : of(ChannelKind::kPattern)) {
     if (!GlobMatch(pattern, channel)) continue;
-    for (const ClientPlace& client : clients) receivers.push_back({client, pattern, true});
+    for (const ClientAddress& client : clients) receivers.push_back({client, pattern, true});
   }
   return receivers;
 }

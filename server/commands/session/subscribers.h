@@ -22,11 +22,11 @@ namespace server {
 
 class Subscribers {
  public:
-  void Add(ChannelKind kind, std::string_view name, const ClientPlace& client);
-  void Remove(ChannelKind kind, std::string_view name, const ClientPlace& client);
+  void Add(ChannelKind kind, std::string_view name, const ClientAddress& client);
+  void Remove(ChannelKind kind, std::string_view name, const ClientAddress& client);
 
   struct Receiver {
-    ClientPlace client;
+    ClientAddress client;
     std::string pattern;  // That matched; empty: the channel itself.
     bool by_pattern = false;
   };
@@ -49,7 +49,7 @@ class Subscribers {
   size_t Count(ChannelKind kind, std::string_view channel) const;
 
  private:
-  using Listeners = std::map<std::string, std::vector<ClientPlace>, std::less<>>;
+  using Listeners = std::map<std::string, std::vector<ClientAddress>, std::less<>>;
   const Listeners& of(ChannelKind kind) const { return listeners_[static_cast<size_t>(kind)]; }
   using Counts = std::map<std::string, size_t, std::less<>>;
   size_t CountRemote(ChannelKind kind, std::string_view name) const;  // With the lock held.

@@ -25,7 +25,7 @@ void PopMany(Call& call, const storage::HashedKey& key, storage::Item* item, siz
   storage::IntegerBuffer digits;
   members.emplace_back(set.Random(call.Random(), digits));
   size_t bytes = LoggedBytes(key.key) + LoggedBytes(members.back());
-  const size_t room = call.LogRoom();
+  const size_t room = call.LogBytesLeft();
   if (bytes > room) return call.reply.Error(kTooMuchAtOnce);
   {
     const Change change(call, item, key);
@@ -151,7 +151,7 @@ void SPop(Call& call) {
 
   storage::IntegerBuffer digits;
   const std::string member(found.value->Random(call.Random(), digits));
-  if (LoggedBytes(key.key) + LoggedBytes(member) > call.LogRoom()) {
+  if (LoggedBytes(key.key) + LoggedBytes(member) > call.LogBytesLeft()) {
     return call.reply.Error(kTooMuchAtOnce);
   }
   const bool emptied = found.value->size() == 1;

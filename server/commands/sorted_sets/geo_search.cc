@@ -248,7 +248,7 @@ void StorePlaces(Call& call, const std::vector<Place>& places, const SearchQuery
   const storage::HashedKey to = call.Hash(*query.store_to);
   size_t bytes = 2 * LoggedBytes(to.key);
   for (const Place& place : places) bytes += LoggedBytes(place.member) + 2 * LoggedBytes({});
-  if (bytes > call.LogRoom()) return call.reply.Error(kTooMuchAtOnce);
+  if (bytes > call.LogBytesLeft()) return call.reply.Error(kTooMuchAtOnce);
   const bool existed = call.Find(to) != nullptr;
   if (existed) call.LogEffect({"del", to.key});
   call.reply.Integer(static_cast<int64_t>(places.size()));

@@ -63,7 +63,7 @@ ReplicaSet ReplicaSetOf(const Topology& topology, const Settings& settings,
   set.self = topology.self;
   if (!topology.formed) return set;
 
-  const PartitionPlace& placement = topology.partitions.front();
+  const PartitionPlacement& placement = topology.partitions.front();
   set.master_id = placement.last_leader;
   set.epoch = placement.term;
   set.quorum = placement.replicas.size() / 2 + 1;

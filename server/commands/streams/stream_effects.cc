@@ -45,7 +45,7 @@ size_t DeliveriesMax(const Call& call, const GroupName& name, std::string_view c
   constexpr size_t kOtherWords = 12;
   const size_t each_bytes = kOtherWords * LoggedBytes("retrycount") + LoggedBytes(name.key) +
                             LoggedBytes(name.group) + LoggedBytes(consumer);
-  return call.LogRoom() / (alike ? kIdBytes : kIdBytes + each_bytes);
+  return call.LogBytesLeft() / (alike ? kIdBytes : kIdBytes + each_bytes);
 }
 
 void LogAcknowledged(Call& call, const GroupName& name, std::span<const storage::StreamId> ids) {

@@ -175,13 +175,13 @@ void SimNode::Resume() {
 // Most often a turn handles one thing; sometimes more come before it ends.
 void SimNode::TurnMayEnd() {
   if (turn_scheduled_ || dying_ || !running_) return;
-  if (!random_.Percent(15)) return EndTurn();
+  if (!random_.Percent(15)) return EndIteration();
   turn_scheduled_ = true;
   At(world_.queue().now() + static_cast<Time>(random_.Below(300)), true,
      [this] { turn_scheduled_ = false; });
 }
 
-void SimNode::EndTurn() {
+void SimNode::EndIteration() {
   FlushPartitions();
   for (Log& log : logs_) {
     while (log.writer->Write() && !active_.empty()) FlushPartitions();

@@ -209,7 +209,7 @@ class SimNode final : private server::PartitionHost::Owner {
     return std::min<size_t>(partition, by_partition_.size() - 1);
   }
   void TurnMayEnd();
-  void EndTurn();
+  void EndIteration();
   void FlushPartitions();
   void PaceCheckpoints();
   void OnTick();
@@ -262,7 +262,7 @@ class SimNode final : private server::PartitionHost::Owner {
     server::Announcement said;
   };
   std::map<raft::NodeId, Heard> heard_;
-  server::TurnTime time_;  // That partitions follow.
+  server::IterationTime time_;  // That partitions follow.
   std::map<uint32_t, SimReplica> replicas_;
   std::vector<SimReplica*> by_partition_;
   server::HostTicks host_ticks_;

@@ -23,7 +23,7 @@ Unfit After(Fitness& fitness, uint64_t& now_ms, uint64_t for_ms, const Measured&
 TEST_CASE("fitness: a node in order is fit, whatever the time is") {
   for (uint64_t now_ms : {uint64_t{0}, uint64_t{1} << 40}) {
     Fitness fitness;
-    const Measured usual{.to_apply = 300, .write_ms = 40, .turn_ms = 12};
+    const Measured usual{.to_apply = 300, .write_ms = 40, .iteration_ms = 12};
     CHECK(After(fitness, now_ms, 60'000, usual) == Unfit::kNo);
   }
 }
@@ -57,16 +57,16 @@ TEST_CASE(
 TEST_CASE("fitness: one long command makes no node busy, and turns that stay long do") {
   Fitness fitness;
   uint64_t now_ms = 1000;
-  CHECK(After(fitness, now_ms, 0, {.turn_ms = 4000}) == Unfit::kNo);
-  CHECK(After(fitness, now_ms, 1'000, {.turn_ms = 10}) == Unfit::kNo);
+  CHECK(After(fitness, now_ms, 0, {.iteration_ms = 4000}) == Unfit::kNo);
+  CHECK(After(fitness, now_ms, 1'000, {.iteration_ms = 10}) == Unfit::kNo);
   for (int command = 0; command < 20; ++command) {  // One after another.
     now_ms += 4000;
-    CHECK(After(fitness, now_ms, 0, {.turn_ms = 800}) == Unfit::kNo);
+    CHECK(After(fitness, now_ms, 0, {.iteration_ms = 800}) == Unfit::kNo);
   }
-  CHECK(After(fitness, now_ms, 1'000, {.turn_ms = 10}) == Unfit::kNo);
-  CHECK(After(fitness, now_ms, 5'200, {.turn_ms = 60}) == Unfit::kBusy);
-  CHECK(After(fitness, now_ms, 9'000, {.turn_ms = 10}) == Unfit::kBusy);
-  CHECK(After(fitness, now_ms, 1'200, {.turn_ms = 10}) == Unfit::kNo);
+  CHECK(After(fitness, now_ms, 1'000, {.iteration_ms = 10}) == Unfit::kNo);
+  CHECK(After(fitness, now_ms, 5'200, {.iteration_ms = 60}) == Unfit::kBusy);
+  CHECK(After(fitness, now_ms, 9'000, {.iteration_ms = 10}) == Unfit::kBusy);
+  CHECK(After(fitness, now_ms, 1'200, {.iteration_ms = 10}) == Unfit::kNo);
 }
 
 TEST_CASE("fitness: a node that still runs its log is behind until it has") {
@@ -80,11 +80,11 @@ TEST_CASE("fitness: a node that still runs its log is behind until it has") {
 TEST_CASE("fitness: of several causes the worst is told, and the others are not forgotten") {
   Fitness fitness;
   uint64_t now_ms = 1000;
-  const Measured bad{.log_full = true, .write_ms = 500, .turn_ms = 100};
+  const Measured bad{.log_full = true, .write_ms = 500, .iteration_ms = 100};
   CHECK(After(fitness, now_ms, 6'000, bad) == Unfit::kFull);
-  CHECK(After(fitness, now_ms, 6'000, {.write_ms = 500, .turn_ms = 100}) == Unfit::kSlow);
-  CHECK(After(fitness, now_ms, 11'000, {.turn_ms = 100}) == Unfit::kBusy);
-  CHECK(After(fitness, now_ms, 0, {.stopping = true, .turn_ms = 100}) == Unfit::kStopping);
+  CHECK(After(fitness, now_ms, 6'000, {.write_ms = 500, .iteration_ms = 100}) == Unfit::kSlow);
+  CHECK(After(fitness, now_ms, 11'000, {.iteration_ms = 100}) == Unfit::kBusy);
+  CHECK(After(fitness, now_ms, 0, {.stopping = true, .iteration_ms = 100}) == Unfit::kStopping);
 }
 
 }  // namespace server

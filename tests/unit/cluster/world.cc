@@ -200,7 +200,7 @@ ReplicaKeeper::Events World::KeeperEventsOf(int i) {
     lived_[partition].insert(replica);
     own.hosts[partition] = {.replica = replica, .founders = {replica}, .wanted = {}, .revision = 0};
     voters[partition] = {replica};
-    later_.emplace_back(i, [this, i, partition] { at(i).keeper->OnReborn(partition); });
+    later_.emplace_back(i, [this, i, partition] { at(i).keeper->OnRecreated(partition); });
   };
   events.conclude = [this, i](uint32_t partition) {
     later_.emplace_back(i, [this, i, partition] {

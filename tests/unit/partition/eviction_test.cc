@@ -72,7 +72,7 @@ TEST_CASE("maxmemory: a command does not wait for more than a few keys to go") {
   CHECK(leader.Fill(1) == 0);
   // A command that comes from elsewhere is admitted twice.
   CHECK(leader.partition().key_counts().evicted <= before + 20);
-  while (leader.partition().over_memory()) REQUIRE(leader.partition().MakeRoom());
+  while (leader.partition().over_memory()) REQUIRE(leader.partition().EvictSome());
   leader.node.host->Flush();
 }
 
@@ -82,7 +82,7 @@ TEST_CASE("maxmemory: evicted keys have changed for those who watch them") {
   auto watcher = std::make_shared<WatchState>();
   leader.partition().Watch(0, "watched", watcher);
   leader.partition().set_memory_max(leader.partition().keyspace().memory_bytes() - 1);
-  CHECK(leader.partition().MakeRoom());
+  CHECK(leader.partition().EvictSome());
   CHECK(watcher->dirty.load());
   leader.node.host->Flush();
 }

@@ -278,7 +278,7 @@ TEST_CASE("cluster: VERIFY compares what this node leads, and says who leads the
   const auto number = [](raft::NodeId id) { return id << 16; };
   node.map->self = number(1);
   for (ClusterNode& one : node.map->nodes) one.id = number(one.id);
-  for (PartitionPlace& place : node.map->partitions) place.leader = number(place.leader);
+  for (PartitionPlacement& place : node.map->partitions) place.leader = number(place.leader);
   node.outcome.marker = {.id = 5, .asker = 1, .first_slot = 0, .last_slot = 4095, .ranges = 256};
   node.outcome.at = {.term = 4, .index = 90};
   node.outcome.keys = 1000;

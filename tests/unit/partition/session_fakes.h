@@ -160,7 +160,7 @@ class FakeNode final : public NodeApi {
              std::function<void(std::string reply)> answer) override {
     answer("+OK\r\n");
   }
-  std::optional<ClientPlace> PlaceOf(uint64_t client) const override {
+  std::optional<ClientAddress> PlaceOf(uint64_t client) const override {
     for (const auto& session : sessions) {
       if (session->id == client) return session->place;
     }
