@@ -6,6 +6,7 @@ WORKDIR /src
 COPY tools/setup tools/
 RUN tools/setup --build && rm -rf /var/lib/apt/lists/*
 COPY CMakeLists.txt CMakePresets.json ./
+COPY base base
 COPY resp resp
 COPY raft raft
 COPY storage storage

@@ -3,7 +3,7 @@
 #include <cassert>
 #include <utility>
 
-#include "raft/bytes.h"
+#include "base/little_endian.h"
 #include "raft/core/configuration.h"
 
 namespace raft {
@@ -40,7 +40,7 @@ constexpr size_t KindOf() {
   }
 }
 
-void Put(uint64_t value, std::string& out) { PutInteger<uint64_t>(value, out); }
+void Put(uint64_t value, std::string& out) { base::PutInteger<uint64_t>(value, out); }
 void PutFlag(bool value, std::string& out) { out.push_back(value ? 1 : 0); }
 
 void PutPosition(const Position& position, std::string& out) {
@@ -50,7 +50,7 @@ void PutPosition(const Position& position, std::string& out) {
 
 void PutBytes(std::string_view bytes, std::string& out) {
   assert(bytes.size() <= UINT32_MAX);
-  PutInteger(static_cast<uint32_t>(bytes.size()), out);
+  base::PutInteger(static_cast<uint32_t>(bytes.size()), out);
   out.append(bytes);
 }
 
@@ -69,7 +69,7 @@ void PutFields(const Append& m, std::string& out) {
   PutPosition(m.prev, out);
   Put(m.commit, out);
   Put(m.round, out);
-  PutInteger(static_cast<uint32_t>(m.entries.size()), out);
+  base::PutInteger(static_cast<uint32_t>(m.entries.size()), out);
   for (const Entry& entry : m.entries) {
     Put(entry.term, out);
     out.push_back(static_cast<char>(entry.kind));
@@ -107,20 +107,20 @@ void PutFields(const SnapshotReply& m, std::string& out) {
   PutFlag(m.accepted, out);
 }
 
-Position TakePosition(Reader& in) {
+Position TakePosition(base::Reader& in) {
   Position position;
   position.term = in.TakeAtMost(kTermMax);
   position.index = in.TakeAtMost(kIndexMax);
   return position;
 }
 
-Payload TakePayload(Reader& in) {
+Payload TakePayload(base::Reader& in) {
   const auto length = in.Take<uint32_t>();
   const std::string_view bytes = in.TakeBytes(length);
   return bytes.empty() ? nullptr : std::make_shared<const std::string>(bytes);
 }
 
-void TakeEntries(Reader& in, Append& m) {
+void TakeEntries(base::Reader& in, Append& m) {
   const auto count = in.Take<uint32_t>();
   if (count > in.rest() / kEntryHeaderBytes) return in.Fail();
   m.entries.reserve(count);
@@ -136,36 +136,36 @@ void TakeEntries(Reader& in, Append& m) {
   }
 }
 
-void TakeFields(Reader& in, PreVoteRequest& m) { m.last = TakePosition(in); }
-void TakeFields(Reader& in, PreVoteReply& m) { m.granted = in.TakeBool(); }
-void TakeFields(Reader& in, VoteRequest& m) {
+void TakeFields(base::Reader& in, PreVoteRequest& m) { m.last = TakePosition(in); }
+void TakeFields(base::Reader& in, PreVoteReply& m) { m.granted = in.TakeBool(); }
+void TakeFields(base::Reader& in, VoteRequest& m) {
   m.last = TakePosition(in);
   m.forced = in.TakeBool();
 }
-void TakeFields(Reader& in, VoteReply& m) { m.granted = in.TakeBool(); }
-void TakeFields(Reader& in, Append& m) {
+void TakeFields(base::Reader& in, VoteReply& m) { m.granted = in.TakeBool(); }
+void TakeFields(base::Reader& in, Append& m) {
   m.prev = TakePosition(in);
   m.commit = in.TakeAtMost(kIndexMax);
   m.round = in.Take<uint64_t>();
   TakeEntries(in, m);
 }
-void TakeFields(Reader& in, AppendReply& m) {
+void TakeFields(base::Reader& in, AppendReply& m) {
   m.round = in.Take<uint64_t>();
   m.rejected = in.TakeBool();
   m.match = in.TakeAtMost(kIndexMax);
   m.prev = in.TakeAtMost(kIndexMax);
   m.hint = TakePosition(in);
 }
-void TakeFields(Reader& in, Heartbeat& m) {
+void TakeFields(base::Reader& in, Heartbeat& m) {
   m.commit = in.TakeAtMost(kIndexMax);
   m.round = in.Take<uint64_t>();
 }
-void TakeFields(Reader& in, HeartbeatReply& m) {
+void TakeFields(base::Reader& in, HeartbeatReply& m) {
   m.round = in.Take<uint64_t>();
   m.last = in.TakeAtMost(kIndexMax);
 }
-void TakeFields(Reader&, TimeoutNow&) {}
-void TakeFields(Reader& in, SnapshotChunk& m) {
+void TakeFields(base::Reader&, TimeoutNow&) {}
+void TakeFields(base::Reader& in, SnapshotChunk& m) {
   m.transfer = in.Take<uint64_t>();
   m.info.last = TakePosition(in);
   const auto length = in.Take<uint32_t>();
@@ -177,14 +177,14 @@ void TakeFields(Reader& in, SnapshotChunk& m) {
   m.done = in.TakeBool();
   m.bytes = TakePayload(in);
 }
-void TakeFields(Reader& in, SnapshotReply& m) {
+void TakeFields(base::Reader& in, SnapshotReply& m) {
   m.transfer = in.Take<uint64_t>();
   m.sequence = in.Take<uint64_t>();
   m.accepted = in.TakeBool();
 }
 
 template <size_t I = 0>
-std::optional<Message> DecodeAs(uint8_t kind, Reader& in) {
+std::optional<Message> DecodeAs(uint8_t kind, base::Reader& in) {
   if constexpr (I == std::variant_size_v<Message>) {
     return std::nullopt;  // A kind that this version does not know.
   } else {
@@ -210,7 +210,7 @@ void Encode(const Message& message, std::string& out) {
 }
 
 std::optional<Message> Decode(std::string_view bytes) {
-  Reader in(bytes);
+  base::Reader in(bytes);
   const auto kind = in.Take<uint8_t>();
   if (!in.ok()) return std::nullopt;
   return DecodeAs(kind, in);

@@ -4,7 +4,7 @@
 
 #include <cassert>
 
-#include "raft/bytes.h"
+#include "base/little_endian.h"
 
 namespace raft {
 
@@ -17,12 +17,12 @@ void AppendFrame(const FrameHeader& header, std::string_view payload, std::strin
 size_t BeginFrame(const FrameHeader& header, std::string& out) {
   const size_t begin = out.size();
   out.append(kFramePrefixBytes, '\0');  // EndFrame knows what belongs here.
-  PutInteger(header.version, out);
-  PutInteger(header.kind, out);
-  PutInteger(header.partition, out);
-  PutInteger(header.incarnation, out);
-  PutInteger(header.from_generation, out);
-  PutInteger(header.to_generation, out);
+  base::PutInteger(header.version, out);
+  base::PutInteger(header.kind, out);
+  base::PutInteger(header.partition, out);
+  base::PutInteger(header.incarnation, out);
+  base::PutInteger(header.from_generation, out);
+  base::PutInteger(header.to_generation, out);
   return begin;
 }
 
@@ -44,12 +44,12 @@ void FrameReader::Feed(std::string_view bytes) {
 
 FrameReader::Outcome FrameReader::Next(Frame& frame) {
   if (corrupt_) return Outcome::kCorrupt;
-  Reader in(std::string_view(buffer_).substr(begin_));
+  base::Reader in(std::string_view(buffer_).substr(begin_));
   const auto length = in.Take<uint32_t>();
   const auto checksum = in.Take<uint64_t>();
   // The length is judged as soon as it is there, before anything is gathered for it.
   if (begin_ + sizeof length <= buffer_.size()) {
-    const auto announced = GetInteger<uint32_t>(buffer_.data() + begin_);
+    const auto announced = base::GetInteger<uint32_t>(buffer_.data() + begin_);
     corrupt_ = announced < kFrameHeaderBytes || announced - kFrameHeaderBytes > payload_bytes_max_;
     if (corrupt_) return Outcome::kCorrupt;
   }
@@ -59,7 +59,7 @@ FrameReader::Outcome FrameReader::Next(Frame& frame) {
   corrupt_ = XXH3_64bits(body.data(), body.size()) != checksum;
   if (corrupt_) return Outcome::kCorrupt;
 
-  Reader fields(body);
+  base::Reader fields(body);
   frame.header.version = fields.Take<uint8_t>();
   frame.header.kind = fields.Take<uint8_t>();
   frame.header.partition = fields.Take<uint32_t>();

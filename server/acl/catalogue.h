@@ -40,6 +40,7 @@ enum class Channels : uint8_t {
 // What a command does with a key.
 inline constexpr uint8_t kReads = 1;
 inline constexpr uint8_t kWrites = 2;
+inline constexpr uint8_t kReadsAndWrites = kReads | kWrites;
 
 struct CommandEntry {
   std::string name;          // Lower case; a subcommand is "config|get".

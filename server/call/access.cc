@@ -1,13 +1,9 @@
 #include "server/call/access.h"
 
 #include <algorithm>
-#include <map>
 
 #include "server/call/internal_command.h"
 #include "server/call/key_positions.h"
-#include "server/commands/command_categories.h"
-#include "server/commands/docs/command_doc.h"
-#include "server/commands/session/session.h"
 
 namespace server {
 namespace {
@@ -15,53 +11,7 @@ namespace {
 using acl::CommandEntry;
 using acl::Denied;
 
-constexpr uint8_t kReadsAndWrites = acl::kReads | acl::kWrites;
-
-uint32_t CategoriesOf(const Command& row) {
-  uint32_t bits = 0;
-  for (const std::string_view name : commands::CategoryNames(row)) {
-    bits |= acl::Catalogue::CategoryBit(name).value_or(0);
-  }
-  return bits;
-}
-
-acl::Channels ChannelsOf(std::string_view name) {
-  if (name == "publish" || name == "spublish") return acl::Channels::kFirst;
-  if (name == "subscribe" || name == "ssubscribe") return acl::Channels::kAll;
-  return name == "psubscribe" ? acl::Channels::kPatterns : acl::Channels::kNone;
-}
-
-// One for each key specification, from the flags that COMMAND INFO shows of it.
-std::vector<uint8_t> KeyAccessOf(const Command& row) {
-  std::vector<uint8_t> access;
-  for (const commands::KeyDoc& key : commands::DocOf(row.name).key_specs()) {
-    const auto has = [&](std::string_view flag) {
-      return key.flags.find(flag) != std::string::npos;
-    };
-    const bool writes = has("insert") || has("update") || has("delete");
-    access.push_back(
-        static_cast<uint8_t>((has("access") ? acl::kReads : 0) | (writes ? acl::kWrites : 0)));
-  }
-  if (access.empty()) access = {(row.flags & kWrite) != 0 ? kReadsAndWrites : acl::kReads};
-  return access;
-}
-
-CommandEntry EntryOf(const Command& row) {
-  return {.name = std::string(row.name),
-          .categories = CategoriesOf(row),
-          .for_anybody = (row.flags & kNoAuth) != 0,
-          .channels = ChannelsOf(row.name),
-          .key_access = KeyAccessOf(row),
-          .rows = {&row}};
-}
-
-// Rules do not name internal commands: those of HTTP are what their counterpart is, and the others
-// are for users who may do everything.
-std::string_view CounterpartOf(std::string_view name) {
-  if (name == "http.get") return "get";
-  if (name == "http.put") return "set";
-  return name == "http.delete" ? "del" : "";
-}
+using acl::kReadsAndWrites;
 
 // Some read only where an option asks for it, and their specification covers both.
 uint8_t AccessOf(const CommandEntry& entry, const Command& command,
@@ -96,26 +46,10 @@ std::vector<acl::KeyUse> KeysOf(const acl::Catalogue& catalogue, const Command& 
 
 }  // namespace
 
-acl::CataloguePtr MakeCatalogue() {
-  std::vector<CommandEntry> entries;
-  std::map<std::string_view, const Command*> counterparts;
-  for (const Command* row : AllCommands()) {
-    if (!CounterpartOf(row->name).empty()) counterparts[CounterpartOf(row->name)] = row;
-  }
-  for (const Command* row : AllCommands()) {
-    if (!CounterpartOf(row->name).empty()) continue;
-    const auto container = static_cast<acl::CommandId>(entries.size());
-    entries.push_back(EntryOf(*row));
-    if (IsInternal(*row)) entries.back().categories = 0;
-    if (const auto found = counterparts.find(row->name); found != counterparts.end()) {
-      entries.back().rows.push_back(found->second);
-    }
-    for (const Command& subcommand : row->subcommands) {
-      entries.push_back(EntryOf(subcommand));
-      entries.back().container = container;
-    }
-  }
-  return std::make_shared<const acl::Catalogue>(std::move(entries));
+std::string_view CounterpartOf(std::string_view name) {
+  if (name == "http.get") return "get";
+  if (name == "http.put") return "set";
+  return name == "http.delete" ? "del" : "";
 }
 
 acl::Verdict CheckAccess(const acl::User& user, const Command& command,
@@ -179,13 +113,6 @@ std::string DryRunText(const acl::Verdict& verdict, const Command& command,
   }
   const std::string_view what = verdict.denied == Denied::kKey ? "key" : "channel";
   return begin + "access the '" + std::string(args[verdict.index]) + "' " + std::string(what);
-}
-
-void SetUser(Session& session, const acl::Users& users, const acl::UserPtr& user) {
-  session.user = user->name();
-  session.rights = user->allows_all() ? nullptr : user;
-  if (!NeedsPassword(users)) session.authenticated = true;
-  session.restricted = session.paused || !session.authenticated || session.rights != nullptr;
 }
 
 }  // namespace server

@@ -18,8 +18,6 @@
 
 namespace server {
 
-class Session;
-
 // `command` is the row that runs (a subcommand's own), its arity fits, and args[0] is its name.
 acl::Verdict CheckAccess(const acl::User& user, const Command& command,
                          std::span<const std::string_view> args);
@@ -41,14 +39,13 @@ acl::Denial DenialOf(const acl::Verdict& verdict, const Command& command,
 std::string DryRunText(const acl::Verdict& verdict, const Command& command,
                        std::span<const std::string_view> args);
 
-// The session is this user's from now on, or the same user's whose rights have changed.
-void SetUser(Session& session, const acl::Users& users, const acl::UserPtr& user);
 // Whether who connects has to say who he is.
 inline bool NeedsPassword(const acl::Users& users) {
   return !users.default_user()->no_password() || !users.default_user()->enabled();
 }
 
-// What the rules know of the commands of the table.
-acl::CataloguePtr MakeCatalogue();
+// ACL rules do not name internal commands. Returns the command whose rules apply to an HTTP
+// command, or an empty name.
+std::string_view CounterpartOf(std::string_view name);
 
 }  // namespace server

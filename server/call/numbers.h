@@ -8,6 +8,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/ascii.h"
+
 namespace server::commands {
 
 // Canonical decimal only: no sign but '-', no leading zeros, no spaces, nothing behind.
@@ -33,16 +35,7 @@ std::optional<int64_t> AddWithoutOverflow(int64_t a, int64_t b);
 // The SCAN family's cursor: whatever strtoul takes whole, even nothing (0).
 std::optional<uint64_t> ParseCursor(std::string_view text);
 
-// Options are matched in any case.
-constexpr bool EqualsIgnoreCase(std::string_view text, std::string_view lower) {
-  if (text.size() != lower.size()) return false;
-  for (size_t i = 0; i < text.size(); ++i) {
-    const char c = text[i];
-    const char folded = c >= 'A' && c <= 'Z' ? static_cast<char>(c | 0x20) : c;
-    if (folded != lower[i]) return false;
-  }
-  return true;
-}
+using base::EqualsIgnoreCase;  // For the options of commands.
 
 // A number as decimal digits, without allocation.
 class Decimal {

@@ -7,7 +7,6 @@
 #include <string_view>
 
 #include "resp/writer.h"
-#include "server/commands/session/session_call.h"
 
 namespace server::commands {
 
@@ -28,13 +27,6 @@ inline std::string UpperName(std::string_view name) {
     if (c == '|') c = ' ';
   }
   return upper;
-}
-
-// To a subcommand with too many arguments, or too few, where Redis has but this text.
-inline void ReplySubcommandSyntaxError(SessionCall& call) {
-  call.reply.Error("ERR unknown subcommand or wrong number of arguments for '" +
-                   std::string(call.args[1].substr(0, 128)) + "'. Try " + UpperName(call.args[0]) +
-                   " HELP.");
 }
 
 // Whole replies, for what a session's Defer returned.

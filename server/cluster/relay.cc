@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "raft/bytes.h"
+#include "base/little_endian.h"
 
 namespace server {
 
@@ -35,9 +35,9 @@ void Relay::Send(raft::NodeId to, const RelayMessage& message) {
   if (peer == peers_.end()) return;
   std::string& out = peer->second.queued;
   out.push_back(static_cast<char>(message.kind));
-  raft::PutInteger(message.number, out);
+  base::PutInteger(message.number, out);
   for (const std::string_view text : {message.name, message.value}) {
-    raft::PutInteger(static_cast<uint32_t>(text.size()), out);
+    base::PutInteger(static_cast<uint32_t>(text.size()), out);
     out += text;
   }
   has_queued_ = true;
@@ -54,9 +54,9 @@ bool Relay::Flush() {
   for (auto& [node, peer] : peers_) {
     if (peer.queued.empty()) continue;
     std::string frame;
-    raft::PutInteger(peer.outgoing.stream, frame);
-    raft::PutInteger(peer.outgoing.sequence++, frame);
-    raft::PutInteger<uint64_t>(peer.in_sync ? 0 : peer.expected.stream, frame);
+    base::PutInteger(peer.outgoing.stream, frame);
+    base::PutInteger(peer.outgoing.sequence++, frame);
+    base::PutInteger<uint64_t>(peer.in_sync ? 0 : peer.expected.stream, frame);
     frame += std::exchange(peer.queued, {});
     events_.send(node, frame);
   }
@@ -64,7 +64,7 @@ bool Relay::Flush() {
 }
 
 void Relay::OnFrame(raft::NodeId from, std::string_view frame, uint64_t now_ms) {
-  raft::Reader in(frame);
+  base::Reader in(frame);
   const Cursor cursor{.stream = in.Take<uint64_t>(), .sequence = in.Take<uint64_t>()};
   const auto to_restart = in.Take<uint64_t>();
   if (!in.ok()) return;

@@ -1,6 +1,6 @@
 #include "server/commands/document_keys.h"
 
-#include "raft/bytes.h"
+#include "base/little_endian.h"
 #include "server/call/call.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
@@ -90,14 +90,14 @@ void DocumentsChange(Call& call) {
 std::string EncodeDocuments(const DocumentRows& documents) {
   std::string out;
   const auto put_text = [&out](std::string_view text) {
-    raft::PutInteger(static_cast<uint32_t>(text.size()), out);
+    base::PutInteger(static_cast<uint32_t>(text.size()), out);
     out.append(text);
   };
-  raft::PutInteger(documents.revision, out);
-  raft::PutInteger(static_cast<uint32_t>(documents.rows.size()), out);
+  base::PutInteger(documents.revision, out);
+  base::PutInteger(static_cast<uint32_t>(documents.rows.size()), out);
   for (const DocumentRow& row : documents.rows) {
     put_text(row.name);
-    raft::PutInteger(row.revision, out);
+    base::PutInteger(row.revision, out);
     out.push_back(row.bytes ? 1 : 0);
     if (row.bytes) put_text(*row.bytes);
   }
@@ -105,7 +105,7 @@ std::string EncodeDocuments(const DocumentRows& documents) {
 }
 
 std::optional<DocumentRows> DecodeDocuments(std::string_view bytes) {
-  raft::Reader in(bytes);
+  base::Reader in(bytes);
   DocumentRows documents;
   documents.revision = in.Take<uint64_t>();
   const auto count = in.Take<uint32_t>();

@@ -10,6 +10,7 @@
 
 #include "server/acl/sha256.h"
 #include "server/call/access.h"
+#include "server/commands/acl_catalogue.h"
 #include "server/config/text_file.h"
 #include "server/logging/logging.h"
 #include "server/node/shared_passwords.h"

@@ -4,7 +4,7 @@
 #include <set>
 #include <vector>
 
-#include "raft/bytes.h"
+#include "base/little_endian.h"
 #include "server/call/command.h"
 #include "server/call/replies.h"
 #include "server/partition/errors.h"
@@ -32,14 +32,14 @@ void KeepResolved(std::string_view encoded, const Deferred& command) {
 }  // namespace
 
 void Encode(const CallHeader& header, std::string& out) {
-  raft::PutInteger(header.sender, out);
-  raft::PutInteger(header.shard, out);
-  raft::PutInteger(header.attempt, out);
-  raft::PutInteger(header.id, out);
+  base::PutInteger(header.sender, out);
+  base::PutInteger(header.shard, out);
+  base::PutInteger(header.attempt, out);
+  base::PutInteger(header.id, out);
 }
 
 bool TakeCallHeader(std::string_view& bytes, CallHeader& header) {
-  raft::Reader in(bytes);
+  base::Reader in(bytes);
   header.sender = in.Take<uint64_t>();
   header.shard = in.Take<uint16_t>();
   header.attempt = in.Take<uint64_t>();

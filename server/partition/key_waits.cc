@@ -32,8 +32,7 @@ void KeyWaits::KeyChanged(int database, std::string_view key) {
   if (changed_.insert(changed).second) changes_.push_back(std::move(changed));
 }
 
-void KeyWaits::DatabaseChanged(int database,
-                               storage::FunctionRef<bool(std::string_view key)> holds) {
+void KeyWaits::DatabaseChanged(int database, base::FunctionRef<bool(std::string_view key)> holds) {
   for (const auto& [key, waiters] : waiters_) {
     if (key.database == database && holds(key.name)) KeyChanged(database, key.name);
   }

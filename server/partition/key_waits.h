@@ -10,7 +10,7 @@
 #include <unordered_set>
 #include <vector>
 
-#include "storage/function_ref.h"
+#include "base/function_ref.h"
 #include "storage/keyspace/key_hash.h"
 
 namespace server {
@@ -35,7 +35,7 @@ class KeyWaits {
   void KeyChanged(int database, std::string_view key);
   // So have all keys of it that are there, as `holds` says: they are about to go, or have just
   // come.
-  void DatabaseChanged(int database, storage::FunctionRef<bool(std::string_view key)> holds);
+  void DatabaseChanged(int database, base::FunctionRef<bool(std::string_view key)> holds);
   bool has_changed() const { return !changes_.empty(); }
   std::vector<Key> TakeChanged();  // In order, each once.
 

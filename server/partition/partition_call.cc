@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
-#include "raft/bytes.h"
+#include "base/little_endian.h"
 #include "server/call/command.h"
 #include "server/call/peer_commands.h"
 #include "server/call/ticks.h"
@@ -152,14 +152,14 @@ Gate RunSteps(const PartitionCall& call, Partition& partition, std::string& out,
 
 void PutOrigin(const CallOrigin& origin, std::string& out) {
   for (const uint64_t number : {origin.term, origin.client, origin.waited_ms}) {
-    raft::PutInteger(number, out);
+    base::PutInteger(number, out);
   }
   for (const bool flag : {origin.touches, origin.tracks, origin.no_loop}) {
     out.push_back(static_cast<char>(flag));
   }
 }
 
-CallOrigin TakeOrigin(raft::Reader& in) {
+CallOrigin TakeOrigin(base::Reader& in) {
   return {.term = in.Take<uint64_t>(),
           .client = in.Take<uint64_t>(),
           .waited_ms = in.TakeAtMost(INT64_MAX),
@@ -169,11 +169,11 @@ CallOrigin TakeOrigin(raft::Reader& in) {
 }
 
 void PutBytes(std::string_view bytes, std::string& out) {
-  raft::PutInteger(static_cast<uint32_t>(bytes.size()), out);
+  base::PutInteger(static_cast<uint32_t>(bytes.size()), out);
   out.append(bytes);
 }
 
-std::string_view TakeBytes(raft::Reader& in) { return in.TakeBytes(in.Take<uint32_t>()); }
+std::string_view TakeBytes(base::Reader& in) { return in.TakeBytes(in.Take<uint32_t>()); }
 
 // The row of a whole command line, whose subcommand is an argument.
 const Command* CommandOf(const std::vector<std::string>& args) {
@@ -187,7 +187,7 @@ const Command* CommandOf(const std::vector<std::string>& args) {
   return runs && ArityFits(*command, args.size()) ? command : nullptr;
 }
 
-bool TakeStep(raft::Reader& in, PartitionCall::Step& step) {
+bool TakeStep(base::Reader& in, PartitionCall::Step& step) {
   switch (static_cast<StepKind>(in.Take<uint8_t>())) {
     case StepKind::kReply:
       step.reply = TakeBytes(in);
@@ -319,7 +319,7 @@ void Encode(const PartitionCall& call, const std::optional<CallOrigin>& origin, 
   out.push_back(static_cast<char>(call.resp_version));
   if (!call.user.empty()) PutBytes(call.user, out);
   if (origin) PutOrigin(*origin, out);
-  raft::PutInteger(static_cast<uint32_t>(call.steps.size()), out);
+  base::PutInteger(static_cast<uint32_t>(call.steps.size()), out);
   for (const PartitionCall::Step& step : call.steps) {
     if (step.command == nullptr) {
       out.push_back(static_cast<char>(StepKind::kReply));
@@ -346,13 +346,13 @@ void Encode(const PartitionCall& call, const std::optional<CallOrigin>& origin, 
     }
     out.push_back(static_cast<char>(StepKind::kCommand));
     out.push_back(static_cast<char>(step.database));
-    raft::PutInteger(static_cast<uint32_t>(step.args.size()), out);
+    base::PutInteger(static_cast<uint32_t>(step.args.size()), out);
     for (const std::string& arg : step.args) PutBytes(arg, out);
   }
 }
 
 std::optional<PartitionCall> DecodePartitionCall(std::string_view bytes) {
-  raft::Reader in(bytes);
+  base::Reader in(bytes);
   PartitionCall call;
   const auto flags = in.Take<uint8_t>();
   call.transaction = (flags & kTransactionFlag) != 0;

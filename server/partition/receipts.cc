@@ -4,7 +4,7 @@
 #include <bit>
 #include <utility>
 
-#include "raft/bytes.h"
+#include "base/little_endian.h"
 
 namespace server {
 namespace {
@@ -37,7 +37,7 @@ bool ReceiptFences::Refuses(raft::Term term, const ReceiptKey& call) const {
 
 bool ReceiptReader::Read(std::span<const std::string_view> effect, raft::Index index) {
   if (effect.size() != 3 || effect[0] != kReceiptEffect) return false;
-  raft::Reader key(effect[1]);
+  base::Reader key(effect[1]);
   if (key.Take<uint64_t>() == sender_) {
     receipts_.push_back({index, key.Take<uint64_t>(), std::string(effect[2])});
   }

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "raft/bytes.h"
+#include "base/little_endian.h"
 
 namespace server {
 namespace {
@@ -12,15 +12,15 @@ constexpr uint8_t kThese = 0;
 constexpr uint8_t kAgain = 1;
 
 void PutRow(const HeartbeatRow& row, std::string& out) {
-  raft::PutInteger(row.partition, out);
-  raft::PutInteger(row.from, out);
-  raft::PutInteger(row.to, out);
-  raft::PutInteger(row.term, out);
-  raft::PutInteger(row.value, out);
-  raft::PutInteger(row.round, out);
+  base::PutInteger(row.partition, out);
+  base::PutInteger(row.from, out);
+  base::PutInteger(row.to, out);
+  base::PutInteger(row.term, out);
+  base::PutInteger(row.value, out);
+  base::PutInteger(row.round, out);
 }
 
-HeartbeatRow TakeRow(raft::Reader& in) {
+HeartbeatRow TakeRow(base::Reader& in) {
   HeartbeatRow row;
   row.partition = in.Take<uint32_t>();
   row.from = in.Take<Generation>();
@@ -78,22 +78,22 @@ void HeartbeatWriter::Write(std::vector<HeartbeatRow>& rows, std::string& out) {
 
   const size_t again_bytes = missing_.size() * 4 + changed_.size() * kRowBytes + 8;
   if (again_bytes >= rows.size() * kRowBytes) {
-    raft::PutInteger(kThese, out);
+    base::PutInteger(kThese, out);
     for (const HeartbeatRow& row : rows) {
       PutRow(row, out);
       KeepIn(kept_, row);
     }
   } else {
-    raft::PutInteger(kAgain, out);
-    raft::PutInteger(static_cast<uint32_t>(missing_.size()), out);
-    for (const uint32_t place : missing_) raft::PutInteger(place, out);
+    base::PutInteger(kAgain, out);
+    base::PutInteger(static_cast<uint32_t>(missing_.size()), out);
+    for (const uint32_t place : missing_) base::PutInteger(place, out);
     for (size_t i = missing_.size(); i-- > 0;) kept_.erase(kept_.begin() + missing_[i]);
     for (HeartbeatRow& row : kept_) ++row.round;
     for (const HeartbeatRow& row : changed_) {
       PutRow(row, out);
       KeepIn(kept_, row);
     }
-    raft::PutInteger(static_cast<uint32_t>(kept_.size()), out);
+    base::PutInteger(static_cast<uint32_t>(kept_.size()), out);
   }
   rows.clear();
 }
@@ -105,7 +105,7 @@ bool HeartbeatReader::Read(std::string_view payload,
   payload.remove_prefix(1);
   if (kind == kAgain) return ReadAgain(payload, visit);
   if (kind != kThese || payload.size() % kRowBytes != 0) return false;
-  raft::Reader in(payload);
+  base::Reader in(payload);
   while (in.rest() > 0) {
     const HeartbeatRow row = TakeRow(in);
     KeepIn(kept_, row);
@@ -116,7 +116,7 @@ bool HeartbeatReader::Read(std::string_view payload,
 
 bool HeartbeatReader::ReadAgain(std::string_view payload,
                                 const std::function<void(const HeartbeatRow&)>& visit) {
-  raft::Reader in(payload);
+  base::Reader in(payload);
   const auto removed = in.Take<uint32_t>();
   if (!in.ok() || removed > kept_.size() || in.rest() < size_t{removed} * 4) return false;
   std::vector<uint32_t> places(removed);

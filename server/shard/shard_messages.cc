@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <map>
 
-#include "raft/bytes.h"
+#include "base/little_endian.h"
 #include "server/commands/standalone/sentinel_events.h"
 #include "server/config/notify_events.h"
 #include "server/logging/logging.h"
@@ -24,7 +24,7 @@ std::string_view WordOf(ChannelKind kind, bool by_pattern) {
 // Between nodes: kind u8 | channel's length u32 | channel | message
 std::string FrameOf(ChannelKind kind, std::string_view channel, std::string_view message) {
   std::string payload(1, static_cast<char>(kind));
-  raft::PutInteger(static_cast<uint32_t>(channel.size()), payload);
+  base::PutInteger(static_cast<uint32_t>(channel.size()), payload);
   payload += channel;
   payload += message;
   return payload;
@@ -91,7 +91,7 @@ void Shard::Deliver(ChannelKind kind, const Receivers& receivers, std::string_vi
 }
 
 void Shard::OnPublish(std::string_view frame) {
-  raft::Reader in(frame);
+  base::Reader in(frame);
   const auto kind = in.Take<uint8_t>();
   const std::string_view channel = in.TakeBytes(in.Take<uint32_t>());
   if (!in.ok() || kind > static_cast<uint8_t>(ChannelKind::kSharded)) return;

@@ -160,7 +160,7 @@ KeyspaceDigest Digest(const Keyspace& keyspace) {
 }
 
 KeyspaceDigest Digest(const Keyspace& keyspace,
-                      FunctionRef<bool(std::string_view key)> is_counted) {
+                      base::FunctionRef<bool(std::string_view key)> is_counted) {
   KeyspaceDigest digest;
   for (int i = 0; i < keyspace.databases_in_use(); ++i) {
     keyspace.database(i).Scan(0, SIZE_MAX, [&](const Item& item) {

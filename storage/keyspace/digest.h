@@ -13,7 +13,7 @@
 #include <string>
 #include <string_view>
 
-#include "storage/function_ref.h"
+#include "base/function_ref.h"
 #include "storage/keyspace/keyspace.h"
 
 namespace storage {
@@ -33,6 +33,7 @@ KeyspaceDigest Digest(int database, const Item& item);
 // Of all keys in all databases, in one go.
 KeyspaceDigest Digest(const Keyspace& keyspace);
 // Of the keys that `is_counted` names: a range of slots, or of anything else in a key's bytes.
-KeyspaceDigest Digest(const Keyspace& keyspace, FunctionRef<bool(std::string_view key)> is_counted);
+KeyspaceDigest Digest(const Keyspace& keyspace,
+                      base::FunctionRef<bool(std::string_view key)> is_counted);
 
 }  // namespace storage

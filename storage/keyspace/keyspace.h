@@ -14,7 +14,7 @@
 #include <optional>
 #include <string_view>
 
-#include "storage/function_ref.h"
+#include "base/function_ref.h"
 #include "storage/keyspace/item.h"
 #include "storage/keyspace/keyspace_state.h"
 #include "storage/keyspace/table.h"
@@ -79,7 +79,7 @@ class Database {
   // Visits at least about `count` keys from the place `cursor` (0: the start) and returns the
   // cursor to go on from, 0 at the end. Every key present from the first call to the last is
   // visited at least once. A cursor has at most 53 bits. `visit` must not change the database.
-  using Visitor = FunctionRef<void(const Item&)>;
+  using Visitor = base::FunctionRef<void(const Item&)>;
   uint64_t Scan(uint64_t cursor, size_t count, Visitor visit) const;
   // Keys with a lower hash were visited before a scan came to `cursor`.
   static uint64_t HashAt(uint64_t cursor) { return cursor << kCursorShift; }

@@ -5,11 +5,11 @@
 
 #include <string_view>
 
-#include "storage/function_ref.h"
+#include "base/function_ref.h"
 
 namespace storage::rdb {
 
-using ElementVisitor = FunctionRef<bool(std::string_view)>;
+using ElementVisitor = base::FunctionRef<bool(std::string_view)>;
 
 bool ForEachInListpack(std::string_view blob, ElementVisitor visit);
 bool ForEachInZiplist(std::string_view blob, ElementVisitor visit);

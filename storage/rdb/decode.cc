@@ -18,7 +18,7 @@ namespace {
 
 using Visitor = ElementVisitor;
 // Calls a visitor for each element; false if they are malformed or the visitor returned false.
-using Elements = FunctionRef<bool(Visitor)>;
+using Elements = base::FunctionRef<bool(Visitor)>;
 
 std::optional<Type> TypeOf(ValueType type, uint16_t version) {
   // Where Valkey's types begin to differ from Redis's.
@@ -130,7 +130,8 @@ bool FillSet(Set& set, Elements elements, const DecodeOptions& options) {
 }
 
 // Hands elements on in twos.
-bool ForEachPair(Elements elements, FunctionRef<bool(std::string_view, std::string_view)> visit) {
+bool ForEachPair(Elements elements,
+                 base::FunctionRef<bool(std::string_view, std::string_view)> visit) {
   std::optional<std::string> first;
   const bool whole = elements([&](std::string_view element) {
     if (!first) {

@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "storage/function_ref.h"
+#include "base/function_ref.h"
 #include "storage/keyspace/value_codec.h"
 #include "storage/rdb/format.h"
 #include "storage/rdb/reader.h"
@@ -21,8 +21,8 @@ struct DecodeOptions {
   uint64_t hash_seed = 0;  // For a collection's own hash table.
   Thresholds thresholds;
   int64_t expire_at_ms = kNoExpiry;
-  uint16_t version = kVersion;   // Of the payload: some types mean another thing in Valkey.
-  FunctionRef<void()> progress;  // Called for each element.
+  uint16_t version = kVersion;         // Of the payload: some types mean another thing in Valkey.
+  base::FunctionRef<void()> progress;  // Called for each element.
 };
 
 // Takes a type and its value off `in`.

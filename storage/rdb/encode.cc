@@ -16,7 +16,7 @@
 namespace storage::rdb {
 namespace {
 
-using Progress = FunctionRef<void()>;
+using Progress = base::FunctionRef<void()>;
 
 void AppendType(std::string& out, ValueType type) { out.push_back(static_cast<char>(type)); }
 

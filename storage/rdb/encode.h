@@ -4,12 +4,12 @@
 
 #include <string>
 
-#include "storage/function_ref.h"
+#include "base/function_ref.h"
 #include "storage/keyspace/item.h"
 
 namespace storage::rdb {
 
 // Appends the type and the value; neither key nor expiry. `progress` is called for each element.
-void EncodeItem(const Item& item, FunctionRef<void()> progress, std::string& out);
+void EncodeItem(const Item& item, base::FunctionRef<void()> progress, std::string& out);
 
 }  // namespace storage::rdb

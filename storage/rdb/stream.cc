@@ -9,7 +9,7 @@
 namespace storage::rdb {
 namespace {
 
-using Progress = FunctionRef<void()>;
+using Progress = base::FunctionRef<void()>;
 
 std::string KeyOf(StreamId id) {
   std::string key;

@@ -12,7 +12,7 @@
 
 #include <string>
 
-#include "storage/function_ref.h"
+#include "base/function_ref.h"
 #include "storage/rdb/format.h"
 #include "storage/rdb/reader.h"
 #include "storage/types/stream.h"
@@ -20,8 +20,8 @@
 namespace storage::rdb {
 
 // As kStreamListpacks2, without the type.
-void EncodeStream(const Stream& stream, FunctionRef<void()> progress, std::string& out);
+void EncodeStream(const Stream& stream, base::FunctionRef<void()> progress, std::string& out);
 // Fills an empty stream; false if the data is malformed.
-bool DecodeStream(ValueType type, Reader& in, FunctionRef<void()> progress, Stream& stream);
+bool DecodeStream(ValueType type, Reader& in, base::FunctionRef<void()> progress, Stream& stream);
 
 }  // namespace storage::rdb

@@ -35,7 +35,7 @@ std::vector<std::string> FieldDeadlines::DueBy(int64_t now_ms) const {
   return fields;
 }
 
-void FieldDeadlines::ForEach(FunctionRef<void(std::string_view, int64_t)> visit) const {
+void FieldDeadlines::ForEach(base::FunctionRef<void(std::string_view, int64_t)> visit) const {
   if (size() == 0) return;
   by_time_.ForRange(0, size() - 1, /*reverse=*/false, [&](std::string_view field, double at_ms) {
     visit(field, static_cast<int64_t>(at_ms));

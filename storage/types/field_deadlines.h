@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "storage/function_ref.h"
+#include "base/function_ref.h"
 #include "storage/types/sorted_set.h"
 
 namespace storage {
@@ -27,7 +27,7 @@ class FieldDeadlines {
   int64_t first() const;  // The earliest. Must not be empty.
   std::vector<std::string> DueBy(int64_t now_ms) const;
   // In order of time. The view lives until `visit` returns.
-  void ForEach(FunctionRef<void(std::string_view field, int64_t at_ms)> visit) const;
+  void ForEach(base::FunctionRef<void(std::string_view field, int64_t at_ms)> visit) const;
 
   size_t memory_bytes() const { return by_time_.memory_bytes(); }
   void EncodeTo(std::string& out) const { by_time_.EncodeTo(out); }

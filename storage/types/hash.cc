@@ -194,7 +194,7 @@ bool Hash::Contains(std::string_view field) const {
   return is_full_ ? full_->table.Find(field) != nullptr : FindPacked(field) != nullptr;
 }
 
-void Hash::ForEach(FunctionRef<void(std::string_view, std::string_view)> visit) const {
+void Hash::ForEach(base::FunctionRef<void(std::string_view, std::string_view)> visit) const {
   if (is_full_)
     return full_->table.ForEach([&](char* node) { visit(FieldOf(node), ValueOf(node)); });
   IntegerBuffer field_digits;
@@ -207,7 +207,7 @@ void Hash::ForEach(FunctionRef<void(std::string_view, std::string_view)> visit) 
 }
 
 uint64_t Hash::Scan(uint64_t cursor, size_t count,
-                    FunctionRef<void(std::string_view, std::string_view)> visit) const {
+                    base::FunctionRef<void(std::string_view, std::string_view)> visit) const {
   if (is_full_) {
     return full_->table.Scan(cursor, count,
                              [&](char* node) { visit(FieldOf(node), ValueOf(node)); });
@@ -217,7 +217,7 @@ uint64_t Hash::Scan(uint64_t cursor, size_t count,
 }
 
 void Hash::Random(uint64_t random,
-                  FunctionRef<void(std::string_view, std::string_view)> visit) const {
+                  base::FunctionRef<void(std::string_view, std::string_view)> visit) const {
   assert(size() > 0);
   if (is_full_) {
     const char* node = full_->table.Random(random);

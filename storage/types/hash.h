@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "storage/function_ref.h"
+#include "base/function_ref.h"
 #include "storage/types/member_table.h"
 #include "storage/types/packed.h"
 #include "storage/types/thresholds.h"
@@ -35,13 +35,14 @@ class Hash {
   bool Contains(std::string_view field) const;
   size_t size() const { return is_full_ ? full_->table.size() : packed_.count() / 2; }
   // The views live until `visit` returns.
-  void ForEach(FunctionRef<void(std::string_view field, std::string_view value)> visit) const;
+  void ForEach(base::FunctionRef<void(std::string_view field, std::string_view value)> visit) const;
   // As Database::Scan. A packed hash is visited whole.
-  uint64_t Scan(uint64_t cursor, size_t count,
-                FunctionRef<void(std::string_view field, std::string_view value)> visit) const;
+  uint64_t Scan(
+      uint64_t cursor, size_t count,
+      base::FunctionRef<void(std::string_view field, std::string_view value)> visit) const;
   // Visits one pair, each with the same probability. Must not be empty.
   void Random(uint64_t random,
-              FunctionRef<void(std::string_view field, std::string_view value)> visit) const;
+              base::FunctionRef<void(std::string_view field, std::string_view value)> visit) const;
 
   // When the field is to die, if it is: in Unix milliseconds. This has no clock, and deletes
   // nothing. Fields with a deadline are kept in a table, however few.

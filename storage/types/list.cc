@@ -215,7 +215,8 @@ void List::Erase(size_t first, size_t count) {
   if (last > spot.block) EraseBlocks(spot.block, last);
 }
 
-void List::ForRange(size_t first, size_t last, FunctionRef<void(std::string_view)> visit) const {
+void List::ForRange(size_t first, size_t last,
+                    base::FunctionRef<void(std::string_view)> visit) const {
   ForRangeWhile(first, last, false, [&](std::string_view element) {
     visit(element);
     return true;
@@ -223,7 +224,7 @@ void List::ForRange(size_t first, size_t last, FunctionRef<void(std::string_view
 }
 
 void List::ForRangeWhile(size_t first, size_t last, bool reverse,
-                         FunctionRef<bool(std::string_view)> visit) const {
+                         base::FunctionRef<bool(std::string_view)> visit) const {
   assert(first <= last);
   IntegerBuffer digits;
   size_t left = last - first + 1;
@@ -241,7 +242,7 @@ void List::ForRangeWhile(size_t first, size_t last, bool reverse,
   }
 }
 
-void List::ForEachBlock(FunctionRef<void(const Packed&)> visit) const {
+void List::ForEachBlock(base::FunctionRef<void(const Packed&)> visit) const {
   for (size_t i = head_; i < blocks_.size(); ++i) visit(blocks_[i]);
 }
 

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "storage/function_ref.h"
+#include "base/function_ref.h"
 #include "storage/types/packed.h"
 #include "storage/types/thresholds.h"
 
@@ -30,12 +30,12 @@ class List {
   void Erase(size_t first, size_t count);
   // Visits elements first..last (inclusive, both < size()) in order. A view lives until `visit`
   // returns.
-  void ForRange(size_t first, size_t last, FunctionRef<void(std::string_view)> visit) const;
+  void ForRange(size_t first, size_t last, base::FunctionRef<void(std::string_view)> visit) const;
   // The same, while `visit` returns true, and with `reverse` from last to first.
   void ForRangeWhile(size_t first, size_t last, bool reverse,
-                     FunctionRef<bool(std::string_view)> visit) const;
+                     base::FunctionRef<bool(std::string_view)> visit) const;
   // The elements in the pieces in which they are kept.
-  void ForEachBlock(FunctionRef<void(const Packed&)> visit) const;
+  void ForEachBlock(base::FunctionRef<void(const Packed&)> visit) const;
   List Clone() const;
   size_t memory_bytes() const;                                 // O(1), the object itself included.
   bool packed() const { return blocks_.size() - head_ <= 1; }  // One block at most.

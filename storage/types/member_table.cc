@@ -261,7 +261,7 @@ char* MemberTable::Random(uint64_t random) const {
   }
 }
 
-void MemberTable::ForEach(FunctionRef<void(char*)> visit) const {
+void MemberTable::ForEach(base::FunctionRef<void(char*)> visit) const {
   for (size_t i = 0; i < directory_.size();) {
     const Segment* segment = directory_[i];
     for (uint32_t at = 0; at < segment->capacity; ++at) {
@@ -271,7 +271,8 @@ void MemberTable::ForEach(FunctionRef<void(char*)> visit) const {
   }
 }
 
-uint64_t MemberTable::Scan(uint64_t cursor, size_t count, FunctionRef<void(char*)> visit) const {
+uint64_t MemberTable::Scan(uint64_t cursor, size_t count,
+                           base::FunctionRef<void(char*)> visit) const {
   constexpr uint64_t kEnd = uint64_t{1} << kCursorBits;
   size_t visited = 0;
   while (cursor < kEnd) {

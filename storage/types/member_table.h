@@ -16,7 +16,7 @@
 #include <utility>
 #include <vector>
 
-#include "storage/function_ref.h"
+#include "base/function_ref.h"
 #include "storage/types/varint.h"
 
 namespace storage {
@@ -46,10 +46,10 @@ class MemberTable {
 
   // Each node with the same probability. Must not be empty.
   char* Random(uint64_t random) const;
-  void ForEach(FunctionRef<void(char*)> visit) const;
+  void ForEach(base::FunctionRef<void(char*)> visit) const;
   // Visits at least about `count` nodes from `cursor` (0: the start); returns where to go on, 0 at
   // the end.
-  uint64_t Scan(uint64_t cursor, size_t count, FunctionRef<void(char*)> visit) const;
+  uint64_t Scan(uint64_t cursor, size_t count, base::FunctionRef<void(char*)> visit) const;
 
  private:
   struct Segment {

@@ -247,7 +247,7 @@ size_t ScoreTree::Rank(double score, std::string_view member) const {
   return CountWhile([&](const Entry& entry) { return IsBefore(entry, score, member); });
 }
 
-size_t ScoreTree::CountWhile(FunctionRef<bool(const Entry&)> is_before) const {
+size_t ScoreTree::CountWhile(base::FunctionRef<bool(const Entry&)> is_before) const {
   size_t count = 0;
   const Node* node = root_;
   while (!node->is_leaf) {
@@ -265,7 +265,7 @@ size_t ScoreTree::CountWhile(FunctionRef<bool(const Entry&)> is_before) const {
 }
 
 void ScoreTree::ForRange(size_t first, size_t count, bool reverse,
-                         FunctionRef<bool(const Entry&)> visit) const {
+                         base::FunctionRef<bool(const Entry&)> visit) const {
   if (count == 0) return;
   assert(first < size_);
   const Node* node = root_;

@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "storage/function_ref.h"
+#include "base/function_ref.h"
 #include "storage/types/varint.h"
 
 namespace storage {
@@ -35,12 +35,12 @@ class ScoreTree {
   // How many sort before (score, member).
   size_t Rank(double score, std::string_view member) const;
   // How many satisfy `is_before`, which holds for a prefix of the order and for nothing behind it.
-  size_t CountWhile(FunctionRef<bool(const Entry&)> is_before) const;
+  size_t CountWhile(base::FunctionRef<bool(const Entry&)> is_before) const;
   size_t size() const { return size_; }
   // Visits `count` entries from rank `first` on, downwards with `reverse`, while `visit` returns
   // true.
   void ForRange(size_t first, size_t count, bool reverse,
-                FunctionRef<bool(const Entry&)> visit) const;
+                base::FunctionRef<bool(const Entry&)> visit) const;
   size_t memory_bytes() const { return memory_bytes_; }
 
  private:

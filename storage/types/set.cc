@@ -161,7 +161,7 @@ std::string_view Set::Random(uint64_t random, IntegerBuffer& buffer) const {
   return Packed::Read(at, buffer);
 }
 
-void Set::ForEach(FunctionRef<void(std::string_view)> visit) const {
+void Set::ForEach(base::FunctionRef<void(std::string_view)> visit) const {
   if (kind() == Kind::kTable)
     return full_->table.ForEach([&](char* node) { visit(MemberOf(node)); });
   IntegerBuffer digits;
@@ -174,7 +174,8 @@ void Set::ForEach(FunctionRef<void(std::string_view)> visit) const {
   }
 }
 
-uint64_t Set::Scan(uint64_t cursor, size_t count, FunctionRef<void(std::string_view)> visit) const {
+uint64_t Set::Scan(uint64_t cursor, size_t count,
+                   base::FunctionRef<void(std::string_view)> visit) const {
   if (kind() == Kind::kTable) {
     return full_->table.Scan(cursor, count, [&](char* node) { visit(MemberOf(node)); });
   }

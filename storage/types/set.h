@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "storage/function_ref.h"
+#include "base/function_ref.h"
 #include "storage/types/intset.h"
 #include "storage/types/member_table.h"
 #include "storage/types/packed.h"
@@ -31,9 +31,10 @@ class Set {
   std::string_view Random(uint64_t random, IntegerBuffer& buffer) const;
   size_t size() const;
   // The view lives until `visit` returns.
-  void ForEach(FunctionRef<void(std::string_view)> visit) const;
+  void ForEach(base::FunctionRef<void(std::string_view)> visit) const;
   // As Database::Scan. A set that is no table is visited whole.
-  uint64_t Scan(uint64_t cursor, size_t count, FunctionRef<void(std::string_view)> visit) const;
+  uint64_t Scan(uint64_t cursor, size_t count,
+                base::FunctionRef<void(std::string_view)> visit) const;
   size_t memory_bytes() const;  // O(1), the object itself included.
   // "intset" or "hashtable": Redis 7.0 packs no sets of strings, so that we do does not show.
   const char* encoding() const { return kind() == Kind::kIntegers ? "intset" : "hashtable"; }

@@ -181,7 +181,7 @@ std::optional<size_t> SortedSet::Rank(std::string_view member) const {
 }
 
 void SortedSet::ForRange(size_t first, size_t last, bool reverse,
-                         FunctionRef<bool(std::string_view, double)> visit) const {
+                         base::FunctionRef<bool(std::string_view, double)> visit) const {
   assert(first <= last && last < size());
   size_t left = last - first + 1;
   if (is_full_) {
@@ -203,7 +203,7 @@ void SortedSet::ForRange(size_t first, size_t last, bool reverse,
   }
 }
 
-size_t SortedSet::CountWhile(FunctionRef<bool(std::string_view, double)> is_before) const {
+size_t SortedSet::CountWhile(base::FunctionRef<bool(std::string_view, double)> is_before) const {
   if (is_full_) {
     return full_->tree.CountWhile(
         [&](const ScoreTree::Entry& entry) { return is_before(entry.member(), entry.score); });
@@ -235,7 +235,7 @@ size_t SortedSet::CountAtOrBelow(std::string_view member) const {
 }
 
 uint64_t SortedSet::Scan(uint64_t cursor, size_t count,
-                         FunctionRef<void(std::string_view, double)> visit) const {
+                         base::FunctionRef<void(std::string_view, double)> visit) const {
   if (is_full_) {
     return full_->table.Scan(cursor, count,
                              [&](char* node) { visit(full_->table.KeyOf(node), ScoreOf(node)); });

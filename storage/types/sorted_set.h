@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "storage/function_ref.h"
+#include "base/function_ref.h"
 #include "storage/types/member_table.h"
 #include "storage/types/packed.h"
 #include "storage/types/score_tree.h"
@@ -36,7 +36,7 @@ class SortedSet {
   // `reverse` ranks counted from the highest score down. Stops when `visit` returns false. A view
   // lives until then.
   void ForRange(size_t first, size_t last, bool reverse,
-                FunctionRef<bool(std::string_view member, double score)> visit) const;
+                base::FunctionRef<bool(std::string_view member, double score)> visit) const;
   // How many members sort before (score, any member) / at or before it: rank bounds for
   // ZRANGEBYSCORE.
   size_t CountBelow(double score) const;
@@ -45,7 +45,7 @@ class SortedSet {
   size_t CountBelow(std::string_view member) const;
   size_t CountAtOrBelow(std::string_view member) const;
   uint64_t Scan(uint64_t cursor, size_t count,
-                FunctionRef<void(std::string_view member, double score)> visit) const;
+                base::FunctionRef<void(std::string_view member, double score)> visit) const;
   // Any rank with the same probability, to be read through ForRange. Must not be empty.
   size_t RandomRank(uint64_t random) const { return random % size(); }
   size_t memory_bytes() const;  // O(1), the object itself included.
@@ -70,7 +70,7 @@ class SortedSet {
   bool SetInFull(std::string_view member, double score);
   void ConvertToFull();
   void BecomeFull();  // Drops what is packed.
-  size_t CountWhile(FunctionRef<bool(std::string_view member, double score)> is_before) const;
+  size_t CountWhile(base::FunctionRef<bool(std::string_view member, double score)> is_before) const;
 
   // A keyspace may hold millions of small sorted sets, so each is kept to 32 bytes besides its
   // contents.

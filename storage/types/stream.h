@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "storage/function_ref.h"
+#include "base/function_ref.h"
 #include "storage/types/counted_memory.h"
 #include "storage/types/stream_block.h"
 #include "storage/types/stream_group.h"
@@ -48,7 +48,7 @@ class Stream {
   // Entries from `first` to `last` (inclusive), `at_most` if there are more.
   size_t Count(StreamId first, StreamId last, size_t at_most = SIZE_MAX) const;
   // Visits them in order, or from last to first, while `visit` returns true.
-  using EntryVisitor = FunctionRef<bool(const StreamEntry&)>;
+  using EntryVisitor = base::FunctionRef<bool(const StreamEntry&)>;
   void ForRange(StreamId first, StreamId last, bool reverse, EntryVisitor visit) const;
   void ForEach(EntryVisitor visit) const { ForRange(kStreamIdMin, kStreamIdMax, false, visit); }
 

@@ -18,7 +18,7 @@
 #include <string_view>
 #include <vector>
 
-#include "storage/function_ref.h"
+#include "base/function_ref.h"
 #include "storage/types/stream_id.h"
 #include "storage/types/stream_limits.h"
 
@@ -30,7 +30,7 @@ class StreamEntry {
   StreamId id;
   size_t pairs = 0;  // Of field and value.
 
-  using PairVisitor = FunctionRef<void(std::string_view field, std::string_view value)>;
+  using PairVisitor = base::FunctionRef<void(std::string_view field, std::string_view value)>;
   void ForEach(PairVisitor visit) const;
 
  private:

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "raft/bytes.h"
+#include "base/little_endian.h"
 #include "raft/codec.h"
 #include "raft/frame.h"
 #include "server/cluster/announcement.h"
@@ -128,7 +128,7 @@ class Receiver {
 // past them.
 std::vector<std::pair<raft::FrameHeader, std::string_view>> FramesOf(std::string_view input) {
   std::vector<std::pair<raft::FrameHeader, std::string_view>> frames;
-  raft::Reader in(input);
+  base::Reader in(input);
   while (in.rest() > 3) {
     const auto kind = in.Take<uint8_t>();
     const size_t length = std::min<size_t>(in.Take<uint16_t>(), in.rest());

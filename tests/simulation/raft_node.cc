@@ -3,7 +3,7 @@
 #include <cassert>
 #include <utility>
 
-#include "raft/bytes.h"
+#include "base/little_endian.h"
 
 namespace sim {
 namespace {
@@ -11,8 +11,8 @@ namespace {
 std::string Serialize(const State& state) {
   std::string out;
   for (const auto& [index, value] : state) {
-    raft::PutInteger<uint64_t>(index, out);
-    raft::PutInteger(static_cast<uint32_t>(value.size()), out);
+    base::PutInteger<uint64_t>(index, out);
+    base::PutInteger(static_cast<uint32_t>(value.size()), out);
     out += value;
   }
   return out;
@@ -20,7 +20,7 @@ std::string Serialize(const State& state) {
 
 State Deserialize(std::string_view bytes) {
   State state;
-  raft::Reader in(bytes);
+  base::Reader in(bytes);
   while (in.ok() && in.rest() > 0) {
     const auto index = in.Take<uint64_t>();
     const auto size = in.Take<uint32_t>();

@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterator
 from pathlib import Path
 
-FOLDERS = "resp|raft|storage|discovery|server|tests|tools|k8s|docs"
+FOLDERS = "base|resp|raft|storage|discovery|server|tests|tools|k8s|docs"
 PROGRAM_OPTIONS = {"help", "version", "check-config"}
 NOT_SETTINGS = re.compile(r"seed-\d+|failpoints|binary|released")  # Other LOOMCACHE_ variables.
 LINK = re.compile(r"\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]*))?\)")

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "server/call/access.h"
 #include "server/call/client_address.h"
 #include "server/call/command.h"
 #include "server/call/key_wait.h"
@@ -133,5 +134,12 @@ class Session {
     watched.clear();
   }
 };
+
+inline void SetUser(Session& session, const acl::Users& users, const acl::UserPtr& user) {
+  session.user = user->name();
+  session.rights = user->allows_all() ? nullptr : user;
+  if (!NeedsPassword(users)) session.authenticated = true;
+  session.restricted = session.paused || !session.authenticated || session.rights != nullptr;
+}
 
 }  // namespace server

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "resp/writer.h"
+#include "server/call/replies.h"
 
 namespace server {
 
@@ -20,5 +21,12 @@ struct SessionCall {
   Session& session;
   NodeApi& node;
 };
+
+// To a subcommand with too many arguments, or too few, where Redis has but this text.
+inline void ReplySubcommandSyntaxError(SessionCall& call) {
+  call.reply.Error("ERR unknown subcommand or wrong number of arguments for '" +
+                   std::string(call.args[1].substr(0, 128)) + "'. Try " +
+                   commands::UpperName(call.args[0]) + " HELP.");
+}
 
 }  // namespace server

@@ -4,7 +4,7 @@
 #include <cassert>
 #include <cstring>
 
-#include "raft/bytes.h"
+#include "base/little_endian.h"
 #include "raft/codec.h"
 
 namespace sim {
@@ -325,7 +325,7 @@ std::string& SimNode::LetterTo(Seat to) {
   std::string& letter = letters_[to];
   if (letter.empty()) {
     letter.reserve(kLetterBytes);
-    raft::PutInteger(self(), letter);
+    base::PutInteger(self(), letter);
   }
   return letter;
 }
@@ -334,12 +334,12 @@ void SimNode::SendRaft(uint32_t partition, raft::NodeId from, raft::NodeId to,
                        const raft::Message& message) {
   if (dying_) return;
   std::string& letter = LetterTo(SeatOf(to));
-  raft::PutInteger(static_cast<uint8_t>(server::PeerFrame::kRaft), letter);
+  base::PutInteger(static_cast<uint8_t>(server::PeerFrame::kRaft), letter);
   const size_t size_at = letter.size();
-  raft::PutInteger(uint32_t{0}, letter);
-  raft::PutInteger(partition, letter);
-  raft::PutInteger(from, letter);
-  raft::PutInteger(to, letter);
+  base::PutInteger(uint32_t{0}, letter);
+  base::PutInteger(partition, letter);
+  base::PutInteger(from, letter);
+  base::PutInteger(to, letter);
   raft::Encode(message, letter);
   const auto size = static_cast<uint32_t>(letter.size() - size_at - sizeof(uint32_t));
   std::memcpy(letter.data() + size_at, &size, sizeof size);
@@ -348,11 +348,11 @@ void SimNode::SendRaft(uint32_t partition, raft::NodeId from, raft::NodeId to,
 void SimNode::OnLetter(Seat from, std::string letter) {
   if (!running_) return;
   const auto read = [this, letter = std::move(letter)] {
-    raft::Reader reader(letter);
+    base::Reader reader(letter);
     const auto node = reader.Take<uint64_t>();
     while (!reader.AtEnd() && reader.ok()) {
       const auto kind = static_cast<server::PeerFrame>(reader.Take<uint8_t>());
-      raft::Reader frame(reader.TakeBytes(reader.Take<uint32_t>()));
+      base::Reader frame(reader.TakeBytes(reader.Take<uint32_t>()));
       if (kind != server::PeerFrame::kRaft) {
         OnControlFrame(node, kind, frame.TakeBytes(frame.rest()));
         continue;

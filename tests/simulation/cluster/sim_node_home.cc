@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <cassert>
 
-#include "raft/bytes.h"
+#include "base/little_endian.h"
 #include "server/call/replies.h"
 #include "server/cluster/control_access.h"
 #include "server/partition/errors.h"
@@ -87,8 +87,8 @@ server::Cluster::Events SimNode::ClusterEvents() {
   server::Cluster::Events events;
   events.send = [this](raft::NodeId to, server::PeerFrame kind, std::string_view payload) {
     std::string& letter = LetterTo(SeatOf(to));
-    raft::PutInteger(static_cast<uint8_t>(kind), letter);
-    raft::PutInteger(static_cast<uint32_t>(payload.size()), letter);
+    base::PutInteger(static_cast<uint8_t>(kind), letter);
+    base::PutInteger(static_cast<uint32_t>(payload.size()), letter);
     letter.append(payload);
   };
   events.save = [this](const server::Registry& registry) {
@@ -269,8 +269,8 @@ void SimNode::SendToAll(server::PeerFrame kind, std::string_view payload) {
   for (Seat seat = 1; seat <= world_.plan().nodes; ++seat) {
     if (seat == seat_) continue;
     std::string& letter = LetterTo(seat);
-    raft::PutInteger(static_cast<uint8_t>(kind), letter);
-    raft::PutInteger(static_cast<uint32_t>(payload.size()), letter);
+    base::PutInteger(static_cast<uint8_t>(kind), letter);
+    base::PutInteger(static_cast<uint32_t>(payload.size()), letter);
     letter.append(payload);
   }
 }

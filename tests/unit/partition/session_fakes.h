@@ -8,6 +8,7 @@
 
 #include "resp/writer.h"
 #include "server/call/access.h"
+#include "server/commands/acl_catalogue.h"
 #include "server/commands/node_api.h"
 #include "server/commands/session/session.h"
 #include "server/commands/session/session_call.h"

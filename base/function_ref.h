@@ -1,12 +1,12 @@
-// A callable borrowed for the length of one call: two words, no allocation. What it refers to must
-// outlive it, so it is for parameters only.
+// A non-owning reference to a callable, which needs no allocation. Use it for parameters only: the
+// callable must outlive it.
 #pragma once
 
 #include <memory>
 #include <type_traits>
 #include <utility>
 
-namespace storage {
+namespace base {
 
 template <typename Signature>
 class FunctionRef;
@@ -31,4 +31,4 @@ class FunctionRef<Return(Args...)> {
   Return (*call_)(void*, Args...);
 };
 
-}  // namespace storage
+}  // namespace base

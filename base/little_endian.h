@@ -1,5 +1,5 @@
-// Little-endian integers to and from bytes, for the formats of this folder. A Reader never reads
-// past its end: it turns bad, and stays so, and yields zeros.
+// Little-endian integers to and from bytes. A Reader never reads past its end: it fails, stays
+// failed, and returns zeros.
 #pragma once
 
 #include <cstdint>
@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-namespace raft {
+namespace base {
 
 template <typename Integer>
 void PutInteger(Integer value, std::string& out) {
@@ -39,7 +39,7 @@ class Reader {
     return bytes.empty() ? Integer{} : GetInteger<Integer>(bytes.data());
   }
 
-  // For what must be below a bound, like a term.
+  // Fails if the value exceeds `max`.
   uint64_t TakeAtMost(uint64_t max) {
     const auto value = Take<uint64_t>();
     if (value > max) Fail();
@@ -67,4 +67,4 @@ class Reader {
   bool ok_ = true;
 };
 
-}  // namespace raft
+}  // namespace base

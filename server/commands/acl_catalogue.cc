@@ -1,0 +1,77 @@
+#include "server/commands/acl_catalogue.h"
+
+#include <map>
+
+#include "server/call/access.h"
+#include "server/call/internal_command.h"
+#include "server/commands/command_categories.h"
+#include "server/commands/docs/command_doc.h"
+
+namespace server {
+namespace {
+
+using acl::CommandEntry;
+
+uint32_t CategoriesOf(const Command& row) {
+  uint32_t bits = 0;
+  for (const std::string_view name : commands::CategoryNames(row)) {
+    bits |= acl::Catalogue::CategoryBit(name).value_or(0);
+  }
+  return bits;
+}
+
+acl::Channels ChannelsOf(std::string_view name) {
+  if (name == "publish" || name == "spublish") return acl::Channels::kFirst;
+  if (name == "subscribe" || name == "ssubscribe") return acl::Channels::kAll;
+  return name == "psubscribe" ? acl::Channels::kPatterns : acl::Channels::kNone;
+}
+
+// One for each key specification, from the flags that COMMAND INFO shows of it.
+std::vector<uint8_t> KeyAccessOf(const Command& row) {
+  std::vector<uint8_t> access;
+  for (const commands::KeyDoc& key : commands::DocOf(row.name).key_specs()) {
+    const auto has = [&](std::string_view flag) {
+      return key.flags.find(flag) != std::string::npos;
+    };
+    const bool writes = has("insert") || has("update") || has("delete");
+    access.push_back(
+        static_cast<uint8_t>((has("access") ? acl::kReads : 0) | (writes ? acl::kWrites : 0)));
+  }
+  if (access.empty()) access = {(row.flags & kWrite) != 0 ? acl::kReadsAndWrites : acl::kReads};
+  return access;
+}
+
+CommandEntry EntryOf(const Command& row) {
+  return {.name = std::string(row.name),
+          .categories = CategoriesOf(row),
+          .for_anybody = (row.flags & kNoAuth) != 0,
+          .channels = ChannelsOf(row.name),
+          .key_access = KeyAccessOf(row),
+          .rows = {&row}};
+}
+
+}  // namespace
+
+acl::CataloguePtr MakeCatalogue() {
+  std::vector<CommandEntry> entries;
+  std::map<std::string_view, const Command*> counterparts;
+  for (const Command* row : AllCommands()) {
+    if (!CounterpartOf(row->name).empty()) counterparts[CounterpartOf(row->name)] = row;
+  }
+  for (const Command* row : AllCommands()) {
+    if (!CounterpartOf(row->name).empty()) continue;
+    const auto container = static_cast<acl::CommandId>(entries.size());
+    entries.push_back(EntryOf(*row));
+    if (IsInternal(*row)) entries.back().categories = 0;
+    if (const auto found = counterparts.find(row->name); found != counterparts.end()) {
+      entries.back().rows.push_back(found->second);
+    }
+    for (const Command& subcommand : row->subcommands) {
+      entries.push_back(EntryOf(subcommand));
+      entries.back().container = container;
+    }
+  }
+  return std::make_shared<const acl::Catalogue>(std::move(entries));
+}
+
+}  // namespace server

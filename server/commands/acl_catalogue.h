@@ -1,0 +1,10 @@
+// Describes the command table to the ACL rules.
+#pragma once
+
+#include "server/acl/catalogue.h"
+
+namespace server {
+
+acl::CataloguePtr MakeCatalogue();
+
+}  // namespace server
