@@ -2,7 +2,7 @@
 // ask, and the way to the keys.
 #include "server/admin/http_server.h"
 #include "server/call/access.h"
-#include "server/commands/users_api.h"
+#include "server/commands/api/users_api.h"
 #include "server/http/key_request.h"
 #include "server/http/target.h"
 #include "server/node/node.h"

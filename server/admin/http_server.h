@@ -13,12 +13,12 @@
 #include <vector>
 
 #include "server/admin/http_connection.h"
+#include "server/admin/shard_report.h"
 #include "server/http/exposition.h"
 #include "server/http/key_request.h"
 #include "server/http/readiness.h"
 #include "server/io/handle.h"
 #include "server/io/listener.h"
-#include "server/shard/shard_report.h"
 
 namespace server {
 

@@ -11,7 +11,7 @@
 
 namespace server {
 
-// Rises steadily; what a tick is worth, CommandWatch finds out.
+// Rises steadily; what a tick is worth, CommandTimer finds out.
 inline uint64_t ReadTicks() {
 #ifdef __x86_64__
   return __rdtsc();

@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "server/call/replies.h"
-#include "server/client/connection.h"
+#include "server/client/client_session.h"
 #include "server/commands/standalone/sentinel_events.h"
 #include "server/config/glob.h"
 #include "server/partition/errors.h"

@@ -1,6 +1,6 @@
 // Scripts that name no keys, in a cluster. They begin in some partition that this node leads. If
 // the first key that one uses is of another, it has done nothing yet, and begins anew there.
-#include "server/client/connection.h"
+#include "server/client/client_session.h"
 #include "server/partition/partition_call.h"
 #include "server/shard/shard.h"
 

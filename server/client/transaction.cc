@@ -12,7 +12,7 @@
 #include "resp/reply_size.h"
 #include "server/call/replies.h"
 #include "server/call/ticks.h"
-#include "server/client/connection.h"
+#include "server/client/client_session.h"
 #include "server/commands/session/session_call.h"
 #include "server/commands/session/session_transaction.h"
 #include "server/node/node.h"

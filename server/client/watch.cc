@@ -2,7 +2,7 @@
 // may be elsewhere: then it watches, and EXEC takes back what it answered.
 #include <algorithm>
 
-#include "server/client/connection.h"
+#include "server/client/client_session.h"
 #include "server/commands/session/session_call.h"
 #include "server/partition/errors.h"
 #include "server/partition/partition_call.h"

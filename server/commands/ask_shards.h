@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/commands/node_api.h"
+#include "server/commands/api/services.h"
 #include "server/commands/observing/observations.h"
 #include "server/commands/session/session_call.h"
 

@@ -7,9 +7,9 @@
 #include "server/call/errors.h"
 #include "server/call/key_positions.h"
 #include "server/call/numbers.h"
+#include "server/commands/api/services.h"
 #include "server/commands/command_categories.h"
 #include "server/commands/docs/doc_replies.h"
-#include "server/commands/node_api.h"
 #include "server/config/glob.h"
 
 namespace server::commands {

@@ -1,9 +1,9 @@
 #include "server/commands/denial.h"
 
 #include "server/call/access.h"
-#include "server/commands/node_api.h"
+#include "server/commands/api/services.h"
+#include "server/commands/api/users_api.h"
 #include "server/commands/session/session_client_filter.h"
-#include "server/commands/users_api.h"
 
 namespace server::commands {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
-#include "server/commands/node_api.h"
+#include "server/commands/api/services.h"
 #include "server/commands/scripts.h"
 #include "server/config/glob.h"
 #include "server/scripting/engine.h"

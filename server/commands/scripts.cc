@@ -5,7 +5,7 @@
 
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
-#include "server/commands/node_api.h"
+#include "server/commands/api/services.h"
 #include "server/scripting/engine.h"
 #include "server/scripting/long_scripts.h"
 

@@ -14,8 +14,8 @@
 
 #include "server/acl/denials.h"
 #include "server/acl/users.h"
+#include "server/commands/api/users_api.h"
 #include "server/commands/document_set.h"
-#include "server/commands/users_api.h"
 #include "server/config/settings.h"
 
 namespace server {

@@ -11,11 +11,11 @@
 #include "server/io/system_random.h"
 #include "server/logging/logging.h"
 #include "server/node/node.h"
+#include "server/node/shard_users.h"
 #include "server/partition/errors.h"
 #include "server/partition/replica_id.h"
 #include "server/scripting/long_scripts.h"
 #include "server/shard/script_host.h"
-#include "server/shard/shard_users.h"
 
 namespace server {
 namespace {

@@ -15,13 +15,14 @@
 #include <vector>
 
 #include "discovery/partition_map.h"
+#include "server/admin/shard_report.h"
 #include "server/call/command_names.h"
-#include "server/client/command_watch.h"
-#include "server/client/connection.h"
-#include "server/client/stats.h"
-#include "server/commands/node_api.h"
+#include "server/client/client_session.h"
+#include "server/client/command_timer.h"
+#include "server/client/shard_stats.h"
+#include "server/commands/api/services.h"
+#include "server/commands/api/users_api.h"
 #include "server/commands/observing/observations.h"
-#include "server/commands/users_api.h"
 #include "server/io/dns_resolver.h"
 #include "server/io/handle.h"
 #include "server/io/listener.h"
@@ -35,9 +36,8 @@
 #include "server/partition/partition_host.h"
 #include "server/peer/peers.h"
 #include "server/scripting/run.h"
-#include "server/shard/foreign_client.h"
 #include "server/shard/log_threads.h"
-#include "server/shard/shard_report.h"
+#include "server/shard/migration_client.h"
 #include "server/shard/slot_table.h"
 
 namespace server {
@@ -146,7 +146,7 @@ class Shard final : public NodeApi, private PartitionHost::Owner {
   const ShardStats& stats() const { return stats_; }
   CommandTimes& command_times() { return observations_.command_times; }
   const CommandTimes& command_times() const { return observations_.command_times; }
-  const CommandWatch& command_watch() const { return command_watch_; }
+  const CommandTimer& command_watch() const { return command_watch_; }
   void CountError(std::string_view reply) {
     stats_.errors.Add();
     observations_.CountError(reply);
@@ -401,7 +401,7 @@ class Shard final : public NodeApi, private PartitionHost::Owner {
   discovery::PartitionMap partition_map_{1};
   ShardStats stats_;
   ShardHistory history_;
-  CommandWatch command_watch_;
+  CommandTimer command_watch_;
   Observations observations_;
   std::string nested_error_;  // The last one, unless a client's command has failed since.
   Histogram sync_times_;      // Of its log, with the writes that go along.
@@ -450,7 +450,7 @@ class Shard final : public NodeApi, private PartitionHost::Owner {
   SlotTable<Connection> connections_;  // Freed at the end of the turn.
   std::vector<uint64_t> to_flush_;
   std::vector<uint64_t> to_resume_;
-  std::vector<std::unique_ptr<ForeignClient>> foreign_clients_;
+  std::vector<std::unique_ptr<MigrationClient>> foreign_clients_;
   std::unique_ptr<char[]> read_buffer_;
   TrackedKeys tracked_keys_{RandomBits()};
   // Keys of this turn, for those who hear of all under a prefix.

@@ -3,7 +3,7 @@
 #include <tuple>
 #include <utility>
 
-#include "server/client/connection.h"
+#include "server/client/client_session.h"
 #include "server/io/listener.h"
 #include "server/logging/logging.h"
 #include "server/node/node.h"

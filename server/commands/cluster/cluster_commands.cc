@@ -6,10 +6,10 @@
 
 #include "discovery/slots.h"
 #include "server/call/replies.h"
+#include "server/commands/api/services.h"
 #include "server/commands/cluster/cluster_enabled.h"
 #include "server/commands/cluster/cluster_view.h"
 #include "server/commands/docs/help.h"
-#include "server/commands/node_api.h"
 
 namespace server::commands {
 namespace {

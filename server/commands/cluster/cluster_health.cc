@@ -3,9 +3,9 @@
 #include <string>
 #include <vector>
 
+#include "server/commands/api/services.h"
 #include "server/commands/cluster/cluster_commands.h"
 #include "server/commands/cluster/cluster_enabled.h"
-#include "server/commands/node_api.h"
 
 namespace server {
 

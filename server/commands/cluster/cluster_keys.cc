@@ -10,9 +10,9 @@
 #include "server/call/call.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
+#include "server/commands/api/services.h"
 #include "server/commands/cluster/cluster_commands.h"
 #include "server/commands/cluster/cluster_enabled.h"
-#include "server/commands/node_api.h"
 
 namespace server::commands {
 namespace {

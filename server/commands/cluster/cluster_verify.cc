@@ -7,9 +7,9 @@
 
 #include "discovery/partition_map.h"
 #include "server/call/numbers.h"
+#include "server/commands/api/services.h"
 #include "server/commands/cluster/cluster_commands.h"
 #include "server/commands/cluster/cluster_enabled.h"
-#include "server/commands/node_api.h"
 #include "server/partition/replica_id.h"
 
 namespace server::commands {

@@ -11,7 +11,7 @@
 #include "server/call/numbers.h"
 #include "server/call/peer_commands.h"
 #include "server/call/sha1.h"
-#include "server/commands/node_api.h"
+#include "server/commands/api/services.h"
 #include "server/partition/partition_call.h"
 #include "storage/types/stream.h"
 

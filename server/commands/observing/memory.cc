@@ -7,7 +7,7 @@
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
-#include "server/commands/node_api.h"
+#include "server/commands/api/services.h"
 #include "server/commands/observing/memory_doctor.h"
 
 namespace server::commands {

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/commands/node_api.h"
+#include "server/commands/api/services.h"
 
 namespace server::commands {
 

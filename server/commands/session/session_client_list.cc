@@ -9,10 +9,10 @@
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
-#include "server/commands/node_api.h"
+#include "server/commands/api/services.h"
+#include "server/commands/api/users_api.h"
 #include "server/commands/session/session_client.h"
 #include "server/commands/session/session_client_filter.h"
-#include "server/commands/users_api.h"
 
 namespace server::commands {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "server/call/errors.h"
 #include "server/call/replies.h"
-#include "server/commands/node_api.h"
+#include "server/commands/api/services.h"
 
 namespace server::commands {
 

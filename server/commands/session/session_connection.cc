@@ -9,13 +9,13 @@
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
+#include "server/commands/api/services.h"
+#include "server/commands/api/users_api.h"
 #include "server/commands/cluster/cluster_enabled.h"
 #include "server/commands/denial.h"
-#include "server/commands/node_api.h"
 #include "server/commands/session/session_client.h"
 #include "server/commands/session/session_pubsub.h"
 #include "server/commands/standalone/roles.h"
-#include "server/commands/users_api.h"
 #include "storage/keyspace/keyspace.h"
 
 namespace server::commands {

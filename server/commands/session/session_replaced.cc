@@ -4,7 +4,7 @@
 
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
-#include "server/commands/node_api.h"
+#include "server/commands/api/services.h"
 #include "server/commands/standalone/roles.h"
 
 namespace server::commands {

@@ -8,7 +8,7 @@
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
-#include "server/commands/node_api.h"
+#include "server/commands/api/services.h"
 #include "server/commands/scripts.h"
 #include "server/commands/standalone/roles.h"
 #include "server/scripting/long_scripts.h"

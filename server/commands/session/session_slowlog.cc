@@ -4,8 +4,8 @@
 
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
+#include "server/commands/api/services.h"
 #include "server/commands/ask_shards.h"
-#include "server/commands/node_api.h"
 
 namespace server::commands {
 namespace {

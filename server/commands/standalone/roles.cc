@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "server/call/replies.h"
-#include "server/commands/node_api.h"
-#include "server/commands/standalone/standalone_api.h"
+#include "server/commands/api/services.h"
+#include "server/commands/api/standalone_api.h"
 
 namespace server::commands {
 namespace {

@@ -10,11 +10,11 @@
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
+#include "server/commands/api/services.h"
+#include "server/commands/api/standalone_api.h"
+#include "server/commands/api/users_api.h"
 #include "server/commands/docs/help.h"
-#include "server/commands/node_api.h"
 #include "server/commands/standalone/roles.h"
-#include "server/commands/standalone/standalone_api.h"
-#include "server/commands/users_api.h"
 
 namespace server::commands {
 namespace {

@@ -1,6 +1,6 @@
 // What a simulated node does for its cluster: joins the pieces that form it and keep its registry,
 // and opens and wipes replicas as the keeper asks, as server/node/node_cluster.cc and
-// server/shard/shard_partitions.cc do.
+// server/shard/replicas.cc do.
 #include <algorithm>
 #include <cassert>
 

@@ -9,10 +9,10 @@
 #include "resp/writer.h"
 #include "server/call/access.h"
 #include "server/commands/acl_catalogue.h"
-#include "server/commands/node_api.h"
+#include "server/commands/api/services.h"
+#include "server/commands/api/users_api.h"
 #include "server/commands/session/session.h"
 #include "server/commands/session/session_call.h"
-#include "server/commands/users_api.h"
 
 namespace server {
 

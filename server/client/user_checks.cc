@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "server/call/access.h"
-#include "server/client/connection.h"
+#include "server/client/client_session.h"
 #include "server/commands/denial.h"
 #include "server/commands/standalone/sentinel.h"
 #include "server/partition/partition_call.h"

@@ -16,13 +16,13 @@
 
 namespace server {
 
-class ForeignClient final : public Socket::User {
+class MigrationClient final : public Socket::User {
  public:
   using Done = std::function<void(ForeignOutcome)>;
 
   // `session` null: without TLS.
-  ForeignClient(uv_loop_t* loop, std::unique_ptr<TlsSession> session, ForeignCall call);
-  ~ForeignClient() override;
+  MigrationClient(uv_loop_t* loop, std::unique_ptr<TlsSession> session, ForeignCall call);
+  ~MigrationClient() override;
 
   // `done` is called once, perhaps from within, unless this is gone before, which `done` may cause.
   void Start(discovery::Resolver& resolver, Done done);
@@ -50,7 +50,7 @@ class ForeignClient final : public Socket::User {
   Handle<uv_timer_t> timer_;
   Handle<uv_stream_t> dialled_;     // While it connects.
   std::unique_ptr<Socket> socket_;  // Once it has.
-  std::shared_ptr<ForeignClient*>
+  std::shared_ptr<MigrationClient*>
       self_;  // Null inside once this is gone: libuv's callbacks ask it.
   std::array<char, 4096> read_buffer_;
   http::ReplyReader reader_;

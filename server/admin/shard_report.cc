@@ -1,4 +1,4 @@
-#include "server/shard/shard_report.h"
+#include "server/admin/shard_report.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "server/shard/foreign_client.h"
+#include "server/shard/migration_client.h"
 
 #include <algorithm>
 #include <cassert>
@@ -16,20 +16,21 @@ constexpr size_t kPieceBytes = 256 << 10;
 }  // namespace
 
 // What libuv's callback needs, who may come after we are gone.
-struct ForeignClient::Dial {
+struct MigrationClient::Dial {
   uv_connect_t connect{};
-  std::shared_ptr<ForeignClient*> self;
+  std::shared_ptr<MigrationClient*> self;
 };
 
-ForeignClient::ForeignClient(uv_loop_t* loop, std::unique_ptr<TlsSession> session, ForeignCall call)
+MigrationClient::MigrationClient(uv_loop_t* loop, std::unique_ptr<TlsSession> session,
+                                 ForeignCall call)
     : loop_(loop),
       session_(std::move(session)),
       call_(std::move(call)),
-      self_(std::make_shared<ForeignClient*>(this)) {}
+      self_(std::make_shared<MigrationClient*>(this)) {}
 
-ForeignClient::~ForeignClient() { *self_ = nullptr; }
+MigrationClient::~MigrationClient() { *self_ = nullptr; }
 
-void ForeignClient::Start(discovery::Resolver& resolver, Done done) {
+void MigrationClient::Start(discovery::Resolver& resolver, Done done) {
   done_ = std::move(done);
   timer_ =
       MakeHandle<uv_timer_t>([this](uv_timer_t* raw) { return uv_timer_init(loop_, raw); }, this);
@@ -41,12 +42,12 @@ void ForeignClient::Start(discovery::Resolver& resolver, Done done) {
   });
 }
 
-void ForeignClient::OnResolved(const discovery::AddressAnswer& answer) {
+void MigrationClient::OnResolved(const discovery::AddressAnswer& answer) {
   if (answer.records.empty()) return Finish(Failure::kConnecting);
   Connect(answer.records.front());
 }
 
-void ForeignClient::Connect(const std::string& text) {
+void MigrationClient::Connect(const std::string& text) {
   sockaddr_storage address{};
   if (!ReadAddress(text, call_.port, address)) return Finish(Failure::kConnecting);
   auto tcp = MakeHandle<uv_tcp_t>([this](uv_tcp_t* raw) { return uv_tcp_init(loop_, raw); }, this);
@@ -59,7 +60,7 @@ void ForeignClient::Connect(const std::string& text) {
       uv_tcp_connect(&dial->connect, tcp.get(), reinterpret_cast<sockaddr*>(&address),
                      [](uv_connect_t* connect, int status) {
                        const std::unique_ptr<Dial> own(static_cast<Dial*>(connect->data));
-                       ForeignClient* client = *own->self;
+                       MigrationClient* client = *own->self;
                        if (client != nullptr) client->OnConnected(status);
                      });
   dialled_.reset(reinterpret_cast<uv_stream_t*>(tcp.release()));
@@ -67,7 +68,7 @@ void ForeignClient::Connect(const std::string& text) {
   dial.release();  // The callback takes it back: libuv calls it exactly once.
 }
 
-void ForeignClient::OnConnected(int status) {
+void MigrationClient::OnConnected(int status) {
   // As Redis, which notices only when it writes.
   if (status != 0) return Finish(Failure::kWriting);
   socket_ = std::make_unique<Socket>(std::move(dialled_), std::move(session_), *this);
@@ -77,7 +78,7 @@ void ForeignClient::OnConnected(int status) {
   SendSome();
 }
 
-void ForeignClient::SendSome() {
+void MigrationClient::SendSome() {
   if (sending_) return;
   std::string bytes;
   if (greeted_ == 0 && !call_.greeting.empty()) {
@@ -98,10 +99,10 @@ void ForeignClient::SendSome() {
   if (!begun) Finish(Failure::kWriting);
 }
 
-void ForeignClient::OnReceived(std::string_view bytes) {
+void MigrationClient::OnReceived(std::string_view bytes) {
   Patience();
   reader_.Feed(bytes);
-  const std::shared_ptr<ForeignClient*> self = self_;  // A reply may be the last one.
+  const std::shared_ptr<MigrationClient*> self = self_;  // A reply may be the last one.
   while (*self != nullptr && done_) {
     const std::optional<http::Reply> reply = reader_.Next();
     if (!reply) break;
@@ -110,7 +111,7 @@ void ForeignClient::OnReceived(std::string_view bytes) {
   if (*self != nullptr && done_ && reader_.broken()) Finish(Failure::kReading);
 }
 
-void ForeignClient::OnReply(const http::Reply& reply) {
+void MigrationClient::OnReply(const http::Reply& reply) {
   const bool failed = reply.kind == http::Reply::Kind::kError;
   if (greeted_ < call_.greeting.size()) {
     if (failed) {
@@ -124,34 +125,34 @@ void ForeignClient::OnReply(const http::Reply& reply) {
   if (outcome_.errors.size() == call_.commands.size()) Finish(Failure::kNone);
 }
 
-void ForeignClient::OnEnded(int) { Finish(Failure::kReading); }
+void MigrationClient::OnEnded(int) { Finish(Failure::kReading); }
 
-void ForeignClient::Patience() {
+void MigrationClient::Patience() {
   if (!timer_) return;
   uv_timer_start(
       timer_.get(),
       [](uv_timer_t* timer) {
-        auto* self = static_cast<ForeignClient*>(timer->data);
+        auto* self = static_cast<MigrationClient*>(timer->data);
         self->Finish(self->socket_ ? Failure::kReading : Failure::kConnecting);
       },
       static_cast<uint64_t>(call_.timeout_ms), 0);
 }
 
-void ForeignClient::Finish(Failure failure) {
+void MigrationClient::Finish(Failure failure) {
   outcome_.failure = failure;
   if (const Done done = std::exchange(done_, nullptr)) done(std::move(outcome_));
 }
 
 void Shard::CallForeign(ForeignCall call, std::function<void(ForeignOutcome)> answer) {
   std::unique_ptr<TlsSession> session = settings_->tls_cluster ? tls_->DialPeer() : nullptr;
-  ForeignClient& client = *foreign_clients_.emplace_back(
-      std::make_unique<ForeignClient>(&loop_, std::move(session), std::move(call)));
+  MigrationClient& client = *foreign_clients_.emplace_back(
+      std::make_unique<MigrationClient>(&loop_, std::move(session), std::move(call)));
   client.Start(*resolver_, [this, &client, answer = std::move(answer)](ForeignOutcome outcome) {
     // It ends with this function: the one that calls it is not to be used afterwards.
     const auto entry =
-        std::ranges::find(foreign_clients_, &client, &std::unique_ptr<ForeignClient>::get);
+        std::ranges::find(foreign_clients_, &client, &std::unique_ptr<MigrationClient>::get);
     assert(entry != foreign_clients_.end());
-    const std::unique_ptr<ForeignClient> own = std::move(*entry);
+    const std::unique_ptr<MigrationClient> own = std::move(*entry);
     foreign_clients_.erase(entry);
     answer(std::move(outcome));
   });

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "raft/core/types.h"
-#include "server/client/stats.h"
-#include "server/commands/node_api.h"
+#include "server/client/shard_stats.h"
+#include "server/commands/api/services.h"
 #include "server/commands/observing/command_times.h"
 #include "server/commands/observing/histogram.h"
 #include "storage/wal/shared_log.h"

@@ -1,4 +1,4 @@
-#include "server/client/connection.h"
+#include "server/client/client_session.h"
 
 #include <sys/socket.h>
 
@@ -7,7 +7,7 @@
 
 #include "server/call/access.h"
 #include "server/call/ticks.h"
-#include "server/commands/users_api.h"
+#include "server/commands/api/users_api.h"
 #include "server/shard/shard.h"
 
 namespace server {
@@ -195,7 +195,7 @@ void Connection::Prefetch() {
 }
 
 void Connection::RunPipeline() {
-  const CommandWatch& times = shard_.command_watch();
+  const CommandTimer& times = shard_.command_watch();
   const bool timed = times.on() && pipeline_size_ > 1;
   const bool monitored = shard_.monitored();
   uint64_t since = timed ? ReadTicks() : 0;

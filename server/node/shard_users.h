@@ -1,7 +1,7 @@
 // One shard's view of the users: an immutable set that the home shard exchanges.
 #pragma once
 
-#include "server/commands/users_api.h"
+#include "server/commands/api/users_api.h"
 
 namespace server {
 

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/client/connection.h"
+#include "server/client/client_session.h"
 #include "server/logging/logging.h"
 #include "server/shard/shard.h"
 

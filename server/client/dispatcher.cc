@@ -5,7 +5,7 @@
 #include <cassert>
 
 #include "server/call/key_positions.h"
-#include "server/client/connection.h"
+#include "server/client/client_session.h"
 #include "server/client/fan_out.h"
 #include "server/client/key_split.h"
 #include "server/commands/session/session_call.h"

@@ -12,9 +12,9 @@
 
 namespace server {
 
-class CommandWatch {
+class CommandTimer {
  public:
-  CommandWatch();
+  CommandTimer();
 
   void SetSettings(const Settings& settings);
   bool on() const { return least_ns_ != UINT64_MAX; }

@@ -1,4 +1,4 @@
-#include "server/client/command_watch.h"
+#include "server/client/command_timer.h"
 
 #include <algorithm>
 #include <ctime>
@@ -19,9 +19,9 @@ uint64_t ReadNs() {
 
 }  // namespace
 
-CommandWatch::CommandWatch() : began_ticks_(ReadTicks()), began_ns_(ReadNs()) {}
+CommandTimer::CommandTimer() : began_ticks_(ReadTicks()), began_ns_(ReadNs()) {}
 
-void CommandWatch::SetSettings(const Settings& settings) {
+void CommandTimer::SetSettings(const Settings& settings) {
   int64_t micros = INT64_MAX;
   if (settings.slowlog_log_slower_than >= 0) micros = settings.slowlog_log_slower_than;
   if (settings.latency_monitor_threshold > 0) {
@@ -34,16 +34,16 @@ void CommandWatch::SetSettings(const Settings& settings) {
   each_ = micros < kNeverFastMicros || settings.latency_monitor_threshold > 0;
 }
 
-double CommandWatch::NsPerTick() const {
+double CommandTimer::NsPerTick() const {
   const auto passed = static_cast<double>(std::max<uint64_t>(ReadTicks() - began_ticks_, 1));
   return static_cast<double>(ReadNs() - began_ns_) / passed;
 }
 
-uint64_t CommandWatch::NsOf(uint64_t ticks) const {
+uint64_t CommandTimer::NsOf(uint64_t ticks) const {
   return static_cast<uint64_t>(static_cast<double>(ticks) * NsPerTick());
 }
 
-uint64_t CommandWatch::RoughNsOf(uint64_t ticks) {
+uint64_t CommandTimer::RoughNsOf(uint64_t ticks) {
   constexpr uint32_t kUsesPerMeasurement = 1024;
   if (rough_uses_++ % kUsesPerMeasurement == 0) ns_per_tick_ = NsPerTick();
   return static_cast<uint64_t>(static_cast<double>(ticks) * ns_per_tick_);

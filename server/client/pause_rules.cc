@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <optional>
 
-#include "server/client/connection.h"
+#include "server/client/client_session.h"
 #include "server/node/node.h"
 #include "server/scripting/shebang.h"
 #include "server/shard/shard.h"

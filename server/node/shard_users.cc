@@ -1,4 +1,4 @@
-#include "server/shard/shard_users.h"
+#include "server/node/shard_users.h"
 
 #include "server/node/node.h"
 #include "server/node/node_users.h"
