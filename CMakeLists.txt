@@ -34,7 +34,7 @@ include(tools/cmake/targets.cmake)
 # Each library links only what it may include. Ninja compiles in this order, so the largest come
 # first: otherwise one core finishes them while the others are idle.
 loom_library(loom_net SOURCES server/node/*.cc server/admin/*.cc server/shard/*.cc
-             server/client/*.cc server/peer/*.cc server/io/*.cc PRECOMPILE server/node/node.h
+             server/client/*.cc server/peer/*.cc server/io/*.cc PRECOMPILE server/client/session_context.h
              LINK loom_cluster loom_http PkgConfig::UV PkgConfig::CARES PkgConfig::OPENSSL
                   Threads::Threads)
 loom_library(loom_partition

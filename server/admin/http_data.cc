@@ -56,7 +56,7 @@ std::optional<http::Response> HttpServer::RefuseKeys(const HttpConnection& clien
   if (!settings.http_data) {
     return http::TextResponse(404, "there is nothing here: http-data is 'no'");
   }
-  const acl::Users& users = *home_.users().all();
+  const acl::Users& users = *home_.state().users;
   const std::optional<http::Credentials> given = CredentialsOf(head);
   const bool open = !NeedsPassword(users);
   if (open && settings.protected_mode && IsProtectedFrom(client, head)) {
@@ -93,7 +93,7 @@ void HttpServer::OnKeys(HttpConnection& client, http::Request request, Answer an
               answer]() mutable { Run(client, key, std::move(value), answer); };
   // Each request says anew who asks; without a word it is the default user.
   const std::optional<http::Credentials> given = CredentialsOf(request);
-  if (!given && home_.users().all()->all().size() == 1) return run();
+  if (!given && home_.state().users->all().size() == 1) return run();
   const http::Credentials who = given.value_or(http::Credentials{"default", ""});
   const std::vector<std::string> auth = {"http.auth", who.user, who.password};
   commands->Call(auth, [run = std::move(run), answer](std::optional<http::Reply> reply) mutable {

@@ -59,7 +59,8 @@ http::ReadyFacts HttpServer::FactsOf(const Reports& reports) const {
 
 void HttpServer::Readyz(const http::Request&, Answer answer) {
   AskShards(ReportKind::kPartitions, [this, answer = std::move(answer)](const Reports& reports) {
-    const http::ReadyVerdict verdict = readiness_.Judge(FactsOf(reports), home_.monotonic_ms());
+    const http::ReadyVerdict verdict =
+        readiness_.Judge(FactsOf(reports), home_.loop().monotonic_ms());
     http::Response response = http::TextResponse(verdict.ready ? 200 : 503, "");
     response.body = ReadyText(verdict);
     answer(std::move(response));
@@ -69,7 +70,7 @@ void HttpServer::Readyz(const http::Request&, Answer answer) {
 void HttpServer::Health(const http::Request&, Answer answer) {
   AskShards(ReportKind::kPartitions, [this, answer = std::move(answer)](const Reports& reports) {
     const http::ReadyFacts facts = FactsOf(reports);
-    const http::ReadyVerdict verdict = readiness_.Judge(facts, home_.monotonic_ms());
+    const http::ReadyVerdict verdict = readiness_.Judge(facts, home_.loop().monotonic_ms());
     size_t leading = 0;
     for (const auto& report : reports) {
       if (!report) continue;

@@ -194,7 +194,7 @@ void Links(const Reports& reports, const Topology& topology, Exposition& out) {
     if (node.id != topology.self) peers[node.id].connected = node.connected;
   }
   for (const auto& report : reports) {
-    for (const NodeApi::LinkStatus& link : report->links) {
+    for (const LinkStatus& link : report->links) {
       const auto found = peers.find(link.peer);
       if (found == peers.end()) continue;
       found->second.queued += link.queued_bytes;
@@ -228,7 +228,7 @@ void Links(const Reports& reports, const Topology& topology, Exposition& out) {
 std::string HttpServer::MetricsText(const Reports& reports) {
   Exposition out;
   const Settings& settings = home_.settings();
-  const Topology& topology = *home_.topology();
+  const Topology& topology = *home_.services().topology();
   const http::ReadyFacts facts = FactsOf(reports);
   out.Begin(Type::kGauge, "info", "What this is; always 1.");
   out.Sample(uint64_t{1}, {{"version", kVersion},
@@ -236,7 +236,7 @@ std::string HttpServer::MetricsText(const Reports& reports) {
                            {"mode", settings.cluster_enabled ? "cluster" : "standalone"}});
   out.Gauge("uptime_seconds", "Since the process started.", static_cast<double>(node_.uptime_s()));
   out.Gauge("ready", "1 while /readyz says so.",
-            readiness_.Judge(facts, home_.monotonic_ms()).ready ? 1 : 0);
+            readiness_.Judge(facts, home_.loop().monotonic_ms()).ready ? 1 : 0);
   Process(out);
   out.Gauge("memory_dataset_bytes", "Memory of keys and values.",
             static_cast<double>(node_.keyspace_bytes()));
@@ -278,7 +278,7 @@ std::string HttpServer::MetricsText(const Reports& reports) {
   out.Gauge("cluster_nodes", "Members of the cluster.", static_cast<double>(facts.expected_count));
   out.Gauge("cluster_nodes_connected", "Those of them that are here, this one included.",
             static_cast<double>(facts.connected.size()));
-  const NodeApi::RegistryStatus registry = node_.registry_status();
+  const RegistryStatus registry = node_.registry_status();
   out.Gauge("lost_replicas", "Replicas here that wait to be restored by their peers.",
             static_cast<double>(registry.lost_replicas));
   out.Gauge("unsettled_groups", "Groups whose members are not known to be those that are wanted.",

@@ -37,7 +37,7 @@ HttpServer::HttpServer(Node& node, Shard& home) : node_(node), home_(home) {
   };
   events_.on_received = [this] { LimitRequests(); };
   tick_ = MakeHandle<uv_timer_t>(
-      [&home](uv_timer_t* raw) { return uv_timer_init(home.loop(), raw); }, this);
+      [&home](uv_timer_t* raw) { return uv_timer_init(home.loop().events().raw(), raw); }, this);
 }
 
 HttpServer::~HttpServer() = default;
@@ -46,14 +46,15 @@ bool HttpServer::Bind() {
   const Settings& settings = home_.settings();
   std::string error;
   const bool bound = Listener::Bind(
-      home_.loop(), settings.http_bind, {.number = static_cast<int>(settings.http_port)},
+      home_.loop().events().raw(), settings.http_bind,
+      {.number = static_cast<int>(settings.http_port)},
       [this](Handle<uv_stream_t> stream) { Accept(std::move(stream)); }, listeners_, error);
   if (!bound) logging::Error("cannot listen on {} for HTTP", error);
   return bound;
 }
 
 bool HttpServer::Listen() {
-  readiness_.Begin(home_.monotonic_ms());
+  readiness_.Begin(home_.loop().monotonic_ms());
   uv_timer_start(
       tick_.get(), [](uv_timer_t* handle) { static_cast<HttpServer*>(handle->data)->OnTick(); },
       kHttpTickMs, kHttpTickMs);
@@ -83,7 +84,7 @@ bool HttpServer::Leave() {
 }
 
 void HttpServer::Accept(Handle<uv_stream_t> stream) {
-  auto session = home_.settings().http_tls ? home_.tls()->AcceptClient() : nullptr;
+  auto session = home_.settings().http_tls ? home_.loop().tls()->AcceptClient() : nullptr;
   if (!EvictSome()) {
     if (session) return;  // Who has not shaken hands yet cannot be told in TLS why not.
     const std::string text = http::FormatResponse(Refusal(503, "too many clients"),
@@ -93,16 +94,18 @@ void HttpServer::Accept(Handle<uv_stream_t> stream) {
     return;
   }
   uv_tcp_nodelay(reinterpret_cast<uv_tcp_t*>(stream.get()), 1);
-  const HttpConnection::Client client{.from_here = Shard::IsFromHere(stream.get()),
-                                      .address = Shard::AddressOf(stream.get())};
-  connections_.push_back(std::make_unique<HttpConnection>(
-      std::move(stream), std::move(session), client,
-      BufferOf({home_.read_buffer(), Shard::kReadBufferBytes}), events_, uv_now(home_.loop())));
+  const HttpConnection::Client client{.from_here = IsFromLoopback(stream),
+                                      .address = PeerAddressOf(stream)};
+  connections_.push_back(
+      std::make_unique<HttpConnection>(std::move(stream), std::move(session), client,
+                                       BufferOf({home_.loop().events().read_buffer().data(),
+                                                 home_.loop().events().read_buffer().size()}),
+                                       events_, uv_now(home_.loop().events().raw())));
   if (!connections_.back()->Start()) connections_.back()->Close();
 }
 
 void HttpServer::OnTick() {
-  const uint64_t now_ms = uv_now(home_.loop());
+  const uint64_t now_ms = uv_now(home_.loop().events().raw());
   for (const auto& connection : connections_) connection->Tick(now_ms);
   std::erase_if(connections_, [](const auto& connection) { return connection->closed(); });
   for (const auto& [kind, poll] : polls_) {
@@ -143,12 +146,12 @@ void HttpServer::AskShards(ReportKind kind, OnReports done) {
   last = std::make_shared<Poll>();
   last->reports.resize(node_.shards());
   last->missing = node_.shards();
-  last->deadline_ms = uv_now(home_.loop()) + kShardPatienceMs;
+  last->deadline_ms = uv_now(home_.loop().events().raw()) + kShardPatienceMs;
   last->waiting.push_back(std::move(done));
   node_.OnAllShards([kind, poll = last, home = &home_](Shard& shard) {
-    auto report = std::make_shared<ShardReport>(shard.Report(kind));
+    auto report = std::make_shared<ShardReport>(ReportOf(shard, kind));
     // By letter also from the home shard: that its own mailbox works is part of the answer.
-    home->mailbox().Post([poll, report, index = static_cast<size_t>(shard.index())] {
+    home->loop().mailbox().Post([poll, report, index = static_cast<size_t>(shard.index())] {
       if (poll->over) return;  // Too late.
       poll->reports[index] = std::move(*report);
       if (--poll->missing == 0) Finish(poll);

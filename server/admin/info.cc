@@ -45,8 +45,8 @@ void AskLeaderForDatabases(Shard& shard, std::function<void(std::optional<std::s
   const std::string_view args[] = {commands::kDatabasesInfo.name};
   Deferred question = DeferredOf(CallOf(commands::kDatabasesInfo, args, 0, 2), /*slot=*/0);
   question.answer = on_reply;
-  shard.OnPartition(0, std::move(question));
-  shard.After(kTimeoutMs, [on_reply] { on_reply(""); });
+  shard.services().partitions.Submit(0, std::move(question));
+  shard.loop().After(kTimeoutMs, [on_reply] { on_reply(""); });
 }
 
 }  // namespace
@@ -62,10 +62,11 @@ void Node::InfoParts::AddDatabase(std::string_view name, std::string_view counts
   });
 }
 
-InfoReport Shard::DescribeForInfo() const {
+static InfoReport DescribeShard(const Node& node, Shard& shard) {
   InfoReport report;
   std::string& out = report.counters;
-  for (const auto& stat : command_times().all()) report.commands.push_back(*stat);
+  for (const auto& stat : shard.command_stats().observations().command_times.all())
+    report.commands.push_back(*stat);
   uint64_t checkpoint_failed = 0;
   uint64_t loaded = 0;
   uint64_t changed = 0;
@@ -77,18 +78,20 @@ InfoReport Shard::DescribeForInfo() const {
   uint64_t expiring = 0;
   Checkpointer::Progress saved;
   uint64_t tracking = 0;
-  connections_.ForEach([&](const Connection& connection) {
-    report.largest_input_bytes = std::max(report.largest_input_bytes, connection.input_bytes());
-    report.largest_output_bytes = std::max(report.largest_output_bytes, connection.output_bytes());
-    if (connection.tracker) {
+  shard.clients().ForEach([&](const Session& session) {
+    report.largest_input_bytes =
+        std::max(report.largest_input_bytes, session.activity().input_bytes);
+    report.largest_output_bytes =
+        std::max(report.largest_output_bytes, session.activity().output_bytes);
+    if (session.tracking.tracker) {
       ++tracking;
-      const std::vector<std::string>& prefixes = connection.tracker->prefixes;
+      const std::vector<std::string>& prefixes = session.tracking.tracker->prefixes;
       report.tracked_prefixes.insert(prefixes.begin(), prefixes.end());
     }
-    const bool waits = connection.key_wait && connection.last_command->session != nullptr;
-    if (waits || connection.postponed) ++blocked;  // WAIT, CLIENT PAUSE
+    const bool waits = session.key_wait && session.last_command->session != nullptr;
+    if (waits || session.activity().postponed) ++blocked;  // WAIT, CLIENT PAUSE
   });
-  for (const auto& host : hosts_) {
+  for (const auto& host : shard.hosts().all()) {
     blocked += host->blocked_clients();
     with_timeout += host->blocked_with_timeout();
     if (!HasSlots(*host)) continue;
@@ -102,9 +105,9 @@ InfoReport Shard::DescribeForInfo() const {
     saved.total += progress.total;
     leading += host->partition().serving() ? 1 : 0;
     // As DBSIZE: who adds up the nodes of a cluster counts each key once.
-    if (settings_->appears_as_cluster() && !host->partition().serving()) continue;
+    if (shard.settings().appears_as_cluster() && !host->partition().serving()) continue;
     const storage::Keyspace& keyspace = host->partition().keyspace();
-    out += commands::DescribeDatabases(keyspace, time_.wall_ms);
+    out += commands::DescribeDatabases(keyspace, shard.state().time.wall_ms);
     for (int index = 0; index < keyspace.databases_in_use(); ++index) {
       expiring += keyspace.database(index).expiring_size();
     }
@@ -113,68 +116,69 @@ InfoReport Shard::DescribeForInfo() const {
     out += std::string(name) + "=" + std::to_string(value) + "\n";
   };
   add("checkpoint_failed", checkpoint_failed);
-  add("log_full", log_is_full_ ? 1 : 0);
+  add("log_full", shard.log().full() ? 1 : 0);
   add("loaded", loaded);
   add("to_load", to_load);
   add("leading", leading);
   add("hosted", hosted);
-  add("clients", stats_.connections.get());
+  add("clients", shard.stats().connections.get());
   add("blocked_clients", blocked);
   add("blocked_with_timeout", with_timeout);
   add("saved_keys", saved.keys);
   add("keys_to_save", saved.total);
   add("expiring", expiring);
-  add("stale", static_cast<uint64_t>(history_.stale_share * static_cast<double>(expiring)));
+  add("stale", static_cast<uint64_t>(shard.maintenance().expiry().stale_share() *
+                                     static_cast<double>(expiring)));
   add("tracking_clients", tracking);
-  add("tracking_keys", tracked_keys_.keys());
-  add("tracking_items", tracked_keys_.items());
-  add("received", stats_.connections_received.get());
-  add("rejected", stats_.connections_rejected.get());
-  add("commands", stats_.commands.get());
-  add("input", stats_.input_bytes.get());
-  add("output", stats_.output_bytes.get());
-  add("reads", stats_.reads.get());
-  add("writes", stats_.writes.get());
-  add("peer_input", stats_.peer_input_bytes.get());
-  add("peer_output", stats_.peer_output_bytes.get());
-  for (const LinkStatus& link : peers_->Status()) {
+  add("tracking_keys", shard.tracking().keys().keys());
+  add("tracking_items", shard.tracking().keys().items());
+  add("received", shard.stats().connections_received.get());
+  add("rejected", shard.stats().connections_rejected.get());
+  add("commands", shard.stats().commands.get());
+  add("input", shard.stats().input_bytes.get());
+  add("output", shard.stats().output_bytes.get());
+  add("reads", shard.stats().reads.get());
+  add("writes", shard.stats().writes.get());
+  add("peer_input", shard.stats().peer_input_bytes.get());
+  add("peer_output", shard.stats().peer_output_bytes.get());
+  for (const LinkStatus& link : shard.peers().Status()) {
     add("peer_links", 1);
     add("peer_queued", link.queued_bytes);
   }
-  if (scripts_) {
-    add("script_lua", std::as_const(*scripts_).engine().memory_bytes());
-    add("function_lua", std::as_const(*scripts_).engine().functions().memory_bytes());
+  if (const scripting::Engine* engine = shard.scripts().started_engine()) {
+    add("script_lua", engine->memory_bytes());
+    add("function_lua", engine->functions().memory_bytes());
   }
-  add("errors", stats_.errors.get());
-  add("expired", stats_.expired_keys.get());
-  add("evicted", stats_.evicted_keys.get());
-  add("evicted_clients", stats_.evicted_clients.get());
-  add("expiry_ms", stats_.expiry_ns.get() / 1'000'000);
-  add("expiry_cut_short", stats_.expiry_cut_short.get());
-  add("hits", stats_.keyspace_hits.get());
-  add("misses", stats_.keyspace_misses.get());
-  add("moved", stats_.moved.get());
-  add("log_writes", stats_.log_writes.get());
-  add("log_size", LogBytes(log_.get(), in_log_));
-  add("log_size_before", history_.log_bytes_before);
-  add("log_syncs", log_writer_.syncs() ? 1 : 0);
-  add("checkpoints", stats_.checkpoints.get());
-  add("checkpoint_failures", stats_.checkpoint_failures.get());
+  add("errors", shard.stats().errors.get());
+  add("expired", shard.stats().expired_keys.get());
+  add("evicted", shard.stats().evicted_keys.get());
+  add("evicted_clients", shard.stats().evicted_clients.get());
+  add("expiry_ms", shard.stats().expiry_ns.get() / 1'000'000);
+  add("expiry_cut_short", shard.stats().expiry_cut_short.get());
+  add("hits", shard.stats().keyspace_hits.get());
+  add("misses", shard.stats().keyspace_misses.get());
+  add("moved", shard.stats().moved.get());
+  add("log_writes", shard.stats().log_writes.get());
+  add("log_size", shard.log().bytes());
+  add("log_size_before", shard.log().base_bytes());
+  add("log_syncs", shard.log().writer().syncs() ? 1 : 0);
+  add("checkpoints", shard.stats().checkpoints.get());
+  add("checkpoint_failures", shard.stats().checkpoint_failures.get());
   add("changed", changed);
-  add("verify_passes", stats_.verify_passes.get());
-  add("verify_ranges", stats_.verify_ranges.get());
-  add("verify_mismatches", stats_.verify_mismatches.get());
-  add("verify_silent", stats_.verify_silent.get());
-  for (const auto& [code, count] : observations_.errors) {
+  add("verify_passes", shard.stats().verify_passes.get());
+  add("verify_ranges", shard.stats().verify_ranges.get());
+  add("verify_mismatches", shard.stats().verify_mismatches.get());
+  add("verify_silent", shard.stats().verify_silent.get());
+  for (const auto& [code, count] : shard.command_stats().observations().errors) {
     out += "errorstat_" + code + "=" + std::to_string(count) + "\n";
   }
-  if (index_ != 0) return report;
-  out += node_.DescribeForInfo();
-  const std::vector<PeerStatus> peers = node_.PeerHealth();
+  if (shard.index() != 0) return report;
+  out += node.DescribeForInfo();
+  const std::vector<PeerStatus> peers = node.PeerHealth();
   add("peers_suspected",
       static_cast<uint64_t>(std::count_if(peers.begin(), peers.end(),
                                           [](const PeerStatus& peer) { return peer.suspected; })));
-  for (const auto& [name, value] : node_.RebalanceStatus()) out += name + "=" + value + "\n";
+  for (const auto& [name, value] : node.RebalanceStatus()) out += name + "=" + value + "\n";
   for (const PeerStatus& peer : peers) out += "peer=" + DescribePeer(peer) + "\n";
   return report;
 }
@@ -193,10 +197,10 @@ void Node::InfoWith(Shard& asker, const std::vector<std::string>& sections,
   auto reports = std::make_shared<std::vector<InfoReport>>(shards_.size());
   OnEveryShard(
       asker,
-      [reports](Shard& shard) {
-        shard.PublishStats();  // What is shown includes the client's last command.
+      [this, reports](Shard& shard) {
+        shard.health().PublishStats();  // What is shown includes the client's last command.
         InfoReport& own = (*reports)[static_cast<size_t>(shard.index())];
-        own = shard.DescribeForInfo();
+        own = DescribeShard(*this, shard);
         return own.counters;
       },
       [this, &asker, reports, sections, client, memory, answer](const std::string& joined) {
@@ -224,8 +228,9 @@ void Node::InfoWith(Shard& asker, const std::vector<std::string>& sections,
 
 void Node::FinishInfo(Shard& asker, const std::vector<std::string>& sections, InfoParts parts,
                       const std::function<void(std::string)>& answer) const {
-  const bool asks_leader = standalone_ && IsAsked(sections, "keyspace", /*by_default=*/true) &&
-                           !asker.Leads(0) && commands::ReplicaSetFor(asker, {}).master_is_up;
+  const bool asks_leader = standalone() && IsAsked(sections, "keyspace", /*by_default=*/true) &&
+                           !asker.state().Leads(0) &&
+                           commands::ReplicaSetFor(asker.services(), {}).master_is_up;
   if (!asks_leader) return answer(InfoText(asker, sections, parts));
   AskLeaderForDatabases(asker, [this, &asker, sections, parts = std::move(parts),
                                 answer](const std::optional<std::string>& lines) mutable {

@@ -42,9 +42,9 @@ std::string TwoPlaces(double value) {
   return text;
 }
 
-MemoryReport Shard::DescribeMemory() const {
+static MemoryReport DescribeMemory(Shard& shard) {
   MemoryReport report;
-  for (const auto& host : hosts_) {
+  for (const auto& host : shard.hosts().all()) {
     const storage::Keyspace& keyspace = host->partition().keyspace();
     report.keyspace_bytes += keyspace.memory_bytes();
     for (int index = 0; index < keyspace.databases_in_use(); ++index) {
@@ -59,9 +59,9 @@ MemoryReport Shard::DescribeMemory() const {
       sum.main_bytes += database.table_bytes() - expires;
     }
   }
-  connections_.ForEach([&](const Connection& connection) {
+  shard.clients().ForEach([&](const Session& session) {
     ++report.clients;
-    report.client_bytes += connection.input_bytes() + connection.output_bytes();
+    report.client_bytes += session.activity().input_bytes + session.activity().output_bytes;
   });
   return report;
 }
@@ -71,7 +71,7 @@ void Node::Memory(Shard& asker, std::function<void(const MemoryReport&)> answer)
   OnEveryShard(
       asker,
       [parts](Shard& shard) {
-        (*parts)[static_cast<size_t>(shard.index())] = shard.DescribeMemory();
+        (*parts)[static_cast<size_t>(shard.index())] = DescribeMemory(shard);
         return std::string();
       },
       [this, parts, answer = std::move(answer)](const std::string&) {
@@ -118,16 +118,16 @@ std::string Node::MemorySection(const InfoParts& parts, const Settings& settings
   section.Add("allocator_active", memory.active);
   section.Add("allocator_resident", memory.mapped);
   section.AddBytes("total_system_memory", total);
-  const scripting::FunctionSetPtr functions = functions_.Get();
+  const scripting::FunctionSetPtr functions = shards_.shared().scripts.functions.Get();
   uint64_t function_bytes = 0;
   for (const auto& [name, library] : functions->libraries) {
     function_bytes += name.size() + library->code.size();
   }
-  const uint64_t script_bytes = scripts_.source_bytes();
+  const uint64_t script_bytes = shards_.shared().scripts.library.source_bytes();
   section.AddBytes("used_memory_lua", parts.sum("script_lua"));
   section.Add("used_memory_vm_eval", parts.sum("script_lua"));
   section.Add("used_memory_scripts_eval", script_bytes);
-  section.Add("number_of_cached_scripts", scripts_.size());
+  section.Add("number_of_cached_scripts", shards_.shared().scripts.library.size());
   section.Add("number_of_functions", functions->function_count());
   section.Add("number_of_libraries", functions->libraries.size());
   section.Add("used_memory_vm_functions", parts.sum("function_lua"));
@@ -152,8 +152,8 @@ std::string Node::MemorySection(const InfoParts& parts, const Settings& settings
   section.Add("mem_allocator", memory.allocator);
   section.Add("active_defrag_running", 0);
   // A database that was cleared counts as one.
-  section.Add("lazyfree_pending_objects", objects_to_free_.load());
-  section.Add("lazyfreed_objects", objects_freed_.load());
+  section.Add("lazyfree_pending_objects", shards_.shared().lazy_free.pending());
+  section.Add("lazyfreed_objects", shards_.shared().lazy_free.freed());
   return section.text();
 }
 

@@ -155,7 +155,7 @@ std::string Node::DescribeForInfo() const {
   return out;
 }
 
-std::string Node::ServerSection(const Shard& asker) const {
+std::string Node::ServerSection(Shard& asker) const {
   const Settings& settings = asker.settings();
   const int64_t now_s = std::time(nullptr);
   static const std::string kBuildId = BuildId();
@@ -179,7 +179,7 @@ std::string Node::ServerSection(const Shard& asker) const {
   section.Add("process_supervised", IsSupervised(settings) ? "systemd" : "no");
   section.Add("run_id", node_id_);
   section.Add("tcp_port", settings.port);
-  section.Add("server_time_usec", asker.wall_ms() * 1000);
+  section.Add("server_time_usec", asker.services().wall_ms() * 1000);
   section.Add("uptime_in_seconds", now_s - started_s_);
   section.Add("uptime_in_days", (now_s - started_s_) / 86400);
   section.Add("hz", settings.hz);
@@ -196,7 +196,7 @@ std::string Node::ClientsSection(const InfoParts& parts) const {
   InfoSection section("Clients");
   section.Add("connected_clients", parts.sum("clients"));
   section.Add("cluster_connections", parts.sum("peer_links"));
-  section.Add("maxclients", clients_max_.load());
+  section.Add("maxclients", clients_max());
   section.Add("client_recent_max_input_buffer", parts.largest_input_bytes);
   section.Add("client_recent_max_output_buffer", parts.largest_output_bytes);
   section.Add("blocked_clients", parts.sum("blocked_clients"));
@@ -205,7 +205,7 @@ std::string Node::ClientsSection(const InfoParts& parts) const {
   return section.text();
 }
 
-std::string Node::PersistenceSection(const Shard& asker, const InfoParts& parts) const {
+std::string Node::PersistenceSection(Shard& asker, const InfoParts& parts) const {
   const int64_t now_s = std::time(nullptr);
   const int64_t checkpoint_began_s = checkpoint_began_s_;
   InfoSection section("Persistence");
@@ -277,9 +277,9 @@ std::string Node::StatsSection(const InfoParts& parts) const {
   section.Add("current_eviction_exceeded_time", parts.sum("over_memory_ms"));
   section.Add("keyspace_hits", parts.sum("hits"));
   section.Add("keyspace_misses", parts.sum("misses"));
-  section.Add("pubsub_channels", subscribers_.size(ChannelKind::kPlain));
-  section.Add("pubsub_patterns", subscribers_.size(ChannelKind::kPattern));
-  section.Add("pubsubshard_channels", subscribers_.size(ChannelKind::kSharded));
+  section.Add("pubsub_channels", shards_.shared().subscribers.size(ChannelKind::kPlain));
+  section.Add("pubsub_patterns", shards_.shared().subscribers.size(ChannelKind::kPattern));
+  section.Add("pubsubshard_channels", shards_.shared().subscribers.size(ChannelKind::kSharded));
   section.Add("tracking_total_keys", parts.sum("tracking_keys"));
   section.Add("tracking_total_items", parts.sum("tracking_items"));
   section.Add("tracking_total_prefixes", parts.tracked_prefixes.size());
@@ -293,9 +293,9 @@ std::string Node::StatsSection(const InfoParts& parts) const {
 
 std::string Node::ReplicationSection(Shard& asker, const InfoParts& parts) const {
   InfoSection section("Replication");
-  if (standalone_) {
+  if (standalone()) {
     for (const auto& [name, value] :
-         commands::RoleFields(commands::ReplicaSetFor(asker, parts.client))) {
+         commands::RoleFields(commands::ReplicaSetFor(asker.services(), parts.client))) {
       section.Add(name, value);
     }
   } else {

@@ -37,16 +37,17 @@ std::unique_ptr<LocalClient> LocalClient::Connect(Shard& shard, const std::strin
     return nullptr;
   }
   std::unique_ptr<LocalClient> client(new LocalClient(shard));
-  client->stream_ = Adopt(shard.loop(), ends[0], client.get());
-  Handle<uv_pipe_t> served = Adopt(shard.loop(), ends[1], nullptr);
+  client->stream_ = Adopt(shard.loop().events().raw(), ends[0], client.get());
+  Handle<uv_pipe_t> served = Adopt(shard.loop().events().raw(), ends[1], nullptr);
   if (!client->stream_ || !served) return nullptr;
   Handle<uv_stream_t> stream(reinterpret_cast<uv_stream_t*>(served.release()));
-  if (!shard.AcceptLocal(std::move(stream), address)) return nullptr;
+  if (!shard.ports().AcceptLocal(std::move(stream), address)) return nullptr;
   const int result = uv_read_start(
       reinterpret_cast<uv_stream_t*>(client->stream_.get()),
       [](uv_handle_t* handle, size_t, uv_buf_t* buffer) {
         auto* self = static_cast<LocalClient*>(handle->data);
-        *buffer = BufferOf({self->shard_.read_buffer(), Shard::kReadBufferBytes});
+        *buffer = BufferOf({self->shard_.loop().events().read_buffer().data(),
+                            self->shard_.loop().events().read_buffer().size()});
       },
       [](uv_stream_t* from, ssize_t size, const uv_buf_t* buffer) {
         static_cast<LocalClient*>(from->data)->OnRead(size, buffer->base);

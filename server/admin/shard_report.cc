@@ -30,18 +30,13 @@ PartitionReport ReportOf(const PartitionHost& host, bool control) {
 
 }  // namespace
 
-uint64_t LogBytes(const storage::SharedLog* log, const std::set<uint32_t>& partitions) {
-  uint64_t bytes = 0;
-  for (const uint32_t partition : partitions) bytes += log ? log->bytes_since(partition) : 0;
-  return bytes;
-}
-
-ShardReport Shard::Report(ReportKind kind) const {
+ShardReport ReportOf(Shard& shard, ReportKind kind) {
   ShardReport report;
   if (kind == ReportKind::kAlive) return report;
-  for (const auto& host : hosts_) report.partitions.push_back(ReportOf(*host, !HasSlots(*host)));
+  for (const auto& host : shard.hosts().all())
+    report.partitions.push_back(ReportOf(*host, !HasSlots(*host)));
   if (kind == ReportKind::kPartitions) return report;
-  for (const auto& host : hosts_) {
+  for (const auto& host : shard.hosts().all()) {
     if (!HasSlots(*host)) continue;
     report.checkpoint_failed += host->checkpoint_failed() ? 1 : 0;
     const storage::Keyspace& keyspace = host->partition().keyspace();
@@ -52,12 +47,13 @@ ShardReport Shard::Report(ReportKind kind) const {
       report.databases[index].expiring += database.expiring_size();
     }
   }
-  report.commands = history_.commands_before_reset;
-  for (const auto& stat : command_times().all()) report.commands.push_back(*stat);
-  report.sync_times = sync_times_;
-  report.gate_times = gate_times_;
-  report.links = peers_->Status();
-  report.traffic = peers_->traffic();
+  report.commands = shard.command_stats().before_reset();
+  for (const auto& stat : shard.command_stats().observations().command_times.all())
+    report.commands.push_back(*stat);
+  report.sync_times = shard.log().sync_times();
+  report.gate_times = shard.command_stats().gate_times();
+  report.links = shard.peers().Status();
+  report.traffic = shard.peers().traffic();
   return report;
 }
 

@@ -50,7 +50,7 @@ struct ShardReport {
   std::vector<CommandStat> commands;  // Some twice, if statistics were reset.
   Histogram sync_times;
   Histogram gate_times;
-  std::vector<NodeApi::LinkStatus> links;
+  std::vector<LinkStatus> links;
   std::map<raft::NodeId, PeerTraffic> traffic;
   uint64_t checkpoint_failed = 0;  // Partitions whose last one did.
 };
@@ -64,14 +64,7 @@ struct InfoReport {
   uint64_t largest_output_bytes = 0;
 };
 
-// What a shard remembers for reports.
-struct ShardHistory {
-  std::vector<CommandStat> commands_before_reset;  // Sums, since /metrics counts on.
-  uint64_t log_bytes_before = 0;  // LogBytes at the start, or after the last checkpoint.
-  double stale_share = 0;         // Of the keys with a time to live: those whose time was over.
-};
-
-// Of the entries of these partitions that the log, which may be null, has to keep.
-uint64_t LogBytes(const storage::SharedLog* log, const std::set<uint32_t>& partitions);
+class Shard;
+ShardReport ReportOf(Shard& shard, ReportKind kind);
 
 }  // namespace server

@@ -1,380 +1,231 @@
 #include "server/client/client_session.h"
 
-#include <sys/socket.h>
-
 #include <algorithm>
-#include <cassert>
+#include <memory>
+#include <utility>
+#include <vector>
 
-#include "server/call/access.h"
-#include "server/call/ticks.h"
-#include "server/commands/api/users_api.h"
-#include "server/shard/shard.h"
+#include "server/client/transaction.h"
+#include "server/client/user_checks.h"
+#include "server/client/wait.h"
+#include "server/client/watch.h"
 
 namespace server {
 namespace {
 
-constexpr size_t kPipelineMax = 64;  // Commands that are prefetched together.
-// Then other clients are served before the rest of what this one has sent runs.
+// After this time, other clients are served before the rest of a pipeline.
 constexpr uint64_t kRunNsMax = 10'000'000;
-
-// Whether what comes behind this command may have to wait for it: see Connection::held_.
-bool MayHold(const Command* command) {
-  if (command == nullptr) return false;
-  return command->name == "exec" || (command->flags & kBlocking) != 0 ||
-         !command->subcommands.empty() || MayAskAllShards(*command);
-}
 
 }  // namespace
 
-Connection::Connection(Shard& shard, Handle<uv_stream_t> stream,
-                       std::unique_ptr<TlsSession> session, uint64_t number)
-    : shard_(shard),
-      socket_(std::make_unique<Socket>(std::move(stream), std::move(session), *this)),
-      number_(number),
-      parser_({.bulk_bytes_max = shard.settings().proto_max_bulk_len}),
-      self_(std::make_shared<Connection*>(this)) {
-  encrypted = socket_->encrypted();
-  const acl::Users& users = *shard.users().all();
-  authenticated = !NeedsPassword(users);
-  paused = shard.paused();
-  SetUser(*this, users, users.default_user());
-  parser_.set_authenticated(authenticated);
+ClientSession::ClientSession(const SessionContext& context, Identity identity)
+    : context_(context),
+      status_(context, *this),
+      replies_(context, *this, status_),
+      flow_(context.state, *this, status_, replies_),
+      dispatcher_(context, *this, status_, replies_),
+      pipeline_(context, *this, status_, dispatcher_) {
+  const ShardState& state = context.state;
+  id = identity.id;
+  address = identity.address;
+  origin = std::move(identity.origin);
+  created_ms = last_active_ms = state.time.wall_ms;
+  if (origin.http) name = "http";
+  authenticated = origin.sentinel && state.settings->sentinel_requirepass.empty();
+  if (!origin.sentinel) SetUser(*state.users, state.users->default_user());
 }
 
-Connection::~Connection() {
-  *self_ = nullptr;
-  Unwatch();
-}
+ClientSession::~ClientSession() { multi.Unwatch(); }
 
-bool Connection::Start() {
-  received_ms_ = shard_.wall_ms();
-  reading_ = StartReading();
-  return reading_;
-}
+void ClientSession::Receive(std::string_view bytes) {
+  context_.stats.counters().input_bytes.Add(bytes.size());
+  context_.stats.counters().reads.Add();
+  last_active_ms = context_.state.time.wall_ms;
+  if (status_.ended() || !status_.Require(!running_, "input arrived during a command")) return;
+  KeyCommands& keys = dispatcher_.keys();
+  if (keys.used_leader() && !status_.held() && !replies_.queue().waits() && pipeline_.bytes() == 0)
+    keys.OnIdle();
 
-bool Connection::StartReading() {
-  // One buffer serves all connections of a shard: what a command leaves behind is kept by its
-  // parser.
-  return socket_->Read(BufferOf({shard_.read_buffer(), Shard::kReadBufferBytes}));
-}
-
-// The client sends no more; what it has sent is answered first.
-void Connection::OnEnded(int status) {
-  const bool owed = unread_ || sending_bytes_ > 0 || !output_.empty();
-  if (status != UV_EOF || !owed || key_wait) return Close();
-  reading_ = false;
-  half_closed_ = true;
-  if (!unread_) close_after_reply = true;
-  shard_.WantsFlush(*this);
-}
-
-void Connection::OnReceived(std::string_view bytes) {
-  shard_.stats().input_bytes.Add(bytes.size());
-  shard_.stats().reads.Add();
-  last_active_ms = received_ms_ = shard_.wall_ms();
-  if (ended()) return;
-  // Read after the bytes were: a lease that holds now held after the commands were sent.
-  shard_.RefreshMonotonicTime();
-  if (pipeline_used_leader_ && !held_ && output_.empty() && input_bytes() == 0)
-    pipeline_used_leader_ = false;
-  parser_.Feed(bytes);
+  pipeline_.Feed(bytes);
   RunCommands();
-  StartOrStopReading();  // Before more is read.
-  if (leaving_ && !unread_ && !in_multi && input_bytes() == 0) close_after_reply = true;
+  if (close_when_answered_ && !backlog_ && !multi.open && pipeline_.bytes() == 0) CloseAfterReply();
 }
 
-void Connection::ServeNow(char* buffer, size_t size) {
-  if (closed() || running_) return;
-  yielded_ = false;
-  // Its end is for the loop to find.
-  const ssize_t received = reading_ ? recv(file_descriptor, buffer, size, MSG_DONTWAIT) : 0;
-  if (received > 0) socket_->Take({buffer, static_cast<size_t>(received)});
-  FlushOutput();
-}
-
-void Connection::Leave(int64_t silent_ms, bool busy) {
-  leaving_ = busy;
-  if (owes_replies() || shard_.wall_ms() - received_ms_ < silent_ms) return;
-  // A loop that was kept waiting itself may not have read yet what came meanwhile.
-  char byte = 0;
-  if (recv(file_descriptor, &byte, 1, MSG_PEEK | MSG_DONTWAIT) <= 0) Close();
-}
-
-void Connection::RunCommands() {
-  unread_ = held_;
-  if (!postponed_.empty() && !held_) RunPostponed();
-  if (TakesMore()) {
-    RunPipelines();
-  } else {
-    unread_ = true;
-    parser_.KeepUnread();
-  }
-  if (half_closed_ && !unread_) close_after_reply = true;
-  if (closed()) return;
-  // What is queued for EXEC counts as not run yet, as in Redis.
-  const auto waiting = static_cast<int64_t>(input_bytes() + queued_bytes());
-  if (!ended() && waiting > shard_.settings().client_query_buffer_limit) {
-    return CloseBecause("what it has sent exceeds client-query-buffer-limit");
-  }
-  shard_.WantsFlush(*this);
-}
-
-void Connection::RunPipelines() {
-  const uint64_t began_ns = shard_.turn_ns();
-  uint64_t since_ns = began_ns;
-  running_ = true;
-  while (!ended()) {
-    // Who has not authenticated may do so with the next command, and is held to other limits until
-    // then.
-    const size_t count_max = IsTrusted() ? kPipelineMax : 1;
-    const bool more = ReadPipeline(count_max);
-    Prefetch();
-    RunPipeline();
-    CountPipeline(since_ns);
-    parser_.set_authenticated(IsTrusted());
-    if (pipeline_size_ == kPipelineMax) shard_.OnProgress();
-    CheckOutputLimits();  // Before the next commands: their replies may be large.
-    if (!more) break;
-    if (!closed() && !TakesMore() && sending_bytes_ == 0) Write();
-    if (closed()) break;
-    if (since_ns - began_ns > kRunNsMax) {
+void ClientSession::RunCommands() {
+  const uint64_t began_ns = context_.state.monotonic_ns;
+  uint64_t now_ns = began_ns;
+  running_ = backlog_ = true;
+  while (backlog_ && MayRun()) {
+    backlog_ = pipeline_.RunBatch(now_ns);
+    flow_.CheckOutput();  // The next replies may be large.
+    if (backlog_ && now_ns - began_ns > kRunNsMax) {
       yielded_ = true;
-      shard_.ResumeSoon(*this);
+      context_.owner.OnYielded(address.connection);
     }
-    if (TakesMore()) continue;
-    parser_.KeepUnread();
-    unread_ = true;
-    break;
   }
   running_ = false;
-  parser_.Release();
-  if (!ended() && !parser_.error().empty()) FailProtocol();
-}
-
-// False: there is nothing left behind it.
-bool Connection::ReadPipeline(size_t count_max) {
-  pipeline_size_ = 0;
-  while (pipeline_size_ < count_max) {
-    if (pipeline_size_ == pipeline_.size()) pipeline_.emplace_back();
-    Pending& pending = pipeline_[pipeline_size_];
-    if (parser_.Next(pending.parsed) != resp::Parser::Outcome::kCommand) return false;
-    Prepare(pending);
-    ++pipeline_size_;
-    if (MayHold(pending.command)) return true;
+  status_.Activate();
+  if (status_.ended()) {
+    backlog_ = false;
+    return pipeline_.DropInput();
   }
-  return true;
-}
+  pipeline_.Suspend();
 
-// Finds out where the command's first key lives, so that its memory is on its way while others run.
-void Connection::Prepare(Pending& pending) {
-  const auto& args = pending.parsed.args;
-  pending.command = shard_.command_names().Find(args[0]);
-  pending.host = nullptr;
-  pending.has_key = false;
-  if (pending.command == nullptr || pending.command->keys.first != 1 || args.size() < 2) return;
-  if (pending.command->handler == nullptr) return;
-  uint32_t partition = 0;
-  if (shard_.partitions() > 1) {
-    partition = shard_.partition_map().PartitionOf(discovery::SlotOf(args[1]));
+  if (!backlog_ && !pipeline_.protocol_error().empty()) {
+    replies_.writer().Error("ERR " + pipeline_.protocol_error());
+    replies_.Finish();
+    return CloseAfterReply();
   }
-  pending.host = shard_.host(partition);
-  if (pending.host == nullptr) return;
-  storage::Keyspace& keyspace = pending.host->partition().keyspace();
-  pending.first_key = keyspace.Hash(args[1]);
-  pending.has_key = true;
-  keyspace.database(database).Prefetch(pending.first_key.hash);
+  if (!backlog_ && input_ended_) return CloseAfterReply();
+  flow_.CheckInput(pipeline_.bytes());
 }
 
-void Connection::Prefetch() {
-  if (pipeline_size_ < 2) return;
-  for (size_t i = 0; i < pipeline_size_; ++i) {
-    const Pending& pending = pipeline_[i];
-    if (!pending.has_key) continue;
-    pending.host->partition().keyspace().database(database).PrefetchItem(pending.first_key.hash);
-  }
+void ClientSession::OnInputEnded() {
+  const bool owed = backlog_ || flow_.sending_bytes() > 0 || !replies_.queue().empty();
+  if (!owed || key_wait) return Close();
+  input_ended_ = true;
+  backlog_ ? status_.Activate() : CloseAfterReply();
 }
 
-void Connection::RunPipeline() {
-  const CommandTimer& times = shard_.command_watch();
-  const bool timed = times.on() && pipeline_size_ > 1;
-  const bool monitored = shard_.monitored();
-  uint64_t since = timed ? ReadTicks() : 0;
-  for (size_t i = 0; i < pipeline_size_ && !ended(); ++i) {
-    Dispatch(pipeline_[i]);
-    if (monitored && !pipeline_[i].rejected && (pipeline_[i].command->flags & kSkipMonitor) == 0)
-        [[unlikely]] {
-      ShowToMonitors(pipeline_[i]);
-    }
-    if (!timed || !times.Times(pipeline_[i].command)) continue;
-    const uint64_t now = ReadTicks();
-    if (const uint64_t ns = times.SlowNsOf(now - since); ns != 0) [[unlikely]] {
-      NoteTime(pipeline_[i], ns);
-    }
-    since = now;
-  }
+void ClientSession::OnGateOpened(uint64_t now_ns) {
+  const uint64_t since_ns = std::exchange(gated_since_ns_, 0);
+  if (since_ns != 0) context_.stats.gate_times().Add(now_ns - std::min(now_ns, since_ns));
+  status_.Activate();
 }
 
-void Connection::ShowToMonitors(const Pending& pending) {
-  if (!shard_.monitored()) return;
-  shard_.TellMonitors(*pending.command, pending.parsed.args, database,
-                      unix_socket ? "unix:" + shard_.settings().unixsocket : address);
-}
-
-// One look at the clock for all: see CommandTimes.
-void Connection::CountPipeline(uint64_t& since_ns) {
-  if (pipeline_size_ == 0) return;
-  const uint64_t now_ns = Shard::ReadNs();
-  const uint64_t each_ns = (now_ns - since_ns) / pipeline_size_;
-  since_ns = now_ns;
-  if (pipeline_size_ == 1) NoteTime(pipeline_[0], each_ns);
-  for (size_t i = 0; i < pipeline_size_;) {
-    const Pending& first = pipeline_[i];
-    uint64_t alike = 0;
-    for (; i < pipeline_size_ && pipeline_[i].command == first.command &&
-           pipeline_[i].rejected == first.rejected && pipeline_[i].queued == first.queued;
-         ++i) {
-      ++alike;
-    }
-    if (first.command == nullptr || first.queued) continue;
-    CommandStat& stat = shard_.command_times().Of(*first.command);
-    if (first.rejected) {
-      stat.rejected += alike;
-    } else {
-      stat.times.Add(each_ns, alike);
-    }
-  }
-}
-
-void Connection::NoteTime(const Pending& pending, uint64_t ns) {
-  if (!shard_.command_watch().IsSlow(ns) || pending.command == nullptr) return;
-  if (pending.rejected || pending.deferred) return;
-  shard_.OnSlowCommand(*pending.command, pending.parsed.args, ns, this);
-}
-
-void Connection::FailProtocol() {
-  resp::Writer(output_.buffer(), resp_version).Error("ERR " + parser_.error());
-  CloseReply(nullptr, {});
-  close_after_reply = true;
-}
-
-void Connection::CloseReply(Partition* partition, const Gate& gate) {
-  if (reply_mode != ReplyMode::kOn) [[unlikely]] {
-    output_.Discard();
-    if (reply_mode == ReplyMode::kSkipNext) reply_mode = ReplyMode::kOn;
-    return;
-  }
-  output_.Close(partition, gate);
-}
-
-std::function<void(std::string reply)> Connection::Defer() {
-  if (captured_) return std::exchange(captured_, nullptr);
-  assert(!reply_reserved_);
-  reply_reserved_ = true;
-  // With replies off the place stays empty.
-  const bool discard = reply_mode != ReplyMode::kOn;
-  if (reply_mode == ReplyMode::kSkipNext) reply_mode = ReplyMode::kOn;
-  const bool holds = MayAskAllShards(*last_command);
-  if (holds) held_ = true;
-  return [self = self_, place = output_.Reserve(), discard, holds,
-          command = last_command](std::string reply) {
-    Connection* connection = *self;
-    if (connection == nullptr || connection->closed()) return;
-    if (holds) connection->held_ = false;
-    if (reply.starts_with('-')) {
-      if (!connection->TranslateError(reply)) return;
-      connection->shard_.CountFailure(*command, reply);
-    }
-    connection->output_.Fill(place, discard ? std::string() : std::move(reply));
-    if (connection->output_.unfilled() == 0) {
-      connection->forwarded_bytes_ = 0;
-      if (std::exchange(connection->draining_, false)) connection->held_ = false;
-    }
-    connection->shard_.WantsFlush(*connection);
-  };
-}
-
-void Connection::Push(std::string_view message) {
-  if (ended()) return;
-  output_.buffer() += message;
-  output_.Close(nullptr, {});
-  shard_.WantsFlush(*this);
-}
-
-void Connection::FlushOutput() {
-  if (closed()) return;
-  // Here, where none of its commands runs: their arguments view the input.
-  if (ended()) parser_.DropInput();
-  if (sending_bytes_ == 0) Write();
-  CheckOutputLimits();
-  if (closed()) return;
-  if (const OutputQueue::Blocked* blocked = output_.TakeBlocked()) {
-    if (gated_since_ns_ == 0) gated_since_ns_ = shard_.turn_ns();
-    shard_.host(blocked->partition->id())->AddConnectionWaiter(blocked->gate, number_);
-  }
-  PauseOrResume();
-}
-
-void Connection::Write() {
-  if (const std::string_view ready = output_.Ready(); !ready.empty()) {
-    const int sent = socket_->TryWrite(ready);
-    if (sent < 0 && sent != UV_EAGAIN) return Close();
-    if (sent > 0) {
-      shard_.stats().output_bytes.Add(static_cast<uint64_t>(sent));
-      shard_.stats().writes.Add();
-      last_active_ms = shard_.wall_ms();
-      output_.Consume(static_cast<size_t>(sent));  // May move what is left.
-    }
-  }
-  const std::string_view left = output_.Ready();
-  if (left.empty()) {
-    if (close_after_reply && output_.empty()) Close();
-    return;
-  }
-  // The socket is full: it sends the rest when it can, and the queue waits until then.
-  size_t begin = 0;
-  std::string bytes = output_.TakeReady(begin);
-  const size_t size = bytes.size() - begin;
-  sending_bytes_ = size;
-  const bool begun = socket_->Write(std::move(bytes), begin,
-                                    [this, size](int status) { OnWritten(size, status); });
-  if (!begun) Close();
-}
-
-void Connection::OnWritten(size_t size, int status) {
-  sending_bytes_ = 0;
-  if (status != 0) return Close();
-  last_active_ms = shard_.wall_ms();
-  shard_.stats().output_bytes.Add(size);
-  shard_.stats().writes.Add();
-  shard_.WantsFlush(*this);
-}
-
-void Connection::OnGatesFailed(const Partition* partition, raft::Index above,
-                               std::string_view error) {
-  if (IsStandalone() && output_.WouldFail(partition, above)) Abandon();
+void ClientSession::OnGatesFailed(const GateError& error) {
   gated_since_ns_ = 0;
-  output_.Fail(partition, above, error);
-  shard_.WantsFlush(*this);
+  replies_.OnGatesFailed(error);
 }
 
-void Connection::Forget(const Partition* partition, std::string_view error) {
-  if (IsStandalone() && output_.WouldFail(partition, 0)) Abandon();
-  gated_since_ns_ = 0;
-  output_.Forget(partition, error);
-  shard_.WantsFlush(*this);
+ClientSession::Output ClientSession::Take() {
+  const bool dropped =
+      status_.closed() && status_.reason().kind != CloseReason::Kind::kOutcomeUnknown;
+  if (dropped || flow_.sending_bytes() > 0) return {{}, status_.closed()};
+  return {replies_.queue().Ready(), status_.closed()};
 }
 
-void Connection::OnSettings(const Settings& settings) {
-  parser_.set_bulk_bytes_max(settings.proto_max_bulk_len);
+void ClientSession::OnSent(size_t size) {
+  CountSent(size);
+  replies_.queue().Consume(size);
 }
 
-void Connection::Close() {
-  if (closed()) return;
-  *self_ = nullptr;
-  if (key_wait) key_wait->end.store(KeyWait::End::kGone);
-  if (tracking) tracking->gone.store(true);
-  socket_.reset();
-  shard_.Remove(*this);
+std::string ClientSession::TakeRest(size_t& begin) {
+  std::string bytes = replies_.queue().TakeReady(begin);
+  flow_.set_sending_bytes(bytes.size() - begin);
+  return bytes;
+}
+
+void ClientSession::OnRestSent() {
+  CountSent(flow_.sending_bytes());
+  flow_.set_sending_bytes(0);
+  status_.Activate();
+}
+
+void ClientSession::CountSent(size_t size) {
+  context_.stats.counters().output_bytes.Add(size);
+  context_.stats.counters().writes.Add();
+  last_active_ms = context_.state.time.wall_ms;
+}
+
+void ClientSession::Continue() {
+  if (status_.ended()) {
+    pipeline_.DropInput();
+    if (flow_.sending_bytes() == 0 && replies_.queue().empty()) Close();
+  }
+  flow_.CheckOutput();
+  if (status_.closed()) return;
+  if (const OutputQueue::Blocked* blocked = replies_.queue().TakeBlocked()) {
+    if (gated_since_ns_ == 0) gated_since_ns_ = context_.state.monotonic_ns;
+    context_.hosts.Find(blocked->partition->id())
+        ->AddConnectionWaiter(blocked->gate, address.connection);
+  }
+  if (backlog_ && MayRun()) RunCommands();
+}
+
+void ClientSession::Resume() {
+  yielded_ = false;
+  status_.Activate();
+}
+
+// An ended session reads in order to notice a disconnect.
+bool ClientSession::wants_input() const {
+  return !input_ended_ && (!backlog_ || status_.ended() || pipeline_.bytes() < flow_.InputMax());
+}
+
+void ClientSession::OnSecond(size_t unacknowledged) {
+  const std::string_view broken = BrokenInvariant();
+  if (status_.Require(broken.empty(), broken)) flow_.OnSecond(unacknowledged, backlog_);
+}
+
+// The last command is still answered, because it may have made this very change.
+void ClientSession::OnUsersChanged(const acl::Users& before, bool reloaded) {
+  if (status_.ended() || origin.sentinel || ApplyUsers(context_.state, *this, before, reloaded))
+    return;
+  key_wait ? Close() : CloseAfterReply();  // A blocked command may never be answered.
+}
+
+void ClientSession::OnPauseEnded() {
+  if (!status_.Has(Hold::kPause)) return;
+  status_.Release(Hold::kPause);
+  status_.Activate();
+}
+
+bool ClientSession::owes_replies() const {
+  return flow_.output_bytes() > 0 || replies_.queue().waits() ||
+         (key_wait && !key_wait->waits.load()) || (backlog_ && !status_.held());
+}
+
+size_t ClientSession::memory_bytes() const {
+  return sizeof *this + pipeline_.bytes() + flow_.output_bytes() + multi.queued_bytes;
+}
+
+std::string_view ClientSession::BrokenInvariant() const {
+  if (status_.closed()) return {};
+  if (replies_.queue().has_partial_reply()) return "a reply is incomplete";
+  if (replies_.awaited() > 0 && !replies_.queue().waits())
+    return "an awaited reply has no position";
+  if (!multi.open && (multi.failed || !multi.queued.empty())) return "a transaction has no MULTI";
+  if (status_.ended()) return {};
+
+  // Each hold needs an event that will release it.
+  const bool needs_reply =
+      status_.Has(Hold::kAnswer) || status_.Has(Hold::kTransaction) || status_.Has(Hold::kDrain);
+  if (needs_reply && replies_.awaited() == 0) return "it waits for a reply that is not due";
+  if (status_.Has(Hold::kBlocked) && !key_wait) return "it is blocked without a command";
+  if (status_.Has(Hold::kPause) && !context_.state.pause.active()) return "it is still paused";
+  if ((status_.held() || pipeline_.has_postponed()) && !backlog_) return "it would not resume";
+  return {};
+}
+
+void ClientSession::Exec(SessionCall& call) {
+  RunTransaction(context_, status_, dispatcher_, call);
+}
+
+void ClientSession::Watch(SessionCall& call) { WatchKeys(call); }
+
+void ClientSession::Wait(SessionCall& call, int64_t replicas, int64_t timeout_ms) {
+  std::vector<ClientWrites::Write> writes = dispatcher_.keys().writes().all();
+  // A client that has written nothing is told how many replicas there are.
+  if (writes.empty()) writes.push_back({OwnPartition(context_.state, context_.hosts), 1});
+  key_wait = std::make_shared<KeyWait>();
+  key_wait->waits.store(true);
+  WaitForReplicas(call.node,
+                  {.writes = std::move(writes),
+                   .replicas = multi.executing ? 0 : replicas,  // A transaction never blocks.
+                   .timeout_ms = timeout_ms,
+                   .client = key_wait},
+                  [this, alive = status_.alive(), answer = Defer()](std::string reply) {
+                    if (*alive) key_wait.reset();
+                    answer(std::move(reply));
+                  });
+}
+
+Session::Activity ClientSession::activity() const {
+  return {.input_bytes = pipeline_.bytes(),
+          .output_bytes = flow_.output_bytes(),
+          .postponed = pipeline_.has_postponed() && !running_,
+          .closing = status_.ended()};
 }
 
 }  // namespace server

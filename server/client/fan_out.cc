@@ -1,29 +1,20 @@
 #include "server/client/fan_out.h"
 
 #include <algorithm>
-#include <charconv>
 #include <memory>
 #include <optional>
 #include <random>
 
+#include "base/parse_number.h"
 #include "server/call/replies.h"
-#include "server/io/system_random.h"
+#include "server/call/ticks.h"
 #include "server/partition/errors.h"
 #include "server/partition/partition_call.h"
-#include "server/shard/shard.h"
 
 namespace server {
 namespace {
 
 using Answer = std::function<void(std::string)>;
-
-template <typename T>
-std::optional<T> Number(std::string_view text) {
-  T value{};
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return value;
-}
 
 // The first line of a reply without its sigil and CRLF.
 std::string_view HeadOf(std::string_view reply) {
@@ -31,13 +22,13 @@ std::string_view HeadOf(std::string_view reply) {
   return end == std::string_view::npos ? std::string_view() : reply.substr(1, end - 1);
 }
 
-// Those that this node leads; or all, where it forwards: then one node answers for the cluster.
-std::vector<uint32_t> AskedPartitions(const Shard& shard) {
-  const Topology& topology = *shard.topology();
+// A node that forwards answers for the whole cluster.
+std::vector<uint32_t> AskedPartitions(const Services& services) {
+  const Topology& topology = *services.topology();
   std::vector<uint32_t> asked;
   for (uint32_t id = 0; id < topology.partitions.size(); ++id) {
     const bool led = topology.partitions[id].leader == topology.self;
-    if (led || shard.settings().forwards()) asked.push_back(id);
+    if (led || services.settings().forwards()) asked.push_back(id);
   }
   return asked;
 }
@@ -61,7 +52,7 @@ std::string RewriteScanReply(std::string_view reply, uint32_t partition,
   std::string_view rest = reply.substr(4);
   rest.remove_prefix(rest.find("\r\n") + 2);
   const size_t end = rest.find("\r\n");
-  const uint64_t inner = Number<uint64_t>(rest.substr(0, end)).value_or(0);
+  const uint64_t inner = base::ParseNumber<uint64_t>(rest.substr(0, end)).value_or(0);
   const std::string_view elements = rest.substr(end + 2);
   if (inner != 0) return ScanReply(inner * partitions + partition, elements);
   for (const uint32_t next : asked) {
@@ -70,11 +61,11 @@ std::string RewriteScanReply(std::string_view reply, uint32_t partition,
   return ScanReply(0, elements);
 }
 
-void Scan(Shard& shard, PartitionCall call, Answer answer) {
+void Scan(Services& services, PartitionCall call, Answer answer) {
   std::vector<std::string>& args = call.steps.front().args;
-  const std::vector<uint32_t> asked = AskedPartitions(shard);
-  const uint32_t partitions = shard.partitions();
-  const std::optional<uint64_t> cursor = Number<uint64_t>(args[1]);
+  const std::vector<uint32_t> asked = AskedPartitions(services);
+  const uint32_t partitions = services.state.partitions();
+  const std::optional<uint64_t> cursor = base::ParseNumber<uint64_t>(args[1]);
   ScanCursor at;
   if (cursor) at = {*cursor / partitions, static_cast<uint32_t>(*cursor % partitions)};
   // A partition that moved away is skipped: its keys are the new leader's.
@@ -87,12 +78,12 @@ void Scan(Shard& shard, PartitionCall call, Answer answer) {
   }
   if (cursor && partition == partitions) return answer(ScanReply(0, "*0\r\n"));
   if (cursor) args[1] = std::to_string(partition == at.partition ? at.inner : 0);
-  if (partition == partitions) partition = 0;  // Somebody has to refuse the malformed cursor.
+  if (partition == partitions) partition = 0;  // Any partition can refuse the malformed cursor.
   Deferred deferred = DeferredOf(std::move(call), /*slot=*/0);
   deferred.answer = [partition, asked, partitions, answer](const std::string& reply) {
     answer(RewriteScanReply(reply, partition, asked, partitions));
   };
-  shard.OnPartition(partition, std::move(deferred));
+  services.partitions.Submit(partition, std::move(deferred));
 }
 
 // Repeating a partial swap cannot complete it, so it starts only if every leader can take part.
@@ -106,16 +97,16 @@ std::string_view WhyNoSwap(const Topology& topology) {
   return {};
 }
 
-void SwapDatabases(Shard& shard, const PartitionCall& call, const Answer& answer) {
-  const std::string_view why = WhyNoSwap(*shard.topology());
+void SwapDatabases(Services& services, const PartitionCall& call, const Answer& answer) {
+  const std::string_view why = WhyNoSwap(*services.topology());
   if (!why.empty()) return answer(commands::ErrorReply(why));
   Deferred swap = DeferredOf(call, /*slot=*/0);
   swap.forwards = true;
   std::vector<CommandPart> parts;
-  for (uint32_t partition = 0; partition < shard.partitions(); ++partition) {
+  for (uint32_t partition = 0; partition < services.state.partitions(); ++partition) {
     parts.push_back({partition, swap});
   }
-  RunParts(shard, std::move(parts),
+  RunParts(services, std::move(parts),
            [command = swap.command, answer](const std::vector<std::string>& replies) {
              answer(MergeReplies(*command, replies));
            });
@@ -135,7 +126,7 @@ std::string MergeErrors(const Command& command, std::span<const std::string> rep
 
 }  // namespace
 
-void RunParts(Shard& shard, std::vector<CommandPart> parts,
+void RunParts(Services& services, std::vector<CommandPart> parts,
               std::function<void(std::vector<std::string> replies)> done) {
   struct Gathering {
     std::vector<std::string> replies;
@@ -149,7 +140,7 @@ void RunParts(Shard& shard, std::vector<CommandPart> parts,
       gathering->replies[i] = std::move(reply);
       if (--gathering->missing == 0) gathering->done(std::move(gathering->replies));
     };
-    shard.OnPartition(parts[i].partition, std::move(parts[i].command));
+    services.partitions.Submit(parts[i].partition, std::move(parts[i].command));
   }
 }
 
@@ -163,10 +154,10 @@ std::string MergeReplies(const Command& command, std::span<const std::string> re
   for (const std::string& reply : replies) {
     kind = kind == 0 ? reply[0] : kind;
     if (reply[0] == ':') {
-      sum += Number<int64_t>(HeadOf(reply)).value_or(0);
+      sum += base::ParseNumber<int64_t>(HeadOf(reply)).value_or(0);
     } else if (reply[0] == '*' || reply[0] == '~') {
       const std::string_view head = HeadOf(reply);
-      elements += Number<size_t>(head).value_or(0);
+      elements += base::ParseNumber<size_t>(head).value_or(0);
       joined += std::string_view(reply).substr(head.size() + 3);
     }
     const auto is_null = [](const std::string& of) {
@@ -179,11 +170,11 @@ std::string MergeReplies(const Command& command, std::span<const std::string> re
   return *value;
 }
 
-void FanOut::Run(Shard& shard, PartitionCall call, Answer answer) {
+void FanOut(Services& services, PartitionCall call, Answer answer) {
   const Command& command = *call.steps.front().command;
-  if (command.name == "scan") return Scan(shard, std::move(call), std::move(answer));
-  if (command.name == "swapdb") return SwapDatabases(shard, call, answer);
-  const std::vector<uint32_t> asked = AskedPartitions(shard);
+  if (command.name == "scan") return Scan(services, std::move(call), std::move(answer));
+  if (command.name == "swapdb") return SwapDatabases(services, call, answer);
+  const std::vector<uint32_t> asked = AskedPartitions(services);
   if (asked.empty()) {
     // A node without keys answers as an empty one.
     if (command.name == "dbsize") return answer(":0\r\n");
@@ -195,11 +186,13 @@ void FanOut::Run(Shard& shard, PartitionCall call, Answer answer) {
   for (const uint32_t partition : asked) {
     parts.push_back({partition, DeferredOf(call, /*slot=*/0)});
   }
-  RunParts(shard, std::move(parts), [&command, answer](std::vector<std::string> replies) {
-    // RANDOMKEY: of the keys that the partitions have drawn the first counts.
-    if (command.name == "randomkey") std::ranges::shuffle(replies, std::mt19937_64(RandomBits()));
-    answer(MergeReplies(command, replies));
-  });
+  RunParts(services, std::move(parts),
+           [&command, answer,
+            seed = services.state.monotonic_ns ^ ReadTicks()](std::vector<std::string> replies) {
+             // The first reply with a key wins, so RANDOMKEY shuffles them.
+             if (command.name == "randomkey") std::ranges::shuffle(replies, std::mt19937_64(seed));
+             answer(MergeReplies(command, replies));
+           });
 }
 
 }  // namespace server

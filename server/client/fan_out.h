@@ -1,40 +1,32 @@
-// Commands on the whole keyspace of a cluster node (DBSIZE, KEYS, SCAN, RANDOMKEY, FLUSHALL,
-// FLUSHDB): run on each partition that this node leads, as in Redis Cluster they act on the keys of
-// the node that is asked. SWAPDB always runs on all partitions.
+// Commands that run on several partitions.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <span>
 #include <string>
-#include <string_view>
 #include <vector>
 
-#include "server/call/command.h"
+#include "server/commands/api/services.h"
 #include "server/partition/partition_call.h"
 
 namespace server {
 
-class Shard;
+// Runs DBSIZE, KEYS, SCAN, RANDOMKEY, FLUSHALL or FLUSHDB on each partition that this node leads,
+// as Redis Cluster does, or on all if it forwards. SWAPDB always runs on all. `call` has one step.
+void FanOut(Services& services, PartitionCall call, std::function<void(std::string reply)> answer);
 
-class FanOut {
- public:
-  // `call` has one step.
-  static void Run(Shard& shard, PartitionCall call, std::function<void(std::string reply)> answer);
-};
-
-// What one partition does of a command on several. `answer` of the command is RunParts' to set.
 struct CommandPart {
   uint32_t partition = 0;
-  Deferred command;
+  Deferred command;  // RunParts sets its answer.
 };
+
 // `done` gets the replies in the order of the parts.
-void RunParts(Shard& shard, std::vector<CommandPart> parts,
+void RunParts(Services& services, std::vector<CommandPart> parts,
               std::function<void(std::vector<std::string> replies)> done);
 
-// Merges the replies of several partitions into one: numbers are added up, arrays joined, of single
-// values the first that is not null counts. An error stands for all, but where others have
-// written: that is never called "not executed".
+// Adds up numbers, joins arrays, and picks the first single value that is not null. An error
+// replaces the whole reply. If other parts have written, it says that the command ran in part.
 std::string MergeReplies(const Command& command, std::span<const std::string> replies);
 
 }  // namespace server

@@ -28,24 +28,24 @@ std::vector<KeyPart> SplitKeys(const Command& command, std::span<const std::stri
   const auto step = static_cast<size_t>(command.keys.step);
   std::vector<KeyPart> parts;
   if ((args.size() - 1) % step != 0) {
-    parts.push_back({.partition = 0, .args = {args.begin(), args.end()}, .places = {}});
+    parts.push_back({.partition = 0, .args = {args.begin(), args.end()}, .positions = {}});
     return parts;
   }
   for (size_t i = 1; i < args.size(); i += step) {
     const uint32_t partition = map.PartitionOf(discovery::SlotOf(args[i]));
     auto part = std::ranges::find(parts, partition, &KeyPart::partition);
     if (part == parts.end()) {
-      parts.push_back({.partition = partition, .args = {args[0]}, .places = {}});
+      parts.push_back({.partition = partition, .args = {args[0]}, .positions = {}});
       part = parts.end() - 1;
     }
     part->args.insert(part->args.end(), args.begin() + static_cast<ptrdiff_t>(i),
                       args.begin() + static_cast<ptrdiff_t>(i + step));
-    part->places.push_back((i - 1) / step);
+    part->positions.push_back((i - 1) / step);
   }
   return parts;
 }
 
-std::string JoinReplies(const Command& command, std::span<const std::vector<size_t>> places,
+std::string JoinReplies(const Command& command, std::span<const std::vector<size_t>> positions,
                         std::span<const std::string> replies) {
   const bool all_values =
       std::ranges::all_of(replies, [](const std::string& reply) { return reply.starts_with('*'); });
@@ -53,13 +53,13 @@ std::string JoinReplies(const Command& command, std::span<const std::vector<size
   // Values stand where their keys stood.
   size_t count = 0;
   size_t bytes = 0;
-  for (const std::vector<size_t>& part : places) count += part.size();
+  for (const std::vector<size_t>& part : positions) count += part.size();
   std::vector<std::string_view> values(count);
   for (size_t i = 0; i < replies.size(); ++i) {
     std::string_view elements = replies[i];
     elements.remove_prefix(elements.find("\r\n") + 2);
     bytes += elements.size();
-    for (const size_t place : places[i]) values[place] = TakeValue(elements);
+    for (const size_t place : positions[i]) values[place] = TakeValue(elements);
   }
   std::string joined = "*" + std::to_string(count) + "\r\n";
   joined.reserve(joined.size() + bytes);

@@ -17,7 +17,7 @@ namespace server {
 struct KeyPart {
   uint32_t partition = 0;
   std::vector<std::string_view> args;  // The command's name, and what belongs to these keys.
-  std::vector<size_t> places;          // Of these keys among all keys of the command.
+  std::vector<size_t> positions;       // Of these keys among all keys of the command.
 };
 
 // In the order in which the partitions' first keys come. Arguments that do not fit the command make
@@ -25,8 +25,8 @@ struct KeyPart {
 std::vector<KeyPart> SplitKeys(const Command& command, std::span<const std::string_view> args,
                                const discovery::PartitionMap& map);
 
-// The command's reply, from those of its parts; `places` are the parts'.
-std::string JoinReplies(const Command& command, std::span<const std::vector<size_t>> places,
+// The command's reply, from those of its parts; `positions` are the parts'.
+std::string JoinReplies(const Command& command, std::span<const std::vector<size_t>> positions,
                         std::span<const std::string> replies);
 
 }  // namespace server

@@ -1,45 +1,35 @@
-// Scripts that name no keys, in a cluster. They begin in some partition that this node leads. If
-// the first key that one uses is of another, it has done nothing yet, and begins anew there.
-#include "server/client/client_session.h"
+#include "server/client/keyless_script.h"
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
 #include "server/partition/partition_call.h"
-#include "server/shard/shard.h"
 
 namespace server {
-namespace {
 
-constexpr int kMovesMax = 3;  // Chance may choose the key each time.
-
-void RunWhereItsKeysAre(Shard& shard, const Deferred& script, uint32_t partition, int moves) {
+void RunKeylessScript(Services& services, const Deferred& script, uint32_t partition,
+                      int moves_left) {
   auto wanted = std::make_shared<std::optional<uint16_t>>();
   Deferred attempt = script;
   attempt.run = [call = script.call, wanted](Partition& on, std::string& reply) {
-    (void)on.TakeWantedSlot();  // Of a script in a transaction, which cannot go anywhere.
+    (void)on.TakeWantedSlot();  // A script in a transaction may have left one.
     const Gate gate = Run(*call, on, reply);
     *wanted = on.TakeWantedSlot();
     return gate;
   };
-  attempt.answer = [&shard, script, wanted, moves](std::string reply) {
-    if (!*wanted || moves == 0) return script.answer(std::move(reply));
-    const uint32_t there = shard.partition_map().PartitionOf(**wanted);
-    if (!shard.Leads(there) && !script.forwards && !shard.settings().forwards()) {
+  attempt.answer = [&services, script, wanted, moves_left](std::string reply) {
+    if (!*wanted || moves_left == 0) return script.answer(std::move(reply));
+    const uint32_t next = services.state.partition_map.PartitionOf(**wanted);
+    if (!services.state.Leads(next) && !script.forwards && !services.settings().forwards()) {
       return script.answer(std::move(reply));
     }
     Deferred again = script;
     again.slot = **wanted;
-    RunWhereItsKeysAre(shard, again, there, moves - 1);
+    RunKeylessScript(services, again, next, moves_left - 1);
   };
-  shard.OnPartition(partition, std::move(attempt));
-}
-
-}  // namespace
-
-void Connection::RunKeylessScript(Pending& pending, const Destination& to) {
-  pending.deferred = true;
-  NoteWriteElsewhere(*pending.command, to.partition);
-  Deferred script = Defer(*pending.command, pending.parsed.args, to.slot);
-  script.answer = Defer();
-  reply_reserved_ = false;
-  RunWhereItsKeysAre(shard_, script, to.partition, kMovesMax);
+  services.partitions.Submit(partition, std::move(attempt));
 }
 
 }  // namespace server

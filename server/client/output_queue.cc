@@ -1,19 +1,19 @@
 #include "server/client/output_queue.h"
 
 #include <algorithm>
-#include <cassert>
 #include <utility>
 
 namespace server {
 namespace {
 
-constexpr size_t kKeptCapacity = 64 << 10;  // A larger buffer is given back once it is empty.
-constexpr size_t kSentBytesMax = 1 << 20;   // Of what has left, more is not kept for long.
+constexpr size_t kKeptCapacity = 64 << 10;  // A larger buffer is freed once it is empty.
+constexpr size_t kKeptMarks = 64;
+constexpr size_t kSentBytesMax = 1 << 20;  // Beyond this, sent bytes are removed from the buffer.
 
 }  // namespace
 
-bool OutputQueue::IsOpen(const Mark& mark) const {
-  if (mark.place != 0) return mark.filled;
+bool OutputQueue::IsOpen(const Mark& mark) {
+  if (mark.reservation != 0) return mark.filled;
   return mark.blocked.partition == nullptr || mark.blocked.partition->IsOpen(mark.blocked.gate);
 }
 
@@ -25,67 +25,83 @@ void OutputQueue::Close(Partition* partition, const Gate& gate) {
     ready_ = closed_;
     return;
   }
-  if (!marks_.empty()) {
+  if (!marks_.empty() && partition != nullptr) {
+    // An open reply leaves together with a gated reply of the same partition before it.
     Mark& last = marks_.back();
-    // An open reply of the same partition leaves with the closed one before it.
-    const bool joins = partition != nullptr && last.blocked.partition == partition &&
-                       (!gated || last.blocked.gate == gate);
-    if (last.place == 0 && joins) {
+    if (last.blocked.partition == partition && (!gated || last.blocked.gate == gate)) {
       last.size += size;
       ++last.replies;
       return;
     }
   }
-  Mark mark;
-  mark.size = size;
-  mark.replies = 1;
-  mark.order = last_place_;
-  if (gated) mark.blocked = {partition, gate};
-  marks_.push_back(std::move(mark));
+  marks_.push_back(
+      {.size = size, .blocked = {gated ? partition : nullptr, gate}, .order = last_reservation_});
 }
-
-void OutputQueue::Discard() { bytes_.resize(closed_); }
 
 uint64_t OutputQueue::Reserve() {
-  assert(bytes_.size() == closed_);
-  Mark mark;
-  mark.replies = 1;
-  mark.place = mark.order = ++last_place_;
-  ++unfilled_;
-  marks_.push_back(std::move(mark));
-  return last_place_;
+  ++last_reservation_;
+  marks_.push_back({.reservation = last_reservation_, .order = last_reservation_});
+  return last_reservation_;
 }
 
-void OutputQueue::Fill(uint64_t place, std::string reply) {
-  // `order` never falls from one mark to the next, and rises at each reserved one.
-  const auto found = std::partition_point(marks_.begin(), marks_.end(),
-                                          [&](const Mark& mark) { return mark.order < place; });
-  assert(found != marks_.end() && found->place == place && !found->filled);
-  found->filled = true;
-  --unfilled_;
-  reserved_bytes_ += reply.size();
-  found->reply = std::move(reply);
+bool OutputQueue::Fill(uint64_t reservation, std::string reply) {
+  const std::span<Mark> all = marks();
+  const auto mark = std::partition_point(
+      all.begin(), all.end(), [&](const Mark& each) { return each.order < reservation; });
+  if (reservation == 0 || mark == all.end() || mark->reservation != reservation || mark->filled)
+    return false;
+  mark->filled = true;
+  filled_bytes_ += reply.size();
+  mark->reply = std::move(reply);
+  return true;
+}
+
+bool OutputQueue::FillWithCopy(uint64_t reservation, std::string_view reply) {
+  const bool is_next =
+      waits() && marks_[first_].reservation == reservation && !marks_[first_].filled;
+  if (!is_next || ready_ != bytes_.size()) return Fill(reservation, std::string(reply));
+  InsertReady(reply);
+  PopMark();
+  return true;
+}
+
+void OutputQueue::EndAt(uint64_t reservation, std::string_view part) {
+  (void)Ready();
+  if (waits() && marks_[first_].reservation == reservation) InsertReady(part);
+}
+
+void OutputQueue::InsertReady(std::string_view reply) {
+  bytes_.insert(ready_, reply);
+  ready_ += reply.size();
+  closed_ += reply.size();
+}
+
+void OutputQueue::PopMark() {
+  if (++first_ == marks_.size()) {
+    marks_.clear();
+    if (marks_.capacity() > kKeptMarks) marks_.shrink_to_fit();
+    first_ = 0;
+  } else if (first_ > kKeptMarks && first_ >= marks_.size() / 2) {
+    marks_.erase(marks_.begin(), marks_.begin() + static_cast<ptrdiff_t>(std::exchange(first_, 0)));
+  }
 }
 
 std::string_view OutputQueue::Ready() {
-  while (!marks_.empty() && IsOpen(marks_.front())) {
-    Mark& mark = marks_.front();
-    if (mark.place != 0) {
-      bytes_.insert(ready_, mark.reply);
-      ready_ += mark.reply.size();
-      closed_ += mark.reply.size();
-      reserved_bytes_ -= mark.reply.size();
-    } else {
-      ready_ += mark.size;
+  while (waits() && IsOpen(marks_[first_])) {
+    Mark& mark = marks_[first_];
+    if (mark.reservation != 0) {
+      const std::string reply = std::move(mark.reply);
+      InsertReady(reply);
+      filled_bytes_ -= reply.size();
     }
-    marks_.pop_front();
+    ready_ += mark.size;
+    PopMark();
   }
-  return std::string_view(bytes_).substr(head_, ready_ - head_);
+  return {bytes_.data() + head_, ready_ - head_};
 }
 
 void OutputQueue::Consume(size_t size) {
-  head_ += size;
-  assert(head_ <= ready_);
+  head_ = std::min(head_ + size, ready_);
   if (head_ == bytes_.size()) {
     bytes_.clear();
     if (bytes_.capacity() > kKeptCapacity) bytes_.shrink_to_fit();
@@ -112,41 +128,37 @@ std::string OutputQueue::TakeReady(size_t& begin) {
 }
 
 const OutputQueue::Blocked* OutputQueue::TakeBlocked() {
-  if (marks_.empty() || marks_.front().announced || marks_.front().place != 0) return nullptr;
-  if (IsOpen(marks_.front())) return nullptr;  // It waits for the socket, or has failed.
-  marks_.front().announced = true;
-  return &marks_.front().blocked;
+  if (!waits()) return nullptr;
+  Mark& mark = marks_[first_];
+  if (mark.announced || mark.reservation != 0 || IsOpen(mark)) return nullptr;
+  mark.announced = true;
+  return &mark.blocked;
 }
 
-bool OutputQueue::Fails(const Mark& mark, const Partition* partition, raft::Index above) const {
-  return mark.place == 0 && mark.blocked.partition == partition && !IsOpen(mark) &&
-         mark.blocked.gate.FailsAbove(above);
+bool OutputQueue::Fails(const Mark& mark, const GateError& error) {
+  return mark.blocked.partition == error.partition && !IsOpen(mark) &&
+         mark.blocked.gate.FailsAbove(error.above);
 }
 
-bool OutputQueue::WouldFail(const Partition* partition, raft::Index above) const {
-  return std::ranges::any_of(marks_,
-                             [&](const Mark& mark) { return Fails(mark, partition, above); });
+bool OutputQueue::WouldFail(const GateError& error) const {
+  return std::ranges::any_of(std::span(marks_).subspan(first_),
+                             [&](const Mark& mark) { return Fails(mark, error); });
 }
 
-void OutputQueue::Fail(const Partition* partition, raft::Index above, std::string_view error) {
+void OutputQueue::Fail(const GateError& error) {
   size_t offset = ready_;
-  for (Mark& mark : marks_) {
-    if (Fails(mark, partition, above)) {
+  for (Mark& mark : marks()) {
+    const bool fails = Fails(mark, error);
+    if (fails) {
       std::string replacement;
-      for (uint32_t i = 0; i < mark.replies; ++i) replacement.append(error);
+      for (uint32_t i = 0; i < mark.replies; ++i) replacement.append(error.reply);
       bytes_.replace(offset, mark.size, replacement);
       closed_ = closed_ - mark.size + replacement.size();
       mark.size = replacement.size();
-      mark.blocked = {nullptr, {}};
     }
+    if (fails || (error.closing && mark.blocked.partition == error.partition))
+      mark.blocked = {nullptr, {}};
     offset += mark.size;
-  }
-}
-
-void OutputQueue::Forget(const Partition* partition, std::string_view error) {
-  Fail(partition, 0, error);
-  for (Mark& mark : marks_) {
-    if (mark.blocked.partition == partition) mark.blocked = {nullptr, {}};
   }
 }
 

@@ -1,22 +1,23 @@
-// Connection: CLIENT PAUSE. A command that is held back keeps its place, and so does all that the
-// client has sent behind it.
-#include <algorithm>
-#include <optional>
+#include "server/client/pause_rules.h"
 
-#include "server/client/client_session.h"
-#include "server/node/node.h"
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "base/ascii.h"
 #include "server/scripting/shebang.h"
-#include "server/shard/shard.h"
 
 namespace server {
-
 namespace {
 
-// What a script or function says of itself; nullopt if it says nothing, or is not known.
-std::optional<uint32_t> ScriptFlagsOf(Node& node, const Command& command, std::string_view script) {
+// The flags that a script or function declares; nullopt if it declares none or is unknown.
+std::optional<uint32_t> ScriptFlagsOf(SharedScripts& scripts, const Command& command,
+                                      std::string_view script) {
   const std::string_view name = command.name;
   if (name == "fcall" || name == "fcall_ro") {
-    for (const auto& [library_name, library] : node.functions().Get()->libraries) {
+    const scripting::FunctionSetPtr functions = scripts.functions.Get();
+    for (const auto& [library_name, library] : functions->libraries) {
       const auto found = std::ranges::find(library->functions, script, &scripting::Function::name);
       if (found != library->functions.end()) return found->flags;
     }
@@ -24,10 +25,7 @@ std::optional<uint32_t> ScriptFlagsOf(Node& node, const Command& command, std::s
   }
   scripting::Library::Source source;
   if (name == "evalsha" || name == "evalsha_ro") {
-    std::string digest(script);
-    std::ranges::transform(digest, digest.begin(),
-                           [](char c) { return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c; });
-    source = node.scripts().Find(digest);
+    source = scripts.library.Find(base::ToLower(script));
     if (!source) return std::nullopt;
     script = *source;
   } else if (name != "eval" && name != "eval_ro") {
@@ -38,9 +36,11 @@ std::optional<uint32_t> ScriptFlagsOf(Node& node, const Command& command, std::s
   return shebang->flags;
 }
 
-// What may change data, or is heard by others, as Redis has it.
-bool MayWrite(Node& node, const Command& command, std::string_view first_arg) {
-  if (const auto flags = ScriptFlagsOf(node, command, first_arg)) {
+// As in Redis, publishing counts as a write.
+template <typename Arguments>
+bool MayWrite(SharedScripts& scripts, const Command& command, const Arguments& args) {
+  if (const auto flags =
+          ScriptFlagsOf(scripts, command, args.size() < 2 ? std::string_view() : args[1])) {
     return (*flags & scripting::kNoWrites) == 0;
   }
   constexpr std::string_view kOthers[] = {"publish", "spublish", "pfcount",
@@ -51,65 +51,15 @@ bool MayWrite(Node& node, const Command& command, std::string_view first_arg) {
 
 }  // namespace
 
-// The later end and the stricter mode of two that overlap count.
-void Shard::PauseClients(int64_t until_ms, bool writes_only) {
-  node_.OnAllShards(
-      [until_ms, writes_only](Shard& shard) { shard.SetPause(until_ms, writes_only); });
-}
-
-void Shard::SetPause(int64_t until_ms, bool writes_only) {
-  const bool was_paused = paused_until_ms_ != 0;
-  pauses_writes_only_ = writes_only && (!was_paused || pauses_writes_only_);
-  paused_until_ms_ = until_ms == 0 ? 0 : std::max(paused_until_ms_, until_ms);
-  for (const auto& host : hosts_) host->partition().set_paused(paused());
-  connections_.ForEach([&](Connection& connection) { connection.OnPause(until_ms != 0); });
-}
-
-void Connection::OnPause(bool begins) {
-  if (sentinel) return;
-  paused = begins;
-  restricted = begins || !authenticated || rights != nullptr;
-  if (begins || postponed_.empty()) return;
-  held_ = false;
-  shard_.WantsFlush(*this);  // Which goes on with what was not run.
-}
-
-bool Connection::IsPaused(const Command& command, std::span<const std::string_view> args) const {
-  Node& node = shard_.node();
-  const auto may_write = [&node](const Command& each, const auto& its_args) {
-    return MayWrite(node, each, its_args.size() < 2 ? std::string_view() : its_args[1]);
-  };
-  const bool queue_writes =
-      command.name == "exec" && std::ranges::any_of(queued, [&](const QueuedCommand& each) {
-        return may_write(*each.command, each.args);
-      });
-  return shard_.IsPaused(queue_writes || may_write(command, args));
-}
-
-// What comes behind it is kept as well.
-void Connection::Postpone(const Pending& pending) {
-  const auto& args = pending.parsed.args;
-  postponed_.push_back({pending.command, {args.begin(), args.end()}});
-  postponed = held_ = unread_ = true;
-}
-
-// Before what the client sent after them.
-void Connection::RunPostponed() {
-  running_ = true;  // A script among them may take long, and others be served meanwhile.
-  while (!postponed_.empty() && !held_ && !ended()) {
-    const QueuedCommand next = postponed_.front();
-    Pending pending;
-    pending.parsed.args.assign(next.args.begin(), next.args.end());
-    pending.command = next.command;
-    if (paused && pending.command != nullptr && IsPaused(*pending.command, pending.parsed.args)) {
-      held_ = true;  // The next pause has begun.
-      break;
-    }
-    postponed_.pop_front();
-    Dispatch(pending);
-  }
-  postponed = !postponed_.empty();
-  running_ = false;
+bool IsPaused(Services& services, const Session& session, const Command& command, Args args) {
+  const PauseState& pause = services.state.pause;
+  if (!pause.active() || session.origin.sentinel) return false;
+  if (!pause.writes_only) return true;
+  SharedScripts& scripts = services.scripts.shared();
+  if (command.name != "exec") return MayWrite(scripts, command, args);
+  return std::ranges::any_of(session.multi.queued, [&](const QueuedCommand& queued) {
+    return MayWrite(scripts, *queued.command, queued.args);
+  });
 }
 
 }  // namespace server

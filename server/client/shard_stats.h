@@ -28,23 +28,6 @@ class Counter {
   std::atomic<uint64_t> before_ = 0;  // `value_` at the last Reset.
 };
 
-// Bytes exchanged with one node on all links that there were.
-struct PeerTraffic {
-  uint64_t sent = 0;
-  uint64_t received = 0;
-};
-
-// Of looking for keys whose time is over.
-struct ExpirySample {
-  uint64_t seen = 0;  // Keys with a time to live, about.
-  uint64_t expired = 0;
-
-  double stale_share() const {
-    const uint64_t all = std::max({seen, expired, uint64_t{1}});
-    return static_cast<double>(expired) / static_cast<double>(all);
-  }
-};
-
 struct ShardStats {
   Counter connections;  // Open now.
   Counter connections_received;

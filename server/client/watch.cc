@@ -1,18 +1,21 @@
-// WATCH. This node's partitions say when a key of theirs changes. With cluster-forward the leader
-// may be elsewhere: then it watches, and EXEC takes back what it answered.
-#include <algorithm>
+#include "server/client/watch.h"
 
-#include "server/client/client_session.h"
-#include "server/commands/session/session_call.h"
-#include "server/partition/errors.h"
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "server/client/routing.h"
+#include "server/commands/api/services.h"
 #include "server/partition/partition_call.h"
-#include "server/shard/shard.h"
 
 namespace server {
 namespace {
 
-// The reply of one WATCH, once all its keys are watched.
-struct Watching {
+// Answers a WATCH once all its keys are watched.
+struct WatchReply {
   size_t missing = 0;
   std::string error;
   std::function<void(std::string)> answer;
@@ -23,28 +26,28 @@ struct Watching {
   }
 };
 
-// The key's partition tells `watch` when it changes.
-Deferred WatchHere(const WatchedKey& key, const std::shared_ptr<WatchState>& watch,
-                   const std::shared_ptr<Watching>& watching) {
+Deferred WatchLocally(const SessionCall& call, const WatchedKey& key,
+                      const std::shared_ptr<WatchReply>& result) {
   Deferred deferred;
-  deferred.run = [watch, key](Partition& on, std::string& out) {
+  deferred.command = &call.command;
+  deferred.stale = call.session.readonly;
+  deferred.run = [watch = call.session.multi.watch, key](Partition& on, std::string& out) {
     on.Watch(key.database, key.key, watch);
     resp::Writer(out, 2).Ok();
     return Gate{};
   };
-  deferred.answer = [watching](const std::string& reply) { watching->OnReply(reply); };
+  deferred.answer = [result](const std::string& reply) { result->OnReply(reply); };
   return deferred;
 }
 
-// Whoever leads looks after the key.
-Deferred WatchElsewhere(const WatchedKey& key, uint64_t client,
-                        const std::shared_ptr<Watching>& watching) {
+Deferred WatchOnLeader(const SessionCall& call, const WatchedKey& key,
+                       const std::shared_ptr<WatchReply>& result) {
   PartitionCall question;
-  question.client = client;
+  question.client = call.session.id;
   question.steps.push_back(WatchStep(key.database, key.key, {}));
   Deferred deferred = DeferredOf(std::move(question), /*slot=*/0);
-  deferred.answer = [watching, state = key.state](std::string reply) {
-    watching->OnReply(reply);
+  deferred.answer = [result, state = key.state](std::string reply) {
+    result->OnReply(reply);
     state->reply = std::move(reply);
     if (state->on_reply) std::exchange(state->on_reply, nullptr)();
   };
@@ -53,46 +56,27 @@ Deferred WatchElsewhere(const WatchedKey& key, uint64_t client,
 
 }  // namespace
 
-void Connection::Watch(SessionCall& call) {
-  const bool many = shard_.topology()->cluster_enabled;
-  const bool elsewhere = many && Forwards();
-  if (!elsewhere && !watch) watch = std::make_shared<WatchState>();
-  auto watching = std::make_shared<Watching>();
-  watching->missing = call.args.size() - 1;
-  watching->answer = Defer();
-  for (const std::string_view arg : call.args.subspan(1)) {
-    WatchedKey key{database, std::string(arg), nullptr};
-    if (elsewhere) key.state = std::make_shared<WatchedState>();
-    watched.push_back(key);
-    Deferred deferred =
-        elsewhere ? WatchElsewhere(key, id, watching) : WatchHere(key, watch, watching);
-    if (!elsewhere) deferred.command = &call.command;
-    deferred.stale = readonly && !elsewhere;
-    deferred.forwards = forwards;
-    deferred.encrypted = encrypted;
-    deferred.slot = many ? discovery::SlotOf(arg) : uint16_t{0};
-    const uint32_t partition = many ? shard_.partition_map().PartitionOf(deferred.slot) : 0;
-    shard_.OnPartition(partition, std::move(deferred));
-  }
-}
+void WatchKeys(SessionCall& call) {
+  const ShardState& state = call.node.state;
+  Session& session = call.session;
+  const bool on_leader = state.clustered() && Forwards(state, session);
+  if (!on_leader && !session.multi.watch) session.multi.watch = std::make_shared<WatchState>();
+  auto result = std::make_shared<WatchReply>();
+  result->missing = call.args.size() - 1;
+  result->answer = session.Defer();
 
-// Watched keys are looked at where the transaction runs. If it touches none, that is where the
-// first of them lives. False: the error has been replied.
-bool Connection::RouteWatched(const std::vector<WatchedKey>& keys, resp::Writer& reply,
-                              Destination& to) const {
-  if (keys.empty() || !shard_.topology()->cluster_enabled) return true;
-  const auto partition_of = [&](const WatchedKey& key) {
-    return shard_.partition_map().PartitionOf(discovery::SlotOf(key.key));
-  };
-  if (!to.has_keys) {
-    to.slot = discovery::SlotOf(keys.front().key);
-    to.partition = partition_of(keys.front());
+  for (const std::string_view arg : call.args.subspan(1)) {
+    const WatchedKey key{session.database, std::string(arg),
+                         on_leader ? std::make_shared<WatchedState>() : nullptr};
+    session.multi.watched.push_back(key);
+    Deferred deferred =
+        on_leader ? WatchOnLeader(call, key, result) : WatchLocally(call, key, result);
+    deferred.forwards = session.origin.http;
+    deferred.encrypted = session.origin.encrypted;
+    deferred.slot = state.clustered() ? discovery::SlotOf(arg) : uint16_t{0};
+    const uint32_t partition = state.partition_map.PartitionOf(deferred.slot);
+    call.node.partitions.Submit(partition, std::move(deferred));
   }
-  const bool there = std::ranges::all_of(keys, [&](const WatchedKey& key) {
-    return key.state == nullptr || partition_of(key) == to.partition;
-  });
-  if (!there) reply.Error(kCrossSlotError);
-  return there;
 }
 
 }  // namespace server

@@ -4,7 +4,7 @@
 //
 // How to use it. Your documents are those whose names begin with a word of yours and a slash.
 //
-// Reading: each shard has them all, as they were last heard, in `NodeApi::documents()`: an
+// Reading: each shard has them all, as they were last heard, in `documents()`: an
 // immutable set, shared by pointer. Who wants to make something of them (compile a library) listens
 // to the changes, on the home shard's thread; see node_documents.cc, which is the place to add it:
 //

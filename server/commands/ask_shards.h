@@ -17,16 +17,16 @@ namespace server::commands {
 template <typename Part>
 void AskShards(SessionCall& call, std::function<Part(Observations&)> take,
                std::function<void(resp::Writer&, std::vector<Part>)> reply) {
-  auto parts = std::make_shared<std::vector<Part>>(call.node.shards());
-  call.node.Observe([parts, take = std::move(take)](
-                        size_t shard, Observations& own) { (*parts)[shard] = take(own); },
-                    [parts, reply = std::move(reply), answer = call.session.Defer(),
-                     version = call.reply.version()] {
-                      std::string out;
-                      resp::Writer writer(out, version);
-                      reply(writer, std::move(*parts));
-                      answer(std::move(out));
-                    });
+  auto parts = std::make_shared<std::vector<Part>>(call.node.state.shards);
+  call.node.reports.Observe([parts, take = std::move(take)](
+                                size_t shard, Observations& own) { (*parts)[shard] = take(own); },
+                            [parts, reply = std::move(reply), answer = call.session.Defer(),
+                             version = call.reply.version()] {
+                              std::string out;
+                              resp::Writer writer(out, version);
+                              reply(writer, std::move(*parts));
+                              answer(std::move(out));
+                            });
 }
 
 }  // namespace server::commands

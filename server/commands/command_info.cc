@@ -50,7 +50,7 @@ void ReplyAll(resp::Writer& reply) {
 
 // The row of the call that COMMAND GETKEYS was given, or null after an error reply.
 const Command* ResolveGiven(SessionCall& call, std::span<const std::string_view> given) {
-  const Command* const row = call.node.command_names().Resolve(given);
+  const Command* const row = call.node.state.command_names.Resolve(given);
   if (row == nullptr) {
     call.reply.Error("ERR Invalid command specified");
   } else if ((row->flags & kPubSub) != 0 ||
@@ -101,7 +101,7 @@ void CommandInfo(SessionCall& call) {
   if (call.args.size() == 2) return ReplyAll(call.reply);
   call.reply.Array(call.args.size() - 2);
   for (const std::string_view name : call.args.subspan(2)) {
-    const Command* row = FindByFullName(call.node.command_names(), name);
+    const Command* row = FindByFullName(call.node.state.command_names, name);
     row != nullptr ? ReplyInfo(call.reply, *row) : call.reply.Null();
   }
 }
@@ -110,7 +110,8 @@ void CommandDocs(SessionCall& call) {
   std::vector<const Command*> rows;
   if (call.args.size() == 2) rows.assign(AllCommands().begin(), AllCommands().end());
   for (const std::string_view name : call.args.subspan(2)) {
-    if (const Command* row = FindByFullName(call.node.command_names(), name)) rows.push_back(row);
+    if (const Command* row = FindByFullName(call.node.state.command_names, name))
+      rows.push_back(row);
   }
   call.reply.Map(rows.size());
   for (const Command* row : rows) ReplyDocs(call.reply, *row);

@@ -8,15 +8,15 @@
 namespace server::commands {
 namespace {
 
-void Note(NodeApi& node, const Session& session, acl::Denial denial) {
+void Note(Services& node, const Session& session, acl::Denial denial) {
   denial.at_ms = node.wall_ms();
-  DescribeClient(session, node, denial.at_ms, denial.client);
-  node.users().Note(std::move(denial));
+  DescribeClient(session, denial.at_ms, denial.client);
+  node.users.Note(std::move(denial));
 }
 
 }  // namespace
 
-void NoteDenial(NodeApi& node, const Session& session, const acl::Verdict& verdict,
+void NoteDenial(Services& node, const Session& session, const acl::Verdict& verdict,
                 const Command& command, std::span<const std::string_view> args,
                 std::string_view context) {
   const bool of_command = verdict.denied == acl::Denied::kCommand;
@@ -27,11 +27,11 @@ void NoteDenial(NodeApi& node, const Session& session, const acl::Verdict& verdi
         .user = session.user});
 }
 
-void NoteFailedLogin(NodeApi& node, const Session& session, std::string_view command,
+void NoteFailedLogin(Services& node, const Session& session, std::string_view command,
                      std::string_view user) {
   Note(node, session,
        {.reason = acl::Denied::kAuth,
-        .context = session.in_multi ? "multi" : "toplevel",
+        .context = session.multi.open ? "multi" : "toplevel",
         .object = std::string(command),
         .user = std::string(user)});
 }

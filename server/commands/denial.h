@@ -8,18 +8,18 @@
 #include "server/call/command.h"
 
 namespace server {
-class NodeApi;
+struct Services;
 class Session;
 }  // namespace server
 
 namespace server::commands {
 
 // `context`: "toplevel", "multi" or "lua".
-void NoteDenial(NodeApi& node, const Session& session, const acl::Verdict& verdict,
+void NoteDenial(Services& node, const Session& session, const acl::Verdict& verdict,
                 const Command& command, std::span<const std::string_view> args,
                 std::string_view context);
 // Somebody who is not `user`, or does not know his password.
-void NoteFailedLogin(NodeApi& node, const Session& session, std::string_view command,
+void NoteFailedLogin(Services& node, const Session& session, std::string_view command,
                      std::string_view user);
 
 }  // namespace server::commands

@@ -25,7 +25,7 @@ using scripting::FunctionSetPtr;
 using scripting::FunctionStore;
 
 const FunctionStore& StoreOf(const SessionCall& call) {
-  return call.node.scripts()->functions().store();
+  return call.node.scripts.engine().functions().store();
 }
 
 // The cluster has one set of functions, and clients send what changes functions to every node, as
@@ -73,7 +73,7 @@ DocumentChanges ChangesBy(const DocumentSet& documents, const FunctionSet& known
 void ChangeFunctions(
     SessionCall& call, Edit edit, std::string reply, std::function<void()> changed = [] {}) {
   const FunctionStore& store = StoreOf(call);
-  call.node.ChangeDocuments(
+  call.node.config.ChangeDocuments(
       [&store, edit = std::move(edit)](const DocumentSet& documents) {
         return ChangesBy(documents, *store.Get(), edit);
       },
@@ -146,7 +146,7 @@ void FunctionLoad(SessionCall& call) {
   const std::string exists_error = "ERR Library '" + header->name + "' already exists";
   const bool clustered = IsSentToEveryNode(call);
   if (!clustered && exists(*StoreOf(call).Get())) return call.reply.Error(exists_error);
-  const auto library = call.node.scripts()->functions().Read(code, scripting::kLoadingMax);
+  const auto library = call.node.scripts.engine().functions().Read(code, scripting::kLoadingMax);
   if (!library) return call.reply.Error(library.error());
 
   std::string reply;
@@ -205,7 +205,8 @@ void FunctionRestore(SessionCall& call) {
   std::vector<FunctionLibraryPtr> libraries;
   FunctionSet restored;
   for (const std::string& code : *codes) {
-    const auto library = call.node.scripts()->functions().Read(code, scripting::kStoredLoadingMax);
+    const auto library =
+        call.node.scripts.engine().functions().Read(code, scripting::kStoredLoadingMax);
     if (!library) return call.reply.Error(library.error());
     const std::string error = restored.Add({*library}, /*replace=*/false);
     if (!error.empty()) return call.reply.Error(error);
@@ -253,7 +254,7 @@ void FunctionList(SessionCall& call) {
 
 void FunctionStats(SessionCall& call) {
   resp::Writer& reply = call.reply;
-  const auto running = call.node.long_scripts()->Find(scripting::Kind::kFunction);
+  const auto running = call.node.scripts.shared().long_scripts.Find(scripting::Kind::kFunction);
   if (!running && LongScriptOf(call.node)) {
     return reply.Error(scripting::BusyError(scripting::Kind::kScript));
   }

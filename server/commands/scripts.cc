@@ -33,7 +33,7 @@ void ScriptDebug(SessionCall& call) {
 }
 
 void ScriptExists(SessionCall& call) {
-  const scripting::Library& library = call.node.scripts()->library();
+  const scripting::Library& library = call.node.scripts.shared().library;
   call.reply.Array(call.args.size() - 2);
   for (const std::string_view digest : call.args.subspan(2)) {
     call.reply.Integer(library.Find(digest) ? 1 : 0);
@@ -45,17 +45,17 @@ void ScriptFlush(SessionCall& call) {
       call.args.size() == 2 || (call.args.size() == 3 && (EqualsIgnoreCase(call.args[2], "sync") ||
                                                           EqualsIgnoreCase(call.args[2], "async")));
   if (!known) return call.reply.Error("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
-  call.node.scripts()->library().Forget();
-  call.node.ShareScript(std::nullopt, [answer = call.session.Defer()] { answer(OkReply()); });
+  call.node.scripts.shared().library.Forget();
+  call.node.scripts.ShareScript(std::nullopt,
+                                [answer = call.session.Defer()] { answer(OkReply()); });
 }
 
-std::optional<scripting::Kind> LongScriptOf(const NodeApi& node) {
-  const scripting::LongScripts* scripts = node.long_scripts();
-  return scripts == nullptr ? std::nullopt : scripts->Over(node.settings().busy_reply_threshold);
+std::optional<scripting::Kind> LongScriptOf(const Services& node) {
+  return node.scripts.shared().long_scripts.Over(node.settings().busy_reply_threshold);
 }
 
 void KillLongScript(SessionCall& call, scripting::Kind kind) {
-  call.node.KillScript(kind, [answer = call.session.Defer()](const std::string& error) {
+  call.node.scripts.KillScript(kind, [answer = call.session.Defer()](const std::string& error) {
     answer(error.empty() ? OkReply() : ErrorReply(error));
   });
 }
@@ -63,11 +63,12 @@ void KillLongScript(SessionCall& call, scripting::Kind kind) {
 void ScriptKill(SessionCall& call) { KillLongScript(call, scripting::Kind::kScript); }
 
 void ScriptLoad(SessionCall& call) {
-  const auto digest = call.node.scripts()->Load(call.args[2]);
+  const auto digest = call.node.scripts.engine().Load(call.args[2]);
   if (!digest) return call.reply.Error(digest.error());
   std::string reply;
   resp::Writer(reply, call.reply.version()).Bulk(*digest);
-  call.node.ShareScript(call.args[2], [answer = call.session.Defer(), reply] { answer(reply); });
+  call.node.scripts.ShareScript(call.args[2],
+                                [answer = call.session.Defer(), reply] { answer(reply); });
 }
 
 }  // namespace server::commands

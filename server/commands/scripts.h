@@ -23,7 +23,7 @@ void ScriptKill(SessionCall& call);
 void ScriptLoad(SessionCall& call);
 
 // What keeps some thread of the node for longer than busy-reply-threshold.
-std::optional<scripting::Kind> LongScriptOf(const NodeApi& node);
+std::optional<scripting::Kind> LongScriptOf(const Services& node);
 
 // SCRIPT KILL and FUNCTION KILL.
 void KillLongScript(SessionCall& call, scripting::Kind kind);

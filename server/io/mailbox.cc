@@ -1,68 +1,77 @@
 #include "server/io/mailbox.h"
 
+#include <algorithm>
 #include <cassert>
-#include <memory>
 #include <utility>
 
 namespace server {
+namespace {
 
-Mailbox::Mailbox(uv_loop_t* loop)
-    : wake_(MakeHandle<uv_async_t>(
-          [loop](uv_async_t* raw) {
-            return uv_async_init(loop, raw, [](uv_async_t* async) {
-              static_cast<Mailbox*>(async->data)->OpenAll();
-            });
-          },
-          this)) {
+class TaskMessage final : public Mailbox::Message {
+ public:
+  explicit TaskMessage(std::function<void()> task) : task_(std::move(task)) {}
+  void Deliver(std::unique_ptr<Message> /*self*/) override { task_(); }
+
+ private:
+  std::function<void()> task_;
+};
+
+void Deliver(std::unique_ptr<Mailbox::Message> message) {
+  Mailbox::Message& self = *message;
+  self.Deliver(std::move(message));
+}
+
+}  // namespace
+
+Mailbox::Mailbox(EventLoop& loop, std::function<void()> on_taken) : on_taken_(std::move(on_taken)) {
+  const auto on_wake = [](uv_async_t* async) { static_cast<Mailbox*>(async->data)->DeliverAll(); };
+  wake_ = MakeHandle<uv_async_t>(
+      [&](uv_async_t* raw) { return uv_async_init(loop.raw(), raw, on_wake); }, this);
   assert(wake_ != nullptr);
 }
 
-Mailbox::~Mailbox() {
-  for (Node* node = newest_.exchange(nullptr); node != nullptr;)
-    delete std::exchange(node, node->next);
+Mailbox::~Mailbox() { TakeAll(); }
+
+void Mailbox::Post(std::function<void()> task, bool urgent) {
+  auto message = std::make_unique<TaskMessage>(std::move(task));
+  message->urgent = urgent;
+  PostWithoutWaking(std::move(message));
+  Wake();
 }
 
-void Mailbox::Post(Node* node) {
-  Node* before = newest_.load(std::memory_order_relaxed);
-  node->next = before;
-  while (!newest_.compare_exchange_weak(before, node, std::memory_order_release,
-                                        std::memory_order_relaxed)) {
-    node->next = before;
-  }
-  // The node is the loop's now, and perhaps gone already. Whoever found the list empty wakes the
-  // loop; it takes all that is there by then.
-  if (before == nullptr) uv_async_send(wake_.get());
+// The exchange is sequentially consistent, because uv_async_send skips a wake-up that is pending.
+void Mailbox::PostWithoutWaking(std::unique_ptr<Message> message) {
+  Message* const posted = message.release();
+  Message* before = newest_.load(std::memory_order_relaxed);
+  do {
+    posted->next = before;
+  } while (!newest_.compare_exchange_weak(before, posted));
 }
 
 void Mailbox::TakeAll() {
-  Node* newest = newest_.exchange(nullptr, std::memory_order_acquire);
-  Node* oldest = nullptr;
-  while (newest != nullptr) {  // The list is newest first.
-    Node* next = newest->next;
-    newest->next = oldest;
-    oldest = newest;
-    newest = next;
-  }
-  while (oldest != nullptr) unopened_.emplace_back(std::exchange(oldest, oldest->next));
+  const auto older = static_cast<ptrdiff_t>(taken_.size());
+  for (Message* message = newest_.exchange(nullptr); message != nullptr; message = message->next)
+    taken_.emplace_back(message);
+  std::reverse(taken_.begin() + older, taken_.end());
 }
 
-void Mailbox::OpenAll() {
+void Mailbox::DeliverAll() {
   TakeAll();
-  while (!unopened_.empty()) {
-    const std::unique_ptr<Node> node = std::move(unopened_.front());
-    unopened_.pop_front();
-    node->letter ? node->letter() : node->command(/*busy=*/false);
-  }
+  on_taken_();
+  // A message may run a script, during which DeliverUrgent takes more.
+  while (delivered_ < taken_.size()) Deliver(std::move(taken_[delivered_++]));
+  taken_.clear();
+  delivered_ = 0;
 }
 
-void Mailbox::RefuseCommands() {
+void Mailbox::DeliverUrgent() {
   TakeAll();
-  std::deque<std::unique_ptr<Node>> kept;
-  for (std::unique_ptr<Node>& node : std::exchange(unopened_, {})) {
-    node->command ? node->command(/*busy=*/true) : kept.push_back(std::move(node));
+  size_t kept = delivered_;
+  for (size_t i = delivered_; i < taken_.size(); ++i) {
+    taken_[i]->urgent ? Deliver(std::move(taken_[i])) : taken_[kept++].swap(taken_[i]);
   }
-  unopened_ = std::move(kept);
-  if (!unopened_.empty()) uv_async_send(wake_.get());  // For when the loop turns again.
+  taken_.resize(kept);
+  if (kept > delivered_) Wake();
 }
 
 }  // namespace server

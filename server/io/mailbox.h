@@ -1,48 +1,51 @@
-// Where other threads leave work for a shard: a lock-free list, and one wake-up for as much as is
-// there.
+// Takes messages from other threads to an event loop. It is a lock-free list, and one wake-up
+// delivers all that it holds. Messages of one sender keep their order.
 #pragma once
 
 #include <atomic>
-#include <deque>
 #include <functional>
 #include <memory>
-#include <utility>
+#include <vector>
 
-#include "server/io/handle.h"
+#include "server/io/event_loop.h"
 
 namespace server {
 
 class Mailbox {
  public:
-  using Letter = std::function<void()>;
-  // A client's command. `busy`: it is to be answered at once, without being run.
-  using CommandLetter = std::function<void(bool busy)>;
+  class Message {
+   public:
+    virtual ~Message() = default;
+    // Runs on the loop's thread. `self` owns this message, which may be posted again.
+    virtual void Deliver(std::unique_ptr<Message> self) = 0;
 
-  explicit Mailbox(uv_loop_t* loop);
+    bool urgent = false;      // See DeliverUrgent.
+    Message* next = nullptr;  // For the mailbox.
+  };
+
+  // `on_taken` runs after a batch of messages has been taken, and before they are delivered.
+  Mailbox(EventLoop& loop, std::function<void()> on_taken);
   ~Mailbox();
   Mailbox(const Mailbox&) = delete;
   Mailbox& operator=(const Mailbox&) = delete;
 
-  // Any thread. Letters of one sender are opened in the order sent.
-  void Post(Letter letter) { Post(new Node{std::move(letter), {}, nullptr}); }
-  void PostCommand(CommandLetter letter) { Post(new Node{{}, std::move(letter), nullptr}); }
+  // Any thread may call these three.
+  void Post(std::function<void()> task, bool urgent = false);
+  // The sender must call Wake later. That costs one system call for any number of messages.
+  void PostWithoutWaking(std::unique_ptr<Message> message);
+  void Wake() { uv_async_send(wake_.get()); }
 
-  // The loop's thread, which a script keeps from turning: opens the commands alone, as busy.
-  void RefuseCommands();
+  // For the loop's thread while a script blocks the loop. The other messages stay.
+  void DeliverUrgent();
 
  private:
-  struct Node {
-    Letter letter;  // One of the two.
-    CommandLetter command;
-    Node* next;
-  };
-
-  void Post(Node* node);
   void TakeAll();
-  void OpenAll();  // The loop's thread.
+  void DeliverAll();
 
-  std::atomic<Node*> newest_ = nullptr;
-  std::deque<std::unique_ptr<Node>> unopened_;  // Taken from there, oldest first.
+  alignas(64) std::atomic<Message*> newest_ = nullptr;       // Other threads write its cache line.
+  alignas(64) std::vector<std::unique_ptr<Message>> taken_;  // Oldest first.
+  size_t delivered_ = 0;
+  const std::function<void()> on_taken_;
   Handle<uv_async_t> wake_;
 };
 

@@ -60,17 +60,4 @@ void Worker::Work(bool background) {
   }
 }
 
-void ShardExecutor::Run(std::function<void()> work, std::function<void()> done) {
-  worker_.Submit([this, work = std::move(work), done = std::move(done)]() mutable {
-    const uint64_t began_ns = uv_hrtime();
-    work();
-    const uint64_t took_ns = uv_hrtime() - began_ns;
-    work = nullptr;  // What it holds is freed before the other thread goes on.
-    home_.Post([this, took_ns, done = std::move(done)] {
-      last_job_ns_ = took_ns;
-      done();
-    });
-  });
-}
-
 }  // namespace server

@@ -9,9 +9,6 @@
 #include <string>
 #include <thread>
 
-#include "server/io/mailbox.h"
-#include "server/partition/executor.h"
-
 namespace server {
 
 class Worker {
@@ -33,20 +30,6 @@ class Worker {
   std::deque<std::function<void()>> queue_;
   bool stopping_ = false;
   std::thread thread_;
-};
-
-// A worker as one shard uses it: outcomes come back through the shard's mailbox.
-class ShardExecutor final : public Executor {
- public:
-  ShardExecutor(Worker& worker, Mailbox& home) : worker_(worker), home_(home) {}
-  void Run(std::function<void()> work, std::function<void()> done) override;
-  // Within `done`: how long its work took.
-  uint64_t last_job_ns() const { return last_job_ns_; }
-
- private:
-  Worker& worker_;
-  Mailbox& home_;
-  uint64_t last_job_ns_ = 0;
 };
 
 }  // namespace server

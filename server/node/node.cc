@@ -30,8 +30,6 @@ Node::Node(Config config)
       settings_(std::make_shared<const Settings>(config_.settings())),
       cluster_enabled_(settings_->cluster_enabled),
       disk_(storage::MakePosixDisk()),
-      checkpoint_worker_("checkpoints", /*background=*/true),
-      free_worker_("free", /*background=*/true),
       started_s_(std::time(nullptr)),
       random_seed_(RandomBits()) {
   last_checkpoint_s_ = started_s_;  // As in Redis, which counts what it starts with as saved.
@@ -49,20 +47,14 @@ bool Node::Open() {
   auto topology = std::make_shared<Topology>();
   topology->cluster_enabled = settings_->cluster_enabled;
   topology->self = self();
-  const auto threads = static_cast<size_t>(settings_->threads);
-  for (size_t i = 0; i < threads; ++i) {
-    shards_.push_back(std::make_unique<Shard>(*this, static_cast<int>(i), settings_, topology));
-  }
-  if (settings_->cluster_standalone) standalone_ = std::make_unique<Standalone>(*shards_[0]);
-  PinThread(free_worker_.native_handle(), settings_->bio_cpulist);
-  PinThread(checkpoint_worker_.native_handle(), settings_->bgsave_cpulist);
+  shards_.Create({settings_, topology, users_->all(), logs_}, {*this, *this, *this});
   std::string error;
   if (!LoadTls(error)) {
     logging::Error("cannot set up TLS: {}", error);
     return false;
   }
   for (const auto& shard : shards_) {
-    if (!shard->BindClients()) return false;
+    if (!shard->ports().Bind()) return false;
   }
   if (!BindHttp()) return false;
   WritePidFile(settings_->pidfile);  // Not before: it may be that of the server that runs.
@@ -75,7 +67,7 @@ bool Node::Open() {
 }
 
 bool Node::RenameCommands() {
-  const std::string fault = ApplyRenames(*settings_, command_names_);
+  const std::string fault = ApplyRenames(*settings_, shards_.shared().command_names);
   if (!fault.empty()) logging::Error("{}", fault);
   return fault.empty();
 }
@@ -90,7 +82,7 @@ void Node::LimitClients() {
     config_.LimitClients(possible);
     settings_ = std::make_shared<const Settings>(config_.settings());
   }
-  clients_max_ = settings_->maxclients;
+  shards_.shared().clients.set_count_max(settings_->maxclients);
 }
 
 // Raises the limit on open files as far as so many clients need and the system lets us.
@@ -108,59 +100,34 @@ int64_t Node::ClientsPossible(int64_t clients) const {
   return static_cast<int64_t>(files.rlim_cur > 2 * reserved ? files.rlim_cur - reserved : reserved);
 }
 
-Shard* Node::ShardOf(uint32_t partition) { return shards_[LogOf(partition)].get(); }
-
-void Node::OnShard(Shard& shard, std::function<void(Shard&)> work) {
-  // A shard whose thread does not run yet belongs to the one that builds it.
-  if (!running_ || shard.IsCurrentThread()) return work(shard);
-  shard.mailbox().Post([&shard, work = std::move(work)] { work(shard); });
-}
-
-void Node::OnAllShards(const std::function<void(Shard&)>& work) {
-  for (const auto& shard : shards_) OnShard(*shard, work);
+NodeServices Node::ServicesFor(Shard& shard) {
+  return services_.emplace_back(std::make_unique<ShardServices>(*this, shard))->all();
 }
 
 int Node::Run() {
   for (const int signal : {SIGTERM, SIGINT}) {
     auto handle = MakeHandle<uv_signal_t>(
-        [this](uv_signal_t* raw) { return uv_signal_init(shards_[0]->loop(), raw); }, this);
+        [this](uv_signal_t* raw) { return uv_signal_init(shards_[0].loop().events().raw(), raw); },
+        this);
     uv_signal_start(
         handle.get(),
         [](uv_signal_t* raw, int number) { static_cast<Node*>(raw->data)->OnSignal(number); },
         signal);
     signals_.push_back(std::move(handle));
   }
-  PinThread(pthread_self(), settings_->server_cpulist);  // And with it those that it starts.
-  shards_[0]->BindToThisThread();
-  std::atomic<size_t> bound = 1;
-  for (size_t i = 1; i < shards_.size(); ++i) {
-    threads_.emplace_back([this, &bound, shard = shards_[i].get()] {
-      shard->BindToThisThread();
-      ++bound;
-      running_.wait(false);
-      shard->Run();
-    });
-  }
-  while (bound.load() < shards_.size()) std::this_thread::yield();
-  running_ = true;  // From here on a shard is touched by its own thread only.
-  running_.notify_all();
-  // Answer probes while partitions load, or a liveness probe would kill a node that starts slowly.
-  if (http_ && !http_->Listen()) OnFatal("probes cannot be answered");
-  shards_[0]->Run();
-  for (std::thread& thread : threads_) thread.join();
-  running_ = false;
+  shards_.Run([this] {
+    // Answer probes while partitions load, or a liveness probe would kill a node that starts
+    // slowly.
+    if (http_ && !http_->Listen()) OnFatal("probes cannot be answered");
+  });
   signals_.clear();
   InsistOnSignals();
   http_.reset();
   discovery_.reset();
   cluster_.reset();
   keeper_.reset();
-  checkpoint_worker_.Stop();  // Its outcomes go to the shards' mailboxes.
-  free_worker_.Stop();
-  bool synced = true;
-  for (const auto& shard : shards_) synced = shard->StopLog() && synced;
+  const bool synced = shards_.Destroy();
   const bool clean = exit_code_ == 0;
-  shards_.clear();
   if (clean) {
     // Else what the machine still holds in memory may be lost before the next start.
     const storage::Status status =
@@ -173,7 +140,7 @@ int Node::Run() {
 
 void Node::OnHome(Shard& asker, std::function<std::string(Node&)> work,
                   std::function<void(std::string)> answer) {
-  OnShard(*shards_[0], [this, &asker, work = std::move(work), answer = std::move(answer)](Shard&) {
+  OnShard(shards_[0], [this, &asker, work = std::move(work), answer = std::move(answer)](Shard&) {
     OnShard(asker, [result = work(*this), answer](Shard&) { answer(result); });
   });
 }
@@ -196,25 +163,17 @@ void Node::OnEveryShard(Shard& asker, std::function<std::string(Shard&)> work,
   }
 }
 
-bool Node::AdmitClient() {
-  if (clients_.fetch_add(1, std::memory_order_relaxed) <
-      clients_max_.load(std::memory_order_relaxed))
-    return true;
-  ClientGone();
-  return false;
-}
-
 void Node::OnTick(uint64_t monotonic_ms) {
   now_ms_ = monotonic_ms;
   if (cluster_) {
     Discover();
     JudgeFitness();
     WatchPeers();
-    cluster_->Tick(monotonic_ms, shards_[0]->wall_ms());
+    cluster_->Tick(monotonic_ms, shards_[0].services().wall_ms());
     keeper_->Tick(monotonic_ms);
     WatchReplicas(monotonic_ms);
     WatchDrains();
-    if (standalone_) standalone_->Tick();
+    if (standalone()) standalone()->Tick();
     if (old_promises_ms_ != 0) EndOldPromises();
   }
   WatchDocuments();
@@ -237,9 +196,9 @@ void Node::MaybeListen() {
   listening_ = true;
   // The home shard first, which finds out whether another process has the ports; the others by
   // message, behind the map that was published to them.
-  if (!shards_[0]->ListenForClients()) return OnFatal("clients cannot be served");
+  if (!shards_[0].ports().Listen()) return OnFatal("clients cannot be served");
   OnAllShards([this](Shard& shard) {
-    if (shard.index() != 0 && !shard.ListenForClients()) OnFatal("clients cannot be served");
+    if (shard.index() != 0 && !shard.ports().Listen()) OnFatal("clients cannot be served");
   });
   // In Redis's words: tests and tools that start a server wait for them.
   logging::Info("Ready to accept connections{} port={} tls-port={} threads={} dir={}",
@@ -297,12 +256,21 @@ void Node::JudgeFitness() {
   cluster_->SetUnfit(serves ? unfit : std::max(unfit, Unfit::kBehind));
 }
 
-void Node::Free(std::shared_ptr<storage::Garbage> garbage) {
-  ++objects_to_free_;
-  free_worker_.Submit([this, garbage = std::move(garbage)]() mutable {
-    garbage.reset();
-    --objects_to_free_;
-    ++objects_freed_;
+void Node::OnMemory(size_t shard, std::vector<PartitionMemory> partitions) {
+  OnShard(shards_[0], [this, shard, partitions = std::move(partitions)](Shard& home) {
+    if (!cluster_) return;
+    memory_.resize(shards_.size());
+    memory_[shard] = partitions;
+    if (shard != 0) return;  // Once a round is enough.
+    const auto maxmemory = static_cast<uint64_t>(home.settings().maxmemory);
+    if (maxmemory == 0) {
+      memory_level_ = 0;
+    } else {
+      std::vector<PartitionMemory> all;
+      for (const auto& own : memory_) all.insert(all.end(), own.begin(), own.end());
+      memory_level_ = RoundedMemoryLevel(MemoryLevel(all, maxmemory), memory_level_);
+    }
+    cluster_->SetMemoryLevel(memory_level_);
   });
 }
 

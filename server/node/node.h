@@ -16,6 +16,7 @@
 
 #include "discovery/strategy.h"
 #include "server/admin/rate.h"
+#include "server/admin/shard_report.h"
 #include "server/call/command_names.h"
 #include "server/cluster/cluster.h"
 #include "server/cluster/documents.h"
@@ -28,6 +29,7 @@
 #include "server/io/process_scheduling.h"
 #include "server/io/worker.h"
 #include "server/node/complaints.h"
+#include "server/node/shard_services.h"
 #include "server/partition/bandwidth.h"
 #include "server/peer/peer_pulses.h"
 #include "server/scripting/function_store.h"
@@ -35,6 +37,8 @@
 #include "server/scripting/long_scripts.h"
 #include "server/shard/client_registry.h"
 #include "server/shard/confirmations.h"
+#include "server/shard/leadership.h"
+#include "server/shard/partition_settings.h"
 #include "server/shard/shard.h"
 #include "server/shard/standalone.h"
 #include "storage/checkpoint/checkpoint_store.h"
@@ -46,7 +50,7 @@ namespace server {
 class HttpServer;
 class NodeUsers;
 
-class Node {
+class Node final : public ShardOwner, public ReplicaEvents, public PeerObserver {
  public:
   explicit Node(Config config);
   ~Node();
@@ -58,76 +62,67 @@ class Node {
   NodeUsers& users() { return *users_; }  // Home only, once there are shards.
 
   // --- Any thread.
-  Worker& checkpoint_worker() { return checkpoint_worker_; }
-  void Free(std::shared_ptr<storage::Garbage> garbage);  // On another thread: it may take long.
-  Shard* ShardOf(uint32_t partition);
+  NodeServices ServicesFor(Shard& shard) override;
+  bool AdoptSetting(const std::string& name, const std::string& value) override {
+    return !ConfigSet({{name, value}}).starts_with('-');
+  }
+  Shard* ShardOf(uint32_t partition) { return &shards_[LogOf(partition)]; }
   size_t shards() const { return shards_.size(); }
-  const Shard& shard(size_t index) const { return *shards_[index]; }
-  const CommandNames& command_names() const { return command_names_; }
-  scripting::Library& scripts() { return scripts_; }
-  const scripting::FunctionStore& functions() const { return functions_; }
-  scripting::LongScripts& long_scripts() { return long_scripts_; }
-  int64_t clients() const { return clients_.load(std::memory_order_relaxed); }
-  int64_t clients_max() const { return clients_max_.load(std::memory_order_relaxed); }
-  Shard& shard(size_t index) { return *shards_[index]; }
+  Shard& shard(size_t index) const { return shards_[index]; }
+  int64_t clients() const { return shards_.shared().clients.count(); }
+  int64_t clients_max() const { return shards_.shared().clients.count_max(); }
   // Unix time at which the first of our certificates ends; 0 without TLS. Any thread.
   int64_t certificate_expires_s() const { return certificate_expires_s_.load(); }
-  bool AdmitClient();  // maxclients; every admitted one ends with ClientGone.
-  void ClientGone() { clients_.fetch_sub(1, std::memory_order_relaxed); }
-  Standalone* standalone() const { return standalone_.get(); }  // Null without cluster-standalone.
-  Subscribers& subscribers() { return subscribers_; }
-  ClientPlaces& client_places() { return client_places_; }
-  const ClientPlaces& client_places() const { return client_places_; }
-  std::atomic<int>& monitors() { return monitors_; }
-  bool expires_actively() const { return expires_actively_.load(std::memory_order_relaxed); }
-  void set_expires_actively(bool active) { expires_actively_ = active; }
-  std::atomic<uint64_t>& slow_command_ids() { return slow_command_ids_; }
-  uint64_t NextClientId() { return last_client_id_.fetch_add(1, std::memory_order_relaxed) + 1; }
+  Standalone* standalone() const { return shards_.standalone(); }
   // Commands are answered with -LOADING until every partition of this node was loaded.
-  bool loading() const { return partitions_loading_.load(std::memory_order_relaxed) != 0; }
-  void PartitionLoads() { partitions_loading_.fetch_add(1, std::memory_order_relaxed); }
-  void PartitionReady() { partitions_loading_.fetch_sub(1, std::memory_order_relaxed); }
-  void OnLeader(uint32_t partition, raft::NodeId leader, raft::Term term);
+  bool loading() const {
+    return shards_.shared().counters.partitions_loading.load(std::memory_order_relaxed) != 0;
+  }
+  void PartitionLoads() {
+    shards_.shared().counters.partitions_loading.fetch_add(1, std::memory_order_relaxed);
+  }
+  void PartitionReady() {
+    shards_.shared().counters.partitions_loading.fetch_sub(1, std::memory_order_relaxed);
+  }
+  void OnLeader(uint32_t partition, raft::NodeId leader, raft::Term term) override;
   // The replica of this partition here may have forgotten what it promised. `last`: what is left of
   // it on the disk, if that is known.
-  void OnLost(uint32_t partition, const std::string& reason,
-              raft::Position last = kUnknownPosition);
-  void OnSettled(uint32_t partition, raft::Term term, uint64_t revision);
-  void OnRecreated(uint32_t partition);
-  void OnStranded(uint32_t partition, const std::optional<Stranded>& stranded);
-  void OnConcluded(uint32_t partition, const raft::Position& last);
+  void OnLost(uint32_t partition, const std::string& reason, raft::Position last) override;
+  void OnSettled(uint32_t partition, raft::Term term, uint64_t revision) override;
+  void OnRecreated(uint32_t partition) override;
+  void OnStranded(uint32_t partition, const std::optional<Stranded>& stranded) override;
+  void OnConcluded(uint32_t partition, const raft::Position& last) override;
   // It came on a link that `from` dialled.
-  void OnAnnouncement(const Announcement& announcement, const std::string& from);
-  void OnReached(const Announcement& announcement, const std::string& host);
+  void OnAnnouncement(const Announcement& announcement, const std::string& from) override;
+  void OnReached(const Announcement& announcement, const std::string& host) override;
   // It is of another cluster, and was refused.
-  void OnForeignNode(const Announcement& announcement, const std::string& host);
+  void OnForeignNode(const Announcement& announcement, const std::string& host) override;
   // There is no link to or from another node because of TLS; `caller` is the address that dialled.
-  void OnDialFailed(const discovery::Endpoint& endpoint, const std::string& why);
-  void OnCallerFailed(const std::string& caller, const std::string& why);
-  void OnFormingFrame(const std::string& from, PeerFrame kind, std::string_view payload);
-  PeerPulses& pulses() { return pulses_; }
-  Bandwidth& move_bandwidth() { return move_bandwidth_; }  // rebalance-bandwidth
+  void OnDialFailed(const discovery::Endpoint& endpoint, const std::string& why) override;
+  void OnCallerFailed(const std::string& caller, const std::string& why) override;
+  void OnFormingFrame(const std::string& from, PeerFrame kind, std::string_view payload) override;
   // What the partitions of a shard hold, for maxmemory in a cluster.
-  void OnMemory(size_t shard, std::vector<PartitionMemory> partitions);
+  void OnMemory(size_t shard, std::vector<PartitionMemory> partitions) override;
   uint64_t keyspace_bytes() const;  // Of all shards, as they published it.
   // A log of this node has failed, or was begun anew: the next start must know.
-  void MarkLog(uint32_t log, bool failed);
+  void MarkLog(uint32_t log, bool failed) override;
   // See NodeApi.
   void ChangeDocuments(Shard& asker, DocumentEdit edit,
                        std::function<void(std::string error)> answer);
-  void OnFatal(const std::string& what);  // Nothing more can be promised: end the process.
-  NodeApi::RegistryStatus registry_status() const {
+  void OnFatal(const std::string& what) override;  // Nothing more can be promised: end the process.
+  RegistryStatus registry_status() const {
     return {registry_revision_.load(), lost_replicas_.load(), unsettled_groups_.load()};
   }
-  bool formed() const { return formed_.load(); }    // A member of a cluster.
-  bool running() const { return running_.load(); }  // Shards have threads of their own.
+  bool formed() const override { return formed_.load(); }  // A member of a cluster.
   static constexpr const char* kCheckpointUnderWay = "a checkpoint is under way";
   bool checkpoint_running() const { return checkpoints_running_.load() != 0; }
   int64_t last_checkpoint_s() const { return last_checkpoint_s_.load(); }
 
   // Runs `work` on that shard's thread: at once if it is this one.
-  void OnShard(Shard& shard, std::function<void(Shard&)> work);
-  void OnAllShards(const std::function<void(Shard&)>& work);
+  void OnShard(Shard& shard, std::function<void(Shard&)> work) {
+    shards_.On(shard.index(), std::move(work));
+  }
+  void OnAllShards(const std::function<void(Shard&)>& work) { shards_.OnAll(work); }
   // Runs `work` on the home shard, and `answer` with what came of it on `asker`'s.
   void OnHome(Shard& asker, std::function<std::string(Node&)> work,
               std::function<void(std::string)> answer);
@@ -155,16 +150,14 @@ class Node {
   // All members but this one, in the order of their ids. Empty for a server on its own.
   std::vector<PeerStatus> PeerHealth() const;
   std::string DescribeForInfo() const;
-  void OnTick(uint64_t monotonic_ms);
+  void OnTick(uint64_t monotonic_ms) override;
   const std::string& node_id() const { return node_id_; }
   int64_t uptime_s() const;
   // All that is known without asking the shards.
   http::ReadyFacts ReadyFacts() const;
   bool stopping() const { return stage_ != Stage::kServing; }
 
-  static PartitionHost::Live LiveOptionsOf(const Settings& settings, uint32_t partitions);
   static storage::Keeps KeepsOf(const Settings& settings);
-  static storage::SyncMode SyncModeOf(const Settings& settings);
   static void ApplyLogLevel(const Settings& settings);
 
  private:
@@ -177,9 +170,9 @@ class Node {
                 const MemoryReport& memory, const std::function<void(std::string)>& answer);
   std::string MemorySection(const InfoParts& parts, const Settings& settings) const;
   // info_sections.cc
-  std::string ServerSection(const Shard& asker) const;
+  std::string ServerSection(Shard& asker) const;
   std::string ClientsSection(const InfoParts& parts) const;
-  std::string PersistenceSection(const Shard& asker, const InfoParts& parts) const;
+  std::string PersistenceSection(Shard& asker, const InfoParts& parts) const;
   std::string StatsSection(const InfoParts& parts) const;
   std::string ReplicationSection(Shard& asker, const InfoParts& parts) const;
   static std::string CpuSection(const InfoParts& parts);
@@ -268,34 +261,21 @@ class Node {
   std::shared_ptr<const Settings> settings_;
   // What any thread may read.
   const bool cluster_enabled_;
-  std::unique_ptr<Standalone> standalone_;
   uint32_t logs_ = 1;
   std::string node_id_;
   std::unique_ptr<storage::Disk> disk_;
   std::unique_ptr<storage::DataDirectory> data_directory_;
   std::unique_ptr<storage::CheckpointStore> store_;
-  Worker checkpoint_worker_;
-  std::atomic<uint64_t> objects_to_free_ = 0;
-  std::atomic<uint64_t> objects_freed_ = 0;
-  Worker free_worker_;
   OomScore oom_score_;
-  CommandNames command_names_;  // Does not change once there are shards.
-  scripting::Library scripts_;
-  scripting::FunctionStore functions_;
-  scripting::LongScripts long_scripts_;
-  std::vector<std::unique_ptr<Shard>> shards_;
-  std::vector<std::thread> threads_;
+  std::vector<std::unique_ptr<ShardServices>> services_;
+  ShardGroup shards_;
   std::unique_ptr<ReplicaKeeper> keeper_;
   std::unique_ptr<Cluster> cluster_;
-  Subscribers subscribers_;
-  ClientPlaces client_places_;
   std::unique_ptr<NodeUsers> users_;
   std::unique_ptr<Documents> documents_;
   Confirmations documents_heard_;  // Their revisions, by other nodes.
   bool documents_load_ = false;    // Clients get LOADING until they are known.
   TopologyPtr topology_;           // As the cluster has it; null: none was published.
-  PeerPulses pulses_;
-  Bandwidth move_bandwidth_;
   std::unique_ptr<PeerWatch> watch_;
   std::unique_ptr<HttpServer> http_;                // Null without http-port.
   std::unique_ptr<discovery::Strategy> discovery_;  // Asks the home shard's resolver.
@@ -324,18 +304,10 @@ class Node {
   std::vector<Drained> drains_;  // Clients that wait for a node to be empty.
   uint64_t last_drain_look_ms_ = 0;
 
-  std::atomic<bool> running_ = false;  // Shards have threads of their own.
   std::atomic<bool> formed_ = false;
   std::atomic<uint64_t> registry_revision_ = 0;
   std::atomic<uint64_t> lost_replicas_ = 0;
   std::atomic<uint64_t> unsettled_groups_ = 0;
-  std::atomic<int> partitions_loading_ = 0;
-  std::atomic<int64_t> clients_ = 0;
-  std::atomic<int64_t> clients_max_ = 0;
-  std::atomic<uint64_t> last_client_id_ = 0;
-  std::atomic<uint64_t> slow_command_ids_ = 0;
-  std::atomic<int> monitors_ = 0;  // Clients that sent MONITOR.
-  std::atomic<bool> expires_actively_ = true;
   std::atomic<uint64_t> peak_allocated_ = 0;
   uint64_t startup_allocated_ = 0;
   uint64_t rates_measured_ms_ = 0;

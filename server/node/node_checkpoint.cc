@@ -21,7 +21,7 @@ void Node::Checkpoint(Shard& asker, std::function<void(std::string)> answer) {
   auto gathering = std::make_shared<Gathering>(Gathering{shards_.size(), ""});
   for (const auto& shard : shards_) {
     OnShard(*shard, [this, &asker, gathering, answer](Shard& here) {
-      here.CheckpointAll([this, &asker, gathering, answer](const std::string& error) {
+      here.checkpoints().RunAll([this, &asker, gathering, answer](const std::string& error) {
         OnShard(asker, [this, gathering, answer, error](Shard&) {
           if (gathering->error.empty()) gathering->error = error;
           if (--gathering->missing != 0) return;
@@ -53,7 +53,7 @@ void Node::CheckSavePoints(uint64_t monotonic_ms) {
         changes < static_cast<uint64_t>(point.changes) || changes == 0)
       continue;
     last_save_try_ms_ = monotonic_ms;
-    return Checkpoint(*shards_[0], [](const std::string& error) {
+    return Checkpoint(shards_[0], [](const std::string& error) {
       if (!error.empty()) logging::Error("checkpoint by save point failed: {}", error);
     });
   }

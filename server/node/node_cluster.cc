@@ -105,7 +105,7 @@ void Node::TellWhatCounts(const Registry& registry) const {
 }
 
 Cluster::Events Node::ClusterEvents() {
-  Shard& home = *shards_[0];
+  Shard& home = shards_[0];
   Cluster::Events events;
   events.send = [&home](raft::NodeId to, PeerFrame kind, std::string_view payload) {
     home.peers().Send(to, kind, payload);
@@ -130,7 +130,7 @@ Cluster::Events Node::ClusterEvents() {
   events.suspected = [this](raft::NodeId node) { return watch_->Suspects(node); };
   events.transfer = [this](uint32_t partition, raft::NodeId to) {
     OnShard(*ShardOf(partition),
-            [partition, to](Shard& shard) { shard.TransferLeadership(partition, to); });
+            [partition, to](Shard& shard) { TransferLeadership(shard.hosts(), partition, to); });
   };
   events.lost = [this] { return keeper_->lost(); };
   events.stranded = [this] { return keeper_->stranded(); };
@@ -140,15 +140,16 @@ Cluster::Events Node::ClusterEvents() {
     keeper_->OnSettled(partition, revision);
   };
   events.control_leader = [&home] {
-    PartitionHost* host = home.host(kControlGroup);
+    PartitionHost* host = home.hosts().Find(kControlGroup);
     return host != nullptr && host->partition().serving();
   };
   events.read_registry = [&home](std::function<void(std::optional<std::string>)> done) {
-    if (PartitionHost* host = home.host(kControlGroup)) host->Submit(ReadRegistry(std::move(done)));
+    if (PartitionHost* host = home.hosts().Find(kControlGroup))
+      host->Submit(ReadRegistry(std::move(done)));
   };
   events.edit_registry = [&home](uint64_t expected, std::string text,
                                  std::function<void(bool ok)> done) {
-    PartitionHost* host = home.host(kControlGroup);
+    PartitionHost* host = home.hosts().Find(kControlGroup);
     if (host != nullptr) host->Submit(EditRegistry(expected, std::move(text), std::move(done)));
   };
   return events;
@@ -162,14 +163,14 @@ void Node::Adopt(const Registry& registry) {
   formed_ = true;
   registry_revision_ = registry.revision;
   OnAllShards([map, id = registry.cluster_id, level = registry.feature_level](Shard& shard) {
-    shard.set_partition_map(map);
+    shard.state().partition_map = map;
     shard.peers().SetCluster(id);
     shard.peers().SetFeatureLevel(level);
-    shard.SetClusterId(id);
+    shard.log().SetClusterId(id);
   });
   for (const RegistryNode& node : registry.nodes) {
     if (node.state != RegistryNode::State::kRemoved || heard_.erase(node.id()) == 0) continue;
-    pulses_.Forget(node.id());
+    shards_.shared().pulses.Forget(node.id());
     watch_->Forget(node.id());
     OnAllShards([id = node.id()](Shard& shard) {
       shard.peers().SetAddress(id, std::nullopt);
@@ -190,21 +191,21 @@ void Node::PublishTopology(TopologyPtr topology) {
     topology = std::move(not_yet);
   }
   OnAllShards([topology](Shard& shard) { shard.SetTopology(topology); });
-  if (standalone_) standalone_->OnTopology();
+  if (standalone()) standalone()->OnTopology();
 }
 
 void Node::OnLeader(uint32_t partition, raft::NodeId leader, raft::Term term) {
   if (!cluster_enabled_) return;
-  OnShard(*shards_[0], [this, partition, leader, term](Shard&) {
+  OnShard(shards_[0], [this, partition, leader, term](Shard&) {
     if (cluster_) cluster_->OnLeader(partition, leader, term);
   });
 }
 
 void Node::OnAnnouncement(const Announcement& announcement, const std::string& from) {
-  OnShard(*shards_[0], [this, announcement, from](Shard& home) {
+  OnShard(shards_[0], [this, announcement, from](Shard& home) {
     HearFrom(announcement, from);
     HearOf(announcement.knows);
-    if (cluster_) cluster_->OnAnnouncement(announcement, home.wall_ms(), from);
+    if (cluster_) cluster_->OnAnnouncement(announcement, home.services().wall_ms(), from);
     if (!formed_) return;
     documents_->OnAnnounced(announcement.documents);
     documents_heard_.OnConfirmed(*NodeIdOf(announcement.node), announcement.documents);
@@ -212,7 +213,7 @@ void Node::OnAnnouncement(const Announcement& announcement, const std::string& f
 }
 
 void Node::OnFormingFrame(const std::string& from, PeerFrame kind, std::string_view payload) {
-  OnShard(*shards_[0], [this, from, kind, own = std::string(payload)](Shard&) {
+  OnShard(shards_[0], [this, from, kind, own = std::string(payload)](Shard&) {
     if (cluster_) cluster_->OnFrame(from, kind, own);
   });
 }

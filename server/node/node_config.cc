@@ -27,20 +27,6 @@ storage::Keeps Node::KeepsOf(const Settings& settings) {
                                                       : storage::Keeps::kLater;
 }
 
-storage::SyncMode Node::SyncModeOf(const Settings& settings) {
-  // Then only the control group keeps a log, and it must not forget.
-  if (!settings.appendonly) return storage::SyncMode::kAlways;
-  switch (settings.appendfsync) {
-    case AppendFsync::kAlways:
-      return storage::SyncMode::kAlways;
-    case AppendFsync::kEverySec:
-      return storage::SyncMode::kEverySecond;
-    case AppendFsync::kNo:
-      break;
-  }
-  return storage::SyncMode::kNever;
-}
-
 std::string Node::ConfigGet(const std::vector<std::string>& patterns, int resp_version) {
   const std::vector<std::string_view> views(patterns.begin(), patterns.end());
   const Config::NamesAndValues found = config_.Get(views);
@@ -129,7 +115,8 @@ void Node::ApplySettings() {
   settings_ = std::make_shared<const Settings>(config_.settings());
   LimitClients();
   ApplyLogLevel(*settings_);
-  move_bandwidth_.set_bytes_per_second(static_cast<uint64_t>(settings_->rebalance_bandwidth));
+  shards_.shared().move_bandwidth.set_bytes_per_second(
+      static_cast<uint64_t>(settings_->rebalance_bandwidth));
   OnAllShards([settings = settings_](Shard& shard) { shard.SetSettings(settings); });
 }
 
@@ -147,7 +134,7 @@ void Node::ApplyLogLevel(const Settings& settings) {
 
 void Node::ResetStats() {
   OnAllShards([](Shard& shard) { shard.ResetStats(); });
-  objects_freed_ = 0;
+  shards_.shared().lazy_free.ResetStats();
   over_memory_ms_ = 0;
 }
 

@@ -19,81 +19,10 @@
 namespace server {
 namespace {
 
-constexpr int64_t kCompactEntriesMax = 1 << 16;
-constexpr int64_t kCompactValueMax = 8 << 10;
-
-storage::Thresholds ThresholdsOf(const Settings& settings) {
-  // A compact value is searched from its beginning and lies in one piece of memory, so there is an
-  // end to what may be asked for.
-  const auto count = [](int64_t setting) {
-    return static_cast<size_t>(std::min(setting, kCompactEntriesMax));
-  };
-  const auto bytes = [](int64_t setting) {
-    return static_cast<size_t>(std::min(setting, kCompactValueMax));
-  };
-  storage::Thresholds thresholds;
-  thresholds.hash_entries_max = count(settings.hash_max_listpack_entries);
-  thresholds.hash_value_max = bytes(settings.hash_max_listpack_value);
-  thresholds.zset_entries_max = count(settings.zset_max_listpack_entries);
-  thresholds.zset_value_max = bytes(settings.zset_max_listpack_value);
-  thresholds.set_intset_max = count(settings.set_max_intset_entries);
-  thresholds.hll_sparse_bytes = static_cast<size_t>(settings.hll_sparse_max_bytes);
-  thresholds.stream = {
-      .block_bytes = static_cast<size_t>(settings.stream_node_max_bytes),
-      .block_entries = static_cast<size_t>(settings.stream_node_max_entries),
-  };
-  // As in Redis (quicklist.c): -1 to -5 are blocks of 4 to 64 kB, and a number of elements holds up
-  // to 8 kB.
-  const int64_t list = settings.list_max_listpack_size;
-  if (list < 0) {
-    thresholds.list_block_bytes = size_t{4096} << (std::min<int64_t>(-list, 5) - 1);
-  } else {
-    thresholds.list_block_entries = count(std::max<int64_t>(list, 1));
-  }
-  return thresholds;
-}
-
-storage::EvictionPolicy EvictionOf(const Settings& settings) {
-  using Order = storage::EvictionPolicy::Order;
-  const auto policy = [&](Order order, bool only_expiring) {
-    return storage::EvictionPolicy{.order = order,
-                                   .only_expiring = only_expiring,
-                                   .samples = static_cast<size_t>(settings.maxmemory_samples)};
-  };
-  switch (settings.maxmemory_policy) {
-    case MaxmemoryPolicy::kVolatileLru:
-      return policy(Order::kIdle, true);
-    case MaxmemoryPolicy::kVolatileLfu:
-      return policy(Order::kFrequency, true);
-    case MaxmemoryPolicy::kVolatileRandom:
-      return policy(Order::kRandom, true);
-    case MaxmemoryPolicy::kVolatileTtl:
-      return policy(Order::kExpiry, true);
-    case MaxmemoryPolicy::kAllkeysLru:
-      return policy(Order::kIdle, false);
-    case MaxmemoryPolicy::kAllkeysLfu:
-      return policy(Order::kFrequency, false);
-    case MaxmemoryPolicy::kAllkeysRandom:
-      return policy(Order::kRandom, false);
-    case MaxmemoryPolicy::kNoEviction:
-      break;
-  }
-  return {};
-}
-
 // As Redis, a server that is asked to keep nothing needs no directory that it can write.
 bool MayOnlyRead(const Settings& settings) {
   return !KeepsData(settings) &&
          access(settings.dir.empty() ? "." : settings.dir.c_str(), W_OK) != 0;
-}
-
-// Redis lets a command wait for so many microseconds (evict.c, evictionTimeLimitUs). Here keys are
-// counted, since a partition looks at no clock: two or three go in a microsecond.
-size_t EvictionsAtOnce(int64_t tenacity) {
-  if (tenacity == 100) return SIZE_MAX;
-  const double micros = tenacity <= 10 ? 50.0 * static_cast<double>(tenacity)
-                                       : 500 * std::pow(1.15, static_cast<double>(tenacity) - 10);
-  return 16 + static_cast<size_t>(micros);
 }
 
 }  // namespace
@@ -237,7 +166,7 @@ bool Node::OpenLogs() {
 }
 
 void Node::MarkLog(uint32_t log, bool failed) {
-  OnShard(*shards_[0], [this, log, failed](Shard&) {
+  OnShard(shards_[0], [this, log, failed](Shard&) {
     const storage::Status status =
         failed ? data_directory_->MarkLogFailed(log) : data_directory_->MarkLogReplaced(log);
     if (!status) logging::Error("{}", status.error().what);
@@ -246,15 +175,14 @@ void Node::MarkLog(uint32_t log, bool failed) {
 
 bool Node::OpenLog(uint32_t i) {
   const storage::NodeMeta& meta = data_directory_->meta();
-  const Shard::LogOptions options{
+  const ShardLog::Options options{
       .disk = disk_.get(),
       .log = {.directory = data_directory_->WalDirectory(i),
               .segment_bytes = static_cast<uint64_t>(settings_->wal_segment_size),
               .cluster_id = meta.cluster_id,
               .node_id = meta.node_id,
               .shard = i,
-              .epoch = meta.starts},
-      .mode = SyncModeOf(*settings_)};
+              .epoch = meta.starts}};
   uint64_t shown = 0;
   const auto show = [&](uint64_t done, uint64_t total) {
     const uint64_t percent = total == 0 ? 100 : done * 100 / total;
@@ -271,7 +199,7 @@ bool Node::OpenLog(uint32_t i) {
     logging::Error("{}", log.error().what);
     if (meta.replicas.empty() || log.error().code == storage::Code::kInvalid) return false;
     for (const uint32_t partition : replicas) Lose(partition, "its log cannot be opened");
-    shards_[i]->OpenLog(nullptr, options, {});
+    shards_[i].log().Open(nullptr, options, {});
     return true;
   }
   for (const storage::Error& damage : (*log)->damage())
@@ -286,7 +214,7 @@ bool Node::OpenLog(uint32_t i) {
   }
   std::set<uint32_t> present;
   for (const auto& [partition, recovered] : recovered_[i]) present.insert(partition);
-  shards_[i]->OpenLog(std::move(*log), options, std::move(present));
+  shards_[i].log().Open(std::move(*log), options, std::move(present));
   return true;
 }
 
@@ -328,18 +256,6 @@ PartitionHost::Options Node::OptionsOf(storage::PartitionId id, raft::NodeId rep
   const auto& log = recovered_[LogOf(id)];
   if (const auto found = log.find(id); found != log.end()) options.recovered = found->second;
   return options;
-}
-
-PartitionHost::Live Node::LiveOptionsOf(const Settings& settings, uint32_t partitions) {
-  return {.election_wait_ms = settings.cluster_election_wait,
-          .checkpoint_log_bytes = std::max<uint64_t>(
-              static_cast<uint64_t>(settings.checkpoint_wal_size) / partitions, 1 << 20),
-          .segment_bytes_max = static_cast<uint64_t>(2 * settings.checkpoint_wal_size +
-                                                     4 * settings.wal_segment_size),
-          .reads_by_round = settings.read_consistency == ReadConsistency::kReadIndex,
-          .thresholds = ThresholdsOf(settings),
-          .eviction = EvictionOf(settings),
-          .evictions_at_once = EvictionsAtOnce(settings.maxmemory_eviction_tenacity)};
 }
 
 }  // namespace server

@@ -24,7 +24,7 @@ bool Node::MakeDiscovery() {
     options.seed = random_seed_;
     logging::Info("discovery by DNS service={} hostname={}", options.service,
                   settings_->cluster_announce_hostname);
-    discovery_ = std::make_unique<discovery::DnsStrategy>(options, shards_[0]->resolver());
+    discovery_ = std::make_unique<discovery::DnsStrategy>(options, shards_[0].loop().resolver());
     return true;
   }
   std::string listed;
@@ -51,7 +51,7 @@ void Node::Discover() {
 
 // A node with an empty disk asks its peers first, and founds a cluster only if none of them has
 // one.
-bool Node::MayFound() const { return discovery_->has_answer() && shards_[0]->peers().all_tried(); }
+bool Node::MayFound() const { return discovery_->has_answer() && shards_[0].peers().all_tried(); }
 
 // All shards may dial it there, should no endpoint of discovery's reach it.
 void Node::HearFrom(const Announcement& announcement, const std::string& from) {
@@ -97,13 +97,13 @@ void Node::ForgetUnheard() {
 }
 
 void Node::OnReached(const Announcement& announcement, const std::string& host) {
-  OnShard(*shards_[0], [this, announcement, host](Shard& home) {
-    if (cluster_) cluster_->OnReached(announcement, host, home.wall_ms());
+  OnShard(shards_[0], [this, announcement, host](Shard& home) {
+    if (cluster_) cluster_->OnReached(announcement, host, home.services().wall_ms());
   });
 }
 
 void Node::OnForeignNode(const Announcement& announcement, const std::string& host) {
-  OnShard(*shards_[0], [this, announcement, host](Shard&) {
+  OnShard(shards_[0], [this, announcement, host](Shard&) {
     if (foreigners_.size() == kForeignersMax || !foreigners_.insert(announcement.node).second) {
       return;
     }

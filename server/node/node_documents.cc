@@ -17,7 +17,7 @@ constexpr size_t kCopyBytesMax = 1 << 30;
 bool Node::StartUsers() {
   NodeUsers::Events events;
   events.publish = [this](const acl::UsersPtr& users, bool anew) {
-    OnAllShards([users, anew](Shard& shard) { shard.SetUsers(users, anew); });
+    OnAllShards([users, anew](Shard& shard) { shard.clients().SetUsers(users, anew); });
   };
   if (cluster_enabled_) {
     events.change_documents = [this](DocumentEdit edit, Documents::Done done) {
@@ -31,19 +31,18 @@ bool Node::StartUsers() {
 }
 
 void Node::StartDocuments() {
-  Shard& home = *shards_[0];
+  Shard& home = shards_[0];
   Documents::Events events;
   events.run = [&home](PartitionCall call, std::function<void(std::string reply)> answer) {
     Deferred deferred = DeferredOf(std::move(call), /*slot=*/0);
     deferred.forwards = true;
     deferred.answer = std::move(answer);
-    home.OnPartition(kControlGroup, std::move(deferred));
+    home.services().partitions.Submit(kControlGroup, std::move(deferred));
   };
   events.known = [this] { OnDocumentsKnown(); };
   if (cluster_enabled_) events.save = [this](const std::string& copy) { SaveDocuments(copy); };
   documents_ = std::make_unique<Documents>(std::move(events), SavedDocuments());
-  documents_->Listen("", [this](const DocumentsPtr& all) {
-    OnAllShards([all](Shard& shard) { shard.SetDocuments(all); });
+  documents_->Listen("", [this](const DocumentsPtr&) {
     if (cluster_) cluster_->AnnounceSoon();
   });
   documents_->Listen(std::string(commands::kFunctionDocuments),
@@ -66,7 +65,7 @@ void Node::OnDocumentsKnown() {
 void Node::WatchDocuments() {
   documents_->EndLateChanges(now_ms_);
   if (cluster_enabled_ && !formed_) return;
-  const PartitionHost* control = shards_[0]->host(kControlGroup);
+  const PartitionHost* control = shards_[0].hosts().Find(kControlGroup);
   const bool leads = cluster_enabled_ && control != nullptr && control->partition().serving();
   documents_->Tick(now_ms_, leads);
   documents_heard_.Tick(now_ms_);
@@ -93,7 +92,7 @@ void Node::ChangeForAll(DocumentEdit edit, Documents::Done done) {
 
 void Node::ChangeDocuments(Shard& asker, DocumentEdit edit,
                            std::function<void(std::string error)> answer) {
-  OnShard(*shards_[0], [this, &asker, edit = std::move(edit), answer = std::move(answer)](Shard&) {
+  OnShard(shards_[0], [this, &asker, edit = std::move(edit), answer = std::move(answer)](Shard&) {
     // By letter, behind what has changed.
     ChangeForAll(edit, [this, &asker, answer](const std::string& error) {
       OnShard(asker, [answer, error](Shard&) { answer(error); });

@@ -13,7 +13,7 @@ constexpr uint64_t kDrainPollMs = 50;
 
 void Node::Drain(Shard& asker, const std::string& name,
                  std::function<void(std::string error)> answer) {
-  OnShard(*shards_[0], [this, &asker, name, answer = std::move(answer)](Shard&) {
+  OnShard(shards_[0], [this, &asker, name, answer = std::move(answer)](Shard&) {
     std::string error = cluster_->Drain(name).value_or("");
     if (error.empty() && drains_.size() >= kDrainWaitersMax) {
       error = "Too many clients wait for a node to be drained: it goes on all the same";

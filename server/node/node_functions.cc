@@ -10,7 +10,7 @@
 namespace server {
 
 void Node::OnFunctions(const DocumentsPtr& all) {
-  const scripting::FunctionSetPtr known = functions_.Get();
+  const scripting::FunctionSetPtr known = shards_.shared().scripts.functions.Get();
   auto functions = std::make_shared<scripting::FunctionSet>();
   for (auto next = all->all.lower_bound(commands::kFunctionDocuments);
        next != all->all.end() && next->first.starts_with(commands::kFunctionDocuments); ++next) {
@@ -21,14 +21,15 @@ void Node::OnFunctions(const DocumentsPtr& all) {
       functions->libraries.emplace(name, same->second);
       continue;
     }
-    auto library = shards_[0]->scripts()->functions().Read(code, scripting::kStoredLoadingMax);
+    auto library =
+        shards_[0].scripts().engine().functions().Read(code, scripting::kStoredLoadingMax);
     if (library) {
       functions->libraries.emplace(name, std::move(*library));
     } else {
       logging::Error("the functions of library {} cannot be used here: {}", name, library.error());
     }
   }
-  functions_.Set(std::move(functions));
+  shards_.shared().scripts.functions.Set(std::move(functions));
 }
 
 }  // namespace server

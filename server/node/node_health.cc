@@ -7,27 +7,30 @@
 namespace server {
 
 void Node::StartWatch() {
-  move_bandwidth_.set_bytes_per_second(static_cast<uint64_t>(settings_->rebalance_bandwidth));
+  shards_.shared().move_bandwidth.set_bytes_per_second(
+      static_cast<uint64_t>(settings_->rebalance_bandwidth));
   PeerWatch::Events events;
   events.suspected = [this](raft::NodeId node) {
-    logging::Warn("node {} is suspected: it is silent", NameOf(*shards_[0]->topology(), node));
+    logging::Warn("node {} is suspected: it is silent",
+                  NameOf(*shards_[0].services().topology(), node));
     OnAllShards([node](Shard& shard) {
       shard.peers().OnSuspected(node);
-      shard.Suspect(node);
+      SuspectLeader(shard.hosts(), node);
     });
   };
   events.trusted = [this](raft::NodeId node) {
-    logging::Info("node {} is heard again", NameOf(*shards_[0]->topology(), node));
+    logging::Info("node {} is heard again", NameOf(*shards_[0].services().topology(), node));
     OnAllShards([node](Shard& shard) { shard.peers().OnTrusted(node); });
   };
   watch_ = std::make_unique<PeerWatch>(PeerWatch::OptionsOf(*settings_), std::move(events));
 }
 
 void Node::WatchPeers() {
-  pulses_.ForEachBeat([this](raft::NodeId node, uint64_t at_ms) {
+  shards_.shared().pulses.ForEachBeat([this](raft::NodeId node, uint64_t at_ms) {
     if (node == self()) return;  // The seeds name this node as well, and it dials itself.
     if (logging::IsEnabled(logging::Level::kDebug)) {
-      logging::Debug("node {} is heard at_ms={}", NameOf(*shards_[0]->topology(), node), at_ms);
+      logging::Debug("node {} is heard at_ms={}", NameOf(*shards_[0].services().topology(), node),
+                     at_ms);
     }
     watch_->OnHeard(node, at_ms);
   });
@@ -37,12 +40,12 @@ void Node::WatchPeers() {
 std::vector<PeerStatus> Node::PeerHealth() const {
   std::vector<PeerStatus> peers;
   if (!cluster_) return peers;
-  for (const ClusterNode& node : shards_[0]->topology()->nodes) {
+  for (const ClusterNode& node : shards_[0].services().topology()->nodes) {
     if (node.id == self()) continue;
     PeerStatus status{
         .id = node.id, .name = node.name, .host = node.host, .bus_port = node.bus_port};
     watch_->Describe(status);
-    shards_[0]->peers().Describe(status);
+    shards_[0].peers().Describe(status);
     peers.push_back(std::move(status));
   }
   std::sort(peers.begin(), peers.end(),

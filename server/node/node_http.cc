@@ -8,7 +8,7 @@ namespace server {
 
 bool Node::BindHttp() {
   if (settings_->http_port == 0) return true;
-  http_ = std::make_unique<HttpServer>(*this, *shards_[0]);
+  http_ = std::make_unique<HttpServer>(*this, shards_[0]);
   return http_->Bind();
 }
 
@@ -23,7 +23,7 @@ http::ReadyFacts Node::ReadyFacts() const {
   const std::optional<Registry>& registry = cluster_->registry();
   facts.member = registry && registry->IsMember(node_id_);
   facts.lost_replicas = keeper_->lost().size();
-  for (const ClusterNode& node : shards_[0]->topology()->nodes) {
+  for (const ClusterNode& node : shards_[0].services().topology()->nodes) {
     const bool counts = !registry || registry->IsMember(node.name);
     if (counts && node.connected) facts.connected.insert(node.name);
   }

@@ -37,16 +37,17 @@ bool Node::MakeKeeper() {
   };
   events.want = [this](uint32_t partition, std::vector<raft::NodeId> voters, uint64_t revision) {
     OnShard(*ShardOf(partition), [partition, voters = std::move(voters), revision](Shard& owner) {
-      owner.SetWanted(partition, voters, revision);
+      owner.replicas().SetWanted(partition, voters, revision);
     });
   };
   events.rebirth = [this](uint32_t partition, raft::NodeId replica) {
     // The lost one may still be handing over.
-    OnShard(*ShardOf(partition), [partition](Shard& owner) { owner.ClosePartition(partition); });
+    OnShard(*ShardOf(partition), [partition](Shard& owner) { owner.replicas().Close(partition); });
     OpenReplica(partition, replica, {replica}, /*reborn=*/true);
   };
   events.conclude = [this](uint32_t partition) {
-    OnShard(*ShardOf(partition), [partition](Shard& owner) { owner.ConcludePartition(partition); });
+    OnShard(*ShardOf(partition),
+            [partition](Shard& owner) { owner.replicas().Conclude(partition); });
   };
   keeper_ =
       std::make_unique<ReplicaKeeper>(self(), data_directory_->meta().replicas, std::move(events));
@@ -72,26 +73,26 @@ raft::Position Node::LastOnDisk(uint32_t partition) const {
 
 void Node::OpenReplica(uint32_t partition, raft::NodeId replica,
                        const std::vector<raft::NodeId>& founders, bool reborn) {
-  const Shard::PartitionFiles files{.store = store_.get(),
-                                    .logged = settings_->appendonly || partition == kControlGroup};
+  const Replicas::Files files{.store = store_.get(),
+                              .logged = settings_->appendonly || partition == kControlGroup};
   PartitionHost::Options options = OptionsOf(partition, replica, founders);
   options.recreated = reborn;
   OnShard(*ShardOf(partition),
-          [files, options](Shard& owner) { owner.OpenPartition(options, files); });
+          [files, options](Shard& owner) { owner.replicas().Open(options, files); });
 }
 
 void Node::WipeReplica(uint32_t partition, std::function<void(bool ok)> done) {
   recovered_[LogOf(partition)].erase(partition);
   OnShard(*ShardOf(partition), [this, partition, done = std::move(done)](Shard& owner) {
-    owner.WipePartition(partition, store_.get(), [this, done](bool ok) {
-      OnShard(*shards_[0], [done, ok](Shard&) { done(ok); });
-    });
+    owner.replicas().Wipe({partition, store_.get(), [this, done](bool ok) {
+                             OnShard(shards_[0], [done, ok](Shard&) { done(ok); });
+                           }});
   });
 }
 
 // By letter, also from the home shard: whoever reports is in the middle of something.
 void Node::OnLost(uint32_t partition, const std::string& reason, raft::Position last) {
-  shards_[0]->mailbox().Post([this, partition, reason, last] {
+  shards_[0].loop().mailbox().Post([this, partition, reason, last] {
     if (keeper_) return keeper_->OnLost(partition, reason, last);
     // Alone there is nobody to restore it.
     OnFatal("partition " + std::to_string(partition) + " " + reason);
@@ -99,25 +100,25 @@ void Node::OnLost(uint32_t partition, const std::string& reason, raft::Position 
 }
 
 void Node::OnSettled(uint32_t partition, raft::Term term, uint64_t revision) {
-  shards_[0]->mailbox().Post([this, partition, term, revision] {
+  shards_[0].loop().mailbox().Post([this, partition, term, revision] {
     if (cluster_) cluster_->OnOwnSettled(partition, term, revision);
   });
 }
 
 void Node::OnRecreated(uint32_t partition) {
-  shards_[0]->mailbox().Post([this, partition] {
+  shards_[0].loop().mailbox().Post([this, partition] {
     if (keeper_) keeper_->OnRecreated(partition);
   });
 }
 
 void Node::OnStranded(uint32_t partition, const std::optional<Stranded>& stranded) {
-  shards_[0]->mailbox().Post([this, partition, stranded] {
+  shards_[0].loop().mailbox().Post([this, partition, stranded] {
     if (keeper_) keeper_->OnStranded(partition, stranded);
   });
 }
 
 void Node::OnConcluded(uint32_t partition, const raft::Position& last) {
-  shards_[0]->mailbox().Post([this, partition, last] {
+  shards_[0].loop().mailbox().Post([this, partition, last] {
     // What the log held at the start says nothing any more: its successor begins with the
     // checkpoint alone.
     storage::SharedLog::Recovered& log = recovered_[LogOf(partition)][partition];

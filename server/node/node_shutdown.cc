@@ -46,7 +46,7 @@ void Node::OnSignal(int signal) {
 }
 
 void Node::RequestShutdown(Shard& asker, bool save, std::function<void(std::string)> done) {
-  OnShard(*shards_[0], [this, &asker, save, done = std::move(done)](Shard&) {
+  OnShard(shards_[0], [this, &asker, save, done = std::move(done)](Shard&) {
     shutdown_askers_.push_back([this, &asker, done](const std::string& error) {
       OnShard(asker, [done, error](Shard&) { done(error); });
     });
@@ -66,7 +66,7 @@ void Node::BeginShutdown(bool save) {
 void Node::SaveLast() {
   if (saving_last_ || checkpoint_running()) return;  // ContinueShutdown comes again.
   saving_last_ = true;
-  Checkpoint(*shards_[0], [this](const std::string& error) {
+  Checkpoint(shards_[0], [this](const std::string& error) {
     saving_last_ = false;
     if (error.empty()) return HandOver();
     if (error == kCheckpointUnderWay) return;
@@ -93,10 +93,11 @@ void Node::ContinueShutdown() {
     asking_shards_ = true;
     const bool waits = now_ms_ + kHandOverPatienceMs < stage_deadline_ms_ + kWaitForFittestMs;
     OnEveryShard(
-        *shards_[0],
+        shards_[0],
         [this, waits](Shard& shard) {
           // Again and again: a transfer may fail, or a leadership come back.
-          return std::string(cluster_ && shard.HandOverLeaderships(waits) ? 1 : 0, 'x');
+          return std::string(
+              cluster_ && HandOverAll(shard.hosts(), *shard.state().topology, waits) ? 1 : 0, 'x');
         },
         [this](const std::string& leading) {
           asking_shards_ = false;
@@ -108,10 +109,10 @@ void Node::ContinueShutdown() {
     const bool lets_go = cluster_ && now_ms_ >= replying_since_ms_ + kShowTheWayMs;
     const bool busy_too = now_ms_ >= replying_since_ms_ + kBusyClientsMs;
     OnEveryShard(
-        *shards_[0],
+        shards_[0],
         [lets_go, busy_too](Shard& shard) {
-          const bool done =
-              lets_go ? shard.LeaveClients(kSilentMs, busy_too) : !shard.replies_waiting();
+          const bool done = lets_go ? shard.clients().Dismiss(kSilentMs, busy_too)
+                                    : !shard.clients().OweReplies();
           return std::string(done ? 0 : 1, 'x');
         },
         [this, lets_go](const std::string& waiting) {
@@ -143,9 +144,9 @@ void Node::SyncAll() {
   stage_ = Stage::kSyncing;
   auto missing = std::make_shared<size_t>(shards_.size());
   OnAllShards([this, missing](Shard& shard) {
-    shard.StopListening();
-    shard.SyncLog([this, missing] {
-      OnShard(*shards_[0], [this, missing](Shard&) {
+    shard.ports().Close();
+    shard.log().writer().SyncNow([this, missing] {
+      OnShard(shards_[0], [this, missing](Shard&) {
         if (--*missing != 0) return;
         stage_ = Stage::kReplying;
         TellShutdownAskers("");  // Nobody waits for their answers.
@@ -163,7 +164,7 @@ void Node::Finish() {
 }
 
 void Node::OnFatal(const std::string& what) {
-  OnShard(*shards_[0], [this, what](Shard&) {
+  OnShard(shards_[0], [this, what](Shard&) {
     logging::Error("stopping: {}", what);
     exit_code_ = 1;
     Finish();

@@ -29,7 +29,7 @@ bool Node::LoadTls(std::string& error) {
     logging::Warn("a TLS certificate of this node ends in {} hours",
                   (loaded->expires_s() - std::time(nullptr)) / 3600);
   }
-  OnAllShards([loaded](Shard& shard) { shard.SetTls(loaded); });
+  OnAllShards([loaded](Shard& shard) { shard.loop().SetTls(loaded); });
   return true;
 }
 
@@ -57,7 +57,7 @@ void Node::OnCallerFailed(const std::string& caller, const std::string& why) {
 }
 
 void Node::Complain(Complaints& complaints, const std::string& text) {
-  OnShard(*shards_[0], [this, &complaints, text](Shard&) {
+  OnShard(shards_[0], [this, &complaints, text](Shard&) {
     if (complaints.IsNews(text, now_ms_)) logging::Warn("tls-cluster: {}", text);
   });
 }

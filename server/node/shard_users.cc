@@ -6,11 +6,9 @@
 
 namespace server {
 
-ShardUsers::ShardUsers(Shard& shard) : shard_(shard), all_(shard.node().users().all()) {}
-
 // Runs on the home shard; the answer comes behind what has changed.
 void ShardUsers::Ask(std::function<void(NodeUsers& users, Answer answer)> ask, Answer answer) {
-  Node& node = shard_.node();
+  Node& node = node_;
   node.OnShard(node.shard(0),
                [this, &node, ask = std::move(ask), answer = std::move(answer)](Shard&) {
                  ask(node.users(), [this, &node, answer](const std::string& error) {
@@ -34,7 +32,7 @@ void ShardUsers::Save(Answer answer) {
 }
 
 void ShardUsers::Note(acl::Denial denial) {
-  Node& node = shard_.node();
+  Node& node = node_;
   node.OnShard(node.shard(0), [&node, denial = std::move(denial)](Shard& home) {
     node.users().denials().Add(denial, static_cast<size_t>(home.settings().acllog_max_len));
   });
@@ -51,14 +49,8 @@ void ShardUsers::Denials(std::function<void(const std::deque<acl::Denial>& all)>
 }
 
 void ShardUsers::ForgetDenials() {
-  Node& node = shard_.node();
+  Node& node = node_;
   node.OnShard(node.shard(0), [&node](Shard&) { node.users().denials().Clear(); });
-}
-
-void Shard::SetUsers(std::shared_ptr<const acl::Users> users, bool anew) {
-  const acl::UsersPtr before = users_->all();
-  static_cast<ShardUsers&>(*users_).Set(users);
-  connections_.ForEach([&](Connection& connection) { connection.OnUsers(*before, *users, anew); });
 }
 
 }  // namespace server

@@ -5,16 +5,14 @@
 
 namespace server {
 
+class Node;
 class NodeUsers;
 class Shard;
 
 class ShardUsers final : public UsersApi {
  public:
-  explicit ShardUsers(Shard& shard);
+  ShardUsers(Node& node, Shard& shard) : node_(node), shard_(shard) {}
 
-  void Set(acl::UsersPtr users) { all_ = std::move(users); }
-
-  const acl::UsersPtr& all() const override { return all_; }
   void Change(Edit edit, Answer answer) override;
   void Load(Answer answer) override;
   void Save(Answer answer) override;
@@ -25,8 +23,8 @@ class ShardUsers final : public UsersApi {
  private:
   void Ask(std::function<void(NodeUsers& users, Answer answer)> ask, Answer answer);
 
+  Node& node_;
   Shard& shard_;
-  acl::UsersPtr all_;
 };
 
 }  // namespace server

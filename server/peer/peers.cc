@@ -9,9 +9,7 @@
 #include "server/cluster/text_lines.h"
 #include "server/io/socket.h"
 #include "server/logging/logging.h"
-#include "server/node/node.h"
 #include "server/peer/inbound_timeout.h"
-#include "server/shard/shard.h"
 
 namespace server {
 namespace {
@@ -49,7 +47,8 @@ class Peers::Inbound final : public Socket::User {
     int file = -1;
     if (uv_fileno(reinterpret_cast<uv_handle_t*>(stream.get()), &file) == 0) SetPeerOptions(file);
     socket_ = std::make_unique<Socket>(std::move(stream), std::move(session), *this);
-    (void)socket_->Read(BufferOf({peers_.shard_.read_buffer(), Shard::kReadBufferBytes}));
+    (void)socket_->Read(
+        BufferOf({peers_.env_.loop.read_buffer().data(), peers_.env_.loop.read_buffer().size()}));
   }
 
   void Close() {
@@ -75,7 +74,7 @@ class Peers::Inbound final : public Socket::User {
  private:
   void OnEnded(int) override { Close(); }
   void OnTlsFailed(const std::string& why) override {
-    peers_.shard_.node().OnCallerFailed(from_, why);
+    peers_.env_.observer.OnCallerFailed(from_, why);
   }
   void OnReceived(std::string_view bytes) override {
     if (!peers_.mid_iteration_) peers_.TakeLate();
@@ -86,9 +85,8 @@ class Peers::Inbound final : public Socket::User {
   void ReadFrames(std::string_view bytes) {
     patience_.Heard(peers_.attentive_ms_);
     bytes_received_ += bytes.size();
-    peers_.shard_.stats().peer_input_bytes.Add(bytes.size());
+    peers_.env_.events.OnBytesReceived(bytes.size());
     if (traffic_ != nullptr) traffic_->received += bytes.size();
-    peers_.shard_.RefreshMonotonicTime();
     reader_.Feed(bytes);
     raft::FrameReader::Frame frame;
     while (!closed()) {
@@ -135,7 +133,7 @@ class Peers::Inbound final : public Socket::User {
 
   // A sign of life, as the failure detector counts them.
   void Beat() {
-    pulse_->Beat(peers_.shard_.monotonic_ms());
+    pulse_->Beat(peers_.env_.state.time.monotonic_ms);
     peers_.OnBeat(node_);
   }
 
@@ -152,24 +150,17 @@ class Peers::Inbound final : public Socket::User {
     }
     if (!peers_.Acceptable(announcement_, from_)) return false;
     if (first) {
-      pulse_ = peers_.shard_.node().pulses().Of(node_);
+      pulse_ = peers_.env_.pulses.Of(node_);
       traffic_ = &peers_.traffic_[node_];
       traffic_->received += bytes_received_;
       patience_.Named(peers_.attentive_ms_);
-      // Every shard hears of it before it gets a reply that came this way. A reply is a promise
-      // that lasts so long.
-      peers_.shard_.node().OnAllShards(
-          [name = announcement_.node,
-           timeout_ms = announcement_.election_timeout_ms](Shard& shard) {
-            shard.peers().HearElectionTimeout(name, timeout_ms);
-            shard.peers().DialBack(name);
-          });
+      peers_.env_.events.OnGreeted(announcement_.node, announcement_.election_timeout_ms);
       reader_.set_payload_bytes_max(kPeerPayloadBytesMax);
       const std::string greeting = peers_.Greeting();
       (void)socket_->TryWrite(greeting);
     }
     Beat();
-    peers_.shard_.node().OnAnnouncement(announcement_, from_);
+    peers_.env_.observer.OnAnnouncement(announcement_, from_);
     return true;
   }
 
@@ -195,7 +186,7 @@ class Peers::Inbound final : public Socket::User {
   std::string announcement_text_;
   raft::NodeId node_ = raft::kNobody;
   std::shared_ptr<PeerPulses::Pulse> pulse_;  // Once it is named.
-  int64_t created_ms_ = peers_.shard_.wall_ms();
+  int64_t created_ms_ = peers_.env_.state.time.wall_ms;
   uint64_t messages_received_ = 0;
   uint64_t bytes_received_ = 0;
   PeerTraffic* traffic_ = nullptr;  // Once it is named.
@@ -216,9 +207,9 @@ class Peers::PartitionTransport final : public raft::Transport {
   raft::NodeId self_ = raft::kNobody;
 };
 
-Peers::Peers(Shard& shard)
-    : shard_(shard),
-      election_timeouts_(static_cast<uint64_t>(shard.settings().election_timeout_ms)) {}
+Peers::Peers(const Environment& environment)
+    : env_(environment),
+      election_timeouts_(static_cast<uint64_t>(env_.state.settings->election_timeout_ms)) {}
 Peers::~Peers() = default;
 
 bool Peers::Start(const std::vector<std::string>& hosts, int bus_port) {
@@ -226,11 +217,11 @@ bool Peers::Start(const std::vector<std::string>& hosts, int bus_port) {
   constexpr int kBacklog = 128;
   const auto accept = [this](Handle<uv_stream_t> stream) {
     MakeRoomForInbound();
-    auto session = shard_.settings().tls_cluster ? shard_.tls()->AcceptPeer() : nullptr;
+    auto session = env_.state.settings->tls_cluster ? env_.tls->AcceptPeer() : nullptr;
     inbound_.push_back(std::make_unique<Inbound>(*this, std::move(stream), std::move(session)));
   };
   bool listens =
-      Listener::Bind(shard_.loop(), hosts, {.number = bus_port, .first = shard_.index() == 0},
+      Listener::Bind(env_.loop.raw(), hosts, {.number = bus_port, .first = env_.state.index == 0},
                      accept, listeners_, error) &&
       !listeners_.empty();
   for (const auto& listener : listeners_) listens = listens && listener->Listen(kBacklog, error);
@@ -250,8 +241,8 @@ PeerLink* Peers::LinkTo(raft::NodeId node) const {
   return found == by_node_.end() ? nullptr : found->second;
 }
 
-std::vector<NodeApi::LinkStatus> Peers::Status() const {
-  std::vector<NodeApi::LinkStatus> status;
+std::vector<LinkStatus> Peers::Status() const {
+  std::vector<LinkStatus> status;
   for (const auto& [node, link] : by_node_) {
     status.push_back({.peer = node,
                       .outgoing = true,
@@ -294,15 +285,15 @@ void Peers::CountSent(PeerLink& link) {
   if (link.last_node() == raft::kNobody) return;
   const uint64_t bytes = std::exchange(link.bytes_sent, 0);
   traffic_[link.last_node()].sent += bytes;
-  shard_.stats().peer_output_bytes.Add(bytes);
+  env_.events.OnBytesSent(bytes);
 }
 
 void Peers::ReceiveNow() {
   if (mid_iteration_ || late_bytes_ > kLateBytesMax) return;
-  if (!late_buffer_) late_buffer_ = std::make_unique<char[]>(Shard::kReadBufferBytes);
+  if (!late_buffer_) late_buffer_ = std::make_unique<char[]>(env_.loop.read_buffer().size());
   mid_iteration_ = true;
   for (size_t i = inbound_.size(); i > 0; --i) {  // Some may close.
-    inbound_[i - 1]->ReceiveNow(late_buffer_.get(), Shard::kReadBufferBytes);
+    inbound_[i - 1]->ReceiveNow(late_buffer_.get(), env_.loop.read_buffer().size());
   }
   mid_iteration_ = false;
 }
@@ -327,7 +318,7 @@ void Peers::Tick(uint64_t monotonic_ms) {
   AbandonCalls(monotonic_ms);
   if (doubt_end_ms_ != 0 && monotonic_ms >= doubt_end_ms_) {
     doubt_end_ms_ = 0;
-    shard_.SetLive();
+    env_.events.OnLeasesChanged();
   }
   CloseSilentInbound(monotonic_ms);
 }
@@ -354,13 +345,7 @@ void Peers::OnInboundClosed(Inbound& inbound) {
   const auto held = std::find_if(inbound_.begin(), inbound_.end(),
                                  [&](const auto& other) { return other.get() == &inbound; });
   if (held == inbound_.end()) return;
-  // Replies may have been lost with it. With receipts, finding out which costs the clients nothing.
-  if (shard_.settings().cluster_standalone && inbound.node() != raft::kNobody) {
-    Shard& home = shard_.node().shard(0);
-    home.mailbox().Post([&home, node = inbound.node()] {
-      if (home.RunningHost(0) != nullptr) home.AbandonCalls(node);
-    });
-  }
+  if (inbound.node() != raft::kNobody) env_.events.OnInboundClosed(inbound.node());
   removed_inbound_.push_back(std::move(*held));
   inbound_.erase(held);
 }
@@ -368,7 +353,7 @@ void Peers::OnInboundClosed(Inbound& inbound) {
 void Peers::OnFrame(const Announcement& from, raft::NodeId from_id,
                     const raft::FrameReader::Frame& frame) {
   const bool is_raft = frame.header.kind == static_cast<uint8_t>(PeerFrame::kRaft);
-  if (mid_iteration_ && (!is_raft || shard_.host(frame.header.partition) != nullptr)) {
+  if (mid_iteration_ && (!is_raft || env_.inbox.HasReplica(frame.header.partition))) {
     return KeepLate(frame.payload.size(),
                     [this, from, from_id, header = frame.header, own = std::string(frame.payload)] {
                       OnFrame(from, from_id, {header, own});
@@ -378,7 +363,7 @@ void Peers::OnFrame(const Announcement& from, raft::NodeId from_id,
     case PeerFrame::kPrepare:
     case PeerFrame::kPrepared:
     case PeerFrame::kRegistry:
-      return shard_.node().OnFormingFrame(from.node, static_cast<PeerFrame>(frame.header.kind),
+      return env_.observer.OnFormingFrame(from.node, static_cast<PeerFrame>(frame.header.kind),
                                           frame.payload);
     default:
       break;
@@ -395,22 +380,17 @@ void Peers::OnFrame(const Announcement& from, raft::NodeId from_id,
       }
       return;
     case PeerFrame::kCall:
-      return OnCall(from_id, frame);
     case PeerFrame::kCallReply:
-      return OnCallReply(frame);
     case PeerFrame::kCallEnd:
-      return OnCallEnd(frame);
     case PeerFrame::kPublish:
-      return shard_.OnPublish(frame.payload);
     case PeerFrame::kRelay:
-      if (Standalone* standalone = shard_.node().standalone())
-        standalone->OnFrame(from_id, frame.payload);
-      return;
+      return env_.inbox.OnClientFrame(from_id, static_cast<PeerFrame>(frame.header.kind),
+                                      frame.header.partition, frame.payload);
     case PeerFrame::kDigest:
-      return DeliverDigest({.partition = frame.header.partition,
-                            .from = ReplicaIdOf(from_id, frame.header.from_generation),
-                            .to = frame.header.to_generation},
-                           frame.payload);
+      return env_.inbox.OnDigest({.partition = frame.header.partition,
+                                  .from = ReplicaIdOf(from_id, frame.header.from_generation),
+                                  .to = frame.header.to_generation},
+                                 frame.payload);
     default:
       return;  // A newer version's.
   }
@@ -418,37 +398,11 @@ void Peers::OnFrame(const Announcement& from, raft::NodeId from_id,
 
 void Peers::Deliver(const Envelope& envelope, raft::Message message) {
   if (out_of_elections_ && IsOfElection(message)) return;
-  if (shard_.host(envelope.partition) != nullptr) {
-    if (mid_iteration_) {
-      return KeepLate(
-          0, [this, envelope, message = std::move(message)] { Deliver(envelope, message); });
-    }
-    PartitionHost* host = HostMeant(shard_, envelope);
-    if (host != nullptr) host->OnMessage(envelope.from, message);
-    return;
+  if (mid_iteration_ && env_.inbox.HasReplica(envelope.partition)) {
+    return KeepLate(0,
+                    [this, envelope, message = std::move(message)] { Deliver(envelope, message); });
   }
-  Shard* owner = shard_.node().ShardOf(envelope.partition);
-  if (owner == &shard_) return;  // No replica here.
-  owner->mailbox().Post([owner, envelope, message = std::move(message)] {
-    owner->RefreshMonotonicTime();
-    PartitionHost* host = HostMeant(*owner, envelope);
-    if (host != nullptr) host->OnMessage(envelope.from, message);
-  });
-}
-
-// Drop messages for another generation of this replica: generations share neither votes nor logs.
-PartitionHost* Peers::HostMeant(Shard& shard, const Envelope& envelope) {
-  PartitionHost* host = shard.host(envelope.partition);
-  if (host == nullptr || GenerationOf(host->replica_id()) != envelope.to) return nullptr;
-  return host;
-}
-
-void Peers::DeliverDigest(const Envelope& envelope, std::string_view report) {
-  shard_.node().OnShard(*shard_.node().ShardOf(envelope.partition),
-                        [envelope, own = std::string(report)](Shard& owner) {
-                          PartitionHost* host = HostMeant(owner, envelope);
-                          if (host != nullptr) host->verifier().OnReport(envelope.from, own);
-                        });
+  env_.inbox.OnRaftMessage(envelope, std::move(message));
 }
 
 void Peers::OnHeartbeat(raft::NodeId from_node, const HeartbeatRow& row, bool is_reply) {

@@ -21,16 +21,19 @@
 #include "raft/core/message.h"
 #include "raft/frame.h"
 #include "raft/replica.h"
-#include "server/client/shard_stats.h"
 #include "server/cluster/announcement.h"
 #include "server/cluster/election_timeouts.h"
 #include "server/cluster/peer_frame.h"
 #include "server/commands/api/services.h"
 #include "server/commands/cluster/peer_status.h"
+#include "server/io/event_loop.h"
 #include "server/io/handle.h"
 #include "server/io/listener.h"
+#include "server/io/tls_context.h"
+#include "server/partition/forwarder.h"
 #include "server/partition/partition_call.h"
 #include "server/partition/replica_id.h"
+#include "server/peer/peer_events.h"
 #include "server/peer/peer_link.h"
 #include "server/peer/peer_pulses.h"
 #include "server/peer/unsent_frames.h"
@@ -38,13 +41,22 @@
 namespace server {
 
 struct CallHeader;
-class PartitionHost;
 struct PartitionCall;
-class Shard;
 
 class Peers {
  public:
-  explicit Peers(Shard& shard);
+  struct Environment {
+    EventLoop& loop;
+    discovery::Resolver& resolver;
+    const ShardState& state;
+    const std::shared_ptr<const TlsContext>& tls;
+    PeerPulses& pulses;
+    LinkEvents& events;
+    PeerInbox& inbox;
+    PeerObserver& observer;
+  };
+
+  explicit Peers(const Environment& environment);
   ~Peers();
 
   // Listens for peers, on these addresses as `bind` has them. False if it cannot (logged).
@@ -95,7 +107,7 @@ class Peers {
   void ReceiveNow();
   void Tick(uint64_t monotonic_ms);
   bool connected(raft::NodeId node) const;
-  std::vector<NodeApi::LinkStatus> Status() const;
+  std::vector<LinkStatus> Status() const;
   // By node, since the process started: whatever became of the links.
   const std::map<raft::NodeId, PeerTraffic>& traffic() const { return traffic_; }
 
@@ -120,18 +132,7 @@ class Peers {
                 const raft::Message& message);
   void OnFrame(const Announcement& from, raft::NodeId from_id,
                const raft::FrameReader::Frame& frame);
-  // Who speaks to whom: `to` is the generation that the sender means.
-  struct Envelope {
-    uint32_t partition;
-    raft::NodeId from;
-    Generation to;
-  };
-  static PartitionHost* HostMeant(Shard& shard, const Envelope& envelope);
-  void OnCall(raft::NodeId from, const raft::FrameReader::Frame& frame);
-  void OnCallReply(const raft::FrameReader::Frame& frame);
-  void OnCallEnd(const raft::FrameReader::Frame& frame);
   void Deliver(const Envelope& envelope, raft::Message message);
-  void DeliverDigest(const Envelope& envelope, std::string_view report);
   void KeepLate(size_t bytes, std::function<void()> work);
   void TakeLate();
   void GatherHeartbeats(PeerLink& link);
@@ -175,7 +176,7 @@ class Peers {
   void OnLinkIsUp(raft::NodeId node);
   void AbandonCalls(uint64_t monotonic_ms);
 
-  Shard& shard_;
+  const Environment env_;
   ElectionTimeouts election_timeouts_;
   bool out_of_elections_ = false;
   std::string cluster_id_;

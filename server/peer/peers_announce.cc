@@ -2,9 +2,7 @@
 #include "server/cluster/registry.h"
 #include "server/cluster/text_lines.h"
 #include "server/logging/logging.h"
-#include "server/node/node.h"
 #include "server/peer/peers.h"
-#include "server/shard/shard.h"
 
 namespace server {
 
@@ -25,7 +23,7 @@ bool Peers::Acceptable(const Announcement& announcement, const std::string& host
   // Two clusters that meet by mistake refuse each other; one that knows none yet may listen.
   const bool foreign =
       !announcement.cluster.empty() && !cluster_id_.empty() && announcement.cluster != cluster_id_;
-  if (foreign) shard_.node().OnForeignNode(announcement, host);
+  if (foreign) env_.observer.OnForeignNode(announcement, host);
   return !foreign;
 }
 
@@ -63,9 +61,9 @@ void Peers::Announce(const Announcement& announcement) {
 void Peers::HearElectionTimeout(const std::string& name, uint64_t timeout_ms) {
   const raft::NodeId node = *NodeIdOf(name);
   if (name == announcement_.node || !election_timeouts_.Hear(node, timeout_ms)) return;
-  shard_.SetLive();
+  env_.events.OnLeasesChanged();
   const uint64_t own_ms = election_timeouts_.own_ms();
-  if (shard_.index() != 0 || timeout_ms == own_ms) return;
+  if (env_.state.index != 0 || timeout_ms == own_ms) return;
   logging::Warn("node {} has election-timeout-ms {}, this node {}: they should be equal; {}", name,
                 timeout_ms, own_ms,
                 timeout_ms < own_ms
@@ -76,15 +74,15 @@ void Peers::HearElectionTimeout(const std::string& name, uint64_t timeout_ms) {
 // What a leader promised before the pause is over by the end of an election timeout.
 void Peers::DoubtLeases(uint64_t monotonic_ms) {
   // Amid a command nothing is changed. It does not see the time pass, so this is noticed again.
-  if (cluster_id_.empty() || mid_iteration_ || shard_.busy_with()) return;
+  if (cluster_id_.empty() || mid_iteration_ || env_.state.busy_with) return;
   const bool is_new = doubt_end_ms_ == 0;
   doubt_end_ms_ = monotonic_ms + election_timeouts_.own_ms();
-  if (is_new) shard_.SetLive();
+  if (is_new) env_.events.OnLeasesChanged();
 }
 
 void Peers::ForgetElectionTimeout(raft::NodeId node) {
   election_timeouts_.Forget(node);
-  shard_.SetLive();
+  env_.events.OnLeasesChanged();
 }
 
 }  // namespace server

@@ -1,10 +1,8 @@
 // Peers: clients' commands that are run by the leader on another node, and their replies.
 #include "server/cluster/peer_frame.h"
-#include "server/node/node.h"
 #include "server/partition/forwarder.h"
 #include "server/partition/partition_call.h"
 #include "server/peer/peers.h"
-#include "server/shard/shard.h"
 
 namespace server {
 namespace {
@@ -71,34 +69,6 @@ void Peers::SendCallEnd(raft::NodeId to, uint32_t partition, const CallHeader& h
   out.push_back(static_cast<char>(end));
   queue->EndBulk();
   ++link->messages_sent;
-}
-
-void Peers::OnCallEnd(const raft::FrameReader::Frame& frame) {
-  Node& node = shard_.node();
-  if (frame.header.partition >= shard_.partitions()) return;
-  node.OnShard(*node.ShardOf(frame.header.partition),
-               [own = std::string(frame.payload)](Shard& owner) { owner.OnCallEnd(own); });
-}
-
-void Peers::OnCall(raft::NodeId from, const raft::FrameReader::Frame& frame) {
-  Node& node = shard_.node();
-  const uint32_t partition = frame.header.partition;
-  if (partition >= shard_.partitions() && partition != kControlGroup) return;
-  node.OnShard(*node.ShardOf(partition),
-               [from, partition, own = std::string(frame.payload)](Shard& owner) {
-                 owner.RefreshMonotonicTime();
-                 owner.OnCall(from, partition, own);
-               });
-}
-
-void Peers::OnCallReply(const raft::FrameReader::Frame& frame) {
-  std::string_view payload = frame.payload;
-  CallHeader header;
-  Node& node = shard_.node();
-  if (!TakeCallHeader(payload, header) || header.shard >= node.shards()) return;
-  node.OnShard(node.shard(header.shard),
-               [partition = frame.header.partition, own = std::string(frame.payload)](
-                   Shard& asker) { asker.OnCallReply(partition, own); });
 }
 
 }  // namespace server

@@ -1,7 +1,6 @@
 // Peers: what is sent to a peer only while it is of use (see discovery/circuit_breaker.h).
 #include "server/io/system_random.h"
 #include "server/peer/peers.h"
-#include "server/shard/shard.h"
 
 namespace server {
 
@@ -15,12 +14,12 @@ Peers::Health& Peers::HealthOf(raft::NodeId node) {
 
 bool Peers::Admit(raft::NodeId node) {
   const auto found = health_.find(node);
-  return found == health_.end() || found->second.breaker.Admit(shard_.monotonic_ms());
+  return found == health_.end() || found->second.breaker.Admit(env_.state.time.monotonic_ms);
 }
 
 void Peers::OnOutcome(raft::NodeId node, bool answered) {
   if (answered) return HealthOf(node).breaker.OnGood();
-  HealthOf(node).breaker.OnFailure(shard_.monotonic_ms());
+  HealthOf(node).breaker.OnFailure(env_.state.time.monotonic_ms);
 }
 
 void Peers::OnSuspected(raft::NodeId node) {
@@ -28,9 +27,9 @@ void Peers::OnSuspected(raft::NodeId node) {
   health.suspected = true;
   // A moment of silence is no reason to leave a client in doubt; when others have surely elected
   // another leader it is.
-  health.calls_end_ms =
-      shard_.monotonic_ms() + static_cast<uint64_t>(shard_.settings().election_timeout_ms);
-  health.breaker.OnSuspected(shard_.monotonic_ms());
+  health.calls_end_ms = env_.state.time.monotonic_ms +
+                        static_cast<uint64_t>(env_.state.settings->election_timeout_ms);
+  health.breaker.OnSuspected(env_.state.time.monotonic_ms);
 }
 
 void Peers::OnTrusted(raft::NodeId node) {
@@ -44,7 +43,7 @@ void Peers::AbandonCalls(uint64_t monotonic_ms) {
   for (auto& [node, health] : health_) {
     if (health.calls_end_ms == 0 || monotonic_ms < health.calls_end_ms) continue;
     health.calls_end_ms = 0;
-    shard_.AbandonCalls(node);
+    env_.events.AbandonCalls(node);
   }
 }
 
@@ -58,7 +57,7 @@ void Peers::OnBeat(raft::NodeId node) {
 void Peers::OnLinkFailed(raft::NodeId node) {
   Health& health = HealthOf(node);
   ++health.link_failures;
-  if (!connected(node)) health.breaker.OnFailure(shard_.monotonic_ms());
+  if (!connected(node)) health.breaker.OnFailure(env_.state.time.monotonic_ms);
 }
 
 void Peers::OnLinkIsUp(raft::NodeId node) {
@@ -74,7 +73,7 @@ void Peers::Describe(PeerStatus& status) const {
   const auto found = health_.find(status.id);
   if (found == health_.end()) return;
   status.link_failures = found->second.link_failures;
-  status.breaker = found->second.breaker.StateAt(shard_.monotonic_ms());
+  status.breaker = found->second.breaker.StateAt(env_.state.time.monotonic_ms);
   status.breaker_opened = found->second.breaker.times_opened();
 }
 

@@ -1,9 +1,7 @@
 // Peers: the links that this shard dials.
 #include <algorithm>
 
-#include "server/node/node.h"
 #include "server/peer/peers.h"
-#include "server/shard/shard.h"
 
 namespace server {
 namespace {
@@ -39,7 +37,7 @@ void Peers::AddLink(const discovery::Endpoint& endpoint) { links_.push_back(Make
 
 std::unique_ptr<PeerLink> Peers::MakeLink(const discovery::Endpoint& endpoint) {
   auto made = std::make_unique<PeerLink>(
-      shard_.loop(), shard_.resolver(), endpoint,
+      env_.loop.raw(), env_.resolver, endpoint,
       PeerLink::Events{.on_up =
                            [this](PeerLink& link, const Announcement& announcement) {
                              return OnLinkUp(link, announcement);
@@ -57,16 +55,16 @@ std::unique_ptr<PeerLink> Peers::MakeLink(const discovery::Endpoint& endpoint) {
                              // gone.
                              const auto found = last_node_.find(&link);
                              if (found == last_node_.end()) return;
-                             shard_.Suspect(found->second);
+                             env_.events.OnRefused(found->second);
                              last_node_.erase(found);
                            },
                        .on_tls_failed =
                            [this](PeerLink& link, const std::string& why) {
-                             shard_.node().OnDialFailed(link.endpoint(), why);
+                             env_.observer.OnDialFailed(link.endpoint(), why);
                            }},
-      shard_.settings().tls_cluster ? [this] { return shard_.tls()->DialPeer(); }
-                                    : PeerLink::DialSession());
-  made->set_source(shard_.settings().bind_source_addr);
+      env_.state.settings->tls_cluster ? [this] { return env_.tls->DialPeer(); }
+                                       : PeerLink::DialSession());
+  made->set_source(env_.state.settings->bind_source_addr);
   made->set_greeting(Greeting(), announced_);
   return made;
 }
@@ -83,10 +81,10 @@ PeerLink::Verdict Peers::OnLinkUp(PeerLink& link, const Announcement& announceme
   if (!IsMeant(link, id)) return Verdict::kRefuse;
   PeerLink* const other = LinkTo(id);
   if (other != nullptr && !TakesOver(link, *other, announcement)) return Verdict::kNotNeeded;
-  shard_.node().OnReached(announcement, link.host());
+  env_.observer.OnReached(announcement, link.host());
   if (announcement.node == announcement_.node) return Verdict::kNotNeeded;  // Ourselves.
   by_node_[id] = &link;
-  link.created_ms = shard_.wall_ms();
+  link.created_ms = env_.state.time.wall_ms;
   link.messages_sent = 0;
   if (other != nullptr) other->Close();
   OnLinkIsUp(id);
@@ -133,7 +131,7 @@ void Peers::OnLinkDown(PeerLink& link) {
       if (other.get() != &link && other->node() == node) by_node_[node] = other.get();
     }
   }
-  shard_.OnLinkBroken(node);
+  env_.events.OnLinkBroken(node);
 }
 
 void Peers::SetAddress(raft::NodeId node, const std::optional<discovery::Endpoint>& endpoint) {
@@ -157,7 +155,7 @@ void Peers::DropLinks() {
     };
     const bool needed = link->up() ? LinkTo(link->node()) == link.get() : is_current();
     if (needed || (!is_found && is_current())) return false;
-    if (link->up()) shard_.OnLinkBroken(link->node());
+    if (link->up()) env_.events.OnLinkBroken(link->node());
     last_node_.erase(link.get());
     if (is_found) found_links_.erase(found);
     return true;

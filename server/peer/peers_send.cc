@@ -3,12 +3,11 @@
 
 #include "raft/codec.h"
 #include "server/peer/peers.h"
-#include "server/shard/shard.h"
 
 namespace server {
 
 void Peers::KeepUnsent(raft::NodeId to, const raft::FrameHeader& header, std::string payload) {
-  unsent_.Keep(to, header, std::move(payload), shard_.monotonic_ms());
+  unsent_.Keep(to, header, std::move(payload), env_.state.time.monotonic_ms);
 }
 
 void Peers::SendUnsent() {
@@ -23,7 +22,7 @@ void Peers::SendUnsent() {
         ++link->messages_sent;
         return true;
       },
-      shard_.monotonic_ms());
+      env_.state.time.monotonic_ms);
 }
 
 void Peers::Send(raft::NodeId to, PeerFrame kind, std::string_view payload) {

@@ -9,7 +9,6 @@
 #include <utility>
 
 #include "server/peer/peers.h"
-#include "server/shard/shard.h"
 
 namespace server {
 namespace {
@@ -61,7 +60,7 @@ void Peers::UseSpare(PeerLink*& link, std::unique_ptr<PeerLink>& spare) {
   }
   last_node_.erase(link);
   link = spare.get();
-  link->created_ms = shard_.wall_ms();
+  link->created_ms = env_.state.time.wall_ms;
   retired_.push_back(std::exchange(*place, std::move(spare)));
   spare = MakeLink(link->endpoint());  // Where it was silent once it will be again.
 }
@@ -69,7 +68,7 @@ void Peers::UseSpare(PeerLink*& link, std::unique_ptr<PeerLink>& spare) {
 void Peers::DropRetired() {
   if (retired_.size() > kRetiredMax) retired_.front()->Close();
   std::erase_if(retired_, [this](const auto& link) {
-    const bool is_awaited = link->carries_ordered && shard_.AwaitsAnswers(link->node());
+    const bool is_awaited = link->carries_ordered && env_.events.AwaitsAnswers(link->node());
     return !link->up() || (link->IsDrained() && !is_awaited);
   });
 }

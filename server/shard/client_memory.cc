@@ -1,19 +1,18 @@
-// maxmemory-clients: clients that take the most memory are closed until the others fit.
+#include "server/shard/client_memory.h"
+
 #include <algorithm>
-#include <string>
+#include <cstdint>
+#include <functional>
 #include <vector>
 
 #include "server/logging/logging.h"
-#include "server/node/node.h"
-#include "server/shard/shard.h"
 
 namespace server {
 namespace {
 
-constexpr uint64_t kLeast = 128 << 10;  // As in Redis: less would let nobody in to change it.
-
-// 0: no limit.
-uint64_t LimitOf(const Settings& settings) {
+// Returns 0 if there is no limit.
+uint64_t ClientMemoryLimit(const Settings& settings) {
+  constexpr uint64_t kLeast = 128 << 10;  // As in Redis. With less, no client could raise it again.
   const int64_t clients = settings.maxmemory_clients;
   const int64_t limit = clients >= 0 ? clients : settings.maxmemory / 100 * -clients;
   return limit == 0 ? 0 : std::max(static_cast<uint64_t>(limit), kLeast);
@@ -21,39 +20,31 @@ uint64_t LimitOf(const Settings& settings) {
 
 }  // namespace
 
-// Ten times a second. The largest client of all goes first: another shard's, if that has it.
-void Shard::LimitClientMemory() {
-  const uint64_t limit = LimitOf(*settings_);
-  if (limit == 0) {
-    stats_.client_bytes.Set(0);
-    stats_.largest_client_bytes.Set(0);
-    return;
-  }
-  std::vector<Connection*> clients;
+void LimitClientMemory(ShardLoop& loop, Clients& clients) {
+  const uint64_t limit = ClientMemoryLimit(loop.settings());
+  std::vector<ClientSession*> candidates;
   uint64_t bytes = 0;
-  connections_.ForEach([&](Connection& connection) {
-    bytes += connection.memory_bytes();
-    if (!connection.no_evict) clients.push_back(&connection);
-  });
-  std::ranges::sort(clients, std::greater(), &Connection::memory_bytes);
-  stats_.client_bytes.Set(bytes);
-  stats_.largest_client_bytes.Set(clients.empty() ? 0 : clients.front()->memory_bytes());
-  for (Connection* client : clients) {
-    const uint64_t size = client->memory_bytes();
-    stats_.largest_client_bytes.Set(size);
-    uint64_t all = 0;
-    uint64_t largest = 0;
-    for (size_t i = 0; i < node_.shards(); ++i) {
-      all += node_.shard(i).stats().client_bytes.get();
-      largest = std::max(largest, node_.shard(i).stats().largest_client_bytes.get());
-    }
-    if (all <= limit || size < largest) return;
-    logging::Info("evicting client {} at {}: its {} bytes are too many for maxmemory-clients",
-                  client->id, client->address, size);
-    stats_.evicted_clients.Add();
-    stats_.client_bytes.Set(bytes -= size);
-    client->Close();
+  if (limit != 0) {
+    clients.ForEach([&](ClientSession& session) {
+      bytes += session.memory_bytes();
+      if (!session.no_evict) candidates.push_back(&session);
+    });
   }
+  std::ranges::sort(candidates, std::greater(), &ClientSession::memory_bytes);
+  ShardStats& stats = loop.stats();
+  stats.client_bytes.Set(bytes);
+  for (ClientSession* session : candidates) {
+    const uint64_t size = session->memory_bytes();
+    stats.largest_client_bytes.Set(size);
+    if (loop.group().Sum(&ShardStats::client_bytes) <= limit) return;
+    if (size < loop.group().Max(&ShardStats::largest_client_bytes)) return;
+    logging::Info("evicting client {} at {}: its {} bytes are too many for maxmemory-clients",
+                  session->id, session->origin.address, size);
+    stats.evicted_clients.Add();
+    stats.client_bytes.Set(bytes -= size);
+    session->Close();
+  }
+  stats.largest_client_bytes.Set(0);
 }
 
 }  // namespace server

@@ -1,45 +1,14 @@
-// Commands of this node's clients that leaders on other nodes run, and theirs that run here
-// (cluster-forward; see forwarder.h).
-#include "server/call/replies.h"
-#include "server/node/node.h"
-#include "server/partition/errors.h"
-#include "server/partition/partition_call.h"
-#include "server/scripting/digest.h"
-#include "server/shard/script_host.h"
-#include "server/shard/shard.h"
+#include "server/shard/forwarding.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "server/io/system_random.h"
 
 namespace server {
 namespace {
-
-// A client of another node has loaded a script, or flushed all of them.
-void Hear(const PartitionCall& script, scripting::Library& library) {
-  const std::vector<std::string>& sources = script.steps.front().args;
-  if (sources.empty()) return library.Forget();
-  for (const std::string& source : sources) {
-    library.Add(scripting::Digest(source).hex(), std::make_shared<const std::string>(source));
-  }
-}
-
-bool SendsOrigin(const Shard& shard, raft::NodeId to, uint32_t partition) {
-  if (!shard.settings().cluster_standalone || partition == kControlGroup) return false;
-  const ClusterNode* node = shard.topology()->Find(to);
-  return node != nullptr && node->call_format >= 2;
-}
-
-// 0 if this node would see no receipts.
-raft::Term ReceiptTerm(const Shard& shard, raft::NodeId leader, uint32_t partition) {
-  const PartitionHost* host = shard.RunningHost(partition);
-  if (host == nullptr || !SendsOrigin(shard, leader, partition)) return 0;
-  return host->partition().replica().core().term();
-}
-
-// Small calls may have large replies, which would overflow the link and be lost.
-bool IsCongested(Shard& shard, raft::NodeId to, uint32_t partition) {
-  constexpr size_t kReplyBytesWaitingMax = 16 << 20;
-  const PartitionHost* host = shard.host(partition);
-  const size_t held = host != nullptr ? host->partition().held_reply_bytes() : 0;
-  return shard.peers().QueuedBytes(to) + held > kReplyBytesWaitingMax;
-}
 
 CallOrigin OriginOf(const PartitionCall& call, raft::Term term, uint64_t now_ms) {
   const int64_t waited_ms = call.began_ms ? static_cast<int64_t>(now_ms) - *call.began_ms : 0;
@@ -51,135 +20,89 @@ CallOrigin OriginOf(const PartitionCall& call, raft::Term term, uint64_t now_ms)
           .no_loop = call.tracker != nullptr && call.tracker->state->no_loop};
 }
 
-void AdoptOrigin(Shard& shard, raft::NodeId from, const CallOrigin& origin, PartitionCall& call) {
-  call.client = ForeignClientId(from, origin.client);
-  call.began_ms =
-      static_cast<int64_t>(shard.monotonic_ms()) - static_cast<int64_t>(origin.waited_ms);
-  call.touches = origin.touches;
-  if (Standalone* standalone = shard.node().standalone())
-    call.tracker = standalone->trackers().For(from, origin);
-}
-
 }  // namespace
 
-// With cluster-standalone, a stale read has no forwarded command of its own client before it.
-bool Shard::forwards(uint32_t partition, bool stale) const {
-  return forwarder_.busy(partition) && !(stale && settings_->cluster_standalone);
-}
+Forwarding::Forwarding(ShardLoop& loop, HostTable& hosts, Peers& peers, PartitionsApi& router)
+    : loop_(loop),
+      hosts_(hosts),
+      peers_(peers),
+      forwarder_(RandomBits(), static_cast<uint16_t>(loop.index()),
+                 {.send = std::bind_front(&Forwarding::Send, this),
+                  .end = std::bind_front(&Peers::SendCallEnd, &peers),
+                  .again = std::bind_front(&PartitionsApi::Submit, &router)}) {}
 
-void Shard::TickForwarder() {
-  if (PartitionHost* local = settings_->cluster_standalone ? host(0) : nullptr) {
-    forwarder_.OnReceipts(0, local->partition().TakeReceipts());
-  }
-  forwarder_.Tick(time_.monotonic_ms);
-}
-
-Forwarder::Events Shard::ForwarderEvents() {
-  return {.send =
-              [this](raft::NodeId to, uint32_t partition, const CallHeader& header,
-                     const PartitionCall& call, raft::Term term) {
-                std::optional<CallOrigin> origin;
-                if (SendsOrigin(*this, to, partition))
-                  origin = OriginOf(call, term, monotonic_ms());
-                if (!SentScripts::Concern(call)) {
-                  return peers_->SendCall(to, partition, header, call, origin);
-                }
-                (void)scripts();  // Makes what keeps them.
-                auto& sent = scripts_->sharing().sent;
-                const auto completed = sent[to].Complete(call, node_.scripts());
-                const bool is_sent =
-                    peers_->SendCall(to, partition, header, completed ? *completed : call, origin);
-                if (!is_sent) sent.erase(to);
-                return is_sent;
-              },
-          .end = [this](raft::NodeId to, uint32_t partition, const CallHeader& header,
-                        KeyWait::End end) { peers_->SendCallEnd(to, partition, header, end); },
-          .again = [this](uint32_t partition,
-                          Deferred command) { OnPartition(partition, std::move(command)); }};
-}
-
-// False: it is not to be forwarded. What another node has forwarded is not sent on: that node looks
-// on by itself.
-bool Shard::Forward(uint32_t partition, raft::NodeId leader, Deferred& command) {
-  const bool wanted = command.forwards || settings_->forwards();
-  if (!wanted || !command.call || command.forwarded) return false;
-  forwarder_.Forward(partition, leader, std::move(command), time_.monotonic_ms,
-                     static_cast<uint64_t>(settings_->cluster_election_wait),
-                     ReceiptTerm(*this, leader, partition));
+// A call from another node is not passed on. That node looks for the leader itself.
+bool Forwarding::Forward(uint32_t partition, raft::NodeId leader, Deferred& command) {
+  const Settings& settings = loop_.settings();
+  if (!(command.forwards || settings.forwards()) || !command.call || command.forwarded)
+    return false;
+  // Only a node with a replica sees receipts.
+  const PartitionHost* host = hosts_.FindStarted(partition);
+  const bool gets_receipts = host != nullptr && SendsOrigin(leader, partition);
+  forwarder_.Forward(partition, leader, std::move(command), loop_.monotonic_ms(),
+                     static_cast<uint64_t>(settings.cluster_election_wait),
+                     gets_receipts ? host->partition().replica().core().term() : 0);
   return true;
 }
 
-void Shard::AbandonCalls(raft::NodeId node) {
-  forwarder_.OnLinkBroken(node);
-  called_waits_.OnLinkBroken(node);
+bool Forwarding::SendsOrigin(raft::NodeId to, uint32_t partition) const {
+  if (!loop_.settings().cluster_standalone || partition == kControlGroup) return false;
+  const ClusterNode* node = loop_.state().topology->Find(to);
+  return node != nullptr && node->call_format >= 2;
 }
 
-bool Shard::TakeElsewhere(PartitionHost& host, raft::NodeId leader, Deferred& command) {
-  return Forward(host.id(), NodeOf(leader), command);
+bool Forwarding::Send(raft::NodeId to, uint32_t partition, const CallHeader& header,
+                      const PartitionCall& call, raft::Term term) {
+  std::optional<CallOrigin> origin;
+  if (SendsOrigin(to, partition)) origin = OriginOf(call, term, loop_.monotonic_ms());
+  if (!SentScripts::Concern(call)) return peers_.SendCall(to, partition, header, call, origin);
+
+  const auto completed = sent_scripts_[to].Complete(call, loop_.shared().scripts.library);
+  const bool sent = peers_.SendCall(to, partition, header, completed ? *completed : call, origin);
+  if (!sent) sent_scripts_.erase(to);
+  return sent;
 }
 
-void Shard::OnCall(raft::NodeId from, uint32_t partition, std::string_view payload) {
+void Forwarding::ShareScript(std::optional<std::string_view> source, std::function<void()> done) {
+  constexpr uint64_t kTimeoutMs = 1000;
+  const Topology& topology = *loop_.state().topology;
+  if (!topology.cluster_enabled || !loop_.settings().forwards()) return done();
+  const PartitionCall call = ScriptCall(source);
+  CallHeader header{.shard = static_cast<uint16_t>(loop_.index()),
+                    .attempt = kScriptAttempt,
+                    .id = ++last_shared_};
+  std::vector<raft::NodeId> receivers;
+  for (const ClusterNode& node : topology.nodes) {
+    if (node.id == topology.self) continue;
+    header.sender = node.id;  // The reply echoes it, which identifies the node.
+    if (peers_.SendCall(node.id, kControlGroup, header, call)) receivers.push_back(node.id);
+  }
+  shared_scripts_.Await(header.id, std::move(receivers), loop_.monotonic_ms() + kTimeoutMs,
+                        std::move(done));
+}
+
+void Forwarding::OnReply(uint32_t partition, std::string_view payload) {
   CallHeader header;
   if (!TakeCallHeader(payload, header)) return;
-  const auto answer = [this, from, partition, header](const std::string& reply) {
-    // As Forwarder reads it: it did not run, and is to run elsewhere.
-    if (reply.starts_with("-MOVED ")) call_fence_.Refused(header, partition);
-    peers_->SendCallReply(from, partition, header, reply);
-  };
-  std::optional<PartitionCall> call = DecodePartitionCall(payload);
-  if (!call) return answer(commands::ErrorReply(kUnknownCallError));
-  if (IsScriptCall(*call)) {
-    Hear(*call, node_.scripts());
-    return answer(commands::OkReply());
-  }
-  if (!call->user.empty()) {
-    call->rights = users().all()->Find(call->user);
-    if (call->rights == nullptr) return answer(commands::ErrorReply(kUnknownUserError));
-  }
-  if (call->origin && IsCongested(*this, from, partition))
-    return answer(commands::ErrorReply(kCallThrottledError));
-  // The same answer as the calls before it got, which brings it back to where they are.
-  if (call_fence_.IsOver(header, partition)) return answer(commands::ErrorReply(kCallRefusedError));
-  call->any_slot = true;
-  call->receipt = {header.sender, header.id};
-  if (call->origin) AdoptOrigin(*this, from, *call->origin, *call);
-  Deferred command = DeferredOf(std::move(*call), /*slot=*/0);
-  command.forwarded = true;
-  command.answer = answer;
-  if ((command.command->flags & kBlocking) != 0) {
-    command.wait = std::make_shared<KeyWait>();
-    if (command.call->origin) {
-      command.wait->on_resolved = [answer,
-                                   row = command.command](const std::vector<std::string>& args) {
-        std::string notice(1, kResolvedMark);
-        Encode(CallOf(*row, std::vector<std::string_view>(args.begin(), args.end()), 0, 2), notice);
-        answer(notice);
-      };
-    }
-    called_waits_.Add(from, header, command.wait);
-  }
-  OnPartition(partition, std::move(command));
-}
-
-void Shard::OnCallReply(uint32_t partition, std::string_view payload) {
-  CallHeader header;
-  if (!TakeCallHeader(payload, header)) return;
-  if (scripts_ && header.attempt == kScriptAttempt) {
-    return scripts_->sharing().heard.OnConfirmed(header.sender, header.id);
-  }
+  if (header.attempt == kScriptAttempt)
+    return shared_scripts_.OnConfirmed(header.sender, header.id);
   // The leader has flushed its scripts, or refused a call that may have carried a source.
   const std::string_view reply = payload.substr(payload.starts_with(kOwnErrorMark) ? 1 : 0);
-  if (scripts_ && (reply.starts_with("-NOSCRIPT ") || reply.starts_with("-MOVED ")))
-    scripts_->sharing().sent.clear();
+  if (reply.starts_with("-NOSCRIPT ") || reply.starts_with("-MOVED ")) sent_scripts_.clear();
   forwarder_.OnReply(partition, header, std::string(payload));
 }
 
-// The call's header | KeyWait::End u8
-void Shard::OnCallEnd(std::string_view payload) {
-  CallHeader header;
-  if (!TakeCallHeader(payload, header) || payload.size() != 1) return;
-  if (static_cast<uint8_t>(payload[0]) > static_cast<uint8_t>(KeyWait::End::kError)) return;
-  called_waits_.End(header, static_cast<KeyWait::End>(payload[0]));
+void Forwarding::ForgetScriptsOf(raft::NodeId node) {
+  shared_scripts_.OnGone(node);
+  sent_scripts_.erase(node);
+}
+
+void Forwarding::Tick() {
+  if (PartitionHost* host = loop_.settings().cluster_standalone ? hosts_.Find(0) : nullptr) {
+    forwarder_.OnReceipts(0, host->partition().TakeReceipts());
+  }
+  forwarder_.Tick(loop_.monotonic_ms());
+  shared_scripts_.Tick(loop_.monotonic_ms());
 }
 
 }  // namespace server

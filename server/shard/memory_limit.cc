@@ -1,104 +1,80 @@
-// maxmemory: how much of it each partition may have, and evicting what is above that.
-#include <algorithm>
+#include "server/shard/memory_limit.h"
 
-#include "server/node/node.h"
-#include "server/shard/shard.h"
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "server/shard/partition_settings.h"
 
 namespace server {
 namespace {
 
-constexpr uint64_t kEvictBudgetNs = 2'000'000;  // In a tick of 10 ms.
-
-// What eviction can never free.
+// The memory that eviction can never free.
 uint64_t FixedBytes(const storage::Keyspace& keyspace, const storage::EvictionPolicy& policy) {
   if (policy.order == storage::EvictionPolicy::Order::kNone) return keyspace.memory_bytes();
   if (!policy.only_expiring || keyspace.size() == 0) return 0;
-  size_t stay = 0;
+  size_t persistent = 0;
   for (int index = 0; index < keyspace.databases_in_use(); ++index) {
     const storage::Database& database = keyspace.database(index);
-    stay += database.size() - database.expiring_size();
+    persistent += database.size() - database.expiring_size();
   }
   return static_cast<uint64_t>(static_cast<double>(keyspace.memory_bytes()) *
-                               static_cast<double>(stay) / static_cast<double>(keyspace.size()));
+                               static_cast<double>(persistent) /
+                               static_cast<double>(keyspace.size()));
 }
 
 }  // namespace
 
-// Ten times a second, and when something has changed. On its own a server has one partition, and
-// all is for that.
-void Shard::ShareMemory() {
-  for (const auto& host : hosts_) {
-    if (HasSlots(*host)) host->partition().set_memory_max(MemoryMaxOf(*host));
-  }
-  if (!topology_->cluster_enabled) return;
-  std::vector<PartitionMemory> partitions;
-  const storage::EvictionPolicy policy = LiveNow().eviction;
-  for (const auto& host : hosts_) {
-    const storage::Keyspace& keyspace = host->partition().keyspace();
-    if (!HasSlots(*host) || settings_->maxmemory == 0) continue;
-    partitions.push_back({keyspace.memory_bytes(), FixedBytes(keyspace, policy)});
-  }
-  node_.OnMemory(static_cast<size_t>(index_), std::move(partitions));
-}
-
-uint64_t Shard::MemoryMaxOf(const PartitionHost& host) const {
-  if (!topology_->cluster_enabled) {
-    return settings_->maxmemory == 0 ? UINT64_MAX : static_cast<uint64_t>(settings_->maxmemory);
-  }
+uint64_t MemoryMaxOf(const ShardState& state, const PartitionHost& host) {
+  const auto maxmemory = static_cast<uint64_t>(state.settings->maxmemory);
+  if (!state.clustered()) return maxmemory == 0 ? UINT64_MAX : maxmemory;
   uint64_t least = UINT64_MAX;
   if (!host.partition().started()) return least;
   const raft::Configuration& members = host.partition().replica().core().configuration();
   for (const auto* ids : {&members.voters, &members.outgoing, &members.learners}) {
     for (const raft::NodeId id : *ids) {
-      const ClusterNode* node = topology_->Find(NodeOf(id));
+      const ClusterNode* node = state.topology->Find(NodeOf(id));
       if (node != nullptr && node->memory_level != 0) least = std::min(least, node->memory_level);
     }
   }
   return least;
 }
 
-bool Shard::OutOfMemory() {
-  return std::any_of(hosts_.begin(), hosts_.end(), [this](const auto& host) {
-    Partition& partition = host->partition();
-    if (!partition.serving() || !partition.over_memory()) return false;
-    OnActive(*host);
-    return !partition.EvictSome();
-  });
+void MemoryLimit::Share() {
+  const ShardState& state = loop_.state();
+  const bool has_limit = state.settings->maxmemory != 0;
+  const bool was_limited = limited_;
+  limited_ = has_limit || std::ranges::any_of(state.topology->nodes, [](const ClusterNode& node) {
+               return node.memory_level != 0;
+             });
+  if (!limited_ && !was_limited) return;
+
+  std::vector<PartitionMemory> partitions;
+  const storage::EvictionPolicy policy = EvictionOf(*state.settings);
+  for (const auto& host : hosts_.all()) {
+    if (!HasSlots(*host)) continue;
+    host->partition().set_memory_max(MemoryMaxOf(state, *host));
+    const storage::Keyspace& keyspace = host->partition().keyspace();
+    if (has_limit) partitions.push_back({keyspace.memory_bytes(), FixedBytes(keyspace, policy)});
+  }
+  if (state.clustered()) node_.OnMemory(state.index, std::move(partitions));
 }
 
-// What commands did not evict on their way: the limit was lowered, or other partitions have grown.
-void Shard::KeepWithinMemory() {
-  if (paused()) return;
-  uint64_t deadline_ns = 0;
-  for (const auto& host : hosts_) {
+void MemoryLimit::Evict() {
+  constexpr uint64_t kBudgetNs = 2'000'000;  // In a tick of 10 ms.
+  if (loop_.state().pause.active()) return;
+  if (!limited_) return loop_.stats().over_memory.Set(0);
+  const uint64_t deadline_ns = ReadMonotonicNs() + kBudgetNs;
+  bool still_over = false;
+  for (const auto& host : hosts_.all()) {
     Partition& partition = host->partition();
     if (!partition.serving() || !partition.over_memory()) continue;
-    if (deadline_ns == 0) deadline_ns = ReadNs() + kEvictBudgetNs;
-    while (partition.over_memory() && ReadNs() < deadline_ns && partition.EvictSome()) {
+    while (partition.over_memory() && ReadMonotonicNs() < deadline_ns && partition.EvictSome()) {
     }
-    OnActive(*host);
+    hosts_.Activate(*host);
+    still_over = still_over || partition.over_memory();
   }
-  stats_.over_memory.Set(std::ranges::any_of(hosts_, [](const auto& host) {
-    return host->partition().serving() && host->partition().over_memory();
-  }));
-}
-
-void Node::OnMemory(size_t shard, std::vector<PartitionMemory> partitions) {
-  OnShard(*shards_[0], [this, shard, partitions = std::move(partitions)](Shard& home) {
-    if (!cluster_) return;
-    memory_.resize(shards_.size());
-    memory_[shard] = partitions;
-    if (shard != 0) return;  // Once a round is enough.
-    const auto maxmemory = static_cast<uint64_t>(home.settings().maxmemory);
-    if (maxmemory == 0) {
-      memory_level_ = 0;
-    } else {
-      std::vector<PartitionMemory> all;
-      for (const auto& own : memory_) all.insert(all.end(), own.begin(), own.end());
-      memory_level_ = RoundedMemoryLevel(MemoryLevel(all, maxmemory), memory_level_);
-    }
-    cluster_->SetMemoryLevel(memory_level_);
-  });
+  loop_.stats().over_memory.Set(still_over ? 1 : 0);
 }
 
 }  // namespace server

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "server/peer/peer_link.h"
-#include "server/shard/shard.h"
 
 namespace server {
 namespace {
@@ -141,21 +140,6 @@ void MigrationClient::Patience() {
 void MigrationClient::Finish(Failure failure) {
   outcome_.failure = failure;
   if (const Done done = std::exchange(done_, nullptr)) done(std::move(outcome_));
-}
-
-void Shard::CallForeign(ForeignCall call, std::function<void(ForeignOutcome)> answer) {
-  std::unique_ptr<TlsSession> session = settings_->tls_cluster ? tls_->DialPeer() : nullptr;
-  MigrationClient& client = *foreign_clients_.emplace_back(
-      std::make_unique<MigrationClient>(&loop_, std::move(session), std::move(call)));
-  client.Start(*resolver_, [this, &client, answer = std::move(answer)](ForeignOutcome outcome) {
-    // It ends with this function: the one that calls it is not to be used afterwards.
-    const auto entry =
-        std::ranges::find(foreign_clients_, &client, &std::unique_ptr<MigrationClient>::get);
-    assert(entry != foreign_clients_.end());
-    const std::unique_ptr<MigrationClient> own = std::move(*entry);
-    foreign_clients_.erase(entry);
-    answer(std::move(outcome));
-  });
 }
 
 }  // namespace server

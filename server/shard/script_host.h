@@ -1,66 +1,64 @@
-// Scripts on a shard: the engine that runs them, and what they ask of the shard.
+// The scripting engine of a shard, and the services that running scripts use.
 #pragma once
 
-#include <map>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
 
-#include "server/commands/session/session.h"
+#include "server/client/script_session.h"
 #include "server/scripting/engine.h"
 #include "server/scripting/host.h"
-#include "server/shard/confirmations.h"
-#include "server/shard/sent_scripts.h"
+#include "server/shard/forwarding.h"
 
 namespace server {
 
-class Shard;
-
-class ScriptHost final : private scripting::Host {
+class ScriptHost final : public ScriptsApi, private scripting::Host {
  public:
-  explicit ScriptHost(Shard& shard);
+  // `serve_while_busy` is called regularly during a script that exceeds busy-reply-threshold.
+  ScriptHost(ShardLoop& loop, const SessionContext& context, Forwarding& forwarding,
+             std::function<void()> serve_while_busy)
+      : loop_(loop),
+        context_(context),
+        forwarding_(forwarding),
+        serve_while_busy_(std::move(serve_while_busy)),
+        session_(context) {}
 
-  scripting::Engine& engine() { return engine_; }
-  const scripting::Engine& engine() const { return engine_; }
-
-  // What other nodes know of our clients' scripts.
-  struct Sharing {
-    std::map<raft::NodeId, SentScripts> sent;
-    Confirmations heard;  // Of SCRIPT LOAD and FLUSH, by their numbers.
-    uint64_t last = 0;
-  };
-  Sharing& sharing() { return sharing_; }
+  scripting::Engine& engine() override;
+  // Null until the first script or function is used.
+  const scripting::Engine* started_engine() const { return engine_.get(); }
+  SharedScripts& shared() override { return loop_.shared().scripts; }
+  void KillScript(scripting::Kind kind, std::function<void(std::string)> done) override;
+  void ShareScript(std::optional<std::string_view> source, std::function<void()> done) override {
+    forwarding_.ShareScript(source, std::move(done));
+  }
 
  private:
-  // Whom session commands take for their client. What would answer later is not for scripts.
-  class ScriptSession final : public Session {
-   public:
-    std::function<void(std::string)> Defer() override {
-      deferred = true;
-      return [](const std::string&) {};
-    }
-    void Push(std::string_view) override {}
-    void Exec(SessionCall&) override { deferred = true; }
-    void Watch(SessionCall&) override { deferred = true; }
-    void Wait(SessionCall&, int64_t, int64_t) override { deferred = true; }
-
-    bool deferred = false;
-  };
-
-  const CommandNames& command_names() const override;
-  void OnCommand(const Command& command, std::span<const std::string_view> args,
-                 int database) override;
-  void OnRejected(const Command* command, std::string_view error) override;
-  bool RunInSession(const Command& command, std::span<const std::string_view> args, int& database,
-                    resp::Writer& reply) override;
+  const CommandNames& command_names() const override { return context_.state.command_names; }
+  void OnCommand(const Command& command, Args args, int database) override;
+  void OnRejected(const Command* command, std::string_view error) override {
+    context_.stats.OnNestedRejected(command, error);
+  }
+  bool RunInSession(const Command& command, Args args, int& database,
+                    resp::Writer& reply) override {
+    return session_.Run(command, args, database, reply);
+  }
   bool OnGoesOn(const scripting::Run& run) override;
   void OnEnded() override;
   void OnDenied(acl::Denial denial) override;
   void Log(scripting::LogLevel level, std::string_view text) override;
 
-  Shard& shard_;
+  ShardLoop& loop_;
+  const SessionContext& context_;
+  Forwarding& forwarding_;
+  const std::function<void()> serve_while_busy_;
   ScriptSession session_;
-  uint64_t began_ms_ = 0;     // Of the script that takes long, about; 0: none does.
-  uint64_t serve_at_ms_ = 0;  // Its thread's other clients, then.
-  scripting::Engine engine_;
-  Sharing sharing_;
+  std::unique_ptr<scripting::Engine> engine_;
+  uint64_t began_ms_ = 0;     // When the running script was first seen to take long, or 0.
+  uint64_t serve_at_ms_ = 0;  // When the other clients are served next.
 };
 
 }  // namespace server

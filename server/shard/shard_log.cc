@@ -1,18 +1,19 @@
-// A shard's log, and what follows when it fails: its partitions are given up and restored by their
-// peers, into a log that is begun anew. Other shards' partitions serve on.
+#include "server/shard/shard_log.h"
+
 #include <algorithm>
+#include <array>
+#include <string_view>
 #include <utility>
 
+#include "server/io/process_scheduling.h"
 #include "server/logging/logging.h"
-#include "server/node/node.h"
-#include "server/shard/shard.h"
+#include "server/shard/partition_settings.h"
 
 namespace server {
 namespace {
 
-constexpr uint64_t kReopenEveryMs = 3000;
-
-// The old one is put aside, for a person to look at: it may hold what no peer has.
+constexpr uint64_t kRecreateEveryMs = 3000;
+// A failed log is kept for inspection, because it may hold entries that no peer has.
 constexpr std::string_view kAside = ".failed";
 
 storage::Status RemoveFiles(storage::Disk& disk, const std::string& directory) {
@@ -27,167 +28,187 @@ storage::Status RemoveFiles(storage::Disk& disk, const std::string& directory) {
 storage::Status PutAside(storage::Disk& disk, const std::string& directory) {
   const auto names = disk.List(directory);
   const bool is_aside = names ? names->empty() : names.error().code == storage::Code::kNotFound;
-  if (is_aside) return {};  // By an earlier try.
+  if (is_aside) return {};  // An earlier attempt got this far.
   const std::string aside = directory + std::string(kAside);
   if (storage::Status status = disk.MakeDirectory(aside); !status) return status;
   if (storage::Status status = RemoveFiles(disk, aside); !status) return status;
   return disk.Rename(directory, aside);
 }
 
+storage::Result<std::unique_ptr<storage::SharedLog>> ReplaceLog(const ShardLog::Options& options) {
+  if (storage::Status status = PutAside(*options.disk, options.log.directory); !status)
+    return tl::unexpected(status.error());
+  return storage::SharedLog::Open(*options.disk, options.log, [](uint64_t, uint64_t) {});
+}
+
 }  // namespace
 
-void Shard::OpenLog(std::unique_ptr<storage::SharedLog> log, const LogOptions& options,
-                    std::set<uint32_t> present) {
-  log_options_ = options;
-  in_log_ = std::move(present);
-  if (log == nullptr) {
-    log_recovery_ = std::make_unique<LogRecovery>();
+// See LogWriter::Executors.
+struct ShardLog::Threads {
+  explicit Threads(ShardLoop& loop)
+      : workers{Worker("log-" + std::to_string(loop.index())), Worker("log-write"),
+                Worker("log-prepare")},
+        writer(workers[0], loop.mailbox()),
+        beside(workers[1], loop.mailbox()),
+        preparer(workers[2], loop.mailbox()) {
+    for (Worker& worker : workers) PinThread(worker.native_handle(), loop.settings().bio_cpulist);
+  }
+
+  std::array<Worker, 3> workers;
+  ShardExecutor writer;
+  ShardExecutor beside;
+  ShardExecutor preparer;
+};
+
+ShardLog::ShardLog(ShardLoop& loop, HostTable& hosts, ShardOwner& node, Events events)
+    : loop_(loop),
+      hosts_(hosts),
+      node_(node),
+      events_(std::move(events)),
+      writer_({.on_safe = events_.on_safe,
+               .on_failed = [this](const std::string& what) { OnFailed(what); },
+               .on_full = [this](bool full) { OnFull(full); },
+               .on_written = [this] { loop_.stats().log_writes.Add(); },
+               .on_synced = [this] { sync_times_.Add(threads_->writer.last_job_ns()); }}) {}
+
+ShardLog::~ShardLog() = default;
+
+void ShardLog::Open(std::unique_ptr<storage::SharedLog> log, const Options& options,
+                    std::set<uint32_t> partitions) {
+  options_ = options;
+  partitions_ = std::move(partitions);
+  log_ = std::move(log);
+  if (!log_) {
+    recovery_ = Recovery();
     return;
   }
-  log_ = std::move(log);
-  history_.log_bytes_before = LogBytes(log_.get(), in_log_);
-  StartLogWriter();
+  base_bytes_ = bytes();
+  StartWriter();
 }
 
-void Shard::StartLogWriter() {
-  if (!log_threads_) {
-    log_threads_ = std::make_unique<LogThreads>(index_, *mailbox_, settings_->bio_cpulist);
+void ShardLog::SetClusterId(const std::string& id) {
+  options_.log.cluster_id = id;
+  if (log_) log_->SetClusterId(id);
+}
+
+storage::SharedLog* ShardLog::Join(uint32_t partition) {
+  if (log_) partitions_.insert(partition);
+  return log_.get();
+}
+
+uint64_t ShardLog::bytes() const {
+  uint64_t sum = 0;
+  for (const uint32_t partition : partitions_) sum += log_ ? log_->bytes_since(partition) : 0;
+  return sum;
+}
+
+void ShardLog::StartWriter() {
+  if (!threads_) threads_ = std::make_unique<Threads>(loop_);
+  writer_.Open(
+      log_.get(), options_.disk, SyncModeOf(loop_.settings()),
+      {.writer = threads_->writer, .beside = threads_->beside, .preparer = threads_->preparer});
+}
+
+void ShardLog::Tick() {
+  writer_.Tick(loop_.monotonic_ms());
+  if (recovery_ && MayRecreate()) Recreate();
+}
+
+bool ShardLog::Stop() {
+  if (!threads_) return true;
+  for (Worker& worker : threads_->workers) worker.Stop();
+  return writer_.Finish();
+}
+
+void ShardLog::OnFull(bool full) {
+  full_ = full;
+  if (full) {
+    logging::Error(
+        "log of shard {}: no space for its next segment; writes are refused until there is",
+        loop_.index());
+  } else {
+    logging::Info("log of shard {}: there is space again; writes go on", loop_.index());
   }
-  log_writer_.Open(log_.get(), log_options_.disk, log_options_.mode,
-                   {.writer = log_threads_->write,
-                    .beside = log_threads_->write_beside,
-                    .preparer = log_threads_->prepare});
+  events_.on_full_changed();
 }
 
-LogThreads::LogThreads(int shard, Mailbox& home, const std::string& cpus)
-    : writer("log-" + std::to_string(shard)),
-      beside("log-write"),
-      preparer("log-prepare"),
-      write(writer, home),
-      write_beside(beside, home),
-      prepare(preparer, home) {
-  for (Worker* worker : {&writer, &beside, &preparer}) PinThread(worker->native_handle(), cpus);
-}
-
-bool Shard::StopLog() {
-  if (!log_threads_) return true;
-  log_threads_->writer.Stop();
-  log_threads_->beside.Stop();
-  log_threads_->preparer.Stop();
-  return log_writer_.Finish();
-}
-
-void Shard::OnLogSafe(uint64_t sequence) {
-  for (const auto& host : hosts_) {
-    host->OnLogSafe(HasSlots(*host) ? sequence : log_->durable_sequence());
-  }
-}
-
-// Nobody knows what is on disk now: what this node has promised in this log it may have forgotten
-// after its next start (fsyncgate). Where a peer can restore it, it is given up.
-void Shard::OnLogFailed(const std::string& what) {
-  const bool alone = std::any_of(hosts_.begin(), hosts_.end(), [](const auto& host) {
+// The contents of the disk are unknown now, so a restart could forget promises (fsyncgate).
+void ShardLog::OnFailed(const std::string& what) {
+  const bool has_only_copy = std::ranges::any_of(hosts_.all(), [](const auto& host) {
     return host->alone() || (host->partition().started() && host->IsOnlyVoter());
   });
-  if (alone || !node_.formed()) {
+  if (has_only_copy || !node_.formed()) {
     logging::Error("log of shard {} failed: {}; this node acknowledges nothing any more and stops",
-                   index_, what);
+                   loop_.index(), what);
     return node_.OnFatal("the log cannot be written: " + what);
   }
   logging::Error(
-      "log of shard {} failed: {}; its partitions are given up, their peers restore them", index_,
-      what);
-  node_.MarkLog(static_cast<uint32_t>(index_), /*failed=*/true);
-  log_recovery_ = std::make_unique<LogRecovery>();
-  for (const auto& host : hosts_) {
-    if (!host->logged() || host->lost()) continue;
-    Retire(*host, "the log of its shard has failed");
-  }
+      "log of shard {} failed: {}; its partitions are given up, their peers restore them",
+      loop_.index(), what);
+  node_.MarkLog(loop_.index(), /*failed=*/true);
+  recovery_ = Recovery();
+  events_.on_failed();
 }
 
-void Shard::StartWipe(Wipe wipe) {
-  if (log_recovery_) return log_recovery_->wipes.push_back(std::move(wipe));
-  const auto drop = [this, wipe](bool log_is_empty) {
-    if (!log_is_empty) return StartWipe(wipe);  // The log failed meanwhile.
-    in_log_.erase(wipe.partition);
-    auto error = std::make_shared<std::string>();
-    executor_.Run(
-        [wipe, error] {
-          const storage::Status status = wipe.store->DropPartition(wipe.partition);
-          if (!status) *error = status.error().what;
-        },
-        [wipe, error] {
-          if (!error->empty()) {
-            logging::Error("partition {}: its checkpoint cannot be removed: {}", wipe.partition,
-                           *error);
-          }
-          wipe.done(error->empty());
-        });
-  };
-  if (log_ == nullptr) return drop(true);
-  // Also if there is nothing of it: then that is known.
+void ShardLog::StartWipe(const Wipe& wipe) {
+  if (recovery_) return recovery_->wipes.push_back(wipe);
+  if (!log_) return DropCheckpoint(wipe);
+  // The reset is logged even if the partition has no entries, so that a restart knows that.
   log_->Reset(wipe.partition, {}, raft::HardState());
-  log_writer_.SyncNow([this, drop] { drop(!log_recovery_); });
+  writer_.SyncNow([this, wipe] { recovery_ ? StartWipe(wipe) : DropCheckpoint(wipe); });
 }
 
-void Shard::ContinueLogRecovery() {
-  LogRecovery& recovery = *log_recovery_;
-  const bool closed =
-      std::none_of(hosts_.begin(), hosts_.end(), [](const auto& host) { return host->logged(); });
-  if (recovery.reopening || !closed || !log_writer_.idle()) return;
-  if (time_.monotonic_ms < recovery.next_try_ms) return;
-  // Begun anew, the log forgets all partitions in it. Each must be known to live elsewhere.
-  const bool all = std::all_of(in_log_.begin(), in_log_.end(), [&](uint32_t partition) {
-    return std::any_of(recovery.wipes.begin(), recovery.wipes.end(),
-                       [&](const Wipe& wipe) { return wipe.partition == partition; });
+void ShardLog::DropCheckpoint(const Wipe& wipe) {
+  partitions_.erase(wipe.partition);
+  auto status = std::make_shared<storage::Status>();
+  loop_.executor().Run([wipe, status] { *status = wipe.store->DropPartition(wipe.partition); },
+                       [wipe, status] {
+                         if (!*status)
+                           logging::Error("partition {}: its checkpoint cannot be removed: {}",
+                                          wipe.partition, status->error().what);
+                         wipe.done(status->has_value());
+                       });
+}
+
+bool ShardLog::MayRecreate() const {
+  const std::vector<Wipe>& wipes = recovery_->wipes;
+  if (recovery_->reopening || wipes.empty() || !writer_.idle()) return false;
+  if (loop_.monotonic_ms() < recovery_->next_try_ms) return false;
+  if (std::ranges::any_of(hosts_.all(), [](const auto& host) { return host->logged(); }))
+    return false;
+  return std::ranges::all_of(partitions_, [&](uint32_t partition) {
+    return std::ranges::find(wipes, partition, &Wipe::partition) != wipes.end();
   });
-  if (all && !recovery.wipes.empty()) ReopenLog();
 }
 
-void Shard::ReopenLog() {
-  log_recovery_->reopening = true;
-  log_writer_.Abandon();
+void ShardLog::Recreate() {
+  recovery_->reopening = true;
+  writer_.Abandon();
   log_.reset();
-  struct Outcome {
-    std::unique_ptr<storage::SharedLog> log;
-    std::string error;
-  };
-  auto outcome = std::make_shared<Outcome>();
-  executor_.Run(
-      [outcome, options = log_options_] {
-        if (storage::Status status = PutAside(*options.disk, options.log.directory); !status) {
-          outcome->error = status.error().what;
-          return;
-        }
-        auto log = storage::SharedLog::Open(*options.disk, options.log, [](uint64_t, uint64_t) {});
-        if (log) {
-          outcome->log = std::move(*log);
-        } else {
-          outcome->error = log.error().what;
-        }
-      },
-      [this, outcome] { LogReopened(std::move(outcome->log), outcome->error); });
+  auto result = std::make_shared<storage::Result<std::unique_ptr<storage::SharedLog>>>();
+  loop_.executor().Run([result, options = options_] { *result = ReplaceLog(options); },
+                       [this, result] { OnRecreated(std::move(*result)); });
 }
 
-void Shard::LogReopened(std::unique_ptr<storage::SharedLog> log, const std::string& error) {
-  if (log == nullptr) {
-    logging::Error("log of shard {} cannot be begun anew: {}", index_, error);
-    log_recovery_->reopening = false;
-    log_recovery_->next_try_ms = time_.monotonic_ms + kReopenEveryMs;
+void ShardLog::OnRecreated(storage::Result<std::unique_ptr<storage::SharedLog>> log) {
+  if (!log) {
+    logging::Error("log of shard {} cannot be begun anew: {}", loop_.index(), log.error().what);
+    recovery_->reopening = false;
+    recovery_->next_try_ms = loop_.monotonic_ms() + kRecreateEveryMs;
     return;
   }
-  logging::Warn("log of shard {} begins anew; what it held is in {}{}", index_,
-                log_options_.log.directory, kAside);
-  // Before any replica is known to live in it.
-  node_.MarkLog(static_cast<uint32_t>(index_), /*failed=*/false);
-  const auto recovery = std::exchange(log_recovery_, nullptr);
-  in_log_.clear();
-  log_is_full_ = false;
-  log_ = std::move(log);
-  log_->SetClusterId(log_options_.log.cluster_id);
-  StartLogWriter();
-  RefuseWrites();
-  for (Wipe& wipe : recovery->wipes) StartWipe(std::move(wipe));
+  logging::Warn("log of shard {} begins anew; what it held is in {}{}", loop_.index(),
+                options_.log.directory, kAside);
+  node_.MarkLog(loop_.index(), /*failed=*/false);  // Before any replica is recorded as using it.
+  const std::vector<Wipe> wipes = std::move(recovery_->wipes);
+  recovery_.reset();
+  partitions_.clear();
+  full_ = false;
+  log_ = std::move(*log);
+  log_->SetClusterId(options_.log.cluster_id);
+  StartWriter();
+  events_.on_full_changed();
+  for (const Wipe& wipe : wipes) StartWipe(wipe);
 }
 
 }  // namespace server

@@ -4,7 +4,7 @@
 
 #include "server/config/setting_table.h"
 #include "server/logging/logging.h"
-#include "server/node/node.h"
+#include "server/shard/leadership.h"
 #include "server/shard/shard.h"
 
 namespace server {
@@ -17,8 +17,9 @@ constexpr std::string_view kChannelKindCodes = "cps";  // In the order of Channe
 
 }  // namespace
 
-Standalone::Standalone(Shard& home)
+Standalone::Standalone(Shard& home, ShardOwner& node)
     : home_(home),
+      node_(node),
       relay_(RandomBits(), {.send =
                                 [&home](raft::NodeId to, std::string_view frame) {
                                   home.peers().Send(to, PeerFrame::kRelay, frame);
@@ -26,27 +27,28 @@ Standalone::Standalone(Shard& home)
                             .started = std::bind_front(&Standalone::OnStarted, this),
                             .received = std::bind_front(&Standalone::OnMessage, this),
                             .reset = std::bind_front(&Standalone::OnReset, this)}),
-      trackers_(home.tracked_keys()) {
-  home.subscribers().set_on_change([this](ChannelKind kind, std::string_view name) {
+      trackers_(home.tracking().keys()) {
+  home.channels().subscribers().set_on_change([this](ChannelKind kind, std::string_view name) {
     OnHome(
         [this, kind, own = std::string(name)] { relay_.Broadcast(SubscribersMessage(kind, own)); });
   });
 }
 
 void Standalone::OnHome(std::function<void()> work) {
-  home_.node().OnShard(home_, [work = std::move(work)](Shard&) { work(); });
+  home_.group().On(0, [work = std::move(work)](Shard&) { work(); });
 }
 
 void Standalone::OnFrame(raft::NodeId from, std::string_view frame) {
-  OnHome(
-      [this, from, own = std::string(frame)] { relay_.OnFrame(from, own, home_.monotonic_ms()); });
+  OnHome([this, from, own = std::string(frame)] {
+    relay_.OnFrame(from, own, home_.loop().monotonic_ms());
+  });
 }
 
 void Standalone::OnTopology() {
-  const Topology& topology = *home_.topology();
+  const Topology& topology = *home_.services().topology();
   const ReplicaSet before = std::exchange(set_, ReplicaSetOf(topology, home_.settings(), {}));
   // Only the old leader knew which keys the clients have copies of.
-  if (before.master_id != set_.master_id) home_.ForgetCopies();
+  if (before.master_id != set_.master_id) home_.tracking().InvalidateAll();
   std::vector<raft::NodeId> connected;
   for (const ClusterNode& node : topology.nodes) {
     if (node.id != topology.self && node.connected) connected.push_back(node.id);
@@ -55,7 +57,7 @@ void Standalone::OnTopology() {
 }
 
 void Standalone::Tick() {
-  const uint64_t now_ms = home_.monotonic_ms();
+  const uint64_t now_ms = home_.loop().monotonic_ms();
   UpdateOffsets();
   if (now_ms < hand_over_until_ms_) TryHandOver();
   if (now_ms < next_offset_ms_) return;
@@ -72,20 +74,19 @@ void Standalone::CheckLeader() {
     leader_deadline_ms_ = 0;
     return;
   }
-  const uint64_t now_ms = home_.monotonic_ms();
+  const uint64_t now_ms = home_.loop().monotonic_ms();
   const auto wait_ms = static_cast<uint64_t>(home_.settings().cluster_election_wait);
   if (leader_deadline_ms_ == 0) leader_deadline_ms_ = now_ms + wait_ms + Relay::kSilenceMsMax;
   if (now_ms < leader_deadline_ms_) return;
   leader_deadline_ms_ = 0;
-  home_.ForgetCopies();
+  home_.tracking().InvalidateAll();
   if (set_.master_is_up) {
     return logging::Warn("the leader at {} runs a long command, or lacks 'cluster-standalone yes'",
                          set_.master()->Address());
   }
-  home_.ForEachSession(
-      [this](Session& session, std::string&) {
-        if (session.subscriptions.any() && !session.sentinel)
-          home_.CloseSession(session, /*after_reply=*/true);
+  home_.clients().ForEachSession(
+      [](Session& session, std::string&) {
+        if (session.subscriptions.any() && !session.origin.sentinel) session.CloseAfterReply();
       },
       [](const std::string&) {});
 }
@@ -94,7 +95,7 @@ void Standalone::OnStarted(raft::NodeId to) {
   relay_.Send(to, OffsetMessage());
   for (const ChannelKind kind :
        {ChannelKind::kPlain, ChannelKind::kPattern, ChannelKind::kSharded}) {
-    for (const std::string& name : home_.subscribers().Channels(kind, nullptr)) {
+    for (const std::string& name : home_.channels().subscribers().Channels(kind, nullptr)) {
       const RelayMessage message = SubscribersMessage(kind, name);
       if (message.number != 0) relay_.Send(to, message);
     }
@@ -110,38 +111,38 @@ void Standalone::OnMessage(raft::NodeId from, const RelayMessage& message) {
     case RelayKind::kSubscribers:
       if (const size_t kind = kChannelKindCodes.find(message.value);
           kind != std::string_view::npos) {
-        home_.subscribers().SetRemote(from, static_cast<ChannelKind>(kind), message.name,
-                                      message.number);
+        home_.channels().subscribers().SetRemote(from, static_cast<ChannelKind>(kind), message.name,
+                                                 message.number);
       }
       return;
     case RelayKind::kInvalidate:
       return InvalidateHere(message.number, message.name);
     case RelayKind::kInvalidateAll:
-      return home_.InvalidateAllHere();
+      return home_.tracking().InvalidateAllOnNode();
     case RelayKind::kClientGone:
       return trackers_.RemoveClient(from, message.number);
     case RelayKind::kSetting:
       return ApplySetting(message.name, message.value);
     case RelayKind::kHandOver:
       hand_over_term_ = message.number;
-      hand_over_until_ms_ = home_.monotonic_ms() + kHandOverMs;
+      hand_over_until_ms_ = home_.loop().monotonic_ms() + kHandOverMs;
       return;
   }
 }
 
 void Standalone::OnReset(raft::NodeId from) {
-  home_.subscribers().RemoveNode(from);
+  home_.channels().subscribers().RemoveNode(from);
   if (trackers_.RemoveNode(from)) relay_.Restart(from);  // Its clients then drop their copies.
-  if (from == set_.master_id) home_.InvalidateAllHere();
+  if (from == set_.master_id) home_.tracking().InvalidateAllOnNode();
 }
 
 RelayMessage Standalone::SubscribersMessage(ChannelKind kind, std::string_view name) const {
-  return {RelayKind::kSubscribers, home_.subscribers().CountHere(kind, name), name,
+  return {RelayKind::kSubscribers, home_.channels().subscribers().CountHere(kind, name), name,
           kChannelKindCodes.substr(static_cast<size_t>(kind), 1)};
 }
 
 RelayMessage Standalone::OffsetMessage() const {
-  const PartitionHost* host = home_.RunningHost(0);
+  const PartitionHost* host = home_.hosts().FindStarted(0);
   return {RelayKind::kOffset, host != nullptr ? host->partition().executed() : 0};
 }
 
@@ -151,7 +152,7 @@ void Standalone::SetOffset(raft::NodeId node, raft::Index offset) {
 }
 
 void Standalone::UpdateOffsets() {
-  const PartitionHost* host = home_.RunningHost(0);
+  const PartitionHost* host = home_.hosts().FindStarted(0);
   if (host == nullptr) return;
   SetOffset(set_.self, host->partition().executed());
   if (!host->partition().IsLeader()) return;
@@ -161,7 +162,7 @@ void Standalone::UpdateOffsets() {
 }
 
 ReplicaOffsets Standalone::Offsets() {
-  if (home_.IsCurrentThread()) UpdateOffsets();
+  if (home_.group().IsCurrent(0)) UpdateOffsets();
   const std::lock_guard lock(offsets_mutex_);
   return offsets_;
 }
@@ -176,16 +177,15 @@ void Standalone::InvalidateAll() {
 }
 
 void Standalone::InvalidateHere(uint64_t client, std::string_view key) {
-  Node& node = home_.node();
-  const std::optional<ClientAddress> address = node.client_places().Find(client);
+  const std::optional<ClientAddress> address = home_.clients().AddressOf(client);
   if (!address) return OnTrackingClientGone(client);
-  node.OnShard(node.shard(address->shard),
-               [number = address->connection, own = std::string(key)](Shard& shard) {
-                 const Connection* connection = shard.FindConnection(number);
-                 if (connection == nullptr || !connection->tracker) return;
-                 if (connection->tracker->prefixes.empty())
-                   shard.TellReader(connection->tracker, {own});
-               });
+  home_.group().On(address->shard,
+                   [number = address->connection, own = std::string(key)](Shard& shard) {
+                     const Session* session = shard.clients().Find(number);
+                     if (session == nullptr || !session->tracking.tracker) return;
+                     if (session->tracking.tracker->prefixes.empty())
+                       shard.tracking().Invalidate(session->tracking.tracker, {own});
+                   });
 }
 
 void Standalone::OnTrackingClientGone(uint64_t client) {
@@ -200,7 +200,7 @@ void Standalone::ShareSettings(const std::vector<std::pair<std::string, std::str
 
 void Standalone::ApplySetting(std::string_view name, std::string_view value) {
   if (!IsSharedSetting(name)) return;
-  if (home_.node().ConfigSet({{std::string(name), std::string(value)}}).starts_with('-')) {
+  if (!node_.AdoptSetting(std::string(name), std::string(value))) {
     logging::Warn("CONFIG SET {} was accepted by another node, and is refused here", name);
   }
 }
@@ -215,11 +215,11 @@ void Standalone::RequestHandOver(raft::NodeId leader, raft::Term term) {
 // The search starts behind this node, so that repeated failovers reach every replica.
 void Standalone::TryHandOver() {
   if (set_.epoch != hand_over_term_) return;
-  std::vector<ClusterNode> nodes = home_.topology()->nodes;
+  std::vector<ClusterNode> nodes = home_.services().topology()->nodes;
   std::rotate(nodes.begin(), std::ranges::find(nodes, set_.self, &ClusterNode::id), nodes.end());
   for (const ClusterNode& node : nodes) {
     if (!node.connected || node.suspected || node.unfit != Unfit::kNo) continue;
-    if (!home_.TransferLeadership(0, node.id)) continue;
+    if (!TransferLeadership(home_.hosts(), 0, node.id)) continue;
     logging::Info("SENTINEL FAILOVER hands the leadership to node {}", node.name);
     hand_over_until_ms_ = 0;
     return;

@@ -16,10 +16,11 @@
 namespace server {
 
 class Shard;
+class ShardOwner;
 
 class Standalone final : public StandaloneApi {
  public:
-  explicit Standalone(Shard& home);
+  Standalone(Shard& home, ShardOwner& node);
 
   // Any thread.
   ReplicaOffsets Offsets() override;
@@ -52,6 +53,7 @@ class Standalone final : public StandaloneApi {
   void CheckLeader();
 
   Shard& home_;
+  ShardOwner& node_;
   Relay relay_;
   RemoteTrackers trackers_;
   ReplicaSet set_;

@@ -1,5 +1,6 @@
 """The structure of the C++ sources: which folder includes which, and how large the classes are."""
 
+import functools
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -44,6 +45,7 @@ def folder_of(path: str) -> str | None:
     return max((folder for folder in DEPENDENCIES if path.startswith(folder + "/")), key=len, default=None)
 
 
+@functools.cache
 def may_include() -> dict[str, set[str]]:
     """Direct and indirect dependencies. A row that names a later row raises KeyError, so there is no cycle."""
     below: dict[str, set[str]] = {}

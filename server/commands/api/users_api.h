@@ -1,5 +1,4 @@
-// What session commands ask of the node's users (ACL, AUTH, HELLO), on the thread of the session's
-// shard.
+// Changes to the node's users, and the ACL log. services.h has the common rules.
 #pragma once
 
 #include <deque>
@@ -13,19 +12,14 @@ namespace server {
 
 class UsersApi {
  public:
-  virtual ~UsersApi() = default;
-
-  // As this shard knows them.
-  virtual const acl::UsersPtr& all() const = 0;
-
-  // `edit` gets a copy of the newest, and returns an error or nothing. In a cluster all nodes get
-  // what comes of it, and it may run again when another node was faster. `answer` gets the error;
-  // without one, the next command on this shard sees the change.
   using Edit = std::function<std::string(acl::Users& users)>;
   using Answer = std::function<void(std::string error)>;
-  virtual void Change(Edit edit, Answer answer) = 0;
 
-  // ACL LOAD and SAVE: of `aclfile`.
+  virtual ~UsersApi() = default;
+  // `edit` changes a copy of the newest users, or returns an error. It runs again if another node
+  // changed them first. After a successful `answer`, ShardState::users contains the change.
+  virtual void Change(Edit edit, Answer answer) = 0;
+  // ACL LOAD and ACL SAVE.
   virtual void Load(Answer answer) = 0;
   virtual void Save(Answer answer) = 0;
 

@@ -60,7 +60,7 @@ void ClusterInfo(SessionCall& call) {
     owners += RangesOf(ranges, node.id).empty() ? 0 : 1;
   uint64_t sent = 0;
   uint64_t received = 0;
-  for (const NodeApi::LinkStatus& link : call.node.PeerLinks()) {
+  for (const LinkStatus& link : call.node.cluster_status.PeerLinks()) {
     sent += link.messages_sent;
     received += link.messages_received;
   }
@@ -79,7 +79,7 @@ void ClusterInfo(SessionCall& call) {
   line("cluster_size", std::to_string(owners));
   line("cluster_current_epoch", std::to_string(topology.epoch));
   line("cluster_my_epoch", std::to_string(EpochOf(topology, topology.self)));
-  const NodeApi::RegistryStatus registry = call.node.registry_status();
+  const RegistryStatus registry = call.node.cluster_status.registry_status();
   line("cluster_registry_revision", std::to_string(registry.revision));
   line("cluster_lost_replicas", std::to_string(registry.lost_replicas));
   line("cluster_unsettled_groups", std::to_string(registry.unsettled_groups));
@@ -106,8 +106,8 @@ void ClusterKeySlot(SessionCall& call) {
 void ClusterLinks(SessionCall& call) {
   if (!RequireCluster(call)) return;
   const Topology& topology = *call.node.topology();
-  std::vector<std::pair<NodeApi::LinkStatus, const ClusterNode*>> links;
-  for (const NodeApi::LinkStatus& link : call.node.PeerLinks()) {
+  std::vector<std::pair<LinkStatus, const ClusterNode*>> links;
+  for (const LinkStatus& link : call.node.cluster_status.PeerLinks()) {
     const ClusterNode* peer = topology.Find(link.peer);
     if (peer != nullptr) links.emplace_back(link, peer);
   }
@@ -166,7 +166,7 @@ void ClusterFailover(SessionCall& call) {
 // to one node only.
 void ClusterForget(SessionCall& call) {
   if (!RequireCluster(call)) return;
-  call.node.Forget(
+  call.node.membership.Forget(
       std::string(call.args[2]),
       [answer = call.session.Defer()](const std::string& error) { answer(OkOrErrorReply(error)); });
 }

@@ -21,12 +21,12 @@ std::function<void(std::string error)> OkOrError(SessionCall& call) {
 // not to come back.
 void ClusterDrain(SessionCall& call) {
   if (!RequireCluster(call)) return;
-  call.node.Drain(std::string(call.args[2]), OkOrError(call));
+  call.node.membership.Drain(std::string(call.args[2]), OkOrError(call));
 }
 
 void ClusterUndrain(SessionCall& call) {
   if (!RequireCluster(call)) return;
-  call.node.Undrain(std::string(call.args[2]), OkOrError(call));
+  call.node.membership.Undrain(std::string(call.args[2]), OkOrError(call));
 }
 
 void ClusterRebalance(SessionCall& call) {
@@ -35,12 +35,13 @@ void ClusterRebalance(SessionCall& call) {
   std::transform(what.begin(), what.end(), what.begin(),
                  [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
   if (what != "status") return call.reply.Error("ERR syntax error, try CLUSTER REBALANCE STATUS");
-  call.node.RebalanceStatus([version = call.session.resp_version,
-                             answer = call.session.Defer()](const std::string& text) {
-    std::string reply;
-    resp::Writer(reply, version).Verbatim(text, "txt");
-    answer(std::move(reply));
-  });
+  call.node.cluster_status.RebalanceStatus(
+      [version = call.session.resp_version,
+       answer = call.session.Defer()](const std::string& text) {
+        std::string reply;
+        resp::Writer(reply, version).Verbatim(text, "txt");
+        answer(std::move(reply));
+      });
 }
 
 }  // namespace server::commands

@@ -51,14 +51,15 @@ void Reply(resp::Writer& reply, const PeerStatus& peer) {
 
 void ClusterHealth(SessionCall& call) {
   if (!RequireCluster(call)) return;
-  call.node.PeerHealth([version = call.session.resp_version,
-                        answer = call.session.Defer()](const std::vector<PeerStatus>& peers) {
-    std::string reply;
-    resp::Writer writer(reply, version);
-    writer.Array(peers.size());
-    for (const PeerStatus& peer : peers) Reply(writer, peer);
-    answer(std::move(reply));
-  });
+  call.node.cluster_status.PeerHealth(
+      [version = call.session.resp_version,
+       answer = call.session.Defer()](const std::vector<PeerStatus>& peers) {
+        std::string reply;
+        resp::Writer writer(reply, version);
+        writer.Array(peers.size());
+        for (const PeerStatus& peer : peers) Reply(writer, peer);
+        answer(std::move(reply));
+      });
 }
 
 }  // namespace commands

@@ -97,7 +97,7 @@ bool RunOnPartition(SessionCall& call, const Command& row, uint16_t slot) {
                       writer);
   };
   deferred.answer = call.session.Defer();
-  call.node.OnPartition(partition, std::move(deferred));
+  call.node.partitions.Submit(partition, std::move(deferred));
   return true;
 }
 

@@ -17,7 +17,7 @@ namespace {
 Topology ShownTo(const SessionCall& call) {
   Topology shown = *call.node.topology();
   for (ClusterNode& node : shown.nodes) {
-    if (node.id == shown.self && node.host.empty()) node.host = call.session.LocalHost();
+    if (node.id == shown.self && node.host.empty()) node.host = call.session.origin.LocalHost();
   }
   return shown;
 }
@@ -32,7 +32,7 @@ void ReplyNodeOfRange(SessionCall& call, const ClusterNode& node) {
   } else {
     reply.Bulk(EndpointHost(node, preferred == EndpointType::kHostname));
   }
-  reply.Integer(node.PortFor(call.session.encrypted));
+  reply.Integer(node.PortFor(call.session.origin.encrypted));
   reply.Bulk(node.name);
   const bool tells_ip = preferred != EndpointType::kIp;
   const bool tells_hostname = preferred != EndpointType::kHostname && !node.hostname.empty();
@@ -172,7 +172,7 @@ void ClusterNodes(SessionCall& call) {
   const std::vector<SlotRange> ranges = SlotRanges(topology);
   std::string text;
   for (const ClusterNode& node : topology.nodes) {
-    AppendNodeLine(text, topology, node, call.session.encrypted, RangesOf(ranges, node.id));
+    AppendNodeLine(text, topology, node, call.session.origin.encrypted, RangesOf(ranges, node.id));
   }
   call.reply.Verbatim(text, "txt");
 }

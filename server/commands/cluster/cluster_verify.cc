@@ -18,7 +18,7 @@ namespace {
 using State = Verifier::Replica::State;
 
 struct VerifyRound {
-  NodeApi& node;  // Outlives the node's sessions and what they asked for.
+  Services& node;  // Outlives the node's sessions and what they asked for.
   TopologyPtr topology;
   std::vector<uint32_t> partitions;
   std::function<void(std::string)> answer;
@@ -75,10 +75,11 @@ void AddLines(VerifyRound& round, uint32_t partition, const Verifier::Outcome& o
 void Go(const std::shared_ptr<VerifyRound>& round) {
   if (round->next < round->partitions.size()) {
     const uint32_t partition = round->partitions[round->next++];
-    return round->node.Verify(partition, [round, partition](const Verifier::Outcome& outcome) {
-      AddLines(*round, partition, outcome);
-      Go(round);
-    });
+    return round->node.maintenance.Verify(partition,
+                                          [round, partition](const Verifier::Outcome& outcome) {
+                                            AddLines(*round, partition, outcome);
+                                            Go(round);
+                                          });
   }
   round->lines.push_back("verified=" + std::to_string(round->verified) +
                          " keys=" + std::to_string(round->keys) +
@@ -118,7 +119,7 @@ void ClusterVerify(SessionCall& call) {
       const discovery::PartitionMap map(static_cast<uint32_t>(topology->partitions.size()));
       return call.reply.Error("MOVED " + std::to_string(map.FirstSlot(partition)) + " " +
                               EndpointHost(*leader, by_name) + ":" +
-                              std::to_string(leader->PortFor(call.session.encrypted)));
+                              std::to_string(leader->PortFor(call.session.origin.encrypted)));
     }
     round.partitions.push_back(partition);
   } else {

@@ -28,6 +28,23 @@ struct PeerStatus {
   uint64_t breaker_opened = 0;  // How often.
 };
 
+// An established link to or from a peer.
+struct LinkStatus {
+  raft::NodeId peer = raft::kNobody;
+  bool outgoing = true;       // This node dialled.
+  int64_t created_ms = 0;     // Unix time.
+  uint64_t queued_bytes = 0;  // Not sent yet.
+  uint64_t messages_sent = 0;
+  uint64_t messages_received = 0;
+  uint64_t bytes = 0;  // Sent if the link is outgoing, otherwise received.
+};
+
+// Bytes exchanged with one node since the process started.
+struct PeerTraffic {
+  uint64_t sent = 0;
+  uint64_t received = 0;
+};
+
 std::string_view StateWordOf(const PeerStatus& peer);  // "unknown", "ok" or "suspected".
 std::string TwoDecimals(double value);
 

@@ -201,7 +201,7 @@ void DebugDigest(SessionCall& call) {
     Deferred deferred = OnPartition(kDigestKeys, {"debug"}, 0);
     deferred.stale = call.node.settings().cluster_standalone;  // As on a replica of Redis.
     deferred.answer = Expect(gathering, i);
-    call.node.OnPartition(partitions[i], std::move(deferred));
+    call.node.partitions.Submit(partitions[i], std::move(deferred));
   }
 }
 
@@ -240,7 +240,7 @@ void AskKey(SessionCall& call, const Command& command, std::string_view key,
     deferred.slot = discovery::SlotOf(key);
     partition = map.PartitionOf(deferred.slot);
   }
-  call.node.OnPartition(partition, std::move(deferred));
+  call.node.partitions.Submit(partition, std::move(deferred));
 }
 
 }  // namespace server::commands

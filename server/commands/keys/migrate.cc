@@ -104,7 +104,7 @@ class Migration : public std::enable_shared_from_this<Migration> {
       : node_(call.node),
         options_(std::move(options)),
         database_(call.session.database),
-        encrypted_(call.session.encrypted),
+        encrypted_(call.session.origin.encrypted),
         partition_(partition),
         slot_(slot),
         answer_(call.session.Defer()) {
@@ -138,7 +138,7 @@ class Migration : public std::enable_shared_from_this<Migration> {
     Deferred deferred = DeferredOf(std::move(call), slot_);
     deferred.encrypted = encrypted_;
     deferred.answer = std::move(answer);
-    node_.OnPartition(partition_, std::move(deferred));
+    node_.partitions.Submit(partition_, std::move(deferred));
   }
 
   // Asks for every key at once, and goes on with `next` when all have answered well.
@@ -197,9 +197,9 @@ class Migration : public std::enable_shared_from_this<Migration> {
     }
     std::erase_if(keys_, [](const Key& key) { return !key.sent; });
     if (keys_.empty()) return answer_(tries_ == 0 ? "+NOKEY\r\n" : "+OK\r\n");
-    node_.CallForeign(std::move(call), [self = shared_from_this()](ForeignOutcome outcome) {
-      self->OnSent(std::move(outcome));
-    });
+    node_.maintenance.CallForeign(
+        std::move(call),
+        [self = shared_from_this()](ForeignOutcome outcome) { self->OnSent(std::move(outcome)); });
   }
 
   void OnSent(ForeignOutcome outcome) {
@@ -252,7 +252,7 @@ class Migration : public std::enable_shared_from_this<Migration> {
     return OkReply();
   }
 
-  NodeApi& node_;
+  Services& node_;
   MigrateOptions options_;
   const int database_;
   const bool encrypted_;

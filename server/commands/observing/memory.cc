@@ -101,24 +101,26 @@ void MemoryUsage(Call& call) {
 }
 
 void MemoryStats(SessionCall& call) {
-  call.node.Memory([answer = call.session.Defer(), version = call.reply.version()](
-                       const MemoryReport& memory) { answer(StatsReply(memory, version)); });
+  call.node.reports.Memory(
+      [answer = call.session.Defer(), version = call.reply.version()](const MemoryReport& memory) {
+        answer(StatsReply(memory, version));
+      });
 }
 
 void MemoryDoctor(SessionCall& call) {
-  call.node.Memory(
+  call.node.reports.Memory(
       [answer = call.session.Defer(), version = call.reply.version()](const MemoryReport& memory) {
         answer(VerbatimReply(DiagnoseMemory(memory), version));
       });
 }
 
 void MemoryPurge(SessionCall& call) {
-  call.node.PurgeMemory();
+  call.node.reports.PurgeMemory();
   call.reply.Ok();
 }
 
 void MemoryMallocStats(SessionCall& call) {
-  call.reply.Verbatim(call.node.DescribeAllocator(), "txt");
+  call.reply.Verbatim(call.node.reports.DescribeAllocator(), "txt");
 }
 
 }  // namespace server::commands

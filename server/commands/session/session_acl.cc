@@ -44,19 +44,19 @@ void ReplyPermissions(resp::Writer& reply, const acl::Selector& selector,
 void AclWhoAmI(SessionCall& call) { call.reply.Bulk(call.session.user); }
 
 void AclUsers(SessionCall& call) {
-  const auto& all = call.node.users().all()->all();
+  const auto& all = call.node.state.users->all();
   call.reply.Array(all.size());
   for (const auto& [name, user] : all) call.reply.Bulk(name);
 }
 
 void AclList(SessionCall& call) {
-  const auto& all = call.node.users().all()->all();
+  const auto& all = call.node.state.users->all();
   call.reply.Array(all.size());
   for (const auto& [name, user] : all) call.reply.Bulk("user " + name + " " + user->Text());
 }
 
 void AclGetUser(SessionCall& call) {
-  const acl::UserPtr user = call.node.users().all()->Find(call.args[2]);
+  const acl::UserPtr user = call.node.state.users->Find(call.args[2]);
   if (user == nullptr) return call.reply.Null();
   resp::Writer& reply = call.reply;
   reply.Map(6);
@@ -78,7 +78,7 @@ void AclGetUser(SessionCall& call) {
 
 void AclSetUser(SessionCall& call) {
   std::vector<std::string> words(call.args.begin() + 2, call.args.end());
-  call.node.users().Change(
+  call.node.users.Change(
       [words = std::move(words)](acl::Users& users) {
         const std::vector<std::string_view> views(words.begin(), words.end());
         const std::string error = users.Set(views[0], std::span(views).subspan(1));
@@ -92,7 +92,7 @@ void AclSetUser(SessionCall& call) {
 void AclDelUser(SessionCall& call) {
   std::vector<std::string> names(call.args.begin() + 2, call.args.end());
   auto deleted = std::make_shared<int64_t>(0);
-  call.node.users().Change(
+  call.node.users.Change(
       [names = std::move(names), deleted](acl::Users& users) -> std::string {
         *deleted = 0;
         for (const std::string& name : names) {
@@ -116,7 +116,7 @@ void AclCat(SessionCall& call) {
   }
   std::vector<std::string_view> names;
   if (!of_category) names.assign(std::begin(acl::kCategories), std::end(acl::kCategories));
-  for (const acl::CommandEntry& entry : call.node.users().all()->commands()->commands()) {
+  for (const acl::CommandEntry& entry : call.node.state.users->commands()->commands()) {
     if (of_category && (entry.categories & *category) != 0) names.push_back(entry.name);
   }
   call.reply.Array(names.size());
@@ -143,25 +143,25 @@ void AclGenPass(SessionCall& call) {
 
 void AclLoad(SessionCall& call) {
   if (call.node.settings().aclfile.empty()) return call.reply.Error(kNoFile);
-  call.node.users().Load([answer = call.session.Defer()](const std::string& error) {
+  call.node.users.Load([answer = call.session.Defer()](const std::string& error) {
     answer(error.empty() ? OkReply() : ErrorReply(error));
   });
 }
 
 void AclSave(SessionCall& call) {
   if (call.node.settings().aclfile.empty()) return call.reply.Error(kNoFile);
-  call.node.users().Save([answer = call.session.Defer()](const std::string& error) {
+  call.node.users.Save([answer = call.session.Defer()](const std::string& error) {
     answer(error.empty() ? OkReply() : ErrorReply(error));
   });
 }
 
 void AclDryRun(SessionCall& call) {
   const auto given = call.args.subspan(3);
-  const acl::UserPtr user = call.node.users().all()->Find(call.args[2]);
+  const acl::UserPtr user = call.node.state.users->Find(call.args[2]);
   if (user == nullptr) {
     return call.reply.Error("ERR User '" + std::string(call.args[2]) + "' not found");
   }
-  const Command* const row = call.node.command_names().Resolve(given);
+  const Command* const row = call.node.state.command_names.Resolve(given);
   if (row == nullptr) {
     return call.reply.Error("ERR Command '" + std::string(given[0]) + "' not found");
   }

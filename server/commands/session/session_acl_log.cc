@@ -53,14 +53,14 @@ void Reply(resp::Writer& reply, const acl::Denial& denial, int64_t now_ms) {
 void AclLog(SessionCall& call) {
   if (call.args.size() > 3) return ReplySubcommandSyntaxError(call);
   if (call.args.size() == 3 && EqualsIgnoreCase(call.args[2], "reset")) {
-    call.node.users().ForgetDenials();
+    call.node.users.ForgetDenials();
     return call.reply.Ok();
   }
   const auto count = call.args.size() == 3 ? ParseInteger(call.args[2]) : kShown;
   if (!count) return call.reply.Error(kNotAnInteger);
-  call.node.users().Denials([count = static_cast<size_t>(std::max<int64_t>(*count, 0)),
-                             now_ms = call.node.wall_ms(), version = call.reply.version(),
-                             answer = call.session.Defer()](const std::deque<acl::Denial>& all) {
+  call.node.users.Denials([count = static_cast<size_t>(std::max<int64_t>(*count, 0)),
+                           now_ms = call.node.wall_ms(), version = call.reply.version(),
+                           answer = call.session.Defer()](const std::deque<acl::Denial>& all) {
     std::string text;
     resp::Writer reply(text, version);
     const size_t shown = std::min(count, all.size());

@@ -11,7 +11,7 @@
 namespace server {
 
 class Session;
-class NodeApi;
+struct Services;
 struct Command;
 
 struct SessionCall {
@@ -19,7 +19,7 @@ struct SessionCall {
   std::span<const std::string_view> args;
   resp::Writer& reply;
   Session& session;
-  NodeApi& node;
+  Services& node;
 };
 
 // To a subcommand with too many arguments, or too few, where Redis has but this text.

@@ -58,7 +58,7 @@ void ClientSetInfo(SessionCall& call) {
 
 void ClientInfo(SessionCall& call) {
   std::string line;
-  DescribeClient(call.session, call.node, call.node.wall_ms(), line);
+  DescribeClient(call.session, call.node.wall_ms(), line);
   line += '\n';
   call.reply.Verbatim(line, "txt");
 }
@@ -101,7 +101,7 @@ void ClientUnblock(SessionCall& call) {
   const std::optional<int64_t> id = ParseInteger(call.args[2]);
   if (!id) return call.reply.Error(kNotAnInteger);
   const KeyWait::End end = with_error ? KeyWait::End::kError : KeyWait::End::kTimeout;
-  call.node.ForEachSession(
+  call.node.clients.ForEachSession(
       [id = static_cast<uint64_t>(*id), end](Session& session, std::string& out) {
         if (session.id != id || !session.key_wait || !session.key_wait->waits.load()) return;
         KeyWait::End none = KeyWait::End::kNone;
@@ -123,12 +123,12 @@ void ClientPause(SessionCall& call) {
   if (*timeout_ms < 0) return call.reply.Error("ERR timeout is negative");
   // What reaches beyond all time is over at once, as in Redis.
   const auto until_ms = AddWithoutOverflow(call.node.wall_ms(), *timeout_ms);
-  if (until_ms) call.node.PauseClients(*until_ms, writes_only);
+  if (until_ms) call.node.clients.Pause({*until_ms, writes_only});
   call.reply.Ok();
 }
 
 void ClientUnpause(SessionCall& call) {
-  call.node.PauseClients(0, false);
+  call.node.clients.Pause({});
   call.reply.Ok();
 }
 

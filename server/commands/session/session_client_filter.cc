@@ -22,28 +22,21 @@ std::string Flags(const Session& session) {
   std::string flags;
   if (session.monitors) flags += 'O';
   if (session.subscriptions.any()) flags += 'P';
-  if (session.in_multi) flags += 'x';
+  if (session.multi.open) flags += 'x';
   const bool waits_for_keys = session.key_wait && session.key_wait->waits.load();
-  if (waits_for_keys || session.postponed) flags += 'b';
-  if (session.tracker) flags += 't';
-  if (session.redirect_is_broken) flags += 'R';
-  if (session.tracker && !session.tracker->prefixes.empty()) flags += 'B';
-  if (session.watch && session.watch->dirty.load(std::memory_order_relaxed)) flags += 'd';
-  if (session.close_after_reply) flags += 'c';
-  if (session.unix_socket) flags += 'U';
+  if (waits_for_keys || session.activity().postponed) flags += 'b';
+  if (session.tracking.tracker) flags += 't';
+  if (session.tracking.redirect_is_broken) flags += 'R';
+  if (session.tracking.tracker && !session.tracking.tracker->prefixes.empty()) flags += 'B';
+  if (session.multi.watch && session.multi.watch->dirty.load(std::memory_order_relaxed))
+    flags += 'd';
+  if (session.activity().closing) flags += 'c';
+  if (session.origin.unix_socket) flags += 'U';
   if (session.readonly) flags += 'r';
   if (session.no_evict) flags += 'e';
   if (session.no_touch) flags += 'T';
   if (flags.empty()) flags += 'N';
   return flags;
-}
-
-int64_t QueuedBytes(const Session& session) {
-  size_t bytes = 0;
-  for (const QueuedCommand& command : session.queued) {
-    for (const std::string& arg : command.args) bytes += arg.size() + sizeof arg;
-  }
-  return static_cast<int64_t>(bytes);
 }
 
 int64_t SecondsSince(int64_t then_ms, int64_t now_ms) {
@@ -62,8 +55,8 @@ std::optional<ClientType> ParseClientType(std::string_view name) {
 }
 
 bool ClientFilter::Matches(const Session& session) const {
-  if (address && *address != session.address) return false;
-  if (local_address && *local_address != session.local_address) return false;
+  if (address && *address != session.origin.address) return false;
+  if (local_address && *local_address != session.origin.local_address) return false;
   if (user && *user != session.user) return false;
   const bool listens = session.subscriptions.any();
   if (type && *type != (listens ? ClientType::kPubSub : ClientType::kNormal)) return false;
@@ -71,15 +64,15 @@ bool ClientFilter::Matches(const Session& session) const {
   return !but_not || *but_not != session.id;
 }
 
-void DescribeClient(const Session& session, const NodeApi& node, int64_t now_ms, std::string& out) {
-  const auto input_bytes = static_cast<int64_t>(node.input_bytes(session));
-  const auto output_bytes = static_cast<int64_t>(node.output_bytes(session));
-  const int64_t queued_bytes = QueuedBytes(session);
-  const auto queued = static_cast<int64_t>(session.queued.size());
+void DescribeClient(const Session& session, int64_t now_ms, std::string& out) {
+  const auto input_bytes = static_cast<int64_t>(session.activity().input_bytes);
+  const auto output_bytes = static_cast<int64_t>(session.activity().output_bytes);
+  const auto queued_bytes = static_cast<int64_t>(session.multi.queued_bytes);
+  const auto queued = static_cast<int64_t>(session.multi.queued.size());
   Field(out, "id", static_cast<int64_t>(session.id));
-  Field(out, "addr", session.address);
-  Field(out, "laddr", session.local_address);
-  Field(out, "fd", session.file_descriptor);
+  Field(out, "addr", session.origin.address);
+  Field(out, "laddr", session.origin.local_address);
+  Field(out, "fd", session.origin.file_descriptor);
   Field(out, "name", session.name);
   Field(out, "age", SecondsSince(session.created_ms, now_ms));
   Field(out, "idle", SecondsSince(session.last_active_ms, now_ms));
@@ -91,7 +84,7 @@ void DescribeClient(const Session& session, const NodeApi& node, int64_t now_ms,
   Field(out, "sub", count(ChannelKind::kPlain));
   Field(out, "psub", count(ChannelKind::kPattern));
   Field(out, "ssub", count(ChannelKind::kSharded));
-  Field(out, "multi", session.in_multi ? queued : -1);
+  Field(out, "multi", session.multi.open ? queued : -1);
   Field(out, "qbuf", input_bytes);
   Field(out, "qbuf-free", 0);
   Field(out, "argv-mem", 0);
@@ -106,7 +99,8 @@ void DescribeClient(const Session& session, const NodeApi& node, int64_t now_ms,
   Field(out, "events", output_bytes > 0 ? "rw" : "r");
   Field(out, "cmd", session.last_command != nullptr ? session.last_command->name : "NULL");
   Field(out, "user", session.user);
-  Field(out, "redir", session.tracker ? static_cast<int64_t>(session.redirects_to) : -1);
+  Field(out, "redir",
+        session.tracking.tracker ? static_cast<int64_t>(session.tracking.redirects_to) : -1);
   Field(out, "resp", session.resp_version);
   // Of Redis 7.2, with CLIENT SETINFO; who does not use it sees the line of 7.0.
   if (!session.library_name.empty()) Field(out, "lib-name", session.library_name);

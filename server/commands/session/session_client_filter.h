@@ -31,6 +31,6 @@ struct ClientFilter {
 // Appends the line of CLIENT LIST, without its line break. Redis 7.0, networking.c,
 // catClientInfoString. What has no counterpart here (its own reply buffers, blocked reads of the
 // argument vector) is 0.
-void DescribeClient(const Session& session, const NodeApi& node, int64_t now_ms, std::string& out);
+void DescribeClient(const Session& session, int64_t now_ms, std::string& out);
 
 }  // namespace server::commands

@@ -87,7 +87,7 @@ bool ParseKillOption(SessionCall& call, std::string_view name, std::string_view 
   } else if (EqualsIgnoreCase(name, "laddr")) {
     filter.local_address = value;
   } else if (EqualsIgnoreCase(name, "user")) {
-    if (call.node.users().all()->Find(value) == nullptr) {
+    if (call.node.state.users->Find(value) == nullptr) {
       call.reply.Error("ERR No such user '" + std::string(value) + "'");
       return false;
     }
@@ -109,12 +109,11 @@ void ClientList(SessionCall& call) {
   std::optional<ClientFilter> filter = ParseListOptions(call);
   if (!filter) return;
   auto answer = call.session.Defer();
-  const NodeApi& node = call.node;
-  call.node.ForEachSession(
-      [filter = std::move(*filter), &node, now_ms = node.wall_ms()](Session& session,
-                                                                    std::string& out) {
+  call.node.clients.ForEachSession(
+      [filter = std::move(*filter), now_ms = call.node.wall_ms()](Session& session,
+                                                                  std::string& out) {
         if (!filter.Matches(session)) return;
-        DescribeClient(session, node, now_ms, out);
+        DescribeClient(session, now_ms, out);
         out += '\n';
       },
       [answer = std::move(answer), version = call.reply.version()](const std::string& joined) {
@@ -135,12 +134,10 @@ void ClientKill(SessionCall& call) {
     }
   }
   auto answer = call.session.Defer();
-  NodeApi& node = call.node;
-  node.ForEachSession(
-      [filter = std::move(filter), &node, self = call.session.id](Session& session,
-                                                                  std::string& out) {
+  call.node.clients.ForEachSession(
+      [filter = std::move(filter), self = call.session.id](Session& session, std::string& out) {
         if (!filter.Matches(session)) return;
-        node.CloseSession(session, /*after_reply=*/session.id == self);
+        session.id == self ? session.CloseAfterReply() : session.Close();
         out += '.';  // One for each: only their number is asked.
       },
       [answer = std::move(answer), old_form](const std::string& closed) {

@@ -13,7 +13,8 @@ namespace server::commands {
 void ConfigGet(SessionCall& call) {
   const auto patterns = call.args.subspan(2);
   auto answer = call.session.Defer();
-  call.node.ConfigGet({patterns.begin(), patterns.end()}, call.reply.version(), std::move(answer));
+  call.node.config.ConfigGet({patterns.begin(), patterns.end()}, call.reply.version(),
+                             std::move(answer));
 }
 
 void ConfigSet(SessionCall& call) {
@@ -22,16 +23,16 @@ void ConfigSet(SessionCall& call) {
   std::vector<std::pair<std::string, std::string>> pairs;
   for (size_t i = 0; i < given.size(); i += 2) pairs.emplace_back(given[i], given[i + 1]);
   auto answer = call.session.Defer();
-  call.node.ConfigSet(std::move(pairs), std::move(answer));
+  call.node.config.ConfigSet(std::move(pairs), std::move(answer));
 }
 
 void ConfigRewrite(SessionCall& call) {
   auto answer = call.session.Defer();
-  call.node.ConfigRewrite(std::move(answer));
+  call.node.config.ConfigRewrite(std::move(answer));
 }
 
 void ConfigResetStat(SessionCall& call) {
-  call.node.ConfigResetStat();
+  call.node.reports.ResetStats();
   call.reply.Ok();
 }
 

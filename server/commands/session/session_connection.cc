@@ -37,26 +37,26 @@ bool AuthenticateToSentinel(SessionCall& call, std::string_view user, std::strin
 }
 
 bool HasNoPassword(SessionCall& call) {
-  return call.session.sentinel ? call.node.settings().sentinel_requirepass.empty()
-                               : call.node.users().all()->default_user()->no_password();
+  return call.session.origin.sentinel ? call.node.settings().sentinel_requirepass.empty()
+                                      : call.node.state.users->default_user()->no_password();
 }
 
 bool Authenticate(SessionCall& call, std::string_view user, std::string_view password) {
-  if (call.session.sentinel) return AuthenticateToSentinel(call, user, password);
-  const acl::Users& users = *call.node.users().all();
+  if (call.session.origin.sentinel) return AuthenticateToSentinel(call, user, password);
+  const acl::Users& users = *call.node.state.users;
   const acl::UserPtr found = users.Authenticate(user, password);
   if (found == nullptr) {
     NoteFailedLogin(call.node, call.session, call.args[0], user);
     return false;
   }
   call.session.authenticated = true;
-  SetUser(call.session, users, found);
+  call.session.SetUser(users, found);
   return true;
 }
 
 void ReplyHello(SessionCall& call) {
   resp::Writer& reply = call.reply;
-  reply.Map(call.session.sentinel ? 6 : 7);
+  reply.Map(call.session.origin.sentinel ? 6 : 7);
   reply.Bulk("server");
   reply.Bulk("redis");  // Clients compare it.
   reply.Bulk("version");
@@ -66,11 +66,11 @@ void ReplyHello(SessionCall& call) {
   reply.Bulk("id");
   reply.Integer(static_cast<int64_t>(call.session.id));
   reply.Bulk("mode");
-  if (call.session.sentinel) {
+  if (call.session.origin.sentinel) {
     reply.Bulk("sentinel");
   } else {
     const bool follows =
-        call.node.standalone() != nullptr && !ReplicaSetFor(call.node, {}).is_master();
+        call.node.standalone != nullptr && !ReplicaSetFor(call.node, {}).is_master();
     reply.Bulk(call.node.settings().appears_as_cluster() ? "cluster" : "standalone");
     reply.Bulk("role");
     reply.Bulk(follows ? "replica" : "master");
@@ -107,7 +107,7 @@ void Select(SessionCall& call) {
 }
 
 void Quit(SessionCall& call) {
-  call.session.close_after_reply = true;
+  call.session.CloseAfterReply();
   call.reply.Ok();
 }
 
@@ -165,28 +165,27 @@ void Hello(SessionCall& call) {
 
 void Reset(SessionCall& call) {
   Session& session = call.session;
-  session.ForgetTransaction();
+  session.multi.Discard();
   ForgetSubscriptions(call);
   EndTracking(session);
-  call.node.Monitor(session, false);
+  session.SetMonitors(false, call.node.state.counters.monitors);
   session.database = 0;
   session.resp_version = 2;
   call.reply.set_version(2);
-  const acl::Users& users = *call.node.users().all();
+  const acl::Users& users = *call.node.state.users;
   session.authenticated = !NeedsPassword(users);
-  SetUser(session, users, users.default_user());
+  session.SetUser(users, users.default_user());
   session.name.clear();
   session.readonly = false;
-  session.asking = false;
   session.no_touch = false;
   // CLIENT REPLY SKIP still concerns this command's own reply, as in Redis.
   if (session.reply_mode == ReplyMode::kOff) session.reply_mode = ReplyMode::kOn;
   call.reply.Simple("RESET");
 }
 
+// Slots move as whole replicas, so no node ever answers ASK.
 void Asking(SessionCall& call) {
   if (!RequireCluster(call)) return;
-  call.session.asking = true;
   call.reply.Ok();
 }
 

@@ -61,16 +61,16 @@ void Protocol(SessionCall& call) {
 }
 
 void SetActiveExpire(SessionCall& call) {
-  call.node.SetActiveExpiry(std::atoi(std::string(call.args[2]).c_str()) != 0);
+  call.node.maintenance.SetActiveExpiry(std::atoi(std::string(call.args[2]).c_str()) != 0);
   call.reply.Ok();
 }
 
 bool MayDebug(const SessionCall& call) {
   const EnableDebugCommand enabled = call.node.settings().enable_debug_command;
   if (enabled != EnableDebugCommand::kLocal) return enabled == EnableDebugCommand::kYes;
-  const std::string& address = call.session.address;
-  return call.session.unix_socket || address.starts_with("127.") || address.starts_with("[::1]") ||
-         address.starts_with("::1:");
+  const std::string& address = call.session.origin.address;
+  return call.session.origin.unix_socket || address.starts_with("127.") ||
+         address.starts_with("[::1]") || address.starts_with("::1:");
 }
 
 void DebugHelp(SessionCall& call) {

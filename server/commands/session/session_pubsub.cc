@@ -7,9 +7,27 @@
 #include "server/call/call.h"
 #include "server/call/replies.h"
 #include "server/commands/api/services.h"
+#include "server/partition/errors.h"
 
 namespace server::commands {
 namespace {
+
+// Empty if this node serves the channels. As in Redis Cluster, every replica of the slot does.
+std::string ShardChannelError(const SessionCall& call, std::span<const std::string_view> channels) {
+  const ShardState& state = call.node.state;
+  if (!state.settings->appears_as_cluster()) return {};
+  const uint16_t slot = discovery::SlotOf(channels.front());
+  for (const std::string_view channel : channels) {
+    if (discovery::SlotOf(channel) != slot) return std::string(kCrossSlotError);
+  }
+  const PartitionPlacement* placement = state.PlacementOf(state.partition_map.PartitionOf(slot));
+  if (!state.topology->formed || placement == nullptr) return "CLUSTERDOWN Hash slot not served";
+  const raft::NodeId self = state.topology->self;
+  if (placement->leader == self || std::ranges::count(placement->replicas, self) != 0) return {};
+  const std::string moved =
+      state.MovedError(slot, placement->leader, call.session.origin.encrypted);
+  return moved.empty() ? std::string(kClusterDownError) : moved;
+}
 
 struct Words {
   std::string_view begin;
@@ -59,13 +77,13 @@ bool FitsSentinelPort(const SessionCall& call, ChannelKind kind) {
 }
 
 void Begin(SessionCall& call, ChannelKind kind) {
-  if (call.session.sentinel && !FitsSentinelPort(call, kind)) {
+  if (call.session.origin.sentinel && !FitsSentinelPort(call, kind)) {
     return call.reply.Error("ERR The Sentinel port allows 64 subscriptions of up to 128 bytes");
   }
   for (const std::string_view name : call.args.subspan(1)) {
     // A client of the Sentinel port must not get the application's messages.
-    if (call.session.subscriptions.of(kind).emplace(name).second && !call.session.sentinel) {
-      call.node.subscribers().Add(kind, name, call.session.place);
+    if (call.session.subscriptions.of(kind).emplace(name).second && !call.session.origin.sentinel) {
+      call.node.channels.subscribers().Add(kind, name, call.session.address);
     }
     ReplyOne(call, kind, WordsOf(kind).begin, &name);
   }
@@ -77,7 +95,7 @@ void EndSubscriptions(SessionCall& call, ChannelKind kind) {
   const auto end = [&](std::string_view name) {
     if (const auto found = own.find(name); found != own.end()) {
       own.erase(found);
-      call.node.subscribers().Remove(kind, name, call.session.place);
+      call.node.channels.subscribers().Remove(kind, name, call.session.address);
     }
     ReplyOne(call, kind, word, &name);
   };
@@ -93,7 +111,7 @@ void EndSubscriptions(SessionCall& call, ChannelKind kind) {
 void ReplyChannels(SessionCall& call, ChannelKind kind) {
   if (call.args.size() > 3) return ReplySubcommandSyntaxError(call);
   const std::string_view* pattern = call.args.size() == 3 ? &call.args[2] : nullptr;
-  const std::vector<std::string> names = call.node.subscribers().Channels(kind, pattern);
+  const std::vector<std::string> names = call.node.channels.subscribers().Channels(kind, pattern);
   call.reply.Array(names.size());
   for (const std::string& name : names) call.reply.Bulk(name);
 }
@@ -103,12 +121,12 @@ void ReplyCounts(SessionCall& call, ChannelKind kind) {
   call.reply.Array(names.size() * 2);
   for (const std::string_view name : names) {
     call.reply.Bulk(name);
-    call.reply.Integer(static_cast<int64_t>(call.node.subscribers().Count(kind, name)));
+    call.reply.Integer(static_cast<int64_t>(call.node.channels.subscribers().Count(kind, name)));
   }
 }
 
 void Post(SessionCall& call, ChannelKind kind) {
-  call.reply.Integer(call.node.Publish(kind, call.args[1], call.args[2]));
+  call.reply.Integer(call.node.channels.Publish(kind, call.args[1], call.args[2]));
 }
 
 }  // namespace
@@ -119,10 +137,10 @@ void PSubscribe(SessionCall& call) { Begin(call, ChannelKind::kPattern); }
 void PUnsubscribe(SessionCall& call) { EndSubscriptions(call, ChannelKind::kPattern); }
 
 void SSubscribe(SessionCall& call) {
-  if (call.session.denies_blocking) {
+  if (call.session.multi.executing) {
     return call.reply.Error("ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client");
   }
-  const std::string error = call.node.ShardChannelError(call.session, call.args.subspan(1));
+  const std::string error = ShardChannelError(call, call.args.subspan(1));
   if (!error.empty()) return call.reply.Error(error);
   Begin(call, ChannelKind::kSharded);
 }
@@ -132,7 +150,7 @@ void SUnsubscribe(SessionCall& call) { EndSubscriptions(call, ChannelKind::kShar
 void Publish(SessionCall& call) { Post(call, ChannelKind::kPlain); }
 
 void SPublish(SessionCall& call) {
-  const std::string error = call.node.ShardChannelError(call.session, call.args.subspan(1, 1));
+  const std::string error = ShardChannelError(call, call.args.subspan(1, 1));
   if (!error.empty()) return call.reply.Error(error);
   Post(call, ChannelKind::kSharded);
 }
@@ -152,7 +170,7 @@ void PubSubShardNumSub(SessionCall& call) { ReplyCounts(call, ChannelKind::kShar
 
 void PubSubNumPat(SessionCall& call) {
   call.reply.Integer(static_cast<int64_t>(
-      call.node.subscribers().Channels(ChannelKind::kPattern, nullptr).size()));
+      call.node.channels.subscribers().Channels(ChannelKind::kPattern, nullptr).size()));
 }
 
 void ForgetSubscriptions(SessionCall& call) {
@@ -160,7 +178,7 @@ void ForgetSubscriptions(SessionCall& call) {
        {ChannelKind::kPlain, ChannelKind::kPattern, ChannelKind::kSharded}) {
     auto& own = call.session.subscriptions.of(kind);
     for (const std::string& name : own) {
-      call.node.subscribers().Remove(kind, name, call.session.place);
+      call.node.channels.subscribers().Remove(kind, name, call.session.address);
     }
     own.clear();
   }

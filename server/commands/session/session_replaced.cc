@@ -19,7 +19,7 @@ void ReplicaOf(SessionCall& call) {
   // Scripts send this to a master to make sure that it is one.
   if (EqualsIgnoreCase(call.args[1], "no") && EqualsIgnoreCase(call.args[2], "one")) {
     const bool follows =
-        call.node.standalone() != nullptr && !ReplicaSetFor(call.node, {}).is_master();
+        call.node.standalone != nullptr && !ReplicaSetFor(call.node, {}).is_master();
     return follows ? NoFailover(call) : call.reply.Ok();
   }
   call.reply.Error(
@@ -28,7 +28,7 @@ void ReplicaOf(SessionCall& call) {
 }
 
 void NoFailover(SessionCall& call) {
-  if (call.node.standalone() != nullptr) {
+  if (call.node.standalone != nullptr) {
     return call.reply.Error("ERR Raft elects the master; to change it, use SENTINEL FAILOVER " +
                             call.node.settings().sentinel_master_name);
   }

@@ -16,19 +16,11 @@
 namespace server::commands {
 namespace {
 
-std::string Lower(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) {
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  }
-  return lower;
-}
-
 // The node logs how it ended. Within a transaction it begins after that: it must not hold a part.
 void StartCheckpoint(SessionCall& call) {
-  NodeApi& node = call.node;
-  const auto start = [&node] { node.Checkpoint([](const std::string&) {}); };
-  call.session.denies_blocking ? node.AtEndOfTurn(start) : start();
+  Services& node = call.node;
+  const auto start = [&node] { node.persistence.Checkpoint([](const std::string&) {}); };
+  call.session.multi.executing ? node.scheduler.Defer(start) : start();
 }
 
 }  // namespace
@@ -52,36 +44,36 @@ void Wait(SessionCall& call) {
 }
 
 void Save(SessionCall& call) {
-  if (call.node.checkpoint_running()) {
+  if (call.node.persistence.checkpoint_running()) {
     return call.reply.Error("ERR Background save already in progress");
   }
   auto answer = call.session.Defer();
-  call.node.Checkpoint(
+  call.node.persistence.Checkpoint(
       [answer = std::move(answer)](const std::string& error) { answer(OkOrErrorReply(error)); });
 }
 
 void BackgroundSave(SessionCall& call) {
   const bool scheduled = call.args.size() == 2 && EqualsIgnoreCase(call.args[1], "schedule");
   if (call.args.size() > 1 && !scheduled) return call.reply.Error(kSyntaxError);
-  if (call.node.checkpoint_running()) {
+  if (call.node.persistence.checkpoint_running()) {
     return call.reply.Error("ERR Background save already in progress");
   }
   StartCheckpoint(call);
-  call.reply.Simple(call.session.denies_blocking ? "Background saving scheduled"
+  call.reply.Simple(call.session.multi.executing ? "Background saving scheduled"
                                                  : "Background saving started");
 }
 
 // A checkpoint is what makes the log shorter.
 void BackgroundRewrite(SessionCall& call) {
-  if (call.node.checkpoint_running()) {
+  if (call.node.persistence.checkpoint_running()) {
     return call.reply.Error("ERR Background append only file rewriting already in progress");
   }
   StartCheckpoint(call);
-  call.reply.Simple(call.session.denies_blocking ? "Background append only file rewriting scheduled"
+  call.reply.Simple(call.session.multi.executing ? "Background append only file rewriting scheduled"
                                                  : "Background append only file rewriting started");
 }
 
-void LastSave(SessionCall& call) { call.reply.Integer(call.node.last_checkpoint_s()); }
+void LastSave(SessionCall& call) { call.reply.Integer(call.node.persistence.last_checkpoint_s()); }
 
 // NOW does nothing by itself: there are no replicas to wait for but those of Raft, and what was
 // acknowledged is on a majority already.
@@ -115,29 +107,30 @@ void Shutdown(SessionCall& call) {
 
   const bool saves = save || (!nosave && !call.node.settings().save.empty());
   auto answer = call.session.Defer();
-  NodeApi& node = call.node;
+  Services& node = call.node;
   // As Redis answers: nothing, if all goes well.
   const auto end = [answer = std::move(answer)](const std::string& error) {
     answer(error.empty() ? "" : ErrorReply("ERR Errors trying to SHUTDOWN. Check logs."));
   };
-  node.Shutdown(saves, [force, &node, end](const std::string& error) {
+  node.persistence.Shutdown(saves, [force, &node, end](const std::string& error) {
     if (error.empty() || !force) return end(error);
-    node.Shutdown(/*save=*/false, end);
+    node.persistence.Shutdown(/*save=*/false, end);
   });
 }
 
 void Info(SessionCall& call) {
   std::vector<std::string> sections;
-  for (const std::string_view section : call.args.subspan(1)) sections.push_back(Lower(section));
-  if (call.session.sentinel) return call.reply.Verbatim(SentinelInfo(call, sections), "txt");
+  for (const std::string_view section : call.args.subspan(1))
+    sections.push_back(base::ToLower(section));
+  if (call.session.origin.sentinel) return call.reply.Verbatim(SentinelInfo(call, sections), "txt");
   auto answer = call.session.Defer();
-  call.node.Info(std::move(sections), RouteOf(call.session),
-                 [answer = std::move(answer), version = call.reply.version()](
-                     const std::string& text) { answer(VerbatimReply(text, version)); });
+  call.node.reports.Info(std::move(sections), RouteOf(call.session),
+                         [answer = std::move(answer), version = call.reply.version()](
+                             const std::string& text) { answer(VerbatimReply(text, version)); });
 }
 
 void Role(SessionCall& call) {
-  if (call.node.standalone() != nullptr) return ReplyRole(call);
+  if (call.node.standalone != nullptr) return ReplyRole(call);
   // Each partition has its own log, so there is no single offset to name.
   call.reply.Array(3);
   call.reply.Bulk("master");
@@ -146,10 +139,10 @@ void Role(SessionCall& call) {
 }
 
 void Monitor(SessionCall& call) {
-  if (call.session.denies_blocking) {
+  if (call.session.multi.executing) {
     return call.reply.Error("ERR MONITOR isn't allowed for DENY BLOCKING client");
   }
-  call.node.Monitor(call.session, true);
+  call.session.SetMonitors(true, call.node.state.counters.monitors);
   call.reply.Ok();
 }
 

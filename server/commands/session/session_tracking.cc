@@ -16,7 +16,7 @@
 namespace server::commands {
 namespace {
 
-using Mode = Session::TrackingMode;
+using Mode = TrackingState::Mode;
 
 struct Options {
   uint64_t redirect = 0;                  // 0: to this client.
@@ -42,7 +42,7 @@ std::optional<Options> Parse(SessionCall& call) {
       const std::optional<int64_t> id = ParseInteger(call.args[++i]);
       if (!id) return fail(kNotAnInteger);
       options.redirect = static_cast<uint64_t>(*id);
-      options.listener = call.node.PlaceOf(options.redirect);
+      options.listener = call.node.clients.AddressOf(options.redirect);
       if (!options.listener) {
         return fail("ERR The client ID you want redirect to does not exist");
       }
@@ -93,7 +93,7 @@ std::string Objection(const Session& session, const Options& options) {
   if (!options.broadcast && !options.prefixes.empty()) {
     return "ERR PREFIX option requires BCAST mode to be enabled";
   }
-  const Tracker* before = session.tracker.get();
+  const Tracker* before = session.tracking.tracker.get();
   if (before != nullptr && options.broadcast != !before->prefixes.empty()) {
     return "ERR You can't switch BCAST mode on/off before disabling tracking for this client, and "
            "then re-enabling it with a different mode.";
@@ -104,8 +104,8 @@ std::string Objection(const Session& session, const Options& options) {
   if (options.opt_in && options.opt_out) {
     return "ERR You can't specify both OPTIN mode and OPTOUT mode";
   }
-  if (before != nullptr && ((options.opt_in && session.tracking_mode == Mode::kOptOut) ||
-                            (options.opt_out && session.tracking_mode == Mode::kOptIn))) {
+  if (before != nullptr && ((options.opt_in && session.tracking.mode == Mode::kOptOut) ||
+                            (options.opt_out && session.tracking.mode == Mode::kOptIn))) {
     return "ERR You can't switch OPTIN/OPTOUT mode before disabling tracking for this client, and "
            "then re-enabling it with a different mode.";
   }
@@ -115,42 +115,43 @@ std::string Objection(const Session& session, const Options& options) {
 void Begin(SessionCall& call, const Options& options) {
   Session& session = call.session;
   auto tracker = std::make_shared<Tracker>();
-  if (!session.tracking) session.tracking = std::make_shared<TrackingClient>();
-  tracker->state = session.tracking;
+  if (!session.tracking.client) session.tracking.client = std::make_shared<TrackingClient>();
+  tracker->state = session.tracking.client;
   tracker->client = session.id;
-  tracker->place = session.place;
-  tracker->listener = options.listener.value_or(session.place);
+  tracker->place = session.address;
+  tracker->listener = options.listener.value_or(session.address);
   tracker->redirected = options.listener.has_value();
   tracker->prefixes = options.prefixes;
   if (options.broadcast && options.prefixes.empty()) tracker->prefixes.emplace_back();
-  if (session.tracker && options.broadcast) {  // Further prefixes.
-    const std::vector<std::string>& before = session.tracker->prefixes;
+  if (session.tracking.tracker && options.broadcast) {  // Further prefixes.
+    const std::vector<std::string>& before = session.tracking.tracker->prefixes;
     tracker->prefixes.insert(tracker->prefixes.end(), before.begin(), before.end());
   }
   std::ranges::sort(tracker->prefixes);
   EndTracking(session);
-  session.tracking->no_loop.store(options.no_loop);
-  session.tracking->on.store(true);
-  session.tracker = std::move(tracker);
-  session.tracking_mode = options.opt_in    ? Mode::kOptIn
+  session.tracking.client->no_loop.store(options.no_loop);
+  session.tracking.client->on.store(true);
+  session.tracking.tracker = std::move(tracker);
+  session.tracking.mode = options.opt_in    ? Mode::kOptIn
                           : options.opt_out ? Mode::kOptOut
                                             : Mode::kAll;
-  session.redirects_to = options.redirect;
-  call.node.Track(session.tracker, call.session.Defer());
+  session.tracking.redirects_to = options.redirect;
+  call.node.tracking.Track(session.tracking.tracker,
+                           [answer = session.Defer()] { answer(OkReply()); });
 }
 
 }  // namespace
 
 void EndTracking(Session& session) {
-  if (session.tracker) {
-    session.tracker->replaced.store(true);
-    session.tracking->on.store(false);
+  if (session.tracking.tracker) {
+    session.tracking.tracker->replaced.store(true);
+    session.tracking.client->on.store(false);
   }
-  session.tracker.reset();
-  session.redirect_is_broken = false;
-  session.tracking_mode = Mode::kAll;
-  session.caching.reset();
-  session.redirects_to = 0;
+  session.tracking.tracker.reset();
+  session.tracking.redirect_is_broken = false;
+  session.tracking.mode = Mode::kAll;
+  session.tracking.caching.reset();
+  session.tracking.redirects_to = 0;
 }
 
 void ClientTracking(SessionCall& call) {
@@ -164,7 +165,7 @@ void ClientTracking(SessionCall& call) {
   }
   const std::string objection = Objection(call.session, *options);
   if (!objection.empty()) return call.reply.Error(objection);
-  if (options->broadcast && call.node.standalone() != nullptr) {
+  if (options->broadcast && call.node.standalone != nullptr) {
     const ReplicaSet set = ReplicaSetFor(call.node, {});
     if (set.Find(set.self) == nullptr)
       return call.reply.Error("ERR BCAST needs a node that holds a replica");
@@ -174,23 +175,23 @@ void ClientTracking(SessionCall& call) {
 
 void ClientCaching(SessionCall& call) {
   Session& session = call.session;
-  if (!session.tracker) {
+  if (!session.tracking.tracker) {
     return call.reply.Error(
         "ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or "
         "OPTOUT mode enabled");
   }
   if (EqualsIgnoreCase(call.args[2], "yes")) {
-    if (session.tracking_mode != Mode::kOptIn) {
+    if (session.tracking.mode != Mode::kOptIn) {
       return call.reply.Error(
           "ERR CLIENT CACHING YES is only valid when tracking is enabled in OPTIN mode.");
     }
-    session.caching = true;
+    session.tracking.caching = true;
   } else if (EqualsIgnoreCase(call.args[2], "no")) {
-    if (session.tracking_mode != Mode::kOptOut) {
+    if (session.tracking.mode != Mode::kOptOut) {
       return call.reply.Error(
           "ERR CLIENT CACHING NO is only valid when tracking is enabled in OPTOUT mode.");
     }
-    session.caching = false;
+    session.tracking.caching = false;
   } else {
     return call.reply.Error(kSyntaxError);
   }
@@ -199,32 +200,33 @@ void ClientCaching(SessionCall& call) {
 
 void ClientGetRedir(SessionCall& call) {
   const Session& session = call.session;
-  call.reply.Integer(session.tracker ? static_cast<int64_t>(session.redirects_to) : -1);
+  call.reply.Integer(session.tracking.tracker ? static_cast<int64_t>(session.tracking.redirects_to)
+                                              : -1);
 }
 
 void ClientTrackingInfo(SessionCall& call) {
   const Session& session = call.session;
-  const Tracker* tracker = session.tracker.get();
+  const Tracker* tracker = session.tracking.tracker.get();
   std::vector<std::string_view> flags{tracker != nullptr ? "on" : "off"};
   if (tracker != nullptr) {
     if (!tracker->prefixes.empty()) flags.emplace_back("bcast");
-    if (session.tracking_mode == Mode::kOptIn) {
+    if (session.tracking.mode == Mode::kOptIn) {
       flags.emplace_back("optin");
-      if (session.caching) flags.emplace_back("caching-yes");
+      if (session.tracking.caching) flags.emplace_back("caching-yes");
     }
-    if (session.tracking_mode == Mode::kOptOut) {
+    if (session.tracking.mode == Mode::kOptOut) {
       flags.emplace_back("optout");
-      if (session.caching) flags.emplace_back("caching-no");
+      if (session.tracking.caching) flags.emplace_back("caching-no");
     }
     if (tracker->state->no_loop.load()) flags.emplace_back("noloop");
-    if (session.redirect_is_broken) flags.emplace_back("broken_redirect");
+    if (session.tracking.redirect_is_broken) flags.emplace_back("broken_redirect");
   }
   call.reply.Map(3);
   call.reply.Bulk("flags");
   call.reply.Set(flags.size());
   for (const std::string_view flag : flags) call.reply.Bulk(flag);
   call.reply.Bulk("redirect");
-  call.reply.Integer(tracker != nullptr ? static_cast<int64_t>(session.redirects_to) : -1);
+  call.reply.Integer(tracker != nullptr ? static_cast<int64_t>(session.tracking.redirects_to) : -1);
   call.reply.Bulk("prefixes");
   const size_t count = tracker != nullptr ? tracker->prefixes.size() : 0;
   call.reply.Array(count);

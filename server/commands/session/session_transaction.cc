@@ -5,33 +5,33 @@
 namespace server::commands {
 
 void Multi(SessionCall& call) {
-  if (call.session.in_multi) return call.reply.Error("ERR MULTI calls can not be nested");
-  call.session.in_multi = true;
+  if (call.session.multi.open) return call.reply.Error("ERR MULTI calls can not be nested");
+  call.session.multi.open = true;
   call.reply.Ok();
 }
 
 void Exec(SessionCall& call) {
-  if (!call.session.in_multi) return call.reply.Error("ERR EXEC without MULTI");
-  if (call.session.multi_failed) {
-    call.session.ForgetTransaction();
+  if (!call.session.multi.open) return call.reply.Error("ERR EXEC without MULTI");
+  if (call.session.multi.failed) {
+    call.session.multi.Discard();
     return call.reply.Error(kExecAbortError);
   }
   call.session.Exec(call);
 }
 
 void Discard(SessionCall& call) {
-  if (!call.session.in_multi) return call.reply.Error("ERR DISCARD without MULTI");
-  call.session.ForgetTransaction();
+  if (!call.session.multi.open) return call.reply.Error("ERR DISCARD without MULTI");
+  call.session.multi.Discard();
   call.reply.Ok();
 }
 
 void Watch(SessionCall& call) {
-  if (call.session.in_multi) return call.reply.Error("ERR WATCH inside MULTI is not allowed");
+  if (call.session.multi.open) return call.reply.Error("ERR WATCH inside MULTI is not allowed");
   call.session.Watch(call);
 }
 
 void Unwatch(SessionCall& call) {
-  call.session.Unwatch();
+  call.session.multi.Unwatch();
   call.reply.Ok();
 }
 

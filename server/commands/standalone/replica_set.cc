@@ -51,7 +51,7 @@ size_t ReplicaSet::CountUp() const {
 }
 
 ClientRoute RouteOf(const Session& session) {
-  return {session.encrypted, session.sentinel, session.LocalHost()};
+  return {session.origin.encrypted, session.origin.sentinel, session.origin.LocalHost()};
 }
 
 ReplicaSet ReplicaSetOf(const Topology& topology, const Settings& settings,

@@ -29,14 +29,14 @@ ReplicaSet::Member FollowedMaster(const ReplicaSet& set) {
 
 }  // namespace
 
-ReplicaSet ReplicaSetFor(NodeApi& node, const ClientRoute& client) {
-  return ReplicaSetOf(*node.topology(), node.settings(), client, node.standalone()->Offsets());
+ReplicaSet ReplicaSetFor(Services& node, const ClientRoute& client) {
+  return ReplicaSetOf(*node.topology(), node.settings(), client, node.standalone->Offsets());
 }
 
 void ReplyRole(SessionCall& call) {
   const ReplicaSet set = ReplicaSetFor(call.node, RouteOf(call.session));
   resp::Writer& reply = call.reply;
-  if (call.session.sentinel) {
+  if (call.session.origin.sentinel) {
     reply.Array(2);
     reply.Bulk("sentinel");
     reply.Array(1);

@@ -10,7 +10,7 @@
 
 namespace server::commands {
 
-ReplicaSet ReplicaSetFor(NodeApi& node, const ClientRoute& client);
+ReplicaSet ReplicaSetFor(Services& node, const ClientRoute& client);
 
 void ReplyRole(SessionCall& call);
 

@@ -25,7 +25,7 @@ using SetReply = std::function<void(const ReplicaSet&, resp::Writer&)>;
 
 // False after an error reply. Tools take "unknown command" to mean that this is no Sentinel.
 bool RequireSentinel(SessionCall& call) {
-  if (call.node.standalone() != nullptr) return true;
+  if (call.node.standalone != nullptr) return true;
   call.reply.Error(
       "ERR unknown command 'sentinel': it needs a cluster with 'cluster-standalone yes'");
   return false;
@@ -38,14 +38,14 @@ bool RequireMasterName(SessionCall& call) {
   return false;
 }
 
-void PollUntil(NodeApi& node, const SetCondition& ready, int64_t left_ms,
+void PollUntil(Services& node, const SetCondition& ready, int64_t left_ms,
                const std::function<void()>& done) {
   constexpr int64_t kPollMs = 10;
   // Followers learn of a new leader just before it reports role:master, which clients verify.
   constexpr int64_t kSettleMs = 20;
-  if (left_ms <= 0 || ready(ReplicaSetFor(node, {}))) return node.After(kSettleMs, done);
-  node.After(kPollMs,
-             [&node, ready, left_ms, done] { PollUntil(node, ready, left_ms - kPollMs, done); });
+  if (left_ms <= 0 || ready(ReplicaSetFor(node, {}))) return node.scheduler.After(kSettleMs, done);
+  node.scheduler.After(
+      kPollMs, [&node, ready, left_ms, done] { PollUntil(node, ready, left_ms - kPollMs, done); });
 }
 
 // Replies once the replica set is `ready`, or after the timeout.
@@ -115,9 +115,10 @@ void WriteMaster(const ReplicaSet& set, resp::Writer& reply) {
 }
 
 std::string_view WhyNoFailover(const SessionCall& call, const ReplicaSet& set) {
-  const bool anonymous = call.session.sentinel && call.node.settings().sentinel_requirepass.empty();
-  if (anonymous && (NeedsPassword(*call.node.users().all()) ||
-                    !call.node.users().all()->default_user()->allows_all())) {
+  const bool anonymous =
+      call.session.origin.sentinel && call.node.settings().sentinel_requirepass.empty();
+  if (anonymous && (NeedsPassword(*call.node.state.users) ||
+                    !call.node.state.users->default_user()->allows_all())) {
     return "NOPERM This port has no password: send SENTINEL FAILOVER to the client port, or set "
            "sentinel-requirepass";
   }
@@ -230,7 +231,7 @@ void SentinelFailover(SessionCall& call) {
   const ReplicaSet before = ReplicaSetFor(call.node, {});
   if (const std::string_view why = WhyNoFailover(call, before); !why.empty())
     return call.reply.Error(why);
-  call.node.standalone()->RequestHandOver(before.master_id, before.epoch);
+  call.node.standalone->RequestHandOver(before.master_id, before.epoch);
   const auto moved = [old = before.master_id](const ReplicaSet& set) {
     return set.master_id != old;
   };

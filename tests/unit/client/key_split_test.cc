@@ -18,9 +18,9 @@ std::vector<KeyPart> Split(const Args& args) {
 }
 
 std::string Join(const Args& args, const std::vector<std::string>& replies) {
-  std::vector<std::vector<size_t>> places;
-  for (const KeyPart& part : Split(args)) places.push_back(part.places);
-  return JoinReplies(*FindCommand(args[0]), places, replies);
+  std::vector<std::vector<size_t>> positions;
+  for (const KeyPart& part : Split(args)) positions.push_back(part.positions);
+  return JoinReplies(*FindCommand(args[0]), positions, replies);
 }
 
 }  // namespace
@@ -30,7 +30,7 @@ TEST_CASE("key split: each partition gets its keys, in order, with what belongs 
   REQUIRE(parts.size() == 2);
   CHECK(parts[0].partition == discovery::SlotOf("a"));
   CHECK(parts[0].args == Args{"MSET", "a", "1", "{a}x", "3", "a", "4"});
-  CHECK(parts[0].places == std::vector<size_t>{0, 2, 3});
+  CHECK(parts[0].positions == std::vector<size_t>{0, 2, 3});
   CHECK(parts[1].args == Args{"MSET", "b", "2"});
   // A value is missing: the handler has to say so.
   const std::vector<KeyPart> wrong = Split({"MSET", "a", "1", "b"});

@@ -64,7 +64,7 @@ TEST_CASE_FIXTURE(QueueFixture,
 
 TEST_CASE_FIXTURE(QueueFixture, "output: a failed reply is nothing to wait for") {
   Reply("a", 5);
-  queue.Fail(&partition, 4, "-E\r\n");
+  queue.Fail({&partition, 4, "-E\r\n"});
   CHECK(queue.TakeBlocked() == nullptr);  // Also while the socket is full, and Ready not asked.
   CHECK(queue.Ready() == "-E\r\n");
 }
@@ -77,12 +77,12 @@ TEST_CASE_FIXTURE(QueueFixture,
   const uint64_t place = queue.Reserve();
   Reply("four", 6);
   queue.buffer() += "half";
-  queue.Fail(&partition, 3, "-E\r\n");
+  queue.Fail({&partition, 3, "-E\r\n"});
   queue.Discard();
   CHECK(queue.Ready().empty());  // "one" waits still.
-  queue.Fail(&partition, 0, "-F\r\n");
+  queue.Fail({&partition, 0, "-F\r\n"});
   CHECK(queue.Ready() == "-F\r\n-E\r\n-E\r\n");
-  queue.Fill(place, "place");
+  REQUIRE(queue.Fill(place, "place"));
   CHECK(queue.Ready() == "-F\r\n-E\r\n-E\r\nplace-E\r\n");
   queue.Consume(queue.Ready().size());
   CHECK(queue.empty());
@@ -95,7 +95,7 @@ TEST_CASE_FIXTURE(QueueFixture, "output: a read that waits for its round fails w
                     .configuration = {.voters = {1, 2, 3}, .outgoing = {}, .learners = {}}}});
   queue.buffer() += "value";
   queue.Close(&partition, {.index = 0, .read = 7});
-  queue.Fail(&partition, raft::kIndexMax, "-E\r\n");
+  queue.Fail({&partition, raft::kIndexMax, "-E\r\n"});
   CHECK(queue.TakeBlocked() == nullptr);
   CHECK(queue.Ready() == "-E\r\n");
 }
@@ -104,10 +104,10 @@ TEST_CASE_FIXTURE(QueueFixture, "output: places are filled in any order and leav
   const uint64_t first = queue.Reserve();
   Reply("between", 0);
   const uint64_t second = queue.Reserve();
-  queue.Fill(second, "second");
+  REQUIRE(queue.Fill(second, "second"));
   CHECK(queue.Ready().empty());
   CHECK(queue.size() == 13);
-  queue.Fill(first, "first");
+  REQUIRE(queue.Fill(first, "first"));
   CHECK(queue.Ready() == "firstbetweensecond");
   queue.Consume(18);
   CHECK(queue.empty());
@@ -120,9 +120,10 @@ TEST_CASE_FIXTURE(QueueFixture,
     places.push_back(queue.Reserve());
     Reply(".", 0);
   }
-  CHECK(queue.unfilled() == 100'000);
-  for (auto place = places.rbegin(); place != places.rend(); ++place) queue.Fill(*place, "x");
-  CHECK(queue.unfilled() == 0);
+  CHECK(queue.Ready().empty());
+  for (auto place = places.rbegin(); place != places.rend(); ++place)
+    REQUIRE(queue.Fill(*place, "x"));
+  CHECK_FALSE(queue.Fill(places.front(), "again"));
   CHECK(queue.Ready().size() == 200'000);
 }
 
@@ -132,9 +133,9 @@ TEST_CASE_FIXTURE(QueueFixture, "output: when a partition goes away its replies 
   queue.buffer() += "b";
   queue.Close(&other, {.index = 5, .read = 0});
   Reply("c", 0);
-  queue.Forget(&partition, "-E\r\n");
+  queue.Fail({&partition, 0, "-E\r\n", /*closing=*/true});
   CHECK(queue.Ready() == "-E\r\n");
-  queue.Forget(&other, "-F\r\n");
+  queue.Fail({&other, 0, "-F\r\n", /*closing=*/true});
   CHECK(queue.Ready() == "-E\r\n-F\r\nc");
 }
 

@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include "server/client/user_checks.h"
 #include "tests/unit/partition/session_fakes.h"
 
 namespace server {
@@ -60,13 +61,13 @@ TEST_CASE("access: HTTP has the rights of the commands that it stands for") {
 TEST_CASE("access: a session's rights follow its user") {
   FakeNode node;
   FakeSession& session = node.Connect(1);
-  CHECK_FALSE(session.restricted);
+  CHECK_FALSE(IsRestricted(session));
   CHECK(node.Run(session, {"acl", "setuser", "u", "on", "nopass", "+@all", "~*"}) == "+OK\r\n");
   CHECK(node.Run(session, {"auth", "u", ""}) == "+OK\r\n");
-  CHECK(session.restricted);  // No channels.
+  CHECK(IsRestricted(session));  // No channels.
   CHECK(node.Run(session, {"acl", "setuser", "u", "allchannels"}) == "+OK\r\n");
   CHECK(node.Run(session, {"auth", "u", ""}) == "+OK\r\n");
-  CHECK_FALSE(session.restricted);
+  CHECK_FALSE(IsRestricted(session));
   CHECK(node.Run(session, {"acl", "whoami"}) == "$1\r\nu\r\n");
 }
 

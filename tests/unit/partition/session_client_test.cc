@@ -32,7 +32,7 @@ TEST_CASE("client: a line has the fields of Redis 7.0, in their order") {
 TEST_CASE("client: flags and the transaction show in the line") {
   FakeNode node;
   FakeSession& session = node.Connect(1);
-  session.in_multi = true;
+  session.multi.open = true;
   session.readonly = true;
   session.no_evict = true;
   const std::string line = node.Run(session, {"client", "info"});
@@ -65,9 +65,9 @@ TEST_CASE("client: KILL by address ends one, and may be oneself, after the reply
   node.Connect(2);
   CHECK(node.Run(session, {"client", "kill", "nobody:1"}) == "-ERR No such client\r\n");
   CHECK(node.Run(session, {"client", "kill", "127.0.0.1:50002"}) == "+OK\r\n");
-  CHECK(node.closed == std::vector<uint64_t>{2});
+  CHECK(node.IdsWith(&FakeSession::closed) == std::vector<uint64_t>{2});
   CHECK(node.Run(session, {"client", "kill", "127.0.0.1:50001"}) == "+OK\r\n");
-  CHECK(node.closed_after_reply == std::vector<uint64_t>{1});
+  CHECK(node.IdsWith(&FakeSession::close_after_reply) == std::vector<uint64_t>{1});
 }
 
 TEST_CASE("client: KILL by options counts, and spares the one that asks unless told") {
@@ -76,10 +76,10 @@ TEST_CASE("client: KILL by options counts, and spares the one that asks unless t
   node.Connect(2);
   node.Connect(3);
   CHECK(node.Run(session, {"client", "kill", "type", "normal"}) == ":2\r\n");
-  CHECK(node.closed == std::vector<uint64_t>{2, 3});
+  CHECK(node.IdsWith(&FakeSession::closed) == std::vector<uint64_t>{2, 3});
   CHECK(node.Run(session, {"client", "kill", "id", "3", "skipme", "no"}) == ":1\r\n");
   CHECK(node.Run(session, {"client", "kill", "skipme", "no"}) == ":3\r\n");
-  CHECK(node.closed_after_reply == std::vector<uint64_t>{1});
+  CHECK(node.IdsWith(&FakeSession::close_after_reply) == std::vector<uint64_t>{1});
   CHECK(node.Run(session, {"client", "kill", "laddr", "127.0.0.1:1"}) == ":0\r\n");
   CHECK(node.Run(session, {"client", "kill", "user", "default", "id", "2"}) == ":1\r\n");
 }
@@ -95,7 +95,7 @@ TEST_CASE("client: KILL refuses what it does not understand") {
   CHECK(node.Run(session, {"client", "kill", "skipme", "x"}) == kClientSyntax);
   CHECK(node.Run(session, {"client", "kill", "skipme", "yes", "foo"}) == kClientSyntax);
   CHECK(node.Run(session, {"client", "kill", "a", "b"}) == kClientSyntax);
-  CHECK(node.closed.empty());
+  CHECK(node.IdsWith(&FakeSession::closed).empty());
 }
 
 TEST_CASE("client: names and library info are kept if they fit into the line") {

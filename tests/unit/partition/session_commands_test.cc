@@ -16,7 +16,7 @@ TEST_CASE("session: PING, ECHO and QUIT answer as Redis does") {
         "-ERR wrong number of arguments for 'ping' command\r\n");
   CHECK(node.Run(session, {"echo", "x"}) == "$1\r\nx\r\n");
   CHECK(node.Run(session, {"quit"}) == "+OK\r\n");
-  CHECK(session.close_after_reply);
+  CHECK(session.activity().closing);
 }
 
 TEST_CASE("session: SELECT takes as many databases as there are, and only the first in a cluster") {
@@ -98,14 +98,14 @@ TEST_CASE("session: HELLO wants to know who asks, and may be told in the same br
 TEST_CASE("session: RESET gives up all but what Redis keeps") {
   FakeNode node;
   FakeSession& session = node.Connect(1);
-  session.in_multi = true;
+  session.multi.open = true;
   session.database = 3;
   session.resp_version = 3;
   session.name = "bob";
   session.readonly = true;
   session.no_evict = true;
   CHECK(node.Run(session, {"reset"}) == "+RESET\r\n");
-  CHECK_FALSE(session.in_multi);
+  CHECK_FALSE(session.multi.open);
   CHECK(session.database == 0);
   CHECK(session.resp_version == 2);
   CHECK(session.name.empty());
@@ -124,11 +124,11 @@ TEST_CASE("session: a transaction begins, runs and ends in the right order only"
   CHECK(node.Run(session, {"watch", "a"}) == "-ERR WATCH inside MULTI is not allowed\r\n");
   CHECK(node.Run(session, {"exec"}) == "+exec ran\r\n");
   CHECK(node.Run(session, {"multi"}) == "+OK\r\n");
-  session.multi_failed = true;
+  session.multi.failed = true;
   CHECK(node.Run(session, {"exec"}) ==
         "-EXECABORT Transaction discarded because of previous errors.\r\n");
-  CHECK_FALSE(session.in_multi);
-  CHECK_FALSE(session.multi_failed);
+  CHECK_FALSE(session.multi.open);
+  CHECK_FALSE(session.multi.failed);
   CHECK(node.Run(session, {"multi"}) == "+OK\r\n");
   CHECK(node.Run(session, {"discard"}) == "+OK\r\n");
   CHECK(node.Run(session, {"unwatch"}) == "+OK\r\n");

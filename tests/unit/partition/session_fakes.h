@@ -13,6 +13,7 @@
 #include "server/commands/api/users_api.h"
 #include "server/commands/session/session.h"
 #include "server/commands/session/session_call.h"
+#include "server/scripting/engine.h"
 
 namespace server {
 
@@ -22,7 +23,7 @@ class FakeSession final : public Session {
     return [late = late_](std::string reply) { *late += reply; };
   }
   void Exec(SessionCall& call) override {
-    ForgetTransaction();
+    multi.Discard();
     call.reply.Simple("exec ran");
   }
   void Watch(SessionCall& call) override { call.reply.Ok(); }
@@ -32,6 +33,12 @@ class FakeSession final : public Session {
 
   void Push(std::string_view message) override { *late_ += message; }
 
+  void Close() override { closed = true; }
+  void CloseAfterReply() override { close_after_reply = true; }
+  Activity activity() const override { return {.input_bytes = 26, .closing = close_after_reply}; }
+
+  bool closed = false;
+  bool close_after_reply = false;
   std::string TakeLate() { return std::exchange(*late_, {}); }
 
  private:
@@ -41,7 +48,7 @@ class FakeSession final : public Session {
 // Users of a server on its own, without a file.
 class FakeUsers final : public UsersApi {
  public:
-  FakeUsers() : all_(std::make_shared<const acl::Users>(MakeCatalogue(), false)) {}
+  explicit FakeUsers(acl::UsersPtr& all) : all_(all) {}
 
   void SetPassword(const std::string& password) {
     acl::Users users = *all_;
@@ -49,7 +56,7 @@ class FakeUsers final : public UsersApi {
     all_ = std::make_shared<const acl::Users>(std::move(users));
   }
 
-  const acl::UsersPtr& all() const override { return all_; }
+  const acl::UsersPtr& all() const { return all_; }
   void Change(Edit edit, Answer answer) override {
     acl::Users users = *all_;
     const std::string error = edit(users);
@@ -65,11 +72,22 @@ class FakeUsers final : public UsersApi {
   void ForgetDenials() override { denials_.Clear(); }
 
  private:
-  acl::UsersPtr all_;
+  acl::UsersPtr& all_;
   acl::Denials denials_;
 };
 
-class FakeNode final : public NodeApi {
+class FakeNode final : ConfigApi,
+                       ReportsApi,
+                       PersistenceApi,
+                       MembershipApi,
+                       ClusterStatusApi,
+                       Scheduler,
+                       PartitionsApi,
+                       MaintenanceApi,
+                       ClientsApi,
+                       ChannelsApi,
+                       TrackingApi,
+                       ScriptsApi {
  public:
   FakeNode() { values.enable_debug_command = EnableDebugCommand::kLocal; }
 
@@ -77,8 +95,6 @@ class FakeNode final : public NodeApi {
   CommandNames names;
   std::shared_ptr<Topology> map = std::make_shared<Topology>();
   std::vector<std::unique_ptr<FakeSession>> sessions;
-  std::vector<uint64_t> closed;
-  std::vector<uint64_t> closed_after_reply;
   std::vector<std::string> asked;  // What CONFIG and INFO were asked for.
   std::string forget_error;
   std::vector<std::pair<uint32_t, Deferred>> on_partitions;
@@ -93,8 +109,8 @@ class FakeNode final : public NodeApi {
   FakeSession& Connect(uint64_t id) {
     auto& session = *sessions.emplace_back(std::make_unique<FakeSession>());
     session.id = id;
-    session.address = "127.0.0.1:" + std::to_string(50000 + id);
-    session.local_address = "127.0.0.1:6379";
+    session.origin.address = "127.0.0.1:" + std::to_string(50000 + id);
+    session.origin.local_address = "127.0.0.1:6379";
     session.created_ms = 1'000'000;
     session.last_active_ms = 1'004'000;
     return session;
@@ -108,19 +124,21 @@ class FakeNode final : public NodeApi {
     if (!ArityFits(*row, args.size())) return "wrong arity";
     std::string out;
     resp::Writer writer(out, session.resp_version);
-    SessionCall call{*row, args, writer, session, *this};
+    state_.topology = map;
+    SessionCall call{*row, args, writer, session, services_};
     row->session(call);
     return out + session.TakeLate();
   }
 
-  FakeUsers& users() override { return users_; }
-  const Settings& settings() const override { return values; }
-  const CommandNames& command_names() const override { return names; }
-  const TopologyPtr& topology() const override {
-    held_ = map;
-    return held_;
+  FakeUsers& users() { return users_; }
+  std::vector<uint64_t> IdsWith(bool FakeSession::*flag) const {
+    std::vector<uint64_t> ids;
+    for (const auto& session : sessions) {
+      if ((*session).*flag) ids.push_back(session->id);
+    }
+    return ids;
   }
-  int64_t wall_ms() const override { return 1'010'000; }
+
   void ConfigGet(std::vector<std::string> patterns, int,
                  std::function<void(std::string reply)> answer) override {
     asked = std::move(patterns);
@@ -134,36 +152,25 @@ class FakeNode final : public NodeApi {
   void ConfigRewrite(std::function<void(std::string reply)> answer) override {
     answer("+rewritten\r\n");
   }
-  void ConfigResetStat() override { asked.push_back("resetstat"); }
+  void ResetStats() override { asked.push_back("resetstat"); }
   void Info(std::vector<std::string> sections, const ClientRoute&,
             std::function<void(std::string text)> answer) override {
     asked = std::move(sections);
     answer("# Server\r\n");
   }
-  void ForEachSession(SessionWork work, std::function<void(std::string joined)> answer) override {
+  void ForEachSession(Visitor work, std::function<void(std::string joined)> answer) override {
     std::string joined;
     for (const auto& session : sessions) work(*session, joined);
     answer(std::move(joined));
   }
-  void CloseSession(Session& session, bool after_reply) override {
-    (after_reply ? closed_after_reply : closed).push_back(session.id);
-  }
-  uint64_t input_bytes(const Session&) const override { return 26; }
-  uint64_t output_bytes(const Session&) const override { return 0; }
   Subscribers& subscribers() override { return subscribers_; }
   int64_t Publish(ChannelKind kind, std::string_view channel, std::string_view) override {
     return static_cast<int64_t>(subscribers_.Find(kind, channel).size());
   }
-  std::string ShardChannelError(const Session&, std::span<const std::string_view>) const override {
-    return {};
-  }
-  void Track(std::shared_ptr<const Tracker>,
-             std::function<void(std::string reply)> answer) override {
-    answer("+OK\r\n");
-  }
-  std::optional<ClientAddress> PlaceOf(uint64_t client) const override {
+  void Track(std::shared_ptr<const Tracker>, std::function<void()> done) override { done(); }
+  std::optional<ClientAddress> AddressOf(uint64_t client) const override {
     for (const auto& session : sessions) {
-      if (session->id == client) return session->place;
+      if (session->id == client) return session->address;
     }
     return std::nullopt;
   }
@@ -176,14 +183,13 @@ class FakeNode final : public NodeApi {
     shutdowns.push_back(save);
     done(save ? shutdown_error : "");
   }
-  void OnPartition(uint32_t partition, Deferred command) override {
+  void Submit(uint32_t partition, Deferred command) override {
     on_partitions.emplace_back(partition, std::move(command));
   }
   void CallForeign(ForeignCall call, std::function<void(ForeignOutcome)> answer) override {
     foreign.emplace_back(std::move(call), std::move(answer));
   }
   std::vector<LinkStatus> PeerLinks() const override { return links; }
-  bool TransferLeadership(uint32_t, raft::NodeId) override { return false; }
   void Forget(std::string name, std::function<void(std::string error)> answer) override {
     asked.push_back("forget " + name);
     answer(forget_error);
@@ -195,9 +201,52 @@ class FakeNode final : public NodeApi {
   }
 
  private:
+  // No test of a handler looks at these.
+  void ChangeDocuments(DocumentEdit, Done done) override { done("ERR There are no documents"); }
+  void Memory(std::function<void(const MemoryReport&)> done) override { done({}); }
+  void Observe(std::function<void(size_t, Observations&)>, std::function<void()> done) override {
+    done();
+  }
+  void PurgeMemory() override {}
+  std::string DescribeAllocator() override { return {}; }
+  void Drain(std::string, Done done) override { done("This server is in no cluster"); }
+  void Undrain(std::string, Done done) override { done("This server is in no cluster"); }
+  RegistryStatus registry_status() const override { return {}; }
+  void PeerHealth(std::function<void(std::vector<PeerStatus>)> done) override { done({}); }
+  void RebalanceStatus(Answer done) override { done(""); }
+  void Defer(std::function<void()> task) override { task(); }
+  void After(int64_t, std::function<void()> task) override { task(); }
+  void SetActiveExpiry(bool) override {}
+  void Pause(const PauseState&) override {}
+  void ShowToMonitors(const Command&, std::span<const std::string_view>, int,
+                      std::string_view) override {}
+  scripting::Engine& engine() override { return engine_; }
+  SharedScripts& shared() override { return scripts_; }
+  void KillScript(scripting::Kind, Done done) override {
+    done("NOTBUSY No scripts in execution right now.");
+  }
+  void ShareScript(std::optional<std::string_view>, std::function<void()> done) override { done(); }
+
   Subscribers subscribers_;
-  mutable TopologyPtr held_;
-  FakeUsers users_;
+  SharedScripts scripts_;
+  scripting::Engine engine_{scripts_.library, scripts_.functions, nullptr};
+  NodeCounters counters_;
+  ShardState state_{.counters = counters_,
+                    .command_names = names,
+                    .settings = {&values, [](const Settings*) {}},
+                    .topology = map,
+                    .users = std::make_shared<const acl::Users>(MakeCatalogue(), false),
+                    .time = {.wall_ms = 1'010'000}};
+  FakeUsers users_{state_.users};
+  Services services_{{*this, *this, *this, *this, *this, users_},
+                     state_,
+                     *this,
+                     *this,
+                     *this,
+                     *this,
+                     *this,
+                     *this,
+                     *this};
 };
 
 }  // namespace server

@@ -1,0 +1,49 @@
+// Checks a command in the order that Redis uses (processCommand in server.c), then runs it or
+// queues it for EXEC.
+#pragma once
+
+#include <string_view>
+
+#include "server/client/key_commands.h"
+#include "server/client/session_commands.h"
+
+namespace server {
+
+class Dispatcher {
+ public:
+  Dispatcher(const SessionContext& context, Session& session, SessionStatus& status,
+             Replies& replies)
+      : context_(context),
+        state_(context.state),
+        session_(session),
+        status_(status),
+        replies_(replies),
+        keys_(context, session, status, replies),
+        session_commands_(context, session, status, replies) {}
+
+  // Replaces a container such as CONFIG by its subcommand.
+  DispatchOutcome Dispatch(PreparedCommand& prepared);
+
+  KeyCommands& keys() { return keys_; }
+  SessionCommands& session_commands() { return session_commands_; }
+
+ private:
+  bool Admit(PreparedCommand& prepared);
+  bool Reject(const Command* command, std::string_view error);
+  bool MustWait(const Command& command, Args args);
+  bool MustDrainBefore(const Command& command) const;
+  DispatchOutcome Run(const PreparedCommand& prepared);
+  DispatchOutcome Enqueue(const Command& command, Args args);
+  std::string_view RefusalToQueue(const Command& command, Args args);
+  void ShowToMonitors(const PreparedCommand& prepared);
+
+  const SessionContext& context_;
+  const ShardState& state_;
+  Session& session_;
+  SessionStatus& status_;
+  Replies& replies_;
+  KeyCommands keys_;
+  SessionCommands session_commands_;
+};
+
+}  // namespace server

@@ -1,0 +1,241 @@
+#include "server/client/key_commands.h"
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "server/client/fan_out.h"
+#include "server/client/key_split.h"
+#include "server/client/keyless_script.h"
+#include "server/partition/refusals.h"
+
+namespace server {
+namespace {
+
+bool HasOneKey(const Command& command) {
+  const KeySpec& keys = command.keys;
+  return keys.first == 1 && keys.last == 1 && keys.count_at == 0 && keys.find == nullptr;
+}
+
+}  // namespace
+
+DispatchOutcome KeyCommands::Run(const PreparedCommand& prepared) {
+  const Command& command = *prepared.command;
+  const Args args = prepared.parsed.args;
+  if (!state_.clustered()) return RunAt(prepared, {});
+  const std::string_view refusal = ClusterRefusal(state_, session_, command);
+  if (prepared.first.has_keys && HasOneKey(command))
+    return refusal.empty() ? RunAt(prepared, prepared.first) : Fail(refusal);
+
+  const KeyScope scope = ScopeOf(state_, session_);
+  if ((command.flags & kAllKeys) != 0 && scope != KeyScope::kAll)
+    return RunOnAllPartitions(command, args);
+  const std::optional<Destination> to = DestinationOf(state_, context_.hosts, scope, command, args);
+  const bool may_split = (command.flags & kEachKey) != 0 && state_.settings->forwards();
+  if (!to && !may_split) return Fail(kCrossSlotError);
+  if (!refusal.empty()) return Fail(refusal);
+  if (!to) return RunByKey(command, args);
+  if ((command.flags & kNoMandatoryKeys) != 0 && !to->has_keys && scope != KeyScope::kAll)
+    return RunWithoutKeys(command, args, *to);
+  return RunAt(prepared, *to);
+}
+
+std::string_view KeyCommands::Route(const Command& command, Args args, Destination& to) const {
+  const auto found =
+      DestinationOf(state_, context_.hosts, ScopeOf(state_, session_), command, args);
+  if (!found) return kCrossSlotError;
+  to = *found;
+  return ClusterRefusal(state_, session_, command);
+}
+
+// A read must not overtake the client's own forwarded commands. After WATCH, an old value would let
+// EXEC overwrite a newer one. A script may write.
+bool KeyCommands::MayReadStale(const Command& command) const {
+  const Settings& settings = *state_.settings;
+  if (session_.readonly && !settings.cluster_standalone) return true;
+  return (session_.readonly || settings.cluster_follower_reads) && !used_leader_ &&
+         session_.multi.watched.empty() && (command.flags & (kWrite | kMayWrite)) == 0;
+}
+
+DispatchOutcome KeyCommands::RunAt(const PreparedCommand& prepared, const Destination& to) {
+  const Command& command = *prepared.command;
+  if ((command.flags & kBlocking) != 0) return RunBlocking(command, prepared.parsed.args, to);
+  const bool stale = state_.clustered() && MayReadStale(command);
+  PartitionHost* host = context_.hosts.Find(to.partition);
+  if (host == nullptr)
+    return AddToRequest(prepared, to, stale) ? DispatchOutcome::kSubmitted : RunLater(prepared, to);
+  if (host->has_waiting() || FollowsForwarded(state_, context_.forwarder, to.partition, stale))
+    return RunLater(prepared, to);
+
+  Flush();
+  const Admission admission = host->partition().Admit(command, stale, state_.time.monotonic_ms);
+  if (admission != Admission::kYes) [[unlikely]]
+    return OnNotAdmitted(prepared, to, *host, admission);
+  return Execute(prepared, *host, stale);
+}
+
+DispatchOutcome KeyCommands::Execute(const PreparedCommand& prepared, PartitionHost& host,
+                                     bool stale) {
+  context_.hosts.Activate(host);
+  Request request{.command = prepared.command,
+                  .args = prepared.parsed.args,
+                  .raw = prepared.parsed.raw,
+                  .database = session_.database,
+                  .stale = stale,
+                  .first_key = {},
+                  .touches = !session_.no_touch,
+                  .client = session_.id,
+                  .tracker = session_.tracking.ForReads(session_.tracking.caching),
+                  .user = session_.rights.get(),
+                  .any_slot = state_.clustered() && Forwards(state_, session_)};
+  if (prepared.host == &host) request.first_key = prepared.first_key;
+  Partition& partition = host.partition();
+  resp::Writer reply = replies_.writer();
+  const Gate gate = partition.Execute(request, reply);
+  if (gate.index != 0 && gate.index == partition.open_index()) writes_.Note(host.id(), gate.index);
+  replies_.Finish(&partition, gate);
+  host.ServeBlocked();
+  return DispatchOutcome::kRan;
+}
+
+DispatchOutcome KeyCommands::OnNotAdmitted(const PreparedCommand& prepared, const Destination& to,
+                                           PartitionHost& host, Admission admission) {
+  if (const std::string_view refusal = RefusalText(admission); !refusal.empty()) {
+    context_.hosts.Activate(host);  // Admission may have evicted keys.
+    return Fail(refusal);
+  }
+  if (admission == Admission::kLoading && !state_.clustered()) return Fail(kLoadingError);
+  if (admission != Admission::kMoved || Forwards(state_, session_)) return RunLater(prepared, to);
+  const std::string moved =
+      state_.MovedError(to.slot, host.partition().leader(), session_.origin.encrypted);
+  if (moved.empty()) return RunLater(prepared, to);
+  context_.stats.counters().moved.Add();
+  return Fail(moved);
+}
+
+DispatchOutcome KeyCommands::Fail(std::string_view error) {
+  replies_.writer().Error(error);
+  replies_.Finish();
+  return DispatchOutcome::kRan;
+}
+
+// Returns false if the command cannot travel in a CommandRequest.
+bool KeyCommands::AddToRequest(const PreparedCommand& prepared, const Destination& to, bool stale) {
+  if (session_.reply_mode != ReplyMode::kOn) return false;
+  // The other options change only through session commands, which flush.
+  const bool continues =
+      request_ && request_->partition == to.partition && request_->options.stale == stale &&
+      request_->options.tracker == session_.tracking.ForReads(session_.tracking.caching) &&
+      replies_.queue().IsLast(request_->reservation);
+  if (!continues) {
+    Flush();
+    request_ = context_.requests.NewRequest(to.partition);
+    if (!request_) return false;
+    request_->partition = to.partition;
+    request_->connection = session_.address.connection;
+    request_->reservation = replies_.Reserve();
+    request_->options = CallOptionsOf(state_, session_, stale);
+  }
+  const size_t bytes_before = request_->bytes();
+  request_->Add(*prepared.command, prepared.parsed, to.slot);
+  replies_.Await();
+  NoteSubmitted(*prepared.command, to.partition);
+  if (!stale) {
+    used_leader_ = true;
+    replies_.CountForwarded(request_->bytes() - bytes_before);
+  }
+  return true;
+}
+
+DispatchOutcome KeyCommands::RunLater(const PreparedCommand& prepared, const Destination& to) {
+  const Command& command = *prepared.command;
+  Deferred deferred = OptionsFor(command).Apply(command, prepared.parsed.args, to.slot);
+  deferred.answer = replies_.Defer(command);
+  Submit(to.partition, std::move(deferred));
+  return DispatchOutcome::kSubmitted;
+}
+
+void KeyCommands::Submit(uint32_t partition, Deferred command) {
+  Flush();
+  NoteSubmitted(*command.command, partition);
+  if (!command.stale) {
+    used_leader_ = true;
+    if (!command.wait) replies_.CountForwarded(command.bytes);  // A blocked session is held anyway.
+  }
+  context_.services.partitions.Submit(partition, std::move(command));
+}
+
+DispatchOutcome KeyCommands::RunBlocking(const Command& command, Args args, const Destination& to) {
+  PartitionCall call = CallOf(command, args, session_.database, session_.resp_version);
+  if (IsStandalone(state_, session_))
+    call.began_ms = static_cast<int64_t>(state_.time.monotonic_ms);
+  Deferred deferred = OptionsFor(command).Apply(std::move(call), to.slot);
+  session_.key_wait = deferred.wait = std::make_shared<KeyWait>();
+  status_.Add(Hold::kBlocked);
+  SubmitBlocking(to.partition, deferred);
+  return DispatchOutcome::kSubmitted;
+}
+
+void KeyCommands::SubmitBlocking(uint32_t partition, const Deferred& command) {
+  Deferred attempt = command;
+  attempt.answer = [this, alive = status_.alive(), partition, command](std::string reply) {
+    if (!*alive) return;
+    if (!IsStandalone(state_, session_) || !IsErrorReply(reply, kUnblockedError))
+      return replies_.OnUnblocked(*command.command, std::move(reply));
+    // The command waits at the next leader, once the partition has finished changing its role.
+    context_.services.scheduler.Defer([this, alive, partition, command] {
+      if (*alive) SubmitBlocking(partition, command);
+    });
+  };
+  Submit(partition, std::move(attempt));
+}
+
+DispatchOutcome KeyCommands::RunWithoutKeys(const Command& script, Args args,
+                                            const Destination& to) {
+  Flush();
+  NoteSubmitted(script, to.partition);
+  Deferred deferred = OptionsFor(script).Apply(script, args, to.slot);
+  deferred.answer = replies_.Defer(script);
+  RunKeylessScript(context_.services, deferred, to.partition);
+  return DispatchOutcome::kSubmitted;
+}
+
+DispatchOutcome KeyCommands::RunByKey(const Command& command, Args args) {
+  Flush();
+  const CallOptions options = OptionsFor(command);
+  std::vector<CommandPart> parts;
+  std::vector<std::vector<size_t>> positions;
+  for (KeyPart& part : SplitKeys(command, args, state_.partition_map)) {
+    NoteSubmitted(command, part.partition);
+    parts.push_back({part.partition, options.Apply(command, part.args, /*slot=*/0)});
+    positions.push_back(std::move(part.positions));
+  }
+  RunParts(context_.services, std::move(parts),
+           [&command, positions = std::move(positions),
+            answer = replies_.Defer(command)](const std::vector<std::string>& replies) {
+             answer(JoinReplies(command, positions, replies));
+           });
+  return DispatchOutcome::kSubmitted;
+}
+
+DispatchOutcome KeyCommands::RunOnAllPartitions(const Command& command, Args args) {
+  Flush();
+  const uint32_t written = (command.flags & kWrite) != 0 ? state_.partitions() : 0;
+  for (uint32_t partition = 0; partition < written; ++partition) {
+    if (state_.Leads(partition)) NoteSubmitted(command, partition);
+  }
+  FanOut(context_.services, CallOf(command, args, session_.database, session_.resp_version),
+         replies_.Defer(command));
+  return DispatchOutcome::kSubmitted;
+}
+
+CallOptions KeyCommands::OptionsFor(const Command& command) const {
+  return CallOptionsOf(state_, session_, MayReadStale(command));
+}
+
+// The log index of a submitted write is unknown, so WAIT asks the partition for its last one.
+void KeyCommands::NoteSubmitted(const Command& command, uint32_t partition) {
+  if ((command.flags & (kWrite | kMayWrite)) != 0) writes_.Note(partition, 0);
+}
+
+}  // namespace server

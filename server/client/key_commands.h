@@ -1,0 +1,69 @@
+// Runs a session's commands on keys: directly if their partition is on this shard and ready,
+// otherwise by submitting them.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string_view>
+#include <utility>
+
+#include "server/client/client_writes.h"
+#include "server/client/prepared_command.h"
+#include "server/client/replies.h"
+
+namespace server {
+
+class KeyCommands {
+ public:
+  KeyCommands(const SessionContext& context, Session& session, SessionStatus& status,
+              Replies& replies)
+      : context_(context),
+        state_(context.state),
+        session_(session),
+        status_(status),
+        replies_(replies) {}
+
+  DispatchOutcome Run(const PreparedCommand& prepared);
+  // Sends the commands collected for another shard. Call it before a command of another kind runs,
+  // and at the end of a pipeline.
+  void Flush() {
+    if (request_) context_.requests.Send(std::move(request_));
+  }
+
+  // Sets `to`, or returns the error for the client.
+  std::string_view Route(const Command& command, Args args, Destination& to) const;
+  bool MayReadStale(const Command& command) const;
+  // Submits a command of this client whose answer is set.
+  void Submit(uint32_t partition, Deferred command);
+  // The client has all its replies, so a stale read can no longer overtake one of its commands.
+  void OnIdle() { used_leader_ = false; }
+  bool used_leader() const { return used_leader_; }
+  const ClientWrites& writes() const { return writes_; }
+
+ private:
+  DispatchOutcome RunAt(const PreparedCommand& prepared, const Destination& to);
+  DispatchOutcome Execute(const PreparedCommand& prepared, PartitionHost& host, bool stale);
+  DispatchOutcome OnNotAdmitted(const PreparedCommand& prepared, const Destination& to,
+                                PartitionHost& host, Admission admission);
+  DispatchOutcome Fail(std::string_view error);
+  DispatchOutcome RunLater(const PreparedCommand& prepared, const Destination& to);
+  bool AddToRequest(const PreparedCommand& prepared, const Destination& to, bool stale);
+  DispatchOutcome RunBlocking(const Command& command, Args args, const Destination& to);
+  void SubmitBlocking(uint32_t partition, const Deferred& command);
+  DispatchOutcome RunWithoutKeys(const Command& script, Args args, const Destination& to);
+  DispatchOutcome RunByKey(const Command& command, Args args);
+  DispatchOutcome RunOnAllPartitions(const Command& command, Args args);
+  CallOptions OptionsFor(const Command& command) const;
+  void NoteSubmitted(const Command& command, uint32_t partition);
+
+  const SessionContext& context_;
+  const ShardState& state_;
+  Session& session_;
+  SessionStatus& status_;
+  Replies& replies_;
+  ClientWrites writes_;
+  std::unique_ptr<CommandRequest> request_;  // Not sent yet.
+  bool used_leader_ = false;
+};
+
+}  // namespace server

@@ -1,0 +1,157 @@
+#include "server/client/pipeline.h"
+
+#include <utility>
+
+#include "server/call/ticks.h"
+#include "server/client/user_checks.h"
+
+namespace server {
+namespace {
+
+constexpr size_t kBatchMax = 64;
+
+// True if the command may hold the session once it has been dispatched. It ends its batch.
+bool MayHold(const Command* command) {
+  if (command == nullptr) return false;
+  if ((command->flags & kBlocking) != 0 || !command->subcommands.empty()) return true;
+  return command->session != nullptr && (MayAskAllShards(*command) || command->name == "exec");
+}
+
+}  // namespace
+
+bool Pipeline::RunBatch(uint64_t& now_ns) {
+  const bool resumes = has_postponed();
+  bool more = true;
+  if (resumes) {
+    ReadPostponed();
+  } else {
+    more = ReadBatch();
+  }
+  if (size_ > 1) Prefetch();
+  const size_t done = DispatchBatch();
+  dispatcher_.keys().Flush();
+  Count(std::span(batch_).first(done), now_ns);
+
+  if (resumes) {
+    postponed_.resize(postponed_.size() - done);
+  } else if (!status_.ended()) {
+    for (size_t i = size_; i-- > done;)
+      postponed_.emplace_back(batch_[i].parsed.args.begin(), batch_[i].parsed.args.end());
+  }
+  if (size_ == kBatchMax) context_.owner.OnProgress();
+  return more || has_postponed();
+}
+
+void Pipeline::Suspend() {
+  parser_.KeepUnread();
+  parser_.Release();
+}
+
+bool Pipeline::ReadBatch() {
+  // Any command may authenticate the client, which changes the limits for the next one.
+  const bool trusted = IsTrusted(context_.state, session_);
+  parser_.set_authenticated(trusted);
+  parser_.set_bulk_bytes_max(context_.state.settings->proto_max_bulk_len);
+  const size_t size_max = trusted ? kBatchMax : 1;
+  for (size_ = 0; size_ < size_max;) {
+    if (size_ == batch_.size()) batch_.emplace_back();
+    PreparedCommand& prepared = batch_[size_];
+    if (parser_.Next(prepared.parsed) != resp::Parser::Outcome::kCommand) return false;
+    Prepare(prepared);
+    ++size_;
+    if (MayHold(prepared.command)) break;
+  }
+  return true;
+}
+
+void Pipeline::ReadPostponed() {
+  PreparedCommand& prepared = batch_.front();
+  prepared.parsed.args.assign(postponed_.back().begin(), postponed_.back().end());
+  prepared.parsed.raw = {};
+  Prepare(prepared);
+  size_ = 1;
+}
+
+// Locates the first key and prefetches its bucket, which then loads while other commands are
+// parsed.
+void Pipeline::Prepare(PreparedCommand& prepared) {
+  const ShardState& state = context_.state;
+  const Args args = prepared.parsed.args;
+  const Command* command = prepared.command = state.command_names.Find(args[0]);
+  prepared.first = {};
+  prepared.host = nullptr;
+  if (command == nullptr || command->keys.first != 1 || command->handler == nullptr ||
+      args.size() < 2)
+    return;
+
+  if (state.clustered()) {
+    // Clients of cluster-standalone never see a slot.
+    const uint16_t slot =
+        state.settings->cluster_standalone ? uint16_t{0} : discovery::SlotOf(args[1]);
+    prepared.first = {state.partition_map.PartitionOf(slot), slot, /*has_keys=*/true};
+  }
+  prepared.host = context_.hosts.Find(prepared.first.partition);
+  if (prepared.host == nullptr) return;
+  storage::Keyspace& keyspace = prepared.host->partition().keyspace();
+  prepared.first_key = keyspace.Hash(args[1]);
+  keyspace.database(session_.database).Prefetch(prepared.first_key.hash);
+}
+
+void Pipeline::Prefetch() {
+  for (const PreparedCommand& prepared : std::span(batch_).first(size_)) {
+    if (prepared.host == nullptr) continue;
+    prepared.host->partition()
+        .keyspace()
+        .database(session_.database)
+        .PrefetchItem(prepared.first_key.hash);
+  }
+}
+
+// Returns how many commands are done. It stops if one has to wait, or if the session ends.
+size_t Pipeline::DispatchBatch() {
+  const CommandTimer& timer = context_.stats.timer();
+  const bool timed = timer.on() && size_ > 1;
+  uint64_t since = timed ? ReadTicks() : 0;
+  for (size_t i = 0; i < size_; ++i) {
+    if (status_.ended()) return i;
+    PreparedCommand& prepared = batch_[i];
+    prepared.outcome = dispatcher_.Dispatch(prepared);
+    if (prepared.outcome == DispatchOutcome::kPostponed) return i;
+    if (!timed || !timer.Times(prepared.command)) continue;
+    const uint64_t now = ReadTicks();
+    if (const uint64_t ns = timer.SlowNsOf(now - since); ns != 0) [[unlikely]]
+      NoteTime(prepared, ns);
+    since = now;
+  }
+  return size_;
+}
+
+// Reads the clock once for the batch; see CommandTimes.
+void Pipeline::Count(std::span<const PreparedCommand> done, uint64_t& now_ns) {
+  if (done.empty()) return;
+  const uint64_t began_ns = std::exchange(now_ns, context_.owner.ReadNs());
+  const uint64_t each_ns = (now_ns - began_ns) / done.size();
+  if (size_ == 1) NoteTime(done.front(), each_ns);
+  while (!done.empty()) {
+    const PreparedCommand& first = done.front();
+    size_t alike = 1;
+    while (alike < done.size() && done[alike].command == first.command &&
+           done[alike].outcome == first.outcome)
+      ++alike;
+    done = done.subspan(alike);
+    if (first.command == nullptr || first.outcome == DispatchOutcome::kQueued) continue;
+    CommandStat& stat = context_.stats.Of(*first.command);
+    if (first.outcome == DispatchOutcome::kRejected) {
+      stat.rejected += alike;
+    } else {
+      stat.times.Add(each_ns, alike);
+    }
+  }
+}
+
+void Pipeline::NoteTime(const PreparedCommand& prepared, uint64_t ns) {
+  if (!context_.stats.timer().IsSlow(ns) || prepared.outcome != DispatchOutcome::kRan) return;
+  context_.stats.OnSlowCommand(*prepared.command, prepared.parsed.args, ns, &session_);
+}
+
+}  // namespace server

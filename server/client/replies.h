@@ -1,0 +1,79 @@
+// The replies of one session: their order, CLIENT REPLY, and the replies that arrive later.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "server/client/session_status.h"
+
+namespace server {
+
+// True for session commands that may answer later. Their effect on functions, users, settings or
+// tracking applies to the client's next command, which therefore waits.
+inline bool MayAskAllShards(const Command& command) {
+  return command.session != nullptr && (command.flags & (kFast | kTransaction)) == 0;
+}
+
+// Identifies a command whose reply arrives later.
+struct RequestId {
+  uint64_t reservation = 0;
+  const Command* command = nullptr;
+  bool discarded = false;  // By CLIENT REPLY.
+};
+
+class Replies {
+ public:
+  using Answer = std::function<void(std::string reply)>;
+
+  Replies(const SessionContext& context, Session& session, SessionStatus& status)
+      : context_(context), session_(session), status_(status) {}
+
+  // For a reply that is known at once: write it, then call Finish.
+  resp::Writer writer() { return {queue_.buffer(), session_.resp_version}; }
+  void Finish(Partition* partition = nullptr, const Gate& gate = {}) {
+    TakeDiscard() ? queue_.Discard() : queue_.Close(partition, gate);
+  }
+  // The whole reply to a command that did not run.
+  void Reject(std::string_view error);
+  void Push(std::string_view message);
+
+  // Reserves the position of the command's reply. The result calls OnReply if the session is open.
+  Answer Defer(const Command& command);
+  void OnReply(const RequestId& id, std::string reply);
+  // The same for a CommandRequest. Call Await for each of its commands.
+  uint64_t Reserve();
+  void Await() { ++awaited_; }
+  void OnReplies(CommandRequest& request);
+  // The reply to a blocking command has no reserved position, because messages may overtake it.
+  void OnUnblocked(const Command& command, std::string reply);
+  void OnGatesFailed(const GateError& error);
+
+  size_t awaited() const { return awaited_; }
+  // The size of the commands that were sent to a leader since no reply was awaited.
+  size_t forwarded_bytes() const { return forwarded_bytes_; }
+  void CountForwarded(size_t bytes) { forwarded_bytes_ += bytes; }
+  OutputQueue& queue() { return queue_; }
+  const OutputQueue& queue() const { return queue_; }
+
+ private:
+  bool TakeDiscard() {
+    if (session_.reply_mode == ReplyMode::kOn) [[likely]]
+      return false;
+    if (session_.reply_mode == ReplyMode::kSkipNext) session_.reply_mode = ReplyMode::kOn;
+    return true;
+  }
+  bool Inspect(const Command& command, std::string& reply);
+  void OnFilled(bool was_awaited, size_t count);
+  void Abandon();
+
+  const SessionContext& context_;
+  Session& session_;
+  SessionStatus& status_;
+  OutputQueue queue_;
+  size_t awaited_ = 0;
+  size_t forwarded_bytes_ = 0;
+};
+
+}  // namespace server

@@ -1,0 +1,131 @@
+#include "server/client/request_runner.h"
+
+#include <cassert>
+#include <string>
+
+#include "server/call/ticks.h"
+
+namespace server {
+
+void RequestRunner::Run(std::unique_ptr<CommandRequest> request) {
+  if (free_.empty()) {
+    free_.push_back(requests_.size());
+    requests_.emplace_back();
+  }
+  const size_t waiter = free_.back();
+  free_.pop_back();
+  running_ = request.get();
+  requests_[waiter] = std::move(request);
+
+  PartitionHost* host = context_.hosts.Find(running_->partition);
+  Prepare(*running_, host);
+  for (size_t i = 0; i < running_->items().size(); ++i) {
+    if (host == nullptr || !RunDirectly(*running_, i, *host)) Submit(*running_, i, waiter);
+  }
+  running_ = nullptr;
+  Continue(waiter);
+}
+
+void RequestRunner::Refuse(std::unique_ptr<CommandRequest> request, std::string_view error) const {
+  resp::Writer reply(request->replies.buffer(), 2);
+  for (size_t i = 0; i < request->items().size(); ++i) reply.Error(error);
+  request->replies.Close(nullptr, {});
+  request->may_have_errors = true;
+  events_.on_done(std::move(request));
+}
+
+// Prefetches the keys in two passes, like Pipeline.
+void RequestRunner::Prepare(const CommandRequest& request, PartitionHost* host) {
+  const size_t count = request.items().size();
+  if (prepared_.size() < count) prepared_.resize(count);
+  for (size_t i = 0; i < count; ++i) {
+    request.Read(i, prepared_[i].parsed);
+    prepared_[i].first_key.reset();
+  }
+  if (host == nullptr || count < 2) return;
+  storage::Keyspace& keyspace = host->partition().keyspace();
+  storage::Database& database = keyspace.database(request.options.database);
+  for (size_t i = 0; i < count; ++i) {
+    if (request.items()[i].command->keys.first != 1) continue;
+    prepared_[i].first_key = keyspace.Hash(prepared_[i].parsed.args[1]);
+    database.Prefetch(prepared_[i].first_key->hash);
+  }
+  for (size_t i = 0; i < count; ++i) {
+    if (prepared_[i].first_key) database.PrefetchItem(prepared_[i].first_key->hash);
+  }
+}
+
+// Returns false if the command has to wait, to be forwarded or to be refused.
+bool RequestRunner::RunDirectly(CommandRequest& request, size_t index, PartitionHost& host) {
+  const CallOptions& options = request.options;
+  const Command& command = *request.items()[index].command;
+  if (host.has_waiting() ||
+      FollowsForwarded(context_.state, context_.forwarder, request.partition, options.stale))
+    return false;
+  Partition& partition = host.partition();
+  context_.hosts.Activate(host);
+  if (partition.Admit(command, options.stale, context_.state.time.monotonic_ms) != Admission::kYes)
+    return false;
+
+  const Request call{.command = &command,
+                     .args = prepared_[index].parsed.args,
+                     .raw = prepared_[index].parsed.raw,
+                     .database = options.database,
+                     .stale = options.stale,
+                     .first_key = prepared_[index].first_key,
+                     .touches = options.touches,
+                     .client = options.client,
+                     .tracker = options.tracker,
+                     .user = options.rights.get(),
+                     .any_slot = options.any_slot};
+  const CommandTimer& timer = context_.stats.timer();
+  const bool timed = timer.on() && (request.items().size() == 1 || timer.Times(&command));
+  std::string& out = request.replies.buffer();
+  const size_t begin = out.size();
+  resp::Writer reply(out, options.resp_version);
+  const uint64_t began = timed ? ReadTicks() : 0;
+  const Gate gate = partition.Execute(call, reply);
+  if (timed) events_.on_ran(call, ReadTicks() - began);
+  if (out[begin] == '-') request.may_have_errors = true;
+  request.replies.Close(&partition, gate);
+  host.ServeBlocked();
+  return true;
+}
+
+void RequestRunner::Submit(CommandRequest& request, size_t index, size_t waiter) {
+  const CommandRequest::Item& item = request.items()[index];
+  Deferred command = request.options.Apply(*item.command, prepared_[index].parsed.args, item.slot);
+  command.answer = [this, waiter, reservation = request.replies.Reserve()](std::string reply) {
+    CommandRequest* waiting = requests_[waiter].get();
+    assert(waiting != nullptr);  // A request stays until all its reservations are filled.
+    if (reply.starts_with('-')) waiting->may_have_errors = true;
+    if (waiting->replies.Fill(reservation, std::move(reply))) Continue(waiter);
+  };
+  context_.services.partitions.Submit(request.partition, std::move(command));
+}
+
+// A waiter of an earlier request with the same index may call this, which does no harm.
+void RequestRunner::Continue(size_t waiter) {
+  CommandRequest* request = requests_[waiter].get();
+  if (request == nullptr || request == running_) return;
+  (void)request->replies.Ready();
+  if (!request->replies.waits()) {
+    free_.push_back(waiter);
+    events_.on_done(std::move(requests_[waiter]));
+  } else if (const OutputQueue::Blocked* blocked = request->replies.TakeBlocked()) {
+    context_.hosts.Find(request->partition)
+        ->AddConnectionWaiter(blocked->gate, kWaiterBit | waiter);
+  }
+}
+
+void RequestRunner::OnGatesFailed(const GateError& error) {
+  for (size_t waiter = 0; waiter < requests_.size(); ++waiter) {
+    CommandRequest* request = requests_[waiter].get();
+    if (request == nullptr || request->partition != error.partition->id()) continue;
+    request->may_have_errors = true;
+    request->replies.Fail(error);
+    Continue(waiter);
+  }
+}
+
+}  // namespace server

@@ -1,0 +1,49 @@
+#include "server/client/routing.h"
+
+#include "server/call/key_positions.h"
+#include "server/partition/errors.h"
+
+namespace server {
+
+uint32_t OwnPartition(const ShardState& state, const HostTable& hosts) {
+  uint32_t own = 0;
+  for (uint32_t partition = state.partitions(); partition-- > 0;) {
+    if (!state.Leads(partition)) continue;
+    own = partition;
+    if (hosts.Find(partition) != nullptr) break;
+  }
+  return own;
+}
+
+std::optional<Destination> DestinationOf(const ShardState& state, const HostTable& hosts,
+                                         KeyScope scope, const Command& command, Args args) {
+  Destination to;
+  if (!state.clustered() || state.settings->cluster_standalone) return to;
+  bool combinable = true;
+  (void)ForEachKey(command, args, [&](std::string_view key) {
+    const uint16_t slot = discovery::SlotOf(key);
+    if (to.has_keys && !MayCombine(scope, state.partition_map, slot, to.slot)) combinable = false;
+    to.slot = slot;
+    to.has_keys = true;
+  });
+  if (!combinable) return std::nullopt;
+  // Malformed arguments yield no key either, and any partition can refuse them.
+  to.partition =
+      to.has_keys ? state.partition_map.PartitionOf(to.slot) : OwnPartition(state, hosts);
+  if (!to.has_keys) to.slot = state.partition_map.FirstSlot(to.partition);
+  return to;
+}
+
+std::string_view ClusterRefusal(const ShardState& state, const Session& session,
+                                const Command& command) {
+  if (!state.clustered()) return {};
+  if (!state.topology->formed)
+    return IsStandalone(state, session) ? kNoLeaderError : "CLUSTERDOWN Hash slot not served";
+  if (!state.cluster_is_down) return {};
+  const bool allows_reads = state.settings->cluster_allow_reads_when_down;
+  if (allows_reads && (command.flags & kWrite) == 0) return {};
+  if (IsStandalone(state, session)) return kNoLeaderError;
+  return allows_reads ? kClusterDownReadsOnlyError : kClusterDownError;
+}
+
+}  // namespace server

@@ -1,0 +1,57 @@
+// Decides in which partition a command runs, and whether it can run there at once.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string_view>
+
+#include "server/commands/api/shard_state.h"
+#include "server/commands/session/session.h"
+#include "server/partition/forwarder.h"
+#include "server/partition/host_table.h"
+
+namespace server {
+
+using Args = std::span<const std::string_view>;
+
+struct Destination {
+  uint32_t partition = 0;
+  uint16_t slot = 0;      // The keys' slot, or any slot of the partition.
+  bool has_keys = false;  // If not, any partition will do.
+};
+
+// True if the node forwards this client's commands instead of answering MOVED.
+inline bool Forwards(const ShardState& state, const Session& session) {
+  return session.origin.http || state.settings->forwards();
+}
+
+// True if the client must see a single Redis. The HTTP port translates cluster errors itself.
+inline bool IsStandalone(const ShardState& state, const Session& session) {
+  return state.settings->cluster_standalone && !session.origin.http;
+}
+
+inline KeyScope ScopeOf(const ShardState& state, const Session& session) {
+  return state.clustered() ? ScopeInCluster(Forwards(state, session), state.partitions())
+                           : KeyScope::kAll;
+}
+
+// True if a command must queue behind calls that were forwarded to the partition's leader. With
+// cluster-standalone, no forwarded command of the same client precedes a stale read.
+inline bool FollowsForwarded(const ShardState& state, const Forwarder& forwarder,
+                             uint32_t partition, bool stale) {
+  return forwarder.busy(partition) && !(stale && state.settings->cluster_standalone);
+}
+
+// A partition that this node leads, preferably on this shard; 0 if it leads none.
+uint32_t OwnPartition(const ShardState& state, const HostTable& hosts);
+
+// Returns nullopt if the keys may not be combined.
+std::optional<Destination> DestinationOf(const ShardState& state, const HostTable& hosts,
+                                         KeyScope scope, const Command& command, Args args);
+
+// The error for a command while the cluster is unformed or down; empty if it may run.
+std::string_view ClusterRefusal(const ShardState& state, const Session& session,
+                                const Command& command);
+
+}  // namespace server

@@ -1,0 +1,47 @@
+#include "server/client/session_commands.h"
+
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "server/call/ticks.h"
+#include "server/client/user_checks.h"
+#include "server/commands/session/session_call.h"
+
+namespace server {
+
+void SessionCommands::Run(const Command& command, Args args) {
+  resp::Writer reply = replies_.writer();
+  SessionCall call{command, args, reply, session_, context_.services};
+  unanswered_ = &command;
+  command.session(call);
+  if (std::exchange(unanswered_, nullptr) != nullptr) replies_.Finish();
+}
+
+void SessionCommands::RunQueued(const QueuedCommand& queued, const Replies::Answer& done) {
+  const std::string error = RefusalInExec(context_, session_, *queued.command, queued.args);
+  if (!error.empty()) return done(commands::ErrorReply(error));
+  std::string out;
+  resp::Writer reply(out, session_.resp_version);
+  const std::vector<std::string_view> args(queued.args.begin(), queued.args.end());
+  SessionCall call{*queued.command, args, reply, session_, context_.services};
+  queued_answer_ = [done, &stats = context_.stats, command = queued.command,
+                    began = ReadTicks()](std::string answer) {
+    stats.OnNested(*command, ReadTicks() - began, answer);
+    done(std::move(answer));
+  };
+  session_.multi.executing = true;
+  queued.command->session(call);
+  session_.multi.executing = false;
+  if (queued_answer_) std::exchange(queued_answer_, nullptr)(std::move(out));
+}
+
+Replies::Answer SessionCommands::Defer() {
+  if (queued_answer_) return std::exchange(queued_answer_, nullptr);
+  if (!status_.Require(unanswered_ != nullptr, "a command deferred its reply twice"))
+    return [](const std::string&) {};
+  return replies_.Defer(*std::exchange(unanswered_, nullptr));
+}
+
+}  // namespace server

@@ -1,0 +1,51 @@
+// Everything outside a client session that it uses. None of it does I/O for the session, so the
+// simulator and the fuzzer provide it as well.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+
+#include "server/client/command_request.h"
+#include "server/client/command_stats.h"
+#include "server/commands/api/services.h"
+#include "server/partition/host_table.h"
+
+namespace server {
+
+// Owns sessions, and identifies them by ClientAddress::connection.
+class SessionOwner {
+ public:
+  virtual ~SessionOwner() = default;
+  // The session needs Take and Continue at the end of this event loop iteration.
+  virtual void OnActive(uint64_t connection) = 0;
+  // The session has run for long, and needs Resume in the next iteration.
+  virtual void OnYielded(uint64_t connection) = 0;
+  // Called once. The session must stay alive until its running functions have returned.
+  virtual void OnClosed(uint64_t connection) = 0;
+  // Called regularly during a long pipeline.
+  virtual void OnProgress() = 0;
+  // Reads the clock behind ShardState::monotonic_ns.
+  virtual uint64_t ReadNs() = 0;
+};
+
+// Carries plain commands to the partitions of other shards.
+class RequestTransport {
+ public:
+  virtual ~RequestTransport() = default;
+  // Returns an empty request, or null if the partition belongs to this shard.
+  virtual std::unique_ptr<CommandRequest> NewRequest(uint32_t partition) = 0;
+  // Keeps the order with PartitionsApi::Submit. The result goes to ClientSession::OnReplies.
+  virtual void Send(std::unique_ptr<CommandRequest> request) = 0;
+};
+
+struct SessionContext {
+  Services& services;
+  const ShardState& state;
+  HostTable& hosts;
+  const Forwarder& forwarder;
+  CommandStats& stats;
+  SessionOwner& owner;
+  RequestTransport& requests;
+};
+
+}  // namespace server

@@ -1,0 +1,23 @@
+#include "server/client/session_status.h"
+
+#include <string>
+
+namespace server {
+
+void SessionStatus::Close(const CloseReason& reason) {
+  if (std::exchange(closed_, true)) return;
+  ended_ = true;
+  *alive_ = false;
+  reason_ = reason;
+  if (session_.key_wait) session_.key_wait->end.store(KeyWait::End::kGone);
+  if (session_.tracking.client) session_.tracking.client->gone.store(true);
+  session_.SetMonitors(false, context_.state.counters.monitors);
+  for (const ChannelKind kind :
+       {ChannelKind::kPlain, ChannelKind::kPattern, ChannelKind::kSharded}) {
+    for (const std::string& name : session_.subscriptions.of(kind))
+      context_.services.channels.subscribers().Remove(kind, name, session_.address);
+  }
+  context_.owner.OnClosed(session_.address.connection);
+}
+
+}  // namespace server

@@ -1,0 +1,78 @@
+// Whether a session may run its next command: it is open, and nothing holds it back.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string_view>
+#include <utility>
+
+#include "server/client/session_context.h"
+
+namespace server {
+
+// Why later commands must wait. Several reasons can apply at once, and each ends by itself.
+enum class Hold : uint8_t {
+  kAnswer = 1,       // A command such as CONFIG SET has to take effect first.
+  kBlocked = 2,      // A command such as BLPOP waits for keys.
+  kTransaction = 4,  // EXEC may still change the session.
+  kPause = 8,        // CLIENT PAUSE
+  kDrain = 16,       // Forwarded commands have to be answered first.
+};
+
+struct CloseReason {
+  enum class Kind {
+    kOrdinary,
+    kLimit,
+    kOutcomeUnknown,  // The replies before the affected command are still sent.
+    kBug,             // An invariant of the session broke. No data is at risk.
+  };
+  Kind kind = Kind::kOrdinary;
+  std::string_view text = {};  // A literal, for the log.
+};
+
+class SessionStatus {
+ public:
+  SessionStatus(const SessionContext& context, Session& session)
+      : context_(context), session_(session) {}
+  ~SessionStatus() { *alive_ = false; }
+  SessionStatus(const SessionStatus&) = delete;
+  SessionStatus& operator=(const SessionStatus&) = delete;
+
+  void Add(Hold hold) { holds_ |= static_cast<uint8_t>(hold); }
+  void Release(Hold hold) { holds_ &= ~unsigned{static_cast<uint8_t>(hold)}; }
+  bool Has(Hold hold) const { return (holds_ & static_cast<uint8_t>(hold)) != 0; }
+  bool held() const { return holds_ != 0; }
+
+  // Asks the owner for Take and Continue.
+  void Activate() { context_.owner.OnActive(session_.address.connection); }
+
+  void CloseAfterReply() {
+    ended_ = true;
+    Activate();
+  }
+  // Also ends its subscriptions, its tracking and a blocked command.
+  void Close(const CloseReason& reason = {});
+  // Replaces `assert` in a session: a violation closes this client and leaves the others alone.
+  bool Require(bool invariant, std::string_view violation) {
+    if (!invariant) Close({CloseReason::Kind::kBug, violation});
+    return invariant;
+  }
+
+  bool ended() const { return ended_; }  // No further command runs.
+  bool closed() const { return closed_; }
+  const CloseReason& reason() const { return reason_; }
+  // False once the session is closed or destroyed. Callbacks check it before they touch the
+  // session.
+  std::shared_ptr<const bool> alive() const { return alive_; }
+
+ private:
+  const SessionContext& context_;
+  Session& session_;
+  unsigned holds_ = 0;
+  bool ended_ = false;
+  bool closed_ = false;
+  CloseReason reason_;
+  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace server

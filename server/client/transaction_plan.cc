@@ -1,0 +1,100 @@
+#include "server/client/transaction_plan.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/partition/errors.h"
+
+namespace server {
+namespace {
+
+// PUBLISH runs with the commands on keys, if there are any.
+bool RunsAnywhere(const Command& command) {
+  return command.session != nullptr && command.keys.first == 0;
+}
+
+bool IsOnKeys(const QueuedCommand& queued) {
+  return queued.command->handler != nullptr && !RunsAnywhere(*queued.command);
+}
+
+// MIGRATE waits for another server.
+bool IsMigrate(const QueuedCommand& queued) {
+  return queued.command->handler == nullptr && (queued.command->flags & kMovableKeys) != 0;
+}
+
+// True if later commands on keys may depend on this session command.
+bool Prepares(const Command& command) {
+  constexpr std::string_view kNames[] = {
+      "acl|deluser",     "acl|load",   "acl|setuser", "auth",  "client|caching", "client|no-touch",
+      "client|tracking", "config|set", "debug",       "hello", "script|flush",   "script|load"};
+  return (command.flags & kWrite) != 0 ||
+         std::ranges::find(kNames, command.name) != std::end(kNames);
+}
+
+}  // namespace
+
+TransactionPlan::TransactionPlan(const ShardState& state, std::vector<QueuedCommand> commands)
+    : state_(state),
+      commands_(std::move(commands)),
+      has_keys_(std::ranges::any_of(commands_, IsOnKeys)),
+      interleaved_(!state.clustered() && state.shards == 1 &&
+                   std::ranges::none_of(commands_, IsMigrate)) {
+  for (size_t i = 0; i < size(); ++i) uses_session_ = uses_session_ || IsInSession(i);
+}
+
+std::string_view TransactionPlan::Route(const KeyCommands& keys, KeyScope scope,
+                                        const std::vector<WatchedKey>& watched) {
+  if (!state_.clustered()) return {};
+  const discovery::PartitionMap& map = state_.partition_map;
+  std::vector<std::string_view> args;
+  for (const QueuedCommand& queued : commands_) {
+    if (!IsOnKeys(queued)) continue;
+    args.assign(queued.args.begin(), queued.args.end());
+    Destination its;
+    if (const std::string_view error = keys.Route(*queued.command, args, its); !error.empty())
+      return error;
+    if (to_.has_keys && its.has_keys && !MayCombine(scope, map, its.slot, to_.slot))
+      return kCrossSlotError;
+    if (!to_.has_keys) to_ = its;
+  }
+
+  // Watched keys are checked where the transaction runs. If it has no keys, the first one decides.
+  if (!to_.has_keys && !watched.empty()) {
+    to_.slot = discovery::SlotOf(watched.front().key);
+    to_.partition = map.PartitionOf(to_.slot);
+  }
+  for (const WatchedKey& key : watched) {
+    if (key.state && map.PartitionOf(discovery::SlotOf(key.key)) != to_.partition)
+      return kCrossSlotError;
+  }
+  return {};
+}
+
+bool TransactionPlan::IsInSession(size_t step) const {
+  const Command& command = *commands_[step].command;
+  return command.handler == nullptr || (RunsAnywhere(command) && !has_keys_);
+}
+
+size_t TransactionPlan::CountPreparing() const {
+  if (interleaved_ || !has_keys_) return 0;
+  size_t count = 0;
+  for (size_t i = 0; i < size() && IsInSession(i); ++i) {
+    if (Prepares(*commands_[i].command)) count = i + 1;
+  }
+  return count;
+}
+
+const Command* TransactionPlan::Strictest() const {
+  PartitionCall call;
+  for (const QueuedCommand& queued : commands_) {
+    if (IsOnKeys(queued)) call.steps.push_back({queued.command, {}, 0, {}});
+  }
+  return call.strictest();
+}
+
+std::string ExecAbortError(std::string_view error) {
+  if (error.starts_with("ERR ")) error.remove_prefix(4);
+  return "EXECABORT Transaction discarded because of: " + std::string(error);
+}
+
+}  // namespace server

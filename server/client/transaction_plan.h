@@ -1,0 +1,51 @@
+// Decides where each command of a transaction runs.
+//
+// All keys lie in one partition. Their commands run there without interruption, and their effects
+// form one log entry. The others, such as SELECT, CONFIG SET and INFO, run in the session. On a
+// single server with one thread, the two kinds are interleaved as the client sent them. Elsewhere
+// the partition would have to wait for another thread or node, so the session commands that prepare
+// for the keys run first, and the rest run last.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "server/client/key_commands.h"
+
+namespace server {
+
+class TransactionPlan {
+ public:
+  TransactionPlan(const ShardState& state, std::vector<QueuedCommand> commands);
+
+  // Sets destination(), or returns the error for the client.
+  std::string_view Route(const KeyCommands& keys, KeyScope scope,
+                         const std::vector<WatchedKey>& watched);
+  const Destination& destination() const { return to_; }
+
+  size_t size() const { return commands_.size(); }
+  QueuedCommand& operator[](size_t step) { return commands_[step]; }
+  bool IsInSession(size_t step) const;
+  // How many leading session commands run before the partition's part.
+  size_t CountPreparing() const;
+  // The command on keys that demands the most of admission, or null.
+  const Command* Strictest() const;
+
+  bool has_keys() const { return has_keys_; }
+  bool uses_session() const { return uses_session_; }
+  bool interleaved() const { return interleaved_; }
+
+ private:
+  const ShardState& state_;
+  std::vector<QueuedCommand> commands_;
+  Destination to_;
+  const bool has_keys_;
+  const bool interleaved_;
+  bool uses_session_ = false;
+};
+
+// The error of an EXEC that was refused with `error`.
+std::string ExecAbortError(std::string_view error);
+
+}  // namespace server

@@ -1,0 +1,11 @@
+// WATCH. This node's partitions set a flag when a watched key changes. With forwarding, the leader
+// watches the key instead and returns a token, which EXEC hands back.
+#pragma once
+
+#include "server/commands/session/session_call.h"
+
+namespace server {
+
+void WatchKeys(SessionCall& call);
+
+}  // namespace server

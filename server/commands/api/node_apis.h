@@ -1,0 +1,91 @@
+// The interfaces that the node implements for session commands. services.h has the common rules.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "server/commands/cluster/peer_status.h"
+#include "server/commands/document_set.h"
+#include "server/commands/observing/memory_report.h"
+#include "server/commands/standalone/replica_set.h"
+
+namespace server {
+
+struct Observations;
+
+// The configuration, including the documents that all nodes share.
+class ConfigApi {
+ public:
+  using Pairs = std::vector<std::pair<std::string, std::string>>;
+  using Answer = std::function<void(std::string reply)>;  // Gets a complete RESP reply.
+
+  virtual ~ConfigApi() = default;
+  virtual void ConfigGet(std::vector<std::string> patterns, int resp_version, Answer answer) = 0;
+  virtual void ConfigSet(Pairs pairs, Answer answer) = 0;
+  virtual void ConfigRewrite(Answer answer) = 0;
+  // See server/cluster/documents.h.
+  virtual void ChangeDocuments(DocumentEdit edit, std::function<void(std::string error)> done) = 0;
+};
+
+// Statistics of all shards, and the allocator.
+class ReportsApi {
+ public:
+  virtual ~ReportsApi() = default;
+  // `sections` are in lower case.
+  virtual void Info(std::vector<std::string> sections, const ClientRoute& client,
+                    std::function<void(std::string text)> done) = 0;
+  virtual void Memory(std::function<void(const MemoryReport&)> done) = 0;
+  // Runs `visit` on the thread of each shard.
+  virtual void Observe(std::function<void(size_t shard, Observations&)> visit,
+                       std::function<void()> done) = 0;
+  virtual void ResetStats() = 0;
+  virtual void PurgeMemory() = 0;  // Returns the allocator's free pages to the system.
+  virtual std::string DescribeAllocator() = 0;
+};
+
+class PersistenceApi {
+ public:
+  virtual ~PersistenceApi() = default;
+  // Writes a checkpoint of every partition on this node.
+  virtual void Checkpoint(std::function<void(std::string error)> done) = 0;
+  virtual bool checkpoint_running() const = 0;
+  virtual int64_t last_checkpoint_s() const = 0;
+  // Hands over leadership, syncs the logs and ends the process. With `save`, a checkpoint comes
+  // first, and the node keeps running if that fails.
+  virtual void Shutdown(bool save, std::function<void(std::string error)> done) = 0;
+};
+
+class MembershipApi {
+ public:
+  using Done = std::function<void(std::string error)>;
+
+  virtual ~MembershipApi() = default;
+  // Removes the node once its replicas have moved. `done` does not wait for that.
+  virtual void Forget(std::string name, Done done) = 0;
+  // `done` waits until the node holds no replica.
+  virtual void Drain(std::string name, Done done) = 0;
+  virtual void Undrain(std::string name, Done done) = 0;
+};
+
+// How far the cluster is from the state that its registry describes.
+struct RegistryStatus {
+  uint64_t revision = 0;          // The newest that this node knows, or 0.
+  uint64_t lost_replicas = 0;     // This node's replicas that wait to be restored.
+  uint64_t unsettled_groups = 0;  // Groups that are not known to have the wanted members.
+};
+
+class ClusterStatusApi {
+ public:
+  virtual ~ClusterStatusApi() = default;
+  virtual RegistryStatus registry_status() const = 0;
+  // The established links of the calling shard.
+  virtual std::vector<LinkStatus> PeerLinks() const = 0;
+  virtual void PeerHealth(std::function<void(std::vector<PeerStatus>)> done) = 0;
+  // `text` consists of "name:value" lines.
+  virtual void RebalanceStatus(std::function<void(std::string text)> done) = 0;
+};
+
+}  // namespace server

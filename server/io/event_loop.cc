@@ -1,0 +1,42 @@
+#include "server/io/event_loop.h"
+
+#include <cassert>
+#include <utility>
+
+namespace server {
+
+EventLoop::EventLoop() : read_buffer_(64 << 10) {
+  uv_loop_init(&loop_);
+  before_sleep_ = MakeHandle<uv_prepare_t>(
+      [this](uv_prepare_t* raw) { return uv_prepare_init(&loop_, raw); }, this);
+  stay_awake_ =
+      MakeHandle<uv_idle_t>([this](uv_idle_t* raw) { return uv_idle_init(&loop_, raw); }, this);
+}
+
+EventLoop::~EventLoop() {
+  before_sleep_.reset();
+  stay_awake_.reset();
+  uv_run(&loop_, UV_RUN_DEFAULT);  // Handles are freed by their close callbacks.
+  [[maybe_unused]] const int result = uv_loop_close(&loop_);
+  assert(result == 0 && "a handle outlives its loop");
+}
+
+void EventLoop::Run(std::function<bool()> end_iteration) {
+  end_iteration_ = std::move(end_iteration);
+  uv_prepare_start(before_sleep_.get(), [](uv_prepare_t* handle) {
+    static_cast<EventLoop*>(handle->data)->EndIteration();
+  });
+  uv_run(&loop_, UV_RUN_DEFAULT);
+}
+
+void EventLoop::EndIteration() {
+  const bool has_work = end_iteration_();
+  if (has_work == std::exchange(awake_, has_work)) return;
+  if (has_work) {
+    uv_idle_start(stay_awake_.get(), [](uv_idle_t*) {});
+  } else {
+    uv_idle_stop(stay_awake_.get());
+  }
+}
+
+}  // namespace server

@@ -1,0 +1,41 @@
+// A libuv loop. It must outlive its timers, sockets and mailbox.
+#pragma once
+
+#include <uv.h>
+
+#include <functional>
+#include <span>
+#include <vector>
+
+#include "server/io/handle.h"
+
+namespace server {
+
+class EventLoop {
+ public:
+  EventLoop();
+  ~EventLoop();
+  EventLoop(const EventLoop&) = delete;
+  EventLoop& operator=(const EventLoop&) = delete;
+
+  // Runs until Stop. `end_iteration` is called before each wait for events. It returns true if it
+  // has more work, and the loop then polls without sleeping.
+  void Run(std::function<bool()> end_iteration);
+  void Stop() { uv_stop(&loop_); }
+
+  // All sockets of the loop read into this buffer.
+  std::span<char> read_buffer() { return read_buffer_; }
+  uv_loop_t* raw() { return &loop_; }  // For this folder only.
+
+ private:
+  void EndIteration();
+
+  uv_loop_t loop_{};
+  std::vector<char> read_buffer_;
+  std::function<bool()> end_iteration_;
+  Handle<uv_prepare_t> before_sleep_;
+  Handle<uv_idle_t> stay_awake_;
+  bool awake_ = false;
+};
+
+}  // namespace server

@@ -1,0 +1,69 @@
+// What the links of a shard report, to that shard and to the node.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "discovery/endpoint.h"
+#include "raft/core/message.h"
+#include "server/cluster/announcement.h"
+#include "server/cluster/peer_frame.h"
+#include "server/partition/replica_id.h"
+
+namespace server {
+
+// The state of the links. The shard implements it.
+class LinkEvents {
+ public:
+  virtual ~LinkEvents() = default;
+  virtual void OnBytesReceived(size_t size) = 0;  // Also refreshes the clock.
+  virtual void OnBytesSent(size_t size) = 0;
+  virtual void OnLeasesChanged() = 0;
+  // A node has introduced itself on a new inbound link. All shards must learn its election timeout
+  // before they get a message from that link.
+  virtual void OnGreeted(const std::string& name, uint64_t election_timeout_ms) = 0;
+  virtual void OnInboundClosed(raft::NodeId node) = 0;
+  virtual void OnLinkBroken(raft::NodeId node) = 0;
+  virtual void OnRefused(raft::NodeId node) = 0;  // Its port is closed, so its process has ended.
+  // The node has been silent for too long to wait for its replies to forwarded calls.
+  virtual void AbandonCalls(raft::NodeId node) = 0;
+  virtual bool AwaitsAnswers(raft::NodeId node) const = 0;
+};
+
+// The sender and the receiver of a message between two replicas.
+struct Envelope {
+  uint32_t partition;
+  raft::NodeId from;
+  Generation to;
+};
+
+// Takes received messages to the shard that they concern.
+class PeerInbox {
+ public:
+  virtual ~PeerInbox() = default;
+  virtual bool HasReplica(uint32_t partition) const = 0;  // On the receiving shard.
+  virtual void OnRaftMessage(const Envelope& envelope, raft::Message message) = 0;
+  virtual void OnDigest(const Envelope& envelope, std::string_view report) = 0;
+  // Forwarded calls with their replies and ends, published messages, and the relay.
+  virtual void OnClientFrame(raft::NodeId from, PeerFrame kind, uint32_t partition,
+                             std::string_view payload) = 0;
+};
+
+// What the links learn about other nodes. The node implements it, and every shard calls it.
+class PeerObserver {
+ public:
+  virtual ~PeerObserver() = default;
+  // Received on a link that was dialled from the address `from`.
+  virtual void OnAnnouncement(const Announcement& announcement, const std::string& from) = 0;
+  virtual void OnReached(const Announcement& announcement, const std::string& host) = 0;
+  // A node of another cluster was refused.
+  virtual void OnForeignNode(const Announcement& announcement, const std::string& host) = 0;
+  // TLS has failed on an outgoing or an inbound link.
+  virtual void OnDialFailed(const discovery::Endpoint& endpoint, const std::string& why) = 0;
+  virtual void OnCallerFailed(const std::string& caller, const std::string& why) = 0;
+  virtual void OnFormingFrame(const std::string& from, PeerFrame kind,
+                              std::string_view payload) = 0;
+};
+
+}  // namespace server

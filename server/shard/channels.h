@@ -1,0 +1,37 @@
+// Delivers published messages, keyspace notifications and Sentinel events to subscribers.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+#include <vector>
+
+#include "server/peer/peers.h"
+#include "server/shard/clients.h"
+
+namespace server {
+
+class Channels final : public ChannelsApi {
+ public:
+  Channels(ShardLoop& loop, Clients& clients, Peers& peers)
+      : loop_(loop), clients_(clients), peers_(peers) {}
+
+  Subscribers& subscribers() override { return loop_.shared().subscribers; }
+  int64_t Publish(ChannelKind kind, std::string_view channel, std::string_view message) override;
+  void OnFrame(std::string_view frame);  // Another node has published.
+  void Notify(const KeyNotification& notification);
+  void OnTopology(const Topology& before);
+
+ private:
+  using Receivers = std::vector<Subscribers::Receiver>;
+
+  int64_t PublishOnNode(ChannelKind kind, std::string_view channel, std::string_view message);
+  void Deliver(ChannelKind kind, const Receivers& receivers, std::string_view channel,
+               std::string_view message);
+  void PushSentinelEvents(const Session& session, const Topology& before);
+
+  ShardLoop& loop_;
+  Clients& clients_;
+  Peers& peers_;
+};
+
+}  // namespace server

@@ -1,0 +1,74 @@
+// The connections of a shard.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "server/shard/connection.h"
+#include "server/shard/slot_table.h"
+
+namespace server {
+
+class Clients final : public SessionOwner, public ClientsApi {
+ public:
+  struct Events {
+    std::function<void(const Session&)> on_closed;
+    std::function<void()> on_progress;
+  };
+
+  Clients(ShardLoop& loop, const SessionContext& context, Events events)
+      : loop_(loop), context_(context), events_(std::move(events)) {}
+
+  // ClientRegistry has admitted the client. Returns false if the stream cannot be read.
+  bool Add(Stream stream, ClientOrigin origin);
+  ClientSession* Find(uint64_t connection) const;
+  // `visit` may close sessions.
+  void ForEach(base::FunctionRef<void(ClientSession&)> visit) const;
+
+  // At the end of an iteration: sends replies, and runs the commands that have waited.
+  void Flush();
+  bool has_work() const { return !yielded_.empty() || !active_.empty(); }
+  void OnSecond();
+  // While a script blocks the event loop.
+  void ServeNow();
+  void SetUsers(acl::UsersPtr users, bool reloaded);
+  void SetPause(const PauseState& pause);  // On this shard only.
+
+  // For a shutdown.
+  bool OweReplies() const;
+  // Closes the clients that have been silent for `silent_ms`. With `busy_too`, the others are
+  // closed after their next reply. Returns true once none is left.
+  bool Dismiss(int64_t silent_ms, bool busy_too);
+
+  // ClientsApi
+  void ForEachSession(Visitor visit, std::function<void(std::string)> done) override;
+  void Pause(const PauseState& pause) override;
+  std::optional<ClientAddress> AddressOf(uint64_t client) const override {
+    return loop_.shared().clients.Find(client);
+  }
+  void ShowToMonitors(const Command& command, Args args, int database,
+                      std::string_view source) override;
+
+ private:
+  // SessionOwner
+  void OnActive(uint64_t connection) override;
+  void OnYielded(uint64_t connection) override { yielded_.push_back(connection); }
+  void OnClosed(uint64_t connection) override;
+  void OnProgress() override { events_.on_progress(); }
+  uint64_t ReadNs() override { return ReadMonotonicNs(); }
+
+  ShardLoop& loop_;
+  const SessionContext& context_;
+  const Events events_;
+  SlotTable<Connection> connections_;
+  std::vector<uint64_t> active_;
+  std::vector<uint64_t> yielded_;
+  std::vector<char> busy_buffer_;  // The loop's read buffer holds the script's arguments.
+};
+
+}  // namespace server

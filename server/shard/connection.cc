@@ -1,0 +1,95 @@
+#include "server/shard/connection.h"
+
+#include <sys/socket.h>
+
+#include <string>
+
+namespace server {
+
+Connection::Connection(ShardLoop& loop, const SessionContext& context,
+                       ClientSession::Identity identity, Stream stream,
+                       std::unique_ptr<TlsSession> tls)
+    : loop_(loop),
+      socket_(std::make_unique<Socket>(std::move(stream), std::move(tls), *this)),
+      received_ms_(context.state.time.wall_ms),
+      session_(context, std::move(identity)) {}
+
+void Connection::Start() {
+  UpdateReading();
+  if (!reading_) session_.Close();
+}
+
+void Connection::OnReceived(std::string_view bytes) {
+  loop_.UpdateTime();
+  received_ms_ = loop_.state().time.wall_ms;
+  session_.Receive(bytes);
+  UpdateReading();
+}
+
+void Connection::OnEnded(int status) {
+  reading_ = false;
+  status == UV_EOF ? session_.OnInputEnded() : session_.Close();
+}
+
+void Connection::Flush() {
+  flush_scheduled_ = false;
+  if (socket_) Send();
+  if (!socket_) return;
+  if (session_.has_backlog()) loop_.UpdateTime();
+  session_.Continue();
+  UpdateReading();
+}
+
+void Connection::Send() {
+  const ClientSession::Output output = session_.Take();
+  const int sent = output.bytes.empty() ? 0 : socket_->TryWrite(output.bytes);
+  if (sent > 0) session_.OnSent(static_cast<size_t>(sent));
+  if (output.close) return socket_.reset();
+  if (sent < 0 && sent != UV_EAGAIN) return session_.Close();
+  if (static_cast<size_t>(sent) == output.bytes.size()) return;
+
+  size_t begin = 0;
+  std::string rest = session_.TakeRest(begin);
+  const auto on_written = [this](int status) {
+    status == 0 ? session_.OnRestSent() : session_.Close();
+  };
+  if (!socket_->Write(std::move(rest), begin, on_written)) session_.Close();
+}
+
+void Connection::UpdateReading() {
+  if (!socket_ || session_.wants_input() == reading_) return;
+  if (reading_) {
+    socket_->StopReading();
+    reading_ = false;
+  } else {
+    const std::span<char> buffer = loop_.events().read_buffer();
+    reading_ = socket_->Read(BufferOf({buffer.data(), buffer.size()}));
+  }
+}
+
+void Connection::ServeNow(std::span<char> buffer) {
+  if (!socket_ || session_.running()) return;
+  session_.Resume();
+  // The event loop will notice a disconnect later.
+  const ssize_t size =
+      reading_ ? recv(session_.origin.file_descriptor, buffer.data(), buffer.size(), MSG_DONTWAIT)
+               : 0;
+  if (size > 0) socket_->Take({buffer.data(), static_cast<size_t>(size)});
+  Flush();
+  flush_scheduled_ = true;  // Resume has scheduled one, and the list must not grow with each call.
+}
+
+void Connection::OnSecond() {
+  session_.OnSecond(session_.sending() ? socket_->unsent_bytes() : 0);
+  UpdateReading();
+}
+
+void Connection::CloseIfSilent(int64_t silent_ms) {
+  if (session_.owes_replies() || loop_.state().time.wall_ms - received_ms_ < silent_ms) return;
+  // A delayed event loop may not have read the client's last bytes yet.
+  char byte = 0;
+  if (recv(session_.origin.file_descriptor, &byte, 1, MSG_PEEK | MSG_DONTWAIT) <= 0)
+    session_.Close();
+}
+
+}  // namespace server

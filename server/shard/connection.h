@@ -1,0 +1,51 @@
+// A client's socket. It moves bytes to and from a ClientSession, which makes all decisions.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string_view>
+#include <utility>
+
+#include "server/client/client_session.h"
+#include "server/io/socket.h"
+#include "server/io/stream.h"
+#include "server/shard/shard_loop.h"
+
+namespace server {
+
+class Connection final : public Socket::User {
+ public:
+  // `tls` is null for a plain connection.
+  Connection(ShardLoop& loop, const SessionContext& context, ClientSession::Identity identity,
+             Stream stream, std::unique_ptr<TlsSession> tls);
+
+  ClientSession& session() { return session_; }
+
+  void Start();
+  // Returns false if a Flush is scheduled already.
+  bool ScheduleFlush() { return !std::exchange(flush_scheduled_, true); }
+  // Sends the session's output and lets it continue. Closes the socket if the session is closed.
+  void Flush();
+  // Reads and writes without the event loop, while another client's script blocks it.
+  void ServeNow(std::span<char> buffer);
+  void OnSecond();
+  // For a shutdown. The outcome of a command that meets a closed connection is unknown, so a client
+  // is closed only when it is unlikely to be sending.
+  void CloseIfSilent(int64_t silent_ms);
+
+ private:
+  void OnReceived(std::string_view bytes) override;
+  void OnEnded(int status) override;
+  void Send();
+  void UpdateReading();
+
+  ShardLoop& loop_;
+  std::unique_ptr<Socket> socket_;  // Null once closed.
+  int64_t received_ms_;
+  bool reading_ = false;
+  bool flush_scheduled_ = false;
+  ClientSession session_;
+};
+
+}  // namespace server

@@ -1,0 +1,51 @@
+// Sends the commands and scripts of this node's clients to other nodes. Forwarder decides about
+// order and retries; PeerCalls is the receiving side.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string_view>
+
+#include "server/partition/forwarder.h"
+#include "server/partition/host_table.h"
+#include "server/peer/peers.h"
+#include "server/shard/confirmations.h"
+#include "server/shard/sent_scripts.h"
+#include "server/shard/shard_loop.h"
+
+namespace server {
+
+class Forwarding {
+ public:
+  // A command that did not run is submitted to `router` again.
+  Forwarding(ShardLoop& loop, HostTable& hosts, Peers& peers, PartitionsApi& router);
+
+  // Takes the command and returns true, unless it must not be forwarded.
+  bool Forward(uint32_t partition, raft::NodeId leader, Deferred& command);
+  // See ScriptsApi.
+  void ShareScript(std::optional<std::string_view> source, std::function<void()> done);
+
+  void OnReply(uint32_t partition, std::string_view payload);
+  // The node may restart without the scripts that it was sent.
+  void ForgetScriptsOf(raft::NodeId node);
+  void Tick();
+
+  Forwarder& forwarder() { return forwarder_; }
+
+ private:
+  bool SendsOrigin(raft::NodeId to, uint32_t partition) const;
+  bool Send(raft::NodeId to, uint32_t partition, const CallHeader& header,
+            const PartitionCall& call, raft::Term term);
+
+  ShardLoop& loop_;
+  HostTable& hosts_;
+  Peers& peers_;
+  Forwarder forwarder_;
+  std::map<raft::NodeId, SentScripts> sent_scripts_;
+  Confirmations shared_scripts_;
+  uint64_t last_shared_ = 0;
+};
+
+}  // namespace server

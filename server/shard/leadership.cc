@@ -1,0 +1,78 @@
+#include "server/shard/leadership.h"
+
+#include <tuple>
+
+namespace server {
+namespace {
+
+bool HasCaughtUp(const raft::Core& core, const raft::Progress& follower) {
+  constexpr raft::Index kEntriesBehindMax = 64;  // A few iterations of a busy partition.
+  return follower.state == raft::Progress::State::kReplicate &&
+         follower.match + kEntriesBehindMax >= core.last().index;
+}
+
+// Null if all other voters are stopping too.
+const raft::Progress* BestSuccessor(const raft::Core& core, const Topology& topology,
+                                    bool prefer_fit) {
+  const auto unfit = [&](const raft::Progress& follower) {
+    const ClusterNode* node = topology.Find(NodeOf(follower.id));
+    return node == nullptr ? Unfit::kNo : node->unfit;
+  };
+  const auto rank = [&](const raft::Progress& follower) {
+    const bool behind = !HasCaughtUp(core, follower);
+    return std::tuple(!prefer_fit && behind, unfit(follower), behind, UINT64_MAX - follower.match);
+  };
+  const raft::Progress* best = nullptr;
+  for (const raft::Progress& follower : core.followers()) {
+    if (!core.configuration().IsVoter(follower.id) || unfit(follower) == Unfit::kStopping) continue;
+    if (best == nullptr || rank(follower) < rank(*best)) best = &follower;
+  }
+  return best;
+}
+
+}  // namespace
+
+bool TransferLeadership(HostTable& hosts, uint32_t partition, raft::NodeId to) {
+  PartitionHost* host = hosts.Find(partition);
+  if (host == nullptr || !host->partition().serving()) return false;
+  const raft::Core& core = host->partition().replica().core();
+  if (core.transferring()) return false;
+  host->partition().Seal();
+  // Writes wait during a transfer, so it must not include a long catch-up.
+  for (const raft::Progress& follower : core.followers()) {
+    if (NodeOf(follower.id) != NodeOf(to) || !HasCaughtUp(core, follower)) continue;
+    host->partition().replica().TransferLeadership(follower.id);
+    hosts.Activate(*host);
+    return true;
+  }
+  return false;
+}
+
+bool HandOver(HostTable& hosts, PartitionHost& host, const Topology& topology, bool prefer_fit) {
+  if (!host.partition().started() || !host.partition().IsLeader()) return false;
+  const raft::Progress* best =
+      BestSuccessor(host.partition().replica().core(), topology, prefer_fit);
+  if (best != nullptr) TransferLeadership(hosts, host.id(), best->id);
+  return best != nullptr;
+}
+
+bool HandOverAll(HostTable& hosts, const Topology& topology, bool prefer_fit) {
+  bool pending = false;
+  for (const auto& host : hosts.all())
+    pending = HandOver(hosts, *host, topology, prefer_fit) || pending;
+  return pending;
+}
+
+void SuspectLeader(HostTable& hosts, raft::NodeId node) {
+  for (const auto& host : hosts.all()) {
+    Partition& partition = host->partition();
+    if (!partition.started()) continue;
+    partition.Seal();
+    const raft::NodeId leader = partition.replica().core().leader();
+    if (NodeOf(leader) != node) continue;
+    partition.replica().Suspect(leader);
+    hosts.Activate(*host);
+  }
+}
+
+}  // namespace server

@@ -1,0 +1,22 @@
+// Moves the leadership of a shard's partitions to other nodes.
+#pragma once
+
+#include <cstdint>
+
+#include "server/commands/cluster/topology.h"
+#include "server/partition/host_table.h"
+
+namespace server {
+
+// Returns false if this node does not lead the partition, or if `to` has to catch up first.
+bool TransferLeadership(HostTable& hosts, uint32_t partition, raft::NodeId to);
+
+// Hands over to a follower that has caught up. With `prefer_fit`, it waits for the fittest one.
+// Returns true as long as the host leads and a node that keeps running could take over.
+bool HandOver(HostTable& hosts, PartitionHost& host, const Topology& topology, bool prefer_fit);
+bool HandOverAll(HostTable& hosts, const Topology& topology, bool prefer_fit);
+
+// The node seems to be dead, so the partitions that it leads need an election soon.
+void SuspectLeader(HostTable& hosts, raft::NodeId node);
+
+}  // namespace server

@@ -1,0 +1,57 @@
+// What shards report to their node. Any shard's thread may call these, unless a comment says
+// otherwise.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "server/cluster/memory_level.h"
+#include "server/commands/api/services.h"
+#include "server/partition/stranded.h"
+#include "server/peer/peer_events.h"
+
+namespace server {
+
+class Shard;
+
+class ReplicaEvents {
+ public:
+  virtual ~ReplicaEvents() = default;
+  virtual void OnLeader(uint32_t partition, raft::NodeId leader, raft::Term term) = 0;
+  // The replica may have forgotten a promise. `last` is the end of what is left on disk, or
+  // kUnknownPosition. PartitionHost::Owner describes the next four.
+  virtual void OnLost(uint32_t partition, const std::string& reason, raft::Position last) = 0;
+  virtual void OnSettled(uint32_t partition, raft::Term term, uint64_t revision) = 0;
+  virtual void OnRecreated(uint32_t partition) = 0;
+  virtual void OnStranded(uint32_t partition, const std::optional<Stranded>& stranded) = 0;
+  virtual void OnConcluded(uint32_t partition, const raft::Position& last) = 0;
+};
+
+class ShardOwner {
+ public:
+  virtual ~ShardOwner() = default;
+  // Called while `shard` is being constructed, so it may only store the reference.
+  virtual NodeServices ServicesFor(Shard& shard) = 0;
+  virtual bool formed() const = 0;  // The node is a member of a cluster.
+  // The memory of a shard's partitions, for maxmemory in a cluster.
+  virtual void OnMemory(size_t shard, std::vector<PartitionMemory> partitions) = 0;
+  // Records for the next start that a log has failed, or was re-created.
+  virtual void MarkLog(uint32_t log, bool failed) = 0;
+  // Ends the process, because it can promise nothing any more.
+  virtual void OnFatal(const std::string& what) = 0;
+
+  // Only the home shard calls these.
+  virtual void OnTick(uint64_t monotonic_ms) = 0;
+  // Applies another node's CONFIG SET. Returns false if the value is refused.
+  virtual bool AdoptSetting(const std::string& name, const std::string& value) = 0;
+};
+
+struct NodeEvents {
+  ShardOwner& owner;
+  ReplicaEvents& replicas;
+  PeerObserver& peers;
+};
+
+}  // namespace server

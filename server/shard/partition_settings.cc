@@ -1,0 +1,116 @@
+#include "server/shard/partition_settings.h"
+
+#include <algorithm>
+#include <cmath>
+
+#include "server/config/notify_events.h"
+
+namespace server {
+namespace {
+
+constexpr int64_t kCompactEntriesMax = 1 << 16;
+constexpr int64_t kCompactValueMax = 8 << 10;
+
+storage::Thresholds ThresholdsOf(const Settings& settings) {
+  // A compact value is searched from its beginning and lies in one piece of memory, so there is an
+  // end to what may be asked for.
+  const auto count = [](int64_t setting) {
+    return static_cast<size_t>(std::min(setting, kCompactEntriesMax));
+  };
+  const auto bytes = [](int64_t setting) {
+    return static_cast<size_t>(std::min(setting, kCompactValueMax));
+  };
+  storage::Thresholds thresholds;
+  thresholds.hash_entries_max = count(settings.hash_max_listpack_entries);
+  thresholds.hash_value_max = bytes(settings.hash_max_listpack_value);
+  thresholds.zset_entries_max = count(settings.zset_max_listpack_entries);
+  thresholds.zset_value_max = bytes(settings.zset_max_listpack_value);
+  thresholds.set_intset_max = count(settings.set_max_intset_entries);
+  thresholds.hll_sparse_bytes = static_cast<size_t>(settings.hll_sparse_max_bytes);
+  thresholds.stream = {
+      .block_bytes = static_cast<size_t>(settings.stream_node_max_bytes),
+      .block_entries = static_cast<size_t>(settings.stream_node_max_entries),
+  };
+  // As in Redis (quicklist.c): -1 to -5 are blocks of 4 to 64 kB, and a number of elements holds up
+  // to 8 kB.
+  const int64_t list = settings.list_max_listpack_size;
+  if (list < 0) {
+    thresholds.list_block_bytes = size_t{4096} << (std::min<int64_t>(-list, 5) - 1);
+  } else {
+    thresholds.list_block_entries = count(std::max<int64_t>(list, 1));
+  }
+  return thresholds;
+}
+
+// Redis lets a command wait for so many microseconds (evict.c, evictionTimeLimitUs). Here keys are
+// counted, since a partition looks at no clock: two or three go in a microsecond.
+size_t EvictionsAtOnce(int64_t tenacity) {
+  if (tenacity == 100) return SIZE_MAX;
+  const double micros = tenacity <= 10 ? 50.0 * static_cast<double>(tenacity)
+                                       : 500 * std::pow(1.15, static_cast<double>(tenacity) - 10);
+  return 16 + static_cast<size_t>(micros);
+}
+
+}  // namespace
+
+PartitionHost::Live LiveOptionsOf(const Settings& settings, uint32_t partitions) {
+  return {.election_wait_ms = settings.cluster_election_wait,
+          .checkpoint_log_bytes = std::max<uint64_t>(
+              static_cast<uint64_t>(settings.checkpoint_wal_size) / partitions, 1 << 20),
+          .segment_bytes_max = static_cast<uint64_t>(2 * settings.checkpoint_wal_size +
+                                                     4 * settings.wal_segment_size),
+          .reads_by_round = settings.read_consistency == ReadConsistency::kReadIndex,
+          .thresholds = ThresholdsOf(settings),
+          .eviction = EvictionOf(settings),
+          .evictions_at_once = EvictionsAtOnce(settings.maxmemory_eviction_tenacity)};
+}
+
+storage::EvictionPolicy EvictionOf(const Settings& settings) {
+  using Order = storage::EvictionPolicy::Order;
+  const auto policy = [&](Order order, bool only_expiring) {
+    return storage::EvictionPolicy{.order = order,
+                                   .only_expiring = only_expiring,
+                                   .samples = static_cast<size_t>(settings.maxmemory_samples)};
+  };
+  switch (settings.maxmemory_policy) {
+    case MaxmemoryPolicy::kVolatileLru:
+      return policy(Order::kIdle, true);
+    case MaxmemoryPolicy::kVolatileLfu:
+      return policy(Order::kFrequency, true);
+    case MaxmemoryPolicy::kVolatileRandom:
+      return policy(Order::kRandom, true);
+    case MaxmemoryPolicy::kVolatileTtl:
+      return policy(Order::kExpiry, true);
+    case MaxmemoryPolicy::kAllkeysLru:
+      return policy(Order::kIdle, false);
+    case MaxmemoryPolicy::kAllkeysLfu:
+      return policy(Order::kFrequency, false);
+    case MaxmemoryPolicy::kAllkeysRandom:
+      return policy(Order::kRandom, false);
+    case MaxmemoryPolicy::kNoEviction:
+      break;
+  }
+  return {};
+}
+
+storage::SyncMode SyncModeOf(const Settings& settings) {
+  // Then only the control group keeps a log, and it must not forget.
+  if (!settings.appendonly) return storage::SyncMode::kAlways;
+  switch (settings.appendfsync) {
+    case AppendFsync::kAlways:
+      return storage::SyncMode::kAlways;
+    case AppendFsync::kEverySec:
+      return storage::SyncMode::kEverySecond;
+    case AppendFsync::kNo:
+      break;
+  }
+  return storage::SyncMode::kNever;
+}
+
+uint16_t EventClassesOf(const Settings& settings) {
+  const int64_t events = settings.notify_keyspace_events;
+  if ((events & (kNotifyKeyspace | kNotifyKeyevent)) == 0) return 0;
+  return static_cast<uint16_t>(events & kNotifyClasses);
+}
+
+}  // namespace server

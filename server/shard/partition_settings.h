@@ -1,0 +1,17 @@
+// Translates the settings into the options of partitions and logs.
+#pragma once
+
+#include <cstdint>
+
+#include "server/config/settings.h"
+#include "server/partition/partition_host.h"
+
+namespace server {
+
+PartitionHost::Live LiveOptionsOf(const Settings& settings, uint32_t partitions);
+storage::EvictionPolicy EvictionOf(const Settings& settings);
+storage::SyncMode SyncModeOf(const Settings& settings);
+// The classes of KeyEvent that notify-keyspace-events publishes.
+uint16_t EventClassesOf(const Settings& settings);
+
+}  // namespace server

@@ -1,0 +1,102 @@
+#include "server/shard/peer_calls.h"
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "server/call/replies.h"
+#include "server/partition/errors.h"
+#include "server/scripting/digest.h"
+#include "server/shard/standalone.h"
+
+namespace server {
+namespace {
+
+// A client of another node has sent SCRIPT LOAD or SCRIPT FLUSH.
+void ApplyScriptCall(const PartitionCall& call, scripting::Library& library) {
+  const std::vector<std::string>& sources = call.steps.front().args;
+  if (sources.empty()) return library.Forget();
+  for (const std::string& source : sources) {
+    library.Add(scripting::Digest(source).hex(), std::make_shared<const std::string>(source));
+  }
+}
+
+std::string ResolvedNotice(const Command& command, const std::vector<std::string>& args) {
+  std::string notice(1, kResolvedMark);
+  Encode(CallOf(command, std::vector<std::string_view>(args.begin(), args.end()), 0, 2), notice);
+  return notice;
+}
+
+}  // namespace
+
+void PeerCalls::OnCall(raft::NodeId from, uint32_t partition, std::string_view payload) {
+  using commands::ErrorReply;
+  CallHeader header;
+  if (!TakeCallHeader(payload, header)) return;
+  const auto answer = [this, from, partition, header](const std::string& reply) {
+    if (reply.starts_with("-MOVED ")) fence_.Refused(header, partition);
+    peers_.SendCallReply(from, partition, header, reply);
+  };
+
+  std::optional<PartitionCall> call = DecodePartitionCall(payload);
+  if (!call) return answer(ErrorReply(kUnknownCallError));
+  if (IsScriptCall(*call)) {
+    ApplyScriptCall(*call, loop_.shared().scripts.library);
+    return answer(commands::OkReply());
+  }
+  if (!call->user.empty()) {
+    call->rights = loop_.state().users->Find(call->user);
+    if (call->rights == nullptr) return answer(ErrorReply(kUnknownUserError));
+  }
+  if (call->origin && IsCongested(from, partition)) return answer(ErrorReply(kCallThrottledError));
+  // It must not overtake the refused calls before it.
+  if (fence_.IsOver(header, partition)) return answer(ErrorReply(kCallRefusedError));
+
+  loop_.UpdateTime();
+  call->any_slot = true;
+  call->receipt = {header.sender, header.id};
+  if (call->origin) AdoptOrigin(from, *call);
+  Deferred command = DeferredOf(std::move(*call), /*slot=*/0);
+  command.forwarded = true;
+  command.answer = answer;
+  if ((command.command->flags & kBlocking) != 0) {
+    command.wait = std::make_shared<KeyWait>();
+    if (command.call->origin) {
+      command.wait->on_resolved = [answer, row = command.command](const auto& args) {
+        answer(ResolvedNotice(*row, args));
+      };
+    }
+    waits_.Add(from, header, command.wait);
+  }
+  router_.Submit(partition, std::move(command));
+}
+
+// The call's header | KeyWait::End u8
+void PeerCalls::OnCallEnd(std::string_view payload) {
+  CallHeader header;
+  if (!TakeCallHeader(payload, header) || payload.size() != 1) return;
+  if (static_cast<uint8_t>(payload[0]) > static_cast<uint8_t>(KeyWait::End::kError)) return;
+  waits_.End(header, static_cast<KeyWait::End>(payload[0]));
+}
+
+// Small calls may have large replies, which would overflow the link and be lost.
+bool PeerCalls::IsCongested(raft::NodeId to, uint32_t partition) const {
+  constexpr size_t kReplyBytesWaitingMax = 16 << 20;
+  const PartitionHost* host = hosts_.Find(partition);
+  const size_t held = host != nullptr ? host->partition().held_reply_bytes() : 0;
+  return peers_.QueuedBytes(to) + held > kReplyBytesWaitingMax;
+}
+
+void PeerCalls::AdoptOrigin(raft::NodeId from, PartitionCall& call) {
+  const CallOrigin& origin = *call.origin;
+  call.client = ForeignClientId(from, origin.client);
+  call.began_ms =
+      static_cast<int64_t>(loop_.monotonic_ms()) - static_cast<int64_t>(origin.waited_ms);
+  call.touches = origin.touches;
+  if (Standalone* standalone = loop_.group().standalone())
+    call.tracker = standalone->trackers().For(from, origin);
+}
+
+}  // namespace server

@@ -1,0 +1,36 @@
+// Runs the commands that other nodes forward to this shard's partitions.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "server/partition/forwarder.h"
+#include "server/partition/host_table.h"
+#include "server/peer/peers.h"
+#include "server/shard/shard_loop.h"
+
+namespace server {
+
+class PeerCalls {
+ public:
+  PeerCalls(ShardLoop& loop, HostTable& hosts, Peers& peers, PartitionsApi& router)
+      : loop_(loop), hosts_(hosts), peers_(peers), router_(router) {}
+
+  void OnCall(raft::NodeId from, uint32_t partition, std::string_view payload);
+  // The caller ends a blocking command.
+  void OnCallEnd(std::string_view payload);
+  void OnLinkBroken(raft::NodeId node) { waits_.OnLinkBroken(node); }
+
+ private:
+  bool IsCongested(raft::NodeId to, uint32_t partition) const;
+  void AdoptOrigin(raft::NodeId from, PartitionCall& call);
+
+  ShardLoop& loop_;
+  HostTable& hosts_;
+  Peers& peers_;
+  PartitionsApi& router_;
+  CallFence fence_;
+  CalledWaits waits_;
+};
+
+}  // namespace server

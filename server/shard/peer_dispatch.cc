@@ -1,0 +1,121 @@
+#include "server/shard/peer_dispatch.h"
+
+#include <utility>
+
+#include "server/shard/leadership.h"
+#include "server/shard/shard.h"
+#include "server/shard/standalone.h"
+
+namespace server {
+namespace {
+
+// Null if the message is meant for an earlier or later incarnation of the replica.
+PartitionHost* ReceiverOf(Shard& shard, const Envelope& envelope) {
+  PartitionHost* host = shard.hosts().Find(envelope.partition);
+  const bool matches = host != nullptr && GenerationOf(host->replica_id()) == envelope.to;
+  return matches ? host : nullptr;
+}
+
+void AbandonCallsOn(Shard& shard, raft::NodeId node) {
+  shard.forwarding().forwarder().OnLinkBroken(node);
+  shard.peer_calls().OnLinkBroken(node);
+}
+
+// Copies the payload only if it has to cross threads.
+template <typename Handler>
+void HandleOn(Shard& from, size_t index, std::string_view payload, const Handler& handle) {
+  if (index == from.index()) return handle(from, payload);
+  from.group().On(index, [handle, own = std::string(payload)](Shard& to) { handle(to, own); });
+}
+
+}  // namespace
+
+void PeerDispatch::OnBytesReceived(size_t size) {
+  shard_.stats().peer_input_bytes.Add(size);
+  shard_.loop().UpdateTime();
+}
+
+void PeerDispatch::OnBytesSent(size_t size) { shard_.stats().peer_output_bytes.Add(size); }
+
+void PeerDispatch::OnLeasesChanged() { shard_.replicas().ApplySettings(); }
+
+void PeerDispatch::OnGreeted(const std::string& name, uint64_t election_timeout_ms) {
+  shard_.group().OnAll([name, election_timeout_ms](Shard& shard) {
+    shard.peers().HearElectionTimeout(name, election_timeout_ms);
+    shard.peers().DialBack(name);
+  });
+}
+
+// Replies may have been lost. With receipts, finding out which costs the clients nothing.
+void PeerDispatch::OnInboundClosed(raft::NodeId node) {
+  if (!shard_.settings().cluster_standalone) return;
+  Shard& home = shard_.group()[0];
+  home.loop().mailbox().Post([&home, node] {
+    if (home.hosts().FindStarted(0) != nullptr) AbandonCallsOn(home, node);
+  });
+}
+
+void PeerDispatch::OnLinkBroken(raft::NodeId node) {
+  for (const auto& host : shard_.hosts().all()) host->OnLinkBroken(node);
+  AbandonCalls(node);
+  shard_.forwarding().ForgetScriptsOf(node);
+}
+
+void PeerDispatch::OnRefused(raft::NodeId node) { SuspectLeader(shard_.hosts(), node); }
+
+void PeerDispatch::AbandonCalls(raft::NodeId node) { AbandonCallsOn(shard_, node); }
+
+bool PeerDispatch::AwaitsAnswers(raft::NodeId node) const {
+  return shard_.forwarding().forwarder().Awaits(node);
+}
+
+bool PeerDispatch::HasReplica(uint32_t partition) const {
+  return shard_.hosts().Find(partition) != nullptr;
+}
+
+void PeerDispatch::OnRaftMessage(const Envelope& envelope, raft::Message message) {
+  if (PartitionHost* host = ReceiverOf(shard_, envelope))
+    return host->OnMessage(envelope.from, message);
+  const uint32_t index = shard_.group().IndexOf(envelope.partition);
+  if (index == shard_.index()) return;
+  shard_.group().On(index, [envelope, message = std::move(message)](Shard& owner) {
+    owner.loop().UpdateTime();
+    if (PartitionHost* host = ReceiverOf(owner, envelope)) host->OnMessage(envelope.from, message);
+  });
+}
+
+void PeerDispatch::OnDigest(const Envelope& envelope, std::string_view report) {
+  HandleOn(shard_, shard_.group().IndexOf(envelope.partition), report,
+           [envelope](Shard& owner, std::string_view bytes) {
+             if (PartitionHost* host = ReceiverOf(owner, envelope))
+               host->verifier().OnReport(envelope.from, bytes);
+           });
+}
+
+void PeerDispatch::OnClientFrame(raft::NodeId from, PeerFrame kind, uint32_t partition,
+                                 std::string_view payload) {
+  ShardGroup& group = shard_.group();
+  const bool exists = partition < shard_.state().partitions() || partition == kControlGroup;
+  if (kind == PeerFrame::kPublish) {
+    shard_.channels().OnFrame(payload);
+  } else if (kind == PeerFrame::kRelay && group.standalone() != nullptr) {
+    group.standalone()->OnFrame(from, payload);
+  } else if (kind == PeerFrame::kCall && exists) {
+    HandleOn(shard_, group.IndexOf(partition), payload,
+             [from, partition](Shard& owner, std::string_view bytes) {
+               owner.peer_calls().OnCall(from, partition, bytes);
+             });
+  } else if (kind == PeerFrame::kCallEnd && exists) {
+    HandleOn(shard_, group.IndexOf(partition), payload,
+             [](Shard& owner, std::string_view bytes) { owner.peer_calls().OnCallEnd(bytes); });
+  } else if (kind == PeerFrame::kCallReply) {
+    CallHeader header;
+    std::string_view rest = payload;
+    if (!TakeCallHeader(rest, header) || header.shard >= group.size()) return;
+    HandleOn(shard_, header.shard, payload, [partition](Shard& caller, std::string_view bytes) {
+      caller.forwarding().OnReply(partition, bytes);
+    });
+  }
+}
+
+}  // namespace server

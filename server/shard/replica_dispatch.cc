@@ -1,0 +1,173 @@
+#include "server/shard/replica_dispatch.h"
+
+#include <filesystem>
+#include <utility>
+
+#include "server/call/replies.h"
+#include "server/logging/logging.h"
+#include "server/partition/errors.h"
+#include "server/shard/memory_limit.h"
+#include "server/shard/shard.h"
+
+namespace server {
+
+void ReplicaDispatch::OnOpened(PartitionHost& host) {
+  host.on_checkpoint = [this](PartitionHost& ended, const Checkpointer::Result& result) {
+    if (result.outcome == Checkpointer::Outcome::kDone) shard_.log().OnCheckpoint();
+    shard_.replicas().ApplySettings(ended);
+    shard_.checkpoints().OnEnded(ended, result);
+  };
+  if (!HasSlots(host)) return;
+  host.partition().set_tracked_keys(&shard_.tracking().keys());
+  host.partition().set_receipt_sender(shard_.forwarding().forwarder().sender());
+  host.partition().set_memory_max(MemoryMaxOf(shard_.state(), host));
+}
+
+// Checkpoints and digests begin only in iterations that flush their partition.
+void ReplicaDispatch::OnFlushed(PartitionHost& host) {
+  if (host.checkpoint_running() || host.verifier().digesting()) shard_.maintenance().StartPacing();
+}
+
+void ReplicaDispatch::OnClosing(PartitionHost& host) {
+  shard_.health().PublishStats();  // Its counts outlive it.
+  FailReplies({&host.partition(), 0, commands::ErrorReply(kUncertainError), /*closing=*/true});
+}
+
+void ReplicaDispatch::OnClosed(uint32_t partition, std::vector<Deferred> waiting) {
+  shard_.checkpoints().OnClosed(partition);
+  for (Deferred& command : waiting)
+    shard_.services().partitions.Submit(partition, std::move(command));
+}
+
+void ReplicaDispatch::OnActive(PartitionHost& host) { shard_.hosts().Activate(host); }
+
+void ReplicaDispatch::OnGatesOpened(PartitionHost& host) { shard_.hosts().OnGatesOpened(host); }
+
+void ReplicaDispatch::OnGatesFailed(PartitionHost& host, raft::Index above, GateFailure failure) {
+  constexpr std::string_view kUnlogged =
+      "UNCERTAIN The command may or may not take effect: there is no space to log what was written";
+  std::string_view error = kNotExecutedError;
+  if (failure == GateFailure::kUnknown)
+    error = host.partition().IsLeader() ? kUnlogged : kUncertainError;
+  FailReplies({&host.partition(), above, commands::ErrorReply(error)});
+}
+
+void ReplicaDispatch::FailReplies(const GateError& error) {
+  shard_.requests().runner().OnGatesFailed(error);
+  shard_.clients().ForEach([&](ClientSession& session) { session.OnGatesFailed(error); });
+}
+
+void ReplicaDispatch::OnReady(const std::vector<uint64_t>& waiters) {
+  const uint64_t now_ns = ReadMonotonicNs();
+  for (const uint64_t waiter : waiters) {
+    if ((waiter & RequestRunner::kWaiterBit) != 0) {
+      shard_.requests().runner().OnReady(waiter);
+    } else if (ClientSession* session = shard_.clients().Find(waiter)) {
+      session->OnGateOpened(now_ns);
+    }
+  }
+}
+
+void ReplicaDispatch::OnProgress() { shard_.OnProgress(); }
+
+int64_t ReplicaDispatch::Publish(ChannelKind kind, std::string_view channel,
+                                 std::string_view message) {
+  return shard_.channels().Publish(kind, channel, message);
+}
+
+void ReplicaDispatch::OnNotifications(PartitionHost& host,
+                                      const std::vector<KeyNotification>& all) {
+  for (const KeyNotification& each : all) {
+    if (each.event.empty()) {
+      shard_.tracking().OnChange(each, host.partition().serving());
+    } else {
+      shard_.channels().Notify(each);
+    }
+  }
+}
+
+scripting::Engine* ReplicaDispatch::scripts() { return &shard_.scripts().engine(); }
+
+void ReplicaDispatch::OnRan(const Request& request, uint64_t ticks) {
+  shard_.requests().OnRan(request, ticks);
+}
+
+void ReplicaDispatch::OnNested(const Command& command, uint64_t ticks, std::string_view reply) {
+  shard_.command_stats().OnNested(command, ticks, reply);
+}
+
+std::string ReplicaDispatch::MovedError(uint16_t slot, raft::NodeId leader, bool encrypted) const {
+  return shard_.state().MovedError(slot, leader, encrypted);
+}
+
+bool ReplicaDispatch::TakeElsewhere(PartitionHost& host, raft::NodeId leader, Deferred& command) {
+  return shard_.forwarding().Forward(host.id(), NodeOf(leader), command);
+}
+
+void ReplicaDispatch::OnRoleChanged(PartitionHost& host) {
+  const Partition& partition = host.partition();
+  if (!partition.started()) return;
+  const bool serves = partition.serving();
+  // A single server elects itself at once, so clients never see it without a leader.
+  if (!host.ready_mark && (serves || !host.alone())) {
+    host.ready_mark = true;
+    --shard_.state().counters.partitions_loading;
+  }
+  const raft::Core& core = partition.replica().core();
+  const raft::NodeId leader = serves || !partition.IsLeader() ? core.leader() : raft::kNobody;
+  node_.OnLeader(host.id(), NodeOf(leader), core.term());
+
+  if (serves == std::exchange(host.served_mark, serves)) return;
+  if (serves) {
+    // A group that was settled in an earlier term is still settled.
+    if (host.settled_revision() != 0) OnSettled(host);
+    shard_.stats().elections_won.Add();
+  }
+  logging::Info("partition {} {} term={} log={}/{}", host.id(),
+                serves ? "became leader" : "ceased to lead", core.term(), core.last().term,
+                core.last().index);
+}
+
+void ReplicaDispatch::OnSettled(PartitionHost& host) {
+  node_.OnSettled(host.id(), host.partition().replica().core().term(), host.settled_revision());
+}
+
+void ReplicaDispatch::OnConcluded(PartitionHost& host, const raft::Position& last) {
+  shard_.replicas().Close(host.id());
+  shard_.loop().Defer([this, partition = host.id(), last] { node_.OnConcluded(partition, last); });
+}
+
+void ReplicaDispatch::OnLost(PartitionHost& host, const std::string& reason) {
+  shard_.replicas().Retire(host, reason);
+}
+
+void ReplicaDispatch::Report(PartitionHost& host, bool error, const std::string& event) {
+  logging::Write(error ? logging::Level::kError : logging::Level::kInfo, "partition {} {}",
+                 host.id(), event);
+}
+
+bool ReplicaDispatch::AdmitBulk(raft::NodeId node) { return shard_.peers().Admit(NodeOf(node)); }
+
+void ReplicaDispatch::OnBulkEnded(raft::NodeId node, bool ok) {
+  shard_.peers().OnOutcome(NodeOf(node), ok);
+}
+
+bool ReplicaDispatch::TakeMoveBytes(size_t bytes) {
+  if (!shard_.loop().shared().move_bandwidth.Take(bytes, shard_.loop().monotonic_ms()))
+    return false;
+  shard_.stats().move_bytes.Add(bytes);
+  return true;
+}
+
+// A fifth of the disk is reserved for checkpoints, which need space before they free any.
+bool ReplicaDispatch::DiskIsShort() const {
+  std::error_code error;
+  const std::filesystem::space_info space = std::filesystem::space(shard_.settings().dir, error);
+  return shard_.log().full() || error || space.available < space.capacity / 5;
+}
+
+void ReplicaDispatch::SendDigest(PartitionHost& host, raft::NodeId to, const std::string& report) {
+  shard_.peers().SendDigest(host.id(), host.replica_id(), to, report);
+}
+
+}  // namespace server

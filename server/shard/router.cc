@@ -1,0 +1,92 @@
+#include "server/shard/router.h"
+
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "server/call/replies.h"
+#include "server/partition/errors.h"
+#include "server/shard/shard.h"
+
+namespace server {
+
+void Router::Submit(uint32_t partition, Deferred command) {
+  const uint32_t owner = loop_.group().IndexOf(partition);
+  if (owner != loop_.index()) return PostTo(loop_.group()[owner], partition, std::move(command));
+  if (FollowsForwarded(loop_.state(), forwarding_.forwarder(), partition, command.stale) &&
+      forwarding_.Forward(partition, RemoteLeader(partition), command))
+    return;
+  if (TryRun(partition, command)) return;
+  // Commands wait during a failover instead of failing, even without a local replica.
+  const auto wait_ms = static_cast<uint64_t>(loop_.settings().cluster_election_wait);
+  Keep({partition, loop_.monotonic_ms() + wait_ms, std::move(command)});
+}
+
+void Router::PostTo(Shard& owner, uint32_t partition, Deferred command) {
+  command.answer = [&home = loop_.mailbox(),
+                    answer = std::move(command.answer)](std::string reply) mutable {
+    home.Post([answer = std::move(answer), reply = std::move(reply)]() mutable {
+      answer(std::move(reply));
+    });
+  };
+  auto run = [&owner, partition, command = std::move(command)]() mutable {
+    if (const std::optional<scripting::Kind> script = owner.state().busy_with)
+      return command.answer(commands::ErrorReply(scripting::BusyError(*script)));
+    owner.loop().UpdateTime();
+    owner.services().partitions.Submit(partition, std::move(command));
+  };
+  owner.loop().mailbox().Post(std::move(run), /*urgent=*/true);
+}
+
+// Returns false if no node is known to take the command now.
+bool Router::TryRun(uint32_t partition, Deferred& command) {
+  const ShardState& state = loop_.state();
+  // While the replica of a cluster loads, another node may lead its partition.
+  if (PartitionHost* host =
+          state.clustered() ? hosts_.FindStarted(partition) : hosts_.Find(partition)) {
+    host->Submit(std::move(command));
+    return true;
+  }
+  if (state.PlacementOf(partition) == nullptr) {
+    command.answer(commands::ErrorReply(kClusterDownError));
+    return true;
+  }
+  // The forwarder takes it even without a leader, which keeps it ahead of later commands.
+  const raft::NodeId leader = RemoteLeader(partition);
+  if (forwarding_.Forward(partition, leader, command)) return true;
+  const std::string moved = state.MovedError(command.slot, leader, command.encrypted);
+  if (moved.empty()) return false;
+  command.answer(commands::ErrorReply(moved));
+  return true;
+}
+
+// Returns kNobody if the leader is unknown, or is said to be this node.
+raft::NodeId Router::RemoteLeader(uint32_t partition) const {
+  raft::NodeId leader = raft::kNobody;
+  if (const PartitionHost* host = hosts_.FindStarted(partition)) {
+    leader = NodeOf(host->partition().leader());
+  } else if (const PartitionPlacement* placement = loop_.state().PlacementOf(partition)) {
+    leader = placement->leader;
+  }
+  return leader == loop_.state().topology->self ? raft::kNobody : leader;
+}
+
+void Router::Keep(Waiting waiting) {
+  constexpr size_t kCommandsMax = 10'000;
+  constexpr size_t kBytesMax = 64 << 20;
+  const bool full =
+      waiting_.size() >= kCommandsMax || waiting_bytes_ + waiting.command.bytes > kBytesMax;
+  if (full || loop_.monotonic_ms() >= waiting.deadline_ms)
+    return waiting.command.answer(commands::ErrorReply(kClusterDownError));
+  waiting_bytes_ += waiting.command.bytes;
+  waiting_.push_back(std::move(waiting));
+}
+
+void Router::Tick() {
+  for (Waiting& waiting : std::exchange(waiting_, {})) {
+    waiting_bytes_ -= waiting.command.bytes;
+    if (!TryRun(waiting.partition, waiting.command)) Keep(std::move(waiting));
+  }
+}
+
+}  // namespace server

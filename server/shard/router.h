@@ -1,0 +1,40 @@
+// Takes a command to its partition: on this shard, on another shard, or on another node.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "server/shard/forwarding.h"
+
+namespace server {
+
+class Router final : public PartitionsApi {
+ public:
+  Router(ShardLoop& loop, HostTable& hosts, Forwarding& forwarding)
+      : loop_(loop), hosts_(hosts), forwarding_(forwarding) {}
+
+  void Submit(uint32_t partition, Deferred command) override;
+  // Retries the commands that wait for a leader.
+  void Tick();
+  bool idle() const { return waiting_.empty(); }
+
+ private:
+  struct Waiting {
+    uint32_t partition;
+    uint64_t deadline_ms;
+    Deferred command;
+  };
+
+  void PostTo(Shard& owner, uint32_t partition, Deferred command);
+  bool TryRun(uint32_t partition, Deferred& command);
+  raft::NodeId RemoteLeader(uint32_t partition) const;
+  void Keep(Waiting waiting);
+
+  ShardLoop& loop_;
+  HostTable& hosts_;
+  Forwarding& forwarding_;
+  std::vector<Waiting> waiting_;  // Their partitions have no running replica here.
+  size_t waiting_bytes_ = 0;
+};
+
+}  // namespace server

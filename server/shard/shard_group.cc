@@ -1,0 +1,82 @@
+#include "server/shard/shard_group.h"
+
+#include <algorithm>
+
+#include "server/io/process_scheduling.h"
+#include "server/shard/shard.h"
+#include "server/shard/standalone.h"
+
+namespace server {
+
+ShardGroup::ShardGroup() = default;
+ShardGroup::~ShardGroup() = default;
+
+void ShardGroup::Create(const Options& options, const NodeEvents& node) {
+  const Settings& settings = *options.settings;
+  logs_ = options.logs;
+  ShardState state{.counters = shared_.counters,
+                   .command_names = shared_.command_names,
+                   .settings = options.settings,
+                   .topology = options.topology,
+                   .users = options.users,
+                   .shards = static_cast<size_t>(settings.threads)};
+  for (; state.index < state.shards; ++state.index)
+    shards_.push_back(std::make_unique<Shard>(*this, state, node));
+  if (settings.cluster_standalone)
+    standalone_ = std::make_unique<Standalone>(*shards_[0], node.owner);
+  for (const auto& shard : shards_) shard->services().standalone = standalone_.get();
+  PinThread(shared_.lazy_free.worker().native_handle(), settings.bio_cpulist);
+  PinThread(shared_.checkpoint_worker.native_handle(), settings.bgsave_cpulist);
+}
+
+void ShardGroup::Run(const std::function<void()>& on_started) {
+  PinThread(pthread_self(), shards_[0]->settings().server_cpulist);  // New threads inherit it.
+  std::vector<std::thread> others;
+  threads_ = {std::this_thread::get_id()};
+  for (size_t i = 1; i < size(); ++i) {
+    others.emplace_back([this, i] {
+      running_.wait(false);
+      shards_[i]->Run();
+    });
+    threads_.push_back(others.back().get_id());
+  }
+  running_ = true;  // From here on, only its own thread touches a shard.
+  running_.notify_all();
+  on_started();
+  shards_[0]->Run();
+  for (std::thread& thread : others) thread.join();
+  running_ = false;
+}
+
+bool ShardGroup::Destroy() {
+  shared_.checkpoint_worker.Stop();  // It posts to the shards' mailboxes.
+  shared_.lazy_free.worker().Stop();
+  bool synced = true;
+  for (const auto& shard : shards_) synced = shard->log().Stop() && synced;
+  shards_.clear();
+  return synced;
+}
+
+uint64_t ShardGroup::Sum(Counter ShardStats::*counter) const {
+  uint64_t sum = 0;
+  for (const auto& shard : shards_) sum += (shard->stats().*counter).get();
+  return sum;
+}
+
+uint64_t ShardGroup::Max(Counter ShardStats::*counter) const {
+  uint64_t max = 0;
+  for (const auto& shard : shards_) max = std::max(max, (shard->stats().*counter).get());
+  return max;
+}
+
+void ShardGroup::On(size_t index, Task task) const {
+  Shard& shard = *shards_[index];
+  if (IsCurrent(index)) return task(shard);
+  shard.loop().mailbox().Post([&shard, task = std::move(task)] { task(shard); });
+}
+
+void ShardGroup::OnAll(const Task& task) const {
+  for (size_t i = 0; i < size(); ++i) On(i, task);
+}
+
+}  // namespace server

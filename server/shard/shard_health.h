@@ -1,0 +1,32 @@
+// Measures the condition of a shard, for the node's fitness, INFO and the log.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "server/shard/shard_log.h"
+
+namespace server {
+
+class ShardHealth {
+ public:
+  ShardHealth(ShardLoop& loop, HostTable& hosts, ShardLog& log);
+
+  // `tick_ms` is the time since the last tick. It grows when iterations take long.
+  void MeasureFitness(uint64_t tick_ms);
+  // Copies the partitions' counts into the shard's counters.
+  void PublishStats();
+  // Updates ShardState::cluster_is_down.
+  void CheckCoverage();
+  // Logs the progress of replicas that have been loading for more than a second.
+  void LogLoading();
+
+ private:
+  ShardLoop& loop_;
+  HostTable& hosts_;
+  ShardLog& log_;
+  double mean_tick_ms_ = 0;
+  std::vector<uint64_t> leaderless_since_ms_;  // By partition; 0 if it has a leader.
+};
+
+}  // namespace server

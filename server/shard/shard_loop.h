@@ -1,0 +1,73 @@
+// What every service of a shard needs: the event loop, the clocks, the snapshots, the counters and
+// the other shards.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "server/io/dns_resolver.h"
+#include "server/io/timer.h"
+#include "server/io/tls_context.h"
+#include "server/shard/shard_executor.h"
+#include "server/shard/shard_group.h"
+#include "storage/keyspace/access_clock.h"
+
+namespace server {
+
+class ShardLoop final : public Scheduler {
+ public:
+  // `on_stalled` is called when the clock shows that this thread has not run for a long time.
+  ShardLoop(ShardGroup& group, ShardState state, std::function<void()> on_stalled);
+
+  void SetSettings(std::shared_ptr<const Settings> settings);
+  // Null if nothing uses TLS. Open connections keep the certificates that they began with.
+  const std::shared_ptr<const TlsContext>& tls() const { return tls_; }
+  void SetTls(std::shared_ptr<const TlsContext> tls) { tls_ = std::move(tls); }
+
+  // Call it after reading a command's bytes. A time from before a process pause could make an
+  // expired lease look valid.
+  void UpdateTime();
+  // Runs `work` in the middle of a command, for which the time must stand still.
+  void KeepingTime(base::FunctionRef<void()> work);
+
+  // Scheduler
+  void Defer(std::function<void()> task) override { deferred_.push_back(std::move(task)); }
+  void After(int64_t delay_ms, std::function<void()> task) override;
+  void RunDeferred();
+  bool has_deferred() const { return !deferred_.empty(); }
+
+  ShardState& state() { return state_; }
+  const Settings& settings() const { return *state_.settings; }
+  uint32_t index() const { return state_.index; }
+  uint64_t monotonic_ms() const { return state_.time.monotonic_ms; }
+  ShardStats& stats() { return stats_; }
+  const storage::AccessClock& access_clock() const { return access_clock_; }
+  ShardGroup& group() { return group_; }
+  SharedState& shared() { return group_.shared(); }
+  EventLoop& events() { return events_; }
+  Mailbox& mailbox() { return mailbox_; }
+  Executor& executor() { return executor_; }  // The node's checkpoint thread.
+  DnsResolver& resolver() { return resolver_; }
+
+ private:
+  void RunDueTasks();
+
+  ShardGroup& group_;
+  ShardState state_;
+  ShardStats stats_;
+  storage::AccessClock access_clock_;
+  const std::function<void()> on_stalled_;
+  std::shared_ptr<const TlsContext> tls_;
+  EventLoop events_;
+  Mailbox mailbox_;
+  ShardExecutor executor_;
+  DnsResolver resolver_;
+  std::vector<std::function<void()>> deferred_;
+  std::multimap<uint64_t, std::function<void()>> delayed_;  // By monotonic milliseconds.
+  Timer delay_timer_;
+};
+
+}  // namespace server
