@@ -30,6 +30,7 @@ loom_library(loom_cluster_simulation SOURCES simulation/cluster/*.cc
 
 loom_unit_test(simulation LINK loom_cluster_simulation loom_simulator)
 loom_unit_test(linearizability LINK loom_linearizability)
+loom_unit_test(base)
 loom_unit_test(resp LINK loom_resp)
 loom_unit_test(raft SOURCES simulation/raft_*.cc simulation/sim_log.cc LINK loom_raft)
 target_compile_definitions(

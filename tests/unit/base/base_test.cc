@@ -1,0 +1,116 @@
+#include <doctest/doctest.h>
+
+#include <cctype>
+#include <cstdint>
+#include <memory>
+#include <ostream>
+#include <string>
+#include <string_view>
+
+#include "base/ascii.h"
+#include "base/function_ref.h"
+#include "base/little_endian.h"
+#include "base/parse_number.h"
+#include "base/random.h"
+
+namespace base {
+namespace {
+
+using namespace std::string_view_literals;
+
+TEST_CASE("ascii: every byte converts as in the C locale") {
+  for (int byte = 0; byte < 256; ++byte) {
+    CAPTURE(byte);
+    CHECK(ToLower(static_cast<char>(byte)) == static_cast<char>(std::tolower(byte)));
+    CHECK(ToUpper(static_cast<char>(byte)) == static_cast<char>(std::toupper(byte)));
+  }
+  CHECK(ToLower("A\0Z["sv) == "a\0z["sv);
+  CHECK(ToUpper("a\0z{"sv) == "A\0Z{"sv);
+}
+
+TEST_CASE("ascii: comparison ignores the case of letters and nothing else") {
+  CHECK(EqualsIgnoreCase("GeT", "get"));
+  CHECK(EqualsIgnoreCase("", ""));
+  CHECK_FALSE(EqualsIgnoreCase("ge", "get"));
+  CHECK_FALSE(EqualsIgnoreCase("get\0"sv, "get"));
+  CHECK_FALSE(EqualsIgnoreCase("[", "{"));
+}
+
+TEST_CASE("parse number: the whole text must be a number") {
+  for (const std::string_view text :
+       {""sv, "-"sv, "+1"sv, " 1"sv, "1 "sv, "1.0"sv, "0x1"sv, "1\0"sv}) {
+    CAPTURE(text);
+    CHECK_FALSE(ParseNumber<int>(text));
+  }
+  CHECK(ParseNumber<int>("010") == 10);
+  CHECK(ParseNumber<int>("123"sv.substr(0, 2)) == 12);
+  CHECK(ParseNumber<int>("fF", 16) == 255);
+  CHECK_FALSE(ParseNumber<int>("78", 8));
+}
+
+TEST_CASE("parse number: a value outside the type's range is refused") {
+  CHECK(ParseNumber<uint16_t>("65535") == 65535);
+  CHECK_FALSE(ParseNumber<uint16_t>("65536"));
+  CHECK_FALSE(ParseNumber<uint64_t>("-1"));
+  CHECK(ParseNumber<int64_t>("-9223372036854775808") == INT64_MIN);
+  CHECK_FALSE(ParseNumber<int64_t>("9223372036854775808"));
+}
+
+TEST_CASE("little endian: integers are written low byte first and read back unaligned") {
+  std::string bytes;
+  PutInteger<uint8_t>(1, bytes);
+  PutInteger<uint32_t>(0x0A0B0C0D, bytes);
+  PutInteger<int16_t>(-2, bytes);
+  CHECK(bytes == "\x01\x0D\x0C\x0B\x0A\xFE\xFF");
+
+  Reader reader(bytes);
+  CHECK(reader.TakeBool());
+  CHECK(reader.Take<uint32_t>() == 0x0A0B0C0D);
+  CHECK_FALSE(reader.AtEnd());
+  CHECK(reader.Take<int16_t>() == -2);
+  CHECK(reader.AtEnd());
+}
+
+TEST_CASE("little endian: a reader stays failed after a read past the end") {
+  Reader reader("abc");
+  CHECK(reader.Take<uint32_t>() == 0);
+  CHECK(reader.Take<uint8_t>() == 0);
+  CHECK(reader.TakeBytes(1).empty());
+  CHECK_FALSE(reader.ok());
+}
+
+TEST_CASE("little endian: a value out of range fails the reader") {
+  std::string bytes;
+  PutInteger<uint64_t>(7, bytes);
+  PutInteger<uint64_t>(8, bytes);
+  Reader reader(bytes);
+  CHECK(reader.TakeAtMost(7) == 7);
+  CHECK(reader.ok());
+  reader.TakeAtMost(7);
+  CHECK_FALSE(reader.ok());
+  CHECK_FALSE(reader.AtEnd());
+
+  Reader flag("\x02");
+  CHECK_FALSE(flag.TakeBool());
+  CHECK_FALSE(flag.ok());
+}
+
+TEST_CASE("random: the output is that of SplitMix64, on which placement depends") {
+  uint64_t state = 0;
+  CHECK(NextRandom(state) == 0xE220A8397B1DCDAFu);
+  CHECK(NextRandom(state) == 0x6E789E6AA1B965F4u);
+  CHECK(NextRandom(state) == 0x06C45D188009454Fu);
+  CHECK(MixBits(1234567) == 6457827717110365317u);
+}
+
+TEST_CASE("function ref: a call reaches the original callable and moves its arguments") {
+  auto add = [sum = 0](std::unique_ptr<int> value) mutable { return sum += *value; };
+  const FunctionRef<int(std::unique_ptr<int>)> reference = add;
+  const FunctionRef<void(std::unique_ptr<int>)> discarding = add;
+  CHECK(reference(std::make_unique<int>(1)) == 1);
+  discarding(std::make_unique<int>(2));
+  CHECK(add(std::make_unique<int>(4)) == 7);
+}
+
+}  // namespace
+}  // namespace base
