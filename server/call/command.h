@@ -46,7 +46,7 @@ enum Flag : uint32_t {
 
 // Adds the places of all keys of a call where words tell them: GEORADIUS's STORE, MIGRATE's KEYS.
 // False when the arguments cannot be right.
-using KeyFinder = bool (*)(std::span<const std::string_view> args, std::vector<size_t>& places);
+using KeyFinder = bool (*)(std::span<const std::string_view> args, std::vector<size_t>& indexes);
 
 // First, last and step, as in COMMAND's reply; first 0 means no keys. last < 0 counts from the end.
 // Where arguments tell how many keys there are (SINTERCARD), `count_at` is the place of that

@@ -1,6 +1,6 @@
 #include "server/call/command_names.h"
 
-#include "server/acl/catalogue.h"
+#include "base/ascii.h"
 #include "server/call/command_of.h"
 
 namespace server {
@@ -11,10 +11,10 @@ std::string CommandNames::Rename(std::string_view from, std::string_view to) {
   const Command* const own = FindCommand(from);
   if (row == nullptr && own != nullptr && (to.empty() || Find(to) == own)) return {};
   if (row == nullptr) return "No such command in rename-command";
-  renamed_[acl::Lower(from)] = nullptr;
+  renamed_[base::ToLower(from)] = nullptr;
   if (to.empty()) return {};
   if (Find(to) != nullptr) return "Target command name already exists";
-  renamed_[acl::Lower(to)] = row;
+  renamed_[base::ToLower(to)] = row;
   return {};
 }
 
@@ -23,7 +23,7 @@ const Command* CommandNames::Resolve(std::span<const std::string_view> args) con
 }
 
 const Command* CommandNames::FindRenamed(std::string_view name) const {
-  const auto found = renamed_.find(acl::Lower(name));
+  const auto found = renamed_.find(base::ToLower(name));
   return found == renamed_.end() ? FindCommand(name) : found->second;
 }
 

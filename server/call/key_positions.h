@@ -17,9 +17,9 @@ template <typename Visit>
 bool ForEachKeyIndex(const Command& row, std::span<const std::string_view> args, Visit&& visit) {
   const KeySpec& keys = row.keys;
   if (keys.find != nullptr) {
-    std::vector<size_t> places;
-    if (!keys.find(args, places)) return false;
-    for (const size_t place : places) visit(place);
+    std::vector<size_t> indexes;
+    if (!keys.find(args, indexes)) return false;
+    for (const size_t index : indexes) visit(index);
     return true;
   }
   const auto count = static_cast<int>(args.size());

@@ -7,6 +7,8 @@
 #include <cstdlib>
 #include <cstring>
 
+#include "base/parse_number.h"
+
 namespace server::commands {
 namespace {
 
@@ -24,11 +26,7 @@ std::optional<int64_t> ParseInteger(std::string_view text) {
   if (digits.empty()) return std::nullopt;
   if (digits[0] == '0') return text == "0" ? std::optional<int64_t>(0) : std::nullopt;
 
-  int64_t value = 0;
-  const char* end = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data(), end, value);
-  if (error != std::errc() || stop != end) return std::nullopt;
-  return value;
+  return base::ParseNumber<int64_t>(text);
 }
 
 std::optional<double> ParseDouble(std::string_view text) {

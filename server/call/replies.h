@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/ascii.h"
 #include "resp/writer.h"
 
 namespace server::commands {
@@ -21,9 +22,8 @@ inline void ReplyLines(resp::Writer& reply, std::span<const std::string_view> li
 
 // "cluster|meet" as a person writes it: "CLUSTER MEET".
 inline std::string UpperName(std::string_view name) {
-  std::string upper(name);
+  std::string upper = base::ToUpper(name);
   for (char& c : upper) {
-    if (c >= 'a' && c <= 'z') c = static_cast<char>(c - 'a' + 'A');
     if (c == '|') c = ' ';
   }
   return upper;
