@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/ascii.h"
 #include "server/call/sha1.h"
 
 namespace server::scripting {
@@ -28,12 +29,6 @@ class Digest {
 };
 
 // As clients may write it.
-inline std::string LowerCase(std::string_view hex) {
-  std::string lower(hex);
-  for (char& c : lower) {
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c | 0x20);
-  }
-  return lower;
-}
+inline std::string LowerCase(std::string_view hex) { return base::ToLower(hex); }
 
 }  // namespace server::scripting

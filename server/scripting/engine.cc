@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/ascii.h"
 #include "server/call/call.h"
 #include "server/call/errors.h"
 #include "server/scripting/digest.h"
@@ -57,7 +58,7 @@ const Engine::Script* Engine::FindBySource(std::string_view source, std::string&
 }
 
 const Engine::Script* Engine::FindByDigest(std::string_view digest) {
-  const std::string name = LowerCase(digest);
+  const std::string name = base::ToLower(digest);
   const auto known = by_digest_.find(name);
   if (known != by_digest_.end()) return known->second.get();
   Library::Source source = library_.Find(name);

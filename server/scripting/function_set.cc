@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <set>
 
+#include "base/ascii.h"
 #include "resp/split_args.h"
 #include "server/call/numbers.h"
-#include "server/scripting/digest.h"
 
 namespace server::scripting {
 namespace {
@@ -30,11 +30,11 @@ std::string FunctionSet::Add(const std::vector<FunctionLibraryPtr>& added, bool 
   }
   std::set<std::string> names;  // Functions are found in any case.
   for (const auto& [name, library] : joined) {
-    for (const Function& function : library->functions) names.insert(LowerCase(function.name));
+    for (const Function& function : library->functions) names.insert(base::ToLower(function.name));
   }
   for (const FunctionLibraryPtr& library : added) {
     for (const Function& function : library->functions) {
-      if (!names.insert(LowerCase(function.name)).second) {
+      if (!names.insert(base::ToLower(function.name)).second) {
         return "ERR Function " + function.name + " already exists";
       }
     }

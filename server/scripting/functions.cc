@@ -4,8 +4,8 @@
 #include <optional>
 #include <utility>
 
+#include "base/ascii.h"
 #include "server/call/call.h"
-#include "server/scripting/digest.h"
 #include "server/scripting/start.h"
 
 namespace server::scripting {
@@ -15,7 +15,7 @@ Functions::Functions(const FunctionStore& store, Host* host)
 
 void Functions::Call(server::Call& call, bool may_write) {
   FollowStore();
-  const auto found = functions_.find(LowerCase(call.args[1]));
+  const auto found = functions_.find(base::ToLower(call.args[1]));
   if (found == functions_.end()) return call.reply.Error("ERR Function not found");
   const std::optional<size_t> keys = ReadKeyCount(call, "ERR Bad number of keys provided");
   if (!keys) return;
@@ -83,7 +83,7 @@ void Functions::Load(const FunctionLibraryPtr& library) {
       interpreter_.Load(std::string_view(library->code).substr(header->size), kStoredLoadingMax);
   if (!registered) return;
   for (Interpreter::Registered& one : *registered) {
-    std::string name = LowerCase(one.function.name);
+    std::string name = base::ToLower(one.function.name);
     functions_.insert_or_assign(std::move(name), Loaded{library, std::move(one.function.name),
                                                         one.function.flags, one.callback});
   }

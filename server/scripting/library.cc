@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "server/scripting/digest.h"
+#include "base/ascii.h"
 
 namespace server::scripting {
 
@@ -13,7 +13,7 @@ void Library::Add(std::string_view digest, Source source) {
 
 Library::Source Library::Find(std::string_view digest) const {
   const std::lock_guard lock(mutex_);
-  const auto found = sources_.find(LowerCase(digest));
+  const auto found = sources_.find(base::ToLower(digest));
   return found != sources_.end() ? found->second : nullptr;
 }
 

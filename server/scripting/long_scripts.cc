@@ -29,8 +29,8 @@ bool LongScripts::GoesOn(int thread, const Run& run, uint64_t now_ms) {
   bool killed = false;
   {
     const std::lock_guard lock(mutex_);
-    const auto [place, is_new] = entries_.try_emplace(thread);
-    Entry& entry = place->second;
+    const auto [it, is_new] = entries_.try_emplace(thread);
+    Entry& entry = it->second;
     if (is_new) {
       entry.shown = {.kind = run.kind,
                      .name = std::string(run.name),
