@@ -3,15 +3,9 @@
 #include <algorithm>
 #include <cassert>
 
-namespace server::acl {
+#include "base/ascii.h"
 
-std::string Lower(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) {
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  }
-  return lower;
-}
+namespace server::acl {
 
 Catalogue::Catalogue(std::vector<CommandEntry> commands) : commands_(std::move(commands)) {
   assert(commands_.size() <= kCommandsMax);
@@ -25,7 +19,7 @@ Catalogue::Catalogue(std::vector<CommandEntry> commands) : commands_(std::move(c
 }
 
 std::optional<CommandId> Catalogue::Find(std::string_view name) const {
-  const auto found = by_name_.find(Lower(name));
+  const auto found = by_name_.find(base::ToLower(name));
   if (found == by_name_.end()) return std::nullopt;
   return found->second;
 }
@@ -37,7 +31,8 @@ CommandId Catalogue::IdOf(const Command& row) const {
 }
 
 std::optional<uint32_t> Catalogue::CategoryBit(std::string_view name) {
-  const auto* found = std::find(std::begin(kCategories), std::end(kCategories), Lower(name));
+  const auto* found =
+      std::find(std::begin(kCategories), std::end(kCategories), base::ToLower(name));
   if (found == std::end(kCategories)) return std::nullopt;
   return uint32_t{1} << (found - std::begin(kCategories));
 }

@@ -74,6 +74,4 @@ class Catalogue {
 };
 using CataloguePtr = std::shared_ptr<const Catalogue>;
 
-std::string Lower(std::string_view text);
-
 }  // namespace server::acl

@@ -7,7 +7,7 @@ namespace server::acl {
 namespace {
 
 constexpr int64_t kAlikeMs = 60'000;
-constexpr size_t kLookedAt = 10;  // Redis looks no further for one that is alike.
+constexpr size_t kSearchedMax = 10;  // Redis looks no further for one that is alike.
 
 bool IsAlike(const Denial& a, const Denial& b) {
   return a.reason == b.reason && a.context == b.context && a.object == b.object &&
@@ -17,7 +17,7 @@ bool IsAlike(const Denial& a, const Denial& b) {
 }  // namespace
 
 void Denials::Add(Denial denial, size_t kept_max) {
-  const auto end = all_.begin() + static_cast<ptrdiff_t>(std::min(all_.size(), kLookedAt));
+  const auto end = all_.begin() + static_cast<ptrdiff_t>(std::min(all_.size(), kSearchedMax));
   const auto alike =
       std::find_if(all_.begin(), end, [&](const Denial& other) { return IsAlike(other, denial); });
   if (alike != end) {

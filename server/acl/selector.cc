@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/ascii.h"
 #include "server/config/glob.h"
 
 namespace server::acl {
@@ -36,8 +37,9 @@ uint8_t AccessOf(std::string_view letters) {
 
 // In any case.
 bool Names(const std::vector<std::string>& arguments, std::string_view given) {
-  return std::any_of(arguments.begin(), arguments.end(),
-                     [&](const std::string& argument) { return Lower(argument) == Lower(given); });
+  return std::any_of(arguments.begin(), arguments.end(), [&](const std::string& argument) {
+    return base::ToLower(argument) == base::ToLower(given);
+  });
 }
 
 }  // namespace
@@ -48,7 +50,7 @@ bool HasSpaces(std::string_view text) {
 }
 
 std::string_view Selector::Apply(const Catalogue& commands, std::string_view rule) {
-  const std::string word = Lower(rule);
+  const std::string word = base::ToLower(rule);
   if (word == "allkeys" || word == "~*" || word == "resetkeys") {
     all_keys_ = word != "resetkeys";
     keys_.clear();

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/ascii.h"
 #include "resp/split_args.h"
 #include "server/acl/sha256.h"
 
@@ -38,7 +39,7 @@ User::User(std::string name, CataloguePtr commands, bool all_channels)
       selectors_{Selector(all_channels)} {}
 
 std::string_view User::Apply(std::string_view rule) {
-  const std::string word = Lower(rule);
+  const std::string word = base::ToLower(rule);
   if (word.empty()) return {};
   if (word == "on" || word == "off") {
     enabled_ = word == "on";

@@ -52,7 +52,7 @@ class User {
   bool enabled_ = false;
   bool no_password_ = false;
   // Accepted, kept and shown as in Redis; RESTORE checks every payload here.
-  enum class Sanitize { kUnsaid, kYes, kSkip } sanitize_ = Sanitize::kUnsaid;
+  enum class Sanitize { kUnset, kYes, kSkip } sanitize_ = Sanitize::kUnset;
   std::vector<std::string> passwords_;
   std::vector<Selector> selectors_;
 };
