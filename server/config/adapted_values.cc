@@ -7,8 +7,8 @@
 #include <optional>
 #include <utility>
 
+#include "base/parse_number.h"
 #include "resp/split_args.h"
-#include "server/config/parse_integer.h"
 
 namespace server {
 namespace {
@@ -47,7 +47,7 @@ std::string AdaptLimit(const Setting& setting, std::string& value) {
   const auto* const memory = std::get_if<MemoryKind>(&setting.kind);
   const int64_t max = integer != nullptr ? integer->max : memory->max;
   const std::optional<int64_t> given =
-      integer != nullptr ? ParseInteger(value) : ParseMemory(value);
+      integer != nullptr ? base::ParseNumber<int64_t>(value) : ParseMemory(value);
   if (!given || *given <= max) return {};
   const std::string used = std::to_string(max);
   return Warning(setting, std::exchange(value, used), used, "more is not supported");
@@ -116,7 +116,7 @@ std::string AdaptValues(const Setting& setting, std::vector<std::string>& values
   return AdaptLimit(setting, value);
 }
 
-bool IsOfModule(std::string_view name) {
+bool IsModuleSetting(std::string_view name) {
   // Valkey's "json.max-path-limit", Redis's "search-timeout".
   constexpr std::string_view kModules[] = {"bf", "cf", "json", "ldap", "search", "ts"};
   return std::ranges::any_of(kModules, [&](std::string_view module) {

@@ -17,6 +17,6 @@ namespace server {
 std::string AdaptValues(const Setting& setting, std::vector<std::string>& values);
 
 // Whether it is the name of a module's setting: they are only known to the module.
-bool IsOfModule(std::string_view name);
+bool IsModuleSetting(std::string_view name);
 
 }  // namespace server

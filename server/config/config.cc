@@ -222,7 +222,7 @@ tl::expected<void, ConfigError> Config::Apply(const std::vector<Directive>& dire
                                               Origin origin) {
   for (const Directive& directive : directives) {
     const Setting* const setting = FindSetting(directive.args[0]);
-    if (setting == nullptr && IsOfModule(directive.args[0])) {
+    if (setting == nullptr && IsModuleSetting(directive.args[0])) {
       warnings_.push_back("'" + directive.args[0] + "' has no effect: modules are not supported");
       continue;
     }

@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/ascii.h"
 #include "resp/split_args.h"
 #include "server/config/text_file.h"
 #include "server/config/version.h"
@@ -21,13 +22,6 @@ std::string_view Trim(std::string_view line) {
   const size_t begin = line.find_first_not_of(kBlanks);
   if (begin == std::string::npos) return {};
   return line.substr(begin, line.find_last_not_of(kBlanks) - begin + 1);
-}
-
-std::string Lower(std::string text) {
-  for (char& c : text) {
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  }
-  return text;
 }
 
 // Included files, in the order of their names where the path is a pattern.
@@ -71,7 +65,7 @@ class Reader {
         return tl::unexpected(BadDirective(directive, "Unbalanced quotes in configuration line"));
       }
       directive.args = std::move(*args);
-      directive.args[0] = Lower(std::move(directive.args[0]));
+      directive.args[0] = base::ToLower(directive.args[0]);
       if (directive.args[0] != "include") {
         directives_.push_back(std::move(directive));
         continue;

@@ -4,10 +4,10 @@
 #include <cstddef>
 #include <string>
 
+#include "base/ascii.h"
+
 namespace server {
 namespace {
-
-char Lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
 
 // Matches one byte against the pattern's element at `at`, and moves behind that element.
 class ElementMatcher {
@@ -25,7 +25,7 @@ class ElementMatcher {
   }
 
  private:
-  char Fold(char c) const { return fold_ ? Lower(c) : c; }
+  char Fold(char c) const { return fold_ ? base::ToLower(c) : c; }
 
   bool MatchClass(size_t& at, char c) const {
     ++at;

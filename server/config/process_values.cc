@@ -5,9 +5,9 @@
 
 #include <algorithm>
 
+#include "base/parse_number.h"
 #include "resp/split_args.h"
 #include "server/config/cpu_list.h"
-#include "server/config/parse_integer.h"
 
 namespace server {
 namespace {
@@ -73,7 +73,7 @@ std::string ParseOomScoreAdjValues(Settings& settings, Arguments arguments) {
   constexpr int64_t kMax = 2000;
   if (arguments.size() != settings.oom_score_adj_values.size()) return "wrong number of arguments";
   for (size_t i = 0; i < arguments.size(); ++i) {
-    const std::optional<int64_t> value = ParseInteger(arguments[i]);
+    const std::optional<int64_t> value = base::ParseNumber<int64_t>(arguments[i]);
     if (!value || *value < -kMax || *value > kMax) {
       return "Invalid oom-score-adj-values, elements must be between -2000 and 2000.";
     }
@@ -106,7 +106,8 @@ std::string ParseMaxmemoryClients(Settings& settings, Arguments arguments) {
   const std::string text = arguments.empty() ? std::string() : arguments[0];
   const bool is_percentage = text.ends_with('%');
   const std::optional<int64_t> value =
-      is_percentage ? ParseInteger(text.substr(0, text.size() - 1)) : ParseMemory(text);
+      is_percentage ? base::ParseNumber<int64_t>(text.substr(0, text.size() - 1))
+                    : ParseMemory(text);
   if (!value || *value < 0) return "argument must be a memory or percent value";
   if (is_percentage && *value > 100) return "percentage argument must be less or equal to 100";
   settings.maxmemory_clients = is_percentage ? -*value : *value;

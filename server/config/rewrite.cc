@@ -54,15 +54,15 @@ bool GathersLines(const Setting& setting) {
 
 // Where the setting's line goes. What stands before an "include" may be overruled by it, so a line
 // that changes goes to the end then. A list that an included file may have begun goes there always.
-std::optional<size_t> PlaceOf(const std::vector<OldLine>& lines, const Setting* setting) {
-  std::optional<size_t> place;
+std::optional<size_t> LineIndexOf(const std::vector<OldLine>& lines, const Setting* setting) {
+  std::optional<size_t> index;
   for (size_t i = 0; i < lines.size(); ++i) {
-    if (lines[i].setting == setting) place = i;
+    if (lines[i].setting == setting) index = i;
     if (!lines[i].is_include) continue;
     if (GathersLines(*setting)) return std::nullopt;
-    place.reset();
+    index.reset();
   }
-  return place;
+  return index;
 }
 
 std::string Merge(std::vector<OldLine> old_lines, const std::vector<NewLine>& new_lines) {
@@ -75,12 +75,12 @@ std::string Merge(std::vector<OldLine> old_lines, const std::vector<NewLine>& ne
     has_include |= line.is_include;
   }
   for (const NewLine& line : new_lines) {
-    const std::optional<size_t> place = PlaceOf(old_lines, line.setting);
+    const std::optional<size_t> index = LineIndexOf(old_lines, line.setting);
     for (size_t i = 0; i < old_lines.size(); ++i) {
-      if (old_lines[i].setting == line.setting) dropped[i] = i != place;
+      if (old_lines[i].setting == line.setting) dropped[i] = i != index;
     }
-    if (place) {
-      old_lines[*place].text = line.line;
+    if (index) {
+      old_lines[*index].text = line.line;
     } else {
       // An included file may have begun the list that this line must be all of.
       if (has_include && GathersLines(*line.setting)) {

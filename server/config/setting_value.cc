@@ -2,8 +2,9 @@
 #include <algorithm>
 #include <cstddef>
 
+#include "base/ascii.h"
+#include "base/parse_number.h"
 #include "resp/split_args.h"
-#include "server/config/parse_integer.h"
 #include "server/config/setting_table.h"
 
 namespace server {
@@ -17,11 +18,8 @@ template <typename... Fs>
 Overloaded(Fs...) -> Overloaded<Fs...>;
 
 bool EqualIgnoringCase(std::string_view a, std::string_view b) {
-  const auto lower = [](char c) {
-    return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  };
   return std::equal(a.begin(), a.end(), b.begin(), b.end(),
-                    [&](char x, char y) { return lower(x) == lower(y); });
+                    [](char x, char y) { return base::ToLower(x) == base::ToLower(y); });
 }
 
 std::string OutOfRange(int64_t min, int64_t max) {
@@ -73,7 +71,7 @@ std::string SetIgnored(const Setting& setting, const std::string& text, Settings
       value = yes ? "yes" : "no";
       break;
     case IgnoredKind::Shape::kInteger:
-      if (!ParseInteger(text)) fault = "argument couldn't be parsed into an integer";
+      if (!base::ParseNumber<int64_t>(text)) fault = "argument couldn't be parsed into an integer";
       break;
     case IgnoredKind::Shape::kMemory: {
       const std::optional<int64_t> bytes = ParseMemory(text);
@@ -110,7 +108,7 @@ std::string FormatMemory(int64_t bytes) {
 std::optional<int64_t> ParseMemory(std::string_view text) {
   if (text.empty()) return 0;  // As in Redis: CONFIG SET maxmemory "" lifts the limit.
   const size_t digits = std::min(text.find_first_not_of("0123456789"), text.size());
-  const std::optional<int64_t> number = ParseInteger(text.substr(0, digits));
+  const std::optional<int64_t> number = base::ParseNumber<int64_t>(text.substr(0, digits));
   if (!number) return std::nullopt;
 
   struct Unit {
@@ -164,26 +162,27 @@ std::string SetFromArguments(const Setting& setting, Arguments arguments, Settin
   }
   if (arguments.size() != 1) return "wrong number of arguments";
   const std::string& text = arguments[0];
-  return std::visit(
-      Overloaded{
-          [&](const BoolKind& kind) { return SetBool(settings.*kind.field, text); },
-          [&](const IntegerKind& kind) {
-            return Store(ParseInteger(text), "argument couldn't be parsed into an integer",
-                         kind.min, kind.max, settings.*kind.field);
-          },
-          [&](const MemoryKind& kind) {
-            return Store(ParseMemory(text), kNotMemory, kind.min, kind.max, settings.*kind.field);
-          },
-          [&](const TextKind& kind) {
-            settings.*kind.field = text;
-            return std::string();
-          },
-          [&](const EnumKind& kind) { return SetEnum(kind, text, settings); },
-          [&](const FixedKind& kind) { return SetFixed(kind, text); },
-          [&](const IgnoredKind&) { return SetIgnored(setting, text, settings); },
-          [](const auto&) { return std::string(); },  // Handled above.
-      },
-      setting.kind);
+  return std::visit(Overloaded{
+                        [&](const BoolKind& kind) { return SetBool(settings.*kind.field, text); },
+                        [&](const IntegerKind& kind) {
+                          return Store(base::ParseNumber<int64_t>(text),
+                                       "argument couldn't be parsed into an integer", kind.min,
+                                       kind.max, settings.*kind.field);
+                        },
+                        [&](const MemoryKind& kind) {
+                          return Store(ParseMemory(text), kNotMemory, kind.min, kind.max,
+                                       settings.*kind.field);
+                        },
+                        [&](const TextKind& kind) {
+                          settings.*kind.field = text;
+                          return std::string();
+                        },
+                        [&](const EnumKind& kind) { return SetEnum(kind, text, settings); },
+                        [&](const FixedKind& kind) { return SetFixed(kind, text); },
+                        [&](const IgnoredKind&) { return SetIgnored(setting, text, settings); },
+                        [](const auto&) { return std::string(); },  // Handled above.
+                    },
+                    setting.kind);
 }
 
 std::string FormatValue(const Setting& setting, const Settings& settings) {

@@ -6,6 +6,7 @@
 #include <system_error>
 #include <utility>
 
+#include "base/ascii.h"
 #include "discovery/env_seeds.h"
 #include "resp/split_args.h"
 #include "server/config/suggestion.h"
@@ -18,10 +19,7 @@ constexpr std::string_view kPrefix = "LOOMCACHE_";
 // LOOMCACHE_CLUSTER_PORT to cluster-port.
 std::string SettingNameOf(std::string_view variable) {
   std::string name(variable.substr(kPrefix.size()));
-  for (char& c : name) {
-    if (c == '_') c = '-';
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  }
+  for (char& c : name) c = c == '_' ? '-' : base::ToLower(c);
   return name;
 }
 
@@ -70,9 +68,7 @@ tl::expected<Directive, ConfigError> ReadOption(const std::string& argument) {
     return tl::unexpected(BadDirective(directive, "Unbalanced quotes in configuration line"));
   }
   directive.args = std::move(*words);
-  for (char& c : directive.args[0]) {
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  }
+  directive.args[0] = base::ToLower(directive.args[0]);
   return directive;
 }
 

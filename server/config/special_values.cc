@@ -6,15 +6,15 @@
 #include <charconv>
 #include <cstddef>
 
-#include "server/config/parse_integer.h"
+#include "base/parse_number.h"
 
 namespace server {
 namespace {
 
 constexpr size_t kBindAddressesMax = 16;
 
-std::optional<int64_t> ParseNatural(std::string_view text, int base = 10) {
-  const std::optional<int64_t> value = ParseInteger(text, base);
+std::optional<int64_t> ParseNatural(std::string_view text, int radix = 10) {
+  const std::optional<int64_t> value = base::ParseNumber<int64_t>(text, radix);
   return value && *value >= 0 ? value : std::nullopt;
 }
 

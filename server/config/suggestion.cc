@@ -1,10 +1,10 @@
 #include "server/config/suggestion.h"
 
 #include <algorithm>
-#include <cctype>
 #include <numeric>
 #include <vector>
 
+#include "base/ascii.h"
 #include "server/config/setting_table.h"
 
 namespace server {
@@ -37,10 +37,8 @@ size_t EditDistance(std::string_view a, std::string_view b) {
 
 std::string SuggestSetting(std::string_view misspelt, bool on_command_line) {
   if (misspelt.size() > kMisspeltBytesMax) return {};
-  std::string wanted;  // Also of "name=value".
-  for (const unsigned char c : misspelt.substr(0, misspelt.find('='))) {
-    wanted += static_cast<char>(std::tolower(c));
-  }
+  // The input may be "name=value".
+  const std::string wanted = base::ToLower(misspelt.substr(0, misspelt.find('=')));
   std::string_view closest;
   size_t least = std::max<size_t>(wanted.size() / 3, 1) + 1;
   const auto is_closer = [&](std::string_view name) {
