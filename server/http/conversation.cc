@@ -30,21 +30,21 @@ void Conversation::OnEnd(uint64_t now_ms) {
 
 void Conversation::Advance() {
   if (std::exchange(advancing_, true)) return;
-  bool goes_on = true;
-  while (goes_on) {
+  bool progressed = true;
+  while (progressed) {
     switch (state_) {
       case State::kIdle:
       case State::kHead:
-        goes_on = TakeHead();
+        progressed = TakeHead();
         break;
       case State::kBody: {
         const size_t before = buffer_.size();
         TakeBody();
-        goes_on = state_ != State::kBody && before != 0;
+        progressed = state_ != State::kBody && before != 0;
         break;
       }
       default:
-        goes_on = false;
+        progressed = false;
     }
   }
   advancing_ = false;
@@ -95,7 +95,7 @@ void Conversation::OnHead(std::string_view bytes) {
     refusal->close = refusal->close || !body_.done();
     return Send(*refusal);
   }
-  if (body_.done()) return Hand();
+  if (body_.done()) return Dispatch();
   Enter(State::kBody, now_ms_);
   if (!request_.expects_continue || !buffer_.empty()) return;
   output_ += "HTTP/1.1 100 Continue\r\n\r\n";
@@ -106,10 +106,10 @@ void Conversation::TakeBody() {
   body_.Take(rest);
   buffer_.erase(0, buffer_.size() - rest.size());
   if (body_.failed()) return Refuse(body_.error());
-  if (body_.done()) Hand();
+  if (body_.done()) Dispatch();
 }
 
-void Conversation::Hand() {
+void Conversation::Dispatch() {
   request_.body = body_.TakeBody();
   request_bytes_ = request_.body.capacity();
   body_ = BodyReader();
@@ -170,7 +170,7 @@ bool Conversation::wants_input() const {
   return true;
 }
 
-uint64_t Conversation::PatienceMs() const {
+uint64_t Conversation::TimeoutMs() const {
   switch (state_) {
     case State::kIdle:
       return limits_.idle_ms;
@@ -189,7 +189,7 @@ uint64_t Conversation::PatienceMs() const {
 
 void Conversation::Tick(uint64_t now_ms) {
   now_ms_ = now_ms;
-  if (now_ms - since_ms_ < PatienceMs()) return;
+  if (now_ms - since_ms_ < TimeoutMs()) return;
   if (state_ == State::kHead || state_ == State::kBody) {
     return Refuse({.status = 408, .what = "the request did not come in time"});
   }

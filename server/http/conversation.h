@@ -79,10 +79,10 @@ class Conversation {
   bool TakeHead();
   void OnHead(std::string_view bytes);
   void TakeBody();
-  void Hand();
+  void Dispatch();
   void Refuse(const HttpError& error);
   void Send(const Response& response);
-  uint64_t PatienceMs() const;
+  uint64_t TimeoutMs() const;
 
   Handler& handler_;
   const Limits limits_;

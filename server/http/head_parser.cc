@@ -5,7 +5,9 @@
 #include <http_parser.h>
 
 #include <algorithm>
-#include <charconv>
+
+#include "base/ascii.h"
+#include "base/parse_number.h"
 
 namespace server::http {
 namespace {
@@ -92,7 +94,7 @@ bool SplitTarget(const std::string& target, Request& request) {
     return true;
   }
   if (!rest.starts_with('/')) {
-    const std::string lower = Lower(rest.substr(0, 8));
+    const std::string lower = base::ToLower(rest.substr(0, 8));
     if (!lower.starts_with("http://") && !lower.starts_with("https://")) return false;
     const size_t slash = rest.find('/', rest.find("//") + 2);
     rest = slash == std::string_view::npos ? "/" : rest.substr(slash);
@@ -109,13 +111,6 @@ size_t CountOf(const Request& request, std::string_view name) {
                                            [&](const Header& h) { return h.name == name; }));
 }
 
-std::optional<uint64_t> ParseLength(std::string_view text) {
-  uint64_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (text.empty() || error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return value;
-}
-
 // RFC 9112 §6.3, and where that leaves a choice, the refusal.
 tl::expected<Framing, HttpError> FramingOf(const Request& request) {
   const size_t lengths = CountOf(request, "content-length");
@@ -123,13 +118,14 @@ tl::expected<Framing, HttpError> FramingOf(const Request& request) {
   if (lengths + codings > 1) return Fail(400, "more than one thing says how long the body is");
   if (codings == 1) {
     if (request.http_1_0) return Fail(400, "Transfer-Encoding in HTTP/1.0");
-    if (Lower(*request.Find("transfer-encoding")) != "chunked") {
+    if (base::ToLower(*request.Find("transfer-encoding")) != "chunked") {
       return Fail(501, "the only Transfer-Encoding is chunked");
     }
     return Framing{.chunked = true};
   }
   if (lengths == 0) return Framing{};
-  const std::optional<uint64_t> length = ParseLength(*request.Find("content-length"));
+  const std::optional<uint64_t> length =
+      base::ParseNumber<uint64_t>(*request.Find("content-length"));
   if (!length) return Fail(400, "Content-Length is no number");
   return Framing{.length = *length};
 }
@@ -172,7 +168,7 @@ tl::expected<Head, HttpError> ParseHead(std::string_view bytes) {
   request.http_1_0 = parser.http_minor == 0;
   request.headers = std::move(found.headers);
   for (Header& header : request.headers) {
-    header.name = Lower(header.name);
+    header.name = base::ToLower(header.name);
     while (header.value.ends_with(' ') || header.value.ends_with('\t')) header.value.pop_back();
   }
   if (!SplitTarget(found.target, request)) return Fail(400, "malformed target");
@@ -183,12 +179,14 @@ tl::expected<Head, HttpError> ParseHead(std::string_view bytes) {
   head.framing = *framing;
   request.has_body = framing->chunked || framing->length > 0;
 
-  const std::string connection = Lower(request.FindList("connection").value_or(""));
+  const std::string connection = base::ToLower(request.FindList("connection").value_or(""));
   const bool says_close = connection.find("close") != std::string::npos;
   const bool says_keep = connection.find("keep-alive") != std::string::npos;
   request.keep_alive = !says_close && (!request.http_1_0 || says_keep);
   if (const auto expect = request.Find("expect"); expect && !request.http_1_0) {
-    if (Lower(*expect) != "100-continue") return Fail(417, "only 100-continue can be expected");
+    if (base::ToLower(*expect) != "100-continue") {
+      return Fail(417, "only 100-continue can be expected");
+    }
     request.expects_continue = true;
   }
   return head;

@@ -1,8 +1,9 @@
 #include "server/http/key_request.h"
 
 #include <algorithm>
-#include <charconv>
 
+#include "base/ascii.h"
+#include "base/parse_number.h"
 #include "server/http/target.h"
 
 namespace server::http {
@@ -53,16 +54,14 @@ std::string TagsOf(std::string_view header, bool weak_counts) {
 }
 
 std::optional<int64_t> ParseSeconds(std::string_view text) {
-  int64_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  if (value < 1 || value > kTtlSecondsMax) return std::nullopt;
+  const std::optional<int64_t> value = base::ParseNumber<int64_t>(text);
+  if (!value || *value < 1 || *value > kTtlSecondsMax) return std::nullopt;
   return value;
 }
 
 std::string Quoted(const std::string& tag) { return "\"" + tag + "\""; }
 
-void AddLife(int64_t ttl_ms, Response& response) {
+void AddTtl(int64_t ttl_ms, Response& response) {
   if (ttl_ms >= 0) response.headers.push_back({"X-TTL", std::to_string((ttl_ms + 999) / 1000)});
 }
 
@@ -127,7 +126,7 @@ Response Got(const KeyRequest& request, std::vector<Reply> elements) {
   }
   Response response;
   response.headers.push_back({"ETag", Quoted(elements[1].text)});
-  AddLife(elements[3].integer, response);
+  AddTtl(elements[3].integer, response);
   if (outcome == -2) {
     response.status = 304;
     return response;
@@ -212,7 +211,7 @@ tl::expected<KeyRequest, HttpError> ParseKeyRequest(const Request& request) {
     return Failure(HttpError{.what = "the Content-Type is too long"});
   }
   if (parsed.content_type == kDefaultType) parsed.content_type.clear();
-  const auto codings = CodingsOf(Lower(request.FindList("content-encoding").value_or("")));
+  const auto codings = CodingsOf(base::ToLower(request.FindList("content-encoding").value_or("")));
   if (!codings) return Failure(HttpError{.what = "the Content-Encoding is malformed"});
   if (!codings->empty() && parsed.note == parsed.key) {
     return Failure(HttpError{.status = 415, .what = "no Content-Encoding is kept for such a key"});

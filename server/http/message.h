@@ -51,7 +51,6 @@ struct Response {
 // (§5.6.2).
 bool IsFieldText(std::string_view text);
 bool IsToken(std::string_view text);
-std::string Lower(std::string_view text);  // ASCII letters only.
 
 // As the RFC names it: "Not Found".
 std::string_view ReasonOf(int status);

@@ -96,9 +96,9 @@ ReadyVerdict Readiness::Judge(const ReadyFacts& facts, uint64_t now_ms) {
   }
   by_others.push_back(PartitionCheck("leaders", facts.leaderless, facts.partitions, "have a leader",
                                      "have no leader"));
-  const bool patient = MetAll(facts) || now_ms - began_ms_ < kPatienceMs;
+  const bool keeps_waiting = MetAll(facts) || now_ms - began_ms_ < kPatienceMs;
   for (ReadyCheck& check : by_others) {
-    check.waived = !check.ok && facts.clustered && !patient;
+    check.waived = !check.ok && facts.clustered && !keeps_waiting;
     if (check.waived) check.reason += "; waived: nodes that it waits for were never here";
     checks.push_back(std::move(check));
   }

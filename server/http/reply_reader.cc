@@ -1,6 +1,6 @@
 #include "server/http/reply_reader.h"
 
-#include <charconv>
+#include "base/parse_number.h"
 
 namespace server::http {
 namespace {
@@ -8,13 +8,6 @@ namespace {
 constexpr int kDepthMax = 4;
 constexpr int64_t kElementsMax = 1024;
 constexpr int64_t kBulkBytesMax = int64_t{1} << 30;
-
-std::optional<int64_t> ParseNumber(std::string_view text) {
-  int64_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (text.empty() || error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return value;
-}
 
 }  // namespace
 
@@ -51,7 +44,7 @@ ReplyReader::Outcome ReplyReader::Read(size_t& at, int depth, Reply& reply) {
     reply.text = line;
     return Outcome::kReply;
   }
-  const std::optional<int64_t> number = ParseNumber(line);
+  const std::optional<int64_t> number = base::ParseNumber<int64_t>(line);
   if (!number) return Outcome::kBroken;
   if (sigil == ':') {
     reply.kind = Reply::Kind::kInteger;
