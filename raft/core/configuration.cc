@@ -3,6 +3,8 @@
 #include <cassert>
 #include <utility>
 
+#include "base/little_endian.h"
+
 namespace raft {
 namespace {
 
@@ -16,9 +18,7 @@ void PutList(const std::vector<NodeId>& ids, size_t ids_max, std::string& out) {
     out.push_back(static_cast<char>(0x80 | (ids.size() >> 8)));
     out.push_back(static_cast<char>(ids.size() & 0xFF));
   }
-  for (const NodeId id : ids) {
-    for (int shift = 0; shift < 64; shift += 8) out.push_back(static_cast<char>(id >> shift));
-  }
+  for (const NodeId id : ids) base::PutInteger(id, out);
 }
 
 std::optional<size_t> TakeCount(std::string_view& bytes) {
@@ -41,13 +41,13 @@ std::optional<std::vector<NodeId>> TakeList(size_t ids_max, std::string_view& by
 
   std::vector<NodeId> ids(count);
   for (NodeId& id : ids) {
-    for (size_t i = 0; i < 8; ++i) id |= NodeId{static_cast<uint8_t>(bytes[i])} << (8 * i);
+    id = base::GetInteger<NodeId>(bytes.data());
     bytes.remove_prefix(8);
   }
   return ids;
 }
 
-bool HasNoTwins(std::vector<NodeId> ids) {
+bool HasDistinctIds(std::vector<NodeId> ids) {
   std::sort(ids.begin(), ids.end());
   return std::adjacent_find(ids.begin(), ids.end()) == ids.end() &&
          (ids.empty() || ids.front() != kNobody);
@@ -90,7 +90,7 @@ bool IsSound(const Configuration& configuration) {
   if (configuration.learners.size() > kLearnersMax) return false;
   for (const auto* list :
        {&configuration.voters, &configuration.outgoing, &configuration.learners}) {
-    if (!HasNoTwins(*list)) return false;
+    if (!HasDistinctIds(*list)) return false;
   }
   // A member cannot end up as both. One that is being demoted is in `outgoing` and `learners`.
   for (const NodeId id : configuration.learners) {

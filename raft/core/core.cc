@@ -2,6 +2,8 @@
 
 #include <cassert>
 
+#include "base/random.h"
+
 namespace raft {
 
 void Core::Output::Clear() {
@@ -175,14 +177,7 @@ bool Core::IsSoleVoter() const {
   return !now.joint() && now.voters.size() == 1 && now.voters[0] == options_.id;
 }
 
-// SplitMix64.
-uint64_t Core::Random(uint64_t bound) {
-  random_ += 0x9E3779B97F4A7C15u;
-  uint64_t z = random_;
-  z = (z ^ (z >> 30)) * 0xBF58476D1CE4E5B9u;
-  z = (z ^ (z >> 27)) * 0x94D049BB133111EBu;
-  return (z ^ (z >> 31)) % bound;
-}
+uint64_t Core::Random(uint64_t bound) { return base::NextRandom(random_) % bound; }
 
 void Core::CheckInvariants() const {
   assert(commit_ <= log_.last().index);  // Nothing is committed that is not here.

@@ -245,7 +245,7 @@ class Core {
   void UpdateConfirmed();
   void SendHeartbeats();
   void SendAppends(Progress& follower);
-  std::vector<Progress>::iterator PlaceOf(NodeId id);
+  std::vector<Progress>::iterator LowerBound(NodeId id);
   Progress* Find(NodeId id);
   const Progress* Find(NodeId id) const { return const_cast<Core*>(this)->Find(id); }
   bool Confirm(Progress& follower, uint64_t round);

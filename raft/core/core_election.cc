@@ -183,8 +183,8 @@ bool Core::On(NodeId from, const PreVoteRequest& request) {
   if (granted && yielded_to_ == kNobody) {
     // Let it try before we do, or the vote may split. Once: it may be unable to win.
     yielded_to_ = from;
-    const uint64_t turn_ms = attentive_ms_ + options_.election_timeout_ms / 5;
-    election_deadline_ms_ = std::max(election_deadline_ms_, turn_ms);
+    const uint64_t yield_until_ms = attentive_ms_ + options_.election_timeout_ms / 5;
+    election_deadline_ms_ = std::max(election_deadline_ms_, yield_until_ms);
   }
   // A refusal names our term, so that a candidate that is behind catches up.
   Send(from, PreVoteReply{.term = granted ? request.term : term_, .granted = granted});

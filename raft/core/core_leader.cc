@@ -46,10 +46,10 @@ void Core::CheckQuorum() {
 
 bool Core::CanPropose() const {
   // The window cannot shrink while our own disk is behind, though others may have committed all.
-  const bool has_room =
+  const bool within_limits =
       uncommitted_bytes_ < options_.uncommitted_bytes_max &&
       log_.window_bytes() < options_.uncommitted_bytes_max + options_.window_bytes_max;
-  return role_ == Role::kLeader && !transferring() && !timeout_now_sent_ && has_room;
+  return role_ == Role::kLeader && !transferring() && !timeout_now_sent_ && within_limits;
 }
 
 std::optional<Index> Core::Propose(EntryKind kind, Payload payload) {
@@ -94,7 +94,7 @@ void Core::ConfigurationChanged() {
     for (const NodeId id : *list) {
       if (id == options_.id || Find(id) != nullptr) continue;
       const Inflights::Limits limits{options_.inflight_messages_max, options_.inflight_bytes_max};
-      followers_.insert(PlaceOf(id), Progress(id, log_.last().index + 1, limits));
+      followers_.insert(LowerBound(id), Progress(id, log_.last().index + 1, limits));
     }
   }
   // Other voters, other majority: a lease that the old one gave is counted anew.
@@ -105,15 +105,15 @@ void Core::ConfigurationChanged() {
   if (transferring() && !now.IsVoter(transfer_to_)) EndTransfer();
 }
 
-std::vector<Progress>::iterator Core::PlaceOf(NodeId id) {
+std::vector<Progress>::iterator Core::LowerBound(NodeId id) {
   return std::lower_bound(
       followers_.begin(), followers_.end(), id,
       [](const Progress& follower, NodeId wanted) { return follower.id < wanted; });
 }
 
 Progress* Core::Find(NodeId id) {
-  const auto place = PlaceOf(id);
-  return place != followers_.end() && place->id == id ? &*place : nullptr;
+  const auto it = LowerBound(id);
+  return it != followers_.end() && it->id == id ? &*it : nullptr;
 }
 
 bool Core::IsActive(NodeId node) const {
@@ -309,22 +309,22 @@ bool Core::On(NodeId from, const AppendReply& reply) {
     return true;
   }
 
-  const bool news = follower->Acknowledge(reply.match);
-  if (news) follower->stalled_ms = 0;
-  follower->moved = follower->moved || news;
+  const bool advanced = follower->Acknowledge(reply.match);
+  if (advanced) follower->stalled_ms = 0;
+  follower->moved = follower->moved || advanced;
   switch (follower->state) {
     case Progress::State::kProbe:
       // Only an answer to what was probed: a late one says less than we knew.
-      if (reply.match + 1 >= follower->next || news) follower->BecomeReplicate();
+      if (reply.match + 1 >= follower->next || advanced) follower->BecomeReplicate();
       break;
     case Progress::State::kSnapshot:
-      if (news && log_.TermAt(reply.match)) follower->BecomeProbe(reply.match + 1);
+      if (advanced && log_.TermAt(reply.match)) follower->BecomeProbe(reply.match + 1);
       break;
     case Progress::State::kReplicate:
       break;
   }
   appends_due_ = appends_due_ || follower->next <= log_.last().index;
-  if (news) MaybeCommit();
+  if (advanced) MaybeCommit();
   if (role_ == Role::kLeader) MaybeTimeoutNow();
   return true;
 }
