@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "base/random.h"
+
 namespace discovery {
 
 class Backoff {
@@ -27,12 +29,7 @@ class Backoff {
   void SetLongest() { step_ms_ = options_.max_ms; }
 
  private:
-  uint64_t Random(uint64_t bound) {  // SplitMix64.
-    uint64_t x = random_ += 0x9e3779b97f4a7c15;
-    x = (x ^ (x >> 30)) * 0xbf58476d1ce4e5b9;
-    x = (x ^ (x >> 27)) * 0x94d049bb133111eb;
-    return (x ^ (x >> 31)) % bound;
-  }
+  uint64_t Random(uint64_t bound) { return base::NextRandom(random_) % bound; }
 
   Options options_;
   uint64_t random_;

@@ -5,6 +5,8 @@
 #include <optional>
 #include <string>
 
+#include "base/ascii.h"
+
 namespace discovery {
 namespace {
 
@@ -59,7 +61,9 @@ class Reader {
       if (length > 63 || at + 1 + length > message_.size()) return Bad();
       if (length == 0) break;
       if (!name.empty()) name += '.';
-      for (size_t i = 1; i <= length; ++i) name += Lower(static_cast<char>(message_[at + i]));
+      for (size_t i = 1; i <= length; ++i) {
+        name += base::ToLower(static_cast<char>(message_[at + i]));
+      }
       if (name.size() > kNameBytesMax) return Bad();
       at += 1 + length;
     }
@@ -68,7 +72,6 @@ class Reader {
   }
 
  private:
-  static char Lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
   std::string Bad() {
     good_ = false;
     return {};
@@ -90,7 +93,7 @@ bool IsHostName(const std::string& name) {
   });
 }
 
-SrvAnswer Nonsense() { return {.outcome = Lookup::kFailed, .why = "the answer is malformed"}; }
+SrvAnswer Malformed() { return {.outcome = Lookup::kFailed, .why = "the answer is malformed"}; }
 
 SrvAnswer WithoutRecords(unsigned response_code) {
   if (response_code == 0) return {.outcome = Lookup::kNoRecords, .why = "there are no records"};
@@ -102,7 +105,7 @@ SrvAnswer WithoutRecords(unsigned response_code) {
 }  // namespace
 
 SrvAnswer ReadSrvAnswer(std::span<const uint8_t> message) {
-  if (message.size() < kHeaderBytes) return Nonsense();
+  if (message.size() < kHeaderBytes) return Malformed();
   Reader reader(message, 2);
   const uint16_t flags = reader.U16();
   const bool is_answer = (flags & 0x8000) != 0;
@@ -110,7 +113,7 @@ SrvAnswer ReadSrvAnswer(std::span<const uint8_t> message) {
   const uint16_t questions = reader.U16();
   const uint16_t answers = reader.U16();
   reader.Skip(4);
-  if (!is_answer) return Nonsense();
+  if (!is_answer) return Malformed();
   if (response_code != 0) return WithoutRecords(response_code);
 
   for (uint16_t i = 0; i < questions && reader.good(); ++i) {
@@ -136,13 +139,13 @@ SrvAnswer ReadSrvAnswer(std::span<const uint8_t> message) {
     reader.Skip(4);  // Priority and weight.
     const uint16_t port = reader.U16();
     SrvRecord record{.target = reader.Name(), .port = port};
-    if (!reader.good() || reader.at() != end) return Nonsense();
-    if (!IsHostName(record.target)) return Nonsense();
+    if (!reader.good() || reader.at() != end) return Malformed();
+    if (!IsHostName(record.target)) return Malformed();
     const auto known = std::find(answer.records.begin(), answer.records.end(), record);
     const bool is_new = known == answer.records.end() && answer.records.size() < kRecordsMax;
     if (is_new) answer.records.push_back(std::move(record));
   }
-  if (!reader.good()) return Nonsense();
+  if (!reader.good()) return Malformed();
   return answer.records.empty() ? WithoutRecords(0) : answer;
 }
 

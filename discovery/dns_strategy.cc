@@ -32,26 +32,26 @@ DnsStrategy::DnsStrategy(Options options, Resolver& resolver)
 DnsStrategy::~DnsStrategy() { *alive_ = false; }
 
 template <typename Done>
-auto DnsStrategy::ForThisQuestion(Done done) {
-  return [this, done, alive = alive_, question = question_](const auto& answer) {
-    if (*alive && question == question_) (this->*done)(answer);
+auto DnsStrategy::ForThisQuery(Done done) {
+  return [this, done, alive = alive_, query = query_](const auto& answer) {
+    if (*alive && query == query_) (this->*done)(answer);
   };
 }
 
 void DnsStrategy::Tick(uint64_t now_ms, bool hurry) {
   now_ms_ = now_ms;
   if (asking_) {
-    if (now_ms - asked_ms_ >= options_.patience_ms) Fail("no answer");
+    if (now_ms - asked_ms_ >= options_.timeout_ms) Fail("no answer");
     return;
   }
   const uint64_t wait_ms = hurry ? std::min(wait_ms_, options_.hurry_ms) : wait_ms_;
-  if (question_ == 0 || now_ms - asked_ms_ >= wait_ms) Ask();
+  if (query_ == 0 || now_ms - asked_ms_ >= wait_ms) Ask();
 }
 
 void DnsStrategy::Ask() {
   asking_ = true;
   asked_ms_ = now_ms_;
-  resolver_.AskSrv(srv_name_, ForThisQuestion(&DnsStrategy::OnSrv));
+  resolver_.AskSrv(srv_name_, ForThisQuery(&DnsStrategy::OnSrv));
 }
 
 void DnsStrategy::OnSrv(const SrvAnswer& answer) {
@@ -69,7 +69,7 @@ void DnsStrategy::OnSrv(const SrvAnswer& answer) {
   // Also after a failure: where no SRV record exists, the last of the search domains tried may be
   // one that nobody answers for.
   srv_failure_ = answer.outcome == Lookup::kFailed ? answer.why : "";
-  resolver_.AskAddresses(options_.service, ForThisQuestion(&DnsStrategy::OnAddresses));
+  resolver_.AskAddresses(options_.service, ForThisQuery(&DnsStrategy::OnAddresses));
 }
 
 void DnsStrategy::OnAddresses(const AddressAnswer& answer) {
@@ -81,10 +81,10 @@ void DnsStrategy::OnAddresses(const AddressAnswer& answer) {
   if (!srv_failure_.empty()) return Fail(srv_failure_);
   if (answer.outcome == Lookup::kFailed || !endpoints_.empty()) return Fail(answer.why);
   // The usual case at the very first start: the service has nobody yet.
-  if (!said_nobody_) {
+  if (!reported_no_peers_) {
     Tell(/*warning=*/false, srv_name_ + ": no peers yet (" + answer.why + "); asking on");
   }
-  said_nobody_ = true;
+  reported_no_peers_ = true;
   WaitAfterBad();
 }
 
@@ -147,7 +147,7 @@ void DnsStrategy::WaitAfterBad() {
 // A tenth more at most, so that nodes started together drift apart.
 void DnsStrategy::WaitFor(uint64_t ms) {
   asking_ = false;
-  ++question_;  // What still comes of this one means nothing any more.
+  ++query_;  // What still comes of this one means nothing any more.
   wait_ms_ = ms + std::uniform_int_distribution<uint64_t>(0, ms / 10)(random_);
 }
 

@@ -30,7 +30,7 @@ class DnsStrategy final : public Strategy {
     uint64_t hurry_ms = 500;    // ...but for a node that looks for its cluster.
     uint64_t ceiling_ms = 60'000;
     uint64_t retry_first_ms = 250;  // After a failure; doubled up to `floor_ms`.
-    uint64_t patience_ms = 30'000;  // For a resolver that breaks its word and never answers.
+    uint64_t timeout_ms = 30'000;   // For a resolver that breaks its word and never answers.
     uint64_t forget_ms = 600'000;
   };
 
@@ -58,7 +58,7 @@ class DnsStrategy final : public Strategy {
   void Tell(bool warning, std::string text);
   // `done`, unless this is gone or has given up that question meanwhile.
   template <typename Done>
-  auto ForThisQuestion(Done done);
+  auto ForThisQuery(Done done);
 
   const Options options_;
   const std::string srv_name_;
@@ -76,14 +76,14 @@ class DnsStrategy final : public Strategy {
   bool srv_works_ = false;           // It has answered: an answer without any is an accident then.
   std::string srv_failure_;          // Why it did not, the last time; empty: there is none.
   bool failing_ = false;             // As it was told last.
-  bool said_nobody_ = false;
+  bool reported_no_peers_ = false;
 
   uint64_t now_ms_ = 0;
   uint64_t asked_ms_ = 0;
   uint64_t wait_ms_ = 0;   // From asked_ms_ to the next question.
   uint64_t retry_ms_ = 0;  // 0: the last answer was good.
   bool asking_ = false;
-  uint64_t question_ = 0;  // How many have ended.
+  uint64_t query_ = 0;  // How many have ended.
   std::vector<Notice> notices_;
 };
 

@@ -1,10 +1,10 @@
 #include "discovery/env_seeds.h"
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 #include <optional>
 
+#include "base/parse_number.h"
 #include "discovery/static_seeds.h"
 
 namespace discovery {
@@ -21,13 +21,6 @@ struct Variable {
   unsigned number;
 };
 
-std::optional<unsigned> NumberOf(std::string_view text) {
-  unsigned number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number;
-}
-
 std::optional<Variable> ParseName(std::string_view name) {
   if (!name.starts_with(kOurs)) return std::nullopt;
   std::string_view rest = name.substr(kOurs.size());
@@ -43,7 +36,7 @@ std::optional<Variable> ParseName(std::string_view name) {
   } else {
     return std::nullopt;
   }
-  const std::optional<unsigned> number = NumberOf(rest);
+  const std::optional<unsigned> number = base::ParseNumber<unsigned>(rest);
   if (!number) return std::nullopt;
   return Variable{kind, *number};
 }

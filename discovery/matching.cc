@@ -185,7 +185,7 @@ bool Matching::Augment(uint32_t start) {
       seen[node] = true;
       for (const uint32_t holder : held_by_[node]) {
         if (holder == start || came[holder]) continue;
-        came[holder] = Step{.for_whom = partition, .node = node};
+        came[holder] = Step{.taker = partition, .node = node};
         queue.push_back(holder);
       }
     }
@@ -201,7 +201,7 @@ void Matching::Shift(uint32_t start, uint32_t partition, uint32_t node,
     const Step step = *came[partition];
     Take(partition, step.node);
     Give(partition, node);
-    partition = step.for_whom;
+    partition = step.taker;
     node = step.node;
   }
   Give(start, node);

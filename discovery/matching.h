@@ -42,7 +42,7 @@ class Matching {
  private:
   // How the search came to a partition: `for_whom` takes `node` over from it.
   struct Step {
-    uint32_t for_whom = 0;
+    uint32_t taker = 0;
     uint32_t node = 0;
   };
 

@@ -70,10 +70,10 @@ void PhiDetector::Heard(uint64_t now_ms) {
   if (heard_) Learn(std::min(now_ms, suspected_at_ms_) - last_ms_);
   heard_ = true;
   last_ms_ = now_ms;
-  const double borne_ms =
+  const double tolerated_ms =
       mean_ms() + static_cast<double>(options_.acceptable_pause_ms) + deviations_ * deviation_ms();
   const double silence_ms =
-      std::clamp(std::ceil(borne_ms), 1.0, static_cast<double>(options_.silence_max_ms));
+      std::clamp(std::ceil(tolerated_ms), 1.0, static_cast<double>(options_.silence_max_ms));
   suspected_at_ms_ = last_ms_ + static_cast<uint64_t>(silence_ms);
 }
 

@@ -4,6 +4,7 @@
 #include <cassert>
 #include <utility>
 
+#include "base/random.h"
 #include "discovery/matching.h"
 
 namespace discovery {
@@ -12,22 +13,14 @@ namespace {
 // Enough that the arcs of a node even out; more only costs time.
 constexpr uint32_t kVirtualNodes = 160;
 
-// SplitMix64's finaliser: every bit of the input moves every bit of the output. Part of the
-// contract between nodes of different versions, like the constants around it: changing it moves all
-// partitions.
-uint64_t Mix(uint64_t x) {
-  x += 0x9e3779b97f4a7c15;
-  x = (x ^ (x >> 30)) * 0xbf58476d1ce4e5b9;
-  x = (x ^ (x >> 27)) * 0x94d049bb133111eb;
-  return x ^ (x >> 31);
-}
-
 // Walks the ring once from each partition's point and notes where each node is met first.
 std::vector<Meeting> WalkRing(std::span<const RingNode> nodes, uint32_t partitions) {
   std::vector<std::pair<uint64_t, uint32_t>> ring;
   ring.reserve(nodes.size() * kVirtualNodes);
   for (uint32_t n = 0; n < nodes.size(); ++n) {
-    for (uint32_t v = 0; v < kVirtualNodes; ++v) ring.emplace_back(Mix(Mix(nodes[n].id) + v), n);
+    for (uint32_t v = 0; v < kVirtualNodes; ++v) {
+      ring.emplace_back(base::MixBits(base::MixBits(nodes[n].id) + v), n);
+    }
   }
   std::ranges::sort(ring);
 
@@ -35,7 +28,7 @@ std::vector<Meeting> WalkRing(std::span<const RingNode> nodes, uint32_t partitio
   meetings.reserve(nodes.size() * partitions);
   std::vector<uint32_t> met_by(nodes.size(), partitions);
   for (uint32_t p = 0; p < partitions; ++p) {
-    const uint64_t point = Mix(~uint64_t{p});
+    const uint64_t point = base::MixBits(~uint64_t{p});
     size_t at = static_cast<size_t>(std::ranges::lower_bound(ring, std::pair(point, uint32_t{0})) -
                                     ring.begin());
     for (size_t met = 0; met < nodes.size(); ++at) {

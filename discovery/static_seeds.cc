@@ -1,9 +1,10 @@
 #include "discovery/static_seeds.h"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <string>
+
+#include "base/parse_number.h"
 
 namespace discovery {
 namespace {
@@ -24,9 +25,8 @@ tl::unexpected<Error> Bad(std::string_view entry, std::string_view why) {
 }
 
 std::optional<uint16_t> ParsePort(std::string_view text) {
-  uint16_t port = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), port);
-  if (error != std::errc() || end != text.data() + text.size() || port == 0) return std::nullopt;
+  const std::optional<uint16_t> port = base::ParseNumber<uint16_t>(text);
+  if (!port || *port == 0) return std::nullopt;
   return port;
 }
 
