@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <cassert>
-#include <charconv>
 #include <cstring>
 #include <optional>
 #include <utility>
 
+#include "base/parse_number.h"
 #include "resp/split_args.h"
 
 namespace resp {
@@ -24,10 +24,7 @@ std::optional<int64_t> ParseLength(std::string_view digits) {
   const size_t first = !digits.empty() && digits[0] == '-' ? 1 : 0;
   if (digits.size() == first || digits[first] < '1' || digits[first] > '9') return std::nullopt;
 
-  int64_t value = 0;
-  const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), value);
-  if (error != std::errc() || end != digits.data() + digits.size()) return std::nullopt;
-  return value;
+  return base::ParseNumber<int64_t>(digits);
 }
 
 // Reads "D\r\n" to "DDDDDDD\r\n" without leading zeros, and moves behind it. -1 for anything else,
@@ -309,8 +306,9 @@ size_t Parser::BytesToPull() const {
   if (state_ != State::kInline && line_bytes > 0 && pending_.back() == '\r') return 1;
 
   // No more than proves the line too long.
-  const size_t room = limits_.inline_bytes_max + 1 - std::min(line_bytes, limits_.inline_bytes_max);
-  const size_t size = std::min(input_.size(), room);
+  const size_t bytes_max =
+      limits_.inline_bytes_max + 1 - std::min(line_bytes, limits_.inline_bytes_max);
+  const size_t size = std::min(input_.size(), bytes_max);
   const size_t hit = input_.substr(0, size).find(state_ == State::kInline ? '\n' : '\r');
   return hit == std::string::npos ? size : hit + 1;
 }
