@@ -4,6 +4,8 @@
 #include <cassert>
 #include <cctype>
 
+#include "base/ascii.h"
+
 namespace server::commands {
 namespace {
 
@@ -81,7 +83,7 @@ class NotationReader {
     if (colon != std::string_view::npos) argument.type = word.substr(colon + 1);
     if (word == "key") argument.type = "key";
     assert(std::ranges::count(kArgumentTypes, argument.type) == 1);
-    for (const char c : word.substr(0, colon)) argument.name += static_cast<char>(std::tolower(c));
+    argument.name = base::ToLower(word.substr(0, colon));
     return argument;
   }
 

@@ -12,7 +12,7 @@ namespace server::commands {
 void Dump(Call& call);
 void Restore(Call& call);
 void Migrate(SessionCall& call);  // migrate.cc
-bool FindMigrateKeys(std::span<const std::string_view> args, std::vector<size_t>& places);
+bool FindMigrateKeys(std::span<const std::string_view> args, std::vector<size_t>& indexes);
 
 // What DUMP replies and RESTORE takes.
 std::string PayloadOf(Call& call, const storage::Item& item);

@@ -80,12 +80,12 @@ constexpr int64_t kNoKey = -2;
 constexpr int64_t kNeverExpires = -1;
 
 // What `tell` makes of the key's deadline.
-template <typename Tell>
-void ReplyDeadline(Call& call, Tell tell) {
+template <typename Convert>
+void ReplyDeadline(Call& call, Convert convert) {
   const storage::Item* item = call.Find(call.args[1]);
   if (item == nullptr) return call.reply.Integer(kNoKey);
   if (item->expire_at_ms() == storage::kNoExpiry) return call.reply.Integer(kNeverExpires);
-  call.reply.Integer(tell(item->expire_at_ms()));
+  call.reply.Integer(convert(item->expire_at_ms()));
 }
 
 // Half a second more than the latest possible time is not a time any more, so seconds are told

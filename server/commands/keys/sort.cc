@@ -275,8 +275,8 @@ void Sort(Call& call) { RunSort(call, /*may_store=*/true); }
 
 void SortRo(Call& call) { RunSort(call, /*may_store=*/false); }
 
-bool FindSortKeys(std::span<const std::string_view> args, std::vector<size_t>& places) {
-  places.push_back(1);
+bool FindSortKeys(std::span<const std::string_view> args, std::vector<size_t>& indexes) {
+  indexes.push_back(1);
   // As Redis does, the last STORE counts, and what follows LIMIT, BY and GET is no option.
   std::optional<size_t> target;
   for (size_t i = 2; i < args.size(); ++i) {
@@ -288,7 +288,7 @@ bool FindSortKeys(std::span<const std::string_view> args, std::vector<size_t>& p
       target = ++i;
     }
   }
-  if (target) places.push_back(*target);
+  if (target) indexes.push_back(*target);
   return true;
 }
 

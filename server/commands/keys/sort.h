@@ -13,7 +13,7 @@ void Sort(Call& call);
 void SortRo(Call& call);
 
 // A KeyFinder: the key to sort, and the one behind STORE.
-bool FindSortKeys(std::span<const std::string_view> args, std::vector<size_t>& places);
+bool FindSortKeys(std::span<const std::string_view> args, std::vector<size_t>& indexes);
 
 // clang-format off
 inline constexpr Command kSortCommands[] = {

@@ -20,20 +20,20 @@ std::vector<size_t> FindAll(Call& call, const storage::List& list, std::string_v
                             bool from_back, size_t matches_max, size_t compared_max) {
   const size_t size = list.size();
   const size_t looked_at = std::min(size, compared_max);
-  std::vector<size_t> places;
-  if (looked_at == 0) return places;
+  std::vector<size_t> indexes;
+  if (looked_at == 0) return indexes;
   const size_t first = from_back ? size - looked_at : 0;
   size_t at = first;
   list.ForRange(first, first + looked_at - 1, [&](std::string_view candidate) {
     call.Progress();
-    if (candidate == element && (from_back || places.size() < matches_max)) places.push_back(at);
+    if (candidate == element && (from_back || indexes.size() < matches_max)) indexes.push_back(at);
     ++at;
   });
   if (from_back) {
-    std::reverse(places.begin(), places.end());
-    if (places.size() > matches_max) places.resize(matches_max);
+    std::reverse(indexes.begin(), indexes.end());
+    if (indexes.size() > matches_max) indexes.resize(matches_max);
   }
-  return places;
+  return indexes;
 }
 
 constexpr size_t kAll = std::numeric_limits<size_t>::max();
@@ -101,13 +101,13 @@ void LInsert(Call& call) {
   const auto found = call.FindList(key);
   if (!found.ok) return;
   if (found.item == nullptr) return call.reply.Integer(0);
-  const std::vector<size_t> places =
+  const std::vector<size_t> indexes =
       FindAll(call, *found.value, call.args[3], /*from_back=*/false, 1, kAll);
-  if (places.empty()) return call.reply.Integer(-1);
+  if (indexes.empty()) return call.reply.Integer(-1);
   size_t size = 0;
   {
     const Change change(call, found.item, key);
-    found.value->InsertBefore(places[0] + (after ? 1 : 0), call.args[4], call.thresholds());
+    found.value->InsertBefore(indexes[0] + (after ? 1 : 0), call.args[4], call.thresholds());
     size = found.value->size();
   }
   call.LogAsIs();
@@ -127,23 +127,23 @@ void LRem(Call& call) {
   // -2^63 has no negative, and more than that many there are not.
   const bool all = *count == 0 || *count == std::numeric_limits<int64_t>::min();
   const size_t wanted = all ? kAll : static_cast<size_t>(from_back ? -*count : *count);
-  std::vector<size_t> places = FindAll(call, *found.value, call.args[3], from_back, wanted, kAll);
-  if (!places.empty()) {
+  std::vector<size_t> indexes = FindAll(call, *found.value, call.args[3], from_back, wanted, kAll);
+  if (!indexes.empty()) {
     // The highest first, so that the other places stay true.
-    if (!from_back) std::reverse(places.begin(), places.end());
-    const bool emptied = places.size() == found.value->size();
+    if (!from_back) std::reverse(indexes.begin(), indexes.end());
+    const bool emptied = indexes.size() == found.value->size();
     {
       const Change change(call, found.item, key);
-      for (const size_t place : places) {
+      for (const size_t index : indexes) {
         call.Progress();
-        found.value->Erase(place, 1);
+        found.value->Erase(index, 1);
       }
     }
     call.LogAsIs();
-    CountAs(call, places.size());
+    CountAs(call, indexes.size());
     NotifyRemoved(call, KeyEvent::kList, "lrem", key.key, emptied);
   }
-  call.reply.Integer(static_cast<int64_t>(places.size()));
+  call.reply.Integer(static_cast<int64_t>(indexes.size()));
 }
 
 void LTrim(Call& call) {
@@ -179,7 +179,7 @@ void LPos(Call& call) {
   const auto found = call.FindList(call.Hash(call.args[1]));
   if (!found.ok) return;
 
-  std::vector<size_t> places;
+  std::vector<size_t> indexes;
   const bool from_back = options->rank < 0;
   const auto rank = static_cast<uint64_t>(options->rank);
   // Redis cannot negate the smallest number: it skips nothing then, and forgets COUNT.
@@ -192,16 +192,16 @@ void LPos(Call& call) {
     const size_t matches_max = wanted == 0 || wanted > kAll - skipped ? kAll : wanted + skipped;
     const size_t compared_max =
         options->compared_max == 0 ? kAll : static_cast<size_t>(options->compared_max);
-    places = FindAll(call, *found.value, call.args[2], from_back, matches_max, compared_max);
+    indexes = FindAll(call, *found.value, call.args[2], from_back, matches_max, compared_max);
   }
-  const size_t matches = places.size() > skipped ? places.size() - skipped : 0;
+  const size_t matches = indexes.size() > skipped ? indexes.size() - skipped : 0;
   if (!options->count) {
     if (matches == 0) return call.reply.Null();
-    return call.reply.Integer(static_cast<int64_t>(places[skipped]));
+    return call.reply.Integer(static_cast<int64_t>(indexes[skipped]));
   }
   call.reply.Array(matches);
-  for (size_t i = skipped; i < places.size(); ++i) {
-    call.reply.Integer(static_cast<int64_t>(places[i]));
+  for (size_t i = skipped; i < indexes.size(); ++i) {
+    call.reply.Integer(static_cast<int64_t>(indexes[i]));
   }
 }
 

@@ -46,7 +46,7 @@ void ForEachCommon(Call& call, std::vector<const storage::Set*> sets, const Visi
             [](const auto* a, const auto* b) { return a->size() < b->size(); });
   const std::span others = std::span(sets).subspan(1);
   constexpr size_t kMembersAtOnce = 1024;
-  bool goes_on = true;
+  bool more = true;
   uint64_t cursor = 0;
   do {
     cursor = sets[0]->Scan(cursor, kMembersAtOnce, [&](std::string_view member) {
@@ -54,9 +54,9 @@ void ForEachCommon(Call& call, std::vector<const storage::Set*> sets, const Visi
       const bool common = std::all_of(others.begin(), others.end(), [&](const storage::Set* set) {
         return set->Contains(member);
       });
-      if (common) goes_on = goes_on && visit(member);
+      if (common) more = more && visit(member);
     });
-  } while (goes_on && cursor != 0);
+  } while (more && cursor != 0);
 }
 
 Members Intersect(Call& call, const std::vector<const storage::Set*>& sets) {

@@ -25,8 +25,8 @@ void PopMany(Call& call, const storage::HashedKey& key, storage::Item* item, siz
   storage::IntegerBuffer digits;
   members.emplace_back(set.Random(call.Random(), digits));
   size_t bytes = LoggedBytes(key.key) + LoggedBytes(members.back());
-  const size_t room = call.LogBytesLeft();
-  if (bytes > room) return call.reply.Error(kTooMuchAtOnce);
+  const size_t bytes_max = call.LogBytesLeft();
+  if (bytes > bytes_max) return call.reply.Error(kTooMuchAtOnce);
   {
     const Change change(call, item, key);
     set.Remove(members.back());
@@ -34,7 +34,7 @@ void PopMany(Call& call, const storage::HashedKey& key, storage::Item* item, siz
       call.Progress();
       const std::string_view member = set.Random(call.Random(), digits);
       bytes += LoggedBytes(member);
-      if (bytes > room) break;
+      if (bytes > bytes_max) break;
       members.emplace_back(member);
       set.Remove(members.back());
     }

@@ -21,7 +21,7 @@ void GeoSearch(Call& call);
 void GeoSearchStore(Call& call);
 
 // The first argument, and what stands behind STORE and STOREDIST.
-bool FindGeoRadiusKeys(std::span<const std::string_view> args, std::vector<size_t>& places);
+bool FindGeoRadiusKeys(std::span<const std::string_view> args, std::vector<size_t>& indexes);
 
 // Arguments that several commands take. Empty after an error reply.
 std::optional<GeoPoint> ParsePoint(Call& call, std::string_view longitude,

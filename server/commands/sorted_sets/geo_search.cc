@@ -163,8 +163,9 @@ bool TakeOptions(Call& call, const storage::SortedSet* set, size_t first, Search
 
 bool IsWhole(Call& call, const SearchQuery& query) {
   if (query.store_to && (query.with_distance || query.with_hash || query.with_point)) {
-    const std::string_view who = query.is_search ? "GEOSEARCHSTORE" : "STORE option in GEORADIUS";
-    return Fail(call, "ERR " + std::string(who) +
+    const std::string_view subject =
+        query.is_search ? "GEOSEARCHSTORE" : "STORE option in GEORADIUS";
+    return Fail(call, "ERR " + std::string(subject) +
                           " is not compatible with WITHDIST, WITHHASH and WITHCOORD options");
   }
   if (query.is_search && query.center == Center::kNone) {
@@ -181,18 +182,18 @@ bool IsWhole(Call& call, const SearchQuery& query) {
   return true;
 }
 
-struct Place {
+struct GeoMatch {
   std::string member;
   double score;
   double distance;  // Meters.
 };
 
 // Members in the area, in order of the cells; not many more than `enough`, unless that is 0.
-std::vector<Place> FindPlaces(Call& call, const storage::SortedSet& set, const GeoArea& area,
-                              size_t enough) {
-  std::vector<Place> places;
+std::vector<GeoMatch> FindGeoMatches(Call& call, const storage::SortedSet& set, const GeoArea& area,
+                                     size_t enough) {
+  std::vector<GeoMatch> matches;
   for (const GeoCell& cell : CellsOf(area)) {
-    if (enough > 0 && places.size() >= enough) break;
+    if (enough > 0 && matches.size() >= enough) break;
     const int shift = 2 * (kGeoBits - cell.bits);
     const auto first = static_cast<double>(Interleave(cell) << shift);
     const auto end = static_cast<double>((Interleave(cell) + 1) << shift);
@@ -203,73 +204,73 @@ std::vector<Place> FindPlaces(Call& call, const storage::SortedSet& set, const G
                    if (score >= end) return false;
                    call.Progress();
                    const std::optional<double> distance = area.DistanceTo(PointOf(score));
-                   if (distance) places.push_back({std::string(member), score, *distance});
-                   return enough == 0 || places.size() < enough;
+                   if (distance) matches.push_back({std::string(member), score, *distance});
+                   return enough == 0 || matches.size() < enough;
                  });
   }
-  return places;
+  return matches;
 }
 
-void SortPlaces(Call& call, std::vector<Place>& places, const SearchQuery& query) {
+void SortGeoMatches(Call& call, std::vector<GeoMatch>& matches, const SearchQuery& query) {
   // Of all places the nearest are meant, unless any will do.
   const bool nearest = query.order == Order::kNearest ||
                        (query.order == Order::kNone && query.count > 0 && !query.any);
   if (nearest) {
-    std::ranges::stable_sort(places, [&call](const Place& a, const Place& b) {
+    std::ranges::stable_sort(matches, [&call](const GeoMatch& a, const GeoMatch& b) {
       call.Progress();
       return a.distance < b.distance;
     });
   } else if (query.order == Order::kFarthest) {
-    std::ranges::stable_sort(places, [&call](const Place& a, const Place& b) {
+    std::ranges::stable_sort(matches, [&call](const GeoMatch& a, const GeoMatch& b) {
       call.Progress();
       return a.distance > b.distance;
     });
   }
-  if (query.count > 0 && static_cast<size_t>(query.count) < places.size()) {
-    places.resize(static_cast<size_t>(query.count));
+  if (query.count > 0 && static_cast<size_t>(query.count) < matches.size()) {
+    matches.resize(static_cast<size_t>(query.count));
   }
 }
 
-void ReplyPlaces(Call& call, const std::vector<Place>& places, const SearchQuery& query) {
+void ReplyGeoMatches(Call& call, const std::vector<GeoMatch>& matches, const SearchQuery& query) {
   const size_t details =
       size_t{query.with_distance} + size_t{query.with_hash} + size_t{query.with_point};
-  call.reply.Array(places.size());
-  for (const Place& place : places) {
+  call.reply.Array(matches.size());
+  for (const GeoMatch& match : matches) {
     if (details > 0) call.reply.Array(details + 1);
-    call.reply.Bulk(place.member);
-    if (query.with_distance) ReplyDistance(call, place.distance / query.unit);
-    if (query.with_hash) call.reply.Integer(static_cast<int64_t>(place.score));
-    if (query.with_point) ReplyPoint(call, PointOf(place.score));
+    call.reply.Bulk(match.member);
+    if (query.with_distance) ReplyDistance(call, match.distance / query.unit);
+    if (query.with_hash) call.reply.Integer(static_cast<int64_t>(match.score));
+    if (query.with_point) ReplyPoint(call, PointOf(match.score));
   }
 }
 
 // Sines may differ in their last digit from machine to machine, so what is logged is the outcome.
-void StorePlaces(Call& call, const std::vector<Place>& places, const SearchQuery& query) {
+void StoreGeoMatches(Call& call, const std::vector<GeoMatch>& matches, const SearchQuery& query) {
   const storage::HashedKey to = call.Hash(*query.store_to);
   size_t bytes = 2 * LoggedBytes(to.key);
-  for (const Place& place : places) bytes += LoggedBytes(place.member) + 2 * LoggedBytes({});
+  for (const GeoMatch& match : matches) bytes += LoggedBytes(match.member) + 2 * LoggedBytes({});
   if (bytes > call.LogBytesLeft()) return call.reply.Error(kTooMuchAtOnce);
   const bool existed = call.Find(to) != nullptr;
   if (existed) call.LogEffect({"del", to.key});
-  call.reply.Integer(static_cast<int64_t>(places.size()));
-  if (places.empty()) {
+  call.reply.Integer(static_cast<int64_t>(matches.size()));
+  if (matches.empty()) {
     if (!existed) return;
     call.db().Delete(to);
     return call.Notify(KeyEvent::kGeneric, "del", to.key);
   }
 
   std::vector<std::string> scores;
-  scores.reserve(places.size());  // The effect views them.
+  scores.reserve(matches.size());  // The effect views them.
   std::vector<std::string_view> effect = {"zadd", to.key};
   storage::Item* item = call.db().Replace(to, storage::Type::kSortedSet);
   {
     const Change change(call, item, to);
-    for (const Place& place : places) {
-      const double score = query.store_distance ? place.distance / query.unit : place.score;
-      item->sorted_set().Set(place.member, score, call.thresholds());
+    for (const GeoMatch& match : matches) {
+      const double score = query.store_distance ? match.distance / query.unit : match.score;
+      item->sorted_set().Set(match.member, score, call.thresholds());
       scores.push_back(FormatScore(score));
       effect.push_back(scores.back());
-      effect.push_back(place.member);
+      effect.push_back(match.member);
     }
   }
   call.LogEffect(effect);
@@ -291,24 +292,24 @@ void Search(Call& call, size_t source_at, size_t options_at, SearchQuery query) 
   if (needs_circle && !TakeCircle(call, options_at - 2, query)) return;
   if (!TakeOptions(call, found.value, options_at, query) || !IsWhole(call, query)) return;
 
-  std::vector<Place> places;
+  std::vector<GeoMatch> matches;
   if (found.value != nullptr) {
     const size_t enough = query.any ? static_cast<size_t>(query.count) : 0;
-    places = FindPlaces(call, *found.value, query.area, enough);
-    SortPlaces(call, places, query);
+    matches = FindGeoMatches(call, *found.value, query.area, enough);
+    SortGeoMatches(call, matches, query);
   }
-  query.store_to ? StorePlaces(call, places, query) : ReplyPlaces(call, places, query);
+  query.store_to ? StoreGeoMatches(call, matches, query) : ReplyGeoMatches(call, matches, query);
 }
 
 }  // namespace
 
-bool FindGeoRadiusKeys(std::span<const std::string_view> args, std::vector<size_t>& places) {
+bool FindGeoRadiusKeys(std::span<const std::string_view> args, std::vector<size_t>& indexes) {
   // Behind the radius and its unit, which GEORADIUSBYMEMBER has one argument earlier.
   const size_t first = EqualsIgnoreCase(args[0], "georadius") ? 6 : 5;
-  places.push_back(1);
+  indexes.push_back(1);
   for (size_t i = first; i + 1 < args.size(); ++i) {
     if (!EqualsIgnoreCase(args[i], "store") && !EqualsIgnoreCase(args[i], "storedist")) continue;
-    places.push_back(++i);  // Of several the last one counts, and none goes unchecked.
+    indexes.push_back(++i);  // Of several the last one counts, and none goes unchecked.
   }
   return true;
 }

@@ -46,13 +46,12 @@ class Source {
     if (size() == 0) return;
     if (scored_ != nullptr) return scored_->ForRange(0, size() - 1, /*reverse=*/false, visit);
     constexpr size_t kMembersAtOnce = 1024;
-    bool goes_on = true;
+    bool more = true;
     uint64_t cursor = 0;
     do {
-      cursor = plain_->Scan(cursor, kMembersAtOnce, [&](std::string_view member) {
-        goes_on = goes_on && visit(member, 1);
-      });
-    } while (goes_on && cursor != 0);
+      cursor = plain_->Scan(cursor, kMembersAtOnce,
+                            [&](std::string_view member) { more = more && visit(member, 1); });
+    } while (more && cursor != 0);
   }
 
   double weight = 1;

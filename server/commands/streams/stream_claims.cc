@@ -148,12 +148,13 @@ int64_t DeliveredMs(const Call& call, const ClaimRequest& request) {
 }
 
 // What is to become of an entry that XCLAIM names.
-struct Fate {
+struct ClaimOutcome {
   bool is_forgotten = false;
   std::optional<PendingEntry> claimed;
   bool changes() const { return is_forgotten || claimed; }
 };
-Fate FateOf(const Call& call, const FoundGroup& found, const ClaimRequest& request, StreamId id) {
+ClaimOutcome OutcomeOfClaim(const Call& call, const FoundGroup& found, const ClaimRequest& request,
+                            StreamId id) {
   const PendingEntry* pending = found.group->FindPending(id);
   if (pending == nullptr && !request.force) return {};
   if (!found.stream->Contains(id)) return {.is_forgotten = pending != nullptr, .claimed = {}};
@@ -246,11 +247,11 @@ void XClaim(Call& call) {
   if (found.group == nullptr) return;
   const std::optional<ClaimRequest> request = ParseClaim(call);
   if (!request) return;
-  const auto fate_of = [&](StreamId id) { return FateOf(call, found, *request, id); };
+  const auto outcome_of = [&](StreamId id) { return OutcomeOfClaim(call, found, *request, id); };
   const bool moves_on = found.group->last_id < request->last_id;
   const bool changes = call.applying() || moves_on ||
                        std::any_of(request->ids.begin(), request->ids.end(),
-                                   [&fate_of](StreamId id) { return fate_of(id).changes(); });
+                                   [&outcome_of](StreamId id) { return outcome_of(id).changes(); });
   if (!changes) return call.reply.Array(0);
   const GroupName name = found.name(call);
   if (request->ids.size() > DeliveriesMax(call, name, call.args[3], /*alike=*/false)) {
@@ -261,9 +262,9 @@ void XClaim(Call& call) {
   Claims claims(call, found);
   for (const StreamId id : request->ids) {
     call.Progress();
-    const Fate fate = fate_of(id);
-    if (fate.is_forgotten) claims.Forget(id);
-    if (fate.claimed) claims.Claim(*fate.claimed);
+    const ClaimOutcome outcome = outcome_of(id);
+    if (outcome.is_forgotten) claims.Forget(id);
+    if (outcome.claimed) claims.Claim(*outcome.claimed);
   }
   claims.Log();
   if (moves_on) {

@@ -8,7 +8,7 @@
 
 namespace server::commands {
 
-bool XReadKeys(std::span<const std::string_view> args, std::vector<size_t>& places);
-bool XReadGroupKeys(std::span<const std::string_view> args, std::vector<size_t>& places);
+bool XReadKeys(std::span<const std::string_view> args, std::vector<size_t>& indexes);
+bool XReadGroupKeys(std::span<const std::string_view> args, std::vector<size_t>& indexes);
 
 }  // namespace server::commands
