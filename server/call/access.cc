@@ -13,7 +13,7 @@ using acl::Denied;
 
 using acl::kReadsAndWrites;
 
-// Some read only where an option asks for it, and their specification covers both.
+// SET and BITFIELD read or write depending on their options. Their key specifications cover both.
 uint8_t AccessOf(const CommandEntry& entry, const Command& command,
                  std::span<const std::string_view> args, size_t key) {
   const uint8_t access = entry.key_access[std::min(key, entry.key_access.size() - 1)];
@@ -31,7 +31,7 @@ uint8_t AccessOf(const CommandEntry& entry, const Command& command,
 
 std::vector<acl::KeyUse> KeysOf(const acl::Catalogue& catalogue, const Command& command,
                                 std::span<const std::string_view> args) {
-  // The name of a sharded channel tells the slot, and is no key ("not_key").
+  // A sharded channel determines the slot, but is not a key ("not_key").
   if ((command.flags & kPubSub) != 0) return {};
   std::vector<acl::KeyUse> keys;
   const CommandEntry& entry = catalogue[catalogue.IdOf(command)];
@@ -39,7 +39,7 @@ std::vector<acl::KeyUse> KeysOf(const acl::Catalogue& catalogue, const Command& 
     keys.push_back({index, AccessOf(entry, command, args, keys.size())});
   });
   if (!sound) keys.clear();  // The handler will refuse it.
-  // The second one is where the content type is kept: part of the value.
+  // The second key stores the content type, which counts as part of the value.
   if (IsInternal(command) && keys.size() > 1) keys.resize(1);
   return keys;
 }

@@ -1,7 +1,6 @@
-// May this user run this command? For dispatch, EXEC, scripts and whoever else runs commands on
-// somebody's behalf.
+// ACL checks for dispatch, EXEC, scripts and any other code that runs commands for a user.
 //
-//   const acl::User* user = call.user();  // Null: there is nothing that he may not do.
+//   const acl::User* user = call.user();  // Null: the user has no restrictions.
 //   if (user != nullptr) {
 //     const acl::Verdict verdict = CheckAccess(*user, command, args);
 //     if (verdict.denied != acl::Denied::kNo) return call.reply.Error(ScriptAccessError(verdict));
@@ -18,28 +17,29 @@
 
 namespace server {
 
-// `command` is the row that runs (a subcommand's own), its arity fits, and args[0] is its name.
+// `command` is the row that runs, which may be a subcommand's. Its arity must fit, and args[0] is
+// its name.
 acl::Verdict CheckAccess(const acl::User& user, const Command& command,
                          std::span<const std::string_view> args);
-// Whether he may run it on any key at all: for SORT's BY and GET, whose keys nobody can tell
-// beforehand ("ERR BY option of SORT denied due to insufficient ACL permissions.").
+// Whether the user may run the command on every key. SORT's BY and GET need this, because their
+// keys are not known in advance.
 bool MayReadAllKeys(const acl::User& user, const Command& command,
                     std::span<const std::string_view> args);
 
-// What a rule names to allow the command: `set` for what HTTP's PUT runs.
+// The name under which ACL rules allow the command, such as `set` for an HTTP PUT.
 std::string_view GrantedName(const Command& command);
 
-// Error replies for what was denied: to a client, and to a script.
+// The error reply for a denial, to a client and to a script.
 std::string AccessError(const acl::Verdict& verdict, const Command& command);
 std::string_view ScriptAccessError(const acl::Verdict& verdict);
-// For ACL LOG, from a script.
+// The ACL LOG entry for a denial in a script.
 acl::Denial DenialOf(const acl::Verdict& verdict, const Command& command,
                      std::span<const std::string_view> args, const std::string& user);
-// As ACL DRYRUN words it.
+// The reply of ACL DRYRUN for a denial.
 std::string DryRunText(const acl::Verdict& verdict, const Command& command,
                        std::span<const std::string_view> args);
 
-// Whether who connects has to say who he is.
+// Whether new clients must authenticate.
 inline bool NeedsPassword(const acl::Users& users) {
   return !users.default_user()->no_password() || !users.default_user()->enabled();
 }

@@ -1,4 +1,4 @@
-// What a command that has found nothing to do waits for (BLPOP, XREAD BLOCK ...).
+// The wait that a blocking command (BLPOP, XREAD BLOCK ...) requests when it finds no data.
 #pragma once
 
 #include <cstdint>
@@ -8,11 +8,11 @@
 namespace server {
 
 struct BlockRequest {
-  std::vector<std::string> keys =
-      {};                  // One of them has to change. Empty: the command does not wait.
-  int64_t timeout_ms = 0;  // 0: for ever.
-  std::vector<std::string> args = {};    // How it is to run then; empty: as it came.
-  const std::string* changed = nullptr;  // It has waited already, and runs for this key.
+  // Waits until one changes. Empty: does not block.
+  std::vector<std::string> keys = {};
+  int64_t timeout_ms = 0;                // 0: no timeout.
+  std::vector<std::string> args = {};    // For the retry. Empty: the original arguments.
+  const std::string* changed = nullptr;  // Set on a retry: the key that changed.
 };
 
 }  // namespace server

@@ -1,4 +1,4 @@
-// Where a client's connection lives on this node.
+// Identifies a client's connection on this node.
 #pragma once
 
 #include <cstdint>
@@ -7,7 +7,7 @@ namespace server {
 
 struct ClientAddress {
   uint32_t shard = 0;
-  uint64_t connection = 0;  // Its number there, which is never used again.
+  uint64_t connection = 0;  // Unique within the shard, and never reused.
   bool operator==(const ClientAddress&) const = default;
 };
 

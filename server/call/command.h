@@ -1,5 +1,5 @@
-// A command is a row: one row is all the server knows of a command. Dispatch, routing and COMMAND
-// all read it.
+// One row of the command table describes a command completely. Dispatch, routing and COMMAND all
+// read it.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,7 @@ namespace server {
 class Call;
 struct SessionCall;
 
-// What dispatch must know. The names COMMAND INFO prints are derived from these (command_info.cc).
+// Flags for dispatch. COMMAND INFO derives its flag names from them (command_info.cc).
 enum Flag : uint32_t {
   kWrite = 1u << 0,         // May change data: runs on the leader only, never on a follower.
   kRead = 1u << 1,          // "readonly": reads keys. Neither kWrite nor kRead: touches no keys.
@@ -26,7 +26,7 @@ enum Flag : uint32_t {
   kStale = 1u << 9,         // "stale"
   kNoAuth = 1u << 10,       // "no_auth"
   kNoMulti = 1u << 11,      // "no_multi": refused inside MULTI.
-  kMovableKeys = 1u << 12,  // "movablekeys": words among the arguments tell where keys are.
+  kMovableKeys = 1u << 12,  // "movablekeys": key positions depend on the arguments.
   kAllKeys = 1u << 13,      // Acts on the whole keyspace of this node (DBSIZE, KEYS, FLUSHALL ...).
   kDangerous = 1u << 14,    // ACL category @dangerous beyond what kAdmin implies.
   kNoAsyncLoading = 1u << 15,
@@ -36,22 +36,22 @@ enum Flag : uint32_t {
   kTransaction = 1u << 19,  // MULTI, EXEC, DISCARD, WATCH, UNWATCH: ACL category @transaction.
   kConnection = 1u << 20,   // ACL category @connection.
   kSortedOutput = 1u << 21,
-  kAdminCategory = 1u << 22,  // ACL categories of kAdmin without its flag: LASTSAVE, ROLE.
-  kEachKey = 1u << 23,  // Does the same with each key, so it can be done partition by partition.
-  kNoTouch = 1u << 24,  // Looking at a key is no use of it: eviction does not count it.
+  kAdminCategory = 1u << 22,    // ACL categories of kAdmin without its flag: LASTSAVE, ROLE.
+  kEachKey = 1u << 23,          // Treats keys independently, so it can be split by partition.
+  kNoTouch = 1u << 24,          // Does not count as an access of the key for eviction.
   kNoMandatoryKeys = 1u << 25,  // "no_mandatory_keys"
-  kMayWrite = 1u << 26,         // Only running it shows whether it changes data: scripts.
+  kMayWrite = 1u << 26,         // Whether it writes is known only after it runs: scripts.
   kAsking = 1u << 27,           // "asking"
 };
 
-// Adds the places of all keys of a call where words tell them: GEORADIUS's STORE, MIGRATE's KEYS.
-// False when the arguments cannot be right.
+// Appends the argument indexes of all keys, for commands whose keys follow a keyword (GEORADIUS's
+// STORE, MIGRATE's KEYS). Returns false if the arguments are invalid.
 using KeyFinder = bool (*)(std::span<const std::string_view> args, std::vector<size_t>& indexes);
 
-// First, last and step, as in COMMAND's reply; first 0 means no keys. last < 0 counts from the end.
-// Where arguments tell how many keys there are (SINTERCARD), `count_at` is the place of that
-// number, and the keys follow it, behind those of the other three. With `find` the others are for
-// COMMAND's reply alone.
+// First, last and step, as in COMMAND's reply. first == 0 means no keys, and last < 0 counts from
+// the end. `count_at` is the index of an argument that counts the keys after it (SINTERCARD). These
+// keys come after the ones from first to last. If `find` is set, the other fields serve only
+// COMMAND's reply.
 struct KeySpec {
   int first = 0;
   int last = 0;
@@ -60,14 +60,14 @@ struct KeySpec {
   KeyFinder find = nullptr;
 };
 
-// Runs where the keys live, on the partition's thread: consults nothing but the call.
+// Runs on the partition's thread, and uses only the call.
 using Handler = void (*)(Call& call);
-// Runs where the connection lives: PING, CLIENT, CONFIG, INFO, MULTI ...
+// Runs on the connection's thread: PING, CLIENT, CONFIG, INFO, MULTI ...
 using SessionHandler = void (*)(SessionCall& call);
 
-// One row. One of `handler` and `session` is set, or both: then the command runs in the session,
-// and within a transaction or a script on the partition, in its turn. A container such as CONFIG
-// has rows of its own in `subcommands`, and neither, or what runs without a subcommand.
+// A command sets `handler`, `session` or both. With both, it normally runs in the session, but runs
+// in order on the partition within a transaction or script. A container such as CONFIG lists its
+// `subcommands`, and has a handler only if it can run without a subcommand.
 struct Command {
   std::string_view name;  // Lower case; a subcommand is "config|get".
   int arity = 0;          // Counts the name itself; -N means "N or more".
@@ -81,7 +81,8 @@ struct Command {
   std::span<const Command> subcommands = {};
 };
 
-// The row for a name in any case, or null. Subcommand rows are found through their container.
+// Case-insensitive lookups that return null for an unknown name. Subcommands are found through
+// their container.
 const Command* FindCommand(std::string_view name);
 const Command* FindSubcommand(const Command& container, std::string_view name);
 // All rows, in one visible list (command_table.cc).

@@ -7,7 +7,7 @@ namespace server {
 
 std::string CommandNames::Rename(std::string_view from, std::string_view to) {
   const Command* const row = Find(from);
-  // Said twice, as by a file and the command line.
+  // The same directive may come twice, for example from a file and the command line.
   const Command* const own = FindCommand(from);
   if (row == nullptr && own != nullptr && (to.empty() || Find(to) == own)) return {};
   if (row == nullptr) return "No such command in rename-command";

@@ -1,4 +1,4 @@
-// The row of a whole call, whose subcommand is an argument.
+// Finds the row of the command or subcommand that a request names.
 #pragma once
 
 #include <span>
@@ -8,7 +8,7 @@
 
 namespace server {
 
-// `command` is that of the name, or null. Null if there is none.
+// `command` is the row of args[0], or null. Returns null for an unknown command or subcommand.
 inline const Command* SubcommandOf(const Command* command, std::span<const std::string_view> args) {
   if (command == nullptr || command->subcommands.empty() || args.size() < 2) return command;
   return FindSubcommand(*command, args[1]);

@@ -1,4 +1,4 @@
-// Runs commands on behalf of another one, in its turn: a script's.
+// Runs nested commands, such as a script's, as part of the outer command.
 #pragma once
 
 #include <cstdint>
@@ -19,22 +19,23 @@ class Engine;
 class CommandRunner {
  public:
   virtual ~CommandRunner() = default;
-  // `command` runs on the same partition, and what it does belongs to the command that asks.
+  // `command` runs on the same partition. Its effects belong to the outer command.
   virtual void RunNested(const Command& command, std::span<const std::string_view> args,
                          int database, resp::Writer& reply) = 0;
-  // PUBLISH: how many clients of this node get the message.
+  // Returns how many clients of this node receive the message.
   virtual int64_t Publish(ChannelKind kind, std::string_view channel, std::string_view message) = 0;
-  // Why a command of this kind may not run here now, as a reply says it; empty: it may.
+  // Returns the error reply if such a command may not run here now, otherwise an empty string.
   virtual std::string_view RefusalOf(const Command& command) = 0;
-  // Why a write with these arguments would be too much for the command that asks; empty: it is not.
+  // Returns the error reply if this write would exceed the outer command's size limit, otherwise an
+  // empty string.
   virtual std::string_view WhyTooLarge(std::span<const std::string_view> args) const = 0;
-  // The command that asks is at work for long, and goes on: see ProgressWatch.
+  // Reports that a long-running outer command makes progress. See ProgressWatch.
   virtual void OnProgress() = 0;
-  // Whether the keys of a slot are here, in a cluster.
+  // In a cluster, whether this partition holds the slot.
   virtual bool HasSlot(uint16_t slot) const = 0;
-  // The command that asks had better run where that slot is: a script that named no keys.
+  // Asks to rerun the outer command on the slot's partition. Used by scripts that declare no keys.
   virtual void WantSlot(uint16_t slot) = 0;
-  // What runs scripts on this thread; null: nothing does.
+  // This thread's script engine, or null.
   virtual scripting::Engine* scripts() = 0;
 };
 

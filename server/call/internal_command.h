@@ -1,5 +1,5 @@
-// Commands of this server's own making, such as "documents.read" and "http.get": the node sends
-// them to partitions, and no client that speaks the Redis protocol has a reason to.
+// Internal commands, such as "documents.read" and "http.get". The node sends them to partitions.
+// RESP clients have no use for them.
 #pragma once
 
 #include "server/call/command.h"

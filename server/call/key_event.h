@@ -1,5 +1,5 @@
-// What happened to a key, for those who listen to keyspace notifications. Names and classes are
-// Redis's (https://redis.io/docs/latest/develop/pubsub/keyspace-notifications/).
+// Events for keyspace notifications. Names and classes are those of Redis
+// (https://redis.io/docs/latest/develop/pubsub/keyspace-notifications/).
 #pragma once
 
 #include <cstdint>
@@ -22,7 +22,7 @@ enum class KeyEvent : uint16_t {
   kNew = 1 << 10,       // n: a key was added.
 };
 
-// Hears of events while their command runs; tells others once that is committed.
+// Collects events while a command runs, and publishes them once it is committed.
 class KeyEvents {
  public:
   virtual ~KeyEvents() = default;

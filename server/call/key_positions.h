@@ -1,4 +1,4 @@
-// Where the keys of a call stand among its arguments, as its row tells.
+// Finds the keys among a command's arguments.
 #pragma once
 
 #include <span>
@@ -10,9 +10,9 @@
 
 namespace server {
 
-// Calls `visit(index)` for each argument that is a key, in order. False when
-// the arguments cannot be right (a count of keys that is no number, or larger than what follows):
-// the handler will refuse the call, and no key may be relied on.
+// Calls `visit(index)` for each key argument, in order. Returns false if the arguments are invalid,
+// such as a key count that is malformed or too large. The handler will then refuse the call, and
+// the visited keys are unreliable.
 template <typename Visit>
 bool ForEachKeyIndex(const Command& row, std::span<const std::string_view> args, Visit&& visit) {
   const KeySpec& keys = row.keys;
@@ -39,13 +39,13 @@ bool ForEachKeyIndex(const Command& row, std::span<const std::string_view> args,
   return true;
 }
 
-// The same with the keys themselves.
+// Like ForEachKeyIndex, but visits the keys.
 template <typename Visit>
 bool ForEachKey(const Command& row, std::span<const std::string_view> args, Visit&& visit) {
   return ForEachKeyIndex(row, args, [&](size_t index) { visit(args[index]); });
 }
 
-// Whether the row's keys are just args[first] alone, the case of nearly every command.
+// Whether args[first] is the only key, as in nearly every command.
 constexpr bool HasOneKey(const Command& row) {
   return row.keys.first > 0 && row.keys.last == row.keys.first && row.keys.count_at == 0 &&
          row.keys.find == nullptr;

@@ -1,5 +1,5 @@
-// Between a client that waits for keys (BLPOP, XREAD BLOCK ...) and the partition where it does:
-// they may be on different shards, so both look at this.
+// State shared by a blocked client (BLPOP, XREAD BLOCK ...) and the partition that it waits on.
+// They may be on different shards.
 #pragma once
 
 #include <atomic>
@@ -13,17 +13,17 @@ namespace server {
 struct KeyWait {
   enum class End : int {
     kNone,
-    kGone,      // The client has left.
+    kGone,      // The client disconnected.
     kTimeout,   // CLIENT UNBLOCK
     kError,     // CLIENT UNBLOCK ... ERROR
     kLinkLost,  // The node that forwarded the command cannot be reached.
   };
-  std::atomic<End> end = End::kNone;  // Set by the client's side; the partition looks in each tick.
-  std::atomic<bool> waits = false;    // Set by the partition: the command found nothing to do.
+  std::atomic<End> end = End::kNone;  // Set by the client's shard, and polled every tick.
+  std::atomic<bool> waits = false;    // Set by the partition when the command blocks.
   std::atomic<uint64_t> call_id = 0;  // Set by the Forwarder.
 
-  // The partition's shard only. The arguments with XREAD's "$" replaced by an id: a new leader
-  // would take it for a later entry.
+  // Only the partition's shard uses these. `resolved` holds the arguments with XREAD's "$" replaced
+  // by an id, because a new leader would resolve "$" to a later entry.
   std::vector<std::string> resolved;
   std::function<void(const std::vector<std::string>& args)> on_resolved;
 };

@@ -1,5 +1,4 @@
-// Numbers in arguments and values, read and written exactly as Redis does: what it refuses is
-// refused.
+// Parses and formats numbers in arguments and values exactly as Redis does, refusals included.
 #pragma once
 
 #include <charconv>
@@ -12,27 +11,26 @@
 
 namespace server::commands {
 
-// Canonical decimal only: no sign but '-', no leading zeros, no spaces, nothing behind.
+// Canonical decimal only: no '+', leading zeros, spaces or trailing characters.
 std::optional<int64_t> ParseInteger(std::string_view text);
 
-// As strtod reads it, "inf" and hexadecimal included, but no leading space, no NaN and nothing
-// behind.
+// Like strtod, with "inf" and hexadecimal. Refuses leading spaces, NaN and trailing characters.
 std::optional<double> ParseDouble(std::string_view text);
 
-// The same as long double, in which INCRBYFLOAT and HINCRBYFLOAT calculate.
+// Like ParseDouble, in the precision of INCRBYFLOAT and HINCRBYFLOAT.
 std::optional<long double> ParseLongDouble(std::string_view text);
 
-// As INCRBYFLOAT writes its result: 17 decimals at most, no exponent, no trailing zeros.
+// The format of INCRBYFLOAT: at most 17 decimals, no exponent, no trailing zeros.
 std::string FormatLongDouble(long double value);
 
-// As scores are written where no double type exists (ZSCAN): "%.17g".
+// Formats with "%.17g", for replies that carry scores as strings (ZSCAN).
 std::string FormatScore(double value);
 
 constexpr bool FitsInt32(int64_t number) { return number >= INT32_MIN && number <= INT32_MAX; }
 
 std::optional<int64_t> AddWithoutOverflow(int64_t a, int64_t b);
 
-// The SCAN family's cursor: whatever strtoul takes whole, even nothing (0).
+// Parses a SCAN cursor: any text that strtoul consumes entirely. An empty text is 0.
 std::optional<uint64_t> ParseCursor(std::string_view text);
 
 using base::EqualsIgnoreCase;  // For the options of commands.

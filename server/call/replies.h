@@ -1,4 +1,4 @@
-// What several families of session commands reply.
+// Replies that several families of session commands share.
 #pragma once
 
 #include <functional>
@@ -11,7 +11,7 @@
 
 namespace server::commands {
 
-// The version of Redis that clients may take this for: they choose commands and reply shapes by it.
+// The Redis version reported to clients. They choose commands and reply formats by it.
 inline constexpr std::string_view kCompatibleRedisVersion = "7.0.15";
 
 // The lines of a HELP subcommand.
@@ -20,7 +20,7 @@ inline void ReplyLines(resp::Writer& reply, std::span<const std::string_view> li
   for (const std::string_view line : lines) reply.Simple(line);
 }
 
-// "cluster|meet" as a person writes it: "CLUSTER MEET".
+// Converts "cluster|meet" to "CLUSTER MEET".
 inline std::string UpperName(std::string_view name) {
   std::string upper = base::ToUpper(name);
   for (char& c : upper) {
@@ -29,14 +29,14 @@ inline std::string UpperName(std::string_view name) {
   return upper;
 }
 
-// Whole replies, for what a session's Defer returned.
+// Encoded replies, for completing a deferred command.
 inline std::string OkReply() { return "+OK\r\n"; }
 inline std::string ErrorReply(std::string_view text) {
   std::string reply;
   resp::Writer(reply, 2).Error(text);
   return reply;
 }
-// Of what answers with why it failed, or nothing.
+// An empty `error` means success.
 inline std::string OkOrErrorReply(const std::string& error) {
   return error.empty() ? OkReply() : ErrorReply("ERR " + error);
 }

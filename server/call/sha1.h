@@ -1,4 +1,4 @@
-// SHA-1 (FIPS 180-4), for what Redis defines by it. Not for anything that an enemy may forge.
+// SHA-1 (FIPS 180-4), for compatibility with Redis. It does not protect against forgery.
 #pragma once
 
 #include <array>

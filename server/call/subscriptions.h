@@ -1,4 +1,4 @@
-// What a connection listens to (SUBSCRIBE, PSUBSCRIBE, SSUBSCRIBE).
+// A connection's subscriptions (SUBSCRIBE, PSUBSCRIBE, SSUBSCRIBE).
 #pragma once
 
 #include <array>

@@ -1,4 +1,4 @@
-// The processor's own counter, for times so short that looking at the clock would cost too much.
+// The CPU's time stamp counter, for intervals so short that reading the clock would cost too much.
 #pragma once
 
 #ifdef __x86_64__
@@ -11,7 +11,7 @@
 
 namespace server {
 
-// Rises steadily; what a tick is worth, CommandWatch finds out.
+// Monotonic. CommandWatch calibrates the length of a tick.
 inline uint64_t ReadTicks() {
 #ifdef __x86_64__
   return __rdtsc();

@@ -1,4 +1,4 @@
-// A client that keeps copies of keys (CLIENT TRACKING), as those see it who tell it of changes.
+// The state of a caching client (CLIENT TRACKING) that is needed to send it invalidations.
 #pragma once
 
 #include <atomic>
@@ -11,24 +11,24 @@
 
 namespace server {
 
-// Of one connection, from its first CLIENT TRACKING ON until it closes. What it has read is
-// remembered over OFF and ON, as in Redis.
+// Lives from a connection's first CLIENT TRACKING ON until it closes. The keys that it has read
+// stay tracked across OFF and ON, as in Redis.
 struct TrackingClient {
   std::atomic<bool> on = false;
-  std::atomic<bool> no_loop = false;  // It does not hear of its own changes.
+  std::atomic<bool> no_loop = false;  // Suppresses invalidations for its own writes.
   std::atomic<bool> gone = false;
 };
 
-// What one CLIENT TRACKING ON has asked for.
+// The options of one CLIENT TRACKING ON.
 struct Tracker {
   std::shared_ptr<TrackingClient> state;
   uint64_t client = 0;  // Its id.
   uint64_t node = 0;    // Set for a client of another node; see RemoteTrackers.
   ClientAddress place;
-  ClientAddress listener;             // The connection that is to hear of changes,
-  bool redirected = false;            // which may be another client's.
-  std::vector<std::string> prefixes;  // With BCAST, and then at least one, which may be "".
-  // By OFF, or another ON: the connection knows the one that counts.
+  ClientAddress listener;             // Receives the invalidations.
+  bool redirected = false;            // `listener` was chosen with REDIRECT.
+  std::vector<std::string> prefixes;  // BCAST only. It has at least one, which may be "".
+  // Set by OFF or a later ON. The connection holds the current tracker.
   mutable std::atomic<bool> replaced = false;
 };
 

@@ -1,6 +1,6 @@
-// What WATCH leaves behind: one per connection that watches, shared with the partitions that hold
-// the keys. The only atomic on a command's way, and only for connections that WATCH: keys and
-// connection may be on different shards.
+// The WATCH state of one connection, shared with the partitions that hold the keys. It is atomic
+// because they may be on other shards. These are the only atomics on the command path, and only
+// connections that WATCH pay for them.
 #pragma once
 
 #include <atomic>
@@ -9,8 +9,8 @@ namespace server {
 
 struct WatchState {
   std::atomic<bool> dirty = false;  // A watched key changed, or may have.
-  std::atomic<bool> abandoned =
-      false;  // Nobody asks any more; partitions forget it when they meet it.
+  // The watch ended. Partitions drop it lazily.
+  std::atomic<bool> abandoned = false;
 };
 
 }  // namespace server
