@@ -12,12 +12,12 @@ namespace {
 
 constexpr std::string_view kNotFromScripts = "ERR This Redis command is not allowed from script";
 
-// XREAD and XREADGROUP must not wait within a script. Only options stand before STREAMS.
+// XREAD and XREADGROUP must not block in a script. Only options precede STREAMS.
 bool AsksToBlock(std::span<const std::string_view> args) {
   for (size_t at = 1; at + 1 < args.size(); ++at) {
     if (commands::EqualsIgnoreCase(args[at], "block")) return true;
     if (commands::EqualsIgnoreCase(args[at], "count")) {
-      if (!commands::ParseInteger(args[++at])) return false;  // The command says so.
+      if (!commands::ParseInteger(args[++at])) return false;  // The handler reports it.
     } else if (commands::EqualsIgnoreCase(args[at], "group")) {
       at += 2;
     } else if (!commands::EqualsIgnoreCase(args[at], "noack")) {
@@ -36,7 +36,7 @@ std::string_view WhyElsewhere(Run& run, const Command& command,
   (void)ForEachKey(command, args, [&](std::string_view key) {
     const uint16_t slot = discovery::SlotOf(key);
     if (!here.HasSlot(slot)) {
-      // What it has published already would be published again.
+      // A rerun would publish the script's messages twice.
       if (local && !run.slot && !run.has_published) {
         here.WantSlot(slot);
         run.elsewhere = true;
@@ -62,7 +62,7 @@ std::string_view Caller::Call(Run& run, std::span<std::string_view> args,
   const Command* command = CommandOf(args);
   const std::string_view why = command == nullptr ? "ERR Unknown Redis command called from script"
                                                   : Execute(run, *command, args, reply);
-  // A script that belongs to another partition runs there from its beginning.
+  // A script that belongs to another partition restarts there.
   if (!why.empty() && !run.elsewhere && host_ != nullptr) host_->OnRejected(command, why);
   return why;
 }
@@ -70,7 +70,7 @@ std::string_view Caller::Call(Run& run, std::span<std::string_view> args,
 std::string_view Caller::Execute(Run& run, const Command& command, std::span<std::string_view> args,
                                  std::string& reply) const {
   if (host_ != nullptr && !host_->command_names().as_in_rows()) {
-    args[0] = NameOf(command);  // Whatever it is called here: it is logged.
+    args[0] = NameOf(command);  // The log needs the original name.
   }
   if (const std::string_view why = WhyNot(run, command, args); !why.empty()) return why;
   if ((command.flags & kWrite) != 0) run.has_written = true;
@@ -86,7 +86,7 @@ std::string_view Caller::Execute(Run& run, const Command& command, std::span<std
   return ran ? std::string_view() : kNotFromScripts;
 }
 
-// In the order in which Redis looks.
+// Checks in the same order as Redis.
 std::string_view Caller::WhyNot(Run& run, const Command& command,
                                 std::span<const std::string_view> args) const {
   if (!ArityFits(command, args.size())) {
@@ -121,7 +121,7 @@ std::string_view Caller::WhyNot(Run& run, const Command& command,
     if (!refusal.empty()) return refusal;
   }
   if (run.call.scope() == KeyScope::kAll) return {};
-  // What a script of one partition can see of them is no whole.
+  // A script sees only one partition, so the result would be incomplete.
   if ((command.flags & kAllKeys) != 0) return kNotFromScripts;
   return WhyElsewhere(run, command, args);
 }

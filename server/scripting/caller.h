@@ -16,10 +16,10 @@ class Caller {
   // `host` may be null.
   explicit Caller(Host* host) : host_(host) {}
 
-  // The reply is appended to `reply`, in the script's version of RESP. If the command must not run,
-  // the reason comes back instead, as an error reply says it. In `args` it gets its own name.
+  // Appends the reply to `reply`, in the script's RESP version. Returns an error text instead if
+  // the command may not run. Restores the original name of a renamed command in `args`.
   std::string_view Call(Run& run, std::span<std::string_view> args, std::string& reply) const;
-  // The row of a whole call, whose subcommand is an argument; null if there is none.
+  // Returns the row of the command or subcommand that `args` name, or null.
   const Command* CommandOf(std::span<const std::string_view> args) const;
 
  private:

@@ -5,7 +5,7 @@
 namespace server::scripting {
 namespace {
 
-// Lua knows bytecode by its first byte. Behind a blank it is an error of syntax like any other.
+// Lua detects bytecode by its first byte. A leading space turns it into a syntax error.
 constexpr const char* kNoBytecode = " ";
 bool IsBytecode(std::string_view text) { return text.starts_with(LUA_SIGNATURE[0]); }
 
@@ -32,10 +32,10 @@ int LoadString(lua_State* lua) {
   return 2;
 }
 
-// What `load` reads: the pieces that a function of the script's gives, one after another.
+// The reader for `load`: it calls the script's function for each piece of source.
 struct Pieces {
   static constexpr int kFunction = 1;
-  static constexpr int kPiece = 3;  // On the stack: Lua looks at it until it asks for the next.
+  static constexpr int kPiece = 3;  // This stack slot keeps a piece alive until the next read.
 
   static const char* Read(lua_State* lua, void* data, size_t* size) {
     auto& pieces = *static_cast<Pieces*>(data);
@@ -76,7 +76,7 @@ int Load(lua_State* lua) {
 
 bool Compile(lua_State* lua, std::string_view text, const char* name) {
   Text parts{.first = IsBytecode(text) ? kNoBytecode : "", .rest = text};
-  // The name has to be held here: while Lua reads, it may free its own (CVE-2025-49844).
+  // Keep the name on the stack: Lua may collect its own copy while parsing (CVE-2025-49844).
   lua_pushstring(lua, name);
   const bool compiled = lua_load(lua, ReadText, &parts, name) == 0;
   lua_remove(lua, -2);

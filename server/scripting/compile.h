@@ -1,4 +1,5 @@
-// Compiling scripts: text only. Bytecode can be made to break out of Lua, so that Redis refuses it.
+// Compiles scripts from source only. Crafted bytecode can escape the sandbox, so Redis refuses it
+// too.
 #pragma once
 
 #include <string_view>
@@ -7,7 +8,7 @@
 
 namespace server::scripting {
 
-// As luaL_loadbuffer: leaves the function on the stack, or (false) what is wrong with the text.
+// Like luaL_loadbuffer. Pushes the function, or pushes the error message and returns false.
 bool Compile(lua_State* lua, std::string_view text, const char* name);
 
 // Replaces load and loadstring in the globals.

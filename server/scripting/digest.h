@@ -28,7 +28,7 @@ class Digest {
   std::array<char, kSize> hex_;
 };
 
-// As clients may write it.
+// Normalises a digest, which clients may send in any case.
 inline std::string LowerCase(std::string_view hex) { return base::ToLower(hex); }
 
 }  // namespace server::scripting

@@ -1,8 +1,7 @@
-// Runs Lua scripts for the commands of one thread, as Redis 7.0 does: EVAL and its kin, and FCALL.
+// Runs Lua scripts for one thread as Redis 7.0 does: the EVAL family and FCALL.
 //
-// A script's commands run on the partition of the command that started it, in the same turn, so
-// that all it does is one entry of the log. Only what they changed is logged: no follower runs a
-// script.
+// A script's commands run synchronously on the partition of the outer command, so all its effects
+// form one log entry. Only the effects are logged: followers never run scripts.
 #pragma once
 
 #include <cstdint>
@@ -35,13 +34,13 @@ class Engine {
   enum class Given { kSource, kDigest };
   void Eval(Call& call, Given given, bool may_write);
 
-  // SCRIPT LOAD: the digest, or why the source is no script.
+  // SCRIPT LOAD. Returns the digest, or the compilation error.
   tl::expected<std::string, std::string> Load(std::string_view source);
 
   Library& library() { return library_; }
   Functions& functions() { return functions_; }  // FCALL
   const Functions& functions() const { return functions_; }
-  size_t memory_bytes() const { return interpreter_.memory_bytes(); }  // Without the functions'.
+  size_t memory_bytes() const { return interpreter_.memory_bytes(); }  // Excludes functions.
 
  private:
   struct Script {
@@ -61,7 +60,7 @@ class Engine {
   Functions functions_;
   uint64_t generation_ = 0;
   std::unordered_map<std::string, std::unique_ptr<Script>> by_digest_;
-  // The same by their sources, which are in them: comparing is cheaper than hashing with SHA-1.
+  // The same scripts by source, which is cheaper than computing SHA-1. Each key views its Script.
   std::unordered_map<std::string_view, const Script*> by_source_;
 };
 

@@ -1,7 +1,7 @@
-// FUNCTION DUMP and RESTORE: the codes of libraries as Redis 7.0 writes them into its files.
+// The payload of FUNCTION DUMP and RESTORE: library sources in the RDB format of Redis 7.0.
 //
-//   245, a string of storage/rdb/format.h; for each library | what storage/rdb/payload.h puts
-//   behind
+//   for each library: 245 u8 | string (storage/rdb/format.h)
+//   then the footer of storage/rdb/payload.h
 #pragma once
 
 #include <string>
@@ -14,7 +14,7 @@
 namespace server::scripting {
 
 std::string EncodeFunctions(const FunctionSet& functions);
-// The codes; or an error reply's text. The bytes are a client's.
+// Returns the sources, or an error reply's text. `payload` is untrusted.
 tl::expected<std::vector<std::string>, std::string> DecodeFunctions(std::string_view payload);
 
 }  // namespace server::scripting

@@ -28,7 +28,7 @@ std::string FunctionSet::Add(const std::vector<FunctionLibraryPtr>& added, bool 
     }
     joined.erase(library->name);
   }
-  std::set<std::string> names;  // Functions are found in any case.
+  std::set<std::string> names;  // Function names are case-insensitive.
   for (const auto& [name, library] : joined) {
     for (const Function& function : library->functions) names.insert(base::ToLower(function.name));
   }

@@ -1,5 +1,5 @@
-// Libraries of functions as data: what FUNCTION LOAD was given, and what that code registers.
-// Whoever changes them makes a new set; libraries themselves never change.
+// Function libraries as data: the source given to FUNCTION LOAD, and the functions that it
+// registers. Libraries are immutable, and a change creates a new set.
 #pragma once
 
 #include <cstdint>
@@ -23,7 +23,7 @@ struct Function {
 struct FunctionLibrary {
   std::string name;
   std::string code;
-  std::vector<Function> functions;  // By name.
+  std::vector<Function> functions;  // Sorted by name.
 };
 using FunctionLibraryPtr = std::shared_ptr<const FunctionLibrary>;
 
@@ -31,8 +31,8 @@ struct FunctionSet {
   std::map<std::string, FunctionLibraryPtr, std::less<>> libraries;
 
   size_t function_count() const;
-  // Takes all of them in, or none, and says why: a library has such a name (unless these are to be
-  // replaced), or a function.
+  // Adds all libraries or none. Returns an error if a function name is taken, or if a library name
+  // is taken and `replace` is false.
   std::string Add(const std::vector<FunctionLibraryPtr>& added, bool replace);
   // Whether there is such a library with the same code.
   bool Has(const FunctionLibrary& library) const;
@@ -42,11 +42,11 @@ using FunctionSetPtr = std::shared_ptr<const FunctionSet>;
 // The first line of a library's code: "#!lua name=mylib".
 struct LibraryHeader {
   std::string name;
-  size_t size = 0;  // Without the end of the line.
+  size_t size = 0;  // Excludes the line break.
 };
 tl::expected<LibraryHeader, std::string> ReadLibraryHeader(std::string_view code);
 
-// Of a library or a function; if it is none, this is what is said.
+// Validates the name of a library or function.
 bool IsFunctionName(std::string_view name);
 inline constexpr std::string_view kBadFunctionName =
     "ERR Library names can only contain letters, numbers, or underscores(_) and must be at least "

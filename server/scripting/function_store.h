@@ -1,4 +1,4 @@
-// The functions that this node has now, for all its threads.
+// This node's current functions, shared by all its threads.
 #pragma once
 
 #include <atomic>
@@ -29,8 +29,8 @@ class FunctionStore {
     functions_ = std::move(functions);
     generation_.fetch_add(1, std::memory_order_release);
   }
-  // In a cluster, clients send FUNCTION DELETE to every node. The first one deletes the library for
-  // all, so each of the others finds that it has just gone, and says so once.
+  // Cluster clients send FUNCTION DELETE to every node, but the first node deletes the library
+  // everywhere. Each other node remembers the deletion, so that it can confirm it once.
   bool WasDeleted(const std::string& name) const {
     const std::lock_guard lock(mutex_);
     return deleted_.contains(name);
@@ -39,14 +39,14 @@ class FunctionStore {
     const std::lock_guard lock(mutex_);
     deleted_.erase(name);
   }
-  // Grows with each Set: who has seen this one needs not look.
+  // Increases with each Set, so that readers can skip Get while it is unchanged.
   uint64_t generation() const { return generation_.load(std::memory_order_acquire); }
 
  private:
   static constexpr size_t kDeletedMax = 1000;
 
   mutable std::mutex mutex_;
-  mutable std::set<std::string> deleted_;  // Libraries that are gone, and no client here was told.
+  mutable std::set<std::string> deleted_;  // Deletions not yet confirmed to a client here.
   FunctionSetPtr functions_ = std::make_shared<const FunctionSet>();
   std::atomic<uint64_t> generation_ = 0;
 };

@@ -78,7 +78,7 @@ void Functions::Forget(const FunctionLibraryPtr& library) {
 void Functions::Load(const FunctionLibraryPtr& library) {
   const tl::expected<LibraryHeader, std::string> header = ReadLibraryHeader(library->code);
   if (!header) return;
-  // It has been loaded before, or it would not be here; and that thread had less to do, perhaps.
+  // The library has loaded before. Allow more time, because this thread may be busier.
   auto registered =
       interpreter_.Load(std::string_view(library->code).substr(header->size), kStoredLoadingMax);
   if (!registered) return;

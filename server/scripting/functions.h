@@ -1,5 +1,5 @@
-// Runs the functions of libraries for the commands of one thread (FCALL). Each thread has loaded
-// all of them for itself: what a library keeps in its own variables is not shared between threads.
+// Runs library functions (FCALL) for one thread. Each thread loads all libraries itself, so their
+// variables are not shared between threads.
 #pragma once
 
 #include <cstdint>
@@ -25,7 +25,7 @@ class Functions {
 
   void Call(server::Call& call, bool may_write);
 
-  // What the code registers; or an error reply's text. See Interpreter::Load.
+  // Returns the library that the code registers, or an error reply's text. See Interpreter::Load.
   tl::expected<FunctionLibraryPtr, std::string> Read(std::string_view code,
                                                      std::chrono::milliseconds limit);
 

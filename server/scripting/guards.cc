@@ -7,10 +7,10 @@
 namespace server::scripting {
 namespace {
 
-// The functions that are replaced use no values of their own: they run on the same stack.
+// The wrapped functions use no upvalues, so they can run in this stack frame.
 int CallReplaced(lua_State* lua) { return lua_tocfunction(lua, lua_upvalueindex(1))(lua); }
 
-// Matching goes as deep into the C stack as a pattern is long (Lua 5.2 counts that, 5.1 does not).
+// Matching recurses as deep as the pattern is long. Lua 5.2 limits the depth, but 5.1 does not.
 int GuardPattern(lua_State* lua) {
   constexpr size_t kPatternMax = 10'000;  // Bytes: some 2 MB of the stack.
   constexpr std::string_view kSpecials = "^$*+?.([%-";
@@ -24,7 +24,7 @@ int GuardPattern(lua_State* lua) {
   return CallReplaced(lua);
 }
 
-// unpack counts its results in an int, and does not look when that overflows (CVE-2025-46817).
+// unpack counts its results in an int without an overflow check (CVE-2025-46817).
 int GuardUnpack(lua_State* lua) {
   luaL_checktype(lua, 1, LUA_TTABLE);
   const int first = luaL_optint(lua, 2, 1);
@@ -34,9 +34,9 @@ int GuardUnpack(lua_State* lua) {
   return CallReplaced(lua);
 }
 
-// bit.tohex negates its second argument, which the lowest integer does not bear (CVE-2024-31449).
+// bit.tohex negates its second argument, which overflows for INT32_MIN (CVE-2024-31449).
 int GuardDigits(lua_State* lua) {
-  constexpr double kWholeMax = 1LL << 51;  // Beyond it the library takes no number for whole.
+  constexpr double kWholeMax = 1LL << 51;  // The library's limit for exact integers.
   if (lua_isnumber(lua, 2) != 0) {
     const double digits = std::nearbyint(lua_tonumber(lua, 2));
     const bool is_whole = std::fabs(digits) < kWholeMax;
@@ -47,8 +47,8 @@ int GuardDigits(lua_State* lua) {
   return CallReplaced(lua);
 }
 
-// Whether the value on top of the stack becomes no more than `left` bytes of JSON, which that is
-// reduced by. What is nested too deeply, cjson refuses by itself.
+// Whether the value on top of the stack fits in `left` bytes of JSON. Subtracts its size from
+// `left`. cjson itself refuses excessive nesting.
 bool FitsJson(lua_State* lua, int64_t& left, int depth) {
   constexpr int kDepthMax = 1000;
   constexpr int64_t kNumberMax = 32;
@@ -65,8 +65,7 @@ bool FitsJson(lua_State* lua, int64_t& left, int depth) {
   return left >= 0;
 }
 
-// cjson counts the bytes that it writes in an int, and does not look when that overflows
-// (CVE-2022-24834).
+// cjson counts its output bytes in an int without an overflow check (CVE-2022-24834).
 int GuardEncode(lua_State* lua) {
   int64_t left = 1 << 30;
   luaL_argcheck(lua, lua_gettop(lua) == 1, 1, "expected 1 argument");
@@ -77,14 +76,14 @@ int GuardEncode(lua_State* lua) {
   return 1;
 }
 
-// Of the table on top of the stack.
+// Wraps a function of the table on top of the stack.
 void GuardField(lua_State* lua, const char* name, lua_CFunction guard) {
   lua_getfield(lua, -1, name);
   lua_pushcclosure(lua, guard, 1);
   lua_setfield(lua, -2, name);
 }
 
-// cjson.new, which gives another cjson.
+// cjson.new returns another instance, which needs the same guards.
 int GuardNew(lua_State* lua) {
   lua_pushvalue(lua, lua_upvalueindex(1));
   lua_call(lua, 0, 1);

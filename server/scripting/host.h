@@ -1,5 +1,4 @@
-// What the thread that runs scripts gives them. Implemented by the shard; without one, scripts can
-// do nothing but use keys.
+// The services that the shard provides to scripts. Without a host, scripts can only access keys.
 #pragma once
 
 #include <span>
@@ -17,25 +16,25 @@ namespace server::scripting {
 
 struct Run;
 
-// As redis.log numbers them.
+// Numbered as in redis.log.
 enum class LogLevel { kDebug, kVerbose, kNotice, kWarning };
 
 class Host {
  public:
   virtual ~Host() = default;
   virtual const CommandNames& command_names() const = 0;
-  // The script is about to run this.
+  // Called before a script's command runs.
   virtual void OnCommand(const Command& command, std::span<const std::string_view> args,
                          int database) = 0;
-  // The script has called this, and it did not run. Null: there is no such command.
+  // Called when a script's command is refused. `command` is null if it is unknown.
   virtual void OnRejected(const Command* command, std::string_view error) = 0;
-  // A command that runs where a connection lives (PING, TIME, SELECT, which changes `database`).
-  // False: not from a script.
+  // Runs a session command, such as PING, TIME or SELECT. SELECT changes `database`. Returns false
+  // if scripts may not call the command.
   virtual bool RunInSession(const Command& command, std::span<const std::string_view> args,
                             int& database, resp::Writer& reply) = 0;
-  // Every millisecond or so of a script that is at work for longer. True: it is to end.
+  // Called about every millisecond while a long script runs. Returns true to kill it.
   virtual bool OnGoesOn(const Run& run) = 0;
-  virtual void OnEnded() = 0;                     // After OnGoesOn was called.
+  virtual void OnEnded() = 0;                     // Called only if OnGoesOn was.
   virtual void OnDenied(acl::Denial denial) = 0;  // For ACL LOG.
   virtual void Log(LogLevel level, std::string_view text) = 0;
 };

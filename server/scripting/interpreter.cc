@@ -17,7 +17,7 @@ namespace {
 
 // About a millisecond of a script's work.
 constexpr int kInstructionsPerHook = 100'000;
-constexpr size_t kMemoryMax = 1 << 30;  // Bytes, for all that a script has, garbage included.
+constexpr size_t kMemoryMax = 1 << 30;  // Bytes that a script may use, garbage included.
 
 char interpreter_key;  // In the registry.
 
@@ -114,16 +114,16 @@ void Interpreter::Run(scripting::Run& run, int function, std::span<const std::st
   run_ = nullptr;
   if (std::exchange(takes_long_, false)) host_->OnEnded();
   if (state_->memory.used > kMemoryMax / 4) lua_gc(lua, LUA_GCCOLLECT, 0);
-  // A little now and then: else Lua would do all of it at once.
+  // Collect incrementally, to avoid one long pause.
   constexpr int kRunsPerStep = 50;
   if (++runs_ % kRunsPerStep == 0) lua_gc(lua, LUA_GCSTEP, kRunsPerStep);
 }
 
-// What DescribeError has made is on top of the stack.
+// The result of DescribeError is on top of the stack.
 void Interpreter::ReplyFailure(const scripting::Run& run) {
   lua_State* lua = state_->lua.get();
   std::string text;
-  if (!lua_istable(lua, -1)) {  // There was an error while the error was described.
+  if (!lua_istable(lua, -1)) {  // The error handler itself failed.
     constexpr size_t kShownMax = 100;
     const std::string_view what =
         lua_isstring(lua, -1) != 0 ? lua_tostring(lua, -1) : "execution failure";
@@ -185,8 +185,8 @@ void Interpreter::CheckLoading(lua_State* lua) const {
   End(lua, "ERR FUNCTION LOAD timeout");
 }
 
-// At every line from now on, also outside of this coroutine, or the script would catch the error
-// and go on.
+// Raises the error again on every line, outside this coroutine too. Otherwise the script could
+// catch it and continue.
 void Interpreter::End(lua_State* lua, const char* error) const {
   lua_sethook(state_->lua.get(), OnHook, LUA_MASKLINE, 0);
   lua_sethook(lua, OnHook, LUA_MASKLINE, 0);

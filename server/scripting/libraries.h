@@ -1,5 +1,5 @@
-// The libraries of Redis's scripts that no package brings. As lua_CFunctions they leave their table
-// on the stack.
+// The Lua libraries of Redis that no package provides. Each lua_CFunction pushes its library's
+// table.
 #pragma once
 
 #include "server/scripting/lua_api.h"

@@ -1,5 +1,5 @@
-// The sources of all scripts that this node has seen, by SHA-1. Each thread compiles what it runs
-// for itself, and asks here only for what it does not know. Any thread.
+// The sources of all scripts that this node has seen, by SHA-1. Each thread compiles scripts
+// itself, and looks here only for unknown digests. Thread-safe.
 #pragma once
 
 #include <atomic>
@@ -17,7 +17,7 @@ class Library {
   using Source = std::shared_ptr<const std::string>;
 
   void Add(std::string_view digest, Source source);
-  Source Find(std::string_view digest) const;  // Null: nobody has brought it.
+  Source Find(std::string_view digest) const;  // Null if unknown.
 
   size_t size() const {
     const std::lock_guard lock(mutex_);
@@ -25,7 +25,7 @@ class Library {
   }
   size_t source_bytes() const;
 
-  // SCRIPT FLUSH. Who has compiled scripts of an earlier generation forgets them.
+  // SCRIPT FLUSH. Starts a new generation, which makes each engine drop its compiled scripts.
   void Forget();
   uint64_t generation() const { return generation_.load(std::memory_order_acquire); }
 

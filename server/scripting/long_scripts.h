@@ -1,5 +1,5 @@
-// Scripts of this node that are at work for long, one a thread at most: who wants to end one, or to
-// see it, asks here. Any thread.
+// Tracks this node's long-running scripts, at most one per thread, so that clients can inspect or
+// kill them. Thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -15,19 +15,18 @@
 
 namespace server::scripting {
 
-// What clients are told meanwhile, and who wants to end one by the command for the other.
+// The error for clients while a long script runs, and for the wrong kind of KILL.
 std::string_view BusyError(Kind running);
 
 class LongScripts {
  public:
-  // --- For the thread with this number, which runs the script.
-  // Now and then while it goes on. True: it is to end.
+  // The script's thread calls GoesOn periodically, and then Ended. GoesOn returns true if the
+  // script must stop.
   bool GoesOn(int thread, const Run& run, uint64_t now_ms);
   void Ended(int thread);
 
-  // --- For anybody.
-  // SCRIPT KILL and FUNCTION KILL. `answer` gets an error reply's text, or nothing: it ends. On the
-  // script's thread, or at once.
+  // SCRIPT KILL and FUNCTION KILL, from any thread. `answer` gets an error reply's text, or an
+  // empty string on success. It is called immediately or on the script's thread.
   using Answer = std::function<void(std::string_view error)>;
   void Kill(Kind kind, Answer answer);
 
@@ -35,18 +34,18 @@ class LongScripts {
     Kind kind = Kind::kScript;
     std::string name;
     std::vector<std::string> command;
-    uint64_t since_ms = 0;  // Monotonic: when it was first found to take long.
+    uint64_t since_ms = 0;  // Monotonic time of the first GoesOn.
   };
   std::optional<Shown> Find(Kind kind) const;
-  // What keeps a thread for longer than busy-reply-threshold; 0: nothing ever counts as long.
+  // The kind of a script that has exceeded busy-reply-threshold, if any. 0 disables the threshold.
   std::optional<Kind> Over(int64_t threshold_ms) const;
 
  private:
   struct Entry {
     Shown shown;
     bool has_written = false;
-    bool killed = false;        // It may catch the error, and is told again until it ends.
-    std::vector<Answer> kills;  // Only the script's thread knows whether it may still be ended.
+    bool killed = false;        // Stays set, because the script may catch the error.
+    std::vector<Answer> kills;  // Only the script's thread knows if it can still be killed.
   };
 
   mutable std::mutex mutex_;

@@ -1,7 +1,7 @@
-// The Lua library, and what each file here does with it.
+// The Lua headers, and helpers that this folder shares.
 //
-// Lua jumps out of functions that raise an error, over the destructors of C++: a function that Lua
-// calls holds nothing that has one when it raises, or calls what may raise.
+// Lua raises errors with longjmp, which skips C++ destructors. A function that Lua calls must hold
+// no object with a destructor when it raises an error or calls anything that may.
 #pragma once
 
 #include <lua.hpp>
@@ -13,7 +13,7 @@ namespace server::scripting {
 struct CloseLua {
   void operator()(lua_State* lua) const {
     lua_gc(lua, LUA_GCCOLLECT,
-           0);  // Closing amid a collection frees what is in use (CVE-2024-46981).
+           0);  // Closing mid-collection frees live data (CVE-2024-46981).
     lua_close(lua);
   }
 };
@@ -23,7 +23,7 @@ inline void PushString(lua_State* lua, std::string_view bytes) {
   lua_pushlstring(lua, bytes.data(), bytes.size());
 }
 
-// Of what is a string or a number.
+// The value must be a string or a number.
 inline std::string_view ToString(lua_State* lua, int index) {
   size_t size = 0;
   const char* bytes = lua_tolstring(lua, index, &size);

@@ -29,7 +29,7 @@ std::string TextOfError(lua_State* lua) {
 
 int DescribeError(lua_State* lua) {
   lua_settop(lua, 1);
-  // Who wants to know where it was means the script, not the function of ours that it called.
+  // Report the location in the script, not in the C function that it called.
   lua_Debug at;
   bool known = lua_getstack(lua, 1, &at) != 0 && lua_getinfo(lua, "Sl", &at) != 0;
   if (known && *at.what == 'C') {

@@ -11,16 +11,16 @@ namespace server::scripting {
 // `text` begins with a code: "ERR wrong number of arguments".
 void PushError(lua_State* lua, std::string_view text);
 
-// The same for what a command answered: not counted again as an error of the script's.
+// Like PushError, for a command's error. The statistics do not count it again for the script.
 void PushCommandError(lua_State* lua, std::string_view text);
 
-// For lua_pcall: makes a table of whatever was raised, and notes in it where that was.
+// The handler for lua_pcall. Converts the raised value to a table, and adds the source and line.
 int DescribeError(lua_State* lua);
 
-// What was raised and not described, on top of the stack, as the text of an error reply.
+// Converts the error on top of the stack to an error reply's text, for calls without DescribeError.
 std::string TextOfError(lua_State* lua);
 
-// As Redis's luaPushErrorBuff finds the code: what has no blank in it has none, and gets one.
+// As in Redis's luaPushErrorBuff, a text without a space has no code and needs one.
 bool HasErrorCode(std::string_view text);
 
 }  // namespace server::scripting

@@ -12,16 +12,16 @@
 namespace server::scripting {
 namespace {
 
-constexpr int kTablesDeepMax =
-    16;  // What lies deeper is packed as nil: tables may hold themselves.
+// Deeper tables become nil, because tables may be cyclic.
+constexpr int kTablesDeepMax = 16;
 
-// Appends values of a stack. Raises no error, so it may hold memory.
+// Serialises values from the stack. It raises no Lua errors, so it may own memory.
 class Packer {
  public:
   explicit Packer(lua_State* lua) : lua_(lua) {}
   const std::string& bytes() const { return bytes_; }
 
-  // Takes the value on top of the stack.
+  // Pops and packs the value on top of the stack.
   void Take(int tables_deep = 0) {
     switch (lua_type(lua_, -1)) {
       case LUA_TSTRING:
@@ -46,7 +46,7 @@ class Packer {
   }
 
  private:
-  // A type's byte, and the last `size` bytes of a number, the highest first.
+  // Appends the type byte, then the low `size` bytes of `number`, big-endian.
   void Put(int type, uint64_t number, int size) {
     bytes_.push_back(static_cast<char>(type));
     for (int i = size - 1; i >= 0; --i) bytes_.push_back(static_cast<char>(number >> (8 * i)));
@@ -148,7 +148,7 @@ int Pack(lua_State* lua) {
   return 1;
 }
 
-// Raises errors, and holds nothing.
+// Raises Lua errors, so it must not own memory.
 class Unpacker {
  public:
   Unpacker(lua_State* lua, std::string_view bytes) : lua_(lua), rest_(bytes) {}
@@ -212,7 +212,7 @@ class Unpacker {
     for (const char byte : Take(size)) number = number << 8 | static_cast<uint8_t>(byte);
     return number;
   }
-  // Of 64 bits all are pushed as signed.
+  // All 64-bit integers are treated as signed.
   void PushSigned(uint64_t number) {
     lua_pushnumber(lua_, static_cast<lua_Number>(static_cast<int64_t>(number)));
   }
@@ -238,7 +238,7 @@ class Unpacker {
   std::string_view rest_;
 };
 
-// Of the string at 1, from `offset` on; what was unpacked stays on the stack.
+// Unpacks the string at index 1, starting at `offset`, and pushes the values.
 int UnpackSome(lua_State* lua, lua_Integer limit, lua_Integer offset) {
   luaL_checkstring(lua, 1);
   const std::string_view bytes = ToString(lua, 1);
@@ -256,7 +256,7 @@ int UnpackSome(lua_State* lua, lua_Integer limit, lua_Integer offset) {
   int count = 0;
   for (; unpacker.rest() > 0 && (all || count < limit); ++count) unpacker.PushNext();
   if (all) return count;
-  // Where to go on from stands first; -1: that was all.
+  // The first result is the next offset, or -1 at the end.
   luaL_checkstack(lua, 1, "in function mp_unpack_full");
   lua_pushinteger(lua,
                   unpacker.rest() == 0 ? -1 : size - static_cast<lua_Integer>(unpacker.rest()));

@@ -1,5 +1,5 @@
-// From Lua's numbers to integers, for those too that do not fit: C leaves them open, and clients
-// have come to know what Redis's processors make of them.
+// Converts Lua numbers to integers. C leaves out-of-range conversions undefined, but clients rely
+// on the results that Redis gets from its CPUs.
 #pragma once
 
 #include <cstdint>
@@ -8,7 +8,7 @@ namespace server::scripting {
 
 inline constexpr double kTwoTo63 = 9223372036854775808.0;
 
-// What does not fit becomes the smallest number.
+// Returns INT64_MIN if the number is out of range.
 constexpr int64_t ToInteger(double number) {
   return number >= -kTwoTo63 && number < kTwoTo63 ? static_cast<int64_t>(number) : INT64_MIN;
 }

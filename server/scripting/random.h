@@ -1,4 +1,4 @@
-// math.random and math.randomseed as Redis has them: the same numbers for the same seed everywhere.
+// Redis's math.random and math.randomseed. A seed gives the same sequence on every platform.
 #pragma once
 
 #include <cstdint>
@@ -24,7 +24,7 @@ class Random {
   uint64_t state_ = 0x1234ABCD330E;
 };
 
-// Replaces both in the table on top of the stack. `random` outlives the state.
+// Replaces both functions in the table on top of the stack. `random` must outlive the state.
 void SetRandom(lua_State* lua, Random& random);
 
 }  // namespace server::scripting

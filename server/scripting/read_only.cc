@@ -3,17 +3,17 @@
 namespace server::scripting {
 namespace {
 
-// Of the metatable of a stand-in, which no script ever sees.
+// The slots of a proxy's metatable, which scripts never see.
 enum Slot { kMark = 1, kReal, kVisibleMetatable };
 
-char mark;              // Its address tells our metatables from those of scripts.
-char string_metatable;  // Key in the registry: what getmetatable("") shows.
+char mark;              // Its address identifies a proxy's metatable.
+char string_metatable;  // The registry key of the result of getmetatable("").
 
 constexpr const char* kRefusal = "Attempt to modify a readonly table";
 
 int RefuseAssignment(lua_State* lua) { return luaL_error(lua, "%s", kRefusal); }
 
-// Pushes a slot of the stand-in's metatable. False: it is an ordinary table, or none.
+// Pushes a slot of the proxy's metatable. Returns false if the value is not a proxy.
 bool PushSlot(lua_State* lua, int index, Slot slot) {
   if (!lua_istable(lua, index) || lua_getmetatable(lua, index) == 0) return false;
   lua_rawgeti(lua, -1, kMark);
@@ -36,7 +36,7 @@ int LookThrough(lua_State* lua) {
   return CallOriginal(lua);
 }
 
-// rawset, setmetatable and the like may not.
+// rawset, setmetatable and the like fail on a proxy.
 int Refuse(lua_State* lua) {
   if (!PushSlot(lua, 1, kReal)) return CallOriginal(lua);
   lua_pushstring(lua, kRefusal);
@@ -70,7 +70,7 @@ void Replace(lua_State* lua, const char* name, lua_CFunction by) {
 }  // namespace
 
 void MakeReadOnly(lua_State* lua) {
-  lua_newtable(lua);           // Real, stand-in.
+  lua_newtable(lua);           // Stack: real table, proxy.
   lua_createtable(lua, 3, 2);  // Its metatable.
   lua_pushlightuserdata(lua, &mark);
   lua_rawseti(lua, -2, kMark);

@@ -1,26 +1,26 @@
-// Tables that scripts can read and not change, in a Lua that has no such thing.
+// Read-only tables, which standard Lua lacks.
 //
-// A script gets an empty table in place of each: reading falls through to the real one, writing is
-// refused, since no key is ever there. What looks into tables by other ways (next, rawget, rawset,
-// table.insert ...) is replaced, so that nobody can tell the difference, or reach the real one.
+// A script gets an empty proxy instead of each table. Reads fall through to the real table. Writes
+// are refused by __newindex, because the proxy has no keys. Functions that bypass metatables (next,
+// rawget, rawset, table.insert ...) are replaced, so scripts can neither detect the proxy nor reach
+// the real table.
 #pragma once
 
 #include "server/scripting/lua_api.h"
 
 namespace server::scripting {
 
-// Puts its stand-in in place of the table on top of the stack. A metatable that the table has can
-// be looked at through the stand-in.
+// Replaces the table on top of the stack with its proxy. The table's metatable stays readable
+// through the proxy.
 void MakeReadOnly(lua_State* lua);
 
-// What is read through the stand-in at `index` is looked for in the table on top of the stack from
-// now on, which is taken.
+// Pops a table and makes it the target of the proxy at `index`.
 void Redirect(lua_State* lua, int index);
 
-// Replaces those functions of the standard libraries, in the globals.
+// Replaces the standard functions that bypass metatables, in the globals.
 void ReplaceTableFunctions(lua_State* lua);
 
-// getmetatable("") shows a read-only table; `strings`, on top of the stack, is in its __index.
+// Makes getmetatable("") return a read-only table whose __index is the table on top of the stack.
 void ProtectStringMetatable(lua_State* lua);
 
 }  // namespace server::scripting

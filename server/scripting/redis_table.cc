@@ -28,7 +28,7 @@ int Raise(lua_State* lua, std::string_view text) {
   return lua_error(lua);
 }
 
-// As "%.17g": Lua's own conversion has only 14 digits.
+// Formats like "%.17g". Lua's own conversion has only 14 digits.
 void FormatNumber(lua_Number number, std::string& out) {
   constexpr size_t kCharsMax = 32;
   constexpr double kExact = 1e16;
@@ -41,8 +41,8 @@ void FormatNumber(lua_Number number, std::string& out) {
   out.assign(digits, end);
 }
 
-// The arguments as a command line, which views Lua's strings while these are on the stack. Returns
-// what is wrong with them, or nothing.
+// Fills interpreter.args() with views that are valid while the strings are on the stack. Returns
+// the error, or an empty string.
 std::string_view ReadArguments(lua_State* lua, Interpreter& interpreter) {
   const int count = lua_gettop(lua);
   if (count == 0) return "ERR Please specify at least one argument for this redis lib call";
@@ -65,7 +65,7 @@ std::string_view ReadArguments(lua_State* lua, Interpreter& interpreter) {
   return {};
 }
 
-// Leaves the reply on the stack. True: it is an error.
+// Pushes the reply. Returns true if it is an error.
 bool CallCommand(lua_State* lua) {
   Interpreter& interpreter = InterpreterOf(lua);
   std::string_view error = ReadArguments(lua, interpreter);
@@ -134,8 +134,7 @@ int StatusReply(lua_State* lua) {
   return 1;
 }
 
-// All that a script changes is replicated, whatever it says here: replicas that differ would be of
-// no use.
+// Only validates the flags. All writes are replicated, because replicas must not diverge.
 int SetRepl(lua_State* lua) {
   if (lua_gettop(lua) != 1) return Raise(lua, "ERR redis.set_repl() requires two arguments.");
   const auto flags = static_cast<int>(lua_tonumber(lua, 1));
@@ -180,7 +179,7 @@ int Log(lua_State* lua) {
     return Raise(lua, "ERR Invalid debug level.");
   }
   Interpreter& interpreter = InterpreterOf(lua);
-  std::string& text = interpreter.reply();  // None is there now.
+  std::string& text = interpreter.reply();  // The buffer is unused now.
   text.clear();
   for (int i = 2; i <= count; ++i) {
     if (lua_isstring(lua, i) == 0) continue;

@@ -1,4 +1,4 @@
-// The table `redis`: what scripts can ask of the server.
+// The `redis` table: the server's API for scripts.
 #pragma once
 
 struct lua_State;
@@ -9,7 +9,7 @@ class Interpreter;
 
 // `interpreter` outlives the state.
 void PushRedisTable(lua_State* lua, Interpreter& interpreter);
-// What there is of it while a library is loaded: redis.log, and the version.
+// Adds the part that is available while a library loads: redis.log and the version.
 void SetLogAndVersion(lua_State* lua, Interpreter& interpreter);
 
 }  // namespace server::scripting

@@ -19,7 +19,7 @@ namespace {
 
 using commands::EqualsIgnoreCase;
 
-// Of a string or a number; a copy, since Lua would turn a number that is a key into a string.
+// Converts a copy of a string or number, because Lua would convert a numeric key in place.
 std::optional<std::string> CopyString(lua_State* lua, int index) {
   if (lua_isstring(lua, index) == 0) return std::nullopt;
   lua_pushvalue(lua, index);
@@ -28,7 +28,7 @@ std::optional<std::string> CopyString(lua_State* lua, int index) {
   return text;
 }
 
-// Of the table on top of the stack: {"no-writes", "allow-oom"}.
+// Reads the table on top of the stack, such as {"no-writes", "allow-oom"}.
 bool ReadFlags(lua_State* lua, uint32_t& flags) {
   for (int i = 1;; ++i) {
     lua_rawgeti(lua, -1, i);
@@ -44,7 +44,7 @@ bool ReadFlags(lua_State* lua, uint32_t& flags) {
   }
 }
 
-// All of these return what is wrong, or nothing, and raise no error.
+// The following functions return an error text or an empty string. They raise no Lua errors.
 
 // The argument `name`, whose value is on top of the stack.
 std::string_view ReadArgument(lua_State* lua, const std::string& name,

@@ -1,5 +1,4 @@
-// What the code of a library finds while it is loaded: the table `redis` with register_function,
-// and nothing else.
+// The globals of a library while it loads: only the `redis` table, with register_function.
 #pragma once
 
 struct lua_State;
@@ -8,7 +7,7 @@ namespace server::scripting {
 
 class Interpreter;
 
-// Puts it in place of the globals while it lives.
+// Replaces the globals for its lifetime.
 class LoadGlobals {
  public:
   LoadGlobals(lua_State* lua, Interpreter& interpreter);

@@ -1,4 +1,4 @@
-// One run of a script: who asked for it, what it may do, and what it has done so far.
+// One run of a script: its caller, its permissions, and its effects so far.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +11,7 @@ class Call;
 
 namespace server::scripting {
 
-enum class Kind { kScript, kFunction };  // Of EVAL and its kin, and of FCALL.
+enum class Kind { kScript, kFunction };  // The EVAL family, and FCALL.
 
 struct Run {
   Call& call;             // EVAL, FCALL ...
@@ -19,13 +19,13 @@ struct Run {
   Kind kind = Kind::kScript;
   bool may_write = true;
   bool may_exceed_memory = false;
-  std::optional<uint16_t> slot;  // Of its keys, or of the first that it used, in a cluster.
+  std::optional<uint16_t> slot;  // In a cluster: the slot of the first key declared or used.
 
   int database = 0;      // SELECT changes it.
   int resp_version = 2;  // redis.setresp: how replies of commands reach the script.
   bool has_written = false;
   bool has_published = false;
-  bool elsewhere = false;  // It named no keys, and wants some that are not here: it is to end.
+  bool elsewhere = false;  // It declared no keys and needs another partition, so it must stop.
 };
 
 }  // namespace server::scripting

@@ -30,7 +30,7 @@ void OpenAs(lua_State* lua, const char* name, lua_CFunction library) {
   lua_setglobal(lua, name);
 }
 
-// Errors are tables since Redis 7; who catches one gets its text, as before.
+// Errors are tables since Redis 7, but pcall still returns their text.
 int ProtectedCall(lua_State* lua) {
   luaL_checkany(lua, 1);
   if (lua_pcall(lua, lua_gettop(lua) - 1, LUA_MULTRET, 0) == 0) {
@@ -55,7 +55,7 @@ int GlobalIsMissing(lua_State* lua) {
   return luaL_error(lua, "Script attempted to access nonexistent global variable '%s'", name);
 }
 
-// No memory is left: nothing sensible can follow, as anywhere else in this process.
+// Aborts if the system is out of memory, like every other allocation in this process.
 void* Allocate(void* data, void* bytes, size_t old_size, size_t size) {
   auto& memory = *static_cast<LuaMemory*>(data);
   const size_t used = memory.used - old_size + size;
@@ -108,7 +108,7 @@ void RefuseMissing(lua_State* lua) {
 
 void LockGlobals(lua_State* lua) {
   lua_pushnil(lua);
-  lua_setglobal(lua, "_G");  // Comes back below.
+  lua_setglobal(lua, "_G");  // Restored below.
   lua_pushvalue(lua, LUA_GLOBALSINDEX);
   lua_pushnil(lua);
   while (lua_next(lua, -2) != 0) {
@@ -118,7 +118,7 @@ void LockGlobals(lua_State* lua) {
     }
     MakeReadOnly(lua);
     lua_pushvalue(lua, -2);
-    lua_insert(lua, -2);  // Globals, key, key, stand-in: a field that is there may be changed.
+    lua_insert(lua, -2);  // Stack: globals, key, key, proxy. lua_next allows updating a field.
     lua_rawset(lua, -4);
   }
   lua_getfield(lua, -1, "string");
@@ -130,7 +130,7 @@ void LockGlobals(lua_State* lua) {
   lua_pushvalue(lua, -2);
   lua_rawset(lua, LUA_REGISTRYINDEX);
   lua_pushvalue(lua, -1);
-  MakeReadOnly(lua);  // Globals, stand-in.
+  MakeReadOnly(lua);  // Stack: globals, proxy.
   lua_pushliteral(lua, "_G");
   lua_pushvalue(lua, -2);
   lua_rawset(lua, -4);

@@ -1,5 +1,5 @@
-// A Lua state that has what scripts may use, as in Redis 7.0, and nothing more: no files, no
-// processes, no clock. What is there cannot be changed, so that no script can harm another one.
+// A Lua state with only the libraries that Redis 7.0 offers: no files, processes or clock. The
+// globals are read-only, so that scripts cannot affect each other.
 #pragma once
 
 #include <cstddef>
@@ -10,21 +10,22 @@
 
 namespace server::scripting {
 
-// Of a state, in bytes. What goes beyond `max` is an error of the script, so that is only set while
-// one runs: whoever else uses the state expects none.
+// A state's memory in bytes. Exceeding `max` raises a Lua error. The limit is set only while a
+// script runs, because other users of the state do not expect errors.
 struct LuaMemory {
   size_t used = 0;
   size_t max = SIZE_MAX;
 };
 
-// With the standard libraries, bit, cjson, cmsgpack and struct. Both arguments outlive it.
+// Opens the standard libraries, bit, cjson, cmsgpack and struct. Both arguments must outlive the
+// state.
 LuaState NewState(Random& random, LuaMemory& memory);
 
-// Who asks the table on top of the stack for what it does not have gets an error.
+// Makes it an error to read a missing field of the table on top of the stack.
 void RefuseMissing(lua_State* lua);
 
-// Protects the globals and all tables in them. What is put into `globals` from then on is seen by
-// scripts: it is kept in the registry, under this key.
+// Makes the globals and all tables in them read-only. The real table moves to the registry, and
+// scripts see later changes to it.
 void LockGlobals(lua_State* lua);
 void PushRealGlobals(lua_State* lua);
 

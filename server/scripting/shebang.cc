@@ -10,7 +10,7 @@
 namespace server::scripting {
 namespace {
 
-// "no-writes,allow-oom"; false at a name that is none, which is left in `names`.
+// Parses "no-writes,allow-oom". On an unknown flag, leaves it in `names` and returns false.
 bool ReadFlags(std::string_view& names, uint32_t& flags) {
   if (names.empty()) return true;
   for (;;) {

@@ -1,4 +1,4 @@
-// The first line of a script, "#!lua flags=no-writes,allow-oom": what it promises and asks for.
+// The first line of a script, which declares its flags: "#!lua flags=no-writes,allow-oom".
 #pragma once
 
 #include <cstddef>
@@ -15,7 +15,7 @@ enum ScriptFlag : uint32_t {
   kAllowStale = 1u << 2,
   kNoCluster = 1u << 3,
   kAllowCrossSlotKeys = 1u << 4,
-  kWithoutShebang = 1u << 5,  // As before Redis 7: each command is judged when it is called.
+  kWithoutShebang = 1u << 5,  // As before Redis 7: each command is checked when called.
 };
 
 struct FlagName {
@@ -33,10 +33,10 @@ inline constexpr FlagName kScriptFlagNames[] = {
 
 struct Shebang {
   uint32_t flags = kWithoutShebang;
-  size_t size = 0;  // Of the line, without its end: that stays, so that lines keep their numbers.
+  size_t size = 0;  // Excludes the line break, so that line numbers stay the same.
 };
 
-// Of a script for EVAL; or what is wrong with its first line.
+// Parses the first line of an EVAL script.
 tl::expected<Shebang, std::string> ReadShebang(std::string_view source);
 
 }  // namespace server::scripting

@@ -9,7 +9,7 @@
 namespace server::scripting {
 namespace {
 
-// What scripts that may write, and may grow the data, are judged by before they run.
+// Before it runs, a script that may write or grow the data is checked as one of these commands.
 constexpr Command kWriter = {"eval", -3, kWrite, {}, nullptr, nullptr, "", "", ""};
 constexpr Command kGrower = {"eval", -3, kWrite | kGrows, {}, nullptr, nullptr, "", "", ""};
 

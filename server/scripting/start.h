@@ -1,4 +1,4 @@
-// What EVAL and FCALL have in common: their keys, and what the flags of what they run allow.
+// The steps that EVAL and FCALL share: reading the keys and checking the script's flags.
 #pragma once
 
 #include <cstddef>
@@ -14,7 +14,7 @@ class Call;
 
 namespace server::scripting {
 
-// The number of keys, args[2]. Nullopt: it is wrong, and the error has been replied.
+// Parses the key count in args[2]. Returns nullopt after an error reply.
 std::optional<size_t> ReadKeyCount(Call& call, std::string_view not_a_number);
 
 struct Startable {
@@ -22,7 +22,7 @@ struct Startable {
   uint32_t flags = 0;  // ScriptFlag
   int function = 0;    // In the interpreter.
   size_t keys = 0;
-  bool may_write = true;  // As far as the command allows it.
+  bool may_write = true;  // False for the _RO commands.
 };
 void Start(Call& call, const Startable& what, Interpreter& interpreter);
 

@@ -1,8 +1,7 @@
-// struct, as Redis has it: pack, unpack and size of the bytes of a C struct, by a format of
-// letters.
+// Redis's struct library: pack, unpack and size for the bytes of a C struct. The format letters:
 //   < > little, big endian    ![n] alignment    x a zero byte    b B h H l L T signed, unsigned
-//   i[n] I[n] of n bytes      f d float, double    c[n] n characters, c0 all, or as many as the
-//   number unpacked before says                  s up to a zero byte    blanks are skipped
+//   i[n] I[n] integer of n bytes    f d float, double    s zero-terminated    spaces are skipped
+//   c[n] n characters; c0 packs all, and unpacks as many as the preceding number says
 #include <algorithm>
 #include <bit>
 #include <climits>
@@ -19,7 +18,7 @@ constexpr int kIntegerBytesMax = 32;
 
 bool IsDigit(char c) { return c >= '0' && c <= '9'; }
 
-// Walks over a format. Raises errors, and holds nothing.
+// Iterates over a format. Raises Lua errors, so it must not own memory.
 class Format {
  public:
   explicit Format(lua_State* lua) : lua_(lua), at_(luaL_checkstring(lua, 1)) {}
@@ -31,18 +30,18 @@ class Format {
     return true;
   }
   char option() const { return option_; }
-  size_t size() const { return size_; }  // 0: it has none of its own.
+  size_t size() const { return size_; }  // 0: no fixed size.
   bool big_endian() const { return big_endian_; }
   bool is_integer() const { return std::strchr("bBhHlLTiI", option_) != nullptr; }
 
-  // Bytes before an element that stands behind `position` others.
+  // The padding needed before an element at offset `position`.
   size_t Padding(size_t position) const {
     if (size_ == 0 || option_ == 'c') return 0;
     const size_t size = std::min(size_, alignment_);
     return (size - (position & (size - 1))) & (size - 1);
   }
 
-  // What is no element: an order of bytes, an alignment, a blank.
+  // Handles options that are not elements: byte order, alignment and spaces.
   void Control() {
     switch (option_) {
       case ' ':
@@ -143,7 +142,7 @@ uint64_t ReadInteger(std::string_view bytes, bool big_endian) {
 void PushInteger(lua_State* lua, uint64_t value, const Format& format) {
   const bool is_signed = format.option() >= 'a';
   if (!is_signed) return lua_pushnumber(lua, static_cast<lua_Number>(value));
-  // Of more than 8 bytes the sign is where the processor's shift by so many bits leaves it.
+  // Above 8 bytes, the sign bit's position wraps around like the CPU's shift count.
   const uint64_t sign = ~uint64_t{0} << ((format.size() * 8 - 1) & 63);
   if ((value & sign) != 0) value |= sign;
   lua_pushnumber(lua, static_cast<lua_Number>(static_cast<int64_t>(value)));

@@ -120,7 +120,7 @@ class ReplyReader {
     lua_pushnumber(lua_, value);
     lua_setfield(lua_, -2, "double");
   }
-  // "txt:" stands before the text.
+  // The text follows a prefix such as "txt:".
   void PushVerbatim(std::string_view bytes) {
     lua_createtable(lua_, 0, 1);
     lua_createtable(lua_, 0, 2);

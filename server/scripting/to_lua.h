@@ -1,4 +1,4 @@
-// Replies of commands as values of Lua, as Redis 7.0 converts them (script_lua.c).
+// Converts command replies to Lua values, as Redis 7.0 does (script_lua.c).
 #pragma once
 
 #include <string_view>
@@ -7,7 +7,7 @@
 
 namespace server::scripting {
 
-// `reply` is one whole reply, written by ourselves. Leaves one value on the stack.
+// `reply` must be one complete reply from this server. Pushes one value.
 void PushReply(lua_State* lua, std::string_view reply);
 
 }  // namespace server::scripting

@@ -26,7 +26,7 @@ class ReplyWriter {
       : lua_(lua), script_version_(script_version), reply_(reply) {}
 
   void Take() {
-    // A table that holds itself ends here.
+    // This limit stops the recursion on a cyclic table.
     if (lua_checkstack(lua_, kReplyStackPerLevel) == 0) {
       reply_.Error("ERR reached lua stack limit");
     } else {
@@ -126,7 +126,7 @@ class ReplyWriter {
     reply_.Map(CountFields());
     lua_pushnil(lua_);
     while (lua_next(lua_, -2) != 0) {
-      lua_pushvalue(lua_, -2);  // Key, value, key: writing takes what it writes.
+      lua_pushvalue(lua_, -2);  // Stack: key, value, key. Take pops one.
       Take();
       Take();
     }

@@ -1,4 +1,4 @@
-// Values of Lua as replies, as Redis 7.0 converts them (script_lua.c, luaReplyToRedisReply).
+// Converts Lua values to replies, as Redis 7.0 does (script_lua.c, luaReplyToRedisReply).
 #pragma once
 
 #include <string_view>
@@ -8,10 +8,10 @@
 
 namespace server::scripting {
 
-// Takes the value on top of the stack. `script_version`: what redis.setresp was told.
+// Pops the value on top of the stack. `script_version` is the version set by redis.setresp.
 void TakeAsReply(lua_State* lua, int script_version, resp::Writer& reply);
 
-// An error text that a script made: line breaks at its ends are left out.
+// Replies with a script's error text, without leading and trailing line breaks.
 void ReplyError(resp::Writer& reply, std::string_view text);
 
 }  // namespace server::scripting
