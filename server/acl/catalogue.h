@@ -1,5 +1,5 @@
-// What the rules must know of commands: names, categories, and which stands under which. Made once
-// out of the command table (commands/access.h), never changed, shared by all users.
+// The names, categories and subcommands that ACL rules refer to. The catalogue is built once from
+// the command table (server/commands/acl_catalogue.cc). It is immutable and shared by all users.
 #pragma once
 
 #include <bitset>
@@ -29,43 +29,43 @@ using CommandId = uint16_t;
 inline constexpr size_t kCommandsMax = 1024;
 using CommandBits = std::bitset<kCommandsMax>;
 
-// Which of its arguments name channels.
+// Which arguments of a command are channels.
 enum class Channels : uint8_t {
   kNone,
   kFirst,     // PUBLISH
   kAll,       // SUBSCRIBE
-  kPatterns,  // PSUBSCRIBE: they must be allowed word for word.
+  kPatterns,  // PSUBSCRIBE: each must equal an allowed pattern.
 };
 
-// What a command does with a key.
+// How a command accesses a key.
 inline constexpr uint8_t kReads = 1;
 inline constexpr uint8_t kWrites = 2;
 inline constexpr uint8_t kReadsAndWrites = kReads | kWrites;
 
 struct CommandEntry {
   std::string name;          // Lower case; a subcommand is "config|get".
-  uint32_t categories = 0;   // Bits by place in kCategories.
+  uint32_t categories = 0;   // Bit i means kCategories[i].
   bool for_anybody = false;  // AUTH, HELLO, QUIT, RESET.
   Channels channels = Channels::kNone;
-  std::vector<uint8_t> key_access = {};   // Of its first key and on; the last goes on.
-  std::vector<const Command*> rows = {};  // That this entry speaks for.
+  std::vector<uint8_t> key_access = {};   // For each key. The last value repeats.
+  std::vector<const Command*> rows = {};  // The commands that this entry covers.
   std::optional<CommandId> container = {};
   std::vector<CommandId> subcommands = {};  // Filled in by the catalogue.
 };
 
 class Catalogue {
  public:
-  // The place of an entry is its id. Containers come before what stands under them.
+  // An entry's index is its id. Containers must precede their subcommands.
   explicit Catalogue(std::vector<CommandEntry> commands);
 
   std::span<const CommandEntry> commands() const { return commands_; }
   const CommandEntry& operator[](CommandId id) const { return commands_[id]; }
-  std::optional<CommandId> Find(std::string_view name) const;  // In any case.
-  CommandId IdOf(const Command& row) const;                    // Some entry speaks for it.
-  // All of a category, and what stands under its containers. Empty: there is no such category.
+  std::optional<CommandId> Find(std::string_view name) const;  // Ignores case.
+  CommandId IdOf(const Command& row) const;                    // An entry must cover the row.
+  // The commands of a category, with their subcommands. Empty for an unknown category.
   CommandBits InCategory(std::string_view name) const;
 
-  static std::optional<uint32_t> CategoryBit(std::string_view name);  // In any case.
+  static std::optional<uint32_t> CategoryBit(std::string_view name);  // Ignores case.
 
  private:
   std::vector<CommandEntry> commands_;

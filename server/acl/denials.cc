@@ -7,7 +7,7 @@ namespace server::acl {
 namespace {
 
 constexpr int64_t kAlikeMs = 60'000;
-constexpr size_t kSearchedMax = 10;  // Redis looks no further for one that is alike.
+constexpr size_t kSearchedMax = 10;  // Redis searches no more entries for a match.
 
 bool IsAlike(const Denial& a, const Denial& b) {
   return a.reason == b.reason && a.context == b.context && a.object == b.object &&

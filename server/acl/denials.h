@@ -1,5 +1,5 @@
-// What ACL LOG tells: who was refused what, the newest first. The like of one that came within the
-// last minute is counted with it.
+// The entries of ACL LOG, newest first. A denial is merged with a matching one from the last
+// minute.
 #pragma once
 
 #include <cstdint>

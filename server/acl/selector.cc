@@ -10,7 +10,7 @@ namespace {
 
 constexpr uint8_t kAnyAccess = kReads | kWrites;
 
-// As Redis words them (acl.c, ACLSetUserStringError).
+// Redis's error texts (acl.c, ACLSetUserStringError).
 constexpr std::string_view kUnknownCommand = "Unknown command or category name in ACL";
 constexpr std::string_view kSyntaxError = "Syntax error";
 constexpr std::string_view kAllKeysAlready =
@@ -22,7 +22,7 @@ constexpr std::string_view kAllChannelsAlready =
 constexpr std::string_view kFirstArgumentOfSubcommand =
     "Allowing first-arg of a subcommand is not supported";
 
-// Of "R", "W", "RW" in any case; 0 for anything else.
+// Parses "R", "W" or "RW", ignoring case. Returns 0 for anything else.
 uint8_t AccessOf(std::string_view letters) {
   uint8_t access = 0;
   for (const char letter : letters) {
@@ -35,7 +35,7 @@ uint8_t AccessOf(std::string_view letters) {
   return access;
 }
 
-// In any case.
+// Ignores case.
 bool Names(const std::vector<std::string>& arguments, std::string_view given) {
   return std::any_of(arguments.begin(), arguments.end(), [&](const std::string& argument) {
     return base::ToLower(argument) == base::ToLower(given);
@@ -76,7 +76,7 @@ std::string_view Selector::Apply(const Catalogue& commands, std::string_view rul
 std::string_view Selector::AddKeys(std::string_view rule) {
   if (all_keys_) return kAllKeysAlready;
   uint8_t access = kAnyAccess;
-  const size_t tilde = std::min(rule.find('~'), rule.size());  // "%R" is taken for "%R~".
+  const size_t tilde = std::min(rule.find('~'), rule.size());  // "%R" means "%R~".
   if (rule.starts_with('%')) access = AccessOf(rule.substr(1, tilde - 1));
   if (access == 0) return kSyntaxError;
   const std::string_view glob = rule.substr(std::min(tilde + 1, rule.size()));

@@ -1,7 +1,7 @@
-// One set of permissions: commands, keys and channels that go together. A user has one, and may
-// have more, of which any one has to allow all that a command does.
+// One set of permissions for commands, keys and channels. A user has one or more selectors. A
+// command is allowed if a single selector allows everything that it does.
 //
-// Rules, and how they read back, are those of Redis 7.0 (ACL SETUSER). Pure: no I/O, no clock.
+// The rules and their text form are those of Redis 7.0 (ACL SETUSER). Pure: no I/O, no clock.
 #pragma once
 
 #include <map>
@@ -16,40 +16,40 @@ namespace server::acl {
 
 struct KeyUse {
   size_t index = 0;    // Among the arguments.
-  uint8_t access = 0;  // What the command does with it.
+  uint8_t access = 0;  // kReads, kWrites or both.
 };
 
-// What somebody is about to do. `args` as for handlers: args[0] is the command's name.
+// A command to check. args[0] is its name.
 struct Attempt {
   CommandId command = 0;
   std::span<const std::string_view> args;
   std::span<const KeyUse> keys;
 };
 
-// The worst comes last: of several selectors the one that came furthest is told of.
+// If several selectors deny a command, the highest value is reported.
 enum class Denied : uint8_t { kNo, kCommand, kKey, kAuth, kChannel };
 
 struct Verdict {
   Denied denied = Denied::kNo;
-  size_t index = 0;  // Of the key or channel among the arguments.
+  size_t index = 0;  // The argument index of the denied key or channel.
 };
 
 class Selector {
  public:
-  // May do nothing, but perhaps use all channels (acl-pubsub-default).
+  // Allows nothing, except all channels if `all_channels` is set (acl-pubsub-default).
   explicit Selector(bool all_channels) : all_channels_(all_channels) {}
 
-  // "+get", "-@all", "~key:*", "%R~*", "&news.*", "allkeys" ... Returns why it is refused, or
-  // nothing.
+  // Applies a rule such as "+get", "-@all", "~key:*", "%R~*", "&chat.*" or "allkeys". Returns the
+  // error, or an empty string.
   std::string_view Apply(const Catalogue& commands, std::string_view rule);
 
   Verdict Check(const Catalogue& commands, const Attempt& attempt) const;
   bool allows_all() const { return all_commands_ && all_keys_ && all_channels_; }
   bool all_keys() const { return all_keys_; }
   bool all_channels() const { return all_channels_; }
-  // `is_pattern`: it has to be allowed word for word.
+  // A pattern must equal an allowed pattern.
   bool AllowsChannel(std::string_view channel, bool is_pattern) const;
-  // Any key at all (SORT's BY and GET, whose keys nobody can tell beforehand).
+  // For SORT's BY and GET, whose keys are not known in advance.
   bool AllowsAllKeys(uint8_t access) const;
 
   std::string CommandsText(const Catalogue& commands) const;  // "-@all +get"; selector_text.cc
@@ -73,18 +73,18 @@ class Selector {
   bool AllowsKey(std::string_view key, uint8_t access) const;
 
   CommandBits allowed_;
-  // "+select|0": of a command that is not allowed otherwise.
+  // The allowed first arguments of otherwise denied commands: "+select|0".
   std::map<CommandId, std::vector<std::string>> first_arguments_;
   bool all_commands_ = false;
-  bool from_all_ =
-      false;  // "+@all" came after any "-@all": what commands there will be is allowed.
+  // "+@all" came after any "-@all", so future commands are allowed.
+  bool from_all_ = false;
   bool all_keys_ = false;
   bool all_channels_ = false;
   std::vector<KeyPattern> keys_;
   std::vector<std::string> channels_;
 };
 
-// Names and patterns must not have any: they are written between spaces.
+// Names and patterns must not contain spaces, because spaces separate rules.
 bool HasSpaces(std::string_view text);
 
 }  // namespace server::acl

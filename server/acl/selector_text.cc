@@ -1,4 +1,4 @@
-// How a selector reads: rules that make the same one.
+// Formats a selector as rules that recreate it.
 #include <optional>
 
 #include "server/acl/selector.h"
@@ -20,8 +20,8 @@ Share ShareOf(const Catalogue& commands, const CommandBits& allowed, uint32_t ca
   return share;
 }
 
-// The category that says most about what is left to say: more of its commands are as it would make
-// them than not, and fewest are not. As Redis chooses, so that its lists look alike.
+// Picks the category that best describes the remaining commands. It must set more of them right
+// than wrong, and the fewest wrong. Redis chooses the same way, so the output looks alike.
 std::optional<size_t> BestCategory(const Catalogue& commands, const CommandBits& left, bool adds,
                                    uint32_t used) {
   std::optional<size_t> best;
@@ -44,12 +44,12 @@ std::optional<size_t> BestCategory(const Catalogue& commands, const CommandBits&
 
 }  // namespace
 
-// Begins with all or nothing, adds or takes away categories as long as that helps, and puts right
-// command by command what is still different.
+// Starts from +@all or -@all, and adds or removes categories while that helps. Then corrects the
+// remaining commands one by one.
 std::string Selector::CommandsText(const Catalogue& commands) const {
   const bool adds = !from_all_;
   std::string text = adds ? "-@all" : "+@all";
-  CommandBits said;  // What `text` allows.
+  CommandBits said;  // The commands that `text` allows.
   if (!adds) said.set();
   CommandBits left = allowed_;
   uint32_t used = 0;

@@ -1,4 +1,4 @@
-// SHA-256 (FIPS 180-4), in which passwords are kept.
+// SHA-256 (FIPS 180-4), for password hashes.
 #pragma once
 
 #include <string>

@@ -21,7 +21,7 @@ bool IsHash(std::string_view text) {
          });
 }
 
-// Of the same length always.
+// Compares in constant time. Both hashes have kHashDigits characters.
 bool IsSameHash(std::string_view a, std::string_view b) {
   unsigned difference = 0;
   for (size_t i = 0; i < kHashDigits; ++i) {
@@ -71,7 +71,7 @@ void User::Reset() {
   selectors_ = fresh.selectors_;
 }
 
-// ">word" and "#hash" add one, "<word" and "!hash" take one away.
+// ">word" and "#hash" add a password. "<word" and "!hash" remove one.
 std::string_view User::ChangePassword(std::string_view rule) {
   const char sign = rule[0];
   const bool is_word = sign == '>' || sign == '<';
@@ -91,7 +91,7 @@ std::string_view User::ChangePassword(std::string_view rule) {
 std::string_view User::AddSelector(std::string_view rule) {
   Selector selector(all_channels_);
   const auto words = resp::SplitArgs(rule.substr(1, rule.size() - 2));
-  // Redis takes what it cannot split for an empty one.
+  // Redis treats a selector that it cannot split as empty.
   for (const std::string& word : words.value_or(std::vector<std::string>())) {
     if (const std::string_view why = selector.Apply(*commands_, word); !why.empty()) return why;
   }

@@ -1,5 +1,5 @@
-// One user: whether he may log in, with which passwords, and what he may do then. Immutable once it
-// is in a Users that is shared.
+// An ACL user: enabled or not, with passwords and permissions. Immutable once it is in a shared
+// Users.
 #pragma once
 
 #include <memory>
@@ -14,7 +14,7 @@ namespace server::acl {
 
 class User {
  public:
-  // As ACL SETUSER makes a new one: off, and may do nothing.
+  // A new user is disabled and has no permissions, as with ACL SETUSER.
   User(std::string name, CataloguePtr commands, bool all_channels);
 
   const std::string& name() const { return name_; }
@@ -22,23 +22,23 @@ class User {
   bool no_password() const { return no_password_; }
   const Catalogue& commands() const { return *commands_; }
 
-  // A rule of ACL SETUSER. Returns why it is refused, or nothing; then nothing has changed.
+  // Applies a rule of ACL SETUSER. Returns the error, or an empty string. An error changes nothing.
   std::string_view Apply(std::string_view rule);
 
-  // Takes a time that tells nothing of the passwords.
+  // The running time reveals nothing about the passwords.
   bool Accepts(std::string_view password) const;
 
   bool allows_all() const;  // Every command, key and channel: there is nothing to check.
   bool all_keys() const { return selectors_.front().all_keys() && selectors_.size() == 1; }
   Verdict Check(const Attempt& attempt) const;
   bool AllowsChannel(std::string_view channel, bool is_pattern) const;
-  // Also with keys that `attempt` does not name.
+  // Whether one selector allows both `attempt` and `access` to every key.
   bool AllowsWithAllKeys(const Attempt& attempt, uint8_t access) const;
 
-  std::string Text() const;  // "on nopass ~* &* +@all": rules that make the same one.
+  std::string Text() const;  // Rules that recreate the user: "on nopass ~* &* +@all".
   std::vector<std::string_view> Flags() const;                              // "on", "nopass" ...
   const std::vector<std::string>& passwords() const { return passwords_; }  // Hashes.
-  // The first is the user's own.
+  // The first is the root selector.
   const std::vector<Selector>& selectors() const { return selectors_; }
 
  private:
@@ -48,7 +48,7 @@ class User {
 
   std::string name_;
   CataloguePtr commands_;
-  bool all_channels_;  // Of each new selector.
+  bool all_channels_;  // The default for new selectors.
   bool enabled_ = false;
   bool no_password_ = false;
   // Accepted, kept and shown as in Redis; RESTORE checks every payload here.

@@ -1,5 +1,5 @@
-// All users, by name. A value: whoever changes something copies it, changes the copy and shares
-// that. Users that did not change are shared by both.
+// All users, by name. To change them, modify a copy and share it. Both copies share the unchanged
+// users.
 #pragma once
 
 #include <functional>
@@ -16,8 +16,8 @@ namespace server::acl {
 
 inline constexpr std::string_view kDefaultUser = "default";
 
-// Rules as the client sent them, or a line's words: a selector may be spread over several of them.
-// `unmatched`: where one begins that does not end; else -1.
+// Joins selectors that span several arguments or words. `unmatched` is the index at which an
+// unclosed selector begins, or -1.
 struct JoinedRules {
   std::vector<std::string> rules;
   int unmatched = -1;
@@ -26,23 +26,23 @@ JoinedRules JoinSelectors(std::span<const std::string_view> words);
 
 class Users {
  public:
-  // The default user alone, who may do everything without a password.
+  // Starts with only the default user, which has all permissions and no password.
   explicit Users(CataloguePtr commands, bool all_channels_by_default);
 
   const std::map<std::string, UserPtr, std::less<>>& all() const { return all_; }
   const UserPtr& default_user() const { return default_; }
-  UserPtr Find(std::string_view name) const;  // Null: there is none.
-  // Null unless the password is the user's and he is enabled.
+  UserPtr Find(std::string_view name) const;  // Null if unknown.
+  // Returns null unless the user is enabled and the password matches.
   UserPtr Authenticate(std::string_view name, std::string_view password) const;
 
-  // ACL SETUSER. Returns the error, or nothing. Then all rules hold, or with an error none.
+  // ACL SETUSER. Applies all rules or none. Returns the error, or an empty string.
   std::string Set(std::string_view name, std::span<const std::string_view> rules);
   bool Delete(std::string_view name);
-  // What `requirepass` says; empty: none.
+  // Applies `requirepass`. An empty string removes the password.
   void SetDefaultPassword(std::string_view password);
   void set_all_channels_by_default(bool all) { all_channels_by_default_ = all; }
 
-  void Put(User user);  // In the place of the one with this name.
+  void Put(User user);  // Replaces any user of the same name.
 
   const CataloguePtr& commands() const { return commands_; }
   bool all_channels_by_default() const { return all_channels_by_default_; }
@@ -55,8 +55,8 @@ class Users {
 };
 using UsersPtr = std::shared_ptr<const Users>;
 
-// An ACL file: a line "user <name> <rules>" for each. `path` is for messages only. Returns what is
-// wrong with it, or nothing; then `users` are those of the file.
+// Parses an ACL file, whose lines are "user <name> <rules>". `path` is for messages only. Returns
+// the errors, or replaces `users` and returns an empty string.
 std::string ReadUsers(std::string_view text, const std::string& path, Users& users);
 std::string WriteUsers(const Users& users);
 
