@@ -28,11 +28,11 @@ constexpr Replacement kReplacements[] = {
     {"maxmemory-policy", "volatile-lrm", "volatile-lru", kNoModificationTimes},
     {"maxmemory-policy", "allkeys-lrm", "allkeys-lru", kNoModificationTimes},
     {"loglevel", "nothing", "warning", "warnings are always logged"},
-    // Until Redis 2.8 this was standard output, and in containers it is meant to be.
+    // This meant standard output until Redis 2.8, and container setups still intend that.
     {"logfile", "stdout", "", "this is standard output, and no file of that name"},
 };
 
-// Redis knows no such limit.
+// Redis has no such limit for these settings.
 constexpr std::string_view kLimited[] = {"databases", "proto-max-bulk-len", "threads"};
 
 std::string Warning(const Setting& setting, std::string_view value, std::string_view used,
@@ -62,7 +62,7 @@ std::string AdaptFixed(const Setting& setting, const FixedKind& fixed, std::stri
          "' has no effect: " + std::string(fixed.why);
 }
 
-// Takes the words out for which `is_unknown`, if others remain.
+// Removes the words that match `is_unknown`, unless none would remain.
 template <typename IsUnknown>
 std::string DropWords(const Setting& setting, std::vector<std::string>& values,
                       IsUnknown is_unknown, std::string_view why) {
@@ -86,7 +86,7 @@ std::string DropWords(const Setting& setting, std::vector<std::string>& values,
 }
 
 std::string AdaptEvents(const Setting& setting, std::string& value) {
-  constexpr std::string_view kNewer = "ocaSTIV";  // Of Redis 8.
+  constexpr std::string_view kNewer = "ocaSTIV";  // Added in Redis 8.
   std::string kept;
   std::ranges::copy_if(value, std::back_inserter(kept),
                        [&](char letter) { return kNewer.find(letter) == std::string::npos; });

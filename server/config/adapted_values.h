@@ -1,6 +1,5 @@
-// Values with which Redis or Valkey starts and this server cannot do what they ask for: the nearest
-// that it can do counts instead. For the sources of settings; CONFIG SET is answered with the
-// error.
+// Replaces values that Redis or Valkey supports, and this server does not, with the nearest
+// supported value. This applies only at startup. CONFIG SET returns an error instead.
 #pragma once
 
 #include <string>
@@ -11,12 +10,11 @@
 
 namespace server {
 
-// Replaces such a value and returns the warning that says so; otherwise changes nothing, and
-// returns an empty string. What is wrong in Redis as well stays, and is refused by
-// SetFromArguments.
+// Replaces an unsupported value and returns a warning. Otherwise returns an empty string. A value
+// that Redis also rejects is left for SetFromArguments to refuse.
 std::string AdaptValues(const Setting& setting, std::vector<std::string>& values);
 
-// Whether it is the name of a module's setting: they are only known to the module.
+// Whether the name belongs to a module. Only the module knows its full list of settings.
 bool IsModuleSetting(std::string_view name);
 
 }  // namespace server

@@ -26,13 +26,13 @@ tl::unexpected<ConfigError> Refuse(const std::string& why) {
       ConfigError{"*** FATAL CONFIG ERROR (LoomCache " + std::string(kVersion) + ") ***\n" + why});
 }
 
-// What is wrong with a cluster node's settings taken together; empty when nothing is.
+// Checks a cluster node's settings for consistency. Returns the error, or an empty string.
 std::string FaultOfCluster(const Settings& settings) {
   if (settings.discovery == DiscoveryKind::kDns) {
     if (settings.discovery_dns_service.empty()) {
       return "'discovery dns' needs 'discovery-dns-service', the name of a headless service";
     }
-    // How many there are to be cannot be read off an answer, which may have come too early.
+    // A DNS answer cannot give the cluster's size, because it may come before all nodes exist.
     if (settings.bootstrap_expect == 0) {
       return "'discovery dns' needs 'bootstrap-expect', the number of nodes that found the cluster";
     }
@@ -60,7 +60,7 @@ std::string FaultOfSingleServer(const Settings& settings) {
          "'unixsocket'";
 }
 
-// Two listeners on one port: the second could not bind, or would be dealt clients of the first.
+// A second listener on the same port would fail to bind, or would get clients of the first.
 std::string FaultOfPorts(const Settings& settings) {
   const std::pair<std::string_view, int64_t> ports[] = {
       {"port", settings.port},
@@ -79,7 +79,7 @@ std::string FaultOfPorts(const Settings& settings) {
   return {};
 }
 
-// Who asks for what the HTTP port gives, and has none, would wait for it in vain.
+// HTTP features without an HTTP port would silently do nothing.
 std::string FaultOfHttp(const Settings& settings) {
   if (settings.http_port != 0) return {};
   if (settings.http_tls) return "'http-tls yes' needs an 'http-port'";
@@ -118,7 +118,7 @@ std::string FaultOfSentinel(const Settings& settings) {
   return {};
 }
 
-// They become the name of a directory within `dir`.
+// These settings name a directory within `dir`.
 std::string FaultOfFileNames(const Settings& settings) {
   const std::pair<std::string_view, const std::string&> names[] = {
       {"dbfilename", settings.dbfilename},
@@ -137,8 +137,7 @@ std::string ConfigSetError(std::string_view name, const std::string& why) {
          why;
 }
 
-// Follows kNotMemory where a server does not start. CONFIG SET answers with the words of Redis
-// alone.
+// Appended to kNotMemory at startup. CONFIG SET replies with Redis's text only.
 constexpr std::string_view kMemoryUnits =
     ": a number of bytes, or one with k, m, g, t (powers of 1000), kb, mb, gb, tb, Ki, Mi, Gi or "
     "Ti (powers of 1024)";
@@ -178,7 +177,7 @@ tl::expected<Config, ConfigError> Config::Load(const Sources& sources) {
     Directives read = ReadConfigFile(command_line->file);
     if (!read) return tl::unexpected(read.error());
     file_directives = std::move(*read);
-    // The server changes its working directory, and Rewrite must find the file all the same.
+    // Rewrite must find the file after the server changes its working directory.
     std::error_code ignored;
     config.file_ = std::filesystem::absolute(command_line->file, ignored).string();
   }
@@ -231,7 +230,7 @@ tl::expected<void, ConfigError> Config::Apply(const std::vector<Directive>& dire
       return tl::unexpected(
           BadDirective(directive, "Bad directive or wrong number of arguments" + hint));
     }
-    // Lists grow by several lines of one source, and begin anew with the next source.
+    // Lines of one source add to a list. The next source replaces it.
     if (OriginOf(*setting) != origin) Clear(*setting, settings_);
     std::vector<std::string> values(directive.args.begin() + 1, directive.args.end());
     if (std::string warning = AdaptValues(*setting, values); !warning.empty()) {
@@ -245,7 +244,7 @@ tl::expected<void, ConfigError> Config::Apply(const std::vector<Directive>& dire
   return {};
 }
 
-// Fills in the defaults that hang on other settings, and looks at what must agree.
+// Fills in defaults that depend on other settings, and checks for conflicts.
 tl::expected<void, ConfigError> Config::Settle() {
   settings_.hz = ClampHz(settings_.hz);
   if (settings_.heartbeat_interval_ms * 2 > settings_.election_timeout_ms) {
@@ -253,7 +252,7 @@ tl::expected<void, ConfigError> Config::Settle() {
         "'heartbeat-interval-ms' must be at most half of 'election-timeout-ms', or every "
         "lost message would cause an election");
   }
-  // As in Redis: the server goes there, and relative names of other files count from it.
+  // As in Redis, `dir` becomes the working directory, so relative paths start there.
   std::error_code ignored;
   const std::filesystem::path directory = std::filesystem::absolute(settings_.dir, ignored);
   settings_.dir = (directory / "").lexically_normal().parent_path().string();
@@ -299,7 +298,7 @@ void Config::SettleCluster() {
   }
 }
 
-// One warning for each reason, with all settings that it is true of.
+// Emits one warning per reason, which lists all affected settings.
 void Config::WarnOfIgnored(const std::vector<const Setting*>& settings) {
   std::map<std::string_view, std::string> names_by_reason;
   for (const Setting* setting : settings) {
@@ -337,7 +336,7 @@ Config::SetResult Config::Set(std::span<const std::string_view> names_and_values
   if (names_and_values.empty() || names_and_values.size() % 2 != 0) {
     return tl::unexpected(std::string("ERR syntax error"));
   }
-  // Redis finds fault with all names before it looks at any value.
+  // Redis validates all names before any value.
   std::vector<const Setting*> named;
   for (size_t i = 0; i < names_and_values.size(); i += 2) {
     const std::string_view name = names_and_values[i];
@@ -366,7 +365,7 @@ Config::SetResult Config::Set(std::span<const std::string_view> names_and_values
       return tl::unexpected(ConfigSetError(names_and_values[2 * i], kImmutable));
     }
   }
-  // Also because REWRITE would write down what no server starts with.
+  // Otherwise CONFIG REWRITE could also write a file that prevents startup.
   if (const std::string fault = FaultOfHttp(changed); !fault.empty()) {
     return tl::unexpected(ConfigSetError("http-data", fault));
   }

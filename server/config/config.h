@@ -1,9 +1,9 @@
-// The server's settings, from where they come to what CONFIG does with them.
+// Loads the server's settings, and implements CONFIG GET, SET and REWRITE.
 //
-// Sources, each overruling the ones before: defaults, the file, the environment (LOOMCACHE_<NAME>,
-// with '_' for '-'), the command line. A setting that is unknown, malformed or at odds with another
-// one keeps the server from starting, and the error says where it was set. What Redis or Valkey
-// would start with and this server does without causes a warning.
+// Each source overrides the earlier ones: defaults, the file, the environment (LOOMCACHE_<NAME>,
+// with '_' for '-'), the command line. An unknown, malformed or conflicting setting prevents
+// startup, and the error says where it was set. A Redis or Valkey setting that this server ignores
+// causes a warning.
 //
 //   tl::expected<Config, ConfigError> config = Config::Load({.arguments = ..., ...});
 //   listen(config->settings().port);
@@ -29,36 +29,36 @@ class Config {
  public:
   struct Sources {
     std::vector<std::string> arguments = {};    // Without the program's name.
-    std::vector<std::string> environment = {};  // "NAME=value", all of it.
-    std::istream* standard_input = nullptr;     // Read where the arguments have "-".
+    std::vector<std::string> environment = {};  // All variables, as "NAME=value".
+    std::istream* standard_input = nullptr;     // Read if an argument is "-".
   };
 
   [[nodiscard]] static tl::expected<Config, ConfigError> Load(const Sources& sources);
 
-  // Stays where it is as long as the Config does, and changes with Set.
+  // The reference is valid as long as the Config. Set updates the values.
   const Settings& settings() const { return settings_; }
 
-  // CONFIG GET: names and values of all that match one of the patterns, each once.
+  // CONFIG GET. Returns each setting that matches a pattern, once.
   using NamesAndValues = std::vector<std::pair<std::string, std::string>>;
   NamesAndValues Get(std::span<const std::string_view> patterns) const;
 
-  // CONFIG SET: all of the pairs or none. Returns the settings that were named, for the server to
-  // act upon, or the error reply ("ERR ...").
+  // CONFIG SET. Applies all pairs or none. Returns the named settings for the server to act on, or
+  // the error reply ("ERR ...").
   using SetResult = tl::expected<std::vector<const Setting*>, std::string>;
   [[nodiscard]] SetResult Set(std::span<const std::string_view> names_and_values);
 
-  // What there is to say of sources and of Set: each fact once. For the log, which these settings
-  // have to set up first.
+  // Returns each warning from Load and Set once. The caller logs them, because logging itself
+  // depends on the settings.
   std::vector<std::string> TakeWarnings() { return std::exchange(warnings_, {}); }
 
-  // The system allows no more: from now on this is the setting's value.
+  // Lowers maxclients to the system's limit.
   void LimitClients(int64_t possible) { settings_.maxclients = possible; }
 
-  // The users that there are now, for Rewrite.
+  // Records the current users for Rewrite.
   void SetUsers(std::vector<std::vector<std::string>> users);
 
-  // CONFIG REWRITE: brings the file up to date with the command line and with Set. What comes from
-  // the environment stays there. Returns the error reply ("ERR ...").
+  // CONFIG REWRITE. Writes the values from the command line and from Set to the file, but not
+  // values from the environment. Returns the error reply ("ERR ...").
   [[nodiscard]] tl::expected<void, std::string> Rewrite() const;
 
   const std::string& file() const { return file_; }  // Absolute; empty without one.
@@ -78,7 +78,7 @@ class Config {
   std::vector<Origin> origins_;  // In the order of AllSettings.
   std::string file_;
   std::vector<std::string> warnings_;
-  std::set<const Setting*> warned_of_;  // Of settings without effect.
+  std::set<const Setting*> warned_of_;  // Ignored settings that were already reported.
 };
 
 }  // namespace server

@@ -15,7 +15,7 @@
 namespace server {
 namespace {
 
-constexpr int kIncludeDepthMax = 16;  // Deeper is a file that includes itself.
+constexpr int kIncludeDepthMax = 16;  // Catches a file that includes itself.
 
 std::string_view Trim(std::string_view line) {
   constexpr std::string_view kBlanks = " \t\r\n";
@@ -24,7 +24,7 @@ std::string_view Trim(std::string_view line) {
   return line.substr(begin, line.find_last_not_of(kBlanks) - begin + 1);
 }
 
-// Included files, in the order of their names where the path is a pattern.
+// Expands a glob pattern to file names, sorted.
 std::vector<std::string> Expand(const std::string& path) {
   if (path.find_first_of("*?[") == std::string::npos) return {path};
   std::vector<std::string> paths;
@@ -97,7 +97,7 @@ class Reader {
 }  // namespace
 
 ConfigError BadDirective(const Directive& directive, const std::string& why) {
-  // Copied from a web page, and not to be seen.
+  // Text copied from a web page may contain invisible no-break spaces.
   const bool has_wide_blank = directive.text.find("\xc2\xa0") != std::string::npos;
   return {
       "*** FATAL CONFIG FILE ERROR (LoomCache " + std::string(kVersion) + ") ***\n" +

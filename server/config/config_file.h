@@ -12,7 +12,7 @@
 
 namespace server {
 
-// Why the server cannot start with these settings, worded for the person who wrote them.
+// A readable explanation of why the server cannot start with these settings.
 struct ConfigError {
   std::string what;
 };
@@ -31,9 +31,9 @@ Directives ReadConfigFile(const std::string& path);
 Directives ReadConfigStream(std::istream& stream, const std::string& name);
 Directives ReadIncluded(const Directive& include);  // For an "include" outside of a file.
 
-// Replaces the file by one in which each given setting has the given line: in the place of the last
-// line that set it, or at the end, after a comment that says so. All other lines stay as they are.
-// The file is there at all times, the old one or the new one. Returns what the system said.
+// Atomically replaces the file. Each new line replaces the last line for its setting, or is
+// appended after a marker comment. Other lines are kept. On failure, returns the system's error
+// message.
 struct NewLine {
   const Setting* setting;
   std::string line;

@@ -1,4 +1,4 @@
-// Lists of processors as Redis's *_cpulist have them: "0,2,4-7,8-15:2" (each second one from 8).
+// CPU lists as in Redis's *_cpulist settings: "0,2,4-7,8-15:2", where ":2" is a step.
 #pragma once
 
 #include <optional>
@@ -7,9 +7,9 @@
 
 namespace server {
 
-inline constexpr int kCpusMax = 1024;  // As many as a cpu_set_t has.
+inline constexpr int kCpusMax = 1024;  // The capacity of cpu_set_t.
 
-// Nothing if the text is malformed; no processor for an empty one.
+// Returns nullopt if the text is malformed. An empty text gives an empty list.
 std::optional<std::vector<int>> ParseCpuList(std::string_view text);
 
 }  // namespace server

@@ -1,5 +1,5 @@
-// Settings of Redis and Valkey that this server does not have: names, defaults and what may be said
-// of all versions from Redis 2.6 to 8.10 and Valkey 9, so that their configuration files start it.
+// Settings of Redis and Valkey that this server does not implement. The table covers Redis 2.6 to
+// 8.10 and Valkey 9, so that the server starts with their configuration files.
 #include <cstdint>
 #include <iterator>
 
@@ -39,7 +39,7 @@ constexpr IgnoredKind Bool(std::string_view why) { return {IgnoredKind::Shape::k
 constexpr IgnoredKind Integer(std::string_view why) { return {IgnoredKind::Shape::kInteger, why}; }
 constexpr IgnoredKind Memory(std::string_view why) { return {IgnoredKind::Shape::kMemory, why}; }
 
-// Of other versions than 7.0, whose CONFIG does not know it.
+// A setting that Redis 7.0 lacks, so CONFIG does not know it either.
 Setting Other(std::string_view name, std::string_view default_text, SettingKind kind,
               std::string_view alias = {}) {
   return {name, When::kAtStart, default_text, kind, kNoHelp, alias, /*only_in_files=*/true};
@@ -49,7 +49,7 @@ Setting Other(std::string_view name, std::string_view default_text, SettingKind 
 
 std::span<const Setting> ForeignSettings() {  // NOLINT(readability-function-size): a table.
   static const Setting kSettings[] = {
-      // Of which there is one choice.
+      // Settings with only one supported value.
       {"activedefrag", When::kAnyTime, "no", FixedKind{"no", kAllocation}},
       {"aof-load-truncated", When::kAnyTime, "yes",
        FixedKind{"yes", "a log that ends in the middle of an entry is always cut there"}},
@@ -149,7 +149,7 @@ std::span<const Setting> ForeignSettings() {  // NOLINT(readability-function-siz
       {"tls-dh-params-file", When::kAtStart, "",
        Text("key exchange is by elliptic curves, or by OpenSSL's own parameters")},
 
-      // Without effect, and not of 7.0.
+      // Without effect, and not in Redis 7.0.
       Other("active-defrag-cycle-us", "500", Integer(kAllocation)),
       Other("aof-load-corrupt-tail-max-size", "0", Integer(kLog)),
       Other("array-slice-size", "4096", Integer(kEncodings)),
@@ -234,7 +234,7 @@ std::span<const Setting> ForeignSettings() {  // NOLINT(readability-function-siz
       Other("vset-force-single-threaded-execution", "no", Bool("there are no vector sets")),
       Other("watchdog-period", "0", Integer(kDebugging)),
 
-      // Refused: who asks for it would miss data, commands or a service.
+      // Refused, because the user would miss data, commands or a service.
       {"replicaof", When::kAtStart, "", ReplicaOfValue(),
        "Refused unless `no one`: replication is by Raft.", "slaveof", /*only_in_files=*/true},
       {"loadmodule", When::kAtStart, "",

@@ -9,7 +9,7 @@
 namespace server {
 namespace {
 
-// Matches one byte against the pattern's element at `at`, and moves behind that element.
+// Matches one byte against the pattern element at `at`, and advances past that element.
 class ElementMatcher {
  public:
   ElementMatcher(std::string_view pattern, bool fold) : pattern_(pattern), fold_(fold) {}
@@ -37,7 +37,7 @@ class ElementMatcher {
       const size_t left = pattern_.size() - at;
       if (left >= 2 && pattern_[at] == '\\') {
         ++at;
-        found |= pattern_[at] == c;  // Redis folds no escaped byte of a class.
+        found |= pattern_[at] == c;  // Redis does not fold escaped bytes in a class.
       } else if (left >= 3 && pattern_[at + 1] == '-') {
         // Bounds are put in order before they are folded, as in Redis, where bytes are signed.
         const auto low = std::min<signed char>(Signed(pattern_[at]), Signed(pattern_[at + 2]));
@@ -66,8 +66,8 @@ bool GlobMatch(std::string_view pattern, std::string_view text, GlobCase glob_ca
   const ElementMatcher element(pattern, glob_case == GlobCase::kInsensitive);
   size_t p = 0;
   size_t t = 0;
-  // Where to go on when the rest does not fit: behind the last star, with one byte more left to it.
-  // Earlier stars need no second try, since all they could do is leave less to the last one.
+  // On a mismatch, backtrack to the last star and let it consume one more byte. Earlier stars need
+  // no retry, because they could only leave less text for the last one.
   size_t behind_star = std::string::npos;
   size_t star_end = 0;
   while (t < text.size()) {

@@ -35,7 +35,7 @@ std::string DescribeRange(int64_t min, int64_t max) {
   return std::to_string(min) + (max == INT64_MAX ? " or more" : " to " + std::to_string(max));
 }
 
-// One a line, the name first: shell completion reads this.
+// One setting per line, name first. Shell completion parses this.
 std::string ListSettings() {
   std::string list;
   for (const SettingTopic& topic : SettingTopics()) {
@@ -76,7 +76,7 @@ std::optional<tl::expected<std::string, std::string>> Information(
     return "LoomCache server v=" + std::string(kVersion) + " bits=64\n";
   }
   if (arguments[0] != "--help" && arguments[0] != "-h") return std::nullopt;
-  // Wrappers append options of their own, such as tools/run its --dir.
+  // Wrappers append their own options. For example, tools/run adds --dir.
   if (arguments.size() == 1 || (arguments.size() > 2 && arguments[1].starts_with("--")))
     return std::string(kUsage);
   if (arguments[1] == "settings") return ListSettings();

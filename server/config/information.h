@@ -1,4 +1,4 @@
-// What --help and --version print. docs/configuration.md describes settings in the same words.
+// The output of --help and --version. docs/configuration.md describes settings in the same words.
 #pragma once
 
 #include <optional>
@@ -10,11 +10,11 @@
 
 namespace server {
 
-// The text or the error to print before the program ends. Nothing if the arguments ask for neither.
+// Returns the text or error to print before exiting, or nullopt if neither option is given.
 std::optional<tl::expected<std::string, std::string>> Information(
     std::span<const std::string> arguments);
 
-// What the setting does, or why it does nothing here.
+// Explains the setting, or why it has no effect here.
 std::string DescribeSetting(const Setting& setting);
 
 // Such as "0 to 65535". Empty where the description gives the syntax.

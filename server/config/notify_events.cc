@@ -10,7 +10,7 @@ struct Letter {
   int64_t bit;
 };
 
-// In the order in which Redis prints them; A stands for those of the first row.
+// In the order in which Redis prints them. 'A' means all of kAll.
 constexpr std::array kAll = {Letter{'g', 1 << 0},        Letter{'$', 1 << 1}, Letter{'l', 1 << 2},
                              Letter{'s', 1 << 3},        Letter{'h', 1 << 4}, Letter{'z', 1 << 5},
                              Letter{'x', 1 << 6},        Letter{'e', 1 << 7}, Letter{'t', 1 << 8},

@@ -1,5 +1,5 @@
-// notify-keyspace-events: letters for the classes of events, and for the channels on which they are
-// told (https://redis.io/docs/latest/develop/pubsub/keyspace-notifications/).
+// The letters of notify-keyspace-events, which select event classes and channels
+// (https://redis.io/docs/latest/develop/pubsub/keyspace-notifications/).
 #pragma once
 
 #include <cstdint>
@@ -8,8 +8,8 @@
 
 namespace server {
 
-// The classes have the bits of KeyEvent, below these.
-inline constexpr int64_t kNotifyModules = 1 << 11;   // d: no module is ever here.
+// The lower bits are the classes of KeyEvent.
+inline constexpr int64_t kNotifyModules = 1 << 11;   // d: unused, since there are no modules.
 inline constexpr int64_t kNotifyKeyspace = 1 << 12;  // K: __keyspace@0__:key
 inline constexpr int64_t kNotifyKeyevent = 1 << 13;  // E: __keyevent@0__:event
 inline constexpr int64_t kNotifyClasses = kNotifyModules - 1;

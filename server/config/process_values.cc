@@ -119,7 +119,7 @@ std::string FormatMaxmemoryClients(const Settings& settings) {
   return value < 0 ? std::to_string(-value) + "%" : std::to_string(value);
 }
 
-// Whether there is such a command is server/commands' to say.
+// server/commands checks that the command exists.
 std::string ParseRenamedCommand(Settings& settings, Arguments arguments) {
   if (arguments.empty()) return {};
   if (arguments.size() != 2) return "wrong number of arguments";
@@ -181,7 +181,7 @@ SpecialKind MaxmemoryClientsValue() {
   return {ParseMaxmemoryClients, FormatMaxmemoryClients, nullptr};
 }
 SpecialKind RenamedCommandsValue() {
-  // Those of all sources count: what a file forbids is not allowed again by the command line.
+  // Renames accumulate over all sources, so the command line cannot re-enable a disabled command.
   return {ParseRenamedCommand, FormatRenamedCommands, nullptr};
 }
 

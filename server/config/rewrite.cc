@@ -1,4 +1,4 @@
-// CONFIG REWRITE's work on the file.
+// Updates the configuration file for CONFIG REWRITE.
 #include <fcntl.h>
 #include <strings.h>
 #include <sys/stat.h>
@@ -52,8 +52,9 @@ bool GathersLines(const Setting& setting) {
   return special != nullptr && special->clear != nullptr;
 }
 
-// Where the setting's line goes. What stands before an "include" may be overruled by it, so a line
-// that changes goes to the end then. A list that an included file may have begun goes there always.
+// Returns the index of the line to replace, or nullopt to append. A line before an "include" moves
+// to the end, because the included file could override it. A list always moves there if an included
+// file may add to it.
 std::optional<size_t> LineIndexOf(const std::vector<OldLine>& lines, const Setting* setting) {
   std::optional<size_t> index;
   for (size_t i = 0; i < lines.size(); ++i) {
@@ -82,7 +83,7 @@ std::string Merge(std::vector<OldLine> old_lines, const std::vector<NewLine>& ne
     if (index) {
       old_lines[*index].text = line.line;
     } else {
-      // An included file may have begun the list that this line must be all of.
+      // Clear the list first, because an included file may have added to it.
       if (has_include && GathersLines(*line.setting)) {
         appended.append(line.setting->name).append(" \"\"\n");
       }
@@ -107,7 +108,7 @@ bool WriteAll(int fd, std::string_view bytes) {
   return true;
 }
 
-// The rename itself is on disk only once its directory is.
+// A rename is durable only after its directory is synced.
 bool SyncDirectoryOf(const std::string& path) {
   const size_t slash = path.rfind('/');
   const std::string directory = slash == std::string::npos ? "." : path.substr(0, slash + 1);

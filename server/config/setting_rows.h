@@ -1,4 +1,4 @@
-// The rows of the settings table by topic, and what they are written with.
+// The rows of the settings table by topic, and helpers for writing them.
 #pragma once
 
 #include <cstdint>

@@ -1,12 +1,11 @@
-// The settings as data: what each is called, what it may be, what it is unless set, and where in
-// Settings it is kept. Names, ranges, defaults and error texts are those of Redis 7.0 where Redis
-// has the setting.
+// The settings as data: name, valid values, default, and field in Settings. Names, ranges, defaults
+// and error texts are those of Redis 7.0 where Redis has the setting.
 //
-// Servers are started with files that were written for Redis or Valkey, of any version. So a
-// setting of theirs that could change nothing here is Ignored: accepted, remembered, and named in a
-// warning if it asks for something. One of which this server has a single choice is Fixed to that:
-// the start goes on with a warning (adapted_values.h), CONFIG SET refuses. Settings are Refused, or
-// Fixed for the start as well, where ignoring them would lose data or weaken security.
+// The server accepts files written for any version of Redis or Valkey. A setting that cannot affect
+// it is Ignored: the value is stored, with a warning unless it is the default. A setting with one
+// supported value is Fixed: other values cause a warning at startup (adapted_values.h) and an error
+// in CONFIG SET. A setting is Refused, or Fixed at startup too, if ignoring it would lose data or
+// weaken security.
 #pragma once
 
 #include <cstdint>
@@ -44,16 +43,16 @@ struct EnumKind {
   int (*get)(const Settings&);
   void (*set)(Settings&, int);
 };
-// Values that take several arguments, or have a syntax of their own. `parse` returns what is wrong.
+// Values with several arguments or their own syntax. `parse` returns the error, if any.
 struct SpecialKind {
   std::string (*parse)(Settings&, Arguments);
   std::string (*format)(const Settings&);
-  void (*clear)(Settings&);  // Before the first line of a source; null: the lines just replace.
+  void (*clear)(Settings&);  // Called before a source's first line. Null: each line replaces.
 };
 struct FixedKind {
   std::string_view value;
   std::string_view why;      // Completes: only '<value>' is accepted: ...
-  bool is_required = false;  // Also at the start.
+  bool is_required = false;  // Other values also prevent startup.
 };
 struct IgnoredKind {
   enum class Shape { kText, kBool, kInteger, kMemory };
@@ -69,7 +68,7 @@ using SettingKind = std::variant<BoolKind, IntegerKind, MemoryKind, TextKind, En
 
 enum class When {  // May CONFIG SET change it?
   kAtStart,
-  kAtStartHere,  // In Redis it may: so the value that it has already is taken.
+  kAtStartHere,  // Redis allows changes, so CONFIG SET accepts the current value.
   kAnyTime,
 };
 
@@ -80,7 +79,7 @@ struct Setting {
   SettingKind kind;
   std::string_view help = {};   // For --help and docs/configuration.md.
   std::string_view alias = {};  // Another name of the same setting.
-  bool only_in_files = false;   // CONFIG does not know it, as that of Redis 7.0 does not.
+  bool only_in_files = false;   // Hidden from CONFIG, as in Redis 7.0.
 
   bool is_refused() const { return std::holds_alternative<RefusedKind>(kind); }
   bool takes_many() const { return std::holds_alternative<SpecialKind>(kind); }
@@ -96,24 +95,24 @@ struct SettingTopic {
 // This server's own settings, in the order of the manual.
 std::span<const SettingTopic> SettingTopics();
 
-// Those of AllSettings that are Redis's or Valkey's alone (foreign_settings.cc).
+// The part of AllSettings that only Redis or Valkey implements (foreign_settings.cc).
 std::span<const Setting> ForeignSettings();
 
-// By name or alias, in any case; null when there is none.
+// Finds a name or alias, ignoring case. Returns null if it is unknown.
 const Setting* FindSetting(std::string_view name);
 
-// Writes the arguments' value into `settings`; returns what is wrong with them, or an empty string
-// (then nothing else can be wrong with this one setting). Nothing is changed on error.
+// Fully validates one setting and stores it in `settings`. Returns the error, or an empty string.
+// An error changes nothing.
 std::string SetFromArguments(const Setting& setting, Arguments arguments, Settings& settings);
 
-// As CONFIG GET shows it.
+// Formats for CONFIG GET.
 std::string FormatValue(const Setting& setting, const Settings& settings);
 
-// As a line of a configuration file, without the line end.
+// Formats a line of a configuration file, without the line break.
 std::string FormatLine(const Setting& setting, const Settings& settings);
 
-// For values: "100", "1k" (1000), "1kb" or Kubernetes's "1Ki" (1024), likewise for m, g and t, in
-// any case.
+// Memory values are "100", "1k" (1000), "1kb" or Kubernetes's "1Ki" (1024), and likewise for m, g
+// and t. Units are case-insensitive.
 inline constexpr std::string_view kNotMemory = "argument must be a memory value";
 std::optional<int64_t> ParseMemory(std::string_view text);
 

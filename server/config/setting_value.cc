@@ -1,4 +1,4 @@
-// How values are read and written, by their kind.
+// Parses and formats each kind of value.
 #include <algorithm>
 #include <cstddef>
 
@@ -84,8 +84,7 @@ std::string SetIgnored(const Setting& setting, const std::string& text, Settings
   return fault;
 }
 
-// Redis reads one argument with blanks in it as several, so that both --save 60 1 and --save "60 1"
-// do.
+// Redis splits a single argument at spaces, so both --save 60 1 and --save "60 1" work.
 std::string SetSpecial(const SpecialKind& kind, Arguments arguments, Settings& settings) {
   if (arguments.size() != 1) return kind.parse(settings, arguments);
   std::vector<std::string_view> words;

@@ -1,5 +1,5 @@
-// Every setting's value, as the server reads it. Filled by Config, from the rows of
-// the *_rows.cc files, which say what each is called, what it may be and what it is unless set.
+// The values of all settings. Config fills them in from the *_rows.cc files, which define names,
+// valid values and defaults.
 #pragma once
 
 #include <array>
@@ -30,7 +30,7 @@ enum class MaxmemoryPolicy {
   kNoEviction
 };
 enum class EnableDebugCommand { kNo, kYes, kLocal };
-enum class AclPubsubDefault { kAllChannels, kResetChannels };  // Of new users.
+enum class AclPubsubDefault { kAllChannels, kResetChannels };  // For new users.
 enum class Supervised { kUpstart, kSystemd, kAuto, kNo };
 enum class OomScoreAdj { kNo, kRelative, kAbsolute };
 enum class SyslogFacility {
@@ -45,7 +45,7 @@ enum class SyslogFacility {
   kLocal7
 };
 
-// How a signal ends the server; the same words as SHUTDOWN's.
+// The SHUTDOWN options that apply when a signal stops the server.
 struct ShutdownOptions {
   bool save = false;
   bool nosave = false;
@@ -53,14 +53,13 @@ struct ShutdownOptions {
   bool force = false;
 };
 
-// A command that clients call by another name, or, where that is empty, not at all.
+// An empty `new_name` disables the command.
 struct RenamedCommand {
   std::string name;
   std::string new_name;
 };
 
-// A checkpoint is due when so much time has passed and so many keys have changed since the last
-// one.
+// A checkpoint is due when both thresholds are reached, counted from the last checkpoint.
 struct SavePoint {
   int64_t seconds;
   int64_t changes;
@@ -78,23 +77,23 @@ enum ClientClass { kNormalClient, kReplicaClient, kPubSubClient, kClientClasses 
 struct Settings {
   // Network.
   int64_t port = 0;
-  std::vector<std::string> bind;  // As written: a leading '-' means it need not be there.
+  std::vector<std::string> bind;  // A leading '-' marks an optional address.
   int64_t tcp_backlog = 0;
   int64_t tcp_keepalive = 0;  // Seconds; 0 is off.
-  int64_t timeout = 0;        // Seconds a client may be idle; 0 is for ever.
-  int64_t busy_reply_threshold =
-      5000;                      // Milliseconds of a script, then others hear of it; 0: never.
+  int64_t timeout = 0;        // Idle timeout of clients in seconds; 0 is off.
+  // Script milliseconds until others get BUSY; 0: never.
+  int64_t busy_reply_threshold = 5000;
   int64_t socket_mark_id = 0;    // 0: none.
-  std::string bind_source_addr;  // Of links to other nodes; empty: as the system chooses.
+  std::string bind_source_addr;  // For links to peers; empty: the system chooses.
   std::string unixsocket;        // Empty: none.
-  int64_t unixsocketperm = 0;    // Permission bits; 0 leaves what the umask gives.
+  int64_t unixsocketperm = 0;    // Permission bits; 0 uses the umask.
   bool protected_mode = false;
   int64_t http_port = 0;               // 0: none.
   std::vector<std::string> http_bind;  // As `bind`.
   bool http_tls = false;
   bool http_data = false;
 
-  // TLS. Files are PEM; what is empty is not set.
+  // TLS. Files are PEM. An empty string means unset.
   int64_t tls_port = 0;  // 0: none.
   std::string tls_cert_file;
   std::string tls_key_file;
@@ -122,13 +121,13 @@ struct Settings {
   std::vector<std::vector<std::string>> users;  // A name and rules, as on a line "user ...".
   int64_t proto_max_bulk_len = 0;
   int64_t client_query_buffer_limit = 0;
-  int64_t maxmemory_clients = 0;  // Bytes; below 0: so many percent of maxmemory; 0: no limit.
-  std::vector<RenamedCommand> renamed_commands;  // In the order in which it is done.
+  int64_t maxmemory_clients = 0;  // Bytes; negative: a percentage of maxmemory; 0: no limit.
+  std::vector<RenamedCommand> renamed_commands;  // Applied in order.
   std::array<OutputBufferLimit, kClientClasses> client_output_buffer_limit = {};
 
   // The process.
   std::string dir;
-  // Of Redis's files, which are not written: they tell instances with one `dir` apart.
+  // These Redis files are not written. Their names only separate instances that share a `dir`.
   std::string dbfilename;
   std::string appenddirname;
   std::string appendfilename;
@@ -145,25 +144,25 @@ struct Settings {
   ShutdownOptions shutdown_on_sigint;
   ShutdownOptions shutdown_on_sigterm;
   OomScoreAdj oom_score_adj = {};
-  std::array<int64_t, 3> oom_score_adj_values = {};  // Only the first counts: of a leader.
+  std::array<int64_t, 3> oom_score_adj_values = {};  // Only the first, for a leader, is used.
   std::string server_cpulist;                        // Empty: any, here and below.
   std::string bio_cpulist;
   std::string bgsave_cpulist;
   int64_t hz = 0;                       // 1 to 500.
   int64_t slowlog_log_slower_than = 0;  // Microseconds; 0 logs all, -1 nothing.
   int64_t slowlog_max_len = 0;
-  int64_t latency_monitor_threshold = 0;  // Milliseconds; 0: nothing is noted.
-  bool latency_tracking = false;          // Times of commands are told.
+  int64_t latency_monitor_threshold = 0;  // Milliseconds; 0 is off.
+  bool latency_tracking = false;          // Reports command latencies.
   std::vector<double> latency_tracking_info_percentiles;
   EnableDebugCommand enable_debug_command = {};
-  int64_t tracking_table_max_keys = 0;  // 0: any number.
-  int64_t databases = 0;                // That clients may SELECT.
+  int64_t tracking_table_max_keys = 0;  // 0: no limit.
+  int64_t databases = 0;                // How many databases clients may SELECT.
 
   // Memory and encodings.
   int64_t maxmemory = 0;  // 0 is no limit.
   MaxmemoryPolicy maxmemory_policy = {};
   int64_t maxmemory_samples = 0;
-  int64_t maxmemory_eviction_tenacity = 0;  // 0 to 100: how long a command may wait for room.
+  int64_t maxmemory_eviction_tenacity = 0;  // 0 to 100: how long commands wait for eviction.
   int64_t lfu_log_factor = 0;
   int64_t lfu_decay_time = 0;  // Minutes; 0: never.
   int64_t hash_max_listpack_entries = 0;
@@ -173,7 +172,7 @@ struct Settings {
   int64_t zset_max_listpack_entries = 0;
   int64_t zset_max_listpack_value = 0;
   int64_t hll_sparse_max_bytes = 0;
-  int64_t stream_node_max_bytes = 0;  // 0 is no limit, here and there.
+  int64_t stream_node_max_bytes = 0;  // 0 is no limit, here and below.
   int64_t stream_node_max_entries = 0;
 
   // Storage.
@@ -191,16 +190,16 @@ struct Settings {
   DiscoveryKind discovery = {};
   std::vector<std::string> seeds;  // "host:port" or "[v6]:port", the peers' cluster ports.
   std::string discovery_dns_service;
-  std::string discovery_dns_domain;                // Empty: what the search domains say.
+  std::string discovery_dns_domain;                // Empty: use the search domains.
   std::vector<std::string> discovery_dns_servers;  // "address:port"; empty: the system's.
-  std::string pod_name;  // Empty: this is no pod, or its name is not said.
+  std::string pod_name;                            // Empty: not a pod, or unknown.
   std::string pod_namespace;
   int64_t bootstrap_expect = 0;  // Never 0 in a cluster: the number of seeds unless set.
   int64_t partitions = 0;
   int64_t replication_factor = 0;
   std::string node_zone;
   std::string cluster_announce_ip;
-  std::string cluster_announce_hostname;  // With discovery by DNS a pod's own name unless set.
+  std::string cluster_announce_hostname;  // With DNS discovery, defaults to the pod's name.
   int64_t cluster_announce_port = 0;      // 0: the real one.
   int64_t cluster_announce_tls_port = 0;  // 0: the real one.
   int64_t cluster_announce_bus_port = 0;  // 0: the real one.
@@ -217,7 +216,7 @@ struct Settings {
   int64_t phi_window = 0;  // Intervals.
   int64_t phi_min_std_deviation_ms = 0;
   int64_t phi_acceptable_pause_ms = 0;
-  int64_t min_replicas_to_write = 0;  // That answer, beside the leader.
+  int64_t min_replicas_to_write = 0;  // Responsive replicas, excluding the leader.
   int64_t rebalance_max_moves = 0;    // 0: nothing moves for balance or a drain.
   int64_t rebalance_bandwidth = 0;    // Bytes a second that this node sends; 0: no limit.
 
@@ -230,7 +229,7 @@ struct Settings {
   std::string sentinel_master_name;
   std::string sentinel_requirepass;  // Empty: none.
 
-  // Of Redis's settings that are accepted and change nothing here: what they were set to, by name.
+  // The values of ignored Redis settings, by name.
   std::map<std::string, std::string, std::less<>> without_effect;
 
   bool forwards() const { return cluster_forward || cluster_standalone; }

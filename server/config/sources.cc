@@ -30,7 +30,7 @@ bool Contains(std::string_view text, std::string_view part) {
   return text.find(part) != std::string::npos;
 }
 
-// What the kubelet sets in every pod for a Service named loomcache or loomcache-something:
+// The kubelet sets these in every pod for a Service named loomcache or loomcache-something:
 // LOOMCACHE_SERVICE_HOST, _SERVICE_PORT[_NAME], _PORT, _PORT_6379_TCP[_PROTO|_PORT|_ADDR].
 bool IsServiceLink(std::string_view variable, std::string_view value) {
   if (Contains(variable, "_SERVICE_HOST") || Contains(variable, "_SERVICE_PORT")) return true;
@@ -130,8 +130,8 @@ tl::expected<Environment, ConfigError> ReadEnvironment(std::span<const std::stri
 tl::expected<CommandLine, ConfigError> ReadCommandLine(std::span<const std::string> arguments) {
   CommandLine line;
   if (!arguments.empty() && IsRedisServer(arguments[0])) arguments = arguments.subspan(1);
-  bool needs_value =
-      false;  // An option takes what follows it as its value, whatever it looks like.
+  // The next argument is a value, even if it looks like an option.
+  bool needs_value = false;
   for (size_t i = 0; i < arguments.size(); ++i) {
     const std::string& argument = arguments[i];
     const bool is_option = argument.size() > 2 && argument.starts_with("--") && !needs_value;

@@ -9,19 +9,18 @@
 
 namespace server {
 
-// Variables that begin with LOOMCACHE_. Unknown ones cause a warning: they may be a program's that
-// merely shares the prefix. Those that Kubernetes injects for Services are passed over, with a
-// warning if one has the name of a setting. So are those that name a peer each:
-// FillFromEnvironment of environment.h reads them.
+// Reads variables that begin with LOOMCACHE_. An unknown one only causes a warning, because another
+// program may share the prefix. Variables that Kubernetes injects for Services are skipped, with a
+// warning if one matches a setting. Seed variables are left to FillFromEnvironment (environment.h).
 struct Environment {
   std::vector<Directive> directives;
   std::vector<std::string> warnings;
 };
 tl::expected<Environment, ConfigError> ReadEnvironment(std::span<const std::string> environment);
 
-// As redis-server reads it: a file, then options with their values, as separate arguments or
-// as one ("--save 60 1000"). The first argument may be the name of redis-server itself, as in
-// container commands that were written for its image.
+// The syntax of redis-server: a file, then options with their values, as separate arguments or as
+// one ("--save 60 1000"). The first argument may be "redis-server", as in container commands
+// written for its image.
 struct CommandLine {
   std::string file;  // Empty: none.
   bool reads_standard_input = false;

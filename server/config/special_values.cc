@@ -41,7 +41,7 @@ std::string FormatBind(const Settings& settings) {
 
 std::string ParseSave(Settings& settings, Arguments arguments) {
   if (arguments.size() % 2 != 0) return "Invalid save parameters";
-  if (arguments.empty()) settings.save.clear();  // save "" takes back the lines before it.
+  if (arguments.empty()) settings.save.clear();  // save "" cancels earlier lines.
   for (size_t i = 0; i < arguments.size(); i += 2) {
     const std::optional<int64_t> seconds = ParseNatural(arguments[i]);
     const std::optional<int64_t> changes = ParseNatural(arguments[i + 1]);
@@ -104,7 +104,7 @@ bool IsHostAndPort(std::string_view seed) {
   const size_t colon = seed.rfind(':');
   if (colon == std::string::npos || colon == 0) return false;
   const std::string_view host = seed.substr(0, colon);
-  // A bare IPv6 address would leave open where its port begins.
+  // An IPv6 address without brackets makes the port ambiguous.
   const bool is_bracketed = host.size() > 2 && host.front() == '[' && host.back() == ']';
   if (host.find(':') != std::string::npos && !is_bracketed) return false;
   const std::optional<int64_t> port = ParseNatural(seed.substr(colon + 1));
@@ -188,7 +188,7 @@ std::string FormatPercentiles(const Settings& settings) {
   return text;
 }
 
-// One user a line. What the rules mean is server/acl's to say.
+// One user per line. server/acl interprets the rules.
 std::string ParseUser(Settings& settings, Arguments arguments) {
   if (arguments.empty()) settings.users.clear();
   if (arguments.empty()) return {};
@@ -208,7 +208,7 @@ std::string FormatUsers(const Settings& settings) {
   return text;
 }
 
-// Several may come as one argument, as CONFIG SET brings them.
+// CONFIG SET passes several protocols as one argument.
 std::string ParseTlsProtocols(Settings& settings, Arguments arguments) {
   std::string protocols;
   for (const std::string& argument : arguments) {

@@ -1,4 +1,4 @@
-// Finds what a misspelt setting was meant to be.
+// Suggests a correction for a misspelt setting.
 #pragma once
 
 #include <string>

@@ -46,7 +46,7 @@ std::optional<std::string> FromUtf16(std::string_view bytes, bool big_endian) {
   std::string text;
   for (size_t at = 0; at < bytes.size(); at += 2) {
     uint32_t point = UnitAt(bytes, at, big_endian);
-    if (point >= 0xd800 && point < 0xe000) {  // Half of a pair.
+    if (point >= 0xd800 && point < 0xe000) {  // A surrogate.
       at += 2;
       const uint32_t low = at < bytes.size() ? UnitAt(bytes, at, big_endian) : 0;
       if (point >= 0xdc00 || low < 0xdc00 || low >= 0xe000) return std::nullopt;
@@ -63,7 +63,7 @@ tl::expected<std::string, std::string> ToUtf8(std::string_view bytes) {
   }
   if (bytes.starts_with("\xef\xbb\xbf")) return std::string(bytes.substr(3));
   const bool has_mark = bytes.starts_with("\xff\xfe") || bytes.starts_with("\xfe\xff");
-  // Without a mark, the first character tells: in these files it is always an ASCII one.
+  // Without a mark, detect UTF-16 by the first character, which is always ASCII in these files.
   const bool is_wide = has_mark || (bytes.size() > 1 && (bytes[0] == '\0') != (bytes[1] == '\0'));
   if (!is_wide) return std::string(bytes);
   const bool big_endian = has_mark ? bytes[0] == '\xfe' : bytes[0] == '\0';

@@ -1,5 +1,5 @@
-// Text files as people's editors save them: UTF-8 with or without a byte-order mark, UTF-16, and
-// lines that end with LF, CRLF or CR. A file that is misread may be a password that does not count.
+// Reads text files in common encodings: UTF-8 with or without a byte-order mark, or UTF-16, with
+// LF, CRLF or CR line breaks. Misreading a file could silently drop a password.
 #pragma once
 
 #include <string>
@@ -8,12 +8,11 @@
 
 namespace server {
 
-// The text in UTF-8 without a byte-order mark, with '\n' at the end of each line; the '\r' of a
-// CRLF stays before it. Bytes that are not UTF-8 stay as they are: older files have Latin-1 in
-// them. The error, for a person, completes "the file ...".
+// Returns UTF-8 without a byte-order mark. A lone CR becomes LF, and CRLF is kept. Invalid UTF-8 is
+// kept too, because older files contain Latin-1. The error completes the sentence "the file ...".
 tl::expected<std::string, std::string> DecodeText(std::string_view bytes);
 
-// The same for a whole file. The error is what the system said, or DecodeText.
+// Reads and decodes a file. The error comes from the system or from DecodeText.
 tl::expected<std::string, std::string> ReadTextFile(const std::string& path);
 
 }  // namespace server
