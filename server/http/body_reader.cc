@@ -49,7 +49,7 @@ void BodyReader::TakeData(std::string_view& bytes, State then) {
   if (left_ == 0) state_ = then;
 }
 
-// True once line_ holds a whole one, with its CR LF. Nothing but CR LF ends it.
+// Returns true once line_ holds a complete line with its CR LF. No other line break is accepted.
 bool BodyReader::TakeLine(std::string_view& bytes) {
   while (!bytes.empty()) {
     const char c = bytes.front();
@@ -83,8 +83,8 @@ void BodyReader::OnLine() {
   }
 }
 
-// RFC 9112 §7.1. What follows the size is an extension, or nothing: who reads "3 7" as another
-// number than we do would find another end of the body.
+// RFC 9112 §7.1. Only an extension may follow the size. A proxy that parsed "3 7" differently would
+// disagree about where the body ends.
 void BodyReader::OnSizeLine(std::string_view line) {
   uint64_t size = 0;
   const auto [end, error] = std::from_chars(line.data(), line.data() + line.size(), size, 16);

@@ -1,4 +1,4 @@
-// Takes a request's body out of a stream that may break anywhere, as its framing says.
+// Reads a request body according to its framing. The input may be split at any byte.
 #pragma once
 
 #include <cstdint>
@@ -12,10 +12,10 @@ namespace server::http {
 class BodyReader {
  public:
   BodyReader() = default;
-  // Nothing is kept beyond `bytes_max`: error() says then that it is too large.
+  // Fails if the body exceeds `bytes_max`, and never buffers more.
   BodyReader(const Framing& framing, uint64_t bytes_max);
 
-  // Takes what belongs to the body off the front of `bytes`.
+  // Consumes the body's bytes from the front of `bytes`.
   void Take(std::string_view& bytes);
   bool done() const { return state_ == State::kDone; }
   bool failed() const { return state_ == State::kFailed; }
@@ -25,8 +25,8 @@ class BodyReader {
   std::string TakeBody() { return std::move(body_); }
 
  private:
-  // Of chunks (RFC 9112 §7.1): size in hex, perhaps an extension, CR LF, data, CR LF; the last has
-  // the size 0, then come trailers (which are dropped) and an empty line.
+  // A chunk (RFC 9112 §7.1) is a hex size, an optional extension, CR LF, data, CR LF. The last
+  // chunk has size 0, and is followed by trailers and an empty line. Trailers are dropped.
   enum class State { kData, kSizeLine, kChunk, kChunkEnd, kTrailer, kDone, kFailed };
 
   void Fail(int status, std::string what);
@@ -37,7 +37,7 @@ class BodyReader {
 
   State state_ = State::kDone;
   uint64_t bytes_max_ = 0;
-  uint64_t left_ = 0;  // Of the body, or of this chunk.
+  uint64_t left_ = 0;  // Bytes remaining in the body or the current chunk.
   std::string body_;
   std::string line_;
   size_t trailer_bytes_ = 0;

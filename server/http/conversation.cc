@@ -23,7 +23,7 @@ void Conversation::Receive(std::string_view bytes, uint64_t now_ms) {
 void Conversation::OnEnd(uint64_t now_ms) {
   now_ms_ = now_ms;
   ended_ = true;
-  // Who asked and only then said that it sends no more is answered.
+  // A client that half-closes after its request still gets the response.
   if (state_ == State::kHandling || state_ == State::kSending) return;
   Enter(State::kClosed, now_ms);
 }
@@ -50,10 +50,10 @@ void Conversation::Advance() {
   advancing_ = false;
 }
 
-// False: there is no whole head yet.
+// Returns false until the head is complete.
 bool Conversation::TakeHead() {
   if (state_ == State::kIdle) {
-    // RFC 9112 §2.2: empty lines before a request are passed over.
+    // RFC 9112 §2.2: ignore empty lines before a request.
     size_t begin = 0;
     while (std::string_view(buffer_).substr(begin, 2) == "\r\n") begin += 2;
     buffer_.erase(0, begin);
@@ -64,7 +64,7 @@ bool Conversation::TakeHead() {
   for (; scanned_ < buffer_.size() && scanned_ < limits_.head_bytes_max; ++scanned_) {
     const char c = buffer_[scanned_];
     const bool after_return = scanned_ > 0 && buffer_[scanned_ - 1] == '\r';
-    // A lone CR or LF is a line's end to some and not to others.
+    // Parsers disagree on whether a lone CR or LF ends a line.
     if (c == '\0' || after_return != (c == '\n')) {
       Refuse({.status = 400, .what = "a line of the head does not end in CR LF"});
       return false;
@@ -126,7 +126,7 @@ void Conversation::Answer(const Response& response, uint64_t now_ms) {
 void Conversation::Refuse(const HttpError& error) {
   Response response = TextResponse(error.status, error.what);
   response.close = true;
-  is_head_ = false;  // Or unknown: the connection ends here in any case.
+  is_head_ = false;  // The method may be unknown, and the connection closes anyway.
   Send(response);
 }
 
@@ -142,7 +142,7 @@ void Conversation::Send(const Response& response) {
                                        .keep_alive = is_http_1_0_,
                                        .unix_s = handler_.UnixTime()});
   request_bytes_ = 0;
-  // Moved out of: a string that is assigned an empty one keeps its memory.
+  // Move the reader out, because assigning an empty string would keep its memory.
   (void)std::exchange(body_, BodyReader());
   request_ = Request();
   Enter(State::kSending, now_ms_);

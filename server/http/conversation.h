@@ -1,10 +1,9 @@
-// One connection's requests and answers, without the socket: takes the bytes that came, hands over
-// one request after the other, and has the bytes that are to be sent.
+// The state machine of one HTTP connection, without the socket. It takes received bytes, passes
+// requests to a handler one at a time, and produces the bytes to send.
 //
-// Everything is bounded: the head and the body of a request, what is read ahead of it, and how long
-// a client may take over each. A request is begun only when the answer to the one before has left,
-// so a pipeline costs no more than a single request. The time comes with each call and never goes
-// back (monotonic milliseconds).
+// The head, the body and the read-ahead are bounded in size, and the client's time for each step is
+// bounded too. A request starts only after the previous response is sent, so a pipeline costs no
+// more than a single request. Each call passes the time in monotonic milliseconds.
 #pragma once
 
 #include <cstdint>
@@ -22,10 +21,10 @@ class Conversation {
   struct Limits {
     size_t head_bytes_max = 16 << 10;
     uint64_t body_bytes_max = 64 << 20;
-    size_t read_ahead_bytes_max = 64 << 10;  // About: as much again as comes in one read.
+    size_t read_ahead_bytes_max = 64 << 10;  // May be exceeded by one read.
     uint64_t idle_ms = 75'000;               // Between requests.
     uint64_t head_ms = 10'000;               // From a head's first byte to its last.
-    uint64_t body_ms = 10'000;               // For a body, and a second more for each of these:
+    uint64_t body_ms = 10'000;               // Plus one second per body_bytes_per_s received.
     uint64_t body_bytes_per_s = 16 << 10;
     uint64_t send_ms = 20'000;   // Without any progress.
     uint64_t linger_ms = 2'000;  // See wants_shutdown.
@@ -34,9 +33,10 @@ class Conversation {
   class Handler {
    public:
     virtual ~Handler() = default;
-    // Before the body is read. A response refuses the request; a body that was to come is not read.
+    // Called before the body is read. Returning a response refuses the request without reading its
+    // body.
     virtual std::optional<Response> Refuse(const Request& head) = 0;
-    // Answer is to be called once, from within or later.
+    // Must call Answer exactly once, during this call or later.
     virtual void OnRequest(Request request) = 0;
     virtual int64_t UnixTime() = 0;  // For the header Date.
   };
@@ -44,29 +44,29 @@ class Conversation {
   Conversation(Handler& handler, const Limits& limits, uint64_t now_ms);
 
   void Receive(std::string_view bytes, uint64_t now_ms);
-  void OnEnd(uint64_t now_ms);  // The client sends no more.
+  void OnEnd(uint64_t now_ms);  // End of input.
   void Answer(const Response& response, uint64_t now_ms);
-  // Ends a request that is still coming with this answer: there is no room for it.
+  // Rejects a partly received request with this response, when a limit is reached.
   void Abort(int status, const std::string& what, uint64_t now_ms);
-  // What is to be sent now; nothing more comes before all of it is, which OnSent says.
+  // Returns the bytes to send. No more follow until OnSent reports that all were sent.
   std::string TakeOutput() { return std::exchange(output_, {}); }
-  void OnProgress(uint64_t now_ms);  // Some of it has left.
+  void OnProgress(uint64_t now_ms);  // Part of the output was sent.
   void OnSent(uint64_t now_ms);
   void Tick(uint64_t now_ms);  // About once a second.
-  // Takes no request after the next answer, which says so.
+  // Makes the next response the last one, and announces that in it.
   void BeLast() { last_ = true; }
 
   bool wants_input() const;
-  // The last answer was sent: say so to the client (half-close), and read on for a moment, since a
-  // socket closed with unread input resets the connection and may take the answer with it.
+  // True after the last response is sent. The caller half-closes the socket and keeps reading
+  // briefly. Closing with unread input would reset the connection and could discard the response.
   bool wants_shutdown() const { return state_ == State::kLingering; }
-  bool closed() const { return state_ == State::kClosed; }  // To be closed now.
+  bool closed() const { return state_ == State::kClosed; }  // The caller must close the socket.
   bool idle() const { return state_ == State::kIdle; }
-  // It is the client's turn: to ask, to go on asking, to take the answer or to close.
+  // Whether the client must act next: send a request, read the response or close.
   bool waits_for_client() const { return state_ != State::kHandling; }
   bool receives_body() const { return state_ == State::kBody; }
   uint64_t since_ms() const { return since_ms_; }
-  // What the buffers take, which is up to twice of what is in them.
+  // The capacity of the buffers, which is up to twice their contents.
   size_t held_bytes() const {
     return buffer_.capacity() + body_.held_bytes() + request_bytes_ + output_.capacity();
   }
@@ -88,18 +88,18 @@ class Conversation {
   const Limits limits_;
   State state_ = State::kIdle;
   uint64_t now_ms_ = 0;
-  uint64_t since_ms_ = 0;  // In this state, or since the last progress in it.
+  uint64_t since_ms_ = 0;  // The time of the last state change or progress.
   bool advancing_ = false;
   bool ended_ = false;    // No more input comes.
-  bool closes_ = false;   // The answer that is being sent is the last one.
-  bool last_ = false;     // So will be the next one.
-  std::string buffer_;    // Read and not taken yet.
-  size_t scanned_ = 0;    // So far no head ends in it.
+  bool closes_ = false;   // The current response is the last one.
+  bool last_ = false;     // The next response is the last one.
+  std::string buffer_;    // Received, but not yet consumed.
+  size_t scanned_ = 0;    // Bytes of buffer_ already searched for the end of the head.
   Request request_;       // Being read.
-  bool is_head_ = false;  // What is answered is a HEAD.
+  bool is_head_ = false;  // The current request is a HEAD.
   bool keeps_alive_ = true;
   bool is_http_1_0_ = false;
-  size_t request_bytes_ = 0;  // Of the body that was handed over.
+  size_t request_bytes_ = 0;  // Memory of the body passed to the handler.
   BodyReader body_;
   std::string output_;
 };

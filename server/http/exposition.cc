@@ -24,7 +24,7 @@ std::string Escaped(std::string_view text, bool quotes) {
     } else if (c == '"' && quotes) {
       out += "\\\"";
     } else if (static_cast<unsigned char>(c) >= 0x80) {
-      out += '?';  // It may not be UTF-8, which would spoil the whole text.
+      out += '?';  // Invalid UTF-8 would invalidate the whole output.
     } else {
       out += c;
     }

@@ -1,6 +1,6 @@
-// Writes metrics as Prometheus reads them: text format, version 0.0.4.
+// Writes metrics in the Prometheus text format, version 0.0.4.
 //
-// A family is begun once, with its type and help, and its samples follow it at once.
+// Call Begin once for each family, then write all its samples.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +14,7 @@ namespace server::http {
 
 struct Label {
   std::string_view name;
-  std::string_view value;  // Any bytes; what is not allowed is escaped.
+  std::string_view value;  // Any bytes; escaped as needed.
 };
 using Labels = std::span<const Label>;
 
@@ -24,14 +24,14 @@ class Exposition {
 
   enum class Type { kCounter, kGauge, kHistogram };
 
-  // `name` without the prefix "loomcache_", unless it begins with "process_". A counter's ends in
-  // "_total".
+  // Prefixes `name` with "loomcache_", unless it begins with "process_". A counter's name must end
+  // in "_total".
   void Begin(Type type, std::string_view name, std::string_view help);
   void Sample(double value, std::initializer_list<Label> labels = {});
   void Sample(uint64_t value, std::initializer_list<Label> labels = {});
 
-  // `counts`: how much fell into each bucket, and not into those before; `bounds`: their upper
-  // bounds, one fewer: the last bucket has none.
+  // `counts` are per bucket, not cumulative. `bounds` holds the upper bounds of all buckets but the
+  // last.
   void Buckets(std::span<const uint64_t> counts, std::span<const double> bounds, double sum,
                std::initializer_list<Label> labels = {});
 
@@ -45,7 +45,7 @@ class Exposition {
   void Line(std::string_view suffix, Labels labels, std::string_view le, std::string_view value);
 
   std::string text_;
-  std::string name_;  // Of the family that was begun.
+  std::string name_;  // The current family.
 };
 
 }  // namespace server::http

@@ -1,5 +1,5 @@
-// The library (http-parser) splits the head; what it is lenient about is checked here. Bodies are
-// not given to it: body_reader.h is stricter with chunks.
+// http-parser splits the head, and this file adds the checks that it omits. Bodies go to
+// body_reader.h instead, which is stricter about chunks.
 #include "server/http/head_parser.h"
 
 #include <http_parser.h>
@@ -18,11 +18,11 @@ Failure Fail(int status, std::string what) {
   return Failure(HttpError{.status = status, .what = std::move(what)});
 }
 
-// The library hands out what it finds in pieces.
+// Collects the fragments that the library's callbacks deliver.
 struct Found {
   std::string target;
   std::vector<Header> headers;
-  bool in_value = true;  // The last piece was of a value: the next name begins a header.
+  bool in_value = true;  // The last fragment was a value, so the next name begins a header.
   bool complete = false;
 };
 
@@ -55,9 +55,9 @@ http_parser_settings Callbacks() {
   return settings;
 }
 
-// What the library would let pass. Every line has been seen to end in CR LF.
+// Rejects lines that the library would accept. Every line is known to end in CR LF.
 bool LinesAreSound(std::string_view bytes) {
-  size_t begin = bytes.find("\r\n") + 2;  // Of the first header.
+  size_t begin = bytes.find("\r\n") + 2;  // The first header.
   const std::string_view first = bytes.substr(0, begin - 2);
   if (!IsFieldText(first) || std::count(first.begin(), first.end(), ' ') != 2) return false;
   while (bytes.substr(begin) != "\r\n") {
@@ -111,7 +111,7 @@ size_t CountOf(const Request& request, std::string_view name) {
                                            [&](const Header& h) { return h.name == name; }));
 }
 
-// RFC 9112 §6.3, and where that leaves a choice, the refusal.
+// Follows RFC 9112 §6.3, and refuses the request wherever the RFC leaves a choice.
 tl::expected<Framing, HttpError> FramingOf(const Request& request) {
   const size_t lengths = CountOf(request, "content-length");
   const size_t codings = CountOf(request, "transfer-encoding");

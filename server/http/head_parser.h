@@ -11,8 +11,7 @@
 
 namespace server::http {
 
-// What the client is told; the connection is closed behind it, since there is no known place to go
-// on from.
+// The error for the client. The connection then closes, because parsing cannot resume.
 struct HttpError {
   int status = 400;
   std::string what;
@@ -29,9 +28,9 @@ struct Head {
   Framing framing;
 };
 
-// `bytes`: up to and with the empty line, every line ended by CR LF. Stricter than the RFC asks:
-// whatever a proxy before us might read otherwise (two lengths, a length beside chunks, folded
-// lines, space around names) is refused, so that nobody smuggles a request past it.
+// `bytes` includes the final empty line, and every line ends in CR LF. The parser is stricter than
+// the RFC, to prevent request smuggling. It refuses anything that a proxy might read differently:
+// two lengths, a length with chunks, folded lines, or spaces around names.
 tl::expected<Head, HttpError> ParseHead(std::string_view bytes);
 
 constexpr size_t kHeadersMax = 100;

@@ -9,7 +9,7 @@ void JsonWriter::Separate() {
   first_ = false;
 }
 
-// RFC 8259 §7. What is not ASCII may not be UTF-8, and is written as Latin-1 would be.
+// RFC 8259 §7. Non-ASCII bytes may be invalid UTF-8, so they are escaped as Latin-1.
 void JsonWriter::Quote(std::string_view value) {
   text_ += '"';
   for (const char c : value) {

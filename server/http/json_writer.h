@@ -1,4 +1,4 @@
-// Writes JSON, one value after the other; commas and escapes are its care.
+// Writes JSON value by value, and adds commas and escapes.
 #pragma once
 
 #include <cstdint>

@@ -12,17 +12,17 @@ namespace {
 constexpr size_t kContentTypeMax = 256;
 constexpr int64_t kTtlSecondsMax = 100LL * 366 * 86400;
 constexpr std::string_view kDefaultType = "application/octet-stream";
-constexpr std::string_view kNoTag = "-";                       // Of nothing that is stored.
-constexpr std::string_view kNotePrefix = "http-type:";         // Of a key with a hash tag.
-constexpr std::string_view kBracedNotePrefix = "http-type/{";  // Of any other.
+constexpr std::string_view kNoTag = "-";                       // Matches no stored value.
+constexpr std::string_view kNotePrefix = "http-type:";         // For keys with a hash tag.
+constexpr std::string_view kBracedNotePrefix = "http-type/{";  // For other keys.
 
-// Between a content type and the encoding, where both are kept: neither can contain it. A node that
-// does not know encodings takes the whole for no content type.
+// Separates the stored content type from the encoding. Neither can contain it. A node that predates
+// encodings treats the combined text as an invalid content type.
 constexpr char kBeforeEncoding = '\n';
 
 using Failure = tl::unexpected<HttpError>;
 
-// The part that decides the slot, as Redis Cluster has it; empty where the whole key does.
+// Returns the Redis Cluster hash tag, or an empty string if the whole key is hashed.
 std::string_view HashTag(std::string_view key) {
   const size_t open = key.find('{');
   if (open == std::string_view::npos) return {};
@@ -31,8 +31,8 @@ std::string_view HashTag(std::string_view key) {
   return key.substr(open + 1, close - open - 1);
 }
 
-// If-Match and If-None-Match (RFC 9110 §8.8.3) to "*" or tags with commas between them. A weak tag
-// is as good as a strong one where only the value decides (`weak_counts`), and else like no other.
+// Converts If-Match or If-None-Match (RFC 9110 §8.8.3) to "*" or comma-separated tags. A weak tag
+// counts as a strong one if `weak_counts`, and otherwise matches nothing.
 std::string TagsOf(std::string_view header, bool weak_counts) {
   std::string tags;
   while (!header.empty()) {
@@ -73,19 +73,19 @@ Response Unexpected() { return TextResponse(500, "the command's reply was not un
 Response PreconditionFailed() { return TextResponse(412, "the precondition does not hold"); }
 Response NotFound() { return TextResponse(404, "there is no such key"); }
 
-// As http.get takes it.
+// The argument of http.get that selects whether to return the value.
 std::string ValueWanted(const KeyRequest& request) {
   if (request.method == Method::kHead) return "0";
   return request.whole ? "1" : std::to_string(kValueAtOnceBytes);
 }
 
-// Any client of the Redis protocol may have written what is stored as one.
+// The stored type is untrusted, because any RESP client can write it.
 bool IsContentType(std::string_view type) {
   return !type.empty() && type.size() <= kContentTypeMax && IsFieldText(type);
 }
 
-// Names of codings (RFC 9110 §8.4) with commas between them, without `identity`, which is none.
-// Nullopt: it is malformed.
+// Returns the comma-separated codings (RFC 9110 §8.4) without `identity`, or nullopt if the header
+// is malformed.
 std::optional<std::string> CodingsOf(std::string_view header) {
   std::string codings;
   while (!header.empty()) {
@@ -106,7 +106,7 @@ std::optional<std::string> CodingsOf(std::string_view header) {
   return codings;
 }
 
-// What is kept of a value: its content type and its encoding.
+// Adds the headers for a value's stored content type and encoding.
 void AddKind(const std::string& kept, Response& response) {
   const size_t end = std::min(kept.find(kBeforeEncoding), kept.size());
   const std::string type = kept.substr(0, end);
@@ -132,7 +132,7 @@ Response Got(const KeyRequest& request, std::vector<Reply> elements) {
     return response;
   }
   AddKind(elements[2].text, response);
-  // Whoever wrote the value said what it is; a browser is not to guess otherwise.
+  // The writer declared the type, so browsers must not guess another.
   response.headers.push_back({"X-Content-Type-Options", "nosniff"});
   if (request.method == Method::kHead) {
     response.body_bytes = static_cast<uint64_t>(elements[4].integer);
@@ -161,7 +161,7 @@ struct ErrorStatus {
   int status;
 };
 
-// The first that fits counts.
+// The first match wins.
 constexpr ErrorStatus kErrorStatuses[] = {
     {"NOAUTH", 401},
     {"WRONGPASS", 401},

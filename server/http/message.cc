@@ -111,7 +111,7 @@ std::string FormatDate(int64_t unix_s) {
 }
 
 std::string FormatResponse(const Response& response, const Delivery& delivery) {
-  // RFC 9110 §8.6: neither may have a Content-Length, and nothing follows their headers.
+  // RFC 9110 §8.6: these responses carry no Content-Length and no body.
   const bool bodiless = response.status == 204 || response.status == 304 || response.status < 200;
   std::string out = "HTTP/1.1 " + std::to_string(response.status) + " ";
   out += ReasonOf(response.status);
@@ -128,7 +128,7 @@ std::string FormatResponse(const Response& response, const Delivery& delivery) {
     out += "Content-Length: " + std::to_string(response.body_bytes.value_or(response.body.size())) +
            "\r\n";
   }
-  // What a cache keeps may be stale at once. With a tag it can ask whether it is.
+  // A cached response may be stale immediately. An ETag lets the cache revalidate it.
   out += has_tag ? "Cache-Control: no-cache\r\n" : "Cache-Control: no-store\r\n";
   if (delivery.close) {
     out += "Connection: close\r\n";

@@ -63,7 +63,7 @@ ReadyCheck ShardsCheck(const ReadyFacts& facts) {
 
 void Readiness::Begin(uint64_t now_ms) { began_ms_ = now_ms; }
 
-// Once true it stays so: who was met and is gone now has not been waiting for this node.
+// Stays true once it is true: a peer that has been seen is not waiting for this node to be ready.
 bool Readiness::MetAll(const ReadyFacts& facts) {
   if (met_all_) return true;
   if (met_.size() < kMetMax) met_.insert(facts.connected.begin(), facts.connected.end());

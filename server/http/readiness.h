@@ -1,14 +1,12 @@
-// Whether this node is ready to serve, and why not: what /readyz and /health tell.
+// Decides whether this node is ready to serve, with reasons, for /readyz and /health.
 //
-// Ready means: it is a member of its cluster, every partition that has a replica here is loaded,
-// has a leader, and is no more behind that than a healthy follower is, and nobody has asked the
-// node to stop.
+// A node is ready if it is a member of its cluster and is not shutting down. Each local replica
+// must also be loaded, have a leader, and lag no more than a healthy follower.
 //
-// A StatefulSet that starts its pods one after another (OrderedReady) waits for each to be ready
-// before it starts the next, and a lone first node can neither form a cluster nor elect leaders: a
-// readiness that waits for the others would wait for ever. So what only others can bring is waived
-// once a node has waited for kPatienceMs and has, since it started, not met all whom it expects.
-// From when it has, nothing is waived any more.
+// A StatefulSet with OrderedReady starts a pod only after the previous one is ready. The first node
+// alone can neither form a cluster nor elect leaders, so waiting for peers would deadlock. Checks
+// that need peers are therefore waived after kPatienceMs, but only until the node has seen every
+// expected peer once since it started.
 //
 // A pure policy: facts and the time come with each call.
 #pragma once
@@ -23,12 +21,12 @@ namespace server::http {
 struct ReadyFacts {
   bool stopping = false;
   bool listening = false;          // For clients.
-  std::vector<int> silent_shards;  // They did not say anything in time; nothing is known of theirs.
-  bool clustered = false;          // Else a server of its own: the facts of clusters do not count.
+  std::vector<int> silent_shards;  // These did not answer in time, so their state is unknown.
+  bool clustered = false;          // False for a single server, which ignores the cluster facts.
   bool member = false;
-  std::set<std::string> expected;   // Names of the members, or of nobody before there is a cluster.
-  size_t expected_count = 0;        // That many, this one included.
-  std::set<std::string> connected;  // Names of the nodes that are here now, this one included.
+  std::set<std::string> expected;   // The members' names. Empty before the cluster forms.
+  size_t expected_count = 0;        // Includes this node.
+  std::set<std::string> connected;  // The connected nodes' names, including this node.
   size_t lost_replicas = 0;         // They wait to be restored by their peers.
 
   // Partitions with a replica here.
@@ -41,8 +39,8 @@ struct ReadyFacts {
 struct ReadyCheck {
   std::string name;
   bool ok = false;
-  bool waived = false;  // Not ok, but it does not count now.
-  std::string reason;   // Of either.
+  bool waived = false;  // Failed, but currently ignored.
+  std::string reason;   // Set for success and failure.
 };
 
 struct ReadyVerdict {
@@ -54,7 +52,7 @@ class Readiness {
  public:
   static constexpr uint64_t kPatienceMs = 30'000;
 
-  // `now_ms`: monotonic; the first call, or Begin, says when the node started.
+  // `now_ms` is monotonic. Begin, or else the first Judge, sets the node's start time.
   void Begin(uint64_t now_ms);
   ReadyVerdict Judge(const ReadyFacts& facts, uint64_t now_ms);
 

@@ -19,7 +19,7 @@ std::optional<Reply> ReplyReader::Next() {
   const Outcome outcome = Read(at, 0, reply);
   if (outcome == Outcome::kBroken) broken_ = true;
   if (outcome != Outcome::kReply) {
-    // Large values are not looked at again with every piece that comes.
+    // Avoid reparsing a large value for every fragment.
     needed_ = at;
     return std::nullopt;
   }
@@ -32,7 +32,7 @@ std::optional<Reply> ReplyReader::Next() {
   return reply;
 }
 
-// `at` moves behind the reply, or to where it will end at the earliest.
+// Advances `at` past the reply, or to its earliest possible end if it is incomplete.
 ReplyReader::Outcome ReplyReader::Read(size_t& at, int depth, Reply& reply) {
   const size_t end = buffer_.find("\r\n", at);
   if (end == std::string::npos) return Outcome::kNeedMore;

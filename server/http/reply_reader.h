@@ -12,7 +12,7 @@ namespace server::http {
 struct Reply {
   enum class Kind { kText, kError, kInteger, kNil, kArray };
   Kind kind = Kind::kNil;
-  std::string text;  // Of a simple or a bulk string, or of an error.
+  std::string text;  // A simple string, bulk string or error.
   int64_t integer = 0;
   std::vector<Reply> elements;
 };
@@ -22,7 +22,7 @@ class ReplyReader {
   void Feed(std::string_view bytes) { buffer_.append(bytes); }
   // The next whole reply; nothing while more bytes are needed, or once broken().
   std::optional<Reply> Next();
-  // What came is no reply: there is no known place to go on from.
+  // The input is malformed, and parsing cannot resume.
   bool broken() const { return broken_; }
 
  private:
@@ -31,7 +31,7 @@ class ReplyReader {
   Outcome ReadBulk(size_t& at, int64_t size, Reply& reply) const;
 
   std::string buffer_;
-  size_t needed_ = 0;  // Not before so many bytes are here is there a reply.
+  size_t needed_ = 0;  // The next reply has at least this many bytes.
   bool broken_ = false;
 };
 

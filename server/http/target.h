@@ -1,4 +1,4 @@
-// What stands in a request's target and in its Authorization header.
+// Parses a request's target and its Authorization header.
 #pragma once
 
 #include <optional>
@@ -18,11 +18,11 @@ struct Credentials {
   std::string user;
   std::string password;
 };
-// Of "Basic <base64 of user:password>" (RFC 7617); nullopt if it is anything else.
+// Parses "Basic <base64 of user:password>" (RFC 7617). Returns nullopt for anything else.
 std::optional<Credentials> ParseBasic(std::string_view authorization);
 
-// Whether a Host header names this machine by an address or as localhost. A page whose own name was
-// made to lead here (DNS rebinding) has another one.
+// Whether a Host header is an IP address or localhost. A request made through DNS rebinding carries
+// the page's own host name instead.
 bool IsPlainHost(std::string_view host);
 
 }  // namespace server::http
