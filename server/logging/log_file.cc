@@ -17,7 +17,7 @@ LogFile::~LogFile() {
 
 // O_APPEND: after a truncation the next line begins the file, without a hole before it.
 bool LogFile::Open() {
-  std::error_code ignored;  // `open` says why there is no such folder.
+  std::error_code ignored;  // `open` reports the failure.
   std::filesystem::create_directories(std::filesystem::path(path_).parent_path(), ignored);
   const int fd = open(path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
   if (fd < 0) return false;
@@ -26,7 +26,7 @@ bool LogFile::Open() {
   return true;
 }
 
-// About a microsecond; redis-server opens the file for every line.
+// Takes about a microsecond. For comparison, redis-server opens the file for every line.
 bool LogFile::IsInPlace() const {
   struct stat named {};
   struct stat open {};
@@ -35,7 +35,7 @@ bool LogFile::IsInPlace() const {
 }
 
 void LogFile::sink_it_(const spdlog::details::log_msg& message) {
-  if (!IsInPlace()) (void)Open();  // Better in the file that was moved than nowhere.
+  if (!IsInPlace()) (void)Open();  // On failure, keep writing to the moved file.
   spdlog::memory_buf_t line;
   formatter_->format(message, line);
   std::string_view rest(line.data(), line.size());

@@ -15,7 +15,7 @@ class LogFile : public spdlog::sinks::base_sink<std::mutex> {
   explicit LogFile(std::string path) : path_(std::move(path)) {}
   ~LogFile() override;
 
-  // Makes the file and its folder if need be. False, with errno, if that is not possible.
+  // Creates the file and its directory if needed. Returns false and sets errno on failure.
   bool Open();
 
  protected:

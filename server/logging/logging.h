@@ -1,7 +1,7 @@
 // The server's log messages. Any thread may write them.
 //
-// Formats are checked at compile time, and one function that is no template does the rest: calling
-// spdlog directly adds over three seconds to each compilation.
+// Formats are checked at compile time, and one non-template function does the rest. Calling spdlog
+// directly adds over three seconds to each compilation.
 #pragma once
 
 #include <fmt/core.h>
