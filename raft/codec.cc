@@ -25,10 +25,9 @@ namespace {
 //  10 SnapshotReply    term u64 | transfer u64 | sequence u64 | accepted u8
 //
 //   position           term u64 | index u64
-//   configuration      length u32 | as EncodeConfiguration has it
-//   entry              term u64 | kind u8 | length u32 | payload; its index is one more than that
-//   of
-//                      the one before, so that there can be no hole
+//   configuration      length u32 | bytes from EncodeConfiguration
+//   entry              term u64 | kind u8 | length u32 | payload
+//                      Indexes are implicit and consecutive, so there can be no hole.
 constexpr size_t kEntryHeaderBytes = 8 + 1 + 4;
 
 template <size_t I = 0, typename T>

@@ -12,8 +12,8 @@ namespace raft {
 // Appends the message to `out`.
 void Encode(const Message& message, std::string& out);
 
-// Exactly one message, or nullopt: every byte is accounted for, and no count or length is believed
-// before the bytes are there.
+// Decodes exactly one message. Returns nullopt if the bytes are malformed, or any are left over.
+// Counts and lengths are checked against the input's size before they are used.
 std::optional<Message> Decode(std::string_view bytes);
 
 }  // namespace raft

@@ -16,7 +16,7 @@ void AppendFrame(const FrameHeader& header, std::string_view payload, std::strin
 
 size_t BeginFrame(const FrameHeader& header, std::string& out) {
   const size_t begin = out.size();
-  out.append(kFramePrefixBytes, '\0');  // EndFrame knows what belongs here.
+  out.append(kFramePrefixBytes, '\0');  // EndFrame fills this in.
   base::PutInteger(header.version, out);
   base::PutInteger(header.kind, out);
   base::PutInteger(header.partition, out);
@@ -47,7 +47,7 @@ FrameReader::Outcome FrameReader::Next(Frame& frame) {
   base::Reader in(std::string_view(buffer_).substr(begin_));
   const auto length = in.Take<uint32_t>();
   const auto checksum = in.Take<uint64_t>();
-  // The length is judged as soon as it is there, before anything is gathered for it.
+  // Check the length as soon as it arrives, before buffering the payload.
   if (begin_ + sizeof length <= buffer_.size()) {
     const auto announced = base::GetInteger<uint32_t>(buffer_.data() + begin_);
     corrupt_ = announced < kFrameHeaderBytes || announced - kFrameHeaderBytes > payload_bytes_max_;

@@ -24,7 +24,7 @@ struct FrameHeader {
   uint8_t kind = 0;
   uint32_t partition = 0;
   uint64_t incarnation = 0;
-  uint16_t from_generation = 0;  // Of kinds that carry a replica's message.
+  uint16_t from_generation = 0;  // Only for kinds that carry a replica's message.
   uint16_t to_generation = 0;
   bool operator==(const FrameHeader&) const = default;
 };
@@ -32,7 +32,7 @@ struct FrameHeader {
 // Appends a whole frame to `out`.
 void AppendFrame(const FrameHeader& header, std::string_view payload, std::string& out);
 
-// The same in two halves, for a payload that is written in place: append it to `out` in between.
+// AppendFrame in two steps, to avoid a copy: append the payload to `out` between the calls.
 size_t BeginFrame(const FrameHeader& header, std::string& out);
 void EndFrame(size_t begin, std::string& out);
 
@@ -46,20 +46,20 @@ class FrameReader {
     std::string_view payload;  // Valid until the next Feed.
   };
 
-  // Frames with a longer payload are corrupt: nothing is held for what a stranger announces.
+  // A longer payload counts as corrupt, so an unidentified peer cannot make us buffer it.
   explicit FrameReader(size_t payload_bytes_max) : payload_bytes_max_(payload_bytes_max) {}
 
-  // Once the peer is known, more may come at once.
+  // Raises the limit once the peer is identified.
   void set_payload_bytes_max(size_t bytes) { payload_bytes_max_ = bytes; }
 
   void Feed(std::string_view bytes);
-  // After kCorrupt there is no known place to go on from: the connection is to be closed.
+  // After kCorrupt, parsing cannot resume and the caller must close the connection.
   [[nodiscard]] Outcome Next(Frame& frame);
 
  private:
   size_t payload_bytes_max_;
   std::string buffer_;
-  size_t begin_ = 0;  // What comes before was returned already.
+  size_t begin_ = 0;  // Earlier bytes were already returned.
   bool corrupt_ = false;
 };
 

@@ -23,8 +23,8 @@ std::optional<Index> Replica::Propose(EntryKind kind, Payload payload) {
   if (!CanPropose()) return std::nullopt;
   const std::optional<Index> index = core_.Propose(kind, std::move(payload));
   if (!index) return std::nullopt;
-  // The state machine has run it already. Between the last entry it ran and this one there can only
-  // be entries of the core's own, which change nothing.
+  // The state machine has already executed this entry. Any skipped entries are the core's own,
+  // which do not change the state.
   executed_ = *index;
   executed_command_ = *index;
   return index;
@@ -47,7 +47,7 @@ void Replica::OnMessage(NodeId from, const Message& message) {
 void Replica::Tick(uint64_t now_ms) { core_.Tick(now_ms); }
 
 bool Replica::TakeQuietly(uint64_t now_ms, NodeId from, const Message& message) {
-  if (hard_states_in_flight_ > 0) return false;  // Whatever is said speaks for that term.
+  if (hard_states_in_flight_ > 0) return false;  // The term must be durable first.
   if (const auto* heartbeat = std::get_if<Heartbeat>(&message)) {
     const std::optional<HeartbeatReply> answer = core_.AnswerQuietly(now_ms, from, *heartbeat);
     if (answer) transport_.Send(from, *answer);
@@ -63,7 +63,7 @@ bool Replica::BeatQuietly(uint64_t now_ms) {
   return true;
 }
 
-// Only now does a leader count its own copy, and only now do promises leave. Raft thesis §3.8.
+// Only now does a leader count its own copy, and only now are promises sent. Raft thesis §3.8.
 void Replica::OnStored(uint64_t ticket) {
   while (!in_flight_.empty() && in_flight_.front().ticket <= ticket) {
     Stored stored = std::move(in_flight_.front());
@@ -71,7 +71,7 @@ void Replica::OnStored(uint64_t ticket) {
     if (stored.hard_state) --hard_states_in_flight_;
     if (stored.last != 0) core_.StoredUpTo(stored.last);
     for (Core::Envelope& promise : stored.promises) {
-      // One from an earlier term helps nobody any more.
+      // Drop promises from earlier terms.
       const bool current = TermOf(promise.message) == core_.term();
       const bool pre_vote = std::holds_alternative<PreVoteReply>(promise.message) ||
                             std::holds_alternative<PreVoteRequest>(promise.message);
@@ -99,7 +99,7 @@ void Replica::CarryOut() {
   for (const NodeId follower : output_.snapshots_needed) machine_.OnSnapshotNeeded(follower);
 }
 
-// Work for the log, and a ticket for what waits for it.
+// Hands the output to the log, under a ticket that promises can wait for.
 void Replica::Store() {
   const bool stores = output_.hard_state || !output_.entries.empty();
   if (stores) {
@@ -113,13 +113,13 @@ void Replica::Store() {
     if (output_.hard_state) ++hard_states_in_flight_;
   }
   SendMessages();
-  // Last, since a log that needs no disk may report back from within.
+  // This comes last, because a log without a disk may call OnStored synchronously.
   if (stores) log_.Store(last_ticket_, output_.hard_state, output_.entries);
 }
 
-// A leader's appends leave while its own write is under way (Raft thesis §10.2.1). A vote or an
-// acknowledgement is a promise, and waits until what it promises is on disk (§3.8). While a term or
-// a vote is on its way to the disk every message waits: all of them speak for that term.
+// A leader sends appends in parallel with its own write (Raft thesis §10.2.1). A vote or an
+// acknowledgement is a promise, and waits until its data is durable (§3.8). While a term or vote is
+// being written, all messages wait, because they all carry that term.
 void Replica::SendMessages() {
   for (Core::Envelope& envelope : output_.messages) {
     const bool waits = !in_flight_.empty() && (envelope.promise || hard_states_in_flight_ > 0);
@@ -131,8 +131,8 @@ void Replica::SendMessages() {
   }
 }
 
-// Of what a peer is told again and again the newest counts: a disk that is stuck must not make them
-// pile up.
+// Keep only the newest heartbeat or heartbeat reply for each peer, so that a stuck disk cannot make
+// them pile up.
 void Replica::Promise(std::vector<Core::Envelope>& promises, Core::Envelope envelope) {
   const bool supersedes = std::holds_alternative<Heartbeat>(envelope.message) ||
                           std::holds_alternative<HeartbeatReply>(envelope.message);
@@ -147,7 +147,7 @@ void Replica::Promise(std::vector<Core::Envelope>& promises, Core::Envelope enve
 }
 
 void Replica::HandOver() {
-  // Taken out first: the state machine may call SnapshotInstalled.
+  // Move the chunks out first, because the state machine may call SnapshotInstalled.
   auto chunks = std::exchange(chunks_, {});
   for (const auto& [from, chunk] : chunks) {
     if (chunk.term == core_.term()) machine_.OnSnapshotChunk(from, chunk);
@@ -161,25 +161,25 @@ void Replica::Truncated(const Core::Truncation& truncation) {
   if (executed_command_ > last_kept) {
     rebuilding_ = true;
     core_.SetMayLead(false);
-    replaced_by_ = last_ticket_ + 1;  // Of this same output.
+    replaced_by_ = last_ticket_ + 1;  // The ticket that this output will get.
     machine_.OnTruncated(truncation);
   }
   executed_ = std::min(executed_, last_kept);
   executed_command_ = std::min(executed_command_, last_kept);
 }
 
-// A leader runs its whole log, committed or not, before it serves: what it proposes next builds on
-// it. A follower runs what is committed.
+// A leader executes its whole log before it serves, committed or not, because its proposals build
+// on it. A follower executes only committed entries.
 void Replica::Execute() {
   constexpr size_t kBytesPerFlush = 256 << 10;
-  constexpr size_t kBytesPerRead = 32 << 10;  // All that was read is run.
+  constexpr size_t kBytesPerRead = 32 << 10;  // Each read is executed completely.
   const bool leads = core_.role() == Role::kLeader;
   size_t done_bytes = 0;
   more_to_apply_ = false;
   while (!rebuilding_) {
     const Index limit = leads ? core_.last().index : core_.commit();
     if (executed_ >= limit) return;
-    // Whoever waits for its turn, heartbeats above all, must not wait for a whole log.
+    // Yield, so that heartbeats and other work do not wait for the whole backlog.
     if (done_bytes >= kBytesPerFlush) {
       more_to_apply_ = true;
       return;
@@ -198,10 +198,10 @@ void Replica::Execute() {
   }
 }
 
-// Returns what it cost, about.
+// Returns the approximate cost in bytes.
 size_t Replica::ExecuteOne(const Entry& entry) {
-  // Small entries cost more than their bytes. Many groups may have as much to do in one turn, and
-  // what they have to acknowledge meanwhile waits for the end of it.
+  // Small entries cost more than their size. Many groups may have a backlog in the same event loop
+  // iteration, and their acknowledgements wait until it ends.
   constexpr size_t kEntryBytes = 512;
   assert(entry.index == executed_ + 1);  // In order, none twice.
   executed_ = entry.index;
@@ -230,7 +230,7 @@ bool Replica::HasLease(uint64_t now_ms) const { return core_.HasLease(now_ms); }
 uint64_t Replica::StartRead() { return core_.StartRead(); }
 uint64_t Replica::ReadConfirmed() const { return core_.ReadConfirmed(); }
 void Replica::SayAlive() {
-  if (hard_states_in_flight_ > 0) return;  // Whatever is said speaks for that term.
+  if (hard_states_in_flight_ > 0) return;  // The term must be durable first.
   alive_.clear();
   core_.SayAlive(alive_);
   for (Core::Envelope& envelope : alive_) transport_.Send(envelope.to, std::move(envelope.message));
@@ -246,14 +246,14 @@ bool Replica::WantsSnapshot(const SnapshotInfo& info) const {
 }
 
 void Replica::SnapshotInstalled(const SnapshotInfo& info) {
-  // If the log went past it while it was installed, Execute runs what follows once more.
+  // If the log advanced past the snapshot during installation, Execute reapplies the later entries.
   if (core_.SnapshotInstalled(info)) {
     for (Stored& earlier : in_flight_) earlier.last = 0;
     log_.ResetTo(info);
     executed_command_ = 0;
   }
   executed_ = info.last.index;
-  // Where the log goes on, replies may still wait for entries above.
+  // If the log was kept, replies may still wait for later entries.
   executed_command_ = std::max(executed_command_, info.last.index);
   rebuilding_ = false;
   core_.SetMayLead(true);

@@ -1,9 +1,9 @@
 // One partition's member of a Raft group: joins the pure core to a log, a transport and a state
 // machine. Runs on one thread; knows no file, socket or clock of its own.
 //
-// The owner calls Propose and OnMessage as they come, Tick as time passes, and Flush once per loop
-// turn: Flush carries out what the core decided. The order of its steps is the safety argument.
-// Each turn begins with a Tick whose time was read after the turn's bytes had arrived (see core.h).
+// The owner calls Propose and OnMessage as input arrives, and Flush once per event loop iteration.
+// Flush carries out the core's decisions, and the order of its steps is the safety argument. Each
+// iteration begins with a Tick whose time was read after the input arrived (see core.h).
 #pragma once
 
 #include <deque>
@@ -27,8 +27,8 @@ class Transport {
   virtual void Send(NodeId to, Message message) = 0;
 };
 
-// The durable log of this group. Store hands over work and returns at once; when all of it (and all
-// that came before) is durable, the owner calls Replica::OnStored with the same ticket.
+// The durable log of this group. Store is asynchronous. When a write and all earlier ones are
+// durable, the owner calls Replica::OnStored with its ticket.
 class LogStorage : public LogReader {
  public:
   // Entries are contiguous; the first may be at or below an index stored before, and then replaces
@@ -36,36 +36,35 @@ class LogStorage : public LogReader {
   virtual void Store(uint64_t ticket, const std::optional<HardState>& hard_state,
                      std::span<const Entry> entries) = 0;
 
-  // The state machine was replaced by a snapshot: the log is to be empty and to go on after
-  // `info.last`.
+  // A snapshot replaced the state machine. Empties the log, which continues after `info.last`.
   virtual void ResetTo(const SnapshotInfo& info) = 0;
 };
 
-// What the log drives. All calls come from within the replica's Flush.
+// The replicated state machine. All calls come from within the replica's Flush.
 class StateMachine {
  public:
   virtual ~StateMachine() = default;
 
-  // Runs an entry of kind kCommands; the other kinds only move executed() on. Called in index
-  // order, exactly once for each entry that this state machine did not propose itself (a leader has
-  // executed those already).
+  // Applies a kCommands entry. Other kinds only advance executed(). Called in index order, exactly
+  // once for each entry, except for this state machine's own proposals, which it has already
+  // executed.
   virtual void Apply(const Entry& entry) = 0;
 
-  // Everything up to `commit` is committed now: gated replies may leave.
+  // Everything up to `commit` is committed, so gated replies may be sent.
   virtual void OnCommitted(Index commit) = 0;
 
-  // Entries were replaced by another leader's. Called only if some of them had been executed: the
-  // state has to be rebuilt (Replica::Rebuilt tells when it is).
+  // Another leader's entries replaced entries that were already executed. The state machine must
+  // rebuild its state, then call Replica::Rebuilt.
   virtual void OnTruncated(const Core::Truncation& truncation) = 0;
 
-  // What replaced them is on this member's disk. Until then a restart may bring them back.
+  // The replacement entries are durable. Before this, a restart could restore the truncated ones.
   virtual void OnReplacedStored() {}
 
-  // This member's disk forgot what it had acknowledged. Again at each sign of it.
+  // This member's disk lost acknowledged entries. Called each time that is detected.
   virtual void OnForgot() {}
 
-  // The entry that is to run next is in memory no more, and the log does not give it back: only a
-  // snapshot could bring this state machine on. Again in each Flush.
+  // The next entry to apply is neither in memory nor readable from the log, so only a snapshot can
+  // advance this state machine. Repeated in each Flush.
   virtual void OnEntryGone(Index /*index*/) {}
 
   // Role, term or known leader changed.
@@ -74,10 +73,10 @@ class StateMachine {
   // `follower` needs entries that were compacted away: stream a snapshot to it.
   virtual void OnSnapshotNeeded(NodeId follower) = 0;
 
-  // A piece of a snapshot from the current leader.
+  // A snapshot chunk from the current leader.
   virtual void OnSnapshotChunk(NodeId from, const SnapshotChunk& chunk) = 0;
 
-  // A follower's answer to a piece of a snapshot that this leader sends.
+  // A follower's reply to a snapshot chunk from this leader.
   virtual void OnSnapshotReply(NodeId /*from*/, const SnapshotReply& /*reply*/) {}
 };
 
@@ -85,7 +84,8 @@ class Replica {
  public:
   struct Restored {
     HardState hard_state = {};
-    // What the state machine was loaded from; {0,0} and the first members (or none) when new.
+    // The snapshot that the state machine was loaded from. A new replica has {0,0} and the initial
+    // members, if any.
     SnapshotInfo snapshot = {};
     Position last = {};  // End of the durable log.
     Index executed = 0;  // The state machine reflects entries up to here (at least snapshot.last).
@@ -94,8 +94,8 @@ class Replica {
   Replica(const Core::Options& options, const Restored& restored, Transport& transport,
           LogStorage& log, StateMachine& machine);
 
-  // Appends a kCommands entry that the state machine HAS executed. nullopt if this replica cannot
-  // propose (asked before executing: CanPropose).
+  // Appends a kCommands entry that the state machine has ALREADY executed. Returns nullopt if this
+  // replica cannot propose, so check CanPropose before executing.
   std::optional<Index> Propose(EntryKind kind, Payload payload);
   bool CanPropose() const;  // Leader, serving, no transfer under way, log not backed up.
   // Starts a change of the members: see Core::ProposeConfiguration.
@@ -103,8 +103,9 @@ class Replica {
 
   void OnMessage(NodeId from, const Message& message);
   void Tick(uint64_t now_ms);  // Monotonic milliseconds; never goes back.
-  // The short ways of the core (raft/core/core_quiet.cc): as OnMessage, Tick and Flush, if nothing
-  // comes of them but a heartbeat or its answer, which is sent at once. False: call those.
+  // Fast paths (raft/core/core_quiet.cc). They replace OnMessage, Tick and Flush when the only
+  // result is a heartbeat or its reply, and send it immediately. If they return false, use the full
+  // path.
   bool TakeQuietly(uint64_t now_ms, NodeId from, const Message& message);
   bool BeatQuietly(uint64_t now_ms);
   void OnStored(uint64_t ticket);  // Everything stored under tickets up to this one is durable.
@@ -120,24 +121,23 @@ class Replica {
   uint64_t StartRead();
   uint64_t ReadConfirmed() const;
 
-  // Says at once that this member is alive: see Core::SayAlive. Calls nothing but Transport::Send,
-  // so it may be called from within the state machine.
+  // Sends keep-alives immediately (see Core::SayAlive). It calls only Transport::Send, so the state
+  // machine may call it.
   void SayAlive();
 
   void TransferLeadership(NodeId to);
-  // The owner believes `node` is dead: if it leads, ask for votes as soon as its lease must be
-  // over.
+  // The owner suspects that `node` is dead. If it leads, campaign as soon as its lease has expired.
   void Suspect(NodeId node);
-  // The follower has confirmed the snapshot that OnSnapshotNeeded asked for, or it came to nothing.
+  // Reports whether the snapshot that OnSnapshotNeeded requested was confirmed or failed.
   void SnapshotSent(NodeId follower, bool ok);
   // Whether this snapshot is ahead of what is committed here; if not, it must not be installed.
   bool WantsSnapshot(const SnapshotInfo& info) const;
   void SnapshotInstalled(const SnapshotInfo& info);  // The state machine now equals this snapshot.
   // After OnTruncated: the state machine reflects entries up to here, and only committed ones.
   void Rebuilt(Index executed);
-  void CommitAll() { core_.CommitAll(); }  // See Core. Flush runs what has not run.
+  void CommitAll() { core_.CommitAll(); }  // See Core. Flush applies the remaining entries.
   void TrimWindow(Index up_to);            // Entries up to here need not stay in memory.
-  // Entries above stay there, however many they become; kIndexMax: none for this.
+  // Keeps all entries above `index` in memory, without a size limit. kIndexMax turns this off.
   void KeepWindowAbove(Index index) { window_kept_above_ = index; }
 
   const Core& core() const { return core_; }
@@ -147,10 +147,10 @@ class Replica {
   bool HasMoreToApply() const { return more_to_apply_; }
 
  private:
-  // Work handed to the log, and what may be done once it is durable.
+  // A write handed to the log, and the messages that wait until it is durable.
   struct Stored {
     uint64_t ticket;
-    Index last;  // The last entry that it made durable; less if that was truncated since.
+    Index last;  // The write's last entry. A later truncation lowers it.
     bool hard_state;
     std::vector<Core::Envelope> promises;
   };
@@ -178,10 +178,10 @@ class Replica {
   Index window_kept_above_ = kIndexMax;
 
   uint64_t last_ticket_ = 0;
-  std::optional<uint64_t> replaced_by_;  // Ticket of which OnReplacedStored tells.
+  std::optional<uint64_t> replaced_by_;  // The ticket that triggers OnReplacedStored.
   size_t hard_states_in_flight_ = 0;
   std::deque<Stored> in_flight_;
-  Core::Output output_;  // Kept for its memory.
+  Core::Output output_;  // Reused to avoid allocations.
   std::vector<Entry> read_;
   std::vector<Core::Envelope> alive_;
   std::vector<std::pair<NodeId, SnapshotChunk>> chunks_;

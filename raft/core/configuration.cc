@@ -29,7 +29,7 @@ std::optional<size_t> TakeCount(std::string_view& bytes) {
   if (bytes.empty()) return std::nullopt;
   const size_t count = ((first & 0x7F) << 8) | static_cast<uint8_t>(bytes[0]);
   bytes.remove_prefix(1);
-  // One way to write each number, so that equal configurations are equal bytes.
+  // The encoding is canonical, so that equal configurations have equal bytes.
   if (count <= kShortCountMax) return std::nullopt;
   return count;
 }
@@ -63,7 +63,7 @@ bool SameMembers(std::vector<NodeId> a, std::vector<NodeId> b) {
 
 // A configuration as bytes, little-endian; voters, outgoing, learners one after the other, each:
 //   count | count times id u64
-// The count is one byte up to 127, else two: its high half with the top bit set, its low half.
+// A count up to 127 takes one byte. A larger one takes two, high byte first, with the top bit set.
 std::string EncodeConfiguration(const Configuration& configuration) {
   std::string out;
   PutList(configuration.voters, kVotersMax, out);
@@ -92,7 +92,8 @@ bool IsSound(const Configuration& configuration) {
        {&configuration.voters, &configuration.outgoing, &configuration.learners}) {
     if (!HasDistinctIds(*list)) return false;
   }
-  // A member cannot end up as both. One that is being demoted is in `outgoing` and `learners`.
+  // A member cannot be both an incoming voter and a learner. A voter that is being demoted is in
+  // `outgoing` and `learners`.
   for (const NodeId id : configuration.learners) {
     if (std::find(configuration.voters.begin(), configuration.voters.end(), id) !=
         configuration.voters.end()) {

@@ -1,4 +1,4 @@
-// Configurations as bytes, as steps from one to the next, and as they follow each other in a log.
+// Configurations: their encoding, the steps of a membership change, and their history in a log.
 #pragma once
 
 #include <span>
@@ -18,7 +18,7 @@ inline constexpr size_t kLearnersMax = 1000;
 std::string EncodeConfiguration(const Configuration& configuration);
 std::optional<Configuration> DecodeConfiguration(std::string_view bytes);
 
-// Has a voter, none twice, nobody unnamed, no more in a list than the bounds above.
+// Requires at least one voter, no duplicates, no kNobody, and lists within the limits above.
 bool IsSound(const Configuration& configuration);
 
 // The first step from `from` towards the voters and learners of `target`: joint if the voters
@@ -36,11 +36,12 @@ class ConfigurationHistory {
 
   const Configuration& current() const { return steps_.back().configuration; }
   Index current_index() const { return steps_.back().index; }
-  // The one in force at `index`, which must not be before the last committed one.
+  // The configuration in effect at `index`, which must not precede the last committed
+  // configuration.
   const Configuration& At(Index index) const;
 
   void Append(Index index, Configuration configuration);
-  // Returns true if the current configuration is another one now.
+  // Returns true if the current configuration changed.
   bool TruncateTo(Index last_kept);
   void CommitTo(Index commit);
 

@@ -36,7 +36,7 @@ void Core::RestoreConfigurations(const LogReader& log) {
   Index next = log_.last().index == commit_ ? kIndexMax : commit_ + 1;
   while (next <= log_.last().index) {
     const std::vector<Entry> entries = log.Read(next, kReadBytes);
-    if (entries.empty()) return;  // Its owner has checked the log; nothing more can be said here.
+    if (entries.empty()) return;  // The owner has already validated the log.
     for (const Entry& entry : entries) {
       if (entry.index > log_.last().index) return;
       if (entry.kind == EntryKind::kConfiguration && entry.payload) {
@@ -54,7 +54,7 @@ void Core::Start() {
   if (no_vote_until_ms_ != 0) no_vote_until_ms_ = now_ms_ + options_.election_timeout_ms;
   SetElectionTimer();
   const bool first_of_all = options_.campaigns_first && term_ == 0 && log_.last().index == 0;
-  // Of a sole voter, nobody else can lead.
+  // A sole voter need not wait, because no other member can lead.
   if (IsSoleVoter() || first_of_all) election_deadline_ms_ = attentive_ms_;
 }
 
@@ -72,7 +72,7 @@ void Core::PassTime(uint64_t now_ms) {
   now_ms_ = now_ms;
 }
 
-// Quiet groups are ticked once a heartbeat interval: twice that is no pause yet.
+// Idle groups are ticked once per heartbeat interval, so up to two intervals are not a pause.
 uint64_t Core::AttentiveStepMaxMs() const {
   const uint64_t beat_ms = options_.heartbeat_interval_ms;
   return std::max(beat_ms, std::min(2 * beat_ms, options_.election_timeout_ms / 4));
@@ -92,7 +92,7 @@ bool Core::Step(NodeId from, const Message& message) {
   // Ignore replies from a removed member: its higher term must not depose the group's leader.
   if (role_ == Role::kLeader && IsReply(message) && !configuration().IsMember(from)) return false;
 
-  // Asking for a vote before the term exists, or a promise for it, makes no term.
+  // A pre-vote request or grant names a term that has not begun, so it must not advance ours.
   const auto* pre_vote = std::get_if<PreVoteReply>(&message);
   const bool hypothetical =
       std::holds_alternative<PreVoteRequest>(message) || (pre_vote != nullptr && pre_vote->granted);
@@ -119,7 +119,7 @@ bool Core::SnapshotInstalled(const SnapshotInfo& info) {
     log_.MoveBase(info.last);
     CommitTo(info.last.index);
   } else {
-    pending_.truncation.reset();  // Whatever was executed is no longer in the state machine.
+    pending_.truncation.reset();  // The snapshot replaced the effects of the truncated entries.
     log_.ResetTo(info.last);
     history_ = ConfigurationHistory(info.last.index, info.configuration);
     commit_ = info.last.index;
@@ -137,7 +137,7 @@ void Core::CommitAll() {
 void Core::TrimWindowTo(Index executed) {
   const Index done = std::min(executed, commit_);
   if (role_ == Role::kLeader) {
-    Index everywhere = done;  // What every follower has, none will ask for.
+    Index everywhere = done;  // No follower will ask for entries that all of them have.
     for (const Progress& follower : followers_) everywhere = std::min(everywhere, follower.match);
     log_.Release(everywhere);
   }
@@ -159,7 +159,7 @@ void Core::TakeOutput(Output& output) {
   log_.TakeUnstored(output.entries);
 
   if (role_ != Role::kLeader) return;
-  std::swap(output, pending_);  // What follows emits, behind what was emitted before.
+  std::swap(output, pending_);  // The calls below append to the messages in pending_.
   if (rounds_.pending()) SendHeartbeats();
   if (appends_due_) {
     appends_due_ = false;
@@ -180,7 +180,7 @@ bool Core::IsSoleVoter() const {
 uint64_t Core::Random(uint64_t bound) { return base::NextRandom(random_) % bound; }
 
 void Core::CheckInvariants() const {
-  assert(commit_ <= log_.last().index);  // Nothing is committed that is not here.
+  assert(commit_ <= log_.last().index);  // The commit index stays within the log.
   assert(log_.last().term <= term_);     // Entries come from terms that have begun.
   assert(log_.stored() <= log_.last().index);
   assert(role_ != Role::kLeader || leader_ == options_.id);

@@ -1,5 +1,6 @@
 // Consensus for one group: a pure, deterministic state machine. It takes messages, ticks, proposals
-// and "stored up to" notices; TakeOutput says what to send, to store, and what else came of them.
+// and "stored up to" notices. TakeOutput returns the messages to send, the data to store, and other
+// events.
 //
 // No I/O, no clock, no thread. Time is the monotonic milliseconds that Tick is given, randomness a
 // seed. Sources: the Raft paper, Ongaro's thesis, and the design of etcd's raft.
@@ -33,16 +34,15 @@ class Core {
   struct Options {
     NodeId id = kNobody;
     uint64_t seed = 1;
-    // A follower that hears no leader campaigns after 1 to 1.6 times this, and grants no vote
-    // before.
+    // A follower that hears no leader campaigns after 1 to 1.6 times this timeout. It grants no
+    // vote within the timeout.
     uint64_t election_timeout_ms = 500;
     uint64_t heartbeat_interval_ms = 50;
-    // In a group without any history this member campaigns at once, so that leaders begin where
-    // they are wanted.
+    // In a new group this member campaigns immediately, so that the preferred node leads first.
     bool campaigns_first = false;
-    // How long a confirmed round lets a leader answer reads, from when it was sent. 0 means 0.9
-    // times the election timeout. Equal on all nodes: on suspicion a voter waits 10/9 of it, and no
-    // longer.
+    // How long a confirmed round lets a leader answer reads, counted from when it was sent. 0 means
+    // 0.9 times the election timeout. It must be equal on all nodes, because a voter that suspects
+    // the leader waits only 10/9 of it.
     uint64_t lease_ms = 0;
     size_t append_bytes_max = 1 << 20;
     size_t inflight_bytes_max = 4 << 20;  // For each follower.
@@ -55,7 +55,7 @@ class Core {
     uint64_t stall_timeout_ms = 0;
   };
 
-  // What survived the restart.
+  // The state recovered from disk.
   struct Restored {
     HardState hard_state = {};
     SnapshotInfo snapshot = {};
@@ -65,16 +65,17 @@ class Core {
   struct Envelope {
     NodeId to;
     Message message;
-    // Holds only once everything handed out to be stored so far, this output's included, is
-    // durable.
+    // A promise may be sent only when all data handed out for storage is durable, including this
+    // output's.
     bool promise;
   };
 
   // Entries above `last_kept` were replaced by another leader's.
   struct Truncation {
     Index last_kept;
-    // Nobody else can have had them: once what replaced them is on this member's disk, they will
-    // never be committed. Else a member that has them may still lead (Raft paper, figure 8).
+    // True if no other member can hold the truncated entries. They can then never commit, once
+    // their replacements are durable here. Otherwise a member that holds them may still become
+    // leader (Raft paper, figure 8).
     bool ours_alone;
   };
 
@@ -85,39 +86,39 @@ class Core {
     std::vector<Envelope> messages;
     std::vector<NodeId> snapshots_needed;
     bool role_changed = false;
-    // The leader has had acknowledgements in this term from this member of entries that it does not
-    // hold (any more): its disk forgot them, and with them what else it promised.
+    // This member lacks entries that it acknowledged in this term. Its disk lost them, so its other
+    // promises are lost too.
     bool forgot = false;
 
     void Clear();
   };
 
-  // `log` must outlive the core. It is read at once, for the configurations in it.
+  // `log` must outlive the core. The constructor reads the configurations from it.
   Core(const Options& options, const Restored& restored, const LogReader& log);
 
   void Tick(uint64_t now_ms);
-  // Tick would do something now that cannot wait for the owner's next heartbeat interval. An owner
-  // of many quiet groups ticks each of them once in that time, and those that want it when they do.
+  // Whether Tick has work that cannot wait for the next heartbeat interval. An owner of many idle
+  // groups ticks each once per interval, and additionally when this is true.
   bool WantsTick(uint64_t now_ms) const;
-  // Whatever `message` says, nothing is asserted on it. Returns false if it was ignored.
+  // No content of `message` can fail an assertion. Returns false if the message was ignored.
   bool Step(NodeId from, const Message& message);
 
-  // Short ways for a group in which nothing happens (core_quiet.cc).
+  // Fast paths for an idle group (core_quiet.cc).
   //
-  // As Tick and Step, if the leader that this member follows says that it lives and no more:
-  // returns the answer, which is no promise. Else nothing, and Step is to be called.
+  // Replaces Tick and Step for a heartbeat from the current leader that changes nothing. Returns
+  // the reply, which is not a promise. If it returns nullopt, call Step.
   std::optional<HeartbeatReply> AnswerQuietly(uint64_t now_ms, NodeId from,
                                               const Heartbeat& heartbeat);
-  // As Tick and Step, for an answer that asks for nothing. False: call Step.
+  // Replaces Tick and Step for a reply that needs no action. If it returns false, call Step.
   bool TakeQuietly(uint64_t now_ms, NodeId from, const HeartbeatReply& reply);
-  // As Tick and TakeOutput of a leader which has nothing to say but heartbeats. They replace `out`,
-  // and there may be none. False: call Tick.
+  // Replaces Tick and TakeOutput for a leader that has only heartbeats to send. They replace `out`,
+  // and there may be none. If it returns false, call Tick.
   bool BeatQuietly(uint64_t now_ms, std::vector<Envelope>& out);
-  // A follower that heard its leader so lately that a tick would do nothing.
+  // Whether this follower heard its leader so recently that Tick would do nothing.
   bool HearsItsLeader(uint64_t now_ms) const;
 
-  // Appends at the end of the log. Ask CanPropose before what is proposed has been executed: from
-  // then on only lost leadership refuses.
+  // Appends to the log. Check CanPropose before executing the command: after that, Propose fails
+  // only if leadership was lost.
   std::optional<Index> Propose(EntryKind kind, Payload payload);
   bool CanPropose() const;
   // Starts the change to these voters and learners; the core leaves the joint configuration by
@@ -128,27 +129,27 @@ class Core {
   void StoredUpTo(Index index);
 
   bool HasOutput() const;
-  // Replaces `output`, whose memory is used again.
+  // Replaces `output` and reuses its memory.
   void TakeOutput(Output& output);
 
   void TransferLeadership(NodeId to);
   void Suspect(NodeId node);
   void SnapshotSent(NodeId follower, bool ok);
-  // The state machine equals the snapshot. Returns true if the log was dropped: it goes on after
-  // it.
+  // Call when the state machine equals the snapshot. Returns true if the log was discarded and
+  // restarts after the snapshot.
   bool SnapshotInstalled(const SnapshotInfo& info);
-  // No majority of this member's group will ever meet again, and this member was chosen to be gone
-  // on from: all that it holds counts as committed. From now on it does not campaign.
+  // For quorum loss recovery, when the majority is permanently lost and this member is the chosen
+  // source. Treats its whole log as committed, and stops it from campaigning.
   void CommitAll();
   // A replica that is rebuilding its state does not campaign.
   void SetMayLead(bool may_lead) { may_lead_ = may_lead; }
   void TrimWindow(Index up_to) { log_.Release(std::min(up_to, commit_)); }
-  // Forgets what followers are unlikely to need. `executed`: the owner needs nothing up to there.
+  // Releases entries that followers are unlikely to need. The owner needs none up to `executed`.
   void TrimWindowTo(Index executed);
 
-  // What a member says while its owner is at one long piece of work and reads no socket, so that
-  // nobody takes it for dead: a leader repeats its last round, a follower its last answer. Nothing
-  // is confirmed by that which was not, so no lease grows. Appends to `out`.
+  // Appends keep-alive messages to `out`, for an owner that is too busy to read its sockets. A
+  // leader repeats its last round, and a follower its last reply. They confirm nothing new, so they
+  // extend no lease.
   void SayAlive(std::vector<Envelope>& out) const;
 
   uint64_t StartRead();
@@ -161,21 +162,22 @@ class Core {
   NodeId leader() const { return leader_; }  // kNobody if unknown.
   NodeId voted_for() const { return voted_for_; }
   Index commit() const { return commit_; }
-  // How far the group has committed, as far as this member was told: a follower may lack some of
-  // it.
+  // The highest commit index that this member has heard of. A follower's log may end before it.
   Index known_commit() const { return std::max(known_commit_, commit_); }
   Position last() const { return log_.last(); }
   const Log& log() const { return log_; }
   const Configuration& configuration() const { return history_.current(); }
-  // For an index not before the last committed change; ask when a checkpoint is captured.
+  // `index` must not precede the last committed change, so call this when capturing a checkpoint.
   const Configuration& ConfigurationAt(Index index) const { return history_.At(index); }
   bool ConfigurationChanging() const;
   bool transferring() const { return transfer_to_ != kNobody; }
-  // The leader's first entry of its term; commits before it say nothing. Raft paper §8.
+  // The leader's first entry of its term. Until it commits, the commit index may be stale. Raft
+  // paper §8.
   Index first_own() const { return first_own_; }
   bool OwnTermCommitted() const { return role_ == Role::kLeader && commit_ >= first_own_; }
   const std::vector<Progress>& followers() const { return followers_; }
-  // Of a leader: `node` has answered within the last election timeout. True of the leader itself.
+  // On a leader: whether `node` answered within the last election timeout. True for the leader
+  // itself.
   bool IsActive(NodeId node) const;
   // On a leader: whether `node` is active, accepts appends and is at most `entries_max` behind.
   // Promoting a learner earlier could stall commits (Raft thesis §4.2.1).
@@ -261,7 +263,7 @@ class Core {
   ConfigurationHistory history_;
   Output pending_;
 
-  // On disk before any message that depends on them leaves.
+  // Must be durable before any message that depends on them is sent.
   Term term_;
   NodeId voted_for_;
   bool hard_state_dirty_ = false;
@@ -275,36 +277,36 @@ class Core {
   uint64_t random_;
   bool started_ = false;
   uint64_t now_ms_ = 0;
-  uint64_t attentive_ms_ = 0;          // Runs like now_ms_, but not while this process did not.
+  uint64_t attentive_ms_ = 0;          // Like now_ms_, but excludes process pauses.
   uint64_t election_deadline_ms_ = 0;  // By the attentive clock.
-  // Before this moment a leader may hold a lease that rests on us.
+  // Until this time, a leader may hold a lease that depends on us.
   uint64_t no_vote_until_ms_ = 0;
   uint64_t heard_ms_ = 0;
-  uint64_t answered_round_ = 0;  // The last round that the leader got an answer to.
+  uint64_t answered_round_ = 0;  // The last round that we answered.
   bool heard_ = false;
-  bool suspected_ = false;       // The leader, since we last heard it.
-  NodeId yielded_to_ = kNobody;  // Whom we let campaign before us.
+  bool suspected_ = false;       // The leader was suspected since we last heard it.
+  NodeId yielded_to_ = kNobody;  // The candidate that we let campaign first.
 
-  // Of a candidate.
+  // Candidate state.
   std::vector<Vote> votes_;
   bool forced_ = false;
   uint64_t next_request_ms_ = 0;
 
-  // Of a leader.
+  // Leader state.
   std::vector<Progress> followers_;  // Every member but this one, by id.
   Rounds rounds_;
   uint64_t confirmed_round_ = 0;
-  uint64_t confirmed_sent_ms_ = 0;  // When that round left.
-  uint64_t leader_since_ms_ = 0;    // By the attentive clock; also when the voters changed.
-  uint64_t quorum_until_ms_ = 0;    // By the attentive clock: a quorum needs no new look before.
+  uint64_t confirmed_sent_ms_ = 0;  // When that round was sent.
+  uint64_t leader_since_ms_ = 0;    // By the attentive clock. Reset when the voters change.
+  uint64_t quorum_until_ms_ = 0;    // The next quorum check, by the attentive clock.
   uint64_t next_heartbeat_ms_ = 0;
   Index first_own_ = 0;
   size_t uncommitted_bytes_ = 0;
   bool appends_due_ = false;
   NodeId transfer_to_ = kNobody;
   uint64_t transfer_deadline_ms_ = 0;
-  bool transfer_asked_ = false;  // TimeoutNow left for this transfer.
-  // Once it left, the next term may begin at any moment, so this one has no lease any more.
+  bool transfer_asked_ = false;  // TimeoutNow was sent for this transfer.
+  // After TimeoutNow is sent, the next term may begin at any moment, so this term has no lease.
   bool timeout_now_sent_ = false;
 };
 

@@ -1,4 +1,4 @@
-// Core: who leads. Raft paper §5.2 and §5.4.1, pre-vote (thesis §9.6), transfer (thesis §3.10).
+// Leader election. Raft paper §5.2 and §5.4.1, pre-vote (thesis §9.6), transfer (thesis §3.10).
 #include <cassert>
 
 #include "raft/core/core.h"
@@ -7,7 +7,7 @@
 namespace raft {
 
 bool Core::MayCampaign() const {
-  // Learners, strangers, and a group that has not been told its members wait.
+  // Learners, non-members and replicas without a configuration never campaign.
   return may_lead_ && configuration().IsVoter(options_.id);
 }
 
@@ -15,14 +15,14 @@ uint64_t Core::LeaseMs() const {
   return options_.lease_ms != 0 ? options_.lease_ms : options_.election_timeout_ms * 9 / 10;
 }
 
-// True while a leader that we answered may hold a lease that counts on us. What matters is when we
-// last heard any leader, not whom we follow now: a newer term does not end the older one's lease.
+// True while a leader that we answered may hold a lease that depends on us. This counts from when
+// we last heard any leader, because a newer term does not end an older term's lease.
 bool Core::LeaderMayBeAlive() const {
   if (role_ == Role::kLeader) return true;
   return now_ms_ < no_vote_until_ms_;
 }
 
-// A node that does not hear our leader must not bring it down. Raft thesis §4.2.3.
+// A node that cannot hear our leader must not depose it. Raft thesis §4.2.3.
 bool Core::IsDisruptive(const Message& message) const {
   if (std::holds_alternative<PreVoteRequest>(message)) return LeaderMayBeAlive();
   const auto* vote = std::get_if<VoteRequest>(&message);
@@ -38,7 +38,7 @@ void Core::SetElectionTimer() {
 void Core::HeardFrom(NodeId leader) {
   if (leader_ != leader) {
     pending_.role_changed = true;
-    answered_round_ = 0;  // It was another leader's, or of an earlier term.
+    answered_round_ = 0;  // The round belonged to another leader or term.
   }
   leader_ = leader;
   heard_ = true;
@@ -48,8 +48,8 @@ void Core::HeardFrom(NodeId leader) {
   SetElectionTimer();
 }
 
-// The owner believes that `node` is dead, and may be wrong: its lease is still waited for, but not
-// the rest of the randomised timeout. The voters take turns by rank, so that they do not split.
+// The suspicion may be wrong, so wait for the leader's lease, but skip the rest of the randomised
+// timeout. Voters campaign in rank order to avoid a split vote.
 void Core::Suspect(NodeId node) {
   if (node != leader_ || role_ != Role::kFollower || !heard_ || suspected_) return;
   suspected_ = true;
@@ -112,8 +112,8 @@ void Core::Campaign(bool forced) {
   RequestVotes();
 }
 
-// Asks those who have not answered, and again after a while: requests get lost, and a voter that
-// still waits for the old leader's lease to end says nothing.
+// Asks the voters that have not answered, and repeats periodically. Requests can be lost, and a
+// voter ignores them until the old leader's lease ends.
 void Core::RequestVotes() {
   next_request_ms_ = now_ms_ + options_.heartbeat_interval_ms / 2;
   std::vector<NodeId> asked;
@@ -129,7 +129,7 @@ void Core::RequestVotes() {
       Promise(voter, VoteRequest{.term = term_, .last = log_.last(), .forced = forced_});
     }
   };
-  // Ourselves are among those who have answered.
+  // This member is skipped, because its own vote is in votes_.
   for (const NodeId voter : configuration().voters) ask(voter);
   for (const NodeId voter : configuration().outgoing) ask(voter);
 }
@@ -154,12 +154,12 @@ void Core::BecomeLeader() {
   leader_since_ms_ = attentive_ms_;
   next_heartbeat_ms_ = now_ms_ + options_.heartbeat_interval_ms;
   rounds_.Open();
-  AppendOwn(EntryKind::kNoop, nullptr);  // Commits what earlier terms left. Raft paper §8.
+  AppendOwn(EntryKind::kNoop, nullptr);  // Commits entries of earlier terms. Raft paper §8.
 }
 
 void Core::CountVote(NodeId from, bool granted) {
   for (const Vote& vote : votes_) {
-    if (vote.from == from) return;  // A duplicate, or a later change of mind: the first one counts.
+    if (vote.from == from) return;  // Only a voter's first reply counts.
   }
   votes_.push_back({from, granted});
 }
@@ -171,7 +171,7 @@ bool Core::WonVote() const {
   });
 }
 
-bool Core::LostVote() const {  // No quorum is left even if all who are silent agree.
+bool Core::LostVote() const {  // True if even all outstanding votes cannot make a quorum.
   return !IsQuorum(configuration(), [&](NodeId id) {
     return std::none_of(votes_.begin(), votes_.end(),
                         [&](const Vote& vote) { return vote.from == id && !vote.granted; });
@@ -181,7 +181,8 @@ bool Core::LostVote() const {  // No quorum is left even if all who are silent a
 bool Core::On(NodeId from, const PreVoteRequest& request) {
   const bool granted = request.term > term_ && request.last >= log_.last();
   if (granted && yielded_to_ == kNobody) {
-    // Let it try before we do, or the vote may split. Once: it may be unable to win.
+    // Delay our own campaign to avoid a split vote. Yield only once, since the peer may be unable
+    // to win.
     yielded_to_ = from;
     const uint64_t yield_until_ms = attentive_ms_ + options_.election_timeout_ms / 5;
     election_deadline_ms_ = std::max(election_deadline_ms_, yield_until_ms);
@@ -193,7 +194,7 @@ bool Core::On(NodeId from, const PreVoteRequest& request) {
 
 bool Core::On(NodeId from, const PreVoteReply& reply) {
   if (role_ != Role::kPreCandidate) return false;
-  if (reply.granted && reply.term != term_ + 1) return false;  // To an earlier question.
+  if (reply.granted && reply.term != term_ + 1) return false;  // A stale reply.
   CountVote(from, reply.granted);
   if (WonVote()) {
     Campaign(/*forced=*/false);
@@ -203,7 +204,7 @@ bool Core::On(NodeId from, const PreVoteReply& reply) {
   return true;
 }
 
-// One vote per term, and only for a log at least as complete as ours, so that whoever wins holds
+// One vote per term, and only for a log at least as complete as ours, so that the winner holds
 // every committed entry. Raft paper §5.2 and §5.4.1.
 bool Core::On(NodeId from, const VoteRequest& request) {
   assert(request.term <= term_);  // Step has adopted any newer term.
@@ -233,7 +234,7 @@ bool Core::On(NodeId from, const VoteReply& reply) {
     BecomeFollower(term_);
   }
   if (!reply.granted && role_ != Role::kLeader) {
-    // Most likely the vote is split, and nobody holds a lease: try again soon, but not in step.
+    // The vote is probably split and no lease is held, so retry soon, with jitter.
     const uint64_t timeout = options_.election_timeout_ms;
     const uint64_t retry_ms = attentive_ms_ + timeout / 10 + Random(timeout / 2 + 1);
     election_deadline_ms_ = std::min(election_deadline_ms_, retry_ms);

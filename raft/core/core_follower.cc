@@ -1,4 +1,4 @@
-// Core: taking a leader's log. Raft paper §5.3.
+// The follower's side of log replication. Raft paper §5.3.
 #include <cassert>
 
 #include "raft/core/core.h"
@@ -6,7 +6,7 @@
 namespace raft {
 namespace {
 
-// Contiguous after `prev`, in terms that never go back and never run ahead of the leader's.
+// Entries must be contiguous after `prev`. Their terms must not decrease or exceed the leader's.
 bool IsWellFormed(const Append& append) {
   Position at = append.prev;
   if (at.index > kIndexMax || at.term > append.term) return false;
@@ -24,7 +24,7 @@ bool IsWellFormed(const Append& append) {
 
 }  // namespace
 
-// Step has adopted any newer term. False if the message comes from nobody that we follow.
+// Step has adopted any newer term. Returns false if the sender cannot be our leader.
 bool Core::AcceptLeader(NodeId from, Term term) {
   if (term < term_) return false;
   if (role_ == Role::kLeader || (leader_ != kNobody && leader_ != from)) return false;
@@ -44,7 +44,7 @@ bool Core::On(NodeId from, const Append& append) {
 
   AppendReply reply{.term = term_, .round = append.round};
   if (append.prev.index < commit_) {
-    // Late or repeated. What we committed is in every later leader's log.
+    // The append is late or repeated. Our committed entries are in every later leader's log.
     reply.match = commit_;
   } else if (log_.TermAt(append.prev.index) != append.prev.term) {
     reply.rejected = true;
@@ -81,8 +81,8 @@ void Core::Take(const Append& append, size_t first_new) {
 
 void Core::TruncateTo(Index last_kept) {
   assert(last_kept >= commit_);  // A committed entry is for ever.
-  // In a group of three, whoever replaced them was elected by members that did not have them, which
-  // leaves only us. The members are asked before and after: who is one may be among what goes.
+  // In a group of up to three, the new leader was elected by members without these entries, so only
+  // we hold them. Check before and after truncating, which may remove a configuration change.
   const auto is_small = [this] {
     const Configuration& members = history_.current();
     return !members.joint() && members.learners.empty() && members.voters.size() <= 3;
@@ -129,8 +129,8 @@ bool Core::On(NodeId from, const SnapshotChunk& chunk) {
     return false;
   }
   if (!AcceptLeader(from, chunk.term)) return false;
-  // What it stands for is committed here: the answer that said so was lost, and the leader, which
-  // has nothing older to send, would send this snapshot for ever.
+  // The snapshot is already committed here, but our acknowledgement was lost. Repeat it, or the
+  // leader, which has nothing older, would resend the snapshot forever.
   if (chunk.sequence == 0 && chunk.info.last.index <= commit_) {
     Promise(from, AppendReply{.term = term_, .match = chunk.info.last.index});
   }

@@ -1,4 +1,4 @@
-// Core: leading. Replication (Raft paper §5.3), commitment (§5.4.2), membership (§6, thesis §4),
+// The leader: replication (Raft paper §5.3), commitment (§5.4.2), membership (§6, thesis §4),
 // leases and reads (thesis §6.4), transfer (thesis §3.10).
 #include <cassert>
 
@@ -8,8 +8,7 @@
 namespace raft {
 
 void Core::TickLeader() {
-  // A little early is in time: groups of a node that are ticked together beat together, and their
-  // heartbeats share a frame.
+  // Send heartbeats up to an eighth of the interval early, so that groups share a frame.
   const uint64_t early_ms = options_.heartbeat_interval_ms / 8;
   if (!followers_.empty() && now_ms_ + early_ms >= next_heartbeat_ms_) {
     next_heartbeat_ms_ = now_ms_ + options_.heartbeat_interval_ms;
@@ -19,8 +18,8 @@ void Core::TickLeader() {
   }
   if (transferring() && now_ms_ >= transfer_deadline_ms_) {
     EndTransfer();
-    // A TimeoutNow that left may still arrive some day, so this term has no lease any more; the
-    // next one has, and it has no use for that TimeoutNow.
+    // A TimeoutNow that was sent may still arrive, so this term can never have a lease again. Start
+    // a new term, in which that message is stale.
     if (timeout_now_sent_ && MayCampaign()) {
       BecomeFollower(term_);
       return Campaign(/*forced=*/true);
@@ -40,7 +39,8 @@ void Core::CheckQuorum() {
   quorum_until_ms_ = std::max(heard_ms, leader_since_ms_) + options_.election_timeout_ms;
   if (attentive_ms_ < quorum_until_ms_) return;
   BecomeFollower(term_);
-  // Others go first. Our log may be the longest, and through a black hole we would win again.
+  // Let other members campaign first. Our log may be the longest, so we could win again over a path
+  // that drops only large packets.
   election_deadline_ms_ += options_.election_timeout_ms;
 }
 
@@ -54,8 +54,8 @@ bool Core::CanPropose() const {
 
 std::optional<Index> Core::Propose(EntryKind kind, Payload payload) {
   assert(kind != EntryKind::kConfiguration);  // ProposeConfiguration knows the rules for those.
-  // CanPropose is asked before a command runs; once it has run, nothing but leadership that was
-  // lost or handed over refuses.
+  // CanPropose is checked before a command runs. Afterwards, only lost or transferred leadership
+  // may refuse it.
   if (role_ != Role::kLeader || (transferring() && timeout_now_sent_)) return std::nullopt;
   AppendOwn(kind, std::move(payload));
   return log_.last().index;
@@ -86,7 +86,7 @@ void Core::AppendConfiguration(const Configuration& next) {
   appends_due_ = !followers_.empty();
 }
 
-// Brings `followers_` in line with the configuration. What is known of those who stay is kept.
+// Updates `followers_` to match the configuration. Remaining members keep their progress.
 void Core::ConfigurationChanged() {
   const Configuration& now = configuration();
   std::erase_if(followers_, [&](const Progress& p) { return !now.IsMember(p.id); });
@@ -97,7 +97,7 @@ void Core::ConfigurationChanged() {
       followers_.insert(LowerBound(id), Progress(id, log_.last().index + 1, limits));
     }
   }
-  // Other voters, other majority: a lease that the old one gave is counted anew.
+  // New voters form a different majority, so recompute the lease.
   confirmed_sent_ms_ = 0;
   leader_since_ms_ = attentive_ms_;
   quorum_until_ms_ = 0;
@@ -152,7 +152,7 @@ void Core::AfterConfigurationCommit() {
   if (configuration().joint()) return AppendConfiguration(LeaveJoint(configuration()));
   if (configuration().IsVoter(options_.id)) return;
 
-  // This change removed us. The others learn that it is committed, and elect one of them.
+  // This change removed us. Announce its commit and step down, so that the others elect a leader.
   rounds_.Open();
   SendHeartbeats();
   BecomeFollower(term_);
@@ -209,12 +209,12 @@ void Core::UpdateConfirmed() {
 }
 
 bool Core::Confirm(Progress& follower, uint64_t round) {
-  if (round > rounds_.last_sent()) return false;  // It cannot have heard of that one.
+  if (round > rounds_.last_sent()) return false;  // That round was never sent.
   if (round <= follower.confirmed_round) {
     follower.heard_ms = attentive_ms_;
     return true;
   }
-  // News that is old when it comes says that the way is too long to lead over it.
+  // A reply slower than the election timeout does not count: the link is too slow to lead over.
   const std::optional<Rounds::Sent> sent = rounds_.SentAt(round);
   if (sent && attentive_ms_ - sent->attentive_ms < options_.election_timeout_ms) {
     follower.heard_ms = attentive_ms_;
@@ -224,12 +224,12 @@ bool Core::Confirm(Progress& follower, uint64_t round) {
   return true;
 }
 
-// Counts only while the follower answers new rounds as they come: one that was busy for long, and
-// then answers a heap of them at once, was not cut off.
+// Stall time accumulates only while the follower answers new rounds promptly. A follower that
+// answers many at once was busy, not cut off.
 void Core::WatchStall(Progress& follower) {
   const uint64_t since_ms = attentive_ms_ - follower.round_heard_ms;
   follower.round_heard_ms = attentive_ms_;
-  // Of what was sent: a window that is full because its disk is slow is another matter.
+  // Compare with the entries sent. A window that is full because of a slow disk is not a stall.
   const bool probes = follower.state == Progress::State::kProbe;
   const Index sent = probes ? std::min(follower.next, log_.last().index) : follower.next - 1;
   const bool lacks_nothing = follower.received >= sent;
@@ -314,7 +314,7 @@ bool Core::On(NodeId from, const AppendReply& reply) {
   follower->moved = follower->moved || advanced;
   switch (follower->state) {
     case Progress::State::kProbe:
-      // Only an answer to what was probed: a late one says less than we knew.
+      // Only a reply to the probe counts. A delayed reply adds no information.
       if (reply.match + 1 >= follower->next || advanced) follower->BecomeReplicate();
       break;
     case Progress::State::kSnapshot:
@@ -356,7 +356,7 @@ bool Core::On(NodeId from, const HeartbeatReply& reply) {
     appends_due_ = true;
   } else if (follower->state == Progress::State::kReplicate && !follower->moved &&
              follower->match < log_.last().index) {
-    // It answers but does not move: ask where it stands, since appends may have been lost.
+    // The follower answers but makes no progress. Appends may have been lost, so probe its log.
     if (const auto prev_term = log_.TermAt(follower->next - 1)) {
       Send(from, Append{.term = term_,
                         .prev = {*prev_term, follower->next - 1},
@@ -379,8 +379,8 @@ bool Core::On(NodeId from, const SnapshotReply& reply) {
 void Core::SnapshotSent(NodeId node, bool ok) {
   Progress* follower = role_ == Role::kLeader ? Find(node) : nullptr;
   if (follower == nullptr || follower->state != Progress::State::kSnapshot) return;
-  // Its refusal will say where it stands. After a failure that waits for its next heartbeat reply,
-  // so that a follower that cannot take snapshots costs little.
+  // A rejected probe will reveal the follower's log position. After a failure, the probe waits for
+  // the next heartbeat reply, so that a follower that cannot accept snapshots costs little.
   follower->BecomeProbe(ok ? log_.last().index + 1 : follower->next);
   follower->probe_sent = !ok;
   appends_due_ = appends_due_ || ok;

@@ -1,7 +1,5 @@
-// Core: what a group does all day in which nothing happens, at a fraction of the cost. Each of
-// these is a short way through Tick, Step and TakeOutput for the case in which a heartbeat, or the
-// answer to one, is all that comes of them; they do what those would do, or nothing but let time
-// pass.
+// Fast paths for idle groups. Each replaces Tick, Step and TakeOutput when the only result would be
+// a heartbeat or its reply. It either has the same effect as they do, or only advances the clock.
 #include <utility>
 
 #include "raft/core/core.h"
@@ -31,7 +29,7 @@ bool Core::TakeQuietly(uint64_t now_ms, NodeId from, const HeartbeatReply& reply
   PassTime(now_ms);
   if (LeaderIsDue()) return false;
   const Progress* follower = Find(from);
-  // One that lacks something, or may, is sent it.
+  // A follower that may lack entries needs the full path.
   if (follower == nullptr || follower->state != Progress::State::kReplicate ||
       follower->match != log_.last().index) {
     return false;
@@ -43,7 +41,7 @@ bool Core::BeatQuietly(uint64_t now_ms, std::vector<Envelope>& out) {
   if (role_ != Role::kLeader || transferring() || HasOutput()) return false;
   PassTime(now_ms);
   TickLeader();
-  if (role_ != Role::kLeader) return false;  // It reaches no majority any more.
+  if (role_ != Role::kLeader) return false;  // It lost its majority and stepped down.
   if (rounds_.pending()) SendHeartbeats();
   std::swap(out, pending_.messages);
   pending_.messages.clear();
@@ -52,7 +50,7 @@ bool Core::BeatQuietly(uint64_t now_ms, std::vector<Envelope>& out) {
 
 bool Core::HearsItsLeader(uint64_t now_ms) const {
   if (role_ != Role::kFollower || leader_ == kNobody || suspected_ || !heard_) return false;
-  // Half way to where the attentive clock would take it for a pause.
+  // Allow half of the slack after which the attentive clock would see a pause.
   const uint64_t beat_ms = options_.heartbeat_interval_ms;
   const uint64_t still_ms = beat_ms + (AttentiveStepMaxMs() - beat_ms) / 2;
   return now_ms < heard_ms_ + still_ms && !WantsTick(now_ms);

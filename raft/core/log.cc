@@ -6,7 +6,7 @@
 namespace raft {
 namespace {
 
-// What an entry costs in memory besides its payload, so that many empty ones are bounded as well.
+// An entry's memory besides its payload. Counting it also bounds the number of empty entries.
 constexpr size_t kEntryOverheadBytes = 64;
 
 size_t CostOf(const Entry& entry) { return entry.payload_bytes() + kEntryOverheadBytes; }
@@ -117,7 +117,7 @@ void Log::TakeUnstored(std::vector<Entry>& out) {
 }
 
 void Log::StoredUpTo(Index index) {
-  // A write may end after its entries were truncated: it stands for those that are left.
+  // A write may complete after its entries were truncated. It covers only the remaining ones.
   stored_ = std::max(stored_, std::min(index, handed_));
 }
 

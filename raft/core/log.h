@@ -4,7 +4,7 @@
 //   ──────────┼─────────────────────┼──────────────────────────────┬─────────────┤
 //         base_               before_                        stored_  handed_  last
 //
-// stored_ is durable; handed_ was given out to be stored; what lies between is on its way.
+// Entries up to stored_ are durable. Entries after it, up to handed_, are being written.
 #pragma once
 
 #include <vector>
@@ -24,32 +24,33 @@ class Log {
   Index stored() const { return stored_; }
   size_t window_bytes() const { return window_bytes_; }
 
-  // nullopt for a place that was compacted away or does not exist yet.
+  // Returns nullopt if the entry was compacted away or does not exist yet.
   std::optional<Term> TermAt(Index index) const;
   // The entry if it is in the window, else nullptr. Valid until the log changes.
   const Entry* Find(Index index) const;
   // Appends to `out` the entries from `first` on, up to `bytes_max` but at least one, if any
   // follows. Returns false if `first` was compacted away.
   bool Read(Index first, size_t bytes_max, std::vector<Entry>& out) const;
-  // The last place at or before `index` whose term is at most `term`: where a log that has `term`
-  // there may still be equal to this one. Skips a whole term at a step. Raft paper §5.3, last part.
+  // The last position at or before `index` whose term is at most `term`. A log with `term` at
+  // `index` can match this one only up to there, so whole terms are skipped. Raft paper §5.3, last
+  // part.
   Position LastNotAbove(Term term, Index index) const;
 
   void Append(Entry entry);
   void TruncateTo(Index last_kept);
-  // Everything up to `base` is in the state machine, and nothing follows.
+  // The state machine covers everything up to `base`. Discards all entries.
   void ResetTo(Position base);
-  // Everything up to `base` is in the state machine; what follows stays.
+  // The state machine covers everything up to `base`. Keeps the later entries.
   void MoveBase(Position base) { base_ = base; }
 
-  // Moves what was not yet given out to be stored to the end of `out`.
+  // Appends the entries not yet handed out for storage to `out`, and marks them as handed out.
   void TakeUnstored(std::vector<Entry>& out);
   bool HasUnstored() const { return handed_ < last().index; }
   void StoredUpTo(Index index);
 
-  // Forgets entries up to `up_to`, if they are stored.
+  // Drops stored entries up to `up_to` from the window.
   void Release(Index up_to);
-  // Forgets the oldest entries up to `up_to`, if they are stored, until `bytes_max` are left.
+  // Like Release, but stops when the window is within `bytes_max`.
   void ReleaseAbove(size_t bytes_max, Index up_to);
 
  private:
@@ -59,7 +60,7 @@ class Log {
 
   const LogReader& reader_;
   Position base_;
-  Position before_;  // The place just before the first entry in the window.
+  Position before_;  // The position just before the window's first entry.
   Index stored_;
   Index handed_;
 

@@ -1,5 +1,5 @@
-// What the members of a group say to each other. One small struct for each message, so that no
-// field means two things. Messages carry nothing of the group: the frame around them does.
+// The messages between members of a group. Each has its own struct, so that no field means two
+// things. The enclosing frame identifies the group.
 #pragma once
 
 #include <variant>
@@ -20,7 +20,7 @@ struct PreVoteRequest {
 };
 
 struct PreVoteReply {
-  Term term = 0;  // If granted that of the request, else the receiver's own.
+  Term term = 0;  // The request's term if granted, otherwise the voter's.
   bool granted = false;
 };
 
@@ -39,7 +39,7 @@ struct Append {
   Term term = 0;
   Position prev = {};  // The entry just before `entries`.
   Index commit = 0;
-  uint64_t round = 0;  // Echoed in the reply: the proof that this very message was heard.
+  uint64_t round = 0;  // Echoed in the reply, to prove that this round arrived.
   std::vector<Entry> entries = {};
 };
 
@@ -47,12 +47,12 @@ struct AppendReply {
   Term term = 0;
   uint64_t round = 0;
   bool rejected = false;
-  Index match = 0;     // If taken: the logs are equal, and the receiver's durable, up to here.
-  Index prev = 0;      // If rejected: Append::prev.index of the message that was.
-  Position hint = {};  // If rejected: the last place where the logs may still be equal.
+  Index match = 0;     // If accepted: the follower's log matches and is durable up to here.
+  Index prev = 0;      // If rejected: prev.index of that Append.
+  Position hint = {};  // If rejected: the last position where the logs may match.
 };
 
-// Small, and apart from Append, so that the transport can batch those of many groups.
+// Small and separate from Append, so that the transport can batch the heartbeats of many groups.
 struct Heartbeat {
   Term term = 0;
   Index commit = 0;  // Never beyond what the receiver is known to have.
@@ -62,12 +62,12 @@ struct Heartbeat {
 struct HeartbeatReply {
   Term term = 0;
   uint64_t round = 0;
-  // The end of the sender's log, stored or not: tells a leader whose appends do not get through
-  // from one whose follower has a slow disk. Not to be trusted for more.
+  // The end of the sender's log, durable or not. Use it only to distinguish lost appends from a
+  // slow disk.
   Index last = 0;
 };
 
-// The leader hands over: campaign now, without asking whether the leader lives.
+// Transfers leadership: the receiver campaigns immediately, even though the leader is alive.
 struct TimeoutNow {
   Term term = 0;
 };
@@ -75,19 +75,19 @@ struct TimeoutNow {
 // A chunk of a snapshot. Term and transfer identify the snapshot, so that two are never mixed.
 struct SnapshotChunk {
   Term term = 0;
-  uint64_t transfer = 0;  // Counted by the leader. The same snapshot sent anew is another one.
+  uint64_t transfer = 0;  // Assigned by the leader. Resending a snapshot takes a new number.
   SnapshotInfo info = {};
   uint64_t hash_seed = 0;
   uint64_t sequence = 0;  // 0, 1, 2, ...
   Payload bytes = {};
-  bool done = false;  // The last piece.
+  bool done = false;  // The last chunk.
 };
 
 struct SnapshotReply {
   Term term = 0;
-  uint64_t transfer = 0;  // That is answered.
-  uint64_t sequence = 0;  // Pieces before this one have been taken.
-  bool accepted = false;  // If false the transfer is to start over, or not to go on.
+  uint64_t transfer = 0;  // Echoed from the chunk.
+  uint64_t sequence = 0;  // All earlier chunks were accepted.
+  bool accepted = false;  // If false, the transfer must restart or stop.
 };
 
 using Message =

@@ -44,7 +44,7 @@ bool Progress::Paused() const {
 }
 
 void Progress::BecomeProbe(Index next_index) {
-  assert(next_index > match);  // What is acknowledged is never sent again.
+  assert(next_index > match);  // Acknowledged entries are never resent.
   state = State::kProbe;
   next = next_index;
   probe_sent = false;

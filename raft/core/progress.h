@@ -1,4 +1,4 @@
-// What a leader knows of one follower, and how fast it may send to it. The three states are etcd's.
+// A leader's replication state and flow control for one follower. The three states are etcd's.
 #pragma once
 
 #include <vector>
@@ -30,7 +30,7 @@ class Inflights {
     size_t bytes = 0;
   };
   Limits limits_;
-  std::vector<Sent> ring_;  // Grows to what is needed, at most messages_max.
+  std::vector<Sent> ring_;  // Grows on demand, up to messages_max.
   size_t head_ = 0;
   size_t count_ = 0;
   size_t bytes_ = 0;
@@ -38,8 +38,8 @@ class Inflights {
 
 struct Progress {
   enum class State {
-    kProbe,      // Where the logs part is not known: one append at a time.
-    kReplicate,  // It is known: appends are sent ahead of their acknowledgements.
+    kProbe,      // The point where the logs diverge is unknown: one append at a time.
+    kReplicate,  // The logs match: appends are pipelined.
     kSnapshot,   // The entries it needs are gone: nothing is sent until it has a snapshot.
   };
 
@@ -51,7 +51,8 @@ struct Progress {
   void BecomeReplicate();
   void BecomeSnapshot();
 
-  // The follower has everything up to `index` on disk. Returns true if that is news.
+  // Records that the follower has stored everything up to `index`. Returns true if `match`
+  // advanced.
   bool Acknowledge(Index index);
 
   NodeId id;
@@ -66,7 +67,7 @@ struct Progress {
   Index received = 0;           // The end of its log when it last answered a round.
   uint64_t round_heard_ms = 0;  // When it last answered a new round, by the attentive clock.
   uint64_t stalled_ms = 0;      // How long it has been answering without receiving.
-  size_t probe_bytes = 0;       // Of the append that probes.
+  size_t probe_bytes = 0;       // Payload size of the last probe.
   Inflights inflights;
 };
 

@@ -26,7 +26,7 @@ uint64_t MajorityValue(const std::vector<NodeId>& voters, const ValueOf& value_o
 
 }  // namespace internal
 
-// The largest value that a quorum has reached; 0 if nobody votes.
+// The largest value that a quorum has reached, or 0 without voters.
 template <typename ValueOf>
 uint64_t QuorumValue(const Configuration& configuration, const ValueOf& value_of) {
   if (configuration.voters.empty()) return 0;
@@ -35,7 +35,7 @@ uint64_t QuorumValue(const Configuration& configuration, const ValueOf& value_of
   return std::min(incoming, internal::MajorityValue(configuration.outgoing, value_of));
 }
 
-// Whether those for whom `has` is true make a quorum.
+// Whether the voters that satisfy `has` form a quorum.
 template <typename Has>
 bool IsQuorum(const Configuration& configuration, const Has& has) {
   return QuorumValue(configuration, [&](NodeId id) -> uint64_t { return has(id) ? 1 : 0; }) == 1;

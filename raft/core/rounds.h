@@ -11,7 +11,7 @@ namespace raft {
 
 class Rounds {
  public:
-  // The number of the next round to leave. Stays the same until it has left.
+  // Returns the number of the next round. It stays the same until that round is sent.
   uint64_t Open() {
     if (!pending_) {
       ++current_;
@@ -20,7 +20,7 @@ class Rounds {
     return current_;
   }
 
-  // By two clocks: the real one, and the one that stands still while this process does not run.
+  // Records both the real time and the attentive time, which excludes process pauses.
   void MarkSent(uint64_t now_ms, uint64_t attentive_ms) {
     sent_[current_ % sent_.size()] = {current_, now_ms, attentive_ms};
     pending_ = false;
@@ -30,7 +30,7 @@ class Rounds {
   uint64_t current() const { return current_; }
   uint64_t last_sent() const { return pending_ ? current_ - 1 : current_; }
 
-  // When `round` left; nullopt if that is too long ago to be remembered, or never happened.
+  // SentAt returns when a round was sent, or nullopt if it is too old or was never sent.
   struct Sent {
     uint64_t round = 0;
     uint64_t at_ms = 0;

@@ -1,4 +1,4 @@
-// The nouns of consensus, as the Raft paper spells them. Everyone may include this header.
+// The basic types of consensus, named as in the Raft paper. Any folder may include this header.
 #pragma once
 
 #include <algorithm>
@@ -11,13 +11,13 @@
 
 namespace raft {
 
-using NodeId = uint64_t;  // 0 names nobody.
+using NodeId = uint64_t;  // 0 means no node.
 using Term = uint64_t;    // 0 is before the first election.
 using Index = uint64_t;   // 0 is before the first entry.
 
 inline constexpr NodeId kNobody = 0;
 
-// A place in a log. Compares term first, then index: the order of Raft paper §5.4.1.
+// A log position. Compares term first, then index: the order of Raft paper §5.4.1.
 struct Position {
   Term term = 0;
   Index index = 0;
@@ -42,15 +42,15 @@ struct Entry {
   size_t payload_bytes() const { return payload ? payload->size() : 0; }
 };
 
-// Must be on disk before any message that depends on it leaves. Raft paper figure 2.
+// Must be durable before any message that depends on it is sent. Raft paper figure 2.
 struct HardState {
   Term term = 0;
   NodeId voted_for = kNobody;
   bool operator==(const HardState&) const = default;
 };
 
-// Who votes and who listens. While `outgoing` is not empty the change is joint: both majorities are
-// needed (Raft paper §6).
+// A group's members. While `outgoing` is not empty, the configuration is joint and needs both
+// majorities (Raft paper §6).
 struct Configuration {
   std::vector<NodeId> voters;    // The incoming voters.
   std::vector<NodeId> outgoing;  // The old voters while the change is joint, or empty.
@@ -68,7 +68,7 @@ struct Configuration {
   }
 };
 
-// What a snapshot stands for: all entries up to `last`, and the members at that place.
+// A snapshot covers all entries up to `last`, and includes the configuration at that position.
 struct SnapshotInfo {
   Position last;
   Configuration configuration;
