@@ -19,13 +19,13 @@ class Backoff {
 
   explicit Backoff(const Options& options) : options_(options), random_(options.seed) {}
 
-  // Between half of the present step and the whole of it; the next step is longer.
+  // Returns a delay between half the current step and the full step. Steps double up to the limit.
   uint64_t Next() {
     step_ms_ = step_ms_ == 0 ? options_.first_ms : std::min(step_ms_ * 2, options_.max_ms);
     return step_ms_ - Random(step_ms_ / 2 + 1);
   }
   void Reset() { step_ms_ = 0; }
-  // The next one is as long as any.
+  // Skips to the longest step.
   void SetLongest() { step_ms_ = options_.max_ms; }
 
  private:

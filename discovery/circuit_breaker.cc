@@ -16,7 +16,7 @@ CircuitBreaker::CircuitBreaker(const Options& options)
 bool CircuitBreaker::Admit(uint64_t now_ms) {
   if (closed_) return true;
   if (now_ms < retry_at_ms_ || now_ms < probe_until_ms_) return false;
-  if (probe_until_ms_ != 0) {  // Nobody has heard of it again.
+  if (probe_until_ms_ != 0) {  // The probe timed out.
     Open(now_ms);
     return false;
   }
@@ -36,7 +36,7 @@ void CircuitBreaker::OnFailure(uint64_t now_ms) {
     if (++failures_ >= options_.failures_max) Open(now_ms);
     return;
   }
-  // What fails while it is open was tried before, or is a dial: neither makes the wait longer.
+  // Failures while open come from earlier requests or from dials, so they do not extend the wait.
   if (now_ms >= retry_at_ms_) Open(now_ms);
 }
 

@@ -1,6 +1,6 @@
-// Whether it is of use to send a peer what can wait or go elsewhere: forwarded commands, snapshots.
-// While it is open those fail at once instead of waiting for a peer that does not answer. Pure:
-// times are given, and chance is a seed.
+// Guards traffic to a peer that can be deferred or redirected: forwarded commands and snapshots.
+// While the breaker is open, they fail immediately instead of waiting for an unresponsive peer.
+// Pure: the caller supplies the time and a random seed.
 //
 //   closed ── failures in a row, or suspicion ──▶ open ── after a while ──▶ half-open
 //      ▲                                           ▲                           │
@@ -22,24 +22,24 @@ class CircuitBreaker {
   enum class State : uint8_t { kClosed, kOpen, kHalfOpen };
 
   struct Options {
-    uint32_t failures_max = 3;  // In a row; that many open it.
-    uint64_t open_first_ms =
-        200;  // Then one probe is let through; twice as long each time it fails.
+    uint32_t failures_max = 3;  // Consecutive failures that open it.
+    // Delay before a probe. Doubles after each failed probe.
+    uint64_t open_first_ms = 200;
     uint64_t open_max_ms = 5000;
-    uint64_t probe_ms = 1000;  // For so long the outcome of a probe is waited for.
+    uint64_t probe_ms = 1000;  // Timeout of a probe.
     uint64_t seed = 1;
   };
 
   explicit CircuitBreaker(const Options& options);
 
-  // Whether this may be sent now. In the half-open state one may, as a probe, until its outcome is
-  // known; ask only to send.
+  // Whether a request may be sent now. The half-open state admits one probe at a time, so call this
+  // only when about to send.
   bool Admit(uint64_t now_ms);
 
   void OnGood();  // The peer answers.
-  // A dial, a link or something admitted has failed.
+  // A dial, a link or an admitted request failed.
   void OnFailure(uint64_t now_ms);
-  // The failure detector gives it up: opens at once.
+  // The failure detector suspects the peer. Opens the breaker immediately.
   void OnSuspected(uint64_t now_ms);
 
   State StateAt(uint64_t now_ms) const;
@@ -51,8 +51,8 @@ class CircuitBreaker {
   Options options_;
   Backoff backoff_;
   bool closed_ = true;
-  uint32_t failures_ = 0;        // In a row, while it is closed.
-  uint64_t retry_at_ms_ = 0;     // While it is not: when something may be tried.
+  uint32_t failures_ = 0;        // Consecutive failures while closed.
+  uint64_t retry_at_ms_ = 0;     // While not closed: the earliest time for a probe.
   uint64_t probe_until_ms_ = 0;  // 0: no probe is under way.
   uint64_t times_opened_ = 0;
 };

@@ -16,9 +16,9 @@ constexpr uint16_t kClassInternet = 1;
 constexpr size_t kHeaderBytes = 12;
 constexpr size_t kNameBytesMax = 255;
 constexpr size_t kRecordsMax = 1024;   // More nodes than a cluster can have.
-constexpr uint32_t kTtlMax = 604'800;  // A week; RFC 8767 says so. One with the top bit set is 0.
+constexpr uint32_t kTtlMax = 604'800;  // A week (RFC 8767). A TTL with the top bit set is 0.
 
-// Takes bytes off the front; once it has run past the end it only yields zeros, and says so.
+// After reading past the end, it returns only zeros and good() is false.
 class Reader {
  public:
   Reader(std::span<const uint8_t> message, size_t at) : message_(message), at_(at) {}
@@ -39,8 +39,7 @@ class Reader {
     if (good_) at_ += bytes;
   }
 
-  // A name, which may continue elsewhere in the message: always further to the front, so that no
-  // loop of pointers is followed.
+  // Reads a possibly compressed name. Pointers must point backwards, which rules out loops.
   std::string Name() {
     std::string name;
     size_t at = at_;
@@ -86,7 +85,7 @@ class Reader {
   bool good_ = true;
 };
 
-// What a host can be called: anything else would only confuse logs and resolvers.
+// Other characters would confuse logs and resolvers.
 bool IsHostName(const std::string& name) {
   return std::all_of(name.begin(), name.end(), [](char c) {
     return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '-' || c == '.' || c == '_';

@@ -1,5 +1,5 @@
-// Reads the answer of a DNS server (RFC 1035) to a question for SRV records (RFC 2782). Bytes from
-// outside: whatever they are, the outcome is an answer, a kFailed one for nonsense.
+// Parses a DNS response (RFC 1035) to an SRV query (RFC 2782). The input is untrusted, and a
+// malformed message yields kFailed.
 #pragma once
 
 #include <cstdint>
@@ -9,8 +9,8 @@
 
 namespace discovery {
 
-// Records of the answer section, each once, in their order there; targets in lower case, and
-// without the last dot. The ttl is the lowest in the answer, aliases on the way (CNAME) included.
+// Returns the distinct records of the answer section, in order. Targets are in lower case, without
+// the trailing dot. The TTL is the lowest in the answer, including CNAME records.
 SrvAnswer ReadSrvAnswer(std::span<const uint8_t> message);
 
 }  // namespace discovery

@@ -58,16 +58,16 @@ void DnsStrategy::OnSrv(const SrvAnswer& answer) {
   std::vector<Endpoint> named;
   for (const SrvRecord& record : answer.records) {
     if (record.target.empty() || record.port == 0) continue;
-    named.push_back({record.target + ".", record.port});  // Whole: no search domain is tried.
+    named.push_back({record.target + ".", record.port});  // Absolute, to skip the search domains.
   }
   if (answer.outcome == Lookup::kFound && !named.empty()) {
-    if (!srv_works_) known_.clear();  // Addresses that stood in for them.
+    if (!srv_works_) known_.clear();  // Drop the fallback addresses.
     srv_works_ = true;
     return Merge(named, answer.ttl_s);
   }
   if (srv_works_) return Fail(answer.why);
-  // Also after a failure: where no SRV record exists, the last of the search domains tried may be
-  // one that nobody answers for.
+  // Fall back after a failure too. Without SRV records, the lookup may end at a search domain that
+  // no server answers for.
   srv_failure_ = answer.outcome == Lookup::kFailed ? answer.why : "";
   resolver_.AskAddresses(options_.service, ForThisQuery(&DnsStrategy::OnAddresses));
 }
@@ -80,7 +80,7 @@ void DnsStrategy::OnAddresses(const AddressAnswer& answer) {
   if (answer.outcome == Lookup::kFound && !named.empty()) return Merge(named, answer.ttl_s);
   if (!srv_failure_.empty()) return Fail(srv_failure_);
   if (answer.outcome == Lookup::kFailed || !endpoints_.empty()) return Fail(answer.why);
-  // The usual case at the very first start: the service has nobody yet.
+  // This is normal at the first start, when the service has no endpoints yet.
   if (!reported_no_peers_) {
     Tell(/*warning=*/false, srv_name_ + ": no peers yet (" + answer.why + "); asking on");
   }
@@ -114,7 +114,7 @@ void DnsStrategy::Keep(const Endpoint& endpoint) {
     return;
   }
   if (known_.size() >= kEndpointsMax) {
-    // Room for it is where nobody has been named for longest.
+    // Evict the endpoint that has been absent longest.
     const auto oldest =
         std::min_element(known_.begin(), known_.end(),
                          [](const Known& a, const Known& b) { return a.named_ms < b.named_ms; });
@@ -144,10 +144,10 @@ void DnsStrategy::WaitAfterBad() {
   WaitFor(retry_ms_);
 }
 
-// A tenth more at most, so that nodes started together drift apart.
+// Adds up to 10% jitter, so that nodes started together drift apart.
 void DnsStrategy::WaitFor(uint64_t ms) {
   asking_ = false;
-  ++query_;  // What still comes of this one means nothing any more.
+  ++query_;  // Invalidates late answers.
   wait_ms_ = ms + std::uniform_int_distribution<uint64_t>(0, ms / 10)(random_);
 }
 

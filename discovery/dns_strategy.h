@@ -1,5 +1,5 @@
-// Peers from DNS: the SRV records of a headless service, `_bus._tcp.<service>`, asked again as
-// their TTL says. Where there are none, the addresses of the service's name, with this node's own
+// Finds peers through the SRV records of a headless service, `_bus._tcp.<service>`, and refreshes
+// them by their TTL. Without SRV records, it uses the service's addresses with this node's own
 // port.
 //
 // An answer that names fewer nodes than the previous one may be stale, partial or wrong. An omitted
@@ -22,19 +22,19 @@ namespace discovery {
 class DnsStrategy final : public Strategy {
  public:
   struct Options {
-    std::string service;         // Of which `_bus._tcp.` is put in front.
+    std::string service;         // Without the `_bus._tcp.` prefix.
     uint16_t fallback_port = 0;  // For addresses, which come without a port.
-    uint64_t seed = 0;           // Of the jitter, so that nodes do not ask all at once.
+    uint64_t seed = 0;           // For jitter, so that nodes do not query in step.
 
-    uint64_t floor_ms = 5'000;  // Between two questions, whatever the TTL...
-    uint64_t hurry_ms = 500;    // ...but for a node that looks for its cluster.
+    uint64_t floor_ms = 5'000;  // Minimum query interval, whatever the TTL.
+    uint64_t hurry_ms = 500;    // The interval while the node looks for its cluster.
     uint64_t ceiling_ms = 60'000;
     uint64_t retry_first_ms = 250;  // After a failure; doubled up to `floor_ms`.
-    uint64_t timeout_ms = 30'000;   // For a resolver that breaks its word and never answers.
+    uint64_t timeout_ms = 30'000;   // In case the resolver never calls back.
     uint64_t forget_ms = 600'000;
   };
 
-  // More endpoints than a cluster can have nodes are not from this world.
+  // No cluster has more nodes than this.
   static constexpr size_t kEndpointsMax = 1024;
 
   DnsStrategy(Options options, Resolver& resolver);
@@ -56,7 +56,7 @@ class DnsStrategy final : public Strategy {
   void WaitAfterBad();
   void WaitFor(uint64_t ms);
   void Tell(bool warning, std::string text);
-  // `done`, unless this is gone or has given up that question meanwhile.
+  // Wraps `done`, so that it is skipped after this object is destroyed or the query has ended.
   template <typename Done>
   auto ForThisQuery(Done done);
 
@@ -64,26 +64,26 @@ class DnsStrategy final : public Strategy {
   const std::string srv_name_;
   Resolver& resolver_;
   std::mt19937_64 random_;
-  std::shared_ptr<bool> alive_;  // False once this is gone: late answers ask it.
+  std::shared_ptr<bool> alive_;  // Late callbacks check this. The destructor clears it.
 
   struct Known {
     Endpoint endpoint;
-    uint64_t named_ms = 0;  // When a good answer last had it.
+    uint64_t named_ms = 0;  // When a good answer last included it.
   };
   std::vector<Known> known_;
-  std::vector<Endpoint> endpoints_;  // Of known_.
-  size_t additions_ = 0;             // To known_, ever.
-  bool srv_works_ = false;           // It has answered: an answer without any is an accident then.
-  std::string srv_failure_;          // Why it did not, the last time; empty: there is none.
-  bool failing_ = false;             // As it was told last.
+  std::vector<Endpoint> endpoints_;  // Mirrors known_.
+  size_t additions_ = 0;             // Total insertions into known_.
+  bool srv_works_ = false;           // SRV records were seen, so an empty answer is a failure.
+  std::string srv_failure_;          // The last SRV lookup's error, or empty.
+  bool failing_ = false;             // The state that was last reported.
   bool reported_no_peers_ = false;
 
   uint64_t now_ms_ = 0;
   uint64_t asked_ms_ = 0;
-  uint64_t wait_ms_ = 0;   // From asked_ms_ to the next question.
+  uint64_t wait_ms_ = 0;   // From asked_ms_ to the next query.
   uint64_t retry_ms_ = 0;  // 0: the last answer was good.
   bool asking_ = false;
-  uint64_t query_ = 0;  // How many have ended.
+  uint64_t query_ = 0;  // The number of finished queries.
   std::vector<Notice> notices_;
 };
 

@@ -1,5 +1,5 @@
-// Where a peer can be reached, as it was written down. A host is a name or an address, never
-// resolved here: an address is never stored as truth, and every dial resolves anew.
+// A peer's host and port, as configured. The host is not resolved here: addresses can change, so
+// every dial resolves it again.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +13,7 @@ struct Endpoint {
   bool operator==(const Endpoint&) const = default;
 };
 
-// How discovery says that its input is of no use.
+// Describes invalid input.
 struct Error {
   std::string what;  // For a person: which entry, and what is wrong with it.
 };

@@ -41,7 +41,7 @@ std::optional<Variable> ParseName(std::string_view name) {
   return Variable{kind, *number};
 }
 
-// As ParseEndpoint reads it: an IPv6 address of the kubelet comes without brackets.
+// Formats for ParseEndpoint. The kubelet gives IPv6 addresses without brackets.
 std::string HostAndPort(const std::string& host, const std::string& port) {
   const bool bare_v6 = host.find(':') != std::string::npos && !host.starts_with('[');
   return (bare_v6 ? "[" + host + "]" : host) + ":" + port;

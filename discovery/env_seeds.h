@@ -1,5 +1,5 @@
-// Peers from environment variables: `discovery env`. For where every node has a variable of its
-// own, such as a Service per pod on Kubernetes, or templates that count.
+// Peers from environment variables: `discovery env`. It suits setups with one variable per node,
+// such as a Kubernetes Service per pod, or numbered templates.
 #pragma once
 
 #include <span>
@@ -12,14 +12,14 @@
 
 namespace discovery {
 
-// Whether a variable (by its name) is one of those that name a single peer:
+// Whether a variable names a single peer:
 //   LOOMCACHE_SEED_<n>=host:port
 //   LOOMCACHE_<n>_SERVICE_HOST=10.0.0.1 with LOOMCACHE_<n>_SERVICE_PORT_BUS=17001, as the kubelet
 //   sets them for a Service loomcache-<n> that has a port named bus
 bool IsSeedVariable(std::string_view name);
 
-// The peers that "NAME=value" pairs of these two kinds name, in the order of n, seeds first. A
-// Service without such a port names nobody. What is not host:port, or named twice, is an error.
+// Returns the peers from these "NAME=value" pairs: seeds first, then Services, each ordered by n. A
+// Service without a bus port is skipped. A malformed or duplicate endpoint is an error.
 tl::expected<std::vector<Endpoint>, Error> SeedsFromEnvironment(
     std::span<const std::string> environment);
 

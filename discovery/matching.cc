@@ -67,7 +67,7 @@ void Matching::Keep(std::span<const Meeting> meetings, const NodesOfPartitions& 
   for (uint32_t p = 0; p < options_.partitions; ++p) Separate(p);
 }
 
-// Of two nodes in one zone the farther one is given up for one in another zone, if there is a way.
+// If two replicas share a zone, tries to move the farther one to another zone.
 void Matching::Separate(uint32_t partition) {
   const std::vector<uint32_t> nodes = nodes_of_[partition];
   for (auto node = nodes.rbegin(); node != nodes.rend(); ++node) {
@@ -83,8 +83,8 @@ void Matching::Fill(std::span<const Meeting> meetings, size_t load_max) {
   }
 }
 
-// What came last may find room only on nodes that it has already: then others make way for it.
-// Where zones leave no way at all, balance goes before zones.
+// A late partition may find capacity only on nodes that it already uses. Other partitions then move
+// for it. If zones make that impossible, balance takes priority over zones.
 void Matching::Complete(uint32_t partition) {
   while (IsShort(partition)) {
     if (Augment(partition)) continue;
@@ -95,7 +95,7 @@ void Matching::Complete(uint32_t partition) {
   }
 }
 
-// Nodes that hold less than `below` take what is nearest to them from those that hold more than
+// Nodes with a load under `below` take their nearest partitions from nodes with a load over
 // `above`.
 void Matching::Level(std::span<const Meeting> meetings, Bounds loads) {
   for (const auto& [distance, node, partition] : meetings) {
@@ -111,14 +111,14 @@ void Matching::Level(std::span<const Meeting> meetings, Bounds loads) {
   }
 }
 
-// Whether that makes nothing worse for the partition.
+// Whether the move keeps the partition's nodes distinct and its zone spread no worse.
 bool Matching::MayPass(uint32_t partition, uint32_t from, uint32_t to) const {
   if (Holds(partition, to)) return false;
   return options_.zones[from] == options_.zones[to] || Fits(partition, to, from);
 }
 
-// Gives `start` one more. Where nobody near has too much, the one who gives takes from the next.
-// False: zones leave no way.
+// Gives `start` one more partition, through a chain of moves if no nearby node has a surplus.
+// Returns false if zones prevent it.
 bool Matching::Raise(uint32_t start) {
   std::vector<std::optional<Pass>> gave(held_by_.size());
   std::vector<bool> passed(options_.partitions, false);
@@ -145,7 +145,7 @@ bool Matching::Raise(uint32_t start) {
   return false;
 }
 
-// Each gives what the one before it lacks.
+// Applies the chain of moves from `giver` to `start`.
 void Matching::PassOn(uint32_t giver, uint32_t start,
                       const std::vector<std::optional<Pass>>& gave) {
   while (giver != start) {
@@ -156,7 +156,7 @@ void Matching::PassOn(uint32_t giver, uint32_t start,
   }
 }
 
-// For what is left when no single step helps.
+// Removes the overload that no single move could fix.
 void Matching::Lower(uint32_t node) {
   while (LoadOf(node) > load_max_) {
     const uint32_t partition = held_by_[node].back();
@@ -165,7 +165,7 @@ void Matching::Lower(uint32_t node) {
   }
 }
 
-// Breadth first, so that as few replicas as possible change their place.
+// Searches breadth first, so that as few replicas as possible move.
 bool Matching::Augment(uint32_t start) {
   std::vector<std::optional<Step>> came(options_.partitions);
   std::vector<bool> seen = zones_matter_ ? hopeless_ : std::vector<bool>(held_by_.size(), false);
@@ -194,7 +194,7 @@ bool Matching::Augment(uint32_t start) {
   return false;
 }
 
-// Follows the way back: each partition takes its new node, and passes on the one it held.
+// Walks the augmenting path backwards. Each partition takes its new node and passes on its old one.
 void Matching::Shift(uint32_t start, uint32_t partition, uint32_t node,
                      const std::vector<std::optional<Step>>& came) {
   while (partition != start) {

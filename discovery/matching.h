@@ -1,4 +1,4 @@
-// Which partitions go to which nodes, as evenly as can be, where some of them stand already.
+// Assigns partitions to nodes as evenly as possible, starting from the current placement.
 #pragma once
 
 #include <compare>
@@ -21,11 +21,11 @@ struct Meeting {
 
 using NodesOfPartitions = std::vector<std::vector<uint32_t>>;
 
-// Gives each partition `wanted` of the nodes it meets: none more than partitions * wanted / nodes,
-// rounded up, and none less than that rounded down, where zones leave a way.
+// Gives each partition `wanted` of the nodes that it meets. A node's load is at most partitions *
+// wanted / nodes rounded up, and at least that rounded down if zones allow it.
 //
-// What stands already stays, but for what breaks a bound or could stand in a zone of its own. For
-// the others the shortest distance is served first, over all partitions at once.
+// An existing replica stays, unless it breaks a bound or can move to a zone of its own. The
+// remaining replicas are assigned by shortest distance, across all partitions.
 class Matching {
  public:
   struct Options {
@@ -40,13 +40,13 @@ class Matching {
   bool Holds(uint32_t partition, uint32_t node) const;
 
  private:
-  // How the search came to a partition: `for_whom` takes `node` over from it.
+  // How the search reached a partition: `taker` takes over `node` from it.
   struct Step {
     uint32_t taker = 0;
     uint32_t node = 0;
   };
 
-  // What a node gives, and to whom.
+  // A partition that moves to another node.
   struct Pass {
     uint32_t partition = 0;
     uint32_t to = 0;
@@ -86,8 +86,8 @@ class Matching {
   NodesOfPartitions met_;                       // By partition, the nearest first.
   std::vector<std::vector<uint32_t>> meets_;    // By node, the nearest partitions first.
   std::vector<std::vector<uint32_t>> held_by_;  // By node, the partitions.
-  // Nodes over which the last search within the zones found no way. The next one does not ask them
-  // again: where zones are unequal, thousands of partitions would search in vain.
+  // Nodes through which the last zone-aware search found no path. The next search skips them. With
+  // unequal zones, thousands of partitions would otherwise repeat the failed search.
   std::vector<bool> hopeless_;
 };
 

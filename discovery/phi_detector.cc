@@ -13,7 +13,7 @@ constexpr uint64_t kIntervalMaxMs = 3'600'000;  // So that the sums of a window 
 // -log10 of the probability that a normally distributed value is more than `deviations` above its
 // mean.
 double PhiOf(double deviations) {
-  // Beyond, the probability is too small for a double; its leading term is exact enough.
+  // Beyond this, the probability is too small for a double, and its leading term is exact enough.
   constexpr double kFar = 30;
   if (deviations > kFar) {
     return deviations * deviations / 2 * std::numbers::log10e +
@@ -22,7 +22,7 @@ double PhiOf(double deviations) {
   return std::max(0.0, -std::log10(std::erfc(deviations / std::numbers::sqrt2) / 2));
 }
 
-// The inverse of PhiOf, which rises.
+// Inverts PhiOf, which is monotonic, by bisection.
 double DeviationsAt(double phi) {
   double low = -10;
   double high = 10;
@@ -43,7 +43,7 @@ PhiDetector::PhiDetector(const Options& options)
   assert(options.min_std_deviation_ms >= 1);
   assert(options.first_interval_ms >= 1);
   intervals_.reserve(std::min<size_t>(options.window, 1024));
-  // A guess to begin with, not quite sure of itself; it leaves the window like any other.
+  // Seed the window with an estimate that has some variance. These samples age out like any other.
   Learn(options.first_interval_ms - options.first_interval_ms / 4);
   Learn(options.first_interval_ms + options.first_interval_ms / 4);
 }
@@ -65,8 +65,8 @@ void PhiDetector::Learn(uint64_t interval_ms) {
 
 void PhiDetector::Heard(uint64_t now_ms) {
   now_ms = std::max(now_ms, last_ms_);
-  // What was longer than could be borne is learnt as what could: if the network has changed, a few
-  // tens of heartbeats teach it; if the peer was away, that says nothing of its heartbeats.
+  // Cap the sample at the tolerated silence. A slower network is still learnt within a few tens of
+  // heartbeats, but an outage does not distort the estimate.
   if (heard_) Learn(std::min(now_ms, suspected_at_ms_) - last_ms_);
   heard_ = true;
   last_ms_ = now_ms;

@@ -1,4 +1,4 @@
-// What a pod of a StatefulSet is called in DNS.
+// The DNS names of a StatefulSet's pod.
 #pragma once
 
 #include <string>
@@ -7,17 +7,17 @@ namespace discovery {
 
 struct Pod {
   std::string name;     // loomcache-0
-  std::string service;  // The headless service, as it was configured: perhaps with its domain.
+  std::string service;  // The headless service as configured, possibly with its domain.
   std::string namespace_name;
-  std::string domain;  // Of the Kubernetes cluster; empty: left to the search domains.
+  std::string domain;  // The Kubernetes cluster domain. Empty: use the search domains.
 };
 
-// <pod>.<service>.<namespace>.svc[.<domain>]; empty where that is not known: without a pod's name,
-// or without a namespace for a service that is not qualified itself.
+// Returns <pod>.<service>.<namespace>.svc[.<domain>]. Returns an empty string if the pod's name is
+// missing, or if an unqualified service has no namespace.
 std::string HostNameOf(const Pod& pod);
 
-// What to ask DNS for: the service, absolute where namespace and domain are known, so that no
-// search domain is tried in vain.
+// The service name to look up. It is fully qualified if namespace and domain are known, which
+// avoids useless queries for search domains.
 std::string ServiceNameOf(const Pod& pod);
 
 }  // namespace discovery

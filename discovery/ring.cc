@@ -10,10 +10,11 @@
 namespace discovery {
 namespace {
 
-// Enough that the arcs of a node even out; more only costs time.
+// Enough to even out each node's arcs. More would only cost time.
 constexpr uint32_t kVirtualNodes = 160;
 
-// Walks the ring once from each partition's point and notes where each node is met first.
+// Walks the ring once from each partition's point, and records where it first meets each node. All
+// versions must use the same hash and constants: changing them moves all partitions.
 std::vector<Meeting> WalkRing(std::span<const RingNode> nodes, uint32_t partitions) {
   std::vector<std::pair<uint64_t, uint32_t>> ring;
   ring.reserve(nodes.size() * kVirtualNodes);
@@ -58,7 +59,7 @@ std::vector<uint32_t> NumberZones(std::span<const RingNode> nodes) {
   return zones;
 }
 
-// In numbers instead of ids. Who is not on the ring any more is left out.
+// Converts ids to node numbers, and omits nodes that have left the ring.
 NodesOfPartitions NumbersOf(const Placement& present, std::span<const RingNode> sorted) {
   NodesOfPartitions numbers;
   for (const std::vector<uint64_t>& replicas : present.replicas) {

@@ -1,8 +1,8 @@
 // The consistent hash ring: which nodes should hold which partition, and which of them should lead.
 //
-// A pure function: every node that knows the same list of nodes, and where the replicas stand,
-// comes to the same answer, in whatever order it learnt them. What *is* stands in each group's Raft
-// configuration; this is what *should be*.
+// Placement is a pure function of the nodes and the current replicas, so every node computes the
+// same result whatever the order of its list. The result is the desired state. Each group's Raft
+// configuration is the actual state.
 #pragma once
 
 #include <cstdint>
@@ -25,13 +25,13 @@ struct Placement {
 };
 
 // Places `partitions` on min(replication_factor, nodes) nodes each, so that
-//  - the nodes of a partition are distinct, and in distinct zones where the zones known have room
-//    (nodes without a zone never stand in each other's way);
+//  - the nodes of a partition are distinct, and in distinct zones if the zones have the capacity
+//    (nodes without a zone never conflict);
 //  - no node holds more than partitions * replicas / nodes replicas, rounded up, nor less than that
 //    rounded down where zones allow it;
 //  - likewise no node is the preferred leader of more than partitions / nodes, rounded up;
-//  - of what is `present` (a row for each partition, or nothing) the least moves that these rules
-//    need, and what obeys them moves not at all.
+//  - as few `present` replicas move as these rules require, and none if they already hold
+//    (`present` is empty or has a row for each partition).
 // Ids are distinct. Without nodes every partition has an empty list.
 Placement Place(std::span<const RingNode> nodes, uint32_t partitions, uint32_t replication_factor,
                 const Placement& present = {});

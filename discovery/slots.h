@@ -65,8 +65,8 @@ class Crc16 {
 
 inline constexpr Crc16::Tables Crc16::kTables = Crc16::MakeTables();
 
-// What of a key is hashed: the bytes between the first '{' and the first '}' after it, or the whole
-// key where there is no such pair or nothing in between. Keys with the same tag share a slot.
+// The hashed part of a key lies between the first '{' and the next '}'. It is the whole key if
+// there is no such pair or the pair is empty. Keys with the same tag share a slot.
 constexpr std::string_view HashedPart(std::string_view key) {
   const size_t open = key.find('{');
   if (open == std::string_view::npos) return key;

@@ -9,7 +9,7 @@
 namespace discovery {
 namespace {
 
-constexpr size_t kHostBytesMax = 253;  // The longest name that DNS knows.
+constexpr size_t kHostBytesMax = 253;  // The longest DNS name.
 
 std::string_view Trim(std::string_view text) {
   constexpr std::string_view kBlanks = " \t\r\n";

@@ -9,14 +9,14 @@
 
 namespace discovery {
 
-// Reads "host:port,host:port,[v6]:port". Spaces around an entry are ignored, an empty list is an
-// empty result, and an entry named twice is refused, since it can only be a slip of the pen.
+// Parses "host:port,host:port,[v6]:port". Ignores spaces around entries, and accepts an empty list.
+// Refuses duplicates, which can only be mistakes.
 tl::expected<std::vector<Endpoint>, Error> ParseSeeds(std::string_view text);
 
 // Reads one "host:port" or "[v6]:port".
 tl::expected<Endpoint, Error> ParseEndpoint(std::string_view text);
 
-// The inverse of ParseEndpoint: brackets around what holds a colon.
+// The inverse of ParseEndpoint. Puts brackets around a host that contains a colon.
 std::string ToString(const Endpoint& endpoint);
 
 }  // namespace discovery

@@ -1,8 +1,7 @@
 // How a node finds the others: `discovery static`, `env` or `dns`, behind one interface.
 //
-// What comes of it is whom to dial, and no more: who is a member stands in the registry, and who
-// answers says himself who he is. So a strategy can be empty, late or wrong, and a cluster that has
-// formed does not mind.
+// A strategy only supplies endpoints to dial. The registry defines membership, and peers identify
+// themselves. An empty, late or wrong result therefore does not harm a formed cluster.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +14,7 @@
 
 namespace discovery {
 
-// Something for the log. Each is said once.
+// A log message. Each is returned once.
 struct Notice {
   bool warning = false;
   std::string text;
@@ -25,13 +24,13 @@ class Strategy {
  public:
   virtual ~Strategy() = default;
 
-  // Does what is due at this time (monotonic). `hurry`: this node is not of a cluster yet, so what
-  // is new matters more than the load that asking makes.
+  // Runs any due work. `now_ms` is monotonic. `hurry` means that this node has no cluster yet, so
+  // fresh results matter more than the query load.
   virtual void Tick(uint64_t now_ms, bool hurry) = 0;
-  // Whom to dial; this node itself may be among them.
+  // The endpoints to dial, which may include this node.
   virtual const std::vector<Endpoint>& endpoints() const = 0;
-  // Somebody has said who is there. Before that nobody is to found a cluster: the others may only
-  // not have been heard of yet.
+  // Whether discovery has produced a result. A node must not found a cluster before that, because
+  // its peers may exist undiscovered.
   virtual bool has_answer() const = 0;
   virtual std::optional<Notice> TakeNotice() = 0;
 };
