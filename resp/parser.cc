@@ -12,7 +12,7 @@
 namespace resp {
 namespace {
 
-// What an idle connection may keep allocated; more is given back at the next Feed.
+// The buffer capacity that an idle connection may keep. The next Feed frees larger buffers.
 constexpr size_t kIdleBytesMax = 4096;
 
 // The shortest an argument can be on the wire: "$0\r\n\r\n".
@@ -27,8 +27,8 @@ std::optional<int64_t> ParseLength(std::string_view digits) {
   return base::ParseNumber<int64_t>(digits);
 }
 
-// Reads "D\r\n" to "DDDDDDD\r\n" without leading zeros, and moves behind it. -1 for anything else,
-// or when fewer than four bytes are there; the caller then takes the thorough way.
+// Consumes "D\r\n" to "DDDDDDD\r\n" without leading zeros. Returns -1 for anything else, or if
+// fewer than four bytes remain. The caller then takes the slow path.
 inline int ReadSmallLength(const char*& at, const char* end) {
   if (end - at < 4) return -1;
   const int first = at[0] - '0';
@@ -38,7 +38,7 @@ inline int ReadSmallLength(const char*& at, const char* end) {
     return first;
   }
   if (first == 0) return -1;
-  const char* const last = end - at > 9 ? at + 7 : end - 2;  // Where "\r" may stand at the latest.
+  const char* const last = end - at > 9 ? at + 7 : end - 2;  // The last possible "\r".
   int value = first;
   for (const char* digit = at + 1; digit <= last; ++digit) {
     if (digit[0] == '\r' && digit[1] == '\n') {
@@ -78,7 +78,7 @@ void Parser::Feed(std::string_view bytes) {
     input_ = bytes;
     return;
   }
-  // More of a pipeline that the caller had stopped. Only what KeepUnread copied can still be here.
+  // The bytes continue a paused pipeline. Any remaining input must be KeepUnread's copy.
   const size_t unread = input_.size();
   assert(unread <= kept_.size() && input_.data() == kept_.data() + (kept_.size() - unread));
   if (unread < kept_.size() / 2) {
@@ -126,7 +126,7 @@ Parser::Outcome Parser::Next(Command& command) {
       break;
     }
     if (in_pieces) {
-      assert(scan_ == pending_.size());  // Nothing behind the command was pulled in.
+      assert(scan_ == pending_.size());  // No bytes after the command were copied.
       whole_.swap(pending_);
       ReleaseIfLarge(pending_);
     } else {
@@ -138,8 +138,8 @@ Parser::Outcome Parser::Next(Command& command) {
   return Outcome::kNeedMore;
 }
 
-// The hot path: a bulk array that lies whole in the input, with lengths of at most seven digits.
-// Takes nothing and returns false for everything else, faults included.
+// The fast path: a complete bulk array whose lengths have at most seven digits. For anything else,
+// including errors, it consumes nothing and returns false.
 bool Parser::ReadSmallCommand(Command& command) {
   const char* at = input_.data();
   const char* const end = at + input_.size();
@@ -151,7 +151,7 @@ bool Parser::ReadSmallCommand(Command& command) {
       static_cast<size_t>(end - at) < static_cast<size_t>(count) * kArgumentBytesMin) {
     return false;
   }
-  command.args.resize(static_cast<size_t>(count));  // Allocates only for more than ever before.
+  command.args.resize(static_cast<size_t>(count));  // Allocates only for a new maximum.
   for (std::string_view& arg : command.args) {
     if (at == end || *at != '$') return false;
     ++at;
@@ -166,7 +166,7 @@ bool Parser::ReadSmallCommand(Command& command) {
   return true;
 }
 
-// Reads on from where the last call stopped. The window begins with the command's first byte.
+// Resumes where the last call stopped. The window begins with the command's first byte.
 Parser::Step Parser::Read(std::string_view window, Command& command) {
   for (;;) {
     Step step = Step::kContinue;
@@ -264,8 +264,8 @@ Parser::Step Parser::ReadBulkData(std::string_view window, Command& command) {
   return Step::kWhole;
 }
 
-// Finds the byte that ends the line at scan_. As in Redis, "\r" is followed by one more byte,
-// whatever that is, and is not found before it has come.
+// Finds the byte that ends the line at scan_. As in Redis, "\r" counts only once the next byte has
+// arrived, and that byte may have any value.
 Parser::Step Parser::FindLineEnd(std::string_view window, char end, std::string_view too_big,
                                  size_t& found) {
   const size_t searchable = std::min(window.size(), scan_ + limits_.inline_bytes_max + 1);
@@ -296,16 +296,16 @@ void Parser::FinishCommand() {
   spans_.clear();
 }
 
-// How much of the input belongs, for certain, to the command in pending_.
+// How many input bytes certainly belong to the command in pending_.
 size_t Parser::BytesToPull() const {
-  assert(state_ != State::kStart);  // A first byte has been looked at.
+  assert(state_ != State::kStart);  // The first byte was read.
   if (state_ == State::kBulkData) {
     return std::min(input_.size(), scan_ + bulk_bytes_ + 2 - pending_.size());
   }
   const size_t line_bytes = pending_.size() - scan_;
   if (state_ != State::kInline && line_bytes > 0 && pending_.back() == '\r') return 1;
 
-  // No more than proves the line too long.
+  // Copy at most enough to detect an overlong line.
   const size_t bytes_max =
       limits_.inline_bytes_max + 1 - std::min(line_bytes, limits_.inline_bytes_max);
   const size_t size = std::min(input_.size(), bytes_max);
@@ -313,8 +313,8 @@ size_t Parser::BytesToPull() const {
   return hit == std::string::npos ? size : hit + 1;
 }
 
-// Grows by doubling, so that an argument in many pieces costs what its size is; but never beyond
-// what the argument needs, since a large one is freed as soon as it is read.
+// Doubles the capacity, so that a fragmented argument costs linear time. Never grows beyond the
+// last argument's end, because a large buffer is freed as soon as it is read.
 void Parser::Append(std::string_view bytes) {
   const size_t size = pending_.size() + bytes.size();
   if (size > pending_.capacity()) {

@@ -1,16 +1,14 @@
 // Reads Redis commands from a stream of bytes that may break anywhere: bulk arrays and inline
 // commands, with the limits and the error texts of Redis 7.0 (networking.c).
 //
-// It does no I/O. A caller reads from its socket into any buffer, hands the bytes to Feed, and
-// calls Next until it stops returning kCommand. Arguments are views: into the fed bytes where a
-// command lies whole in them (nothing is copied), into the parser's own buffer where it came in
-// pieces. Memory grows only with bytes that have arrived, never with a length that was announced.
+// It does no I/O. The caller passes bytes from any buffer to Feed, and calls Next until it stops
+// returning kCommand. Arguments view the fed bytes if those hold the whole command, and otherwise
+// the parser's own buffer. Memory grows only with received bytes, never with an announced length.
 //
-// Two things differ from Redis, which looks for line ends with C string functions: a zero byte is
-// an ordinary byte here, where Redis would not see what follows it; and the limit on a line counts
-// the line itself, where Redis counts what its reads happened to bring, so that no answer of ours
-// depends on how the stream was cut. As in Redis, the two bytes behind an argument are skipped
-// unread.
+// Two things differ from Redis. A zero byte is an ordinary byte, whereas Redis's C string functions
+// stop at it. The line limit applies to the line itself, not to the bytes read so far, so results
+// never depend on how the stream was split. As in Redis, the two bytes after an argument are
+// skipped unchecked.
 #pragma once
 
 #include <cstddef>
@@ -30,7 +28,7 @@ class Parser {
     int64_t bulk_bytes_max = 512LL << 20;  // proto-max-bulk-len
     int64_t arguments_max = INT32_MAX;
     size_t inline_bytes_max = 64 << 10;
-    // While the client has not authenticated: Redis after CVE-2021-32675.
+    // Limits before authentication, as in Redis since CVE-2021-32675.
     int64_t unauthenticated_arguments_max = 10;
     int64_t unauthenticated_bulk_bytes_max = 16384;
   };
@@ -38,35 +36,33 @@ class Parser {
   // The command views the bytes until the next Feed or Release.
   struct Command {
     std::vector<std::string_view> args;
-    std::string_view raw;  // The command as it came, if it came as a bulk array; else empty.
+    std::string_view raw;  // The original bytes of a bulk array. Empty for inline commands.
   };
 
   explicit Parser(const Limits& limits) : limits_(limits) {}
 
-  // The bytes must stay where they are until Next has returned kNeedMore (which takes over what is
-  // left), KeepUnread was called, or the parser is destroyed.
+  // The bytes must stay valid until Next returns kNeedMore (which copies the remainder), KeepUnread
+  // is called, or the parser is destroyed.
   void Feed(std::string_view bytes);
 
-  // After kProtocolError, error() says why, and the connection is to be closed: there is no known
-  // place to go on from, and Next will say the same for ever.
+  // After kProtocolError, error() gives the reason and the caller must close the connection.
+  // Parsing cannot resume, so every later call fails too.
   [[nodiscard]] Outcome Next(Command& command);
 
-  // Copies what Next has not looked at yet, for a caller that must stop in the middle of a pipeline
-  // (a blocked client) and wants its buffer back. Commands got before stay valid until the next
-  // Feed as far as their bytes do.
+  // Copies the unparsed input, so that a caller that pauses mid-pipeline (a blocked client) can
+  // reuse its buffer. Earlier commands stay valid until the next Feed, as long as their bytes do.
   void KeepUnread();
 
-  // Ends the views of all commands got so far, and gives back what a large one took: its client may
-  // be silent for long.
+  // Invalidates all returned commands and frees large buffers, since the client may now stay idle.
   void Release();
 
-  // Forgets all that was fed, for a caller that reads no more commands.
+  // Discards all input, for a caller that reads no more commands.
   void DropInput();
 
   void set_authenticated(bool authenticated) { authenticated_ = authenticated; }
   void set_bulk_bytes_max(int64_t bytes) { limits_.bulk_bytes_max = bytes; }
   const std::string& error() const { return error_; }  // "Protocol error: ..." without a sigil.
-  size_t buffered_bytes() const;  // Held for a command that is not whole, or was not looked at yet.
+  size_t buffered_bytes() const;                       // Incomplete commands and unparsed input.
 
  private:
   enum class State { kStart, kInline, kCount, kBulkLength, kBulkData };
@@ -94,21 +90,21 @@ class Parser {
   bool authenticated_ = true;
   std::string error_;
 
-  std::string_view input_;  // Fed, or in kept_, and not looked at yet.
+  std::string_view input_;  // Unparsed bytes, in the caller's buffer or in kept_.
 
   // The command being read. Offsets count from its first byte, which is that of pending_, or of
   // input_ while pending_ is empty.
   State state_ = State::kStart;
   size_t scan_ = 0;      // Where the next token begins.
-  size_t searched_ = 0;  // No line end between scan_ and here: a slow line is not searched again.
+  size_t searched_ = 0;  // No line ends between scan_ and here. Avoids rescanning.
   int64_t arguments_left_ = 0;
   size_t bulk_bytes_ = 0;
   std::vector<Span> spans_;  // Arguments read so far.
 
   // Vectors, because swapping them leaves the bytes where they are.
-  std::vector<char> pending_;  // The command being read, when it came in pieces.
-  std::vector<char> whole_;    // The last one that had, while its views must stay valid.
-  std::vector<char> kept_;     // What KeepUnread copied.
+  std::vector<char> pending_;  // The current command, if it arrives in fragments.
+  std::vector<char> whole_;    // The last reassembled command, while its views are valid.
+  std::vector<char> kept_;     // The copy made by KeepUnread.
   std::forward_list<std::vector<std::string>> unquoted_;  // Inline arguments that had quotes.
 };
 

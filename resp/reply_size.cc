@@ -29,7 +29,7 @@ size_t ReplySize(std::string_view replies) {
     if (count < 0) continue;
     if (IsBulk(sigil)) at += static_cast<size_t>(count) + 2;
     if (IsAggregate(sigil)) missing += static_cast<uint64_t>(count) * (IsMap(sigil) ? 2 : 1);
-    // An attribute stands before the reply that it is about.
+    // An attribute precedes the reply that it describes.
     if (sigil == '|') ++missing;
   }
   assert(at <= replies.size());

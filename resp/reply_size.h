@@ -1,4 +1,4 @@
-// Where a reply ends, in RESP2 or RESP3.
+// Finds the end of a RESP2 or RESP3 reply.
 #pragma once
 
 #include <cstddef>
@@ -6,8 +6,8 @@
 
 namespace resp {
 
-// Bytes of the first reply in `replies`, with all that it contains. They are our own: whole and
-// well formed.
+// Returns the size of the first reply, including nested ones. `replies` must be this server's own
+// output: complete and well formed.
 size_t ReplySize(std::string_view replies);
 
 }  // namespace resp

@@ -34,7 +34,7 @@ char Unescape(char c) {
   }
 }
 
-// Reads from behind an opening quote to behind the closing one; false when there is none.
+// Reads from after an opening quote to after the closing one. Returns false if it is not closed.
 bool ReadQuoted(std::string_view line, size_t& at, char quote, std::string& arg) {
   for (; at < line.size(); ++at) {
     const char c = line[at];

@@ -12,7 +12,7 @@
 
 namespace resp {
 
-// Empty when quotes are unbalanced. A zero byte is an ordinary byte.
+// Returns nullopt if quotes are unbalanced. A zero byte is an ordinary byte.
 std::optional<std::vector<std::string>> SplitArgs(std::string_view line);
 
 // The same for a line without any quote: views into the line, no copies.

@@ -23,7 +23,7 @@ size_t FormatInteger(int64_t value, char* out) {
   return static_cast<size_t>(std::to_chars(out, out + kIntegerCharsMax, value).ptr - out);
 }
 
-// As printf's "%.17g", which is what Redis 7.0 prints with.
+// Matches printf's "%.17g", which Redis 7.0 uses.
 size_t FormatDouble(double value, char* out) {
   // Most scores are whole numbers, and up to 17 digits "%.17g" prints these as integers.
   if (std::fabs(value) < 1e16 && value == std::trunc(value) &&
@@ -65,8 +65,7 @@ void Writer::Integer(int64_t value) { Header(':', value); }
 
 void Writer::Bulk(std::string_view bytes) {
   if (bytes.size() <= kSmallBulkBytes) {
-    // Put together here and appended at once: copying a small value twice is cheaper than asking
-    // the string three times for room.
+    // Copying a small value twice is cheaper than three appends with their capacity checks.
     char buffer[kSmallBulkBytes + 8];
     buffer[0] = '$';
     char* at = buffer + 1;
@@ -80,7 +79,7 @@ void Writer::Bulk(std::string_view bytes) {
     out_->append(buffer, static_cast<size_t>(at - buffer));
     return;
   }
-  // At once: growing for the last two bytes would double, and copy, a large value's room.
+  // Reserve once. Growing for the last two bytes would double the buffer and copy a large value.
   out_->reserve(out_->size() + bytes.size() + kIntegerCharsMax + 5);
   Header('$', static_cast<int64_t>(bytes.size()));
   out_->append(bytes);
@@ -141,7 +140,7 @@ void Writer::Bool(bool value) {
 }
 
 void Writer::Verbatim(std::string_view bytes, std::string_view format) {
-  assert(format.size() == 3);  // The protocol has no separator but the fixed place.
+  assert(format.size() == 3);  // The protocol fixes the separator's offset.
   if (version_ == 2) return Bulk(bytes);
 
   Header('=', static_cast<int64_t>(bytes.size() + 4));
