@@ -1,4 +1,4 @@
-// LSET, LINSERT, LREM, LTRIM, and LPOS, which looks for elements as they do.
+// LSET, LINSERT, LREM and LTRIM, and LPOS, which shares their search.
 #include <algorithm>
 #include <limits>
 #include <vector>
@@ -14,8 +14,8 @@
 namespace server::commands {
 namespace {
 
-// Where the element stands, from the front on or from the back on. At most `matches_max` places,
-// and only among the first `compared_max` elements looked at.
+// Returns the element's indexes, searching from the front or the back. Finds at most `matches_max`,
+// and compares at most `compared_max` elements.
 std::vector<size_t> FindAll(Call& call, const storage::List& list, std::string_view element,
                             bool from_back, size_t matches_max, size_t compared_max) {
   const size_t size = list.size();
@@ -124,12 +124,12 @@ void LRem(Call& call) {
   if (found.item == nullptr) return call.reply.Integer(0);
 
   const bool from_back = *count < 0;
-  // -2^63 has no negative, and more than that many there are not.
+  // -2^63 cannot be negated, and no list is that long.
   const bool all = *count == 0 || *count == std::numeric_limits<int64_t>::min();
   const size_t wanted = all ? kAll : static_cast<size_t>(from_back ? -*count : *count);
   std::vector<size_t> indexes = FindAll(call, *found.value, call.args[3], from_back, wanted, kAll);
   if (!indexes.empty()) {
-    // The highest first, so that the other places stay true.
+    // Erase the highest index first, so that the others stay valid.
     if (!from_back) std::reverse(indexes.begin(), indexes.end());
     const bool emptied = indexes.size() == found.value->size();
     {
@@ -182,7 +182,7 @@ void LPos(Call& call) {
   std::vector<size_t> indexes;
   const bool from_back = options->rank < 0;
   const auto rank = static_cast<uint64_t>(options->rank);
-  // Redis cannot negate the smallest number: it skips nothing then, and forgets COUNT.
+  // Redis cannot negate INT64_MIN. It then skips nothing and ignores COUNT.
   const bool boundless = options->rank == std::numeric_limits<int64_t>::min();
   const size_t skipped = boundless ? 0 : (from_back ? 0 - rank : rank) - 1;
   if (found.value != nullptr) {

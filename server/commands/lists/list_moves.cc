@@ -1,4 +1,4 @@
-// From one list to another: RPOPLPUSH and LMOVE, and those that wait: BRPOPLPUSH, BLMOVE.
+// Moves between lists: RPOPLPUSH, LMOVE, and the blocking BRPOPLPUSH and BLMOVE.
 #include <string>
 
 #include "server/call/call.h"
@@ -36,8 +36,8 @@ bool MoveElement(Call& call, const Ends& ends) {
     call.reply.Null();
     return false;
   }
-  // Finding one key may delete it for its age, and no pointer outlives a change: look again after
-  // it.
+  // A lookup may delete an expired key, which invalidates pointers. Find the source again
+  // afterwards.
   if (from.key != to.key && !call.FindList(to).ok) return false;
   source.item = call.db().Find(from);
 

@@ -1,4 +1,4 @@
-// LPOP, RPOP and LMPOP, and those that wait for an element: BLPOP, BRPOP, BLMPOP.
+// LPOP, RPOP, LMPOP, and the blocking BLPOP, BRPOP and BLMPOP.
 #include <algorithm>
 #include <string>
 
@@ -13,7 +13,8 @@
 namespace server::commands {
 namespace {
 
-// Takes elements off and replies them, at most `count_max`, as an array or, `bare`, one as it is.
+// Pops up to `count_max` elements and replies with them. `bare` omits the array for a single
+// element.
 void TakeOff(Call& call, storage::Item* item, const storage::HashedKey& key, End end,
              size_t count_max, bool bare) {
   storage::List& list = item->list();
@@ -52,7 +53,7 @@ void Pop(Call& call, End end) {
   call.LogAsIs();
 }
 
-// BLPOP and BRPOP: one element, of the first list that is there.
+// BLPOP and BRPOP pop one element from the first list that exists.
 void PopOrWait(Call& call, End end) {
   const std::optional<int64_t> timeout_ms = ParseTimeout(call, call.args.back());
   if (!timeout_ms) return;

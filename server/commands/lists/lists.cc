@@ -1,5 +1,4 @@
-// LPUSH and its like, and reads. Pops are in list_pops.cc, changes inside a list in
-// list_changes.cc.
+// Pushes and reads. Pops are in list_pops.cc, and other changes in list_changes.cc.
 #include "server/commands/lists/lists.h"
 
 #include "server/call/call.h"
