@@ -20,9 +20,8 @@ enum class Operation { kInter, kUnion, kDiff };
 
 using Members = std::vector<std::string>;
 
-// The sets under these keys, null where there is none. Empty after an error reply. Finding a key
-// may delete it for its age and moves others then, so that all are looked for before any pointer is
-// kept.
+// Returns the sets, with null for missing keys, or nullopt after an error reply. A lookup may
+// delete an expired key and move others, so all keys are looked up before any pointer is kept.
 std::optional<std::vector<const storage::Set*>> FindSets(Call& call,
                                                          std::span<const std::string_view> names) {
   for (const std::string_view name : names) {
@@ -37,11 +36,11 @@ std::optional<std::vector<const storage::Set*>> FindSets(Call& call,
   return sets;
 }
 
-// Visits what is in all of them, while `visit` returns true.
+// Visits the members of the intersection while `visit` returns true.
 template <typename Visit>
 void ForEachCommon(Call& call, std::vector<const storage::Set*> sets, const Visit& visit) {
   if (std::find(sets.begin(), sets.end(), nullptr) != sets.end()) return;
-  // The smallest is walked, and bounds the work.
+  // Iterate over the smallest set, which bounds the work.
   std::sort(sets.begin(), sets.end(),
             [](const auto* a, const auto* b) { return a->size() < b->size(); });
   const std::span others = std::span(sets).subspan(1);
@@ -71,7 +70,7 @@ Members Intersect(Call& call, const std::vector<const storage::Set*>& sets) {
 Members Unite(Call& call, const std::vector<const storage::Set*>& sets) {
   size_t size_max = 0;
   for (const storage::Set* set : sets) size_max += set != nullptr ? set->size() : 0;
-  // Growing step by step, it would stand still for long now and then.
+  // Size the table up front, because rehashing would cause long pauses.
   std::unordered_set<std::string, SecretHash> members(size_max, SecretHash{&call});
   for (const storage::Set* set : sets) {
     if (set == nullptr) continue;
@@ -82,7 +81,7 @@ Members Unite(Call& call, const std::vector<const storage::Set*>& sets) {
   }
   Members united;
   united.reserve(members.size());
-  while (!members.empty()) {  // Emptied on the way, or its end would be one long step.
+  while (!members.empty()) {  // Free incrementally, to avoid a long pause in the destructor.
     call.Progress();
     united.push_back(std::move(members.extract(members.begin()).value()));
   }
@@ -188,7 +187,7 @@ void SMove(Call& call) {
   if (!source.ok) return;
   if (source.item == nullptr) return call.reply.Integer(0);
   if (!call.FindSet(to).ok) return;
-  // Finding the second key may have deleted it for its age: no pointer outlives a change.
+  // The second lookup may have deleted an expired key, which invalidates pointers.
   storage::Item* item = call.db().Find(from);
   const bool is_member = item->set().Contains(member);
   if (from.key == to.key || !is_member) return call.reply.Integer(is_member ? 1 : 0);
@@ -201,7 +200,7 @@ void SMove(Call& call) {
   NotifyRemoved(call, KeyEvent::kSet, "srem", from.key, emptied);
   call.LogAsIs();
   storage::Item* target = call.db().Find(to);
-  // Who watches a set that has the member already sees no change.
+  // WATCH must see no change if the target already has the member.
   if (target == nullptr || !target->set().Contains(member)) {
     if (target == nullptr) target = call.db().Create(to, storage::Type::kSet);
     {

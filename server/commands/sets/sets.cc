@@ -1,4 +1,4 @@
-// Commands on single sets; those over several are in set_operations.cc.
+// Commands on a single set. Commands on several are in set_operations.cc.
 #include "server/commands/sets/sets.h"
 
 #include <optional>
@@ -17,7 +17,7 @@
 namespace server::commands {
 namespace {
 
-// Takes members out at random. Logs which they were, and ends early if the log cannot name more.
+// Pops random members and logs them by name. Stops early at the log entry's size limit.
 void PopMany(Call& call, const storage::HashedKey& key, storage::Item* item, size_t count) {
   storage::Set& set = item->set();
   std::vector<std::string> members;
@@ -70,7 +70,7 @@ void SAdd(Call& call) {
       found.item != nullptr ? found.item : call.db().Create(key, storage::Type::kSet);
   int64_t added = 0;
   {
-    // Begun by the first member that is new: a set that has them all is not touched.
+    // The change starts at the first new member, so a set that has them all stays untouched.
     std::optional<Change> change;
     storage::Set& set = item->set();
     for (const std::string_view member : call.args.subspan(2)) {
