@@ -65,7 +65,7 @@ void ReplyDistance(Call& call, double distance) {
   call.reply.Bulk({text, static_cast<size_t>(size)});
 }
 
-// It is ZADD, with places for scores.
+// Runs ZADD with the coordinates encoded as scores.
 void GeoAdd(Call& call) {
   bool nx = false;
   bool xx = false;
@@ -84,7 +84,7 @@ void GeoAdd(Call& call) {
   std::vector<std::string_view> words(call.args.begin(),
                                       call.args.begin() + static_cast<ptrdiff_t>(first));
   std::vector<std::string> scores;
-  scores.reserve(call.args.size() / 3);  // The words view them.
+  scores.reserve(call.args.size() / 3);  // `words` holds views into it.
   for (size_t i = first; i < call.args.size(); i += 3) {
     const std::optional<GeoPoint> point = ParsePoint(call, call.args[i], call.args[i + 1]);
     if (!point) return;

@@ -1,4 +1,4 @@
-// Commands on places, which are members of a sorted set.
+// Geospatial commands. Locations are members of a sorted set.
 #pragma once
 
 #include <optional>
@@ -20,7 +20,7 @@ void GeoRadiusByMemberRo(Call& call);
 void GeoSearch(Call& call);
 void GeoSearchStore(Call& call);
 
-// The first argument, and what stands behind STORE and STOREDIST.
+// The keys are the first argument and the arguments after STORE and STOREDIST.
 bool FindGeoRadiusKeys(std::span<const std::string_view> args, std::vector<size_t>& indexes);
 
 // Arguments that several commands take. Empty after an error reply.

@@ -23,7 +23,7 @@ Box BoundsOf(const GeoArea& area) {
           .latitudes = {latitude - up, latitude + up}};
 }
 
-// How far the map may be cut so that a cell with its neighbours covers a circle nearly always.
+// The finest precision at which a cell and its neighbours nearly always cover the circle.
 int EstimateBits(double radius, double latitude) {
   constexpr double kMapMeters = 20037726.37;  // Half the length of the equator, on the map.
   if (radius == 0) return kGeoBits;
@@ -36,8 +36,8 @@ int EstimateBits(double radius, double latitude) {
   return std::clamp(bits, 1, kGeoBits);
 }
 
-// The map ends nowhere: west of the first cell is the last one. What lies exactly on its far edge
-// is in a cell beyond the last, though, which stays where it is.
+// The map wraps around: the last cell is west of the first. A point exactly on the far edge lies in
+// a cell beyond the last, which must not wrap when `by` is 0.
 uint32_t Moved(uint32_t part, int by, int bits) {
   const auto mask = static_cast<uint32_t>((uint64_t{1} << bits) - 1);
   return by == 0 ? part : (part + static_cast<uint32_t>(by)) & mask;
@@ -80,7 +80,7 @@ std::vector<GeoCell> CellsOf(const GeoArea& area) {
   GeoCell middle = CellOf(area.center, bits);
   if (bits > 1 && !NeighboursCover(middle, bounds)) middle = CellOf(area.center, --bits);
 
-  // On a side where the middle cell reaches beyond the area there is nothing to look for.
+  // Skip the neighbours on any side where the middle cell already extends beyond the area.
   const GeoRange longitudes = LongitudesOf(middle);
   const GeoRange latitudes = LatitudesOf(middle);
   const bool trims = bits >= 2;
@@ -96,7 +96,7 @@ std::vector<GeoCell> CellsOf(const GeoArea& area) {
   std::vector<GeoCell> cells;
   for (const auto& [right, up] : kSteps) {
     const GeoCell cell = Neighbour(middle, right, up);
-    // Of a map cut into two, both neighbours are one.
+    // With two cells per side, both neighbours are the same cell.
     if (is_useless(right, up) || (cells.size() > 1 && cells.back() == cell)) continue;
     cells.push_back(cell);
   }

@@ -1,4 +1,4 @@
-// What a search by place covers, and in which cells of the map it has to look. Pure.
+// The area of a geospatial search, and the cells that cover it. Pure.
 #pragma once
 
 #include <optional>
@@ -11,7 +11,7 @@ namespace server::commands {
 struct GeoArea {
   GeoPoint center;
   bool is_box = false;
-  double radius = 0;  // Meters, as all here.
+  double radius = 0;  // All lengths are in meters.
   double width = 0;
   double height = 0;
 
@@ -19,8 +19,8 @@ struct GeoArea {
   std::optional<double> DistanceTo(const GeoPoint& point) const;
 };
 
-// At most nine cells that together cover the area, in the order in which Redis looks into them:
-// where no order is asked for, its results come in that one.
+// Returns at most nine cells that cover the area. They are in Redis's search order, which
+// determines the order of unsorted results.
 std::vector<GeoCell> CellsOf(const GeoArea& area);
 
 }  // namespace server::commands

@@ -17,7 +17,7 @@ constexpr uint64_t Spread(uint64_t bits) {
   return (bits | bits << 1) & 0x5555555555555555u;
 }
 
-// Takes every second bit away.
+// The inverse of Spread.
 constexpr uint32_t Gather(uint64_t bits) {
   bits &= 0x5555555555555555u;
   bits = (bits | bits >> 1) & 0x3333333333333333u;
@@ -44,8 +44,8 @@ double MiddleOf(const GeoRange& range, const GeoRange& limits) {
   return std::clamp((range.min + range.max) / 2, limits.min, limits.max);
 }
 
-// A sorted set holds any scores, and what is no place has to look like the same one as in Redis,
-// which converts as x86 does.
+// A sorted set may hold scores that are not geohashes. They must decode to the same point as in
+// Redis, which converts as x86 does.
 uint64_t BitsOf(double score) {
   if (score < -0x1p63) return uint64_t{1} << 63;
   if (score < 0x1p63) return static_cast<uint64_t>(static_cast<int64_t>(score));

@@ -1,6 +1,6 @@
-// Places on the earth as scores of a sorted set: 26 bits each of latitude and longitude,
-// interleaved, so that places near to each other mostly have scores near to each other. Redis's
-// numbers, to the last digit. Pure.
+// Encodes coordinates as sorted set scores. A score interleaves 26 bits each of latitude and
+// longitude, so nearby points mostly have nearby scores. Results match Redis to the last digit.
+// Pure.
 #pragma once
 
 #include <cstdint>
@@ -8,7 +8,7 @@
 
 namespace server::commands {
 
-inline constexpr int kGeoBits = 26;  // Of each coordinate.
+inline constexpr int kGeoBits = 26;  // Per coordinate.
 
 struct GeoPoint {
   double longitude = 0;
@@ -45,7 +45,7 @@ double Degrees(double radians);
 inline constexpr double kEarthRadiusMeters = 6372797.560856;
 double MetersBetween(const GeoPoint& a, const GeoPoint& b);
 
-// As everybody else writes it (https://en.wikipedia.org/wiki/Geohash), with eleven letters.
+// The standard geohash (https://en.wikipedia.org/wiki/Geohash), with eleven characters.
 std::string GeoHashText(const GeoPoint& point);
 
 }  // namespace server::commands

@@ -1,4 +1,4 @@
-// GEOSEARCH and its elder forms: members within a circle or a box.
+// GEOSEARCH and the older GEORADIUS family: members within a circle or a box.
 #include <algorithm>
 #include <functional>
 #include <string>
@@ -18,7 +18,7 @@ enum class Center { kNone, kMember, kPoint };
 enum class Shape { kNone, kCircle, kBox };
 
 struct SearchQuery {
-  bool is_search = false;  // GEOSEARCH and GEOSEARCHSTORE say where to look among their options.
+  bool is_search = false;  // GEOSEARCH and GEOSEARCHSTORE take the area as options.
   bool may_store = false;  // GEORADIUS and GEORADIUSBYMEMBER have STORE and STOREDIST.
   GeoArea area;
   double unit = 1;  // Meters.
@@ -87,7 +87,7 @@ bool TakeCenter(Call& call, size_t at, SearchQuery& query) {
 bool TakeCenterOf(Call& call, const storage::SortedSet* set, std::string_view member,
                   SearchQuery& query) {
   query.center = Center::kMember;
-  if (set == nullptr) return true;  // The options behind it are looked at all the same.
+  if (set == nullptr) return true;  // The remaining options are still validated.
   const std::optional<double> score = set->Score(member);
   if (!score) return Fail(call, "ERR could not decode requested zset member");
   query.area.center = PointOf(*score);
@@ -113,7 +113,7 @@ bool TakeWord(std::string_view word, SearchQuery& query) {
   return false;
 }
 
-// Where GEOSEARCH looks. How many arguments the option has, or none after an error reply.
+// Parses an area option of GEOSEARCH. Returns its argument count, or nullopt after an error reply.
 std::optional<size_t> TakeArea(Call& call, const storage::SortedSet* set, size_t at,
                                SearchQuery& query) {
   const size_t left = call.args.size() - at - 1;
@@ -188,7 +188,7 @@ struct GeoMatch {
   double distance;  // Meters.
 };
 
-// Members in the area, in order of the cells; not many more than `enough`, unless that is 0.
+// Returns the members in the area, in cell order. Stops at `enough` members, unless that is 0.
 std::vector<GeoMatch> FindGeoMatches(Call& call, const storage::SortedSet& set, const GeoArea& area,
                                      size_t enough) {
   std::vector<GeoMatch> matches;
@@ -212,7 +212,7 @@ std::vector<GeoMatch> FindGeoMatches(Call& call, const storage::SortedSet& set, 
 }
 
 void SortGeoMatches(Call& call, std::vector<GeoMatch>& matches, const SearchQuery& query) {
-  // Of all places the nearest are meant, unless any will do.
+  // COUNT without ANY selects the nearest members.
   const bool nearest = query.order == Order::kNearest ||
                        (query.order == Order::kNone && query.count > 0 && !query.any);
   if (nearest) {
@@ -244,7 +244,8 @@ void ReplyGeoMatches(Call& call, const std::vector<GeoMatch>& matches, const Sea
   }
 }
 
-// Sines may differ in their last digit from machine to machine, so what is logged is the outcome.
+// Logs the result instead of the command, because sin() may differ in the last digit between
+// machines.
 void StoreGeoMatches(Call& call, const std::vector<GeoMatch>& matches, const SearchQuery& query) {
   const storage::HashedKey to = call.Hash(*query.store_to);
   size_t bytes = 2 * LoggedBytes(to.key);
@@ -260,7 +261,7 @@ void StoreGeoMatches(Call& call, const std::vector<GeoMatch>& matches, const Sea
   }
 
   std::vector<std::string> scores;
-  scores.reserve(matches.size());  // The effect views them.
+  scores.reserve(matches.size());  // `effect` holds views into it.
   std::vector<std::string_view> effect = {"zadd", to.key};
   storage::Item* item = call.db().Replace(to, storage::Type::kSortedSet);
   {
@@ -278,7 +279,7 @@ void StoreGeoMatches(Call& call, const std::vector<GeoMatch>& matches, const Sea
 }
 
 void Search(Call& call, size_t source_at, size_t options_at, SearchQuery query) {
-  call.set_reads(true);  // Also where what is found is stored.
+  call.set_reads(true);  // Even if the result is stored.
   const auto found = call.FindSortedSet(call.Hash(call.args[source_at]));
   call.set_reads(false);
   if (!found.ok) return;
@@ -286,7 +287,7 @@ void Search(Call& call, size_t source_at, size_t options_at, SearchQuery query) 
   if (query.center == Center::kMember) {
     if (!TakeCenterOf(call, found.value, call.args[2], query)) return;
   }
-  // Of a missing key Redis does not look at the distance from its member.
+  // Redis does not parse the radius around a member if the key is missing.
   const bool needs_circle =
       query.center == Center::kPoint || (query.center == Center::kMember && found.value != nullptr);
   if (needs_circle && !TakeCircle(call, options_at - 2, query)) return;
@@ -304,12 +305,12 @@ void Search(Call& call, size_t source_at, size_t options_at, SearchQuery query) 
 }  // namespace
 
 bool FindGeoRadiusKeys(std::span<const std::string_view> args, std::vector<size_t>& indexes) {
-  // Behind the radius and its unit, which GEORADIUSBYMEMBER has one argument earlier.
+  // Options follow the radius and unit, which come one argument earlier in GEORADIUSBYMEMBER.
   const size_t first = EqualsIgnoreCase(args[0], "georadius") ? 6 : 5;
   indexes.push_back(1);
   for (size_t i = first; i + 1 < args.size(); ++i) {
     if (!EqualsIgnoreCase(args[i], "store") && !EqualsIgnoreCase(args[i], "storedist")) continue;
-    indexes.push_back(++i);  // Of several the last one counts, and none goes unchecked.
+    indexes.push_back(++i);  // Only the last one is used, but all are checked.
   }
   return true;
 }

@@ -8,8 +8,8 @@
 namespace server::commands {
 namespace {
 
-// More forgiving than a score in ZADD, as in Redis: leading spaces pass, and nothing at all is
-// zero.
+// More lenient than ZADD's scores, as in Redis: leading spaces are allowed, and an empty string is
+// 0.
 std::optional<double> ParseBound(std::string_view text) {
   double value = 0;
   const char* end = text.data() + text.size();

@@ -35,7 +35,7 @@ struct LexRange {
   Bound max;
 
   static std::optional<LexRange> Parse(std::string_view min, std::string_view max);
-  // Means something only where all scores are equal, as Redis documents.
+  // Meaningful only if all scores are equal, as Redis documents.
   RankRange In(const storage::SortedSet& set) const;
 };
 

@@ -23,7 +23,7 @@ enum class Aggregate { kSum, kMin, kMax };
 
 class Source {
  public:
-  Source() = default;  // Of a key that is not there.
+  Source() = default;  // A missing key.
   explicit Source(storage::Item& item) {
     if (item.type() == storage::Type::kSet) {
       plain_ = &item.set();
@@ -63,7 +63,7 @@ class Source {
 
 struct Query {
   ScoredOperation operation;
-  size_t numkeys_at = 1;    // The place of the number of keys.
+  size_t numkeys_at = 1;    // The argument index of the key count.
   bool store = false;       // To the key at args[1].
   bool only_count = false;  // ZINTERCARD
 
@@ -74,7 +74,7 @@ struct Query {
 
 using Scored = std::pair<std::string, double>;
 
-// Infinities that cancel each other out, and infinity times nothing, are 0, as in Redis.
+// As in Redis, inf - inf and inf * 0 are 0.
 double NumberOrZero(double score) { return std::isnan(score) ? 0 : score; }
 
 double Join(Aggregate aggregate, double score, double other) {
@@ -89,8 +89,8 @@ double Join(Aggregate aggregate, double score, double other) {
   return score;
 }
 
-// Empty after an error reply. Finding a key may delete it for its age and moves others then, so
-// that all are looked for before any pointer is kept.
+// Returns nullopt after an error reply. A lookup may delete an expired key and move others, so all
+// keys are looked up before any pointer is kept.
 std::optional<std::vector<Source>> FindSources(Call& call,
                                                std::span<const std::string_view> names) {
   for (const std::string_view name : names) {
@@ -118,7 +118,7 @@ std::optional<Aggregate> ParseAggregate(std::string_view word) {
   return std::nullopt;
 }
 
-// What stands behind the keys. False after an error reply.
+// Parses the options after the keys. Returns false after an error reply.
 bool ParseOptions(Call& call, std::span<const std::string_view> words, Query& query,
                   std::vector<Source>& sources) {
   const auto fail = [&call](std::string_view error) {
@@ -156,7 +156,7 @@ bool ParseOptions(Call& call, std::span<const std::string_view> words, Query& qu
 std::vector<Scored> Unite(Call& call, const std::vector<Source>& sources, Aggregate aggregate) {
   size_t size_max = 0;
   for (const Source& source : sources) size_max += source.size();
-  // Growing step by step, it would stand still for long now and then.
+  // Size the table up front, because rehashing would cause long pauses.
   std::unordered_map<std::string, double, SecretHash> united(size_max, SecretHash{&call});
   for (const Source& source : sources) {
     source.ForEach([&](std::string_view member, double score) {
@@ -169,7 +169,7 @@ std::vector<Scored> Unite(Call& call, const std::vector<Source>& sources, Aggreg
   }
   std::vector<Scored> members;
   members.reserve(united.size());
-  while (!united.empty()) {  // Emptied on the way, or its end would be one long step.
+  while (!united.empty()) {  // Free incrementally, to avoid a long pause in the destructor.
     call.Progress();
     auto node = united.extract(united.begin());
     members.emplace_back(std::move(node.key()), node.mapped());
@@ -209,8 +209,8 @@ std::vector<Scored> Subtract(Call& call, const std::vector<Source>& sources) {
 
 std::vector<Scored> Combine(Call& call, std::vector<Source> sources, const Query& query) {
   if (query.operation == ScoredOperation::kDiff) return Subtract(call, sources);
-  // The smallest comes first, and bounds the work. Redis adds up in this order also: another would
-  // give other last digits.
+  // Starting with the smallest set bounds the work. Redis sums in this order too, and another order
+  // would round differently.
   std::stable_sort(sources.begin(), sources.end(),
                    [](const Source& a, const Source& b) { return a.size() < b.size(); });
   return query.operation == ScoredOperation::kUnion ? Unite(call, sources, query.aggregate)

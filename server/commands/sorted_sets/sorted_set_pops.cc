@@ -1,4 +1,4 @@
-// ZPOPMIN, ZPOPMAX and ZMPOP, and those that wait for a member: BZPOPMIN, BZPOPMAX, BZMPOP.
+// ZPOPMIN, ZPOPMAX, ZMPOP, and the blocking BZPOPMIN, BZPOPMAX and BZMPOP.
 #include <algorithm>
 #include <string>
 
@@ -19,7 +19,8 @@ constexpr std::string_view PopName(Score which) {
   return which == Score::kLowest ? "zpopmin" : "zpopmax";
 }
 
-// Takes `count` members off, at most all, and replies each with its score; `pairs`: as an array.
+// Pops `count` members, which must exist, and replies with each and its score. `pairs` wraps each
+// in an array.
 void TakeOff(Call& call, storage::Item* item, const storage::HashedKey& key, Score which,
              size_t count, bool pairs) {
   storage::SortedSet& set = item->sorted_set();
@@ -66,7 +67,7 @@ void Pop(Call& call, Score which) {
   call.LogAsIs();
 }
 
-// BZPOPMIN and BZPOPMAX: one member, of the first sorted set that is there.
+// BZPOPMIN and BZPOPMAX pop one member from the first sorted set that exists.
 void PopOrWait(Call& call, Score which) {
   const std::optional<int64_t> timeout_ms = ParseTimeout(call, call.args.back());
   if (!timeout_ms) return;

@@ -19,7 +19,7 @@ namespace {
 enum class By { kAuto, kRank, kScore, kLex };
 enum class Direction { kAuto, kForward, kReverse };
 
-// What one range command asks for. kAuto is what ZRANGE leaves to its options.
+// A parsed range command. kAuto means that ZRANGE's options decide.
 struct RangeQuery {
   size_t key_at = 1;  // The key's argument; the two bounds follow.
   bool store = false;
@@ -35,7 +35,7 @@ struct RangeQuery {
   int64_t last = 0;
 };
 
-// The options behind the bounds. False after an error reply, as everywhere in this file.
+// Parses the options after the bounds. Throughout this file, false means that an error was replied.
 bool ParseOptions(Call& call, RangeQuery& query) {
   for (size_t i = query.key_at + 3; i < call.args.size(); ++i) {
     const std::string_view word = call.args[i];
@@ -84,7 +84,7 @@ bool OptionsAgree(Call& call, const RangeQuery& query) {
 bool ParseBounds(Call& call, RangeQuery& query) {
   std::string_view min = call.args[query.key_at + 1];
   std::string_view max = call.args[query.key_at + 2];
-  // A backward range by score or member is given from the top.
+  // A reverse range by score or member names the maximum first.
   if (query.direction == Direction::kReverse && query.by != By::kRank) std::swap(min, max);
   switch (query.by) {
     case By::kScore: {

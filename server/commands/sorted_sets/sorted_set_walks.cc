@@ -37,7 +37,7 @@ void Count(Call& call, std::string_view error) {
   call.reply.Integer(static_cast<int64_t>(count));
 }
 
-// `ranks_in` tells which ranks are to go.
+// `ranks_in` returns the ranks to remove.
 template <typename RanksIn>
 void Remove(Call& call, std::string_view event, RanksIn ranks_in) {
   const storage::HashedKey key = call.Hash(call.args[1]);
@@ -69,8 +69,8 @@ void Remove(Call& call, std::string_view event, RanksIn ranks_in) {
   call.reply.Integer(static_cast<int64_t>(members.size()));
 }
 
-// Redis shows what is in its packed sets: whole scores as integers, also where a double would get
-// an exponent (ziplist.c and util.c, double2ll).
+// Redis returns the stored form from packed sets. Whole scores appear as integers, even where a
+// double would have an exponent (ziplist.c and util.c, double2ll).
 std::string ScannedScore(const storage::SortedSet& set, double score) {
   // NOLINTNEXTLINE(bugprone-integer-division)
   constexpr double kWholeMax = static_cast<double>(std::numeric_limits<int64_t>::max() / 2);

@@ -26,7 +26,7 @@ struct AddOptions {
   bool increment = false;  // INCR
 };
 
-// Takes the option off, false when the word is none: scores begin there.
+// Returns false if the word is not an option, which marks the start of the scores.
 bool TakeAddOption(std::string_view word, AddOptions& options) {
   if (EqualsIgnoreCase(word, "nx")) return options.nx = true;
   if (EqualsIgnoreCase(word, "xx")) return options.xx = true;
@@ -50,7 +50,7 @@ std::string_view Contradiction(const AddOptions& options, size_t pairs) {
   return {};
 }
 
-// What is to become of one pair, decided before anything is touched.
+// The outcome for one pair, decided before any change.
 struct AddOutcome {
   bool added = false;
   bool updated = false;
@@ -79,8 +79,7 @@ AddOutcome Decide(const storage::SortedSet& set, std::string_view member, double
 
 // `pairs` holds score, member, score, member ...
 void Add(Call& call, std::span<const std::string_view> pairs, const AddOptions& options) {
-  // All scores are checked before any is set. The second reading costs less than keeping them
-  // would.
+  // Validate all scores before setting any. Parsing them twice is cheaper than storing them.
   for (size_t i = 0; i < pairs.size(); i += 2) {
     if (!ParseDouble(pairs[i])) return call.reply.Error(kNotAFloat);
   }
