@@ -1,4 +1,4 @@
-// XCLAIM and XAUTOCLAIM: entries that one consumer was given go to another.
+// XCLAIM and XAUTOCLAIM, which transfer pending entries to another consumer.
 #include <algorithm>
 #include <string>
 #include <vector>
@@ -19,7 +19,7 @@ using storage::PendingEntry;
 using storage::Stream;
 using storage::StreamId;
 
-// Gives entries to the consumer that the call names, and keeps what is to be logged and replied.
+// Assigns entries to the call's consumer, and collects them for the log and the reply.
 class Claims {
  public:
   Claims(Call& call, const FoundGroup& found) : call_(call), found_(found) {}
@@ -27,14 +27,14 @@ class Claims {
   const std::vector<PendingEntry>& claimed() const { return claimed_; }
   const std::vector<StreamId>& deleted() const { return deleted_; }
 
-  // Redis makes the consumer only when there is something for it.
+  // Redis creates the consumer only if it claims an entry.
   void Claim(PendingEntry entry) {
     if (consumer_ == nullptr) FindConsumer();
     entry.consumer = consumer_;
     found_.group->SetPending(entry);
     claimed_.push_back(entry);
   }
-  // It is pending, but no longer in the stream.
+  // Drops a pending entry that was deleted from the stream.
   void Forget(StreamId id) {
     found_.group->Acknowledge(id);
     deleted_.push_back(id);
@@ -74,16 +74,14 @@ void ReplyClaimed(Call& call, const Stream& stream, const std::vector<PendingEnt
   }
 }
 
-// --- XCLAIM ---
-
 struct ClaimRequest {
   int64_t idle_min_ms = 0;
   std::vector<StreamId> ids;
   std::optional<int64_t> delivered_ms;  // Empty: now.
-  int64_t deliveries = -1;              // Negative: one more, unless only ids are asked for.
-  bool force = false;                   // Also what is pending for nobody.
+  int64_t deliveries = -1;              // Negative: increment, unless JUSTID is given.
+  bool force = false;                   // Also claims entries that are not pending.
   bool only_ids = false;
-  StreamId last_id;  // Where the group has come to, at least.
+  StreamId last_id;  // Advances the group's last id to at least this.
 };
 
 bool ParseClaimOption(Call& call, size_t& at, ClaimRequest& request) {
@@ -139,15 +137,15 @@ std::optional<ClaimRequest> ParseClaim(Call& call) {
   return request;
 }
 
-// A time that makes no sense is now: clients reckon with clocks of their own. What the log says has
-// been seen to.
+// A negative or future time means now, because clients use their own clocks. Times from the log
+// were already checked.
 int64_t DeliveredMs(const Call& call, const ClaimRequest& request) {
   const int64_t given_ms = request.delivered_ms.value_or(-1);
   if (call.applying()) return given_ms;
   return given_ms < 0 || given_ms > call.now_ms ? call.now_ms : given_ms;
 }
 
-// What is to become of an entry that XCLAIM names.
+// The outcome for one id of XCLAIM.
 struct ClaimOutcome {
   bool is_forgotten = false;
   std::optional<PendingEntry> claimed;
@@ -171,8 +169,6 @@ ClaimOutcome OutcomeOfClaim(const Call& call, const FoundGroup& found, const Cla
   }
   return {.claimed = entry};
 }
-
-// --- XAUTOCLAIM ---
 
 struct AutoClaimRequest {
   int64_t idle_min_ms = 0;
@@ -209,11 +205,11 @@ std::optional<AutoClaimRequest> ParseAutoClaim(Call& call) {
   return request;
 }
 
-// What XAUTOCLAIM finds on its way through all that is pending.
+// The result of XAUTOCLAIM's scan of the pending entries.
 struct Finds {
   std::vector<PendingEntry> claimed;
   std::vector<StreamId> deleted;
-  StreamId next;  // Where to go on, or 0-0 at the end.
+  StreamId next;  // The next cursor, or 0-0 at the end.
 };
 Finds FindClaims(Call& call, const FoundGroup& found, const AutoClaimRequest& request) {
   Finds finds;
@@ -276,8 +272,8 @@ void XClaim(Call& call) {
 
 void XAutoClaim(Call& call) {
   call.set_reads(true);
-  call.Find(
-      call.args[1]);  // As Redis does, before it looks at the options: for those who are told.
+  // Like Redis, notify a key miss before parsing the options.
+  call.Find(call.args[1]);
   call.set_reads(false);
   std::optional<AutoClaimRequest> request = ParseAutoClaim(call);
   if (!request) return;
@@ -288,7 +284,7 @@ void XAutoClaim(Call& call) {
     return call.reply.Error(
         "ERR Insufficient memory, failed allocating transient memory, COUNT too high.");
   }
-  // The cursor says where to go on.
+  // Claim only as many as the log can take. The cursor lets the client continue.
   const size_t fit = DeliveriesMax(call, found.name(call), call.args[3], /*alike=*/false);
   request->count = std::min(request->count, std::max<size_t>(fit, 1));
   const Finds finds = FindClaims(call, found, *request);

@@ -10,7 +10,7 @@ namespace {
 
 using storage::PendingEntry;
 
-// Redis logs an XCLAIM for each entry; here those that were delivered equally often share one.
+// Redis logs one XCLAIM per entry. Here, entries with the same delivery count share one.
 void LogClaim(Call& call, const GroupName& name, std::string_view consumer,
               std::span<const PendingEntry> entries) {
   std::vector<StreamIdText> ids;

@@ -1,5 +1,5 @@
-// What deliveries to consumers have changed, in absolute terms: whom entries are pending for, since
-// when and for the how-manieth time, and how far the group has come.
+// Logs the effects of deliveries in absolute terms: each pending entry's consumer, delivery time
+// and delivery count, and the group's position.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,7 @@
 
 namespace server::commands {
 
-// One more, up to what the log can say.
+// Saturates at the largest count that the log can represent.
 constexpr uint64_t NextDelivery(uint64_t deliveries) {
   return deliveries < INT64_MAX ? deliveries + 1 : deliveries;
 }

@@ -1,4 +1,4 @@
-// XGROUP: makes and unmakes consumer groups and their consumers.
+// XGROUP creates and deletes consumer groups and their consumers.
 #include "server/commands/streams/stream_groups.h"
 
 #include <string>
@@ -30,7 +30,7 @@ void FailForm(Call& call) {
                    std::string(call.args[1]) + "'. Try XGROUP HELP.");
 }
 
-// Those behind the id. Empty after an error reply.
+// Parses the options after the id. Returns nullopt after an error reply.
 std::optional<GroupOptions> ParseOptions(Call& call, bool may_make_stream) {
   GroupOptions options;
   for (size_t i = 5; i < call.args.size(); ++i) {

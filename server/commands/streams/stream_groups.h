@@ -1,4 +1,4 @@
-// Consumer groups as commands name them: a key and the name behind it.
+// Finds a consumer group from a key argument and the group name that follows it.
 #pragma once
 
 #include <string>
@@ -25,10 +25,10 @@ struct FoundGroup {
   size_t group_at = 0;
 };
 FoundGroup FindGroup(Call& call, size_t key_at);
-// For commands that cannot do without it, and name it first: `group` is null after an error reply.
+// For commands that begin with a key and an existing group. `group` is null after an error reply.
 FoundGroup RequireGroup(Call& call);
 
-// The two ways in which Redis says it. `in` ends the sentence.
+// Redis's two error texts. `in` is appended to the first.
 std::string NoSuchKeyOrGroup(const GroupName& name, std::string_view in = "");
 std::string NoSuchGroup(const GroupName& name);
 

@@ -15,7 +15,7 @@ using storage::StreamId;
 
 constexpr size_t kIdTextMax = 127;  // Redis, t_stream.c: the buffer in which it parses.
 
-// Redis, util.c: string2ull. What is no canonical number goes to strtoull, which takes more.
+// Follows string2ull in Redis's util.c: non-canonical numbers go to the more lenient strtoull.
 std::optional<uint64_t> ParsePart(std::string_view text) {
   if (const std::optional<int64_t> number = ParseInteger(text)) {
     if (*number < 0) return std::nullopt;

@@ -13,14 +13,14 @@ namespace server::commands {
 inline constexpr std::string_view kInvalidStreamId =
     "ERR Invalid stream ID specified as stream command argument";
 
-// `ms-seq`, or `ms` alone, whose number is `missing_seq` then.
+// Parses `ms-seq`, or `ms` alone with the sequence number `missing_seq`.
 std::optional<storage::StreamId> ParseStreamId(std::string_view text, uint64_t missing_seq = 0);
 
-// XADD's `ms-*`: the time of an entry that gets the next number in it.
+// Parses XADD's `ms-*`, which requests the next sequence number, and returns `ms`.
 std::optional<uint64_t> ParseTimeOfStreamId(std::string_view text);
 
-// The ends of a range, both inclusive. Given as ids, as "-" or "+" for the least and the greatest
-// there are, or as "(id" for the one beside it. Empty after an error reply.
+// Parses a range bound into an inclusive id. Accepts an id, "-" or "+" for the extremes, or "(id"
+// for an exclusive bound. Returns nullopt after an error reply.
 std::optional<storage::StreamId> ParseRangeStart(Call& call, std::string_view text);
 std::optional<storage::StreamId> ParseRangeEnd(Call& call, std::string_view text);
 

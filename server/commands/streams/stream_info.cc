@@ -1,4 +1,4 @@
-// XINFO: what there is to know of a stream, its groups and their consumers.
+// XINFO describes a stream, its groups and their consumers.
 #include <algorithm>
 #include <span>
 #include <string>
@@ -20,19 +20,16 @@ using storage::Stream;
 using storage::StreamGroup;
 using storage::StreamId;
 
-// --- Redis's radix tree ---
-
 constexpr size_t kIdBytes = 16;
 
-// As Redis writes ids for its tree: both parts with the highest byte first.
+// Redis's radix tree stores both parts of an id big-endian.
 uint8_t ByteOf(StreamId id, size_t at) {
   const uint64_t part = at < 8 ? id.ms : id.seq;
   return static_cast<uint8_t>(part >> (56 - 8 * (at % 8)));
 }
 
-// How many nodes Redis would need for the blocks with these ids, which are in order and agree in
-// the bytes before `depth`: one where they part, one for what they have in common before that, and
-// one at each end.
+// Counts the radix tree nodes that Redis would need for these block ids: one per branch, common
+// prefix and leaf. The ids must be sorted and share their first `depth` bytes.
 size_t TreeNodes(std::span<const StreamId> ids, size_t depth) {
   size_t fork = depth;
   while (fork < kIdBytes && ByteOf(ids.front(), fork) == ByteOf(ids.back(), fork)) ++fork;
@@ -48,11 +45,9 @@ size_t TreeNodes(std::span<const StreamId> ids, size_t depth) {
   return nodes;
 }
 
-// --- XINFO STREAM ---
-
 struct InfoRequest {
   bool full = false;
-  size_t count = 10;  // Of entries, and of pending ones; only for `full`.
+  size_t count = 10;  // Limits entries and pending entries. Only for `full`.
 };
 
 // Empty after an error reply.
@@ -115,8 +110,6 @@ void ReplyEdge(Call& call, std::string_view name, const Stream& stream, bool rev
                     return false;
                   });
 }
-
-// --- XINFO STREAM FULL ---
 
 void ReplyPendingOfGroup(Call& call, const StreamGroup& group, size_t count) {
   size_t left = std::min(count, group.pending().size());

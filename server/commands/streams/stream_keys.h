@@ -1,4 +1,4 @@
-// Where XREAD and XREADGROUP name their keys: the first half of what follows STREAMS.
+// The keys of XREAD and XREADGROUP are the first half of the arguments after STREAMS.
 #pragma once
 
 #include <cstddef>

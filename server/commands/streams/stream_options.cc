@@ -29,7 +29,7 @@ class Parser {
     return false;
   }
 
-  // The option at at_, which then is the place of its last word.
+  // Parses the option at at_, and leaves at_ on its last argument.
   bool TakeOption() {
     const std::string_view word = call_.args[at_];
     const bool has_value = at_ + 1 < call_.args.size();
@@ -95,7 +95,7 @@ class Parser {
       return Fail("ERR syntax error, LIMIT cannot be used without the special ~ option");
     }
     if (!cheap) return true;
-    // A hundred blocks at most, unless told otherwise.
+    // The default limit is a hundred blocks.
     constexpr size_t kEntriesMax = 1'000'000;
     const size_t entries = std::min(call_.thresholds().stream.block_entries, kEntriesMax);
     const size_t usual = entries == 0 ? 10'000 : std::min(100 * entries, kEntriesMax);

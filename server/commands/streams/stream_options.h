@@ -1,4 +1,4 @@
-// What XADD and XTRIM take before anything else: how to trim the stream, and the new entry's id.
+// The leading options of XADD and XTRIM: how to trim the stream, and the new entry's id.
 #pragma once
 
 #include <cstddef>
@@ -13,10 +13,10 @@ namespace server::commands {
 struct StreamOptions {
   std::optional<storage::Stream::Trim> trim;
 
-  // Of XADD.
-  size_t id_at = 0;                     // The id's argument; beyond the last one if there is none.
-  std::optional<storage::StreamId> id;  // As given,
-  std::optional<uint64_t> ms;           // or its time alone (`ms-*`); neither: `*`.
+  // XADD only.
+  size_t id_at = 0;                     // The id's argument index; past the end if missing.
+  std::optional<storage::StreamId> id;  // An explicit id.
+  std::optional<uint64_t> ms;           // The time of `ms-*`. With `*`, neither is set.
   bool only_if_exists = false;
 };
 

@@ -1,4 +1,4 @@
-// XACK and XPENDING: what consumers were given and have not acknowledged.
+// XACK and XPENDING, which work on delivered but unacknowledged entries.
 #include <algorithm>
 #include <vector>
 

@@ -11,14 +11,15 @@ using storage::Stream;
 using storage::StreamGroup;
 using storage::StreamId;
 
-// Whether an entry may be missing from `from` on. What was deleted before the first one is no gap.
+// Whether an entry at or after `from` may have been deleted. Deletions before the first entry do
+// not count.
 bool HasGapFrom(const Stream& stream, StreamId from) {
   const StreamId deleted = stream.max_deleted_id();
   return stream.size() > 0 && deleted != kStreamIdMin && deleted >= stream.first_id() &&
          deleted >= from;
 }
 
-// As far as groups can count.
+// Clamped to the range of a group's counter.
 int64_t AddedTo(const Stream& stream) {
   return static_cast<int64_t>(std::min<uint64_t>(stream.entries_added(), INT64_MAX));
 }

@@ -1,5 +1,5 @@
-// How far a consumer group has come in its stream, counted in entries that were ever added. Where
-// entries were deleted ahead of the group nobody knows. The rules are those of Redis 7.0.
+// A consumer group's progress, counted in entries ever added to the stream. It is unknown if
+// entries ahead of the group were deleted. The rules are those of Redis 7.0.
 #pragma once
 
 #include <cstdint>
@@ -9,10 +9,10 @@
 
 namespace server::commands {
 
-// The group has been given the entry `id`, the next one.
+// Records that the next entry, `id`, was delivered to the group.
 void Advance(const storage::Stream& stream, storage::StreamGroup& group, storage::StreamId id);
 
-// How many entries the group has not been given yet; empty where that is unknown.
+// The number of undelivered entries, or nullopt if it is unknown.
 std::optional<int64_t> LagOf(const storage::Stream& stream, const storage::StreamGroup& group);
 
 }  // namespace server::commands

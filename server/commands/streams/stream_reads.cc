@@ -1,4 +1,4 @@
-// XREAD and XREADGROUP: what has come into streams since the client, or its group, has last looked.
+// XREAD and XREADGROUP, which return the entries added since the client or its group last read.
 #include <algorithm>
 #include <span>
 #include <string>
@@ -23,20 +23,20 @@ using storage::Stream;
 using storage::StreamGroup;
 using storage::StreamId;
 
-// Of XREADGROUP: ">", what no consumer of the group was given yet.
+// XREADGROUP's ">": entries not yet delivered to any consumer of the group.
 constexpr StreamId kUndelivered = storage::kStreamIdMax;
 
 constexpr std::string_view kOnlyForGroups =
     " option is only supported by XREADGROUP. You called XREAD instead.";
 
 struct ReadRequest {
-  size_t count = SIZE_MAX;                 // Of entries, for each stream.
+  size_t count = SIZE_MAX;                 // Entries per stream.
   std::optional<int64_t> timeout_ms = {};  // Empty: does not wait.
   bool acknowledged = false;               // NOACK
   std::string_view group = {};
   std::string_view consumer = {};
   std::span<const std::string_view> keys = {};
-  std::vector<StreamId> after = {};  // For each key: entries are to be greater.
+  std::vector<StreamId> after = {};  // Each key's exclusive lower bound.
 };
 
 class Reader {
@@ -54,8 +54,6 @@ class Reader {
     call_.reply.Error(error);
     return false;
   }
-
-  // --- The arguments ---
 
   bool ParseOptions() {
     const std::span<const std::string_view> args = call_.args;
@@ -104,7 +102,7 @@ class Reader {
     for (const std::string_view key : request_.keys) {
       call_.Progress();
       if (!call_.may_serve(key)) {
-        request_.after.emplace_back();  // Nobody looks at it.
+        request_.after.emplace_back();  // An unused placeholder.
         continue;
       }
       const std::string_view text = IdTextOf(request_.after.size());
@@ -122,7 +120,7 @@ class Reader {
     return (request_.keys.data() + request_.keys.size())[index];
   }
 
-  // Whoever waits for a key hears nothing of other types there, unless a group was to be read.
+  // A blocked client ignores a key of another type, unless it reads for a group.
   bool FindStream(std::string_view key, Stream*& stream) {
     storage::Item* item = call_.Find(key);
     if (item == nullptr) return true;
@@ -168,9 +166,7 @@ class Reader {
     return true;
   }
 
-  // --- The reply ---
-
-  // False if there is nothing to say, and nothing was said.
+  // Returns false, without replying, if no stream has anything to return.
   bool ReplyAll() {
     std::string& out = call_.reply.out();
     const size_t begin = out.size();
@@ -185,10 +181,10 @@ class Reader {
                    : ReplyNewer(item->stream(), key, request_.after[i])) {
         ++streams;
       }
-      if (call_.runs_again()) break;  // Of a stream that was named twice, the first id counts.
+      if (call_.runs_again()) break;  // If a stream is named twice, its first id applies.
     }
     if (streams == 0) return false;
-    // How many there are was not known before.
+    // Insert the header now that the count is known.
     std::string header;
     resp::Writer writer(header, call_.reply.version());
     writer.version() >= 3 ? writer.Map(streams) : writer.Array(streams);
@@ -201,7 +197,7 @@ class Reader {
     call_.reply.Bulk(key);
   }
 
-  // Whoever waited also hears of entries that have gone already, and gets an empty array then.
+  // A blocked client also wakes for entries that were already deleted, and gets an empty array.
   bool HasNewer(const Stream& stream, StreamId after) const {
     if (after >= stream.last_id()) return false;
     return call_.runs_again() || stream.Count(*after.Next(), storage::kStreamIdMax, 1) > 0;
@@ -231,7 +227,7 @@ class Reader {
     storage::NamedConsumer& consumer = group.FindOrAddConsumer(request_.consumer);
     consumer.second.seen_ms = call_.now_ms;
     if (creates) call_.Notify(KeyEvent::kStream, "xgroup-createconsumer", key.key);
-    // Fewer than were asked for, if the log cannot take more: the rest is there for the next read.
+    // Deliver only as many entries as the log can take. The next read returns the rest.
     const size_t count = std::min(
         request_.count,
         std::max<size_t>(DeliveriesMax(call_, name, request_.consumer, /*alike=*/is_new), 1));
@@ -246,10 +242,10 @@ class Reader {
     return true;
   }
 
-  // A consumer that has nothing to look back on leaves the key as it is.
+  // Reading an empty history does not count as a change of the key.
   bool IsHistoryEmpty(StreamGroup& group, StreamId first) {
     storage::NamedConsumer* consumer = group.FindConsumer(request_.consumer);
-    if (consumer == nullptr) return false;  // It will be there from now on.
+    if (consumer == nullptr) return false;  // The read creates the consumer.
     consumer->second.seen_ms = call_.now_ms;
     const auto& pending = consumer->second.pending;
     return pending.size() == 0 || pending.back().id < first;
@@ -309,9 +305,7 @@ class Reader {
     return delivered;
   }
 
-  // --- Waiting ---
-
-  // "$" stands for what was the last entry now, not for what will be when this runs again.
+  // Resolve "$" now, because the last entry will have changed when the command reruns.
   void Wait() {
     std::vector<StreamIdText> ids(request_.after.begin(), request_.after.end());
     std::vector<std::string_view> args(call_.args.begin(), call_.args.end());

@@ -1,4 +1,4 @@
-// How replies show what is in a stream.
+// Writes stream ids and entries as replies.
 #pragma once
 
 #include <string_view>
@@ -24,7 +24,7 @@ struct EntryRange {
 };
 void ReplyEntries(Call& call, const storage::Stream& stream, const EntryRange& range);
 
-// COUNT as the stream commands take it: 0 and less is no limit. Empty after an error reply.
+// Parses COUNT, where 0 or less means no limit. Returns nullopt after an error reply.
 std::optional<size_t> ParseCountOrAll(Call& call, std::string_view text);
 
 // Empty after an error reply.

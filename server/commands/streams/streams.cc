@@ -23,10 +23,11 @@ constexpr std::string_view kEntryTooLarge = "ERR Elements are too large to be st
 
 struct NextId {
   StreamId id;
-  std::string_view error = {};  // Empty when `id` holds.
+  std::string_view error = {};  // Empty if `id` is valid.
 };
 
-// The new entry's id: as given, or the next one at its time, or at the leader's.
+// The new entry's id is the explicit one, or the next at the given time or the leader's current
+// time.
 NextId IdOfNew(const Call& call, const StreamOptions& options, StreamId last) {
   NextId next;
   if (options.id) {
@@ -35,7 +36,7 @@ NextId IdOfNew(const Call& call, const StreamOptions& options, StreamId last) {
     const auto now_ms = static_cast<uint64_t>(call.now_ms);
     const bool new_time = options.ms ? *options.ms != last.ms : now_ms > last.ms;
     if (options.ms && !new_time && last.seq == UINT64_MAX) {
-      return {.id = {}, .error = kEntryTooLarge};  // So says Redis, whatever it means.
+      return {.id = {}, .error = kEntryTooLarge};  // Redis returns this unrelated error.
     }
     next.id = new_time ? StreamId{options.ms.value_or(now_ms), 0} : *last.Next();
   }
@@ -45,7 +46,8 @@ NextId IdOfNew(const Call& call, const StreamOptions& options, StreamId last) {
   return next;
 }
 
-// The entry as it was added, and the trim by what it left: neither clock nor blocks matter then.
+// Logs the final id and the length after trimming, so replay depends on neither clock nor block
+// layout.
 void LogAdded(Call& call, StreamId id, std::span<const std::string_view> pairs, bool trimmed,
               size_t length) {
   const StreamIdText id_text(id);
