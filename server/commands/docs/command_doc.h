@@ -1,4 +1,4 @@
-// What COMMAND DOCS, COMMAND INFO and HELP say about a command beyond its row. Names, types and
+// The data for COMMAND DOCS, COMMAND INFO and HELP that a command's row lacks. Names, types and
 // versions are those of Redis, since clients rely on them. The wording is ours.
 #pragma once
 
@@ -15,7 +15,7 @@ struct KeyDoc {
   // Separated by spaces. ACLs depend on them: "access" needs the right to read the key; "insert",
   // "update" and "delete" need the right to write it.
   std::string_view flags = {};
-  int index = 0;                  // Of the first key or the count; or where to look for `keyword`.
+  int index = 0;                  // The first key, the count, or the start of the keyword search.
   std::string_view keyword = {};  // The keys follow it.
   int last = 0;                   // Relative to the first key; if negative, to the end.
   int step = 1;

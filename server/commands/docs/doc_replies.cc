@@ -66,7 +66,7 @@ void ReplyDocHistory(resp::Writer& reply, std::string_view history) {
   }
 }
 
-// Writes {type: ..., spec: up to the map of the latter.
+// Begins the map {type: ..., spec: ...}. The caller writes the value of `spec`.
 void OpenKeySearch(resp::Writer& reply, std::string_view type) {
   reply.Map(2);
   reply.Bulk("type");
