@@ -51,7 +51,7 @@ std::optional<RestoreOptions> ParseRestoreOptions(Call& call) {
   return options;
 }
 
-// How the key was used where it comes from. It says nothing about the data, so it is not logged.
+// Restores the key's LRU or LFU state. It is not part of the data, so it is not logged.
 void SetAccess(Call& call, storage::Item& item, const RestoreOptions& options) {
   const storage::AccessClock* clock = call.keyspace().access_clock();
   if (clock == nullptr) return;
@@ -63,7 +63,7 @@ void SetAccess(Call& call, storage::Item& item, const RestoreOptions& options) {
   }
 }
 
-// Reads the value, or replies why it cannot.
+// Decodes the value. Returns null after an error reply.
 storage::ItemPtr TakePayload(Call& call, const storage::rdb::Payload& payload, std::string_view key,
                              int64_t expire_at_ms) {
   const auto progress = [&call] { call.Progress(); };
@@ -111,7 +111,7 @@ void Restore(Call& call) {
   if (*ttl < 0) return call.reply.Error("ERR Invalid TTL value, must be >= 0");
   int64_t expire_at_ms = *ttl == 0 ? storage::kNoExpiry : *ttl;
   if (*ttl > 0 && !options->absolute) {
-    // As far as time goes, rather than a time in the past.
+    // Saturate, because an overflow would give a time in the past.
     if (__builtin_add_overflow(*ttl, call.now_ms, &expire_at_ms)) expire_at_ms = INT64_MAX;
   }
 
@@ -119,7 +119,7 @@ void Restore(Call& call) {
   if (!payload) return call.reply.Error("ERR DUMP payload version or checksum are wrong");
   storage::ItemPtr item = TakePayload(call, *payload, key.key, expire_at_ms);
   if (item == nullptr) return;
-  // Other nodes may be of a version that reads no newer payload.
+  // Re-encode newer payloads, because peers may run a version that cannot read them.
   std::string own;
   if (payload->version > storage::rdb::kVersionOfDeadlines) own = PayloadOf(call, *item);
   if (LoggedBytes(key.key) + LoggedBytes(own) + kOtherWordsBytes > call.LogBytesLeft()) {

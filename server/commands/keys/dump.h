@@ -1,4 +1,4 @@
-// Values on their way between servers, in Redis's own format.
+// Commands that transfer values between servers, in Redis's serialisation format.
 #pragma once
 
 #include <string>
@@ -14,7 +14,7 @@ void Restore(Call& call);
 void Migrate(SessionCall& call);  // migrate.cc
 bool FindMigrateKeys(std::span<const std::string_view> args, std::vector<size_t>& indexes);
 
-// What DUMP replies and RESTORE takes.
+// Serialises a value for DUMP and RESTORE.
 std::string PayloadOf(Call& call, const storage::Item& item);
 
 // clang-format off

@@ -42,7 +42,7 @@ bool ParseConditions(Call& call, ExpiryConditions& conditions) {
   return true;
 }
 
-// A key without a deadline lives for ever: nothing is greater than that, and everything is less.
+// For GT and LT, a key without a deadline has an infinite one.
 bool Holds(const ExpiryConditions& conditions, int64_t current_ms, int64_t wanted_ms) {
   const bool persistent = current_ms == storage::kNoExpiry;
   if (conditions.nx && !persistent) return false;
@@ -79,7 +79,7 @@ void SetDeadline(Call& call, int64_t base_ms, Unit unit, std::string_view comman
 constexpr int64_t kNoKey = -2;
 constexpr int64_t kNeverExpires = -1;
 
-// What `tell` makes of the key's deadline.
+// Replies with the key's deadline, transformed by `convert`.
 template <typename Convert>
 void ReplyDeadline(Call& call, Convert convert) {
   const storage::Item* item = call.Find(call.args[1]);
@@ -88,8 +88,7 @@ void ReplyDeadline(Call& call, Convert convert) {
   call.reply.Integer(convert(item->expire_at_ms()));
 }
 
-// Half a second more than the latest possible time is not a time any more, so seconds are told
-// apart first.
+// Divides first, because adding 500 to the largest time would overflow.
 int64_t RoundedSeconds(int64_t milliseconds) {
   return milliseconds / 1000 + (milliseconds % 1000 + 500) / 1000;
 }

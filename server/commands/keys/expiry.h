@@ -1,4 +1,4 @@
-// Commands on the time a key has left.
+// Commands that set and read a key's expiry.
 #pragma once
 
 #include "server/call/command.h"

@@ -24,12 +24,13 @@ int64_t CountPresent(Call& call) {
   return present;
 }
 
-// Copies the value and the expiry of `from`, which stays valid only until the first change of its
-// own database: a copy within one database is therefore made through this value.
+// A copy of an item's value and expiry. COPY needs it, because any change of a database invalidates
+// the source item.
 struct Contents {
   Contents(Call& call, storage::Item& from)
       : type(from.type()), expire_at_ms(from.expire_at_ms()), limits(call.thresholds()) {
-    // As in Redis a copy has its original's encoding, also one that its members do not ask for.
+    // As in Redis, a copy keeps the original's encoding, even if its members would fit a smaller
+    // one.
     const std::string_view encoding = from.encoding();
     grown = encoding == "raw";
     if (encoding == "hashtable" || encoding == "skiplist") {
@@ -78,13 +79,13 @@ struct Contents {
 
   storage::Type type;
   int64_t expire_at_ms;
-  storage::Thresholds limits;  // With which the copy is made.
-  bool grown = false;          // Of a string: it was written to in place.
+  storage::Thresholds limits;  // The encoding thresholds for the copy.
+  bool grown = false;          // The string was modified in place.
   storage::List list;
   std::vector<std::string> first;   // The string, members or fields; a stream, encoded.
   std::vector<std::string> second;  // Values of a hash.
   std::vector<double> scores;
-  std::vector<std::pair<std::string, int64_t>> deadlines;  // Of fields.
+  std::vector<std::pair<std::string, int64_t>> deadlines;  // For hash fields.
 };
 
 void Fill(Call& call, storage::Item& item, Contents contents) {
@@ -165,7 +166,7 @@ void Rename(Call& call) {
   if (call.Find(from) == nullptr) return call.reply.Error(kNoSuchKey);
   const storage::HashedKey to = call.Hash(call.args[2]);
   if (from.key != to.key) {
-    // What was there is gone before: to those who listen the key is a new one.
+    // Delete the target first, so that notifications report a new key.
     if (call.Find(to) != nullptr) call.db().Delete(to);
     RenameKey(call, from, to);
   }
@@ -217,7 +218,7 @@ void Copy(Call& call) {
   call.reply.Integer(1);
 }
 
-// That a key is missed is told of those only who wanted its value.
+// OBJECT does not read the value, so it reports no key miss.
 void ObjectEncoding(Call& call) {
   call.set_reads(false);
   const storage::Item* item = call.Find(call.args[2]);
@@ -225,7 +226,7 @@ void ObjectEncoding(Call& call) {
   call.reply.Bulk(item->encoding());
 }
 
-// Values are never shared here, so that the count is one.
+// Values are never shared, so the count is always 1.
 void ObjectRefCount(Call& call) {
   call.set_reads(false);
   if (call.Find(call.args[2]) == nullptr) return call.reply.Null();

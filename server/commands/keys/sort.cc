@@ -24,15 +24,15 @@ namespace {
 struct SortQuery {
   bool descending = false;
   bool by_text = false;                // ALPHA
-  std::optional<std::string_view> by;  // A pattern of keys; else elements are weighed themselves.
-  bool keeps_order = false;            // BY something that is no pattern.
+  std::optional<std::string_view> by;  // A key pattern. Without it, elements sort by value.
+  bool keeps_order = false;            // The argument of BY has no '*'.
   int64_t offset = 0;
   int64_t count = -1;  // Less than 0: all.
   std::vector<std::string_view> get;
   std::optional<std::string_view> store;
 };
 
-// An element with what it is compared by.
+// An element and its sort key.
 struct Entry {
   std::string element;
   double number = 0;
@@ -94,8 +94,9 @@ std::optional<SortQuery> ParseQuery(Call& call, bool may_store) {
   return query;
 }
 
-// What a pattern names for this element: `weight_*`, a field as in `user_*->name`, or `#`, the
-// element itself. Until the next look at a key; an integer's digits are written into `buffer`.
+// Resolves a pattern for an element: a key (`weight_*`), a hash field (`user_*->name`) or the
+// element itself (`#`). The result is valid until the next key lookup. Integers are formatted into
+// `buffer`.
 std::optional<std::string_view> LookUp(Call& call, std::string_view pattern,
                                        std::string_view element, storage::IntegerBuffer& buffer) {
   if (pattern == "#") return element;
@@ -119,7 +120,8 @@ std::optional<std::string_view> LookUp(Call& call, std::string_view pattern,
   return item->type() == storage::Type::kString ? std::optional(item->string()) : std::nullopt;
 }
 
-// More forgiving than numbers elsewhere, as in Redis: leading spaces pass, and nothing at all is 0.
+// More lenient than other numbers, as in Redis: leading spaces are allowed, and an empty string is
+// 0.
 std::optional<double> ParseWeight(std::string_view text) {
   const std::string terminated(text);
   char* end = nullptr;
@@ -134,7 +136,7 @@ struct Range {
   size_t count;
 };
 
-// LIMIT, which Redis cuts to what is there.
+// Clamps LIMIT to the available elements, as Redis does.
 Range Limit(const SortQuery& query, size_t available) {
   const auto size = static_cast<int64_t>(available);
   const int64_t first = std::clamp<int64_t>(query.offset, 0, size);
@@ -142,8 +144,8 @@ Range Limit(const SortQuery& query, size_t available) {
   return {static_cast<size_t>(first), static_cast<size_t>(count)};
 }
 
-// The elements of a range, which is not empty, in the order of their collection. Where they are to
-// stay in it, DESC counts and reads from its end.
+// Returns a non-empty range of elements in collection order. With keeps_order, DESC counts and
+// reads from the end.
 std::vector<Entry> Elements(Call& call, storage::Item& item, const SortQuery& query, Range range) {
   std::vector<Entry> entries;
   entries.reserve(range.count);
@@ -159,7 +161,7 @@ std::vector<Entry> Elements(Call& call, storage::Item& item, const SortQuery& qu
     item.list().ForRangeWhile(backwards ? end - last : range.first,
                               backwards ? end - range.first : last, backwards, add);
   } else if (item.type() == storage::Type::kSet) {
-    item.set().ForEach(add);  // Whole: it does not stay in order.
+    item.set().ForEach(add);  // Sets are always sorted, so read all members.
   } else {
     item.sorted_set().ForRange(range.first, last, backwards,
                                [&](std::string_view member, double) { return add(member); });
@@ -167,7 +169,7 @@ std::vector<Entry> Elements(Call& call, storage::Item& item, const SortQuery& qu
   return entries;
 }
 
-// False if an element or its key is to be a number and is none.
+// Returns false if a numeric sort key is not a number.
 bool Weigh(Call& call, const SortQuery& query, std::vector<Entry>& entries) {
   bool all_numbers = true;
   storage::IntegerBuffer digits;
@@ -188,8 +190,7 @@ bool Weigh(Call& call, const SortQuery& query, std::vector<Entry>& entries) {
   return all_numbers;
 }
 
-// What is equal stays in the collection's order, but for a set: its order is another one on every
-// replica.
+// Ties keep the collection's order, except in sets, whose order differs between replicas.
 void OrderEntries(Call& call, const SortQuery& query, bool is_set, std::vector<Entry>& entries) {
   const auto is_before = [&query, is_set](const Entry& a, const Entry& b) {
     if (query.by_text && !query.by) return a.element < b.element;
@@ -246,7 +247,7 @@ void RunSort(Call& call, bool may_store) {
       item->type() != storage::Type::kSortedSet) {
     return call.reply.Error(kWrongType);
   }
-  // The order of a set is nobody's: replicas and scripts must see one.
+  // A set's order is arbitrary, but replicas and scripts need a deterministic one.
   if (query->keeps_order && is_set) {
     query->keeps_order = false;
     query->by_text = true;
@@ -277,7 +278,7 @@ void SortRo(Call& call) { RunSort(call, /*may_store=*/false); }
 
 bool FindSortKeys(std::span<const std::string_view> args, std::vector<size_t>& indexes) {
   indexes.push_back(1);
-  // As Redis does, the last STORE counts, and what follows LIMIT, BY and GET is no option.
+  // As in Redis, the last STORE wins, and the arguments of LIMIT, BY and GET are not options.
   std::optional<size_t> target;
   for (size_t i = 2; i < args.size(); ++i) {
     if (EqualsIgnoreCase(args[i], "limit")) {

@@ -1,4 +1,4 @@
-// SORT: lists, sets and sorted sets in another order.
+// SORT, for lists, sets and sorted sets.
 #pragma once
 
 #include <span>
@@ -12,7 +12,7 @@ namespace server::commands {
 void Sort(Call& call);
 void SortRo(Call& call);
 
-// A KeyFinder: the key to sort, and the one behind STORE.
+// A KeyFinder for the key to sort and the key after STORE.
 bool FindSortKeys(std::span<const std::string_view> args, std::vector<size_t>& indexes);
 
 // clang-format off

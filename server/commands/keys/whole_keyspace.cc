@@ -10,8 +10,8 @@
 namespace server::commands {
 namespace {
 
-// False after an error reply. Memory is always freed in slices here, so that both words mean the
-// same.
+// Returns false after an error reply. SYNC and ASYNC are equivalent, because memory is always freed
+// incrementally.
 bool FlushOptionsAreValid(Call& call) {
   if (call.args.size() == 1) return true;
   const bool known = call.args.size() == 2 && (EqualsIgnoreCase(call.args[1], "async") ||
@@ -60,7 +60,7 @@ void Scan(Call& call) {
 
 void RandomKey(Call& call) {
   call.ReadsWholeKeyspace();
-  // When nearly all keys are expired, one of them is as good an answer as Redis gives.
+  // If nearly all keys are expired, return an expired one, as Redis does.
   constexpr int kTries = 100;
   for (int i = 0; i < kTries; ++i) {
     const storage::Item* item = call.db().Random(call.Random());
@@ -72,7 +72,7 @@ void RandomKey(Call& call) {
 
 void FlushDb(Call& call) {
   if (!FlushOptionsAreValid(call)) return;
-  // Also when it is empty: who keeps copies of keys is told in any case.
+  // Flush even an empty database, because tracking clients must always be notified.
   CountAs(call, call.db().size());
   call.keyspace().Clear(call.database());
   call.LogAsIs();
