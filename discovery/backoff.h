@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "base/random.h"
+
 namespace discovery {
 
 class Backoff {
@@ -17,22 +19,17 @@ class Backoff {
 
   explicit Backoff(const Options& options) : options_(options), random_(options.seed) {}
 
-  // Between half of the present step and the whole of it; the next step is longer.
+  // Returns a delay between half the current step and the full step. Steps double up to the limit.
   uint64_t Next() {
     step_ms_ = step_ms_ == 0 ? options_.first_ms : std::min(step_ms_ * 2, options_.max_ms);
     return step_ms_ - Random(step_ms_ / 2 + 1);
   }
   void Reset() { step_ms_ = 0; }
-  // The next one is as long as any.
+  // Skips to the longest step.
   void SetLongest() { step_ms_ = options_.max_ms; }
 
  private:
-  uint64_t Random(uint64_t bound) {  // SplitMix64.
-    uint64_t x = random_ += 0x9e3779b97f4a7c15;
-    x = (x ^ (x >> 30)) * 0xbf58476d1ce4e5b9;
-    x = (x ^ (x >> 27)) * 0x94d049bb133111eb;
-    return (x ^ (x >> 31)) % bound;
-  }
+  uint64_t Random(uint64_t bound) { return base::NextRandom(random_) % bound; }
 
   Options options_;
   uint64_t random_;

@@ -7,8 +7,8 @@
 #include <optional>
 #include <utility>
 
+#include "base/parse_number.h"
 #include "resp/split_args.h"
-#include "server/config/parse_integer.h"
 
 namespace server {
 namespace {
@@ -28,11 +28,11 @@ constexpr Replacement kReplacements[] = {
     {"maxmemory-policy", "volatile-lrm", "volatile-lru", kNoModificationTimes},
     {"maxmemory-policy", "allkeys-lrm", "allkeys-lru", kNoModificationTimes},
     {"loglevel", "nothing", "warning", "warnings are always logged"},
-    // Until Redis 2.8 this was standard output, and in containers it is meant to be.
+    // This meant standard output until Redis 2.8, and container setups still intend that.
     {"logfile", "stdout", "", "this is standard output, and no file of that name"},
 };
 
-// Redis knows no such limit.
+// Redis has no such limit for these settings.
 constexpr std::string_view kLimited[] = {"databases", "proto-max-bulk-len", "threads"};
 
 std::string Warning(const Setting& setting, std::string_view value, std::string_view used,
@@ -47,7 +47,7 @@ std::string AdaptLimit(const Setting& setting, std::string& value) {
   const auto* const memory = std::get_if<MemoryKind>(&setting.kind);
   const int64_t max = integer != nullptr ? integer->max : memory->max;
   const std::optional<int64_t> given =
-      integer != nullptr ? ParseInteger(value) : ParseMemory(value);
+      integer != nullptr ? base::ParseNumber<int64_t>(value) : ParseMemory(value);
   if (!given || *given <= max) return {};
   const std::string used = std::to_string(max);
   return Warning(setting, std::exchange(value, used), used, "more is not supported");
@@ -62,7 +62,7 @@ std::string AdaptFixed(const Setting& setting, const FixedKind& fixed, std::stri
          "' has no effect: " + std::string(fixed.why);
 }
 
-// Takes the words out for which `is_unknown`, if others remain.
+// Removes the words that match `is_unknown`, unless none would remain.
 template <typename IsUnknown>
 std::string DropWords(const Setting& setting, std::vector<std::string>& values,
                       IsUnknown is_unknown, std::string_view why) {
@@ -86,7 +86,7 @@ std::string DropWords(const Setting& setting, std::vector<std::string>& values,
 }
 
 std::string AdaptEvents(const Setting& setting, std::string& value) {
-  constexpr std::string_view kNewer = "ocaSTIV";  // Of Redis 8.
+  constexpr std::string_view kNewer = "ocaSTIV";  // Added in Redis 8.
   std::string kept;
   std::ranges::copy_if(value, std::back_inserter(kept),
                        [&](char letter) { return kNewer.find(letter) == std::string::npos; });
@@ -116,7 +116,7 @@ std::string AdaptValues(const Setting& setting, std::vector<std::string>& values
   return AdaptLimit(setting, value);
 }
 
-bool IsOfModule(std::string_view name) {
+bool IsModuleSetting(std::string_view name) {
   // Valkey's "json.max-path-limit", Redis's "search-timeout".
   constexpr std::string_view kModules[] = {"bf", "cf", "json", "ldap", "search", "ts"};
   return std::ranges::any_of(kModules, [&](std::string_view module) {

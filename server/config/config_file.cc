@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/ascii.h"
 #include "resp/split_args.h"
 #include "server/config/text_file.h"
 #include "server/config/version.h"
@@ -14,7 +15,7 @@
 namespace server {
 namespace {
 
-constexpr int kIncludeDepthMax = 16;  // Deeper is a file that includes itself.
+constexpr int kIncludeDepthMax = 16;  // Catches a file that includes itself.
 
 std::string_view Trim(std::string_view line) {
   constexpr std::string_view kBlanks = " \t\r\n";
@@ -23,14 +24,7 @@ std::string_view Trim(std::string_view line) {
   return line.substr(begin, line.find_last_not_of(kBlanks) - begin + 1);
 }
 
-std::string Lower(std::string text) {
-  for (char& c : text) {
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  }
-  return text;
-}
-
-// Included files, in the order of their names where the path is a pattern.
+// Expands a glob pattern to file names, sorted.
 std::vector<std::string> Expand(const std::string& path) {
   if (path.find_first_of("*?[") == std::string::npos) return {path};
   std::vector<std::string> paths;
@@ -71,7 +65,7 @@ class Reader {
         return tl::unexpected(BadDirective(directive, "Unbalanced quotes in configuration line"));
       }
       directive.args = std::move(*args);
-      directive.args[0] = Lower(std::move(directive.args[0]));
+      directive.args[0] = base::ToLower(directive.args[0]);
       if (directive.args[0] != "include") {
         directives_.push_back(std::move(directive));
         continue;
@@ -103,7 +97,7 @@ class Reader {
 }  // namespace
 
 ConfigError BadDirective(const Directive& directive, const std::string& why) {
-  // Copied from a web page, and not to be seen.
+  // Text copied from a web page may contain invisible no-break spaces.
   const bool has_wide_blank = directive.text.find("\xc2\xa0") != std::string::npos;
   return {
       "*** FATAL CONFIG FILE ERROR (LoomCache " + std::string(kVersion) + ") ***\n" +

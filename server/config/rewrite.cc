@@ -1,4 +1,4 @@
-// CONFIG REWRITE's work on the file.
+// Updates the configuration file for CONFIG REWRITE.
 #include <fcntl.h>
 #include <strings.h>
 #include <sys/stat.h>
@@ -52,17 +52,18 @@ bool GathersLines(const Setting& setting) {
   return special != nullptr && special->clear != nullptr;
 }
 
-// Where the setting's line goes. What stands before an "include" may be overruled by it, so a line
-// that changes goes to the end then. A list that an included file may have begun goes there always.
-std::optional<size_t> PlaceOf(const std::vector<OldLine>& lines, const Setting* setting) {
-  std::optional<size_t> place;
+// Returns the index of the line to replace, or nullopt to append. A line before an "include" moves
+// to the end, because the included file could override it. A list always moves there if an included
+// file may add to it.
+std::optional<size_t> LineIndexOf(const std::vector<OldLine>& lines, const Setting* setting) {
+  std::optional<size_t> index;
   for (size_t i = 0; i < lines.size(); ++i) {
-    if (lines[i].setting == setting) place = i;
+    if (lines[i].setting == setting) index = i;
     if (!lines[i].is_include) continue;
     if (GathersLines(*setting)) return std::nullopt;
-    place.reset();
+    index.reset();
   }
-  return place;
+  return index;
 }
 
 std::string Merge(std::vector<OldLine> old_lines, const std::vector<NewLine>& new_lines) {
@@ -75,14 +76,14 @@ std::string Merge(std::vector<OldLine> old_lines, const std::vector<NewLine>& ne
     has_include |= line.is_include;
   }
   for (const NewLine& line : new_lines) {
-    const std::optional<size_t> place = PlaceOf(old_lines, line.setting);
+    const std::optional<size_t> index = LineIndexOf(old_lines, line.setting);
     for (size_t i = 0; i < old_lines.size(); ++i) {
-      if (old_lines[i].setting == line.setting) dropped[i] = i != place;
+      if (old_lines[i].setting == line.setting) dropped[i] = i != index;
     }
-    if (place) {
-      old_lines[*place].text = line.line;
+    if (index) {
+      old_lines[*index].text = line.line;
     } else {
-      // An included file may have begun the list that this line must be all of.
+      // Clear the list first, because an included file may have added to it.
       if (has_include && GathersLines(*line.setting)) {
         appended.append(line.setting->name).append(" \"\"\n");
       }
@@ -107,7 +108,7 @@ bool WriteAll(int fd, std::string_view bytes) {
   return true;
 }
 
-// The rename itself is on disk only once its directory is.
+// A rename is durable only after its directory is synced.
 bool SyncDirectoryOf(const std::string& path) {
   const size_t slash = path.rfind('/');
   const std::string directory = slash == std::string::npos ? "." : path.substr(0, slash + 1);

@@ -23,37 +23,37 @@ void Conversation::Receive(std::string_view bytes, uint64_t now_ms) {
 void Conversation::OnEnd(uint64_t now_ms) {
   now_ms_ = now_ms;
   ended_ = true;
-  // Who asked and only then said that it sends no more is answered.
+  // A client that half-closes after its request still gets the response.
   if (state_ == State::kHandling || state_ == State::kSending) return;
   Enter(State::kClosed, now_ms);
 }
 
 void Conversation::Advance() {
   if (std::exchange(advancing_, true)) return;
-  bool goes_on = true;
-  while (goes_on) {
+  bool progressed = true;
+  while (progressed) {
     switch (state_) {
       case State::kIdle:
       case State::kHead:
-        goes_on = TakeHead();
+        progressed = TakeHead();
         break;
       case State::kBody: {
         const size_t before = buffer_.size();
         TakeBody();
-        goes_on = state_ != State::kBody && before != 0;
+        progressed = state_ != State::kBody && before != 0;
         break;
       }
       default:
-        goes_on = false;
+        progressed = false;
     }
   }
   advancing_ = false;
 }
 
-// False: there is no whole head yet.
+// Returns false until the head is complete.
 bool Conversation::TakeHead() {
   if (state_ == State::kIdle) {
-    // RFC 9112 §2.2: empty lines before a request are passed over.
+    // RFC 9112 §2.2: ignore empty lines before a request.
     size_t begin = 0;
     while (std::string_view(buffer_).substr(begin, 2) == "\r\n") begin += 2;
     buffer_.erase(0, begin);
@@ -64,7 +64,7 @@ bool Conversation::TakeHead() {
   for (; scanned_ < buffer_.size() && scanned_ < limits_.head_bytes_max; ++scanned_) {
     const char c = buffer_[scanned_];
     const bool after_return = scanned_ > 0 && buffer_[scanned_ - 1] == '\r';
-    // A lone CR or LF is a line's end to some and not to others.
+    // Parsers disagree on whether a lone CR or LF ends a line.
     if (c == '\0' || after_return != (c == '\n')) {
       Refuse({.status = 400, .what = "a line of the head does not end in CR LF"});
       return false;
@@ -95,7 +95,7 @@ void Conversation::OnHead(std::string_view bytes) {
     refusal->close = refusal->close || !body_.done();
     return Send(*refusal);
   }
-  if (body_.done()) return Hand();
+  if (body_.done()) return Dispatch();
   Enter(State::kBody, now_ms_);
   if (!request_.expects_continue || !buffer_.empty()) return;
   output_ += "HTTP/1.1 100 Continue\r\n\r\n";
@@ -106,10 +106,10 @@ void Conversation::TakeBody() {
   body_.Take(rest);
   buffer_.erase(0, buffer_.size() - rest.size());
   if (body_.failed()) return Refuse(body_.error());
-  if (body_.done()) Hand();
+  if (body_.done()) Dispatch();
 }
 
-void Conversation::Hand() {
+void Conversation::Dispatch() {
   request_.body = body_.TakeBody();
   request_bytes_ = request_.body.capacity();
   body_ = BodyReader();
@@ -126,7 +126,7 @@ void Conversation::Answer(const Response& response, uint64_t now_ms) {
 void Conversation::Refuse(const HttpError& error) {
   Response response = TextResponse(error.status, error.what);
   response.close = true;
-  is_head_ = false;  // Or unknown: the connection ends here in any case.
+  is_head_ = false;  // The method may be unknown, and the connection closes anyway.
   Send(response);
 }
 
@@ -142,7 +142,7 @@ void Conversation::Send(const Response& response) {
                                        .keep_alive = is_http_1_0_,
                                        .unix_s = handler_.UnixTime()});
   request_bytes_ = 0;
-  // Moved out of: a string that is assigned an empty one keeps its memory.
+  // Move the reader out, because assigning an empty string would keep its memory.
   (void)std::exchange(body_, BodyReader());
   request_ = Request();
   Enter(State::kSending, now_ms_);
@@ -170,7 +170,7 @@ bool Conversation::wants_input() const {
   return true;
 }
 
-uint64_t Conversation::PatienceMs() const {
+uint64_t Conversation::TimeoutMs() const {
   switch (state_) {
     case State::kIdle:
       return limits_.idle_ms;
@@ -189,7 +189,7 @@ uint64_t Conversation::PatienceMs() const {
 
 void Conversation::Tick(uint64_t now_ms) {
   now_ms_ = now_ms;
-  if (now_ms - since_ms_ < PatienceMs()) return;
+  if (now_ms - since_ms_ < TimeoutMs()) return;
   if (state_ == State::kHead || state_ == State::kBody) {
     return Refuse({.status = 408, .what = "the request did not come in time"});
   }

@@ -13,14 +13,6 @@ bool IsFieldText(std::string_view text) {
   });
 }
 
-std::string Lower(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) {
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c + ('a' - 'A'));
-  }
-  return lower;
-}
-
 bool IsToken(std::string_view text) {
   constexpr std::string_view kMarks = "!#$%&'*+-.^_`|~";
   return !text.empty() && std::all_of(text.begin(), text.end(), [&](char c) {
@@ -119,7 +111,7 @@ std::string FormatDate(int64_t unix_s) {
 }
 
 std::string FormatResponse(const Response& response, const Delivery& delivery) {
-  // RFC 9110 §8.6: neither may have a Content-Length, and nothing follows their headers.
+  // RFC 9110 §8.6: these responses carry no Content-Length and no body.
   const bool bodiless = response.status == 204 || response.status == 304 || response.status < 200;
   std::string out = "HTTP/1.1 " + std::to_string(response.status) + " ";
   out += ReasonOf(response.status);
@@ -136,7 +128,7 @@ std::string FormatResponse(const Response& response, const Delivery& delivery) {
     out += "Content-Length: " + std::to_string(response.body_bytes.value_or(response.body.size())) +
            "\r\n";
   }
-  // What a cache keeps may be stale at once. With a tag it can ask whether it is.
+  // A cached response may be stale immediately. An ETag lets the cache revalidate it.
   out += has_tag ? "Cache-Control: no-cache\r\n" : "Cache-Control: no-store\r\n";
   if (delivery.close) {
     out += "Connection: close\r\n";

@@ -63,7 +63,7 @@ ReadyCheck ShardsCheck(const ReadyFacts& facts) {
 
 void Readiness::Begin(uint64_t now_ms) { began_ms_ = now_ms; }
 
-// Once true it stays so: who was met and is gone now has not been waiting for this node.
+// Stays true once it is true: a peer that has been seen is not waiting for this node to be ready.
 bool Readiness::MetAll(const ReadyFacts& facts) {
   if (met_all_) return true;
   if (met_.size() < kMetMax) met_.insert(facts.connected.begin(), facts.connected.end());
@@ -96,9 +96,9 @@ ReadyVerdict Readiness::Judge(const ReadyFacts& facts, uint64_t now_ms) {
   }
   by_others.push_back(PartitionCheck("leaders", facts.leaderless, facts.partitions, "have a leader",
                                      "have no leader"));
-  const bool patient = MetAll(facts) || now_ms - began_ms_ < kPatienceMs;
+  const bool keeps_waiting = MetAll(facts) || now_ms - began_ms_ < kPatienceMs;
   for (ReadyCheck& check : by_others) {
-    check.waived = !check.ok && facts.clustered && !patient;
+    check.waived = !check.ok && facts.clustered && !keeps_waiting;
     if (check.waived) check.reason += "; waived: nodes that it waits for were never here";
     checks.push_back(std::move(check));
   }

@@ -1,6 +1,6 @@
 #include "server/http/reply_reader.h"
 
-#include <charconv>
+#include "base/parse_number.h"
 
 namespace server::http {
 namespace {
@@ -8,13 +8,6 @@ namespace {
 constexpr int kDepthMax = 4;
 constexpr int64_t kElementsMax = 1024;
 constexpr int64_t kBulkBytesMax = int64_t{1} << 30;
-
-std::optional<int64_t> ParseNumber(std::string_view text) {
-  int64_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (text.empty() || error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return value;
-}
 
 }  // namespace
 
@@ -26,7 +19,7 @@ std::optional<Reply> ReplyReader::Next() {
   const Outcome outcome = Read(at, 0, reply);
   if (outcome == Outcome::kBroken) broken_ = true;
   if (outcome != Outcome::kReply) {
-    // Large values are not looked at again with every piece that comes.
+    // Avoid reparsing a large value for every fragment.
     needed_ = at;
     return std::nullopt;
   }
@@ -39,7 +32,7 @@ std::optional<Reply> ReplyReader::Next() {
   return reply;
 }
 
-// `at` moves behind the reply, or to where it will end at the earliest.
+// Advances `at` past the reply, or to its earliest possible end if it is incomplete.
 ReplyReader::Outcome ReplyReader::Read(size_t& at, int depth, Reply& reply) {
   const size_t end = buffer_.find("\r\n", at);
   if (end == std::string::npos) return Outcome::kNeedMore;
@@ -51,7 +44,7 @@ ReplyReader::Outcome ReplyReader::Read(size_t& at, int depth, Reply& reply) {
     reply.text = line;
     return Outcome::kReply;
   }
-  const std::optional<int64_t> number = ParseNumber(line);
+  const std::optional<int64_t> number = base::ParseNumber<int64_t>(line);
   if (!number) return Outcome::kBroken;
   if (sigil == ':') {
     reply.kind = Reply::Kind::kInteger;

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/ascii.h"
 #include "server/call/sha1.h"
 
 namespace server::scripting {
@@ -27,13 +28,7 @@ class Digest {
   std::array<char, kSize> hex_;
 };
 
-// As clients may write it.
-inline std::string LowerCase(std::string_view hex) {
-  std::string lower(hex);
-  for (char& c : lower) {
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c | 0x20);
-  }
-  return lower;
-}
+// Normalises a digest, which clients may send in any case.
+inline std::string LowerCase(std::string_view hex) { return base::ToLower(hex); }
 
 }  // namespace server::scripting

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <set>
 
+#include "base/ascii.h"
 #include "resp/split_args.h"
 #include "server/call/numbers.h"
-#include "server/scripting/digest.h"
 
 namespace server::scripting {
 namespace {
@@ -28,13 +28,13 @@ std::string FunctionSet::Add(const std::vector<FunctionLibraryPtr>& added, bool 
     }
     joined.erase(library->name);
   }
-  std::set<std::string> names;  // Functions are found in any case.
+  std::set<std::string> names;  // Function names are case-insensitive.
   for (const auto& [name, library] : joined) {
-    for (const Function& function : library->functions) names.insert(LowerCase(function.name));
+    for (const Function& function : library->functions) names.insert(base::ToLower(function.name));
   }
   for (const FunctionLibraryPtr& library : added) {
     for (const Function& function : library->functions) {
-      if (!names.insert(LowerCase(function.name)).second) {
+      if (!names.insert(base::ToLower(function.name)).second) {
         return "ERR Function " + function.name + " already exists";
       }
     }

@@ -1,4 +1,4 @@
-// Where XREAD and XREADGROUP name their keys: the first half of what follows STREAMS.
+// The keys of XREAD and XREADGROUP are the first half of the arguments after STREAMS.
 #pragma once
 
 #include <cstddef>
@@ -8,7 +8,7 @@
 
 namespace server::commands {
 
-bool XReadKeys(std::span<const std::string_view> args, std::vector<size_t>& places);
-bool XReadGroupKeys(std::span<const std::string_view> args, std::vector<size_t>& places);
+bool XReadKeys(std::span<const std::string_view> args, std::vector<size_t>& indexes);
+bool XReadGroupKeys(std::span<const std::string_view> args, std::vector<size_t>& indexes);
 
 }  // namespace server::commands
