@@ -1,280 +1,215 @@
 #include "server/cluster/cluster.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "server/logging/logging.h"
 
 namespace server {
-namespace {
 
-constexpr uint64_t kStrangerKeptMs = 60'000;
-constexpr size_t kKnownMax = 2 * kRegistryNodesMax;
-
-}  // namespace
-
-Cluster::Cluster(const Settings& settings, std::string name, std::string new_cluster_id,
+Cluster::Cluster(const Settings& settings, const std::string& name, std::string new_cluster_id,
                  std::optional<Registry> known, Events events)
-    : settings_(settings),
-      name_(std::move(name)),
-      self_(*NodeIdOf(name_)),
-      new_cluster_id_(std::move(new_cluster_id)),
-      events_(std::move(events)),
-      alive_(std::make_shared<bool>(true)) {
-  ClusterNode& self = NodeNamed(name_);
-  self.port = static_cast<int>(settings.cluster_announce_port != 0 ? settings.cluster_announce_port
-                                                                   : settings.port);
-  self.tls_port = static_cast<int>(settings.tls_port != 0 && settings.cluster_announce_tls_port != 0
-                                       ? settings.cluster_announce_tls_port
-                                       : settings.tls_port);
-  self.bus_port =
-      static_cast<int>(settings.cluster_announce_bus_port != 0 ? settings.cluster_announce_bus_port
-                                                               : settings.cluster_port);
-  self.sentinel_port =
-      static_cast<int>(settings.sentinel_announce_port != 0 ? settings.sentinel_announce_port
-                                                            : settings.sentinel_port);
-  self.host = settings.cluster_announce_ip;
-  self.hostname = settings.cluster_announce_hostname;
-  self.zone = settings.node_zone;
-  self.call_format = kCallFormat;
-  self.connected = true;
-  if (known) Use(*known);
-}
-
-Cluster::~Cluster() { *alive_ = false; }
-
-ClusterNode& Cluster::NodeNamed(const std::string& name) {
-  ClusterNode& node = nodes_[name];
-  if (node.name.empty()) {
-    node.name = name;
-    node.id = *NodeIdOf(name);
-    if (name != name_) peers_[name].disconnected_ms = now_ms_;
-  }
-  return node;
-}
-
-PartitionPlacement* Cluster::PlaceOf(uint32_t partition) {
-  if (partition == kControlGroup) return &control_;
-  return partition < places_.size() ? &places_[partition] : nullptr;
-}
-
-bool Cluster::IsStranger(const Announcement& announcement) const {
-  const bool foreign =
-      registry_ && !announcement.cluster.empty() && announcement.cluster != registry_->cluster_id;
-  return foreign || (nodes_.size() >= kKnownMax && !nodes_.contains(announcement.node));
+    : events_(std::move(events)),
+      sync_(name, std::move(known), events_, [this] { OnRegistryChanged(); }),
+      nodes_(settings, name, sync_.registry(), events_),
+      leaders_(nodes_.self().id),
+      outages_(settings, sync_.registry(), nodes_, leaders_),
+      facts_(settings, nodes_, leaders_, requests_, outages_, events_),
+      bootstrap_(settings, std::move(new_cluster_id), nodes_, events_),
+      control_(sync_, facts_, events_),
+      balancer_(settings, nodes_, leaders_, events_),
+      announcer_(settings, nodes_, leaders_, requests_, events_) {
+  if (formed()) OnRegistryChanged();
 }
 
 void Cluster::OnAnnouncement(const Announcement& announcement, int64_t wall_ms,
                              const std::string& from) {
-  if (announcement.node == name_ || IsStranger(announcement)) return;
-  ClusterNode& node = NodeNamed(announcement.node);
-  Peer& peer = peers_[announcement.node];
-  const uint64_t revision = registry_ ? registry_->revision : 0;
-  if (revision != 0 && peer.heard_at == revision && peer.said == announcement) {
-    node.heard_ms = wall_ms;  // It says what it said before, as it does most of the time.
-    return;
-  }
-  peer.heard_at = revision;
-  const ClusterNode before = node;
-  node.port = announcement.port;
-  node.tls_port = announcement.tls_port;
-  node.sentinel_port = announcement.sentinel_port;
-  node.bus_port = announcement.bus_port;
-  if (!announcement.ip.empty()) node.host = announcement.ip;
-  if (node.host.empty()) node.host = from;
-  node.hostname = announcement.hostname;
-  node.zone = announcement.zone;
-  node.call_format = announcement.call_format;
-  node.unfit = announcement.unfit;
-  node.memory_level = announcement.memory_level;
-  changed_ = changed_ || node != before;
-  node.heard_ms = wall_ms;
-  peer.said = announcement;
-
-  const bool behind = registry_ && announcement.registry < registry_->revision;
-  if (!behind) peer.behind_ms = 0;
-  if (behind && peer.behind_ms == 0) peer.behind_ms = std::max<uint64_t>(now_ms_, 1);
-  if (!registry_ || !registry_->IsMember(announcement.node)) return;
+  const NodeTable::Update update = nodes_.OnAnnouncement(announcement, wall_ms, from);
+  if (update == NodeTable::Update::kNone) return;
+  if (update == NodeTable::Update::kTopology) topology_changed_ = true;
+  if (!formed() || !registry()->IsMember(announcement.node)) return;
+  const raft::NodeId node = *NodeIdOf(announcement.node);
   for (const Leadership& lead : announcement.leads) {
-    OnLeader(lead.partition, node.id, lead.term);
-    // Not what an older leader says: a newer one may have taken back in whom that one dismissed.
-    const PartitionPlacement* place = PlaceOf(lead.partition);
-    if (place == nullptr || place->term != lead.term || place->leader != node.id) continue;
+    OnLeader(lead.partition, node, lead.term);
+    // Ignore a deposed leader. Its successor may have added back a replica that it removed.
+    const PartitionPlacement* group = leaders_.Find(lead.partition);
+    if (group == nullptr || group->term != lead.term || group->leader != node) continue;
     events_.settled(lead.partition, lead.settled);
   }
 }
 
 void Cluster::OnReached(const Announcement& announcement, const std::string& host,
                         int64_t wall_ms) {
-  if (IsStranger(announcement)) return;
-  ClusterNode& node = NodeNamed(announcement.node);
-  if (announcement.ip.empty() && node.host != host) {
-    node.host = host;
-    changed_ = true;
-  }
+  if (nodes_.OnReached(announcement, host)) topology_changed_ = true;
   OnAnnouncement(announcement, wall_ms);
 }
 
+void Cluster::OnFrame(const std::string& from, PeerFrame kind, std::string_view payload) {
+  if (kind == PeerFrame::kRegistry) return sync_.OnCommitted(payload);
+  if (formed()) return;
+  if (kind == PeerFrame::kPrepare) bootstrap_.OnPrepare(from, payload, now_ms_);
+  if (kind == PeerFrame::kPrepared) FormIfAgreed(bootstrap_.OnPrepared(from, payload, now_ms_));
+}
+
 void Cluster::OnLeader(uint32_t partition, raft::NodeId leader, raft::Term term) {
-  PartitionPlacement* place = PlaceOf(partition);
-  if (place == nullptr) return;
-  leader = NodeOf(leader);
-  // Only a host of this node knows of nobody: it led, and cannot reach a majority any more.
-  if (leader == raft::kNobody && term == place->term && place->leader == self()) {
-    place->leader = raft::kNobody;
-    changed_ = announce_soon_ = true;
-    return;
-  }
-  const bool newer = term > place->term || (term == place->term && leader != raft::kNobody);
-  if (!newer || (term == place->term && leader == place->leader)) return;
-  place->term = term;
-  place->leader = leader;
-  if (leader != raft::kNobody) place->last_leader = leader;
-  if (partition != kControlGroup) leads_since_ms_[partition] = leader == self() ? now_ms_ : 0;
-  if (leader == self()) announce_soon_ = true;
-  changed_ = true;
+  const LeaderTable::Update update = leaders_.OnLeader(partition, NodeOf(leader), term);
+  if (update == LeaderTable::Update::kNone) return;
+  topology_changed_ = true;
+  if (update != LeaderTable::Update::kOther) announce_soon_ = true;
+  if (update == LeaderTable::Update::kLeadsHere) balancer_.OnElected(partition, now_ms_);
 }
 
 void Cluster::OnOwnSettled(uint32_t partition, raft::Term term, uint64_t revision) {
-  const Leadership settled{partition, term, revision};
-  Leadership& known = own_settled_[partition];
-  if (known == settled) return;
-  known = settled;
-  announce_soon_ = true;
+  if (leaders_.OnOwnSettled({partition, term, revision})) announce_soon_ = true;
 }
 
-void Cluster::OnFrame(const std::string& from, PeerFrame kind, std::string_view payload) {
-  if (kind == PeerFrame::kPrepare) OnPrepare(from, payload);
-  if (kind == PeerFrame::kPrepared) OnPrepared(from, payload);
-  if (kind == PeerFrame::kRegistry) OnRegistry(payload);
-}
-
-void Cluster::Tick(uint64_t monotonic_ms, int64_t wall_ms) {
-  if (now_ms_ == 0) {
-    // Known from the disk: nobody has been gone for longer than we have been here.
-    for (auto& [name, peer] : peers_) peer.disconnected_ms = monotonic_ms;
-  }
+void Cluster::Tick(uint64_t monotonic_ms, int64_t /*wall_ms*/) {
   now_ms_ = monotonic_ms;
-  wall_ms_ = wall_ms;
-  for (auto& [name, node] : nodes_) {
-    const bool connected = name == name_ || events_.connected(node.id);
-    changed_ = changed_ || connected != node.connected;
-    if (node.connected && !connected) {
-      peers_[name].disconnected_ms = now_ms_;
-      // Until it is back and says otherwise, be it what it said before.
-      node.unfit = Unfit::kBehind;
-      peers_[name].heard_at = 0;
-      logging::Warn("node {} at {}:{} is not connected any more", name, node.host, node.port);
-    }
-    if (!node.connected && connected) {
-      logging::Info("node {} at {}:{} is connected", name, node.host, node.port);
-    }
-    node.connected = connected;
-    const bool suspected = name != name_ && events_.suspected && events_.suspected(node.id);
-    changed_ = changed_ || suspected != node.suspected;
-    node.suspected = suspected;
-  }
-  if (now_ms_ - last_round_ms_ >= kAnnounceEveryMs) {
-    last_round_ms_ = now_ms_;
-    DropStrangers();
-    MaybePropose();
-    ResendProposal();
-    ReadCommitted();
-    Control();
-    PassOn();
-    TellOfTrouble();
-    announce_soon_ = true;
-  }
-  if (announce_soon_) Announce();
-  MoveLeaders();
-  if (changed_) Rebuild();
+  if (nodes_.PollConnections(now_ms_)) topology_changed_ = true;
+  if (now_ms_ - last_round_ms_ >= kAnnounceEveryMs) RunRound();
+  if (std::exchange(announce_soon_, false)) announcer_.Announce(registry());
+  if (formed()) balancer_.Tick(*registry(), now_ms_);
+  if (std::exchange(topology_changed_, false)) PublishTopology();
 }
 
-// Who came and went and was never taken in.
-void Cluster::DropStrangers() {
-  if (!registry_) return;
-  std::erase_if(nodes_, [&](const auto& entry) {
-    const auto& [name, node] = entry;
-    if (name == name_ || node.connected || registry_->Find(std::string_view(name))) return false;
-    if (now_ms_ - peers_[name].disconnected_ms < kStrangerKeptMs) return false;
-    peers_.erase(name);
-    return true;
-  });
+void Cluster::RunRound() {
+  last_round_ms_ = now_ms_;
+  announce_soon_ = true;
+  nodes_.DropAbsentNonMembers();
+  if (!formed()) FormIfAgreed(bootstrap_.Tick(now_ms_));
+  if (formed()) sync_.ReadControlGroup();
+  outages_.Tick(now_ms_);
+  if (!formed()) return;
+  requests_.DropFinished(*registry(), now_ms_);
+  control_.Tick(now_ms_);
+  sync_.SendToOutdated(nodes_);
 }
 
-// It led, and its host is closed: nobody leads until another does.
-bool Cluster::IsLostHere(uint32_t partition) const {
-  return std::any_of(lost_.begin(), lost_.end(),
-                     [&](const LostReplica& lost) { return lost.partition == partition; });
+void Cluster::FormIfAgreed(const std::optional<Registry>& agreed) {
+  if (agreed && sync_.Adopt(*agreed)) sync_.SendToOutdated(nodes_);
 }
 
-void Cluster::Announce() {
-  announce_soon_ = false;
-  const ClusterNode& self = nodes_.at(name_);
-  Announcement announcement;
-  announcement.features = events_.features;
-  announcement.cluster = registry_ ? registry_->cluster_id : "";
-  announcement.call_format = self.call_format;
-  announcement.node = name_;
-  announcement.port = self.port;
-  announcement.tls_port = self.tls_port;
-  announcement.sentinel_port = self.sentinel_port;
-  announcement.bus_port = self.bus_port;
-  announcement.ip = settings_.cluster_announce_ip;
-  announcement.hostname = self.hostname;
-  announcement.zone = self.zone;
-  announcement.unfit = self.unfit;
-  announcement.memory_level = self.memory_level;
-  announcement.election_timeout_ms = static_cast<uint64_t>(settings_.election_timeout_ms);
-  announcement.registry = registry_ ? registry_->revision : 0;
-  lost_ = events_.lost();
-  announcement.lost = lost_;
-  if (events_.stranded) announcement.stranded = events_.stranded();
-  if (events_.replicas) announcement.replicas = events_.replicas();
-  if (events_.documents) announcement.documents = events_.documents();
-  for (const auto& [name, until_ms] : forget_) announcement.forget.push_back(name);
-  for (const auto& [name, until_ms] : drain_) announcement.drain.push_back(name);
-  for (const auto& [name, until_ms] : undrain_) announcement.undrain.push_back(name);
-  for (const auto& [name, node] : nodes_) {
-    if (registry_ || name == name_ || !node.connected || node.host.empty()) continue;
-    announcement.knows.push_back({name, {node.host, static_cast<uint16_t>(node.bus_port)}});
+void Cluster::OnRegistryChanged() {
+  const Registry& adopted = *registry();
+  leaders_.SetRegistry(adopted);
+  nodes_.OnRegistryChanged();
+  topology_changed_ = announce_soon_ = true;
+  logging::Info("cluster {} revision={} nodes={} partitions={}", adopted.cluster_id,
+                adopted.revision, adopted.nodes.size(), adopted.places.size());
+  if (const std::string& name = nodes_.self().name; !adopted.IsMember(name)) {
+    logging::Warn("node {} is no member of its cluster any more; its data may be removed", name);
   }
-  const auto lead = [&](uint32_t partition, const PartitionPlacement& place) {
-    if (place.leader != self.id || IsLostHere(partition)) return;
-    const auto settled = own_settled_.find(partition);
-    const bool known = settled != own_settled_.end() && settled->second.term == place.term;
-    announcement.leads.push_back({partition, place.term, known ? settled->second.settled : 0});
-  };
-  for (uint32_t id = 0; id < places_.size(); ++id) lead(id, places_[id]);
-  if (registry_) lead(kControlGroup, control_);
-  for (const Leadership& own : announcement.leads) {
-    if (own.settled != 0) events_.settled(own.partition, own.settled);
-  }
-  events_.announce(announcement);
+  events_.adopted(adopted);
 }
 
-void Cluster::Rebuild() {
-  changed_ = false;
+void Cluster::PublishTopology() {
   auto topology = std::make_shared<Topology>();
   topology->cluster_enabled = true;
   topology->formed = formed();
-  if (registry_) topology->cluster_id = registry_->cluster_id;
+  if (formed()) topology->cluster_id = registry()->cluster_id;
   topology->self = self();
-  for (const auto& [name, node] : nodes_) {
-    if (registry_ && name != name_ && !registry_->IsMember(name)) continue;
-    topology->nodes.push_back(node);
+  for (const auto& [name, entry] : nodes_.entries()) {
+    if (formed() && name != nodes_.self().name && !registry()->IsMember(name)) continue;
+    topology->nodes.push_back(entry.node);
   }
-  topology->partitions = places_;
-  topology->control = control_;
-  // Who does not answer is not named: commands wait for whom the others elect, or for its return.
-  const auto leave_out = [&](PartitionPlacement& place) {
-    const ClusterNode* leader = topology->Find(place.leader);
-    if (leader != nullptr && leader->suspected) place.leader = raft::kNobody;
+  topology->partitions = leaders_.partitions();
+  topology->control = leaders_.control();
+  // Hide a suspected leader, so that commands wait until it returns or another is elected.
+  const auto hide_suspected = [&](PartitionPlacement& group) {
+    const ClusterNode* leader = topology->Find(group.leader);
+    if (leader != nullptr && leader->suspected) group.leader = raft::kNobody;
   };
-  std::for_each(topology->partitions.begin(), topology->partitions.end(), leave_out);
-  leave_out(topology->control);
-  for (const PartitionPlacement& place : places_)
-    topology->epoch = std::max(topology->epoch, place.term);
+  hide_suspected(topology->control);
+  for (PartitionPlacement& group : topology->partitions) {
+    hide_suspected(group);
+    topology->epoch = std::max(topology->epoch, group.term);
+  }
   events_.publish(std::move(topology));
+}
+
+std::optional<std::string> Cluster::AddRequest(RequestKind kind, std::string_view name) {
+  if (auto why = requests_.Add(kind, name, now_ms_)) return why;
+  announce_soon_ = true;
+  return std::nullopt;
+}
+
+std::optional<std::string> Cluster::Forget(std::string_view name) {
+  if (!formed()) return "The cluster is not formed";
+  if (auto why = WhyNotForget(*registry(), Facts(), name)) return why;
+  return AddRequest(RequestKind::kForget, name);
+}
+
+std::optional<std::string> Cluster::Drain(std::string_view name) {
+  if (!formed()) return "The cluster is not formed";
+  const RegistryNode* node = registry()->Find(name);
+  requests_.Cancel(RequestKind::kUndrain, name);
+  if (node != nullptr && node->state == RegistryNode::State::kDraining) return std::nullopt;
+  if (auto why = WhyNotDrain(*registry(), Facts(), name)) return why;
+  return AddRequest(RequestKind::kDrain, name);
+}
+
+std::optional<std::string> Cluster::Undrain(std::string_view name) {
+  if (!formed()) return "The cluster is not formed";
+  const RegistryNode* node = registry()->Find(name);
+  const bool asked = requests_.Cancel(RequestKind::kDrain, name);
+  if (node == nullptr) return "Unknown node " + std::string(name);
+  if (node->state != RegistryNode::State::kDraining) {
+    if (asked) return std::nullopt;
+    return "The node is not being drained";
+  }
+  return AddRequest(RequestKind::kUndrain, name);
+}
+
+Cluster::Drained Cluster::IsDrained(std::string_view name) const {
+  if (!formed()) return Drained::kCancelled;
+  const RegistryNode* node = registry()->Find(name);
+  if (requests_.Contains(RequestKind::kUndrain, name) || node == nullptr)
+    return Drained::kCancelled;
+  if (node->state == RegistryNode::State::kActive) {
+    return requests_.Contains(RequestKind::kDrain, name) ? Drained::kNotYet : Drained::kCancelled;
+  }
+  // A node that was forgotten during the drain is leaving or removed, and is emptied as well.
+  if (!server::IsDrained(*registry(), Facts(), name)) return Drained::kNotYet;
+  if (name == nodes_.self().name) {
+    return events_.replicas && events_.replicas() != 0 ? Drained::kNotYet : Drained::kYes;
+  }
+  const auto peer = nodes_.entries().find(node->name);
+  if (peer == nodes_.entries().end() || !peer->second.node.connected) return Drained::kYes;
+  // The peer's replica count is final only once it has the current registry.
+  const Announcement& announced = peer->second.announced;
+  const bool wiped = announced.registry >= registry()->revision && announced.replicas == 0;
+  return wiped ? Drained::kYes : Drained::kNotYet;
+}
+
+RebalanceProgress Cluster::Progress() const {
+  return formed() ? control_.Progress(now_ms_) : RebalanceProgress();
+}
+
+void Cluster::SetUnfit(Unfit unfit) {
+  const Unfit before = nodes_.self().unfit;
+  if (!nodes_.SetUnfit(unfit)) return;
+  if (ShedsLeaderships(unfit)) {
+    logging::Warn("this node had better not lead: {}", WordOf(unfit));
+  } else if (ShedsLeaderships(before)) {
+    logging::Info("this node may lead again: it was {}", WordOf(before));
+  }
+  topology_changed_ = announce_soon_ = true;
+}
+
+void Cluster::SetMemoryLevel(uint64_t bytes) {
+  if (nodes_.SetMemoryLevel(bytes)) topology_changed_ = true;
+}
+
+bool Cluster::KnowsLeaders() const {
+  const std::vector<PartitionPlacement>& groups = leaders_.partitions();
+  return std::all_of(groups.begin(), groups.end(), [this](const PartitionPlacement& group) {
+    const ClusterNode* leader = nodes_.Find(group.leader);
+    return leader != nullptr && (leader->id == self() || leader->has_address());
+  });
+}
+
+size_t Cluster::UnsettledPartitions() const {
+  return formed() ? facts_.Collect(*registry(), now_ms_).unsettled_partitions : 0;
 }
 
 }  // namespace server

@@ -13,6 +13,7 @@ namespace server {
 namespace {
 
 constexpr std::string_view kKey = "documents";  // In the control group.
+constexpr std::string_view kNothingNewer = "$-1\r\n";
 constexpr uint64_t kReadEveryMs = 250;
 constexpr uint64_t kFirstReadEveryMs = 20;  // Clients wait for it.
 constexpr uint64_t kAnswerMs = 500;         // Then it may be lost. Doubles: it may also be large.
@@ -98,11 +99,13 @@ void Documents::OnAnnounced(uint64_t revision) {
   if (announced_ > all_->revision && known_) Read();
 }
 
-void Documents::Tick(uint64_t monotonic_ms, bool leads) {
+void Documents::Tick(uint64_t monotonic_ms, bool leads, raft::Index control_index) {
+  control_index_ = control_index;
   now_ms_ = monotonic_ms;
   if (began_ms_ == 0) began_ms_ = now_ms_;
   if (!known_ && has_copy_ && now_ms_ - began_ms_ >= kCopyAfterMs) Know();
-  const bool wants = !known_ || leads || announced_ > all_->revision;
+  const bool polls = leads && (control_index == 0 || control_index != current_at_index_);
+  const bool wants = !known_ || polls || announced_ > all_->revision;
   if (reading_ && now_ms_ - asked_ms_ >= answer_ms_) {
     reading_ = false;
     answer_ms_ *= 2;
@@ -141,12 +144,14 @@ void Documents::Read() {
   next_read_ms_ = now_ms_ + (known_ ? kReadEveryMs : kFirstReadEveryMs);
   const std::string since = std::to_string(all_->revision);
   const std::array<std::string_view, 3> args = {"documents.read", kKey, since};
-  events_.run(CallFor(args), [this, alive = alive_](const std::string& reply) {
-    if (!*alive) return;
-    reading_ = false;
-    answer_ms_ = kAnswerMs;
-    OnRead(reply);
-  });
+  events_.run(CallFor(args),
+              [this, alive = alive_, index = control_index_](const std::string& reply) {
+                if (!*alive) return;
+                reading_ = false;
+                answer_ms_ = kAnswerMs;
+                if (reply == kNothingNewer) current_at_index_ = index;
+                OnRead(reply);
+              });
 }
 
 void Documents::OnRead(const std::string& reply) {
@@ -161,7 +166,7 @@ void Documents::OnRead(const std::string& reply) {
       return;
     }
     Take(std::move(*next));
-  } else if (reply != "$-1\r\n" && !IsOlder(reply)) {
+  } else if (reply != kNothingNewer && !IsOlder(reply)) {
     return;  // Not to be had now.
   }
   Know();

@@ -37,6 +37,7 @@
 #include <string_view>
 #include <vector>
 
+#include "raft/core/types.h"
 #include "server/commands/document_set.h"
 #include "server/partition/partition_call.h"
 
@@ -72,8 +73,9 @@ class Documents {
   void EndLateChanges(uint64_t monotonic_ms);
   // Another node has seen this revision.
   void OnAnnounced(uint64_t revision);
-  // `leads`: the control group's leader is here, and looks whether others have changed something.
-  void Tick(uint64_t monotonic_ms, bool leads);
+  // `leads` means that this node leads the control group and polls it for changes by other nodes.
+  // Polling pauses while `control_index` (see ClusterEvents) is nonzero and stays the same.
+  void Tick(uint64_t monotonic_ms, bool leads, raft::Index control_index = 0);
 
  private:
   struct Listener {
@@ -115,6 +117,8 @@ class Documents {
   uint64_t first_answer_ms_ = 0;  // and how long its answer is waited for.
   bool reading_ = false;
   uint64_t announced_ = 0;
+  raft::Index control_index_ = 0;
+  raft::Index current_at_index_ = 0;  // A read at this index found nothing new.
   uint64_t now_ms_ = 0;
   uint64_t began_ms_ = 0;
   uint64_t next_read_ms_ = 0;

@@ -16,6 +16,7 @@ ReplicaKeeper::ReplicaKeeper(raft::NodeId node, std::vector<Record> records, Eve
     : node_(node), events_(std::move(events)) {
   for (Record& record : records) {
     const uint32_t partition = record.partition;
+    if (record.state == State::kLost) unhealthy_.insert(partition);
     replicas_[partition] = {.record = std::move(record)};
   }
 }
@@ -75,6 +76,7 @@ void ReplicaKeeper::MarkLost(Replica& replica, const std::string& reason) {
   replica.record.state = State::kLost;
   replica.open = replica.concluding = false;
   replica.stranded.reset();
+  unhealthy_.insert(replica.record.partition);
 }
 
 void ReplicaKeeper::OnSettled(uint32_t partition, uint64_t revision) {
@@ -88,6 +90,7 @@ void ReplicaKeeper::OnSettled(uint32_t partition, uint64_t revision) {
 void ReplicaKeeper::Tick(uint64_t now_ms) {
   now_ms_ = now_ms;
   if (!started_) return;
+  PruneUnhealthy();
   if (unsaved_) {
     if (now_ms < save_again_ms_) return;
     save_again_ms_ = now_ms + kRetryMs;
@@ -99,7 +102,7 @@ void ReplicaKeeper::Tick(uint64_t now_ms) {
   next_retry_ms_ = UINT64_MAX;
   for (auto& [partition, replica] : replicas_) {
     if (replica.retry_ms == 0) continue;
-    if (!due && now_ms >= replica.retry_ms) {
+    if (now_ms >= replica.retry_ms) {
       replica.retry_ms = 0;
       due = true;
     } else {
@@ -107,6 +110,14 @@ void ReplicaKeeper::Tick(uint64_t now_ms) {
     }
   }
   if (due) Reconcile();
+}
+
+void ReplicaKeeper::PruneUnhealthy() {
+  std::erase_if(unhealthy_, [this](uint32_t partition) {
+    const auto found = replicas_.find(partition);
+    return found == replicas_.end() ||
+           (found->second.record.state != State::kLost && !found->second.stranded);
+  });
 }
 
 void ReplicaKeeper::RetryLater(Replica& replica) {
@@ -193,7 +204,9 @@ void ReplicaKeeper::OnConcluded(uint32_t partition, const raft::Position& last) 
 
 void ReplicaKeeper::OnStranded(uint32_t partition, std::optional<Stranded> stranded) {
   const auto found = replicas_.find(partition);
-  if (found != replicas_.end()) found->second.stranded = std::move(stranded);
+  if (found == replicas_.end()) return;
+  if (stranded) unhealthy_.insert(partition);
+  found->second.stranded = std::move(stranded);
 }
 
 void ReplicaKeeper::OnRecreated(uint32_t partition) {
@@ -227,6 +240,7 @@ void ReplicaKeeper::Create(uint32_t partition, raft::NodeId wanted, const Regist
       // A founder that learns of its cluster so late does not know the first members any more. It
       // promised nothing yet, so a replica that joins can take its place.
       replica.record.state = State::kLost;
+      unhealthy_.insert(partition);
     }
   }
   replicas_[partition] = std::move(replica);
@@ -241,6 +255,7 @@ void ReplicaKeeper::Open(Replica& replica) {
   const uint32_t partition = replica.record.partition;
   replica.open = true;                                // OnLost, from within, takes it back.
   replica.stranded = Stranded{kUnknownPosition, {}};  // Until its host says how it is.
+  unhealthy_.insert(partition);
   const std::vector<raft::NodeId> founders = replica.record.founders;
   events_.open(partition, ReplicaIdOf(node_, replica.record.generation), founders);
   const auto found = replicas_.find(partition);
@@ -283,6 +298,7 @@ void ReplicaKeeper::OnWiped(uint32_t partition, bool ok) {
     // It is still wanted and gone: it began to be wiped for a registry that is not known here any
     // more. To everybody it is lost.
     replica.record.state = State::kLost;
+    unhealthy_.insert(partition);
     if (!Save()) {
       replica.record = wiped;
       RetryLater(replica);
@@ -313,7 +329,10 @@ bool ReplicaKeeper::Save() {
 
 std::vector<LostReplica> ReplicaKeeper::lost() const {
   std::vector<LostReplica> lost;
-  for (const auto& [partition, replica] : replicas_) {
+  for (const uint32_t partition : unhealthy_) {
+    const auto found = replicas_.find(partition);
+    if (found == replicas_.end()) continue;
+    const Replica& replica = found->second;
     if (replica.record.state != State::kLost) continue;
     lost.push_back({partition, replica.record.generation, replica.last});
   }
@@ -322,7 +341,10 @@ std::vector<LostReplica> ReplicaKeeper::lost() const {
 
 std::vector<StrandedReplica> ReplicaKeeper::stranded() const {
   std::vector<StrandedReplica> stranded;
-  for (const auto& [partition, replica] : replicas_) {
+  for (const uint32_t partition : unhealthy_) {
+    const auto found = replicas_.find(partition);
+    if (found == replicas_.end()) continue;
+    const Replica& replica = found->second;
     if (!replica.open || !replica.stranded) continue;
     stranded.push_back({partition, replica.record.generation, *replica.stranded});
     stranded.back().what.members.learners.clear();

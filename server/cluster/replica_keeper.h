@@ -20,6 +20,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -96,6 +97,7 @@ class ReplicaKeeper {
   std::vector<LostReplica> lost() const;
   std::vector<StrandedReplica> stranded() const;
   std::vector<Record> records() const;
+  size_t replica_count() const { return replicas_.size(); }
 
  private:
   struct Replica {
@@ -120,11 +122,15 @@ class ReplicaKeeper {
   void Wipe(uint32_t partition);
   void OnWiped(uint32_t partition, bool ok);
   void RetryLater(Replica& replica);
+  void PruneUnhealthy();
   bool Save();
 
   const raft::NodeId node_;
   Events events_;
   std::map<uint32_t, Replica> replicas_;
+  // Includes every partition whose replica is lost or stranded, so that lost() and stranded() need
+  // not walk all replicas. Tick removes those that have recovered.
+  std::set<uint32_t> unhealthy_;
   std::map<uint32_t, uint64_t> settled_;  // Per partition, the newest that its leader said.
   std::optional<Registry> registry_;
   bool started_ = false;

@@ -79,6 +79,22 @@ TEST_CASE("documents: a change is known here at once, and elsewhere when it is h
   CHECK(Bytes(one, "a/x") == "none");
 }
 
+TEST_CASE("documents: the leader polls only after the control group's index has changed") {
+  Group group;
+  Documents leader(group.Events(), "");
+  Documents other(group.Events(), "");
+  leader.Tick(1, true, /*control_index=*/1);
+  other.Tick(1, false);
+  other.Change(Put("a/x", "text"), [](const std::string&) {});
+  leader.Tick(1000, true, 1);
+  CHECK(Bytes(leader, "a/x") == "none");
+  group.away = true;
+  leader.Tick(2000, true, 2);
+  group.away = false;
+  leader.Tick(3000, true, 2);
+  CHECK(Bytes(leader, "a/x") == "text");
+}
+
 TEST_CASE("documents: two nodes that change the same one lose neither change") {
   Group group;
   Documents one(group.Events(), "");

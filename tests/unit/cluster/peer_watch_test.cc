@@ -103,3 +103,15 @@ TEST_CASE("peer watch: it says what it knows of a peer") {
   f.watch.Describe(stranger);
   CHECK_FALSE(stranger.heard);
 }
+
+TEST_CASE("peer watch: ticks 100 ms apart delay a suspicion by at most one tick") {
+  Fixture f;
+  f.Beat(2000, {1, 2});
+  for (int tick = 1; tick <= 50; ++tick) {
+    f.watch.OnHeard(2, f.now_ms + 47);
+    f.watch.OnHeard(2, f.now_ms + 97);
+    f.watch.Tick(f.now_ms += 100);
+    CHECK(f.watch.Suspects(1) == (tick >= 4));
+    CHECK_FALSE(f.watch.Suspects(2));
+  }
+}

@@ -126,11 +126,12 @@ Cluster::Events World::EventsOf(int i) {
   };
   events.lost = [this, i] { return at(i).keeper->lost(); };
   events.stranded = [this, i] { return at(i).keeper->stranded(); };
-  events.replicas = [this, i] { return at(i).keeper->records().size(); };
+  events.replicas = [this, i] { return at(i).keeper->replica_count(); };
   events.settled = [this, i](uint32_t partition, uint64_t revision) {
     at(i).keeper->OnSettled(partition, revision);
   };
   events.control_leader = [this, i] { return LeaderOf(kControlGroup) == i; };
+  events.control_index = [this] { return newest_ ? newest_->revision : 1; };
   events.read_registry = [this, i](const auto& done) {
     if (at(i).hosts.contains(kControlGroup)) done(committed_.value_or(""));
   };
@@ -218,7 +219,7 @@ ReplicaKeeper::Events World::KeeperEventsOf(int i) {
 }
 
 void World::Run(uint64_t ms) {
-  for (const uint64_t until = now_ + ms; now_ < until; now_ += 10) {
+  for (const uint64_t until = now_ + ms; now_ < until; now_ += tick_ms) {
     for (int i = 1; i <= size(); ++i) {
       if (IsUp(i)) at(i).cluster->Tick(now_, static_cast<int64_t>(now_));
       if (IsUp(i)) at(i).keeper->Tick(now_);

@@ -79,6 +79,7 @@ class World {
   std::string WhyNotQuiet() const;
 
   sim::Random random;
+  uint64_t tick_ms = 10;
   uint64_t drop_percent = 0;
   uint64_t duplicate_percent = 0;
   uint64_t delay_percent = 0;

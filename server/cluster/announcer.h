@@ -1,0 +1,42 @@
+// Builds and sends this node's announcement. It updates one Announcement in place, so that an idle
+// node neither allocates nor walks the partitions.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "server/cluster/cluster_events.h"
+#include "server/cluster/leader_table.h"
+#include "server/cluster/node_table.h"
+#include "server/cluster/operator_requests.h"
+#include "server/config/settings.h"
+
+namespace server {
+
+class Announcer {
+ public:
+  Announcer(const Settings& settings, const NodeTable& nodes, LeaderTable& leaders,
+            const OperatorRequests& requests, const ClusterEvents& events)
+      : settings_(settings),
+        nodes_(nodes),
+        leaders_(leaders),
+        requests_(requests),
+        events_(events) {}
+
+  void Announce(const std::optional<Registry>& registry);
+
+ private:
+  void DescribeSelf();
+  void ListReachablePeers();
+  void ListLeaderships();
+
+  const Settings& settings_;
+  const NodeTable& nodes_;
+  LeaderTable& leaders_;
+  const OperatorRequests& requests_;
+  const ClusterEvents& events_;
+  Announcement announcement_;
+  uint64_t leaders_version_ = 0;  // The version that announcement_.leads was computed from.
+};
+
+}  // namespace server

@@ -1,0 +1,55 @@
+#include "server/cluster/control_loop.h"
+
+#include "server/logging/logging.h"
+
+namespace server {
+namespace {
+
+// After this time, the outcome of an edit is learned by reading the registry.
+constexpr uint64_t kEditTimeoutMs = 5000;
+constexpr size_t kLoggedMax = 1000;
+
+}  // namespace
+
+void ControlLoop::Tick(uint64_t now_ms) {
+  if (!events_.control_leader() || now_ms < edit_deadline_ms_) return;
+  const Registry& registry = *sync_.registry();
+  const FactCollector::Collected& collected = facts_.Collect(registry, now_ms);
+  if (collected.version == idle_facts_version_) return;
+  if (registry.revision != target_revision_) target_ = {};
+  const Decision decision = Decide(registry, collected.facts, target_);
+  target_revision_ = decision.next ? decision.next->revision : registry.revision;
+  Log(decision);
+  if (decision.next) return Commit(*decision.next, now_ms);
+  idle_facts_version_ = collected.version;
+}
+
+void ControlLoop::Log(const Decision& decision) {
+  if (logged_.size() > kLoggedMax) logged_.clear();
+  for (const std::string& event : decision.why) {
+    if (!decision.next && !logged_.insert(event).second) continue;
+    logging::Info("cluster {}: {}", sync_.registry()->cluster_id, event);
+  }
+}
+
+void ControlLoop::Commit(const Registry& next, uint64_t now_ms) {
+  edit_deadline_ms_ = now_ms + kEditTimeoutMs;
+  std::string text = Encode(next);
+  events_.edit_registry(sync_.registry()->revision, text, [this, alive = alive_, text](bool ok) {
+    if (!*alive) return;
+    edit_deadline_ms_ = 0;
+    if (ok) return sync_.OnCommitted(text);
+    target_revision_ = 0;  // Another leader's edit may have taken that revision.
+  });
+}
+
+RebalanceProgress ControlLoop::Progress(uint64_t now_ms) const {
+  const Registry& registry = *sync_.registry();
+  const ControlFacts& facts = facts_.Collect(registry, now_ms).facts;
+  if (events_.control_leader()) return ProgressOf(registry, facts, target_);
+  if (estimate_revision_ != registry.revision) estimate_ = {};
+  estimate_revision_ = registry.revision;
+  return ProgressOf(registry, facts, estimate_);
+}
+
+}  // namespace server

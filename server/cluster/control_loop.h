@@ -1,0 +1,47 @@
+// Runs the controller while this node leads the control group, and commits its edits one at a time.
+// All functions need a registry.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <set>
+#include <string>
+
+#include "server/cluster/cluster_events.h"
+#include "server/cluster/controller.h"
+#include "server/cluster/fact_collector.h"
+#include "server/cluster/registry_sync.h"
+
+namespace server {
+
+class ControlLoop {
+ public:
+  ControlLoop(RegistrySync& sync, FactCollector& facts, const ClusterEvents& events)
+      : sync_(sync), facts_(facts), events_(events) {}
+  ControlLoop(const ControlLoop&) = delete;
+  ~ControlLoop() { *alive_ = false; }
+
+  void Tick(uint64_t now_ms);
+  RebalanceProgress Progress(uint64_t now_ms) const;
+
+ private:
+  void Log(const Decision& decision);
+  void Commit(const Registry& next, uint64_t now_ms);
+
+  RegistrySync& sync_;
+  FactCollector& facts_;
+  const ClusterEvents& events_;
+  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // Guards late callbacks.
+  // The placement that this node works towards as the leader. It is valid for target_revision_
+  // only, because another leader's edits may have had a different target.
+  mutable TargetCache target_;
+  uint64_t target_revision_ = 0;
+  // An estimate of another leader's target, for Progress.
+  mutable TargetCache estimate_;
+  mutable uint64_t estimate_revision_ = 0;
+  uint64_t idle_facts_version_ = 0;  // These facts called for no edit.
+  uint64_t edit_deadline_ms_ = 0;    // Set while an edit is in flight.
+  std::set<std::string> logged_;     // Each refusal is logged once.
+};
+
+}  // namespace server

@@ -1,0 +1,103 @@
+#include "server/cluster/fact_collector.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace server {
+namespace {
+
+constexpr uint64_t kLeaderlessMs = 10'000;  // Longer than an election takes.
+
+size_t CountUnsettled(const Registry& registry, const ControlFacts& facts) {
+  size_t unsettled = 0;
+  for (uint32_t id = 0; id < registry.places.size(); ++id) {
+    const auto found = facts.settled.find(id);
+    unsettled += found == facts.settled.end() || found->second < registry.places[id].since;
+  }
+  return unsettled;
+}
+
+}  // namespace
+
+const FactCollector::Collected& FactCollector::Collect(const Registry& registry, uint64_t now_ms) {
+  Sources sources{
+      .version = nodes_.version() + leaders_.version() + requests_.version() + outages_.version(),
+      .moves_max = static_cast<size_t>(settings_.rebalance_max_moves),
+      .lost = events_.lost(),
+      .stranded = events_.stranded ? events_.stranded() : std::vector<StrandedReplica>()};
+  if (!timeout_pending_ && sources == sources_) return collected_;
+  sources_ = std::move(sources);
+  timeout_pending_ = false;
+
+  ControlFacts facts;
+  facts.moves_max = sources_.moves_max;
+  for (const auto& [name, entry] : nodes_.entries()) {
+    facts.nodes.push_back(FactsOf(entry, registry, now_ms));
+  }
+  AddLeaders(facts, now_ms);
+  AddRequests(facts);
+  if (facts != collected_.facts) ++collected_.version;
+  collected_.unsettled_partitions = CountUnsettled(registry, facts);
+  collected_.facts = std::move(facts);
+  return collected_;
+}
+
+NodeFacts FactCollector::FactsOf(const NodeTable::Entry& entry, const Registry& registry,
+                                 uint64_t now_ms) {
+  const bool own = entry.node.name == nodes_.self().name;
+  const Announcement& announced = entry.announced;
+  const bool connected = own || (entry.node.connected && !announced.node.empty());
+  const uint64_t gone_ms =
+      connected ? 0 : std::min(now_ms - entry.disconnected_since_ms, kGoneAfterMs);
+  if (!connected && gone_ms < kGoneAfterMs) timeout_pending_ = true;
+  return {.name = entry.node.name,
+          .cluster = own ? registry.cluster_id : announced.cluster,
+          .stable_name = StableNameOf(entry.node),
+          .zone = entry.node.zone,
+          .features = own ? events_.features : announced.features,
+          .connected = connected,
+          .gone_ms = gone_ms,
+          .registry = own ? registry.revision : announced.registry,
+          .lost = own ? sources_.lost : announced.lost,
+          .stranded = own ? sources_.stranded : announced.stranded};
+}
+
+void FactCollector::AddLeaders(ControlFacts& facts, uint64_t now_ms) {
+  std::map<uint32_t, Leadership> newest;
+  const auto merge = [&newest](const std::vector<Leadership>& leads) {
+    for (const Leadership& lead : leads) {
+      Leadership& known = newest[lead.partition];
+      if (lead.term >= known.term) known = lead;
+    }
+  };
+  for (const auto& [name, entry] : nodes_.entries()) {
+    if (entry.node.connected) merge(entry.announced.leads);
+  }
+  merge(leaders_.OwnLeaderships());
+  for (const auto& [partition, lead] : newest) facts.settled[partition] = lead.settled;
+
+  for (const auto& [partition, since_ms] : outages_.leaderless_since_ms()) {
+    if (now_ms - since_ms < kLeaderlessMs) {
+      timeout_pending_ = true;
+    } else if (!facts.settled.contains(partition)) {
+      facts.leaderless.insert(partition);
+    }
+  }
+}
+
+void FactCollector::AddRequests(ControlFacts& facts) const {
+  const auto add = [](std::set<std::string>& all, const std::vector<std::string>& names) {
+    all.insert(names.begin(), names.end());
+  };
+  for (const auto& [name, entry] : nodes_.entries()) {
+    if (!entry.node.connected) continue;
+    add(facts.forget, entry.announced.forget);
+    add(facts.drain, entry.announced.drain);
+    add(facts.undrain, entry.announced.undrain);
+  }
+  add(facts.forget, requests_.Names(OperatorRequests::Kind::kForget));
+  add(facts.drain, requests_.Names(OperatorRequests::Kind::kDrain));
+  add(facts.undrain, requests_.Names(OperatorRequests::Kind::kUndrain));
+}
+
+}  // namespace server

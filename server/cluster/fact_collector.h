@@ -1,0 +1,63 @@
+// Builds the controller's input from this node's view of the cluster. The result is cached until a
+// source changes, so an idle node does not walk the partitions.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "server/cluster/cluster_events.h"
+#include "server/cluster/controller.h"
+#include "server/cluster/leader_table.h"
+#include "server/cluster/node_table.h"
+#include "server/cluster/operator_requests.h"
+#include "server/cluster/outage_watch.h"
+#include "server/config/settings.h"
+
+namespace server {
+
+class FactCollector {
+ public:
+  struct Collected {
+    ControlFacts facts;
+    size_t unsettled_partitions = 0;
+    uint64_t version = 0;  // Increases whenever `facts` changes, which every new registry causes.
+  };
+
+  FactCollector(const Settings& settings, const NodeTable& nodes, const LeaderTable& leaders,
+                const OperatorRequests& requests, const OutageWatch& outages,
+                const ClusterEvents& events)
+      : settings_(settings),
+        nodes_(nodes),
+        leaders_(leaders),
+        requests_(requests),
+        outages_(outages),
+        events_(events) {}
+
+  // The result is valid until the next call.
+  const Collected& Collect(const Registry& registry, uint64_t now_ms);
+
+ private:
+  struct Sources {
+    uint64_t version = 0;  // The sum of their versions, which only increase.
+    size_t moves_max = 0;
+    std::vector<LostReplica> lost;
+    std::vector<StrandedReplica> stranded;
+    bool operator==(const Sources&) const = default;
+  };
+
+  NodeFacts FactsOf(const NodeTable::Entry& entry, const Registry& registry, uint64_t now_ms);
+  void AddLeaders(ControlFacts& facts, uint64_t now_ms);
+  void AddRequests(ControlFacts& facts) const;
+
+  const Settings& settings_;
+  const NodeTable& nodes_;
+  const LeaderTable& leaders_;
+  const OperatorRequests& requests_;
+  const OutageWatch& outages_;
+  const ClusterEvents& events_;
+  Sources sources_;
+  bool timeout_pending_ = false;  // The passage of time alone will change the facts.
+  Collected collected_;
+};
+
+}  // namespace server

@@ -1,0 +1,96 @@
+#include "server/cluster/leader_balancer.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace server {
+namespace {
+
+constexpr uint64_t kBalanceEveryMs = 500;
+// A new leader stays for a while, so that leadership does not oscillate.
+constexpr uint64_t kLeadBeforeTransferMs = 1500;
+constexpr size_t kTransfersAtOnce = 2;
+constexpr uint64_t kShedEveryMs = 100;
+// A transfer blocks reads and writes, so a failed one is retried with a backoff.
+constexpr uint64_t kShedRetryMs = 250;
+constexpr uint64_t kShedRetryMsMax = 32'000;
+
+}  // namespace
+
+void LeaderBalancer::Tick(const Registry& registry, uint64_t now_ms) {
+  if (ShedsLeaderships(nodes_.self().unfit)) return Shed(registry, now_ms);
+  shedding_.clear();
+  // Moving the only leader back would spread no load, and would undo SENTINEL FAILOVER.
+  if (!settings_.cluster_standalone) Balance(registry, now_ms);
+}
+
+void LeaderBalancer::FindMisplaced() {
+  if (std::exchange(leaders_version_, leaders_.version()) == leaders_.version()) return;
+  const raft::NodeId self = nodes_.self().id;
+  misplaced_.clear();
+  for (uint32_t id = 0; id < leaders_.partitions().size(); ++id) {
+    const PartitionPlacement& group = leaders_.partitions()[id];
+    if (group.leader == self && group.replicas.front() != self) misplaced_.push_back(id);
+  }
+}
+
+// Returns a few leaderships to their preferred nodes, if those are connected and at least as fit.
+void LeaderBalancer::Balance(const Registry& registry, uint64_t now_ms) {
+  if (now_ms - last_run_ms_ < kBalanceEveryMs) return;
+  last_run_ms_ = now_ms;
+  FindMisplaced();
+  size_t transfers = 0;
+  for (const uint32_t id : misplaced_) {
+    if (now_ms - leads_since_ms_[id] < kLeadBeforeTransferMs) continue;
+    const raft::NodeId preferred = registry.places[id].replicas.front();
+    const ClusterNode* node = nodes_.Find(NodeOf(preferred));
+    if (node == nullptr || !events_.connected(node->id)) continue;
+    if (node->unfit > nodes_.self().unfit || node->unfit == Unfit::kStopping) continue;
+    leads_since_ms_[id] = now_ms;  // Delays the retry if the transfer fails.
+    events_.transfer(id, preferred);
+    if (++transfers == kTransfersAtOnce) return;
+  }
+}
+
+// A full disk blocks writes, so all leaderships move at once. Otherwise a few move at a time.
+void LeaderBalancer::Shed(const Registry& registry, uint64_t now_ms) {
+  if (now_ms - last_run_ms_ < kShedEveryMs) return;
+  last_run_ms_ = now_ms;
+  const bool all = nodes_.self().unfit == Unfit::kFull;
+  size_t transfers = 0;
+  for (uint32_t id = 0; id < registry.places.size() && (all || transfers < kTransfersAtOnce);
+       ++id) {
+    if (HandOver(id, registry.places[id].replicas, now_ms)) ++transfers;
+  }
+  HandOver(kControlGroup, registry.control.replicas, now_ms);
+}
+
+// Picks the fittest replica that is fitter than this node. A replica that has fallen behind cannot
+// take over, and that is not known here, so retries rotate among equally fit replicas.
+bool LeaderBalancer::HandOver(uint32_t partition, const std::vector<raft::NodeId>& replicas,
+                              uint64_t now_ms) {
+  const ClusterNode& self = nodes_.self();
+  if (leaders_.Find(partition)->leader != self.id) {
+    shedding_.erase(partition);
+    return false;
+  }
+  Backoff& backoff = shedding_[partition];
+  if (now_ms < backoff.next_ms) return false;
+  std::vector<raft::NodeId> best;
+  Unfit least = self.unfit;
+  for (const raft::NodeId replica : replicas) {
+    const ClusterNode* node = nodes_.Find(NodeOf(replica));
+    if (node == nullptr || node->id == self.id || !events_.connected(node->id)) continue;
+    if (node->unfit >= least && (best.empty() || node->unfit > least)) continue;
+    if (node->unfit < least) best.clear();
+    least = node->unfit;
+    best.push_back(replica);
+  }
+  if (best.empty()) return false;
+  backoff.next_ms = now_ms + std::min(kShedRetryMs << backoff.tries, kShedRetryMsMax);
+  events_.transfer(partition, best[backoff.tries % best.size()]);
+  if ((kShedRetryMs << backoff.tries) < kShedRetryMsMax) ++backoff.tries;
+  return true;
+}
+
+}  // namespace server

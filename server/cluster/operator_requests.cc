@@ -1,0 +1,50 @@
+#include "server/cluster/operator_requests.h"
+
+namespace server {
+namespace {
+
+constexpr uint64_t kRequestMs = 60'000;
+constexpr size_t kRequestsPerKindMax = 16;
+
+bool StillApplies(OperatorRequests::Kind kind, RegistryNode::State state) {
+  if (state == RegistryNode::State::kActive) return kind != OperatorRequests::Kind::kUndrain;
+  return state == RegistryNode::State::kDraining && kind != OperatorRequests::Kind::kDrain;
+}
+
+}  // namespace
+
+std::optional<std::string> OperatorRequests::Add(Kind kind, std::string_view name,
+                                                 uint64_t now_ms) {
+  if (Names(kind).size() >= kRequestsPerKindMax) return "Too much of that is under way";
+  deadlines_ms_[{kind, std::string(name)}] = now_ms + kRequestMs;
+  ++version_;
+  return std::nullopt;
+}
+
+bool OperatorRequests::Cancel(Kind kind, std::string_view name) {
+  if (deadlines_ms_.erase({kind, std::string(name)}) == 0) return false;
+  ++version_;
+  return true;
+}
+
+void OperatorRequests::DropFinished(const Registry& registry, uint64_t now_ms) {
+  version_ += std::erase_if(deadlines_ms_, [&](const auto& request) {
+    const auto& [kind, name] = request.first;
+    const RegistryNode* node = registry.Find(std::string_view(name));
+    return now_ms >= request.second || node == nullptr || !StillApplies(kind, node->state);
+  });
+}
+
+bool OperatorRequests::Contains(Kind kind, std::string_view name) const {
+  return deadlines_ms_.contains({kind, std::string(name)});
+}
+
+std::vector<std::string> OperatorRequests::Names(Kind kind) const {
+  std::vector<std::string> names;
+  for (const auto& [request, deadline_ms] : deadlines_ms_) {
+    if (request.first == kind) names.push_back(request.second);
+  }
+  return names;
+}
+
+}  // namespace server

@@ -1,0 +1,36 @@
+// The pending CLUSTER FORGET, DRAIN and UNDRAIN requests that this node has accepted. The node
+// announces each one to the controller until the registry reflects it or it expires.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "server/cluster/registry.h"
+
+namespace server {
+
+class OperatorRequests {
+ public:
+  enum class Kind { kForget, kDrain, kUndrain };
+
+  // Returns the reason if the request is refused.
+  std::optional<std::string> Add(Kind kind, std::string_view name, uint64_t now_ms);
+  bool Cancel(Kind kind, std::string_view name);  // Returns whether the request was pending.
+  void DropFinished(const Registry& registry, uint64_t now_ms);
+
+  bool Contains(Kind kind, std::string_view name) const;
+  std::vector<std::string> Names(Kind kind) const;
+  // Increases with every change. Callers use it to cache results.
+  uint64_t version() const { return version_; }
+
+ private:
+  std::map<std::pair<Kind, std::string>, uint64_t> deadlines_ms_;
+  uint64_t version_ = 1;
+};
+
+}  // namespace server

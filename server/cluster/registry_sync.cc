@@ -1,0 +1,67 @@
+#include "server/cluster/registry_sync.h"
+
+#include <utility>
+
+namespace server {
+namespace {
+
+// Nodes outside the control group wait this long, so that its members can send first.
+constexpr uint64_t kFallbackSendDelayMs = 2000;
+
+}  // namespace
+
+RegistrySync::RegistrySync(std::string name, std::optional<Registry> saved,
+                           const ClusterEvents& events, std::function<void()> changed)
+    : name_(std::move(name)),
+      self_(*NodeIdOf(name_)),
+      events_(events),
+      changed_(std::move(changed)),
+      registry_(std::move(saved)) {}
+
+bool RegistrySync::Adopt(const Registry& registry) {
+  // Save before acting, so that a restart cannot forget a registry that has taken effect.
+  if (!events_.save(registry)) return false;
+  registry_ = registry;
+  changed_();
+  return true;
+}
+
+void RegistrySync::OnCommitted(std::string_view text) {
+  const std::optional<Registry> registry = DecodeRegistry(text);
+  if (!registry) return;
+  if (registry_ && (registry->cluster_id != registry_->cluster_id ||
+                    registry->revision <= registry_->revision)) {
+    return;
+  }
+  if (!registry_ && !registry->IsMember(name_)) return;
+  Adopt(*registry);
+}
+
+void RegistrySync::ReadControlGroup() {
+  if (!HasControlReplica()) return;
+  const raft::Index index = events_.control_index ? events_.control_index() : 0;
+  if (index != 0 && index == read_at_index_) return;
+  events_.read_registry([this, alive = alive_, index](const std::optional<std::string>& text) {
+    if (*alive && text && OnRead(*text)) read_at_index_ = index;
+  });
+}
+
+// Returns false if a newer registry could not be adopted and must be read again.
+bool RegistrySync::OnRead(const std::string& text) {
+  if (text.empty() || text == last_read_) return true;
+  OnCommitted(text);
+  if (RevisionOf(text) > registry_->revision) return false;
+  last_read_ = text;
+  return true;
+}
+
+void RegistrySync::SendToOutdated(NodeTable& nodes) {
+  // At revision 1, the members of the control group may not have the registry themselves yet.
+  const bool sends_first = registry_->revision == 1 || HasControlReplica();
+  const auto outdated = nodes.TakeOutdated(sends_first ? 0 : kFallbackSendDelayMs);
+  if (outdated.empty()) return;
+  const std::string text = Encode(*registry_);
+  for (const raft::NodeId node : outdated) events_.send(node, PeerFrame::kRegistry, text);
+}
+
+}  // namespace server
