@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/parse_number.h"
 #include "discovery/static_seeds.h"
 #include "raft/core/configuration.h"
 #include "server/cluster/text_lines.h"
@@ -24,20 +25,20 @@ bool IsName(std::string_view text) {
 
 bool IsPort(int port) { return port > 0 && port < 65536; }
 
-// Calls `take(numbers)` for each of "1:2:3,4:5:6" that has `count` numbers.
+// Calls `take(numbers)` for each row of "1:2:3,4:5:6" that has `count` numbers.
 template <size_t count, typename Take>
 void ForEachRow(std::string_view text, const Take& take) {
   size_t rows = 0;
   ForEachPart(text, ',', [&](std::string_view row) {
     std::array<uint64_t, count> numbers{};
     size_t found = 0;
-    bool sound = ++rows <= kListMax;
+    bool valid = ++rows <= kListMax;
     ForEachPart(row, ':', [&](std::string_view part) {
-      const auto number = ParseNumber<uint64_t>(part);
-      sound = sound && number && found < count;
-      if (sound) numbers[found++] = *number;
+      const auto number = base::ParseNumber<uint64_t>(part);
+      valid = valid && number && found < count;
+      if (valid) numbers[found++] = *number;
     });
-    if (sound && found == count && numbers[0] <= kControlGroup) take(numbers);
+    if (valid && found == count && numbers[0] <= kControlGroup) take(numbers);
   });
 }
 
@@ -56,16 +57,16 @@ void DecodeLost(std::string_view text, std::vector<LostReplica>& lost) {
   });
 }
 
-// Nullopt for a list that is no list of voters.
+// Returns nullopt if the list is malformed or too long.
 std::optional<std::vector<raft::NodeId>> DecodeVoters(std::string_view text) {
   std::vector<raft::NodeId> voters;
-  bool sound = true;
+  bool valid = true;
   ForEachPart(text, '+', [&](std::string_view part) {
-    const auto voter = ParseNumber<raft::NodeId>(part);
-    sound = sound && voter && voters.size() < raft::kVotersMax;
-    if (sound) voters.push_back(*voter);
+    const auto voter = base::ParseNumber<raft::NodeId>(part);
+    valid = valid && voter && voters.size() < raft::kVotersMax;
+    if (valid) voters.push_back(*voter);
   });
-  if (!sound) return std::nullopt;
+  if (!valid) return std::nullopt;
   return voters;
 }
 
@@ -77,15 +78,15 @@ void DecodeStranded(std::string_view text, std::vector<StrandedReplica>& strande
       fields.push_back(row.substr(0, end));
       row.remove_prefix(std::min(end + 1, row.size()));
     }
-    const auto partition = ParseNumber<uint32_t>(fields[0]);
-    const auto generation = ParseNumber<Generation>(fields[1]);
-    const auto term = ParseNumber<uint64_t>(fields[2]);
-    const auto index = ParseNumber<uint64_t>(fields[3]);
+    const auto partition = base::ParseNumber<uint32_t>(fields[0]);
+    const auto generation = base::ParseNumber<Generation>(fields[1]);
+    const auto term = base::ParseNumber<uint64_t>(fields[2]);
+    const auto index = base::ParseNumber<uint64_t>(fields[3]);
     auto voters = DecodeVoters(fields[4]);
     auto outgoing = DecodeVoters(fields[5]);
-    const bool sound = partition && *partition <= kControlGroup && generation && term && index &&
+    const bool valid = partition && *partition <= kControlGroup && generation && term && index &&
                        voters && outgoing && row.empty() && stranded.size() < kListMax;
-    if (!sound) return;
+    if (!valid) return;
     stranded.push_back({*partition,
                         *generation,
                         {{.term = *term, .index = *index},
@@ -168,55 +169,56 @@ std::optional<Announcement> DecodeAnnouncement(std::string_view text) {
   Announcement announcement;
   announcement.protocol = announcement.protocol_min = 0;
   ForEachLine(text, [&](std::string_view key, std::string_view value) {
-    if (key == "protocol") announcement.protocol = ParseNumber<int>(value).value_or(0);
+    if (key == "protocol") announcement.protocol = base::ParseNumber<int>(value).value_or(0);
     if (key == "cluster") announcement.cluster = value;
     if (key == "node") announcement.node = value;
-    if (key == "port") announcement.port = ParseNumber<int>(value).value_or(0);
-    if (key == "tls-port") announcement.tls_port = ParseNumber<int>(value).value_or(0);
-    if (key == "bus-port") announcement.bus_port = ParseNumber<int>(value).value_or(0);
+    if (key == "port") announcement.port = base::ParseNumber<int>(value).value_or(0);
+    if (key == "tls-port") announcement.tls_port = base::ParseNumber<int>(value).value_or(0);
+    if (key == "bus-port") announcement.bus_port = base::ParseNumber<int>(value).value_or(0);
     if (key == "sentinel-port")
-      announcement.sentinel_port = ParseNumber<uint16_t>(value).value_or(0);
+      announcement.sentinel_port = base::ParseNumber<uint16_t>(value).value_or(0);
     if (key == "ip") announcement.ip = value;
     if (key == "hostname") announcement.hostname = value;
     if (key == "zone") announcement.zone = value;
     if (key == "election-timeout-ms") {
-      announcement.election_timeout_ms = ParseNumber<uint64_t>(value).value_or(0);
+      announcement.election_timeout_ms = base::ParseNumber<uint64_t>(value).value_or(0);
     }
     if (key == "leads") DecodeLeads(value, announcement.leads);
-    if (key == "registry") announcement.registry = ParseNumber<uint64_t>(value).value_or(0);
+    if (key == "registry") announcement.registry = base::ParseNumber<uint64_t>(value).value_or(0);
     if (key == "lost") DecodeLost(value, announcement.lost);
     if (key == "stranded") DecodeStranded(value, announcement.stranded);
     if (key == "unfit") announcement.unfit = UnfitFromWord(value);
     if (key == "memory-level") {
-      announcement.memory_level = ParseNumber<uint64_t>(value).value_or(0);
+      announcement.memory_level = base::ParseNumber<uint64_t>(value).value_or(0);
     }
     if (key == "forget") DecodeNames(value, announcement.forget);
     if (key == "drain") DecodeNames(value, announcement.drain);
     if (key == "undrain") DecodeNames(value, announcement.undrain);
-    if (key == "replicas") announcement.replicas = ParseNumber<uint64_t>(value).value_or(0);
-    if (key == "protocol-min") announcement.protocol_min = ParseNumber<int>(value).value_or(0);
-    if (key == "features") announcement.features = ParseNumber<uint32_t>(value).value_or(0);
-    if (key == "calls") announcement.call_format = ParseNumber<uint32_t>(value).value_or(1);
+    if (key == "replicas") announcement.replicas = base::ParseNumber<uint64_t>(value).value_or(0);
+    if (key == "protocol-min")
+      announcement.protocol_min = base::ParseNumber<int>(value).value_or(0);
+    if (key == "features") announcement.features = base::ParseNumber<uint32_t>(value).value_or(0);
+    if (key == "calls") announcement.call_format = base::ParseNumber<uint32_t>(value).value_or(1);
     if (key == "documents") {
-      announcement.documents = ParseNumber<uint64_t>(value).value_or(0);
+      announcement.documents = base::ParseNumber<uint64_t>(value).value_or(0);
     }
     if (key == "knows") DecodeKnows(value, announcement.knows);
   });
-  // The first version did not say how far back it goes: not at all.
+  // The first version sent no minimum, and supported only its own protocol.
   if (announcement.protocol_min == 0) announcement.protocol_min = announcement.protocol;
-  const bool sound = announcement.protocol > 0 && NodeIdOf(announcement.node) &&
+  const bool valid = announcement.protocol > 0 && NodeIdOf(announcement.node) &&
                      (announcement.cluster.empty() || IsName(announcement.cluster)) &&
                      (announcement.port == 0 || IsPort(announcement.port)) &&
                      (announcement.tls_port == 0 || IsPort(announcement.tls_port)) &&
                      (announcement.port != 0 || announcement.tls_port != 0) &&
                      IsPort(announcement.bus_port);
-  if (!sound) return std::nullopt;
+  if (!valid) return std::nullopt;
   return announcement;
 }
 
 std::optional<raft::NodeId> NodeIdOf(std::string_view name) {
   if (!IsName(name)) return std::nullopt;
-  const auto bits = ParseNumber<raft::NodeId>(name.substr(0, 16), 16);
+  const auto bits = base::ParseNumber<raft::NodeId>(name.substr(0, 16), 16);
   if (!bits || NodeOf(*bits) == raft::kNobody) return std::nullopt;
   return NodeOf(*bits);
 }

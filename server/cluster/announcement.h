@@ -1,15 +1,15 @@
-// What nodes tell each other about themselves: when a link is made, and from then on several times
-// a second.
+// A node's description of itself. It is sent when a link opens and then several times a second.
 //
-// Text, a "key=value" a line, so that versions can add keys that others skip:
-//   protocol=3  protocol-min=3  features=1  replicas=<held>  cluster=<40 hex or empty>  node=<40
-//   hex>  port=7001  tls-port=  bus-port=17001  ip=  hostname= zone=  election-timeout-ms=500
-//   leads=<partition>:<term>:<settled>,...  registry=<revision> lost=<partition>:<generation>:<last
-//   term>:<last index>,...  forget=<name>,... unfit=<why it had better not lead, or no>
-//   memory-level=<bytes>
-//   drain=<name>,...  undrain=<name>,...  knows=<name>@<host>:<bus port>,...
-//   documents=<revision>  calls=<format>  sentinel-port=
+// The format is one "key=value" per line, so that a version can add keys that older ones skip:
+//   protocol=3  protocol-min=3  features=1  calls=<format>
+//   cluster=<40 hex or empty>  node=<40 hex>  ip=  hostname=  zone=
+//   port=7001  tls-port=  bus-port=17001  sentinel-port=  election-timeout-ms=500
+//   registry=<revision>  documents=<revision>  replicas=<count>
+//   unfit=<reason or no>  memory-level=<bytes>
+//   leads=<partition>:<term>:<settled>,...
+//   lost=<partition>:<generation>:<last term>:<last index>,...
 //   stranded=<partition>:<generation>:<last term>:<last index>:<voter>+...:<outgoing voter>+...,...
+//   forget=<name>,...  drain=<name>,...  undrain=<name>,...  knows=<name>@<host>:<bus port>,...
 #pragma once
 
 #include <cstdint>
@@ -25,16 +25,16 @@
 
 namespace server {
 
-// The newest version of what links carry that this program speaks, and the oldest: two nodes speak
-// the newest that both know. What an older version skips without harm needs no new one.
+// The newest and oldest peer protocol versions that this program supports. Two nodes use the newest
+// that both support. An addition that older versions can safely skip needs no new version.
 inline constexpr int kPeerProtocol = 3;
 inline constexpr int kPeerProtocolMin = 3;
 // The newest format of forwarded calls that this program accepts. Format 2 adds SWAPDB, MOVE and
 // CallOrigin. Unlike a feature level it is agreed per peer, so it does not prevent a downgrade.
 inline constexpr uint32_t kCallFormat = 2;
 
-// One group that a node leads, and up to which revision of the registry its committed members are
-// those that were wanted.
+// A group that a node leads. Its committed members match the placement of registry revision
+// `settled`.
 struct Leadership {
   uint32_t partition = 0;  // Or kControlGroup.
   raft::Term term = 0;
@@ -42,8 +42,8 @@ struct Leadership {
   bool operator==(const Leadership&) const = default;
 };
 
-// A replica whose disk cannot be trusted any more. `last` is how far its log and its checkpoint
-// still reach: {0,0} if they hold nothing.
+// A replica whose disk can no longer be trusted. `last` is the last position in its log or
+// checkpoint, or {0,0} if both are empty.
 struct LostReplica {
   uint32_t partition = 0;
   Generation generation = 0;
@@ -51,7 +51,7 @@ struct LostReplica {
   bool operator==(const LostReplica&) const = default;
 };
 
-// A replica that is sound, and whose group has had no leader for seconds.
+// An intact replica whose group has had no leader for seconds.
 struct StrandedReplica {
   uint32_t partition = 0;
   Generation generation = 0;
@@ -59,7 +59,7 @@ struct StrandedReplica {
   bool operator==(const StrandedReplica&) const = default;
 };
 
-// Where a node reaches another one.
+// The address at which the sender reaches a peer.
 struct Acquaintance {
   std::string node;
   discovery::Endpoint endpoint;
@@ -71,44 +71,44 @@ struct Announcement {
   int protocol_min = kPeerProtocolMin;
   uint32_t features = 0;  // See kFeatureLevel.
   uint32_t call_format = 1;
-  std::string cluster;    // Empty: knows none yet.
+  std::string cluster;    // Empty until the node belongs to a cluster.
   std::string node;       // 40 hex digits.
   int port = 0;           // 0: only with TLS.
   int tls_port = 0;       // 0: none.
   int sentinel_port = 0;  // 0: none.
   int bus_port = 0;
-  std::string ip;        // cluster-announce-ip, or empty: what the peer sees.
+  std::string ip;        // cluster-announce-ip. If empty, peers use the address they see.
   std::string hostname;  // cluster-announce-hostname, or empty.
   std::string zone;
-  uint64_t election_timeout_ms = 0;  // For how long its voters promise at least; 0: not said.
+  uint64_t election_timeout_ms = 0;  // The minimum duration of its promises; 0: unknown.
   std::vector<Leadership> leads;
   uint64_t registry = 0;          // The newest revision on its disk; 0: none.
   std::vector<LostReplica> lost;  // Its replicas that wait for a new generation.
   std::vector<StrandedReplica> stranded;
   Unfit unfit = Unfit::kNo;
   uint64_t memory_level = 0;        // See ClusterNode.
-  std::vector<std::string> forget;  // Nodes that somebody asked it to have removed.
-  std::vector<std::string> drain;   // Likewise.
+  std::vector<std::string> forget;  // Pending operator requests, by node name.
+  std::vector<std::string> drain;
   std::vector<std::string> undrain;
-  uint64_t replicas = 0;   // That are on its disk, whole or not.
-  uint64_t documents = 0;  // The newest revision of them that it has seen.
-  // Whom it reaches, while it knows of no cluster: discovery may have told each of only some of the
-  // others, and they must all see each other to form one.
+  uint64_t replicas = 0;   // The number of replicas on its disk, including lost ones.
+  uint64_t documents = 0;  // The newest documents revision that it has seen.
+  // The peers that it reaches, sent only while it has no cluster. Discovery may give each node a
+  // partial list, but all founders must see each other.
   std::vector<Acquaintance> knows;
   bool operator==(const Announcement&) const = default;
 };
 
-// Whether the two have a version of the protocol in common.
+// Whether the sender and this node share a protocol version.
 constexpr bool CanSpeakWith(const Announcement& announcement) {
   return announcement.protocol >= kPeerProtocolMin && announcement.protocol_min <= kPeerProtocol;
 }
 
 std::string Encode(const Announcement& announcement);
-// Nullopt for text that is not an announcement; bytes from outside, so nothing is asserted.
+// Returns nullopt for malformed text. The input is untrusted.
 std::optional<Announcement> DecodeAnnouncement(std::string_view text);
 
-// The first 64 bits of a node's name, the last 16 of them cleared: they are for generations. Never
-// kNobody for a valid one. Nullopt if the name is malformed.
+// Returns the first 64 bits of the name, with the low 16 cleared for the generation. The result is
+// never kNobody. Returns nullopt if the name is malformed.
 std::optional<raft::NodeId> NodeIdOf(std::string_view name);
 
 }  // namespace server

@@ -1,4 +1,4 @@
-// The registry as the control group's keyspace holds it: commands to read and to edit it, for
+// Commands that read and edit the registry in the control group's keyspace. Pass them to
 // PartitionHost::Submit on the host of kControlGroup.
 #pragma once
 
@@ -12,12 +12,12 @@ namespace server {
 
 inline constexpr std::string_view kRegistryKey = "registry";
 
-// The committed document, as this replica knows it; empty if the group holds none yet, so that
-// revision 1 is in force; nullopt if it cannot be read here now.
+// Reads this replica's committed registry. The text is empty if the group stores none yet, which
+// means revision 1. It is nullopt if the replica cannot be read now.
 Deferred ReadRegistry(std::function<void(std::optional<std::string> text)> done);
 
-// Puts `text` in the place of the registry of revision `expected`. `done(true)` once that is
-// committed; with false it may or may not be: read again.
+// Replaces the registry of revision `expected` with `text`. Calls `done(true)` once that is
+// committed. After `done(false)` the outcome is unknown, and the caller must read again.
 Deferred EditRegistry(uint64_t expected, std::string text, std::function<void(bool ok)> done);
 
 }  // namespace server

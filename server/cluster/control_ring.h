@@ -1,4 +1,4 @@
-// What the ring is asked for a registry.
+// Converts a registry into the inputs of the hash ring.
 #pragma once
 
 #include <algorithm>
@@ -12,12 +12,12 @@ namespace server {
 
 // How many voters the control group should have.
 constexpr uint32_t ControlVoters(size_t nodes) {
-  // An even number survives no more than the odd one below it.
+  // An even number of voters tolerates no more failures than one voter fewer.
   const size_t most = std::min(nodes, kControlVotersMax);
   return static_cast<uint32_t>(most % 2 == 0 && most > 0 ? most - 1 : most);
 }
 
-// kNobody if the node there is to hold nothing.
+// Returns the active node at this ring position, or kNobody.
 inline raft::NodeId NodeOnSeat(const Registry& registry, raft::NodeId seat) {
   for (const RegistryNode& node : registry.nodes) {
     if (node.state == RegistryNode::State::kActive && node.seat == seat) return node.id();
@@ -25,7 +25,7 @@ inline raft::NodeId NodeOnSeat(const Registry& registry, raft::NodeId seat) {
   return raft::kNobody;
 }
 
-// Those that may hold replicas, but `without`.
+// Returns the nodes that may hold replicas, except `without`.
 inline std::vector<discovery::RingNode> RingOf(const Registry& registry,
                                                raft::NodeId without = raft::kNobody) {
   std::vector<discovery::RingNode> ring;
@@ -36,7 +36,8 @@ inline std::vector<discovery::RingNode> RingOf(const Registry& registry,
   return ring;
 }
 
-// On which seats the replicas of each partition are. Who was replaced left its seat to another.
+// Returns the ring positions of each partition's replicas. A replaced node shares its position with
+// its replacement.
 inline discovery::Placement SeatsOf(const Registry& registry) {
   std::unordered_map<raft::NodeId, uint64_t> seat_of;
   for (const RegistryNode& node : registry.nodes) seat_of[node.id()] = node.seat;

@@ -21,9 +21,9 @@ class Round {
   Decision Run() {
     RaiseFeatures();
     Repair();
-    GoOnFromRemains();
-    TakeIn();
-    Describe();
+    RecoverFromQuorumLoss();
+    AdmitNodes();
+    UpdateAddressesAndZones();
     StartLeaving();
     StartDraining();
     Move();
@@ -61,18 +61,18 @@ class Round {
     visit(kControlGroup, next_.control);
   }
 
-  // A lost replica comes back under a new generation, and only then is the old one wiped. So while
-  // its group has no leader nothing is given up: what is left on the disks may be all there is.
+  // Gives each lost replica a new generation, after which its node wipes it. A group without a
+  // leader is skipped, because its lost replicas may hold the only remaining data.
   void Repair() {
     for (const NodeFacts& node : facts_.nodes) {
       const RegistryNode* listed = next_.Find(std::string_view(node.name));
       if (listed == nullptr || listed->state == State::kRemoved || !node.connected) continue;
       for (const LostReplica& lost : node.lost) {
-        const RegistryPlace* place = next_.PlaceOf(lost.partition);
+        const RegistryPlace* placement = next_.PlaceOf(lost.partition);
         const raft::NodeId replica = ReplicaIdOf(listed->id(), lost.generation);
-        if (place == nullptr || place->ReplicaOn(listed->id()) != replica) continue;
+        if (placement == nullptr || placement->ReplicaOn(listed->id()) != replica) continue;
         if (!HasLeader(lost.partition)) continue;
-        const std::optional<raft::NodeId> fresh = place->NextReplicaOn(listed->id());
+        const std::optional<raft::NodeId> fresh = placement->NextReplicaOn(listed->id());
         if (!fresh) continue;
         Change(lost.partition, replica, *fresh);
         why_.push_back("partition " + std::to_string(lost.partition) + " gets a new replica on " +
@@ -81,32 +81,32 @@ class Round {
     }
   }
 
-  // A majority of a partition's replicas is lost: nobody can promise any more that nothing is
-  // missing, and the one that reaches furthest is the best there is. It goes on alone; the others
-  // join it once it does, as for any partition with too few replicas, and give up what they had
-  // only then. Where all disks are gone too, the partition begins empty on one of the nodes that
-  // came in their place.
-  void GoOnFromRemains() {
+  // After a majority of replicas is lost, data may be missing. The most complete replica restarts
+  // the group as its only member. The others then join as for any under-replicated partition, and
+  // only then discard their data. If all disks are gone, the partition restarts empty on a
+  // replacement node.
+  void RecoverFromQuorumLoss() {
     for (uint32_t id = 0; id < next_.places.size(); ++id) {
-      RegistryPlace& place = next_.places[id];
+      RegistryPlace& placement = next_.places[id];
       if (HasLeader(id) || touched_.contains(id)) continue;
-      const std::optional<Remains> remains = FindRemains(next_, facts_, id);
-      if (!remains) continue;
-      const std::optional<raft::NodeId> fresh = place.NextReplicaOn(remains->home);
+      const std::optional<RecoverySource> source = FindRecoverySource(next_, facts_, id);
+      if (!source) continue;
+      const std::optional<raft::NodeId> fresh = placement.NextReplicaOn(source->node);
       if (!fresh) continue;
       Change(id, raft::kNobody, *fresh);
-      for (const raft::NodeId replica : std::vector(place.replicas)) {
+      for (const raft::NodeId replica : std::vector(placement.replicas)) {
         if (replica != *fresh) Change(id, replica, raft::kNobody);
       }
-      place.reborn = *fresh;
-      why_.push_back(
-          "partition " + std::to_string(id) + " lost a majority of its replicas: it goes on from " +
-          std::to_string(remains->reaches.term) + "/" + std::to_string(remains->reaches.index) +
-          " on " + next_.Find(remains->home)->name);
+      placement.reborn = *fresh;
+      why_.push_back("partition " + std::to_string(id) +
+                     " lost a majority of its replicas: it goes on from " +
+                     std::to_string(source->last.term) + "/" + std::to_string(source->last.index) +
+                     " on " + next_.Find(source->node)->name);
     }
   }
 
-  // Once all members have a feature. Who is away may come back with a version that has it not.
+  // Raises the level once all members support it. A disconnected member blocks this, because it may
+  // return with an older version.
   void RaiseFeatures() {
     uint32_t level = kFeatureLevel;
     for (const RegistryNode& node : next_.nodes) {
@@ -119,7 +119,7 @@ class Round {
     why_.push_back("all members have features of level " + std::to_string(level));
   }
 
-  void TakeIn() {
+  void AdmitNodes() {
     for (const NodeFacts& node : facts_.nodes) {
       if (!node.connected || !node.cluster.empty() || next_.Find(std::string_view(node.name)))
         continue;
@@ -131,7 +131,7 @@ class Round {
       const std::optional<raft::NodeId> id = NodeIdOf(node.name);
       if (!id || next_.Find(*id) || next_.nodes.size() >= kRegistryNodesMax) continue;
       RegistryNode fresh{node.name, node.stable_name, node.zone, State::kActive, *id};
-      if (RegistryNode* old = Namesake(node)) {
+      if (RegistryNode* old = FindByStableName(node)) {
         const NodeFacts* facts = FactsOf(*old);
         if (facts != nullptr && (facts->connected || facts->gone_ms < kGoneAfterMs)) {
           if (facts->connected) {
@@ -144,12 +144,12 @@ class Round {
         fresh.seat = old->seat;
         old->state = State::kRemoved;
         const raft::NodeId gone = old->id();
-        ForEachGroup([&](uint32_t partition, RegistryPlace& place) {
-          const raft::NodeId replica = place.ReplicaOn(gone);
-          // Where nobody leads, the others may be lost as well: then it is known that this one
-          // holds nothing more, while a new one might seem to (see FindRemains).
+        ForEachGroup([&](uint32_t partition, RegistryPlace& placement) {
+          const raft::NodeId replica = placement.ReplicaOn(gone);
+          // Without a leader, the other replicas may be lost too. FindRecoverySource knows that a
+          // removed node holds no data, but could not assume that of a new replica.
           if (replica == raft::kNobody || !HasLeader(partition)) return;
-          Change(partition, replica, *place.NextReplicaOn(*id));
+          Change(partition, replica, *placement.NextReplicaOn(*id));
         });
         Forget(gone);
       } else {
@@ -159,7 +159,7 @@ class Round {
     }
   }
 
-  RegistryNode* Namesake(const NodeFacts& newcomer) {
+  RegistryNode* FindByStableName(const NodeFacts& newcomer) {
     if (newcomer.stable_name.empty()) return nullptr;
     for (RegistryNode& node : next_.nodes) {
       if (node.state != State::kRemoved && node.stable_name == newcomer.stable_name) return &node;
@@ -167,8 +167,7 @@ class Round {
     return nullptr;
   }
 
-  // Nodes move to other addresses and zones.
-  void Describe() {
+  void UpdateAddressesAndZones() {
     for (RegistryNode& node : next_.nodes) {
       const NodeFacts* facts = node.state == State::kRemoved ? nullptr : FactsOf(node);
       if (facts == nullptr || !facts->connected) continue;
@@ -182,7 +181,7 @@ class Round {
       if (WhyNotForget(next_, facts_, name)) continue;
       const RegistryNode* node = next_.Find(std::string_view(name));
       next_.Find(node->id())->state = State::kLeaving;
-      why_.push_back("node " + name + " is to leave" + WhatIsLeft());
+      why_.push_back("node " + name + " is to leave" + UnderReplicationWarning());
     }
   }
 
@@ -191,7 +190,7 @@ class Round {
       const RegistryNode* node = next_.Find(std::string_view(name));
       if (node == nullptr || WhyNotDrain(next_, facts_, name)) continue;
       next_.Find(node->id())->state = State::kDraining;
-      why_.push_back("node " + name + " is drained" + WhatIsLeft());
+      why_.push_back("node " + name + " is drained" + UnderReplicationWarning());
     }
     for (const std::string& name : facts_.undrain) {
       const RegistryNode* node = next_.Find(std::string_view(name));
@@ -201,8 +200,8 @@ class Round {
     }
   }
 
-  // Said where fewer copies will be left than were asked for.
-  std::string WhatIsLeft() const {
+  // Returns a warning if fewer nodes remain than the replication factor.
+  std::string UnderReplicationWarning() const {
     const size_t left = RingOf(next_).size();
     if (left >= next_.replication_factor) return "";
     return ": each partition will have " + std::to_string(left) + " replicas, not " +
@@ -210,13 +209,13 @@ class Round {
   }
 
   void Move() {
-    // One that nobody leads, and that nobody may ever lead again, holds up no other.
+    // A partition that may never have a leader again must not block other moves.
     size_t unsettled = 0;
     for (uint32_t id = 0; id < next_.places.size(); ++id) {
       unsettled += IsSettled(id) || facts_.leaderless.contains(id) ? 0 : 1;
     }
     const discovery::Placement& target = cache_.Of(next_);
-    // Who leaves goes first: somebody waits for it.
+    // Replicas on leaving nodes move first, because an operator is waiting.
     for (const bool leaving : {true, false}) {
       for (uint32_t id = 0; id < next_.places.size(); ++id) {
         std::vector<raft::NodeId> nodes;
@@ -228,87 +227,87 @@ class Round {
 
   void MoveOne(uint32_t id, const std::vector<raft::NodeId>& target, bool only_leaving,
                size_t& unsettled) {
-    RegistryPlace& place = next_.places[id];
+    RegistryPlace& placement = next_.places[id];
     raft::NodeId out = raft::kNobody;
-    for (const raft::NodeId replica : place.replicas) {
+    for (const raft::NodeId replica : placement.replicas) {
       if (Has(target, NodeOf(replica))) continue;
       const bool leaves = IsLeaving(replica);
       if (only_leaving && !leaves) continue;
-      // The one that is of least use goes first.
+      // Prefer to remove a replica whose node is both leaving and disconnected.
       if (out == raft::kNobody || (leaves && !IsConnected(replica))) out = replica;
     }
     raft::NodeId in = raft::kNobody;
     for (const raft::NodeId node : target) {
-      if (in == raft::kNobody && place.ReplicaOn(node) == raft::kNobody && IsConnected(node)) {
+      if (in == raft::kNobody && placement.ReplicaOn(node) == raft::kNobody && IsConnected(node)) {
         in = node;
       }
     }
     if (only_leaving && out == raft::kNobody) return;
-    if (out == raft::kNobody && in == raft::kNobody) return Order(place, target);
-    const bool short_of = place.replicas.size() < target.size();
-    const bool too_many = place.replicas.size() > target.size();
-    if (short_of) out = raft::kNobody;  // First come the new ones.
+    if (out == raft::kNobody && in == raft::kNobody) return Order(placement, target);
+    const bool too_few = placement.replicas.size() < target.size();
+    const bool too_many = placement.replicas.size() > target.size();
+    if (too_few) out = raft::kNobody;  // Add before removing.
     if (in == raft::kNobody && !too_many) return;
     if (too_many) in = raft::kNobody;
 
-    // A replica that is lost with its node and never came to vote holds up its group: nothing is
-    // unsettled by giving it up.
+    // A replica whose node died before it became a voter keeps its group unsettled. Removing it
+    // does not count as another move.
     const bool stuck = HasLeader(id) && !IsSettled(id) && out != raft::kNobody && IsLeaving(out) &&
                        !IsConnected(out) && !touched_.contains(id);
     if (!stuck && (!IsSettled(id) || unsettled >= facts_.moves_max)) return;
     if (!stuck) ++unsettled;
     std::optional<raft::NodeId> fresh = raft::kNobody;
-    if (in != raft::kNobody) fresh = place.NextReplicaOn(in);
+    if (in != raft::kNobody) fresh = placement.NextReplicaOn(in);
     if (!fresh) return;
     Change(id, out, *fresh);
     why_.push_back("partition " + std::to_string(id) + " moves");
   }
 
-  // Who leads by preference is a matter of order alone.
-  static void Order(RegistryPlace& place, const std::vector<raft::NodeId>& target) {
-    if (place.replicas.size() != target.size()) return;
+  // The order determines only the preferred leader.
+  static void Order(RegistryPlace& placement, const std::vector<raft::NodeId>& target) {
+    if (placement.replicas.size() != target.size()) return;
     std::vector<raft::NodeId> ordered;
     for (const raft::NodeId node : target) {
-      const raft::NodeId replica = place.ReplicaOn(node);
+      const raft::NodeId replica = placement.ReplicaOn(node);
       if (replica == raft::kNobody) return;
       ordered.push_back(replica);
     }
-    place.replicas = std::move(ordered);
+    placement.replicas = std::move(ordered);
   }
 
   void MoveControl() {
     if (!IsSettled(kControlGroup)) return;
     const std::vector<discovery::RingNode> ring = RingOf(next_);
     const uint32_t wanted = ControlVoters(ring.size());
-    RegistryPlace& place = next_.control;
+    RegistryPlace& placement = next_.control;
     raft::NodeId out = raft::kNobody;
-    for (const raft::NodeId replica : place.replicas) {
+    for (const raft::NodeId replica : placement.replicas) {
       if (IsLeaving(replica)) out = replica;
     }
-    if (out == raft::kNobody && place.replicas.size() > wanted) out = LeastUseful(place);
+    if (out == raft::kNobody && placement.replicas.size() > wanted) out = LeastUseful(placement);
     raft::NodeId in = raft::kNobody;
-    const bool room = place.replicas.size() - (out != raft::kNobody ? 1 : 0) < wanted;
-    // All of them in the ring's order: those that are cut off are passed over.
+    const bool has_vacancy = placement.replicas.size() - (out != raft::kNobody ? 1 : 0) < wanted;
+    // Take the first connected candidate in ring order.
     const auto order = discovery::Place(ring, 1, static_cast<uint32_t>(ring.size()));
     for (const uint64_t seat : order.replicas[0]) {
       const raft::NodeId node = NodeOnSeat(next_, seat);
-      if (room && in == raft::kNobody && place.ReplicaOn(node) == raft::kNobody &&
+      if (has_vacancy && in == raft::kNobody && placement.ReplicaOn(node) == raft::kNobody &&
           IsConnected(node)) {
         in = node;
       }
     }
-    // Who goes stays until somebody can take its place: two voters of three survive no failure.
-    if (in == raft::kNobody && place.replicas.size() <= wanted) return;
+    // A leaving voter stays until it has a replacement, because two voters tolerate no failure.
+    if (in == raft::kNobody && placement.replicas.size() <= wanted) return;
     std::optional<raft::NodeId> fresh = raft::kNobody;
-    if (in != raft::kNobody) fresh = place.NextReplicaOn(in);
+    if (in != raft::kNobody) fresh = placement.NextReplicaOn(in);
     if (fresh) Change(kControlGroup, out, *fresh);
   }
 
-  raft::NodeId LeastUseful(const RegistryPlace& place) const {
-    for (const raft::NodeId replica : place.replicas) {
+  raft::NodeId LeastUseful(const RegistryPlace& placement) const {
+    for (const raft::NodeId replica : placement.replicas) {
       if (!IsConnected(replica)) return replica;
     }
-    return place.replicas.back();
+    return placement.replicas.back();
   }
 
   // A node has left when every group runs without it.
@@ -316,11 +315,11 @@ class Round {
     for (RegistryNode& node : next_.nodes) {
       if (node.state != State::kLeaving) continue;
       bool needed = false;
-      ForEachGroup([&](uint32_t partition, const RegistryPlace& place) {
-        const bool was = std::any_of(place.past.begin(), place.past.end(),
+      ForEachGroup([&](uint32_t partition, const RegistryPlace& placement) {
+        const bool was = std::any_of(placement.past.begin(), placement.past.end(),
                                      [&](raft::NodeId id) { return NodeOf(id) == node.id(); });
-        needed =
-            needed || place.ReplicaOn(node.id()) != raft::kNobody || (was && !IsSettled(partition));
+        needed = needed || placement.ReplicaOn(node.id()) != raft::kNobody ||
+                 (was && !IsSettled(partition));
       });
       if (needed) continue;
       node.state = State::kRemoved;
@@ -329,10 +328,10 @@ class Round {
     }
   }
 
-  // Its id never comes back, so its generations are of no use.
+  // A node id is never reused, so the past generations of a removed node are not needed.
   void Forget(raft::NodeId node) {
-    ForEachGroup([&](uint32_t, RegistryPlace& place) {
-      std::erase_if(place.past, [&](raft::NodeId id) { return NodeOf(id) == node; });
+    ForEachGroup([&](uint32_t, RegistryPlace& placement) {
+      std::erase_if(placement.past, [&](raft::NodeId id) { return NodeOf(id) == node; });
     });
   }
 

@@ -1,5 +1,5 @@
-// Turns what is into what should be, one edit of the registry at a time. Pure: it takes values and
-// returns the next registry or nothing. Asked where the control group's leader is.
+// The controller moves the cluster towards its target placement, one registry edit at a time. Its
+// functions are pure. The control group's leader calls Decide.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,7 @@ namespace server {
 
 inline constexpr uint64_t kGoneAfterMs = 5000;  // A node not connected for so long may be replaced.
 
-// What is known of one node that talks to us.
+// The known state of one node.
 struct NodeFacts {
   std::string name;
   std::string cluster;      // Empty: it belongs to none.
@@ -26,7 +26,7 @@ struct NodeFacts {
   std::string zone;
   uint32_t features = 0;
   bool connected = false;
-  uint64_t gone_ms = 0;  // For how long it has not been connected, as far as we know.
+  uint64_t gone_ms = 0;  // How long it has been disconnected, capped at kGoneAfterMs.
   uint64_t registry = 0;
   std::vector<LostReplica> lost;
   std::vector<StrandedReplica> stranded;
@@ -34,28 +34,28 @@ struct NodeFacts {
 };
 
 struct ControlFacts {
-  std::vector<NodeFacts> nodes;  // All that are known, this one included.
-  // Per group, what its present leader announced; absent while none is known.
+  std::vector<NodeFacts> nodes;  // All known nodes, including this one.
+  // Leadership::settled of each group's current leader. A group without a known leader is absent.
   std::map<uint32_t, uint64_t> settled;
-  // Those that have had none for so long that nothing is known of when they will: they do not count
-  // as moving.
+  // Partitions that have had no leader for longer than an election takes. They do not count towards
+  // moves_max.
   std::set<uint32_t> leaderless;
-  std::set<std::string> forget;  // Names whose removal somebody has asked for.
-  std::set<std::string> drain;   // Likewise.
+  std::set<std::string> forget;  // Pending operator requests, by node name.
+  std::set<std::string> drain;
   std::set<std::string> undrain;
-  // Partitions whose members change at once for balance or for a node that leaves. Repairs wait for
-  // nobody.
+  // The most partitions that may change members at once, for balance or for a leaving node. Repairs
+  // are exempt.
   size_t moves_max = 2;
   bool operator==(const ControlFacts&) const = default;
 };
 
 struct Decision {
   std::optional<Registry> next;
-  std::vector<std::string> why;  // One event for each change, or for what is refused.
+  std::vector<std::string> why;  // One log line for each change or refusal.
 };
 
-// The ring's last answer, which takes long to find, and for whom. It stands while whoever asked for
-// it is the only one who moves anything: another leader may have another answer.
+// Caches the target placement, which is expensive to compute. It is valid only while its owner
+// makes all moves, because another leader may compute a different target.
 struct TargetCache {
   std::vector<discovery::RingNode> ring;
   uint32_t replication_factor = 0;
@@ -67,35 +67,34 @@ struct TargetCache {
 // `registry` is the newest committed one.
 Decision Decide(const Registry& registry, const ControlFacts& facts, TargetCache& cache);
 
-// Why this node must not be forgotten now; nullopt if it may. Its replicas then move to others
-// first.
+// Returns the reason why the node cannot be forgotten now, or nullopt if it can. Its replicas then
+// move to other nodes first.
 std::optional<std::string> WhyNotForget(const Registry& registry, const ControlFacts& facts,
                                         std::string_view name);
 
-// Why this node must not be drained now; nullopt if it may. For each partition that it has a
-// replica of, a majority of those that would have it then must be there.
+// Returns the reason why the node cannot be drained now, or nullopt if it can. Each of its
+// partitions needs a connected majority of its future replicas.
 std::optional<std::string> WhyNotDrain(const Registry& registry, const ControlFacts& facts,
                                        std::string_view name);
 
-// Whether every group runs without this member, and knows it.
+// Whether every group has committed a configuration without this member.
 bool IsDrained(const Registry& registry, const ControlFacts& facts, std::string_view name);
 
-// How far the places are from what the ring wants.
+// The distance between the current placement and the target.
 struct RebalanceProgress {
   struct Move {
     uint32_t partition = 0;
-    std::vector<raft::NodeId> replicas;  // As wanted now: those that are there, and who joins.
+    std::vector<raft::NodeId> replicas;  // The current placement, including joining replicas.
   };
   std::vector<Move> moving;  // Their members are changing.
-  size_t to_move = 0;        // Replicas that are to be on a node that has none of the partition.
-  size_t to_drop = 0;        // Replicas on nodes that are to have none.
-  size_t leaderless = 0;     // Partitions that nobody leads, and so nobody changes.
+  size_t to_move = 0;        // Replicas that have yet to be created.
+  size_t to_drop = 0;        // Replicas that have yet to be removed.
+  size_t leaderless = 0;     // Partitions that cannot change because they have no leader.
 };
 RebalanceProgress ProgressOf(const Registry& registry, const ControlFacts& facts,
                              TargetCache& cache);
 
-// The registry of revision 1: the ring's answer for these nodes, which are all active, and have
-// all the features of this level.
+// Builds the registry of revision 1. All nodes must be active and support `feature_level`.
 Registry FirstRegistry(std::string cluster_id, std::vector<RegistryNode> nodes, uint32_t partitions,
                        uint32_t replication_factor, uint32_t feature_level);
 

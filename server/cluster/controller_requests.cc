@@ -1,4 +1,4 @@
-// What may be asked of the controller, how far it has come, and where it begins.
+// The controller's checks of operator requests, its progress report, and the first registry.
 #include <algorithm>
 
 #include "server/cluster/control_ring.h"
@@ -14,7 +14,7 @@ bool IsConnected(const ControlFacts& facts, std::string_view name) {
                      [&](const NodeFacts& node) { return node.name == name && node.connected; });
 }
 
-// Why the cluster cannot do without this node, if so. A removal must leave each group a quorum.
+// Returns the reason why the cluster needs this node. A removal must leave each group a quorum.
 std::optional<std::string> WhyNotWithout(const Registry& registry, const ControlFacts& facts,
                                          std::string_view name) {
   size_t stay = 0;
@@ -25,7 +25,7 @@ std::optional<std::string> WhyNotWithout(const Registry& registry, const Control
     connected += IsConnected(facts, other.name);
   }
   if (stay == 0) return "It is the last node";
-  // Its replicas must find a place, and their groups a majority without it.
+  // Its replicas need target nodes, and their groups need a majority without it.
   if (connected * 2 <= stay) return "No majority of the nodes that would stay is connected";
   return std::nullopt;
 }
@@ -71,7 +71,7 @@ std::optional<std::string> WhyNotDrain(const Registry& registry, const ControlFa
   const auto target =
       discovery::Place(RingOf(registry, node->id()), static_cast<uint32_t>(registry.places.size()),
                        registry.replication_factor, SeatsOf(registry));
-  std::map<raft::NodeId, bool> there;  // By seat.
+  std::map<raft::NodeId, bool> there;  // By ring position.
   for (const RegistryNode& other : registry.nodes) {
     if (other.state == State::kActive) there[other.seat] = IsConnected(facts, other.name);
   }
@@ -92,9 +92,9 @@ std::optional<std::string> WhyNotDrain(const Registry& registry, const ControlFa
 bool IsDrained(const Registry& registry, const ControlFacts& facts, std::string_view name) {
   const RegistryNode* node = registry.Find(name);
   if (node == nullptr) return false;
-  const auto done = [&](uint32_t partition, const RegistryPlace& place) {
-    if (place.ReplicaOn(node->id()) != raft::kNobody) return false;
-    const bool was = std::any_of(place.past.begin(), place.past.end(),
+  const auto done = [&](uint32_t partition, const RegistryPlace& placement) {
+    if (placement.ReplicaOn(node->id()) != raft::kNobody) return false;
+    const bool was = std::any_of(placement.past.begin(), placement.past.end(),
                                  [&](raft::NodeId id) { return NodeOf(id) == node->id(); });
     return !was || IsSettled(registry, facts, partition);
   };
@@ -113,19 +113,19 @@ RebalanceProgress ProgressOf(const Registry& registry, const ControlFacts& facts
     if (node.state == State::kActive) on_seat[node.seat] = node.id();
   }
   for (uint32_t id = 0; id < registry.places.size(); ++id) {
-    const RegistryPlace& place = registry.places[id];
+    const RegistryPlace& placement = registry.places[id];
     std::set<raft::NodeId> wanted;
     for (const uint64_t seat : target.replicas[id]) wanted.insert(on_seat[seat]);
     for (const raft::NodeId node : wanted) {
-      progress.to_move += place.ReplicaOn(node) == raft::kNobody;
+      progress.to_move += placement.ReplicaOn(node) == raft::kNobody;
     }
-    for (const raft::NodeId replica : place.replicas) {
+    for (const raft::NodeId replica : placement.replicas) {
       progress.to_drop += !wanted.contains(NodeOf(replica));
     }
     if (!facts.settled.contains(id)) {
       ++progress.leaderless;
     } else if (!IsSettled(registry, facts, id)) {
-      progress.moving.push_back({id, place.replicas});
+      progress.moving.push_back({id, placement.replicas});
     }
   }
   return progress;

@@ -15,25 +15,25 @@ namespace {
 constexpr std::string_view kKey = "documents";  // In the control group.
 constexpr std::string_view kNothingNewer = "$-1\r\n";
 constexpr uint64_t kReadEveryMs = 250;
-constexpr uint64_t kFirstReadEveryMs = 20;  // Clients wait for it.
-constexpr uint64_t kAnswerMs = 500;         // Then it may be lost. Doubles: it may also be large.
-constexpr uint64_t kCopyAfterMs = 2000;     // Elections take less.
+constexpr uint64_t kFirstReadEveryMs = 20;  // Clients wait for the first read.
+constexpr uint64_t kReadTimeoutMs = 500;    // Doubles on each retry, as the reply may be large.
+constexpr uint64_t kCopyAfterMs = 2000;     // Longer than an election takes.
 constexpr int kTriesMax = 100;
-// More than Forwarder::kReplyTimeoutMs, after which the answer says more exactly what happened.
-constexpr uint64_t kChangeMs = 12'000;
+// Exceeds Forwarder::kReplyTimeoutMs, whose error is more precise.
+constexpr uint64_t kChangeTimeoutMs = 12'000;
 
 PartitionCall CallFor(std::span<const std::string_view> args) {
   return CallOf(*FindCommand(args[0]), args, /*database=*/0, /*resp_version=*/2);
 }
 
-// Of a bulk reply; nullopt for any other.
+// Returns the payload of a bulk reply, or nullopt for any other reply.
 std::optional<std::string_view> BulkOf(std::string_view reply) {
   const size_t line = reply.find("\r\n");
   if (!reply.starts_with('$') || reply.size() < line + 4) return std::nullopt;
   return reply.substr(line + 2, reply.size() - line - 4);
 }
 
-// Who leads the control group runs a version without documents: there are none.
+// Whether the control group's leader runs a version without documents. Then none exist.
 bool IsOlder(std::string_view reply) {
   return reply.starts_with('-') && reply.substr(1).starts_with(kUnknownCallError);
 }
@@ -46,7 +46,7 @@ commands::DocumentRows RowsOf(const DocumentSet& documents) {
   return rows;
 }
 
-// What `rows` leaves out is in `present`. Nullopt: it is not.
+// Takes the contents that `rows` omits from `present`. Returns nullopt if one is missing there.
 std::optional<DocumentSet> Join(commands::DocumentRows rows, const DocumentSet& present) {
   DocumentSet next{.revision = rows.revision, .all = {}};
   for (commands::DocumentRow& row : rows.rows) {
@@ -79,7 +79,7 @@ Documents::Documents(Events events, std::string_view copy)
     : events_(std::move(events)),
       alive_(std::make_shared<bool>(true)),
       all_(std::make_shared<const DocumentSet>()),
-      answer_ms_(kAnswerMs) {
+      read_timeout_ms_(kReadTimeoutMs) {
   auto rows = copy.empty() ? std::nullopt : commands::DecodeDocuments(copy);
   auto saved = rows ? Join(std::move(*rows), {}) : std::nullopt;
   if (!saved) return;
@@ -89,9 +89,9 @@ Documents::Documents(Events events, std::string_view copy)
 
 Documents::~Documents() { *alive_ = false; }
 
-void Documents::Listen(std::string prefix, Hear hear) {
-  if (known_) hear(all_);
-  listeners_.push_back({std::move(prefix), std::move(hear)});
+void Documents::Listen(std::string prefix, OnChange on_change) {
+  if (known_) on_change(all_);
+  listeners_.push_back({std::move(prefix), std::move(on_change)});
 }
 
 void Documents::OnAnnounced(uint64_t revision) {
@@ -103,37 +103,37 @@ void Documents::Tick(uint64_t monotonic_ms, bool leads, raft::Index control_inde
   control_index_ = control_index;
   now_ms_ = monotonic_ms;
   if (began_ms_ == 0) began_ms_ = now_ms_;
-  if (!known_ && has_copy_ && now_ms_ - began_ms_ >= kCopyAfterMs) Know();
+  if (!known_ && has_copy_ && now_ms_ - began_ms_ >= kCopyAfterMs) MarkKnown();
   const bool polls = leads && (control_index == 0 || control_index != current_at_index_);
   const bool wants = !known_ || polls || announced_ > all_->revision;
-  if (reading_ && now_ms_ - asked_ms_ >= answer_ms_) {
+  if (reading_ && now_ms_ - asked_ms_ >= read_timeout_ms_) {
     reading_ = false;
-    answer_ms_ *= 2;
+    read_timeout_ms_ *= 2;
   }
   if (wants && now_ms_ >= next_read_ms_) Read();
-  if (awaits_ == Awaits::kRead && now_ms_ - first_asked_ms_ >= first_answer_ms_) {
-    first_answer_ms_ *= 2;
+  if (awaits_ == Awaits::kRead && now_ms_ - first_asked_ms_ >= first_timeout_ms_) {
+    first_timeout_ms_ *= 2;
     ReadForFirst();
   }
 }
 
 void Documents::EndLateChanges(uint64_t monotonic_ms) {
-  if (now_ms_ == 0) {  // What came before the first call had no clock.
+  if (now_ms_ == 0) {  // Changes queued before the first call have no timestamp.
     for (Waiting& each : waiting_) each.since_ms = monotonic_ms;
   }
   now_ms_ = monotonic_ms;
   std::vector<Done> late;
-  while (!waiting_.empty() && now_ms_ - waiting_.front().since_ms >= kChangeMs) {
+  while (!waiting_.empty() && now_ms_ - waiting_.front().since_ms >= kChangeTimeoutMs) {
     late.push_back(std::move(waiting_.front().done));
     waiting_.pop_front();
   }
   if (late.empty()) return;
-  ++question_;
+  ++request_id_;
   changing_ = false;
   const bool is_unknown = std::exchange(awaits_, Awaits::kNothing) == Awaits::kChange;
   std::string_view error = is_unknown ? kUncertainError : kClusterDownError;
   for (const Done& done : late) done(std::string(std::exchange(error, kClusterDownError)));
-  if (is_unknown) Read();  // Perhaps it was done all the same.
+  if (is_unknown) Read();  // The change may have been committed anyway.
   RunNext();
 }
 
@@ -148,7 +148,7 @@ void Documents::Read() {
               [this, alive = alive_, index = control_index_](const std::string& reply) {
                 if (!*alive) return;
                 reading_ = false;
-                answer_ms_ = kAnswerMs;
+                read_timeout_ms_ = kReadTimeoutMs;
                 if (reply == kNothingNewer) current_at_index_ = index;
                 OnRead(reply);
               });
@@ -160,24 +160,24 @@ void Documents::OnRead(const std::string& reply) {
     if (!rows || rows->revision <= all_->revision) return;
     const uint64_t newest = rows->revision;
     auto next = Join(std::move(*rows), *all_);
-    if (!next) {  // The copy is not of these: they are read once more, from the beginning.
+    if (!next) {  // The local copy does not match, so read everything again.
       all_ = std::make_shared<const DocumentSet>();
       announced_ = std::max(announced_, newest);
       return;
     }
     Take(std::move(*next));
   } else if (reply != kNothingNewer && !IsOlder(reply)) {
-    return;  // Not to be had now.
+    return;  // The control group is unavailable.
   }
-  Know();
+  MarkKnown();
 }
 
-void Documents::Know() {
+void Documents::MarkKnown() {
   if (std::exchange(known_, true)) return;
-  // That there are none is worth a copy, too: else no start would do without that group.
+  // Save an empty set too. Otherwise every restart would have to wait for the control group.
   if (!has_copy_ && events_.save) events_.save(commands::EncodeDocuments(RowsOf(*all_)));
   has_copy_ = true;
-  for (const Listener& listener : listeners_) listener.hear(all_);
+  for (const Listener& listener : listeners_) listener.on_change(all_);
   if (events_.known) events_.known();
   RunNext();
 }
@@ -188,7 +188,7 @@ void Documents::Take(DocumentSet next) {
   if (events_.save) events_.save(commands::EncodeDocuments(RowsOf(*all_)));
   if (!known_) return;
   for (const Listener& listener : listeners_) {
-    if (!IsSame(*before, *all_, listener.prefix)) listener.hear(all_);
+    if (!IsSame(*before, *all_, listener.prefix)) listener.on_change(all_);
   }
 }
 
@@ -218,13 +218,13 @@ void Documents::RunFirst(bool is_newest) {
   PartitionCall call = CallFor(args);
   awaits_ = Awaits::kChange;
   events_.run(std::move(call), [this, alive = alive_, changes = std::move(*edited), expected,
-                                question = ++question_](const std::string& reply) {
-    if (*alive && question == question_) OnChanged(changes, expected, reply);
+                                request_id = ++request_id_](const std::string& reply) {
+    if (*alive && request_id == request_id_) OnChanged(changes, expected, reply);
   });
 }
 
 void Documents::ReadAndRunFirst() {
-  first_answer_ms_ = kAnswerMs;
+  first_timeout_ms_ = kReadTimeoutMs;
   ReadForFirst();
 }
 
@@ -234,8 +234,8 @@ void Documents::ReadForFirst() {
   const std::string since = std::to_string(all_->revision);
   const std::array<std::string_view, 3> args = {"documents.read", kKey, since};
   events_.run(CallFor(args),
-              [this, alive = alive_, question = ++question_](const std::string& newer) {
-                if (!*alive || question != question_) return;
+              [this, alive = alive_, request_id = ++request_id_](const std::string& newer) {
+                if (!*alive || request_id != request_id_) return;
                 OnRead(newer);
                 RunFirst(/*is_newest=*/true);
               });
@@ -245,14 +245,14 @@ void Documents::OnChanged(const std::vector<DocumentChange>& changes, uint64_t e
                           const std::string& reply) {
   if (!reply.starts_with(':')) {
     const std::string error = reply.substr(1, reply.find("\r\n") - 1);
-    Read();  // Perhaps it was done all the same.
+    Read();  // The change may have been committed anyway.
     return Finish(error);
   }
   if (reply == ":0\r\n") {
     if (++waiting_.front().tries >= kTriesMax) return Finish(std::string(kClusterDownError));
-    return ReadAndRunFirst();  // Another node was faster: what it did comes first.
+    return ReadAndRunFirst();  // A concurrent change won. Retry on top of it.
   }
-  if (all_->revision == expected) {  // Else it has been read meanwhile.
+  if (all_->revision == expected) {  // Otherwise a read has already fetched this change.
     DocumentSet next = *all_;
     next.revision = expected + 1;
     for (const DocumentChange& wanted : changes) {

@@ -1,16 +1,15 @@
-// Small named documents that every node of the cluster has: ACL users, function libraries. They are
-// kept by the control group (a server on its own has one of a single member), so a change counts
-// once it is committed there, and every node hears of it.
+// Small named documents that every node has, such as ACL users and function libraries. The control
+// group stores them; a server without a cluster has a control group of one member. A change takes
+// effect once it is committed there, and then spreads to every node.
 //
-// How to use it. Your documents are those whose names begin with a word of yours and a slash.
+// Each feature owns the names that begin with its prefix and a slash.
 //
-// Reading: each shard has them all, as they were last heard, in `NodeApi::documents()`: an
-// immutable set, shared by pointer. Who wants to make something of them (compile a library) listens
-// to the changes, on the home shard's thread; see node_documents.cc, which is the place to add it:
+// Every shard holds a pointer to the latest immutable set. Code that derives state from documents,
+// such as a compiled library, listens for changes on the home shard's thread:
 //
 //   documents_->Listen("function/", [this](const DocumentsPtr& all) { ... });
 //
-// Changing, from a session command on any shard of any node:
+// A session command on any shard of any node can change them:
 //
 //   call.node.ChangeDocuments(
 //       [code, replace](const DocumentSet& present) -> DocumentChanges {
@@ -21,12 +20,12 @@
 //       },
 //       [answer = call.session.Defer()](const std::string& error) { ... });
 //
-// `error` is empty once the change is committed and this node has it: the next command here sees
-// it, the other nodes follow within milliseconds. The first function sees all there is, and runs
-// again when another node was faster, so two nodes never overwrite each other's changes. An error,
-// or that there is nothing to change, counts only of what is newest: it is asked for before.
+// `error` is empty once the change is committed and visible on this node. Other nodes follow within
+// milliseconds. The edit function sees all documents, and runs again after a concurrent change, so
+// nodes never overwrite each other. If it returns an error or no change, the documents are
+// refreshed and it runs again before that result counts.
 //
-// Before a node serves clients its listeners have been told what there is.
+// Listeners receive the initial set before the node serves clients.
 #pragma once
 
 #include <cstdint>
@@ -46,30 +45,30 @@ namespace server {
 class Documents {
  public:
   using Done = std::function<void(std::string error)>;
-  using Hear = std::function<void(const DocumentsPtr& all)>;
+  using OnChange = std::function<void(const DocumentsPtr& all)>;
 
   struct Events {
-    // Runs it on the control group's leader, wherever that is.
+    // Runs the call on the control group's leader, local or remote.
     std::function<void(PartitionCall call, std::function<void(std::string reply)> answer)> run;
-    // From now on `all` can be relied on; the listeners have heard. May be empty.
+    // Optional. Called once all() is valid and the listeners have received it.
     std::function<void()> known;
-    // Keeps a copy for a start at which that group has no leader. May be empty.
+    // Optional. Saves a copy for a restart at which the control group has no leader.
     std::function<void(const std::string& copy)> save;
   };
 
-  // `copy`: what was saved last, or empty.
+  // `copy` is the last saved copy, or empty.
   Documents(Events events, std::string_view copy);
   ~Documents();
 
-  void Listen(std::string prefix, Hear hear);
+  void Listen(std::string prefix, OnChange on_change);
   void Change(DocumentEdit edit, Done done);
 
-  // The control group was asked since this node started, or is not to be had and there is a copy.
+  // Whether the control group has answered since the start, or the saved copy is used instead.
   bool known() const { return known_; }
   const DocumentsPtr& all() const { return all_; }
   uint64_t revision() const { return all_->revision; }
-  // Answers each change that takes too long with an error: an answer of the control group may be
-  // lost. To be called again and again, also while there is no cluster yet.
+  // Fails the changes that have timed out, because a reply of the control group may be lost. Call
+  // it periodically, even before the cluster has formed.
   void EndLateChanges(uint64_t monotonic_ms);
   // Another node has seen this revision.
   void OnAnnounced(uint64_t revision);
@@ -80,7 +79,7 @@ class Documents {
  private:
   struct Listener {
     std::string prefix;
-    Hear hear;
+    OnChange on_change;
   };
   struct Waiting {
     DocumentEdit edit;
@@ -88,7 +87,7 @@ class Documents {
     uint64_t since_ms = 0;
     int tries = 0;
   };
-  // What the first change waits for.
+  // The reply that the first queued change is waiting for.
   enum class Awaits : uint8_t { kNothing, kRead, kChange };
 
   void Read();
@@ -101,20 +100,20 @@ class Documents {
   void RunNext();
   void Finish(const std::string& error);
   void Take(DocumentSet next);
-  void Know();
+  void MarkKnown();
 
   const Events events_;
-  std::shared_ptr<bool> alive_;  // False once this is gone: late answers ask it.
+  std::shared_ptr<bool> alive_;  // Guards callbacks that outlive this object.
   DocumentsPtr all_;
   bool has_copy_ = false;
   bool known_ = false;
   std::vector<Listener> listeners_;
   std::deque<Waiting> waiting_;
-  bool changing_ = false;  // The first of them is under way.
+  bool changing_ = false;  // The first queued change is in progress.
   Awaits awaits_ = Awaits::kNothing;
-  uint64_t question_ = 0;         // Counts what was asked for changes: late answers are ignored.
-  uint64_t first_asked_ms_ = 0;   // When the read for the first change was sent,
-  uint64_t first_answer_ms_ = 0;  // and how long its answer is waited for.
+  uint64_t request_id_ = 0;        // Identifies the current request. Older replies are ignored.
+  uint64_t first_asked_ms_ = 0;    // When the read for the first change was sent.
+  uint64_t first_timeout_ms_ = 0;  // The timeout of that read.
   bool reading_ = false;
   uint64_t announced_ = 0;
   raft::Index control_index_ = 0;
@@ -123,7 +122,7 @@ class Documents {
   uint64_t began_ms_ = 0;
   uint64_t next_read_ms_ = 0;
   uint64_t asked_ms_ = 0;
-  uint64_t answer_ms_;  // So long an answer is waited for.
+  uint64_t read_timeout_ms_;
 };
 
 }  // namespace server

@@ -1,8 +1,8 @@
-// What the nodes say of their election timeouts, and what that means for leases.
+// Tracks the peers' election timeouts to decide whether leases are safe.
 //
-// A leader's lease lasts 0.9 of its own election timeout, and rests on its followers' promise to
-// elect nobody else for theirs. Where a follower's is shorter the lease ends too late: then reads
-// are to be confirmed by a round of heartbeats, as with `read-consistency readindex`.
+// A lease lasts 0.9 of the leader's election timeout. It relies on each follower not voting for
+// another node during the follower's own timeout. If that is shorter, the lease ends too late.
+// Reads must then be confirmed by a round of heartbeats, as with `read-consistency readindex`.
 #pragma once
 
 #include <cstdint>
@@ -16,15 +16,14 @@ class ElectionTimeouts {
  public:
   explicit ElectionTimeouts(uint64_t own_ms) : own_ms_(own_ms) {}
 
-  // To be called before anything else that the node says on the same connection counts: a process
-  // keeps its timeout, and one that has been restarted with another comes on a new connection. 0:
-  // it did not say. Returns true if this is news.
+  // Call this before handling any other message of the connection. A timeout changes only with a
+  // restart, and so only on a new connection. 0 means unknown. Returns whether the value is new.
   bool Hear(raft::NodeId node, uint64_t timeout_ms);
-  // It is a member of nothing any more.
+  // Call this when the node is no longer a member of any group.
   void Forget(raft::NodeId node) { heard_.erase(node); }
 
   uint64_t own_ms() const { return own_ms_; }
-  // False while some node promises for less time than our leases count on.
+  // False while any peer's timeout is shorter than this node's.
   bool leases_hold() const;
 
  private:
@@ -32,7 +31,7 @@ class ElectionTimeouts {
 
   const uint64_t own_ms_;
   std::map<raft::NodeId, uint64_t> heard_;
-  uint64_t lowest_of_others_ms_ = UINT64_MAX;  // Of nodes beyond kNodesMax.
+  uint64_t lowest_of_others_ms_ = UINT64_MAX;  // Covers the nodes beyond kNodesMax.
 };
 
 }  // namespace server

@@ -5,14 +5,14 @@
 namespace server {
 namespace {
 
-// A follower in step has fewer in its log that are not committed yet; running so many takes
+// A follower that has caught up has fewer uncommitted entries. Applying this many takes
 // milliseconds.
 constexpr uint64_t kBehindEntries = 1000;
-// Far beyond any disk in order, and beyond one that others use as well. Peers on disks just as slow
-// are unfit themselves, and nothing moves.
+// Far slower than a healthy disk, even a shared one. Peers with equally slow disks are unfit too,
+// so no leadership moves.
 constexpr uint64_t kSlowWriteMs = 100;
-constexpr uint64_t kLongTurnMs = 50;
-// A few commands that take seconds each are no load that lasts.
+constexpr uint64_t kLongIterationMs = 50;
+// A few commands that take seconds each must not count as sustained load.
 constexpr uint64_t kStepMsMax = 100;
 
 }  // namespace
@@ -34,11 +34,11 @@ Unfit Fitness::Update(uint64_t now_ms, const Measured& measured) {
   const auto latch = [passed_ms](Latch& cause, uint64_t value, uint64_t limit) {
     return cause.Update(passed_ms, value > limit, value <= limit / 2);
   };
-  // All of them hear of every call.
+  // Update every latch before returning.
   const bool behind = latch(behind_, measured.to_apply, kBehindEntries);
   const bool full = full_.Update(passed_ms, measured.log_full, !measured.log_full);
   const bool slow = latch(slow_, measured.write_ms, kSlowWriteMs);
-  const bool busy = latch(busy_, measured.iteration_ms, kLongTurnMs);
+  const bool busy = latch(busy_, measured.iteration_ms, kLongIterationMs);
   if (measured.stopping) return Unfit::kStopping;
   if (behind) return Unfit::kBehind;
   if (full) return Unfit::kFull;

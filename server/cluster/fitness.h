@@ -1,8 +1,7 @@
-// Whether a node had better not lead, from what it measures of itself.
+// Decides from a node's own measurements whether it is unfit to lead.
 //
-// A pure policy: the time comes with each call, nothing is measured here. A cause has to last
-// before it counts, and to be gone for a while before it does not: leaderships that come and go
-// cost more than most of what they would avoid. What follows from it is Cluster's.
+// The caller supplies the time and the measurements, and Cluster acts on the result. Causes have
+// hysteresis, because moving leaderships back and forth usually costs more than it saves.
 #pragma once
 
 #include <cstdint>
@@ -14,19 +13,19 @@ namespace server {
 class Fitness {
  public:
   struct Measured {
-    bool stopping = false;  // It hands over what it leads.
-    uint64_t to_apply = 0;  // Entries in a log here that were not run yet; of the worst partition.
-    bool log_full = false;  // A log refuses writes, because there is no space for it.
-    uint64_t write_ms = 0;  // How long the writes of the slowest log take: LogWriter::write_ms.
-    uint64_t iteration_ms = 0;  // How long the turns of the busiest loop take, on average.
+    bool stopping = false;      // The node is shutting down.
+    uint64_t to_apply = 0;      // The most unapplied entries of any local partition.
+    bool log_full = false;      // A log refuses writes for lack of disk space.
+    uint64_t write_ms = 0;      // LogWriter::write_ms of the slowest log.
+    uint64_t iteration_ms = 0;  // The mean iteration time of the busiest event loop.
   };
 
-  // What the node is at `now_ms`, which never goes back. Call it several times a second.
+  // Returns the node's state. `now_ms` is monotonic. Call it at least every 100 ms.
   Unfit Update(uint64_t now_ms, const Measured& measured);
 
  private:
-  // True once `over` was so at every call for `trips_ms`, until `under` was so for `clears_ms`.
-  // What passed between two calls counts as 100 ms at most: nobody looked meanwhile.
+  // Sets after `over` has held for `trips_ms`, and clears after `under` has held for `clears_ms`. A
+  // gap between two calls counts as at most 100 ms, because nothing was measured during it.
   class Latch {
    public:
     Latch(uint64_t trips_ms, uint64_t clears_ms) : trips_ms_(trips_ms), clears_ms_(clears_ms) {}
@@ -40,7 +39,7 @@ class Fitness {
     uint64_t changing_for_ms_ = 0;
   };
 
-  uint64_t last_ms_ = 0;  // Of the last call; 0: there was none.
+  uint64_t last_ms_ = 0;  // The time of the last call; 0 before the first.
   Latch behind_{0, 0};
   Latch full_{0, 5'000};
   Latch slow_{3'000, 10'000};

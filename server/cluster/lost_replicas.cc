@@ -11,7 +11,7 @@ std::map<uint32_t, std::string> FindLost(
     if (found.corrupt) lost.emplace(partition, "its log is damaged");
   }
   if (!log.lost_partitions()) return lost;
-  // Whose records are all gone cannot be told from one that never had any.
+  // A partition that lost all its records looks like one that never had any.
   bool complete = true;
   for (const uint32_t partition : replicas) {
     if (recovered.contains(partition)) continue;

@@ -1,4 +1,4 @@
-// Which replicas a node must not go on with, by what is left of the log that they live in.
+// Finds the replicas that a node must not use because their log is damaged or missing.
 #pragma once
 
 #include <cstdint>
@@ -10,9 +10,9 @@
 
 namespace server {
 
-// By partition, the reason, for a person. `recovered` is what the log gave at its start, `replicas`
-// the partitions that have a replica in it. Where none of them is missing, a log that was lost or
-// damaged is told so (ForgetLost): what it holds from now on is all there is to it.
+// Returns a readable reason for each lost partition. `recovered` is the result of log recovery.
+// `replicas` lists the partitions with a replica in this log. If none of them is missing, a damaged
+// log is marked as complete again (ForgetLost).
 std::map<uint32_t, std::string> FindLost(
     storage::SharedLog& log,
     const std::map<storage::PartitionId, storage::SharedLog::Recovered>& recovered,

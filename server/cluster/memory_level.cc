@@ -5,7 +5,7 @@
 namespace server {
 namespace {
 
-// What would be in use if every partition was cut to `level`.
+// Returns the memory in use if every partition were evicted down to `level`.
 uint64_t BytesAt(std::span<const PartitionMemory> partitions, uint64_t level) {
   uint64_t sum = 0;
   for (const PartitionMemory& partition : partitions) {
@@ -26,7 +26,7 @@ uint64_t MemoryLevel(std::span<const PartitionMemory> partitions, uint64_t maxme
     }
     return largest + (maxmemory - used) / partitions.size();
   }
-  // The highest that fits lies between these two.
+  // Binary search for the highest level that fits.
   uint64_t fits = 0;
   uint64_t above = maxmemory + 1;
   while (above - fits > 1) {
@@ -39,7 +39,7 @@ uint64_t MemoryLevel(std::span<const PartitionMemory> partitions, uint64_t maxme
 uint64_t RoundedMemoryLevel(uint64_t level, uint64_t before) {
   const uint64_t step = level / 128;
   const bool holds = before <= level && level - before <= 2 * step;
-  // 0 would say that there is no limit.
+  // 0 would mean no limit.
   return holds && before != 0 ? before : std::max<uint64_t>(level - step, 1);
 }
 

@@ -12,7 +12,7 @@ PeerWatch::Options PeerWatch::OptionsOf(const Settings& settings) {
                   .min_std_deviation_ms = static_cast<uint64_t>(settings.phi_min_std_deviation_ms),
                   .acceptable_pause_ms = static_cast<uint64_t>(settings.phi_acceptable_pause_ms),
                   .first_interval_ms = heartbeat_ms,
-                  // By then Raft has given up any leader that is silent.
+                  // By then Raft has timed out any silent leader.
                   .silence_max_ms = 4 * static_cast<uint64_t>(settings.election_timeout_ms)},
           .step_max_ms = std::max<uint64_t>(2 * heartbeat_ms, 100)};
 }
@@ -26,7 +26,7 @@ void PeerWatch::OnHeard(raft::NodeId node, uint64_t monotonic_ms) {
     if (peers_.size() >= kPeersMax) return;
     found = peers_.try_emplace(node, Peer{discovery::PhiDetector(options_.phi)}).first;
   }
-  // Since the last tick this process has not slept, or nobody knows yet.
+  // Cap the time since the last tick, because it may include a pause of this process.
   const uint64_t since_ms =
       std::min(std::max(monotonic_ms, ticked_at_ms_) - ticked_at_ms_, options_.step_max_ms);
   const uint64_t early_ms = std::min(ticked_at_ms_ - std::min(monotonic_ms, ticked_at_ms_),
@@ -43,7 +43,7 @@ void PeerWatch::Tick(uint64_t monotonic_ms) {
     attentive_ms_ += std::min(monotonic_ms - ticked_at_ms_, options_.step_max_ms);
   }
   ticked_at_ms_ = monotonic_ms;
-  std::vector<raft::NodeId> suspected;  // Told afterwards: who hears it may forget a peer.
+  std::vector<raft::NodeId> suspected;  // Reported after the loop: a callback may call Forget.
   for (auto& [node, peer] : peers_) {
     if (peer.suspected || !peer.detector.Suspects(attentive_ms_)) continue;
     peer.suspected = true;

@@ -1,9 +1,9 @@
-// Which peers are likely to be dead: one phi detector for each, fed by their heartbeats, and who is
-// to be told when one is suspected or heard again. Pure: the simulator runs it too.
+// The failure detector. It feeds each peer's heartbeats to a phi detector, and reports when a peer
+// becomes suspected or trusted again. It does no I/O and runs on the home shard's thread.
 //
-// It runs by a clock of its own, of which a step counts no more than `step_max_ms`: after a pause
-// of this process (a long command, SIGSTOP) what the peers said meanwhile waits in the sockets, and
-// is read before anybody is suspected. On the home shard's thread.
+// Its clock advances by at most `step_max_ms` per tick, so tick at least that often. After a pause
+// of this process (a long command, SIGSTOP), the heartbeats that wait in the sockets are thus read
+// before any peer is suspected.
 #pragma once
 
 #include <cstdint>
@@ -25,21 +25,21 @@ class PeerWatch {
   };
   struct Events {
     std::function<void(raft::NodeId node)> suspected;
-    std::function<void(raft::NodeId node)> trusted;  // It was suspected, and is heard.
+    std::function<void(raft::NodeId node)> trusted;  // A suspected peer was heard again.
   };
 
   static Options OptionsOf(const Settings& settings);
 
   PeerWatch(const Options& options, Events events);
 
-  // A sign of life that arrived at `monotonic_ms`, not after the next Tick.
+  // Records a heartbeat. `monotonic_ms` must not be later than the time of the next Tick.
   void OnHeard(raft::NodeId node, uint64_t monotonic_ms);
-  // It is a member no more, and not missed.
+  // Stops watching a node that is no longer a member.
   void Forget(raft::NodeId node) { peers_.erase(node); }
   void Tick(uint64_t monotonic_ms);
 
   bool Suspects(raft::NodeId node) const;
-  // Sets what is known here of the peer `status.id`.
+  // Fills in the detector's figures for the peer `status.id`.
   void Describe(PeerStatus& status) const;
 
  private:
@@ -55,7 +55,7 @@ class PeerWatch {
   const Events events_;
   std::map<raft::NodeId, Peer> peers_;
   uint64_t ticked_at_ms_ = 0;  // Monotonic.
-  uint64_t attentive_ms_ = 0;  // By our own clock.
+  uint64_t attentive_ms_ = 0;  // The clock that skips pauses.
 };
 
 }  // namespace server

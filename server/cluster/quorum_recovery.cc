@@ -14,63 +14,63 @@ class Group {
       : registry_(registry),
         facts_(facts),
         partition_(partition),
-        place_(*registry.PlaceOf(partition)) {}
+        placement_(*registry.PlaceOf(partition)) {}
 
-  // The log whose last entry is of the newest term, and then the longest, has all that any of them
-  // knows to be acknowledged (Raft paper §5.4.1), be it of a lost replica or of a sound one.
-  std::optional<Remains> Find() const {
+  // The most up-to-date log (Raft paper §5.4.1) holds every entry that any of these replicas knows
+  // to be acknowledged. It may belong to a lost replica or to an intact one.
+  std::optional<RecoverySource> Find() const {
     Furthest furthest;
-    raft::NodeId heir = raft::kNobody;
-    for (const raft::NodeId replica : place_.replicas) {
+    raft::NodeId replacement = raft::kNobody;
+    for (const raft::NodeId replica : placement_.replicas) {
       if (IsRemoved(replica)) {
         const raft::NodeId next = NodeOnSeat(registry_, registry_.Find(replica)->seat);
-        if (FactsOf(next) != nullptr) heir = next;
+        if (FactsOf(next) != nullptr) replacement = next;
       } else if (!Compare(replica, furthest)) {
         return std::nullopt;
       }
     }
-    // All disks that should have it are gone. Where the group had gone on alone from one of them,
-    // those that had not joined it yet have older data still.
-    const bool looks_back = furthest.remains.home == raft::kNobody;
-    if ((looks_back || furthest.some_are_sound) && !AllWereHeard()) return std::nullopt;
-    for (const raft::NodeId replica : place_.past) {
-      if (looks_back && HasReport(replica) && !Compare(replica, furthest)) return std::nullopt;
+    // The disks of all current replicas may be gone. If the group was recovered from one of them,
+    // past replicas that had not rejoined yet still hold older data.
+    const bool uses_past = furthest.source.node == raft::kNobody;
+    if ((uses_past || furthest.any_intact) && !AllPastNodesReported()) return std::nullopt;
+    for (const raft::NodeId replica : placement_.past) {
+      if (uses_past && HasReport(replica) && !Compare(replica, furthest)) return std::nullopt;
     }
-    if (furthest.some_are_sound && AnyMayMeet(furthest.remains.reaches)) return std::nullopt;
-    Remains remains = furthest.remains;
-    if (remains.home == raft::kNobody) remains.home = heir;
-    if (remains.home == raft::kNobody) return std::nullopt;
-    return remains;
+    if (furthest.any_intact && AnyBlocksRecovery(furthest.source.last)) return std::nullopt;
+    RecoverySource source = furthest.source;
+    if (source.node == raft::kNobody) source.node = replacement;
+    if (source.node == raft::kNobody) return std::nullopt;
+    return source;
   }
 
  private:
   struct Furthest {
-    Remains remains;
-    bool some_are_sound = false;
+    RecoverySource source;
+    bool any_intact = false;
   };
-  // False: it has not said yet how far it reaches.
+  // Returns false if the replica has not reported its last position yet.
   bool Compare(raft::NodeId replica, Furthest& furthest) const {
     const LostReplica* lost = LostReport(replica);
-    const StrandedReplica* sound = lost == nullptr ? SoundReport(replica) : nullptr;
-    if (lost == nullptr && sound == nullptr) return false;
-    const raft::Position last = lost != nullptr ? lost->last : sound->what.last;
+    const StrandedReplica* intact = lost == nullptr ? IntactReport(replica) : nullptr;
+    if (lost == nullptr && intact == nullptr) return false;
+    const raft::Position last = lost != nullptr ? lost->last : intact->what.last;
     if (last == kUnknownPosition) return false;
-    Remains& remains = furthest.remains;
-    furthest.some_are_sound = furthest.some_are_sound || sound != nullptr;
-    // Among equals a sound one, which need not be read back from a disk.
-    const bool further = last > remains.reaches || (last == remains.reaches && sound != nullptr);
-    if (remains.home == raft::kNobody || further) remains = {NodeOf(replica), last};
+    RecoverySource& source = furthest.source;
+    furthest.any_intact = furthest.any_intact || intact != nullptr;
+    // On a tie, prefer an intact replica, which need not be reloaded from disk.
+    const bool further = last > source.last || (last == source.last && intact != nullptr);
+    if (source.node == raft::kNobody || further) source = {NodeOf(replica), last};
     return true;
   }
   bool HasReport(raft::NodeId replica) const {
-    return LostReport(replica) != nullptr || SoundReport(replica) != nullptr;
+    return LostReport(replica) != nullptr || IntactReport(replica) != nullptr;
   }
 
   bool IsRemoved(raft::NodeId replica) const {
     const RegistryNode* node = registry_.Find(replica);
     return node != nullptr && node->state == RegistryNode::State::kRemoved;
   }
-  // Of the node of this replica; null unless it is connected.
+  // Returns the facts of the replica's node, or null if it is not connected.
   const NodeFacts* FactsOf(raft::NodeId replica) const {
     const RegistryNode* node = registry_.Find(replica);
     if (node == nullptr) return nullptr;
@@ -90,55 +90,56 @@ class Group {
     const NodeFacts* facts = FactsOf(replica);
     return facts == nullptr ? nullptr : Find(facts->lost, replica);
   }
-  const StrandedReplica* SoundReport(raft::NodeId replica) const {
+  const StrandedReplica* IntactReport(raft::NodeId replica) const {
     const NodeFacts* facts = FactsOf(replica);
     return facts == nullptr ? nullptr : Find(facts->stranded, replica);
   }
 
-  // A node that had a replica once may have it still, and be a member that the others forgot.
-  bool AllWereHeard() const {
-    return std::all_of(place_.past.begin(), place_.past.end(), [this](raft::NodeId replica) {
-      return IsRemoved(replica) || FactsOf(replica) != nullptr;
-    });
+  // A past replica may still exist, and may be a member that the other replicas do not know of.
+  bool AllPastNodesReported() const {
+    return std::all_of(
+        placement_.past.begin(), placement_.past.end(),
+        [this](raft::NodeId replica) { return IsRemoved(replica) || FactsOf(replica) != nullptr; });
   }
 
-  // Whether a sound replica knows of members that could still elect a leader, or one that is to go
-  // has more than those that are to stay.
-  bool AnyMayMeet(const raft::Position& reaches) const {
+  // Whether an intact replica knows members that could still elect a leader, or an outgoing replica
+  // has a more complete log than the remaining ones.
+  bool AnyBlocksRecovery(const raft::Position& furthest) const {
     return std::any_of(facts_.nodes.begin(), facts_.nodes.end(), [&](const NodeFacts& node) {
-      return node.connected && std::any_of(node.stranded.begin(), node.stranded.end(),
-                                           [&](const StrandedReplica& sound) {
-                                             return sound.partition == partition_ &&
-                                                    (sound.what.last > reaches || MayMeet(sound));
-                                           });
+      return node.connected &&
+             std::any_of(node.stranded.begin(), node.stranded.end(),
+                         [&](const StrandedReplica& intact) {
+                           return intact.partition == partition_ &&
+                                  (intact.what.last > furthest || MayReachQuorum(intact));
+                         });
     });
   }
-  bool MayMeet(const StrandedReplica& sound) const {
-    return raft::IsQuorum(sound.what.members,
+  bool MayReachQuorum(const StrandedReplica& intact) const {
+    return raft::IsQuorum(intact.what.members,
                           [this](raft::NodeId voter) { return !IsGone(voter); });
   }
-  // Will certainly not vote again: its node was removed, or says that it is lost, or knows that
-  // another one is to take its place, and wipes it.
+  // Whether the voter can never vote again: its node was removed, reports it as lost, or knows of a
+  // newer generation and wipes it.
   bool IsGone(raft::NodeId voter) const {
     if (IsRemoved(voter)) return true;
     const NodeFacts* facts = FactsOf(voter);
     if (facts == nullptr) return false;
     if (Find(facts->lost, voter) != nullptr) return true;
-    const raft::NodeId now = place_.ReplicaOn(NodeOf(voter));
+    const raft::NodeId now = placement_.ReplicaOn(NodeOf(voter));
     return now != raft::kNobody && GenerationOf(now) > GenerationOf(voter) &&
-           facts->registry >= place_.since;
+           facts->registry >= placement_.since;
   }
 
   const Registry& registry_;
   const ControlFacts& facts_;
   const uint32_t partition_;
-  const RegistryPlace& place_;
+  const RegistryPlace& placement_;
 };
 
 }  // namespace
 
-std::optional<Remains> FindRemains(const Registry& registry, const ControlFacts& facts,
-                                   uint32_t partition) {
+std::optional<RecoverySource> FindRecoverySource(const Registry& registry,
+                                                 const ControlFacts& facts, uint32_t partition) {
   return Group(registry, facts, partition).Find();
 }
 

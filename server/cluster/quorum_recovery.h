@@ -1,5 +1,5 @@
-// What is left of a group that can have no leader any more, since a majority of its replicas is
-// lost, and where it is best gone on from. Pure; for the controller.
+// Quorum loss recovery: chooses the replica from which the controller restarts a group that has
+// lost a majority of its replicas. The function is pure.
 #pragma once
 
 #include <optional>
@@ -8,17 +8,17 @@
 
 namespace server {
 
-struct Remains {
-  // Whose replica reaches furthest. Where no node that had one is left, one that came in the place
-  // of such a node.
-  raft::NodeId home = raft::kNobody;
-  raft::Position reaches;
+struct RecoverySource {
+  // The node with the most complete replica. If all replicas' nodes were removed, the replacement
+  // of one of them.
+  raft::NodeId node = raft::kNobody;
+  raft::Position last;
 };
 
-// Nullopt while a majority may meet again, and until all who may have something have said what:
-// nothing that was acknowledged and is on any of them may be dropped. For a group that nobody
-// leads.
-std::optional<Remains> FindRemains(const Registry& registry, const ControlFacts& facts,
-                                   uint32_t partition);
+// Call this for a group without a leader. It returns nullopt while a quorum may still form. It also
+// does so until every node that may hold data has reported, so that no surviving acknowledged write
+// is dropped.
+std::optional<RecoverySource> FindRecoverySource(const Registry& registry,
+                                                 const ControlFacts& facts, uint32_t partition);
 
 }  // namespace server

@@ -4,16 +4,17 @@
 #include <cassert>
 #include <set>
 
+#include "base/parse_number.h"
 #include "server/cluster/announcement.h"
 #include "server/cluster/text_lines.h"
 
 namespace server {
 namespace {
 
-// An older program refuses what it does not understand by the version: it says so and stops.
-constexpr std::string_view kFirstVersion = "2";  // Of a cluster with a member of feature level 0.
+// A program that finds an unknown version reports it and stops.
+constexpr std::string_view kFirstVersion = "2";  // Written while the feature level is 0.
 constexpr std::string_view kVersion = "3";
-constexpr size_t kTextMax = 255;  // Of a stable name or a zone.
+constexpr size_t kTextMax = 255;  // Limits a stable name or a zone.
 
 bool IsPlain(char c) { return c > ' ' && c < 0x7f && c != '%' && c != '=' && c != ','; }
 
@@ -41,8 +42,9 @@ std::optional<std::string> Unescaped(std::string_view text) {
       out += text[at];
       continue;
     }
-    const auto byte = text.size() - at < 3 ? std::nullopt
-                                           : ParseNumber<unsigned char>(text.substr(at + 1, 2), 16);
+    const auto byte = text.size() - at < 3
+                          ? std::nullopt
+                          : base::ParseNumber<unsigned char>(text.substr(at + 1, 2), 16);
     if (!byte) return std::nullopt;
     out += static_cast<char>(*byte);
     at += 2;
@@ -58,7 +60,7 @@ std::string Hex(raft::NodeId id) {
 }
 
 std::optional<raft::NodeId> ParseId(std::string_view text) {
-  return ParseNumber<raft::NodeId>(text, 16);
+  return base::ParseNumber<raft::NodeId>(text, 16);
 }
 
 std::string_view NameOf(RegistryNode::State state) {
@@ -97,39 +99,40 @@ std::string Encode(const std::vector<raft::NodeId>& ids) {
 
 std::optional<std::vector<raft::NodeId>> ParseIds(std::string_view text) {
   std::vector<raft::NodeId> ids;
-  bool sound = true;
+  bool valid = true;
   ForEachPart(text, ',', [&](std::string_view part) {
     const auto id = ParseId(part);
-    sound = sound && id && NodeOf(*id) != raft::kNobody && ids.size() < kRegistryNodesMax;
-    if (sound) ids.push_back(*id);
+    valid = valid && id && NodeOf(*id) != raft::kNobody && ids.size() < kRegistryNodesMax;
+    if (valid) ids.push_back(*id);
   });
-  if (!sound) return std::nullopt;
+  if (!valid) return std::nullopt;
   return ids;
 }
 
 // <since> <replicas> <past> <reborn>
-std::string Encode(const RegistryPlace& place) {
-  return std::to_string(place.since) + " " + Encode(place.replicas) + " " + Encode(place.past) +
-         " " + (place.reborn == raft::kNobody ? "" : Hex(place.reborn));
+std::string Encode(const RegistryPlace& placement) {
+  return std::to_string(placement.since) + " " + Encode(placement.replicas) + " " +
+         Encode(placement.past) + " " +
+         (placement.reborn == raft::kNobody ? "" : Hex(placement.reborn));
 }
 
-std::optional<RegistryPlace> ParsePlace(std::string_view text) {
+std::optional<RegistryPlace> ParsePlacement(std::string_view text) {
   const std::vector<std::string_view> fields = Fields(text);
   if (fields.size() < 2 || fields.size() > 4) return std::nullopt;
-  RegistryPlace place;
-  const auto since = ParseNumber<uint64_t>(fields[0]);
+  RegistryPlace placement;
+  const auto since = base::ParseNumber<uint64_t>(fields[0]);
   auto replicas = ParseIds(fields[1]);
   auto past = ParseIds(fields.size() > 2 ? fields[2] : std::string_view());
   if (!since || !replicas || !past) return std::nullopt;
-  place.since = *since;
-  place.replicas = std::move(*replicas);
-  place.past = std::move(*past);
+  placement.since = *since;
+  placement.replicas = std::move(*replicas);
+  placement.past = std::move(*past);
   if (fields.size() == 4) {
     const auto reborn = ParseId(fields[3]);
     if (!reborn) return std::nullopt;
-    place.reborn = *reborn;
+    placement.reborn = *reborn;
   }
-  return place;
+  return placement;
 }
 
 // <name> <state> <seat> <stable name> <zone>
@@ -144,26 +147,27 @@ std::optional<RegistryNode> ParseNode(std::string_view text) {
   return RegistryNode{std::string(fields[0]), *stable, *zone, *state, *seat};
 }
 
-bool IsSound(const Registry& registry, const RegistryPlace& place) {
-  if (place.since < 1 || place.since > registry.revision) return false;
-  if (place.replicas.empty() || place.replicas.size() > kReplicasMax) return false;
+bool IsValid(const Registry& registry, const RegistryPlace& placement) {
+  if (placement.since < 1 || placement.since > registry.revision) return false;
+  if (placement.replicas.empty() || placement.replicas.size() > kReplicasMax) return false;
   std::set<raft::NodeId> nodes;
-  for (const raft::NodeId replica : place.replicas) {
-    // Whoever counts votes must not count one node twice.
+  for (const raft::NodeId replica : placement.replicas) {
+    // A node must not have two votes.
     if (registry.Find(NodeOf(replica)) == nullptr || !nodes.insert(NodeOf(replica)).second) {
       return false;
     }
   }
   std::set<raft::NodeId> past;
-  for (const raft::NodeId replica : place.past) {
-    const raft::NodeId present = place.ReplicaOn(NodeOf(replica));
+  for (const raft::NodeId replica : placement.past) {
+    const raft::NodeId present = placement.ReplicaOn(NodeOf(replica));
     if (present != raft::kNobody && present <= replica) return false;
     if (!past.insert(NodeOf(replica)).second) return false;
   }
-  return place.reborn == raft::kNobody || place.ReplicaOn(NodeOf(place.reborn)) == place.reborn;
+  return placement.reborn == raft::kNobody ||
+         placement.ReplicaOn(NodeOf(placement.reborn)) == placement.reborn;
 }
 
-bool IsSound(const Registry& registry) {
+bool IsValid(const Registry& registry) {
   if (!NodeIdOf(registry.cluster_id) || registry.revision < 1) return false;
   if (registry.replication_factor < 1 || registry.replication_factor > kReplicasMax) return false;
   if (registry.nodes.empty() || registry.nodes.size() > kRegistryNodesMax) return false;
@@ -178,9 +182,9 @@ bool IsSound(const Registry& registry) {
     if (node.state != RegistryNode::State::kRemoved && !seats.insert(node.seat).second)
       return false;
   }
-  return IsSound(registry, registry.control) &&
+  return IsValid(registry, registry.control) &&
          std::all_of(registry.places.begin(), registry.places.end(),
-                     [&](const RegistryPlace& place) { return IsSound(registry, place); });
+                     [&](const RegistryPlace& placement) { return IsValid(registry, placement); });
 }
 
 }  // namespace
@@ -279,7 +283,8 @@ std::string Encode(const Registry& registry) {
             " " + Escaped(node.stable_name) + " " + Escaped(node.zone) + "\n";
   }
   text += "control=" + Encode(registry.control) + "\n";
-  for (const RegistryPlace& place : registry.places) text += "place=" + Encode(place) + "\n";
+  for (const RegistryPlace& placement : registry.places)
+    text += "place=" + Encode(placement) + "\n";
   return text;
 }
 
@@ -287,33 +292,33 @@ std::optional<Registry> DecodeRegistry(std::string_view text) {
   Registry registry;
   bool versioned = false;
   bool controlled = false;
-  bool sound = true;
+  bool valid = true;
   ForEachLine(text, [&](std::string_view key, std::string_view value) {
     if (key == "version") versioned = value == kVersion || value == kFirstVersion;
-    if (key == "features") registry.feature_level = ParseNumber<uint32_t>(value).value_or(0);
+    if (key == "features") registry.feature_level = base::ParseNumber<uint32_t>(value).value_or(0);
     if (key == "cluster") registry.cluster_id = value;
-    if (key == "revision") registry.revision = ParseNumber<uint64_t>(value).value_or(0);
+    if (key == "revision") registry.revision = base::ParseNumber<uint64_t>(value).value_or(0);
     if (key == "replication-factor") {
-      registry.replication_factor = ParseNumber<uint32_t>(value).value_or(0);
+      registry.replication_factor = base::ParseNumber<uint32_t>(value).value_or(0);
     }
-    if (key == "node" && sound) {
+    if (key == "node" && valid) {
       auto node = ParseNode(value);
-      sound = node.has_value() && registry.nodes.size() < kRegistryNodesMax;
-      if (sound) registry.nodes.push_back(std::move(*node));
+      valid = node.has_value() && registry.nodes.size() < kRegistryNodesMax;
+      if (valid) registry.nodes.push_back(std::move(*node));
     }
-    if ((key == "place" || key == "control") && sound) {
-      auto place = ParsePlace(value);
-      sound = place.has_value() && registry.places.size() < kControlGroup;
-      if (!sound) return;
+    if ((key == "place" || key == "control") && valid) {
+      auto placement = ParsePlacement(value);
+      valid = placement.has_value() && registry.places.size() < kControlGroup;
+      if (!valid) return;
       controlled = controlled || key == "control";
-      if (key == "control") registry.control = std::move(*place);
-      if (key == "place") registry.places.push_back(std::move(*place));
+      if (key == "control") registry.control = std::move(*placement);
+      if (key == "place") registry.places.push_back(std::move(*placement));
     }
   });
-  // A text that was cut short still ends its last line.
-  if (!versioned || !controlled || !sound || !text.ends_with('\n')) return std::nullopt;
+  // A missing final newline means that the text was truncated.
+  if (!versioned || !controlled || !valid || !text.ends_with('\n')) return std::nullopt;
   if (registry.feature_level > kFeatureLevel) return std::nullopt;
-  if (!IsSound(registry)) return std::nullopt;
+  if (!IsValid(registry)) return std::nullopt;
   return registry;
 }
 
@@ -322,7 +327,7 @@ std::string WhyNotARegistry(std::string_view text) {
   uint32_t features = 0;
   ForEachLine(text, [&](std::string_view key, std::string_view value) {
     if (key == "version") version = value;
-    if (key == "features") features = ParseNumber<uint32_t>(value).value_or(0);
+    if (key == "features") features = base::ParseNumber<uint32_t>(value).value_or(0);
   });
   if (!version.empty() && version != kVersion && version != kFirstVersion) {
     return "its cluster document is of version " + version + ", this program reads versions " +

@@ -44,7 +44,7 @@ class Relay {
   // `seed` is random, so that streams differ from those before a restart.
   Relay(uint64_t seed, Events events);
 
-  void SetPeers(std::span<const raft::NodeId> nodes);  // Those that are connected.
+  void SetPeers(std::span<const raft::NodeId> nodes);  // The connected peers.
   // Queues a message. Each peer must get one well within every kSilenceMsMax.
   void Send(raft::NodeId to, const RelayMessage& message);
   void Broadcast(const RelayMessage& message);

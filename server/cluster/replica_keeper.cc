@@ -8,7 +8,7 @@
 namespace server {
 namespace {
 
-constexpr uint64_t kRetryMs = 3000;  // After the disk refused.
+constexpr uint64_t kRetryMs = 3000;  // The delay after a disk error.
 
 }  // namespace
 
@@ -44,7 +44,7 @@ void ReplicaKeeper::LoseAtStart(
     }
     if (replica.record.state == State::kLost) replica.last = last_on_disk(partition);
   }
-  // If this fails, what was found once will be found again at the next start.
+  // If saving fails, the next start detects the same losses.
   if (!reasons.empty()) Save();
 }
 
@@ -54,22 +54,22 @@ void ReplicaKeeper::OnLost(uint32_t partition, const std::string& reason, raft::
   Replica& replica = found->second;
   if (replica.record.state == State::kLost) {
     replica.last = kUnknownPosition;
-    if (std::exchange(replica.reborn, raft::kNobody) == raft::kNobody) return;
+    if (std::exchange(replica.recreated, raft::kNobody) == raft::kNobody) return;
     replica.open = false;
     logging::Error("partition {} could not be born again here: {}; a restart tries once more",
                    partition, reason);
     return;
   }
   MarkLost(replica, reason);
-  // What the process read at its start is out of date: its host may have written.
+  // The position read at the start is outdated, because the host may have written since.
   replica.last = last;
-  Save();  // As at the start.
+  Save();  // If saving fails, the next start detects the loss.
   Reconcile();
 }
 
 void ReplicaKeeper::MarkLost(Replica& replica, const std::string& reason) {
   if (replica.record.state == State::kLost) return;
-  if (!reason.empty()) {  // Else it has been told.
+  if (!reason.empty()) {  // An empty reason has already been logged.
     logging::Error("partition {} lost its replica {:016x}: {}; it waits for a new one",
                    replica.record.partition, ReplicaIdOf(node_, replica.record.generation), reason);
   }
@@ -84,7 +84,8 @@ void ReplicaKeeper::OnSettled(uint32_t partition, uint64_t revision) {
   if (revision <= known) return;
   known = revision;
   if (!started_ || !registry_) return;
-  if (const RegistryPlace* place = registry_->PlaceOf(partition)) Reconcile(partition, *place);
+  if (const RegistryPlace* placement = registry_->PlaceOf(partition))
+    Reconcile(partition, *placement);
 }
 
 void ReplicaKeeper::Tick(uint64_t now_ms) {
@@ -133,11 +134,11 @@ void ReplicaKeeper::Reconcile() {
     const auto found = replicas_.find(partition);
     if (found == replicas_.end()) continue;
     if (found->second.record.state == State::kWiping) Wipe(partition);
-    // Without a registry too: a group goes on with what its members hold.
+    // A group can run from its members' logs even without a registry.
     if (found->second.record.state == State::kLive && !found->second.open) Open(found->second);
   }
   if (!registry_) return;
-  // A copy: the events may bring a newer one.
+  // Copy the registry, because a callback may set a newer one.
   const Registry registry = *registry_;
   for (uint32_t partition = 0; partition < registry.places.size(); ++partition) {
     Reconcile(partition, registry.places[partition]);
@@ -145,47 +146,46 @@ void ReplicaKeeper::Reconcile() {
   Reconcile(kControlGroup, registry.control);
 }
 
-void ReplicaKeeper::Reconcile(uint32_t partition, const RegistryPlace& place) {
-  const raft::NodeId wanted = place.ReplicaOn(node_);
+void ReplicaKeeper::Reconcile(uint32_t partition, const RegistryPlace& placement) {
+  const raft::NodeId wanted = placement.ReplicaOn(node_);
   const auto found = replicas_.find(partition);
   if (found == replicas_.end()) {
-    if (wanted != raft::kNobody) Create(partition, wanted, place);
+    if (wanted != raft::kNobody) Create(partition, wanted, placement);
     return;
   }
   Replica& replica = found->second;
   if (replica.record.state == State::kWiping) return Wipe(partition);
   if (wanted == raft::kNobody) {
-    if (replica.open) Want(partition, place);
-    // Until the group runs without it, its copy may be the one that makes a majority, or the one
-    // that is left.
+    if (replica.open) Want(partition, placement);
+    // Until the group runs without this replica, it may be needed for a majority or for recovery.
     const auto settled = settled_.find(partition);
-    const bool done = settled != settled_.end() && settled->second >= place.since;
+    const bool done = settled != settled_.end() && settled->second >= placement.since;
     if (done) Wipe(partition);
     return;
   }
-  if (GenerationOf(wanted) > replica.record.generation) return Replace(partition, place);
-  if (replica.open) Want(partition, place);
+  if (GenerationOf(wanted) > replica.record.generation) return Replace(partition, placement);
+  if (replica.open) Want(partition, placement);
 }
 
-// By a replica of a higher generation.
-void ReplicaKeeper::Replace(uint32_t partition, const RegistryPlace& place) {
+// Replaces the replica with one of a higher generation.
+void ReplicaKeeper::Replace(uint32_t partition, const RegistryPlace& placement) {
   Replica& replica = replicas_.at(partition);
-  const raft::NodeId wanted = place.ReplicaOn(node_);
-  const bool reborn = place.reborn == wanted;
-  if (reborn && replica.record.state == State::kLive) return Conclude(replica);
-  if (!reborn || replica.last == raft::Position()) return Wipe(partition);
-  if (replica.reborn != raft::kNobody || replica.last == kUnknownPosition || !events_.rebirth)
+  const raft::NodeId wanted = placement.ReplicaOn(node_);
+  const bool recreated = placement.reborn == wanted;
+  if (recreated && replica.record.state == State::kLive) return Conclude(replica);
+  if (!recreated || replica.last == raft::Position()) return Wipe(partition);
+  if (replica.recreated != raft::kNobody || replica.last == kUnknownPosition || !events_.rebirth)
     return;
   logging::Warn("partition {} goes on from {}/{}, which replica {:016x} left", partition,
                 replica.last.term, replica.last.index,
                 ReplicaIdOf(node_, replica.record.generation));
-  replica.reborn = wanted;
+  replica.recreated = wanted;
   replica.open = true;
   events_.rebirth(partition, wanted);
 }
 
-// What it has is in memory, or in a log that goes on: it is brought to an end before a new replica
-// can begin with it.
+// A live replica's data is in memory or in an open log. It must be checkpointed and closed before a
+// new replica can start from it.
 void ReplicaKeeper::Conclude(Replica& replica) {
   if (!replica.open || replica.concluding || !events_.conclude) return;
   replica.concluding = true;
@@ -199,7 +199,7 @@ void ReplicaKeeper::OnConcluded(uint32_t partition, const raft::Position& last) 
   if (found == replicas_.end() || !found->second.concluding) return;
   MarkLost(found->second, "");
   found->second.last = last;
-  if (Save()) Reconcile();  // Else Tick does, once it is written down.
+  if (Save()) Reconcile();  // Otherwise Tick reconciles once saving succeeds.
 }
 
 void ReplicaKeeper::OnStranded(uint32_t partition, std::optional<Stranded> stranded) {
@@ -211,34 +211,35 @@ void ReplicaKeeper::OnStranded(uint32_t partition, std::optional<Stranded> stran
 
 void ReplicaKeeper::OnRecreated(uint32_t partition) {
   const auto found = replicas_.find(partition);
-  if (found == replicas_.end() || found->second.reborn == raft::kNobody) return;
+  if (found == replicas_.end() || found->second.recreated == raft::kNobody) return;
   Replica& replica = found->second;
   const Record before = replica.record;
   replica.record = {.partition = partition,
-                    .generation = GenerationOf(replica.reborn),
+                    .generation = GenerationOf(replica.recreated),
                     .state = State::kLive,
-                    .founders = {replica.reborn}};
+                    .founders = {replica.recreated}};
   if (!Save()) {
-    // The next start does it once more.
+    // The next start repeats the re-creation.
     replica.record = before;
     return;
   }
-  replica.reborn = raft::kNobody;
+  replica.recreated = raft::kNobody;
   if (registry_) Reconcile(partition, *registry_->PlaceOf(partition));
 }
 
-// The first record of this partition here.
-void ReplicaKeeper::Create(uint32_t partition, raft::NodeId wanted, const RegistryPlace& place) {
+// Creates this node's first record of the partition.
+void ReplicaKeeper::Create(uint32_t partition, raft::NodeId wanted,
+                           const RegistryPlace& placement) {
   const Generation generation = GenerationOf(wanted);
   Replica replica{.record = {.partition = partition, .generation = generation}};
-  // All were lost with their disks: it founds its group anew.
-  if (place.reborn == wanted) replica.record.founders = {wanted};
+  // All replicas were lost with their disks, so this one founds the group again.
+  if (placement.reborn == wanted) replica.record.founders = {wanted};
   if (generation == 0) {
-    if (place.since == 1) {  // Its members are the first ones still.
-      replica.record.founders = place.replicas;
+    if (placement.since == 1) {  // The placement still lists the founders.
+      replica.record.founders = placement.replicas;
     } else {
-      // A founder that learns of its cluster so late does not know the first members any more. It
-      // promised nothing yet, so a replica that joins can take its place.
+      // This founder got the registry too late to learn the initial members. It has promised
+      // nothing yet, so a joining replica can replace it.
       replica.record.state = State::kLost;
       unhealthy_.insert(partition);
     }
@@ -253,18 +254,18 @@ void ReplicaKeeper::Create(uint32_t partition, raft::NodeId wanted, const Regist
 
 void ReplicaKeeper::Open(Replica& replica) {
   const uint32_t partition = replica.record.partition;
-  replica.open = true;                                // OnLost, from within, takes it back.
-  replica.stranded = Stranded{kUnknownPosition, {}};  // Until its host says how it is.
+  replica.open = true;                                // A nested OnLost resets this.
+  replica.stranded = Stranded{kUnknownPosition, {}};  // Until its host reports.
   unhealthy_.insert(partition);
   const std::vector<raft::NodeId> founders = replica.record.founders;
   events_.open(partition, ReplicaIdOf(node_, replica.record.generation), founders);
   const auto found = replicas_.find(partition);
   if (found == replicas_.end() || !found->second.open || !registry_) return;
-  if (const RegistryPlace* place = registry_->PlaceOf(partition)) Want(partition, *place);
+  if (const RegistryPlace* placement = registry_->PlaceOf(partition)) Want(partition, *placement);
 }
 
-void ReplicaKeeper::Want(uint32_t partition, const RegistryPlace& place) {
-  events_.want(partition, place.replicas, place.since);
+void ReplicaKeeper::Want(uint32_t partition, const RegistryPlace& placement) {
+  events_.want(partition, placement.replicas, placement.since);
 }
 
 void ReplicaKeeper::Wipe(uint32_t partition) {
@@ -287,16 +288,16 @@ void ReplicaKeeper::OnWiped(uint32_t partition, bool ok) {
   Replica& replica = replicas_.at(partition);
   assert(replica.wiping);
   replica.wiping = false;
-  const RegistryPlace* place = registry_ ? registry_->PlaceOf(partition) : nullptr;
-  const raft::NodeId wanted = place == nullptr ? raft::kNobody : place->ReplicaOn(node_);
+  const RegistryPlace* placement = registry_ ? registry_->PlaceOf(partition) : nullptr;
+  const raft::NodeId wanted = placement == nullptr ? raft::kNobody : placement->ReplicaOn(node_);
   const Record wiped = replica.record;
-  if (!ok || place == nullptr) {
+  if (!ok || placement == nullptr) {
     RetryLater(replica);
     return;
   }
   if (wanted != raft::kNobody && GenerationOf(wanted) <= wiped.generation) {
-    // It is still wanted and gone: it began to be wiped for a registry that is not known here any
-    // more. To everybody it is lost.
+    // The replica is wiped but still placed here. The wipe began under a registry that this node no
+    // longer has. Report the replica as lost.
     replica.record.state = State::kLost;
     unhealthy_.insert(partition);
     if (!Save()) {
@@ -310,8 +311,8 @@ void ReplicaKeeper::OnWiped(uint32_t partition, bool ok) {
     if (Save()) return;
   } else {
     Replica fresh{.record = {.partition = partition, .generation = GenerationOf(wanted)}};
-    // All were lost, and nobody had anything: it founds its group anew.
-    if (place->reborn == wanted) fresh.record.founders = {wanted};
+    // All replicas were lost and empty, so this one founds the group again.
+    if (placement->reborn == wanted) fresh.record.founders = {wanted};
     replicas_[partition] = fresh;
     if (Save()) {
       logging::Info("partition {} starts anew as replica {:016x}", partition, wanted);

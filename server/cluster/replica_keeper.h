@@ -1,19 +1,19 @@
-// Decides which replicas live on this node, and when one makes way: what the registry wants, what
-// was lost here, and what is on the disk. On the home shard's thread; free of I/O of its own.
+// Decides when this node opens and wipes replicas, from the registry, the records on disk and
+// reported losses. It does no I/O and runs on the home shard's thread.
 //
-// A replica that may have forgotten is not opened. It is announced as lost, the registry gives the
-// node a new replica of a higher generation, and only then is the old one wiped and the new one
-// opened, empty, to be brought up to date by its leader. In this order, so that a crash at any step
-// finds its way back: save the record as kWiping, wipe, save it as kLive with the new generation,
-// open. A record found kWiping is wiped again.
+// A replica that may be missing votes or entries is announced as lost instead of being opened. The
+// registry then assigns a higher generation. Only then is the old replica wiped and an empty one
+// opened, which catches up from its leader. This order survives a crash at any step: save the
+// record as kWiping, wipe, save it as kLive with the new generation, open. A record that is kWiping
+// at the start is wiped again.
 //
 // A replica that the registry no longer places here stays until its partition's leader says that
 // the group runs without it, since until then it may be needed for a majority.
 //
-// When a majority of a group is lost, the registry names the replica that reaches furthest: it goes
-// on alone with what it has, as a new replica, and the others join it (RegistryPlace::reborn). One
-// that was not lost is concluded first, and then counts as lost. Its record stays that of the lost
-// one until nothing of the old group is left in it.
+// In quorum loss recovery, the registry names the most complete replica (RegistryPlace::reborn).
+// That replica is re-created from its data as the group's only member, and the others join it. An
+// intact replica is first concluded (checkpointed and closed), and then counts as lost. Its record
+// stays kLost until no state of the old group remains in it.
 #pragma once
 
 #include <cstdint>
@@ -32,68 +32,65 @@ namespace server {
 
 class ReplicaKeeper {
  public:
-  // kLost is on disk too: a replica that may have forgotten must not be trusted again because the
-  // next restart was a clean one.
+  // kLost is persistent, so that a later clean restart does not make a lost replica trusted again.
   using Record = storage::ReplicaRecord;
   using State = Record::State;
 
   struct Events {
-    // All records, durable when it returns; false if that failed.
+    // Saves all records durably. Returns false on failure.
     std::function<bool(const std::vector<Record>&)> save;
     // Creates the host on its shard. `founders` is the configuration of a group without history;
     // empty for a replica that joins. If it cannot be opened, call OnLost.
     std::function<void(uint32_t partition, raft::NodeId replica,
                        const std::vector<raft::NodeId>& founders)>
         open;
-    // Closes the host if it is open, then removes its log and checkpoint. They are gone, durably,
-    // when done(true) is called, on the home thread, never from within wipe itself; done(false) if
-    // that failed, and the keeper tries again later.
+    // Closes the host if it is open, then durably removes its log and checkpoint. Calls `done` on
+    // the home thread, never from within `wipe`. After done(false) the keeper retries later.
     std::function<void(uint32_t partition, std::function<void(bool ok)> done)> wipe;
-    // To the host, if it is open: see PartitionHost::SetWanted.
+    // Calls PartitionHost::SetWanted if the host is open.
     std::function<void(uint32_t partition, std::vector<raft::NodeId> voters, uint64_t revision)>
         want;
-    // Creates the host on what the lost replica left, as the only member of its group: see
-    // PartitionHost::Options::reborn. Calls OnRecreated when the host says so. May be empty: such a
-    // replica then stays lost.
+    // Creates the host from a lost replica's data, as the only member of its group. Calls
+    // OnRecreated when the host has finished. Optional; without it the replica stays lost.
     std::function<void(uint32_t partition, raft::NodeId replica)> rebirth;
-    // See PartitionHost::Conclude. Closes the host then, and calls OnConcluded. May be empty: such
-    // a replica then stays as it is.
+    // Runs PartitionHost::Conclude, closes the host, and calls OnConcluded. Optional; without it
+    // the replica stays unchanged.
     std::function<void(uint32_t partition)> conclude = nullptr;
   };
 
-  // `node`: this node's id. `records`: from the disk. A replica found to be lost before the start
-  // (its log is damaged, the machine went down with unsynced writes) comes with state kLost: write
-  // that down together with the mark of the new boot, or a crash in between forgets it.
+  // `node` is this node's id, and `records` come from disk. A replica already known to be lost
+  // (damaged log, power loss with unsynced writes) has the state kLost. Save that state atomically
+  // with the new boot marker, or a crash in between would forget the loss.
   ReplicaKeeper(raft::NodeId node, std::vector<Record> records, Events events);
 
-  // What was found at the start, before Start: `reasons` are replicas that must not be used, by
-  // partition. `last_on_disk` says how far a lost replica reaches, one that was found lost by an
-  // earlier start as well: should all of a group be lost, it goes on from the furthest.
+  // Call this before Start. `reasons` lists, by partition, the replicas that must not be used.
+  // `last_on_disk` returns the last position of any lost replica, including one lost in an earlier
+  // run. Quorum loss recovery compares these positions.
   void LoseAtStart(const std::map<uint32_t, std::string>& reasons,
                    const std::function<raft::Position(uint32_t partition)>& last_on_disk);
 
-  // Opens what lives here, and wipes again what was being wiped. Call it once, with the registry
-  // that the disk holds set before, if it holds one.
+  // Opens the live replicas and resumes interrupted wipes. Call it once, after SetRegistry if the
+  // disk holds a registry.
   void Start();
 
   // The newest committed registry that the node has on its disk.
   void SetRegistry(const Registry& registry);
-  // A replica that was open, or could not be opened, has failed; its host is closed or about to be.
-  // `last`: where what is left of it ends, if that is known.
+  // A replica has failed or could not be opened. Its host is closed or closing. `last` is the last
+  // position of its remaining data, if known.
   void OnLost(uint32_t partition, const std::string& reason,
               raft::Position last = kUnknownPosition);
   // An open replica has had no leader for long, or has one again: see PartitionHost::Owner.
   void OnStranded(uint32_t partition, std::optional<Stranded> stranded);
-  // What `conclude` asked for: the host is closed, and its checkpoint holds all up to `last`.
+  // Completes `conclude`. The host is closed, and its checkpoint covers the log up to `last`.
   void OnConcluded(uint32_t partition, const raft::Position& last);
-  // The host that `rebirth` made stands on its own now.
+  // The re-created replica no longer depends on the old group's state.
   void OnRecreated(uint32_t partition);
-  // The partition's leader says that its committed members are those that the registry wanted at
-  // `revision`. Cluster passes these on, of leaders that no newer term is known to have replaced.
+  // The leader reports that its committed members match the placement of `revision`. Cluster
+  // forwards only reports from the newest known term.
   void OnSettled(uint32_t partition, uint64_t revision);
   void Tick(uint64_t now_ms);
 
-  // Announced until a new generation takes its place.
+  // A lost replica is announced until a new generation replaces it.
   std::vector<LostReplica> lost() const;
   std::vector<StrandedReplica> stranded() const;
   std::vector<Record> records() const;
@@ -103,22 +100,22 @@ class ReplicaKeeper {
   struct Replica {
     Record record;
     bool open = false;
-    bool wiping = false;                    // Under way; its outcome comes.
-    bool concluding = false;                // Likewise.
+    bool wiping = false;                    // Waits for OnWiped.
+    bool concluding = false;                // Waits for OnConcluded.
     std::optional<Stranded> stranded = {};  // While it is open.
     uint64_t retry_ms = 0;
     raft::Position last = kUnknownPosition;  // While it is lost.
-    raft::NodeId reborn = raft::kNobody;  // The replica that goes on with what the lost one left.
+    raft::NodeId recreated = raft::kNobody;  // The replica being re-created from this data.
   };
 
   void Reconcile();
-  void Reconcile(uint32_t partition, const RegistryPlace& place);
+  void Reconcile(uint32_t partition, const RegistryPlace& placement);
   void MarkLost(Replica& replica, const std::string& reason);
-  void Create(uint32_t partition, raft::NodeId replica, const RegistryPlace& place);
+  void Create(uint32_t partition, raft::NodeId replica, const RegistryPlace& placement);
   void Open(Replica& replica);
   void Conclude(Replica& replica);
-  void Replace(uint32_t partition, const RegistryPlace& place);
-  void Want(uint32_t partition, const RegistryPlace& place);
+  void Replace(uint32_t partition, const RegistryPlace& placement);
+  void Want(uint32_t partition, const RegistryPlace& placement);
   void Wipe(uint32_t partition);
   void OnWiped(uint32_t partition, bool ok);
   void RetryLater(Replica& replica);
@@ -131,13 +128,13 @@ class ReplicaKeeper {
   // Includes every partition whose replica is lost or stranded, so that lost() and stranded() need
   // not walk all replicas. Tick removes those that have recovered.
   std::set<uint32_t> unhealthy_;
-  std::map<uint32_t, uint64_t> settled_;  // Per partition, the newest that its leader said.
+  std::map<uint32_t, uint64_t> settled_;  // The newest OnSettled revision per partition.
   std::optional<Registry> registry_;
   bool started_ = false;
-  bool unsaved_ = false;  // The disk refused the records; Tick tries again.
+  bool unsaved_ = false;  // Saving the records failed. Tick retries.
   uint64_t save_again_ms_ = 0;
   uint64_t now_ms_ = 0;
-  uint64_t next_retry_ms_ = UINT64_MAX;  // Of any replica.
+  uint64_t next_retry_ms_ = UINT64_MAX;  // The earliest retry_ms of all replicas.
 };
 
 }  // namespace server

@@ -1,9 +1,9 @@
 // Small documents of "key=value" lines.
 #pragma once
 
-#include <charconv>
-#include <optional>
 #include <string_view>
+
+#include "base/parse_number.h"
 
 namespace server {
 
@@ -29,12 +29,6 @@ void ForEachPart(std::string_view text, char separator, Visit&& visit) {
   }
 }
 
-template <typename T>
-std::optional<T> ParseNumber(std::string_view text, int base = 10) {
-  T value{};
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value, base);
-  if (error != std::errc() || end != text.data() + text.size() || text.empty()) return std::nullopt;
-  return value;
-}
+using base::ParseNumber;
 
 }  // namespace server

@@ -12,7 +12,7 @@ struct Group {
   Replica leader{1};
   bool away = false;
   bool holds = false;  // Answers wait for Release.
-  size_t lost = 0;     // So many answers will not come.
+  size_t lost = 0;     // The number of replies to drop.
   std::vector<std::function<void()>> held;
 
   Documents::Events Events() {
@@ -204,13 +204,13 @@ TEST_CASE("documents: a change is answered in bounded time, whichever answer is 
   std::vector<std::string> answers;
   const auto note = [&](const std::string& error) { answers.push_back(error); };
 
-  // That there is nothing to change is asked for: a lost answer is asked for again.
+  // An empty edit needs a read, which is retried if its reply is lost.
   group.lost = 2;
   documents.Change(nothing, note);
   run(documents, 20, 3000);
   CHECK(answers == std::vector<std::string>{""});
 
-  // Nobody knows of the first one, and what waits behind it goes on.
+  // The first change has an unknown outcome, and the next one proceeds.
   answers.clear();
   group.lost = 1;
   documents.Change(Append("a", "1"), note);

@@ -1,4 +1,4 @@
-// When a node says that it had better not lead.
+// When a node reports that it is unfit to lead.
 #include "server/cluster/fitness.h"
 
 #include <doctest/doctest.h>
@@ -8,7 +8,7 @@ namespace {
 
 using Measured = Fitness::Measured;
 
-// What it is after that was measured ten times a second for so long; the time goes on in `now_ms`.
+// Feeds the measurement ten times a second, advances `now_ms`, and returns the final state.
 Unfit After(Fitness& fitness, uint64_t& now_ms, uint64_t for_ms, const Measured& measured) {
   Unfit unfit = fitness.Update(now_ms, measured);
   for (const uint64_t end_ms = now_ms + for_ms; now_ms < end_ms;) {

@@ -117,7 +117,7 @@ TEST_CASE("membership: a node with an empty disk takes the place of its namesake
   world.Run(10'000);
   CHECK(world.Newest() == registry);  // Nor do they move later.
 
-  // The old one comes back: it learns that it is out, and gives its disk free.
+  // The old node returns, learns that it was removed, and wipes its replicas.
   world.Start(2);
   world.Run(10'000);
   CHECK(world.at(2).cluster->registry()->revision == registry.revision);
@@ -307,7 +307,7 @@ TEST_CASE("membership: when all replicas are lost the one that reaches furthest 
       world.Start(1);
       world.Start(3);
       world.Run(5000);
-      CHECK(world.Newest().revision == 1);  // Not before all have said what they have.
+      CHECK(world.Newest().revision == 1);  // Recovery waits for every node's report.
       for (int i = 1; i <= 3; i += 2) CHECK(world.at(i).data.size() == 17);
       world.Start(2);
       world.DieIn(2, step);
@@ -342,7 +342,7 @@ TEST_CASE("membership: when a majority is lost the one that reaches furthest goe
       ++world.at(furthest).reach.index;
       world.Start(2);
       world.Run(20'000);
-      CHECK(world.Newest().revision == 1);  // Not before all have said what they have.
+      CHECK(world.Newest().revision == 1);  // Recovery waits for every node's report.
       for (int i = 1; i <= 2; ++i) CHECK(world.at(i).data.size() == 17);
       world.DieIn(furthest, furthest == 1 ? step : -1);
       world.Start(3);
@@ -408,7 +408,7 @@ TEST_CASE("membership: a founder that learns late is one still where nobody came
   keeper.SetRegistry(registry);
   keeper.Start();
   CHECK(opened[0] == registry.places[0].replicas);
-  CHECK_FALSE(opened.contains(1));  // Who its first members were nobody remembers.
+  CHECK_FALSE(opened.contains(1));  // The initial members are no longer known.
   REQUIRE(keeper.lost().size() == 1);
   CHECK(keeper.lost()[0].partition == 1);
 }
@@ -498,8 +498,8 @@ TEST_CASE("membership: what was lost while the node ran is not gone on from befo
   CHECK(world.Newest().places[5].reborn == ReplicaIdOf(world.IdOf(3), 1));
 }
 
-// What the fake hosts check at every opening and wiping: no replica lives on without its data, none
-// with another one's, and none is wiped that its group may still need.
+// At every open and wipe, the fake hosts check that a replica has its own data, and that no group
+// still needs a wiped replica.
 TEST_CASE("membership: a crash at any save or wipe finds its way back") {
   for (int step = 0; step < 44; step += 2) {
     CAPTURE(step);

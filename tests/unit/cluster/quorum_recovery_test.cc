@@ -40,11 +40,11 @@ struct GroupOfThree {
                   Generation generation = 0) {
     Facts(node).stranded = {{0, generation, {last, {std::move(voters), {}, {}}}}};
   }
-  // The number of the node whose replica is gone on from; 0: there is nothing to be done yet.
+  // Returns the number of the node to recover from, or 0 if recovery must wait.
   int Home() const {
-    const std::optional<Remains> remains = FindRemains(registry, facts, 0);
-    for (int i = 1; remains && i <= 5; ++i) {
-      if (remains->home == NodeOf(At(i))) return i;
+    const std::optional<RecoverySource> source = FindRecoverySource(registry, facts, 0);
+    for (int i = 1; source && i <= 5; ++i) {
+      if (source->node == NodeOf(At(i))) return i;
     }
     return 0;
   }
@@ -121,7 +121,7 @@ TEST_CASE("remains: a replica that is to go, and has more or may still elect, is
   CHECK(cluster.Home() == 0);  // It is away, with what it has.
 }
 
-// The group had gone on from node 1 alone, whose disk is gone before anybody joined it.
+// The group was recovered from node 1, whose disk was lost before another replica joined.
 TEST_CASE("remains: what was passed over before is better than nothing") {
   GroupOfThree cluster;
   RegistryPlace& place = cluster.registry.places[0];
@@ -130,7 +130,7 @@ TEST_CASE("remains: what was passed over before is better than nothing") {
            .past = {cluster.At(1), cluster.At(2), cluster.At(3)},
            .reborn = cluster.At(1, 1)};
   cluster.registry.nodes[0].state = RegistryNode::State::kRemoved;
-  cluster.registry.nodes[4].seat = NodeOf(cluster.At(1));  // Node 5 came in its place.
+  cluster.registry.nodes[4].seat = NodeOf(cluster.At(1));  // Node 5 replaced it.
   cluster.IsLost(2, kEarly);
   cluster.IsLost(3, kLate);
   CHECK(cluster.Home() == 3);

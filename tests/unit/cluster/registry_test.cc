@@ -89,7 +89,7 @@ TEST_CASE("registry: no generation of a node comes twice in a place") {
   CHECK(place.NextReplicaOn(a) == ReplicaIdOf(a, 3));
   place.replicas[1] = ReplicaIdOf(a, 0xffff);
   CHECK_FALSE(place.NextReplicaOn(a).has_value());
-  // Of one that was never there: generation 0 is the founders' alone.
+  // A new node starts at generation 1, because only founders have generation 0.
   CHECK(place.NextReplicaOn(*NodeIdOf(NameOf(3))) == ReplicaIdOf(*NodeIdOf(NameOf(3)), 1));
 }
 

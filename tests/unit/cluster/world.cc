@@ -77,7 +77,7 @@ void World::Start(int i) {
   }
   node.keeper = std::make_unique<ReplicaKeeper>(IdOf(i), node.records, KeeperEventsOf(i));
   node.keeper->LoseAtStart({}, [&node](uint32_t) { return node.reach; });
-  const std::string id(40, static_cast<char>('a' + ++lives_ % 6));
+  const std::string id(40, static_cast<char>('a' + ++starts_ % 6));
   node.cluster = std::make_unique<Cluster>(*own_settings_[static_cast<size_t>(i - 1)],
                                            NameOf(node.number), id, node.saved, EventsOf(i));
   node.keeper->Start();
@@ -166,9 +166,9 @@ ReplicaKeeper::Events World::KeeperEventsOf(int i) {
     CHECK_FALSE(own.hosts.contains(partition));
     CHECK_FALSE(damaged_.contains({partition, replica}));
     if (const auto data = own.data.find(partition); data != own.data.end()) {
-      CHECK(data->second == replica);  // It would go on with another one's log.
+      CHECK(data->second == replica);  // Otherwise it would use another replica's log.
     } else {
-      CHECK_FALSE(lived_[partition].contains(replica));  // It would have forgotten.
+      CHECK_FALSE(lived_[partition].contains(replica));  // It would have lost its state.
     }
     if (!own.data.contains(partition) && founders.empty()) ++copies;
     own.data[partition] = replica;
@@ -229,7 +229,7 @@ void World::Run(uint64_t ms) {
     for (const auto& [i, job] : jobs) {
       if (IsUp(i) && !at(i).dead) job();
     }
-    if (now_ % 50 == 0) TurnGroups();
+    if (now_ % 50 == 0) StepGroups();
     Deliver();
     for (int i = 1; i <= size(); ++i) {
       if (IsUp(i) && at(i).dead) Stop(i);
@@ -247,21 +247,21 @@ bool World::RunUntil(const std::function<bool()>& done, uint64_t ms_max) {
 }
 
 void World::Deliver() {
-  for (size_t left = letters_.size(); left > 0; --left) {
-    Letter letter = std::move(letters_.front());
-    letters_.pop_front();
-    if (random.Percent(drop_percent) || !Linked(letter.from, letter.to)) continue;
-    if (random.Percent(delay_percent) || (hold_prepared && letter.kind == PeerFrame::kPrepared)) {
-      letters_.push_back(letter);
+  for (size_t left = messages_.size(); left > 0; --left) {
+    Message message = std::move(messages_.front());
+    messages_.pop_front();
+    if (random.Percent(drop_percent) || !Linked(message.from, message.to)) continue;
+    if (random.Percent(delay_percent) || (hold_prepared && message.kind == PeerFrame::kPrepared)) {
+      messages_.push_back(message);
       if (!random.Percent(duplicate_percent)) continue;
     }
-    Cluster& to = *at(letter.to).cluster;
-    if (letter.kind == PeerFrame::kAnnouncement) {
-      const auto announcement = DecodeAnnouncement(*letter.payload);
+    Cluster& to = *at(message.to).cluster;
+    if (message.kind == PeerFrame::kAnnouncement) {
+      const auto announcement = DecodeAnnouncement(*message.payload);
       REQUIRE(announcement.has_value());
-      to.OnAnnouncement(*announcement, static_cast<int64_t>(now_), at(letter.from).address);
+      to.OnAnnouncement(*announcement, static_cast<int64_t>(now_), at(message.from).address);
     } else {
-      to.OnFrame(NameOf(at(letter.from).number), letter.kind, *letter.payload);
+      to.OnFrame(NameOf(at(message.from).number), message.kind, *message.payload);
     }
   }
 }
@@ -301,11 +301,11 @@ void World::PassLead(uint32_t partition) {
   }
 }
 
-void World::TurnGroups() {
-  for (const auto& [partition, members] : voters) TurnGroup(partition);
+void World::StepGroups() {
+  for (const auto& [partition, members] : voters) StepGroup(partition);
 }
 
-void World::TurnGroup(uint32_t partition) {
+void World::StepGroup(uint32_t partition) {
   Group& group = groups_[partition];
   std::vector<raft::NodeId>& members = voters[partition];
   if (LeaderOf(partition) == 0) {
@@ -352,7 +352,7 @@ void World::TellStranded(uint32_t partition) {
     if (!IsUp(i) || host == at(i).hosts.end()) continue;
     std::optional<Stranded> stranded;
     if (!led) stranded.emplace().last = at(i).reach;
-    // Who joins has not heard yet who is a member.
+    // A joining replica does not know the members yet.
     const std::vector<raft::NodeId>& members = voters[partition];
     if (!led && Has(members, host->second.replica)) stranded->members.voters = members;
     at(i).keeper->OnStranded(partition, std::move(stranded));
@@ -371,7 +371,7 @@ void World::Post(int from, int to, PeerFrame kind, std::string_view payload) {
   if (!last_payload_ || *last_payload_ != payload) {
     last_payload_ = std::make_shared<const std::string>(payload);
   }
-  letters_.push_back({from, to, kind, last_payload_});
+  messages_.push_back({from, to, kind, last_payload_});
 }
 
 bool World::AllFormed() const {

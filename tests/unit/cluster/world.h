@@ -1,6 +1,6 @@
-// Nodes of a cluster with a network that loses, repeats and delays, and a control group that is one
-// value: what it committed stays, and one node leads it. Each node has production's Cluster and
-// ReplicaKeeper, and hosts that are no more than a name.
+// A cluster whose network drops, duplicates and delays messages. The control group is modelled as
+// one durable value with one leader. Each node runs the real Cluster and ReplicaKeeper with fake
+// hosts.
 #pragma once
 
 #include <deque>
@@ -30,7 +30,7 @@ class World {
   };
 
   struct Node {
-    int number = 0;  // Of its name.
+    int number = 0;  // See NameOf.
     raft::NodeId id = raft::kNobody;
     std::unique_ptr<ReplicaKeeper> keeper;
     std::unique_ptr<Cluster> cluster;
@@ -39,12 +39,12 @@ class World {
     // On its disk.
     std::optional<Registry> saved;
     std::vector<ReplicaKeeper::Record> records;
-    std::map<uint32_t, raft::NodeId> data;  // Whose log and checkpoint it holds.
-    raft::Position reach;                   // Where they end.
+    std::map<uint32_t, raft::NodeId> data;  // The replica that owns each partition's files.
+    raft::Position reach;                   // The last position in those files.
     int saves = 0;
     bool disk_fails = false;
     bool cut = false;
-    uint32_t features = kFeatureLevel;  // Of the version that it starts.
+    uint32_t features = kFeatureLevel;  // The level that it supports at its next start.
     // It dies at the save or wipe so many steps from now; -1: never. Each has two steps: before
     // it takes effect, and after.
     int dies_in = -1;
@@ -84,17 +84,17 @@ class World {
   uint64_t duplicate_percent = 0;
   uint64_t delay_percent = 0;
   bool hold_prepared = false;
-  // What the control group commits, and nobody is told.
+  // Edits commit, but may report a failure or nothing.
   bool lose_edit_outcomes = false;
   bool hold_leaders = false;  // Transfers fail.
   bool hold_groups = false;   // Groups do not change their members.
 
-  // What the groups' configurations are: which replicas vote. Changed by their leaders.
+  // Each group's voters, which its leader changes.
   std::map<uint32_t, std::vector<raft::NodeId>> voters;
-  int transfers = 0;  // Of leaderships that were asked for.
-  // Replicas that began empty beside others, so that all that the partition holds was sent there.
+  int transfers = 0;  // Requested leadership transfers.
+  // Counts replicas that joined empty and needed a full copy.
   size_t copies = 0;
-  // For so long a copy is under way, at the least.
+  // The minimum duration of a copy.
   uint64_t copy_ms = 0;
   const int partitions;
   size_t unsettled_max = 0;  // Partitions at once, not counting those repaired.
@@ -110,7 +110,7 @@ class World {
   uint64_t now() const { return now_; }
 
  private:
-  struct Letter {
+  struct Message {
     int from;
     int to;
     PeerFrame kind;
@@ -119,7 +119,7 @@ class World {
   struct Group {
     int leader = 0;
     raft::Term term = 0;
-    uint64_t ready_ms = 0;  // When the copy that is under way is whole; 0: none is.
+    uint64_t ready_ms = 0;  // When the current copy finishes; 0: there is none.
     uint64_t led_ms = 0;    // When it had a leader last.
   };
 
@@ -130,8 +130,8 @@ class World {
   bool Step(int i);  // False if the node is dead, or dies here.
   Cluster::Events EventsOf(int i);
   ReplicaKeeper::Events KeeperEventsOf(int i);
-  void TurnGroups();
-  void TurnGroup(uint32_t partition);
+  void StepGroups();
+  void StepGroup(uint32_t partition);
   void TellStranded(uint32_t partition);
   void Deliver();
   bool IsOpen(uint32_t partition, raft::NodeId replica) const;
@@ -141,17 +141,17 @@ class World {
   Settings settings_;
   std::vector<std::unique_ptr<Settings>> own_settings_;
   std::vector<std::unique_ptr<Node>> nodes_;
-  std::deque<Letter> letters_;
+  std::deque<Message> messages_;
   std::shared_ptr<const std::string> last_payload_;           // Mostly the next one is the same.
   std::vector<std::pair<int, std::function<void()>>> later_;  // On a node that is up.
   std::map<uint32_t, Group> groups_;
   std::map<uint32_t, std::set<raft::NodeId>> lived_;  // Every replica that ever held data.
   std::set<std::pair<uint32_t, raft::NodeId>> damaged_;
   std::optional<std::string> committed_;
-  std::optional<Registry> newest_;  // What that says.
+  std::optional<Registry> newest_;  // The decoded committed_.
   std::map<raft::NodeId, int> index_of_;
   uint64_t now_ = 1000;
-  int lives_ = 0;
+  int starts_ = 0;
   int last_number_ = 0;
 };
 
