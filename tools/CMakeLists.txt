@@ -23,6 +23,7 @@ target_link_libraries(crash_clock PRIVATE ${CMAKE_DL_LIBS})
 
 loom_library(loom_load SOURCES load/*.cc EXCLUDE "/main.cc$" LINK loom_discovery PkgConfig::HIREDIS)
 loom_program(bench_client SOURCES load/main.cc LINK loom_load)
+loom_program(floor_server SOURCES floor/main.cc LINK PkgConfig::UV)
 
 # The whole-cluster simulator; the cluster itself is in tests/simulation/cluster.
 loom_library(loom_simulator SOURCES simulator/options.cc LINK loom_cluster_simulation)

@@ -1,5 +1,6 @@
 """Runs one client against one system, and reads what it cost the servers."""
 
+import contextlib
 import json
 import os
 import re
@@ -7,7 +8,7 @@ import statistics
 import subprocess
 import time
 
-from ..server import ROOT
+from ..server import ROOT, Fleet, Server
 
 
 class Sample(dict):
@@ -20,12 +21,24 @@ def median(samples):
                    for name in samples[0]})
 
 
+def cpu_seconds(system: Fleet | Server) -> float:
+    """The CPU time of all live threads. schedstat counts nanoseconds, whereas stat counts in steps of 10 ms."""
+    if isinstance(system, Fleet):
+        return sum(map(cpu_seconds, system.servers))
+    tasks = f"/proc/{system.process.pid}/task"
+    nanoseconds = 0
+    for task in os.listdir(tasks):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError), open(f"{tasks}/{task}/schedstat") as stat:
+            nanoseconds += int(stat.read().split()[0])
+    return nanoseconds / 1e9 or system.cpu_seconds()  # Some kernels have no schedstat.
+
+
 def with_cpu(fleet, operations, run):
     """Runs `run`, and adds the CPU that all servers of the fleet spent per operation."""
-    before = fleet.cpu_seconds()
+    before = cpu_seconds(fleet)
     sample = run()
     time.sleep(0.02)  # The last ticks are accounted for late.
-    sample["cpu_us"] = (fleet.cpu_seconds() - before) * 1e6 / (operations or sample["operations"])
+    sample["cpu_us"] = (cpu_seconds(fleet) - before) * 1e6 / (operations or sample["operations"])
     return sample
 
 

@@ -12,6 +12,7 @@ GOALS = {
     ("cluster", "set", "rps"): (">=", 2.0), ("cluster", "set", "cpu_us"): ("<=", 0.6),
     ("standalone", None, "cpu_us"): ("<=", 1.03),
     ("partitions", "set", "rps"): (">=", 0.9),
+    ("regression", None, "rps"): (">=", 0.98), ("regression", None, "cpu_us"): ("<=", 1.02),
 }
 
 UNITS = {"rps": "ops/s", "p50": "p50 ms", "p99": "p99 ms", "p999": "p99.9 ms",
