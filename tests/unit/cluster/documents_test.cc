@@ -12,7 +12,7 @@ struct Group {
   Replica leader{1};
   bool away = false;
   bool holds = false;  // Answers wait for Release.
-  size_t lost = 0;     // So many answers will not come.
+  size_t lost = 0;     // The number of replies to drop.
   std::vector<std::function<void()>> held;
 
   Documents::Events Events() {
@@ -77,6 +77,22 @@ TEST_CASE("documents: a change is known here at once, and elsewhere when it is h
   one.OnAnnounced(two.revision());
   CHECK(one.all()->all == two.all()->all);
   CHECK(Bytes(one, "a/x") == "none");
+}
+
+TEST_CASE("documents: the leader polls only after the control group's index has changed") {
+  Group group;
+  Documents leader(group.Events(), "");
+  Documents other(group.Events(), "");
+  leader.Tick(1, true, /*control_index=*/1);
+  other.Tick(1, false);
+  other.Change(Put("a/x", "text"), [](const std::string&) {});
+  leader.Tick(1000, true, 1);
+  CHECK(Bytes(leader, "a/x") == "none");
+  group.away = true;
+  leader.Tick(2000, true, 2);
+  group.away = false;
+  leader.Tick(3000, true, 2);
+  CHECK(Bytes(leader, "a/x") == "text");
 }
 
 TEST_CASE("documents: two nodes that change the same one lose neither change") {
@@ -188,13 +204,13 @@ TEST_CASE("documents: a change is answered in bounded time, whichever answer is 
   std::vector<std::string> answers;
   const auto note = [&](const std::string& error) { answers.push_back(error); };
 
-  // That there is nothing to change is asked for: a lost answer is asked for again.
+  // An empty edit needs a read, which is retried if its reply is lost.
   group.lost = 2;
   documents.Change(nothing, note);
   run(documents, 20, 3000);
   CHECK(answers == std::vector<std::string>{""});
 
-  // Nobody knows of the first one, and what waits behind it goes on.
+  // The first change has an unknown outcome, and the next one proceeds.
   answers.clear();
   group.lost = 1;
   documents.Change(Append("a", "1"), note);
