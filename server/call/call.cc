@@ -5,23 +5,20 @@
 #include <string>
 #include <vector>
 
+#include "base/random.h"
 #include "server/call/errors.h"
 #include "storage/keyspace/change_count.h"
 #include "storage/types/field_deadlines.h"
 
 namespace server {
 
-// SplitMix64: one addition and a few multiplications, and any seed is a good one.
 uint64_t Call::Random() {
-  assert(context_.random != nullptr);
-  uint64_t bits = (*context_.random += 0x9E3779B97F4A7C15u);
-  bits = (bits ^ (bits >> 30)) * 0xBF58476D1CE4E5B9u;
-  bits = (bits ^ (bits >> 27)) * 0x94D049BB133111EBu;
-  return bits ^ (bits >> 31);
+  assert(environment_.random != nullptr);
+  return base::NextRandom(*environment_.random);
 }
 
 bool Call::IsExpired(const storage::Item& item) const {
-  if (context_.applying) return false;  // A key lives until the log says otherwise.
+  if (environment_.applying) return false;  // A key lives until the log says otherwise.
   const int64_t deadline_ms = item.expire_at_ms();
   return deadline_ms != storage::kNoExpiry && deadline_ms <= now_ms;
 }
@@ -33,10 +30,10 @@ storage::Item* Call::ExpireIfDue(int database, storage::Item* item, const storag
   // A stale read on a follower hides the key, and leaves it for the leader to delete.
   if (context_.may_expire) {
     db(database).Delete(key);
-    if (context_.deaths != nullptr) ++context_.deaths->expired;
-    if (context_.log != nullptr) {
+    if (environment_.counts != nullptr) ++environment_.counts->expired;
+    if (environment_.log != nullptr) {
       const std::string_view effect[] = {"del", key.key};
-      context_.log->Log(database, effect);
+      environment_.log->Log(database, effect);
     }
     if (context_.events != nullptr) {
       context_.events->OnKeyEvent(KeyEvent::kExpired, "expired", database, key.key);
@@ -51,10 +48,10 @@ storage::Item* Call::ExpireFieldsIfDue(int database, storage::Item* item,
   if (!context_.may_expire || item->hash().deadlines()->first() > now_ms) return item;
   std::vector<std::string> due = item->hash().deadlines()->DueBy(now_ms);
   // What the log cannot take now is deleted with the next entry.
-  const size_t room = LogBytesLeft();
+  const size_t bytes_left = LogBytesLeft();
   size_t bytes = LoggedBytes(key.key);
   const auto too_many = std::ranges::find_if(
-      due, [&](const std::string& field) { return (bytes += LoggedBytes(field)) > room; });
+      due, [&](const std::string& field) { return (bytes += LoggedBytes(field)) > bytes_left; });
   due.erase(too_many, due.end());
   if (due.empty()) return item;
   const bool emptied = due.size() == item->hash().size();
@@ -66,7 +63,7 @@ storage::Item* Call::ExpireFieldsIfDue(int database, storage::Item* item,
     effect.push_back(field);
   }
   db(database).EndChange(item, key);
-  if (context_.log != nullptr) context_.log->Log(database, effect);
+  if (environment_.log != nullptr) environment_.log->Log(database, effect);
   Notify(KeyEvent::kHash, "hexpired", key.key, database);
   if (emptied) Notify(KeyEvent::kGeneric, "del", key.key, database);
   return emptied ? nullptr : item;
@@ -126,9 +123,9 @@ void Call::LogEffect(std::initializer_list<std::string_view> command) {
 }
 
 void Call::LogEffect(std::span<const std::string_view> command) {
-  if (context_.log == nullptr) return;
+  if (environment_.log == nullptr) return;
   storage::CountChanges(context_.keyspace, 1);  // What expires or is evicted counts for nothing.
-  context_.log->Log(context_.database, command);
+  environment_.log->Log(context_.database, command);
 }
 
 void Call::Block(std::span<const std::string_view> keys, int64_t timeout_ms,
@@ -140,7 +137,7 @@ void Call::Block(std::span<const std::string_view> keys, int64_t timeout_ms,
 }
 
 void Call::ReadsWholeKeyspace() {
-  if (context_.gate != nullptr) context_.gate->OnReadAll();
+  if (environment_.gate != nullptr) environment_.gate->OnReadAll();
 }
 
 }  // namespace server

@@ -35,7 +35,7 @@ class EffectLog {
   virtual void LogAsIs(int database) = 0;  // The running command, as it came.
   virtual void Log(int database, std::span<const std::string_view> command) = 0;
   // How much the entry that the running command belongs to can still take, in bytes.
-  virtual size_t Room() const { return SIZE_MAX; }
+  virtual size_t BytesLeft() const { return SIZE_MAX; }
 };
 
 // Remembers the log index of each key's last write, so that no read reveals an uncommitted one.
@@ -64,48 +64,58 @@ struct KeyCounts {
 
 class Call {
  public:
-  struct Context {
-    storage::Keyspace& keyspace;
-    int database;
-    int64_t now_ms;                     // The leader's wall clock, read once per loop turn.
-    bool applying;                      // Running a log entry, not a client's command.
-    bool may_expire;                    // This replica decides about expiry (leader, not applying).
-    EffectLog* log;                     // Null when nothing is logged (applying).
-    ReadGate* gate;                     // Null when applying.
-    uint64_t* random;                   // State of the leader's generator; see Random().
-    KeyCounts* lookups = nullptr;       // Of a client's reads; null while applying.
-    bool reads = false;                 // See set_reads().
-    KeyCounts* deaths = nullptr;        // Of keys; null where nothing expires.
-    ProgressWatch* progress = nullptr;  // See Progress(); null where nobody waits.
-    KeyEvents* events = nullptr;        // Null: nobody listens.
-    BlockRequest* block = nullptr;      // Null: the command must not wait.
+  // The part that is the same for all commands of a partition. It must outlive the call.
+  struct Environment {
+    bool applying = false;              // Commands come from the log, not from clients.
+    EffectLog* log = nullptr;           // Null while applying.
+    ReadGate* gate = nullptr;           // Null while applying.
+    uint64_t* random = nullptr;         // The generator's state; see Random().
+    KeyCounts* counts = nullptr;        // Null while applying.
+    ProgressWatch* progress = nullptr;  // May be null; see Progress().
     CommandRunner* runner = nullptr;    // For scripts; null while applying.
-    const acl::User* user = nullptr;    // See user().
-    bool touches = false;               // Looking at a key counts as using it.
-    // Of this node: they decide how values are kept, and with that what some commands do (XTRIM ~):
-    // these log what came of it.
+    // Thresholds are local to a node and select encodings. Commands whose result depends on the
+    // encoding (XTRIM ~) must log that result.
     const storage::Thresholds* thresholds = &storage::kDefaultThresholds;
-    int databases = storage::kDatabases;  // That may be named.
-    KeyScope scope = KeyScope::kAll;
+    int databases = storage::kDatabases;  // The number of databases that commands may name.
   };
 
-  Call(std::span<const std::string_view> arguments, resp::Writer& writer, const Context& context)
-      : args(arguments), reply(writer), now_ms(context.now_ms), context_(context) {
+  // The part that may differ between commands.
+  struct Context {
+    storage::Keyspace& keyspace;
+    int64_t now_ms;  // The leader's wall clock, read once per iteration.
+    int database;
+    bool may_expire = false;  // This replica deletes expired keys (leader, not applying).
+    bool reads = false;       // See set_reads().
+    bool touches = false;     // A lookup counts as an access for eviction.
+    KeyScope scope = KeyScope::kAll;
+    KeyEvents* events = nullptr;      // Null: there are no subscribers.
+    BlockRequest* block = nullptr;    // Null: the command must not block.
+    const acl::User* user = nullptr;  // See user().
+  };
+
+  Call(std::span<const std::string_view> arguments, resp::Writer& writer,
+       const Environment& environment, const Context& context)
+      : args(arguments),
+        reply(writer),
+        now_ms(context.now_ms),
+        environment_(environment),
+        context_(context) {
     set_reads(context.reads);
   }
+  Call(std::span<const std::string_view>, resp::Writer&, Environment&&, const Context&) = delete;
 
   const std::span<const std::string_view> args;  // args[0] is the command's name.
   resp::Writer& reply;
   const int64_t now_ms;
 
   int database() const { return context_.database; }
-  bool has_database(int64_t index) const { return index >= 0 && index < context_.databases; }
+  bool has_database(int64_t index) const { return index >= 0 && index < environment_.databases; }
   KeyScope scope() const { return context_.scope; }
-  bool applying() const { return context_.applying; }
+  bool applying() const { return environment_.applying; }
   // Whether a command that only reads may tidy up, and log it (PFCOUNT's cache): not on a follower.
   bool may_tidy() const { return context_.may_expire; }
   storage::Keyspace& keyspace() { return context_.keyspace; }
-  const storage::Thresholds& thresholds() const { return *context_.thresholds; }
+  const storage::Thresholds& thresholds() const { return *environment_.thresholds; }
   storage::Database& db() { return context_.keyspace.database(context_.database); }
   storage::Database& db(int index) { return context_.keyspace.database(index); }
   uint64_t Random();  // Leader only: what comes of it must be logged in absolute terms.
@@ -127,19 +137,19 @@ class Call {
   storage::Item* Find(const storage::HashedKey& key) { return FindIn(context_.database, key); }
   // The same in another database (COPY).
   storage::Item* FindIn(int database, const storage::HashedKey& key) {
-    if (context_.gate != nullptr) context_.gate->OnRead(key.hash);
+    if (environment_.gate != nullptr) environment_.gate->OnRead(key.hash);
     storage::Item* item = db(database).Find(key);
     if (item != nullptr && item->may_expire()) item = ExpireIfDue(database, item, key);
     if (item != nullptr && context_.touches) context_.keyspace.Touch(*item);
     if (reads_) {
-      ++(item != nullptr ? context_.lookups->hits : context_.lookups->misses);
+      ++(item != nullptr ? environment_.counts->hits : environment_.counts->misses);
       if (item == nullptr) Notify(KeyEvent::kKeyMiss, "keymiss", key.key, database);
     }
     return item;
   }
   // Whether the keys that are looked for from now on are read: that is a hit or a miss for INFO and
   // for those who listen. At first so for commands that only read.
-  void set_reads(bool reads) { reads_ = reads && context_.lookups != nullptr; }
+  void set_reads(bool reads) { reads_ = reads && environment_.counts != nullptr; }
   // Past its deadline, so that a scan passes over it. Never while applying.
   bool IsExpired(const storage::Item& item) const;
 
@@ -168,12 +178,14 @@ class Call {
   // command that calls neither has changed nothing, and is gated like a read. Both may be called
   // while applying, and do nothing then.
   void LogAsIs() {
-    if (context_.log != nullptr) context_.log->LogAsIs(context_.database);
+    if (environment_.log != nullptr) environment_.log->LogAsIs(context_.database);
   }
   // How many bytes may still be logged. The arguments were found to fit. A command whose effect
   // may be larger (SPOP names what it took) looks before it changes anything: an entry that is too
   // large for the log cannot be replicated.
-  size_t LogBytesLeft() const { return context_.log != nullptr ? context_.log->Room() : SIZE_MAX; }
+  size_t LogBytesLeft() const {
+    return environment_.log != nullptr ? environment_.log->BytesLeft() : SIZE_MAX;
+  }
   void LogEffect(std::initializer_list<std::string_view> command);
   void LogEffect(std::span<const std::string_view> command);
 
@@ -203,7 +215,7 @@ class Call {
              std::span<const std::string_view> as_args = {});
 
   // For scripts; null where none may run.
-  CommandRunner* runner() const { return context_.runner; }
+  CommandRunner* runner() const { return environment_.runner; }
   // Whose rights the commands in a script need: CheckAccess (access.h). Null: he may do everything.
   const acl::User* user() const { return context_.user; }
 
@@ -213,8 +225,8 @@ class Call {
   // with one command for long would be taken for dead otherwise.
   void Progress() {
     constexpr uint32_t kStepsPerSign = 1024;  // About 0.1 to 1 ms.
-    if (++steps_ % kStepsPerSign == 0 && context_.progress != nullptr) [[unlikely]] {
-      context_.progress->OnProgress();
+    if (++steps_ % kStepsPerSign == 0 && environment_.progress != nullptr) [[unlikely]] {
+      environment_.progress->OnProgress();
     }
   }
 
@@ -226,6 +238,7 @@ class Call {
   // Null also when the key holds another type: wrong_type_ tells which it was.
   storage::Item* FindTyped(const storage::HashedKey& key, storage::Type type);
 
+  const Environment& environment_;
   Context context_;
   storage::HashedKey first_key_;
   uint32_t steps_ = 0;

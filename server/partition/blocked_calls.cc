@@ -67,7 +67,8 @@ void BlockedCalls::Run(Deferred command) {
   BlockRequest request;
   std::string reply;
   const Gate gate = server::Run(*command.call, partition_, reply, &request);
-  if (request.keys.empty()) return reply_(gate, std::move(reply), std::move(command));
+  if (request.keys.empty())
+    return replies_.AnswerWhenOpen(gate, std::move(reply), std::move(command));
   Park(std::move(command), std::move(request));
 }
 
@@ -129,7 +130,7 @@ void BlockedCalls::Serve(const KeyWaits::Key& key) {
     BlockRequest request{.keys = {}, .timeout_ms = 0, .args = {}, .changed = &key.name};
     std::string reply;
     const Gate gate = server::Run(*command.call, partition_, reply, &request);
-    if (request.keys.empty()) reply_(gate, std::move(reply), Take(entry));
+    if (request.keys.empty()) replies_.AnswerWhenOpen(gate, std::move(reply), Take(entry));
   }
 }
 

@@ -4,7 +4,6 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -13,17 +12,15 @@
 
 #include "server/call/block_request.h"
 #include "server/partition/deferred.h"
+#include "server/partition/gated_replies.h"
 #include "server/partition/partition.h"
 
 namespace server {
 
 class BlockedCalls {
  public:
-  // Takes a reply that is to leave once its gate is open.
-  using Reply = std::function<void(const Gate& gate, std::string reply, Deferred command)>;
-
-  BlockedCalls(Partition& partition, Reply reply)
-      : partition_(partition), reply_(std::move(reply)) {}
+  BlockedCalls(Partition& partition, GatedReplies& replies)
+      : partition_(partition), replies_(replies) {}
 
   bool empty() const { return blocked_.empty(); }
   size_t size() const { return blocked_.size(); }
@@ -52,7 +49,7 @@ class BlockedCalls {
   Deferred Take(Entry entry);
 
   Partition& partition_;
-  const Reply reply_;
+  GatedReplies& replies_;
   std::map<uint64_t, Blocked> blocked_;  // By order of arrival.
   size_t hearing_of_end_ = 0;            // Of them: who hears that a key is gone.
   uint64_t last_ = 0;

@@ -60,9 +60,10 @@ Gate RunStep(const PartitionCall& call, const PartitionCall::Step& step, Partiti
   const Gate gate = partition.Execute(request, writer);
   const uint64_t ticks = ReadTicks() - began;
   const bool waits = block != nullptr && !block->keys.empty();
-  if (!waits) partition.OnRan(request, ticks);
+  if (!waits) partition.execution().services().OnRan(request, ticks);
   if (call.transaction) {
-    partition.OnNested(*step.command, ticks, std::string_view(writer.out()).substr(begin));
+    partition.execution().services().OnNested(*step.command, ticks,
+                                              std::string_view(writer.out()).substr(begin));
   }
   return gate;
 }
@@ -74,12 +75,11 @@ uint64_t TokenOf(std::string_view reply) {
   return token;
 }
 
-Gate CountReplicas(const PartitionCall::Step& step, const Partition& partition,
-                   resp::Writer& writer) {
+Gate CountReplicas(const PartitionCall::Step& step, Partition& partition, resp::Writer& writer) {
   raft::Index index = 0;
   const std::string& digits = step.args[1];
   std::from_chars(digits.data(), digits.data() + digits.size(), index);
-  if (index == 0) index = partition.last_write();
+  if (index == 0) index = partition.entry().last_write();
   writer.Array(2);
   writer.Integer(partition.ReplicasWith(index));
   writer.Integer(static_cast<int64_t>(index));
@@ -107,13 +107,14 @@ Gate RunTransaction(const PartitionCall& call, Partition& partition, std::string
   for (const PartitionCall::Step& step : call.steps) {
     if (step.command != &kWatch) continue;
     ++conditions;
-    changed = !partition.TakeWatch(step.database, step.args[1], TokenOf(step.reply)) || changed;
+    changed =
+        !partition.watches().TakeWatch(step.database, step.args[1], TokenOf(step.reply)) || changed;
   }
   if (changed) {
     writer.NullArray();
     return last;
   }
-  if (WrittenBytesMax(call) > partition.Room()) {
+  if (WrittenBytesMax(call) > partition.entry().BytesLeft()) {
     writer.Error(kTransactionTooLargeError);
     return last;
   }
@@ -127,9 +128,9 @@ Gate RunTransaction(const PartitionCall& call, Partition& partition, std::string
       out += step.reply;
       continue;
     }
-    if (commands++ % kStepsPerSign == 0) partition.OnProgress();
+    if (commands++ % kStepsPerSign == 0) partition.execution().services().OnProgress();
     const Gate gate = RunStep(call, step, partition, writer);
-    wrote = wrote || gate.index == partition.open_index();
+    wrote = wrote || gate.index == partition.entry().index();
     last.index = std::max(last.index, gate.index);
     last.read = std::max(last.read, gate.read);
   }
@@ -146,7 +147,8 @@ Gate RunSteps(const PartitionCall& call, Partition& partition, std::string& out,
   const PartitionCall::Step& step = call.steps.front();
   if (step.command == &kReplicas) return CountReplicas(step, partition, writer);
   if (step.command != &kWatch) return RunStep(call, step, partition, writer, block);
-  writer.Integer(static_cast<int64_t>(partition.WatchRemotely(step.database, step.args[1])));
+  writer.Integer(
+      static_cast<int64_t>(partition.watches().WatchRemotely(step.database, step.args[1])));
   return {};
 }
 
@@ -283,9 +285,9 @@ Gate Run(const PartitionCall& call, Partition& partition, std::string& out, Bloc
     if (command == &commands::kFence) partition.fences().Add(term, call.receipt);
     // A write that changed nothing needs a receipt only if its reply cannot leave at once.
     const bool writes = (command->flags & (kWrite | kMayWrite)) != 0 && gate.index != 0;
-    if (writes || command == &commands::kFence) partition.LogReceipt(call.receipt, reply);
+    if (writes || command == &commands::kFence) partition.entry().LogReceipt(call.receipt, reply);
   }
-  if (!gate.open()) partition.CountHeldReply(reply.size());
+  if (!gate.open()) partition.gates().CountHeldReply(reply.size());
   if (reply.starts_with('-')) out.insert(begin, 1, kOwnErrorMark);  // A script may return MOVED.
   return gate;
 }

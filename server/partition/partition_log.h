@@ -31,6 +31,7 @@ class PartitionLog final : public raft::LogStorage {
   // The last ticket whose work is done once the log is safe up to `sequence`; nullopt if there is
   // no new one.
   std::optional<uint64_t> TakeStored(uint64_t sequence);
+  bool has_pending() const { return !pending_.empty(); }
 
   // Why entries that it holds could not be read back; null while all could.
   const std::string* unreadable() const { return unreadable_ ? &*unreadable_ : nullptr; }

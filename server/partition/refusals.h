@@ -3,8 +3,8 @@
 
 #include <string_view>
 
+#include "server/partition/admission_control.h"
 #include "server/partition/errors.h"
-#include "server/partition/partition.h"
 
 namespace server {
 

@@ -30,7 +30,7 @@ void Verifier::Start(const DigestMarker& marker, Done done) {
     refused.error = "a pass is under way";
     return done(refused);
   }
-  const std::optional<raft::Position> at = partition_.MarkForDigest(marker);
+  const std::optional<raft::Position> at = partition_.digests().Mark(marker);
   if (!at) {
     refused.error = "this node does not lead the partition now";
     return done(refused);
@@ -54,13 +54,13 @@ void Verifier::Start(const DigestMarker& marker, Done done) {
 }
 
 void Verifier::Advance(size_t cost_max) {
-  DigestTask* task = partition_.digest_task();
+  DigestTask* task = partition_.digests().task();
   if (task == nullptr) return;
   if (!task->ended()) task->walk().Step(cost_max);
   if (!task->ended()) return;
   const raft::NodeId asker = task->marker().asker;
   DigestReport report = task->Report();
-  partition_.DropDigestTask();
+  partition_.digests().DropTask();
   if (asker == self_) return OnReport(self_, std::move(report));
   send_(asker, report.Encode());
 }
@@ -125,7 +125,7 @@ void Verifier::Tick(uint64_t monotonic_ms) {
   }
   if (!pass_->own) {
     // A marker from elsewhere, or another keyspace, has taken its place.
-    const DigestTask* task = partition_.digest_task();
+    const DigestTask* task = partition_.digests().task();
     if (task == nullptr || task->marker() != pass_->outcome.marker) {
       Fail("the keyspace was replaced meanwhile");
     }

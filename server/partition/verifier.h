@@ -60,7 +60,7 @@ class Verifier {
   void Abandon();  // The replica is about to be closed: ends the pass, if there is one.
 
   // Any replica's share, leader or not: reads on by about so many bytes and reports at the end.
-  bool digesting() const { return partition_.digesting(); }
+  bool digesting() const { return partition_.digests().task() != nullptr; }
   void Advance(size_t cost_max);
 
  private:

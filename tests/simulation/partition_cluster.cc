@@ -136,7 +136,7 @@ void PartitionNode::FinishJob() {
     throw std::runtime_error("log: " + status.error().what);
   }
   for (const std::string& path : log_->TakeObsoleteSegments()) (void)disk_.Remove(path);
-  host_->OnLogSafe(log_->durable_sequence());
+  if (host_->awaits_log()) host_->OnLogSafe(log_->durable_sequence());
 }
 
 void PartitionNode::Turn() {
@@ -148,9 +148,9 @@ void PartitionNode::Turn() {
   TakeJob();
   if (gates_opened_) {
     gates_opened_ = false;
-    host_->ServeWaiters();
+    host_->replies().ServeWaiters();
   }
-  if (host_->partition().started()) host_->AdvanceCheckpoint(300);
+  if (host_->partition().started()) host_->checkpoints().Advance(300);
   host_->verifier().Advance(300);
 }
 

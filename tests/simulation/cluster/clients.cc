@@ -39,7 +39,7 @@ server::Gate RunAll(server::Partition& partition, const std::vector<Words>& comm
   resp::Writer(reply, 2).Array(commands.size());
   for (const Words& words : commands) {
     const server::Gate gate = RunOne(partition, words, false, reply);
-    wrote = wrote || gate.index == partition.open_index();
+    wrote = wrote || gate.index == partition.entry().index();
     last.index = std::max(last.index, gate.index);
     last.read = std::max(last.read, gate.read);
   }

@@ -186,7 +186,7 @@ void SimNode::EndIteration() {
   for (Log& log : logs_) {
     while (log.writer->Write() && !active_.empty()) FlushPartitions();
   }
-  for (size_t i = 0; i < gates_opened_.size(); ++i) gates_opened_[i]->ServeWaiters();
+  for (size_t i = 0; i < gates_opened_.size(); ++i) gates_opened_[i]->replies().ServeWaiters();
   gates_opened_.clear();
   while (!errands_.empty() && !dying_) {
     for (EventQueue::Work& errand : std::exchange(errands_, {})) errand();
@@ -221,7 +221,7 @@ void SimNode::FlushPartitions() {
     (void)host->partition().keyspace().TakeGarbage();
     if (host->partition().started()) world_.OnFlushed(*this, *replica(host->id()));
     host_ticks_.OnFlushed(*host);
-    may_pace_ = may_pace_ || host->checkpoint_running();
+    may_pace_ = may_pace_ || host->checkpoints().running();
   }
   flushing_.clear();
 }
@@ -229,15 +229,15 @@ void SimNode::FlushPartitions() {
 void SimNode::PaceCheckpoints() {
   if (pacing_ || !may_pace_) return;
   size_t running = 0;
-  for (const auto& [id, replica] : replicas_) running += replica.host->checkpoint_running();
+  for (const auto& [id, replica] : replicas_) running += replica.host->checkpoints().running();
   may_pace_ = running > 0;
   if (running == 0) return;
   pacing_ = true;
   At(world_.queue().now() + kCheckpointPace, true, [this, running] {
     pacing_ = false;
     for (auto& [id, replica] : replicas_) {
-      if (!replica.host->checkpoint_running()) continue;
-      replica.host->AdvanceCheckpoint(kCheckpointSliceBytes / running);
+      if (!replica.host->checkpoints().running()) continue;
+      replica.host->checkpoints().Advance(kCheckpointSliceBytes / running);
     }
   });
 }
@@ -273,9 +273,10 @@ void SimNode::ExpireKeys() {
   expire_at_ms_ = time_.monotonic_ms + kExpireEveryMs;
   some_may_expire_ = false;
   for (auto& [id, replica] : replicas_) {
-    if (!replica.host->partition().started() || !replica.host->partition().MayExpire()) continue;
+    if (!replica.host->partition().started() || !replica.host->partition().expiry().MayExpire())
+      continue;
     some_may_expire_ = true;
-    replica.host->partition().ExpireSome(kExpireSampleKeys);
+    replica.host->partition().expiry().ExpireSome(kExpireSampleKeys);
     OnActive(*replica.host);
   }
 }
@@ -300,7 +301,7 @@ void SimNode::OnRoleChanged(server::PartitionHost& host) {
   cluster_->OnLeader(host.id(), server::NodeOf(leader), core.term());
   const bool serves = host.partition().serving();
   if (serves == host.served_mark) return;
-  if (serves && host.settled_revision() != 0) OnSettled(host);
+  if (serves && host.membership().settled_revision() != 0) OnSettled(host);
   host.served_mark = serves;
   Note("partition " + std::to_string(host.id()) + (serves ? " became leader" : " ceased to lead") +
        " term=" + std::to_string(core.term()) + " log=" + std::to_string(core.last().term) + "/" +
@@ -468,7 +469,7 @@ bool SimNode::ChangeReads() {
 
 bool SimNode::StartCheckpoint(uint32_t partition) {
   SimReplica* own = replica(partition);
-  if (own == nullptr || paused() || !own->host->StartCheckpoint()) return false;
+  if (own == nullptr || paused() || !own->host->checkpoints().Start()) return false;
   OnActive(*own->host);
   TurnMayEnd();
   return true;

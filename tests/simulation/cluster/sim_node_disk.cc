@@ -129,9 +129,9 @@ bool SimNode::has_disk_fault() const {
 void SimNode::RefuseWrites() {
   for (auto& [id, replica] : replicas_) {
     server::Admission refused = server::Admission::kYes;
-    if (replica.host->checkpoint_failed()) refused = server::Admission::kCheckpointFailed;
+    if (replica.host->checkpoints().failed()) refused = server::Admission::kCheckpointFailed;
     if (LogOf(id).full) refused = server::Admission::kDiskError;
-    replica.host->partition().RefuseWrites(refused);
+    replica.host->partition().admission().RefuseWrites(refused);
   }
 }
 

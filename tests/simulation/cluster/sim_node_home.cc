@@ -151,7 +151,7 @@ server::ReplicaKeeper::Events SimNode::KeeperEvents() {
   events.want = [this](uint32_t partition, const std::vector<raft::NodeId>& voters,
                        uint64_t revision) {
     errands_.emplace_back([this, partition, voters, revision] {
-      if (SimReplica* own = replica(partition)) own->host->SetWanted(voters, revision);
+      if (SimReplica* own = replica(partition)) own->host->membership().SetWanted(voters, revision);
     });
   };
   return events;
@@ -223,7 +223,7 @@ void SimNode::AddPartition(uint32_t partition, raft::NodeId own,
                                                   .store = store_.get(),
                                                   .log = LogOf(partition).log.get(),
                                                   .transport = *added.transport});
-  added.host->on_checkpoint = [this](auto&, const auto&) { RefuseWrites(); };
+  added.host->checkpoints().on_ended = [this](auto&, const auto&) { RefuseWrites(); };
   added.host->partition().FollowTime(time_);
   by_partition_[PlaceOf(partition)] = &added;
   host_ticks_.Add(*added.host);
@@ -322,7 +322,9 @@ std::string SimNode::MovedError(uint16_t slot, raft::NodeId leader, bool) const 
 
 void SimNode::OnSettled(server::PartitionHost& host) {
   Soon([this, partition = host.id(), term = host.partition().replica().core().term(),
-        revision = host.settled_revision()] { cluster_->OnOwnSettled(partition, term, revision); });
+        revision = host.membership().settled_revision()] {
+    cluster_->OnOwnSettled(partition, term, revision);
+  });
 }
 
 void SimNode::OnLost(server::PartitionHost& host, const std::string& reason) {

@@ -105,15 +105,16 @@ class Replica {
     std::string out;
     resp::Writer writer(out, version);
     log.Begin(words);
-    Call call(args, writer,
+    const Call::Environment environment = {.applying = applying,
+                                           .log = applying ? nullptr : &log,
+                                           .gate = applying ? nullptr : &gate,
+                                           .random = applying ? nullptr : &random};
+    // A time of 0 exposes handlers that read the clock while applying.
+    Call call(args, writer, environment,
               {.keyspace = keyspace,
+               .now_ms = applying ? 0 : now_ms,
                .database = database,
-               .now_ms = applying ? 0 : now_ms,  // Whoever looks at it while applying is found out.
-               .applying = applying,
-               .may_expire = may_expire,
-               .log = applying ? nullptr : &log,
-               .gate = applying ? nullptr : &gate,
-               .random = applying ? nullptr : &random});
+               .may_expire = may_expire});
     if (row->keys.first > 0) {
       call.set_first_key(keyspace.Hash(args[static_cast<size_t>(row->keys.first)]));
     }

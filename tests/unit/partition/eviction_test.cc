@@ -14,9 +14,9 @@ struct Leader {
   explicit Leader(const storage::EvictionPolicy& policy, size_t keys_at_once = 1000) {
     for (uint64_t ms = 0; !partition().serving() && ms < 5000; ms += 10) node.At(ms);
     REQUIRE(partition().serving());
-    partition().NoteUses(clock);
-    partition().set_eviction(policy, keys_at_once);
-    partition().set_memory_max(kMemoryMax);
+    partition().keyspace().set_access_clock(&clock);
+    partition().eviction().SetPolicy(policy, keys_at_once);
+    partition().eviction().set_memory_max(kMemoryMax);
   }
   Partition& partition() { return node.host->partition(); }
   // How many of so many new keys were refused.
@@ -67,12 +67,13 @@ TEST_CASE("maxmemory: a volatile policy leaves keys without an expiry, and refus
 TEST_CASE("maxmemory: a command does not wait for more than a few keys to go") {
   Leader leader({.order = Order::kIdle}, /*keys_at_once=*/10);
   leader.Fill(5000);
-  leader.partition().set_memory_max(kMemoryMax / 4);
+  leader.partition().eviction().set_memory_max(kMemoryMax / 4);
   const uint64_t before = leader.partition().key_counts().evicted;
   CHECK(leader.Fill(1) == 0);
   // A command that comes from elsewhere is admitted twice.
   CHECK(leader.partition().key_counts().evicted <= before + 20);
-  while (leader.partition().over_memory()) REQUIRE(leader.partition().EvictSome());
+  while (leader.partition().eviction().over_memory())
+    REQUIRE(leader.partition().eviction().EvictSome());
   leader.node.host->Flush();
 }
 
@@ -80,9 +81,9 @@ TEST_CASE("maxmemory: evicted keys have changed for those who watch them") {
   Leader leader({.order = Order::kRandom});
   leader.node.Submit({"SET", "watched", "v"});
   auto watcher = std::make_shared<WatchState>();
-  leader.partition().Watch(0, "watched", watcher);
-  leader.partition().set_memory_max(leader.partition().keyspace().memory_bytes() - 1);
-  CHECK(leader.partition().EvictSome());
+  leader.partition().watches().Watch(0, "watched", watcher);
+  leader.partition().eviction().set_memory_max(leader.partition().keyspace().memory_bytes() - 1);
+  CHECK(leader.partition().eviction().EvictSome());
   CHECK(watcher->dirty.load());
   leader.node.host->Flush();
 }

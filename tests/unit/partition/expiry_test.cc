@@ -26,13 +26,13 @@ TEST_CASE("expiry: 100,000 keys that are due at once are gone after one walk ove
   storage::Database& database = partition.keyspace().database(0);
   REQUIRE(database.size() == kKeys + 1);
 
-  CHECK_FALSE(partition.ExpireSome(kSampleKeys));  // Their time has not come.
+  CHECK_FALSE(partition.expiry().ExpireSome(kSampleKeys));  // Their time has not come.
   CHECK(partition.key_counts().expired == 0);
   node.At(node.now_ms + 1001);
 
   const raft::Index before = node.last().index;
   size_t calls = 1;
-  while (partition.ExpireSome(kSampleKeys)) ++calls;
+  while (partition.expiry().ExpireSome(kSampleKeys)) ++calls;
   CHECK(calls <= 2 * kKeys / kSampleKeys);
   CHECK(database.size() == 1);
   CHECK(database.expiring_size() == 0);

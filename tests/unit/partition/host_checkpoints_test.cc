@@ -11,7 +11,8 @@ using Outcome = Checkpointer::Outcome;
 // A leader that notes how its checkpoints end.
 struct Checkpoints {
   Checkpoints() : fixture({1, 2, 3}, false, &store) {
-    fixture.host->on_checkpoint = [this](PartitionHost&, const Checkpointer::Result& result) {
+    fixture.host->checkpoints().on_ended = [this](PartitionHost&,
+                                                  const Checkpointer::Result& result) {
       outcomes.push_back(result.outcome);
     };
     fixture.Lead();
@@ -25,13 +26,13 @@ struct Checkpoints {
     while (fixture.now_ms < ms) {
       fixture.At(fixture.now_ms + 50);
       fixture.Acknowledge();
-      while (fixture.host->AdvanceCheckpoint(1 << 20)) fixture.executor.RunAll();
+      while (fixture.host->checkpoints().Advance(1 << 20)) fixture.executor.RunAll();
       fixture.executor.RunAll();
     }
     fixture.At(ms);
   }
   void Take() {
-    REQUIRE(fixture.host->StartCheckpoint());
+    REQUIRE(fixture.host->checkpoints().Start());
     RunTo(fixture.now_ms + 200);
   }
   // Another leader's snapshot takes the place of what is being written.
@@ -57,21 +58,21 @@ storage::Status Refuse(std::string_view operation) {
 
 TEST_CASE("host: a checkpoint whose state was replaced has not failed") {
   Checkpoints checkpoints;
-  REQUIRE(checkpoints.fixture.host->StartCheckpoint());
+  REQUIRE(checkpoints.fixture.host->checkpoints().Start());
   checkpoints.ReplaceState();
   CHECK(checkpoints.outcomes == std::vector{Outcome::kAborted});
-  CHECK_FALSE(checkpoints.fixture.host->checkpoint_failed());
+  CHECK_FALSE(checkpoints.fixture.host->checkpoints().failed());
 }
 
 TEST_CASE("host: a checkpoint whose state was replaced does not make up for one that failed") {
   Checkpoints checkpoints;
   checkpoints.store.fault = Refuse;
   checkpoints.Take();
-  REQUIRE(checkpoints.fixture.host->checkpoint_failed());
-  REQUIRE(checkpoints.fixture.host->StartCheckpoint());
+  REQUIRE(checkpoints.fixture.host->checkpoints().failed());
+  REQUIRE(checkpoints.fixture.host->checkpoints().Start());
   checkpoints.ReplaceState();
   CHECK(checkpoints.outcomes == std::vector{Outcome::kFailed, Outcome::kAborted});
-  CHECK(checkpoints.fixture.host->checkpoint_failed());
+  CHECK(checkpoints.fixture.host->checkpoints().failed());
 }
 
 TEST_CASE("host: a checkpoint that failed is taken again until the disk is well") {
@@ -82,12 +83,12 @@ TEST_CASE("host: a checkpoint that failed is taken again until the disk is well"
 
   checkpoints.RunTo(checkpoints.fixture.now_ms + 12'000);  // Not at once, and not only once.
   CHECK(checkpoints.outcomes == std::vector(3, Outcome::kFailed));
-  CHECK(checkpoints.fixture.host->checkpoint_failed());
+  CHECK(checkpoints.fixture.host->checkpoints().failed());
 
   checkpoints.store.fault = nullptr;
   checkpoints.RunTo(checkpoints.fixture.now_ms + 6'000);
   CHECK(checkpoints.outcomes.back() == Outcome::kDone);
-  CHECK_FALSE(checkpoints.fixture.host->checkpoint_failed());
+  CHECK_FALSE(checkpoints.fixture.host->checkpoints().failed());
 }
 
 }  // namespace server

@@ -15,7 +15,7 @@ namespace server {
 
 struct QuietOwner final : PartitionHost::Owner {
   void OnActive(PartitionHost&) override { ++active; }
-  void OnGatesOpened(PartitionHost& host) override { host.ServeWaiters(); }
+  void OnGatesOpened(PartitionHost& host) override { host.replies().ServeWaiters(); }
   void OnGatesFailed(PartitionHost&, raft::Index above, GateFailure failure) override {
     failures.emplace_back(above, failure);
   }

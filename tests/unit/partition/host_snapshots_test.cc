@@ -108,7 +108,7 @@ TEST_CASE("host: a snapshot of which the rest never comes stops no checkpoint fo
   fixture.From(2, first);
   fixture.executor.RunAll();
   fixture.At(20);
-  CHECK_FALSE(fixture.host->StartCheckpoint());
+  CHECK_FALSE(fixture.host->checkpoints().Start());
 
   // Another leader has those entries, and sends them.
   raft::Append append{.term = 2, .prev = {}, .commit = 3};
@@ -116,7 +116,7 @@ TEST_CASE("host: a snapshot of which the rest never comes stops no checkpoint fo
   fixture.From(3, append);
   fixture.At(40);
   CHECK(fixture.host->partition().commit() == 3);
-  CHECK(fixture.host->StartCheckpoint());
+  CHECK(fixture.host->checkpoints().Start());
 }
 
 }  // namespace server

@@ -44,10 +44,10 @@ TEST_CASE("host: a replica that is concluded keeps all it has, known to be commi
   HostFixture fixture({1, 2, 3}, false, &store);
   LoseLeader(fixture);
   REQUIRE(fixture.host->partition().executed() == 1);
-  fixture.host->Conclude();
+  fixture.host->checkpoints().Conclude();
   for (uint64_t ms = 50; ms <= 1000; ms += 50) {
     fixture.At(ms);
-    while (fixture.host->AdvanceCheckpoint(1 << 20)) fixture.executor.RunAll();
+    while (fixture.host->checkpoints().Advance(1 << 20)) fixture.executor.RunAll();
     fixture.executor.RunAll();
   }
   REQUIRE(fixture.owner.concluded.has_value());

@@ -54,12 +54,12 @@ size_t SnapshotsSent(PartitionCluster& cluster) {
 // Until all four vote; false if that takes too long.
 bool Join(PartitionCluster& cluster, uint64_t ms_max) {
   for (raft::NodeId id = 1; id <= cluster.size(); ++id) {
-    cluster.node(id).host().SetWanted({1, 2, 3, 4}, 2);
+    cluster.node(id).host().membership().SetWanted({1, 2, 3, 4}, 2);
   }
   for (uint64_t ms = 0; ms < ms_max; ms += 100) {
     RunWriting(cluster, 100);
     PartitionNode* leader = cluster.Leader();
-    if (leader != nullptr && leader->host().settled_revision() == 2) return true;
+    if (leader != nullptr && leader->host().membership().settled_revision() == 2) return true;
   }
   return false;
 }
@@ -78,7 +78,7 @@ TEST_CASE("log holds: a replica joins by one snapshot however much is written me
     // It is one of them now, and nothing more is kept than for any other.
     RunWriting(cluster, 3000);
     PartitionNode& leader = cluster.WaitForLeader();
-    CHECK(leader.host().log_bytes_since_checkpoint() < 20'000);
+    CHECK(leader.host().checkpoints().log_bytes_since() < 20'000);
   }
 }
 
@@ -86,14 +86,15 @@ TEST_CASE("log holds: a follower that goes away is not waited for without end") 
   PartitionCluster cluster(WithANewcomer(7));
   cluster.WaitForLeader();
   RunWriting(cluster, 2000);
-  for (raft::NodeId id = 1; id <= 3; ++id) cluster.node(id).host().SetWanted({1, 2, 3, 4}, 2);
+  for (raft::NodeId id = 1; id <= 3; ++id)
+    cluster.node(id).host().membership().SetWanted({1, 2, 3, 4}, 2);
   REQUIRE(cluster.RunUntil([&] { return SnapshotsSent(cluster) == 1; }));
   cluster.node(4).Crash();
   RunWriting(cluster, 10'000);
   PartitionNode& leader = cluster.WaitForLeader();
-  CHECK(leader.host().log_bytes_since_checkpoint() > 100'000);
+  CHECK(leader.host().checkpoints().log_bytes_since() > 100'000);
   RunWriting(cluster, server::LogHolds::kPatienceMs + 2000);
-  CHECK(leader.host().log_bytes_since_checkpoint() < 20'000);
+  CHECK(leader.host().checkpoints().log_bytes_since() < 20'000);
 }
 
 TEST_CASE("log holds: the shard's log becomes no longer than it may") {
@@ -102,16 +103,17 @@ TEST_CASE("log holds: the shard's log becomes no longer than it may") {
   PartitionCluster cluster(options);
   cluster.WaitForLeader();
   RunWriting(cluster, 2000);
-  for (raft::NodeId id = 1; id <= 3; ++id) cluster.node(id).host().SetWanted({1, 2, 3, 4}, 2);
+  for (raft::NodeId id = 1; id <= 3; ++id)
+    cluster.node(id).host().membership().SetWanted({1, 2, 3, 4}, 2);
   REQUIRE(cluster.RunUntil([&] { return SnapshotsSent(cluster) == 1; }));
   cluster.node(4).Crash();
   PartitionNode& leader = cluster.WaitForLeader();
   uint64_t longest = 0;
   for (int i = 0; i < 100; ++i) {
     RunWriting(cluster, 300);
-    longest = std::max(longest, leader.host().log_bytes_since_checkpoint());
+    longest = std::max(longest, leader.host().checkpoints().log_bytes_since());
   }
   CHECK(longest > 50'000);
   CHECK(longest < 400'000);  // It is looked at once a second.
-  CHECK(leader.host().log_bytes_since_checkpoint() < 20'000);
+  CHECK(leader.host().checkpoints().log_bytes_since() < 20'000);
 }

@@ -32,7 +32,8 @@ class Group {
     for (raft::NodeId id = 1; id <= cluster_.size(); ++id) Tell(id);
   }
   void Tell(raft::NodeId id) {
-    if (cluster_.node(id).running()) cluster_.node(id).host().SetWanted(wanted_, revision_);
+    if (cluster_.node(id).running())
+      cluster_.node(id).host().membership().SetWanted(wanted_, revision_);
   }
   void Restart(raft::NodeId id) {
     if (!cluster_.node(id).running()) cluster_.node(id).Start();
@@ -42,7 +43,7 @@ class Group {
   bool Settled() {
     PartitionNode* leader = cluster_.Leader();
     return leader != nullptr && Has(wanted_, leader->id()) &&
-           leader->host().settled_revision() == revision_;
+           leader->host().membership().settled_revision() == revision_;
   }
 
   void Run(uint64_t ms) {
@@ -296,16 +297,18 @@ TEST_CASE("members: a replica that is born again takes nobody in before that is 
   REQUIRE(cluster.RunUntil([&] { return cluster.node(1).serving(); }));
   cluster.node(1).executor_stalls = true;  // Its checkpoint is not made.
   for (const raft::NodeId id : {4, 5}) cluster.node(id).Start();
-  for (const raft::NodeId id : {1, 4, 5}) cluster.node(id).host().SetWanted({1, 4, 5}, 2);
+  for (const raft::NodeId id : {1, 4, 5})
+    cluster.node(id).host().membership().SetWanted({1, 4, 5}, 2);
   cluster.Run(5000);
-  CHECK(cluster.node(1).host().alone());
-  CHECK(cluster.node(1).host().settled_revision() == 0);
+  CHECK(cluster.node(1).host().membership().alone());
+  CHECK(cluster.node(1).host().membership().settled_revision() == 0);
   // A restart begins it again, and there is nobody who could lead beside it.
   cluster.node(1).Crash();
   cluster.node(1).executor_stalls = false;
   cluster.node(1).Start(/*reborn=*/true);
-  cluster.node(1).host().SetWanted({1, 4, 5}, 2);
-  CHECK(cluster.RunUntil([&] { return cluster.node(1).host().settled_revision() == 2; }));
+  cluster.node(1).host().membership().SetWanted({1, 4, 5}, 2);
+  CHECK(cluster.RunUntil(
+      [&] { return cluster.node(1).host().membership().settled_revision() == 2; }));
 }
 
 TEST_CASE("members: what a client was told is not executed does not happen later") {

@@ -220,7 +220,7 @@ void Disturb(PartitionCluster& cluster, Clients& clients) {
       node.partition().Seal();
       return node.partition().replica().TransferLeadership(1 + node.id() % cluster.size());
     case 6:
-      if (node.running() && node.partition().started()) node.host().StartCheckpoint();
+      if (node.running() && node.partition().started()) node.host().checkpoints().Start();
       return;
     case 7:
       node.disk_stalls = !node.disk_stalls;

@@ -87,15 +87,12 @@ std::string Run(Replica& leader, const Words& words, BlockRequest& request) {
   std::string out;
   resp::Writer writer(out, 2);
   leader.log.Begin(words);
-  Call call(args, writer,
+  const Call::Environment environment = {.log = &leader.log};
+  Call call(args, writer, environment,
             {.keyspace = leader.keyspace,
-             .database = 0,
              .now_ms = leader.now_ms,
-             .applying = false,
+             .database = 0,
              .may_expire = true,
-             .log = &leader.log,
-             .gate = nullptr,
-             .random = nullptr,
              .block = &request});
   FindCommand(words[0])->handler(call);
   return out;

@@ -11,7 +11,7 @@ TEST_CASE("watch: what a group has read of a stream is no change of it") {
   REQUIRE(node.host->partition().serving());
   const auto is_changed_by = [&node](const std::vector<std::string>& command) {
     auto watcher = std::make_shared<WatchState>();
-    node.host->partition().Watch(0, "s", watcher);
+    node.host->partition().watches().Watch(0, "s", watcher);
     CHECK_FALSE(node.Submit(command)->starts_with("-"));
     return watcher->dirty.load();
   };
@@ -28,11 +28,11 @@ TEST_CASE("watch: a key whose time has come has changed") {
   for (uint64_t ms = 0; !node.host->partition().serving() && ms < 5000; ms += 10) node.At(ms);
   node.Submit({"SET", "k", "v", "PX", "5"});
   auto watcher = std::make_shared<WatchState>();
-  node.host->partition().Watch(0, "k", watcher);
-  node.host->partition().ExpireIfDue(0, "k");
+  node.host->partition().watches().Watch(0, "k", watcher);
+  node.host->partition().execution().ExpireIfDue(0, "k");
   CHECK_FALSE(watcher->dirty.load());
   node.ReadClock(node.now_ms + 5);
-  node.host->partition().ExpireIfDue(0, "k");
+  node.host->partition().execution().ExpireIfDue(0, "k");
   CHECK(watcher->dirty.load());
 }
 

@@ -1,5 +1,7 @@
-// PartitionHost: towards the members that the registry wants.
-#include "server/partition/partition_host.h"
+#include "server/partition/group_membership.h"
+
+#include <utility>
+
 #include "server/partition/reconfigure.h"
 
 namespace server {
@@ -11,30 +13,42 @@ constexpr uint64_t kTransferEveryMs = 2000;
 
 }  // namespace
 
-bool PartitionHost::alone() const {
+GroupMembership::GroupMembership(HostStatus& status, Partition& partition,
+                                 const HostOptions& options)
+    : status_(status),
+      partition_(partition),
+      initial_(options.initial),
+      recreating_(options.recreated) {}
+
+bool GroupMembership::alone() const {
   const raft::Configuration& members =
-      partition_.started() ? partition_.replica().core().configuration() : options_.initial;
+      partition_.started() ? partition_.replica().core().configuration() : initial_;
   return members.voters.size() == 1 && !members.joint() && members.learners.empty();
 }
 
-void PartitionHost::SetWanted(std::vector<raft::NodeId> voters, uint64_t revision) {
+bool GroupMembership::IsOnlyVoter() const {
+  const raft::Configuration& members = partition_.replica().core().configuration();
+  return !members.joint() && members.voters.size() == 1 && members.IsVoter(partition_.replica_id());
+}
+
+void GroupMembership::SetWanted(std::vector<raft::NodeId> voters, uint64_t revision) {
   wanted_ = std::move(voters);
   wanted_revision_ = revision;
   reconfigure_at_ms_ = 0;
-  quiet_ = false;
+  status_.set_quiet(false);
 }
 
 // What was settled in another term need not be so any more: a leader with an older registry may
 // have come between.
-uint64_t PartitionHost::settled_revision() const {
+uint64_t GroupMembership::settled_revision() const {
   if (!partition_.started() || !partition_.IsLeader()) return 0;
   return partition_.replica().core().term() == settled_term_ ? settled_revision_ : 0;
 }
 
-void PartitionHost::Reconfigure(uint64_t monotonic_ms) {
+void GroupMembership::Reconfigure(uint64_t monotonic_ms) {
   // One that is being born again stays alone until that is on its disk: a restart would make it
   // sole voter once more, beside those that it had taken in.
-  if (recreated_ || wanted_.empty() || monotonic_ms < reconfigure_at_ms_) return;
+  if (recreating_ || wanted_.empty() || monotonic_ms < reconfigure_at_ms_) return;
   reconfigure_at_ms_ = monotonic_ms + kReconfigureEveryMs;
   const raft::Core& core = partition_.replica().core();
   if (!core.OwnTermCommitted()) return;
@@ -42,28 +56,34 @@ void PartitionHost::Reconfigure(uint64_t monotonic_ms) {
     if (settled_revision() == wanted_revision_) return;
     settled_revision_ = wanted_revision_;
     settled_term_ = core.term();
-    return environment_.owner.OnSettled(*this);
+    return status_.owner().OnSettled(status_.host());
   }
   const Reconfiguration next = NextStep(core, wanted_);
   switch (next.step) {
     case Reconfiguration::Step::kNone:
       return;
     case Reconfiguration::Step::kTransfer:
-      environment_.owner.Report(*this, false,
-                                "hands over before it is removed to=" + std::to_string(next.to));
+      status_.Report("hands over before it is removed to=" + std::to_string(next.to));
       // If it comes to nothing, not again at once: nobody writes meanwhile.
       reconfigure_at_ms_ = monotonic_ms + kTransferEveryMs;
       partition_.Seal();
       return partition_.replica().TransferLeadership(next.to);
     case Reconfiguration::Step::kConfigure:
       if (!partition_.ProposeConfiguration(next.target)) return;
-      environment_.owner.Report(
-          *this, false,
-          "changes its members voters=" + std::to_string(next.target.voters.size()) +
-              " learners=" + std::to_string(next.target.learners.size()) +
-              " revision=" + std::to_string(wanted_revision_));
+      status_.Report("changes its members voters=" + std::to_string(next.target.voters.size()) +
+                     " learners=" + std::to_string(next.target.learners.size()) +
+                     " revision=" + std::to_string(wanted_revision_));
       return;
   }
+}
+
+bool GroupMembership::idle() const {
+  if (recreating_) return false;
+  return !partition_.IsLeader() || wanted_.empty() || settled_revision() == wanted_revision_;
+}
+
+void GroupMembership::OnCheckpointDone() {
+  if (std::exchange(recreating_, false)) status_.owner().OnRecreated(status_.host());
 }
 
 }  // namespace server

@@ -1,0 +1,74 @@
+#include "server/partition/active_expiry.h"
+
+#include <string_view>
+
+#include "storage/types/field_deadlines.h"
+
+namespace server {
+
+bool ActiveExpiry::MayExpire() const {
+  if (!state_.serving() || state_.paused()) return false;
+  for (int index = 0; index < state_.keyspace().databases_in_use(); ++index) {
+    const storage::Database& database = state_.keyspace().database(index);
+    if (database.expiring_size() + database.hashes_expiring_size() > 0) return true;
+  }
+  return false;
+}
+
+bool ActiveExpiry::ExpireSome(size_t sample_keys) {
+  if (!state_.CanPropose()) return false;
+  bool more = false;
+  for (int index = 0; index < state_.keyspace().databases_in_use(); ++index) {
+    storage::Database& database = state_.keyspace().database(index);
+    if (database.hashes_expiring_size() > 0 && ExpireSomeFields(index, sample_keys)) more = true;
+    if (database.expiring_size() == 0) continue;
+    size_t seen = 0;
+    size_t due = 0;
+    uint64_t& cursor = key_cursors_[static_cast<size_t>(index)];
+    cursor = database.ScanExpiring(cursor, sample_keys, [&](const storage::Item& item) {
+      ++seen;
+      if (item.expire_at_ms() > state_.wall_ms()) return;
+      if (due == due_.size()) due_.emplace_back();
+      due_[due++].assign(item.key());
+    });
+    if (due > 0) DeleteDue(index, std::span(due_).first(due));
+    // Redis goes on while a sample held more than a tenth of dead keys.
+    more = more || due * 10 > seen;
+  }
+  return more;
+}
+
+// The same for fields of hashes.
+bool ActiveExpiry::ExpireSomeFields(int index, size_t sample_keys) {
+  size_t seen = 0;
+  size_t due = 0;
+  uint64_t& cursor = field_cursors_[static_cast<size_t>(index)];
+  const auto visit = [&](const storage::Item& item) {
+    ++seen;
+    if (item.hash().deadlines()->first() > state_.wall_ms()) return;
+    if (due == due_.size()) due_.emplace_back();
+    due_[due++].assign(item.key());
+  };
+  cursor = state_.keyspace().database(index).ScanExpiringHashes(cursor, sample_keys, visit);
+  for (const std::string& key : std::span(due_).first(due)) execution_.ExpireIfDue(index, key);
+  return due * 10 > seen;
+}
+
+// One effect for all of them: that is a fraction of what one for each would cost to log and apply.
+void ActiveExpiry::DeleteDue(int database, std::span<const std::string> keys) {
+  std::vector<std::string_view> effect{"del"};
+  effect.insert(effect.end(), keys.begin(), keys.end());
+  entry_.Add(database, effect);
+  for (const std::string& key : keys) {
+    state_.keyspace().database(database).Delete(state_.keyspace().Hash(key));
+    notifier_.OnKeyEvent(KeyEvent::kExpired, "expired", database, key);
+  }
+  state_.key_counts().expired += keys.size();
+}
+
+void ActiveExpiry::OnKeyspaceReplaced() {
+  key_cursors_.fill(0);
+  field_cursors_.fill(0);
+}
+
+}  // namespace server

@@ -1,0 +1,41 @@
+#include "server/partition/admission_control.h"
+
+namespace server {
+
+Admission AdmissionControl::Admit(const Command& command, bool stale, uint64_t monotonic_ms,
+                                  bool nested) {
+  if (!state_.started()) return Admission::kLoading;
+  if (entry_.large() && !nested) [[unlikely]]
+    entry_.Seal();
+  const raft::Replica& replica = state_.replica();
+  // A turn may have taken leadership away and not ended yet.
+  const bool leads = state_.serving() && replica.IsServing();
+  if (!leads) {
+    // A follower's memory holds committed state only, unless it led before and waits to be rebuilt.
+    // What a learner has may be as old as the group.
+    if (stale && (command.flags & kWrite) == 0 && !state_.IsLeader() && !replica.rebuilding() &&
+        replica.core().configuration().IsVoter(state_.replica_id())) {
+      return Admission::kYes;
+    }
+    const raft::NodeId leader = replica.core().leader();
+    const bool elsewhere = leader != raft::kNobody && leader != state_.replica_id();
+    return elsewhere ? Admission::kMoved : Admission::kNoLeader;
+  }
+  if ((command.flags & kWrite) != 0) {
+    if (!replica.CanPropose()) return Admission::kNoLeader;
+    if (writes_refused_ != Admission::kYes) [[unlikely]]
+      return writes_refused_;
+    if (replicas_min_ > 0 && state_.ActiveReplicas() < replicas_min_)
+      return Admission::kFewReplicas;
+  }
+  if ((command.flags & kMayWrite) != 0 && !replica.CanPropose()) return Admission::kNoLeader;
+  if (!gates_.reads_by_round() && !replica.HasLease(monotonic_ms)) return Admission::kNoLeader;
+  // A script has its room made before it begins: what it has read must not go before it writes.
+  if ((command.flags & (kGrows | kMayWrite)) != 0 && eviction_.over_memory()) [[unlikely]] {
+    if (!nested) could_evict_ = eviction_.EvictSome();
+    if ((command.flags & kGrows) != 0 && !could_evict_) return Admission::kOutOfMemory;
+  }
+  return Admission::kYes;
+}
+
+}  // namespace server

@@ -1,0 +1,52 @@
+// Decides whether a command may run. Execution cannot be undone, so all refusals come first.
+#pragma once
+
+#include <cstdint>
+
+#include "server/call/command.h"
+#include "server/partition/eviction.h"
+#include "server/partition/gates.h"
+#include "server/partition/open_entry.h"
+#include "server/partition/partition_state.h"
+
+namespace server {
+
+enum class Admission {
+  kYes,
+  kMoved,        // Another node leads: leader() names it.
+  kNoLeader,     // Nobody is known to lead, or this leader cannot prove that it does: wait, then
+                 // CLUSTERDOWN.
+  kLoading,      // The keyspace is not there yet.
+  kOutOfMemory,  // -OOM
+  kDiskError,    // -MISCONF: the log has no room.
+  kCheckpointFailed,  // -MISCONF: stop-writes-on-bgsave-error.
+  kFewReplicas,       // -NOREPLICAS: min-replicas-to-write.
+};
+
+class AdmissionControl {
+ public:
+  AdmissionControl(const PartitionState& state, OpenEntry& entry, const Gates& gates,
+                   Eviction& eviction)
+      : state_(state), entry_(entry), gates_(gates), eviction_(eviction) {}
+
+  // See Partition::Admit. `nested` means that another command is running, which rules out sealing
+  // and eviction.
+  Admission Admit(const Command& command, bool stale, uint64_t monotonic_ms, bool nested);
+
+  // min-replicas-to-write
+  void set_replicas_min(int64_t replicas) { replicas_min_ = replicas; }
+  // Sets the result for writes that would otherwise run. kYes allows them again.
+  void RefuseWrites(Admission refused) { writes_refused_ = refused; }
+  bool disk_full() const { return writes_refused_ == Admission::kDiskError; }
+
+ private:
+  const PartitionState& state_;
+  OpenEntry& entry_;
+  const Gates& gates_;
+  Eviction& eviction_;
+  int64_t replicas_min_ = 0;
+  Admission writes_refused_ = Admission::kYes;
+  bool could_evict_ = true;  // The last result of EvictSome.
+};
+
+}  // namespace server

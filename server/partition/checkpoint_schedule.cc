@@ -1,0 +1,97 @@
+#include "server/partition/checkpoint_schedule.h"
+
+#include <algorithm>
+
+namespace server {
+namespace {
+
+// Redis's CONFIG_BGSAVE_RETRY_DELAY. Nothing else ends the refusal of writes that a failure brings.
+constexpr uint64_t kRetryFailedMs = 5000;
+
+}  // namespace
+
+CheckpointSchedule::CheckpointSchedule(HostStatus& status, Partition& partition,
+                                       Checkpointer* checkpointer, LogRetention& retention,
+                                       Snapshots& snapshots, const ReplicaRecovery& recovery,
+                                       GroupMembership& membership, uint64_t checkpoint_log_bytes)
+    : status_(status),
+      partition_(partition),
+      checkpointer_(checkpointer),
+      retention_(retention),
+      snapshots_(snapshots),
+      recovery_(recovery),
+      membership_(membership),
+      checkpoint_log_bytes_(checkpoint_log_bytes) {}
+
+void CheckpointSchedule::SetLive(const HostLiveOptions& live) {
+  checkpoint_log_bytes_ = live.checkpoint_log_bytes;
+  segment_bytes_max_ = live.segment_bytes_max;
+}
+
+void CheckpointSchedule::Tick() {
+  if (!checkpointer_) return;
+  if (const auto result = checkpointer_->TakeResult()) OnEnded(*result);
+  if (failed_) {
+    if (partition_.monotonic_ms() >= retry_at_ms_ && !running()) Start();
+    return;
+  }
+  if (concluding_) return ContinueConcluding();
+  // The checkpoint removes the last traces of a re-created replica's old group.
+  if (!running() && membership_.recreating() && partition_.serving()) Start();
+  if (!running() && snapshots_.TakeCheckpointWanted()) Start();
+  if (!running() && checkpoint_log_bytes_ != 0 &&
+      log_bytes_since() > checkpoint_log_bytes_ + retention_.retained_bytes()) {
+    Start();
+  }
+  if (!running() && !retention_.FreeSegments(segment_bytes_max_)) Start();
+}
+
+bool CheckpointSchedule::Start() {
+  if (!checkpointer_ || snapshots_.receiving() || recovery_.rebuilding() || !partition_.started())
+    return false;
+  status_.set_quiet(false);
+  partition_.Seal();
+  const bool nothing_new = partition_.executed() <= checkpointer_->newest().index;
+  // After a failure one is taken all the same: it shows whether the disk is well.
+  if (nothing_new && retention_.has_log() && !failed_) return false;
+  began_ms_ = partition_.monotonic_ms();
+  return checkpointer_->Start();
+}
+
+void CheckpointSchedule::OnEnded(const Checkpointer::Result& result) {
+  using Outcome = Checkpointer::Outcome;
+  if (result.outcome == Outcome::kFailed) {
+    failed_ = true;
+    // The next one may fail likewise, and costs as much.
+    const uint64_t now_ms = partition_.monotonic_ms();
+    retry_at_ms_ = now_ms + std::max(kRetryFailedMs, 4 * (now_ms - began_ms_));
+  }
+  if (result.outcome == Outcome::kDone) {
+    failed_ = false;
+    retention_.ReleaseLog();
+    membership_.OnCheckpointDone();
+  }
+  if (on_ended) on_ended(status_.host(), result);
+}
+
+void CheckpointSchedule::Conclude() {
+  concluding_ = true;
+  status_.set_quiet(false);
+}
+
+// It runs what it has, and a checkpoint keeps that.
+void CheckpointSchedule::ContinueConcluding() {
+  if (recovery_.rebuilding() || snapshots_.loading()) return;
+  snapshots_.StopReceiving();  // Nobody sends the rest of it.
+  partition_.replica().CommitAll();
+  const raft::Position last = partition_.replica().core().last();
+  if (partition_.executed() != last.index || running()) return;
+  if (last.index != 0 && checkpointer_->newest() != last) {
+    Start();
+    return;
+  }
+  concluding_ = false;
+  status_.owner().OnConcluded(status_.host(), last);
+}
+
+}  // namespace server

@@ -1,0 +1,58 @@
+// Runs a partition's deferred commands in arrival order, and queues them while it has no reachable
+// leader.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <vector>
+
+#include "server/partition/blocked_calls.h"
+#include "server/partition/deferred.h"
+#include "server/partition/gated_replies.h"
+#include "server/partition/host_options.h"
+#include "server/partition/host_status.h"
+#include "server/partition/partition.h"
+
+namespace server {
+
+class DeferredCommands {
+ public:
+  DeferredCommands(HostStatus& status, Partition& partition, GatedReplies& replies,
+                   const HostOptions& options);
+
+  void set_election_wait_ms(int64_t wait_ms) { election_wait_ms_ = wait_ms; }
+  void Submit(Deferred command);
+  bool has_waiting() const { return !waiting_.empty(); }  // Some commands wait for a leader.
+  bool idle() const { return waiting_.empty() && blocked_.empty(); }
+  void RunWaiting();
+  // Serves blocked clients whose keys have changed. Call it after a command that bypassed Submit.
+  void ServeBlocked() {
+    if (partition_.key_waits().has_changed()) [[unlikely]]
+      blocked_.ServeChanged();
+  }
+  size_t blocked_clients() const { return blocked_.size(); }
+  size_t blocked_with_timeout() const { return blocked_.with_timeout(); }
+
+  void Tick(uint64_t monotonic_ms);
+  void OnRoleChanged();
+  // Unblocks all blocked clients and returns the commands that have not run.
+  std::vector<Deferred> Close();
+
+ private:
+  Admission Admit(const Deferred& command);
+  void Run(Deferred command);
+  void ExpireWaiting(uint64_t monotonic_ms);
+
+  HostStatus& status_;
+  Partition& partition_;
+  GatedReplies& replies_;
+  const size_t waiting_commands_max_;
+  const size_t waiting_bytes_max_;
+  int64_t election_wait_ms_;
+  BlockedCalls blocked_;
+  std::deque<Deferred> waiting_;
+  size_t waiting_bytes_ = 0;
+  bool running_ = false;
+};
+
+}  // namespace server

@@ -1,0 +1,70 @@
+#include "server/partition/entry_applier.h"
+
+#include <algorithm>
+#include <cassert>
+#include <optional>
+
+#include "server/call/command_of.h"
+#include "storage/disk/failpoint.h"
+#include "storage/keyspace/change_count.h"
+
+namespace server {
+
+EntryApplier::EntryApplier(PartitionState& state, const Gates& gates, Digests& digests,
+                           PartitionOwner& owner, ProgressWatch& progress)
+    : state_(state),
+      gates_(gates),
+      digests_(digests),
+      owner_(owner),
+      environment_{.applying = true, .progress = &progress, .thresholds = &state.thresholds()} {}
+
+void EntryApplier::Apply(const raft::Entry& entry) {
+  if (entry.kind != raft::EntryKind::kCommands || !entry.payload) return;
+  applying_ = true;
+  // A new leader runs what may yet be replaced, and must not show it should it be deposed.
+  uncommitted_index_ = entry.index > state_.replica().core().commit() ? entry.index : 0;
+  BatchReader reader(*entry.payload);
+  int database = 0;
+  resp::Parser::Command parsed;
+  constexpr size_t kEffectsPerSign = 256;
+  for (size_t effects = 1; reader.Next(database, parsed); ++effects) {
+    if (effects % kEffectsPerSign == 0) environment_.progress->OnProgress();
+    if (database == kMarkerDatabase) {
+      const std::optional<DigestMarker> marker = DigestMarker::Decode(parsed.args);
+      assert(marker && "unknown marker in the log");
+      digests_.Start(*marker, {.term = entry.term, .index = entry.index});
+      continue;
+    }
+    if (receipts_.Read(parsed.args, entry.index)) continue;
+    if (storage::Failpoint("partition.skip_effect")) continue;
+    RunEffect(parsed.args, database, reader.now_ms());
+  }
+  assert(reader.valid() && "an effect in the log does not parse");
+  applying_ = false;
+  uncommitted_index_ = 0;
+}
+
+void EntryApplier::RunEffect(std::span<const std::string_view> effect, int database,
+                             int64_t now_ms) {
+  const Command* command = CommandOf(effect);
+  // Skipping an effect that this version does not know would make the replicas diverge.
+  assert(command != nullptr && command->handler != nullptr && "unknown effect in the log");
+  assert(database < storage::kDatabases);
+  reply_.clear();
+  resp::Writer writer(reply_, 2);
+  Call call(effect, writer, environment_,
+            {.keyspace = state_.keyspace(), .now_ms = now_ms, .database = database});
+  command->handler(call);
+  storage::CountChanges(state_.keyspace(), 1);
+  if (reply_.starts_with('-')) [[unlikely]]
+    owner_.OnEffectFailed(std::string(command->name) + ": " + reply_);
+}
+
+CommittedReceipts EntryApplier::TakeReceipts() {
+  if (!state_.started() || state_.replica().rebuilding()) return {};
+  const raft::Index index = std::min(gates_.commit(), state_.executed());
+  return receipts_.Take(
+      {.term = state_.replica().core().log().TermAt(index).value_or(0), .index = index});
+}
+
+}  // namespace server

@@ -1,0 +1,35 @@
+#include "server/partition/eviction.h"
+
+#include <string_view>
+
+namespace server {
+
+void Eviction::SetPolicy(const storage::EvictionPolicy& policy, size_t keys_at_once) {
+  keys_at_once_ = keys_at_once;
+  if (policy == policy_) return;
+  policy_ = policy;
+  evictor_.Forget();
+}
+
+// As Redis does, it stops after a while although more is to go: a command must not wait for that.
+bool Eviction::EvictSome() {
+  if (state_.paused()) return true;  // As Redis: what may run now does not grow the data.
+  if (!state_.CanPropose()) return false;
+  for (size_t evicted = 0; over_memory(); ++evicted) {
+    if (evicted == keys_at_once_ && evicted != 0) return true;
+    const auto victim = evictor_.Next(state_.keyspace(), policy_, state_.random_state());
+    if (!victim) return false;
+    Evict(*victim);
+  }
+  return true;
+}
+
+void Eviction::Evict(const storage::Evictor::Victim& victim) {
+  const std::string_view effect[] = {"del", victim.key.key};
+  entry_.Add(victim.database, effect);
+  state_.keyspace().database(victim.database).Delete(victim.key);
+  notifier_.OnKeyEvent(KeyEvent::kEvicted, "evicted", victim.database, victim.key.key);
+  ++state_.key_counts().evicted;
+}
+
+}  // namespace server

@@ -1,0 +1,147 @@
+#include "server/partition/execution.h"
+
+#include <cassert>
+#include <string>
+
+#include "discovery/partition_map.h"
+#include "server/call/errors.h"
+#include "server/call/ticks.h"
+#include "server/partition/refusals.h"
+#include "storage/keyspace/change_count.h"
+
+namespace server {
+namespace {
+
+KeyScope KeyScopeOf(const PartitionOptions& options, bool any_slot) {
+  return options.clustered ? ScopeInCluster(any_slot, options.partitions) : KeyScope::kAll;
+}
+
+}  // namespace
+
+Execution::Execution(PartitionState& state, OpenEntry& entry, Gates& gates, KeyNotifier& notifier,
+                     AdmissionControl& admission, CommandServices& services)
+    : state_(state),
+      entry_(entry),
+      gates_(gates),
+      notifier_(notifier),
+      admission_(admission),
+      services_(services),
+      environment_{.log = this,
+                   .gate = &gates,
+                   .random = &state.random_state(),
+                   .counts = &state.key_counts(),
+                   .progress = &services,
+                   .runner = this,
+                   .thresholds = &state.thresholds(),
+                   .databases = state.options().databases},
+      scopes_{KeyScopeOf(state.options(), false), KeyScopeOf(state.options(), true)} {}
+
+inline Call::Context Execution::ContextFor(const Request& request, uint32_t flags) {
+  // A forwarded write runs even during a pause. It must delete an expired key, or it would act on
+  // the old value.
+  const bool may_expire = (!state_.paused() || (flags & kWrite) != 0) && state_.CanPropose();
+  return {.keyspace = state_.keyspace(),
+          .now_ms = state_.wall_ms(),
+          .database = request.database,
+          .may_expire = may_expire,
+          .reads = (flags & kRead) != 0,
+          .touches = request.touches && (flags & kNoTouch) == 0,
+          .scope = scopes_[request.any_slot ? 1 : 0],
+          .events = notifier_.wants_events() ? &notifier_ : nullptr,
+          .block = request.block,
+          .user = request.user};
+}
+
+Gate Execution::Execute(const Request& request, resp::Writer& reply) {
+  const uint32_t flags = request.command->flags;
+  if ((flags & kWrite) != 0) {
+    const size_t bytes = request.raw.empty() ? EffectBytesMax(request.args) : request.raw.size();
+    if (bytes > entry_.BytesLeft()) [[unlikely]] {
+      reply.Error(commands::kTooMuchAtOnce);
+      return {};
+    }
+  }
+  running_ = &request;
+  wrote_ = false;
+  gates_.BeginCommand();
+
+  Call call(request.args, reply, environment_, ContextFor(request, flags));
+  if (request.first_key) call.set_first_key(*request.first_key);
+  const size_t queued = notifier_.size();
+  request.command->handler(call);
+  // Without a write the open entry may never be proposed. Events such as a key miss then wait for
+  // the data that the command has read.
+  if (!wrote_ && notifier_.size() > queued) [[unlikely]]
+    notifier_.Regate(queued, gates_.newest_read());
+  running_ = nullptr;
+  if (request.tracker != nullptr) [[unlikely]]
+    notifier_.TrackReads(request);
+  return wrote_ ? Gate{.index = entry_.index()} : gates_.GateOfRead();
+}
+
+bool Execution::ExpireIfDue(int database, std::string_view key) {
+  if (!state_.serving()) return false;
+  if (state_.keyspace().database(database).Find(state_.keyspace().Hash(key)) == nullptr)
+    return false;
+  Request request;
+  request.database = database;
+  request.touches = false;
+  running_ = &request;
+  std::string unused;
+  resp::Writer nowhere(unused, 2);
+  Call call({}, nowhere, environment_, ContextFor(request, /*flags=*/0));
+  const bool is_due = call.Find(key) == nullptr;  // Deletes it, and logs that, when it is.
+  running_ = nullptr;
+  return is_due;
+}
+
+void Execution::LogAsIs(int database) {
+  assert(running_ != nullptr);
+  wrote_ = true;
+  storage::CountChanges(state_.keyspace(), 1);
+  entry_.Add(database, running_->args, running_->raw);
+}
+
+void Execution::Log(int database, std::span<const std::string_view> command) {
+  wrote_ = true;
+  entry_.Add(database, command);
+}
+
+void Execution::RunNested(const Command& command, std::span<const std::string_view> args,
+                          int database, resp::Writer& reply) {
+  Request request = *running_;  // For the same client.
+  request.command = &command;
+  request.args = args;
+  request.raw = {};
+  request.database = database;
+  request.first_key.reset();
+  request.block = nullptr;
+  const Request* outer = std::exchange(running_, &request);
+  const size_t begin = reply.out().size();
+  const uint64_t began = ReadTicks();
+  Call call(args, reply, environment_, ContextFor(request, command.flags));
+  command.handler(call);
+  running_ = outer;
+  services_.OnNested(command, ReadTicks() - began, std::string_view(reply.out()).substr(begin));
+  if (request.tracker != nullptr) notifier_.TrackReads(request);
+}
+
+std::string_view Execution::RefusalOf(const Command& command) {
+  assert(running_ != nullptr);
+  const Admission admission =
+      admission_.Admit(command, running_->stale, state_.monotonic_ms(), /*nested=*/true);
+  if (admission == Admission::kYes) return {};
+  const std::string_view refusal = RefusalText(admission);
+  // The script itself was admitted, so a redirection means that it runs on a follower.
+  return refusal.empty() ? kReadOnlyReplicaError : refusal;
+}
+
+std::string_view Execution::WhyTooLarge(std::span<const std::string_view> args) const {
+  return EffectBytesMax(args) <= entry_.BytesLeft() ? "" : commands::kTooMuchAtOnce;
+}
+
+bool Execution::HasSlot(uint16_t slot) const {
+  return discovery::PartitionMap(state_.options().partitions).PartitionOf(slot) == state_.id();
+}
+
+}  // namespace server

@@ -1,0 +1,70 @@
+// Runs client commands and the nested commands of scripts. It adds their effects to the open entry
+// and computes the gate of each reply.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string_view>
+#include <utility>
+
+#include "server/partition/admission_control.h"
+#include "server/partition/command_services.h"
+#include "server/partition/gates.h"
+#include "server/partition/key_notifier.h"
+#include "server/partition/open_entry.h"
+#include "server/partition/request.h"
+
+namespace server {
+
+class Execution final : private CommandRunner, private EffectLog {
+ public:
+  Execution(PartitionState& state, OpenEntry& entry, Gates& gates, KeyNotifier& notifier,
+            AdmissionControl& admission, CommandServices& services);
+
+  // See Partition::Execute.
+  Gate Execute(const Request& request, resp::Writer& reply);
+  // Deletes the key if it has expired. Returns false if it is live or was already absent.
+  bool ExpireIfDue(int database, std::string_view key);
+
+  const Request* running() const { return running_; }  // Null between commands.
+  CommandServices& services() { return services_; }
+  // Returns the slot of a script's first key if another partition holds it. The script has then
+  // done nothing and can run there.
+  std::optional<uint16_t> TakeWantedSlot() { return std::exchange(wanted_slot_, std::nullopt); }
+
+ private:
+  // EffectLog
+  void LogAsIs(int database) override;
+  void Log(int database, std::span<const std::string_view> command) override;
+  size_t BytesLeft() const override { return entry_.BytesLeft(); }
+  // CommandRunner
+  void RunNested(const Command& command, std::span<const std::string_view> args, int database,
+                 resp::Writer& reply) override;
+  int64_t Publish(ChannelKind kind, std::string_view channel, std::string_view message) override {
+    return services_.Publish(kind, channel, message);
+  }
+  std::string_view RefusalOf(const Command& command) override;
+  std::string_view WhyTooLarge(std::span<const std::string_view> args) const override;
+  void OnProgress() override { services_.OnProgress(); }
+  bool HasSlot(uint16_t slot) const override;
+  void WantSlot(uint16_t slot) override { wanted_slot_ = slot; }
+  scripting::Engine* scripts() override { return services_.scripts(); }
+
+  Call::Context ContextFor(const Request& request, uint32_t flags);
+
+  PartitionState& state_;
+  OpenEntry& entry_;
+  Gates& gates_;
+  KeyNotifier& notifier_;
+  AdmissionControl& admission_;
+  CommandServices& services_;
+  const Call::Environment environment_;
+  const std::array<KeyScope, 2> scopes_;  // Indexed by Request::any_slot.
+  const Request* running_ = nullptr;
+  bool wrote_ = false;  // The running command has logged an effect.
+  std::optional<uint16_t> wanted_slot_;
+};
+
+}  // namespace server

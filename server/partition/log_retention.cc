@@ -1,0 +1,76 @@
+#include "server/partition/log_retention.h"
+
+namespace server {
+
+LogRetention::LogRetention(HostStatus& status, Partition& partition, storage::SharedLog* log,
+                           const Checkpointer* checkpointer, const GroupMembership& membership,
+                           const HostOptions& options)
+    : status_(status),
+      partition_(partition),
+      log_(log),
+      checkpointer_(checkpointer),
+      membership_(membership),
+      kept_log_bytes_(options.kept_log_bytes),
+      held_log_bytes_max_(options.held_log_bytes_max) {}
+
+// A snapshot that was received may be the newest checkpoint while the log itself brought the
+// keyspace on, which has not come as far yet.
+raft::Index LogRetention::NeedlessUpTo() const {
+  return std::min(checkpointer_->newest().index, partition_.executed());
+}
+
+void LogRetention::ReleaseLog() {
+  if (log_ == nullptr) return;
+  // A tail stays for followers that are a little behind; a group of one has none.
+  raft::Index index = NeedlessUpTo();
+  if (!membership_.alone()) {
+    index = std::min(index, log_->IndexBefore(partition_.id(), index, kept_log_bytes_));
+  }
+  const raft::Index held = log_holds_.lowest().value_or(index);
+  log_->Release(partition_.id(), std::min(index, held));
+  held_log_bytes_ = held < index ? log_->bytes_since(partition_.id()) : 0;
+}
+
+// Partitions share log segments, so one that rarely writes, such as the control group, would pin
+// all newer segments. It therefore takes a checkpoint and keeps no tail.
+bool LogRetention::FreeSegments(uint64_t segment_bytes_max) {
+  if (log_ == nullptr || segment_bytes_max == 0) return true;
+  const storage::PartitionId id = partition_.id();
+  const raft::Index checkpoint = checkpointer_->newest().index;
+  if (log_->SegmentBytesAbove(id, checkpoint) > segment_bytes_max) return false;
+  const raft::Index needless = std::min(NeedlessUpTo(), log_holds_.lowest().value_or(checkpoint));
+  const bool keeps_old = log_->SegmentBytesAbove(id, 0) > segment_bytes_max;
+  if (keeps_old && log_->FirstIndex(id) <= needless) log_->Release(id, needless);
+  return true;
+}
+
+// The snapshot may turn out to be a newer checkpoint: then a little more is kept than needed.
+void LogRetention::HoldLogFor(raft::NodeId follower) {
+  log_holds_.Begin(follower, checkpointer_->newest().index, partition_.monotonic_ms());
+  if (log_ == nullptr) partition_.replica().KeepWindowAbove(*log_holds_.lowest());
+}
+
+void LogRetention::Tick(uint64_t monotonic_ms, raft::NodeId sending) {
+  constexpr uint64_t kEveryMs = 1000;
+  if (log_holds_.empty() || monotonic_ms - holds_watched_ms_ < kEveryMs) return;
+  holds_watched_ms_ = monotonic_ms;
+  log_holds_.Update(partition_.replica().core(), sending, monotonic_ms);
+  if (!log_holds_.empty() && !MayHoldLog()) {
+    status_.Report("keeps no more log for a follower that is far behind");
+    log_holds_.Clear();
+  }
+  if (log_ == nullptr) {
+    partition_.replica().KeepWindowAbove(log_holds_.lowest().value_or(raft::kIndexMax));
+  }
+  if (log_holds_.empty()) ReleaseLog();
+}
+
+bool LogRetention::MayHoldLog() const {
+  if (log_ == nullptr) {
+    return partition_.replica().core().log().window_bytes() <= held_log_bytes_max_;
+  }
+  const uint64_t bytes = log_->SegmentBytesAbove(partition_.id(), *log_holds_.lowest());
+  return bytes <= held_log_bytes_max_ && !status_.owner().DiskIsShort();
+}
+
+}  // namespace server

@@ -1,0 +1,37 @@
+#include "server/partition/partition_state.h"
+
+#include <algorithm>
+#include <cassert>
+
+namespace server {
+
+PartitionState::PartitionState(const PartitionOptions& options)
+    : options_(options),
+      keyspace_(std::make_unique<storage::Keyspace>(options.hash_seed)),
+      random_state_(options.random_seed),
+      thresholds_(options.thresholds) {}
+
+int64_t PartitionState::ReplicasWith(raft::Index index) const {
+  const raft::Core& core = replica_->core();
+  return std::ranges::count_if(core.followers(), [&](const raft::Progress& follower) {
+    return core.configuration().IsVoter(follower.id) && follower.match >= index;
+  });
+}
+
+int64_t PartitionState::ActiveReplicas() const {
+  const raft::Core& core = replica_->core();
+  return std::ranges::count_if(core.followers(), [&core](const raft::Progress& follower) {
+    return core.configuration().IsVoter(follower.id) && core.IsActive(follower.id);
+  });
+}
+
+void PartitionState::SetTime(int64_t wall_ms, uint64_t monotonic_ms) {
+  assert(time_ == &own_time_);
+  own_time_ = {wall_ms, std::max(own_time_.monotonic_ms, monotonic_ms)};
+}
+
+void PartitionState::AdvanceTime(uint64_t monotonic_ms) {
+  own_time_.monotonic_ms = std::max(own_time_.monotonic_ms, monotonic_ms);
+}
+
+}  // namespace server

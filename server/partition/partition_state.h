@@ -1,0 +1,105 @@
+// A partition's keyspace, Raft replica, role and clocks. The components of a partition depend on
+// this class instead of on Partition, which alone replaces the keyspace and changes the role.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <utility>
+
+#include "raft/replica.h"
+#include "server/call/call.h"
+#include "storage/keyspace/keyspace.h"
+#include "storage/wal/shared_log.h"
+
+namespace server {
+
+// What the clocks said when a loop turn began, or when what it works on had arrived.
+struct IterationTime {
+  int64_t wall_ms = 0;        // Unix.
+  uint64_t monotonic_ms = 0;  // Never goes back.
+};
+
+struct PartitionOptions {
+  storage::PartitionId id = 0;
+  raft::Core::Options raft;
+  uint64_t hash_seed = 0;
+  uint64_t random_seed = 0;
+  size_t entry_bytes_max = 0;           // See Room(); 0: all that is possible.
+  bool log_effects = true;              // False: nobody reads the log (alone, and without files).
+  bool reads_by_round = false;          // read-consistency readindex; see set_reads_by_round.
+  storage::Thresholds thresholds;       // See set_thresholds.
+  int databases = storage::kDatabases;  // See Call::Context.
+  bool clustered = false;
+  uint32_t partitions = 1;  // Of the cluster: they share its slots.
+  int64_t unknown_after_ms =
+      1500;  // A gated reply waits this long without a leader, then is "unknown".
+};
+
+class PartitionState {
+ public:
+  PartitionState(const PartitionState&) = delete;
+  PartitionState& operator=(const PartitionState&) = delete;
+
+  const PartitionOptions& options() const { return options_; }
+  storage::PartitionId id() const { return options_.id; }
+  raft::NodeId replica_id() const { return options_.raft.id; }
+
+  storage::Keyspace& keyspace() { return *keyspace_; }
+  const storage::Keyspace& keyspace() const { return *keyspace_; }
+  KeyCounts& key_counts() { return key_counts_; }
+  uint64_t& random_state() { return random_state_; }
+  const storage::Thresholds& thresholds() const { return thresholds_; }
+  // A value changes its encoding at its next write.
+  void set_thresholds(const storage::Thresholds& thresholds) { thresholds_ = thresholds; }
+  // CLIENT PAUSE stops expiry and eviction. Expired keys are still hidden from readers.
+  void set_paused(bool paused) { paused_ = paused; }
+  bool paused() const { return paused_; }
+
+  bool started() const { return replica_ != nullptr; }
+  bool serving() const { return serving_; }
+  bool CanPropose() const { return serving_ && replica_->CanPropose(); }
+  raft::NodeId leader() const { return started() ? replica_->core().leader() : raft::kNobody; }
+
+  // These require started().
+  raft::Replica& replica() { return *replica_; }
+  const raft::Replica& replica() const { return *replica_; }
+  bool IsLeader() const { return replica_->core().role() == raft::Role::kLeader; }
+  raft::Index executed() const { return replica_->executed(); }
+  // Counts the voting followers whose logs reach `index`.
+  int64_t ReplicasWith(raft::Index index) const;
+  // Counts the voting followers that answer this leader.
+  int64_t ActiveReplicas() const;
+
+  // Call it once per event loop iteration.
+  void SetTime(int64_t wall_ms, uint64_t monotonic_ms);
+  // Replaces SetTime: the partition reads `time`, which must outlive it.
+  void FollowTime(const IterationTime& time) { time_ = &time; }
+  int64_t wall_ms() const { return time_->wall_ms; }
+  uint64_t monotonic_ms() const { return time_->monotonic_ms; }
+
+ protected:
+  explicit PartitionState(const PartitionOptions& options);
+  ~PartitionState() = default;
+
+  void set_keyspace(std::unique_ptr<storage::Keyspace> keyspace) {
+    keyspace_ = std::move(keyspace);
+  }
+  void set_replica(std::unique_ptr<raft::Replica> replica) { replica_ = std::move(replica); }
+  void set_serving(bool serving) { serving_ = serving; }
+  // Has no effect after FollowTime.
+  void AdvanceTime(uint64_t monotonic_ms);
+
+ private:
+  const PartitionOptions options_;
+  std::unique_ptr<storage::Keyspace> keyspace_;
+  std::unique_ptr<raft::Replica> replica_;
+  IterationTime own_time_;
+  const IterationTime* time_ = &own_time_;
+  bool serving_ = false;
+  bool paused_ = false;
+  KeyCounts key_counts_;
+  uint64_t random_state_;
+  storage::Thresholds thresholds_;
+};
+
+}  // namespace server

@@ -1,0 +1,33 @@
+// WATCH on one partition, for local and remote clients. Expiry counts as a change, unless the key
+// had already expired when the watch began.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string_view>
+
+#include "server/partition/execution.h"
+#include "server/partition/remote_watches.h"
+#include "server/partition/watch_list.h"
+
+namespace server {
+
+class Watches {
+ public:
+  Watches(Execution& execution, uint64_t token_seed) : execution_(execution), remote_(token_seed) {}
+  ~Watches() { list_.AllChanged(); }
+
+  void Watch(int database, std::string_view key, std::shared_ptr<WatchState> watcher);
+  // Watches a key for a client of any node. Returns the token for TakeWatch.
+  uint64_t WatchRemotely(int database, std::string_view key);
+  // Ends the watch. Returns true if the key is unchanged.
+  bool TakeWatch(int database, std::string_view key, uint64_t token);
+  WatchList& list() { return list_; }
+
+ private:
+  Execution& execution_;
+  WatchList list_;
+  RemoteWatches remote_;
+};
+
+}  // namespace server
