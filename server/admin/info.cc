@@ -89,15 +89,15 @@ InfoReport Shard::DescribeForInfo() const {
     if (waits || connection.postponed) ++blocked;  // WAIT, CLIENT PAUSE
   });
   for (const auto& host : hosts_) {
-    blocked += host->blocked_clients();
-    with_timeout += host->blocked_with_timeout();
+    blocked += host->deferred().blocked_clients();
+    with_timeout += host->deferred().blocked_with_timeout();
     if (!HasSlots(*host)) continue;
     ++hosted;
-    checkpoint_failed += host->checkpoint_failed() ? 1 : 0;
+    checkpoint_failed += host->checkpoints().failed() ? 1 : 0;
     changed += host->partition().keyspace().changes();
-    loaded += host->loaded_keys();
-    to_load += host->keys_to_load();
-    const Checkpointer::Progress progress = host->checkpoint_progress();
+    loaded += host->loader().loaded_keys();
+    to_load += host->loader().keys_to_load();
+    const Checkpointer::Progress progress = host->checkpoints().progress();
     saved.keys += progress.keys;
     saved.total += progress.total;
     leading += host->partition().serving() ? 1 : 0;

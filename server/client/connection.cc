@@ -309,7 +309,7 @@ void Connection::FlushOutput() {
   if (closed()) return;
   if (const OutputQueue::Blocked* blocked = output_.TakeBlocked()) {
     if (gated_since_ns_ == 0) gated_since_ns_ = shard_.turn_ns();
-    shard_.host(blocked->partition->id())->AddConnectionWaiter(blocked->gate, number_);
+    shard_.host(blocked->partition->id())->replies().AddConnectionWaiter(blocked->gate, number_);
   }
   PauseOrResume();
 }

@@ -291,7 +291,7 @@ void Connection::RunOnPartition(Pending& pending, resp::Writer& reply) {
     return RunKeylessScript(pending, to);
   PartitionHost* host = shard_.host(to.partition);
   const bool stale = many && MayReadStale(command);
-  if (host == nullptr || host->has_waiting() || shard_.forwards(to.partition, stale)) {
+  if (host == nullptr || host->deferred().has_waiting() || shard_.forwards(to.partition, stale)) {
     return Forward(pending, to.partition, to.slot);
   }
 
@@ -336,10 +336,10 @@ void Connection::RunOnPartition(Pending& pending, resp::Writer& reply) {
                   .any_slot = many && Forwards()};
   if (pending.has_key && pending.host == host) request.first_key = pending.first_key;
   const Gate gate = partition.Execute(request, reply);
-  if (gate.index != 0 && gate.index == partition.open_index())
+  if (gate.index != 0 && gate.index == partition.entry().index())
     writes_.Note(to.partition, gate.index);
   CloseReply(&partition, gate);
-  host->ServeBlocked();
+  host->deferred().ServeBlocked();
 }
 
 // Nothing that comes behind it runs before its reply is there, so no place is kept for that:

@@ -13,9 +13,10 @@ void RunWhereItsKeysAre(Shard& shard, const Deferred& script, uint32_t partition
   auto wanted = std::make_shared<std::optional<uint16_t>>();
   Deferred attempt = script;
   attempt.run = [call = script.call, wanted](Partition& on, std::string& reply) {
-    (void)on.TakeWantedSlot();  // Of a script in a transaction, which cannot go anywhere.
+    (void)on.execution()
+        .TakeWantedSlot();  // Of a script in a transaction, which cannot go anywhere.
     const Gate gate = Run(*call, on, reply);
-    *wanted = on.TakeWantedSlot();
+    *wanted = on.execution().TakeWantedSlot();
     return gate;
   };
   attempt.answer = [&shard, script, wanted, moves](std::string reply) {

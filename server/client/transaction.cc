@@ -190,7 +190,7 @@ bool Connection::Transaction::WatchedChanged(Partition& partition) const {
   // A watched key whose time has come has changed, whether or not somebody looked.
   bool has_expired = false;
   for (const WatchedKey& key : watched_) {
-    has_expired = partition.ExpireIfDue(key.database, key.key) || has_expired;
+    has_expired = partition.execution().ExpireIfDue(key.database, key.key) || has_expired;
   }
   return has_expired || watch_->dirty.load(std::memory_order_acquire);
 }

@@ -28,7 +28,7 @@ Deferred WatchHere(const WatchedKey& key, const std::shared_ptr<WatchState>& wat
                    const std::shared_ptr<Watching>& watching) {
   Deferred deferred;
   deferred.run = [watch, key](Partition& on, std::string& out) {
-    on.Watch(key.database, key.key, watch);
+    on.watches().Watch(key.database, key.key, watch);
     resp::Writer(out, 2).Ok();
     return Gate{};
   };

@@ -126,7 +126,7 @@ void Shard::EndIteration() {
   if (!errands_.empty()) RunErrands();
   FlushPartitions();
   while (log_writer_.Write() && !active_.empty()) FlushPartitions();
-  for (size_t i = 0; i < gates_opened_.size(); ++i) gates_opened_[i]->ServeWaiters();
+  for (size_t i = 0; i < gates_opened_.size(); ++i) gates_opened_[i]->replies().ServeWaiters();
   gates_opened_.clear();
   if (!broadcasts_.empty()) TellBroadcasts();
   copies_forgotten_ = false;
@@ -189,7 +189,7 @@ void Shard::FlushPartitions() {
     }
     FreeGarbage(*host);
     host_ticks_.OnFlushed(*host);
-    may_pace_ = may_pace_ || host->checkpoint_running() || host->verifier().digesting();
+    may_pace_ = may_pace_ || host->checkpoints().running() || host->verifier().digesting();
   }
   flushing_.clear();
 }
@@ -276,7 +276,7 @@ void Shard::OnReady(const std::vector<uint64_t>& connections) {
 void Shard::OnRoleChanged(PartitionHost& host) {
   if (!host.partition().started()) return;
   // Alone it elects itself at once, so that nobody ever sees a server without a leader.
-  if (!host.ready_mark && (host.partition().serving() || !host.alone())) {
+  if (!host.ready_mark && (host.partition().serving() || !host.membership().alone())) {
     host.ready_mark = true;
     node_.PartitionReady();
   }
@@ -287,7 +287,7 @@ void Shard::OnRoleChanged(PartitionHost& host) {
   const bool serves = host.partition().serving();
   if (serves == host.served_mark) return;
   // What was settled in an earlier term is so in this one.
-  if (serves && host.settled_revision() != 0) OnSettled(host);
+  if (serves && host.membership().settled_revision() != 0) OnSettled(host);
   host.served_mark = serves;
   if (serves) stats_.elections_won.Add();
   logging::Info("partition {} {} term={} log={}/{}", host.id(),

@@ -21,7 +21,7 @@ void Shard::PaceCheckpoints() {
   if (!may_pace_ && !pacing_) return;
   may_pace_ = false;
   const bool running = std::any_of(hosts_.begin(), hosts_.end(), [](const auto& host) {
-    return host->checkpoint_running() || host->verifier().digesting();
+    return host->checkpoints().running() || host->verifier().digesting();
   });
   if (running == pacing_) return;
   pacing_ = running;
@@ -37,9 +37,9 @@ void Shard::PaceCheckpoints() {
 
 void Shard::AdvanceCheckpoints() {
   size_t running = 0;
-  for (const auto& host : hosts_) running += host->checkpoint_running() ? 1 : 0;
+  for (const auto& host : hosts_) running += host->checkpoints().running() ? 1 : 0;
   for (const auto& host : hosts_) {
-    if (host->checkpoint_running()) host->AdvanceCheckpoint(kCheckpointSliceBytes / running);
+    if (host->checkpoints().running()) host->checkpoints().Advance(kCheckpointSliceBytes / running);
   }
   AdvanceDigests();
 }
@@ -54,8 +54,8 @@ void Shard::CheckpointAll(std::function<void(std::string error)> done) {
 void Shard::NextCheckpoint() {
   while (checkpoint_round_->next < hosts_.size()) {
     PartitionHost& host = *hosts_[checkpoint_round_->next++];
-    checkpoint_round_->again = host.checkpoint_running();
-    if (host.checkpoint_running() || host.StartCheckpoint()) {
+    checkpoint_round_->again = host.checkpoints().running();
+    if (host.checkpoints().running() || host.checkpoints().Start()) {
       OnActive(host);
       return;  // OnCheckpointEnded goes on.
     }

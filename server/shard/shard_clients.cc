@@ -232,8 +232,8 @@ void Shard::SetSettings(std::shared_ptr<const Settings> settings) {
   connections_.ForEach([this](Connection& connection) { connection.OnSettings(*settings_); });
   for (const auto& host : hosts_) {
     if (!HasSlots(*host)) continue;
-    host->partition().set_event_classes(EventClasses());
-    host->partition().set_replicas_min(settings_->min_replicas_to_write);
+    host->partition().notifier().set_event_classes(EventClasses());
+    host->partition().admission().set_replicas_min(settings_->min_replicas_to_write);
   }
   NoteSettings();
   SetLive();

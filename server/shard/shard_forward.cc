@@ -37,7 +37,7 @@ raft::Term ReceiptTerm(const Shard& shard, raft::NodeId leader, uint32_t partiti
 bool IsCongested(Shard& shard, raft::NodeId to, uint32_t partition) {
   constexpr size_t kReplyBytesWaitingMax = 16 << 20;
   const PartitionHost* host = shard.host(partition);
-  const size_t held = host != nullptr ? host->partition().held_reply_bytes() : 0;
+  const size_t held = host != nullptr ? host->partition().gates().held_reply_bytes() : 0;
   return shard.peers().QueuedBytes(to) + held > kReplyBytesWaitingMax;
 }
 
@@ -69,7 +69,7 @@ bool Shard::forwards(uint32_t partition, bool stale) const {
 
 void Shard::TickForwarder() {
   if (PartitionHost* local = settings_->cluster_standalone ? host(0) : nullptr) {
-    forwarder_.OnReceipts(0, local->partition().TakeReceipts());
+    forwarder_.OnReceipts(0, local->partition().applier().TakeReceipts());
   }
   forwarder_.Tick(time_.monotonic_ms);
 }

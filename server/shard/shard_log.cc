@@ -87,7 +87,8 @@ void Shard::OnLogSafe(uint64_t sequence) {
 // after its next start (fsyncgate). Where a peer can restore it, it is given up.
 void Shard::OnLogFailed(const std::string& what) {
   const bool alone = std::any_of(hosts_.begin(), hosts_.end(), [](const auto& host) {
-    return host->alone() || (host->partition().started() && host->IsOnlyVoter());
+    return host->membership().alone() ||
+           (host->partition().started() && host->membership().IsOnlyVoter());
   });
   if (alone || !node_.formed()) {
     logging::Error("log of shard {} failed: {}; this node acknowledges nothing any more and stops",

@@ -28,7 +28,7 @@ uint64_t FixedBytes(const storage::Keyspace& keyspace, const storage::EvictionPo
 // all is for that.
 void Shard::ShareMemory() {
   for (const auto& host : hosts_) {
-    if (HasSlots(*host)) host->partition().set_memory_max(MemoryMaxOf(*host));
+    if (HasSlots(*host)) host->partition().eviction().set_memory_max(MemoryMaxOf(*host));
   }
   if (!topology_->cluster_enabled) return;
   std::vector<PartitionMemory> partitions;
@@ -60,9 +60,9 @@ uint64_t Shard::MemoryMaxOf(const PartitionHost& host) const {
 bool Shard::OutOfMemory() {
   return std::any_of(hosts_.begin(), hosts_.end(), [this](const auto& host) {
     Partition& partition = host->partition();
-    if (!partition.serving() || !partition.over_memory()) return false;
+    if (!partition.serving() || !partition.eviction().over_memory()) return false;
     OnActive(*host);
-    return !partition.EvictSome();
+    return !partition.eviction().EvictSome();
   });
 }
 
@@ -72,14 +72,15 @@ void Shard::KeepWithinMemory() {
   uint64_t deadline_ns = 0;
   for (const auto& host : hosts_) {
     Partition& partition = host->partition();
-    if (!partition.serving() || !partition.over_memory()) continue;
+    if (!partition.serving() || !partition.eviction().over_memory()) continue;
     if (deadline_ns == 0) deadline_ns = ReadNs() + kEvictBudgetNs;
-    while (partition.over_memory() && ReadNs() < deadline_ns && partition.EvictSome()) {
+    while (partition.eviction().over_memory() && ReadNs() < deadline_ns &&
+           partition.eviction().EvictSome()) {
     }
     OnActive(*host);
   }
   stats_.over_memory.Set(std::ranges::any_of(hosts_, [](const auto& host) {
-    return host->partition().serving() && host->partition().over_memory();
+    return host->partition().serving() && host->partition().eviction().over_memory();
   }));
 }
 

@@ -39,7 +39,7 @@ void Shard::OpenPartition(const PartitionHost::Options& options, const Partition
 void Shard::SetWanted(uint32_t partition, const std::vector<raft::NodeId>& voters,
                       uint64_t revision) {
   errands_.push_back([this, partition, voters, revision] {
-    if (PartitionHost* local = host(partition)) local->SetWanted(voters, revision);
+    if (PartitionHost* local = host(partition)) local->membership().SetWanted(voters, revision);
   });
 }
 
@@ -49,7 +49,7 @@ void Shard::ClosePartition(uint32_t partition) {
 
 void Shard::ConcludePartition(uint32_t partition) {
   errands_.push_back([this, partition] {
-    if (PartitionHost* local = host(partition)) local->Conclude();
+    if (PartitionHost* local = host(partition)) local->checkpoints().Conclude();
   });
 }
 
@@ -82,17 +82,17 @@ void Shard::AddPartition(const PartitionHost::Options& options, const PartitionF
   if (hosts_by_partition_.size() <= id) hosts_by_partition_.resize(id + 1);
   hosts_by_partition_[id] = &host;
   if (HasSlots(host)) {
-    host.partition().set_tracked_keys(&tracked_keys_);
-    host.partition().set_receipt_sender(forwarder_.sender());
+    host.partition().notifier().set_tracked_keys(&tracked_keys_);
+    host.partition().applier().set_receipt_sender(forwarder_.sender());
     host.partition().set_paused(paused());
-    host.partition().set_event_classes(EventClasses());
-    host.partition().set_replicas_min(settings_->min_replicas_to_write);
+    host.partition().notifier().set_event_classes(EventClasses());
+    host.partition().admission().set_replicas_min(settings_->min_replicas_to_write);
   }
-  host.on_checkpoint = [this](PartitionHost& ended, const Checkpointer::Result& result) {
+  host.checkpoints().on_ended = [this](PartitionHost& ended, const Checkpointer::Result& result) {
     OnCheckpointEnded(ended, result);
   };
   host.partition().FollowTime(time_);
-  host.partition().NoteUses(access_clock_);
+  host.partition().keyspace().set_access_clock(&access_clock_);
   host.SetLive(LiveNow());
   host_ticks_.Add(host);
   host.load_began_ms = time_.monotonic_ms;
@@ -136,7 +136,8 @@ void Shard::RemovePartition(uint32_t partition) {
 void Shard::OnLost(PartitionHost& host, const std::string& reason) { Retire(host, reason); }
 
 void Shard::OnSettled(PartitionHost& host) {
-  node_.OnSettled(host.id(), host.partition().replica().core().term(), host.settled_revision());
+  node_.OnSettled(host.id(), host.partition().replica().core().term(),
+                  host.membership().settled_revision());
 }
 
 void Shard::OnRecreated(PartitionHost& host) { node_.OnRecreated(host.id()); }
@@ -154,7 +155,7 @@ void Shard::OnConcluded(PartitionHost& host, const raft::Position& last) {
 
 void Shard::Retire(PartitionHost& host, const std::string& reason) {
   // Without a log its checkpoint is all that is left, and else only a restart can tell.
-  node_.OnLost(host.id(), reason, host.logged() ? kUnknownPosition : host.newest_checkpoint());
+  node_.OnLost(host.id(), reason, host.logged() ? kUnknownPosition : host.checkpoints().newest());
   retiring_.push_back({host.id(), time_.monotonic_ms + kRetirePatienceMs});
 }
 

@@ -43,7 +43,7 @@ ShardReport Shard::Report(ReportKind kind) const {
   if (kind == ReportKind::kPartitions) return report;
   for (const auto& host : hosts_) {
     if (!HasSlots(*host)) continue;
-    report.checkpoint_failed += host->checkpoint_failed() ? 1 : 0;
+    report.checkpoint_failed += host->checkpoints().failed() ? 1 : 0;
     const storage::Keyspace& keyspace = host->partition().keyspace();
     for (int index = 0; index < keyspace.databases_in_use(); ++index) {
       const storage::Database& database = keyspace.database(index);

@@ -103,7 +103,8 @@ void Shard::VerifySome() {
     PartitionHost& host = *hosts_[i];
     if (host.verifier().running()) return;
     if (!HasSlots(host)) continue;
-    if (!host.partition().started() || !host.partition().serving() || host.alone()) continue;
+    if (!host.partition().started() || !host.partition().serving() || host.membership().alone())
+      continue;
     if (!host.verified_ms) {
       host.verified_ms = time_.monotonic_ms - interval_ms + interval_ms * i / hosts_.size();
     }

@@ -34,9 +34,9 @@ void Shard::RefuseWrites() {
   const bool stops = settings_->stop_writes_on_bgsave_error && !settings_->save.empty();
   for (const auto& host : hosts_) {
     Admission refused = Admission::kYes;
-    if (stops && host->checkpoint_failed()) refused = Admission::kCheckpointFailed;
+    if (stops && host->checkpoints().failed()) refused = Admission::kCheckpointFailed;
     if (log_is_full_ && host->logged()) refused = Admission::kDiskError;
-    host->partition().RefuseWrites(refused);
+    host->partition().admission().RefuseWrites(refused);
   }
 }
 
@@ -92,8 +92,8 @@ void Shard::ShowLoading() {
     if (host->partition().started()) {
       logging::Info("partition {} replays its log", host->id());
     } else {
-      logging::Info("partition {} loads its checkpoint keys={}/{}", host->id(), host->loaded_keys(),
-                    host->keys_to_load());
+      logging::Info("partition {} loads its checkpoint keys={}/{}", host->id(),
+                    host->loader().loaded_keys(), host->loader().keys_to_load());
     }
   }
 }
@@ -158,12 +158,12 @@ void Shard::ExpireKeys() {
   for (size_t i = 0; i < hosts_.size() && !expiring_; ++i) {
     PartitionHost& host = *hosts_[expire_next_ % hosts_.size()];
     ++expire_next_;
-    if (!host.partition().started() || !host.partition().MayExpire()) continue;
+    if (!host.partition().started() || !host.partition().expiry().MayExpire()) continue;
     const uint64_t before = host.partition().key_counts().expired;
     bool more = true;
     while (more && uv_hrtime() < deadline_ns) {
       sample.seen += KeysToLookAt(host.partition().keyspace());
-      more = host.partition().ExpireSome(kExpireSampleKeys);
+      more = host.partition().expiry().ExpireSome(kExpireSampleKeys);
     }
     sample.expired += host.partition().key_counts().expired - before;
     OnActive(host);

@@ -183,7 +183,7 @@ void ReadCheckpoints(storage::Disk& disk, const Options& options, Inspection& ou
   }
 }
 
-// As PartitionHost::StartReplica decides.
+// As ReplicaRecovery::Restore decides.
 ReplayReport ReplayOf(const storage::PartitionLog* log, const CheckpointReport* checkpoint) {
   using Verdict = ReplayReport::Verdict;
   ReplayReport out;

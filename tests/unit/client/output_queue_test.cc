@@ -9,21 +9,20 @@
 namespace server {
 namespace {
 
-class Nobody : public Partition::Owner, public raft::Transport {
+class Nobody : public PartitionOwner, public CommandServices {
  public:
-  void OnGatesOpened(Partition&) override {}
-  void OnGatesFailed(Partition&, raft::Index, GateFailure) override {}
-  void OnRoleChanged(Partition&) override {}
-  void OnStateLost(Partition&, raft::Index) override {}
-  void OnSnapshotNeeded(Partition&, raft::NodeId) override {}
-  void OnSnapshotChunk(Partition&, raft::NodeId, const raft::SnapshotChunk&) override {}
-  void Send(raft::NodeId, raft::Message) override {}
+  void OnGatesOpened() override {}
+  void OnGatesFailed(raft::Index, GateFailure) override {}
+  void OnRoleChanged() override {}
+  void OnStateLost(raft::Index) override {}
+  void OnSnapshotNeeded(raft::NodeId) override {}
+  void OnSnapshotChunk(raft::NodeId, const raft::SnapshotChunk&) override {}
 };
 
 // A partition that nobody has started: it has committed nothing.
 struct QueueFixture {
   Nobody nobody;
-  Partition partition{Options(), nobody, nobody, std::make_unique<NoLog>()};
+  Partition partition{Options(), nobody, nobody};
   OutputQueue queue;
 
   static Partition::Options Options() {
@@ -127,7 +126,7 @@ TEST_CASE_FIXTURE(QueueFixture,
 }
 
 TEST_CASE_FIXTURE(QueueFixture, "output: when a partition goes away its replies stop asking it") {
-  Partition other(Options(), nobody, nobody, std::make_unique<NoLog>());
+  Partition other(Options(), nobody, nobody);
   Reply("a", 5);
   queue.buffer() += "b";
   queue.Close(&other, {.index = 5, .read = 0});
