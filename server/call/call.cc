@@ -42,12 +42,12 @@ storage::Item* Call::ExpireIfDue(int database, storage::Item* item, const storag
   return nullptr;
 }
 
-// Elsewhere than on the leader fields stay until it has logged that they are gone.
+// A follower keeps expired fields until the leader logs their deletion.
 storage::Item* Call::ExpireFieldsIfDue(int database, storage::Item* item,
                                        const storage::HashedKey& key) {
   if (!context_.may_expire || item->hash().deadlines()->first() > now_ms) return item;
   std::vector<std::string> due = item->hash().deadlines()->DueBy(now_ms);
-  // What the log cannot take now is deleted with the next entry.
+  // Fields that do not fit into this entry are deleted in the next one.
   const size_t bytes_left = LogBytesLeft();
   size_t bytes = LoggedBytes(key.key);
   const auto too_many = std::ranges::find_if(
@@ -124,7 +124,7 @@ void Call::LogEffect(std::initializer_list<std::string_view> command) {
 
 void Call::LogEffect(std::span<const std::string_view> command) {
   if (environment_.log == nullptr) return;
-  storage::CountChanges(context_.keyspace, 1);  // What expires or is evicted counts for nothing.
+  storage::CountChanges(context_.keyspace, 1);  // Expiry and eviction are not counted.
   environment_.log->Log(context_.database, command);
 }
 

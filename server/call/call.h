@@ -1,9 +1,9 @@
-// What a handler may see and do: its arguments, the keys, the reply, the log. Dispatch has already
-// checked name, arity and slot, and gates the reply; a handler parses, acts, replies, and no more.
+// A handler's view of a command: its arguments, the keys, the reply and the log. Dispatch checks
+// name, arity and slot, and gates the reply. A handler only parses, acts and replies.
 //
-// The same handlers run in two modes. On the leader they execute a client's command, and report
-// what changed through LogAsIs or LogEffect. Applying a log entry (`applying`) they run canonical
-// commands: nothing expires by the clock then, replies go nowhere, and nothing is logged.
+// Handlers run in two modes. On the leader they execute a client's command and report changes
+// through LogAsIs or LogEffect. While `applying` a log entry they run canonical commands: no key
+// expires by the clock, replies are discarded, and nothing is logged.
 #pragma once
 
 #include <cstdint>
@@ -25,16 +25,16 @@ namespace acl {
 class User;
 }
 
-// What an argument of an effect takes in the log, at most.
+// Returns an upper bound for the size of an effect's argument in the log.
 constexpr size_t LoggedBytes(std::string_view arg) { return arg.size() + 24; }
 
-// Collects the effects of the running command. Implemented by the partition's open batch.
+// Collects the effects of the running command.
 class EffectLog {
  public:
   virtual ~EffectLog() = default;
-  virtual void LogAsIs(int database) = 0;  // The running command, as it came.
+  virtual void LogAsIs(int database) = 0;  // Logs the running command as received.
   virtual void Log(int database, std::span<const std::string_view> command) = 0;
-  // How much the entry that the running command belongs to can still take, in bytes.
+  // Returns the remaining capacity of the running command's log entry.
   virtual size_t BytesLeft() const { return SIZE_MAX; }
 };
 
@@ -46,15 +46,15 @@ class ReadGate {
   virtual void OnReadAll() = 0;  // DBSIZE, KEYS, SCAN: gate on the newest write.
 };
 
-// Hears from long commands that they go on, so that the node can tell its peers that it is alive.
+// Receives progress reports from long commands, so that the node can tell its peers that it is
+// alive.
 class ProgressWatch {
  public:
   virtual ~ProgressWatch() = default;
   virtual void OnProgress() = 0;
 };
 
-// How often keys were there when a read looked for them, and how many died by the clock: INFO's
-// keyspace_hits, keyspace_misses and expired_keys; and how many were evicted.
+// Counters for INFO: expired_keys, evicted_keys, keyspace_hits and keyspace_misses.
 struct KeyCounts {
   uint64_t expired = 0;
   uint64_t evicted = 0;
@@ -112,17 +112,17 @@ class Call {
   bool has_database(int64_t index) const { return index >= 0 && index < environment_.databases; }
   KeyScope scope() const { return context_.scope; }
   bool applying() const { return environment_.applying; }
-  // Whether a command that only reads may tidy up, and log it (PFCOUNT's cache): not on a follower.
+  // Whether a read may update and log internal data, such as PFCOUNT's cache. False on a follower.
   bool may_tidy() const { return context_.may_expire; }
   storage::Keyspace& keyspace() { return context_.keyspace; }
   const storage::Thresholds& thresholds() const { return *environment_.thresholds; }
   storage::Database& db() { return context_.keyspace.database(context_.database); }
   storage::Database& db(int index) { return context_.keyspace.database(index); }
-  uint64_t Random();  // Leader only: what comes of it must be logged in absolute terms.
+  uint64_t Random();  // Leader only. The command must log its result in absolute terms.
 
-  // The key with its hash; dispatch has computed the first key's already.
+  // Hashes a key. Dispatch has already hashed the first one.
   storage::HashedKey Hash(std::string_view key) const {
-    // The same bytes, not equal ones: dispatch hashed this very argument.
+    // Comparing addresses is enough, because dispatch hashed this very argument.
     if (key.data() == first_key_.key.data() && key.size() == first_key_.key.size() &&
         key.data() != nullptr) {
       return first_key_;
@@ -131,8 +131,8 @@ class Call {
   }
   void set_first_key(const storage::HashedKey& key) { first_key_ = key; }
 
-  // The live item under a key, or null. An item past its deadline counts as absent; where this
-  // replica decides about expiry it is deleted and the deletion logged.
+  // Returns the key's item, or null if it is absent or expired. With Context::may_expire, an
+  // expired item is deleted and the deletion is logged.
   storage::Item* Find(std::string_view key) { return Find(Hash(key)); }
   storage::Item* Find(const storage::HashedKey& key) { return FindIn(context_.database, key); }
   // The same in another database (COPY).
@@ -147,19 +147,19 @@ class Call {
     }
     return item;
   }
-  // Whether the keys that are looked for from now on are read: that is a hit or a miss for INFO and
-  // for those who listen. At first so for commands that only read.
+  // Sets whether later lookups count as hits or misses for INFO and notifications. It is initially
+  // on for read-only commands.
   void set_reads(bool reads) { reads_ = reads && environment_.counts != nullptr; }
-  // Past its deadline, so that a scan passes over it. Never while applying.
+  // Scans use this to skip expired items. It is always false while applying.
   bool IsExpired(const storage::Item& item) const;
 
-  // The same for one type. When the key holds another type, WRONGTYPE has been replied and `ok` is
-  // false: the handler returns.
+  // The result of a lookup for one type. If the key holds another type, the lookup replies
+  // WRONGTYPE and clears `ok`, and the handler must return.
   template <typename T>
   struct Found {
     bool ok = true;
     storage::Item* item = nullptr;  // Null: absent.
-    T* value = nullptr;             // The collection in it.
+    T* value = nullptr;             // The item's collection.
   };
   struct FoundString {
     bool ok = true;
@@ -173,24 +173,23 @@ class Call {
   Found<storage::SortedSet> FindSortedSet(const storage::HashedKey& key);
   Found<storage::Stream> FindStream(const storage::HashedKey& key);
 
-  // A command that changed data calls one of these: LogAsIs when its own bytes say everything (no
-  // clock, no chance, no order of iteration), or LogEffect, once or more, with what came of it. A
-  // command that calls neither has changed nothing, and is gated like a read. Both may be called
-  // while applying, and do nothing then.
+  // A command that changed data must log it. LogAsIs suits commands that depend on no clock,
+  // randomness or iteration order. Others log their result with one or more calls of LogEffect. A
+  // command that calls neither is gated like a read. Both do nothing while applying.
   void LogAsIs() {
     if (environment_.log != nullptr) environment_.log->LogAsIs(context_.database);
   }
-  // How many bytes may still be logged. The arguments were found to fit. A command whose effect
-  // may be larger (SPOP names what it took) looks before it changes anything: an entry that is too
-  // large for the log cannot be replicated.
+  // Returns how many bytes may still be logged. The arguments are known to fit. A command whose
+  // effect may be larger, such as SPOP, must check before it changes data, because an oversized
+  // entry cannot be replicated.
   size_t LogBytesLeft() const {
     return environment_.log != nullptr ? environment_.log->BytesLeft() : SIZE_MAX;
   }
   void LogEffect(std::initializer_list<std::string_view> command);
   void LogEffect(std::span<const std::string_view> command);
 
-  // Tells those who listen what happened to a key, in Redis's words ("lpush", "del") and at the
-  // place where Redis does: after the change.
+  // Emits a keyspace event with Redis's name ("lpush", "del"). Call it after the change, as Redis
+  // does.
   void Notify(KeyEvent kind, std::string_view event, std::string_view key) {
     Notify(kind, event, key, context_.database);
   }
@@ -199,43 +198,43 @@ class Call {
       context_.events->OnKeyEvent(kind, event, database, key);
   }
 
-  // Whether a command that finds nothing to do may wait: not in a transaction or a script.
+  // False inside a transaction or script.
   bool may_block() const { return context_.block != nullptr; }
-  // It has waited, and runs because a key has changed: a key of another type is not its business.
+  // Whether a blocked command is retried after a key changed. It then ignores keys of other types.
   bool runs_again() const {
     return context_.block != nullptr && context_.block->changed != nullptr;
   }
-  // As in Redis, whoever has waited is served from the key that changed, and from no other.
+  // As in Redis, a blocked client is served only from the key that changed.
   bool may_serve(std::string_view key) const {
     return !runs_again() || *context_.block->changed == key;
   }
-  // The command has done nothing and replied nothing. It runs again when one of `keys` has changed,
-  // as `as_args` if these are given, or gets a null array after `timeout_ms` (0: never).
+  // Blocks a command that has neither changed data nor replied. It runs again when one of `keys`
+  // changes, with `as_args` if given. It gets a null array after `timeout_ms` (0: never).
   void Block(std::span<const std::string_view> keys, int64_t timeout_ms,
              std::span<const std::string_view> as_args = {});
 
-  // For scripts; null where none may run.
+  // Returns null where scripts may not run.
   CommandRunner* runner() const { return environment_.runner; }
-  // Whose rights the commands in a script need: CheckAccess (access.h). Null: he may do everything.
+  // Returns the user for CheckAccess on a script's commands. Null means unrestricted.
   const acl::User* user() const { return context_.user; }
 
   void ReadsWholeKeyspace();  // Gates the reply on the newest write.
 
-  // Called once for each element by whatever walks over any number of them. A node that is busy
-  // with one command for long would be taken for dead otherwise.
+  // Unbounded loops call this once per element. Otherwise peers would consider the node dead during
+  // a long command.
   void Progress() {
-    constexpr uint32_t kStepsPerSign = 1024;  // About 0.1 to 1 ms.
-    if (++steps_ % kStepsPerSign == 0 && environment_.progress != nullptr) [[unlikely]] {
+    constexpr uint32_t kStepsPerReport = 1024;  // About 0.1 to 1 ms.
+    if (++steps_ % kStepsPerReport == 0 && environment_.progress != nullptr) [[unlikely]] {
       environment_.progress->OnProgress();
     }
   }
 
  private:
-  // The item, or null when its time has come. Fields of a hash may be gone.
+  // Returns the item, or null if it has expired. It may delete expired fields of a hash.
   storage::Item* ExpireIfDue(int database, storage::Item* item, const storage::HashedKey& key);
   storage::Item* ExpireFieldsIfDue(int database, storage::Item* item,
                                    const storage::HashedKey& key);
-  // Null also when the key holds another type: wrong_type_ tells which it was.
+  // Returns null and sets wrong_type_ if the key holds another type.
   storage::Item* FindTyped(const storage::HashedKey& key, storage::Type type);
 
   const Environment& environment_;
@@ -246,8 +245,8 @@ class Call {
   bool wrong_type_ = false;
 };
 
-// Brackets a change in place to a collection. The item pointer is dead afterwards if the collection
-// became empty: the key is deleted then, as Redis does.
+// Brackets an in-place change to a collection. As in Redis, a collection that becomes empty is
+// deleted, which invalidates the item pointer.
 class Change {
  public:
   Change(Call& call, storage::Item* item, const storage::HashedKey& key)

@@ -32,13 +32,12 @@ bool ActiveExpiry::ExpireSome(size_t sample_keys) {
       due_[due++].assign(item.key());
     });
     if (due > 0) DeleteDue(index, std::span(due_).first(due));
-    // Redis goes on while a sample held more than a tenth of dead keys.
+    // Like Redis, continue while more than a tenth of a sample has expired.
     more = more || due * 10 > seen;
   }
   return more;
 }
 
-// The same for fields of hashes.
 bool ActiveExpiry::ExpireSomeFields(int index, size_t sample_keys) {
   size_t seen = 0;
   size_t due = 0;
@@ -54,7 +53,7 @@ bool ActiveExpiry::ExpireSomeFields(int index, size_t sample_keys) {
   return due * 10 > seen;
 }
 
-// One effect for all of them: that is a fraction of what one for each would cost to log and apply.
+// One effect for all keys is much cheaper to log and apply than one for each.
 void ActiveExpiry::DeleteDue(int database, std::span<const std::string> keys) {
   std::vector<std::string_view> effect{"del"};
   effect.insert(effect.end(), keys.begin(), keys.end());

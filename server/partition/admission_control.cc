@@ -8,11 +8,11 @@ Admission AdmissionControl::Admit(const Command& command, bool stale, uint64_t m
   if (entry_.large() && !nested) [[unlikely]]
     entry_.Seal();
   const raft::Replica& replica = state_.replica();
-  // A turn may have taken leadership away and not ended yet.
+  // serving() is stale if leadership was lost earlier in this event loop iteration.
   const bool leads = state_.serving() && replica.IsServing();
   if (!leads) {
-    // A follower's memory holds committed state only, unless it led before and waits to be rebuilt.
-    // What a learner has may be as old as the group.
+    // A follower holds only committed state, unless it is a former leader that awaits a rebuild. A
+    // learner's data may be arbitrarily old.
     if (stale && (command.flags & kWrite) == 0 && !state_.IsLeader() && !replica.rebuilding() &&
         replica.core().configuration().IsVoter(state_.replica_id())) {
       return Admission::kYes;
@@ -30,7 +30,7 @@ Admission AdmissionControl::Admit(const Command& command, bool stale, uint64_t m
   }
   if ((command.flags & kMayWrite) != 0 && !replica.CanPropose()) return Admission::kNoLeader;
   if (!gates_.reads_by_round() && !replica.HasLease(monotonic_ms)) return Admission::kNoLeader;
-  // A script has its room made before it begins: what it has read must not go before it writes.
+  // Evict only before a script starts, so that no key disappears between its reads and writes.
   if ((command.flags & (kGrows | kMayWrite)) != 0 && eviction_.over_memory()) [[unlikely]] {
     if (!nested) could_evict_ = eviction_.EvictSome();
     if ((command.flags & kGrows) != 0 && !could_evict_) return Admission::kOutOfMemory;

@@ -13,12 +13,11 @@ namespace server {
 
 enum class Admission {
   kYes,
-  kMoved,        // Another node leads: leader() names it.
-  kNoLeader,     // Nobody is known to lead, or this leader cannot prove that it does: wait, then
-                 // CLUSTERDOWN.
-  kLoading,      // The keyspace is not there yet.
-  kOutOfMemory,  // -OOM
-  kDiskError,    // -MISCONF: the log has no room.
+  kMoved,             // Another node leads: leader() names it.
+  kNoLeader,          // No proven leader: wait, then CLUSTERDOWN.
+  kLoading,           // The keyspace is still loading.
+  kOutOfMemory,       // -OOM
+  kDiskError,         // -MISCONF: the log's disk is full.
   kCheckpointFailed,  // -MISCONF: stop-writes-on-bgsave-error.
   kFewReplicas,       // -NOREPLICAS: min-replicas-to-write.
 };

@@ -1,6 +1,5 @@
-// How many bytes a second may be spent on something, by all threads together: a bucket of tokens
-// that fills at the rate and holds a tenth of a second's worth, kept as one number (the virtual
-// scheduling algorithm, ITU-T I.371).
+// A byte rate limit shared by all threads. It is a token bucket with a capacity of 100 ms, stored
+// as one number (the virtual scheduling algorithm, ITU-T I.371).
 #pragma once
 
 #include <algorithm>
@@ -14,8 +13,8 @@ class Bandwidth {
   // 0: no limit.
   void set_bytes_per_second(uint64_t rate) { rate_.store(rate, std::memory_order_relaxed); }
 
-  // Whether so many may be spent now; then they are. What is larger than the bucket passes when it
-  // is full, and is paid for afterwards. `now_ms` is monotonic. Any thread.
+  // Consumes `bytes` if the limit allows it. A request larger than the bucket passes when the
+  // bucket is full, and delays later ones. `now_ms` is monotonic. Thread-safe.
   bool Take(uint64_t bytes, uint64_t now_ms) {
     const uint64_t rate = rate_.load(std::memory_order_relaxed);
     if (rate == 0) return true;
@@ -34,7 +33,7 @@ class Bandwidth {
   static constexpr uint64_t kBucketUs = 100'000;
 
   std::atomic<uint64_t> rate_ = 0;
-  std::atomic<uint64_t> spent_until_us_ = 0;  // The moment at which what was spent is paid for.
+  std::atomic<uint64_t> spent_until_us_ = 0;  // The time at which the bucket is full again.
 };
 
 }  // namespace server

@@ -23,7 +23,7 @@ void AppendDecimal(std::string& out, char sigil, size_t value) {
   out.append("\r\n", 2);
 }
 
-// Our own log holds what a client was allowed to send; only memory bounds it here.
+// Logged commands have already passed the client limits.
 resp::Parser::Limits NoLimits() {
   resp::Parser::Limits limits;
   limits.bulk_bytes_max = std::numeric_limits<int64_t>::max() / 4;
@@ -33,7 +33,7 @@ resp::Parser::Limits NoLimits() {
 }  // namespace
 
 size_t EffectBytesMax(std::span<const std::string_view> args) {
-  size_t bytes = kEffectHeaderBytes + LoggedBytes({});  // How many arguments there are.
+  size_t bytes = kEffectHeaderBytes + LoggedBytes({});  // Includes the array header.
   for (const std::string_view arg : args) bytes += LoggedBytes(arg);
   return bytes;
 }
@@ -95,7 +95,7 @@ bool BatchReader::Next(int& database, resp::Parser::Command& command) {
   if (size > rest_.size()) return false;
   parser_.Feed(rest_.substr(0, size));
   rest_.remove_prefix(size);
-  // One command and nothing behind it: `raw` is empty for one that is no array.
+  // An effect must be exactly one RESP array. `raw` is empty for inline commands.
   valid_ = parser_.Next(command) == resp::Parser::Outcome::kCommand && !command.args.empty() &&
            command.raw.size() == size;
   return valid_;

@@ -1,9 +1,9 @@
-// The effects of one loop turn, in the form in which they become one log entry.
+// Encodes the effects of one event loop iteration as the payload of a log entry.
 //
 //   entry payload, little-endian:  version u8 | now_ms i64 | effect*
 //   effect:                        database u8 | size u32 | a RESP array of bulk strings
 //
-// Database 255 holds no keys: what stands there is a marker (digest_task.h).
+// Database 255 holds no keys. Its effects are markers (digest_task.h).
 //
 // An effect is most often the command as the client sent it, so logging it is one copy.
 #pragma once
@@ -18,7 +18,7 @@
 
 namespace server {
 
-// At most so many bytes does a command take as an effect.
+// Returns an upper bound for the size of a command as an effect.
 size_t EffectBytesMax(std::span<const std::string_view> args);
 
 class Batch {
@@ -37,8 +37,8 @@ class Batch {
   size_t last_taken_bytes_ = 0;
 };
 
-// Walks the effects of a payload. Bytes come from our own log, checked by its checksums, but
-// perhaps from a newer version: what is not understood is reported, never skipped.
+// Iterates over the effects of a payload. The bytes have passed the log's checksums but may come
+// from a newer version. Unknown data is reported, never skipped.
 class BatchReader {
  public:
   explicit BatchReader(std::string_view payload);

@@ -13,11 +13,11 @@ namespace {
 
 int DatabaseOf(const Deferred& command) { return command.call->steps.front().database; }
 
-// Only readers with a group hear that a key is gone, or is something else.
-bool HearsOfEnd(const Command& command) { return command.name == "xreadgroup"; }
+// Only XREADGROUP wakes up when its key is deleted or changes type.
+bool WakesOnDeletion(const Command& command) { return command.name == "xreadgroup"; }
 
 bool Concerns(const Command& command, const storage::Item* item) {
-  if (HearsOfEnd(command)) return true;
+  if (WakesOnDeletion(command)) return true;
   if (item == nullptr) return false;
   switch (item->type()) {
     case storage::Type::kList:
@@ -45,7 +45,7 @@ void Unblock(const Deferred& command, KeyWait::End end) {
   command.answer(std::move(reply));
 }
 
-// 0: none.
+// Returns 0 if there is no deadline.
 uint64_t DeadlineOf(const PartitionCall& call, int64_t timeout_ms, uint64_t now_ms) {
   if (timeout_ms == 0) return 0;
   const int64_t waited_ms = call.began_ms ? static_cast<int64_t>(now_ms) - *call.began_ms : 0;
@@ -60,7 +60,7 @@ size_t BlockedCalls::with_timeout() const {
 }
 
 void BlockedCalls::Run(Deferred command) {
-  // It may have waited for a leader. An element taken now would reach no client.
+  // The client may have left during the wait for a leader. An element popped now would be lost.
   const KeyWait::End end = EndOf(command);
   if (end == KeyWait::End::kGone || end == KeyWait::End::kLinkLost) return Unblock(command, end);
   UseResolvedArguments(command);
@@ -85,7 +85,7 @@ void BlockedCalls::Park(Deferred command, BlockRequest request) {
       DeadlineOf(*command.call, request.timeout_ms, partition_.monotonic_ms());
   const uint64_t id = ++last_;
   partition_.key_waits().Add(id, DatabaseOf(command), request.keys);
-  if (HearsOfEnd(*command.command)) ++hearing_of_end_;
+  if (WakesOnDeletion(*command.command)) ++waking_on_deletion_;
   blocked_.emplace(id, Blocked{std::move(command), std::move(request.keys), deadline_ms});
 }
 
@@ -93,12 +93,12 @@ Deferred BlockedCalls::Take(Entry entry) {
   Deferred command = std::move(entry->second.command);
   partition_.key_waits().Remove(entry->first, DatabaseOf(command), entry->second.keys);
   if (command.wait) command.wait->waits.store(false, std::memory_order_relaxed);
-  if (HearsOfEnd(*command.command)) --hearing_of_end_;
+  if (WakesOnDeletion(*command.command)) --waking_on_deletion_;
   blocked_.erase(entry);
   return command;
 }
 
-// Memory is no reason against it: as in Redis, who waits was let in before.
+// As in Redis, the memory limit does not apply, because the command was admitted before it blocked.
 bool BlockedCalls::MayRun(const Deferred& command) const {
   const Admission admission =
       partition_.Admit(*command.command, command.stale, partition_.monotonic_ms());
@@ -107,7 +107,7 @@ bool BlockedCalls::MayRun(const Deferred& command) const {
 
 void BlockedCalls::ServeChanged() {
   if (std::exchange(serving_, true)) return;
-  // What is served may change keys that others wait for (BLMOVE).
+  // A served command may change keys that others wait for (BLMOVE).
   while (partition_.key_waits().has_changed()) {
     for (const KeyWaits::Key& key : partition_.key_waits().TakeChanged()) Serve(key);
   }
@@ -118,15 +118,15 @@ void BlockedCalls::Serve(const KeyWaits::Key& key) {
   const storage::Keyspace& keyspace = partition_.keyspace();
   const storage::HashedKey hashed = keyspace.Hash(key.name);
   for (const uint64_t id : partition_.key_waits().On(key)) {
-    // An element too few for all: whoever is left waits on, without being asked one by one.
+    // Once the key is drained, the remaining clients stay blocked without being checked.
     const storage::Item* item = keyspace.database(key.database).Find(hashed);
-    if (item == nullptr && hearing_of_end_ == 0) return;
+    if (item == nullptr && waking_on_deletion_ == 0) return;
     const auto entry = blocked_.find(id);
     if (entry == blocked_.end()) continue;
     const Deferred& command = entry->second.command;
     if (EndOf(command) != KeyWait::End::kNone) continue;
     if (!Concerns(*command.command, item)) continue;
-    if (!MayRun(command)) continue;  // Leadership is moving: EndAll comes, or a tick asks again.
+    if (!MayRun(command)) continue;  // Leadership is moving. EndAll or Tick follows.
     BlockRequest request{.keys = {}, .timeout_ms = 0, .args = {}, .changed = &key.name};
     std::string reply;
     const Gate gate = server::Run(*command.call, partition_, reply, &request);

@@ -1,6 +1,5 @@
-// Commands that found nothing to do and wait for their keys to change (BLPOP, XREAD BLOCK ...).
-// Who came first is served first. A change runs the command again, which then replies, or goes on
-// waiting at its place.
+// Holds commands that are blocked on keys (BLPOP, XREAD BLOCK) and serves them in arrival order. A
+// change to a key reruns the command, which either replies or keeps its position in the queue.
 #pragma once
 
 #include <cstdint>
@@ -26,13 +25,13 @@ class BlockedCalls {
   size_t size() const { return blocked_.size(); }
   size_t with_timeout() const;
 
-  // An admitted command with a call of one step, whose row has kBlocking.
+  // Runs an admitted kBlocking command. Its call must have one step.
   void Run(Deferred command);
-  // After whatever may have changed keys, and before anybody else's command.
+  // Call it after keys may have changed and before the next client's command.
   void ServeChanged();
-  // Those whose time is up, or whose client has left or was unblocked.
+  // Ends commands that have timed out, or whose client has disconnected or was unblocked.
   void Tick(uint64_t monotonic_ms);
-  // All but those that a follower may answer, unless `stale_too`.
+  // Ends all commands with `error`. READONLY reads stay blocked unless `stale_too` is set.
   void EndAll(std::string_view error, bool stale_too);
 
  private:
@@ -51,7 +50,7 @@ class BlockedCalls {
   Partition& partition_;
   GatedReplies& replies_;
   std::map<uint64_t, Blocked> blocked_;  // By order of arrival.
-  size_t hearing_of_end_ = 0;            // Of them: who hears that a key is gone.
+  size_t waking_on_deletion_ = 0;        // Counts the commands for which WakesOnDeletion holds.
   uint64_t last_ = 0;
   bool serving_ = false;
 };

@@ -14,8 +14,8 @@
 namespace server {
 
 struct LoadedCheckpoint {
-  std::unique_ptr<storage::Keyspace> keyspace =
-      nullptr;  // Null: none is there, or it cannot be read.
+  // Null if the checkpoint is missing or unreadable. Only the latter sets `error`.
+  std::unique_ptr<storage::Keyspace> keyspace = nullptr;
   raft::SnapshotInfo snapshot = {};
   std::string error = {};
 };

@@ -5,7 +5,7 @@
 namespace server {
 namespace {
 
-// Redis's CONFIG_BGSAVE_RETRY_DELAY. Nothing else ends the refusal of writes that a failure brings.
+// Redis's CONFIG_BGSAVE_RETRY_DELAY. After a failure, writes are refused until a retry succeeds.
 constexpr uint64_t kRetryFailedMs = 5000;
 
 }  // namespace
@@ -52,7 +52,7 @@ bool CheckpointSchedule::Start() {
   status_.set_quiet(false);
   partition_.Seal();
   const bool nothing_new = partition_.executed() <= checkpointer_->newest().index;
-  // After a failure one is taken all the same: it shows whether the disk is well.
+  // After a failure, even a checkpoint without changes shows whether the disk has recovered.
   if (nothing_new && retention_.has_log() && !failed_) return false;
   began_ms_ = partition_.monotonic_ms();
   return checkpointer_->Start();
@@ -62,7 +62,7 @@ void CheckpointSchedule::OnEnded(const Checkpointer::Result& result) {
   using Outcome = Checkpointer::Outcome;
   if (result.outcome == Outcome::kFailed) {
     failed_ = true;
-    // The next one may fail likewise, and costs as much.
+    // Back off in proportion to the cost, since the retry may fail too.
     const uint64_t now_ms = partition_.monotonic_ms();
     retry_at_ms_ = now_ms + std::max(kRetryFailedMs, 4 * (now_ms - began_ms_));
   }
@@ -79,10 +79,10 @@ void CheckpointSchedule::Conclude() {
   status_.set_quiet(false);
 }
 
-// It runs what it has, and a checkpoint keeps that.
+// Applies the whole log and saves the result in a checkpoint.
 void CheckpointSchedule::ContinueConcluding() {
   if (recovery_.rebuilding() || snapshots_.loading()) return;
-  snapshots_.StopReceiving();  // Nobody sends the rest of it.
+  snapshots_.StopReceiving();  // No leader will send the remaining chunks.
   partition_.replica().CommitAll();
   const raft::Position last = partition_.replica().core().last();
   if (partition_.executed() != last.index || running()) return;

@@ -9,7 +9,7 @@
 namespace server {
 namespace {
 
-// Slices on their way to the worker: enough to keep it busy, little enough to bound memory.
+// The limit keeps the worker busy and bounds memory.
 constexpr int kSlicesInFlightMax = 4;
 
 }  // namespace
@@ -17,12 +17,12 @@ constexpr int kSlicesInFlightMax = 4;
 struct Checkpointer::Running {
   std::unique_ptr<storage::Capture>
       capture;  // Owner's thread only; null once the keyspace is gone.
-  std::unique_ptr<storage::CheckpointWriter> writer;  // The worker's, while a step is there.
+  std::unique_ptr<storage::CheckpointWriter> writer;  // The worker owns it during a step.
   storage::CheckpointInfo info;
   storage::Status
       status;  // First failure; written by the worker's steps, which run one after another.
   uint64_t bytes = 0;
-  uint64_t rows = 0;  // Captured: changed keys, and those that were deleted.
+  uint64_t rows = 0;  // Counts changed and deleted keys.
   int slices_in_flight = 0;
   bool full = false;
   bool finishing = false;
@@ -96,7 +96,7 @@ bool Checkpointer::Advance(size_t bytes_max) {
   if (partition_.commit() < captured.index) return false;
   const std::optional<raft::Term> term = partition_.replica().core().log().TermAt(captured.index);
   if (term && *term != captured.term) {
-    Abort();  // Another leader's entry has taken its place, and nothing was lost by that but this.
+    Abort();  // Another leader replaced the entry. Only this checkpoint is affected.
     return false;
   }
   FinishAndIngest();
@@ -143,7 +143,7 @@ void Checkpointer::Abort() {
   if (running_ == nullptr) return;
   running_->aborted = true;
   running_->capture.reset();
-  // The writer's files go on the worker, after the steps that may still use it.
+  // Delete the writer's files on the worker, after the steps that may still use them.
   executor_.Run([run = running_] { run->writer.reset(); }, [] {});
   running_.reset();
   result_ = Result{

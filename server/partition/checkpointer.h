@@ -23,31 +23,30 @@ class Checkpointer {
   Checkpointer(Partition& partition, storage::CheckpointStore& store, Executor& executor);
   ~Checkpointer();
 
-  // Starts one unless one is running. Seal must have been called in this turn.
+  // Starts a checkpoint unless one is running. The partition must be sealed.
   bool Start();
   bool running() const { return running_ != nullptr; }
   struct Progress {
-    uint64_t keys = 0;   // Captured by now.
-    uint64_t total = 0;  // In the keyspace when it began. What did not change is not captured.
+    uint64_t keys = 0;   // Keys captured so far.
+    uint64_t total = 0;  // All keys at the start. Unchanged keys are not captured.
   };
-  Progress progress() const;  // Of the running one.
+  Progress progress() const;
 
-  // Some more of the running checkpoint's work, at most about `bytes_max` read out. Returns true if
-  // it wants to be called again soon.
+  // Captures about `bytes_max` more bytes. Returns true if it should be called again soon.
   bool Advance(size_t bytes_max);
 
-  // The state that is being captured was lost (truncated log, snapshot installed): forget it.
+  // Discards the running checkpoint, because a truncation or snapshot has replaced its state.
   void Abort();
 
   enum class Outcome {
     kDone,
-    kFailed,   // The disk refused it.
+    kFailed,   // The disk returned an error.
     kAborted,  // Its state was replaced meanwhile, which says nothing about the disk.
   };
   struct Result {
     Outcome outcome = Outcome::kDone;
-    std::string error;    // Why it is not done.
-    raft::Position last;  // What the checkpoint stands for.
+    std::string error;    // Empty for kDone.
+    raft::Position last;  // The last entry that the checkpoint includes.
     uint64_t keys = 0;
     uint64_t bytes = 0;
     uint64_t duration_ms = 0;
@@ -55,10 +54,10 @@ class Checkpointer {
   // The outcome of a checkpoint that ended since the last call.
   std::optional<Result> TakeResult();
 
-  // The newest checkpoint's place in the log.
+  // Returns the log position of the newest checkpoint.
   raft::Position newest() const { return newest_; }
   void set_newest(raft::Position newest) { newest_ = newest; }
-  // What is on disk is not what this keyspace's changes are counted from.
+  // A full checkpoint is needed when the one on disk is not the base of this keyspace's changes.
   void set_full_next(bool full) { full_next_ = full; }
 
  private:
@@ -71,7 +70,7 @@ class Checkpointer {
   Partition& partition_;
   storage::CheckpointStore& store_;
   Executor& executor_;
-  std::shared_ptr<Running> running_;  // Shared with the worker while a step of it is there.
+  std::shared_ptr<Running> running_;  // Shared with the worker during a step.
   std::optional<Result> result_;
   raft::Position newest_;
   bool full_next_ = false;

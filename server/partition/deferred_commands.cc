@@ -20,7 +20,7 @@ DeferredCommands::DeferredCommands(HostStatus& status, Partition& partition, Gat
       election_wait_ms_(options.election_wait_ms),
       blocked_(partition, replies) {}
 
-// A leader that nobody can be sent to yet is as good as none.
+// A leader whose address is unknown counts as no leader.
 Admission DeferredCommands::Admit(const Deferred& command) {
   const Admission admission =
       partition_.Admit(*command.command, command.stale, partition_.monotonic_ms());
@@ -34,7 +34,7 @@ void DeferredCommands::Submit(Deferred command) {
   status_.set_quiet(false);
   const Admission admission = Admit(command);
   if (waiting_.empty() && admission != Admission::kNoLeader) return Run(std::move(command));
-  // First come, first served: what came earlier runs earlier.
+  // Queue behind waiting commands to keep the arrival order.
   if (waiting_.size() >= waiting_commands_max_ ||
       waiting_bytes_ + command.bytes > waiting_bytes_max_) {
     return command.answer(commands::ErrorReply(kClusterDownError));
@@ -61,8 +61,8 @@ void DeferredCommands::Run(Deferred command) {
     default:
       return command.answer(commands::ErrorReply(RefusalText(admission)));
   }
-  // True for DEBUG OBJECT in a transaction: clients that wait for keys are served when that is
-  // over.
+  // DEBUG OBJECT in a transaction nests this call. Blocked clients are served after the
+  // transaction.
   const bool is_nested = std::exchange(running_, true);
   const bool may_block =
       command.call && !command.call->transaction && (command.command->flags & kBlocking) != 0;

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include <cassert>
-#include <charconv>
-#include <cstring>
 
+#include "base/little_endian.h"
+#include "base/parse_number.h"
 #include "discovery/slots.h"
 
 namespace server {
@@ -14,8 +14,9 @@ constexpr std::string_view kMarkerName = "loom.digest";
 
 template <typename T>
 bool ReadNumber(std::string_view text, T& value) {
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  return error == std::errc() && end == text.data() + text.size();
+  const std::optional<T> parsed = base::ParseNumber<T>(text);
+  if (parsed) value = *parsed;
+  return parsed.has_value();
 }
 
 // A report, little-endian:
@@ -26,14 +27,8 @@ constexpr size_t kReportHeaderBytes = 1 + 1 + 8 + 8 + 8 + 4;
 constexpr size_t kRangeBytes = 3 * 8;
 
 template <typename T>
-void Append(T value, std::string& out) {
-  out.append(reinterpret_cast<const char*>(&value), sizeof value);
-}
-
-template <typename T>
 T Take(std::string_view& bytes) {
-  T value;
-  std::memcpy(&value, bytes.data(), sizeof value);
+  const T value = base::GetInteger<T>(bytes.data());
   bytes.remove_prefix(sizeof value);
   return value;
 }
@@ -82,16 +77,16 @@ std::optional<DigestMarker> DigestMarker::Decode(std::span<const std::string_vie
 std::string DigestReport::Encode() const {
   std::string out;
   out.reserve(kReportHeaderBytes + ranges.size() * kRangeBytes);
-  Append(kReportVersion, out);
-  Append(static_cast<uint8_t>(lost), out);
-  Append(id, out);
-  Append(at.term, out);
-  Append(at.index, out);
-  Append(static_cast<uint32_t>(ranges.size()), out);
+  base::PutInteger(kReportVersion, out);
+  base::PutInteger(static_cast<uint8_t>(lost), out);
+  base::PutInteger(id, out);
+  base::PutInteger(at.term, out);
+  base::PutInteger(at.index, out);
+  base::PutInteger(static_cast<uint32_t>(ranges.size()), out);
   for (const storage::KeyspaceDigest& range : ranges) {
-    Append(range.low, out);
-    Append(range.high, out);
-    Append(range.keys, out);
+    base::PutInteger(range.low, out);
+    base::PutInteger(range.high, out);
+    base::PutInteger(range.keys, out);
   }
   return out;
 }

@@ -1,11 +1,10 @@
-// The digest of a partition at one log index, taken by every replica alike, so that the leader can
+// Every replica computes a digest of its partition at the same log index, so that the leader can
 // compare them (CLUSTER VERIFY; see verifier.h).
 //
-// The leader puts a marker into its log. Whoever comes to it, the leader when it writes it and the
-// others when they apply it, has at that moment run the same entries; each begins a walk over its
-// keys there and goes on in slices, while commands run.
+// The leader logs a marker. Each replica has executed the same entries when it writes or applies
+// the marker. It then scans its keys in slices while commands continue.
 //
-// A marker is an effect that no client can send: it stands in a batch under a database of its own.
+// A marker is an effect in a reserved database, so no client can send one.
 #pragma once
 
 #include <cstdint>
@@ -20,35 +19,37 @@
 
 namespace server {
 
-inline constexpr int kMarkerDatabase = 0xff;  // In a batch: no command of a client.
+inline constexpr int kMarkerDatabase = 0xff;
 inline constexpr uint32_t kDigestRangesMax = 256;
 
 struct DigestMarker {
-  uint64_t id = 0;                     // Random: names this pass among all there ever were.
-  raft::NodeId asker = raft::kNobody;  // The leader that wrote it; reports go there.
-  uint16_t first_slot = 0;             // The partition's slots, cut into `ranges` of nearly one
-  uint16_t last_slot = 0;              // size. A key of any other slot counts to the nearest range.
+  uint64_t id = 0;                     // Identifies the pass. It is random.
+  raft::NodeId asker = raft::kNobody;  // The leader, which receives the reports.
+  // The partition's slots are split into `ranges` ranges of nearly equal size. A key outside these
+  // slots counts towards the nearest range.
+  uint16_t first_slot = 0;
+  uint16_t last_slot = 0;
   uint32_t ranges = 1;
 
   bool operator==(const DigestMarker&) const = default;
   size_t RangeOf(std::string_view key) const;
   uint16_t FirstSlotOf(size_t range) const;
-  std::string SlotsText(size_t range) const;  // "12-15", or "12" if it is one.
+  std::string SlotsText(size_t range) const;  // "12-15", or "12" for a single slot.
 
-  // As an effect's arguments. Decoding gives nothing for what Encode has not written.
+  // Converts to and from an effect's arguments. Decode returns nullopt for malformed input.
   std::vector<std::string> Encode() const;
   static std::optional<DigestMarker> Decode(std::span<const std::string_view> args);
 };
 
-// What one replica found.
+// One replica's result.
 struct DigestReport {
   uint64_t id = 0;
-  raft::Position at;                            // Of the marker's entry.
-  bool lost = false;                            // Too much was flushed under the walk.
+  raft::Position at;                            // The marker's log position.
+  bool lost = false;                            // Too much data was flushed during the scan.
   std::vector<storage::KeyspaceDigest> ranges;  // Empty if lost.
 
   bool operator==(const DigestReport&) const = default;
-  // As it travels between nodes; the format is drawn in digest_task.cc.
+  // digest_task.cc describes the wire format.
   std::string Encode() const;
   static std::optional<DigestReport> Decode(std::string_view bytes);
 };
@@ -62,7 +63,7 @@ class DigestTask {
   const DigestMarker& marker() const { return marker_; }
   storage::DigestWalk& walk() { return walk_; }
   bool ended() const { return walk_.done() || walk_.lost(); }
-  DigestReport Report() const;  // Once it has ended.
+  DigestReport Report() const;  // Requires ended().
 
  private:
   const DigestMarker marker_;

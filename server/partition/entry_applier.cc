@@ -21,14 +21,14 @@ EntryApplier::EntryApplier(PartitionState& state, const Gates& gates, Digests& d
 void EntryApplier::Apply(const raft::Entry& entry) {
   if (entry.kind != raft::EntryKind::kCommands || !entry.payload) return;
   applying_ = true;
-  // A new leader runs what may yet be replaced, and must not show it should it be deposed.
+  // A new leader applies uncommitted entries. It must not reveal them if it is deposed.
   uncommitted_index_ = entry.index > state_.replica().core().commit() ? entry.index : 0;
   BatchReader reader(*entry.payload);
   int database = 0;
   resp::Parser::Command parsed;
-  constexpr size_t kEffectsPerSign = 256;
+  constexpr size_t kEffectsPerReport = 256;
   for (size_t effects = 1; reader.Next(database, parsed); ++effects) {
-    if (effects % kEffectsPerSign == 0) environment_.progress->OnProgress();
+    if (effects % kEffectsPerReport == 0) environment_.progress->OnProgress();
     if (database == kMarkerDatabase) {
       const std::optional<DigestMarker> marker = DigestMarker::Decode(parsed.args);
       assert(marker && "unknown marker in the log");

@@ -1,12 +1,12 @@
-// Replies that say where a command is to go, or what became of it. Texts as Redis 7.0 words them
-// where it has them (cluster.c); clients act on the first word.
+// Errors that redirect a command or report its outcome. The texts match Redis 7.0 (cluster.c) where
+// it has an equivalent. Clients act on the first word.
 #pragma once
 
 #include <string_view>
 
 namespace server {
 
-// Not executed.
+// The command was not executed.
 inline constexpr std::string_view kLoadingError = "LOADING Redis is loading the dataset in memory";
 inline constexpr std::string_view kClusterDownError = "CLUSTERDOWN The cluster is down";
 inline constexpr std::string_view kNoLeaderError =
@@ -42,11 +42,11 @@ inline constexpr std::string_view kTooLargeToForwardError =
     "ERR The command is too large for cluster-forward: send it to the node that leads the key";
 inline constexpr std::string_view kTransactionTooLargeError =
     "EXECABORT Transaction discarded because of: it cannot write so much at once";
-// Between nodes only: the sender of a call is to look for the leader again.
+// Between nodes only: the sender must look for the leader again.
 inline constexpr std::string_view kCallRefusedError = "MOVED 0 :0";
-// Likewise, after it has read the replies that are queued for it.
+// The same, but the sender must first read its queued replies.
 inline constexpr std::string_view kCallThrottledError = "MOVED 0 :0 throttled";
-// Nobody knows.
+// The outcome is unknown.
 inline constexpr std::string_view kUncertainError =
     "UNCERTAIN The command may or may not have been executed: leadership was lost before it was "
     "committed";

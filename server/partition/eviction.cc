@@ -11,9 +11,9 @@ void Eviction::SetPolicy(const storage::EvictionPolicy& policy, size_t keys_at_o
   evictor_.Forget();
 }
 
-// As Redis does, it stops after a while although more is to go: a command must not wait for that.
+// Like Redis, it may stop while still over the limit, to bound the latency of a command.
 bool Eviction::EvictSome() {
-  if (state_.paused()) return true;  // As Redis: what may run now does not grow the data.
+  if (state_.paused()) return true;  // As in Redis: data does not grow during a pause.
   if (!state_.CanPropose()) return false;
   for (size_t evicted = 0; over_memory(); ++evicted) {
     if (evicted == keys_at_once_ && evicted != 0) return true;

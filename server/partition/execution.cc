@@ -90,7 +90,7 @@ bool Execution::ExpireIfDue(int database, std::string_view key) {
   std::string unused;
   resp::Writer nowhere(unused, 2);
   Call call({}, nowhere, environment_, ContextFor(request, /*flags=*/0));
-  const bool is_due = call.Find(key) == nullptr;  // Deletes it, and logs that, when it is.
+  const bool is_due = call.Find(key) == nullptr;  // Find deletes an expired key and logs that.
   running_ = nullptr;
   return is_due;
 }

@@ -1,5 +1,4 @@
-// Work that would stall a loop: syncs, RocksDB, freeing much memory. Runs elsewhere, comes back as
-// a value.
+// Runs work that would stall an event loop, such as syncs, RocksDB calls and large deallocations.
 #pragma once
 
 #include <functional>

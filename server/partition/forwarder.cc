@@ -52,7 +52,7 @@ bool TakeCallHeader(std::string_view& bytes, CallHeader& header) {
 Forwarder::Forwarder(uint64_t sender, uint16_t shard, Events events)
     : sender_(sender), shard_(shard), events_(std::move(events)) {}
 
-// False: it has been answered.
+// Returns false after answering the command with an error.
 bool Forwarder::Admit(const Deferred& command) {
   const bool too_large = command.bytes > kCallBytesMax;
   if (!too_large && calls_ < kCallsMax && bytes_ + command.bytes <= kBytesMax) return true;
@@ -69,30 +69,30 @@ void Forwarder::Forward(uint32_t partition, raft::NodeId leader, Deferred comman
   ++calls_;
   bytes_ += command.bytes;
 
-  Line& line = lines_[partition];
-  if (line.calls.empty()) {
-    line.to = leader;
-    line.attempt = ++last_attempt_;
+  Queue& queue = queues_[partition];
+  if (queue.calls.empty()) {
+    queue.to = leader;
+    queue.attempt = ++last_attempt_;
   }
-  line.held = line.held || line.to != leader;
-  const bool looks = !line.held || line.to == raft::kNobody;  // Not behind calls under way.
+  queue.held = queue.held || queue.to != leader;
+  const bool looks = !queue.held || queue.to == raft::kNobody;  // No call in flight blocks it.
   if (looks && command.forward_deadline_ms == 0) command.forward_deadline_ms = now_ms + timeout_ms;
-  const CallHeader header{sender_, shard_, line.attempt, ++last_id_};
-  line.held = line.held || leader == raft::kNobody ||
-              !events_.send(leader, partition, header, *command.call, term);
+  const CallHeader header{sender_, shard_, queue.attempt, ++last_id_};
+  queue.held = queue.held || leader == raft::kNobody ||
+               !events_.send(leader, partition, header, *command.call, term);
   Call call{.id = header.id, .partition = partition, .to = leader, .command = std::move(command)};
   call.client = call.command.call->client;
-  if (line.held) return line.calls.push_back(std::move(call));
+  if (queue.held) return queue.calls.push_back(std::move(call));
 
   ++forwarded_;
   call.term = term;
   SetState(call, State::kSent);
-  if (!call.command.wait) return line.calls.push_back(std::move(call));
+  if (!call.command.wait) return queue.calls.push_back(std::move(call));
   // Only the leader knows whether it blocks. CLIENT UNBLOCK assumes that it does.
   call.command.wait->waits.store(true, std::memory_order_relaxed);
   call.command.wait->call_id = header.id;
   blocked_.emplace(header.id, std::move(call));
-  if (line.calls.empty()) lines_.erase(partition);
+  if (queue.calls.empty()) queues_.erase(partition);
 }
 
 void Forwarder::Release(const Call& call) {
@@ -105,22 +105,22 @@ Forwarder::Call* Forwarder::Find(uint32_t partition, uint64_t id) {
   Call* call = nullptr;
   if (const auto blocked = blocked_.find(id); blocked != blocked_.end()) {
     call = &blocked->second;
-  } else if (const auto line = lines_.find(partition); line != lines_.end()) {
-    const auto found = std::ranges::lower_bound(line->second.calls, id, {}, &Call::id);
-    if (found != line->second.calls.end() && found->id == id) call = &*found;
+  } else if (const auto queue = queues_.find(partition); queue != queues_.end()) {
+    const auto found = std::ranges::lower_bound(queue->second.calls, id, {}, &Call::id);
+    if (found != queue->second.calls.end() && found->id == id) call = &*found;
   }
   return call != nullptr && call->state != State::kIdle ? call : nullptr;
 }
 
 void Forwarder::ForEachCall(const std::function<void(Call&)>& visit) {
-  for (auto& [partition, line] : lines_) std::ranges::for_each(line.calls, visit);
+  for (auto& [partition, queue] : queues_) std::ranges::for_each(queue.calls, visit);
   for (auto& [id, call] : blocked_) visit(call);
 }
 
 void Forwarder::SetState(Call& call, State state) {
   call.state = state;
   call.since_ms = now_ms_;
-  if (state != State::kSent && !call.command.wait) lines_.at(call.partition).held = true;
+  if (state != State::kSent && !call.command.wait) queues_.at(call.partition).held = true;
 }
 
 void Forwarder::OnReply(uint32_t partition, const CallHeader& header, std::string reply) {
@@ -129,7 +129,7 @@ void Forwarder::OnReply(uint32_t partition, const CallHeader& header, std::strin
   if (reply.starts_with(kOwnErrorMark)) return Complete(*call, reply.substr(1));
   if (reply.starts_with(kResolvedMark)) return KeepResolved(reply.substr(1), call->command);
   if (IsErrorReply(reply, kCallThrottledError) && call->command.forward_deadline_ms != 0) {
-    // The leader is there. The calls behind this one are refused too, and must not time out.
+    // The leader is alive. It refuses the later calls too, and they must not time out.
     ForEachCall([](Call& each) { each.command.forward_deadline_ms = 0; });
   }
   if (SaysMoved(reply)) return SetState(*call, State::kIdle);
@@ -142,20 +142,20 @@ void Forwarder::Complete(Call& call, std::string reply) {
   Release(call);
   const Answer answer = std::move(call.command.answer);
   const uint64_t id = call.id;
-  const auto line = lines_.find(call.partition);
+  const auto queue = queues_.find(call.partition);
   if (blocked_.erase(id) == 0) {
-    std::deque<Call>& calls = line->second.calls;
+    std::deque<Call>& calls = queue->second.calls;
     calls.erase(std::ranges::lower_bound(calls, id, {}, &Call::id));
-    if (calls.empty()) lines_.erase(line);
+    if (calls.empty()) queues_.erase(queue);
   }
-  answer(std::move(reply));  // Last: the client may send more from within.
+  answer(std::move(reply));  // This comes last, because the callback may forward more commands.
 }
 
 // `call` has run, or may have. Repeating an earlier call of its client would reorder the pipeline.
 void Forwarder::PinEarlierCalls(const Call& call) {
-  const auto line = lines_.find(call.partition);
-  if (call.term == 0 || call.client == 0 || line == lines_.end()) return;
-  for (Call& earlier : line->second.calls) {
+  const auto queue = queues_.find(call.partition);
+  if (call.term == 0 || call.client == 0 || queue == queues_.end()) return;
+  for (Call& earlier : queue->second.calls) {
     if (earlier.id >= call.id) return;
     if (earlier.client == call.client) earlier.repeatable = false;
   }
@@ -189,7 +189,7 @@ void Forwarder::LoseReply(Call& call) {
   if (call.command.wait || call.term != 0) call.command.forward_deadline_ms = 0;
   if (!Writes(call.command)) return SetState(call, State::kIdle);
   if (call.term == 0) call.repeatable = false;
-  if (call.command.wait) PinEarlierCalls(call);  // Their line does not wait for its outcome.
+  if (call.command.wait) PinEarlierCalls(call);  // Their queue does not wait for its outcome.
   SetState(call, call.term == 0 ? State::kIdle : State::kInDoubt);
 }
 
@@ -201,15 +201,16 @@ void Forwarder::OnLinkBroken(raft::NodeId node) {
 }
 
 bool Forwarder::Awaits(raft::NodeId node) const {
-  return std::ranges::any_of(lines_, [node](const auto& each) {
+  return std::ranges::any_of(queues_, [node](const auto& each) {
     return each.second.to == node &&
            std::ranges::count(each.second.calls, State::kSent, &Call::state) > 0;
   });
 }
 
-bool Forwarder::CanStartAgain(const Line& line) {
-  return line.held && std::ranges::all_of(
-                          line.calls, [](const Call& call) { return call.state == State::kIdle; });
+bool Forwarder::CanStartAgain(const Queue& queue) {
+  return queue.held && std::ranges::all_of(queue.calls, [](const Call& call) {
+           return call.state == State::kIdle;
+         });
 }
 
 void Forwarder::SendEnd(Call& call, KeyWait::End end) {
@@ -233,7 +234,8 @@ void Forwarder::CheckTimeouts(Call& call) {
   } else if (end != KeyWait::End::kNone && !call.ended) {
     SendEnd(call, end);
   } else if (!call.command.wait && now_ms_ >= call.since_ms + kReplyTimeoutMs) {
-    if (call.term != 0 && !Writes(call.command)) call.repeatable = false;  // It would take as long.
+    // A retry of the read would time out too.
+    if (call.term != 0 && !Writes(call.command)) call.repeatable = false;
     LoseReply(call);
   }
 }
@@ -267,8 +269,8 @@ std::vector<Forwarder::Answer> Forwarder::TakeFailed() {
     failed.push_back(std::move(call.command.answer));
     return true;
   };
-  for (auto& [partition, line] : lines_) std::erase_if(line.calls, take);
-  std::erase_if(lines_, [](const auto& each) { return each.second.calls.empty(); });
+  for (auto& [partition, queue] : queues_) std::erase_if(queue.calls, take);
+  std::erase_if(queues_, [](const auto& each) { return each.second.calls.empty(); });
   for (auto each = blocked_.begin(); each != blocked_.end();) {
     each = take(each->second) ? blocked_.erase(each) : std::next(each);
   }
@@ -277,11 +279,11 @@ std::vector<Forwarder::Answer> Forwarder::TakeFailed() {
 
 std::vector<Forwarder::Call> Forwarder::TakeRetries() {
   std::vector<Call> retries;
-  for (auto each = lines_.begin(); each != lines_.end();) {
-    const auto line = each++;
-    if (!CanStartAgain(line->second)) continue;
-    std::ranges::move(line->second.calls, std::back_inserter(retries));
-    lines_.erase(line);
+  for (auto each = queues_.begin(); each != queues_.end();) {
+    const auto queue = each++;
+    if (!CanStartAgain(queue->second)) continue;
+    std::ranges::move(queue->second.calls, std::back_inserter(retries));
+    queues_.erase(queue);
   }
   for (auto each = blocked_.begin(); each != blocked_.end();) {
     const auto call = each++;
@@ -340,7 +342,7 @@ bool CallFence::IsOver(const CallHeader& header, uint32_t partition) const {
 }
 
 void CallFence::Refused(const CallHeader& header, uint32_t partition) {
-  // What is forgotten can at worst run after what came behind it.
+  // At worst, a call of a forgotten attempt runs out of order.
   if (refused_.size() >= kKeptMax) refused_.clear();
   uint64_t& attempt = refused_[{header.sender, partition}];
   attempt = std::max(attempt, header.attempt);

@@ -1,6 +1,6 @@
-// Commands that leaders on other nodes run for our clients (cluster-forward yes): what is under
-// way, in which order, and what becomes of it when links break and leaders move. No I/O, no clock.
-// One for each shard: what is for one partition passes through that partition's shard alone.
+// Forwards local clients' commands to leaders on other nodes (cluster-forward yes). It tracks calls
+// in flight across broken links and leader changes, and uses no I/O or clock. Each shard has one,
+// and all calls for a partition pass through that partition's shard.
 //
 // Commands for one partition are sent and run in arrival order. A leader that refuses one refuses
 // all that were sent with it (CallFence). Once every reply is in, the commands that certainly did
@@ -21,19 +21,19 @@
 
 namespace server {
 
-// Says of a call which one it is. Little-endian before the call's bytes: sender u64 | shard u16 |
-// attempt u64 | id u64. Before those of a reply: sender u64 | id u64, and the shard in between.
+// Identifies a call. It precedes both the call and its reply, in little-endian: sender u64 | shard
+// u16 | attempt u64 | id u64.
 struct CallHeader {
   uint64_t sender = 0;   // Random for each shard and each start.
-  uint16_t shard = 0;    // Of the sending node: there the reply goes.
-  uint64_t attempt = 0;  // Calls of one partition that were sent to one leader in a row.
-  uint64_t id = 0;       // Rises.
+  uint16_t shard = 0;    // The sending shard, which gets the reply.
+  uint64_t attempt = 0;  // Groups consecutive calls for one partition to one leader.
+  uint64_t id = 0;       // Increases with each call.
   bool operator==(const CallHeader&) const = default;
 };
-// Of a call for the node itself (ScriptCall): the forwarder counts its attempts from 1.
+// Marks a call to the node itself (ScriptCall). The forwarder's attempts start at 1.
 inline constexpr uint64_t kScriptAttempt = 0;
 void Encode(const CallHeader& header, std::string& out);
-// Takes it off the front of `bytes`. False: there is none.
+// Removes the header from the front of `bytes`. Returns false if there is none.
 bool TakeCallHeader(std::string_view& bytes, CallHeader& header);
 
 class Forwarder {
@@ -47,7 +47,7 @@ class Forwarder {
     std::function<void(raft::NodeId to, uint32_t partition, const CallHeader& header,
                        KeyWait::End end)>
         end = {};
-    // It did not run: the current leader is to run it. May come back by Forward at once.
+    // Resubmits a command that did not run to the current leader. It may call Forward at once.
     std::function<void(uint32_t partition, Deferred command)> again;
   };
 
@@ -58,12 +58,12 @@ class Forwarder {
 
   Forwarder(uint64_t sender, uint16_t shard, Events events);
 
-  // Some commands of this partition are under way: what comes after them has to come here as well.
-  bool busy(uint32_t partition) const { return !lines_.empty() && lines_.contains(partition); }
-  // `command` has a call. Its answer comes, or in the end an error. `leader`: as far as known now;
-  // if that is this node or nobody, it runs when those before it have, and looks again.
-  // `timeout_ms` bounds the wait for a leader, and that for a receipt. `term` is the leader's, or 0
-  // if there will be no receipts.
+  // Whether the partition has pending calls. Later commands must then pass through Forward too.
+  bool busy(uint32_t partition) const { return !queues_.empty() && queues_.contains(partition); }
+  // Forwards `command`, which must have a call. It eventually gets a reply or an error. If `leader`
+  // is this node or kNobody, the command is resubmitted after the earlier ones have finished.
+  // `timeout_ms` bounds the waits for a leader and for a receipt. `term` is the leader's, or 0 if
+  // there will be no receipts.
   void Forward(uint32_t partition, raft::NodeId leader, Deferred command, uint64_t now_ms,
                uint64_t timeout_ms, raft::Term term = 0);
   void OnReply(uint32_t partition, const CallHeader& header, std::string reply);
@@ -71,7 +71,7 @@ class Forwarder {
   void OnLinkBroken(raft::NodeId node);
   // Tells the leader ahead of the next Tick, so that it gives this client no element meanwhile.
   void OnClientGone(const KeyWait& wait);
-  // Whether an answer of this node is under way; those of calls that wait for keys do not count.
+  // Whether a reply from `node` is outstanding. Blocking calls do not count.
   bool Awaits(raft::NodeId node) const;
   void Tick(uint64_t now_ms);
 
@@ -92,17 +92,17 @@ class Forwarder {
     raft::NodeId to = raft::kNobody;
     raft::Term term = 0;
     State state = State::kIdle;
-    uint64_t since_ms = 0;   // In this state.
+    uint64_t since_ms = 0;   // When it entered this state.
     bool repeatable = true;  // False: it may have run, or a later call of its client has.
     bool ended = false;      // Events::end was called.
     Deferred command;
 
     bool failed() const { return state == State::kIdle && !repeatable; }
   };
-  struct Line {
+  struct Queue {
     raft::NodeId to = raft::kNobody;
     uint64_t attempt = 0;
-    bool held = false;       // Nothing more is sent before all that was sent is answered.
+    bool held = false;       // Sending pauses until all calls in flight are answered.
     std::deque<Call> calls;  // By id.
   };
 
@@ -121,15 +121,15 @@ class Forwarder {
   void SendEnd(Call& call, KeyWait::End end);
   std::vector<Answer> TakeFailed();
   std::vector<Call> TakeRetries();
-  static bool CanStartAgain(const Line& line);
+  static bool CanStartAgain(const Queue& queue);
 
   const uint64_t sender_;
   const uint16_t shard_;
   const Events events_;
-  std::map<uint32_t, Line> lines_;  // By partition; none is empty.
-  // Blocking calls that were sent, by id. They may never be answered, so no line waits for them.
+  std::map<uint32_t, Queue> queues_;  // By partition; none is empty.
+  // Blocking calls that were sent, by id. They may never be answered, so no queue waits for them.
   std::map<uint64_t, Call> blocked_;
-  std::map<uint64_t, raft::Term> fences_;  // Those that were sent, by id.
+  std::map<uint64_t, raft::Term> fences_;  // Sent fences, by id.
   uint64_t next_fence_ms_ = 0;
   uint64_t now_ms_ = 0;
   uint64_t timeout_ms_ = 0;
@@ -140,7 +140,7 @@ class Forwarder {
   uint64_t forwarded_ = 0;
 };
 
-// On the other side: an attempt of which one call was refused is over.
+// On the receiving node: refuses the rest of an attempt once one of its calls was refused.
 class CallFence {
  public:
   bool IsOver(const CallHeader& header, uint32_t partition) const;
@@ -151,7 +151,7 @@ class CallFence {
   std::map<std::pair<uint64_t, uint32_t>, uint64_t> refused_;  // The newest attempt.
 };
 
-// On the other side as well: the calls that wait for keys, to be ended by their callers.
+// On the receiving node: tracks blocked calls, so that their senders can end them.
 class CalledWaits {
  public:
   void Add(raft::NodeId from, const CallHeader& header, const std::shared_ptr<KeyWait>& wait);

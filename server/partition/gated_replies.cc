@@ -10,7 +10,7 @@
 namespace server {
 namespace {
 
-// Tokens of waiters: connections have their own numbers, held replies have this bit set.
+// Distinguishes the waiter tokens of held replies from connection numbers.
 constexpr uint64_t kHeldBit = uint64_t{1} << 63;
 
 }  // namespace

@@ -89,7 +89,7 @@ void Gates::FailUndecided() {
 void Gates::Fail(raft::Index above, GateFailure failure) {
   std::erase_if(waiters_, [&](const Waiter& waiter) { return waiter.gate.FailsAbove(above); });
   owner_.OnGatesFailed(above, failure);
-  if (!waiters_.empty()) owner_.OnGatesOpened();  // Some may only have stood behind others.
+  if (!waiters_.empty()) owner_.OnGatesOpened();  // Failed waiters may have hidden open gates.
 }
 
 }  // namespace server

@@ -7,7 +7,7 @@
 namespace server {
 namespace {
 
-// What a step waits for takes round trips and syncs: looking more often finds nothing new.
+// Each step takes round trips and syncs, so more frequent checks would find no progress.
 constexpr uint64_t kReconfigureEveryMs = 20;
 constexpr uint64_t kTransferEveryMs = 2000;
 
@@ -38,16 +38,16 @@ void GroupMembership::SetWanted(std::vector<raft::NodeId> voters, uint64_t revis
   status_.set_quiet(false);
 }
 
-// What was settled in another term need not be so any more: a leader with an older registry may
-// have come between.
+// A result from an earlier term is void, because a leader with an older registry may have changed
+// the group since.
 uint64_t GroupMembership::settled_revision() const {
   if (!partition_.started() || !partition_.IsLeader()) return 0;
   return partition_.replica().core().term() == settled_term_ ? settled_revision_ : 0;
 }
 
 void GroupMembership::Reconfigure(uint64_t monotonic_ms) {
-  // One that is being born again stays alone until that is on its disk: a restart would make it
-  // sole voter once more, beside those that it had taken in.
+  // A re-created replica adds no members before its checkpoint is on disk. A restart would make it
+  // the sole voter again, in conflict with those members.
   if (recreating_ || wanted_.empty() || monotonic_ms < reconfigure_at_ms_) return;
   reconfigure_at_ms_ = monotonic_ms + kReconfigureEveryMs;
   const raft::Core& core = partition_.replica().core();
@@ -64,7 +64,7 @@ void GroupMembership::Reconfigure(uint64_t monotonic_ms) {
       return;
     case Reconfiguration::Step::kTransfer:
       status_.Report("hands over before it is removed to=" + std::to_string(next.to));
-      // If it comes to nothing, not again at once: nobody writes meanwhile.
+      // A handover blocks writes, so do not retry a failed one at once.
       reconfigure_at_ms_ = monotonic_ms + kTransferEveryMs;
       partition_.Seal();
       return partition_.replica().TransferLeadership(next.to);

@@ -12,21 +12,22 @@ namespace server {
 class HazardTable {
  public:
   void Wrote(uint64_t key_hash, raft::Index index) {
-    places_[key_hash % kPlaces] = index;
+    buckets_[key_hash % kBuckets] = index;
     newest_ = index;
   }
   void WroteAll(raft::Index index) {
-    places_.fill(index);
+    buckets_.fill(index);
     newest_ = index;
   }
-  // What was written was replaced: its indexes may never come again, and nobody must wait for them.
+  // Call it after a truncation. The recorded indexes may never commit, so no read may wait for
+  // them.
   void Forget() { WroteAll(0); }
-  raft::Index LastWrite(uint64_t key_hash) const { return places_[key_hash % kPlaces]; }
+  raft::Index LastWrite(uint64_t key_hash) const { return buckets_[key_hash % kBuckets]; }
   raft::Index newest() const { return newest_; }
 
  private:
-  static constexpr size_t kPlaces = 4096;
-  std::array<raft::Index, kPlaces> places_{};
+  static constexpr size_t kBuckets = 4096;
+  std::array<raft::Index, kBuckets> buckets_{};
   raft::Index newest_ = 0;
 };
 

@@ -14,7 +14,7 @@ namespace server {
 
 struct HostEnvironment {
   HostOwner& owner;
-  Executor& executor;               // Checkpoints, loading.
+  Executor& executor;               // Writes and loads checkpoints.
   storage::CheckpointStore* store;  // Null: runs without files.
   storage::SharedLog* log;          // Null: runs without files.
   raft::Transport& transport;
@@ -24,14 +24,14 @@ struct HostOptions {
   PartitionOptions partition;
   raft::Configuration initial;  // Members of a group that has no history yet.
   storage::SharedLog::Recovered recovered;
-  // All that its checkpoint and log hold counts as committed, and `initial` is its group now,
-  // whatever they say. Until OnRecreated a restart has to ask for this again.
+  // Treats the whole checkpoint and log as committed, and replaces their configuration with
+  // `initial`. A restart before OnRecreated must set it again.
   bool recreated = false;
-  uint64_t checkpoint_log_bytes =
-      256 << 20;                       // Log since the last checkpoint that asks for one; 0: never.
+  // This much log growth triggers a checkpoint. 0: never.
+  uint64_t checkpoint_log_bytes = 256 << 20;
   uint64_t kept_log_bytes = 16 << 20;  // Log kept below a checkpoint for slow followers.
-  // How long the log may become for those that take a snapshot: all that the shard's segments
-  // hold from there on, or without files what this partition has in memory.
+  // Limits the log that is held for followers receiving a snapshot. It counts all of the shard's
+  // segments from the hold on, or without a log this partition's entries in memory.
   uint64_t held_log_bytes_max = 1 << 30;
   size_t snapshot_chunk_bytes = 256 << 10;
   int64_t election_wait_ms = 1000;  // cluster-election-wait
@@ -39,12 +39,12 @@ struct HostOptions {
   size_t waiting_bytes_max = 64 << 20;
 };
 
-// What may change while it runs.
+// The settings that may change at run time.
 struct HostLiveOptions {
   int64_t election_wait_ms = 1000;
   uint64_t checkpoint_log_bytes = 256 << 20;
-  // Over so much of the shard's log this partition's part may stretch, however little that is: it
-  // keeps the segments in between. 0: over any.
+  // Limits the span of the shard's log that this partition's entries pin, however few they are. 0:
+  // no limit.
   uint64_t segment_bytes_max = 0;
   bool reads_by_round = false;
   storage::Thresholds thresholds;

@@ -16,47 +16,48 @@ class PartitionHost;
 
 class HostOwner : public CommandServices {
  public:
-  virtual void OnActive(PartitionHost& host) = 0;  // Wants Flush at the end of this turn.
+  // The host needs a Flush at the end of this event loop iteration.
+  virtual void OnActive(PartitionHost& host) = 0;
   virtual void OnGatesOpened(PartitionHost& host) = 0;
   virtual void OnGatesFailed(PartitionHost& host, raft::Index above, GateFailure failure) = 0;
   virtual void OnRoleChanged(PartitionHost& host) = 0;
-  virtual void OnReady(const std::vector<uint64_t>& connections) = 0;  // Their first gate opened.
+  // The first gate of each of these connections has opened.
+  virtual void OnReady(const std::vector<uint64_t>& connections) = 0;
   virtual void OnNotifications(PartitionHost& /*host*/,
                                const std::vector<KeyNotification>& /*notifications*/) {}
-  // Empty while the leader's address is not known: then the command waits for that.
-  // `encrypted`: for a client that came with TLS.
+  // Returns an empty string while the leader's address is unknown, which makes the command wait.
+  // `encrypted` means that the client uses TLS.
   virtual std::string MovedError(uint16_t slot, raft::NodeId leader, bool encrypted) const = 0;
-  // May take `command`, which has a call, to the leader on another node. False: it is told where
-  // to go.
+  // May forward `command`, which has a call, to a remote leader. On false the client gets MOVED.
   virtual bool TakeElsewhere(PartitionHost& /*host*/, raft::NodeId /*leader*/,
                              Deferred& /*command*/) {
     return false;
   }
-  // settled_revision() moved.
+  // GroupMembership::settled_revision has changed.
   virtual void OnSettled(PartitionHost& /*host*/) {}
-  // See Options::recreated: what made it so is on the disk now.
+  // The re-created replica's checkpoint is on disk. See HostOptions::recreated.
   virtual void OnRecreated(PartitionHost& /*host*/) {}
-  // Its group has had no leader for seconds; nullopt: it has one. Once that is known, and again
-  // when it changes.
+  // The group has had no leader for seconds, or has one (nullopt). Called when the state is first
+  // known and at each change.
   virtual void OnStranded(PartitionHost& /*host*/, const std::optional<Stranded>& /*stranded*/) {}
-  // What Conclude asked for: its checkpoint is of this place, the end of its log. It is to be
-  // closed.
+  // CheckpointSchedule::Conclude has checkpointed the whole log, up to `last`. The owner must close
+  // the host.
   virtual void OnConcluded(PartitionHost& /*host*/, const raft::Position& /*last*/) {}
-  // One event for the log: what happened to this partition. `error` asks for somebody to act.
+  // Logs an event of this partition. `error` means that an operator must act.
   virtual void Report(PartitionHost& host, bool error, const std::string& event) = 0;
-  // Its log or checkpoint cannot be used, or not any more: this replica may have forgotten what
-  // it promised, and is to be closed, wiped and born again. Said once; from within any call.
+  // The log or checkpoint is unusable, so the replica may have lost votes or acknowledged entries.
+  // The owner must close, wipe and re-create it. Called once, from within any host function.
   virtual void OnLost(PartitionHost& host, const std::string& reason) {
     Report(host, true, reason);
   }
-  // Whether a snapshot for this node is of use now; if so, what came of it is told.
+  // Whether a snapshot should be sent to this node now. OnBulkEnded reports the result.
   virtual bool AdmitBulk(raft::NodeId /*node*/) { return true; }
   virtual void OnBulkEnded(raft::NodeId /*node*/, bool /*ok*/) {}
-  // Whether so many bytes of a snapshot may leave now that is sent to move a replica.
+  // Rate-limits the snapshots that move replicas. Returns true if the bytes may be sent now.
   virtual bool TakeMoveBytes(size_t /*bytes*/) { return true; }
-  // Too little is left of it to keep a log there that only others need.
+  // Whether disk space is too low to retain entries that only followers need.
   virtual bool DiskIsShort() const { return false; }
-  // To the verifier of this partition on another node; may be lost.
+  // Sends a report to this partition's verifier on another node. It may be lost.
   virtual void SendDigest(PartitionHost& /*host*/, raft::NodeId /*to*/,
                           const std::string& /*report*/) {}
 };

@@ -1,5 +1,4 @@
-// What clients are told of a key besides replies, once it is committed: keyspace notifications, and
-// that copies of it are out of date (CLIENT TRACKING).
+// A keyspace notification or CLIENT TRACKING invalidation. It is sent once its entry is committed.
 #pragma once
 
 #include <memory>
@@ -13,12 +12,12 @@
 namespace server {
 
 struct KeyNotification {
-  raft::Index index = 0;  // Of the entry that has to be committed first.
+  raft::Index index = 0;  // The entry that must commit first.
   int database = 0;
   std::string key = {};
-  std::string event = {};  // "lpush"; empty: only those below are told, that the key has changed.
+  std::string event = {};  // For example "lpush". Empty: an invalidation for `readers`.
   std::vector<std::shared_ptr<const Tracker>> readers = {};
-  bool all_keys = false;  // The database was emptied: who keeps copies of anything is told.
+  bool all_keys = false;  // The database was flushed, which concerns all tracking clients.
 };
 
 }  // namespace server

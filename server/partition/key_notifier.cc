@@ -19,7 +19,7 @@ void KeyNotifier::OnKeyEvent(KeyEvent kind, std::string_view event, int database
        .readers = {}});
 }
 
-// After it has run: what it has changed itself it has read in its new state.
+// This runs after the command, so that the command's own changes do not invalidate its reads.
 void KeyNotifier::TrackReads(const Request& request) {
   if (tracked_keys_ == nullptr || (request.command->flags & kRead) == 0) return;
   (void)ForEachKey(*request.command, request.args,

@@ -1,5 +1,5 @@
-// Who waits for which keys of a partition, in order of arrival, and which of these keys have
-// changed since somebody looked.
+// Maps the keys of a partition to their blocked clients in arrival order, and collects which of
+// these keys have changed.
 #pragma once
 
 #include <cstdint>
@@ -27,14 +27,14 @@ class KeyWaits {
   };
 
   bool empty() const { return waiters_.empty(); }
-  // Numbers rise from one waiter to the next.
+  // Waiter numbers must increase.
   void Add(uint64_t waiter, int database, std::span<const std::string> keys);
   void Remove(uint64_t waiter, int database, std::span<const std::string> keys);
   std::vector<uint64_t> On(const Key& key) const;
 
   void KeyChanged(int database, std::string_view key);
-  // So have all keys of it that are there, as `holds` says: they are about to go, or have just
-  // come.
+  // Marks the keys for which `holds` is true as changed. They are about to be removed or were just
+  // added.
   void DatabaseChanged(int database, base::FunctionRef<bool(std::string_view key)> holds);
   bool has_changed() const { return !changes_.empty(); }
   std::vector<Key> TakeChanged();  // In order, each once.
@@ -48,7 +48,7 @@ class KeyWaits {
   };
   std::unordered_map<Key, std::vector<uint64_t>, Hash> waiters_;
   std::vector<Key> changes_;
-  std::unordered_set<Key, Hash> changed_;  // The same, to be found.
+  std::unordered_set<Key, Hash> changed_;  // Indexes changes_.
 };
 
 }  // namespace server

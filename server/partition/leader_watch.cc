@@ -6,7 +6,7 @@
 namespace server {
 namespace {
 
-constexpr uint64_t kStrandedAfterMs = 5000;  // Elections take less.
+constexpr uint64_t kStrandedAfterMs = 5000;  // Longer than an election.
 
 }  // namespace
 
@@ -15,7 +15,7 @@ LeaderWatch::LeaderWatch(HostStatus& status, Partition& partition)
 
 void LeaderWatch::Tick(uint64_t monotonic_ms, bool loading_snapshot) {
   const raft::Core& core = partition_.replica().core();
-  // Who does not vote never campaigns, and so names a leader that is gone for ever.
+  // A non-voter never campaigns, so it would keep naming a dead leader.
   const bool is_led = core.leader() != raft::kNobody && (core.configuration().IsVoter(core.id()) ||
                                                          core.HearsItsLeader(monotonic_ms));
   if (is_led) {
@@ -24,7 +24,7 @@ void LeaderWatch::Tick(uint64_t monotonic_ms, bool loading_snapshot) {
     leaderless_since_ms_ = std::max<uint64_t>(monotonic_ms, 1);
   }
   const bool for_long = !is_led && monotonic_ms - leaderless_since_ms_ >= kStrandedAfterMs;
-  if (!is_led && !for_long) return;  // An election may be under way: nothing new is known.
+  if (!is_led && !for_long) return;  // An election may be in progress.
   std::optional<Stranded> stranded;
   if (for_long) stranded = {core.last(), core.configuration()};
   // A snapshot that is being loaded reaches further than the log.

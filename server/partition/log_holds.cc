@@ -8,7 +8,8 @@ void LogHolds::Begin(raft::NodeId follower, raft::Index index, uint64_t now_ms) 
   const auto held = std::find_if(holds_.begin(), holds_.end(),
                                  [&](const Hold& hold) { return hold.follower == follower; });
   if (held == holds_.end()) return holds_.push_back({follower, index, now_ms});
-  // It may ask again while it loads the one before, and goes on from that.
+  // Keep the old index: the follower may still be loading the previous snapshot and continue from
+  // it.
   held->progress_ms = now_ms;
 }
 
@@ -23,7 +24,7 @@ void LogHolds::Update(const raft::Core& core, raft::NodeId sending, uint64_t now
     if (follower->match > hold.index || sending == hold.follower) hold.progress_ms = now_ms;
     hold.index = std::max(hold.index, follower->match);
     hold.goal = core.commit();
-    return now_ms - hold.progress_ms > kPatienceMs;
+    return now_ms - hold.progress_ms > kIdleTimeoutMs;
   });
 }
 

@@ -1,8 +1,8 @@
-// The followers for whose sake a leader keeps its log: from when one is sent a snapshot until it
-// has taken from the log what was written since. Without that a partition which is written to all
-// the time would never bring one up to date: each snapshot would be too old when it had arrived.
+// Tracks the followers for which a leader retains its log. A hold lasts from the start of a
+// snapshot until the follower has caught up. Otherwise, under constant writes, each snapshot would
+// be too old by the time it arrived.
 //
-// Pure: it is told the time, and what the followers have.
+// It does no I/O and reads no clock.
 #pragma once
 
 #include <optional>
@@ -14,18 +14,18 @@ namespace server {
 
 class LogHolds {
  public:
-  // Loading what was received takes a follower longer than anything else that it does in silence.
-  static constexpr uint64_t kPatienceMs = 60000;
+  // It must cover loading a snapshot, which is a follower's longest time without visible progress.
+  static constexpr uint64_t kIdleTimeoutMs = 60000;
 
-  // The follower is sent a snapshot that stands for `index` or more.
+  // The follower is being sent a snapshot that includes at least `index`.
   void Begin(raft::NodeId follower, raft::Index index, uint64_t now_ms);
-  // Looks at how far they have come; `sending`: to whom a snapshot is on its way, or kNobody.
-  // Who is in step, is gone or makes no progress holds nothing any more.
+  // Drops the holds of followers that have caught up, were removed or make no progress. `sending`
+  // is the follower that is being sent a snapshot, or kNobody.
   void Update(const raft::Core& core, raft::NodeId sending, uint64_t now_ms);
   void Clear() { holds_.clear(); }
 
   bool empty() const { return holds_.empty(); }
-  // What lies above is needed; nullopt: by nobody here.
+  // Returns the index above which entries must be kept, or nullopt if there is no hold.
   std::optional<raft::Index> lowest() const;
 
  private:
@@ -33,8 +33,8 @@ class LogHolds {
     raft::NodeId follower;
     raft::Index index;
     uint64_t progress_ms;
-    // Where the group was at the last look. A follower that has come there is behind by less than
-    // the time between two.
+    // The commit index at the last Update. A follower that reaches it lags by less than one
+    // interval.
     raft::Index goal = raft::kIndexMax;
   };
   std::vector<Hold> holds_;

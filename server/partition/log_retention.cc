@@ -13,16 +13,16 @@ LogRetention::LogRetention(HostStatus& status, Partition& partition, storage::Sh
       kept_log_bytes_(options.kept_log_bytes),
       held_log_bytes_max_(options.held_log_bytes_max) {}
 
-// A snapshot that was received may be the newest checkpoint while the log itself brought the
-// keyspace on, which has not come as far yet.
-raft::Index LogRetention::NeedlessUpTo() const {
+// The newest checkpoint may be ahead of the keyspace, if it is a received snapshot and the replica
+// caught up from the log instead.
+raft::Index LogRetention::ReleasableUpTo() const {
   return std::min(checkpointer_->newest().index, partition_.executed());
 }
 
 void LogRetention::ReleaseLog() {
   if (log_ == nullptr) return;
-  // A tail stays for followers that are a little behind; a group of one has none.
-  raft::Index index = NeedlessUpTo();
+  // Keep a tail for followers that are slightly behind.
+  raft::Index index = ReleasableUpTo();
   if (!membership_.alone()) {
     index = std::min(index, log_->IndexBefore(partition_.id(), index, kept_log_bytes_));
   }
@@ -38,13 +38,13 @@ bool LogRetention::FreeSegments(uint64_t segment_bytes_max) {
   const storage::PartitionId id = partition_.id();
   const raft::Index checkpoint = checkpointer_->newest().index;
   if (log_->SegmentBytesAbove(id, checkpoint) > segment_bytes_max) return false;
-  const raft::Index needless = std::min(NeedlessUpTo(), log_holds_.lowest().value_or(checkpoint));
+  const raft::Index needless = std::min(ReleasableUpTo(), log_holds_.lowest().value_or(checkpoint));
   const bool keeps_old = log_->SegmentBytesAbove(id, 0) > segment_bytes_max;
   if (keeps_old && log_->FirstIndex(id) <= needless) log_->Release(id, needless);
   return true;
 }
 
-// The snapshot may turn out to be a newer checkpoint: then a little more is kept than needed.
+// The transfer may use a newer checkpoint. The hold then keeps slightly more than needed.
 void LogRetention::HoldLogFor(raft::NodeId follower) {
   log_holds_.Begin(follower, checkpointer_->newest().index, partition_.monotonic_ms());
   if (log_ == nullptr) partition_.replica().KeepWindowAbove(*log_holds_.lowest());

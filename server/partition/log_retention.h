@@ -36,7 +36,7 @@ class LogRetention {
 
  private:
   bool MayHoldLog() const;
-  raft::Index NeedlessUpTo() const;
+  raft::Index ReleasableUpTo() const;
 
   HostStatus& status_;
   Partition& partition_;

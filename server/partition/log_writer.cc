@@ -9,8 +9,8 @@ namespace {
 
 constexpr uint64_t kSyncEveryMs = 1000;  // appendfsync everysec
 constexpr uint64_t kQuietMs = 200;
-constexpr uint64_t kTryAgainMs = 250;     // On a disk that is full.
-constexpr uint64_t kTimesCountMs = 5000;  // So long a write says something of the disk.
+constexpr uint64_t kTryAgainMs = 250;        // The retry interval while the disk is full.
+constexpr uint64_t kTimingsMaxAgeMs = 5000;  // Older write timings are ignored.
 
 std::shared_ptr<std::unique_ptr<storage::SharedLog::WriteJob>> Box(
     std::unique_ptr<storage::SharedLog::WriteJob> job) {
@@ -51,8 +51,8 @@ bool LogWriter::WriteNow() {
     return false;
   }
   if (syncing_ || preparing_) {
-    // The file system may let a write wait for the sync beside it, also for one of another file,
-    // and a loop does not wait.
+    // The file system may block a write during a sync, even a sync of another file. The event loop
+    // must not block.
     StartJob(*beside_, /*sync=*/false);
     return false;
   }
@@ -60,8 +60,7 @@ bool LogWriter::WriteNow() {
     StartJob(*writer_, /*sync=*/false);
     return false;
   }
-  // In the page cache before the replies leave: a killed process loses nothing that it
-  // acknowledged.
+  // Write to the page cache before replying, so that a killed process loses no acknowledged data.
   const Job job = Box(log_->TakeJob(/*sync=*/false));
   if (!job) return false;
   (*job)->Run();
@@ -83,7 +82,7 @@ void LogWriter::StartJob(Executor& executor, bool sync) {
                });
 }
 
-// The next segment is made ready beside the writing, so that no write waits for it.
+// Creates the next segment in the background, so that no write waits for it.
 void LogWriter::PrepareNext() {
   if (preparing_) return;
   const Job job = Box(log_->TakePrepareJob());
@@ -92,10 +91,10 @@ void LogWriter::PrepareNext() {
   preparer_->Run([job] { (*job)->Run(); },
                  [this, job] {
                    preparing_.reset();
-                   // A failure is not final: what needs the segment waits for it, and we try again.
+                   // A failure is retried. Writes that need the segment wait for it.
                    const storage::Status status = log_->CompletePrepare(std::move(*job));
                    segment_lacks_space_ = !status && status.error().code == storage::Code::kNoSpace;
-                   TellFull();
+                   ReportFull();
                  });
 }
 
@@ -103,21 +102,21 @@ void LogWriter::OnJobDone(const Job& job) {
   writing_.reset();
   const storage::Status status = log_->Complete(std::move(*job));
   write_lacks_space_ = !status && status.error().code == storage::Code::kNoSpace;
-  TellFull();
-  if (write_lacks_space_) return;  // It is pending again.
+  ReportFull();
+  if (write_lacks_space_) return;  // The data is pending again.
   if (!status) {
     return Fail(status.error().what);
   }
   events_.on_written();
   RemoveObsolete();
   Announce();
-  // Whoever waits for a sync came while an unsynced write was out, and no other may follow it.
+  // SyncNow was called during an unsynced write, and there may be no further write to sync with.
   if (log_ != nullptr && !waiting_.empty() && !failed_ && !writing_ && !log_->HasPending()) {
     StartJob(*writer_, /*sync=*/true);
   }
 }
 
-void LogWriter::TellFull() {
+void LogWriter::ReportFull() {
   const bool full = segment_lacks_space_ || write_lacks_space_;
   if (full == full_) return;
   full_ = full;
@@ -147,7 +146,7 @@ void LogWriter::RemoveObsolete() {
   writer_->Run(
       [&disk = *disk_, paths = std::move(paths)] {
         for (const std::string& path : paths) {
-          // Left behind, it is found released at the next start, and removed then.
+          // If the removal fails, the next start removes the released segment.
           const storage::Status removed = disk.Remove(path);
           if (!removed && removed.error().code != storage::Code::kNotFound) return;
         }
@@ -157,7 +156,7 @@ void LogWriter::RemoveObsolete() {
 
 uint64_t LogWriter::write_ms() const {
   uint64_t median = 0;
-  if (timed_ >= kTimed && now_ms_ - job_ended_ms_ < kTimesCountMs) {
+  if (timed_ >= kTimed && now_ms_ - job_ended_ms_ < kTimingsMaxAgeMs) {
     std::array<uint64_t, kTimed> sorted = timed_ms_;
     std::sort(sorted.begin(), sorted.end());
     median = sorted[kTimed / 2];
@@ -181,7 +180,7 @@ void LogWriter::Tick(uint64_t monotonic_ms) {
   }
 }
 
-// After the last write of a busy time: what is damaged later is then known to have been durable.
+// Appends a sync marker when writes pause. Recovery can then tell later damage from a torn write.
 void LogWriter::MarkWhenQuiet(uint64_t monotonic_ms) {
   const bool idle = !writing_ && !syncing_ && !log_->HasPending() &&
                     log_->durable_sequence() == log_->last_sequence();
@@ -189,11 +188,11 @@ void LogWriter::MarkWhenQuiet(uint64_t monotonic_ms) {
     quiet_sequence_ = log_->last_sequence();
     quiet_since_ms_ = monotonic_ms;
   } else if (monotonic_ms - quiet_since_ms_ >= kQuietMs) {
-    log_->AppendSyncMarker();  // Once: then nothing is left to mark.
+    log_->AppendSyncMarker();  // Repeated calls do nothing.
   }
 }
 
-// Syncs what is written, beside further writes.
+// Syncs the written data while further writes continue.
 void LogWriter::SyncWritten() {
   if (syncing_) return;
   const Job job = Box(log_->TakeSyncJob());
@@ -209,7 +208,7 @@ void LogWriter::SyncWritten() {
                });
 }
 
-// Nobody knows what is on disk now: nothing more is promised (fsyncgate).
+// The disk's contents are now unknown, so nothing more is acknowledged (fsyncgate).
 void LogWriter::Fail(const std::string& what) {
   if (std::exchange(failed_, true)) return;
   events_.on_failed(what);
@@ -228,7 +227,7 @@ void LogWriter::Abandon() {
 
 bool LogWriter::Finish() {
   if (log_ == nullptr) return true;
-  // What the executors did before they stopped.
+  // Complete the jobs that the executors ran before they stopped.
   if (const Job job = std::exchange(preparing_, nullptr)) {
     (void)log_->CompletePrepare(std::move(*job));
   }
@@ -242,7 +241,7 @@ bool LogWriter::Finish() {
   log_->AppendSyncMarker();
   if (const Job job = Box(log_->TakeJob(/*sync=*/false))) {
     (*job)->Run();
-    (void)log_->Complete(std::move(*job));  // Without the marker all is as it was.
+    (void)log_->Complete(std::move(*job));  // The marker is optional.
   }
   return true;
 }

@@ -1,11 +1,11 @@
-// Drives the shard's log: who writes and syncs when, as `appendfsync` asks.
+// Schedules the writes and syncs of a shard's log according to `appendfsync`.
 //
-//   always         a worker writes and syncs; while it does, appends gather for its next round
-//                  (group commit)
-//   everysec, no   the shard writes at the end of the turn, before the replies leave; everysec has
-//                  a worker sync each second, and another one write while it does
+//   always         A worker writes and syncs. Appends that arrive meanwhile form its next job
+//                  (group commit).
+//   everysec, no   The shard writes at the end of the event loop iteration, before it replies. With
+//                  everysec one worker syncs each second, and another writes during the sync.
 //
-// Knows no thread: what would stall the shard goes to executors, so that the simulator runs it.
+// It owns no threads. Blocking work goes to executors, so the simulator can run it.
 #pragma once
 
 #include <array>
@@ -23,47 +23,49 @@ namespace server {
 class LogWriter {
  public:
   struct Events {
-    std::function<void(uint64_t sequence)> on_safe;  // As safe as appendfsync asks, up to here.
+    // The log is as durable as appendfsync requires up to `sequence`.
+    std::function<void(uint64_t sequence)> on_safe;
     std::function<void(const std::string& what)> on_failed;
-    std::function<void(bool full)> on_full;  // There is no space for the next segment, or again.
-    std::function<void()> on_written;        // One write job has ended well.
-    // A job of the writer that ended in a sync is back, as it was told to `done`. May be empty.
+    std::function<void(bool full)> on_full;  // The disk has become full, or has space again.
+    std::function<void()> on_written;        // A write job has succeeded.
+    // Called from the writer's `done` callback after a job that synced. May be empty.
     std::function<void()> on_synced = {};
   };
   struct Executors {
     Executor& writer;    // Writes, syncs, and removes old segments, in order.
     Executor& beside;    // Writes while the writer syncs (everysec).
-    Executor& preparer;  // Creates the next segment, beside the writer.
+    Executor& preparer;  // Creates the next segment in the background.
   };
 
   explicit LogWriter(Events events) : events_(std::move(events)) {}
 
-  // Without it there is no log, and nothing to do. All must outlive this.
+  // The writer does nothing before Open. The log, disk and executors must outlive it.
   void Open(storage::SharedLog* log, storage::Disk* disk, storage::SyncMode mode,
             const Executors& executors);
-  // A stronger mode holds for what was written before, too: it is synced at once.
+  // Switching to a stronger mode syncs earlier writes at once.
   void SetMode(storage::SyncMode mode);
-  // At the end of a turn. Returns true if the log became safe further in this call (OnSafe was
-  // called).
+  // Call it at the end of an event loop iteration. Returns true if it wrote synchronously, which
+  // calls on_safe.
   bool Write();
   void Tick(uint64_t monotonic_ms);
-  void SyncNow(
-      std::function<void()> done);  // What was appended so far, whatever the mode; then `done`.
+  // Syncs all appended records in any mode, then calls `done`.
+  void SyncNow(std::function<void()> done);
   bool failed() const { return failed_; }
-  // How long a write takes, with its sync where replies wait for that: the median of the last ones,
-  // or, if that is more, how long the present one has taken so far. 0 if there was none of late. To
-  // the precision of Tick's calls.
+  // Returns the median duration of recent writes, or the age of the current one if that is larger.
+  // It includes the sync if replies wait for it. It is 0 without recent writes, and only as precise
+  // as the interval between ticks.
   uint64_t write_ms() const;
-  bool syncs() const { return syncing_ != nullptr; }                   // Beside further writes.
-  bool idle() const { return !writing_ && !preparing_ && !syncing_; }  // No executor has the log.
-  // After a failure, once idle: lets go of the log; Open may be given another.
+  bool syncs() const { return syncing_ != nullptr; }  // A background sync is running.
+  bool idle() const { return !writing_ && !preparing_ && !syncing_; }  // No job is running.
+  // Detaches a failed log, so that Open can be called again. Requires idle().
   void Abandon();
-  // The last call, after the executors have done what they were given, whose outcomes will not come
-  // back. Writes and syncs the rest, and marks it as whole. False if that is not all on the disk.
+  // Writes and syncs the remaining records and appends a sync marker. Call it last, after the
+  // executors have finished their work and will run no callbacks. Returns false unless all records
+  // are durable.
   bool Finish();
 
  private:
-  // Functions are copyable, so a job travels in a box.
+  // std::function needs copyable captures, hence the shared_ptr.
   using Job = std::shared_ptr<std::unique_ptr<storage::SharedLog::WriteJob>>;
 
   uint64_t job_age_ms() const { return job_began_ms_ == 0 ? 0 : now_ms_ - job_began_ms_; }
@@ -71,7 +73,7 @@ class LogWriter {
   bool WriteNow();
   void StartJob(Executor& executor, bool sync);
   void PrepareNext();
-  void TellFull();
+  void ReportFull();
   void OnJobDone(const Job& job);
   void SyncWritten();
   void Announce();
@@ -86,17 +88,17 @@ class LogWriter {
   Executor* writer_ = nullptr;
   Executor* beside_ = nullptr;
   Executor* preparer_ = nullptr;
-  Job writing_;  // What is out with the executors.
+  Job writing_;  // These three are set while an executor has the job.
   Job preparing_;
   Job syncing_;
   bool failed_ = false;
-  bool segment_lacks_space_ = false;  // The next one cannot be created.
-  bool write_lacks_space_ = false;    // On a file system that copies on write, say.
-  bool full_ = false;                 // As on_full was told.
+  bool segment_lacks_space_ = false;  // The next segment cannot be created.
+  bool write_lacks_space_ = false;    // Possible on copy-on-write file systems.
+  bool full_ = false;                 // The last value passed to on_full.
   uint64_t last_try_ms_ = 0;
   uint64_t last_sync_ms_ = 0;
   uint64_t quiet_since_ms_ = 0;
-  uint64_t quiet_sequence_ = 0;  // The last that was appended when it became quiet.
+  uint64_t quiet_sequence_ = 0;  // The last sequence appended before writes paused.
   uint64_t announced_ = 0;
   uint64_t announced_durable_ = 0;
 
@@ -107,9 +109,9 @@ class LogWriter {
   std::vector<Waiting> waiting_;
 
   static constexpr size_t kTimed = 9;
-  std::array<uint64_t, kTimed> timed_ms_{};  // The last writes, in a ring.
-  size_t timed_ = 0;                         // How many there were.
-  uint64_t now_ms_ = 0;                      // As Tick was told.
+  std::array<uint64_t, kTimed> timed_ms_{};  // A ring of recent write durations.
+  size_t timed_ = 0;                         // Counts all timed writes.
+  uint64_t now_ms_ = 0;                      // The time of the last Tick.
   uint64_t job_began_ms_ = 0;                // 0: before Tick was first called.
   uint64_t job_ended_ms_ = 0;
 };

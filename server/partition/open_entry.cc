@@ -40,7 +40,7 @@ void OpenEntry::Seal() {
 }
 
 void OpenEntry::FollowLog() {
-  assert(empty());  // Its index has been told already.
+  assert(empty());  // Otherwise gates would already refer to the old index.
   index_ = state_.replica().core().last().index + 1;
 }
 

@@ -7,8 +7,8 @@
 namespace server {
 namespace {
 
-// How far groups have read a stream is not what the stream holds: as in Redis, neither WATCH nor
-// CLIENT TRACKING hears of it.
+// Consumer group state is not part of a stream's contents. As in Redis, changing it triggers
+// neither WATCH nor CLIENT TRACKING.
 bool ChangesOnlyGroups(const Command* command) {
   return command != nullptr && command->group == "stream" &&
          (command->name.starts_with("xgroup|") || command->name == "xreadgroup" ||
@@ -60,8 +60,8 @@ void Partition::Rebuilt(std::unique_ptr<storage::Keyspace> loaded, raft::Index i
 
 void Partition::InstallSnapshot(std::unique_ptr<storage::Keyspace> loaded,
                                 const raft::SnapshotInfo& info) {
-  Seal();  // What has run is in the log now, and runs once more if the log outlives this.
-  // A log without the snapshot's place is dropped: its entries' indexes say nothing any more.
+  Seal();  // If the log is kept, these commands are applied again on top of the snapshot.
+  // A log that lacks the snapshot's position is dropped, and its indexes become meaningless.
   const bool keeps_log = replica().core().log().TermAt(info.last.index) == info.last.term;
   if (!keeps_log && info.last.index > replica().core().commit()) {
     gates_.OnLogDropped();
@@ -72,7 +72,7 @@ void Partition::InstallSnapshot(std::unique_ptr<storage::Keyspace> loaded,
 }
 
 bool Partition::ProposeConfiguration(const raft::Configuration& target) {
-  Seal();  // What ran before stands before it in the log.
+  Seal();  // Earlier commands must precede the configuration in the log.
   const bool proposed = replica().ProposeConfiguration(target);
   entry_.FollowLog();
   return proposed;
@@ -80,8 +80,8 @@ bool Partition::ProposeConfiguration(const raft::Configuration& target) {
 
 void Partition::OnMessage(raft::NodeId from, const raft::Message& message) {
   Seal();
-  // What the core promises on this message counts from a moment after it arrived (core.h): counted
-  // from before a pause, our promise not to vote would end before the lease that rests on it.
+  // The core needs a time from after the message arrived (core.h). With a time from before a pause,
+  // our promise not to vote would end before the lease that depends on it.
   replica().Tick(monotonic_ms());
   replica().OnMessage(from, message);
   entry_.FollowLog();
@@ -104,7 +104,7 @@ void Partition::Tick(uint64_t now_ms) {
 }
 
 void Partition::OnStored(uint64_t ticket) {
-  Seal();  // What is stored may commit, and what commits may end leadership.
+  Seal();  // Stored entries may commit, and a commit may end leadership.
   replica().OnStored(ticket);
   entry_.FollowLog();
 }

@@ -68,7 +68,7 @@ Gate RunStep(const PartitionCall& call, const PartitionCall::Step& step, Partiti
   return gate;
 }
 
-// Of the reply to WATCH. 0, which none has, for what is no such reply.
+// Parses the reply to WATCH. Returns the invalid token 0 for any other reply.
 uint64_t TokenOf(std::string_view reply) {
   uint64_t token = 0;
   if (reply.starts_with(':')) std::from_chars(reply.data() + 1, reply.data() + reply.size(), token);
@@ -86,7 +86,8 @@ Gate CountReplicas(const PartitionCall::Step& step, Partition& partition, resp::
   return {};
 }
 
-// Of what the arguments say: all of it fits into one entry, or none of it runs.
+// Estimates the effects' size from the arguments. A transaction runs only if it fits into one
+// entry.
 size_t WrittenBytesMax(const PartitionCall& call) {
   size_t bytes = 0;
   for (const PartitionCall::Step& step : call.steps) {
@@ -98,7 +99,7 @@ size_t WrittenBytesMax(const PartitionCall& call) {
 }
 
 Gate RunTransaction(const PartitionCall& call, Partition& partition, std::string& out) {
-  constexpr size_t kStepsPerSign = 64;
+  constexpr size_t kStepsPerReport = 64;
   Gate last;
   bool wrote = false;
   resp::Writer writer(out, call.resp_version);
@@ -128,14 +129,14 @@ Gate RunTransaction(const PartitionCall& call, Partition& partition, std::string
       out += step.reply;
       continue;
     }
-    if (commands++ % kStepsPerSign == 0) partition.execution().services().OnProgress();
+    if (commands++ % kStepsPerReport == 0) partition.execution().services().OnProgress();
     const Gate gate = RunStep(call, step, partition, writer);
     wrote = wrote || gate.index == partition.entry().index();
     last.index = std::max(last.index, gate.index);
     last.read = std::max(last.read, gate.read);
   }
-  // The entry's own commit proves that this was the leader. A round would not: were it lost, the
-  // client would be told "not executed" of an entry that may still commit.
+  // The entry's commit proves leadership. Waiting for a round too would be wrong: a failed round
+  // would report "not executed" for an entry that may still commit.
   if (wrote) last.read = 0;
   return last;
 }
@@ -177,7 +178,7 @@ void PutBytes(std::string_view bytes, std::string& out) {
 
 std::string_view TakeBytes(base::Reader& in) { return in.TakeBytes(in.Take<uint32_t>()); }
 
-// The row of a whole command line, whose subcommand is an argument.
+// Looks up the command or subcommand. Returns null if it cannot run on a partition.
 const Command* CommandOf(const std::vector<std::string>& args) {
   if (args.empty()) return nullptr;
   const Command* command = FindCommand(args[0]);
@@ -198,7 +199,7 @@ bool TakeStep(base::Reader& in, PartitionCall::Step& step) {
       step.database = in.Take<uint8_t>();
       const auto count = in.Take<uint32_t>();
       if (step.database >= storage::kDatabases) return false;
-      // Each takes its length at least, so no count is believed.
+      // The count is untrusted. Each argument consumes bytes, so the input bounds the loop.
       for (uint32_t i = 0; i < count && in.ok(); ++i) step.args.emplace_back(TakeBytes(in));
       step.command = in.ok() ? CommandOf(step.args) : nullptr;
       return step.command != nullptr;

@@ -1,5 +1,5 @@
-// What a client asks of one partition: a command, or a whole transaction. It owns all that it
-// needs, so it can wait, go to another shard, or travel to another node.
+// A command or transaction for one partition. It owns its data, so it can wait or move to another
+// shard or node.
 #pragma once
 
 #include <memory>
@@ -13,18 +13,18 @@
 
 namespace server {
 
-// The client's side of a transaction that runs on the thread of its connection: there all commands
-// run in their order, also those that concern the session or the node (SELECT, CONFIG SET).
+// The session's side of a transaction that runs on its connection's thread. All commands then run
+// in order, including session and node commands such as SELECT and CONFIG SET.
 class TransactionSession {
  public:
   virtual ~TransactionSession() = default;
   // True: the session has answered the step, which does not run on the partition.
   virtual bool Take(size_t step, const std::vector<std::string>& args, resp::Writer& reply) = 0;
-  // Sets what earlier commands may have changed: the database, the user, what is tracked.
+  // Fills in the database, user and tracker, which earlier commands may have changed.
   virtual void Complete(Request& request) const = 0;
 };
 
-// What a node with cluster-standalone adds to a call that it forwards. Needs call format 2.
+// The data that a node with cluster-standalone adds to a forwarded call. Needs call format 2.
 struct CallOrigin {
   raft::Term term = 0;  // The call runs in this term only, and a write gets a receipt. 0: neither.
   uint64_t client = 0;
@@ -41,14 +41,14 @@ inline constexpr char kResolvedMark = 2;  // It has blocked; the encoded call to
 
 struct PartitionCall {
   struct Step {
-    const Command* command = nullptr;  // Null: what a transaction answers here is known: `reply`.
+    const Command* command = nullptr;  // Null: the step's result is already in `reply`.
     std::vector<std::string> args;
     int database = 0;
     std::string reply;
     bool operator==(const Step&) const = default;
   };
   std::vector<Step> steps;   // One, unless it is a transaction. See WatchStep() for conditions.
-  bool transaction = false;  // All steps run in one turn, and their replies form one array.
+  bool transaction = false;  // All steps run atomically, and their replies form one array.
   bool stale = false;        // READONLY: a follower may answer.
   bool any_slot = false;     // See Request. Not encoded: it holds for every forwarded call.
   int resp_version = 2;
@@ -60,29 +60,29 @@ struct PartitionCall {
   uint64_t client = 0;
   std::shared_ptr<const Tracker> tracker = nullptr;
   bool touches = true;
-  // Whose rights count for what scripts do; empty and null: he may do everything. The name travels,
-  // and `rights` are what the receiving node knows of it.
+  // The user whose permissions apply to scripts. Empty and null mean unrestricted. Only the name is
+  // encoded, and the receiving node looks up `rights`.
   std::string user;
   std::shared_ptr<const acl::User> rights;
   // Null where the connection belongs to another thread or node.
   std::shared_ptr<TransactionSession> session = nullptr;
   bool operator==(const PartitionCall&) const = default;
 
-  // What admission has to allow for all of it: the most demanding command. Null: it has none.
+  // Returns the command with the strictest admission rules, or null if there is no command.
   const Command* strictest() const;
-  size_t bytes() const;  // Of memory, about.
+  size_t bytes() const;  // Estimates its memory use.
 };
 
 PartitionCall CallOf(const Command& command, std::span<const std::string_view> args, int database,
                      int resp_version);
 
-// Watches a key, for whichever node's client. In a transaction it is a condition and has no reply:
-// `reply` is what it had by itself before, and unless the key has not changed since, nothing runs
-// and the answer is a null array.
+// Watches a key for a client of any node. In a transaction the step is a condition without a reply,
+// and `reply` is the result of the original WATCH step. If the key has changed since, the
+// transaction does not run and returns a null array.
 PartitionCall::Step WatchStep(int database, std::string key, std::string reply);
 
-// How many replicas beside the leader hold the log up to `index`, for WAIT; 0: up to the last
-// write. The reply is an array: that number, and the index.
+// Counts the followers that hold the log up to `index`, for WAIT. Index 0 means the last write. The
+// reply is an array of the count and the index.
 PartitionCall ReplicasCall(raft::Index index);
 
 // Makes the leader refuse all earlier calls of the sender in this term, and gets a receipt.
@@ -91,23 +91,22 @@ PartitionCall FenceCall();
 // Makes a blocking command that is repeated use KeyWait::resolved, if there is one.
 void UseResolvedArguments(Deferred& command);
 
-// Tells another node of a script that a client has loaded (SCRIPT LOAD), or without a source that
-// all are to be forgotten (SCRIPT FLUSH). It is for the node, so it is not to be run. A version
-// that does not know it answers kUnknownCallError.
+// Propagates SCRIPT LOAD to another node, or SCRIPT FLUSH if there is no source. The call addresses
+// the node and must not be passed to Run. Older versions answer kUnknownCallError.
 PartitionCall ScriptCall(std::optional<std::string_view> source);
 bool IsScriptCall(const PartitionCall& call);
 
-// In the partition's turn, once it has been admitted. Appends the reply to `out`.
-// `block`: set where a call of one step may wait for keys; see Call::Block.
+// Runs an admitted call on the partition's thread and appends the reply to `out`. Pass `block` if a
+// single-step call may block; see Call::Block.
 Gate Run(const PartitionCall& call, Partition& partition, std::string& out,
          BlockRequest* block = nullptr);
 
-// To run where and when the partition's leader is there; `answer` is the caller's to set.
-// `slot` is for MOVED.
+// Wraps a call for submission to the partition's leader. The caller sets `answer`. `slot` is for
+// MOVED.
 Deferred DeferredOf(PartitionCall call, uint16_t slot);
 
-// The bytes that go to another node; see partition_call.cc. Decode: nullopt for what is malformed,
-// or for a command that this version does not have; bytes from outside, so nothing is asserted.
+// partition_call.cc describes the wire format. Decoding treats the bytes as untrusted and returns
+// nullopt for malformed input or an unknown command.
 void Encode(const PartitionCall& call, const std::optional<CallOrigin>& origin, std::string& out);
 inline void Encode(const PartitionCall& call, std::string& out) { Encode(call, call.origin, out); }
 std::optional<PartitionCall> DecodePartitionCall(std::string_view bytes);

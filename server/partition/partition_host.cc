@@ -78,8 +78,8 @@ uint64_t PartitionHost::entries_to_apply() const {
 }
 
 void PartitionHost::OnMessage(raft::NodeId from, const raft::Message& message) {
-  if (!partition_.started()) return;  // What was lost here is sent again.
-  // Commands may wait for the lease that an answer brings.
+  if (!partition_.started()) return;  // Raft resends dropped messages.
+  // Waiting commands need a Flush, because the message may renew the lease.
   if (!deferred_.has_waiting() && !active_mark && partition_.TakeQuietly(from, message)) return;
   status_.set_quiet(false);
   status_.RequestFlush();
@@ -126,21 +126,21 @@ bool PartitionHost::WantsTick(uint64_t monotonic_ms) const {
 }
 
 void PartitionHost::Flush() {
-  deferred_.ServeBlocked();  // What a leader's entries have changed here, for readers of followers.
+  deferred_.ServeBlocked();  // Applied entries may unblock READONLY clients on a follower.
   partition_.Flush();
-  // It may have been told to hand over, or to suspect its leader.
+  // The replica may have been told to hand over or to suspect its leader.
   status_.set_quiet(quiet() && HasStableLeader(partition_));
-  // Somebody leads now, perhaps, or proves it again: what waits for that goes on in this turn.
+  // The flush may have established a leader or renewed the lease.
   if (deferred_.has_waiting()) {
     deferred_.RunWaiting();
     partition_.Flush();
   }
-  // A long backlog is applied in pieces, and the loop turns in between.
+  // A long backlog is applied over several event loop iterations.
   if (partition_.started() && partition_.replica().HasMoreToApply()) {
     status_.RequestFlush();
   }
   if (log_ == nullptr) {
-    // Nothing is written, so all is stored; what follows from that may be stored again.
+    // Without a log, storing completes at once. Each completion may produce more to store.
     while (const std::optional<uint64_t> ticket = no_log_.TakeStored()) {
       partition_.OnStored(*ticket);
       partition_.Flush();
@@ -179,8 +179,8 @@ void PartitionHost::OnForgot() {
   status_.Lose("its log ends before what this replica has acknowledged to its leader");
 }
 
-// Without a log that is what comes of a truncation: what ran before is on no disk, and in memory
-// only what followers may ask for.
+// Without a log this can follow a truncation: the rebuild needs old entries, and memory keeps only
+// the ones that followers may request.
 void PartitionHost::OnEntryGone(raft::Index index) {
   if (!recovery_.CheckLogReadable()) return;
   status_.Lose("has to run entry " + std::to_string(index) +

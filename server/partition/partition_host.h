@@ -45,13 +45,13 @@ class PartitionHost final : private PartitionOwner {
   // run, so that they can run elsewhere.
   std::vector<Deferred> Close();
 
-  // The shard's.
-  bool active_mark = false;  // It is listed to be flushed.
-  bool busy_mark = false;    // It is listed to be looked at in every tick (HostTicks).
-  bool ready_mark = false;   // The node does not wait for it any more.
+  // The shard maintains these fields.
+  bool active_mark = false;  // Queued for Flush.
+  bool busy_mark = false;    // HostTicks checks it in every tick.
+  bool ready_mark = false;   // The node's startup no longer waits for it.
   uint64_t load_began_ms = 0;
-  bool served_mark = false;             // It has said that this leads.
-  std::optional<uint64_t> verified_ms;  // Monotonic: the last pass of its own accord, about.
+  bool served_mark = false;             // The shard has announced it as leader.
+  std::optional<uint64_t> verified_ms;  // Approximate monotonic time of the last automatic pass.
 
   Verifier& verifier() { return verifier_; }
   const Verifier& verifier() const { return verifier_; }

@@ -11,8 +11,7 @@
 
 namespace server {
 
-// Joins one partition's replica to the shard's log: remembers which sequence makes which ticket
-// durable.
+// Connects a replica to the shard's log, and maps log sequences to the replica's tickets.
 class PartitionLog final : public raft::LogStorage {
  public:
   PartitionLog(storage::SharedLog& log, storage::PartitionId partition)
@@ -24,16 +23,15 @@ class PartitionLog final : public raft::LogStorage {
   std::optional<raft::Term> TermAt(raft::Index index) const override;
   std::vector<raft::Entry> Read(raft::Index first, size_t bytes_max) const override;
 
-  // Configurations in entries up to here are of a group that is no more: they are read as entries
-  // that do nothing.
+  // Makes Read return configuration entries up to `index` as no-ops. They belong to the group that
+  // existed before the replica was re-created.
   void IgnoreConfigurationsTo(raft::Index index) { no_configurations_to_ = index; }
 
-  // The last ticket whose work is done once the log is safe up to `sequence`; nullopt if there is
-  // no new one.
+  // Returns the last ticket that `sequence` covers, or nullopt if it covers no new one.
   std::optional<uint64_t> TakeStored(uint64_t sequence);
   bool has_pending() const { return !pending_.empty(); }
 
-  // Why entries that it holds could not be read back; null while all could.
+  // Returns the error if a stored entry could not be read back, else null.
   const std::string* unreadable() const { return unreadable_ ? &*unreadable_ : nullptr; }
 
  private:
@@ -49,7 +47,7 @@ class PartitionLog final : public raft::LogStorage {
   mutable std::optional<std::string> unreadable_;
 };
 
-// Keeps nothing on disk (appendonly no). What it is given counts as stored.
+// Keeps nothing on disk (appendonly no). Entries count as stored at once.
 class NoLog final : public raft::LogStorage {
  public:
   void Store(uint64_t ticket, const std::optional<raft::HardState>&,

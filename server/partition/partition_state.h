@@ -13,7 +13,7 @@
 
 namespace server {
 
-// What the clocks said when a loop turn began, or when what it works on had arrived.
+// The clocks at the start of an event loop iteration, or after its input arrived.
 struct IterationTime {
   int64_t wall_ms = 0;        // Unix.
   uint64_t monotonic_ms = 0;  // Never goes back.
@@ -24,15 +24,15 @@ struct PartitionOptions {
   raft::Core::Options raft;
   uint64_t hash_seed = 0;
   uint64_t random_seed = 0;
-  size_t entry_bytes_max = 0;           // See Room(); 0: all that is possible.
-  bool log_effects = true;              // False: nobody reads the log (alone, and without files).
+  size_t entry_bytes_max = 0;           // 0: the largest possible size.
+  bool log_effects = true;              // False for a single server without files.
   bool reads_by_round = false;          // read-consistency readindex; see set_reads_by_round.
   storage::Thresholds thresholds;       // See set_thresholds.
-  int databases = storage::kDatabases;  // See Call::Context.
+  int databases = storage::kDatabases;  // See Call::Environment.
   bool clustered = false;
-  uint32_t partitions = 1;  // Of the cluster: they share its slots.
-  int64_t unknown_after_ms =
-      1500;  // A gated reply waits this long without a leader, then is "unknown".
+  uint32_t partitions = 1;  // The number of partitions in the cluster.
+  // Without a leader, a gated reply fails with GateFailure::kUnknown after this time.
+  int64_t unknown_after_ms = 1500;
 };
 
 class PartitionState {

@@ -44,7 +44,7 @@ struct Receipt {
   std::string reply;  // Empty: it was larger than kReceiptReplyBytesMax.
 };
 
-// What a replica has learned from its log since it was last asked.
+// The receipts that a replica has read from its log since the last Take.
 struct CommittedReceipts {
   std::vector<Receipt> receipts;
   bool incomplete = false;  // The replica skipped entries, so receipts may be missing.

@@ -7,7 +7,7 @@
 namespace server {
 namespace {
 
-// A learner so close to the end of the log holds up no commit when its vote begins to count.
+// A learner within this many entries of the log's end does not delay commits once it votes.
 constexpr raft::Index kBehindMax = 256;
 
 using Ids = std::vector<raft::NodeId>;
@@ -34,8 +34,8 @@ bool IsOfOneOf(const Ids& replicas, raft::NodeId replica) {
                      [&](raft::NodeId id) { return NodeOf(id) == NodeOf(replica); });
 }
 
-// Whoever is wanted and can vote now, and for each that cannot yet a voter that stands in for it:
-// the group has no fewer voters while somebody catches up.
+// Returns the wanted replicas that can vote now, plus a current voter for each that cannot. The
+// number of voters thus does not drop while a replica catches up.
 Ids NextVoters(const raft::Core& core, const Ids& wanted) {
   const Ids& voters = core.configuration().voters;
   Ids next;
@@ -49,7 +49,7 @@ Ids NextVoters(const raft::Core& core, const Ids& wanted) {
   }
   Ids unwanted = Without(voters, wanted);
   std::stable_sort(unwanted.begin(), unwanted.end(), [&](raft::NodeId a, raft::NodeId b) {
-    // A node's new replica stands for its old one, and who is alive is worth more.
+    // Prefer live voters, then voters whose node has no new replica in the result.
     const auto rank = [&](raft::NodeId id) {
       return std::pair(!core.IsActive(id), IsOfOneOf(next, id));
     };
@@ -82,7 +82,8 @@ Reconfiguration NextStep(const raft::Core& core, const std::vector<raft::NodeId>
   if (SameSet(next, now.voters) || next.empty() || !IsStrong(core, next)) return {};
 
   if (!Has(next, core.id())) {
-    // It could see the change through, but then nobody would lead for an election timeout.
+    // The leader could remove itself, but the group would then be leaderless for an election
+    // timeout.
     for (const raft::NodeId id : next) {
       if (now.IsVoter(id) && core.IsCaughtUp(id, kBehindMax)) {
         return {.step = Step::kTransfer, .to = id};

@@ -1,4 +1,4 @@
-// From the members that a group has to those that it should have, one safe step at a time.
+// Plans a group's membership change, one safe step at a time.
 #pragma once
 
 #include <optional>
@@ -10,23 +10,23 @@ namespace server {
 
 struct Reconfiguration {
   enum class Step {
-    kNone,       // Nothing to do now: all is as wanted, or what has begun is not finished.
+    kNone,       // The group is as wanted, or an earlier step is still in progress.
     kConfigure,  // Propose `target`.
-    kTransfer,   // Hand leadership to `to`, who stays: this replica is to be removed.
+    kTransfer,   // Hand over to the remaining voter `to`, because this replica will be removed.
   };
   Step step = Step::kNone;
   raft::Configuration target = {};
   raft::NodeId to = raft::kNobody;
 };
 
-// The next step of this core towards exactly these voters. kNone where it does not lead.
+// Returns the next step towards exactly these voters, or kNone if the core does not lead.
 //
 // A wanted replica that is missing is added as a learner. Once caught up it replaces an unwanted
 // voter, provided that a majority of the resulting voters is alive and caught up. Otherwise the
 // change could leave the group unable to commit.
 Reconfiguration NextStep(const raft::Core& core, const std::vector<raft::NodeId>& wanted);
 
-// Whether the committed configuration is these voters, and nobody else is a member.
+// Whether the committed configuration consists of exactly these voters.
 bool IsSettled(const raft::Core& core, const std::vector<raft::NodeId>& wanted);
 
 }  // namespace server

@@ -1,4 +1,4 @@
-// What a client is told of a command that its partition's leader does not admit.
+// The error replies for commands that a leader does not admit.
 #pragma once
 
 #include <string_view>
@@ -8,7 +8,7 @@
 
 namespace server {
 
-// Empty where the command may run, or is to run elsewhere or later.
+// Returns an empty string if the command may run, here or elsewhere, now or later.
 constexpr std::string_view RefusalText(Admission admission) {
   switch (admission) {
     case Admission::kOutOfMemory:

@@ -1,6 +1,6 @@
-// WATCH for clients of other nodes: a token stands for the watch until EXEC brings it back. Nobody
-// says when a client gives up, so the oldest tokens are forgotten once there are many: their EXEC
-// fails, as it does when leadership moves.
+// WATCH for clients of other nodes. A token identifies a watch until EXEC returns it. Abandoned
+// watches are not reported, so the oldest tokens are dropped at a limit. Their EXEC then fails, as
+// it does after a leader change.
 #pragma once
 
 #include <cstddef>
@@ -17,7 +17,7 @@ class RemoteWatches {
  public:
   static constexpr size_t kMax = 20'000;
 
-  // `seed`: by chance, so that no token of another life or node is taken for one of these.
+  // `seed` must be random, so that tokens of other nodes or incarnations do not match.
   explicit RemoteWatches(uint64_t seed) : last_(seed >> 2) {}
 
   uint64_t Add(std::shared_ptr<WatchState> state) {
@@ -25,7 +25,7 @@ class RemoteWatches {
     states_.emplace(++last_, std::move(state));
     return last_;
   }
-  // False: a watched key changed, or the token is unknown. It is of no use afterwards.
+  // Consumes the token. Returns false if it is unknown or a watched key has changed.
   bool Take(uint64_t token) {
     const auto found = states_.find(token);
     if (found == states_.end()) return false;

@@ -35,7 +35,7 @@ void ReplicaRecovery::Load(const Start& start) {
 
 void ReplicaRecovery::Restore(const raft::SnapshotInfo& snapshot, const Start& start) {
   if (recreated_ && recovered_.corrupt) {
-    // It goes on from its checkpoint alone, and its log is sound from here on.
+    // Discard the corrupt log and continue from the checkpoint.
     recovered_ = {};
     if (log_ != nullptr) log_->Reset(partition_.id(), snapshot.last, {});
   }
@@ -48,14 +48,13 @@ void ReplicaRecovery::Restore(const raft::SnapshotInfo& snapshot, const Start& s
   restored.last = recovered_.last;
   restored.executed = snapshot.last.index;
   if (restored.hard_state.term < snapshot.last.term) {
-    // A term is stored before anything is promised in it, so a member of a group whose log knows
-    // none has lost its votes.
+    // A replica stores a term before it votes in it. A group member without a stored term has
+    // therefore lost its votes.
     const bool sole = snapshot.configuration.voters.size() == 1;
     if (!sole && restored.hard_state.term == 0) {
       return status_.Lose("has a checkpoint, and its log is gone");
     }
-    // Else the term was on its way to the log when its first entries were; or no log is kept at
-    // all.
+    // Otherwise the term was still being written along with its first entries, or no log is kept.
     restored.hard_state = {.term = snapshot.last.term};
   }
   if (!LogContinues(snapshot.last)) {
@@ -78,7 +77,7 @@ void ReplicaRecovery::Restore(const raft::SnapshotInfo& snapshot, const Start& s
   start(restored);
 }
 
-// Whether what the log holds goes on from this checkpoint, or there is none to go on from.
+// Whether the log continues from this checkpoint. True if there is no checkpoint.
 bool ReplicaRecovery::LogContinues(const raft::Position& checkpoint) const {
   if (checkpoint.index == 0) return true;
   if (log_ == nullptr || recovered_.last.index <= checkpoint.index) return false;
@@ -97,11 +96,11 @@ void ReplicaRecovery::Rebuild() {
     if (!loaded.error.empty()) {
       return status_.Lose("cannot load its checkpoint: " + loaded.error);
     }
-    if (!partition_.replica().rebuilding()) return;  // A snapshot came in the meantime.
+    if (!partition_.replica().rebuilding()) return;  // A snapshot was installed meanwhile.
     if (!loaded.keyspace) {
       loaded.keyspace = std::make_unique<storage::Keyspace>(partition_.keyspace().hash_seed());
     }
-    // A received snapshot may have come first, and be the checkpoint that was loaded.
+    // The loaded checkpoint may be a received snapshot that is not installed yet.
     if (loaded.snapshot.last.index > partition_.replica().core().commit()) {
       snapshots_.Install(std::move(loaded.keyspace), loaded.snapshot);
     } else {

@@ -2,32 +2,21 @@
 
 #include <algorithm>
 #include <cassert>
-#include <cstring>
 #include <utility>
+
+#include "base/little_endian.h"
 
 namespace server {
 namespace {
 
 constexpr size_t kRowHeaderBytes = 8 + 1 + 4 + 4;
 
-template <typename T>
-void AppendNumber(T value, std::string& out) {
-  out.append(reinterpret_cast<const char*>(&value), sizeof value);
-}
-
-template <typename T>
-T ReadNumber(const char* from) {
-  T value;
-  std::memcpy(&value, from, sizeof value);
-  return value;
-}
-
 void AppendHeader(const storage::CheckpointRow& row, std::string& out) {
   assert(row.value.size() <= storage::kCheckpointValueBytesMax);  // The store refuses larger ones.
-  AppendNumber(row.hash, out);
-  AppendNumber(static_cast<uint8_t>(row.database), out);
-  AppendNumber(static_cast<uint32_t>(row.key.size()), out);
-  AppendNumber(static_cast<uint32_t>(row.value.size()), out);
+  base::PutInteger(row.hash, out);
+  base::PutInteger(static_cast<uint8_t>(row.database), out);
+  base::PutInteger(static_cast<uint32_t>(row.key.size()), out);
+  base::PutInteger(static_cast<uint32_t>(row.value.size()), out);
 }
 
 void MoveSome(std::string_view& from, std::string& out, size_t bytes_max) {
@@ -36,17 +25,17 @@ void MoveSome(std::string_view& from, std::string& out, size_t bytes_max) {
   from.remove_prefix(bytes);
 }
 
-// How much of a row has to be there before more can be said of it: all, once its header is.
+// Returns the size of the header until that is complete, then the size of the whole row.
 size_t BytesWanted(std::string_view row) {
   if (row.size() < kRowHeaderBytes) return kRowHeaderBytes;
-  return kRowHeaderBytes + size_t{ReadNumber<uint32_t>(row.data() + 9)} +
-         ReadNumber<uint32_t>(row.data() + 13);
+  return kRowHeaderBytes + size_t{base::GetInteger<uint32_t>(row.data() + 9)} +
+         base::GetInteger<uint32_t>(row.data() + 13);
 }
 
 storage::CheckpointRow RowOf(std::string_view whole) {
-  const size_t key_size = ReadNumber<uint32_t>(whole.data() + 9);
-  return {.hash = ReadNumber<uint64_t>(whole.data()),
-          .database = ReadNumber<uint8_t>(whole.data() + 8),
+  const size_t key_size = base::GetInteger<uint32_t>(whole.data() + 9);
+  return {.hash = base::GetInteger<uint64_t>(whole.data()),
+          .database = base::GetInteger<uint8_t>(whole.data() + 8),
           .key = whole.substr(kRowHeaderBytes, key_size),
           .value = whole.substr(kRowHeaderBytes + key_size)};
 }
@@ -73,7 +62,7 @@ storage::Status SnapshotRowCutter::Fill(std::string& out, size_t bytes_max) {
 
 storage::Status SnapshotRowJoiner::Add(std::string_view bytes, const Put& put) {
   while (!bytes.empty()) {
-    // Mostly rows are whole, and need not be copied.
+    // Most rows arrive complete and need no copy.
     const size_t wanted = BytesWanted(begun_.empty() ? bytes : begun_);
     if (begun_.empty() && wanted <= bytes.size()) {
       if (auto status = put(RowOf(bytes.substr(0, wanted))); !status) return status;

@@ -1,5 +1,5 @@
-// The rows of a checkpoint as one stream of bytes, which is cut into the pieces of a snapshot
-// wherever one is full: a value may be larger than any frame.
+// Serializes a checkpoint's rows as one byte stream. A snapshot chunk may end inside a row, because
+// a value may be larger than any frame.
 //
 //   row, little-endian:  hash u64 | database u8 | key size u32 | value size u32 | key | value
 #pragma once
@@ -16,26 +16,26 @@ class SnapshotRowCutter {
  public:
   explicit SnapshotRowCutter(storage::CheckpointReader& reader) : reader_(reader) {}
 
-  // Appends what comes next until `out` has about `bytes_max`, or all is there.
+  // Appends to `out` until it has about `bytes_max` bytes or the stream ends.
   storage::Status Fill(std::string& out, size_t bytes_max);
   bool done() const { return done_; }
   size_t largest_value() const { return largest_value_; }  // So far.
 
  private:
   storage::CheckpointReader& reader_;
-  // What is to come of the row that was read last, in the reader's memory.
+  // The unsent parts of the current row. They point into the reader's memory.
   std::string_view key_;
   std::string_view value_;
   size_t largest_value_ = 0;
   bool done_ = false;
 };
 
-// Holds no more than a row of which the end is to come.
+// Reassembles rows from chunks. It buffers at most one incomplete row.
 class SnapshotRowJoiner {
  public:
   using Put = std::function<storage::Status(const storage::CheckpointRow& row)>;
 
-  // Calls `put` for each row that is whole now, until it fails.
+  // Calls `put` for each completed row, and stops at the first error.
   storage::Status Add(std::string_view bytes, const Put& put);
   // Whether the stream may end here.
   bool whole() const { return begun_.empty(); }

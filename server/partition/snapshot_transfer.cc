@@ -10,16 +10,16 @@ namespace server {
 namespace {
 
 constexpr uint64_t kChunksInFlight = 8;
-// The follower writes a value at once when its end has come, and answers no piece meanwhile.
-constexpr uint64_t kValueBytesWrittenAMs = 8 << 10;
+// The follower writes a value in one step once it is complete, and acknowledges no chunk meanwhile.
+constexpr uint64_t kValueBytesPerMs = 8 << 10;
 
 }  // namespace
 
 struct SnapshotSender::Reading {
   // The owner's thread only.
   SnapshotSender* sender = nullptr;  // Null once it is gone.
-  uint64_t value_ms = 0;             // For the largest value that was sent, at the follower.
-  // The executor's, while a read is under way.
+  uint64_t value_ms = 0;             // The follower's time to write the largest value so far.
+  // The executor owns these during a read.
   std::unique_ptr<storage::CheckpointReader> reader;
   std::optional<SnapshotRowCutter> rows;
   std::string bytes;
@@ -67,7 +67,7 @@ void SnapshotSender::OnRead() {
   SendRead();
 }
 
-// Until it has left, nothing more is read.
+// Reading pauses until this chunk is sent.
 void SnapshotSender::SendRead() {
   paced_ = pace_ && !pace_(reading_->bytes.size());
   if (paced_) return;
@@ -80,7 +80,7 @@ void SnapshotSender::SendRead() {
   chunk.sequence = next_sequence_++;
   chunk.bytes = std::make_shared<const std::string>(std::exchange(reading_->bytes, {}));
   chunk.done = all_sent_ = reading_->rows->done();
-  reading_->value_ms = reading_->rows->largest_value() / kValueBytesWrittenAMs;
+  reading_->value_ms = reading_->rows->largest_value() / kValueBytesPerMs;
   send_(options_.follower, std::move(chunk));
   ReadOn();
 }
@@ -103,7 +103,7 @@ void SnapshotSender::Tick(uint64_t monotonic_ms) {
   if (paced_ || !follower_is_asked) last_progress_ms_ = monotonic_ms;
   if (paced_) SendRead();
   if (last_progress_ms_ == 0) last_progress_ms_ = monotonic_ms;
-  if (monotonic_ms - last_progress_ms_ > options_.patience_ms + reading_->value_ms) End(false);
+  if (monotonic_ms - last_progress_ms_ > options_.idle_timeout_ms + reading_->value_ms) End(false);
 }
 
 void SnapshotSender::End(bool ok) {
@@ -113,8 +113,8 @@ void SnapshotSender::End(bool ok) {
 
 struct SnapshotReceiver::Writing {
   SnapshotReceiver* receiver = nullptr;  // Null once it is gone. The owner's thread only.
-  bool failed = false;                   // The owner's thread's view.
-  // The executor's.
+  bool failed = false;                   // The owner's thread only.
+  // The executor owns these.
   std::unique_ptr<storage::CheckpointWriter> writer;
   SnapshotRowJoiner rows;
   storage::Status status;
@@ -166,8 +166,7 @@ SnapshotReceiver::SnapshotReceiver(storage::PartitionId partition, storage::Chec
 
 SnapshotReceiver::~SnapshotReceiver() {
   writing_->receiver = nullptr;
-  // The files of an unfinished transfer go on the executor, after the steps that may still use
-  // them.
+  // Delete an unfinished transfer's files on the executor, after the steps that may still use them.
   executor_.Run([writing = writing_] { writing->writer.reset(); }, [] {});
 }
 
@@ -175,7 +174,7 @@ bool SnapshotReceiver::Continues(const raft::SnapshotChunk& chunk) const {
   return chunk.term == term_ && chunk.transfer == transfer_;
 }
 
-// What was on its way when a link broke may be read after what came on the next one.
+// Chunks from a broken link may be read after chunks from its successor.
 bool SnapshotReceiver::Replaces(const raft::SnapshotChunk& chunk) const {
   return chunk.term == term_ && chunk.transfer < transfer_;
 }
@@ -183,7 +182,7 @@ bool SnapshotReceiver::Replaces(const raft::SnapshotChunk& chunk) const {
 bool SnapshotReceiver::failed() const { return writing_->failed; }
 
 void SnapshotReceiver::OnChunk(const raft::SnapshotChunk& chunk) {
-  // Seen before: its answer may have been lost.
+  // Answer a duplicate again, since the reply may have been lost.
   if (!writing_->failed && chunk.sequence < next_sequence_) return reply_(written_, true);
   if (chunk.sequence > next_sequence_) writing_->failed = true;  // One was lost: start over.
   if (writing_->failed) return reply_(written_, false);

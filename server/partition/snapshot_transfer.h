@@ -22,15 +22,15 @@ class SnapshotSender {
     storage::PartitionId partition;
     raft::NodeId follower;
     raft::Term term;
-    uint64_t transfer = 0;           // Greater than that of every earlier one in this term.
-    uint64_t patience_ms = 10000;    // Without an answer for so long the transfer has failed.
-    size_t chunk_bytes = 256 << 10;  // Of rows in a chunk, about.
+    uint64_t transfer = 0;             // Greater than that of every earlier one in this term.
+    uint64_t idle_timeout_ms = 10000;  // The transfer fails after this time without a reply.
+    size_t chunk_bytes = 256 << 10;    // Approximate.
   };
   using Send = std::function<void(raft::NodeId to, raft::SnapshotChunk chunk)>;
-  using Pace = std::function<bool(size_t bytes)>;  // Whether so many bytes may leave now.
+  using Pace = std::function<bool(size_t bytes)>;  // Whether the bytes may be sent now.
   using Ended = std::function<void(bool ok)>;  // Called once, never from within the constructor.
 
-  // `pace` may be empty: as fast as they are taken.
+  // An empty `pace` means no rate limit.
   SnapshotSender(const Options& options, storage::CheckpointStore& store, Executor& executor,
                  Send send, Pace pace, Ended ended);
   ~SnapshotSender();
@@ -39,7 +39,7 @@ class SnapshotSender {
   raft::Term term() const { return options_.term; }
   void OnReply(const raft::SnapshotReply& reply);
   void Tick(uint64_t monotonic_ms);
-  void OnLinkBroken();  // Chunks under way are lost: the transfer has failed.
+  void OnLinkBroken();  // Fails the transfer, because chunks in flight are lost.
 
  private:
   struct Reading;
@@ -56,9 +56,9 @@ class SnapshotSender {
   Ended ended_;
   std::shared_ptr<Reading> reading_;
   bool read_under_way_ = false;
-  bool paced_ = false;          // What was read waits until it may leave.
-  uint64_t next_sequence_ = 0;  // Of the chunk to send next.
-  uint64_t acknowledged_ = 0;   // Chunks before this one were taken.
+  bool paced_ = false;  // A chunk waits for the rate limit.
+  uint64_t next_sequence_ = 0;
+  uint64_t acknowledged_ = 0;  // Counts acknowledged chunks.
   bool all_sent_ = false;
   bool ended_called_ = false;
   uint64_t now_ms_ = 0;
@@ -94,7 +94,7 @@ class SnapshotReceiver {
   Ingested ingested_;
   std::shared_ptr<Writing> writing_;
   uint64_t next_sequence_ = 0;
-  uint64_t written_ = 0;  // Chunks before this one.
+  uint64_t written_ = 0;  // Counts written chunks.
 };
 
 }  // namespace server

@@ -28,13 +28,13 @@ void Snapshots::Tick(uint64_t monotonic_ms) {
   DropLateReceiver();
 }
 
-// Without files, what follows a checkpoint is only in memory, and no longer than there is room.
+// Without a log on disk, the entries after a checkpoint exist only in a bounded window in memory.
 bool Snapshots::LogReachesCheckpoint() const {
   const raft::Position newest = checkpointer_->newest();
   return newest.index != 0 && partition_.replica().core().log().TermAt(newest.index) == newest.term;
 }
 
-// A replica on a node that had none: nobody waits for it as for one that is to be restored.
+// A move adds a replica on a node that had none. It is less urgent than restoring a replica.
 bool Snapshots::IsMove(raft::NodeId follower) const {
   const raft::Configuration& members = partition_.replica().core().configuration();
   if (members.IsVoter(follower)) return false;
@@ -43,7 +43,7 @@ bool Snapshots::IsMove(raft::NodeId follower) const {
 }
 
 void Snapshots::SendTo(raft::NodeId follower) {
-  // One at a time: the core asks again for the others.
+  // Only one transfer runs at a time. The core asks again for other followers.
   if (sender_ && sender_->term() != partition_.replica().core().term()) sender_.reset();
   if (sender_ || store_ == nullptr) {
     return partition_.replica().SnapshotSent(follower, false);
@@ -77,7 +77,8 @@ void Snapshots::SendTo(raft::NodeId follower) {
         status_.owner().OnBulkEnded(follower, ok);
         partition_.replica().SnapshotSent(follower, ok);
         status_.RequestFlush();
-        // Not from within its own call. By then another may have taken its place.
+        // The sender cannot be destroyed inside its own callback. Another one may have replaced it
+        // by the time this runs.
         executor_.Run([] {},
                       [this, ended = sender_.get(), alive = alive_] {
                         if (*alive && sender_.get() == ended) sender_.reset();
@@ -103,7 +104,7 @@ void Snapshots::OnChunk(raft::NodeId from, const raft::SnapshotChunk& chunk) {
     status_.RequestFlush();
   };
   if (receiver_ && receiver_->Continues(chunk)) return receiver_->OnChunk(chunk);
-  // The one that is being loaded, again: refused, it would be sent once more at once.
+  // Ignore a resend of the snapshot being loaded. A refusal would trigger another resend at once.
   if (loading_index_ != 0 && chunk.info.last.index == loading_index_) return;
   if (chunk.sequence != 0 || (receiver_ && receiver_->Replaces(chunk))) return reply(0, false);
   // A snapshot must not roll state back. That includes the snapshot being loaded, which is already
@@ -113,8 +114,8 @@ void Snapshots::OnChunk(raft::NodeId from, const raft::SnapshotChunk& chunk) {
   }
   status_.Report("receives a snapshot index=" + std::to_string(chunk.info.last.index));
   checkpointer_->Abort();
-  // From here on what is on disk may be the snapshot, which keys changed since our own last
-  // checkpoint do not complete.
+  // The snapshot may replace our checkpoint on disk, so an incremental checkpoint would have the
+  // wrong base.
   checkpointer_->set_full_next(true);
   receiver_ = std::make_unique<SnapshotReceiver>(
       partition_.id(), *store_, executor_, chunk, reply,
@@ -126,7 +127,7 @@ void Snapshots::InstallReceived(const raft::SnapshotInfo& info) {
   loading_index_ = info.last.index;
   loader_.Load([this, info](LoadedCheckpoint& loaded) {
     if (loading_index_ == info.last.index) loading_index_ = 0;
-    // Another transfer may have begun meanwhile: it is not this one's to end.
+    // A newer transfer may have begun, and it must continue.
     if (receiver_ && receiver_->last() == info.last) receiver_.reset();
     if (!loaded.error.empty() || !loaded.keyspace) {
       return status_.Lose("cannot load a received snapshot: " + loaded.error);
@@ -141,8 +142,8 @@ void Snapshots::InstallReceived(const raft::SnapshotInfo& info) {
   });
 }
 
-// The rest of it never came, and what it stands for came by itself: without this no checkpoint
-// would be taken here any more.
+// Drops a transfer that has failed or that the log has overtaken. It would otherwise block
+// checkpoints forever.
 void Snapshots::DropLateReceiver() {
   if (!receiver_ || loading_index_ != 0) return;
   if (receiver_->failed() || receiver_->last().index <= partition_.commit()) receiver_.reset();

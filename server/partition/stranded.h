@@ -1,18 +1,18 @@
-// What a replica says of a group that has had no leader for seconds: perhaps it will never have one
-// again (server/cluster/quorum_recovery.h).
+// A replica's report on a group that has had no leader for seconds and may have lost its quorum
+// (server/cluster/quorum_recovery.h).
 #pragma once
 
 #include "raft/core/types.h"
 
 namespace server {
 
-// Where a replica's data ends is not known yet: while it loads, or, of a lost one, before a restart
-// has looked at its disk. Further than any other, so that nobody goes on without it.
+// The position of a replica that is loading, or of a lost one whose disk no restart has inspected
+// yet. It is above all others, so that quorum loss recovery waits for this replica.
 inline constexpr raft::Position kUnknownPosition = {.term = UINT64_MAX, .index = UINT64_MAX};
 
 struct Stranded {
-  raft::Position last;          // Where its log ends.
-  raft::Configuration members;  // As it knows them.
+  raft::Position last;          // The end of the replica's log.
+  raft::Configuration members;  // The replica's latest configuration.
   bool operator==(const Stranded&) const = default;
 };
 

@@ -10,7 +10,7 @@ namespace {
 bool HasLeft(const std::shared_ptr<const Tracker>& tracker) { return tracker->state->gone; }
 
 // A client may have read the key before and after it sent CLIENT TRACKING ON once more.
-void TellOnce(std::vector<TrackedKeys::TrackerPtr>& told) {
+void RemoveDuplicates(std::vector<TrackedKeys::TrackerPtr>& told) {
   std::ranges::sort(told, {}, [](const TrackedKeys::TrackerPtr& tracker) {
     return std::pair(tracker->client, tracker->replaced.load());
   });
@@ -28,13 +28,13 @@ void TrackedKeys::Remember(std::string_view key, const TrackerPtr& tracker) {
   std::set<TrackerPtr>& readers = found->second;
   if (!readers.insert(tracker).second) return;
   ++items_;
-  // Now and then those go that have left: so they are never more than half, and nobody is looked at
-  // often.
+  // Remove departed clients whenever the size doubles. That keeps them below half of the set at
+  // amortized constant cost.
   if (!std::has_single_bit(readers.size())) return;
   items_ -= std::erase_if(readers, HasLeft);
 }
 
-// Only here does one go that was replaced: until then it stands for the client.
+// A replaced tracker represents its client until this call removes it.
 void TrackedKeys::Add(const TrackerPtr& tracker) {
   const auto is_older = [&tracker](const TrackerPtr& other) {
     return other->client == tracker->client;
@@ -69,7 +69,7 @@ std::vector<TrackedKeys::TrackerPtr> TrackedKeys::Take(std::string_view key, uin
     const TrackingClient& client = *tracker->state;
     return client.gone || !client.on || (client.no_loop && tracker->client == by);
   });
-  if (told.size() > 1) TellOnce(told);
+  if (told.size() > 1) RemoveDuplicates(told);
   return told;
 }
 

@@ -1,5 +1,5 @@
-// CLIENT TRACKING: which clients keep copies of which keys, and have to hear when these change.
-// One for each shard, for the keys of its partitions: no other thread touches it.
+// CLIENT TRACKING: records which clients cache which keys and need invalidations. Each shard has
+// one for its partitions, and no other thread uses it.
 #pragma once
 
 #include <cstdint>
@@ -23,17 +23,17 @@ class TrackedKeys {
 
   // A client has read the key, and is told of its next change.
   void Remember(std::string_view key, const TrackerPtr& tracker);
-  // A client that keeps copies from now on, or hears of every change under its prefixes.
+  // Registers a client that has enabled tracking, in default or broadcast mode.
   void Add(const TrackerPtr& tracker);
-  void Sweep();  // Forgets those that have left.
+  void Sweep();  // Removes departed clients.
 
-  bool empty() const { return !any_on_; }  // Nobody is to be told of anything.
+  bool empty() const { return !any_on_; }  // No client has tracking on.
   bool has_readers() const { return !readers_.empty() || !broadcasts_.empty(); }
   size_t keys() const { return readers_.size(); }
   size_t items() const { return items_; }  // Pairs of a key and a client.
-  // Who has to hear that the key changed, by the client `by` (0: nobody's).
+  // Returns the clients to notify after client `by` (0: none) has changed the key.
   std::vector<TrackerPtr> Take(std::string_view key, uint64_t by);
-  // The same of a key chosen by chance, to make room.
+  // Does the same for an arbitrary key, to shrink the table.
   std::vector<TrackerPtr> TakeAny(std::string& key);
   void Forget() { readers_.clear(), items_ = 0; }
 
@@ -45,8 +45,8 @@ class TrackedKeys {
     size_t operator()(std::string_view key) const { return storage::KeyHash(key, seed); }
   };
   std::unordered_map<std::string, std::set<TrackerPtr>, Hash, std::equal_to<>> readers_;
-  Readers trackers_;    // The newest of each client,
-  Readers broadcasts_;  // and those with prefixes.
+  Readers trackers_;    // The newest tracker of each client.
+  Readers broadcasts_;  // The trackers with prefixes.
   bool any_on_ = false;
   size_t items_ = 0;
 };

@@ -70,11 +70,11 @@ void Verifier::OnReport(raft::NodeId from, std::string_view bytes) {
   if (report && from != self_) OnReport(from, std::move(*report));
 }
 
-// What comes too late, or from a pass before, is nobody's business any more.
+// Late reports and reports of earlier passes are ignored.
 void Verifier::OnReport(raft::NodeId from, DigestReport report) {
   if (!pass_ || report.id != pass_->outcome.marker.id) return;
   if (!report.lost && report.ranges.size() != pass_->outcome.marker.ranges) return;
-  // One id stands in one entry, and that entry is the same everywhere, or Raft is broken.
+  // Raft guarantees that all replicas find a marker at the same log position.
   if (report.at != pass_->outcome.at) return Fail("replicas found the marker at different indexes");
   if (report.lost) {
     pass_->outcome.lost = true;
@@ -124,7 +124,7 @@ void Verifier::Tick(uint64_t monotonic_ms) {
     return Fail("leadership moved meanwhile");
   }
   if (!pass_->own) {
-    // A marker from elsewhere, or another keyspace, has taken its place.
+    // Another marker or a keyspace replacement may have dropped the task.
     const DigestTask* task = partition_.digests().task();
     if (task == nullptr || task->marker() != pass_->outcome.marker) {
       Fail("the keyspace was replaced meanwhile");
@@ -134,10 +134,10 @@ void Verifier::Tick(uint64_t monotonic_ms) {
   const uint64_t walked_ms = pass_->own_ended_ms - pass_->began_ms;
   const uint64_t waited_ms = monotonic_ms - pass_->own_ended_ms;
   const bool in_vain = waited_ms >= kAbsenceMs && !MayStillAnswer();
-  if (in_vain || waited_ms >= kPatienceMs + walked_ms) Compare();
+  if (in_vain || waited_ms >= kReportTimeoutMs + walked_ms) Compare();
 }
 
-// Whether somebody has the marker in its log who has not reported what it found there.
+// Whether a follower has the marker in its log and has not reported yet.
 bool Verifier::MayStillAnswer() const {
   const std::vector<raft::Progress>& followers = partition_.replica().core().followers();
   return std::any_of(followers.begin(), followers.end(), [&](const raft::Progress& follower) {

@@ -1,6 +1,6 @@
-// Compares the replicas of one partition: the leader's side of a pass. It writes a marker into the
-// log, gathers the digests that all replicas took there (digest_task.h), and says who differs, and
-// where. Writes go on. Runs on the partition's thread; knows neither sockets nor libuv.
+// Compares the replicas of one partition while writes continue. The leader logs a marker, collects
+// the digests that all replicas compute there (digest_task.h), and reports the differing replicas
+// and slot ranges. It runs on the partition's thread and uses neither sockets nor libuv.
 #pragma once
 
 #include <cstdint>
@@ -19,18 +19,18 @@ class Verifier {
  public:
   struct Replica {
     enum class State {
-      kWaiting,  // Only while the pass goes on.
+      kWaiting,  // Only during the pass.
       kEqual,
       kDiffers,
-      kSilent,  // No answer in time: nothing is known of it.
+      kSilent,  // The replica did not report in time.
     };
     raft::NodeId node = raft::kNobody;
     State state = State::kWaiting;
     std::vector<uint32_t> differing;  // Ranges.
   };
   struct Outcome {
-    std::string error;  // Not empty: nothing was compared, and why.
-    bool lost = false;  // It was lost to a flush: another try may do.
+    std::string error;  // If set, the reason why nothing was compared.
+    bool lost = false;  // A flush interrupted the pass. A retry may succeed.
     DigestMarker marker;
     raft::Position at;
     uint64_t keys = 0;
@@ -43,12 +43,12 @@ class Verifier {
   using Send = std::function<void(raft::NodeId to, std::string report)>;
   using Done = std::function<void(const Outcome& outcome)>;
 
-  // How long replicas may take after the leader's own walk, beside as long again as that; and those
-  // that by then do not even have the marker in their log.
-  static constexpr uint64_t kPatienceMs = 10'000;
+  // After its own scan, the leader waits for kReportTimeoutMs plus that scan's duration. It waits
+  // only kAbsenceMs for replicas whose logs lack the marker.
+  static constexpr uint64_t kReportTimeoutMs = 10'000;
   static constexpr uint64_t kAbsenceMs = 1'000;
 
-  // `send` takes a report to the same partition's verifier on another node, or loses it.
+  // `send` delivers a report to this partition's verifier on another node. It may lose reports.
   Verifier(Partition& partition, raft::NodeId self, Send send);
 
   // Begins a pass; `done` is called once, from within Advance, OnReport or Tick, or at once with an
@@ -59,7 +59,7 @@ class Verifier {
   void Tick(uint64_t monotonic_ms);
   void Abandon();  // The replica is about to be closed: ends the pass, if there is one.
 
-  // Any replica's share, leader or not: reads on by about so many bytes and reports at the end.
+  // These apply to every replica. Advance scans about `cost_max` bytes and reports at the end.
   bool digesting() const { return partition_.digests().task() != nullptr; }
   void Advance(size_t cost_max);
 

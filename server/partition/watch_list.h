@@ -1,4 +1,4 @@
-// Which connections watch which keys of a partition, for WATCH.
+// Maps the keys of a partition to the connections that WATCH them.
 #pragma once
 
 #include <functional>
@@ -17,7 +17,7 @@ class WatchList {
   bool empty() const { return watchers_.empty(); }
   void Add(int database, std::string_view key, std::shared_ptr<WatchState> watcher);
   void KeyChanged(int database, std::string_view key);
-  // Before a database is cleared: `exists(key)` tells whether that takes a key away.
+  // Call it before a database is cleared. Only keys for which `exists` is true count as changed.
   void DatabaseCleared(int database, const std::function<bool(std::string_view key)>& exists);
   void AllChanged();
 
@@ -25,7 +25,7 @@ class WatchList {
   using Watchers = std::vector<std::shared_ptr<WatchState>>;
   static std::string NameOf(int database, std::string_view key);
   static void MarkDirty(const Watchers& watchers);
-  void Sweep();  // Forgets those who stopped watching.
+  void Sweep();  // Removes abandoned watches.
 
   std::unordered_map<std::string, Watchers> watchers_;
   size_t swept_size_ = 0;

@@ -1,4 +1,4 @@
-// A checkpoint store in memory: what was ingested outlives the crash of a simulated node.
+// A checkpoint store in memory. Ingested checkpoints survive the crash of a simulated node.
 #pragma once
 
 #include <functional>
@@ -22,7 +22,7 @@ class MemoryStore final : public storage::CheckpointStore {
     Rows rows;
   };
 
-  // What an operation ("open", "put", "finish", "ingest", "read") is to return instead of working.
+  // Injects an error into an operation ("open", "put", "finish", "ingest", "read").
   std::function<storage::Status(std::string_view operation)> fault;
 
   const Image* Find(storage::PartitionId partition) const {

@@ -75,7 +75,7 @@ void PartitionNode::Start(bool born_again) {
 
 void PartitionNode::Crash() {
   executor_->Clear();
-  host_.reset();  // May still hand over work; that goes with the executor.
+  host_.reset();  // Work that the destructor submits is dropped with the executor.
   job_.reset();
   log_.reset();
   executor_.reset();
@@ -139,7 +139,7 @@ void PartitionNode::FinishJob() {
   if (host_->awaits_log()) host_->OnLogSafe(log_->durable_sequence());
 }
 
-void PartitionNode::Turn() {
+void PartitionNode::Iterate() {
   if (!executor_stalls && cluster_.random().Percent(50)) executor_->Step();
   FinishJob();
   host_->partition().SetTime(cluster_.wall_ms() + wall_offset_ms, cluster_.now_ms());
@@ -165,24 +165,24 @@ PartitionCluster::PartitionCluster(const Options& options)
 
 void PartitionCluster::Step() {
   now_ms_ += kStepMs;
-  VirtualNetwork::Letter letter;
-  while (network_.Receive(now_ms_, letter)) {
-    PartitionNode& to = node(letter.to);
+  VirtualNetwork::Packet packet;
+  while (network_.Receive(now_ms_, packet)) {
+    PartitionNode& to = node(packet.to);
     if (!to.running()) continue;
-    const auto message = raft::Decode(letter.bytes);
+    const auto message = raft::Decode(packet.bytes);
     if (!message) throw std::runtime_error("a message does not decode");
     to.host().partition().SetTime(wall_ms() + to.wall_offset_ms, now_ms_);
     to.host().Tick(now_ms_);
-    to.host().OnMessage(letter.from, *message);
+    to.host().OnMessage(packet.from, *message);
     if (random_.Percent(70)) to.host().Flush();
   }
-  for (const VirtualNetwork::Letter& report : std::exchange(digests_, {})) {
+  for (const VirtualNetwork::Packet& report : std::exchange(digests_, {})) {
     PartitionNode& to = node(report.to);
     const bool arrives = to.running() && !network_.IsCut(report.from, report.to);
     if (arrives) to.host().verifier().OnReport(report.from, report.bytes);
   }
   for (const auto& node : nodes_) {
-    if (node->running()) node->Turn();
+    if (node->running()) node->Iterate();
   }
 }
 

@@ -43,17 +43,17 @@ class PartitionNode final : private server::PartitionHost::Owner, private raft::
   }
 
   void Submit(const Words& words, Answer answer, bool stale = false, int database = 0);
-  // All commands in one turn, as EXEC runs them.
+  // Runs the commands atomically, as EXEC does.
   void SubmitTransaction(const std::vector<Words>& commands, Answer answer);
 
-  void Turn();     // One turn of the loop.
+  void Iterate();  // One event loop iteration.
   void TakeJob();  // Begins a write, if one is due.
   void FinishJob();
 
-  bool disk_stalls = false;      // Writes do not end.
-  bool executor_stalls = false;  // Nor does what the executor was given.
-  bool reborn = false;           // Its host has said so.
-  int64_t wall_offset_ms = 0;    // Its wall clock is so far from the others'.
+  bool disk_stalls = false;      // Writes do not complete.
+  bool executor_stalls = false;  // Executor tasks do not complete.
+  bool recreated = false;        // The host has called OnRecreated.
+  int64_t wall_offset_ms = 0;    // The skew of its wall clock.
   std::vector<std::string> events;
   size_t errors = 0;
   std::vector<std::pair<raft::Index, server::GateFailure>> failures;
@@ -67,7 +67,7 @@ class PartitionNode final : private server::PartitionHost::Owner, private raft::
   }
   void OnRoleChanged(server::PartitionHost&) override {}
   void OnReady(const std::vector<uint64_t>&) override {}
-  void OnRecreated(server::PartitionHost&) override { reborn = true; }
+  void OnRecreated(server::PartitionHost&) override { recreated = true; }
   std::string MovedError(uint16_t, raft::NodeId leader, bool) const override {
     return "MOVED 0 " + std::to_string(leader);
   }
@@ -97,7 +97,7 @@ class PartitionCluster {
   struct Options {
     uint64_t seed = 1;
     size_t nodes = 3;
-    size_t founders = 0;  // The first so many make up the group, the others may join; 0: all.
+    size_t founders = 0;  // The number of initial members; the others may join. 0: all.
     VirtualNetwork::Faults faults = {};
     uint64_t sync_ms_max = 4;
     bool reads_by_round = false;
@@ -120,13 +120,13 @@ class PartitionCluster {
   PartitionNode& WaitForLeader();
   PartitionNode& FollowerOf(const PartitionNode& leader);
   void Isolate(raft::NodeId id);
-  void Heal();  // Everybody runs and hears each other, and disks work.
-  // All have executed the same and there is nothing more to come.
+  void Heal();  // Restores all processes, links and disks.
+  // Whether all replicas have executed the same entries and none is pending.
   bool Converged();
   // Runs until the answer is there.
   std::string Ask(PartitionNode& node, const Words& words, bool stale = false);
 
-  // To the verifier of another node, which gets it in the next step.
+  // The other node's verifier receives the report in the next step.
   void SendDigest(raft::NodeId from, raft::NodeId to, const std::string& report) {
     digests_.push_back({from, to, report});
   }
@@ -143,7 +143,7 @@ class PartitionCluster {
   VirtualNetwork network_;
   uint64_t now_ms_ = 1000;
   std::vector<std::unique_ptr<PartitionNode>> nodes_;
-  std::vector<VirtualNetwork::Letter> digests_;
+  std::vector<VirtualNetwork::Packet> digests_;
 };
 
 }  // namespace sim

@@ -1,4 +1,4 @@
-// Work that is done when told so, in order. What was not done when the node crashed never is.
+// An executor that runs its tasks in order when the test steps it. A crash drops unfinished tasks.
 #pragma once
 
 #include <deque>
@@ -17,7 +17,7 @@ class QueuedExecutor final : public server::Executor {
 
   bool idle() const { return queue_.empty(); }
 
-  // Half a task: its work, or what follows on the owner's thread. False if there was none.
+  // Runs either a task's work or its `done` callback. Returns false if there is no task.
   bool Step() {
     if (queue_.empty()) return false;
     if (std::exchange(working_, !working_)) {

@@ -72,26 +72,26 @@ bool RaftCluster::RunUntil(const std::function<bool()>& done, uint64_t ms_max) {
 
 void RaftCluster::Step() {
   now_ms_ += kStepMs;
-  VirtualNetwork::Letter letter;
-  while (network_.Receive(now_ms_, letter)) {
-    Member& member = *nodes_.at(letter.to);
+  VirtualNetwork::Packet packet;
+  while (network_.Receive(now_ms_, packet)) {
+    Member& member = *nodes_.at(packet.to);
     if (!member.node.running()) continue;
     if (member.paused_until > now_ms_) {
-      network_.PutBack(member.paused_until, std::move(letter));  // Waits in the kernel.
+      network_.PutBack(member.paused_until, std::move(packet));  // Waits in the kernel.
       continue;
     }
-    const std::optional<raft::Message> message = raft::Decode(letter.bytes);
+    const std::optional<raft::Message> message = raft::Decode(packet.bytes);
     Require(message.has_value(), "codec: a message did not survive the wire");
     member.node.replica().Tick(ClockOf(member));
-    member.node.replica().OnMessage(letter.from, *message);
+    member.node.replica().OnMessage(packet.from, *message);
   }
   for (auto& [id, member] : nodes_) {
-    if (member->node.running() && member->paused_until <= now_ms_) Turn(*member);
+    if (member->node.running() && member->paused_until <= now_ms_) Iterate(*member);
   }
   CheckLeases();
 }
 
-void RaftCluster::Turn(Member& member) {
+void RaftCluster::Iterate(Member& member) {
   member.node.replica().Tick(ClockOf(member));
   if (member.node.log().HasUnsynced() && now_ms_ >= member.sync_due) {
     const uint64_t writes = 1 + random_.Below(3);  // Group commit.
@@ -118,7 +118,7 @@ void RaftCluster::ProposeAnywhere(const std::string& value) {
     if (!member->node.running() || member->paused_until > now_ms_ || random_.Percent(30)) continue;
     if (const auto index = member->node.Propose(value)) {
       waiting_[{id, *index}] = {member->node.replica().core().term(), value};
-      return;  // One value, one place: it is to be applied at most once.
+      return;  // Propose each value only once, since it must be applied at most once.
     }
   }
 }
@@ -292,11 +292,11 @@ void RaftCluster::OnRoleChanged(RaftNode& node) {
   }
 }
 
-// While one node's lease runs, nobody leads in a later term.
+// No node may lead a later term while another node's lease is valid.
 void RaftCluster::CheckLeases() {
   for (const auto& [id, member] : nodes_) {
     if (!member->node.running()) continue;
-    // Also of a paused node: it will look at its clock when it goes on, and so do we.
+    // This includes paused nodes, which read their clock when they resume.
     if (!member->node.replica().HasLease(ClockOf(*member))) continue;
     Require(leaders_.rbegin()->first == member->node.replica().core().term(),
             "lease: a leader of a later term was elected under a running lease");

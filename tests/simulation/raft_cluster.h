@@ -1,5 +1,5 @@
-// A whole Raft group in one thread and in virtual time, under one seed. After every step it checks
-// what Raft promises (Raft paper figure 3), and throws Violation if a promise is broken.
+// Simulates a Raft group in one thread and in virtual time from one seed. After every step it
+// checks the properties of Raft paper figure 3, and throws Violation if one fails.
 #pragma once
 
 #include <stdexcept>
@@ -19,10 +19,10 @@ class RaftCluster {
   struct Options {
     uint64_t seed = 1;
     raft::Configuration members = {};
-    std::vector<raft::NodeId> waiting = {};  // More nodes, which nobody has told anything yet.
+    std::vector<raft::NodeId> waiting = {};  // Extra nodes that are not members yet.
     VirtualNetwork::Faults faults = {};
     uint64_t sync_ms_max = 10;      // A write takes up to this to reach the disk.
-    uint64_t install_ms_max = 0;    // A snapshot that came takes up to this to be loaded.
+    uint64_t install_ms_max = 0;    // The longest time to load a received snapshot.
     bool forget_votes = false;      // See SimLog.
     raft::Core::Options core = {};  // Without id and seed.
   };
@@ -32,17 +32,17 @@ class RaftCluster {
   void Run(uint64_t ms);
   bool RunUntil(const std::function<bool()>& done, uint64_t ms_max);
 
-  // One random misfortune: a crash, a start, a cut, a pause, a checkpoint, a transfer, a suspicion.
+  // Injects one random event: a crash, start, cut, pause, checkpoint, transfer or suspicion.
   void Disturb(size_t crashed_max);
-  // Everybody runs and hears each other.
+  // Restores all processes and links.
   void Heal();
   void Crash(raft::NodeId id);
   void Start(raft::NodeId id) { Restart(*nodes_.at(id)); }
-  // As by SIGSTOP, or a long command: its clock goes on, and it does not run.
+  // Suspends a node while its clock keeps running, as SIGSTOP or a long command does.
   void Pause(raft::NodeId id, uint64_t ms) { nodes_.at(id)->paused_until = now_ms_ + ms; }
   VirtualNetwork& network() { return network_; }
 
-  // Proposes at whoever serves and claims it is the leader; false if nobody does.
+  // Proposes at a serving leader. Returns false if there is none.
   bool Propose(const std::string& value);
   void ProposeAnywhere(const std::string& value);  // At a random node that takes it.
   void ReadAnywhere();                             // Starts a ReadIndex read at a random leader.
@@ -50,7 +50,7 @@ class RaftCluster {
 
   RaftNode* Leader();  // The serving one of the newest term, or null.
   RaftNode& node(raft::NodeId id) { return nodes_.at(id)->node; }
-  // All run, and have executed everything that is committed, and it is the same.
+  // Whether all nodes run and have executed the same, complete sequence of committed entries.
   bool Converged() const;
 
   size_t acknowledged() const { return acknowledged_.size(); }
@@ -64,7 +64,7 @@ class RaftCluster {
   struct Read {
     uint64_t id;
     raft::Term term;
-    raft::Index at_least;  // What had been acknowledged when the read came.
+    raft::Index at_least;  // The last acknowledged index when the read began.
   };
   struct Member {
     RaftNode node;
@@ -82,7 +82,7 @@ class RaftCluster {
 
   uint64_t ClockOf(const Member& member) const;
   void Step();
-  void Turn(Member& member);
+  void Iterate(Member& member);
   void AnswerReads(Member& member);
   void OnStored(const raft::Entry& entry, raft::Position before);
   void OnCommitted(RaftNode& node, raft::Index from, raft::Index commit);

@@ -45,7 +45,7 @@ void RaftNode::Start(uint64_t now_ms) {
   committed_ = checkpoint_.last.index;
   rebuild_due_ = false;
   snapshot_deadline_ms_.clear();
-  // A checkpoint beyond the log's end, or beside it, was installed just before the crash.
+  // A checkpoint that is beyond the log or conflicts with it was installed just before the crash.
   if (log_.TermAt(checkpoint_.last.index) != checkpoint_.last.term) log_.ResetTo(checkpoint_);
   const raft::Replica::Restored restored{.hard_state = log_.durable().hard_state,
                                          .snapshot = checkpoint_,
@@ -67,7 +67,7 @@ std::optional<raft::Index> RaftNode::Propose(const std::string& value) {
   state_[index] = value;
   const auto proposed =
       replica_->Propose(raft::EntryKind::kCommands, std::make_shared<const std::string>(value));
-  assert(proposed == index);  // What was admitted cannot be refused any more.
+  assert(proposed == index);  // An admitted command cannot be refused.
   return proposed;
 }
 

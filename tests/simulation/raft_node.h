@@ -13,7 +13,7 @@
 
 namespace sim {
 
-using State = std::map<raft::Index, std::string>;  // What was executed, by index.
+using State = std::map<raft::Index, std::string>;  // Executed values by index.
 
 class RaftNode : public raft::StateMachine, public raft::Transport {
  public:
@@ -21,7 +21,7 @@ class RaftNode : public raft::StateMachine, public raft::Transport {
     std::function<void(raft::NodeId from, raft::NodeId to, const raft::Message&)> send;
     std::function<void(RaftNode&, raft::Index from, raft::Index commit)> committed;
     std::function<void(RaftNode&)> role_changed;
-    // How long it takes to load a snapshot that came; null: it is there at once.
+    // Returns the time to load a received snapshot. Null means no delay.
     std::function<uint64_t()> install_ms = {};
   };
 
@@ -43,7 +43,7 @@ class RaftNode : public raft::StateMachine, public raft::Transport {
   void SyncOne();  // The oldest write reaches the disk.
   // Takes a checkpoint of what is committed and drops the log up to it.
   void Checkpoint();
-  // What the machine asked for and a partition would do in its own time.
+  // Does the work that a partition would do asynchronously for its state machine.
   void DoChores(uint64_t now_ms);
   bool rebuild_due() const { return rebuild_due_; }
   // Snapshots installed under a log that had gone past them meanwhile.

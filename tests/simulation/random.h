@@ -1,9 +1,11 @@
-// The one source of chance in a simulated run: equal seeds give equal runs, on every platform.
+// The only source of randomness in a simulated run. Equal seeds give equal runs on every platform.
 #pragma once
 
 #include <cstdint>
 #include <cstdlib>
 #include <vector>
+
+#include "base/random.h"
 
 namespace sim {
 
@@ -11,13 +13,7 @@ class Random {
  public:
   explicit Random(uint64_t seed) : state_(seed) {}
 
-  uint64_t Next() {  // SplitMix64.
-    state_ += 0x9E3779B97F4A7C15u;
-    uint64_t z = state_;
-    z = (z ^ (z >> 30)) * 0xBF58476D1CE4E5B9u;
-    z = (z ^ (z >> 27)) * 0x94D049BB133111EBu;
-    return z ^ (z >> 31);
-  }
+  uint64_t Next() { return base::NextRandom(state_); }
   uint64_t Below(uint64_t bound) { return Next() % bound; }
   uint64_t Between(uint64_t low, uint64_t high) { return low + Below(high - low + 1); }
   bool Percent(uint64_t percent) { return Below(100) < percent; }

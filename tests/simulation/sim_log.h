@@ -10,7 +10,7 @@ namespace sim {
 
 class SimLog : public raft::LogStorage {
  public:
-  // What a disk holds.
+  // The contents of a disk.
   struct Image {
     raft::HardState hard_state;
     raft::Position base;  // Compacted up to here.
@@ -30,13 +30,13 @@ class SimLog : public raft::LogStorage {
   // Makes the oldest write durable and returns its ticket; nullopt if there is none.
   std::optional<uint64_t> Sync();
   bool HasUnsynced() const { return !writes_.empty(); }
-  void Crash();  // What was not synced never was.
+  void Crash();  // Discards unsynced writes.
   void Compact(raft::Index up_to);
 
   const Image& durable() const { return durable_; }
-  // Called with every entry that is stored, and the place before it.
+  // Called with every stored entry and the log position before it.
   std::function<void(const raft::Entry&, raft::Position)> on_store;
-  bool forget_votes = false;  // A bug to plant: the vote is said to be on disk, and is not.
+  bool forget_votes = false;  // Injects a bug: votes are reported as stored but are lost.
 
  private:
   struct Write {
@@ -45,7 +45,7 @@ class SimLog : public raft::LogStorage {
     std::vector<raft::Entry> entries;
   };
   Image durable_;
-  Image volatile_;  // What the running process reads back.
+  Image volatile_;  // The running process's view.
   std::deque<Write> writes_;
 };
 

@@ -1,4 +1,4 @@
-// The operations of the simulated disk, and the conditions they meet.
+// The operations of the simulated disk and their injected errors.
 #include "tests/simulation/simulated_disk.h"
 
 #include <algorithm>
@@ -49,7 +49,7 @@ Status SimulatedDisk::Check(std::string_view operation, const std::string& path)
   return {};
 }
 
-// For what changes something: those are the moments at which power can go.
+// Begins a modifying operation. Power can fail only during these.
 Result<SimulatedDisk::Fate> SimulatedDisk::Begin(std::string_view operation,
                                                  const std::string& path) {
   if (Status status = Check(operation, path); !status) return tl::unexpected(status.error());
@@ -71,7 +71,7 @@ void SimulatedDisk::Store(Content& content, uint64_t offset, std::string_view by
   Overwrite(content.live, offset, bytes);
   content.unsynced.emplace_back(offset, bytes);
   std::erase_if(content.unreadable,
-                [&](const Extent& bad) {  // The drive puts another in its place.
+                [&](const Extent& bad) {  // The drive remaps the sector.
                   return offset < bad.end && bad.begin < offset + bytes.size();
                 });
 }
@@ -83,7 +83,7 @@ Status SimulatedDisk::Write(Content& content, const std::string& path, uint64_t 
   ++counts_.writes;
   const std::string_view beginning = bytes.substr(0, random_.Below(bytes.size() + 1));
   if (*fate == Fate::kPowerGoes) {
-    Store(content, offset, bytes);  // What of it arrives is the crash's business.
+    Store(content, offset, bytes);  // The crash decides how much of it survives.
     return Failed(Code::kIo, "write", path);
   }
   if (faults_.no_space_to_write) {
@@ -100,7 +100,7 @@ Status SimulatedDisk::Write(Content& content, const std::string& path, uint64_t 
   return {};
 }
 
-// Unsynced writes arrive, all of them or some; those that do not are forgotten.
+// Makes all or some unsynced writes durable and forgets the rest.
 void SimulatedDisk::Settle(Content& content, bool all) {
   bool dropped = false;
   std::vector<Extent> newest;
@@ -141,7 +141,7 @@ Result<size_t> SimulatedDisk::Read(const Content& content, const std::string& pa
   const size_t count = std::min<size_t>(size, content.live.size() - offset);
   const bool bad = std::any_of(
       content.unreadable.begin(), content.unreadable.end(),
-      [&](const Extent& place) { return offset < place.end && place.begin < offset + count; });
+      [&](const Extent& extent) { return offset < extent.end && extent.begin < offset + count; });
   if (bad || Happens(faults_.read_errors, faults_.read_error_ppm)) {
     ++counts_.read_errors;
     return tl::unexpected(Failed(Code::kIo, "read", path).error());
@@ -162,7 +162,7 @@ Result<std::unique_ptr<storage::File>> SimulatedDisk::CreatePreallocated(const s
   if (!fate) return tl::unexpected(fate.error());
   if (faults_.no_space_to_create) {
     ++counts_.no_space;
-    files_.erase(path);  // It was to be written anew.
+    files_.erase(path);  // The file was being replaced.
     return tl::unexpected(Failed(Code::kNoSpace, "create", path).error());
   }
   const bool power_goes = *fate == Fate::kPowerGoes;

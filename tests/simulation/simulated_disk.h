@@ -2,17 +2,17 @@
 // contents (the page cache), its durable contents, and the writes pending between the two.
 // Names (creations, renames, removals) are durable at once, as the Disk interface promises.
 //
-// How a simulator uses it, one disk a node, all from the disk's own seed:
-//   disk.faults().sync_errors = 1;        // Conditions: what the next operations meet.
+// A simulator uses one disk per node. All randomness comes from the disk's own seed:
+//   disk.faults().sync_errors = 1;        // The next sync fails.
 //   disk.faults().no_space_to_create = true;
-//   disk.LosePowerAfter(17);              // The 17th change from now is cut off in the middle;
-//   if (disk.power_is_off()) {...}        // destroy the node, and drop what it still sent,
-//   disk.Crash();                         // then power is back, and what was unsynced is torn.
-//   disk.FlipBit(); disk.LoseFile();      // Damage to what is stored, best between two lives.
-//   totals += disk.counts();              // What really happened, by kind.
-// A killed process (kill -9) needs no call: the kernel's memory lives on. DropCaches() makes it
-// forget what a failed sync kept from the platter (fsyncgate). How long an operation takes is the
-// business of whoever runs the write jobs; counts().writes and .syncs help to reckon it.
+//   disk.LosePowerAfter(17);              // The 17th change from now is interrupted.
+//   if (disk.power_is_off()) {...}        // Destroy the node and drop its last messages.
+//   disk.Crash();                         // Power returns. Unsynced writes are torn.
+//   disk.FlipBit(); disk.LoseFile();      // Corrupt data, ideally while the node is down.
+//   totals += disk.counts();              // Count the injected faults by kind.
+// A killed process (kill -9) needs no call, because the page cache survives. DropCaches() discards
+// data that a failed sync left unwritten (fsyncgate). The caller simulates latency, and can base it
+// on counts().writes and counts().syncs.
 #pragma once
 
 #include <functional>
@@ -42,33 +42,29 @@ class SimulatedDisk : public storage::Disk {
   storage::Status MakeDirectory(const std::string& path) override;
   storage::Result<std::vector<std::string>> List(const std::string& directory) const override;
 
-  // --- Conditions, and what came of them ---
+  // The faults to inject, and the counts of injected faults.
   DiskFaults& faults() { return faults_; }
   const DiskFaultCounts& counts() const { return counts_; }
 
-  // --- Crashes ---
-  // Power goes at the `changes`-th change from now (a write, sync, creation, renaming or removal; 1
-  // is the next one), which has happened in part, or not, or wholly. Every operation fails from
-  // then on, until Crash.
+  // Cuts the power during the `changes`-th write, sync, creation, rename or removal from now; 1 is
+  // the next. That operation takes effect fully, partly or not at all. All later ones fail until
+  // Crash.
   void LosePowerAfter(uint64_t changes) { power_lasts_ = changes; }
   bool power_is_off() const { return power_is_off_; }
-  // Power was lost and is back. Of the writes since each file's last sync an arbitrary part is on
-  // the platter, by writes, pages, sectors or bytes; the rest is gone. Files that are open stay
-  // usable only to be destroyed. Ends all conditions.
+  // Simulates a power cycle. An arbitrary subset of each file's unsynced writes, pages, sectors or
+  // bytes survives. Open files may only be destroyed afterwards. It clears all faults.
   void Crash();
   void Crash(std::mt19937_64& random);
-  // The kernel forgets its memory of what is not to be written any more: what a failed sync dropped
-  // is seen no longer.
+  // Drops clean pages from the page cache, so data that a failed sync lost is no longer visible.
   void DropCaches();
 
-  // --- Damage to what is stored; the kernel's memory is damaged with it ---
-  // Each returns the path of its file, or nothing when there is none to be damaged. Only paths that
-  // contain `part` are chosen from.
+  // The following functions damage stored data and its cached copy. Each picks a file whose path
+  // contains `part` and returns the path, or nullopt if there is no candidate.
   //
   // Flips a bit of synced data. Spares the file's newest synced write unless `newest_too`: until
   // something is written after it, a log cannot distinguish damage there from a torn write.
   std::optional<std::string> FlipBit(const std::string& part = "", bool newest_too = false);
-  // A sector that was written and synced cannot be read until it is written again. Spares likewise.
+  // Makes a synced sector unreadable until it is rewritten. It also spares the newest synced write.
   std::optional<std::string> LoseSector(const std::string& part = "");
   std::optional<std::string> LoseFile(const std::string& part = "");
   std::optional<std::string> TruncateFile(const std::string& part = "");  // Somewhere inside.
@@ -78,8 +74,8 @@ class SimulatedDisk : public storage::Disk {
   void SetBytes(const std::string& path, std::string bytes);
   std::vector<std::string> Paths() const;
 
-  // What the next operations return: given the operation ("write", "sync", "create", "read",
-  // "rename", "remove") and the path. Empty means: go on. Nothing of what is refused happens.
+  // Injects an error, given the operation ("write", "sync", "create", "read", "rename", "remove")
+  // and the path. Nullopt lets it proceed. A refused operation has no effect.
   using Fault = std::function<std::optional<storage::Error>(std::string_view, const std::string&)>;
   void set_fault(Fault fault) { fault_ = std::move(fault); }
 
@@ -91,14 +87,14 @@ class SimulatedDisk : public storage::Disk {
     uint64_t end = 0;
   };
   struct Content {
-    std::string live;     // What a reader sees.
-    std::string platter;  // What is certain to outlive a crash.
+    std::string live;     // The contents that readers see.
+    std::string platter;  // The durable contents.
     std::vector<std::pair<uint64_t, std::string>> unsynced;
-    std::vector<Extent> newest;  // What the last sync that had anything to do wrote.
-    Extent written;              // All that was ever synced lies in here.
+    std::vector<Extent> newest;  // The extents of the last non-empty sync.
+    Extent written;              // Covers all data that was ever synced.
     std::vector<Extent> unreadable;
   };
-  // How an operation that changes something goes.
+  // The outcome of a modifying operation.
   enum class Fate { kFine, kPowerGoes };
 
   storage::Status Check(std::string_view operation, const std::string& path) const;
@@ -122,7 +118,7 @@ class SimulatedDisk : public storage::Disk {
   Random random_;
   DiskFaults faults_;
   DiskFaultCounts counts_;
-  uint64_t power_lasts_ = 0;  // Changes; 0 is for ever.
+  uint64_t power_lasts_ = 0;  // Changes until power fails. 0: never.
   bool power_is_off_ = false;
 };
 

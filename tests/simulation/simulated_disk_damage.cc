@@ -1,4 +1,4 @@
-// What happens to the simulated disk itself: power losses, and damage to what is stored.
+// Power losses and corruption of the simulated disk.
 #include <algorithm>
 
 #include "tests/simulation/simulated_disk.h"
@@ -11,9 +11,9 @@ constexpr uint64_t kPageBytes = 4096;
 
 }  // namespace
 
-// The kernel writes back in any order, so each piece of an unsynced write has a fate of its own.
-// How large the pieces are differs from crash to crash: whole writes, pages, sectors; and in some
-// crashes a piece may be torn at any byte.
+// The kernel writes back in any order, so each piece of an unsynced write survives independently.
+// Each crash picks a granularity: whole writes, pages or sectors. Some crashes also tear pieces at
+// any byte.
 void SimulatedDisk::CrashFile(Content& content, Random& random) {
   constexpr uint64_t kPieces[] = {UINT64_MAX, kPageBytes, kSectorBytes};
   const uint64_t piece_bytes = kPieces[random.Below(3)];
@@ -53,7 +53,7 @@ void SimulatedDisk::Crash() {
     fresh->newest = std::move(content->newest);
     fresh->written = content->written;
     fresh->unreadable = std::move(content->unreadable);
-    content = std::move(fresh);  // Files left open write to what nobody will read.
+    content = std::move(fresh);  // Files that are still open keep the detached contents.
   }
   ++counts_.power_losses;
   fault_ = nullptr;
@@ -83,7 +83,7 @@ SimulatedDisk::Files::iterator SimulatedDisk::Choose(
   return found.empty() ? files_.end() : found[random_.Below(found.size())];
 }
 
-// A byte that was written and synced, and is not on its way to be overwritten.
+// Picks a synced byte that no pending write covers.
 std::optional<uint64_t> SimulatedDisk::ChooseByte(const Content& content, bool newest_too) {
   const uint64_t end = std::min<uint64_t>(content.written.end, content.platter.size());
   if (end <= content.written.begin) return std::nullopt;
@@ -92,7 +92,7 @@ std::optional<uint64_t> SimulatedDisk::ChooseByte(const Content& content, bool n
     const uint64_t at = random_.Between(content.written.begin, end - 1);
     const bool is_newest =
         std::any_of(content.newest.begin(), content.newest.end(),
-                    [&](const Extent& place) { return place.begin <= at && at < place.end; });
+                    [&](const Extent& extent) { return extent.begin <= at && at < extent.end; });
     const bool is_unsynced =
         std::any_of(content.unsynced.begin(), content.unsynced.end(), [&](const auto& write) {
           return write.first <= at && at < write.first + write.second.size();
@@ -123,8 +123,8 @@ std::optional<std::string> SimulatedDisk::LoseSector(const std::string& part) {
   if (!at) return std::nullopt;
   const Extent sector = {*at / kSectorBytes * kSectorBytes,
                          *at / kSectorBytes * kSectorBytes + kSectorBytes};
-  const auto shares = [&](const Extent& place) {
-    return place.begin < sector.end && sector.begin < place.end;
+  const auto shares = [&](const Extent& extent) {
+    return extent.begin < sector.end && sector.begin < extent.end;
   };
   if (std::any_of(content.newest.begin(), content.newest.end(), shares)) return std::nullopt;
   content.unreadable.push_back(sector);

@@ -1,4 +1,4 @@
-// What a simulated disk can be told to do wrong, and the count of what it did.
+// The faults that a simulated disk can inject, and their counts.
 #pragma once
 
 #include <array>
@@ -8,38 +8,38 @@
 
 namespace sim {
 
-// What the next operations meet. Set and cleared at any time; a crash clears all.
+// Faults for upcoming operations. They can be changed at any time, and a crash clears them.
 struct DiskFaults {
   static constexpr uint64_t kForEver = UINT64_MAX;
 
-  // So many of the next writes, syncs and reads fail with EIO; each counts down by itself.
+  // The numbers of upcoming writes, syncs and reads that fail with EIO. Each counts down.
   //
-  // A failed write has put an arbitrary beginning of its bytes into the file. A failed sync has
-  // brought an arbitrary part of the unsynced writes to the platter and dropped the rest: readers
-  // see it, a later sync succeeds, and a crash takes it (fsyncgate).
+  // A failed write stores an arbitrary prefix. A failed sync makes an arbitrary part of the
+  // unsynced writes durable. The rest stays readable and later syncs succeed, but a crash loses it
+  // (fsyncgate).
   uint64_t write_errors = 0;
   uint64_t sync_errors = 0;
   uint64_t read_errors = 0;
-  // And beside that, so many in a million, by chance.
+  // Additional random failures, in parts per million.
   uint32_t write_error_ppm = 0;
   uint32_t sync_error_ppm = 0;
   uint32_t read_error_ppm = 0;
-  uint32_t read_flip_ppm = 0;  // A bit is wrong in what is read; the disk is not.
+  uint32_t read_flip_ppm = 0;  // Flips a bit in the returned data only.
   // ENOSPC, while true. A file that could not be created is not there.
   bool no_space_to_create = false;
   bool no_space_to_write = false;  // As on a file system that copies on write.
 };
 
-// By kind, what really happened. Counts add up over disks and lives.
+// Counts injected faults by kind. The counts add up across disks and restarts.
 struct DiskFaultCounts {
   uint64_t writes = 0;  // These two are work, not faults.
   uint64_t syncs = 0;
 
   uint64_t power_losses = 0;      // Calls of Crash.
   uint64_t cut_changes = 0;       // Power went in the middle of a change.
-  uint64_t writes_lost = 0;       // Unsynced writes of which nothing outlived a crash.
-  uint64_t writes_torn = 0;       // Of which a part did.
-  uint64_t writes_reordered = 0;  // That outlived an earlier one of the same file.
+  uint64_t writes_lost = 0;       // Unsynced writes that a crash lost entirely.
+  uint64_t writes_torn = 0;       // Unsynced writes that survived in part.
+  uint64_t writes_reordered = 0;  // Writes that survived while an earlier one to the file did not.
   uint64_t bits_flipped = 0;      // At rest.
   uint64_t reads_flipped = 0;
   uint64_t sectors_lost = 0;
@@ -48,7 +48,7 @@ struct DiskFaultCounts {
   uint64_t no_space = 0;  // Operations refused.
   uint64_t write_errors = 0;
   uint64_t sync_errors = 0;
-  uint64_t syncs_dropped = 0;  // Of those: that lost data which readers go on to see.
+  uint64_t syncs_dropped = 0;  // Failed syncs that lost data which stays readable.
   uint64_t read_errors = 0;
 
   // The faults with their names, for a report.

@@ -21,27 +21,27 @@ class VirtualNetwork {
     uint64_t delay_min_ms = 1;
     uint64_t delay_max_ms = 1;
   };
-  struct Letter {
+  struct Packet {
     raft::NodeId from;
     raft::NodeId to;
-    std::string bytes;  // As on the wire: what the codec loses is lost here as well.
+    std::string bytes;  // Encoded, so that codec bugs show in the simulation.
   };
 
   explicit VirtualNetwork(Random& random) : random_(random) {}
 
   void SetFaults(const Faults& faults) { faults_ = faults; }
   void Cut(raft::NodeId from, raft::NodeId to) { cut_.insert({from, to}); }
-  // What `from` sends is lost if it is larger than this: a black hole for large packets.
+  // Drops larger messages from `from`, like an MTU black hole.
   void LimitSize(raft::NodeId from, size_t bytes_max) { bytes_max_[from] = bytes_max; }
   void Heal() {
     cut_.clear();
     bytes_max_.clear();
   }
-  // Under way from one node to another.
+  // Counts the bytes in flight from one node to another.
   size_t FlyingBytes(raft::NodeId from, raft::NodeId to) const {
     size_t bytes = 0;
-    for (const auto& [due, letter] : flying_) {
-      if (letter.from == from && letter.to == to) bytes += letter.bytes.size();
+    for (const auto& [due, packet] : flying_) {
+      if (packet.from == from && packet.to == to) bytes += packet.bytes.size();
     }
     return bytes;
   }
@@ -49,40 +49,40 @@ class VirtualNetwork {
 
   void Send(uint64_t now_ms, raft::NodeId from, raft::NodeId to, const raft::Message& message) {
     if (cut_.contains({from, to}) || random_.Percent(faults_.drop_percent)) return;
-    Letter letter{from, to, {}};
-    raft::Encode(message, letter.bytes);
+    Packet packet{from, to, {}};
+    raft::Encode(message, packet.bytes);
     const auto limit = bytes_max_.find(from);
-    if (limit != bytes_max_.end() && letter.bytes.size() > limit->second) return;
-    if (random_.Percent(faults_.duplicate_percent)) Post(now_ms, letter);
-    Post(now_ms, std::move(letter));
+    if (limit != bytes_max_.end() && packet.bytes.size() > limit->second) return;
+    if (random_.Percent(faults_.duplicate_percent)) Post(now_ms, packet);
+    Post(now_ms, std::move(packet));
   }
 
-  // Takes the next letter that is due; false if none is.
-  bool Receive(uint64_t now_ms, Letter& letter) {
+  // Takes the next packet that is due; false if none is.
+  bool Receive(uint64_t now_ms, Packet& packet) {
     while (!flying_.empty() && flying_.begin()->first.first <= now_ms) {
-      letter = std::move(flying_.begin()->second);
+      packet = std::move(flying_.begin()->second);
       flying_.erase(flying_.begin());
-      if (!cut_.contains({letter.from, letter.to})) return true;
+      if (!cut_.contains({packet.from, packet.to})) return true;
     }
     return false;
   }
 
-  // For one whose receiver cannot take it now.
-  void PutBack(uint64_t due_ms, Letter letter) {
-    flying_.emplace(std::pair(due_ms, next_++), std::move(letter));
+  // Requeues a message that its receiver cannot take now.
+  void PutBack(uint64_t due_ms, Packet packet) {
+    flying_.emplace(std::pair(due_ms, next_++), std::move(packet));
   }
 
  private:
-  void Post(uint64_t now_ms, Letter letter) {
+  void Post(uint64_t now_ms, Packet packet) {
     const uint64_t delay_ms = random_.Between(faults_.delay_min_ms, faults_.delay_max_ms);
-    PutBack(now_ms + delay_ms, std::move(letter));
+    PutBack(now_ms + delay_ms, std::move(packet));
   }
 
   Random& random_;
   Faults faults_;
   std::set<std::pair<raft::NodeId, raft::NodeId>> cut_;
   std::map<raft::NodeId, size_t> bytes_max_;                // By sender.
-  std::map<std::pair<uint64_t, uint64_t>, Letter> flying_;  // By the time it is due, then as sent.
+  std::map<std::pair<uint64_t, uint64_t>, Packet> flying_;  // By the time it is due, then as sent.
   uint64_t next_ = 0;
 };
 

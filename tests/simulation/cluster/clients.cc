@@ -8,7 +8,7 @@ namespace {
 using linearizability::Outcome;
 
 constexpr int kHopsMax = 8;
-constexpr uint32_t kLostPpm = 2000;  // Of requests and replies each.
+constexpr uint32_t kLostPpm = 2000;  // Applies to requests and to replies.
 
 std::string ToResp(const Words& words) {
   std::string resp = "*" + std::to_string(words.size()) + "\r\n";
@@ -30,7 +30,7 @@ server::Gate RunOne(server::Partition& partition, const Words& words, bool as_ca
   return partition.Execute(request, writer);
 }
 
-// As EXEC runs them (server/client/transaction.cc): in one turn, as one entry.
+// Runs the commands as EXEC does: atomically, in one log entry.
 server::Gate RunAll(server::Partition& partition, const std::vector<Words>& commands, bool as_came,
                     std::string& reply) {
   if (commands.size() == 1) return RunOne(partition, commands[0], as_came, reply);
@@ -89,8 +89,8 @@ void Clients::Start() {
   }
 }
 
-// The same, or when the next burst begins: a leader that nobody wrote to meanwhile has followers
-// whose logs are all as long.
+// Returns `at`, or the start of the next burst. Between bursts all followers catch up with the
+// leader.
 Time Clients::NextAtWork(Time at) const {
   const Time every = environment_.plan.burst_every;
   if (every == 0 || at % every < every / 5) return at;
@@ -133,11 +133,11 @@ void Clients::Begin(const OperationPtr& operation) {
   }
   if (!operation->patient) {
     const Plan& plan = environment_.plan;
-    const auto patience = static_cast<Time>(random_.Between(
-        static_cast<uint64_t>(plan.patience_min), static_cast<uint64_t>(plan.patience_max)));
-    environment_.queue.At(environment_.queue.now() + patience, [this, operation] {
+    const auto timeout = static_cast<Time>(random_.Between(
+        static_cast<uint64_t>(plan.timeout_min), static_cast<uint64_t>(plan.timeout_max)));
+    environment_.queue.At(environment_.queue.now() + timeout, [this, operation] {
       if (operation->finished) return;
-      // Mostly a client then asks somebody else, and meets the new leader while others do not.
+      // Most clients then try another node, so some reach the new leader while others do not.
       if (random_.Percent(manners_[operation->client].leaves_percent)) {
         ViewOf(operation->client, operation->partition) = 0;
       }
@@ -150,7 +150,7 @@ void Clients::Begin(const OperationPtr& operation) {
 Seat& Clients::ViewOf(size_t client, uint32_t partition) {
   Seat& view = views_[{client, partition}];
   if (view == 0) {
-    view = random_.Between(1, environment_.plan.nodes);  // Anybody tells.
+    view = random_.Between(1, environment_.plan.nodes);  // Any node can redirect.
   }
   return view;
 }
@@ -185,7 +185,7 @@ void Clients::Arrive(const OperationPtr& operation, uint64_t attempt, Seat at) {
         [this, operation, attempt, at, reply] { OnReply(operation, attempt, at, reply); });
   };
   if (environment_.node(at).Submit(operation->partition, std::move(command), answer)) return;
-  // Refused: nobody listens there.
+  // The connection is refused.
   if (operation->finished || operation->attempt != attempt) return;
   ViewOf(operation->client, operation->partition) = 0;
   Retry(operation, static_cast<Time>(random_.Between(10, 100)) * kMillisecond);

@@ -1,5 +1,5 @@
-// The clients of a simulated cluster: each asks one thing at a time, of the node that it believes
-// to lead, follows MOVED, and loses patience. What they asked and were told becomes a history.
+// The clients of a simulated cluster. Each sends one request at a time to the presumed leader,
+// follows MOVED and times out. Requests and replies are recorded as a history.
 #pragma once
 
 #include <cstdint>
@@ -35,14 +35,15 @@ class Clients {
   Clients(Environment environment, uint64_t seed);
 
   void Start();
-  void Stop() { stopped_ = true; }  // Nothing new is asked.
+  void Stop() { stopped_ = true; }  // Starts no new operations.
   const linearizability::History& history() const { return history_; }
   const Counts& counts() const { return counts_; }
 
-  // Writes and reads in a partition until that works; `done` then. For the end of a run.
+  // Writes and reads in a partition until that succeeds, then calls `done`. Used at the end of a
+  // run.
   void Probe(uint32_t partition, std::function<void()> done);
-  // Reads every object that is checked, so that the history ends with what is there. `done` when
-  // all answers came.
+  // Reads every checked object, so that the history ends with the final state. Calls `done` after
+  // the last reply.
   void ReadAll(std::function<void()> done);
 
  private:
@@ -56,13 +57,13 @@ class Clients {
     int hops = 0;
     bool under_way = false;  // An attempt was sent and not answered.
     bool finished = false;
-    bool patient = false;  // Never gives up: the run's own.
+    bool patient = false;  // The run's own operations retry forever.
     std::function<void(linearizability::Outcome, const std::string& reply)> then;
   };
   struct Manner {
     bool only_reads = false;
-    uint64_t wanders_percent = 0;  // Before an operation: asks anybody, not whom it knows.
-    uint64_t leaves_percent = 70;  // Whom it lost patience with.
+    uint64_t wanders_percent = 0;  // The chance of sending an operation to a random node.
+    uint64_t leaves_percent = 70;  // The chance of switching nodes after a timeout.
   };
   using OperationPtr = std::shared_ptr<Operation>;
   static constexpr size_t kUnrecorded = SIZE_MAX;
@@ -91,7 +92,7 @@ class Clients {
   std::vector<Manner> manners_;  // By client; the run itself is client 0.
   linearizability::History history_;
   Counts counts_;
-  int64_t stamp_ = 0;  // Of calls and returns, in their order.
+  int64_t stamp_ = 0;  // Orders calls and returns.
   bool stopped_ = false;
 };
 

@@ -1,5 +1,5 @@
-// Virtual time: what is to happen and when. Equal times go by the order in which they were asked
-// for, so that a run depends on nothing but its seed.
+// Schedules events in virtual time. Simultaneous events run in scheduling order, so that a run
+// depends only on its seed.
 #pragma once
 
 #include <algorithm>
@@ -23,19 +23,19 @@ class EventQueue {
 
   Time now() const { return now_; }
   bool empty() const { return heap_.empty(); }
-  Time next() const { return heap_.front().at; }  // Of a queue that is not empty.
-  uint64_t done() const { return done_; }         // How many have happened.
+  Time next() const { return heap_.front().at; }  // The queue must not be empty.
+  uint64_t done() const { return done_; }         // Counts the events that have run.
 
   void At(Time at, Work work) {
-    uint32_t place = static_cast<uint32_t>(works_.size());
+    uint32_t index = static_cast<uint32_t>(works_.size());
     if (free_.empty()) {
       works_.push_back(std::move(work));
     } else {
-      place = free_.back();
+      index = free_.back();
       free_.pop_back();
-      works_[place] = std::move(work);
+      works_[index] = std::move(work);
     }
-    heap_.push_back({std::max(at, now_), ++last_, place});
+    heap_.push_back({std::max(at, now_), ++last_, index});
     std::push_heap(heap_.begin(), heap_.end());
   }
 
@@ -44,14 +44,14 @@ class EventQueue {
     std::pop_heap(heap_.begin(), heap_.end());
     const Event event = heap_.back();
     heap_.pop_back();
-    Work work = std::move(works_[event.place]);
-    free_.push_back(event.place);
+    Work work = std::move(works_[event.index]);
+    free_.push_back(event.index);
     now_ = event.at;
     ++done_;
     work();
   }
 
-  // Nothing happens until then.
+  // No event may be due before `at`.
   void JumpTo(Time at) { now_ = std::max(now_, at); }
   void Clear() {
     heap_.clear();
@@ -63,7 +63,7 @@ class EventQueue {
   struct Event {
     Time at;
     uint64_t number;
-    uint32_t place;                             // In works_: what is sorted is small.
+    uint32_t index;  // An index into works_, which keeps heap elements small.
     bool operator<(const Event& other) const {  // The heap's top is the earliest.
       return at != other.at ? at > other.at : number > other.number;
     }
@@ -71,7 +71,7 @@ class EventQueue {
 
   std::vector<Event> heap_;
   std::vector<Work> works_;
-  std::vector<uint32_t> free_;  // Places in works_ that hold none.
+  std::vector<uint32_t> free_;  // Unused indexes of works_.
   Time now_ = 0;
   uint64_t last_ = 0;
   uint64_t done_ = 0;

@@ -1,4 +1,4 @@
-// The kinds of misfortune, by name, and how often each has come.
+// The kinds of faults, with their names and counts.
 #pragma once
 
 #include <array>
@@ -10,36 +10,36 @@ namespace sim {
 
 enum class Fault : uint8_t {
   kPartition,      // The nodes fall into two halves, or one is cut off.
-  kIsolateLeader,  // A leader of some partition is.
+  kIsolateLeader,  // The leader of a partition is cut off.
   kOneWay,         // Some links carry nothing in one direction.
   kPartial,        // Some links carry nothing.
-  kRing,           // Each hears its neighbours alone.
-  kBridge,         // Two halves hear one node in between.
+  kRing,           // Each node reaches only its neighbours.
+  kBridge,         // Two halves are connected only through one node.
   kFlapping,       // A cut that comes and goes.
-  kBrokenLinks,    // Connections break, and what was under way is lost.
-  kLoss,           // Letters are lost.
-  kDuplicates,     // Come twice.
-  kReordering,     // Overtake each other.
-  kDelay,          // Take long.
+  kBrokenLinks,    // Connections break and lose the messages in flight.
+  kLoss,           // Messages are lost.
+  kDuplicates,     // Messages arrive twice.
+  kReordering,     // Messages arrive out of order.
+  kDelay,          // Messages arrive late.
   kKill,           // A process ends at once; the kernel keeps what it wrote.
   kPowerLoss,      // A machine goes down.
-  kPowerLossAll,   // All machines do, at once.
-  kCrashAtChange,  // Power goes at a chosen write, sync, creation or renaming.
-  kRestart,        // A process ends in order, and starts again.
-  kPause,          // A process does not run for a while, and goes on in the middle.
+  kPowerLossAll,   // All machines go down at once.
+  kCrashAtChange,  // Power fails during a chosen write, sync, creation or rename.
+  kRestart,        // A process shuts down cleanly and restarts.
+  kPause,          // A process is suspended and later resumed.
   kClockJump,      // A wall clock jumps.
   kClockDrift,     // Clocks run at different speeds.
   kSlowDisk,       // Writes and syncs take long.
-  kStuckDisk,      // They do not end for a while.
+  kStuckDisk,      // Writes and syncs hang for a while.
   kWriteError,     // EIO.
   kSyncError,      // EIO.
   kReadError,      // EIO.
   kNoSpace,        // ENOSPC.
   kStoreError,     // The checkpoint store fails.
-  kBitFlip,        // What is stored changes.
-  kLostSector,     // Or cannot be read any more.
-  kLostFile,       // Or is gone.
-  kReplacedDisk,   // The whole disk is gone, and an empty one stands in its place.
+  kBitFlip,        // Stored data is corrupted.
+  kLostSector,     // A sector becomes unreadable.
+  kLostFile,       // A file disappears.
+  kReplacedDisk,   // An empty disk replaces the old one.
   kForget,         // A member is to be removed.
   kTransfer,       // A leader is asked to hand over.
   kCheckpoint,     // A checkpoint is asked for.
@@ -66,7 +66,7 @@ class FaultSet {
     all.bits_ = (uint64_t{1} << kFaultKinds) - 1;
     return all;
   }
-  // "kill,pause"; nullopt for a name that is none.
+  // Parses a list such as "kill,pause". Returns nullopt for an unknown name.
   static std::optional<FaultSet> Parse(std::string_view names) {
     FaultSet set;
     while (!names.empty()) {

@@ -16,7 +16,7 @@ uint64_t HashOf(const raft::Entry& entry) {
   return HashOf(payload) * 31 + static_cast<uint64_t>(entry.kind);
 }
 
-std::string Place(raft::Term term, raft::Index index) {
+std::string PositionText(raft::Term term, raft::Index index) {
   return std::to_string(term) + "/" + std::to_string(index);
 }
 
@@ -39,17 +39,17 @@ std::string Invariants::AfterFlush(SimNode& node, SimReplica& replica) {
   return "partition " + std::to_string(replica.host->id()) + ": " + fault;
 }
 
-// A voter never forgets: what it has stored is there after a restart, or it does not take part.
+// After a restart, a voter must either have all the state that it stored or stay out of the group.
 std::string Invariants::CheckMemory(Group& group, SimNode& node, SimReplica& replica) {
   const raft::Core& core = replica.host->partition().replica().core();
   const raft::Log& log = core.log();
   Stored& stored = group.stored[core.id()];
-  const bool restarted = stored.life != 0 && stored.life != node.life();
+  const bool restarted = stored.incarnation != 0 && stored.incarnation != node.incarnation();
   if (restarted && std::max(replica.recovered_last, log.base().index) < stored.last) {
     return "takes part with a log up to " + std::to_string(replica.recovered_last) +
            " though it had stored it up to " + std::to_string(stored.last);
   }
-  stored = {node.life(), log.stored()};
+  stored = {node.incarnation(), log.stored()};
   return "";
 }
 
@@ -60,9 +60,9 @@ std::string Invariants::CheckLeader(Group& group, SimNode& node, SimReplica& rep
   replica.led_term = core.term();
   ++elections_;
   const auto [found, first] =
-      group.leaders.try_emplace(core.term(), Leader{node.seat(), node.life()});
+      group.leaders.try_emplace(core.term(), Leader{node.seat(), node.incarnation()});
   const Leader& known = found->second;
-  if (!first && (known.node != node.seat() || known.life != node.life())) {
+  if (!first && (known.node != node.seat() || known.incarnation != node.incarnation())) {
     return "two leaders in term " + std::to_string(core.term()) + ": node " +
            std::to_string(known.node) + " and node " + std::to_string(node.seat());
   }
@@ -70,15 +70,17 @@ std::string Invariants::CheckLeader(Group& group, SimNode& node, SimReplica& rep
     const Committed& entry = group.committed[index - 1];
     if (entry.committed_in >= core.term()) continue;
     const std::optional<raft::Term> own = core.log().TermAt(index);
-    if (!own && index <= core.last().index) break;  // Compacted, with all before it.
+    // This entry and all earlier ones are compacted.
+    if (!own && index <= core.last().index) break;
     if (own && *own == entry.term) continue;
     return "the leader of term " + std::to_string(core.term()) + " lacks the committed entry " +
-           Place(entry.term, index) + " and has " + (own ? Place(*own, index) : "nothing");
+           PositionText(entry.term, index) + " and has " +
+           (own ? PositionText(*own, index) : "nothing");
   }
   return "";
 }
 
-// Log matching (§5.3): what has one index and one term is one entry, with one entry before it.
+// Log matching (§5.3): an index and a term identify one entry and its predecessor.
 std::string Invariants::CheckLog(Group& group, SimReplica& replica) {
   const raft::Core& core = replica.host->partition().replica().core();
   const raft::Log& log = core.log();
@@ -89,7 +91,7 @@ std::string Invariants::CheckLog(Group& group, SimReplica& replica) {
     terms.clear();
     replica.terms_after = base;
   }
-  // How much of what was seen is still there.
+  // Find the prefix of the log that is unchanged since the last check.
   raft::Index same = std::min<raft::Index>(replica.terms_after + terms.size(), last);
   while (same > base && log.TermAt(same) != terms[same - replica.terms_after - 1]) --same;
   if (same < replica.terms_after) same = replica.terms_after;
@@ -106,13 +108,13 @@ std::string Invariants::CheckLog(Group& group, SimReplica& replica) {
 std::string Invariants::CheckEntry(Group& group, const raft::Core& core, raft::Index index) {
   const raft::Entry* entry = core.log().Find(index);
   const std::optional<raft::Term> before = core.log().TermAt(index - 1);
-  if (entry == nullptr || !before) return "";  // Not in memory: checked when it came.
+  if (entry == nullptr || !before) return "";  // It was checked while it was in memory.
   if (group.proposed.size() <= index) group.proposed.resize(index + 1);
   const Proposed own{entry->term, *before, HashOf(*entry)};
   for (const Proposed& known : group.proposed[index]) {
     if (known.term != own.term) continue;
     if (known.hash == own.hash && known.term_before == own.term_before) return "";
-    return "two entries are both " + Place(own.term, index);
+    return "two entries are both " + PositionText(own.term, index);
   }
   group.proposed[index].push_back(own);
   return "";
@@ -143,11 +145,11 @@ std::string Invariants::CheckCommit(Group& group, SimReplica& replica) {
 std::string Invariants::CheckState(SimNode& node, const SimReplica& replica) {
   server::Partition& partition = replica.host->partition();
   if (!partition.started() || partition.replica().rebuilding()) return "";
-  // Amid a turn: that entries were cut off the log may be known to the core alone as yet.
+  // In the middle of an iteration, only the core may know of a truncation.
   if (partition.replica().core().HasOutput()) return "";
-  partition.Seal();  // What ran in a turn that has not ended counts as well.
+  partition.Seal();  // Include the commands of the current iteration.
   const raft::Index executed = partition.executed();
-  if (executed > partition.replica().core().commit()) return "";  // Ahead, as a leader may be.
+  if (executed > partition.replica().core().commit()) return "";  // A leader may be ahead.
   if (!replica.host->partition().replica().core().log().TermAt(executed)) return "";
   Group& group = groups_[replica.host->id()];
   const storage::KeyspaceDigest digest = storage::Digest(partition.keyspace());

@@ -1,5 +1,5 @@
-// What must hold for Raft whatever happens, checked after every turn of every replica: the safety
-// properties of Raft paper figure 3, over all that the groups ever had.
+// Checks the safety properties of Raft paper figure 3 against each group's whole history, after
+// every flush of every replica.
 #pragma once
 
 #include <cstdint>
@@ -15,10 +15,10 @@ namespace sim {
 
 class Invariants {
  public:
-  // Empty, or what does not hold.
+  // Returns the violation, or an empty string.
   std::string AfterFlush(SimNode& node, SimReplica& replica);
-  // State machine safety: replicas that ran the same committed entries hold the same. Costs a walk
-  // over the keys, so it is asked for now and then.
+  // State machine safety: replicas that ran the same committed entries hold the same data. The
+  // check scans all keys, so it runs only occasionally.
   std::string CheckState(SimNode& node, const SimReplica& replica);
 
   uint64_t elections() const { return elections_; }
@@ -28,9 +28,9 @@ class Invariants {
  private:
   struct Leader {
     Seat node;
-    uint64_t life;
+    uint64_t incarnation;
   };
-  struct Proposed {  // One that was ever at this place of some log.
+  struct Proposed {  // An entry that some log has held at this index.
     raft::Term term;
     raft::Term term_before;
     uint64_t hash;
@@ -44,7 +44,7 @@ class Invariants {
     Seat node;
   };
   struct Stored {
-    uint64_t life = 0;
+    uint64_t incarnation = 0;
     raft::Index last = 0;
   };
   struct Group {

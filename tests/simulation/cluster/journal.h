@@ -1,5 +1,5 @@
-// What happened in a run: the last events of each node, for a person, and a hash of everything, by
-// which two runs of one seed are compared.
+// Records a run. It keeps each node's last events for diagnosis, and a hash of all events for
+// comparing two runs of one seed.
 #pragma once
 
 #include <cstdint>
@@ -19,18 +19,18 @@ class Journal {
   explicit Journal(const EventQueue& queue) : queue_(queue) {}
 
   void Note(uint64_t node, std::string event);
-  // Only counts for the hash.
+  // Adds a value to the hash without recording an event.
   void Mix(uint64_t value) { hash_ = (hash_ ^ value) * 0x9E3779B97F4A7C15u + (hash_ >> 29); }
   void Mix(std::string_view bytes);
 
   uint64_t hash() const { return hash_; }
-  // Everything is printed as it comes.
+  // Prints each event as it happens.
   void set_verbose(bool verbose) { verbose_ = verbose; }
   // The last events of each node.
   std::string Text() const;
 
  private:
-  static constexpr size_t kKept = 60;  // A node.
+  static constexpr size_t kKept = 60;  // Events per node.
 
   struct Entry {
     Time at;

@@ -98,11 +98,12 @@ std::string Liveness::CheckGroup(uint32_t partition, Time now) {
       if (((chosen >> i) & 1) == 0) continue;
       members.push_back(voters[i]);
       seats |= uint64_t{1} << voters[i]->seat();
-      wait.lives += voters[i]->life();
+      wait.incarnations += voters[i]->incarnation();
     }
     if (!CanElect(partition, members) || !IsUndisturbed(members, voters)) continue;
     const auto found = before.find(seats);
-    if (found != before.end() && found->second.lives == wait.lives) wait = found->second;
+    if (found != before.end() && found->second.incarnations == wait.incarnations)
+      wait = found->second;
     waits[seats] = wait;
     longest_ = std::max(longest_, now - wait.began);
     if (now - wait.began <= Limit()) continue;

@@ -1,5 +1,5 @@
-// What Raft promises besides safety: a majority of voters that run and hear each other elects a
-// leader within a bounded time. Reports a partition where it does not.
+// Checks Raft's liveness: a running, connected majority of voters must elect a leader within a
+// bounded time.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +17,7 @@ class Liveness {
  public:
   static constexpr Time kCheckEvery = 50 * kMillisecond;
 
-  // All must outlive it.
+  // The arguments must outlive this object.
   Liveness(const Plan& plan, const Network& network,
            const std::vector<std::unique_ptr<SimNode>>& nodes)
       : plan_(plan), network_(network), nodes_(nodes) {}
@@ -31,7 +31,8 @@ class Liveness {
   using Members = std::vector<const SimNode*>;
   struct Wait {
     Time began = 0;
-    uint64_t lives = 0;  // The members' process starts, added up: a restart begins a new wait.
+    uint64_t incarnations =
+        0;  // The members' process starts, added up: a restart begins a new wait.
   };
 
   bool IsLed(uint32_t partition) const;

@@ -6,7 +6,7 @@ namespace sim {
 namespace {
 
 constexpr Time kDownMax = 4 * kSecond;
-// Between two machines at most twice that, and less than the lease's margin of a tenth.
+// Two machines differ by at most twice this value, which is within the lease's 10% margin.
 constexpr uint64_t kDriftPpmMax = 40'000;
 
 }  // namespace
@@ -39,7 +39,7 @@ void Nemesis::Next() {
     fault = static_cast<Fault>(random_.Below(kFaultKinds));
   }
   Strike(fault);
-  if (random_.Percent(8)) Calm();  // So that the cluster is whole now and then.
+  if (random_.Percent(8)) Calm();  // Let the cluster recover occasionally.
   const Time rest = std::max<Time>(0, undisturbed_until_ - environment_.queue.now());
   Later(rest + Duration(environment_.plan.fault_pause_max), [this] { Next(); });
 }
@@ -60,7 +60,7 @@ void Nemesis::Stop() {
   stopped_ = true;
   Note("faults stop");
   Calm();
-  // As TCP does it: a snapshot of many pieces that overtake each other begins anew each time.
+  // Keep messages in order, as TCP does. Reordered chunks would restart a large snapshot forever.
   Network::Quality quality = environment_.plan.network;
   quality.ordered = true;
   environment_.network.set_quality(quality);
@@ -74,7 +74,7 @@ void Nemesis::Stop() {
 
 void Nemesis::OnProcessEnded(SimNode& node, bool machine_too) {
   BreakLinks(node);
-  // What serves a killed process's sockets closes them; of a machine that is gone nobody hears.
+  // The kernel closes a killed process's sockets. A machine that goes down just falls silent.
   if (!machine_too) {
     for (const auto& peer : environment_.nodes) {
       if (peer->seat() == node.seat()) continue;
@@ -115,8 +115,6 @@ SimNode* Nemesis::AnyLeader(uint32_t& partition) {
   return nullptr;
 }
 
-// --- Processes and machines ---
-
 bool Nemesis::StrikeProcess(Fault fault) {
   SimNode& node = AnyNode();
   uint32_t partition = 0;
@@ -129,7 +127,7 @@ bool Nemesis::StrikeProcess(Fault fault) {
     }
     case Fault::kPowerLoss: {
       if (environment_.plan.sync_mode != storage::SyncMode::kAlways) {
-        DamagedNode().LosePower();  // It may have forgotten, and others must not have.
+        DamagedNode().LosePower();  // This may lose data, which only the damaged nodes may do.
         return true;
       }
       SimNode* leader = random_.Percent(30) ? AnyLeader(partition) : &node;
@@ -161,7 +159,7 @@ bool Nemesis::StrikeProcess(Fault fault) {
                                 "pauses for " + std::to_string(duration / kMillisecond) + " ms");
       leader->Pause(duration);
       if (MayCut() && random_.Percent(30)) {
-        // Nor does it hear, when it goes on, what the others did meanwhile.
+        // After it resumes, it does not learn what happened meanwhile.
         Isolate(leader->seat());
         HealLater(duration + Duration(2 * kSecond));
       }
@@ -180,8 +178,6 @@ bool Nemesis::StrikeProcess(Fault fault) {
       return false;
   }
 }
-
-// --- Disks ---
 
 bool Nemesis::StrikeDisk(Fault fault) {
   SimNode& node = AnyNode();
@@ -207,7 +203,7 @@ bool Nemesis::StrikeDisk(Fault fault) {
       node.disk().faults().sync_errors = 1;
       return true;
     case Fault::kReadError: {
-      // Who cannot read its log loses a replica: of each partition a majority can.
+      // A read error loses a replica, so a majority of each partition must be spared.
       if (environment_.plan.damaged.empty()) return false;
       SimNode& reader = DamagedNode();
       reader.disk_damaged = true;
@@ -253,7 +249,7 @@ SimNode& Nemesis::DamagedNode() {
 
 void Nemesis::Damage(Fault fault) {
   SimNode& node = DamagedNode();
-  if (random_.Percent(70)) node.Kill();  // Else it meets what it reads while it runs.
+  if (random_.Percent(70)) node.Kill();  // Otherwise the running process finds the damage.
   std::optional<std::string> path;
   if (fault == Fault::kBitFlip) path = node.disk().FlipBit();
   if (fault == Fault::kLostSector) path = node.disk().LoseSector();
@@ -262,8 +258,6 @@ void Nemesis::Damage(Fault fault) {
   node.disk_damaged = true;
   environment_.journal.Note(node.seat(), std::string(NameOf(fault)) + " in " + *path);
 }
-
-// --- What an operator or the cluster itself asks for ---
 
 bool Nemesis::StrikeTransfer() {
   uint32_t partition = 0;
@@ -277,7 +271,7 @@ bool Nemesis::StrikeTransfer() {
   const SimNode& to = *members[random_.Below(members.size())];
   if (!leader->TransferLeadership(partition, to.self())) return false;
   if (MayCut() && random_.Percent(50)) {
-    // Who hands over does not hear what comes of it.
+    // The old leader does not learn the outcome of its handover.
     const Time soon = random_.Percent(50) ? 0 : static_cast<Time>(random_.Below(10 * kMillisecond));
     Later(soon, [this, seat = leader->seat()] { Deafen(seat); });
     HealLater(soon + Duration(3 * kSecond));

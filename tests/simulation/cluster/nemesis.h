@@ -1,5 +1,5 @@
-// Misfortune: strikes a simulated cluster with the faults that its plan names, one after another
-// and several at a time, and mends everything when it is told to stop.
+// Injects the planned faults into a simulated cluster, in sequence and overlapping. It repairs them
+// all when it is stopped.
 #pragma once
 
 #include <memory>
@@ -25,9 +25,9 @@ class Nemesis {
       : environment_(environment), random_(seed) {}
 
   void Start();
-  void Stop();  // Everybody runs and hears each other, and disks work from now on.
+  void Stop();  // Restores all processes, links and disks.
 
-  // A process ended, for whatever reason: somebody starts it again.
+  // Schedules the restart of a process that has ended for any reason.
   void OnProcessEnded(SimNode& node, bool machine_too);
 
   const FaultCounts& counts() const { return counts_; }
@@ -46,10 +46,10 @@ class Nemesis {
   void CutBridge();
   void CutSome(bool one_way);
   void Isolate(Seat id);
-  void Deafen(Seat id);  // It is heard, and hears nobody.
+  void Deafen(Seat id);  // The node can send but not receive.
   void Creep(Seat id, uint32_t partition);
   void HealLater(Time delay);
-  // No further fault for so long: this one needs its time.
+  // Suspends further faults, so that the current one can take effect.
   void LeaveAlone(Time time) { undisturbed_until_ = environment_.queue.now() + time; }
   Time ElectionTimeouts(uint64_t count) const {
     return static_cast<Time>(count * environment_.plan.election_timeout_ms) * kMillisecond;

@@ -1,4 +1,4 @@
-// Nemesis: what it does to the network.
+// The network faults of Nemesis.
 #include <algorithm>
 #include <utility>
 
@@ -97,9 +97,9 @@ void Nemesis::Deafen(Seat id) {
   }
 }
 
-// One link after another, so that some elect another leader while one still trusts this one. With
-// clients that work in bursts, it begins when they rest: then the first one has all that there is,
-// and the next burst meets both leaders.
+// Cuts a leader's links one by one, so that some nodes elect a new leader while one still trusts
+// the old one. With bursty clients it starts between bursts. The first node cut off then has the
+// whole log, and the next burst reaches both leaders.
 void Nemesis::Creep(Seat id, uint32_t partition) {
   Note("loses node " + std::to_string(id) + ", one link after another");
   const Time every = environment_.plan.burst_every;

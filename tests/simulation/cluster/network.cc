@@ -3,38 +3,39 @@
 namespace sim {
 namespace {
 
-constexpr uint32_t kHeldByCutPpm = 100'000;  // Of what meets a cut, sent again when it is over.
+// The share of messages on a cut link that are retransmitted after it heals.
+constexpr uint32_t kHeldByCutPpm = 100'000;
 
 }  // namespace
 
-void Network::Send(Seat from, Seat to, std::string letter) {
+void Network::Send(Seat from, Seat to, std::string packet) {
   if (Happens(quality_.drop_ppm)) return;
   const auto min = static_cast<uint64_t>(quality_.delay_min);
   const auto max = static_cast<uint64_t>(quality_.delay_max);
   Time at = queue_.now() + static_cast<Time>(random_.Between(min, max));
   if (Happens(quality_.late_ppm)) at += static_cast<Time>(random_.Below(kSecond));
   if (Happens(quality_.duplicate_ppm)) {
-    Post(from, to, at + static_cast<Time>(random_.Below(20 * kMillisecond)), letter);
+    Post(from, to, at + static_cast<Time>(random_.Below(20 * kMillisecond)), packet);
   }
-  Post(from, to, at, std::move(letter));
+  Post(from, to, at, std::move(packet));
 }
 
-void Network::Post(Seat from, Seat to, Time at, std::string letter) {
+void Network::Post(Seat from, Seat to, Time at, std::string packet) {
   Link& link = links_[{from, to}];
   if (quality_.ordered) {
     at = std::max(at, link.last_arrival);
     link.last_arrival = at;
   }
   queue_.At(at,
-            [this, from, to, connection = link.connection, letter = std::move(letter)]() mutable {
-              if (links_[{from, to}].connection == connection) Arrive(from, to, std::move(letter));
+            [this, from, to, connection = link.connection, packet = std::move(packet)]() mutable {
+              if (links_[{from, to}].connection == connection) Arrive(from, to, std::move(packet));
             });
 }
 
-void Network::Arrive(Seat from, Seat to, std::string letter) {
-  if (cut_.empty() || !IsCut(from, to)) return deliver_(from, to, std::move(letter));
+void Network::Arrive(Seat from, Seat to, std::string packet) {
+  if (cut_.empty() || !IsCut(from, to)) return deliver_(from, to, std::move(packet));
   if (!Happens(kHeldByCutPpm)) return;
-  Post(from, to, queue_.now() + static_cast<Time>(random_.Below(3 * kSecond)), std::move(letter));
+  Post(from, to, queue_.now() + static_cast<Time>(random_.Below(3 * kSecond)), std::move(packet));
 }
 
 }  // namespace sim

@@ -1,8 +1,8 @@
-// The network between the nodes of a simulated cluster: letters in virtual time, over links that
-// can be cut in one direction, slow, lossy, or broken and made anew.
+// The network of a simulated cluster. It delivers messages in virtual time over links that can be
+// slow, lossy, cut in one direction, or broken and reconnected.
 //
-// A link keeps the order of its letters, as TCP does, unless told otherwise; what a broken
-// connection had under way is lost, and a letter that a cut held up may come much later.
+// By default a link keeps messages in order, as TCP does. A broken connection loses its messages in
+// flight. A message delayed by a cut may arrive much later.
 #pragma once
 
 #include <cstdint>
@@ -23,13 +23,13 @@ class Network {
   struct Quality {
     uint32_t drop_ppm = 0;
     uint32_t duplicate_ppm = 0;
-    uint32_t late_ppm = 0;  // Comes up to a second later than it should.
+    uint32_t late_ppm = 0;  // Messages that arrive up to a second late.
     Time delay_min = 100;
     Time delay_max = 500;
     bool ordered = true;
     bool operator==(const Quality&) const = default;
   };
-  using Deliver = std::function<void(Seat from, Seat to, std::string letter)>;
+  using Deliver = std::function<void(Seat from, Seat to, std::string packet)>;
 
   Network(EventQueue& queue, uint64_t seed, Deliver deliver)
       : queue_(queue), random_(seed), deliver_(std::move(deliver)) {}
@@ -37,7 +37,7 @@ class Network {
   void set_quality(const Quality& quality) { quality_ = quality; }
   const Quality& quality() const { return quality_; }
 
-  void Send(Seat from, Seat to, std::string letter);
+  void Send(Seat from, Seat to, std::string packet);
 
   // Nothing passes from `from` to `to` until Heal.
   void Cut(Seat from, Seat to) { cut_.insert({from, to}); }
@@ -47,13 +47,13 @@ class Network {
   }
   void Heal() { cut_.clear(); }
   bool IsCut(Seat from, Seat to) const { return cut_.contains({from, to}); }
-  // What is sent now waits behind a message that a cut held up, as behind a lost TCP segment.
+  // Whether new messages queue behind one that a cut has delayed, as behind a lost TCP segment.
   bool IsHeldUp(Seat from, Seat to) const {
     const auto link = links_.find({from, to});
     return quality_.ordered && link != links_.end() &&
            link->second.last_arrival > queue_.now() + quality_.delay_max;
   }
-  // What is under way from one to the other is lost: their connection broke.
+  // Breaks the connection and drops its messages in flight.
   void Break(Seat from, Seat to) { ++links_[{from, to}].connection; }
 
  private:
@@ -62,8 +62,8 @@ class Network {
     Time last_arrival = 0;
   };
 
-  void Post(Seat from, Seat to, Time at, std::string letter);
-  void Arrive(Seat from, Seat to, std::string letter);
+  void Post(Seat from, Seat to, Time at, std::string packet);
+  void Arrive(Seat from, Seat to, std::string packet);
   bool Happens(uint32_t ppm) { return ppm != 0 && random_.Below(1'000'000) < ppm; }
 
   EventQueue& queue_;

@@ -27,7 +27,7 @@ void DrawDisks(Random& random, Plan& plan) {
   if (random.Percent(70)) {
     plan.checkpoint_log_bytes = random.Between(1, 30) << 10;
     plan.kept_log_bytes = random.Percent(50) ? 0 : random.Between(1, 20) << 10;
-    // So that a snapshot of little data is of many pieces.
+    // Small chunks give even a small snapshot many of them.
     if (random.Percent(70)) plan.snapshot_chunk_bytes = random.Between(1, 4000);
   }
   if (random.Percent(30)) plan.append_bytes = random.Between(1, 2000);
@@ -38,13 +38,13 @@ void DrawDisks(Random& random, Plan& plan) {
         random.Percent(50) ? storage::SyncMode::kEverySecond : storage::SyncMode::kNever;
   }
   if (plan.sync_mode != storage::SyncMode::kAlways) {
-    // What such a mode may lose is what all who had it lost together: only a few nodes lose power
-    // here, and of what a majority acknowledged nothing may be gone.
+    // These modes may lose a write if all its replicas lose power. Only a few nodes lose power
+    // here, so every write that a majority acknowledged must survive.
     for (const Fault fault : {Fault::kPowerLossAll, Fault::kSyncError, Fault::kWriteError}) {
       plan.faults.Remove(fault);
     }
   }
-  // Of each partition a majority keeps its disks.
+  // A majority of each partition keeps its disks.
   std::vector<uint64_t> nodes;
   for (uint64_t id = 1; id <= plan.nodes; ++id) nodes.push_back(id);
   const size_t few = (plan.replicas - 1) / 2;
@@ -54,11 +54,11 @@ void DrawDisks(Random& random, Plan& plan) {
     plan.damaged.push_back(nodes[at]);
     nodes.erase(nodes.begin() + static_cast<std::ptrdiff_t>(at));
   }
-  // Where members leave, the control group may shrink to three, of which two are no minority.
+  // Removing members may shrink the control group to three, where two damaged nodes are a majority.
   if (plan.damaged.size() > 1) plan.faults.Remove(Fault::kForget);
 }
 
-// Who missed a second needs a snapshot, and that is of some pieces, mostly.
+// A replica that lags by a second needs a snapshot, usually of several chunks.
 void DrawSnapshots(Random& random, Plan& plan) {
   plan.checkpoint_log_bytes = random.Between(200, 4000);
   plan.kept_log_bytes = 0;
@@ -77,7 +77,7 @@ Plan Draw(uint64_t seed, const PlanLimits& limits) {
   Plan plan;
   plan.seed = seed;
   plan.checks_leaders = limits.checks_leaders;
-  // Small clusters more often: what goes wrong mostly goes wrong in three.
+  // Prefer small clusters, since most bugs show with three nodes.
   plan.nodes = random.Between(limits.nodes_min, limits.nodes_max);
   if (random.Percent(50)) plan.nodes = random.Between(limits.nodes_min, plan.nodes);
   plan.partitions = static_cast<uint32_t>(random.Between(1, 12));
@@ -98,8 +98,9 @@ Plan Draw(uint64_t seed, const PlanLimits& limits) {
   DrawDisks(random, plan);
   plan.clients = random.Between(2, 10);
   plan.think_max = static_cast<Time>(random.Between(5, 200)) * kMillisecond;
-  plan.patience_max = static_cast<Time>(random.Between(300, 8000)) * kMillisecond;
-  plan.objects = random.Between(1, random.Percent(50) ? 3 : 24);  // Few: clients meet more often.
+  plan.timeout_max = static_cast<Time>(random.Between(300, 8000)) * kMillisecond;
+  // Fewer objects cause more contention.
+  plan.objects = random.Between(1, random.Percent(50) ? 3 : 24);
   if (random.Percent(25)) {
     plan.burst_every = static_cast<Time>(random.Between(3, 6)) * kMillisecond *
                        static_cast<Time>(plan.election_timeout_ms) / 2;

@@ -1,5 +1,4 @@
-// What a seed draws before a run begins: the cluster, its disks and network, the workload, and
-// which faults come.
+// The parameters that a seed determines before a run: cluster, disks, network, workload and faults.
 #pragma once
 
 #include <cstdint>
@@ -14,13 +13,13 @@
 
 namespace sim {
 
-// What the caller fixes; the seed draws the rest.
+// The parameters that the caller fixes. The seed determines the rest.
 struct PlanLimits {
   size_t nodes_min = 3;
   size_t nodes_max = 9;
-  FaultSet faults = FaultSet::All();  // Those that may come.
+  FaultSet faults = FaultSet::All();  // The allowed faults.
   bool quiet = false;                 // No client and no fault: for measuring.
-  Time duration = 0;                  // Of clients and faults; 0: drawn.
+  Time duration = 0;                  // How long clients and faults run. 0: random.
   bool checks_leaders = false;        // Liveness is checked as well.
 };
 
@@ -29,8 +28,8 @@ struct Plan {
 
   size_t nodes = 3;
   uint32_t partitions = 8;
-  uint32_t replicas = 3;  // Of each partition.
-  uint32_t logs = 1;      // Of each node.
+  uint32_t replicas = 3;  // Per partition.
+  uint32_t logs = 1;      // Per node.
   uint64_t election_timeout_ms = 500;
   uint64_t heartbeat_interval_ms = 50;
   bool reads_by_round = false;
@@ -40,25 +39,25 @@ struct Plan {
   uint64_t kept_log_bytes = 0;
   uint64_t held_log_bytes = 1 << 30;  // For followers that take a snapshot.
   size_t snapshot_chunk_bytes = 256 << 10;
-  size_t window_bytes = 32 << 20;  // Of entries in memory, for followers that are behind.
-  size_t append_bytes = 1 << 20;   // Of entries in one message.
-  Time disk_min = 100;             // One write and sync takes between these.
+  size_t window_bytes = 32 << 20;  // Entries kept in memory for lagging followers.
+  size_t append_bytes = 1 << 20;   // Limits the entries in one message.
+  Time disk_min = 100;             // The range of durations for one write and sync.
   Time disk_max = 3000;
   Network::Quality network;
 
   size_t clients = 4;
   Time think_max = 100 * kMillisecond;
-  Time burst_every = 0;  // All clients are at work at the same times; 0: all the time.
-  Time patience_min = 200 * kMillisecond;
-  Time patience_max = 5 * kSecond;
-  size_t objects = 12;  // Of each kind: registers, counters, lists, sets, banks.
-  // How clients are. Who stays with a node that answers sees what a deposed leader says; who goes
-  // elsewhere meanwhile makes that stale.
-  uint64_t readers_percent = 0;    // Of clients: they only read.
-  uint64_t wanderers_percent = 0;  // Of clients: they ask anybody now and then.
+  Time burst_every = 0;  // The period of synchronized client bursts. 0: continuous load.
+  Time timeout_min = 200 * kMillisecond;
+  Time timeout_max = 5 * kSecond;
+  size_t objects = 12;  // Per kind: registers, counters, lists, sets, banks.
+  // Client behaviour. Clients that stay with one node read from a deposed leader, while clients
+  // that switch nodes make its data stale.
+  uint64_t readers_percent = 0;    // Clients that only read.
+  uint64_t wanderers_percent = 0;  // Clients that sometimes pick a random node.
 
-  Time duration = 30 * kSecond;  // Clients work and faults come.
-  FaultSet faults;               // That come in this run.
+  Time duration = 30 * kSecond;  // How long clients and faults run.
+  FaultSet faults;
   Time fault_pause_max = 2 * kSecond;
   bool checks_leaders = false;
   std::vector<uint64_t> damaged;  // Nodes whose disks may lose or change what they hold.

@@ -11,7 +11,7 @@ class SimClock {
  public:
   SimClock(const EventQueue& queue, Time uptime) : queue_(queue), base_(uptime) {}
 
-  // Runs faster or slower than time itself by so much from now on.
+  // Sets the clock's rate relative to true time from now on.
   void set_drift_ppm(int64_t ppm) {
     base_ = monotonic();
     since_ = queue_.now();

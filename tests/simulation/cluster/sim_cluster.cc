@@ -27,10 +27,10 @@ SimCluster::SimCluster(const Plan& plan)
       random_(plan.seed),
       journal_(queue_),
       network_(queue_, random_.Next(),
-               [this](Seat from, Seat to, std::string letter) {
+               [this](Seat from, Seat to, std::string packet) {
                  journal_.Mix(static_cast<uint64_t>(queue_.now()));
-                 journal_.Mix(letter);
-                 nodes_[to - 1]->OnLetter(from, std::move(letter));
+                 journal_.Mix(packet);
+                 nodes_[to - 1]->OnPacket(from, std::move(packet));
                }),
       clients_({.queue = queue_,
                 .journal = journal_,
@@ -55,11 +55,11 @@ SimCluster::SimCluster(const Plan& plan)
 SimCluster::~SimCluster() {
   ending_ = true;
   nodes_.clear();
-  queue_.Clear();  // What is left refers to nothing that is still there.
+  queue_.Clear();  // The remaining events refer to destroyed objects.
 }
 
-void SimCluster::Send(Seat from, Seat to, std::string letter) {
-  network_.Send(from, to, std::move(letter));
+void SimCluster::Send(Seat from, Seat to, std::string packet) {
+  network_.Send(from, to, std::move(packet));
 }
 
 void SimCluster::OnFlushed(SimNode& node, SimReplica& replica) {
@@ -140,7 +140,7 @@ RunResult SimCluster::Run() {
   return result;
 }
 
-// The cluster serves again on every partition.
+// Waits until every partition serves again.
 void SimCluster::Recover() {
   std::set<uint32_t> missing;
   bool done = false;
@@ -184,10 +184,10 @@ std::string SimCluster::StateOf(uint32_t partition) const {
   return text;
 }
 
-// Clients are done, everybody has everything, and all hold the same.
+// Waits until the clients have finished and all replicas hold the same data.
 void SimCluster::Converge() {
   const Time limit = queue_.now() + kConvergesWithin;
-  RunUntil(queue_.now() + plan_.patience_max + kSecond);
+  RunUntil(queue_.now() + plan_.timeout_max + kSecond);
   bool read = false;
   clients_.ReadAll([&] { read = true; });
   if (!RunUntilTrue(read, kServesWithin) && violation_.empty()) {

@@ -1,5 +1,5 @@
-// A whole cluster in one thread and in virtual time, under one seed: nodes, network, clients,
-// misfortune, and the checks of all of them.
+// Simulates a whole cluster in one thread and in virtual time from one seed: nodes, network,
+// clients, faults and checks.
 #pragma once
 
 #include <memory>
@@ -15,15 +15,14 @@
 
 namespace sim {
 
-// What a run came to.
 struct RunResult {
   uint64_t seed = 0;
-  std::string violation;  // Empty: everything that must hold did.
-  std::string journal;    // Of a violation: the last events of each node.
+  std::string violation;  // Empty if all checks passed.
+  std::string journal;    // Each node's last events before a violation.
   std::string plan;
   Time duration = 0;
   uint64_t events = 0;
-  uint64_t hash = 0;  // Of all that happened.
+  uint64_t hash = 0;  // Covers all events.
   FaultCounts faults{};
   DiskFaultCounts disk_faults;
   Clients::Counts clients;
@@ -41,9 +40,9 @@ class SimCluster final : private SimNode::World {
   ~SimCluster() override;
 
   void set_verbose(bool verbose) { journal_.set_verbose(verbose); }
-  // All of it: clients and faults for the plan's time, then what must come to rest.
+  // Runs clients and faults for the planned time, then checks recovery and convergence.
   RunResult Run();
-  // For a person, when a run ends in the middle of it.
+  // Describes the state of an aborted run.
   std::string Describe() const;
 
  private:
@@ -51,7 +50,7 @@ class SimCluster final : private SimNode::World {
   EventQueue& queue() override { return queue_; }
   Journal& journal() override { return journal_; }
   const Plan& plan() const override { return plan_; }
-  void Send(Seat from, Seat to, std::string letter) override;
+  void Send(Seat from, Seat to, std::string packet) override;
   void OnFlushed(SimNode& node, SimReplica& replica) override;
   void OnProcessEnded(SimNode& node, bool machine_too) override;
   void Violation(Seat seat, const std::string& what) override;
@@ -62,12 +61,12 @@ class SimCluster final : private SimNode::World {
   void WatchLeaders();
   void Recover();
   void Converge();
-  // What a cluster at rest would not show; empty if nothing.
+  // Describes why the cluster has not converged, or returns an empty string.
   std::string WhatDiffers() const;
   std::string WhatDiffersIn(uint32_t partition, const server::Registry& registry) const;
   const server::Registry* NewestRegistry() const;
   const SimNode* LeaderOf(uint32_t partition) const;
-  std::string StateOf(uint32_t partition) const;  // Its replicas, for a person.
+  std::string StateOf(uint32_t partition) const;  // Describes the partition's replicas.
   void CheckHistories(RunResult& result);
 
   const Plan plan_;

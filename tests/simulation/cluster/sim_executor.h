@@ -1,5 +1,5 @@
-// A worker thread in virtual time: one task after another, each takes as long as `duration` says.
-// What a killed process had not done never is.
+// A worker thread in virtual time. It runs tasks in order, each for `duration`. A killed process
+// drops its unfinished tasks.
 #pragma once
 
 #include <deque>
@@ -15,9 +15,9 @@ namespace sim {
 class SimExecutor final : public server::Executor {
  public:
   struct Host {
-    // Runs it at that time, on the node's thread or on this one; never once the process is gone.
+    // Schedules work on the node's thread or on this one. The work is dropped if the process ends.
     std::function<void(Time at, bool on_node, EventQueue::Work work)> at;
-    std::function<Time()> duration;  // Of the task that begins now, microseconds.
+    std::function<Time()> duration;  // Returns the next task's duration in microseconds.
     std::function<void()> worked;    // After each task's work.
   };
 
@@ -28,7 +28,7 @@ class SimExecutor final : public server::Executor {
     if (tasks_.size() == 1) Begin();
   }
 
-  // As a thread that is told to end: it does what it was given. The outcomes go nowhere.
+  // Finishes the queued work, as a joined thread does, but runs no `done` callbacks.
   void Stop() {
     stopped_ = true;
     for (const Task& task : std::exchange(tasks_, {})) {
@@ -49,7 +49,7 @@ class SimExecutor final : public server::Executor {
 
   void Finish() {
     if (stopped_) return;
-    constexpr Time kReturn = 5;  // The letter's way back to the shard.
+    constexpr Time kReturn = 5;  // The latency of the message back to the shard.
     tasks_.front().work();
     host_.at(queue_.now() + kReturn, true, std::move(tasks_.front().done));
     tasks_.pop_front();

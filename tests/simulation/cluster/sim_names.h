@@ -1,6 +1,5 @@
-// How the machines of a simulated cluster are named. A machine has a seat, 1 to 9, which is its
-// address on the simulated network; the node that lives there has a name of its own, and another
-// one lives there once the disk was replaced.
+// Names in a simulated cluster. A machine's seat, 1 to 9, is its network address. The node on it
+// has its own name, which changes when the disk is replaced.
 #pragma once
 
 #include <cstdint>
@@ -19,7 +18,7 @@ constexpr raft::NodeId NodeIdAt(Seat seat, uint64_t tenant) {
   return (seat + kSeats * tenant) << 16;
 }
 
-// Of a node or of a replica on it.
+// Accepts a node id or a replica id.
 constexpr Seat SeatOf(raft::NodeId id) { return (server::NodeOf(id) >> 16) % kSeats; }
 
 // 40 hexadecimal digits, as DataDirectory draws them.

@@ -15,7 +15,7 @@ constexpr Time kCheckpointPace = 1 * kMillisecond;  // server/shard/shard_checkp
 constexpr size_t kCheckpointSliceBytes = 128 << 10;
 constexpr uint64_t kExpireEveryMs = 100;  // hz 10
 constexpr size_t kExpireSampleKeys = 20;
-constexpr size_t kLetterBytes = 256;             // Most are not larger.
+constexpr size_t kPacketBytes = 256;             // Enough for most messages.
 constexpr raft::Index kTransferEntriesMax = 64;  // server/shard/shard.cc
 
 }  // namespace
@@ -28,18 +28,16 @@ SimNode::SimNode(World& world, Seat seat, uint64_t seed)
       disk_(std::make_unique<SimulatedDisk>(random_.Next())),
       store_(std::make_unique<MemoryStore>()),
       by_partition_(world.plan().partitions + 1),
-      letters_(world.plan().nodes + 1) {}
+      packets_(world.plan().nodes + 1) {}
 
 SimNode::~SimNode() {
   if (running_) EndProcess(false);
 }
 
-// --- The process ---
-
 void SimNode::Start() {
   assert(!running_);
-  ++life_;
-  dying_ = turn_scheduled_ = pacing_ = false;
+  ++incarnation_;
+  dying_ = iteration_end_scheduled_ = pacing_ = false;
   paused_until_ = 0;
   refuses_.clear();
   running_ = true;
@@ -53,10 +51,10 @@ void SimNode::Start() {
     return static_cast<Time>(random_.Between(200, 5000)) +
            static_cast<Time>(random_.Below(static_cast<uint64_t>(disk_delay_max) + 1));
   });
-  Note("starts, life " + std::to_string(life_));
+  Note("starts, incarnation " + std::to_string(incarnation_));
   StartCluster();
   TickAfter(static_cast<Time>(random_.Below(kTick)));
-  TurnMayEnd();
+  ScheduleIterationEnd();
 }
 
 void SimNode::Kill() {
@@ -69,11 +67,11 @@ void SimNode::LosePower() {
   if (world_.plan().sync_mode != storage::SyncMode::kAlways) may_have_lost_ = true;
 }
 
-// From within one of its own events.
+// Ends the process from within one of its own events.
 void SimNode::EndSoon() {
   dying_ = true;
-  world_.queue().At(world_.queue().now(), [this, life = life_] {
-    if (life == life_ && running_) EndProcess(false);
+  world_.queue().At(world_.queue().now(), [this, incarnation = incarnation_] {
+    if (incarnation == incarnation_ && running_) EndProcess(false);
   });
 }
 
@@ -97,22 +95,22 @@ void SimNode::EndProcess(bool machine_too) {
   cluster_.reset();
   host_ticks_ = {};
   std::fill(by_partition_.begin(), by_partition_.end(), nullptr);
-  replicas_.clear();  // May still hand over work; that is dropped.
+  replicas_.clear();  // Work that the destructors submit is dropped.
   keeper_.reset();
   logs_.clear();
   lost_at_start_.clear();
   heard_.clear();
-  errands_.clear();
+  deferred_tasks_.clear();
   checkpoints_.reset();
   active_.clear();
   flushing_.clear();
   gates_opened_.clear();
-  for (std::string& letter : letters_) letter.clear();
+  for (std::string& packet : packets_) packet.clear();
   replies_.clear();
   held_.clear();
   running_ = false;
   auto waiting = std::exchange(waiting_, {});
-  // Of a machine that is gone nobody hears anything; a process's sockets are closed for it.
+  // The kernel closes a dead process's sockets. A machine that goes down just falls silent.
   if (!machine_too) {
     for (const auto& [request, answer] : waiting) answer(std::nullopt);
   }
@@ -147,13 +145,12 @@ void SimNode::Shutdown() {
 void SimNode::Pause(Time duration) {
   if (!running_) return;
   paused_until_ = std::max(paused_until_, world_.queue().now() + duration);
-  world_.queue().At(paused_until_, [this, life = life_] {
-    if (life == life_ && running_ && !paused()) Resume();
+  world_.queue().At(paused_until_, [this, incarnation = incarnation_] {
+    if (incarnation == incarnation_ && running_ && !paused()) Resume();
   });
 }
 
-// What came meanwhile is there at once: several things happen in one turn. Which socket is read
-// first nobody knows.
+// Events that arrived during the pause run in one iteration. Sockets are read in random order.
 void SimNode::Resume() {
   Note("goes on");
   std::deque<Held> held = std::exchange(held_, {});
@@ -170,15 +167,13 @@ void SimNode::Resume() {
   }
 }
 
-// --- A turn, as Shard has it ---
-
-// Most often a turn handles one thing; sometimes more come before it ends.
-void SimNode::TurnMayEnd() {
-  if (turn_scheduled_ || dying_ || !running_) return;
+// An iteration usually handles one event, and sometimes several.
+void SimNode::ScheduleIterationEnd() {
+  if (iteration_end_scheduled_ || dying_ || !running_) return;
   if (!random_.Percent(15)) return EndIteration();
-  turn_scheduled_ = true;
+  iteration_end_scheduled_ = true;
   At(world_.queue().now() + static_cast<Time>(random_.Below(300)), true,
-     [this] { turn_scheduled_ = false; });
+     [this] { iteration_end_scheduled_ = false; });
 }
 
 void SimNode::EndIteration() {
@@ -188,8 +183,8 @@ void SimNode::EndIteration() {
   }
   for (size_t i = 0; i < gates_opened_.size(); ++i) gates_opened_[i]->replies().ServeWaiters();
   gates_opened_.clear();
-  while (!errands_.empty() && !dying_) {
-    for (EventQueue::Work& errand : std::exchange(errands_, {})) errand();
+  while (!deferred_tasks_.empty() && !dying_) {
+    for (EventQueue::Work& task : std::exchange(deferred_tasks_, {})) task();
   }
   if (dying_) return;
   for (auto& [request, reply] : replies_) {
@@ -200,8 +195,8 @@ void SimNode::EndIteration() {
     answer(std::move(reply));
   }
   replies_.clear();
-  for (Seat to = 1; to < letters_.size(); ++to) {
-    if (!letters_[to].empty()) world_.Send(seat_, to, std::exchange(letters_[to], {}));
+  for (Seat to = 1; to < packets_.size(); ++to) {
+    if (!packets_[to].empty()) world_.Send(seat_, to, std::exchange(packets_[to], {}));
   }
   PaceCheckpoints();
   if (!active_.empty()) At(world_.queue().now() + 50, true, [] {});
@@ -215,7 +210,7 @@ void SimNode::FlushPartitions() {
     Log& log = LogOf(host->id());
     const uint64_t before = log.log->last_sequence();
     host->Flush();
-    // The control group is on disk before it counts, whatever appendfsync says.
+    // The control group always waits for a sync, regardless of appendfsync.
     const bool has_slots = host->id() < world_.plan().partitions;
     if (!has_slots && log.log->last_sequence() != before) log.writer->SyncNow([] {});
     (void)host->partition().keyspace().TakeGarbage();
@@ -261,7 +256,7 @@ void SimNode::OnTick() {
 
 bool SimNode::IsQuiet() const { return host_ticks_.all_quiet() && cluster_->next_tick_ms() != 0; }
 
-// The last one that was asked for comes, after so long by the node's own clock.
+// Replaces the scheduled tick. The delay is measured on the node's own clock.
 void SimNode::TickAfter(Time own_delay) {
   tick_at_ = world_.queue().now() + clock_.TrueTime(own_delay);
   At(tick_at_, true, [this, tick = ++tick_] {
@@ -316,40 +311,40 @@ void SimNode::Report(server::PartitionHost& host, bool error, const std::string&
   }
 }
 
-// --- Messages ---
+// The format of messages between simulated nodes.
 //
-//   a letter, little-endian:  node u64 | frame*
+//   a packet, little-endian:  node u64 | frame*
 //   frame:                    kind u8 | size u32 | payload
 //   of raft:                  partition u32 | from u64 | to u64 | an encoded raft::Message
 
-std::string& SimNode::LetterTo(Seat to) {
-  std::string& letter = letters_[to];
-  if (letter.empty()) {
-    letter.reserve(kLetterBytes);
-    base::PutInteger(self(), letter);
+std::string& SimNode::PacketTo(Seat to) {
+  std::string& packet = packets_[to];
+  if (packet.empty()) {
+    packet.reserve(kPacketBytes);
+    base::PutInteger(self(), packet);
   }
-  return letter;
+  return packet;
 }
 
 void SimNode::SendRaft(uint32_t partition, raft::NodeId from, raft::NodeId to,
                        const raft::Message& message) {
   if (dying_) return;
-  std::string& letter = LetterTo(SeatOf(to));
-  base::PutInteger(static_cast<uint8_t>(server::PeerFrame::kRaft), letter);
-  const size_t size_at = letter.size();
-  base::PutInteger(uint32_t{0}, letter);
-  base::PutInteger(partition, letter);
-  base::PutInteger(from, letter);
-  base::PutInteger(to, letter);
-  raft::Encode(message, letter);
-  const auto size = static_cast<uint32_t>(letter.size() - size_at - sizeof(uint32_t));
-  std::memcpy(letter.data() + size_at, &size, sizeof size);
+  std::string& packet = PacketTo(SeatOf(to));
+  base::PutInteger(static_cast<uint8_t>(server::PeerFrame::kRaft), packet);
+  const size_t size_at = packet.size();
+  base::PutInteger(uint32_t{0}, packet);
+  base::PutInteger(partition, packet);
+  base::PutInteger(from, packet);
+  base::PutInteger(to, packet);
+  raft::Encode(message, packet);
+  const auto size = static_cast<uint32_t>(packet.size() - size_at - sizeof(uint32_t));
+  std::memcpy(packet.data() + size_at, &size, sizeof size);
 }
 
-void SimNode::OnLetter(Seat from, std::string letter) {
+void SimNode::OnPacket(Seat from, std::string packet) {
   if (!running_) return;
-  const auto read = [this, letter = std::move(letter)] {
-    base::Reader reader(letter);
+  const auto read = [this, packet = std::move(packet)] {
+    base::Reader reader(packet);
     const auto node = reader.Take<uint64_t>();
     while (!reader.AtEnd() && reader.ok()) {
       const auto kind = static_cast<server::PeerFrame>(reader.Take<uint8_t>());
@@ -364,10 +359,10 @@ void SimNode::OnLetter(Seat from, std::string letter) {
       OnRaftFrame(replica_from, to, partition, frame.TakeBytes(frame.rest()));
     }
   };
-  RunEvent(life_, true, read, from);
+  RunEvent(incarnation_, true, read, from);
 }
 
-// What was meant for another life of this replica is dropped, as Peers::HostMeant does it.
+// Drops frames for another incarnation of the replica, as the server does.
 void SimNode::OnRaftFrame(raft::NodeId from, raft::NodeId to, uint32_t partition,
                           std::string_view payload) {
   SimReplica* own = replica(partition);
@@ -393,13 +388,13 @@ void SimNode::OnLinkBroken(Seat peer) {
       if (found != followers.end()) replica.host->OnLinkBroken(server::NodeOf(found->id));
     }
   };
-  RunEvent(life_, true, note, peer);
+  RunEvent(incarnation_, true, note, peer);
 }
 
 void SimNode::Suspect(Seat peer) {
   if (!running_) return;
   const auto note = [this, peer] { SuspectLeader(peer); };
-  RunEvent(life_, true, note, peer);
+  RunEvent(incarnation_, true, note, peer);
 }
 
 // As Shard::Suspect does it.
@@ -421,7 +416,7 @@ bool SimNode::Submit(uint32_t partition, server::Deferred command, Answer answer
   command.answer = [this, request](std::string reply) {
     replies_.emplace_back(request, std::move(reply));
   };
-  // Copyable, for the queue's sake.
+  // The queue needs a copyable capture.
   auto held = std::make_shared<server::Deferred>(std::move(command));
   const auto run = [this, partition, held] {
     SimReplica* to = replica(partition);
@@ -430,7 +425,7 @@ bool SimNode::Submit(uint32_t partition, server::Deferred command, Answer answer
     }
     to->host->Submit(std::move(*held));
   };
-  RunEvent(life_, true, run, kClients);
+  RunEvent(incarnation_, true, run, kClients);
   return true;
 }
 
@@ -450,7 +445,7 @@ bool SimNode::TransferLeadership(uint32_t partition, raft::NodeId to) {
   if (ready == core.followers().end()) return false;
   own->host->partition().replica().TransferLeadership(ready->id);
   OnActive(*own->host);
-  TurnMayEnd();
+  ScheduleIterationEnd();
   return true;
 }
 
@@ -471,7 +466,7 @@ bool SimNode::StartCheckpoint(uint32_t partition) {
   SimReplica* own = replica(partition);
   if (own == nullptr || paused() || !own->host->checkpoints().Start()) return false;
   OnActive(*own->host);
-  TurnMayEnd();
+  ScheduleIterationEnd();
   return true;
 }
 

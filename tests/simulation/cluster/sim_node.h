@@ -1,11 +1,9 @@
-// One machine of a simulated cluster, and the node on it: what production's node and shards do
-// around their partitions, in virtual time. The partitions (PartitionHost), their logs (SharedLog,
-// LogWriter), the forming of the cluster and its registry (Cluster), and which replicas live here
-// (ReplicaKeeper) are production's own, with all beneath; disk, store, clock, network and chance
-// are simulated.
+// One machine of a simulated cluster and its node. It stands in for the production node and shards,
+// in virtual time. PartitionHost, SharedLog, LogWriter, Cluster, ReplicaKeeper and their
+// dependencies are production code. Disk, store, clock, network and randomness are simulated.
 //
-// Disk, store and what node.meta holds outlive the process. Events of the node go through At: they
-// wait while it is paused, and are dropped when the process is gone.
+// The disk, the store and the contents of node.meta outlive the process. The node's events pass
+// through At, which holds them during a pause and drops them when the process ends.
 #pragma once
 
 #include <algorithm>
@@ -38,28 +36,28 @@
 
 namespace sim {
 
-// One partition on one node, and what the checks remember of it.
+// One partition on one node, with the state that the checks keep for it.
 struct SimReplica {
   std::unique_ptr<raft::Transport> transport;
   std::unique_ptr<server::PartitionHost> host;
-  raft::Index recovered_last = 0;  // Of its log, when this life began.
+  raft::Index recovered_last = 0;  // The last log index when the replica was opened.
   raft::Term led_term = 0;
   raft::Index checked_commit = 0;
   raft::Position checked_last = {};
-  raft::Index terms_after = 0;    // terms[0] is that of the entry behind this one.
-  std::vector<raft::Term> terms;  // Of its log, as last seen.
+  raft::Index terms_after = 0;    // terms[0] belongs to the entry after this index.
+  std::vector<raft::Term> terms;  // The log's terms at the last check.
 };
 
 class SimNode final : private server::PartitionHost::Owner {
  public:
-  // What a node needs of the cluster around it.
+  // The node's interface to the simulation.
   class World {
    public:
     virtual ~World() = default;
     virtual EventQueue& queue() = 0;
     virtual Journal& journal() = 0;
     virtual const Plan& plan() const = 0;
-    virtual void Send(Seat from, Seat to, std::string letter) = 0;
+    virtual void Send(Seat from, Seat to, std::string packet) = 0;
     virtual void OnFlushed(SimNode& node, SimReplica& replica) = 0;  // For the checks.
     virtual void OnProcessEnded(SimNode& node, bool machine_too) = 0;
     virtual void Violation(Seat seat, const std::string& what) = 0;
@@ -74,42 +72,42 @@ class SimNode final : private server::PartitionHost::Owner {
   bool paused() const { return world_.queue().now() < paused_until_; }
   // Why the process did not start; empty if it did.
   const std::string& refuses() const { return refuses_; }
-  uint64_t life() const { return life_; }  // Counts process starts.
+  uint64_t incarnation() const { return incarnation_; }  // Counts process starts.
   SimulatedDisk& disk() { return *disk_; }
   MemoryStore& store() { return *store_; }
   SimClock& clock() { return clock_; }
   const std::map<uint32_t, SimReplica>& replicas() const { return replicas_; }
-  SimReplica* replica(uint32_t partition) { return by_partition_[PlaceOf(partition)]; }
-  const SimReplica* replica(uint32_t partition) const { return by_partition_[PlaceOf(partition)]; }
-  // While it runs.
+  SimReplica* replica(uint32_t partition) { return by_partition_[IndexOf(partition)]; }
+  const SimReplica* replica(uint32_t partition) const { return by_partition_[IndexOf(partition)]; }
+  // These require a running process.
   const server::Cluster& cluster() const { return *cluster_; }
   const server::ReplicaKeeper& keeper() const { return *keeper_; }
 
   void Start();
-  void Kill();       // kill -9: what it wrote is with the kernel.
-  void LosePower();  // What was not synced may be lost, torn or out of order.
+  void Kill();       // kill -9: written data survives in the page cache.
+  void LosePower();  // Unsynced writes may be lost, torn or reordered.
   void Pause(Time duration);
-  void Shutdown();  // SIGTERM: hands over, then ends in order.
+  void Shutdown();  // SIGTERM: hands over leadership, then exits cleanly.
   // The machine comes back empty, as another node under the same address.
   void ReplaceDisk();
   // CLUSTER FORGET; false if the node refuses.
   bool Forget(raft::NodeId node);
 
-  // A command of a client. `answer` gets the reply when it leaves the node, or nullopt when the
-  // connection broke. False: nobody listens.
+  // Submits a client's command. `answer` gets the reply when it leaves the node, or nullopt if the
+  // connection breaks. Returns false if the node is not listening.
   using Answer = std::function<void(std::optional<std::string> reply)>;
   bool Submit(uint32_t partition, server::Deferred command, Answer answer);
 
-  void OnLetter(Seat from, std::string letter);
+  void OnPacket(Seat from, std::string packet);
   void OnLinkBroken(Seat peer);
   void Suspect(Seat peer);
   bool TransferLeadership(uint32_t partition, raft::NodeId to);
   bool StartCheckpoint(uint32_t partition);
-  bool ChangeReads();  // CONFIG SET read-consistency, to the other one.
+  bool ChangeReads();  // Toggles read-consistency, as CONFIG SET would.
 
-  Time disk_delay_min = 0;  // Beyond the plan's.
+  Time disk_delay_min = 0;  // Added to the plan's disk latency.
   Time disk_delay_max = 0;
-  bool disk_damaged = false;  // It may be missing what it had.
+  bool disk_damaged = false;  // The disk may have lost data.
   // Its disk is slower than the plan's, full, or about to fail.
   bool has_disk_fault() const;
 
@@ -141,8 +139,7 @@ class SimNode final : private server::PartitionHost::Owner {
                   const std::optional<server::Stranded>& stranded) override;
 
   void Note(std::string event) { world_.journal().Note(seat_, std::move(event)); }
-  // Whence an event comes: a peer's seat, or one of these. What comes from one place keeps its
-  // order.
+  // An event's source is a peer's seat or one of these. Events from one source stay in order.
   static constexpr Seat kOwnEvents = 0;  // Timers and the disk.
   static constexpr Seat kClients = UINT64_MAX;
   struct Held {
@@ -152,26 +149,27 @@ class SimNode final : private server::PartitionHost::Owner {
   // On the node's thread, or on one of its workers.
   template <typename Something>
   void At(Time at, bool on_node, Something work) {
-    world_.queue().At(at, [this, life = life_, on_node, work = std::move(work)]() mutable {
-      RunEvent(life, on_node, std::move(work));
-    });
+    world_.queue().At(
+        at, [this, incarnation = incarnation_, on_node, work = std::move(work)]() mutable {
+          RunEvent(incarnation, on_node, std::move(work));
+        });
   }
   template <typename Something>
   void Soon(Something work) {
     At(world_.queue().now(), true, std::move(work));
   }
   template <typename Something>
-  void RunEvent(uint64_t life, bool on_node, Something work, Seat source = kOwnEvents) {
-    if (life != life_ || !running_ || dying_) return;
+  void RunEvent(uint64_t incarnation, bool on_node, Something work, Seat source = kOwnEvents) {
+    if (incarnation != incarnation_ || !running_ || dying_) return;
     if (paused()) {
-      held_.push_back({source, [this, life, on_node, work = std::move(work)]() mutable {
-                         RunEvent(life, on_node, std::move(work));
+      held_.push_back({source, [this, incarnation, on_node, work = std::move(work)]() mutable {
+                         RunEvent(incarnation, on_node, std::move(work));
                        }});
       return;
     }
     time_ = {clock_.wall_ms(), clock_.monotonic_ms()};
     work();
-    if (on_node) TurnMayEnd();
+    if (on_node) ScheduleIterationEnd();
   }
   void Resume();
   void EndSoon();
@@ -205,10 +203,10 @@ class SimNode final : private server::PartitionHost::Owner {
   void OnAnnouncement(raft::NodeId from, std::string_view text);
   std::string ElsewhereError(uint32_t partition, uint16_t slot) const;
 
-  size_t PlaceOf(uint32_t partition) const {  // The control group's is the last one.
+  size_t IndexOf(uint32_t partition) const {  // The control group comes last.
     return std::min<size_t>(partition, by_partition_.size() - 1);
   }
-  void TurnMayEnd();
+  void ScheduleIterationEnd();
   void EndIteration();
   void FlushPartitions();
   void PaceCheckpoints();
@@ -218,7 +216,7 @@ class SimNode final : private server::PartitionHost::Owner {
   void ExpireKeys();
   void SendRaft(uint32_t partition, raft::NodeId from, raft::NodeId to,
                 const raft::Message& message);
-  std::string& LetterTo(Seat to);
+  std::string& PacketTo(Seat to);
   void OnRaftFrame(raft::NodeId from, raft::NodeId to, uint32_t partition,
                    std::string_view payload);
 
@@ -227,26 +225,26 @@ class SimNode final : private server::PartitionHost::Owner {
   Random random_;
   SimClock clock_;
 
-  // What outlives the process.
+  // State that outlives the process.
   std::unique_ptr<SimulatedDisk> disk_;
   std::unique_ptr<MemoryStore> store_;
   uint64_t tenant_ = 0;
-  std::string registry_;  // As node.meta has it, and the next two.
+  std::string registry_;  // This and the next two mirror node.meta.
   std::vector<server::ReplicaKeeper::Record> records_;
   bool may_have_lost_ = false;
-  bool reads_by_round_ = false;  // Live; a start takes the plan's again.
+  bool reads_by_round_ = false;  // A restart resets it to the plan's value.
   bool started_before_ = false;
 
-  uint64_t life_ = 0;
+  uint64_t incarnation_ = 0;
   bool running_ = false;
-  bool dying_ = false;  // Nothing that it does counts any more.
+  bool dying_ = false;  // The process's further actions are discarded.
   std::string refuses_;
-  std::string noted_;  // What it last said of that.
+  std::string noted_;  // The last state written to the journal.
   Time paused_until_ = 0;
   Time disk_slow_until_ = 0;  // Until then a slow write is under way.
-  std::deque<Held> held_;     // While it is paused.
+  std::deque<Held> held_;     // Events that arrived during a pause.
 
-  // Of the process.
+  // State of the process.
   server::Settings settings_;
   std::vector<Log> logs_;
   std::map<uint32_t, std::string> lost_at_start_;
@@ -256,30 +254,30 @@ class SimNode final : private server::PartitionHost::Owner {
   std::unique_ptr<server::PeerWatch> watch_;
   std::unique_ptr<server::ReplicaKeeper> keeper_;
   server::TopologyPtr topology_;
-  struct Heard {  // Of another node.
+  struct Heard {  // The last contact with another node.
     Time at = 0;
     std::string text;
     server::Announcement said;
   };
   std::map<raft::NodeId, Heard> heard_;
-  server::IterationTime time_;  // That partitions follow.
+  server::IterationTime time_;  // The partitions read this clock.
   std::map<uint32_t, SimReplica> replicas_;
   std::vector<SimReplica*> by_partition_;
   server::HostTicks host_ticks_;
-  std::vector<EventQueue::Work> errands_;  // For the end of the turn.
+  std::vector<EventQueue::Work> deferred_tasks_;  // They run at the end of the iteration.
   std::vector<server::PartitionHost*> active_;
   std::vector<server::PartitionHost*> flushing_;
   std::vector<server::PartitionHost*> gates_opened_;
-  std::vector<std::string> letters_;                       // Of this turn, by receiver.
+  std::vector<std::string> packets_;                       // This iteration's output, by receiver.
   std::map<uint64_t, Answer> waiting_;                     // Clients, by request.
-  std::vector<std::pair<uint64_t, std::string>> replies_;  // Of this turn.
+  std::vector<std::pair<uint64_t, std::string>> replies_;  // Sent when the iteration ends.
   uint64_t last_request_ = 0;
-  bool turn_scheduled_ = false;
+  bool iteration_end_scheduled_ = false;
   bool pacing_ = false;
-  bool may_pace_ = false;      // A checkpoint has begun since it was not.
-  uint64_t tick_ = 0;          // Which of those that were asked for counts.
-  Time tick_at_ = 0;           // When it comes.
-  uint64_t expire_at_ms_ = 0;  // Keys are looked at that may have expired.
+  bool may_pace_ = false;  // A checkpoint may be running.
+  uint64_t tick_ = 0;      // Identifies the scheduled tick that is still valid.
+  Time tick_at_ = 0;
+  uint64_t expire_at_ms_ = 0;  // The time of the next active expiry.
   bool some_may_expire_ = false;
 };
 

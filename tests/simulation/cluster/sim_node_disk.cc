@@ -15,12 +15,12 @@ std::unique_ptr<SimExecutor> SimNode::NewExecutor(std::function<Time()> duration
                         .worked = [this] { OnDiskWorked(); }});
 }
 
-// Power may have gone within that operation.
+// Power may have failed during the operation.
 void SimNode::OnDiskWorked() {
   if (!disk_->power_is_off() || dying_) return;
   dying_ = true;
-  world_.queue().At(world_.queue().now(), [this, life = life_] {
-    if (life == life_ && running_) LosePower();
+  world_.queue().At(world_.queue().now(), [this, incarnation = incarnation_] {
+    if (incarnation == incarnation_ && running_) LosePower();
   });
 }
 
@@ -57,10 +57,10 @@ bool SimNode::OpenLog(uint32_t number) {
                                           .cluster_id = "cluster",
                                           .node_id = NameOf(self()),
                                           .shard = number,
-                                          .epoch = life_,
+                                          .epoch = incarnation_,
                                           .must_exist = started_before_},
                                          [](uint64_t, uint64_t) {});
-  if (!opened) {  // Production would give up the replicas; here the operator tries again.
+  if (!opened) {  // Production would drop the replicas. Here the start is retried.
     refuses_ = opened.error().what;
     return false;
   }
@@ -100,7 +100,7 @@ server::LogWriter::Events SimNode::LogEvents(uint32_t number) {
           [this, number](uint64_t sequence) {
             for (auto& [id, replica] : replicas_) {
               if (id % logs_.size() != number) continue;
-              // The control group is always on disk before it counts.
+              // The control group always waits for a sync.
               const bool has_slots = id < world_.plan().partitions;
               replica.host->OnLogSafe(has_slots ? sequence : logs_[number].log->durable_sequence());
             }

@@ -1,6 +1,5 @@
-// What a simulated node does for its cluster: joins the pieces that form it and keep its registry,
-// and opens and wipes replicas as the keeper asks, as server/node/node_cluster.cc and
-// server/shard/shard_partitions.cc do.
+// The cluster duties of a simulated node. As the server does, it connects cluster formation and the
+// registry, and opens and wipes replicas for the ReplicaKeeper.
 #include <algorithm>
 #include <cassert>
 
@@ -13,7 +12,7 @@
 namespace sim {
 namespace {
 
-constexpr Time kConnectedFor = 1200 * kMillisecond;  // After it was heard.
+constexpr Time kConnectedFor = 1200 * kMillisecond;  // Counted from a peer's last message.
 
 class ReplicaTransport final : public raft::Transport {
  public:
@@ -38,7 +37,7 @@ void SimNode::StartCluster() {
   settings_.cluster_announce_hostname = "seat-" + std::to_string(seat_);
   // Another address at every start, as on Kubernetes.
   settings_.cluster_announce_ip =
-      "10.0." + std::to_string(life_ % 250) + "." + std::to_string(seat_);
+      "10.0." + std::to_string(incarnation_ % 250) + "." + std::to_string(seat_);
   settings_.bootstrap_expect = static_cast<int64_t>(plan.nodes);
   settings_.partitions = plan.partitions;
   settings_.replication_factor = plan.replicas;
@@ -86,10 +85,10 @@ void SimNode::StartWatch() {
 server::Cluster::Events SimNode::ClusterEvents() {
   server::Cluster::Events events;
   events.send = [this](raft::NodeId to, server::PeerFrame kind, std::string_view payload) {
-    std::string& letter = LetterTo(SeatOf(to));
-    base::PutInteger(static_cast<uint8_t>(kind), letter);
-    base::PutInteger(static_cast<uint32_t>(payload.size()), letter);
-    letter.append(payload);
+    std::string& packet = PacketTo(SeatOf(to));
+    base::PutInteger(static_cast<uint8_t>(kind), packet);
+    base::PutInteger(static_cast<uint32_t>(payload.size()), packet);
+    packet.append(payload);
   };
   events.save = [this](const server::Registry& registry) {
     registry_ = server::Encode(registry);
@@ -106,7 +105,7 @@ server::Cluster::Events SimNode::ClusterEvents() {
   };
   events.suspected = [this](raft::NodeId node) { return watch_->Suspects(node); };
   events.transfer = [this](uint32_t partition, raft::NodeId to) {
-    errands_.emplace_back([this, partition, to] { TransferLeadership(partition, to); });
+    deferred_tasks_.emplace_back([this, partition, to] { TransferLeadership(partition, to); });
   };
   events.lost = [this] { return keeper_->lost(); };
   events.stranded = [this] { return keeper_->stranded(); };
@@ -138,11 +137,11 @@ server::ReplicaKeeper::Events SimNode::KeeperEvents() {
   };
   events.open = [this](uint32_t partition, raft::NodeId own,
                        const std::vector<raft::NodeId>& founders) {
-    errands_.emplace_back(
+    deferred_tasks_.emplace_back(
         [this, partition, own, founders] { AddPartition(partition, own, founders); });
   };
   events.wipe = [this](uint32_t partition, std::function<void(bool)> done) {
-    errands_.emplace_back([this, partition, done = std::move(done)] {
+    deferred_tasks_.emplace_back([this, partition, done = std::move(done)] {
       LogOf(partition).recovered.erase(partition);
       RemovePartition(partition);
       WipePartition(partition, done);
@@ -150,7 +149,7 @@ server::ReplicaKeeper::Events SimNode::KeeperEvents() {
   };
   events.want = [this](uint32_t partition, const std::vector<raft::NodeId>& voters,
                        uint64_t revision) {
-    errands_.emplace_back([this, partition, voters, revision] {
+    deferred_tasks_.emplace_back([this, partition, voters, revision] {
       if (SimReplica* own = replica(partition)) own->host->membership().SetWanted(voters, revision);
     });
   };
@@ -166,7 +165,7 @@ void SimNode::Adopt(const server::Registry& registry) {
   keeper_->SetRegistry(registry);
 }
 
-// As Node::JudgeFitness does it; turns take no time here.
+// Mirrors the server's fitness check. Event loop iterations take no time here.
 void SimNode::JudgeFitness() {
   server::Fitness::Measured measured;
   for (const Log& log : logs_) {
@@ -225,7 +224,7 @@ void SimNode::AddPartition(uint32_t partition, raft::NodeId own,
                                                   .transport = *added.transport});
   added.host->checkpoints().on_ended = [this](auto&, const auto&) { RefuseWrites(); };
   added.host->partition().FollowTime(time_);
-  by_partition_[PlaceOf(partition)] = &added;
+  by_partition_[IndexOf(partition)] = &added;
   host_ticks_.Add(*added.host);
   added.host->Load();
 }
@@ -241,7 +240,7 @@ void SimNode::RemovePartition(uint32_t partition) {
   std::erase(active_, host);
   std::erase(gates_opened_, host);
   host_ticks_.Remove(*host);
-  by_partition_[PlaceOf(partition)] = nullptr;
+  by_partition_[IndexOf(partition)] = nullptr;
   replicas_.erase(found);
   Note("partition " + std::to_string(partition) + " closed");
   for (server::Deferred& command : waiting) {
@@ -268,10 +267,10 @@ void SimNode::WipePartition(uint32_t partition, std::function<void(bool ok)> don
 void SimNode::SendToAll(server::PeerFrame kind, std::string_view payload) {
   for (Seat seat = 1; seat <= world_.plan().nodes; ++seat) {
     if (seat == seat_) continue;
-    std::string& letter = LetterTo(seat);
-    base::PutInteger(static_cast<uint8_t>(kind), letter);
-    base::PutInteger(static_cast<uint32_t>(payload.size()), letter);
-    letter.append(payload);
+    std::string& packet = PacketTo(seat);
+    base::PutInteger(static_cast<uint8_t>(kind), packet);
+    base::PutInteger(static_cast<uint32_t>(payload.size()), packet);
+    packet.append(payload);
   }
 }
 
@@ -293,7 +292,7 @@ void SimNode::OnAnnouncement(raft::NodeId from, std::string_view text) {
   }
   const server::Announcement& said = heard->second.said;
   if (first) {
-    // Who lived there before is gone.
+    // Forget the previous node at this seat.
     std::erase_if(heard_, [&](const auto& entry) {
       return entry.first != from && SeatOf(entry.first) == SeatOf(from);
     });
@@ -302,7 +301,7 @@ void SimNode::OnAnnouncement(raft::NodeId from, std::string_view text) {
   cluster_->OnAnnouncement(said, clock_.wall_ms());
 }
 
-// The command has not run; who may know better.
+// Redirects a command that has not run to a node that may know the leader.
 std::string SimNode::ElsewhereError(uint32_t partition, uint16_t slot) const {
   if (partition < topology_->partitions.size()) {
     const raft::NodeId leader = topology_->partitions[partition].leader;

@@ -1,6 +1,5 @@
-// Something to do once. Like a std::function that is moved and never copied, and holds what an
-// event usually captures (a letter, say) without allocating: a quiet cluster does little else than
-// wait.
+// A move-only function that runs once. It stores typical captures, such as a message, without
+// allocating, because scheduling events is most of an idle cluster's cost.
 #pragma once
 
 #include <cstddef>
@@ -43,7 +42,7 @@ class Work {
 
   struct Actions {
     void (*run)(void* held);
-    void (*move)(void* from, void* to);  // Nothing is left at `from`.
+    void (*move)(void* from, void* to);  // Destroys the object at `from`.
     void (*drop)(void* held);
   };
 

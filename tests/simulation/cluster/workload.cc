@@ -100,7 +100,7 @@ std::vector<Request> Workload::ReadsOfAll() const {
   return requests;
 }
 
-// Mostly one of a few, so that clients meet.
+// Prefers a few objects, to cause contention.
 std::string Workload::Object(Random& random) const {
   const size_t count = random.Percent(50) ? std::min<size_t>(objects_, 2) : objects_;
   return std::to_string(random.Below(count));

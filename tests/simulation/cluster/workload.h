@@ -1,5 +1,5 @@
-// What clients ask for: commands on registers, counters, lists, sets and accounts whose answers are
-// checked afterwards, and others, with expiry and chance in them, on keys of their own.
+// Generates client requests. Replies for registers, counters, lists, sets and accounts are checked
+// afterwards. Commands that involve expiry or randomness use separate keys.
 #pragma once
 
 #include <cstdint>
@@ -12,11 +12,10 @@ namespace sim {
 
 using Words = std::vector<std::string>;
 
-// One thing that a client asks for.
 struct Request {
-  std::string object;           // As the history names it; empty for what is not checked.
-  Words recorded;               // Likewise.
-  std::vector<Words> commands;  // What is sent; more than one go as MULTI.
+  std::string object;           // Its name in the history; empty if unchecked.
+  Words recorded;               // The operation in the history; empty if unchecked.
+  std::vector<Words> commands;  // Several commands are sent as a transaction.
 };
 
 class Workload {
@@ -24,11 +23,11 @@ class Workload {
   // `objects` of each kind.
   explicit Workload(size_t objects) : objects_(objects) {}
 
-  // What sets up the objects that need it; to be sent first.
+  // Returns the requests that initialize objects. Send them first.
   std::vector<Request> Setup() const;
   Request Draw(Random& random);
-  Request DrawRead(Random& random);         // Of an object that is checked.
-  std::vector<Request> ReadsOfAll() const;  // Of every object that is checked.
+  Request DrawRead(Random& random);         // Reads a checked object.
+  std::vector<Request> ReadsOfAll() const;  // Reads every checked object.
 
  private:
   std::string Object(Random& random) const;

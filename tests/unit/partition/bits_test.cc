@@ -1,4 +1,4 @@
-// Bits that are looked at a word at a time, against looking at each, and BITFIELD at its limits.
+// Compares word-wise bit operations with bit-wise ones, and tests BITFIELD at its limits.
 #include "server/commands/strings/bits.h"
 
 #include <doctest/doctest.h>

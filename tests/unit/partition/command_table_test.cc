@@ -44,7 +44,7 @@ void CheckHandlers(const Command& row) {
   // Only a container may have neither: dispatch runs its subcommands, and refuses anything else.
   const bool runs = on_partition || in_session;
   CHECK((runs || !row.subcommands.empty()));
-  // Admission hangs on it.
+  // Admission depends on these flags.
   const bool tells_access = (row.flags & (kWrite | kRead | kMayWrite)) != 0;
   CHECK((tells_access || !on_partition || in_session));
   for (const Command& subcommand : row.subcommands) CheckHandlers(subcommand);

@@ -18,14 +18,14 @@ uint64_t Seed() {
   return given != nullptr ? std::strtoull(given, nullptr, 10) : std::random_device{}();
 }
 
-// Makes calls that often meet: few keys, few members, values of all kinds.
+// Generates calls that often conflict: few keys, few members, values of all kinds.
 class Generator {
  public:
   explicit Generator(uint64_t seed) : engine_(seed) {}
 
   size_t Below(size_t limit) { return engine_() % limit; }
 
-  // A row's call with as many arguments as it takes, and now and then more.
+  // Returns a call with the command's required arguments, and sometimes more.
   Words Next(int64_t now_ms) {
     const Pattern& pattern = kPatterns[Below(std::size(kPatterns))];
     Words words;
@@ -251,7 +251,7 @@ class Generator {
   }
 
   std::mt19937_64 engine_;
-  size_t newest_ = 0;  // Stream entry.
+  size_t newest_ = 0;  // The newest stream entry.
 };
 
 TEST_CASE("effects: a key that is due dies before it is overwritten") {

@@ -65,7 +65,7 @@ class Replica {
     keyspace.set_observer(&changes);
   }
 
-  // As the leader runs a client's command. The reply comes back, effects are left in `log`.
+  // Runs a client's command as the leader. Returns the reply and leaves the effects in `log`.
   std::string Lead(const Words& words, int version = 2, int database = 0) {
     return Run(words, version, database, /*applying=*/false, /*may_expire=*/true);
   }
@@ -80,7 +80,7 @@ class Replica {
       CAPTURE(text);
       const std::string reply =
           Run(effect.words, 2, effect.database, /*applying=*/true, /*may_expire=*/false);
-      CHECK_MESSAGE(!reply.starts_with("-"), reply);  // What was logged has succeeded.
+      CHECK_MESSAGE(!reply.starts_with("-"), reply);  // A logged effect must succeed.
     }
   }
 
@@ -120,7 +120,7 @@ class Replica {
     }
     changes.any = false;
     row->handler(call);
-    // Who reads what was changed waits for the entry that says so.
+    // Every change must be logged, because readers wait for its entry.
     if (!applying) CHECK_MESSAGE((log.has_more() || !changes.any), words[0]);
     return out;
   }

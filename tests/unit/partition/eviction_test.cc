@@ -1,4 +1,4 @@
-// maxmemory, as a partition's leader keeps to it.
+// Tests how a partition's leader enforces maxmemory.
 #include <doctest/doctest.h>
 
 #include "tests/unit/partition/host_fixture.h"
@@ -19,7 +19,7 @@ struct Leader {
     partition().eviction().set_memory_max(kMemoryMax);
   }
   Partition& partition() { return node.host->partition(); }
-  // How many of so many new keys were refused.
+  // Writes `keys` new keys and returns how many were refused.
   int Fill(int keys) {
     int refused = 0;
     for (int i = 0; i < keys; ++i) {
@@ -70,7 +70,7 @@ TEST_CASE("maxmemory: a command does not wait for more than a few keys to go") {
   leader.partition().eviction().set_memory_max(kMemoryMax / 4);
   const uint64_t before = leader.partition().key_counts().evicted;
   CHECK(leader.Fill(1) == 0);
-  // A command that comes from elsewhere is admitted twice.
+  // A deferred command is admitted twice.
   CHECK(leader.partition().key_counts().evicted <= before + 20);
   while (leader.partition().eviction().over_memory())
     REQUIRE(leader.partition().eviction().EvictSome());

@@ -26,7 +26,7 @@ TEST_CASE("expiry: 100,000 keys that are due at once are gone after one walk ove
   storage::Database& database = partition.keyspace().database(0);
   REQUIRE(database.size() == kKeys + 1);
 
-  CHECK_FALSE(partition.expiry().ExpireSome(kSampleKeys));  // Their time has not come.
+  CHECK_FALSE(partition.expiry().ExpireSome(kSampleKeys));  // No key has expired yet.
   CHECK(partition.key_counts().expired == 0);
   node.At(node.now_ms + 1001);
 
@@ -38,7 +38,7 @@ TEST_CASE("expiry: 100,000 keys that are due at once are gone after one walk ove
   CHECK(database.expiring_size() == 0);
   CHECK(partition.key_counts().expired == kKeys);
   node.host->Flush();
-  CHECK(node.last().index == before + 1);  // A turn's deaths are one entry.
+  CHECK(node.last().index == before + 1);  // One iteration's expirations share an entry.
 }
 
 TEST_CASE("expiry: reads count whether they found their key, writes do not") {

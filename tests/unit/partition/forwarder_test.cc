@@ -20,7 +20,7 @@ PartitionCall CallFor(std::vector<std::string_view> args) {
   return CallOf(*FindCommand(args[0]), args, /*database=*/0, /*resp_version=*/2);
 }
 
-// What a forwarder does, and what its clients were told.
+// Records a forwarder's actions and its clients' replies.
 struct Stage {
   struct Sent {
     raft::NodeId to;
@@ -95,7 +95,7 @@ TEST_CASE("forwarder: calls leave at once, in order, and each answer goes to who
   CHECK(stage.forwarder.busy(kPartition));
   stage.Reply(1, "$1\r\nx\r\n");
   stage.Reply(0, "+OK\r\n");
-  stage.Reply(0, "+OK\r\n");  // Repeated: nobody waits for it.
+  stage.Reply(0, "+OK\r\n");  // A duplicate reply is ignored.
   CHECK(stage.told == Told{"b $1", "a +OK"});
   CHECK_FALSE(stage.forwarder.busy(kPartition));
   CHECK(stage.forwarder.calls() == 0);
@@ -131,7 +131,7 @@ TEST_CASE("forwarder: of a write whose answer is lost nobody knows, a read runs 
   stage.leader = 3;
   stage.forwarder.Tick(stage.now_ms);
   CHECK(stage.Keys() == "abb");
-  stage.Reply(0, "+OK\r\n");  // Too late to be told.
+  stage.Reply(0, "+OK\r\n");  // The reply comes too late.
   stage.Reply(2, "$-1\r\n");
   CHECK(stage.told == Told{"a -UNCERTAIN", "b $-1"});
 }
@@ -182,7 +182,7 @@ TEST_CASE("forwarder: what waits for a leader runs before what comes later") {
   CHECK(stage.Keys() == "abc");
   for (const size_t at : {0, 1, 2}) stage.Reply(at, "+OK\r\n");
 
-  // Each for as long as it may, and not for ever.
+  // Each command waits only until its own deadline.
   stage.leader = raft::kNobody;
   stage.Ask("set", "d");
   stage.now_ms += kPatienceMs / 2;
@@ -351,8 +351,8 @@ TEST_CASE("forwarder: a leader that refused a call refuses what was sent with it
   CHECK_FALSE(fence.IsOver(later, kPartition));
 }
 
-// Leaders that come and go and refuse at random: what ran of one client ran in the order sent, and
-// nothing twice.
+// Leaders change and refuse calls at random. Each client's calls must run in order and at most
+// once.
 TEST_CASE("forwarder: whatever leaders refuse, calls run in order and once") {
   for (const uint64_t seed : sim::Seeds(200)) {
     CAPTURE(seed);
@@ -365,7 +365,7 @@ TEST_CASE("forwarder: whatever leaders refuse, calls run in order and once") {
     std::vector<std::pair<size_t, std::string>> replies;
     int asked = 0;
     const auto turn = [&] {
-      // The links keep the order, each for itself.
+      // Each link keeps its own messages in order.
       if (arrived < stage.sent.size() && random.Percent(60)) {
         const Stage::Sent& call = stage.sent[arrived];
         CallFence& fence = fences[call.to];
@@ -418,7 +418,7 @@ TEST_CASE("partition call: what is encoded is what is decoded") {
   bytes.clear();
   Encode(question, bytes);
   CHECK(DecodePartitionCall(bytes) == question);
-  question.transaction = true;  // It is asked by itself only.
+  question.transaction = true;  // The step is invalid inside a transaction.
   bytes.clear();
   Encode(question, bytes);
   CHECK_FALSE(DecodePartitionCall(bytes).has_value());
@@ -439,7 +439,7 @@ TEST_CASE("partition call: what is malformed is refused") {
     const std::optional<PartitionCall> call = DecodePartitionCall(damaged);
     if (call) CHECK(call->strictest() != nullptr);
   }
-  // Nothing that runs in a session, nothing with too few arguments, no database that is not there.
+  // Decoding rejects session commands, missing arguments and unknown databases.
   const auto encoded = [](std::vector<std::string> args, int database) {
     PartitionCall call;
     call.steps.push_back({FindCommand("get"), std::move(args), database, {}});

@@ -9,7 +9,7 @@ namespace {
 using raft::Append;
 using raft::Entry;
 
-// Node 3 leads `term` and its log goes on after `prev` with an empty entry of its own.
+// Node 3 leads `term` and appends its own empty entry after `prev`.
 Append FirstOf(raft::Term term, raft::Position prev, raft::Index commit) {
   return {.term = term,
           .prev = prev,
@@ -43,7 +43,7 @@ TEST_CASE("gates: a write whose entry is kept by a new leader waits for its comm
 
   node.From(3, FirstOf(next, after_kept, after_kept.index - 1));
   CHECK(replaced->starts_with("-TRYAGAIN"));
-  CHECK(*kept == "");  // Nobody knows yet.
+  CHECK(*kept == "");  // The outcome is still open.
   REQUIRE(node.owner.failures.size() == 1);
   CHECK(node.owner.failures[0] == std::pair(after_kept.index, GateFailure::kNotExecuted));
 
@@ -162,7 +162,8 @@ TEST_CASE("gates: a leader that slept does not serve a read that came while it s
   HostFixture node;
   node.Lead();
   CHECK(*node.Submit({"GET", "a"}) == "$-1\r\n");
-  // Its clock was read after the bytes were; the tick that would step down comes later in the turn.
+  // The clock is read after the request. The tick that would step down comes later in the
+  // iteration.
   node.ReadClock(node.now_ms + 5000);
   const auto reply = node.Submit({"GET", "a"});
   CHECK(*reply == "");
@@ -172,11 +173,11 @@ TEST_CASE("gates: a message counts from when it was read, not from the tick befo
   HostFixture node;
   node.At(1000);
   node.From(2, raft::Heartbeat{.term = 5, .commit = 0, .round = 1});
-  // It sleeps; meanwhile its leader goes on, and the next heartbeat waits in the socket.
+  // The node is paused while its leader's next heartbeat waits in the socket.
   node.ReadClock(9000);
   node.From(2, raft::Heartbeat{.term = 5, .commit = 0, .round = 99});
   node.transport.sent.clear();
-  // Our answer gives node 2 a lease: nobody else gets a vote while it may run.
+  // Our reply gives node 2 a lease, so we must not vote for another node until it ends.
   node.ReadClock(9100);
   node.From(3, raft::PreVoteRequest{.term = 6, .last = {5, 10}});
   CHECK(node.transport.Of<raft::PreVoteReply>().empty());

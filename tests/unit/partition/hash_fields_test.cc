@@ -1,4 +1,4 @@
-// Fields of hashes that die on their own, and keys that change their database.
+// Tests expiring hash fields and keys that move between databases.
 #include "tests/unit/partition/commands_harness.h"
 
 namespace server {

@@ -21,7 +21,7 @@ struct Checkpoints {
     fixture.Acknowledge();
   }
 
-  // Whatever runs does so to its end.
+  // Also completes any running checkpoint.
   void RunTo(uint64_t ms) {
     while (fixture.now_ms < ms) {
       fixture.At(fixture.now_ms + 50);
@@ -35,7 +35,7 @@ struct Checkpoints {
     REQUIRE(fixture.host->checkpoints().Start());
     RunTo(fixture.now_ms + 200);
   }
-  // Another leader's snapshot takes the place of what is being written.
+  // Another leader's snapshot replaces the state that is being checkpointed.
   void ReplaceState() {
     raft::SnapshotChunk chunk;
     chunk.term = fixture.term() + 1;
@@ -81,7 +81,7 @@ TEST_CASE("host: a checkpoint that failed is taken again until the disk is well"
   checkpoints.Take();
   CHECK(checkpoints.outcomes == std::vector{Outcome::kFailed});
 
-  checkpoints.RunTo(checkpoints.fixture.now_ms + 12'000);  // Not at once, and not only once.
+  checkpoints.RunTo(checkpoints.fixture.now_ms + 12'000);  // Retries are delayed and repeated.
   CHECK(checkpoints.outcomes == std::vector(3, Outcome::kFailed));
   CHECK(checkpoints.fixture.host->checkpoints().failed());
 

@@ -39,12 +39,12 @@ struct QuietOwner final : PartitionHost::Owner {
   scripting::Engine* engine = nullptr;
 };
 
-// Keeps what it is given: a test decides when, and whether, it runs.
+// Queues tasks until the test runs them.
 struct HeldExecutor final : Executor {
   void Run(std::function<void()> work, std::function<void()> done) override {
     held.emplace_back(std::move(work), std::move(done));
   }
-  // The oldest of what it holds.
+  // Runs the oldest task.
   void RunOne() {
     const auto [work, done] = std::move(held.front());
     held.pop_front();
@@ -72,7 +72,7 @@ struct SentMessages final : raft::Transport {
   std::vector<std::pair<raft::NodeId, raft::Message>> sent;
 };
 
-// Member 1 of a group; time is what the test says.
+// Member 1 of a group. The test controls its clock.
 class HostFixture {
  public:
   explicit HostFixture(std::vector<raft::NodeId> voters = {1, 2, 3}, bool reads_by_round = false,
@@ -89,7 +89,7 @@ class HostFixture {
     At(0);
   }
 
-  // The clock was read, and the tick ran.
+  // Sets the clock, ticks and flushes.
   void At(uint64_t ms) {
     ReadClock(ms);
     host->Tick(now_ms);
@@ -119,13 +119,13 @@ class HostFixture {
     At(now_ms + 60);
     Acknowledge();
   }
-  // Member 2, or another, has all that was sent to it so far.
+  // `member` acknowledges all entries so far.
   void Acknowledge(raft::NodeId member = 2) {
     const auto heartbeats = transport.Of<raft::Heartbeat>();
     const uint64_t round = heartbeats.empty() ? 0 : heartbeats.back().round;
     From(member, raft::AppendReply{.term = term(), .round = round, .match = last().index});
   }
-  // Member 2 leads now, and what this leader has not committed is replaced.
+  // Member 2 becomes leader and replaces this leader's uncommitted entries.
   void BeDeposed() {
     const raft::Index commit = host->partition().commit();
     raft::Append append{.term = term() + 1, .prev = {term(), commit}, .commit = commit + 1};
@@ -135,7 +135,7 @@ class HostFixture {
     host->Flush();
   }
 
-  // Runs a command as a shard does for a client that is elsewhere. Empty until it is answered.
+  // Submits a deferred command. The returned reply is empty until the command is answered.
   std::shared_ptr<std::string> Submit(std::vector<std::string> args) {
     auto answer = std::make_shared<std::string>();
     Deferred deferred;

@@ -14,7 +14,7 @@ raft::SnapshotChunk Whole(raft::Term term, raft::Position last) {
   return chunk;
 }
 
-// Of a snapshot that never ends.
+// Returns a chunk of a snapshot that never ends.
 raft::SnapshotChunk Piece(uint64_t transfer, uint64_t sequence) {
   raft::SnapshotChunk chunk = Whole(1, {1, 20});
   chunk.transfer = transfer;
@@ -47,7 +47,7 @@ TEST_CASE("host: a snapshot that is sent anew is taken from its beginning") {
     CHECK(taken.sequence == i + 1);
   }
 
-  // What the broken link still had in store is refused, and disturbs nothing.
+  // Late chunks from the broken link are refused and do not affect the new transfer.
   CHECK_FALSE(answer(1, 0).accepted);
   CHECK_FALSE(answer(1, 10).accepted);
   CHECK(answer(2, 12).accepted);
@@ -76,7 +76,8 @@ TEST_CASE("host: a snapshot that is older than one being loaded does nothing") {
   CHECK(store.Find(0)->info.snapshot.last.index == 20);
   CHECK(fixture.host->partition().commit() == 0);  // It is still to be loaded.
 
-  // Its own leader sends it again, since the log is not there yet: no answer, and so no third time.
+  // The leader resends the snapshot during loading. It gets no reply, which avoids a third
+  // transfer.
   const size_t answers = fixture.transport.Of<raft::SnapshotReply>().size();
   raft::SnapshotChunk again = Whole(1, {1, 20});
   again.transfer = 2;
@@ -92,7 +93,7 @@ TEST_CASE("host: a snapshot that is older than one being loaded does nothing") {
   CHECK(store.Find(0)->info.snapshot.last.index == 20);
   CHECK_FALSE(fixture.transport.Of<raft::SnapshotReply>().back().accepted);
 
-  // A newer one is taken as ever.
+  // A newer snapshot is still accepted.
   fixture.From(3, Whole(2, {2, 30}));
   fixture.executor.RunAll();
   fixture.host->Flush();

@@ -7,7 +7,7 @@
 namespace server {
 namespace {
 
-// Member 2 led, and died: of three entries it told that the first was committed.
+// Member 2 sends three entries as leader, commits the first and dies.
 void LoseLeader(HostFixture& fixture) {
   const std::vector<std::string_view> effect{"incr", "key"};
   Batch batch;

@@ -13,7 +13,7 @@ constexpr uint64_t kBeatMs = 50;
 struct TickedHost : HostFixture {
   TickedHost() { ticks.Add(*host); }
 
-  // Returns how many of the ticks were more than a look at it.
+  // Returns the number of full ticks.
   size_t TickUntil(
       uint64_t until_ms, const std::function<void()>& each = [] {}) {
     size_t flushed = 0;
@@ -121,7 +121,7 @@ TEST_CASE("host ticks: a command that waits is told when its time is up, however
   fixture.Hear();
   fixture.TickUntil(400, [&] { fixture.Hear(); });
   REQUIRE(fixture.host->quiet());
-  fixture.TickUntil(2000);  // The leader falls silent, and nobody is elected.
+  fixture.TickUntil(2000);  // The leader falls silent, and no new one is elected.
   REQUIRE(fixture.host->partition().leader() == raft::kNobody);
   const auto answer = fixture.Submit({"get", "a"});
   const uint64_t asked_ms = fixture.now_ms;

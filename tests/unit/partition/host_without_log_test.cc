@@ -4,12 +4,12 @@
 #include "tests/unit/partition/commands_harness.h"
 #include "tests/unit/partition/host_fixture.h"
 
-// appendonly no: what a leader ran ahead of the others is taken back from memory, or not at all.
+// With appendonly no, a deposed leader can undo uncommitted writes only from the entries in memory.
 namespace server {
 namespace {
 
-// Runs a write that nobody gets, as a leader whose writes `followers` had before. What it held
-// until then.
+// Replicates writes to `followers`, then runs one that reaches no follower. Returns the contents
+// before that write.
 std::vector<std::string> RunAhead(HostFixture& fixture,
                                   const std::vector<raft::NodeId>& followers) {
   fixture.Lead();

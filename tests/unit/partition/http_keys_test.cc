@@ -61,7 +61,7 @@ TEST_CASE("http keys: a value comes back with its tag, type and time to live, on
   CHECK(Get(leader) == Found("next", ""));
   CHECK(leader.Lead({"DBSIZE"}) == ":1\r\n");
   leader.now_ms += 10'000;
-  CHECK(Get(leader) == Found("next", ""));  // No time to live is left of the first.
+  CHECK(Get(leader) == Found("next", ""));  // The first value's TTL is gone.
 }
 
 TEST_CASE("http keys: a value comes only if it is no larger than was asked for") {
@@ -88,7 +88,7 @@ TEST_CASE("http keys: a type is only that of the value it was given with") {
   leader.Lead({"DEL", kNote});
   leader.Lead({"RPUSH", kNote, "x"});
   CHECK(Get(leader) == Found("{}", ""));
-  CHECK(Put(leader, "{}", "text/x") == Stored(0, "{}"));  // Whatever stood there makes way.
+  CHECK(Put(leader, "{}", "text/x") == Stored(0, "{}"));  // It replaces any value.
   CHECK(Get(leader) == Found("{}", "text/x"));
 }
 

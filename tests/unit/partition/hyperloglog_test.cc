@@ -18,7 +18,7 @@ TEST_CASE("hyperloglog: a damaged one is refused or counted, and does no harm") 
       leader.Lead({"COPY", "sound", "h", "REPLACE"});
       const uint64_t length = std::stoull(leader.Lead({"STRLEN", "h"}).substr(1));
       for (uint64_t changes = 1 + chance.Below(4); changes > 0; --changes) {
-        // Most of them behind the head, whose magic all look at.
+        // Mostly damage the body, since every command checks the header's magic.
         const uint64_t at = chance.OneIn(5) ? chance.Below(16) : chance.Below(length + 2);
         leader.Lead({"SETRANGE", "h", std::to_string(at),
                      std::string(1, static_cast<char>(chance.Below(256)))});

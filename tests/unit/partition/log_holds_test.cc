@@ -1,4 +1,4 @@
-// What a leader keeps of its log for followers that take a snapshot: production's hosts and logs.
+// Tests log retention for followers that receive a snapshot, with production hosts and logs.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -75,7 +75,7 @@ TEST_CASE("log holds: a replica joins by one snapshot however much is written me
     REQUIRE(Join(cluster, 20'000));
     CHECK(SnapshotsSent(cluster) == 1);
 
-    // It is one of them now, and nothing more is kept than for any other.
+    // The new member has caught up, so its hold is released.
     RunWriting(cluster, 3000);
     PartitionNode& leader = cluster.WaitForLeader();
     CHECK(leader.host().checkpoints().log_bytes_since() < 20'000);
@@ -93,13 +93,13 @@ TEST_CASE("log holds: a follower that goes away is not waited for without end") 
   RunWriting(cluster, 10'000);
   PartitionNode& leader = cluster.WaitForLeader();
   CHECK(leader.host().checkpoints().log_bytes_since() > 100'000);
-  RunWriting(cluster, server::LogHolds::kPatienceMs + 2000);
+  RunWriting(cluster, server::LogHolds::kIdleTimeoutMs + 2000);
   CHECK(leader.host().checkpoints().log_bytes_since() < 20'000);
 }
 
 TEST_CASE("log holds: the shard's log becomes no longer than it may") {
   PartitionCluster::Options options = WithANewcomer(7);
-  options.held_log_bytes_max = 4 * (64 << 10);  // Of its segments.
+  options.held_log_bytes_max = 4 * (64 << 10);  // Four segments.
   PartitionCluster cluster(options);
   cluster.WaitForLeader();
   RunWriting(cluster, 2000);
@@ -114,6 +114,6 @@ TEST_CASE("log holds: the shard's log becomes no longer than it may") {
     longest = std::max(longest, leader.host().checkpoints().log_bytes_since());
   }
   CHECK(longest > 50'000);
-  CHECK(longest < 400'000);  // It is looked at once a second.
+  CHECK(longest < 400'000);  // The limit is checked once a second.
   CHECK(leader.host().checkpoints().log_bytes_since() < 20'000);
 }

@@ -1,4 +1,4 @@
-// What appendfsync asks for when it changes while the log is written, and at the end.
+// Tests changes of appendfsync during writes, and shutdown.
 #include <doctest/doctest.h>
 
 #include <memory>
@@ -26,7 +26,7 @@ struct Fixture {
     writer.Open(log.get(), &disk, SyncMode::kNever,
                 {.writer = executor, .beside = beside, .preparer = preparer});
     Append();
-    RunAll();  // The first segment is begun, and synced as it is.
+    RunAll();  // Creating the first segment syncs it.
     Append();
     RunAll();
     REQUIRE(log->written_sequence() == log->last_sequence());
@@ -48,7 +48,7 @@ struct Fixture {
       beside.RunAll();
     }
   }
-  // As it comes without a further write.
+  // Whether the log becomes durable without a further write.
   bool BecomesDurable() {
     preparer.RunAll();
     executor.RunAll();
@@ -80,7 +80,7 @@ TEST_CASE_FIXTURE(Fixture, "log writer: also what is just being written") {
   REQUIRE(BecomesDurable());
   Append();
   RunAll();
-  writer.Tick(2000);  // A sync is under way, so a write goes beside it.
+  writer.Tick(2000);  // Starts a sync, so the next write runs concurrently.
   Append();
   writer.Write();
   REQUIRE_FALSE(log->HasPending());
@@ -100,7 +100,7 @@ TEST_CASE_FIXTURE(Fixture, "log writer: the end writes and syncs what is left") 
   SUBCASE("a write is out, whose outcome does not come back") {
     writer.SetMode(SyncMode::kAlways);
     writer.Write();
-    REQUIRE(executor.Step());  // Its work, and no more.
+    REQUIRE(executor.Step());  // Runs the work but not its callback.
   }
   CHECK(writer.Finish());
   CHECK(log->durable_sequence() >= last);

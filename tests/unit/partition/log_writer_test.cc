@@ -1,4 +1,4 @@
-// How long the log's writes take, as it is told to Fitness.
+// Tests the write latency that LogWriter reports to Fitness.
 #include "server/partition/log_writer.h"
 
 #include <doctest/doctest.h>
@@ -58,7 +58,7 @@ class Log {
 
 TEST_CASE("log writer: how long writes take is the median of the last ones") {
   Log log;
-  log.Write(5000);  // Before the first tick there was no time to tell it by.
+  log.Write(5000);  // Writes before the first tick cannot be timed.
   CHECK(log.write_ms() == 0);
   for (int i = 0; i < 9; ++i) log.Write(20);
   CHECK(log.write_ms() == 20);

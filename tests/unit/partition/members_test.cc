@@ -17,7 +17,7 @@ bool Has(const Ids& ids, raft::NodeId id) {
   return std::find(ids.begin(), ids.end(), id) != ids.end();
 }
 
-// A group that is told whom it should consist of, and a client that counts what it was told.
+// A group with wanted members, and a client that counts its replies.
 class Group {
  public:
   explicit Group(const PartitionCluster::Options& options) : cluster_(options) {
@@ -58,8 +58,7 @@ class Group {
     return Settled();
   }
 
-  // Everything acknowledged is there once, in all replicas that are wanted; what was refused is
-  // not.
+  // Every wanted replica must hold each acknowledged write once, and no refused write.
   void CheckAtTheEnd() {
     std::string list;
     for (int tries = 0; tries < 20 && !list.starts_with('*'); ++tries) {
@@ -78,8 +77,8 @@ class Group {
   }
   size_t acknowledged() const { return acknowledged_.size(); }
 
-  bool check_strength = false;  // Nobody crashes: a change must not make the group weaker.
-  size_t changes = 0;           // Of voters.
+  bool check_strength = false;  // Without crashes, a change must not weaken the group.
+  size_t changes = 0;           // Counts changes of the voters.
 
  private:
   void Push() {
@@ -97,7 +96,7 @@ class Group {
         });
   }
 
-  // What no change may ever do.
+  // Checks the invariants of membership changes.
   void Look() {
     PartitionNode* leader = cluster_.Leader();
     if (leader == nullptr) return;
@@ -110,7 +109,7 @@ class Group {
     if (!changed) return;
     ++changes;
     CAPTURE(leader->id());
-    CHECK(Has(voters, leader->id()));  // Who is to go hands over first.
+    CHECK(Has(voters, leader->id()));  // A leader hands over before it is removed.
     if (!check_strength) return;
     size_t able = 0;
     for (const raft::NodeId id : voters) {
@@ -135,7 +134,7 @@ class Group {
 
 TEST_CASE("members: a replica that is gone is replaced while writes go on") {
   Group group({.seed = 1, .nodes = 4, .founders = 3});
-  group.cluster().node(4).Crash();  // It comes when it is wanted.
+  group.cluster().node(4).Crash();  // It starts once it is wanted.
   const raft::NodeId gone = group.cluster().FollowerOf(group.cluster().WaitForLeader()).id();
   group.Run(1000);
   group.cluster().node(gone).Crash();
@@ -151,7 +150,7 @@ TEST_CASE("members: a replica that is gone is replaced while writes go on") {
   group.Restart(4);
   REQUIRE(group.RunUntilSettled());
   CHECK(group.changes >= 1);
-  // From now on it counts: with it and one of the others there is a majority.
+  // The new member now votes, and forms a majority with one other member.
   const raft::NodeId leader = group.cluster().Leader()->id();
   group.cluster().node(leader == wanted[1] ? wanted[2] : wanted[1]).Crash();
   group.Run(2000);
@@ -223,7 +222,7 @@ TEST_CASE("members: replaced again and again amid crashes, nothing acknowledged 
                             .delay_max_ms = 20},
                  .checkpoint_log_bytes = 2000});
     sim::Random& random = group.cluster().random();
-    raft::NodeId next = 4;  // An id is never used again: who was replaced is wiped.
+    raft::NodeId next = 4;  // Ids are never reused, since replaced members are wiped.
     std::set<raft::NodeId> wiped;
     Ids before = group.wanted();
     while (next <= group.cluster().size()) {
@@ -262,19 +261,19 @@ TEST_CASE(
   Group group({.seed = 5, .nodes = 5, .founders = 3});
   group.cluster().WaitForLeader();
   group.Run(500);
-  group.Want({1, 2, 4});  // So that its log tells of members that are no more.
+  group.Want({1, 2, 4});  // Its log now names former members.
   REQUIRE(group.RunUntilSettled());
   group.Run(500);
   group.Want({1});
   for (raft::NodeId id = 2; id <= 5; ++id) group.cluster().node(id).Crash();
   group.cluster().node(1).Crash();
-  for (int crash = 0; crash < 3; ++crash) {  // Asked for again until it is done.
-    group.cluster().node(1).Start(/*reborn=*/true);
+  for (int crash = 0; crash < 3; ++crash) {  // Re-creation is requested until it completes.
+    group.cluster().node(1).Start(/*recreated=*/true);
     group.Run(static_cast<uint64_t>(10 + 40 * crash));
     group.cluster().node(1).Crash();
   }
-  group.cluster().node(1).Start(/*reborn=*/true);
-  REQUIRE(group.cluster().RunUntil([&] { return group.cluster().node(1).reborn; }));
+  group.cluster().node(1).Start(/*recreated=*/true);
+  REQUIRE(group.cluster().RunUntil([&] { return group.cluster().node(1).recreated; }));
   CHECK(group.cluster().WaitForLeader().id() == 1);
   group.Run(300);
   group.cluster().node(1).Crash();
@@ -293,7 +292,7 @@ TEST_CASE("members: a replica that is born again takes nobody in before that is 
   REQUIRE(cluster.Ask(cluster.WaitForLeader(), {"SET", "x", "1"}) == "+OK\r\n");
   cluster.Run(300);
   for (raft::NodeId id = 1; id <= 5; ++id) cluster.node(id).Crash();
-  cluster.node(1).Start(/*reborn=*/true);
+  cluster.node(1).Start(/*recreated=*/true);
   REQUIRE(cluster.RunUntil([&] { return cluster.node(1).serving(); }));
   cluster.node(1).executor_stalls = true;  // Its checkpoint is not made.
   for (const raft::NodeId id : {4, 5}) cluster.node(id).Start();
@@ -302,10 +301,10 @@ TEST_CASE("members: a replica that is born again takes nobody in before that is 
   cluster.Run(5000);
   CHECK(cluster.node(1).host().membership().alone());
   CHECK(cluster.node(1).host().membership().settled_revision() == 0);
-  // A restart begins it again, and there is nobody who could lead beside it.
+  // A restart repeats the re-creation, and no other member could lead at the same time.
   cluster.node(1).Crash();
   cluster.node(1).executor_stalls = false;
-  cluster.node(1).Start(/*reborn=*/true);
+  cluster.node(1).Start(/*recreated=*/true);
   cluster.node(1).host().membership().SetWanted({1, 4, 5}, 2);
   CHECK(cluster.RunUntil(
       [&] { return cluster.node(1).host().membership().settled_revision() == 2; }));

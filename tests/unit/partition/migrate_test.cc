@@ -1,4 +1,4 @@
-// MIGRATE loses nothing: what it asks of the partition and of the other server, in which order.
+// Tests the order of MIGRATE's requests to the partition and the target, which must lose no data.
 #include <doctest/doctest.h>
 
 #include <string>
@@ -21,7 +21,7 @@ class MigrateStage {
     words.insert(words.end(), more.begin(), more.end());
     return node_.Run(session_, words);
   }
-  // Answers what the partition was asked last, and returns it.
+  // Answers the last request to the partition and returns that request.
   std::vector<Words> Answer(const std::string& reply) {
     REQUIRE(!node_.on_partitions.empty());
     const Deferred deferred = std::move(node_.on_partitions.back().second);
@@ -57,7 +57,7 @@ TEST_CASE("migrate: a key that changes on its way goes once more before it is de
   CHECK(stage.Answer(kValue) == std::vector<Words>{{"pttl", "k"}, {"dump", "k"}});
   CHECK(stage.AnswerThere({.refused = {}, .errors = {""}}) == std::vector<std::string>{kRestore});
   const std::vector<Words> deletion = {{"watch", "k"}, {"del", "k"}};
-  CHECK(stage.Answer("*-1\r\n") == deletion);  // Somebody has written to it.
+  CHECK(stage.Answer("*-1\r\n") == deletion);  // Another client has written the key.
   CHECK(stage.TakeReply() == "");
 
   stage.Answer(":8\r\n");

@@ -1,4 +1,4 @@
-// Three replicas of a partition under random work and random misfortune, by seed.
+// Runs three replicas of a partition under a seeded random workload and faults.
 #include <doctest/doctest.h>
 
 #include <map>
@@ -22,7 +22,7 @@ bool NotExecuted(const std::string& reply) {
          reply.starts_with("-CLUSTERDOWN") || reply.starts_with("-LOADING");
 }
 
-// Clients that remember what they were told.
+// Clients that record their replies.
 class Clients {
  public:
   explicit Clients(PartitionCluster& cluster) : cluster_(cluster) {}
@@ -46,7 +46,7 @@ class Clients {
     }
   }
 
-  // Nobody waits for an answer of a node that is gone.
+  // Abandons the requests to a crashed node.
   void OnCrash(raft::NodeId id) {
     for (Register& place : registers_) {
       if (place.at == id) place.at = 0;
@@ -79,9 +79,9 @@ class Clients {
   static constexpr int kRegisters = 3;
   struct Register {
     uint64_t attempted = 0;
-    uint64_t floor = 0;  // What every read that begins now must see at least.
+    uint64_t floor = 0;  // The minimum value for any read that begins now.
     std::set<uint64_t> refused;
-    raft::NodeId at = 0;  // Where the write under way is; one at a time.
+    raft::NodeId at = 0;  // The node of the one write in flight.
   };
 
   std::string AskLeader(const Words& words) {
@@ -137,7 +137,7 @@ class Clients {
     });
   }
 
-  // Stale reads see committed values only: none that was refused, and never the future's.
+  // Stale reads must see only committed values, never refused or future ones.
   void ReadStale(PartitionNode& node) {
     const auto i = static_cast<int>(cluster_.random().Below(kRegisters));
     node.Submit(
@@ -236,7 +236,7 @@ uint64_t SeedCount() {
   return given == nullptr ? 25 : std::strtoull(given, nullptr, 10);
 }
 
-// Has the leader compare the replicas; whatever happens meanwhile, none is ever found to differ.
+// Starts a verification pass, which must never find a difference.
 void StartPass(PartitionCluster& cluster, size_t& compared) {
   PartitionNode* leader = cluster.Leader();
   if (leader == nullptr || leader->host().verifier().running()) return;

@@ -19,10 +19,10 @@ TEST_CASE("snapshot transfer: a follower has time to write a large value, and th
   size_t sent = 0;
   std::optional<bool> ended;
   SnapshotSender sender(
-      {.partition = 0, .follower = 2, .term = 1, .patience_ms = 100}, store, executor,
+      {.partition = 0, .follower = 2, .term = 1, .idle_timeout_ms = 100}, store, executor,
       [&](raft::NodeId, const raft::SnapshotChunk&) { ++sent; }, {}, [&](bool ok) { ended = ok; });
   for (const uint64_t ms : {1000, 2000, 3000}) sender.Tick(ms);
-  CHECK_FALSE(ended);  // Nobody was asked anything yet.
+  CHECK_FALSE(ended);  // No chunk has been sent yet.
 
   executor.RunAll();
   CHECK(sent == 8);

@@ -1,4 +1,4 @@
-// What streams log, and how their readers wait.
+// Tests the effects of stream commands and their blocking reads.
 #include "storage/types/stream.h"
 #include "tests/unit/partition/commands_harness.h"
 

@@ -51,7 +51,7 @@ void Fill(PartitionCluster& cluster, int keys) {
   cluster.Ask(cluster.WaitForLeader(), {"set", "last", "v"});
 }
 
-// Writes to what the walk has read and to what it has not.
+// Writes to both scanned and unscanned keys.
 void WriteSomething(PartitionCluster& cluster) {
   PartitionNode* leader = cluster.Leader();
   if (leader == nullptr) return;

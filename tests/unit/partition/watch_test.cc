@@ -1,4 +1,4 @@
-// What counts as a change for those who watch a key.
+// Tests which changes trigger WATCH.
 #include <doctest/doctest.h>
 
 #include "tests/unit/partition/host_fixture.h"
