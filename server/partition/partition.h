@@ -75,6 +75,7 @@ class Partition final : public PartitionState,
   OpenEntry& entry() { return entry_; }
   KeyNotifier& notifier() { return notifier_; }
   Gates& gates() { return gates_; }
+  const Gates& gates() const { return gates_; }
   Eviction& eviction() { return eviction_; }
   AdmissionControl& admission() { return admission_; }
   Execution& execution() { return execution_; }

@@ -136,7 +136,7 @@ TEST_CASE("forwarder: of a write whose answer is lost nobody knows, a read runs 
   CHECK(stage.told == Told{"a -UNCERTAIN", "b $-1"});
 }
 
-TEST_CASE("forwarder: an answer is not waited for longer than its patience") {
+TEST_CASE("forwarder: an answer is not waited for beyond the timeout") {
   Stage stage;
   stage.Ask("set", "a");
   stage.Ask("get", "b");
