@@ -9,7 +9,7 @@
 namespace server {
 namespace {
 
-class Nobody : public PartitionOwner, public CommandServices {
+class Nobody : public PartitionOwner, public CommandServices, public raft::Transport {
  public:
   void OnGatesOpened() override {}
   void OnGatesFailed(raft::Index, GateFailure) override {}
@@ -17,11 +17,13 @@ class Nobody : public PartitionOwner, public CommandServices {
   void OnStateLost(raft::Index) override {}
   void OnSnapshotNeeded(raft::NodeId) override {}
   void OnSnapshotChunk(raft::NodeId, const raft::SnapshotChunk&) override {}
+  void Send(raft::NodeId, raft::Message) override {}
 };
 
 // A partition that nobody has started: it has committed nothing.
 struct QueueFixture {
   Nobody nobody;
+  NoLog log;
   Partition partition{Options(), nobody, nobody};
   OutputQueue queue;
 
@@ -91,7 +93,8 @@ TEST_CASE_FIXTURE(QueueFixture,
 TEST_CASE_FIXTURE(QueueFixture, "output: a read that waits for its round fails with leadership") {
   partition.Start(
       {.snapshot = {.last = {},
-                    .configuration = {.voters = {1, 2, 3}, .outgoing = {}, .learners = {}}}});
+                    .configuration = {.voters = {1, 2, 3}, .outgoing = {}, .learners = {}}}},
+      nobody, log);
   queue.buffer() += "value";
   queue.Close(&partition, {.index = 0, .read = 7});
   queue.Fail(&partition, raft::kIndexMax, "-E\r\n");
