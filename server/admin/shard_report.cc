@@ -38,7 +38,7 @@ ShardReport ReportOf(Shard& shard, ReportKind kind) {
   if (kind == ReportKind::kPartitions) return report;
   for (const auto& host : shard.hosts().all()) {
     if (!HasSlots(*host)) continue;
-    report.checkpoint_failed += host->checkpoint_failed() ? 1 : 0;
+    report.checkpoint_failed += host->checkpoints().failed() ? 1 : 0;
     const storage::Keyspace& keyspace = host->partition().keyspace();
     for (int index = 0; index < keyspace.databases_in_use(); ++index) {
       const storage::Database& database = keyspace.database(index);

@@ -138,7 +138,8 @@ void ClientSession::Continue() {
   if (const OutputQueue::Blocked* blocked = replies_.queue().TakeBlocked()) {
     if (gated_since_ns_ == 0) gated_since_ns_ = context_.state.monotonic_ns;
     context_.hosts.Find(blocked->partition->id())
-        ->AddConnectionWaiter(blocked->gate, address.connection);
+        ->replies()
+        .AddConnectionWaiter(blocked->gate, address.connection);
   }
   if (backlog_ && MayRun()) RunCommands();
 }

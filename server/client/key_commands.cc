@@ -64,7 +64,8 @@ DispatchOutcome KeyCommands::RunAt(const PreparedCommand& prepared, const Destin
   PartitionHost* host = context_.hosts.Find(to.partition);
   if (host == nullptr)
     return AddToRequest(prepared, to, stale) ? DispatchOutcome::kSubmitted : RunLater(prepared, to);
-  if (host->has_waiting() || FollowsForwarded(state_, context_.forwarder, to.partition, stale))
+  if (host->deferred().has_waiting() ||
+      FollowsForwarded(state_, context_.forwarder, to.partition, stale))
     return RunLater(prepared, to);
 
   Flush();
@@ -92,9 +93,10 @@ DispatchOutcome KeyCommands::Execute(const PreparedCommand& prepared, PartitionH
   Partition& partition = host.partition();
   resp::Writer reply = replies_.writer();
   const Gate gate = partition.Execute(request, reply);
-  if (gate.index != 0 && gate.index == partition.open_index()) writes_.Note(host.id(), gate.index);
+  if (gate.index != 0 && gate.index == partition.entry().index())
+    writes_.Note(host.id(), gate.index);
   replies_.Finish(&partition, gate);
-  host.ServeBlocked();
+  host.deferred().ServeBlocked();
   return DispatchOutcome::kRan;
 }
 

@@ -14,9 +14,9 @@ void RunKeylessScript(Services& services, const Deferred& script, uint32_t parti
   auto wanted = std::make_shared<std::optional<uint16_t>>();
   Deferred attempt = script;
   attempt.run = [call = script.call, wanted](Partition& on, std::string& reply) {
-    (void)on.TakeWantedSlot();  // A script in a transaction may have left one.
+    (void)on.execution().TakeWantedSlot();  // A script in a transaction may have left one.
     const Gate gate = Run(*call, on, reply);
-    *wanted = on.TakeWantedSlot();
+    *wanted = on.execution().TakeWantedSlot();
     return gate;
   };
   attempt.answer = [&services, script, wanted, moves_left](std::string reply) {

@@ -59,7 +59,7 @@ void RequestRunner::Prepare(const CommandRequest& request, PartitionHost* host) 
 bool RequestRunner::RunDirectly(CommandRequest& request, size_t index, PartitionHost& host) {
   const CallOptions& options = request.options;
   const Command& command = *request.items()[index].command;
-  if (host.has_waiting() ||
+  if (host.deferred().has_waiting() ||
       FollowsForwarded(context_.state, context_.forwarder, request.partition, options.stale))
     return false;
   Partition& partition = host.partition();
@@ -88,7 +88,7 @@ bool RequestRunner::RunDirectly(CommandRequest& request, size_t index, Partition
   if (timed) events_.on_ran(call, ReadTicks() - began);
   if (out[begin] == '-') request.may_have_errors = true;
   request.replies.Close(&partition, gate);
-  host.ServeBlocked();
+  host.deferred().ServeBlocked();
   return true;
 }
 
@@ -114,7 +114,8 @@ void RequestRunner::Continue(size_t waiter) {
     events_.on_done(std::move(requests_[waiter]));
   } else if (const OutputQueue::Blocked* blocked = request->replies.TakeBlocked()) {
     context_.hosts.Find(request->partition)
-        ->AddConnectionWaiter(blocked->gate, kWaiterBit | waiter);
+        ->replies()
+        .AddConnectionWaiter(blocked->gate, kWaiterBit | waiter);
   }
 }
 

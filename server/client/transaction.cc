@@ -137,7 +137,7 @@ bool Transaction::WatchedChanged(Partition& partition) const {
   // A watched key that is past its deadline has changed, even if it was not deleted yet.
   bool has_expired = false;
   for (const WatchedKey& key : watched_) {
-    has_expired = partition.ExpireIfDue(key.database, key.key) || has_expired;
+    has_expired = partition.execution().ExpireIfDue(key.database, key.key) || has_expired;
   }
   return has_expired || watch_->dirty.load(std::memory_order_acquire);
 }

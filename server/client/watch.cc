@@ -32,7 +32,7 @@ Deferred WatchLocally(const SessionCall& call, const WatchedKey& key,
   deferred.command = &call.command;
   deferred.stale = call.session.readonly;
   deferred.run = [watch = call.session.multi.watch, key](Partition& on, std::string& out) {
-    on.Watch(key.database, key.key, watch);
+    on.watches().Watch(key.database, key.key, watch);
     resp::Writer(out, 2).Ok();
     return Gate{};
   };

@@ -27,16 +27,16 @@ void HostTable::OnGatesOpened(PartitionHost& host) {
 
 void HostTable::ServeWaiters() {
   // Serving a waiter may add to the list.
-  for (size_t i = 0; i < gates_opened_.size(); ++i) gates_opened_[i]->ServeWaiters();
+  for (size_t i = 0; i < gates_opened_.size(); ++i) gates_opened_[i]->replies().ServeWaiters();
   gates_opened_.clear();
 }
 
 bool HostTable::OutOfMemory() {
   return std::ranges::any_of(hosts_, [this](const auto& host) {
     Partition& partition = host->partition();
-    if (!partition.serving() || !partition.over_memory()) return false;
+    if (!partition.serving() || !partition.eviction().over_memory()) return false;
     Activate(*host);
-    return !partition.EvictSome();
+    return !partition.eviction().EvictSome();
   });
 }
 

@@ -60,33 +60,34 @@ Gate RunStep(const PartitionCall& call, const PartitionCall::Step& step, Partiti
   const Gate gate = partition.Execute(request, writer);
   const uint64_t ticks = ReadTicks() - began;
   const bool waits = block != nullptr && !block->keys.empty();
-  if (!waits) partition.OnRan(request, ticks);
+  if (!waits) partition.execution().services().OnRan(request, ticks);
   if (call.transaction) {
-    partition.OnNested(*step.command, ticks, std::string_view(writer.out()).substr(begin));
+    partition.execution().services().OnNested(*step.command, ticks,
+                                              std::string_view(writer.out()).substr(begin));
   }
   return gate;
 }
 
-// Of the reply to WATCH. 0, which none has, for what is no such reply.
+// Parses the reply to WATCH. Returns the invalid token 0 for any other reply.
 uint64_t TokenOf(std::string_view reply) {
   uint64_t token = 0;
   if (reply.starts_with(':')) std::from_chars(reply.data() + 1, reply.data() + reply.size(), token);
   return token;
 }
 
-Gate CountReplicas(const PartitionCall::Step& step, const Partition& partition,
-                   resp::Writer& writer) {
+Gate CountReplicas(const PartitionCall::Step& step, Partition& partition, resp::Writer& writer) {
   raft::Index index = 0;
   const std::string& digits = step.args[1];
   std::from_chars(digits.data(), digits.data() + digits.size(), index);
-  if (index == 0) index = partition.last_write();
+  if (index == 0) index = partition.entry().last_write();
   writer.Array(2);
   writer.Integer(partition.ReplicasWith(index));
   writer.Integer(static_cast<int64_t>(index));
   return {};
 }
 
-// Of what the arguments say: all of it fits into one entry, or none of it runs.
+// Estimates the effects' size from the arguments. A transaction runs only if it fits into one
+// entry.
 size_t WrittenBytesMax(const PartitionCall& call) {
   size_t bytes = 0;
   for (const PartitionCall::Step& step : call.steps) {
@@ -98,7 +99,7 @@ size_t WrittenBytesMax(const PartitionCall& call) {
 }
 
 Gate RunTransaction(const PartitionCall& call, Partition& partition, std::string& out) {
-  constexpr size_t kStepsPerSign = 64;
+  constexpr size_t kStepsPerReport = 64;
   Gate last;
   bool wrote = false;
   resp::Writer writer(out, call.resp_version);
@@ -107,13 +108,14 @@ Gate RunTransaction(const PartitionCall& call, Partition& partition, std::string
   for (const PartitionCall::Step& step : call.steps) {
     if (step.command != &kWatch) continue;
     ++conditions;
-    changed = !partition.TakeWatch(step.database, step.args[1], TokenOf(step.reply)) || changed;
+    changed =
+        !partition.watches().TakeWatch(step.database, step.args[1], TokenOf(step.reply)) || changed;
   }
   if (changed) {
     writer.NullArray();
     return last;
   }
-  if (WrittenBytesMax(call) > partition.Room()) {
+  if (WrittenBytesMax(call) > partition.entry().BytesLeft()) {
     writer.Error(kTransactionTooLargeError);
     return last;
   }
@@ -127,14 +129,14 @@ Gate RunTransaction(const PartitionCall& call, Partition& partition, std::string
       out += step.reply;
       continue;
     }
-    if (commands++ % kStepsPerSign == 0) partition.OnProgress();
+    if (commands++ % kStepsPerReport == 0) partition.execution().services().OnProgress();
     const Gate gate = RunStep(call, step, partition, writer);
-    wrote = wrote || gate.index == partition.open_index();
+    wrote = wrote || gate.index == partition.entry().index();
     last.index = std::max(last.index, gate.index);
     last.read = std::max(last.read, gate.read);
   }
-  // The entry's own commit proves that this was the leader. A round would not: were it lost, the
-  // client would be told "not executed" of an entry that may still commit.
+  // The entry's commit proves leadership. Waiting for a round too would be wrong: a failed round
+  // would report "not executed" for an entry that may still commit.
   if (wrote) last.read = 0;
   return last;
 }
@@ -146,7 +148,8 @@ Gate RunSteps(const PartitionCall& call, Partition& partition, std::string& out,
   const PartitionCall::Step& step = call.steps.front();
   if (step.command == &kReplicas) return CountReplicas(step, partition, writer);
   if (step.command != &kWatch) return RunStep(call, step, partition, writer, block);
-  writer.Integer(static_cast<int64_t>(partition.WatchRemotely(step.database, step.args[1])));
+  writer.Integer(
+      static_cast<int64_t>(partition.watches().WatchRemotely(step.database, step.args[1])));
   return {};
 }
 
@@ -175,7 +178,7 @@ void PutBytes(std::string_view bytes, std::string& out) {
 
 std::string_view TakeBytes(base::Reader& in) { return in.TakeBytes(in.Take<uint32_t>()); }
 
-// The row of a whole command line, whose subcommand is an argument.
+// Looks up the command or subcommand. Returns null if it cannot run on a partition.
 const Command* CommandOf(const std::vector<std::string>& args) {
   if (args.empty()) return nullptr;
   const Command* command = FindCommand(args[0]);
@@ -196,7 +199,7 @@ bool TakeStep(base::Reader& in, PartitionCall::Step& step) {
       step.database = in.Take<uint8_t>();
       const auto count = in.Take<uint32_t>();
       if (step.database >= storage::kDatabases) return false;
-      // Each takes its length at least, so no count is believed.
+      // The count is untrusted. Each argument consumes bytes, so the input bounds the loop.
       for (uint32_t i = 0; i < count && in.ok(); ++i) step.args.emplace_back(TakeBytes(in));
       step.command = in.ok() ? CommandOf(step.args) : nullptr;
       return step.command != nullptr;
@@ -283,9 +286,9 @@ Gate Run(const PartitionCall& call, Partition& partition, std::string& out, Bloc
     if (command == &commands::kFence) partition.fences().Add(term, call.receipt);
     // A write that changed nothing needs a receipt only if its reply cannot leave at once.
     const bool writes = (command->flags & (kWrite | kMayWrite)) != 0 && gate.index != 0;
-    if (writes || command == &commands::kFence) partition.LogReceipt(call.receipt, reply);
+    if (writes || command == &commands::kFence) partition.entry().LogReceipt(call.receipt, reply);
   }
-  if (!gate.open()) partition.CountHeldReply(reply.size());
+  if (!gate.open()) partition.gates().CountHeldReply(reply.size());
   if (reply.starts_with('-')) out.insert(begin, 1, kOwnErrorMark);  // A script may return MOVED.
   return gate;
 }

@@ -37,12 +37,12 @@ void ActiveExpiry::RunCycle() {
   for (size_t i = 0; i < all.size() && !behind_; ++i) {
     PartitionHost& host = *all[next_host_++ % all.size()];
     Partition& partition = host.partition();
-    if (!partition.started() || !partition.MayExpire()) continue;
+    if (!partition.started() || !partition.expiry().MayExpire()) continue;
     const uint64_t before = partition.key_counts().expired;
     behind_ = true;
     while (behind_ && ReadMonotonicNs() - began_ns < kExpireBudgetNs) {
       sampled += SampledKeys(partition.keyspace());
-      behind_ = partition.ExpireSome(kExpireSampleKeys);
+      behind_ = partition.expiry().ExpireSome(kExpireSampleKeys);
     }
     expired += partition.key_counts().expired - before;
     hosts_.Activate(host);

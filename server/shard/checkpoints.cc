@@ -17,8 +17,8 @@ void Checkpoints::StartNext() {
   for (; !remaining_.empty(); remaining_.pop_front()) {
     PartitionHost* host = hosts_.Find(remaining_.front());
     if (host == nullptr) continue;
-    repeat_first_ = host->checkpoint_running();
-    if (repeat_first_ || host->StartCheckpoint()) return hosts_.Activate(*host);
+    repeat_first_ = host->checkpoints().running();
+    if (repeat_first_ || host->checkpoints().Start()) return hosts_.Activate(*host);
   }
   std::exchange(done_, nullptr)(std::exchange(error_, {}));
 }
@@ -27,10 +27,10 @@ bool Checkpoints::Advance() {
   // A slice takes a small part of a millisecond, and the slices add up to about 100 MB a second.
   constexpr size_t kSliceBytes = 128 << 10;
   size_t running = 0;
-  for (const auto& host : hosts_.all()) running += host->checkpoint_running() ? 1 : 0;
+  for (const auto& host : hosts_.all()) running += host->checkpoints().running() ? 1 : 0;
   if (running == 0) return false;
   for (const auto& host : hosts_.all()) {
-    if (host->checkpoint_running()) host->AdvanceCheckpoint(kSliceBytes / running);
+    if (host->checkpoints().running()) host->checkpoints().Advance(kSliceBytes / running);
   }
   return true;
 }

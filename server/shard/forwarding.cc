@@ -99,7 +99,7 @@ void Forwarding::ForgetScriptsOf(raft::NodeId node) {
 
 void Forwarding::Tick() {
   if (PartitionHost* host = loop_.settings().cluster_standalone ? hosts_.Find(0) : nullptr) {
-    forwarder_.OnReceipts(0, host->partition().TakeReceipts());
+    forwarder_.OnReceipts(0, host->partition().applier().TakeReceipts());
   }
   forwarder_.Tick(loop_.monotonic_ms());
   shared_scripts_.Tick(loop_.monotonic_ms());

@@ -53,7 +53,7 @@ void MemoryLimit::Share() {
   const storage::EvictionPolicy policy = EvictionOf(*state.settings);
   for (const auto& host : hosts_.all()) {
     if (!HasSlots(*host)) continue;
-    host->partition().set_memory_max(MemoryMaxOf(state, *host));
+    host->partition().eviction().set_memory_max(MemoryMaxOf(state, *host));
     const storage::Keyspace& keyspace = host->partition().keyspace();
     if (has_limit) partitions.push_back({keyspace.memory_bytes(), FixedBytes(keyspace, policy)});
   }
@@ -68,11 +68,12 @@ void MemoryLimit::Evict() {
   bool still_over = false;
   for (const auto& host : hosts_.all()) {
     Partition& partition = host->partition();
-    if (!partition.serving() || !partition.over_memory()) continue;
-    while (partition.over_memory() && ReadMonotonicNs() < deadline_ns && partition.EvictSome()) {
+    if (!partition.serving() || !partition.eviction().over_memory()) continue;
+    while (partition.eviction().over_memory() && ReadMonotonicNs() < deadline_ns &&
+           partition.eviction().EvictSome()) {
     }
     hosts_.Activate(*host);
-    still_over = still_over || partition.over_memory();
+    still_over = still_over || partition.eviction().over_memory();
   }
   loop_.stats().over_memory.Set(still_over ? 1 : 0);
 }

@@ -85,7 +85,7 @@ void PeerCalls::OnCallEnd(std::string_view payload) {
 bool PeerCalls::IsCongested(raft::NodeId to, uint32_t partition) const {
   constexpr size_t kReplyBytesWaitingMax = 16 << 20;
   const PartitionHost* host = hosts_.Find(partition);
-  const size_t held = host != nullptr ? host->partition().held_reply_bytes() : 0;
+  const size_t held = host != nullptr ? host->partition().gates().held_reply_bytes() : 0;
   return peers_.QueuedBytes(to) + held > kReplyBytesWaitingMax;
 }
 

@@ -12,20 +12,21 @@
 namespace server {
 
 void ReplicaDispatch::OnOpened(PartitionHost& host) {
-  host.on_checkpoint = [this](PartitionHost& ended, const Checkpointer::Result& result) {
+  host.checkpoints().on_ended = [this](PartitionHost& ended, const Checkpointer::Result& result) {
     if (result.outcome == Checkpointer::Outcome::kDone) shard_.log().OnCheckpoint();
     shard_.replicas().ApplySettings(ended);
     shard_.checkpoints().OnEnded(ended, result);
   };
   if (!HasSlots(host)) return;
-  host.partition().set_tracked_keys(&shard_.tracking().keys());
-  host.partition().set_receipt_sender(shard_.forwarding().forwarder().sender());
-  host.partition().set_memory_max(MemoryMaxOf(shard_.state(), host));
+  host.partition().notifier().set_tracked_keys(&shard_.tracking().keys());
+  host.partition().applier().set_receipt_sender(shard_.forwarding().forwarder().sender());
+  host.partition().eviction().set_memory_max(MemoryMaxOf(shard_.state(), host));
 }
 
 // Checkpoints and digests begin only in iterations that flush their partition.
 void ReplicaDispatch::OnFlushed(PartitionHost& host) {
-  if (host.checkpoint_running() || host.verifier().digesting()) shard_.maintenance().StartPacing();
+  if (host.checkpoints().running() || host.verifier().digesting())
+    shard_.maintenance().StartPacing();
 }
 
 void ReplicaDispatch::OnClosing(PartitionHost& host) {
@@ -109,7 +110,7 @@ void ReplicaDispatch::OnRoleChanged(PartitionHost& host) {
   if (!partition.started()) return;
   const bool serves = partition.serving();
   // A single server elects itself at once, so clients never see it without a leader.
-  if (!host.ready_mark && (serves || !host.alone())) {
+  if (!host.ready_mark && (serves || !host.membership().alone())) {
     host.ready_mark = true;
     --shard_.state().counters.partitions_loading;
   }
@@ -120,7 +121,7 @@ void ReplicaDispatch::OnRoleChanged(PartitionHost& host) {
   if (serves == std::exchange(host.served_mark, serves)) return;
   if (serves) {
     // A group that was settled in an earlier term is still settled.
-    if (host.settled_revision() != 0) OnSettled(host);
+    if (host.membership().settled_revision() != 0) OnSettled(host);
     shard_.stats().elections_won.Add();
   }
   logging::Info("partition {} {} term={} log={}/{}", host.id(),
@@ -129,7 +130,8 @@ void ReplicaDispatch::OnRoleChanged(PartitionHost& host) {
 }
 
 void ReplicaDispatch::OnSettled(PartitionHost& host) {
-  node_.OnSettled(host.id(), host.partition().replica().core().term(), host.settled_revision());
+  node_.OnSettled(host.id(), host.partition().replica().core().term(),
+                  host.membership().settled_revision());
 }
 
 void ReplicaDispatch::OnConcluded(PartitionHost& host, const raft::Position& last) {

@@ -33,14 +33,15 @@ void Replicas::Wipe(ShardLog::Wipe wipe) {
 
 void Replicas::Conclude(uint32_t partition) {
   loop_.Defer([this, partition] {
-    if (PartitionHost* host = hosts_.Find(partition)) host->Conclude();
+    if (PartitionHost* host = hosts_.Find(partition)) host->checkpoints().Conclude();
   });
 }
 
 void Replicas::SetWanted(uint32_t partition, const std::vector<raft::NodeId>& voters,
                          uint64_t revision) {
   loop_.Defer([this, partition, voters, revision] {
-    if (PartitionHost* host = hosts_.Find(partition)) host->SetWanted(voters, revision);
+    if (PartitionHost* host = hosts_.Find(partition))
+      host->membership().SetWanted(voters, revision);
   });
 }
 
@@ -58,7 +59,7 @@ void Replicas::Add(const PartitionHost::Options& options, const Files& files, bo
       .transport = peers_.TransportFor(id, options.partition.raft.id)};
   PartitionHost& host = hosts_.Add(std::make_unique<PartitionHost>(options, environment));
   host.partition().FollowTime(loop_.state().time);
-  host.partition().NoteUses(loop_.access_clock());
+  host.partition().keyspace().set_access_clock(&loop_.access_clock());
   host.load_began_ms = loop_.monotonic_ms();
   host.ready_mark = !at_start;
   ApplySettings(host);
@@ -78,6 +79,7 @@ void Replicas::Remove(uint32_t partition) {
   owner_.OnClosing(*host);
   if (!host->ready_mark) --loop_.shared().counters.partitions_loading;
   std::erase_if(retiring_, [&](const Retiring& each) { return each.partition == partition; });
+  std::erase(awaiting_log_, host);
   ticks_.Remove(*host);
   hosts_.Remove(*host);
   logging::Info("partition {} closed", partition);
@@ -86,7 +88,7 @@ void Replicas::Remove(uint32_t partition) {
 
 void Replicas::Retire(PartitionHost& host, const std::string& reason) {
   // Without a log, only the checkpoint is left. With one, only a restart shows what is left.
-  node_.OnLost(host.id(), reason, host.logged() ? kUnknownPosition : host.newest_checkpoint());
+  node_.OnLost(host.id(), reason, host.logged() ? kUnknownPosition : host.checkpoints().newest());
   retiring_.push_back({host.id(), loop_.monotonic_ms() + kRetireTimeoutMs});
 }
 
@@ -109,8 +111,10 @@ void Replicas::OnLogFailed() {
 }
 
 void Replicas::OnLogSafe(uint64_t sequence) {
-  for (const auto& host : hosts_.all())
+  std::erase_if(awaiting_log_, [&](PartitionHost* host) {
     host->OnLogSafe(HasSlots(*host) ? sequence : log_.get()->durable_sequence());
+    return !host->awaits_log();
+  });
 }
 
 void Replicas::ApplySettings() {
@@ -125,15 +129,15 @@ void Replicas::ApplySettings(PartitionHost& host) {
 
   // Writes that could not be stored are refused before they run.
   Admission writes = Admission::kYes;
-  if (settings.stop_writes_on_bgsave_error && !settings.save.empty() && host.checkpoint_failed())
+  if (settings.stop_writes_on_bgsave_error && !settings.save.empty() && host.checkpoints().failed())
     writes = Admission::kCheckpointFailed;
   if (log_.full() && host.logged()) writes = Admission::kDiskError;
-  host.partition().RefuseWrites(writes);
+  host.partition().admission().RefuseWrites(writes);
 
   if (!HasSlots(host)) return;
   host.partition().set_paused(loop_.state().pause.active());
-  host.partition().set_event_classes(EventClassesOf(settings));
-  host.partition().set_replicas_min(settings.min_replicas_to_write);
+  host.partition().notifier().set_event_classes(EventClassesOf(settings));
+  host.partition().admission().set_replicas_min(settings.min_replicas_to_write);
 }
 
 // A log write may commit entries, which gives the replicas more to do.
@@ -147,7 +151,9 @@ void Replicas::Flush() {
 void Replicas::FlushHost(PartitionHost& host) {
   const storage::SharedLog* log = log_.get();
   const uint64_t sequence = log != nullptr ? log->last_sequence() : 0;
+  const bool was_awaiting = host.awaits_log();
   host.Flush();
+  if (!was_awaiting && host.awaits_log()) awaiting_log_.push_back(&host);
   // The control group always syncs, whatever appendfsync says.
   if (!HasSlots(host) && log != nullptr && log->last_sequence() != sequence)
     log_.writer().SyncNow([] {});

@@ -74,8 +74,8 @@ void ShardHealth::LogLoading() {
     if (host->partition().started()) {
       logging::Info("partition {} replays its log", host->id());
     } else {
-      logging::Info("partition {} loads its checkpoint keys={}/{}", host->id(), host->loaded_keys(),
-                    host->keys_to_load());
+      logging::Info("partition {} loads its checkpoint keys={}/{}", host->id(),
+                    host->loader().loaded_keys(), host->loader().keys_to_load());
     }
   }
 }

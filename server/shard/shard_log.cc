@@ -135,7 +135,8 @@ void ShardLog::OnFull(bool full) {
 // The contents of the disk are unknown now, so a restart could forget promises (fsyncgate).
 void ShardLog::OnFailed(const std::string& what) {
   const bool has_only_copy = std::ranges::any_of(hosts_.all(), [](const auto& host) {
-    return host->alone() || (host->partition().started() && host->IsOnlyVoter());
+    return host->membership().alone() ||
+           (host->partition().started() && host->membership().IsOnlyVoter());
   });
   if (has_only_copy || !node_.formed()) {
     logging::Error("log of shard {} failed: {}; this node acknowledges nothing any more and stops",

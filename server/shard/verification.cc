@@ -88,7 +88,7 @@ void Verification::StartDue() {
   for (size_t i = 0; i < count; ++i) {
     PartitionHost& host = *hosts_.all()[i];
     if (host.verifier().running()) return;
-    if (!HasSlots(host) || !host.partition().serving() || host.alone()) continue;
+    if (!HasSlots(host) || !host.partition().serving() || host.membership().alone()) continue;
     // Soon after a boot this wraps around, and so does the difference below.
     if (!host.verified_ms) host.verified_ms = now_ms - interval_ms + interval_ms * i / count;
     if (now_ms - *host.verified_ms >= interval_ms && due == nullptr) due = &host;

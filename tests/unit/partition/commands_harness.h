@@ -65,7 +65,7 @@ class Replica {
     keyspace.set_observer(&changes);
   }
 
-  // As the leader runs a client's command. The reply comes back, effects are left in `log`.
+  // Runs a client's command as the leader. Returns the reply and leaves the effects in `log`.
   std::string Lead(const Words& words, int version = 2, int database = 0) {
     return Run(words, version, database, /*applying=*/false, /*may_expire=*/true);
   }
@@ -80,7 +80,7 @@ class Replica {
       CAPTURE(text);
       const std::string reply =
           Run(effect.words, 2, effect.database, /*applying=*/true, /*may_expire=*/false);
-      CHECK_MESSAGE(!reply.starts_with("-"), reply);  // What was logged has succeeded.
+      CHECK_MESSAGE(!reply.starts_with("-"), reply);  // A logged effect must succeed.
     }
   }
 
@@ -105,21 +105,22 @@ class Replica {
     std::string out;
     resp::Writer writer(out, version);
     log.Begin(words);
-    Call call(args, writer,
+    const Call::Environment environment = {.applying = applying,
+                                           .log = applying ? nullptr : &log,
+                                           .gate = applying ? nullptr : &gate,
+                                           .random = applying ? nullptr : &random};
+    // A time of 0 exposes handlers that read the clock while applying.
+    Call call(args, writer, environment,
               {.keyspace = keyspace,
+               .now_ms = applying ? 0 : now_ms,
                .database = database,
-               .now_ms = applying ? 0 : now_ms,  // Whoever looks at it while applying is found out.
-               .applying = applying,
-               .may_expire = may_expire,
-               .log = applying ? nullptr : &log,
-               .gate = applying ? nullptr : &gate,
-               .random = applying ? nullptr : &random});
+               .may_expire = may_expire});
     if (row->keys.first > 0) {
       call.set_first_key(keyspace.Hash(args[static_cast<size_t>(row->keys.first)]));
     }
     changes.any = false;
     row->handler(call);
-    // Who reads what was changed waits for the entry that says so.
+    // Every change must be logged, because readers wait for its entry.
     if (!applying) CHECK_MESSAGE((log.has_more() || !changes.any), words[0]);
     return out;
   }

@@ -7,7 +7,7 @@
 namespace server {
 namespace {
 
-// Member 2 led, and died: of three entries it told that the first was committed.
+// Member 2 sends three entries as leader, commits the first and dies.
 void LoseLeader(HostFixture& fixture) {
   const std::vector<std::string_view> effect{"incr", "key"};
   Batch batch;
@@ -44,10 +44,10 @@ TEST_CASE("host: a replica that is concluded keeps all it has, known to be commi
   HostFixture fixture({1, 2, 3}, false, &store);
   LoseLeader(fixture);
   REQUIRE(fixture.host->partition().executed() == 1);
-  fixture.host->Conclude();
+  fixture.host->checkpoints().Conclude();
   for (uint64_t ms = 50; ms <= 1000; ms += 50) {
     fixture.At(ms);
-    while (fixture.host->AdvanceCheckpoint(1 << 20)) fixture.executor.RunAll();
+    while (fixture.host->checkpoints().Advance(1 << 20)) fixture.executor.RunAll();
     fixture.executor.RunAll();
   }
   REQUIRE(fixture.owner.concluded.has_value());
