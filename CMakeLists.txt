@@ -33,22 +33,29 @@ include(tools/cmake/targets.cmake)
 
 # Each library links only what it may include. Ninja compiles in this order, so the largest come
 # first: otherwise one core finishes them while the others are idle.
-loom_library(loom_net SOURCES server/node/*.cc server/admin/*.cc server/shard/*.cc
-             server/client/*.cc server/peer/*.cc server/io/*.cc PRECOMPILE server/client/session_context.h
-             LINK loom_cluster loom_http PkgConfig::UV PkgConfig::CARES PkgConfig::OPENSSL
-                  Threads::Threads)
-loom_library(loom_partition
-             SOURCES server/commands/*.cc server/commands/*/*.cc server/partition/*.cc
-                     server/scripting/*.cc server/call/*.cc
-             PRECOMPILE server/call/call.h
-             LINK loom_resp loom_raft loom_storage loom_discovery loom_config loom_acl loom_http
-                  tl::expected)
-target_link_libraries(loom_partition PRIVATE PkgConfig::LUA)
+loom_library(loom_commands SOURCES server/commands/*.cc server/commands/*/*.cc
+             PRECOMPILE server/call/call.h LINK loom_partition loom_scripting loom_http)
+loom_library(loom_shard SOURCES server/shard/*.cc PRECOMPILE server/client/session_context.h
+             LINK loom_client loom_peer)
+loom_library(loom_node SOURCES server/node/*.cc LINK loom_admin)
+loom_library(loom_admin SOURCES server/admin/*.cc LINK loom_shard loom_node)
+loom_library(loom_partition SOURCES server/partition/*.cc PRECOMPILE server/call/call.h
+             LINK loom_call loom_raft)
+loom_library(loom_client SOURCES server/client/*.cc LINK loom_commands)
 loom_library(loom_storage SOURCES storage/*/*.cc EXCLUDE "/failpoints_o(n|ff).cc$"
              PRECOMPILE storage/keyspace/keyspace.h
              LINK loom_raft_core loom_failpoints RocksDB::rocksdb-shared PkgConfig::XXHASH
                   ${LZF_LIBRARY} tl::expected)
-loom_library(loom_cluster SOURCES server/cluster/*.cc LINK loom_partition loom_logging)
+loom_library(loom_cluster SOURCES server/cluster/*.cc LINK loom_commands loom_logging)
+loom_library(loom_peer SOURCES server/peer/*.cc LINK loom_cluster loom_io)
+loom_library(loom_scripting SOURCES server/scripting/*.cc LINK loom_call)
+target_link_libraries(loom_scripting PRIVATE PkgConfig::LUA)
+loom_library(loom_io SOURCES server/io/*.cc
+             LINK loom_logging PkgConfig::UV PkgConfig::CARES PkgConfig::OPENSSL Threads::Threads)
+loom_library(loom_call SOURCES server/call/*.cc LINK loom_acl loom_storage)
+# Scripts and log entries name commands, so FindCommand is declared here and defined with the table.
+target_link_libraries(loom_call INTERFACE loom_commands)
+set_target_properties(loom_call PROPERTIES LINK_INTERFACE_MULTIPLICITY 4)
 loom_library(loom_config SOURCES server/config/*.cc LINK loom_resp loom_discovery tl::expected)
 loom_library(loom_raft_core SOURCES raft/core/*.cc)
 loom_library(loom_discovery SOURCES discovery/*.cc LINK tl::expected)
@@ -66,11 +73,11 @@ endif()
 
 # Objects, since the tests link them into a second server that has failpoints.
 add_library(loom_main OBJECT server/main.cc)
-target_link_libraries(loom_main PUBLIC loom_net)
+target_link_libraries(loom_main PUBLIC loom_node)
 if(TARGET PkgConfig::JEMALLOC)
   target_sources(loom_main PRIVATE server/large_buffers.cc)
-  target_link_libraries(loom_net PUBLIC PkgConfig::JEMALLOC)
-  target_compile_definitions(loom_net PRIVATE LOOM_JEMALLOC)
+  target_link_libraries(loom_io PUBLIC PkgConfig::JEMALLOC)
+  target_compile_definitions(loom_io PRIVATE LOOM_JEMALLOC)
 endif()
 add_executable(loomcache)
 target_link_libraries(loomcache PRIVATE loom_main)

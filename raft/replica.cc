@@ -229,10 +229,10 @@ bool Replica::IsServing() const {
 bool Replica::HasLease(uint64_t now_ms) const { return core_.HasLease(now_ms); }
 uint64_t Replica::StartRead() { return core_.StartRead(); }
 uint64_t Replica::ReadConfirmed() const { return core_.ReadConfirmed(); }
-void Replica::SayAlive() {
+void Replica::SendKeepAlive() {
   if (hard_states_in_flight_ > 0) return;  // The term must be durable first.
   alive_.clear();
-  core_.SayAlive(alive_);
+  core_.SendKeepAlive(alive_);
   for (Core::Envelope& envelope : alive_) transport_.Send(envelope.to, std::move(envelope.message));
 }
 

@@ -121,9 +121,9 @@ class Replica {
   uint64_t StartRead();
   uint64_t ReadConfirmed() const;
 
-  // Sends keep-alives immediately (see Core::SayAlive). It calls only Transport::Send, so the state
-  // machine may call it.
-  void SayAlive();
+  // Sends keep-alives immediately (see Core::SendKeepAlive). It calls only Transport::Send, so the
+  // state machine may call it.
+  void SendKeepAlive();
 
   void TransferLeadership(NodeId to);
   // The owner suspects that `node` is dead. If it leads, campaign as soon as its lease has expired.

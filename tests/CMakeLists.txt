@@ -47,14 +47,14 @@ loom_unit_test(partition SOURCES simulation/partition_*.cc PRECOMPILE server/par
                LINK loom_simulated loom_partition)
 loom_unit_test(cluster LINK loom_cluster)
 loom_unit_test(http LINK loom_http loom_discovery)
-loom_unit_test(io LINK loom_net loom_test_tls)
-loom_unit_test(peer LINK loom_net)
-loom_unit_test(client LINK loom_net)
-loom_unit_test(shard LINK loom_net)
-loom_unit_test(node LINK loom_net)
+loom_unit_test(io LINK loom_peer loom_test_tls)
+loom_unit_test(peer LINK loom_peer)
+loom_unit_test(client LINK loom_client)
+loom_unit_test(shard LINK loom_shard)
+loom_unit_test(node LINK loom_node)
 
 # Larger than a unit test can be; LOOM_NODES=100 LOOM_PARTITIONS=1024 LOOM_ADDED=10 takes minutes.
-loom_test_program(large_cluster SOURCES unit/cluster/world.cc large_cluster.cc LINK loom_net)
+loom_test_program(large_cluster SOURCES unit/cluster/world.cc large_cluster.cc LINK loom_peer)
 
 loom_unit_test(crash LINK loom_crash_checker loom_crash_network)
 loom_unit_test(load LINK loom_load)

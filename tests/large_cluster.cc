@@ -26,7 +26,7 @@ int FromEnvironment(const char* name, int unless_set) {
 
 std::map<raft::NodeId, size_t> LoadsOf(const Registry& registry) {
   std::map<raft::NodeId, size_t> loads;
-  for (const RegistryPlace& place : registry.places) {
+  for (const GroupPlacement& place : registry.placements) {
     for (const raft::NodeId replica : place.replicas) ++loads[NodeOf(replica)];
   }
   return loads;
@@ -56,7 +56,7 @@ Outcome UntilBalanced(World& world, const std::function<bool()>& begun) {
 void CheckBalance(const World& world, size_t nodes, size_t partitions) {
   const size_t most = (partitions * 3 + nodes - 1) / nodes;
   for (const auto& [id, load] : LoadsOf(world.Newest())) CHECK(load <= most);
-  for (const RegistryPlace& place : world.Newest().places) {
+  for (const GroupPlacement& place : world.Newest().placements) {
     CHECK(std::set(place.replicas.begin(), place.replicas.end()).size() == 3);
   }
 }

@@ -150,7 +150,7 @@ class Core {
   // Appends keep-alive messages to `out`, for an owner that is too busy to read its sockets. A
   // leader repeats its last round, and a follower its last reply. They confirm nothing new, so they
   // extend no lease.
-  void SayAlive(std::vector<Envelope>& out) const;
+  void SendKeepAlive(std::vector<Envelope>& out) const;
 
   uint64_t StartRead();
   uint64_t ReadConfirmed() const;

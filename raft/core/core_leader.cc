@@ -247,7 +247,7 @@ bool Core::IsStalled(const Progress& follower) const {
   return follower.stalled_ms >= least_ms + 1000 * (bytes >> 20);
 }
 
-void Core::SayAlive(std::vector<Envelope>& out) const {
+void Core::SendKeepAlive(std::vector<Envelope>& out) const {
   if (role_ == Role::kLeader) {
     for (const Progress& follower : followers_) {
       out.push_back({follower.id,

@@ -43,9 +43,9 @@ inline constexpr uint8_t kWrites = 2;
 inline constexpr uint8_t kReadsAndWrites = kReads | kWrites;
 
 struct CommandEntry {
-  std::string name;          // Lower case; a subcommand is "config|get".
-  uint32_t categories = 0;   // Bit i means kCategories[i].
-  bool for_anybody = false;  // AUTH, HELLO, QUIT, RESET.
+  std::string name;             // Lower case; a subcommand is "config|get".
+  uint32_t categories = 0;      // Bit i means kCategories[i].
+  bool always_allowed = false;  // AUTH, HELLO, QUIT, RESET.
   Channels channels = Channels::kNone;
   std::vector<uint8_t> key_access = {};   // For each key. The last value repeats.
   std::vector<const Command*> rows = {};  // The commands that this entry covers.

@@ -153,7 +153,7 @@ void Selector::Set(const Catalogue& commands, CommandId id, bool allowed) {
 }
 
 bool Selector::AllowsCommand(const Attempt& attempt, const CommandEntry& entry) const {
-  if (allowed_[attempt.command] || entry.for_anybody) return true;
+  if (allowed_[attempt.command] || entry.always_allowed) return true;
   const auto found = first_arguments_.find(attempt.command);
   if (found == first_arguments_.end() || attempt.args.size() < 2) return false;
   return Names(found->second, attempt.args[1]);

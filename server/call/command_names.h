@@ -16,7 +16,7 @@ class CommandNames {
   // An empty `to` disables the command. Returns the error, or an empty string.
   std::string Rename(std::string_view from, std::string_view to);
 
-  bool as_in_rows() const { return renamed_.empty(); }
+  bool has_no_renames() const { return renamed_.empty(); }
   // Ignores case. Returns null for an unknown name.
   const Command* Find(std::string_view name) const {
     return renamed_.empty() ? FindCommand(name) : FindRenamed(name);

@@ -24,7 +24,7 @@ struct Tracker {
   std::shared_ptr<TrackingClient> state;
   uint64_t client = 0;  // Its id.
   uint64_t node = 0;    // Set for a client of another node; see RemoteTrackers.
-  ClientAddress place;
+  ClientAddress address;
   ClientAddress listener;             // Receives the invalidations.
   bool redirected = false;            // `listener` was chosen with REDIRECT.
   std::vector<std::string> prefixes;  // BCAST only. It has at least one, which may be "".

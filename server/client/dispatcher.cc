@@ -70,7 +70,7 @@ DispatchOutcome Dispatcher::Dispatch(PreparedCommand& prepared) {
   session_.last_command = &command;
   if (MustWait(command, prepared.parsed.args)) [[unlikely]]
     return DispatchOutcome::kPostponed;
-  if (!state_.command_names.as_in_rows()) [[unlikely]] {
+  if (!state_.command_names.has_no_renames()) [[unlikely]] {
     // The log and other nodes need the command's original name.
     prepared.parsed.args[0] = NameOf(command);
     prepared.parsed.raw = {};

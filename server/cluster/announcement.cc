@@ -106,7 +106,7 @@ void DecodeNames(std::string_view text, std::vector<std::string>& forget) {
   });
 }
 
-void DecodeKnows(std::string_view text, std::vector<Acquaintance>& knows) {
+void DecodeKnows(std::string_view text, std::vector<PeerAddress>& knows) {
   ForEachPart(text, ',', [&](std::string_view entry) {
     const std::string_view name = entry.substr(0, kNameDigits);
     if (!NodeIdOf(name) || knows.size() == kKnowsMax) return;
@@ -159,7 +159,7 @@ std::string Encode(const Announcement& announcement) {
           "\ndocuments=" + std::to_string(announcement.documents) + "\n";
   text += "knows=";
   for (size_t i = 0; i < announcement.knows.size() && i < kKnowsMax; ++i) {
-    const Acquaintance& known = announcement.knows[i];
+    const PeerAddress& known = announcement.knows[i];
     text += known.node + "@" + discovery::ToString(known.endpoint) + ",";
   }
   return text + "\n";

@@ -60,10 +60,10 @@ struct StrandedReplica {
 };
 
 // The address at which the sender reaches a peer.
-struct Acquaintance {
+struct PeerAddress {
   std::string node;
   discovery::Endpoint endpoint;
-  bool operator==(const Acquaintance&) const = default;
+  bool operator==(const PeerAddress&) const = default;
 };
 
 struct Announcement {
@@ -94,7 +94,7 @@ struct Announcement {
   uint64_t documents = 0;  // The newest documents revision that it has seen.
   // The peers that it reaches, sent only while it has no cluster. Discovery may give each node a
   // partial list, but all founders must see each other.
-  std::vector<Acquaintance> knows;
+  std::vector<PeerAddress> knows;
   bool operator==(const Announcement&) const = default;
 };
 

@@ -95,7 +95,7 @@ void Cluster::OnRegistryChanged() {
   nodes_.OnRegistryChanged();
   topology_changed_ = announce_soon_ = true;
   logging::Info("cluster {} revision={} nodes={} partitions={}", adopted.cluster_id,
-                adopted.revision, adopted.nodes.size(), adopted.places.size());
+                adopted.revision, adopted.nodes.size(), adopted.placements.size());
   if (const std::string& name = nodes_.self().name; !adopted.IsMember(name)) {
     logging::Warn("node {} is no member of its cluster any more; its data may be removed", name);
   }

@@ -42,7 +42,7 @@ inline discovery::Placement SeatsOf(const Registry& registry) {
   std::unordered_map<raft::NodeId, uint64_t> seat_of;
   for (const RegistryNode& node : registry.nodes) seat_of[node.id()] = node.seat;
   discovery::Placement placement;
-  for (const RegistryPlace& place : registry.places) {
+  for (const GroupPlacement& place : registry.placements) {
     std::vector<uint64_t>& seats = placement.replicas.emplace_back();
     for (const raft::NodeId replica : place.replicas) seats.push_back(seat_of[NodeOf(replica)]);
   }

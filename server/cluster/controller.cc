@@ -31,7 +31,7 @@ class Round {
     FinishLeaving();
     if (next_ == registry_) return {std::nullopt, std::move(why_)};
     next_.revision = registry_.revision + 1;
-    for (const uint32_t partition : touched_) next_.PlaceOf(partition)->since = next_.revision;
+    for (const uint32_t partition : touched_) next_.PlacementOf(partition)->since = next_.revision;
     return {std::move(next_), std::move(why_)};
   }
 
@@ -49,15 +49,16 @@ class Round {
   bool IsSettled(uint32_t partition) const {
     if (touched_.contains(partition)) return false;
     const auto found = facts_.settled.find(partition);
-    return found != facts_.settled.end() && found->second >= registry_.PlaceOf(partition)->since;
+    return found != facts_.settled.end() &&
+           found->second >= registry_.PlacementOf(partition)->since;
   }
 
   void Change(uint32_t partition, raft::NodeId from, raft::NodeId to) {
-    next_.PlaceOf(partition)->Replace(from, to);
+    next_.PlacementOf(partition)->Replace(from, to);
     touched_.insert(partition);
   }
-  void ForEachGroup(const std::function<void(uint32_t, RegistryPlace&)>& visit) {
-    for (uint32_t id = 0; id < next_.places.size(); ++id) visit(id, next_.places[id]);
+  void ForEachGroup(const std::function<void(uint32_t, GroupPlacement&)>& visit) {
+    for (uint32_t id = 0; id < next_.placements.size(); ++id) visit(id, next_.placements[id]);
     visit(kControlGroup, next_.control);
   }
 
@@ -68,7 +69,7 @@ class Round {
       const RegistryNode* listed = next_.Find(std::string_view(node.name));
       if (listed == nullptr || listed->state == State::kRemoved || !node.connected) continue;
       for (const LostReplica& lost : node.lost) {
-        const RegistryPlace* placement = next_.PlaceOf(lost.partition);
+        const GroupPlacement* placement = next_.PlacementOf(lost.partition);
         const raft::NodeId replica = ReplicaIdOf(listed->id(), lost.generation);
         if (placement == nullptr || placement->ReplicaOn(listed->id()) != replica) continue;
         if (!HasLeader(lost.partition)) continue;
@@ -86,8 +87,8 @@ class Round {
   // only then discard their data. If all disks are gone, the partition restarts empty on a
   // replacement node.
   void RecoverFromQuorumLoss() {
-    for (uint32_t id = 0; id < next_.places.size(); ++id) {
-      RegistryPlace& placement = next_.places[id];
+    for (uint32_t id = 0; id < next_.placements.size(); ++id) {
+      GroupPlacement& placement = next_.placements[id];
       if (HasLeader(id) || touched_.contains(id)) continue;
       const std::optional<RecoverySource> source = FindRecoverySource(next_, facts_, id);
       if (!source) continue;
@@ -97,7 +98,7 @@ class Round {
       for (const raft::NodeId replica : std::vector(placement.replicas)) {
         if (replica != *fresh) Change(id, replica, raft::kNobody);
       }
-      placement.reborn = *fresh;
+      placement.recreated = *fresh;
       why_.push_back("partition " + std::to_string(id) +
                      " lost a majority of its replicas: it goes on from " +
                      std::to_string(source->last.term) + "/" + std::to_string(source->last.index) +
@@ -144,7 +145,7 @@ class Round {
         fresh.seat = old->seat;
         old->state = State::kRemoved;
         const raft::NodeId gone = old->id();
-        ForEachGroup([&](uint32_t partition, RegistryPlace& placement) {
+        ForEachGroup([&](uint32_t partition, GroupPlacement& placement) {
           const raft::NodeId replica = placement.ReplicaOn(gone);
           // Without a leader, the other replicas may be lost too. FindRecoverySource knows that a
           // removed node holds no data, but could not assume that of a new replica.
@@ -211,13 +212,13 @@ class Round {
   void Move() {
     // A partition that may never have a leader again must not block other moves.
     size_t unsettled = 0;
-    for (uint32_t id = 0; id < next_.places.size(); ++id) {
+    for (uint32_t id = 0; id < next_.placements.size(); ++id) {
       unsettled += IsSettled(id) || facts_.leaderless.contains(id) ? 0 : 1;
     }
     const discovery::Placement& target = cache_.Of(next_);
     // Replicas on leaving nodes move first, because an operator is waiting.
     for (const bool leaving : {true, false}) {
-      for (uint32_t id = 0; id < next_.places.size(); ++id) {
+      for (uint32_t id = 0; id < next_.placements.size(); ++id) {
         std::vector<raft::NodeId> nodes;
         for (const uint64_t seat : target.replicas[id]) nodes.push_back(NodeOnSeat(next_, seat));
         if (!nodes.empty()) MoveOne(id, nodes, leaving, unsettled);
@@ -227,7 +228,7 @@ class Round {
 
   void MoveOne(uint32_t id, const std::vector<raft::NodeId>& target, bool only_leaving,
                size_t& unsettled) {
-    RegistryPlace& placement = next_.places[id];
+    GroupPlacement& placement = next_.placements[id];
     raft::NodeId out = raft::kNobody;
     for (const raft::NodeId replica : placement.replicas) {
       if (Has(target, NodeOf(replica))) continue;
@@ -264,7 +265,7 @@ class Round {
   }
 
   // The order determines only the preferred leader.
-  static void Order(RegistryPlace& placement, const std::vector<raft::NodeId>& target) {
+  static void Order(GroupPlacement& placement, const std::vector<raft::NodeId>& target) {
     if (placement.replicas.size() != target.size()) return;
     std::vector<raft::NodeId> ordered;
     for (const raft::NodeId node : target) {
@@ -279,7 +280,7 @@ class Round {
     if (!IsSettled(kControlGroup)) return;
     const std::vector<discovery::RingNode> ring = RingOf(next_);
     const uint32_t wanted = ControlVoters(ring.size());
-    RegistryPlace& placement = next_.control;
+    GroupPlacement& placement = next_.control;
     raft::NodeId out = raft::kNobody;
     for (const raft::NodeId replica : placement.replicas) {
       if (IsLeaving(replica)) out = replica;
@@ -303,7 +304,7 @@ class Round {
     if (fresh) Change(kControlGroup, out, *fresh);
   }
 
-  raft::NodeId LeastUseful(const RegistryPlace& placement) const {
+  raft::NodeId LeastUseful(const GroupPlacement& placement) const {
     for (const raft::NodeId replica : placement.replicas) {
       if (!IsConnected(replica)) return replica;
     }
@@ -315,7 +316,7 @@ class Round {
     for (RegistryNode& node : next_.nodes) {
       if (node.state != State::kLeaving) continue;
       bool needed = false;
-      ForEachGroup([&](uint32_t partition, const RegistryPlace& placement) {
+      ForEachGroup([&](uint32_t partition, const GroupPlacement& placement) {
         const bool was = std::any_of(placement.past.begin(), placement.past.end(),
                                      [&](raft::NodeId id) { return NodeOf(id) == node.id(); });
         needed = needed || placement.ReplicaOn(node.id()) != raft::kNobody ||
@@ -330,7 +331,7 @@ class Round {
 
   // A node id is never reused, so the past generations of a removed node are not needed.
   void Forget(raft::NodeId node) {
-    ForEachGroup([&](uint32_t, RegistryPlace& placement) {
+    ForEachGroup([&](uint32_t, GroupPlacement& placement) {
       std::erase_if(placement.past, [&](raft::NodeId id) { return NodeOf(id) == node; });
     });
   }

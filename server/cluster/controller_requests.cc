@@ -32,7 +32,7 @@ std::optional<std::string> WhyNotWithout(const Registry& registry, const Control
 
 bool IsSettled(const Registry& registry, const ControlFacts& facts, uint32_t partition) {
   const auto found = facts.settled.find(partition);
-  return found != facts.settled.end() && found->second >= registry.PlaceOf(partition)->since;
+  return found != facts.settled.end() && found->second >= registry.PlacementOf(partition)->since;
 }
 
 }  // namespace
@@ -42,7 +42,7 @@ const discovery::Placement& TargetCache::Of(const Registry& registry) {
   if (wanted == ring && registry.replication_factor == replication_factor) return placement;
   ring = std::move(wanted);
   replication_factor = registry.replication_factor;
-  placement = discovery::Place(ring, static_cast<uint32_t>(registry.places.size()),
+  placement = discovery::Place(ring, static_cast<uint32_t>(registry.placements.size()),
                                replication_factor, SeatsOf(registry));
   return placement;
 }
@@ -68,15 +68,15 @@ std::optional<std::string> WhyNotDrain(const Registry& registry, const ControlFa
   if (node->state != State::kActive) return "The node is leaving or has left";
   if (auto why = WhyNotWithout(registry, facts, name)) return why;
 
-  const auto target =
-      discovery::Place(RingOf(registry, node->id()), static_cast<uint32_t>(registry.places.size()),
-                       registry.replication_factor, SeatsOf(registry));
+  const auto target = discovery::Place(RingOf(registry, node->id()),
+                                       static_cast<uint32_t>(registry.placements.size()),
+                                       registry.replication_factor, SeatsOf(registry));
   std::map<raft::NodeId, bool> there;  // By ring position.
   for (const RegistryNode& other : registry.nodes) {
     if (other.state == State::kActive) there[other.seat] = IsConnected(facts, other.name);
   }
-  for (uint32_t id = 0; id < registry.places.size(); ++id) {
-    if (registry.places[id].ReplicaOn(node->id()) == raft::kNobody) continue;
+  for (uint32_t id = 0; id < registry.placements.size(); ++id) {
+    if (registry.placements[id].ReplicaOn(node->id()) == raft::kNobody) continue;
     const std::string partition = "Partition " + std::to_string(id);
     if (!facts.settled.contains(id)) return partition + " has no leader that could do without it";
     const auto& seats = target.replicas[id];
@@ -92,14 +92,14 @@ std::optional<std::string> WhyNotDrain(const Registry& registry, const ControlFa
 bool IsDrained(const Registry& registry, const ControlFacts& facts, std::string_view name) {
   const RegistryNode* node = registry.Find(name);
   if (node == nullptr) return false;
-  const auto done = [&](uint32_t partition, const RegistryPlace& placement) {
+  const auto done = [&](uint32_t partition, const GroupPlacement& placement) {
     if (placement.ReplicaOn(node->id()) != raft::kNobody) return false;
     const bool was = std::any_of(placement.past.begin(), placement.past.end(),
                                  [&](raft::NodeId id) { return NodeOf(id) == node->id(); });
     return !was || IsSettled(registry, facts, partition);
   };
-  for (uint32_t id = 0; id < registry.places.size(); ++id) {
-    if (!done(id, registry.places[id])) return false;
+  for (uint32_t id = 0; id < registry.placements.size(); ++id) {
+    if (!done(id, registry.placements[id])) return false;
   }
   return done(kControlGroup, registry.control);
 }
@@ -112,8 +112,8 @@ RebalanceProgress ProgressOf(const Registry& registry, const ControlFacts& facts
   for (const RegistryNode& node : registry.nodes) {
     if (node.state == State::kActive) on_seat[node.seat] = node.id();
   }
-  for (uint32_t id = 0; id < registry.places.size(); ++id) {
-    const RegistryPlace& placement = registry.places[id];
+  for (uint32_t id = 0; id < registry.placements.size(); ++id) {
+    const GroupPlacement& placement = registry.placements[id];
     std::set<raft::NodeId> wanted;
     for (const uint64_t seat : target.replicas[id]) wanted.insert(on_seat[seat]);
     for (const raft::NodeId node : wanted) {
@@ -141,8 +141,8 @@ Registry FirstRegistry(std::string cluster_id, std::vector<RegistryNode> nodes, 
   for (RegistryNode& node : registry.nodes) node.seat = node.id();
   const std::vector<discovery::RingNode> ring = RingOf(registry);
   for (auto& replicas : discovery::Place(ring, partitions, replication_factor).replicas) {
-    registry.places.push_back(
-        {.since = 1, .replicas = std::move(replicas), .past = {}, .reborn = raft::kNobody});
+    registry.placements.push_back(
+        {.since = 1, .replicas = std::move(replicas), .past = {}, .recreated = raft::kNobody});
   }
   registry.control.replicas = discovery::Place(ring, 1, ControlVoters(ring.size())).replicas[0];
   return registry;

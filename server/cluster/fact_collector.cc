@@ -10,9 +10,9 @@ constexpr uint64_t kLeaderlessMs = 10'000;  // Longer than an election takes.
 
 size_t CountUnsettled(const Registry& registry, const ControlFacts& facts) {
   size_t unsettled = 0;
-  for (uint32_t id = 0; id < registry.places.size(); ++id) {
+  for (uint32_t id = 0; id < registry.placements.size(); ++id) {
     const auto found = facts.settled.find(id);
-    unsettled += found == facts.settled.end() || found->second < registry.places[id].since;
+    unsettled += found == facts.settled.end() || found->second < registry.placements[id].since;
   }
   return unsettled;
 }

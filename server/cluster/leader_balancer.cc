@@ -42,7 +42,7 @@ void LeaderBalancer::Balance(const Registry& registry, uint64_t now_ms) {
   size_t transfers = 0;
   for (const uint32_t id : misplaced_) {
     if (now_ms - leads_since_ms_[id] < kLeadBeforeTransferMs) continue;
-    const raft::NodeId preferred = registry.places[id].replicas.front();
+    const raft::NodeId preferred = registry.placements[id].replicas.front();
     const ClusterNode* node = nodes_.Find(NodeOf(preferred));
     if (node == nullptr || !events_.connected(node->id)) continue;
     if (node->unfit > nodes_.self().unfit || node->unfit == Unfit::kStopping) continue;
@@ -58,9 +58,9 @@ void LeaderBalancer::Shed(const Registry& registry, uint64_t now_ms) {
   last_run_ms_ = now_ms;
   const bool all = nodes_.self().unfit == Unfit::kFull;
   size_t transfers = 0;
-  for (uint32_t id = 0; id < registry.places.size() && (all || transfers < kTransfersAtOnce);
+  for (uint32_t id = 0; id < registry.placements.size() && (all || transfers < kTransfersAtOnce);
        ++id) {
-    if (HandOver(id, registry.places[id].replicas, now_ms)) ++transfers;
+    if (HandOver(id, registry.placements[id].replicas, now_ms)) ++transfers;
   }
   HandOver(kControlGroup, registry.control.replicas, now_ms);
 }

@@ -32,12 +32,12 @@ std::vector<Leadership> LeaderTable::OwnLeaderships() const {
 
 void LeaderTable::SetRegistry(const Registry& registry) {
   ++version_;
-  partitions_.resize(registry.places.size());
-  recreated_.resize(registry.places.size(), raft::kNobody);
+  partitions_.resize(registry.placements.size());
+  recreated_.resize(registry.placements.size(), raft::kNobody);
   for (uint32_t id = 0; id < partitions_.size(); ++id) {
     partitions_[id].replicas = registry.NodesOf(id);
     // After quorum loss recovery, a group may reuse terms of its previous incarnation.
-    const raft::NodeId recreated = registry.places[id].reborn;
+    const raft::NodeId recreated = registry.placements[id].recreated;
     const raft::NodeId before = std::exchange(recreated_[id], recreated);
     if (recreated == raft::kNobody || recreated == before) continue;
     partitions_[id].leader = raft::kNobody;

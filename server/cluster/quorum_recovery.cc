@@ -14,7 +14,7 @@ class Group {
       : registry_(registry),
         facts_(facts),
         partition_(partition),
-        placement_(*registry.PlaceOf(partition)) {}
+        placement_(*registry.PlacementOf(partition)) {}
 
   // The most up-to-date log (Raft paper §5.4.1) holds every entry that any of these replicas knows
   // to be acknowledged. It may belong to a lost replica or to an intact one.
@@ -133,7 +133,7 @@ class Group {
   const Registry& registry_;
   const ControlFacts& facts_;
   const uint32_t partition_;
-  const RegistryPlace& placement_;
+  const GroupPlacement& placement_;
 };
 
 }  // namespace

@@ -109,17 +109,17 @@ std::optional<std::vector<raft::NodeId>> ParseIds(std::string_view text) {
   return ids;
 }
 
-// <since> <replicas> <past> <reborn>
-std::string Encode(const RegistryPlace& placement) {
+// <since> <replicas> <past> <recreated>
+std::string Encode(const GroupPlacement& placement) {
   return std::to_string(placement.since) + " " + Encode(placement.replicas) + " " +
          Encode(placement.past) + " " +
-         (placement.reborn == raft::kNobody ? "" : Hex(placement.reborn));
+         (placement.recreated == raft::kNobody ? "" : Hex(placement.recreated));
 }
 
-std::optional<RegistryPlace> ParsePlacement(std::string_view text) {
+std::optional<GroupPlacement> ParsePlacement(std::string_view text) {
   const std::vector<std::string_view> fields = Fields(text);
   if (fields.size() < 2 || fields.size() > 4) return std::nullopt;
-  RegistryPlace placement;
+  GroupPlacement placement;
   const auto since = base::ParseNumber<uint64_t>(fields[0]);
   auto replicas = ParseIds(fields[1]);
   auto past = ParseIds(fields.size() > 2 ? fields[2] : std::string_view());
@@ -128,9 +128,9 @@ std::optional<RegistryPlace> ParsePlacement(std::string_view text) {
   placement.replicas = std::move(*replicas);
   placement.past = std::move(*past);
   if (fields.size() == 4) {
-    const auto reborn = ParseId(fields[3]);
-    if (!reborn) return std::nullopt;
-    placement.reborn = *reborn;
+    const auto recreated = ParseId(fields[3]);
+    if (!recreated) return std::nullopt;
+    placement.recreated = *recreated;
   }
   return placement;
 }
@@ -147,7 +147,7 @@ std::optional<RegistryNode> ParseNode(std::string_view text) {
   return RegistryNode{std::string(fields[0]), *stable, *zone, *state, *seat};
 }
 
-bool IsValid(const Registry& registry, const RegistryPlace& placement) {
+bool IsValid(const Registry& registry, const GroupPlacement& placement) {
   if (placement.since < 1 || placement.since > registry.revision) return false;
   if (placement.replicas.empty() || placement.replicas.size() > kReplicasMax) return false;
   std::set<raft::NodeId> nodes;
@@ -163,15 +163,15 @@ bool IsValid(const Registry& registry, const RegistryPlace& placement) {
     if (present != raft::kNobody && present <= replica) return false;
     if (!past.insert(NodeOf(replica)).second) return false;
   }
-  return placement.reborn == raft::kNobody ||
-         placement.ReplicaOn(NodeOf(placement.reborn)) == placement.reborn;
+  return placement.recreated == raft::kNobody ||
+         placement.ReplicaOn(NodeOf(placement.recreated)) == placement.recreated;
 }
 
 bool IsValid(const Registry& registry) {
   if (!NodeIdOf(registry.cluster_id) || registry.revision < 1) return false;
   if (registry.replication_factor < 1 || registry.replication_factor > kReplicasMax) return false;
   if (registry.nodes.empty() || registry.nodes.size() > kRegistryNodesMax) return false;
-  if (registry.places.empty() || registry.places.size() > kControlGroup) return false;
+  if (registry.placements.empty() || registry.placements.size() > kControlGroup) return false;
   std::set<raft::NodeId> ids;
   std::set<raft::NodeId> seats;
   for (const RegistryNode& node : registry.nodes) {
@@ -183,22 +183,22 @@ bool IsValid(const Registry& registry) {
       return false;
   }
   return IsValid(registry, registry.control) &&
-         std::all_of(registry.places.begin(), registry.places.end(),
-                     [&](const RegistryPlace& placement) { return IsValid(registry, placement); });
+         std::all_of(registry.placements.begin(), registry.placements.end(),
+                     [&](const GroupPlacement& placement) { return IsValid(registry, placement); });
 }
 
 }  // namespace
 
 raft::NodeId RegistryNode::id() const { return NodeIdOf(name).value_or(raft::kNobody); }
 
-raft::NodeId RegistryPlace::ReplicaOn(raft::NodeId node) const {
+raft::NodeId GroupPlacement::ReplicaOn(raft::NodeId node) const {
   for (const raft::NodeId replica : replicas) {
     if (NodeOf(replica) == NodeOf(node)) return replica;
   }
   return raft::kNobody;
 }
 
-std::optional<raft::NodeId> RegistryPlace::NextReplicaOn(raft::NodeId node) const {
+std::optional<raft::NodeId> GroupPlacement::NextReplicaOn(raft::NodeId node) const {
   Generation last = 0;
   for (const auto* list : {&replicas, &past}) {
     for (const raft::NodeId replica : *list) {
@@ -209,14 +209,14 @@ std::optional<raft::NodeId> RegistryPlace::NextReplicaOn(raft::NodeId node) cons
   return ReplicaIdOf(node, static_cast<Generation>(last + 1));
 }
 
-void RegistryPlace::Replace(raft::NodeId from, raft::NodeId to) {
+void GroupPlacement::Replace(raft::NodeId from, raft::NodeId to) {
   assert(from != raft::kNobody || to != raft::kNobody);
   const auto found = std::find(replicas.begin(), replicas.end(), from);
   if (from != raft::kNobody) {
     assert(found != replicas.end());
     std::erase_if(past, [&](raft::NodeId id) { return NodeOf(id) == NodeOf(from); });
     past.push_back(from);
-    if (reborn == from) reborn = raft::kNobody;
+    if (recreated == from) recreated = raft::kNobody;
   }
   if (to == raft::kNobody) {
     replicas.erase(found);
@@ -250,18 +250,19 @@ bool Registry::IsMember(std::string_view name) const {
   return node != nullptr && node->state != RegistryNode::State::kRemoved;
 }
 
-const RegistryPlace* Registry::PlaceOf(uint32_t partition) const {
+const GroupPlacement* Registry::PlacementOf(uint32_t partition) const {
   if (partition == kControlGroup) return &control;
-  return partition < places.size() ? &places[partition] : nullptr;
+  return partition < placements.size() ? &placements[partition] : nullptr;
 }
 
-RegistryPlace* Registry::PlaceOf(uint32_t partition) {
-  return const_cast<RegistryPlace*>(static_cast<const Registry*>(this)->PlaceOf(partition));
+GroupPlacement* Registry::PlacementOf(uint32_t partition) {
+  return const_cast<GroupPlacement*>(static_cast<const Registry*>(this)->PlacementOf(partition));
 }
 
 std::vector<raft::NodeId> Registry::NodesOf(uint32_t partition) const {
   std::vector<raft::NodeId> ids;
-  for (const raft::NodeId replica : PlaceOf(partition)->replicas) ids.push_back(NodeOf(replica));
+  for (const raft::NodeId replica : PlacementOf(partition)->replicas)
+    ids.push_back(NodeOf(replica));
   return ids;
 }
 
@@ -269,8 +270,8 @@ std::vector<raft::NodeId> Registry::NodesOf(uint32_t partition) const {
 //   version=3  cluster=<40 hex>  revision=<n>  replication-factor=<n>
 //   features=<level>                              at least 1; version 2 has none, which is level 0
 //   node=<name> <state> <seat> <stable name> <zone>
-//   control=<since> <replicas> <past> <reborn>
-//   place=<since> <replicas> <past> <reborn>      one a partition, in order
+//   control=<since> <replicas> <past> <recreated>
+//   place=<since> <replicas> <past> <recreated>      one a partition, in order
 std::string Encode(const Registry& registry) {
   const bool first = registry.feature_level == 0;
   std::string text = "version=" + std::string(first ? kFirstVersion : kVersion) +
@@ -283,7 +284,7 @@ std::string Encode(const Registry& registry) {
             " " + Escaped(node.stable_name) + " " + Escaped(node.zone) + "\n";
   }
   text += "control=" + Encode(registry.control) + "\n";
-  for (const RegistryPlace& placement : registry.places)
+  for (const GroupPlacement& placement : registry.placements)
     text += "place=" + Encode(placement) + "\n";
   return text;
 }
@@ -308,11 +309,11 @@ std::optional<Registry> DecodeRegistry(std::string_view text) {
     }
     if ((key == "place" || key == "control") && valid) {
       auto placement = ParsePlacement(value);
-      valid = placement.has_value() && registry.places.size() < kControlGroup;
+      valid = placement.has_value() && registry.placements.size() < kControlGroup;
       if (!valid) return;
       controlled = controlled || key == "control";
       if (key == "control") registry.control = std::move(*placement);
-      if (key == "place") registry.places.push_back(std::move(*placement));
+      if (key == "place") registry.placements.push_back(std::move(*placement));
     }
   });
   // A missing final newline means that the text was truncated.

@@ -45,15 +45,15 @@ struct RegistryNode {
 };
 
 // The placement of one group's replicas.
-struct RegistryPlace {
+struct GroupPlacement {
   uint64_t since = 1;                  // The revision of the last membership change.
   std::vector<raft::NodeId> replicas;  // Replica ids, the preferred leader first.
   // The newest former replica of each node, so that no generation is reused.
   std::vector<raft::NodeId> past;
   // The replica from which quorum loss recovery restarted the group. kNobody if there was no
   // recovery, or if that replica has been removed since.
-  raft::NodeId reborn = raft::kNobody;
-  bool operator==(const RegistryPlace&) const = default;
+  raft::NodeId recreated = raft::kNobody;
+  bool operator==(const GroupPlacement&) const = default;
 
   // Returns the node's replica, or kNobody.
   raft::NodeId ReplicaOn(raft::NodeId node) const;
@@ -70,8 +70,8 @@ struct Registry {
   uint32_t replication_factor = 1;
   uint32_t feature_level = 0;  // All members support this level.
   std::vector<RegistryNode> nodes;
-  std::vector<RegistryPlace> places;  // Indexed by partition.
-  RegistryPlace control;
+  std::vector<GroupPlacement> placements;  // Indexed by partition.
+  GroupPlacement control;
   bool operator==(const Registry&) const = default;
 
   // Returns null if the node was never a member. Removed nodes are found.
@@ -81,8 +81,8 @@ struct Registry {
   // Whether the node is listed and not removed.
   bool IsMember(std::string_view name) const;
   // Accepts kControlGroup too. Returns null if there is no such group.
-  const RegistryPlace* PlaceOf(uint32_t partition) const;
-  RegistryPlace* PlaceOf(uint32_t partition);
+  const GroupPlacement* PlacementOf(uint32_t partition) const;
+  GroupPlacement* PlacementOf(uint32_t partition);
   // Node ids, the preferred leader first.
   std::vector<raft::NodeId> NodesOf(uint32_t partition) const;
 };

@@ -84,7 +84,7 @@ void ReplicaKeeper::OnSettled(uint32_t partition, uint64_t revision) {
   if (revision <= known) return;
   known = revision;
   if (!started_ || !registry_) return;
-  if (const RegistryPlace* placement = registry_->PlaceOf(partition))
+  if (const GroupPlacement* placement = registry_->PlacementOf(partition))
     Reconcile(partition, *placement);
 }
 
@@ -140,13 +140,13 @@ void ReplicaKeeper::Reconcile() {
   if (!registry_) return;
   // Copy the registry, because a callback may set a newer one.
   const Registry registry = *registry_;
-  for (uint32_t partition = 0; partition < registry.places.size(); ++partition) {
-    Reconcile(partition, registry.places[partition]);
+  for (uint32_t partition = 0; partition < registry.placements.size(); ++partition) {
+    Reconcile(partition, registry.placements[partition]);
   }
   Reconcile(kControlGroup, registry.control);
 }
 
-void ReplicaKeeper::Reconcile(uint32_t partition, const RegistryPlace& placement) {
+void ReplicaKeeper::Reconcile(uint32_t partition, const GroupPlacement& placement) {
   const raft::NodeId wanted = placement.ReplicaOn(node_);
   const auto found = replicas_.find(partition);
   if (found == replicas_.end()) {
@@ -168,20 +168,20 @@ void ReplicaKeeper::Reconcile(uint32_t partition, const RegistryPlace& placement
 }
 
 // Replaces the replica with one of a higher generation.
-void ReplicaKeeper::Replace(uint32_t partition, const RegistryPlace& placement) {
+void ReplicaKeeper::Replace(uint32_t partition, const GroupPlacement& placement) {
   Replica& replica = replicas_.at(partition);
   const raft::NodeId wanted = placement.ReplicaOn(node_);
-  const bool recreated = placement.reborn == wanted;
+  const bool recreated = placement.recreated == wanted;
   if (recreated && replica.record.state == State::kLive) return Conclude(replica);
   if (!recreated || replica.last == raft::Position()) return Wipe(partition);
-  if (replica.recreated != raft::kNobody || replica.last == kUnknownPosition || !events_.rebirth)
+  if (replica.recreated != raft::kNobody || replica.last == kUnknownPosition || !events_.recreate)
     return;
   logging::Warn("partition {} goes on from {}/{}, which replica {:016x} left", partition,
                 replica.last.term, replica.last.index,
                 ReplicaIdOf(node_, replica.record.generation));
   replica.recreated = wanted;
   replica.open = true;
-  events_.rebirth(partition, wanted);
+  events_.recreate(partition, wanted);
 }
 
 // A live replica's data is in memory or in an open log. It must be checkpointed and closed before a
@@ -224,16 +224,16 @@ void ReplicaKeeper::OnRecreated(uint32_t partition) {
     return;
   }
   replica.recreated = raft::kNobody;
-  if (registry_) Reconcile(partition, *registry_->PlaceOf(partition));
+  if (registry_) Reconcile(partition, *registry_->PlacementOf(partition));
 }
 
 // Creates this node's first record of the partition.
 void ReplicaKeeper::Create(uint32_t partition, raft::NodeId wanted,
-                           const RegistryPlace& placement) {
+                           const GroupPlacement& placement) {
   const Generation generation = GenerationOf(wanted);
   Replica replica{.record = {.partition = partition, .generation = generation}};
   // All replicas were lost with their disks, so this one founds the group again.
-  if (placement.reborn == wanted) replica.record.founders = {wanted};
+  if (placement.recreated == wanted) replica.record.founders = {wanted};
   if (generation == 0) {
     if (placement.since == 1) {  // The placement still lists the founders.
       replica.record.founders = placement.replicas;
@@ -261,10 +261,11 @@ void ReplicaKeeper::Open(Replica& replica) {
   events_.open(partition, ReplicaIdOf(node_, replica.record.generation), founders);
   const auto found = replicas_.find(partition);
   if (found == replicas_.end() || !found->second.open || !registry_) return;
-  if (const RegistryPlace* placement = registry_->PlaceOf(partition)) Want(partition, *placement);
+  if (const GroupPlacement* placement = registry_->PlacementOf(partition))
+    Want(partition, *placement);
 }
 
-void ReplicaKeeper::Want(uint32_t partition, const RegistryPlace& placement) {
+void ReplicaKeeper::Want(uint32_t partition, const GroupPlacement& placement) {
   events_.want(partition, placement.replicas, placement.since);
 }
 
@@ -288,7 +289,7 @@ void ReplicaKeeper::OnWiped(uint32_t partition, bool ok) {
   Replica& replica = replicas_.at(partition);
   assert(replica.wiping);
   replica.wiping = false;
-  const RegistryPlace* placement = registry_ ? registry_->PlaceOf(partition) : nullptr;
+  const GroupPlacement* placement = registry_ ? registry_->PlacementOf(partition) : nullptr;
   const raft::NodeId wanted = placement == nullptr ? raft::kNobody : placement->ReplicaOn(node_);
   const Record wiped = replica.record;
   if (!ok || placement == nullptr) {
@@ -312,7 +313,7 @@ void ReplicaKeeper::OnWiped(uint32_t partition, bool ok) {
   } else {
     Replica fresh{.record = {.partition = partition, .generation = GenerationOf(wanted)}};
     // All replicas were lost and empty, so this one founds the group again.
-    if (placement->reborn == wanted) fresh.record.founders = {wanted};
+    if (placement->recreated == wanted) fresh.record.founders = {wanted};
     replicas_[partition] = fresh;
     if (Save()) {
       logging::Info("partition {} starts anew as replica {:016x}", partition, wanted);

@@ -10,10 +10,10 @@
 // A replica that the registry no longer places here stays until its partition's leader says that
 // the group runs without it, since until then it may be needed for a majority.
 //
-// In quorum loss recovery, the registry names the most complete replica (RegistryPlace::reborn).
-// That replica is re-created from its data as the group's only member, and the others join it. An
-// intact replica is first concluded (checkpointed and closed), and then counts as lost. Its record
-// stays kLost until no state of the old group remains in it.
+// In quorum loss recovery, the registry names the most complete replica
+// (GroupPlacement::recreated). That replica is re-created from its data as the group's only member,
+// and the others join it. An intact replica is first concluded (checkpointed and closed), and then
+// counts as lost. Its record stays kLost until no state of the old group remains in it.
 #pragma once
 
 #include <cstdint>
@@ -52,7 +52,7 @@ class ReplicaKeeper {
         want;
     // Creates the host from a lost replica's data, as the only member of its group. Calls
     // OnRecreated when the host has finished. Optional; without it the replica stays lost.
-    std::function<void(uint32_t partition, raft::NodeId replica)> rebirth;
+    std::function<void(uint32_t partition, raft::NodeId replica)> recreate;
     // Runs PartitionHost::Conclude, closes the host, and calls OnConcluded. Optional; without it
     // the replica stays unchanged.
     std::function<void(uint32_t partition)> conclude = nullptr;
@@ -109,13 +109,13 @@ class ReplicaKeeper {
   };
 
   void Reconcile();
-  void Reconcile(uint32_t partition, const RegistryPlace& placement);
+  void Reconcile(uint32_t partition, const GroupPlacement& placement);
   void MarkLost(Replica& replica, const std::string& reason);
-  void Create(uint32_t partition, raft::NodeId replica, const RegistryPlace& placement);
+  void Create(uint32_t partition, raft::NodeId replica, const GroupPlacement& placement);
   void Open(Replica& replica);
   void Conclude(Replica& replica);
-  void Replace(uint32_t partition, const RegistryPlace& placement);
-  void Want(uint32_t partition, const RegistryPlace& placement);
+  void Replace(uint32_t partition, const GroupPlacement& placement);
+  void Want(uint32_t partition, const GroupPlacement& placement);
   void Wipe(uint32_t partition);
   void OnWiped(uint32_t partition, bool ok);
   void RetryLater(Replica& replica);

@@ -44,7 +44,7 @@ std::vector<uint8_t> KeyAccessOf(const Command& row) {
 CommandEntry EntryOf(const Command& row) {
   return {.name = std::string(row.name),
           .categories = CategoriesOf(row),
-          .for_anybody = (row.flags & kNoAuth) != 0,
+          .always_allowed = (row.flags & kNoAuth) != 0,
           .channels = ChannelsOf(row.name),
           .key_access = KeyAccessOf(row),
           .rows = {&row}};

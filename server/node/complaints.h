@@ -15,7 +15,7 @@ class Complaints {
   static constexpr size_t kMax = 100;
   static constexpr uint64_t kForgetMs = 600'000;
 
-  bool IsNews(const std::string& text, uint64_t now_ms) {
+  bool IsNew(const std::string& text, uint64_t now_ms) {
     std::erase_if(heard_ms_, [&](const auto& old) { return now_ms - old.second > kForgetMs; });
     const auto known = heard_ms_.find(text);
     if (known == heard_ms_.end() && heard_ms_.size() == kMax) return false;

@@ -218,7 +218,7 @@ class Node final : public ShardOwner, public ReplicaEvents, public PeerObserver 
   PartitionHost::Options OptionsOf(storage::PartitionId id, raft::NodeId replica,
                                    std::vector<raft::NodeId> founders) const;
   void OpenReplica(uint32_t partition, raft::NodeId replica,
-                   const std::vector<raft::NodeId>& founders, bool reborn = false);
+                   const std::vector<raft::NodeId>& founders, bool recreated = false);
   void WipeReplica(uint32_t partition, std::function<void(bool ok)> done);
   Cluster::Events ClusterEvents();
   void Adopt(const Registry& registry);
@@ -235,7 +235,7 @@ class Node final : public ShardOwner, public ReplicaEvents, public PeerObserver 
   void OnDocumentsKnown();
   void HearFrom(const Announcement& announcement, const std::string& from);
   void Hear(raft::NodeId node, const discovery::Endpoint& endpoint);
-  void HearOf(const std::vector<Acquaintance>& acquaintances);
+  void HearOf(const std::vector<PeerAddress>& acquaintances);
   void RememberNames(const Registry& registry);
   void ForgetUnheard();
   bool KeepOldPromises();

@@ -20,9 +20,9 @@ std::string RandomName() {
 }
 
 std::string WhyNotStandalone(const Settings& settings, const Registry& registry) {
-  if (!settings.cluster_standalone || registry.places.size() == 1) return {};
+  if (!settings.cluster_standalone || registry.placements.size() == 1) return {};
   return "'cluster-standalone yes' needs a cluster of one partition, and this one has " +
-         std::to_string(registry.places.size()) +
+         std::to_string(registry.placements.size()) +
          ": use 'cluster-forward yes', or copy the data into a new cluster";
 }
 
@@ -42,7 +42,7 @@ bool Node::StartCluster() {
       logging::Error("{}", why);
       return false;
     }
-    partitions_ = static_cast<uint32_t>(known->places.size());
+    partitions_ = static_cast<uint32_t>(known->placements.size());
   } else if (recovered_[0].contains(0) || store_->Info(0).value_or(std::nullopt)) {
     // A node stores nothing before it is a member. Taken for partition 0, this data would be out of
     // reach, and its log could replace entries that the cluster has committed.
@@ -100,7 +100,7 @@ void Node::TellWhatCounts(const Registry& registry) const {
     logging::Warn("{} is {} here, but the cluster was formed with {}, and that is what counts",
                   setting, here, formed);
   };
-  tell("partitions", settings_->partitions, registry.places.size());
+  tell("partitions", settings_->partitions, registry.placements.size());
   tell("replication-factor", settings_->replication_factor, registry.replication_factor);
 }
 
@@ -157,7 +157,7 @@ Cluster::Events Node::ClusterEvents() {
 
 // The newest registry, which is on the disk.
 void Node::Adopt(const Registry& registry) {
-  const discovery::PartitionMap map(static_cast<uint32_t>(registry.places.size()));
+  const discovery::PartitionMap map(static_cast<uint32_t>(registry.placements.size()));
   partitions_ = map.partitions();
   if (!formed_) TellWhatCounts(registry);
   formed_ = true;

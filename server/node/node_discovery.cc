@@ -69,8 +69,8 @@ void Node::Hear(raft::NodeId node, const discovery::Endpoint& endpoint) {
 }
 
 // What others say of a node counts where it has not been heard itself.
-void Node::HearOf(const std::vector<Acquaintance>& acquaintances) {
-  for (const Acquaintance& known : acquaintances) {
+void Node::HearOf(const std::vector<PeerAddress>& acquaintances) {
+  for (const PeerAddress& known : acquaintances) {
     const raft::NodeId node = *NodeIdOf(known.node);
     if (!heard_.contains(node)) Hear(node, known.endpoint);
   }

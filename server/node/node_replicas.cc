@@ -40,10 +40,10 @@ bool Node::MakeKeeper() {
       owner.replicas().SetWanted(partition, voters, revision);
     });
   };
-  events.rebirth = [this](uint32_t partition, raft::NodeId replica) {
+  events.recreate = [this](uint32_t partition, raft::NodeId replica) {
     // The lost one may still be handing over.
     OnShard(*ShardOf(partition), [partition](Shard& owner) { owner.replicas().Close(partition); });
-    OpenReplica(partition, replica, {replica}, /*reborn=*/true);
+    OpenReplica(partition, replica, {replica}, /*recreated=*/true);
   };
   events.conclude = [this](uint32_t partition) {
     OnShard(*ShardOf(partition),
@@ -72,11 +72,11 @@ raft::Position Node::LastOnDisk(uint32_t partition) const {
 }
 
 void Node::OpenReplica(uint32_t partition, raft::NodeId replica,
-                       const std::vector<raft::NodeId>& founders, bool reborn) {
+                       const std::vector<raft::NodeId>& founders, bool recreated) {
   const Replicas::Files files{.store = store_.get(),
                               .logged = settings_->appendonly || partition == kControlGroup};
   PartitionHost::Options options = OptionsOf(partition, replica, founders);
-  options.recreated = reborn;
+  options.recreated = recreated;
   OnShard(*ShardOf(partition),
           [files, options](Shard& owner) { owner.replicas().Open(options, files); });
 }

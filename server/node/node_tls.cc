@@ -58,7 +58,7 @@ void Node::OnCallerFailed(const std::string& caller, const std::string& why) {
 
 void Node::Complain(Complaints& complaints, const std::string& text) {
   OnShard(shards_[0], [this, &complaints, text](Shard&) {
-    if (complaints.IsNews(text, now_ms_)) logging::Warn("tls-cluster: {}", text);
+    if (complaints.IsNew(text, now_ms_)) logging::Warn("tls-cluster: {}", text);
   });
 }
 

@@ -9,7 +9,7 @@ TrackedKeys::TrackerPtr RemoteTrackers::For(raft::NodeId node, const CallOrigin&
     tracker = std::make_shared<Tracker>();
     tracker->state = std::make_shared<TrackingClient>();
     tracker->state->on = true;  // The client's own node knows when it switches tracking off.
-    tracker->client = ForeignClientId(node, origin.client);
+    tracker->client = RemoteClientId(node, origin.client);
     tracker->node = node;
     keys_.Add(tracker);
   }

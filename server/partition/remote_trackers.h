@@ -12,7 +12,7 @@
 namespace server {
 
 // Sets a remote client's id apart from local ones, since node ids are random. Its own inverse.
-constexpr uint64_t ForeignClientId(raft::NodeId node, uint64_t client) { return node ^ client; }
+constexpr uint64_t RemoteClientId(raft::NodeId node, uint64_t client) { return node ^ client; }
 
 class RemoteTrackers {
  public:

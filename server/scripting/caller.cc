@@ -69,7 +69,7 @@ std::string_view Caller::Call(Run& run, std::span<std::string_view> args,
 
 std::string_view Caller::Execute(Run& run, const Command& command, std::span<std::string_view> args,
                                  std::string& reply) const {
-  if (host_ != nullptr && !host_->command_names().as_in_rows()) {
+  if (host_ != nullptr && !host_->command_names().has_no_renames()) {
     args[0] = NameOf(command);  // The log needs the original name.
   }
   if (const std::string_view why = WhyNot(run, command, args); !why.empty()) return why;

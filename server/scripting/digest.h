@@ -29,6 +29,5 @@ class Digest {
 };
 
 // Normalises a digest, which clients may send in any case.
-inline std::string LowerCase(std::string_view hex) { return base::ToLower(hex); }
 
 }  // namespace server::scripting

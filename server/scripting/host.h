@@ -33,8 +33,8 @@ class Host {
   virtual bool RunInSession(const Command& command, std::span<const std::string_view> args,
                             int& database, resp::Writer& reply) = 0;
   // Called about every millisecond while a long script runs. Returns true to kill it.
-  virtual bool OnGoesOn(const Run& run) = 0;
-  virtual void OnEnded() = 0;                     // Called only if OnGoesOn was.
+  virtual bool OnProgress(const Run& run) = 0;
+  virtual void OnEnded() = 0;                     // Called only if OnProgress was.
   virtual void OnDenied(acl::Denial denial) = 0;  // For ACL LOG.
   virtual void Log(LogLevel level, std::string_view text) = 0;
 };

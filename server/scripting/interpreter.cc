@@ -203,7 +203,7 @@ void Interpreter::OnHook(lua_State* lua, lua_Debug* /*at*/) {
   self.run_->call.runner()->OnProgress();
   if (self.host_ == nullptr) return;
   self.takes_long_ = true;
-  if (!self.host_->OnGoesOn(*self.run_)) return;
+  if (!self.host_->OnProgress(*self.run_)) return;
   self.End(lua, "ERR Script killed by user with SCRIPT KILL...");
 }
 

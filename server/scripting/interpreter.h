@@ -80,7 +80,7 @@ class Interpreter {
   scripting::Run* run_ = nullptr;
   std::vector<Registered>* registered_ = nullptr;
   std::optional<std::chrono::steady_clock::time_point> load_ends_;
-  bool takes_long_ = false;  // Host::OnGoesOn was called.
+  bool takes_long_ = false;  // Host::OnProgress was called.
   int runs_ = 0;
   std::vector<std::string_view> args_;
   std::vector<std::string> numbers_;

@@ -24,7 +24,7 @@ std::string_view BusyError(Kind running) {
                "NOSAVE.";
 }
 
-bool LongScripts::GoesOn(int thread, const Run& run, uint64_t now_ms) {
+bool LongScripts::OnProgress(int thread, const Run& run, uint64_t now_ms) {
   std::vector<Answer> kills;
   bool killed = false;
   {

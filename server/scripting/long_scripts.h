@@ -20,9 +20,9 @@ std::string_view BusyError(Kind running);
 
 class LongScripts {
  public:
-  // The script's thread calls GoesOn periodically, and then Ended. GoesOn returns true if the
-  // script must stop.
-  bool GoesOn(int thread, const Run& run, uint64_t now_ms);
+  // The script's thread calls OnProgress periodically, and then Ended. OnProgress returns true if
+  // the script must stop.
+  bool OnProgress(int thread, const Run& run, uint64_t now_ms);
   void Ended(int thread);
 
   // SCRIPT KILL and FUNCTION KILL, from any thread. `answer` gets an error reply's text, or an
@@ -34,7 +34,7 @@ class LongScripts {
     Kind kind = Kind::kScript;
     std::string name;
     std::vector<std::string> command;
-    uint64_t since_ms = 0;  // Monotonic time of the first GoesOn.
+    uint64_t since_ms = 0;  // Monotonic time of the first OnProgress.
   };
   std::optional<Shown> Find(Kind kind) const;
   // The kind of a script that has exceeded busy-reply-threshold, if any. 0 disables the threshold.

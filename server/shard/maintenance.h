@@ -6,8 +6,8 @@
 #include <memory>
 #include <vector>
 
-#include "server/shard/active_expiry.h"
 #include "server/shard/checkpoints.h"
+#include "server/shard/expiry_cycle.h"
 #include "server/shard/memory_limit.h"
 #include "server/shard/migration_client.h"
 #include "server/shard/verification.h"
@@ -25,7 +25,7 @@ class Maintenance final : public MaintenanceApi {
   // Advances checkpoints and digests every millisecond until none is left.
   void StartPacing();
 
-  ActiveExpiry& expiry() { return expiry_; }
+  ExpiryCycle& expiry() { return expiry_; }
   MemoryLimit& memory() { return memory_; }
   Checkpoints& checkpoints() { return checkpoints_; }
   Verification& verification() { return verification_; }
@@ -34,7 +34,7 @@ class Maintenance final : public MaintenanceApi {
   void Advance();
 
   ShardLoop& loop_;
-  ActiveExpiry expiry_;
+  ExpiryCycle expiry_;
   MemoryLimit memory_;
   Checkpoints checkpoints_;
   Verification verification_;

@@ -91,7 +91,7 @@ bool PeerCalls::IsCongested(raft::NodeId to, uint32_t partition) const {
 
 void PeerCalls::AdoptOrigin(raft::NodeId from, PartitionCall& call) {
   const CallOrigin& origin = *call.origin;
-  call.client = ForeignClientId(from, origin.client);
+  call.client = RemoteClientId(from, origin.client);
   call.began_ms =
       static_cast<int64_t>(loop_.monotonic_ms()) - static_cast<int64_t>(origin.waited_ms);
   call.touches = origin.touches;

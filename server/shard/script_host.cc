@@ -25,7 +25,7 @@ void ScriptHost::OnCommand(const Command& command, Args args, int database) {
     context_.services.clients.ShowToMonitors(command, args, database, "lua");
 }
 
-bool ScriptHost::OnGoesOn(const scripting::Run& run) {
+bool ScriptHost::OnProgress(const scripting::Run& run) {
   constexpr uint64_t kServeEveryMs = 5;
   const uint64_t now_ms = ReadMonotonicNs() / 1'000'000;
   const auto threshold_ms = static_cast<uint64_t>(loop_.settings().busy_reply_threshold);
@@ -42,7 +42,7 @@ bool ScriptHost::OnGoesOn(const scripting::Run& run) {
     serve_while_busy_();
     serve_at_ms_ = now_ms + kServeEveryMs;
   }
-  return shared().long_scripts.GoesOn(static_cast<int>(loop_.index()), run, now_ms);
+  return shared().long_scripts.OnProgress(static_cast<int>(loop_.index()), run, now_ms);
 }
 
 void ScriptHost::OnEnded() {

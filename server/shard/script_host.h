@@ -46,7 +46,7 @@ class ScriptHost final : public ScriptsApi, private scripting::Host {
                     resp::Writer& reply) override {
     return session_.Run(command, args, database, reply);
   }
-  bool OnGoesOn(const scripting::Run& run) override;
+  bool OnProgress(const scripting::Run& run) override;
   void OnEnded() override;
   void OnDenied(acl::Denial denial) override;
   void Log(scripting::LogLevel level, std::string_view text) override;

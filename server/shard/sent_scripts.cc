@@ -36,7 +36,7 @@ std::optional<PartitionCall> SentScripts::Complete(const PartitionCall& call,
     if (runs != commands::EvalSha && runs != commands::EvalShaRo) continue;
 
     if (digests_.size() >= kKeptMax) Forget();
-    std::string digest = scripting::LowerCase(step.args[1]);
+    std::string digest = base::ToLower(step.args[1]);
     // A transaction would not say in a way that is quickly found that a script is unknown.
     if (!call.transaction && digests_.contains(digest)) continue;
     const scripting::Library::Source source = library.Find(digest);

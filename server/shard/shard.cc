@@ -129,7 +129,7 @@ void Shard::OnProgress() {
     return;
   heartbeats_sent_ms_ = now_ms;
   for (const auto& host : hosts_.all()) {
-    if (host->partition().started()) host->partition().replica().SayAlive();
+    if (host->partition().started()) host->partition().replica().SendKeepAlive();
   }
   peers_.SendHeartbeatsNow();
   loop_.KeepingTime([this] { peers_.ReceiveNow(); });

@@ -169,7 +169,7 @@ ReplicaOffsets Standalone::Offsets() {
 
 void Standalone::Invalidate(const Tracker& remote, std::string_view key) {
   relay_.Send(remote.node,
-              {RelayKind::kInvalidate, ForeignClientId(remote.node, remote.client), key});
+              {RelayKind::kInvalidate, RemoteClientId(remote.node, remote.client), key});
 }
 
 void Standalone::InvalidateAll() {

@@ -53,8 +53,8 @@ void Tracking::Invalidate(const TrackerPtr& reader, const Keys& keys) {
     });
   }
   // The client has sent CLIENT TRACKING again since it read the keys.
-  loop_.group().On(reader->place.shard, [reader, keys](Shard& shard) {
-    const Session* session = shard.clients().Find(reader->place.connection);
+  loop_.group().On(reader->address.shard, [reader, keys](Shard& shard) {
+    const Session* session = shard.clients().Find(reader->address.connection);
     const TrackerPtr current = session != nullptr ? session->tracking.tracker : nullptr;
     // An invalidation does not survive a switch to or from BCAST.
     if (current && current->prefixes.empty() == reader->prefixes.empty())
@@ -67,7 +67,7 @@ void Tracking::Deliver(const TrackerPtr& reader, const Keys& keys) {
   if (Session* listener = clients_.Find(reader->listener.connection))
     return PushInvalidation(*listener, keys, reader->redirected);
   if (!reader->redirected) return;
-  loop_.group().On(reader->place.shard, [connection = reader->place.connection](Shard& shard) {
+  loop_.group().On(reader->address.shard, [connection = reader->address.connection](Shard& shard) {
     if (Session* session = shard.clients().Find(connection)) PushBrokenRedirect(*session);
   });
 }

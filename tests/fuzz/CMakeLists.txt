@@ -30,7 +30,7 @@ endfunction()
 
 fuzz_library(resp resp/parser.cc resp/split_args.cc)
 fuzz_library(values storage/keyspace/item.cc storage/types/number.cc storage/keyspace/value_codec.cc storage/rdb/*.cc storage/types/*.cc)
-fuzz_library(wal storage/shared_log*.cc storage/wal/partition_log.cc storage/wal/tail_mark.cc storage/disk/tolerant_file.cc
+fuzz_library(wal storage/wal/shared_log*.cc storage/wal/partition_log.cc storage/wal/tail_mark.cc storage/disk/tolerant_file.cc
              storage/disk/failpoints_off.cc server/partition/batch.cc tests/simulation/simulated_disk*.cc)
 fuzz_library(peer raft/codec.cc raft/frame.cc raft/core/configuration.cc discovery/static_seeds.cc
              server/commands/cluster/topology.cc server/cluster/announcement.cc server/cluster/registry.cc

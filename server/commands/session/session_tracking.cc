@@ -118,7 +118,7 @@ void Begin(SessionCall& call, const Options& options) {
   if (!session.tracking.client) session.tracking.client = std::make_shared<TrackingClient>();
   tracker->state = session.tracking.client;
   tracker->client = session.id;
-  tracker->place = session.address;
+  tracker->address = session.address;
   tracker->listener = options.listener.value_or(session.address);
   tracker->redirected = options.listener.has_value();
   tracker->prefixes = options.prefixes;

@@ -255,7 +255,7 @@ std::string SimCluster::WhatDiffersIn(uint32_t partition, const server::Registry
   if (leader == nullptr) return "nobody leads " + StateOf(partition);
   const raft::Core& leading = leader->replica(partition)->host->partition().replica().core();
   std::vector<raft::NodeId> voters = leading.configuration().voters;
-  std::vector<raft::NodeId> wanted = registry.PlaceOf(partition)->replicas;
+  std::vector<raft::NodeId> wanted = registry.PlacementOf(partition)->replicas;
   std::sort(voters.begin(), voters.end());
   std::sort(wanted.begin(), wanted.end());
   if (leading.configuration().joint() || !leading.configuration().learners.empty() ||

@@ -157,8 +157,8 @@ server::ReplicaKeeper::Events SimNode::KeeperEvents() {
 }
 
 void SimNode::Adopt(const server::Registry& registry) {
-  for (const server::RegistryPlace& place : registry.places) {
-    if (place.reborn == raft::kNobody) continue;
+  for (const server::GroupPlacement& place : registry.placements) {
+    if (place.recreated == raft::kNobody) continue;
     world_.Violation(seat_, "a group is given up, of which a majority is sound");
   }
   Note("knows the registry of revision " + std::to_string(registry.revision));

@@ -32,7 +32,7 @@ CataloguePtr Commands() {
       {.name = "psubscribe",
        .categories = Bit("pubsub") | Bit("slow"),
        .channels = Channels::kPatterns},
-      {.name = "auth", .categories = Bit("connection") | Bit("fast"), .for_anybody = true},
+      {.name = "auth", .categories = Bit("connection") | Bit("fast"), .always_allowed = true},
       {.name = "subscribe", .categories = Bit("pubsub") | Bit("slow"), .channels = Channels::kAll},
   };
   return std::make_shared<const Catalogue>(std::move(all));

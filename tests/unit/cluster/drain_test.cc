@@ -16,7 +16,7 @@ void FormForDrain(World& world) {
 
 size_t ReplicasOn(const Registry& registry, raft::NodeId node) {
   return static_cast<size_t>(
-      std::count_if(registry.places.begin(), registry.places.end(),
+      std::count_if(registry.placements.begin(), registry.placements.end(),
                     [&](const auto& place) { return place.ReplicaOn(node) != raft::kNobody; }));
 }
 
@@ -54,7 +54,7 @@ TEST_CASE("drain: it is done when no replica is left, and the node is a member s
   CHECK(ReplicasOn(world.Newest(), world.IdOf(2)) == 0);
   CHECK(world.Newest().control.ReplicaOn(world.IdOf(2)) == raft::kNobody);
   CHECK(StateOf(world, 2) == State::kDraining);
-  for (const RegistryPlace& place : world.Newest().places) CHECK(place.replicas.size() == 3);
+  for (const GroupPlacement& place : world.Newest().placements) CHECK(place.replicas.size() == 3);
 
   // It stays empty, also over a restart, and is asked for again without harm.
   world.Stop(2);
@@ -162,13 +162,13 @@ TEST_CASE("drain: a drained node can be forgotten, and nothing moves for that") 
   FormForDrain(world);
   REQUIRE_FALSE(world.at(1).cluster->Drain(NameOf(4)).has_value());
   REQUIRE(Settles(world));
-  const auto places = world.Newest().places;
+  const auto places = world.Newest().placements;
   REQUIRE_FALSE(world.at(1).cluster->Forget(NameOf(4)).has_value());
   REQUIRE(world.RunUntil([&] { return StateOf(world, 4) == State::kRemoved; }));
   world.Stop(4);
   REQUIRE(Settles(world));
   for (size_t id = 0; id < places.size(); ++id) {
-    CHECK(world.Newest().places[id].replicas == places[id].replicas);
+    CHECK(world.Newest().placements[id].replicas == places[id].replicas);
   }
 }
 

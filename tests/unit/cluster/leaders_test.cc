@@ -19,9 +19,9 @@ int LedBy(const World& world, int node) {
 // Every partition is led by the replica that the ring prefers.
 bool IsBalanced(const World& world) {
   const Registry& registry = world.Newest();
-  for (uint32_t p = 0; p < registry.places.size(); ++p) {
+  for (uint32_t p = 0; p < registry.placements.size(); ++p) {
     const int leader = world.LeaderOf(p);
-    if (leader == 0 || world.IdOf(leader) != NodeOf(registry.places[p].replicas.front())) {
+    if (leader == 0 || world.IdOf(leader) != NodeOf(registry.placements[p].replicas.front())) {
       return false;
     }
   }

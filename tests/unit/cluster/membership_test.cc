@@ -22,14 +22,14 @@ void RunUntilQuiet(World& world, const std::function<bool()>& done, uint64_t ms_
 
 size_t ReplicasHeldBy(const Registry& registry, raft::NodeId node) {
   size_t count = 0;
-  for (const RegistryPlace& place : registry.places) {
+  for (const GroupPlacement& place : registry.placements) {
     count += place.ReplicaOn(node) != raft::kNobody ? 1 : 0;
   }
   return count;
 }
 
 raft::NodeId ReplicaOf(const World& world, int i, uint32_t partition) {
-  return world.Newest().PlaceOf(partition)->ReplicaOn(world.IdOf(i));
+  return world.Newest().PlacementOf(partition)->ReplicaOn(world.IdOf(i));
 }
 
 }  // namespace
@@ -86,7 +86,7 @@ TEST_CASE("membership: while a group has no leader none of its replicas is given
   world.Damage(2, 5);
   world.Damage(3, 5);
   world.Run(20'000);
-  CHECK(world.Newest().PlaceOf(5)->replicas == world.voters[5]);
+  CHECK(world.Newest().PlacementOf(5)->replicas == world.voters[5]);
   for (int i = 1; i <= 3; ++i) CHECK(world.at(i).data.count(5) == 1);
 }
 
@@ -110,8 +110,8 @@ TEST_CASE("membership: a node with an empty disk takes the place of its namesake
   CHECK((registry.control.ReplicaOn(world.IdOf(fresh)) != raft::kNobody) == controls);
   CHECK(registry.Find(old)->state == RegistryNode::State::kRemoved);
   for (uint32_t id = 0; id < 16; ++id) {  // Nobody else's replicas moved.
-    for (const raft::NodeId replica : before.places[id].replicas) {
-      if (NodeOf(replica) != old) CHECK(registry.places[id].ReplicaOn(replica) == replica);
+    for (const raft::NodeId replica : before.placements[id].replicas) {
+      if (NodeOf(replica) != old) CHECK(registry.placements[id].ReplicaOn(replica) == replica);
     }
   }
   world.Run(10'000);
@@ -158,7 +158,7 @@ TEST_CASE("membership: a node that is added takes its share, a few partitions at
       CHECK(ReplicasHeldBy(world.Newest(), world.IdOf(i)) <= most);
       CHECK(ReplicasHeldBy(world.Newest(), world.IdOf(i)) > 0);
     }
-    for (const RegistryPlace& place : world.Newest().places) CHECK(place.replicas.size() == 3);
+    for (const GroupPlacement& place : world.Newest().placements) CHECK(place.replicas.size() == 3);
   }
   CHECK(world.unsettled_max <= World::kMovesAtOnce);
   CHECK(world.Newest().control.replicas.size() == 5);
@@ -198,7 +198,7 @@ TEST_CASE("membership: three nodes become one and three again") {
         200'000));
     world.Stop(leaving);
   }
-  CHECK(world.Newest().places[0].replicas.size() == 1);
+  CHECK(world.Newest().placements[0].replicas.size() == 1);
   CHECK(world.at(3).cluster->Forget(NameOf(3)) == "It is the last node");
   world.Start(world.Add());
   world.Start(world.Add());
@@ -206,8 +206,8 @@ TEST_CASE("membership: three nodes become one and three again") {
       [&] {
         const Registry now = world.Newest();
         return now.control.replicas.size() == 3 && world.Quiet() &&
-               std::all_of(now.places.begin(), now.places.end(),
-                           [](const RegistryPlace& place) { return place.replicas.size() == 3; });
+               std::all_of(now.placements.begin(), now.placements.end(),
+                           [](const GroupPlacement& place) { return place.replicas.size() == 3; });
       },
       300'000));
 }
@@ -314,14 +314,15 @@ TEST_CASE("membership: when all replicas are lost the one that reaches furthest 
       const auto whole = [&] {
         if (world.at(2).cluster == nullptr) world.Start(2);
         const Registry& now = world.Newest();
-        return std::all_of(now.places.begin(), now.places.end(), [](const RegistryPlace& place) {
-          return place.replicas.size() == 3 && place.reborn != raft::kNobody;
-        });
+        return std::all_of(now.placements.begin(), now.placements.end(),
+                           [](const GroupPlacement& place) {
+                             return place.replicas.size() == 3 && place.recreated != raft::kNobody;
+                           });
       };
       RunUntilQuiet(world, whole, 300'000);
       if (empty) continue;
-      for (const RegistryPlace& place : world.Newest().places) {
-        CHECK(place.reborn == ReplicaIdOf(world.IdOf(2), 1));
+      for (const GroupPlacement& place : world.Newest().placements) {
+        CHECK(place.recreated == ReplicaIdOf(world.IdOf(2), 1));
       }
     }
   }
@@ -350,13 +351,14 @@ TEST_CASE("membership: when a majority is lost the one that reaches furthest goe
       const auto whole = [&] {
         if (world.at(furthest).cluster == nullptr) world.Start(furthest);
         const Registry& now = world.Newest();
-        return std::all_of(now.places.begin(), now.places.end(), [](const RegistryPlace& place) {
-          return place.replicas.size() == 3 && place.reborn != raft::kNobody;
-        });
+        return std::all_of(now.placements.begin(), now.placements.end(),
+                           [](const GroupPlacement& place) {
+                             return place.replicas.size() == 3 && place.recreated != raft::kNobody;
+                           });
       };
       RunUntilQuiet(world, whole, 300'000);
-      for (const RegistryPlace& place : world.Newest().places) {
-        CHECK(place.reborn == ReplicaIdOf(world.IdOf(furthest), 1));
+      for (const GroupPlacement& place : world.Newest().placements) {
+        CHECK(place.recreated == ReplicaIdOf(world.IdOf(furthest), 1));
       }
     }
   }
@@ -372,7 +374,8 @@ TEST_CASE("membership: while a majority may come back a lost replica waits for i
   CHECK(world.Newest().revision == 1);
   world.Start(3);
   RunUntilQuiet(world, [&] { return world.Newest().revision > 1; });
-  for (const RegistryPlace& place : world.Newest().places) CHECK(place.reborn == raft::kNobody);
+  for (const GroupPlacement& place : world.Newest().placements)
+    CHECK(place.recreated == raft::kNobody);
 }
 
 TEST_CASE("membership: a node that is slower to start than others is not taken for gone") {
@@ -396,7 +399,7 @@ TEST_CASE("membership: a founder that learns late is one still where nobody came
   Form(world);
   Registry registry = world.Newest();
   registry.revision = 7;
-  registry.places[1].since = 5;
+  registry.placements[1].since = 5;
   std::map<uint32_t, std::vector<raft::NodeId>> opened;
   ReplicaKeeper::Events events;
   events.save = [](const std::vector<ReplicaKeeper::Record>&) { return true; };
@@ -407,7 +410,7 @@ TEST_CASE("membership: a founder that learns late is one still where nobody came
   ReplicaKeeper keeper(world.IdOf(1), {}, events);
   keeper.SetRegistry(registry);
   keeper.Start();
-  CHECK(opened[0] == registry.places[0].replicas);
+  CHECK(opened[0] == registry.placements[0].replicas);
   CHECK_FALSE(opened.contains(1));  // The initial members are no longer known.
   REQUIRE(keeper.lost().size() == 1);
   CHECK(keeper.lost()[0].partition == 1);
@@ -443,12 +446,13 @@ TEST_CASE("membership: all replicas are lost, and one of them with its disk") {
   world.Start(world.Add(world.at(3).address));
   RunUntilQuiet(world, [&] {
     const Registry& now = world.Newest();
-    return std::all_of(now.places.begin(), now.places.end(), [](const RegistryPlace& place) {
-      return place.replicas.size() == 3 && place.reborn != raft::kNobody;
-    });
+    return std::all_of(now.placements.begin(), now.placements.end(),
+                       [](const GroupPlacement& place) {
+                         return place.replicas.size() == 3 && place.recreated != raft::kNobody;
+                       });
   });
-  for (const RegistryPlace& place : world.Newest().places) {
-    CHECK(place.reborn == ReplicaIdOf(world.IdOf(2), 1));
+  for (const GroupPlacement& place : world.Newest().placements) {
+    CHECK(place.recreated == ReplicaIdOf(world.IdOf(2), 1));
   }
 }
 
@@ -458,14 +462,14 @@ TEST_CASE("membership: a partition all of whose disks are gone begins empty") {
   // One whose nodes are no majority of the control group.
   const Registry formed = world.Newest();
   const auto lost =
-      std::find_if(formed.places.begin(), formed.places.end(), [&](const auto& place) {
+      std::find_if(formed.placements.begin(), formed.placements.end(), [&](const auto& place) {
         return std::count_if(place.replicas.begin(), place.replicas.end(),
                              [&](raft::NodeId replica) {
                                return formed.control.ReplicaOn(NodeOf(replica)) != raft::kNobody;
                              }) <= 2;
       });
-  REQUIRE(lost != formed.places.end());
-  const auto partition = static_cast<uint32_t>(lost - formed.places.begin());
+  REQUIRE(lost != formed.placements.end());
+  const auto partition = static_cast<uint32_t>(lost - formed.placements.begin());
   std::vector<int> homes;
   for (int i = 1; i <= 7; ++i) {
     if (lost->ReplicaOn(world.IdOf(i)) != raft::kNobody) homes.push_back(i);
@@ -475,8 +479,8 @@ TEST_CASE("membership: a partition all of whose disks are gone begins empty") {
   for (const int i : homes) world.Start(world.Add(world.at(i).address));
   CHECK(world.RunUntil(
       [&] {
-        const RegistryPlace& place = world.Newest().places[partition];
-        return place.reborn != raft::kNobody && world.LeaderOf(partition) != 0;
+        const GroupPlacement& place = world.Newest().placements[partition];
+        return place.recreated != raft::kNobody && world.LeaderOf(partition) != 0;
       },
       100'000));
 }
@@ -493,9 +497,9 @@ TEST_CASE("membership: what was lost while the node ran is not gone on from befo
     world.Start(i);
   }
   RunUntilQuiet(world, [&] {
-    return world.Newest().places[5].replicas.size() == 3 && world.Newest().revision > 1;
+    return world.Newest().placements[5].replicas.size() == 3 && world.Newest().revision > 1;
   });
-  CHECK(world.Newest().places[5].reborn == ReplicaIdOf(world.IdOf(3), 1));
+  CHECK(world.Newest().placements[5].recreated == ReplicaIdOf(world.IdOf(3), 1));
 }
 
 // At every open and wipe, the fake hosts check that a replica has its own data, and that no group
@@ -567,11 +571,11 @@ TEST_CASE("membership: whatever is lost, late, repeated, cut off or killed, all 
           // One of a group: with more there may be no majority left.
           bool whole = world.LeaderOf(partition) != 0 && node.hosts.contains(partition);
           const Registry newest = world.Newest();
-          for (const raft::NodeId id : newest.places[partition].replicas) {
+          for (const raft::NodeId id : newest.placements[partition].replicas) {
             whole = whole && std::count(world.voters[partition].begin(),
                                         world.voters[partition].end(), id) == 1;
           }
-          if (whole && newest.places[partition].replicas.size() == 3) {
+          if (whole && newest.placements[partition].replicas.size() == 3) {
             world.Damage(victim, partition);
           }
           break;

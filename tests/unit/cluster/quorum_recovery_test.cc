@@ -26,7 +26,7 @@ struct GroupOfThree {
                              .lost = {},
                              .stranded = {}});
     }
-    registry.places = {{.since = 1, .replicas = {At(1), At(2), At(3)}, .past = {}}};
+    registry.placements = {{.since = 1, .replicas = {At(1), At(2), At(3)}, .past = {}}};
   }
 
   raft::NodeId At(int node, Generation generation = 0) const {
@@ -88,7 +88,7 @@ TEST_CASE("remains: nothing is given up while a majority is sound, or may be") {
 // it could not take in any more.
 TEST_CASE("remains: a sound replica whose new peers never joined it is gone on from") {
   GroupOfThree cluster;
-  RegistryPlace& place = cluster.registry.places[0];
+  GroupPlacement& place = cluster.registry.placements[0];
   place = {.since = 8,
            .replicas = {cluster.At(1), cluster.At(2, 1), cluster.At(3, 1)},
            .past = {cluster.At(2), cluster.At(3)}};
@@ -103,7 +103,7 @@ TEST_CASE("remains: a sound replica whose new peers never joined it is gone on f
 // Its replica was to move from node 4 to node 3.
 TEST_CASE("remains: a replica that is to go, and has more or may still elect, is not passed over") {
   GroupOfThree cluster;
-  RegistryPlace& place = cluster.registry.places[0];
+  GroupPlacement& place = cluster.registry.placements[0];
   place.since = 8;
   place.past = {cluster.At(4)};
   cluster.IsStranded(1, kEarly, {cluster.At(1), cluster.At(2), cluster.At(3)});
@@ -124,11 +124,11 @@ TEST_CASE("remains: a replica that is to go, and has more or may still elect, is
 // The group was recovered from node 1, whose disk was lost before another replica joined.
 TEST_CASE("remains: what was passed over before is better than nothing") {
   GroupOfThree cluster;
-  RegistryPlace& place = cluster.registry.places[0];
+  GroupPlacement& place = cluster.registry.placements[0];
   place = {.since = 8,
            .replicas = {cluster.At(1, 1)},
            .past = {cluster.At(1), cluster.At(2), cluster.At(3)},
-           .reborn = cluster.At(1, 1)};
+           .recreated = cluster.At(1, 1)};
   cluster.registry.nodes[0].state = RegistryNode::State::kRemoved;
   cluster.registry.nodes[4].seat = NodeOf(cluster.At(1));  // Node 5 replaced it.
   cluster.IsLost(2, kEarly);

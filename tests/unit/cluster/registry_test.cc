@@ -16,9 +16,9 @@ Registry Sample() {
   }
   Registry registry = FirstRegistry(std::string(40, 'b'), nodes, 16, 3, kFeatureLevel);
   registry.revision = 7;
-  const raft::NodeId old = registry.places[2].replicas[0];
-  registry.places[2].Replace(old, *registry.places[2].NextReplicaOn(old));
-  registry.places[2].since = 7;
+  const raft::NodeId old = registry.placements[2].replicas[0];
+  registry.placements[2].Replace(old, *registry.placements[2].NextReplicaOn(old));
+  registry.placements[2].since = 7;
   registry.nodes[1].state = RegistryNode::State::kLeaving;
   return registry;
 }
@@ -34,7 +34,8 @@ TEST_CASE("registry: it is read as it was written, and damage is refused or soun
   CHECK(RevisionOf(text) == 7);
   for (size_t cut = 0; cut < text.size(); ++cut) {
     const auto part = DecodeRegistry(text.substr(0, cut));
-    if (part) CHECK(part->places.size() < registry.places.size());  // Whole lines are missing.
+    if (part)
+      CHECK(part->placements.size() < registry.placements.size());  // Whole lines are missing.
   }
   sim::Random random(7);
   for (int i = 0; i < 5000; ++i) {
@@ -42,7 +43,7 @@ TEST_CASE("registry: it is read as it was written, and damage is refused or soun
     damaged[random.Below(damaged.size())] = static_cast<char>(random.Below(256));
     const auto other = DecodeRegistry(damaged);
     if (!other) continue;
-    for (const RegistryPlace& place : other->places) {
+    for (const GroupPlacement& place : other->placements) {
       REQUIRE(!place.replicas.empty());
       for (const raft::NodeId id : place.replicas) REQUIRE(other->Find(id) != nullptr);
     }
@@ -56,17 +57,18 @@ TEST_CASE("registry: what nobody may act on is refused") {
     return !DecodeRegistry(Encode(registry)).has_value();
   };
   CHECK_FALSE(refused([](Registry&) {}));
-  CHECK(refused([](Registry& r) { r.places[0].replicas.clear(); }));
-  CHECK(refused([](Registry& r) { r.places[0].replicas[1] = r.places[0].replicas[0] + 1; }));
-  CHECK(refused([](Registry& r) { r.places[0].replicas[0] = 0x7777000000000000; }));
-  CHECK(refused([](Registry& r) { r.places[0].since = 8; }));
+  CHECK(refused([](Registry& r) { r.placements[0].replicas.clear(); }));
+  CHECK(
+      refused([](Registry& r) { r.placements[0].replicas[1] = r.placements[0].replicas[0] + 1; }));
+  CHECK(refused([](Registry& r) { r.placements[0].replicas[0] = 0x7777000000000000; }));
+  CHECK(refused([](Registry& r) { r.placements[0].since = 8; }));
   CHECK(refused([](Registry& r) { r.nodes[1].name = r.nodes[0].name; }));
   CHECK(refused([](Registry& r) { r.nodes[1].seat = r.nodes[0].seat; }));
   CHECK(refused([](Registry& r) { r.revision = 0; }));
   CHECK(refused([](Registry& r) { r.control.replicas.clear(); }));
-  CHECK(refused([](Registry& r) { r.places.clear(); }));
+  CHECK(refused([](Registry& r) { r.placements.clear(); }));
   // A generation that was there before must not come back.
-  CHECK(refused([](Registry& r) { r.places[2].past[0] = r.places[2].replicas[0]; }));
+  CHECK(refused([](Registry& r) { r.placements[2].past[0] = r.placements[2].replicas[0]; }));
 
   std::string text = Encode(Sample());
   text.replace(text.find("version=3"), 9, "version=1");
@@ -75,7 +77,7 @@ TEST_CASE("registry: what nobody may act on is refused") {
 }
 
 TEST_CASE("registry: no generation of a node comes twice in a place") {
-  RegistryPlace place;
+  GroupPlacement place;
   const raft::NodeId a = *NodeIdOf(NameOf(1));
   const raft::NodeId b = *NodeIdOf(NameOf(2));
   place.replicas = {a, b};

@@ -192,7 +192,7 @@ ReplicaKeeper::Events World::KeeperEventsOf(int i) {
       if (Step(i)) done(true);
     });
   };
-  events.rebirth = [this, i](uint32_t partition, raft::NodeId replica) {
+  events.recreate = [this, i](uint32_t partition, raft::NodeId replica) {
     Node& own = at(i);
     if (own.dead) return;
     CHECK_FALSE(own.hosts.contains(partition));
@@ -394,10 +394,10 @@ size_t World::Unsettled() const {
   if (!newest_) return 0;
   const Registry& newest = *newest_;
   size_t unsettled = 0;
-  for (uint32_t id = 0; id < newest.places.size(); ++id) {
+  for (uint32_t id = 0; id < newest.placements.size(); ++id) {
     const auto members = voters.find(id);
     if (members == voters.end()) continue;
-    unsettled += SameSet(members->second, newest.places[id].replicas) ? 0 : 1;
+    unsettled += SameSet(members->second, newest.placements[id].replicas) ? 0 : 1;
   }
   return unsettled;
 }
@@ -410,7 +410,7 @@ std::string World::WhyNotQuiet() const {
     }
   }
   for (const auto& [id, members] : voters) {
-    const RegistryPlace* place = newest.PlaceOf(id);
+    const GroupPlacement* place = newest.PlacementOf(id);
     const std::string group = "group " + std::to_string(id);
     if (!SameSet(members, place->replicas)) return group + " has other members";
     for (const raft::NodeId replica : place->replicas) {
@@ -423,7 +423,7 @@ std::string World::WhyNotQuiet() const {
     const auto& registry = at(i).cluster->registry();
     if (!registry || registry->revision != newest.revision) return node + " is behind";
     for (const auto& [partition, data] : at(i).data) {
-      if (newest.PlaceOf(partition)->ReplicaOn(data) != data) {
+      if (newest.PlacementOf(partition)->ReplicaOn(data) != data) {
         return node + " still holds " + std::to_string(partition);
       }
     }

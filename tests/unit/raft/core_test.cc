@@ -75,7 +75,7 @@ TEST_CASE("core: a round that another leader began is not answered to this one")
   f.core.Step(2, Heartbeat{.term = 1, .commit = 1, .round = 9});
   f.core.Step(3, Append{.term = 2, .prev = {1, 1}, .commit = 1});
   std::vector<Core::Envelope> said;
-  f.core.SayAlive(said);
+  f.core.SendKeepAlive(said);
   REQUIRE(said.size() == 1);
   CHECK(said[0].to == 3);
   CHECK(std::get<HeartbeatReply>(said[0].message).round == 0);

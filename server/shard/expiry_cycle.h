@@ -9,9 +9,9 @@
 
 namespace server {
 
-class ActiveExpiry {
+class ExpiryCycle {
  public:
-  ActiveExpiry(ShardLoop& loop, HostTable& hosts) : loop_(loop), hosts_(hosts) {}
+  ExpiryCycle(ShardLoop& loop, HostTable& hosts) : loop_(loop), hosts_(hosts) {}
 
   void Tick();
   bool behind() const { return behind_; }

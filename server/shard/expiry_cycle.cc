@@ -1,4 +1,4 @@
-#include "server/shard/active_expiry.h"
+#include "server/shard/expiry_cycle.h"
 
 #include <algorithm>
 #include <utility>
@@ -21,7 +21,7 @@ size_t SampledKeys(const storage::Keyspace& keyspace) {
 
 }  // namespace
 
-void ActiveExpiry::Tick() {
+void ExpiryCycle::Tick() {
   const uint64_t cycle = loop_.monotonic_ms() * static_cast<uint64_t>(loop_.settings().hz) / 1000;
   const bool due = std::exchange(last_cycle_, cycle) != cycle || behind_;
   behind_ = false;
@@ -29,7 +29,7 @@ void ActiveExpiry::Tick() {
 }
 
 // Each cycle starts behind the partition in which the last one ran out of time.
-void ActiveExpiry::RunCycle() {
+void ExpiryCycle::RunCycle() {
   const uint64_t began_ns = ReadMonotonicNs();
   uint64_t sampled = 0;
   uint64_t expired = 0;
