@@ -91,7 +91,7 @@ void CaptureWalk::BeforeChange(int database_now, uint64_t hash, Item& item) {
   EncodeValue(item, value);
   item.set_flag(Item::kPersisted, true);
   const bool is_new =
-      aside_.try_emplace({database, hash, std::string(item.key())}, std::move(value)).second;
+      preserved_.try_emplace({database, hash, std::string(item.key())}, std::move(value)).second;
   assert(is_new);  // The item is of this epoch from here on.
 }
 
@@ -144,13 +144,13 @@ Table& CaptureWalk::CurrentTable() {
 }
 
 void CaptureWalk::Collect(const Table& table, const Table::BucketRange& range) {
-  Table::ForEachIn(range.bucket, [&](const Table::Place& place) {
-    if (!TakesAll(database_) && !place.dirty()) return;
-    const Item* item = place.item();
+  Table::ForEachIn(range.bucket, [&](const Table::SlotRef& ref) {
+    if (!TakesAll(database_) && !ref.dirty()) return;
+    const Item* item = ref.item();
     if (!IsWanted(database_, *item)) return;
     // After a merge, or between two slices, a bucket may begin before the place where we stand.
     const uint64_t hash = table.HashOf(item);
-    if (hash >= position_) wanted_.push_back({hash, item->key(), place});
+    if (hash >= position_) wanted_.push_back({hash, item->key(), ref});
   });
   std::sort(wanted_.begin(), wanted_.end(), [](const Wanted& a, const Wanted& b) {
     return a.hash != b.hash ? a.hash < b.hash : a.key < b.key;
@@ -164,11 +164,12 @@ bool CaptureWalk::Advance(CaptureSlice& slice, uint64_t next_hash, size_t rows_b
   std::optional<uint64_t> emitted;
   for (size_t next_wanted = 0;;) {
     const Wanted* wanted = next_wanted < wanted_.size() ? &wanted_[next_wanted] : nullptr;
-    const auto aside = aside_.begin();
-    const bool has_aside = aside != aside_.end() && aside->first.database == database_ &&
-                           aside->first.hash <= last_hash;
+    const auto preserved = preserved_.begin();
+    const bool has_preserved = preserved != preserved_.end() &&
+                               preserved->first.database == database_ &&
+                               preserved->first.hash <= last_hash;
     const bool has_tombstone = !tombstone_->done() && tombstone_->hash() <= last_hash;
-    if (wanted == nullptr && !has_aside && !has_tombstone) break;
+    if (wanted == nullptr && !has_preserved && !has_tombstone) break;
 
     RowKey least;
     bool has_least = false;
@@ -177,7 +178,7 @@ bool CaptureWalk::Advance(CaptureSlice& slice, uint64_t next_hash, size_t rows_b
       has_least = true;
     };
     if (wanted != nullptr) consider({wanted->hash, wanted->key});
-    if (has_aside) consider({aside->first.hash, aside->first.key});
+    if (has_preserved) consider({preserved->first.hash, preserved->first.key});
     if (has_tombstone) consider({tombstone_->hash(), tombstone_->key()});
     // Stops between two hashes only: a key may be put aside later for any hash from position_ on.
     if (slice.bytes() >= rows_bytes_max && emitted && *emitted != least.hash) {
@@ -186,14 +187,16 @@ bool CaptureWalk::Advance(CaptureSlice& slice, uint64_t next_hash, size_t rows_b
     }
     emitted = least.hash;
     const bool from_table = wanted != nullptr && RowKey{wanted->hash, wanted->key} == least;
-    const bool from_aside = has_aside && RowKey{aside->first.hash, aside->first.key} == least;
+    const bool from_preserved =
+        has_preserved && RowKey{preserved->first.hash, preserved->first.key} == least;
     const bool is_deleted = has_tombstone && RowKey{tombstone_->hash(), tombstone_->key()} == least;
-    assert(!(from_table && from_aside));  // What was put aside is of this epoch.
+    assert(!(from_table && from_preserved));  // What was put aside is of this epoch.
     if (from_table) {
       EmitItem(slice, *wanted);
       ++next_wanted;
-    } else if (from_aside) {
-      slice.BeginRow(CaptureSlice::Kind::kPut, database_, least.hash, least.key) += aside->second;
+    } else if (from_preserved) {
+      slice.BeginRow(CaptureSlice::Kind::kPut, database_, least.hash, least.key) +=
+          preserved->second;
       slice.EndRow();
     } else {
       slice.BeginRow(CaptureSlice::Kind::kDelete, database_, least.hash, least.key);
@@ -201,19 +204,19 @@ bool CaptureWalk::Advance(CaptureSlice& slice, uint64_t next_hash, size_t rows_b
     }
     // A key that was deleted and created again before the capture began has both; its row says all.
     if (is_deleted) tombstone_->Advance();
-    if (from_aside) aside_.erase(aside);
+    if (from_preserved) preserved_.erase(preserved);
   }
   position_ = next_hash;
   return true;
 }
 
 void CaptureWalk::EmitItem(CaptureSlice& slice, const Wanted& wanted) {
-  Item* item = wanted.place.item();
+  Item* item = wanted.ref.item();
   EncodeValue(*item, slice.BeginRow(CaptureSlice::Kind::kPut, database_, wanted.hash, wanted.key));
   slice.EndRow();
   item->epoch_ = 0;
   item->set_flag(Item::kPersisted, true);
-  wanted.place.Clean();
+  wanted.ref.Clean();
 }
 
 void CaptureWalk::EnterDatabase(CaptureSlice& slice) {

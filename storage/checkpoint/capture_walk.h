@@ -47,7 +47,7 @@ class CaptureWalk : public Capture, public CaptureSink {
   struct Wanted {
     uint64_t hash;
     std::string_view key;
-    Table::Place place;
+    Table::SlotRef ref;
   };
   // The order of rows within a database.
   struct RowKey {
@@ -55,11 +55,11 @@ class CaptureWalk : public Capture, public CaptureSink {
     std::string_view key;
     auto operator<=>(const RowKey&) const = default;
   };
-  struct AsideKey {
+  struct PreservedKey {
     int database;
     uint64_t hash;
     std::string key;
-    auto operator<=>(const AsideKey&) const = default;
+    auto operator<=>(const PreservedKey&) const = default;
   };
 
   void BeginEpoch();
@@ -96,9 +96,9 @@ class CaptureWalk : public Capture, public CaptureSink {
   bool entering_ = true;  // Nothing of `database_` is read out yet.
   bool done_ = false;
   bool succeeded_ = false;
-  std::optional<TombstoneReader> tombstone_;  // Of `database_`.
-  std::vector<Wanted> wanted_;                // Of one bucket; kept for its memory.
-  std::map<AsideKey, std::string> aside_;     // To the encoded value.
+  std::optional<TombstoneReader> tombstone_;       // Of `database_`.
+  std::vector<Wanted> wanted_;                     // Of one bucket; kept for its memory.
+  std::map<PreservedKey, std::string> preserved_;  // To the encoded value.
 
   // What a database held before it was cleared during the capture, while it is still to be read
   // out.

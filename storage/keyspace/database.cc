@@ -22,8 +22,8 @@ uint64_t ScanTable(const Table& table, uint64_t position, size_t count, Database
     ++buckets;
     const Table::BucketRange range = table.BucketAt(position);
     if (range.next_hash != 0) Table::PrefetchItemsOf(table.BucketAt(range.next_hash).bucket);
-    Table::ForEachIn(range.bucket, [&](const Table::Place& place) {
-      visit(*place.item());
+    Table::ForEachIn(range.bucket, [&](const Table::SlotRef& ref) {
+      visit(*ref.item());
       ++visited;
     });
     position = range.next_hash;
@@ -33,12 +33,12 @@ uint64_t ScanTable(const Table& table, uint64_t position, size_t count, Database
 
 }  // namespace
 
-void Database::MarkDirty(const Table::Place& place, uint64_t hash) {
-  Item* item = place.item();
+void Database::MarkDirty(const Table::SlotRef& ref, uint64_t hash) {
+  Item* item = ref.item();
   if (item->epoch_ == state_.epoch) return;
   if (state_.capture != nullptr) state_.capture->BeforeChange(index_, hash, *item);
   item->epoch_ = state_.epoch;
-  table_.MarkDirty(place, hash);
+  table_.MarkDirty(ref, hash);
 }
 
 Item* Database::Add(const HashedKey& key, Item* item) {
@@ -64,9 +64,9 @@ void Database::AddLoaded(uint64_t hash, Item* item) {
 }
 
 Item* Database::PutString(const HashedKey& key, std::string_view value, bool keep_expiry) {
-  const Table::Place place = table_.Find(key.hash, key.key);
-  const bool keeps = keep_expiry && place;
-  return Put(key, value, keeps ? place.item()->expire_at_ms() : kNoExpiry, place);
+  const Table::SlotRef ref = table_.Find(key.hash, key.key);
+  const bool keeps = keep_expiry && ref;
+  return Put(key, value, keeps ? ref.item()->expire_at_ms() : kNoExpiry, ref);
 }
 
 Item* Database::PutStringUntil(const HashedKey& key, std::string_view value, int64_t expire_at_ms) {
@@ -74,19 +74,19 @@ Item* Database::PutStringUntil(const HashedKey& key, std::string_view value, int
 }
 
 Item* Database::Put(const HashedKey& key, std::string_view value, int64_t expire_at_ms,
-                    const Table::Place& place) {
+                    const Table::SlotRef& ref) {
   Notify(key);
-  if (!place) return Add(key, ItemFactory::NewString(key.key, value, expire_at_ms));
+  if (!ref) return Add(key, ItemFactory::NewString(key.key, value, expire_at_ms));
 
-  MarkDirty(place, key.hash);
-  Item* item = place.item();
+  MarkDirty(ref, key.hash);
+  Item* item = ref.item();
   state_.Touch(*item);
-  const bool expired_before = item->expires();
-  const bool has_room = expire_at_ms == kNoExpiry || item->has_flag(Item::kExpirySlot);
-  if (has_room && ItemFactory::Overwrite(item, value)) {
-    if (!expired_before && expire_at_ms == kNoExpiry) return item;
+  const bool had_expiry = item->expires();
+  const bool expiry_fits = expire_at_ms == kNoExpiry || item->has_flag(Item::kExpirySlot);
+  if (expiry_fits && ItemFactory::Overwrite(item, value)) {
+    if (!had_expiry && expire_at_ms == kNoExpiry) return item;
     ItemFactory::WithExpiry(item, expire_at_ms);
-    TrackExpiry(key.hash, item, expired_before, item);
+    TrackExpiry(key.hash, item, had_expiry, item);
     return item;
   }
   Item* fresh = ItemFactory::NewString(key.key, value, expire_at_ms);
@@ -94,8 +94,8 @@ Item* Database::Put(const HashedKey& key, std::string_view value, int64_t expire
   fresh->set_access(item->access());
   fresh->set_flag(Item::kPersisted, item->has_flag(Item::kPersisted));
   AccountItems(fresh->memory_bytes(), item->memory_bytes());
-  place.Replace(fresh);
-  TrackExpiry(key.hash, item, expired_before, fresh);
+  ref.Replace(fresh);
+  TrackExpiry(key.hash, item, had_expiry, fresh);
   if (item->fields_expire()) {
     hashes_expiring_.Erase(hashes_expiring_.FindItem(key.hash, item), key.hash);
   }
@@ -104,10 +104,10 @@ Item* Database::Put(const HashedKey& key, std::string_view value, int64_t expire
 }
 
 Item* Database::WriteString(const HashedKey& key, size_t offset, std::string_view bytes) {
-  const Table::Place place = table_.Find(key.hash, key.key);
-  Item* item = place ? place.item() : PutString(key, {});
-  const Table::Place at = place ? place : table_.Find(key.hash, key.key);
-  if (place) Notify(key);
+  const Table::SlotRef ref = table_.Find(key.hash, key.key);
+  Item* item = ref ? ref.item() : PutString(key, {});
+  const Table::SlotRef at = ref ? ref : table_.Find(key.hash, key.key);
+  if (ref) Notify(key);
   MarkDirty(at, key.hash);
 
   const size_t bytes_before = item->memory_bytes();
@@ -133,12 +133,12 @@ Item* Database::Create(const HashedKey& key, Type type) {
 }
 
 Item* Database::Replace(const HashedKey& key, Type type) {
-  const Table::Place place = table_.Find(key.hash, key.key);
-  if (!place) return Create(key, type);
+  const Table::SlotRef ref = table_.Find(key.hash, key.key);
+  if (!ref) return Create(key, type);
   Notify(key);
-  MarkDirty(place, key.hash);
+  MarkDirty(ref, key.hash);
   // Its tombstone stays: the row of what comes now takes precedence over it.
-  Discard(Remove(place, key.hash));
+  Discard(Remove(ref, key.hash));
   return Add(key, ItemFactory::NewCollection(key.key, type, state_.hash_seed));
 }
 
@@ -152,16 +152,16 @@ Item* Database::Insert(const HashedKey& key, Item* item) {
 }
 
 bool Database::Delete(const HashedKey& key) {
-  const Table::Place place = table_.Find(key.hash, key.key);
-  if (!place) return false;
+  const Table::SlotRef ref = table_.Find(key.hash, key.key);
+  if (!ref) return false;
   Notify(key);
-  MarkDirty(place, key.hash);
-  Discard(Remove(place, key.hash));
+  MarkDirty(ref, key.hash);
+  Discard(Remove(ref, key.hash));
   return true;
 }
 
 void Database::Rename(const HashedKey& from, const HashedKey& to) {
-  const Table::Place source = table_.Find(from.hash, from.key);
+  const Table::SlotRef source = table_.Find(from.hash, from.key);
   assert(source);
   Notify(from);
   if (from.key == to.key) return;
@@ -170,7 +170,7 @@ void Database::Rename(const HashedKey& from, const HashedKey& to) {
   MarkDirty(source, from.hash);
   Item* item = ItemFactory::Rekey(Remove(source, from.hash), to.key);
   item->set_flag(Item::kPersisted, false);  // That was the old key's.
-  if (const Table::Place target = table_.Find(to.hash, to.key)) {
+  if (const Table::SlotRef target = table_.Find(to.hash, to.key)) {
     MarkDirty(target, to.hash);
     // Its tombstone stays: the row that the moved value leaves takes precedence over it.
     Discard(Remove(target, to.hash));
@@ -179,12 +179,12 @@ void Database::Rename(const HashedKey& from, const HashedKey& to) {
 }
 
 void Database::MoveTo(Database& target, const HashedKey& key) {
-  const Table::Place place = table_.Find(key.hash, key.key);
-  assert(place && target.Find(key) == nullptr);
+  const Table::SlotRef ref = table_.Find(key.hash, key.key);
+  assert(ref && target.Find(key) == nullptr);
   target.Notify(key);
   Notify(key);
-  MarkDirty(place, key.hash);
-  Item* item = Remove(place, key.hash);
+  MarkDirty(ref, key.hash);
+  Item* item = Remove(ref, key.hash);
   item->set_flag(Item::kPersisted, false);  // That was the key here.
   target.Add(key, item);
 }
@@ -206,15 +206,15 @@ void Database::EndChange(Item* item, const HashedKey& key) {
 
 Item* Database::SetExpiry(Item* item, const HashedKey& key, int64_t expire_at_ms) {
   Notify(key);
-  const bool expired_before = item->expires();
-  if (!expired_before && expire_at_ms == kNoExpiry) return item;
-  const Table::Place place = table_.FindItem(key.hash, item);
-  MarkDirty(place, key.hash);
+  const bool had_expiry = item->expires();
+  if (!had_expiry && expire_at_ms == kNoExpiry) return item;
+  const Table::SlotRef ref = table_.FindItem(key.hash, item);
+  MarkDirty(ref, key.hash);
   const size_t bytes_before = item->memory_bytes();
   Item* after = ItemFactory::WithExpiry(item, expire_at_ms);
   AccountItems(after->memory_bytes(), bytes_before);
-  place.Replace(after);
-  TrackExpiry(key.hash, item, expired_before, after);
+  ref.Replace(after);
+  TrackExpiry(key.hash, item, had_expiry, after);
   if (after->fields_expire()) hashes_expiring_.FindItem(key.hash, item).Replace(after);
   return after;
 }
@@ -232,28 +232,28 @@ void Database::TrackFields(uint64_t hash, Item* item) {
 }
 
 // `before` may be freed already: only its address is used.
-void Database::TrackExpiry(uint64_t hash, const Item* before, bool expired_before, Item* after) {
-  if (!expired_before) {
+void Database::TrackExpiry(uint64_t hash, const Item* before, bool had_expiry, Item* after) {
+  if (!had_expiry) {
     if (after->expires()) expiring_.Insert(hash, after, /*dirty=*/false);
     return;
   }
-  const Table::Place place = expiring_.FindItem(hash, before);
+  const Table::SlotRef ref = expiring_.FindItem(hash, before);
   if (after->expires()) {
-    place.Replace(after);
+    ref.Replace(after);
   } else {
-    expiring_.Erase(place, hash);
+    expiring_.Erase(ref, hash);
   }
 }
 
-Item* Database::Remove(const Table::Place& place, uint64_t hash) {
-  Item* item = place.item();
+Item* Database::Remove(const Table::SlotRef& ref, uint64_t hash) {
+  Item* item = ref.item();
   if (item->has_flag(Item::kPersisted)) {
     state_.tombstones[static_cast<size_t>(index_)].Add(hash, item->key());
   }
   if (item->expires()) expiring_.Erase(expiring_.FindItem(hash, item), hash);
   if (item->fields_expire()) hashes_expiring_.Erase(hashes_expiring_.FindItem(hash, item), hash);
   AccountItems(0, item->memory_bytes());
-  table_.Erase(place, hash);
+  table_.Erase(ref, hash);
   return item;
 }
 

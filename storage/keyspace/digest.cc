@@ -47,7 +47,7 @@ void AppendIntegers(std::string& out, std::initializer_list<uint64_t> integers) 
 }
 
 // Leaves out when consumers were last seen: only deliveries are the same on all replicas.
-Words OfGroup(std::string_view name, const StreamGroup& group) {
+Words HashGroup(std::string_view name, const StreamGroup& group) {
   std::string text;
   AppendString(text, name);
   AppendIntegers(text, {group.last_id.ms, group.last_id.seq,
@@ -66,15 +66,15 @@ Words OfGroup(std::string_view name, const StreamGroup& group) {
 }
 
 // Entry by entry: replicas may pack them into other blocks.
-Words OfStream(const Stream& stream) {
+Words HashStream(const Stream& stream) {
   Words value;
   std::string text;
   stream.ForEach([&](const StreamEntry& entry) {
     text.clear();
     AppendIntegers(text, {entry.id.ms, entry.id.seq});
-    entry.ForEach([&text](std::string_view field, std::string_view of_field) {
+    entry.ForEach([&text](std::string_view field, std::string_view field_value) {
       AppendString(text, field);
-      AppendString(text, of_field);
+      AppendString(text, field_value);
     });
     value = Join(value, Of(text));
     return true;
@@ -83,11 +83,11 @@ Words OfStream(const Stream& stream) {
   AppendIntegers(text, {stream.last_id().ms, stream.last_id().seq, stream.max_deleted_id().ms,
                         stream.max_deleted_id().seq, stream.entries_added()});
   value = Join(value, Of(text));
-  for (const auto& [name, group] : stream.groups()) value = Join(value, OfGroup(name, group));
+  for (const auto& [name, group] : stream.groups()) value = Join(value, HashGroup(name, group));
   return value;
 }
 
-Words OfValue(const Item& item) {
+Words HashValue(const Item& item) {
   Words value;
   switch (item.type()) {
     case Type::kString:
@@ -108,8 +108,8 @@ Words OfValue(const Item& item) {
           });
       return value;
     case Type::kHash:
-      item.hash().ForEach([&](std::string_view field, std::string_view of_field) {
-        AddTo(value, Join(Of(field), Of(of_field)));
+      item.hash().ForEach([&](std::string_view field, std::string_view field_value) {
+        AddTo(value, Join(Of(field), Of(field_value)));
       });
       if (const FieldDeadlines* deadlines = item.hash().deadlines()) {
         deadlines->ForEach([&](std::string_view field, int64_t at_ms) {
@@ -118,7 +118,7 @@ Words OfValue(const Item& item) {
       }
       return value;
     case Type::kStream:
-      return OfStream(item.stream());
+      return HashStream(item.stream());
   }
   return value;
 }
@@ -142,7 +142,7 @@ std::string KeyspaceDigest::ToHex() const {
 
 KeyspaceDigest Digest(int database, const Item& item) {
   const Words key = Of(item.key());
-  const Words value = OfValue(item);
+  const Words value = HashValue(item);
   const uint64_t whole[] = {static_cast<uint64_t>(database),
                             static_cast<uint64_t>(item.type()),
                             static_cast<uint64_t>(item.expire_at_ms()),

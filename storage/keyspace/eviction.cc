@@ -113,11 +113,11 @@ void Evictor::Offer(const Keyspace& keyspace, Order order, int database, const I
   const AccessClock& clock = *keyspace.access_clock();
   const int64_t mark = MarkOf(order, item);
   const int64_t worth = WorthOf(order, mark, clock);
-  const auto place = std::find_if(pool_.begin(), pool_.end(), [&](const Candidate& candidate) {
+  const auto position = std::find_if(pool_.begin(), pool_.end(), [&](const Candidate& candidate) {
     return WorthOf(order, candidate.mark, clock) >= worth;
   });
   const bool full = pool_.size() == kPoolMax;
-  if (full && place == pool_.begin()) return;
+  if (full && position == pool_.begin()) return;
   const uint64_t hash = keyspace.Hash(item.key()).hash;
   const auto is_same = [&](const Candidate& candidate) {
     return candidate.hash == hash && candidate.database == database && candidate.key == item.key();
@@ -125,13 +125,13 @@ void Evictor::Offer(const Keyspace& keyspace, Order order, int database, const I
   if (std::any_of(pool_.begin(), pool_.end(), is_same)) return;
   // The worst makes room; its string is used again.
   Candidate fresh;
-  auto to = place;
+  auto to = position;
   if (full) {
     fresh = std::move(pool_.front());
-    std::move(pool_.begin() + 1, place, pool_.begin());
-    to = place - 1;
+    std::move(pool_.begin() + 1, position, pool_.begin());
+    to = position - 1;
   } else {
-    to = pool_.insert(place, Candidate());
+    to = pool_.insert(position, Candidate());
   }
   fresh.key.assign(item.key());
   fresh.hash = hash;

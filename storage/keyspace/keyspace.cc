@@ -13,7 +13,7 @@ Garbage::~Garbage() {
       position = range.next_hash;
       if (position != 0) Table::PrefetchItemsOf(table->BucketAt(position).bucket);
       Table::ForEachIn(range.bucket,
-                       [](const Table::Place& place) { ItemFactory::Destroy(place.item()); });
+                       [](const Table::SlotRef& ref) { ItemFactory::Destroy(ref.item()); });
     } while (position != 0);
   }
   for (Item* item : items_) ItemFactory::Destroy(item);

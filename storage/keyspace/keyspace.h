@@ -28,8 +28,8 @@ class Database {
 
   // Null if the key is not there. The pointer lives until the next change to this database.
   Item* Find(const HashedKey& key) {
-    const Table::Place place = table_.Find(key.hash, key.key);
-    return place ? place.item() : nullptr;
+    const Table::SlotRef ref = table_.Find(key.hash, key.key);
+    return ref ? ref.item() : nullptr;
   }
   const Item* Find(const HashedKey& key) const { return const_cast<Database*>(this)->Find(key); }
 
@@ -109,16 +109,16 @@ class Database {
         hashes_expiring_(state->hash_seed, &state->table_bytes) {}
 
   Item* Put(const HashedKey& key, std::string_view value, int64_t expire_at_ms,
-            const Table::Place& place);
+            const Table::SlotRef& ref);
   Item* Add(const HashedKey& key, Item* item);  // A new item, of this epoch.
   void AddLoaded(uint64_t hash, Item* item);    // An item as the checkpoint has it: clean.
   void Notify(const HashedKey& key) {
     if (state_.observer != nullptr) state_.observer->OnChange(index_, key);
   }
-  void MarkDirty(const Table::Place& place, uint64_t hash);
-  Item* Remove(const Table::Place& place, uint64_t hash);  // The item, owned by the caller now.
+  void MarkDirty(const Table::SlotRef& ref, uint64_t hash);
+  Item* Remove(const Table::SlotRef& ref, uint64_t hash);  // The item, owned by the caller now.
   void Discard(Item* item);                                // Frees it, at once or as garbage.
-  void TrackExpiry(uint64_t hash, const Item* before, bool expired_before, Item* after);
+  void TrackExpiry(uint64_t hash, const Item* before, bool had_expiry, Item* after);
   void TrackFields(uint64_t hash, Item* item);
   void SwapWith(Database& other);
   void NoteUse() { state_.databases_in_use = std::max(state_.databases_in_use, index_ + 1); }

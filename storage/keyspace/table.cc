@@ -32,7 +32,7 @@ HashRange RangeOf(uint64_t position, int depth) {
 
 uint64_t Table::HashOf(const Item* item) const { return KeyHash(item->key(), hash_seed_); }
 
-Table::Place Table::FindItem(uint64_t hash, const Item* item) const {
+Table::SlotRef Table::FindItem(uint64_t hash, const Item* item) const {
   assert(size_ != 0);
   const uint64_t raw = Address(item) | Tag(hash);
   for (Bucket* bucket = BucketOf(hash);; bucket = bucket->next()) {
@@ -56,7 +56,7 @@ void Table::Insert(uint64_t hash, Item* item, bool dirty) {
   ++size_;
 }
 
-void Table::Erase(const Place& place, uint64_t hash) {
+void Table::Erase(const SlotRef& ref, uint64_t hash) {
   Bucket* head = BucketOf(hash);
   Bucket* before_tail = nullptr;
   Bucket* tail = head;
@@ -69,18 +69,18 @@ void Table::Erase(const Place& place, uint64_t hash) {
   if (before_tail != nullptr) {
     while (tail->fingerprints[last] == 0) --last;
   } else {
-    last = place.slot;
+    last = ref.slot;
   }
-  Bucket* bucket = place.bucket;
-  bucket->slots[place.slot] = tail->slots[last];
-  bucket->fingerprints[place.slot] = tail->fingerprints[last];
-  const bool dirty = Place{tail, last}.dirty();
-  place.Clean();
-  if (dirty) bucket->marks = static_cast<uint8_t>(bucket->marks | 1U << place.slot);
+  Bucket* bucket = ref.bucket;
+  bucket->slots[ref.slot] = tail->slots[last];
+  bucket->fingerprints[ref.slot] = tail->fingerprints[last];
+  const bool dirty = SlotRef{tail, last}.dirty();
+  ref.Clean();
+  if (dirty) bucket->marks = static_cast<uint8_t>(bucket->marks | 1U << ref.slot);
 
   tail->slots[last] = 0;
   tail->fingerprints[last] = 0;
-  Place{tail, last}.Clean();
+  SlotRef{tail, last}.Clean();
   // The tail of a chain is filled from slot 0 up and emptied from above.
   if (before_tail != nullptr && last == 0) {
     FreeBucket(tail);
@@ -270,20 +270,20 @@ const Item* Table::Random(uint64_t random) const {
     random = random * 6364136223846793005ULL + 1442695040888963407ULL;
     const uint64_t mixed = random ^ random >> 29;
     const Bucket* bucket = BucketOf(mixed * 0x9e37'79b9'7f4a'7c15ULL);
-    const auto place = static_cast<int>(mixed & 15);
-    if (place >= 2 * Bucket::kSlots) continue;
-    if (place >= Bucket::kSlots) {
+    const auto choice = static_cast<int>(mixed & 15);
+    if (choice >= 2 * Bucket::kSlots) continue;
+    if (choice >= Bucket::kSlots) {
       if (!bucket->chained()) continue;
       bucket = bucket->next();
     }
-    const int slot = place % Bucket::kSlots;
+    const int slot = choice % Bucket::kSlots;
     if (bucket->fingerprints[slot] != 0) return ItemOf(bucket->slots[slot]);
   }
   // Very sparse: the first key from a random place on.
   for (uint64_t position = random;;) {
     const BucketRange range = BucketAt(position);
     const Item* found = nullptr;
-    ForEachIn(range.bucket, [&](const Place& place) { found = place.item(); });
+    ForEachIn(range.bucket, [&](const SlotRef& ref) { found = ref.item(); });
     if (found != nullptr) return found;
     position = range.next_hash;
   }

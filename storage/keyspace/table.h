@@ -57,7 +57,7 @@ class Table {
   static constexpr int kDepthMax = 40;
 
   // Where an item stands. Valid until the next Insert or Erase.
-  struct Place {
+  struct SlotRef {
     Bucket* bucket = nullptr;
     int slot = 0;
 
@@ -98,7 +98,7 @@ class Table {
   size_t segments() const { return segments_; }
   size_t memory_bytes() const { return memory_bytes_; }
 
-  Place Find(uint64_t hash, std::string_view key) const {
+  SlotRef Find(uint64_t hash, std::string_view key) const {
     if (size_ == 0) return {};
     const uint8_t fingerprint = Fingerprint(hash);
     const uint64_t tag = Tag(hash);
@@ -112,7 +112,7 @@ class Table {
     }
   }
   // The same for an item known to be there.
-  Place FindItem(uint64_t hash, const Item* item) const;
+  SlotRef FindItem(uint64_t hash, const Item* item) const;
 
   void Prefetch(uint64_t hash) const {
     if (size_ != 0) PrefetchLine(BucketOf(hash));
@@ -127,9 +127,9 @@ class Table {
 
   // The key must not be there.
   void Insert(uint64_t hash, Item* item, bool dirty);
-  void Erase(const Place& place, uint64_t hash);
-  void MarkDirty(const Place& place, uint64_t hash) {
-    place.bucket->marks = static_cast<uint8_t>(place.bucket->marks | 1U << place.slot);
+  void Erase(const SlotRef& ref, uint64_t hash);
+  void MarkDirty(const SlotRef& ref, uint64_t hash) {
+    ref.bucket->marks = static_cast<uint8_t>(ref.bucket->marks | 1U << ref.slot);
     InfoOf(hash).dirty = true;
   }
 
@@ -143,7 +143,7 @@ class Table {
   static void ForEachIn(Bucket* bucket, const Visit& visit) {
     for (;; bucket = bucket->next()) {
       for (int slot = 0; slot < Bucket::kSlots; ++slot) {
-        if (bucket->fingerprints[slot] != 0) visit(Place{bucket, slot});
+        if (bucket->fingerprints[slot] != 0) visit(SlotRef{bucket, slot});
       }
       if (!bucket->chained()) return;
     }

@@ -58,7 +58,7 @@ void ListpackWriter::AppendAll(const Packed& elements) {
     return;
   }
   IntegerBuffer digits;
-  for (Packed::Place at = elements.begin(); at != elements.end(); at = Packed::Next(at)) {
+  for (Packed::Position at = elements.begin(); at != elements.end(); at = Packed::Next(at)) {
     Append(Packed::Read(at, digits));
   }
 }

@@ -13,7 +13,7 @@ namespace storage {
 
 namespace {
 
-enum : char { kPackedKind = 0, kTableKind = 1, kMortalKind = 2 };
+enum : char { kPackedKind = 0, kTableKind = 1, kDeadlinesKind = 2 };
 
 // A pair is one allocation: length of the field | field | length of the value | value.
 size_t NodeSize(size_t field, size_t value) {
@@ -71,9 +71,9 @@ void Hash::BecomeFull() {
   is_full_ = 1;
 }
 
-Packed::Place Hash::FindPacked(std::string_view field) const {
+Packed::Position Hash::FindPacked(std::string_view field) const {
   const PackedElement wanted(field);
-  for (Packed::Place at = packed_.begin(), end = packed_.end(); at != end;) {
+  for (Packed::Position at = packed_.begin(), end = packed_.end(); at != end;) {
     if (wanted.Equals(at)) return at;
     at = Packed::Next(Packed::Next(at));
   }
@@ -83,7 +83,7 @@ Packed::Place Hash::FindPacked(std::string_view field) const {
 bool Hash::Set(std::string_view field, std::string_view value, const Thresholds& thresholds) {
   if (!is_full_) {
     if (field.size() <= thresholds.hash_value_max && value.size() <= thresholds.hash_value_max) {
-      if (const Packed::Place at = FindPacked(field)) {
+      if (const Packed::Position at = FindPacked(field)) {
         packed_.Replace(Packed::Next(at), PackedElement(value));
         return false;
       }
@@ -156,8 +156,8 @@ void Hash::ConvertToTable() {
   BecomeFull();
   IntegerBuffer field_digits;
   IntegerBuffer value_digits;
-  for (Packed::Place at = packed.begin(); at != packed.end();) {
-    const Packed::Place value = Packed::Next(at);
+  for (Packed::Position at = packed.begin(); at != packed.end();) {
+    const Packed::Position value = Packed::Next(at);
     SetInTable(Packed::Read(at, field_digits), Packed::Read(value, value_digits));
     at = Packed::Next(value);
   }
@@ -165,7 +165,7 @@ void Hash::ConvertToTable() {
 
 bool Hash::Delete(std::string_view field) {
   if (!is_full_) {
-    const Packed::Place at = FindPacked(field);
+    const Packed::Position at = FindPacked(field);
     if (at == nullptr) return false;
     packed_.Erase(at, Packed::Next(Packed::Next(at)), 2);
     return true;
@@ -181,7 +181,7 @@ bool Hash::Delete(std::string_view field) {
 
 std::optional<std::string_view> Hash::Get(std::string_view field, IntegerBuffer& buffer) const {
   if (!is_full_) {
-    const Packed::Place at = FindPacked(field);
+    const Packed::Position at = FindPacked(field);
     if (at == nullptr) return std::nullopt;
     return Packed::Read(Packed::Next(at), buffer);
   }
@@ -199,8 +199,8 @@ void Hash::ForEach(base::FunctionRef<void(std::string_view, std::string_view)> v
     return full_->table.ForEach([&](char* node) { visit(FieldOf(node), ValueOf(node)); });
   IntegerBuffer field_digits;
   IntegerBuffer value_digits;
-  for (Packed::Place at = packed_.begin(); at != packed_.end();) {
-    const Packed::Place value = Packed::Next(at);
+  for (Packed::Position at = packed_.begin(); at != packed_.end();) {
+    const Packed::Position value = Packed::Next(at);
     visit(Packed::Read(at, field_digits), Packed::Read(value, value_digits));
     at = Packed::Next(value);
   }
@@ -223,7 +223,7 @@ void Hash::Random(uint64_t random,
     const char* node = full_->table.Random(random);
     return visit(FieldOf(node), ValueOf(node));
   }
-  Packed::Place at = packed_.begin();
+  Packed::Position at = packed_.begin();
   for (size_t skip = random % size() * 2; skip > 0; --skip) at = Packed::Next(at);
   IntegerBuffer field_digits;
   IntegerBuffer value_digits;
@@ -241,10 +241,10 @@ size_t Hash::memory_bytes() const {
 // kind u8 | pairs varint | packed: the bytes; table: field and value of each, as varint length and
 // bytes; mortal: the deadlines, as varint length and bytes, and then as a table.
 void Hash::EncodeTo(std::string& out) const {
-  const bool mortal = deadlines() != nullptr;
-  out.push_back(packed() ? kPackedKind : mortal ? kMortalKind : kTableKind);
+  const bool has_deadlines = deadlines() != nullptr;
+  out.push_back(packed() ? kPackedKind : has_deadlines ? kDeadlinesKind : kTableKind);
   AppendVarint(out, size());
-  if (mortal) {
+  if (has_deadlines) {
     std::string encoded;
     deadlines()->EncodeTo(encoded);
     AppendString(out, encoded);
@@ -272,10 +272,10 @@ std::unique_ptr<Hash> Hash::Decode(std::string_view bytes, uint64_t seed) {
     hash->packed_ = *std::move(packed);
     return hash;
   }
-  if (kind != kTableKind && kind != kMortalKind) return nullptr;
+  if (kind != kTableKind && kind != kDeadlinesKind) return nullptr;
   hash->BecomeFull();
   std::unique_ptr<FieldDeadlines> deadlines;
-  if (kind == kMortalKind) {
+  if (kind == kDeadlinesKind) {
     const std::optional<std::string_view> encoded = TakeString(bytes);
     if (encoded) deadlines = FieldDeadlines::Decode(*encoded);
     if (!deadlines) return nullptr;

@@ -69,7 +69,7 @@ class Hash {
     std::unique_ptr<FieldDeadlines> deadlines;  // Null, or not empty.
   };
 
-  Packed::Place FindPacked(std::string_view field) const;  // Null if not there.
+  Packed::Position FindPacked(std::string_view field) const;  // Null if not there.
   bool SetInTable(std::string_view field, std::string_view value);
   void ConvertToTable();
   void BecomeFull();  // Drops what is packed.

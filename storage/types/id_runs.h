@@ -25,8 +25,8 @@ class IdRuns {
     if (size_ == 0 || back().id < id) return nullptr;  // Most are new.
     const auto run = RunFor(id);
     if (run == runs_.end()) return nullptr;
-    const auto place = PlaceIn(*run, id);
-    return place->id == id ? &*place : nullptr;
+    const auto position = LowerBoundIn(*run, id);
+    return position->id == id ? &*position : nullptr;
   }
 
   void Insert(const Record& record) {  // Its id must not be there.
@@ -48,15 +48,15 @@ class IdRuns {
         if (!(full.back().id < record.id)) --run;
       }
     }
-    run->insert(PlaceIn(*run, record.id), record);
+    run->insert(LowerBoundIn(*run, record.id), record);
   }
 
   bool Erase(StreamId id) {
     const auto run = RunFor(id);
     if (run == runs_.end()) return false;
-    const auto place = PlaceIn(*run, id);
-    if (place->id != id) return false;
-    run->erase(place);
+    const auto position = LowerBoundIn(*run, id);
+    if (position->id != id) return false;
+    run->erase(position);
     --size_;
     if (run->empty()) {
       runs_.erase(run);
@@ -70,8 +70,8 @@ class IdRuns {
   template <typename Visit>
   void ForEachFrom(StreamId from, const Visit& visit) const {
     for (auto run = RunFor(from); run != runs_.end(); ++run) {
-      for (auto place = PlaceIn(*run, from); place != run->end(); ++place) {
-        if (!visit(*place)) return;
+      for (auto position = LowerBoundIn(*run, from); position != run->end(); ++position) {
+        if (!visit(*position)) return;
       }
     }
   }
@@ -90,7 +90,7 @@ class IdRuns {
     });
   }
   template <typename AnyRun>
-  static auto PlaceIn(AnyRun& run, StreamId id) {
+  static auto LowerBoundIn(AnyRun& run, StreamId id) {
     return std::lower_bound(run.begin(), run.end(), id, [](const Record& record, StreamId wanted) {
       return record.id < wanted;
     });

@@ -93,9 +93,9 @@ std::string List::PopFront() {
   std::string element;
   IntegerBuffer digits;
   ChangeBlock(head_, [&](Packed& block) {
-    const Packed::Place place = block.begin();
-    element = Packed::Read(place, digits);
-    block.Erase(place, Packed::Next(place), 1);
+    const Packed::Position position = block.begin();
+    element = Packed::Read(position, digits);
+    block.Erase(position, Packed::Next(position), 1);
   });
   --size_;
   if (blocks_[head_].count() == 0) EraseBlocks(head_, head_ + 1);
@@ -107,9 +107,9 @@ std::string List::PopBack() {
   std::string element;
   IntegerBuffer digits;
   ChangeBlock(blocks_.size() - 1, [&](Packed& block) {
-    const Packed::Place place = Packed::Previous(block.end());
-    element = Packed::Read(place, digits);
-    block.Erase(place, block.end(), 1);
+    const Packed::Position position = Packed::Previous(block.end());
+    element = Packed::Read(position, digits);
+    block.Erase(position, block.end(), 1);
   });
   --size_;
   if (blocks_.back().count() == 0) EraseBlocks(blocks_.size() - 1, blocks_.size());
@@ -129,32 +129,32 @@ List::Spot List::Find(size_t index) const {
   return {block, blocks_[block].count() - from_end};
 }
 
-Packed::Place List::PlaceIn(const Packed& block, size_t index) const {
+Packed::Position List::PositionIn(const Packed& block, size_t index) const {
   if (index <= block.count() / 2) {
-    Packed::Place place = block.begin();
-    for (; index > 0; --index) place = Packed::Next(place);
-    return place;
+    Packed::Position position = block.begin();
+    for (; index > 0; --index) position = Packed::Next(position);
+    return position;
   }
-  Packed::Place place = block.end();
-  for (size_t i = block.count(); i > index; --i) place = Packed::Previous(place);
-  return place;
+  Packed::Position position = block.end();
+  for (size_t i = block.count(); i > index; --i) position = Packed::Previous(position);
+  return position;
 }
 
 std::optional<std::string_view> List::At(size_t index, IntegerBuffer& buffer) const {
   if (index >= size_) return std::nullopt;
   const Spot spot = Find(index);
-  return Packed::Read(PlaceIn(blocks_[spot.block], spot.index), buffer);
+  return Packed::Read(PositionIn(blocks_[spot.block], spot.index), buffer);
 }
 
 void List::Replace(size_t index, std::string_view element, const Thresholds& thresholds) {
   const Spot spot = Find(index);
   const PackedElement packed(element);
   const Packed& block = blocks_[spot.block];
-  const Packed::Place place = PlaceIn(block, spot.index);
-  const size_t old_size = static_cast<size_t>(Packed::Next(place) - place);
+  const Packed::Position position = PositionIn(block, spot.index);
+  const size_t old_size = static_cast<size_t>(Packed::Next(position) - position);
   const size_t new_bytes = block.bytes() - old_size + packed.stored_size();
   if (block.count() == 1 || new_bytes <= std::max(thresholds.list_block_bytes, block.bytes())) {
-    return ChangeBlock(spot.block, [&](Packed& changed) { changed.Replace(place, packed); });
+    return ChangeBlock(spot.block, [&](Packed& changed) { changed.Replace(position, packed); });
   }
   // Too large for this block: the element moves into another.
   InsertBefore(index, element, thresholds);
@@ -167,16 +167,17 @@ void List::InsertBefore(size_t index, std::string_view element, const Thresholds
   if (index == size_) return PushBack(element, thresholds);
   const PackedElement packed(element);
   const Spot spot = Find(index);
-  const Packed::Place place = PlaceIn(blocks_[spot.block], spot.index);
+  const Packed::Position position = PositionIn(blocks_[spot.block], spot.index);
   ++size_;
   if (HasRoom(blocks_[spot.block], packed.stored_size(), thresholds)) {
-    return ChangeBlock(spot.block, [&](Packed& block) { block.Insert(place, packed); });
+    return ChangeBlock(spot.block, [&](Packed& block) { block.Insert(position, packed); });
   }
   size_t before = spot.block;  // The element goes to this block's end.
   if (spot.index > 0) {
     Packed tail;
-    ChangeBlock(before,
-                [&](Packed& block) { tail = block.SplitOff(place, block.count() - spot.index); });
+    ChangeBlock(before, [&](Packed& block) {
+      tail = block.SplitOff(position, block.count() - spot.index);
+    });
     InsertBlock(before + 1, std::move(tail));
     if (HasRoom(blocks_[before], packed.stored_size(), thresholds)) {
       return ChangeBlock(before, [&](Packed& block) { block.PushBack(packed); });
@@ -200,8 +201,8 @@ void List::Erase(size_t first, size_t count) {
   if (spot.index > 0) {
     const size_t here = std::min(count, blocks_[spot.block].count() - spot.index);
     ChangeBlock(spot.block, [&](Packed& block) {
-      const Packed::Place from = PlaceIn(block, spot.index);
-      block.Erase(from, PlaceIn(block, spot.index + here), here);
+      const Packed::Position from = PositionIn(block, spot.index);
+      block.Erase(from, PositionIn(block, spot.index + here), here);
     });
     count -= here;
     ++spot.block;
@@ -209,8 +210,8 @@ void List::Erase(size_t first, size_t count) {
   size_t last = spot.block;
   for (; count > 0 && count >= blocks_[last].count(); ++last) count -= blocks_[last].count();
   if (count > 0) {
-    ChangeBlock(last,
-                [&](Packed& block) { block.Erase(block.begin(), PlaceIn(block, count), count); });
+    ChangeBlock(
+        last, [&](Packed& block) { block.Erase(block.begin(), PositionIn(block, count), count); });
   }
   if (last > spot.block) EraseBlocks(spot.block, last);
 }
@@ -230,14 +231,14 @@ void List::ForRangeWhile(size_t first, size_t last, bool reverse,
   size_t left = last - first + 1;
   const Spot spot = Find(reverse ? last : first);
   size_t block = spot.block;
-  Packed::Place place = PlaceIn(blocks_[block], spot.index);
-  for (; visit(Packed::Read(place, digits)) && --left > 0;) {
+  Packed::Position position = PositionIn(blocks_[block], spot.index);
+  for (; visit(Packed::Read(position, digits)) && --left > 0;) {
     if (reverse) {
-      if (place == blocks_[block].begin()) place = blocks_[--block].end();
-      place = Packed::Previous(place);
+      if (position == blocks_[block].begin()) position = blocks_[--block].end();
+      position = Packed::Previous(position);
     } else {
-      place = Packed::Next(place);
-      if (place == blocks_[block].end()) place = blocks_[++block].begin();
+      position = Packed::Next(position);
+      if (position == blocks_[block].end()) position = blocks_[++block].begin();
     }
   }
 }

@@ -52,7 +52,7 @@ class List {
     size_t index;  // Of the element in the block.
   };
   Spot Find(size_t index) const;
-  Packed::Place PlaceIn(const Packed& block, size_t index) const;
+  Packed::Position PositionIn(const Packed& block, size_t index) const;
   void InsertBlock(size_t at, Packed block);
   void EraseBlocks(size_t first, size_t last);
   // Changes one block and keeps the account of its bytes.

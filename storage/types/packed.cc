@@ -135,42 +135,42 @@ void Packed::Swap(Packed& other) {
   std::swap(count_, other.count_);
 }
 
-Packed::Place Packed::NextOfLong(Place place) {
-  const Shape shape = ShapeOf(place);
+Packed::Position Packed::NextOfLong(Position position) {
+  const Shape shape = ShapeOf(position);
   const size_t size = shape.head + shape.data;
-  return place + size + BackSize(size);
+  return position + size + BackSize(size);
 }
 
-Packed::Place Packed::Previous(Place place) {
+Packed::Position Packed::Previous(Position position) {
   size_t size = 0;
   unsigned shift = 0;
   uint8_t byte;
   do {
-    byte = ByteAt(--place);
+    byte = ByteAt(--position);
     size |= static_cast<size_t>(byte & 0x7f) << shift;
     shift += 7;
   } while (byte & 0x80);
-  return place - size;
+  return position - size;
 }
 
-std::optional<int64_t> Packed::ReadInteger(Place place) {
-  const uint8_t first = ByteAt(place);
+std::optional<int64_t> Packed::ReadInteger(Position position) {
+  const uint8_t first = ByteAt(position);
   if (first < 0x80) return first;
   if (first < 0xc0) return std::nullopt;
-  if (first < 0xe0) return SignExtended((first & 0x1fu) << 8 | ByteAt(place + 1), 13);
+  if (first < 0xe0) return SignExtended((first & 0x1fu) << 8 | ByteAt(position + 1), 13);
   if (first <= 0xf0) return std::nullopt;
-  const size_t bytes = ShapeOf(place).head - 1;
+  const size_t bytes = ShapeOf(position).head - 1;
   uint64_t value = 0;
-  std::memcpy(&value, place + 1, bytes);
+  std::memcpy(&value, position + 1, bytes);
   return SignExtended(value, static_cast<unsigned>(8 * bytes));
 }
 
-std::string_view Packed::Read(Place place, IntegerBuffer& buffer) {
-  if (const std::optional<int64_t> integer = ReadInteger(place)) {
+std::string_view Packed::Read(Position position, IntegerBuffer& buffer) {
+  if (const std::optional<int64_t> integer = ReadInteger(position)) {
     return FormatInteger(*integer, buffer);
   }
-  const Shape shape = ShapeOf(place);
-  return {place + shape.head, shape.data};
+  const Shape shape = ShapeOf(position);
+  return {position + shape.head, shape.data};
 }
 
 void Packed::MoveTo(size_t capacity, size_t start) {
@@ -213,7 +213,7 @@ char* Packed::Open(size_t offset, size_t gap) {
   return data_ + start_ + offset;
 }
 
-Packed::Place Packed::Insert(Place before, const PackedElement& element) {
+Packed::Position Packed::Insert(Position before, const PackedElement& element) {
   const size_t offset = data_ == nullptr ? 0 : static_cast<size_t>(before - begin());
   char* to = Open(offset, element.stored_size());
   element.WriteTo(to);
@@ -223,7 +223,7 @@ Packed::Place Packed::Insert(Place before, const PackedElement& element) {
 
 void Packed::PushFront(const PackedElement& element) { Insert(begin(), element); }
 
-Packed::Place Packed::Erase(Place first, Place last, size_t count) {
+Packed::Position Packed::Erase(Position first, Position last, size_t count) {
   assert(count <= count_);
   const size_t offset = static_cast<size_t>(first - begin());
   const size_t gap = static_cast<size_t>(last - first);
@@ -252,21 +252,21 @@ void Packed::ShrinkIfSparse() {
   }
 }
 
-Packed::Place Packed::Replace(Place place, const PackedElement& element) {
-  const size_t old_size = static_cast<size_t>(Next(place) - place);
+Packed::Position Packed::Replace(Position position, const PackedElement& element) {
+  const size_t old_size = static_cast<size_t>(Next(position) - position);
   const size_t new_size = element.stored_size();
-  size_t offset = static_cast<size_t>(place - begin());
+  size_t offset = static_cast<size_t>(position - begin());
   if (new_size > old_size) {
     Open(offset, new_size - old_size);
   } else if (new_size < old_size) {
-    Erase(place, place + (old_size - new_size), 0);
+    Erase(position, position + (old_size - new_size), 0);
   }
   char* to = data_ + start_ + offset;
   element.WriteTo(to);
   return to;
 }
 
-Packed Packed::SplitOff(Place from, size_t count) {
+Packed Packed::SplitOff(Position from, size_t count) {
   Packed tail;
   const size_t bytes = static_cast<size_t>(end() - from);
   if (bytes == 0) return tail;

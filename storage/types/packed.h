@@ -40,13 +40,13 @@ class PackedElement {
 
   size_t size() const { return head_size_ + data_.size(); }  // Without `back`.
   size_t stored_size() const;
-  bool Equals(const char* place) const {
-    if (place[0] != head_[0]) return false;
-    if (head_size_ > 1 && std::memcmp(place, head_, head_size_) != 0) return false;
+  bool Equals(const char* position) const {
+    if (position[0] != head_[0]) return false;
+    if (head_size_ > 1 && std::memcmp(position, head_, head_size_) != 0) return false;
     if (data_.empty()) return true;
     // Neighbours most often differ at their ends: "field:1", "field:2".
-    return place[size() - 1] == data_.back() &&
-           std::memcmp(place + head_size_, data_.data(), data_.size()) == 0;
+    return position[size() - 1] == data_.back() &&
+           std::memcmp(position + head_size_, data_.data(), data_.size()) == 0;
   }
   void WriteTo(char* to) const;
 
@@ -62,7 +62,7 @@ class PackedElement {
 
 class Packed {
  public:
-  using Place = const char*;
+  using Position = const char*;
   static constexpr size_t kBytesMax = size_t{1} << 31;
 
   Packed() = default;
@@ -73,31 +73,31 @@ class Packed {
   }
   ~Packed();
 
-  Place begin() const { return data_ + start_; }
-  Place end() const { return data_ + start_ + bytes_; }
-  static Place Next(Place place) {
-    const uint8_t first = static_cast<uint8_t>(*place);
-    if (first < 0x80) return place + 2;
-    if (first < 0xc0) return place + 2 + (first & 0x3f);  // Short strings: nearly all elements.
-    return NextOfLong(place);
+  Position begin() const { return data_ + start_; }
+  Position end() const { return data_ + start_ + bytes_; }
+  static Position Next(Position position) {
+    const uint8_t first = static_cast<uint8_t>(*position);
+    if (first < 0x80) return position + 2;
+    if (first < 0xc0) return position + 2 + (first & 0x3f);  // Short strings: nearly all elements.
+    return NextOfLong(position);
   }
-  static Place Previous(Place place);  // `place` must not be begin().
+  static Position Previous(Position position);  // `place` must not be begin().
 
   // An integer's digits are written into `buffer`, and the view is of it.
-  static std::string_view Read(Place place, IntegerBuffer& buffer);
-  static std::optional<int64_t> ReadInteger(Place place);  // Empty for a string.
+  static std::string_view Read(Position position, IntegerBuffer& buffer);
+  static std::optional<int64_t> ReadInteger(Position position);  // Empty for a string.
 
   size_t count() const { return count_; }
   size_t bytes() const { return bytes_; }
   size_t memory_bytes() const { return capacity_; }
 
-  Place Insert(Place before, const PackedElement& element);  // Returns the new element.
-  Place Erase(Place first, Place last, size_t count);        // Returns what came after.
-  Place Replace(Place place, const PackedElement& element);
+  Position Insert(Position before, const PackedElement& element);  // Returns the new element.
+  Position Erase(Position first, Position last, size_t count);     // Returns what came after.
+  Position Replace(Position position, const PackedElement& element);
   void PushFront(const PackedElement& element);
   void PushBack(const PackedElement& element) { Insert(end(), element); }
   // Moves the elements from `from` on, `count` of them, into a packed of their own.
-  Packed SplitOff(Place from, size_t count);
+  Packed SplitOff(Position from, size_t count);
   void Append(const Packed& other);
 
   std::string_view raw() const { return {data_ + start_, bytes_}; }
@@ -108,7 +108,7 @@ class Packed {
                                        bool odd_verbatim = false);
 
  private:
-  static Place NextOfLong(Place place);
+  static Position NextOfLong(Position position);
   void Swap(Packed& other);
   // Opens a gap at `offset` (from begin()), taking slack from whichever end moves fewer bytes.
   char* Open(size_t offset, size_t gap);

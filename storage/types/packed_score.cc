@@ -28,12 +28,12 @@ PackedElement PackedScore::element() const {
   return PackedElement::Verbatim({text_, size_});
 }
 
-double PackedScore::Read(Packed::Place place) {
-  if (const std::optional<int64_t> integer = Packed::ReadInteger(place)) {
+double PackedScore::Read(Packed::Position position) {
+  if (const std::optional<int64_t> integer = Packed::ReadInteger(position)) {
     return static_cast<double>(*integer);
   }
   IntegerBuffer unused;
-  const std::string_view text = Packed::Read(place, unused);
+  const std::string_view text = Packed::Read(position, unused);
   double score = 0;
   if (text.size() == sizeof(score)) {
     std::memcpy(&score, text.data(), sizeof(score));
@@ -43,10 +43,10 @@ double PackedScore::Read(Packed::Place place) {
   return score;
 }
 
-bool PackedScore::IsValid(Packed::Place place) {
-  const double score = Read(place);
+bool PackedScore::IsValid(Packed::Position position) {
+  const double score = Read(position);
   if (std::isnan(score)) return false;
-  return PackedScore(score).element().Equals(place);
+  return PackedScore(score).element().Equals(position);
 }
 
 }  // namespace storage

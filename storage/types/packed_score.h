@@ -11,9 +11,9 @@ class PackedScore {
   explicit PackedScore(double score);
   PackedElement element() const;
 
-  static double Read(Packed::Place place);
+  static double Read(Packed::Position position);
   // Whether the element is what we write for some score.
-  static bool IsValid(Packed::Place place);
+  static bool IsValid(Packed::Position position);
 
  private:
   bool is_integer_ = false;

@@ -66,9 +66,10 @@ size_t Set::size() const {
   return kind() == Kind::kPacked ? packed_.count() : integers_.size();
 }
 
-Packed::Place Set::FindPacked(std::string_view member) const {
+Packed::Position Set::FindPacked(std::string_view member) const {
   const PackedElement wanted(member);
-  for (Packed::Place at = packed_.begin(), end = packed_.end(); at != end; at = Packed::Next(at)) {
+  for (Packed::Position at = packed_.begin(), end = packed_.end(); at != end;
+       at = Packed::Next(at)) {
     if (wanted.Equals(at)) return at;
   }
   return nullptr;
@@ -128,7 +129,7 @@ bool Set::Remove(std::string_view member) {
     return integer && integers_.Remove(*integer);
   }
   if (kind() == Kind::kPacked) {
-    const Packed::Place at = FindPacked(member);
+    const Packed::Position at = FindPacked(member);
     if (at == nullptr) return false;
     packed_.Erase(at, Packed::Next(at), 1);
     return true;
@@ -156,7 +157,7 @@ std::string_view Set::Random(uint64_t random, IntegerBuffer& buffer) const {
   if (kind() == Kind::kIntegers) {
     return FormatInteger(integers_.At(random % integers_.size()), buffer);
   }
-  Packed::Place at = packed_.begin();
+  Packed::Position at = packed_.begin();
   for (size_t skip = random % packed_.count(); skip > 0; --skip) at = Packed::Next(at);
   return Packed::Read(at, buffer);
 }
@@ -169,7 +170,7 @@ void Set::ForEach(base::FunctionRef<void(std::string_view)> visit) const {
     for (size_t i = 0; i < integers_.size(); ++i) visit(FormatInteger(integers_.At(i), digits));
     return;
   }
-  for (Packed::Place at = packed_.begin(); at != packed_.end(); at = Packed::Next(at)) {
+  for (Packed::Position at = packed_.begin(); at != packed_.end(); at = Packed::Next(at)) {
     visit(Packed::Read(at, digits));
   }
 }

@@ -55,7 +55,7 @@ class Set {
   Kind kind() const { return static_cast<Kind>(kind_); }
   void Become(Kind kind);  // Empty, whatever it was.
 
-  Packed::Place FindPacked(std::string_view member) const;  // Null if not there.
+  Packed::Position FindPacked(std::string_view member) const;  // Null if not there.
   bool AddToTable(std::string_view member);
   bool DecodeIntegers(std::string_view bytes, uint64_t count);
   // Out of the integers, into what takes this member also.

@@ -62,9 +62,9 @@ void SortedSet::BecomeFull() {
   is_full_ = 1;
 }
 
-Packed::Place SortedSet::FindPacked(std::string_view member) const {
+Packed::Position SortedSet::FindPacked(std::string_view member) const {
   const PackedElement wanted(member);
-  for (Packed::Place at = packed_.begin(), end = packed_.end(); at != end;) {
+  for (Packed::Position at = packed_.begin(), end = packed_.end(); at != end;) {
     if (wanted.Equals(at)) return at;
     at = Packed::Next(Packed::Next(at));
   }
@@ -74,7 +74,7 @@ Packed::Place SortedSet::FindPacked(std::string_view member) const {
 bool SortedSet::Set(std::string_view member, double score, const Thresholds& thresholds) {
   assert(!std::isnan(score));
   if (is_full_) return SetInFull(member, score);
-  const Packed::Place at = FindPacked(member);
+  const Packed::Position at = FindPacked(member);
   if (at != nullptr) {
     const double old_score = PackedScore::Read(Packed::Next(at));
     // Equal, but for the sign of zero, which is kept as it was first given.
@@ -98,15 +98,15 @@ void SortedSet::Expect(size_t members, size_t longest, const Thresholds& thresho
 }
 
 void SortedSet::InsertPacked(std::string_view member, double score) {
-  Packed::Place before = packed_.begin();
+  Packed::Position before = packed_.begin();
   IntegerBuffer digits;
   while (before != packed_.end()) {
-    const Packed::Place score_place = Packed::Next(before);
-    const double other = PackedScore::Read(score_place);
+    const Packed::Position score_position = Packed::Next(before);
+    const double other = PackedScore::Read(score_position);
     if (other > score || (other == score && Packed::Read(before, digits) > member)) break;
-    before = Packed::Next(score_place);
+    before = Packed::Next(score_position);
   }
-  const Packed::Place placed = packed_.Insert(before, PackedElement(member));
+  const Packed::Position placed = packed_.Insert(before, PackedElement(member));
   packed_.Insert(Packed::Next(placed), PackedScore(score).element());
 }
 
@@ -132,8 +132,8 @@ void SortedSet::ConvertToFull() {
   const Packed packed = std::move(packed_);
   BecomeFull();
   IntegerBuffer digits;
-  for (Packed::Place at = packed.begin(); at != packed.end();) {
-    const Packed::Place score = Packed::Next(at);
+  for (Packed::Position at = packed.begin(); at != packed.end();) {
+    const Packed::Position score = Packed::Next(at);
     SetInFull(Packed::Read(at, digits), PackedScore::Read(score));
     at = Packed::Next(score);
   }
@@ -141,7 +141,7 @@ void SortedSet::ConvertToFull() {
 
 bool SortedSet::Remove(std::string_view member) {
   if (!is_full_) {
-    const Packed::Place at = FindPacked(member);
+    const Packed::Position at = FindPacked(member);
     if (at == nullptr) return false;
     packed_.Erase(at, Packed::Next(Packed::Next(at)), 2);
     return true;
@@ -156,7 +156,7 @@ bool SortedSet::Remove(std::string_view member) {
 
 std::optional<double> SortedSet::Score(std::string_view member) const {
   if (!is_full_) {
-    const Packed::Place at = FindPacked(member);
+    const Packed::Position at = FindPacked(member);
     if (at == nullptr) return std::nullopt;
     return PackedScore::Read(Packed::Next(at));
   }
@@ -173,7 +173,7 @@ std::optional<size_t> SortedSet::Rank(std::string_view member) const {
   }
   const PackedElement wanted(member);
   size_t rank = 0;
-  for (Packed::Place at = packed_.begin(); at != packed_.end(); ++rank) {
+  for (Packed::Position at = packed_.begin(); at != packed_.end(); ++rank) {
     if (wanted.Equals(at)) return rank;
     at = Packed::Next(Packed::Next(at));
   }
@@ -191,13 +191,13 @@ void SortedSet::ForRange(size_t first, size_t last, bool reverse,
     });
   }
   IntegerBuffer digits;
-  Packed::Place at = reverse ? packed_.end() : packed_.begin();
+  Packed::Position at = reverse ? packed_.end() : packed_.begin();
   for (size_t skip = 2 * first; skip > 0; --skip) {
     at = reverse ? Packed::Previous(at) : Packed::Next(at);
   }
   for (; left > 0; --left) {
     if (reverse) at = Packed::Previous(Packed::Previous(at));
-    const Packed::Place score = Packed::Next(at);
+    const Packed::Position score = Packed::Next(at);
     if (!visit(Packed::Read(at, digits), PackedScore::Read(score))) return;
     if (!reverse) at = Packed::Next(score);
   }
@@ -210,8 +210,8 @@ size_t SortedSet::CountWhile(base::FunctionRef<bool(std::string_view, double)> i
   }
   IntegerBuffer digits;
   size_t count = 0;
-  for (Packed::Place at = packed_.begin(); at != packed_.end(); ++count) {
-    const Packed::Place score = Packed::Next(at);
+  for (Packed::Position at = packed_.begin(); at != packed_.end(); ++count) {
+    const Packed::Position score = Packed::Next(at);
     if (!is_before(Packed::Read(at, digits), PackedScore::Read(score))) break;
     at = Packed::Next(score);
   }
@@ -295,8 +295,8 @@ std::unique_ptr<SortedSet> SortedSet::Decode(std::string_view bytes, uint64_t se
     std::optional<Packed> packed = Packed::FromRaw(bytes, *count * 2, /*odd_verbatim=*/true);
     if (!packed || !EveryNthIsUnique(*packed, 2)) return nullptr;
     IntegerBuffer digits;
-    for (Packed::Place at = packed->begin(); at != packed->end();) {
-      const Packed::Place score = Packed::Next(at);
+    for (Packed::Position at = packed->begin(); at != packed->end();) {
+      const Packed::Position score = Packed::Next(at);
       if (!PackedScore::IsValid(score)) return nullptr;
       if (!follows(Packed::Read(at, digits), PackedScore::Read(score))) return nullptr;
       at = Packed::Next(score);

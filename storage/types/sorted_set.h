@@ -65,7 +65,7 @@ class SortedSet {
     size_t node_bytes = 0;
   };
 
-  Packed::Place FindPacked(std::string_view member) const;  // Null if not there.
+  Packed::Position FindPacked(std::string_view member) const;  // Null if not there.
   void InsertPacked(std::string_view member, double score);
   bool SetInFull(std::string_view member, double score);
   void ConvertToFull();

@@ -27,10 +27,10 @@ void Stream::set_last_id(StreamId id) {
 }
 
 size_t Stream::BlockFor(StreamId id) const {
-  const auto place = std::lower_bound(
+  const auto position = std::lower_bound(
       blocks_.begin() + static_cast<ptrdiff_t>(head_), blocks_.end(), id,
       [](const StreamBlock& block, StreamId wanted) { return block.last_id() < wanted; });
-  return static_cast<size_t>(place - blocks_.begin());
+  return static_cast<size_t>(position - blocks_.begin());
 }
 
 void Stream::DropBlock(size_t at) {
@@ -52,12 +52,12 @@ bool Stream::Erase(StreamId id) {
   const size_t at = BlockFor(id);
   if (at == blocks_.size()) return false;
   StreamBlock& block = blocks_[at];
-  const StreamBlock::Place place = block.LowerBound(id);
-  if (place == block.end() || block.IdAt(place) != id) return false;
+  const StreamBlock::Position position = block.LowerBound(id);
+  if (position == block.end() || block.IdAt(position) != id) return false;
   if (block.size() == 1) {
     DropBlock(at);
   } else {
-    block.Erase(place, block.Next(place), 1);
+    block.Erase(position, block.Next(position), 1);
     --size_;
   }
   max_deleted_id_ = std::max(max_deleted_id_, id);
@@ -82,16 +82,16 @@ size_t Stream::TrimTo(const Trim& trim) {
 
   StreamBlock& block = blocks_[head_];
   const size_t excess = size_ - std::min(size_, trim.length_max);
-  StreamBlock::Place place = block.begin();
+  StreamBlock::Position position = block.begin();
   size_t count = 0;
-  while (place != block.end() && (count < excess || block.IdAt(place) < trim.first)) {
-    place = block.Next(place);
+  while (position != block.end() && (count < excess || block.IdAt(position) < trim.first)) {
+    position = block.Next(position);
     ++count;
   }
-  if (place == block.end()) {  // The ids that it held back were of erased entries.
+  if (position == block.end()) {  // The ids that it held back were of erased entries.
     DropBlock(head_);
   } else {
-    block.Erase(block.begin(), place, count);
+    block.Erase(block.begin(), position, count);
     size_ -= count;
   }
   return before - size_;
@@ -106,9 +106,9 @@ size_t Stream::Count(StreamId first, StreamId last, size_t at_most) const {
       count += block.size();
       continue;
     }
-    StreamBlock::Place place = block.LowerBound(first);
-    for (; place != block.end() && count < at_most; place = block.Next(place)) {
-      if (block.IdAt(place) > last) return count;
+    StreamBlock::Position position = block.LowerBound(first);
+    for (; position != block.end() && count < at_most; position = block.Next(position)) {
+      if (block.IdAt(position) > last) return count;
       ++count;
     }
   }
@@ -119,24 +119,25 @@ void Stream::ForRange(StreamId first, StreamId last, bool reverse, EntryVisitor 
   if (!reverse) {
     for (size_t at = BlockFor(first); at < blocks_.size(); ++at) {
       const StreamBlock& block = blocks_[at];
-      for (auto place = block.LowerBound(first); place != block.end(); place = block.Next(place)) {
-        const StreamEntry entry = block.At(place);
+      for (auto position = block.LowerBound(first); position != block.end();
+           position = block.Next(position)) {
+        const StreamEntry entry = block.At(position);
         if (entry.id > last || !visit(entry)) return;
       }
     }
     return;
   }
   // Entries can only be read forwards: their places are noted first.
-  std::vector<StreamBlock::Place> places;
+  std::vector<StreamBlock::Position> positions;
   for (size_t at = std::min(BlockFor(last) + 1, blocks_.size()); at > head_; --at) {
     const StreamBlock& block = blocks_[at - 1];
     if (block.last_id() < first) return;
-    places.clear();
-    for (auto place = block.begin(); place != block.end(); place = block.Next(place)) {
-      places.push_back(place);
+    positions.clear();
+    for (auto position = block.begin(); position != block.end(); position = block.Next(position)) {
+      positions.push_back(position);
     }
-    for (size_t i = places.size(); i > 0; --i) {
-      const StreamEntry entry = block.At(places[i - 1]);
+    for (size_t i = positions.size(); i > 0; --i) {
+      const StreamEntry entry = block.At(positions[i - 1]);
       if (entry.id > last) continue;
       if (entry.id < first || !visit(entry)) return;
     }
@@ -154,19 +155,19 @@ std::vector<StreamId> Stream::BlockIds() const {
 }
 
 StreamGroup* Stream::FindGroup(std::string_view name) {
-  const auto place = groups_.find(name);
-  return place != groups_.end() ? &place->second : nullptr;
+  const auto position = groups_.find(name);
+  return position != groups_.end() ? &position->second : nullptr;
 }
 
 StreamGroup* Stream::AddGroup(std::string_view name) {
-  const auto [place, added] = groups_.try_emplace(std::pmr::string(name, &memory_));
-  return added ? &place->second : nullptr;
+  const auto [position, added] = groups_.try_emplace(std::pmr::string(name, &memory_));
+  return added ? &position->second : nullptr;
 }
 
 bool Stream::DeleteGroup(std::string_view name) {
-  const auto place = groups_.find(name);
-  if (place == groups_.end()) return false;
-  groups_.erase(place);
+  const auto position = groups_.find(name);
+  if (position == groups_.end()) return false;
+  groups_.erase(position);
   return true;
 }
 

@@ -159,15 +159,17 @@ void StreamBlock::Append(StreamId id, Pairs pairs) {
 
 void StreamBlock::Close() { bytes_.shrink_to_fit(); }
 
-StreamBlock::Place StreamBlock::Next(Place place) const {
+StreamBlock::Position StreamBlock::Next(Position position) const {
   uint64_t size = 0;
-  const char* rest = GetVarint(bytes_.data() + place, size);
+  const char* rest = GetVarint(bytes_.data() + position, size);
   return static_cast<size_t>(rest - bytes_.data()) + size / 2;
 }
 
-StreamId StreamBlock::IdAt(Place place) const { return ReadHead(bytes_.data() + place, base_).id; }
+StreamId StreamBlock::IdAt(Position position) const {
+  return ReadHead(bytes_.data() + position, base_).id;
+}
 
-StreamBlock::Place StreamBlock::LowerBound(StreamId id) const {
+StreamBlock::Position StreamBlock::LowerBound(StreamId id) const {
   if (id <= base_) return entries_at_;
   const StreamId wanted = Distance(id, base_);  // Distances stand in the order of their ids.
   const char* at = bytes_.data() + entries_at_;
@@ -186,8 +188,8 @@ StreamBlock::Place StreamBlock::LowerBound(StreamId id) const {
   return static_cast<size_t>(at - bytes_.data());
 }
 
-StreamEntry StreamBlock::At(Place place) const {
-  const EntryHead head = ReadHead(bytes_.data() + place, base_);
+StreamEntry StreamBlock::At(Position position) const {
+  const EntryHead head = ReadHead(bytes_.data() + position, base_);
   StreamEntry entry;
   entry.id = head.id;
   uint64_t pairs = 0;
@@ -201,10 +203,12 @@ StreamEntry StreamBlock::At(Place place) const {
   return entry;
 }
 
-void StreamBlock::Erase(Place first, Place last, size_t entries) {
+void StreamBlock::Erase(Position first, Position last, size_t entries) {
   size_ -= static_cast<uint32_t>(entries);
   erased_ += static_cast<uint32_t>(entries);
-  const auto from = [this](size_t place) { return bytes_.begin() + static_cast<ptrdiff_t>(place); };
+  const auto from = [this](size_t position) {
+    return bytes_.begin() + static_cast<ptrdiff_t>(position);
+  };
   if (first == entries_at_) {
     // A stream that is trimmed loses one entry after the other here: they leave a gap that is
     // closed when it is worth the move.
@@ -246,10 +250,10 @@ bool StreamBlock::DecodeFrom(std::string_view& bytes) {
   const std::optional<std::string_view> held = TakeString(bytes);
   if (!held || held->size() > UINT32_MAX || held->size() < names_end_) return false;
   bytes_.assign(held->begin(), held->end());
-  return EntriesAreSound();
+  return EntriesAreValid();
 }
 
-bool StreamBlock::EntriesAreSound() const {
+bool StreamBlock::EntriesAreValid() const {
   std::string_view names(bytes_.data(), names_end_);
   const std::optional<uint64_t> shared = TakeVarint(names);
   if (!shared || *shared == 0) return false;

@@ -42,7 +42,7 @@ class StreamEntry {
 class StreamBlock {
  public:
   using Pairs = std::span<const std::string_view>;  // Field, value, field, value ...
-  using Place = size_t;                             // Of an entry; valid until a change.
+  using Position = size_t;                          // Of an entry; valid until a change.
 
   explicit StreamBlock(std::pmr::memory_resource* memory)
       : bytes_(memory) {}  // To be decoded into.
@@ -60,14 +60,15 @@ class StreamBlock {
   StreamId base() const { return base_; }     // Of the first entry that it ever had,
   StreamId last_id() const { return last_; }  // and of the last one.
 
-  Place begin() const { return entries_at_; }
-  Place end() const { return bytes_.size(); }
-  Place Next(Place place) const;
-  Place LowerBound(StreamId id) const;  // The first entry not below `id`, or end().
-  StreamEntry At(Place place) const;
-  StreamId IdAt(Place place) const;
+  Position begin() const { return entries_at_; }
+  Position end() const { return bytes_.size(); }
+  Position Next(Position position) const;
+  Position LowerBound(StreamId id) const;  // The first entry not below `id`, or end().
+  StreamEntry At(Position position) const;
+  StreamId IdAt(Position position) const;
 
-  void Erase(Place first, Place last, size_t entries);  // Those from `first` until before `last`.
+  void Erase(Position first, Position last,
+             size_t entries);  // Those from `first` until before `last`.
 
   void EncodeTo(std::string& out) const;
   // Takes what EncodeTo wrote off `bytes`; false if that is damaged.
@@ -76,7 +77,7 @@ class StreamBlock {
  private:
   bool SharesNames(Pairs pairs) const;
   char* Grow(size_t bytes);  // Returns where they begin.
-  bool EntriesAreSound() const;
+  bool EntriesAreValid() const;
 
   StreamId base_;
   StreamId last_;

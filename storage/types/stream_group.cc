@@ -3,8 +3,8 @@
 namespace storage {
 
 NamedConsumer* StreamGroup::FindConsumer(std::string_view name) {
-  const auto place = consumers_.find(name);
-  return place != consumers_.end() ? &*place : nullptr;
+  const auto position = consumers_.find(name);
+  return position != consumers_.end() ? &*position : nullptr;
 }
 
 NamedConsumer& StreamGroup::FindOrAddConsumer(std::string_view name) {

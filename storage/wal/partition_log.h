@@ -11,18 +11,18 @@
 namespace storage {
 
 // Where one entry's record begins. Kept for every entry, so it is kept small.
-struct EntryPlace {
+struct EntryAddress {
   uint64_t offset = 0;
   uint32_t segment = 0;
   uint32_t payload_bytes = 0;
   raft::Term term = 0;
 };
-static_assert(sizeof(EntryPlace) == 24);
+static_assert(sizeof(EntryAddress) == 24);
 
 class PartitionLog {
  public:
   // The index must lie above base(), and at most one above last(). What was at or above it is gone.
-  void Append(raft::Index index, const EntryPlace& place);
+  void Append(raft::Index index, const EntryAddress& address);
   void Reset(raft::Position start);
   // Forgets entries up to there.
   void Release(raft::Position position);
@@ -33,8 +33,8 @@ class PartitionLog {
   // The position just before the first entry: where the log goes on when it has none.
   raft::Position base() const { return base_; }
   raft::Position last() const;
-  bool empty() const { return places_.empty(); }
-  const EntryPlace* Find(raft::Index index) const;  // Null if there is none.
+  bool empty() const { return addresses_.empty(); }
+  const EntryAddress* Find(raft::Index index) const;  // Null if there is none.
   std::optional<raft::Term> TermAt(raft::Index index) const;
   uint64_t payload_bytes() const { return payload_bytes_; }
 
@@ -45,7 +45,7 @@ class PartitionLog {
 
  private:
   raft::Position base_;
-  std::deque<EntryPlace> places_;  // From base_.index + 1 on.
+  std::deque<EntryAddress> addresses_;  // From base_.index + 1 on.
   uint64_t payload_bytes_ = 0;
 };
 

@@ -47,17 +47,18 @@ class SharedLog::Job : public SharedLog::WriteJob {
 
 class SharedLog::PrepareJob : public SharedLog::WriteJob {
  public:
-  explicit PrepareJob(LogPlace place) : place_(std::move(place)) {}
+  explicit PrepareJob(LogTarget address) : target_(std::move(address)) {}
 
   void Run() override {
-    created = CreateSegment(*place_.disk, place_.directory, place_.segment_bytes, place_.header);
+    created =
+        CreateSegment(*target_.disk, target_.directory, target_.segment_bytes, target_.header);
   }
-  uint64_t segment() const { return place_.header.number; }
+  uint64_t segment() const { return target_.header.number; }
 
   Result<std::unique_ptr<File>> created;
 
  private:
-  LogPlace place_;
+  LogTarget target_;
 };
 
 class SharedLog::SyncJob : public SharedLog::WriteJob {
@@ -77,15 +78,15 @@ class SharedLog::SyncJob : public SharedLog::WriteJob {
 
 SharedLog::SharedLog(Disk& disk, const Options& options)
     : disk_(disk), must_exist_(options.must_exist) {
-  place_ = {.disk = &disk,
-            .directory = options.directory,
-            .segment_bytes = std::max<uint64_t>(options.segment_bytes, 4 * kSegmentHeaderBytes),
-            .header = {.shard = options.shard,
-                       .epoch = options.epoch,
-                       .cluster_id = options.cluster_id,
-                       .node_id = options.node_id},
-            .tail = nullptr};
-  place_.header.bytes = place_.segment_bytes;
+  target_ = {.disk = &disk,
+             .directory = options.directory,
+             .segment_bytes = std::max<uint64_t>(options.segment_bytes, 4 * kSegmentHeaderBytes),
+             .header = {.shard = options.shard,
+                        .epoch = options.epoch,
+                        .cluster_id = options.cluster_id,
+                        .node_id = options.node_id},
+             .tail = nullptr};
+  target_.header.bytes = target_.segment_bytes;
 }
 
 SharedLog::~SharedLog() = default;
@@ -197,9 +198,9 @@ raft::Index SharedLog::IndexBefore(PartitionId partition, raft::Index index, uin
   if (found == partitions_.end()) return index;
   uint64_t passed = 0;
   while (passed < bytes) {
-    const EntryPlace* place = found->second.Find(index);
-    if (place == nullptr) break;
-    passed += place->payload_bytes + kRecordHeaderBytes;
+    const EntryAddress* address = found->second.Find(index);
+    if (address == nullptr) break;
+    passed += address->payload_bytes + kRecordHeaderBytes;
     --index;
   }
   return index;
@@ -213,8 +214,8 @@ uint64_t SharedLog::bytes_since(PartitionId partition) const {
 uint64_t SharedLog::SegmentBytesAbove(PartitionId partition, raft::Index index) const {
   const auto found = partitions_.find(partition);
   if (found == partitions_.end()) return 0;
-  const EntryPlace* place = found->second.Find(std::max(index, found->second.base().index) + 1);
-  return place == nullptr ? 0 : (tail_segment_ - place->segment + 1) * place_.segment_bytes;
+  const EntryAddress* address = found->second.Find(std::max(index, found->second.base().index) + 1);
+  return address == nullptr ? 0 : (tail_segment_ - address->segment + 1) * target_.segment_bytes;
 }
 
 // --- The pending batch ---
@@ -223,7 +224,7 @@ uint64_t SharedLog::SegmentBytesAbove(PartitionId partition, raft::Index index) 
 // them.
 LogPart& SharedLog::PartFor(size_t bytes) {
   const size_t wanted = bytes + (pending_.empty() ? kBatchHeaderBytes : 0);
-  const bool fits = tail_offset_ + wanted <= place_.segment_bytes;
+  const bool fits = tail_offset_ + wanted <= target_.segment_bytes;
   if (!fits && tail_offset_ > kSegmentHeaderBytes) return Rotate();
   return pending_.empty() ? StartPart(false) : pending_.back();
 }
@@ -232,7 +233,7 @@ LogPart& SharedLog::StartPart(bool begins_segment) {
   LogPart& part = pending_.emplace_back();
   part.segment = tail_segment_;
   part.offset = tail_offset_;
-  part.seed = SegmentSeed(place_.header.node_id, place_.header.shard, tail_segment_);
+  part.seed = SegmentSeed(target_.header.node_id, target_.header.shard, tail_segment_);
   part.begins_segment = begins_segment;
   part.must_sync = begins_segment;
   part.bytes = std::move(spare_);
@@ -297,7 +298,7 @@ std::unique_ptr<SharedLog::WriteJob> SharedLog::TakeJob(bool sync) {
   });
   std::shared_ptr<File> prepared = takes_prepared ? std::move(prepared_) : nullptr;
   if (takes_prepared) prepared_ = nullptr;
-  auto job = std::make_unique<Job>(std::move(parts), PartWriter(place_, file_, prepared), sync);
+  auto job = std::make_unique<Job>(std::move(parts), PartWriter(target_, file_, prepared), sync);
   job->prepared = std::move(prepared);
   SealParts(*job);
   job->sequence = job->parts.empty() ? written_sequence_ : job->parts.back().sequence;
@@ -326,7 +327,7 @@ void SharedLog::SealParts(Job& job) {
 }
 
 // Nothing of it counts as written, and it will be written again, over what may be there of it.
-void SharedLog::TakeBack(Job& job) {
+void SharedLog::Requeue(Job& job) {
   no_space_ = true;
   next_batch_ = job.first_batch;
   if (job.prepared) {
@@ -352,7 +353,7 @@ Status SharedLog::Complete(std::unique_ptr<WriteJob> done) {
   in_flight_ = nullptr;
   if (error_) return tl::unexpected(*error_);  // A sync beside it has failed.
   if (!job.status && job.status.error().code == Code::kNoSpace) {
-    TakeBack(job);
+    Requeue(job);
     return job.status;
   }
   if (!job.status) return Fail(job.status.error());
@@ -374,15 +375,15 @@ Status SharedLog::Complete(std::unique_ptr<WriteJob> done) {
 
 // All segments before the last written one are synced: a job syncs a segment before it leaves it.
 std::unique_ptr<SharedLog::WriteJob> SharedLog::TakeSyncJob() {
-  if (error_ || sync_job_out_ || job_ != nullptr || written_sequence_ <= durable_sequence_)
+  if (error_ || sync_job_running_ || job_ != nullptr || written_sequence_ <= durable_sequence_)
     return nullptr;
-  sync_job_out_ = true;
+  sync_job_running_ = true;
   return std::make_unique<SyncJob>(file_, written_sequence_, next_batch_ - 1);
 }
 
 Status SharedLog::CompleteSync(std::unique_ptr<WriteJob> done) {
   const SyncJob& job = static_cast<const SyncJob&>(*done);
-  sync_job_out_ = false;
+  sync_job_running_ = false;
   if (error_) return tl::unexpected(*error_);
   if (!job.status) return Fail({Code::kIo, job.status.error().what});
   durable_sequence_ = std::max(durable_sequence_, job.sequence);
@@ -402,15 +403,15 @@ std::unique_ptr<SharedLog::WriteJob> SharedLog::TakePrepareJob() {
   // A segment that is appended to but not yet created is the write job's business.
   if (!pending_.empty() && pending_.back().begins_segment) return nullptr;
   if (job_ != nullptr && !job_->parts.empty() && job_->parts.back().begins_segment) return nullptr;
-  if (tail_offset_ < place_.segment_bytes / 2) return nullptr;
+  if (tail_offset_ < target_.segment_bytes / 2) return nullptr;
   return Prepare(next);
 }
 
 std::unique_ptr<SharedLog::WriteJob> SharedLog::Prepare(uint64_t next) {
-  LogPlace place = place_;
-  place.header.number = next;
+  LogTarget address = target_;
+  address.header.number = next;
   preparing_segment_ = next;
-  return std::make_unique<PrepareJob>(std::move(place));
+  return std::make_unique<PrepareJob>(std::move(address));
 }
 
 Status SharedLog::CompletePrepare(std::unique_ptr<WriteJob> done) {
@@ -443,7 +444,7 @@ std::vector<std::string> SharedLog::TakeObsoleteSegments() {
   if (error_) return paths;
   if (freed_below_ > oldest_segment_ && durable_sequence_ >= freed_barrier_) {
     for (; oldest_segment_ < freed_below_; ++oldest_segment_) {
-      paths.push_back(SegmentPath(place_.directory, oldest_segment_));
+      paths.push_back(SegmentPath(target_.directory, oldest_segment_));
       readers_.erase(oldest_segment_);
     }
   }

@@ -142,7 +142,7 @@ class SharedLog {
   void AppendSyncMarker();
 
   // For segments to come: the cluster was not known when the log was opened.
-  void SetClusterId(std::string cluster_id) { place_.header.cluster_id = std::move(cluster_id); }
+  void SetClusterId(std::string cluster_id) { target_.header.cluster_id = std::move(cluster_id); }
 
   uint64_t written_sequence() const {
     return written_sequence_;
@@ -168,8 +168,8 @@ class SharedLog {
   Status Recover(const std::function<void(uint64_t, uint64_t)>& progress);
   Status RemoveUnfinished();
   Status OpenTail(const RecoveredLog& recovered);
-  Status LeaveTail(const RecoveredLog& recovered);
-  Status WipeLeft(uint64_t segment, uint64_t offset);
+  Status AbandonTail(const RecoveredLog& recovered);
+  Status WipeAbandonedTail(uint64_t segment, uint64_t offset);
   Status RemoveSegments(const std::vector<uint64_t>& numbers);
   Status WriteStates();
 
@@ -181,14 +181,14 @@ class SharedLog {
                           std::string_view payload);
   void AppendState(LogPart& part, PartitionId partition, const PartitionLog& log);
   void SealParts(Job& job);
-  void TakeBack(Job& job);
+  void Requeue(Job& job);
   Status Fail(Error error);
-  std::string_view Unwritten(const EntryPlace& place) const;
+  std::string_view Unwritten(const EntryAddress& address) const;
   Result<const File*> ReaderOf(uint64_t segment) const;
   uint64_t LowestSegmentInUse() const;
 
   Disk& disk_;
-  LogPlace place_;
+  LogTarget target_;
   bool must_exist_ = false;
   std::map<PartitionId, PartitionLog> partitions_;
   std::vector<Error> damage_;
@@ -201,7 +201,7 @@ class SharedLog {
   std::vector<LogPart> pending_;
   std::string spare_;  // The buffer that was written last, to be filled again.
 
-  bool sync_job_out_ = false;
+  bool sync_job_running_ = false;
   Job* job_ = nullptr;                               // Out, owned by its taker.
   const std::vector<LogPart>* in_flight_ = nullptr;  // Its parts.
   std::shared_ptr<File> file_;                       // That the last job wrote to.

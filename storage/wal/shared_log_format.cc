@@ -108,9 +108,9 @@ std::optional<BatchHeader> DecodeBatchHeader(std::string_view bytes, uint64_t se
                           .durable = record->header.index,
                           .bytes = Load<uint64_t>(record->payload.data()),
                           .offset = Load<uint64_t>(record->payload.data() + 8)};
-  const bool is_sound =
+  const bool is_valid =
       batch.bytes >= kBatchHeaderBytes && batch.bytes <= kBatchBytesMax && batch.bytes % 8 == 0;
-  if (batch.offset != offset || !is_sound) return std::nullopt;
+  if (batch.offset != offset || !is_valid) return std::nullopt;
   return batch;
 }
 

@@ -7,9 +7,10 @@
 namespace storage {
 namespace {
 
-const LogPart* PartHolding(const std::vector<LogPart>& parts, const EntryPlace& place) {
+const LogPart* PartHolding(const std::vector<LogPart>& parts, const EntryAddress& address) {
   for (const LogPart& part : parts) {
-    if (part.segment == place.segment && place.offset >= part.offset && place.offset < part.end()) {
+    if (part.segment == address.segment && address.offset >= part.offset &&
+        address.offset < part.end()) {
       return &part;
     }
   }
@@ -19,18 +20,18 @@ const LogPart* PartHolding(const std::vector<LogPart>& parts, const EntryPlace& 
 }  // namespace
 
 // The record and what follows it, if it has not been written for certain; empty if it has.
-std::string_view SharedLog::Unwritten(const EntryPlace& place) const {
-  const LogPart* part = PartHolding(pending_, place);
-  if (part == nullptr && in_flight_ != nullptr) part = PartHolding(*in_flight_, place);
+std::string_view SharedLog::Unwritten(const EntryAddress& address) const {
+  const LogPart* part = PartHolding(pending_, address);
+  if (part == nullptr && in_flight_ != nullptr) part = PartHolding(*in_flight_, address);
   if (part == nullptr) return {};
-  return std::string_view(part->bytes).substr(place.offset - part->offset);
+  return std::string_view(part->bytes).substr(address.offset - part->offset);
 }
 
 // Files of their own, since the worker writes through the other ones meanwhile.
 Result<const File*> SharedLog::ReaderOf(uint64_t segment) const {
   std::unique_ptr<File>& reader = readers_[segment];
   if (!reader) {
-    Result<std::unique_ptr<File>> file = disk_.Open(SegmentPath(place_.directory, segment));
+    Result<std::unique_ptr<File>> file = disk_.Open(SegmentPath(target_.directory, segment));
     if (!file) return tl::unexpected(file.error());
     reader = std::move(*file);
   }
@@ -47,35 +48,35 @@ std::vector<raft::Entry> SharedLog::Read(PartitionId partition, raft::Index firs
   std::optional<FileWindow> window;
   uint64_t window_segment = 0;
   size_t bytes = 0;
-  for (raft::Index index = first; const EntryPlace* place = log.Find(index); ++index) {
-    if (!entries.empty() && bytes + place->payload_bytes > bytes_max) break;
-    std::string_view raw = Unwritten(*place);
+  for (raft::Index index = first; const EntryAddress* address = log.Find(index); ++index) {
+    if (!entries.empty() && bytes + address->payload_bytes > bytes_max) break;
+    std::string_view raw = Unwritten(*address);
     if (raw.empty()) {
-      if (!window || window_segment != place->segment) {
-        const Result<const File*> file = ReaderOf(place->segment);
+      if (!window || window_segment != address->segment) {
+        const Result<const File*> file = ReaderOf(address->segment);
         if (!file) {
           read_error_ = file.error();
           break;
         }
         window.emplace(**file, UINT64_MAX);
-        window_segment = place->segment;
+        window_segment = address->segment;
       }
       const Result<std::string_view> read =
-          window->At(place->offset, RecordBytes(place->payload_bytes));
+          window->At(address->offset, RecordBytes(address->payload_bytes));
       if (!read) {
         read_error_ = read.error();
         break;
       }
       raw = *read;
     }
-    const std::optional<Record> record =
-        DecodeRecord(raw, SegmentSeed(place_.header.node_id, place_.header.shard, place->segment));
+    const std::optional<Record> record = DecodeRecord(
+        raw, SegmentSeed(target_.header.node_id, target_.header.shard, address->segment));
     if (!record || record->header.kind != RecordKind::kEntry ||
         record->header.partition != partition || record->header.index != index ||
-        record->header.term != place->term) {
+        record->header.term != address->term) {
       read_error_ =
-          Error{Code::kCorrupt, SegmentPath(place_.directory, place->segment) + " at " +
-                                    std::to_string(place->offset) + ": the entry is damaged"};
+          Error{Code::kCorrupt, SegmentPath(target_.directory, address->segment) + " at " +
+                                    std::to_string(address->offset) + ": the entry is damaged"};
       break;
     }
     bytes += record->payload.size();

@@ -26,7 +26,7 @@ struct Segment {
 struct Seen {
   RecordHeader header;
   std::optional<PartitionState> state;
-  EntryPlace place;
+  EntryAddress address;
   bool damaged = false;
 };
 
@@ -54,7 +54,7 @@ class Recovery {
   // True when the log ends in this segment.
   Result<bool> ReadSegment(size_t at);
   void CheckUnused(const Segment& segment);
-  void NoteIfNothingIsLeft(size_t at, uint64_t offset);
+  void DetectTotalLoss(size_t at, uint64_t offset);
   void NoteBatch(uint64_t offset, const BatchHeader& batch);
   // What to do where no batch begins: nullopt when the log ends here, else where to go on (the
   // segment's size: in the next segment).
@@ -236,7 +236,7 @@ Result<bool> Recovery::ReadSegment(size_t at) {
       const bool is_certain =
           segment.number < tail_ || segment.file->IsUnreadable(offset, offset + batch->bytes);
       if (*durable < batch->number && !is_certain) {  // Torn: it was never acknowledged.
-        NoteIfNothingIsLeft(at, offset);
+        DetectTotalLoss(at, offset);
         out_.end_offset = offset;
         return true;
       }
@@ -250,7 +250,7 @@ Result<bool> Recovery::ReadSegment(size_t at) {
 
 // For a segment that ends here. Older segments are removed only once the states at the head of the
 // next one are durable, so a log whose oldest segment has none did not lose them to a torn write.
-void Recovery::NoteIfNothingIsLeft(size_t at, uint64_t offset) {
+void Recovery::DetectTotalLoss(size_t at, uint64_t offset) {
   const uint64_t number = segments_[at].number;
   if (at > 0 || offset != kSegmentHeaderBytes || number == 1) return;
   NoteDamage(number, offset, "the segments before it are missing, and it holds nothing");
@@ -270,7 +270,7 @@ Result<std::optional<uint64_t>> Recovery::GoOnFrom(size_t at, uint64_t offset) {
         BatchAt(segments_[at + 1], kSegmentHeaderBytes);
     if (!first) return tl::unexpected(first.error());
     if (*first && (*first)->number == out_.last_batch + 1) {
-      NoteIfNothingIsLeft(at, offset);
+      DetectTotalLoss(at, offset);
       return segment.size;
     }
     if (segments_[at + 1].number != segment.number + 1) {
@@ -283,7 +283,7 @@ Result<std::optional<uint64_t>> Recovery::GoOnFrom(size_t at, uint64_t offset) {
   if (!durable) return tl::unexpected(durable.error());
   const bool unreadable = segment.file->IsUnreadable(offset, offset + kBatchHeaderBytes);
   if (*durable <= out_.last_batch && !unreadable) {
-    NoteIfNothingIsLeft(at, offset);
+    DetectTotalLoss(at, offset);
     return std::optional<uint64_t>();
   }
   NoteDamage(segment.number, offset,
@@ -312,17 +312,17 @@ Result<std::vector<Seen>> Recovery::ReadBatch(const Segment& segment, FileWindow
     Seen seen;
     if (!record) {
       seen.damaged = true;
-      seen.place.offset = at;
+      seen.address.offset = at;
       out.push_back(seen);
       if (!plausible) break;  // Where the next record begins is anyone's guess.
       at += claimed;
       continue;
     }
     seen.header = record->header;
-    seen.place = {.offset = at,
-                  .segment = static_cast<uint32_t>(segment.number),
-                  .payload_bytes = static_cast<uint32_t>(record->payload.size()),
-                  .term = record->header.term};
+    seen.address = {.offset = at,
+                    .segment = static_cast<uint32_t>(segment.number),
+                    .payload_bytes = static_cast<uint32_t>(record->payload.size()),
+                    .term = record->header.term};
     const RecordKind kind = record->header.kind;
     if (kind == RecordKind::kState || kind == RecordKind::kReset) {
       seen.state = DecodePartitionState(record->payload);
@@ -373,7 +373,7 @@ Result<uint64_t> Recovery::DurableFrom(size_t at, uint64_t offset) {
 }
 
 void Recovery::Apply(const Segment& segment, const Seen& seen, bool is_base) {
-  if (seen.damaged) return NoteDamage(segment.number, seen.place.offset, "damaged record");
+  if (seen.damaged) return NoteDamage(segment.number, seen.address.offset, "damaged record");
 
   Tracked& tracked = tracked_[seen.header.partition];
   PartitionLog& log = tracked.log;
@@ -404,7 +404,7 @@ void Recovery::Apply(const Segment& segment, const Seen& seen, bool is_base) {
   }
   unknown_record_ =
       Error{Code::kInvalid, SegmentPath(options_.directory, segment.number) + " at " +
-                                std::to_string(seen.place.offset) + ": record of unknown kind " +
+                                std::to_string(seen.address.offset) + ": record of unknown kind " +
                                 std::to_string(static_cast<int>(seen.header.kind)) +
                                 ": was it written by a newer version?"};
 }
@@ -431,7 +431,7 @@ void Recovery::ApplyEntry(Tracked& tracked, const Seen& seen) {
   if (index <= log.released.index || index > log.last().index + 1) log.corrupt = true;
   if (log.corrupt) return;  // Nothing of it will be used.
   if (index <= log.base().index) log.Rebase(index);
-  log.Append(index, seen.place);
+  log.Append(index, seen.address);
 }
 
 void Recovery::NoteDamage(uint64_t segment, uint64_t offset, const std::string& what) {

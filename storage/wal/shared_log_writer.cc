@@ -43,7 +43,7 @@ Status PartWriter::Sync() {
 Status PartWriter::MoveTo(uint64_t segment) {
   if (Failpoint("wal.rotate")) return Failed("wal.rotate");
   if (Status status = OpenSegment(segment); !status) return status;
-  return place_.tail->Set(segment);
+  return target_.tail->Set(segment);
 }
 
 Status PartWriter::OpenSegment(uint64_t segment) {
@@ -52,9 +52,9 @@ Status PartWriter::OpenSegment(uint64_t segment) {
     prepared_ = nullptr;
     return {};
   }
-  place_.header.number = segment;
+  target_.header.number = segment;
   Result<std::unique_ptr<File>> created =
-      CreateSegment(*place_.disk, place_.directory, place_.segment_bytes, place_.header);
+      CreateSegment(*target_.disk, target_.directory, target_.segment_bytes, target_.header);
   if (!created) return tl::unexpected(created.error());
   file_ = std::move(*created);
   return {};

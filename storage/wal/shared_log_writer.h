@@ -28,7 +28,7 @@ struct LogPart {
 };
 
 // What a write job needs to know of the place it writes to.
-struct LogPlace {
+struct LogTarget {
   Disk* disk = nullptr;
   std::string directory;
   uint64_t segment_bytes = 0;
@@ -43,8 +43,8 @@ struct LogPlace {
 // any other nobody knows what is on disk; a sync that lacks space is one of those.
 class PartWriter {
  public:
-  PartWriter(LogPlace place, std::shared_ptr<File> file, std::shared_ptr<File> prepared)
-      : place_(std::move(place)), file_(std::move(file)), prepared_(std::move(prepared)) {}
+  PartWriter(LogTarget target, std::shared_ptr<File> file, std::shared_ptr<File> prepared)
+      : target_(std::move(target)), file_(std::move(file)), prepared_(std::move(prepared)) {}
 
   Status Run(const std::vector<LogPart>& parts, bool sync);
 
@@ -56,7 +56,7 @@ class PartWriter {
   Status MoveTo(uint64_t segment);
   Status OpenSegment(uint64_t segment);
 
-  LogPlace place_;
+  LogTarget target_;
   std::shared_ptr<File> file_;
   std::shared_ptr<File> prepared_;  // The next segment, or null.
 };

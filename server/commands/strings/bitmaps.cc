@@ -127,7 +127,8 @@ void BitPos(Call& call) {
 
   const auto range = ResolveBits(*first, *last, *in_bits, found.value.size());
   if (!range) return call.reply.Integer(-1);
-  if (const auto place = FindBit(found.value, *range, *bit == 1)) return call.reply.Integer(*place);
+  if (const auto position = FindBit(found.value, *range, *bit == 1))
+    return call.reply.Integer(*position);
   // A string is followed by zeros, unless the end is given.
   const bool behind = *bit == 0 && !has_end;
   call.reply.Integer(behind ? static_cast<int64_t>(found.value.size()) * 8 : -1);

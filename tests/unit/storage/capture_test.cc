@@ -16,8 +16,8 @@ namespace storage {
 namespace {
 
 // What a checkpoint store holds, in stored order.
-using Place = std::tuple<int, uint64_t, std::string>;
-using Rows = std::map<Place, std::string>;
+using RowId = std::tuple<int, uint64_t, std::string>;
+using Rows = std::map<RowId, std::string>;
 
 // Applies a capture's rows and checks that they come in strictly rising order.
 class ShadowWriter : public CheckpointWriter {
@@ -51,14 +51,14 @@ class ShadowWriter : public CheckpointWriter {
   int deletes = 0;
 
  private:
-  void Rise(Place place) {
-    REQUIRE((place > last_ || (may_repeat_last_ && place == last_)));
+  void Rise(RowId row_id) {
+    REQUIRE((row_id > last_ || (may_repeat_last_ && row_id == last_)));
     may_repeat_last_ = false;
-    last_ = std::move(place);
+    last_ = std::move(row_id);
   }
 
   Rows& rows_;
-  Place last_ = {-1, 0, ""};
+  RowId last_ = {-1, 0, ""};
   bool may_repeat_last_ = false;
 };
 
@@ -77,12 +77,12 @@ void CheckAccounts(Keyspace& keyspace) {
   size_t bytes = 0;
   for (int i = 0; i < kDatabases; ++i) {
     size_t items_bytes = 0;
-    size_t mortal_hashes = 0;
+    size_t expiring_hashes = 0;
     keyspace.database(i).Scan(0, SIZE_MAX, [&](const Item& item) {
       items_bytes += item.memory_bytes();
-      if (item.type() == Type::kHash && item.hash().deadlines() != nullptr) ++mortal_hashes;
+      if (item.type() == Type::kHash && item.hash().deadlines() != nullptr) ++expiring_hashes;
     });
-    REQUIRE(keyspace.database(i).hashes_expiring_size() == mortal_hashes);
+    REQUIRE(keyspace.database(i).hashes_expiring_size() == expiring_hashes);
     REQUIRE(keyspace.database(i).item_bytes() == items_bytes);
     bytes += items_bytes + keyspace.database(i).table_bytes();
   }
@@ -255,8 +255,8 @@ TEST_CASE("loader: brings back what a capture took out, clean") {
 
   Keyspace loaded(seed);
   const std::unique_ptr<Loader> loader = Loader::Begin(loaded);
-  for (const auto& [place, value] : rows) {
-    const auto& [database, hash, key] = place;
+  for (const auto& [row_id, value] : rows) {
+    const auto& [database, hash, key] = row_id;
     REQUIRE(loader->Add({.hash = hash, .database = database, .key = key, .value = value}));
   }
   CHECK((Dump(loaded) == Dump(keyspace)));

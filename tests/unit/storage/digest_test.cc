@@ -148,9 +148,9 @@ void Write(Keyspace& keyspace, int at, const std::string& name, const Value& val
 }
 
 void Build(Keyspace& keyspace, const DigestModel& model, Chance& chance) {
-  for (const auto& [place, value] : Shuffled(model, chance)) {
+  for (const auto& [row_id, value] : Shuffled(model, chance)) {
     if (chance.OneIn(4)) keyspace.database(3).PutString(keyspace.Hash("guest"), "g");
-    Write(keyspace, place.first, place.second, value, chance);
+    Write(keyspace, row_id.first, row_id.second, value, chance);
   }
   keyspace.database(3).Delete(keyspace.Hash("guest"));
 }
@@ -248,10 +248,10 @@ TEST_CASE("digest: any single change to a key shows, and is gone once it is undo
   Build(keyspace, model, chance);
   const KeyspaceDigest before = Digest(keyspace);
   for (const auto& row : model) {
-    const auto& [place, value] = row;
+    const auto& [row_id, value] = row;
     CAPTURE(row.first.first);
     CAPTURE(row.first.second);
-    const auto& [database, key] = place;
+    const auto& [database, key] = row_id;
     Value changed = value;
     ChangeSlightly(changed, chance);
     Write(keyspace, database, key, changed, chance);

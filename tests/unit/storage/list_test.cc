@@ -24,7 +24,7 @@ void Change(List& list, ListModel& model, Chance& chance, const Thresholds& thre
             bool shrink) {
   const std::string element = chance.Element(100000);
   const size_t at = chance.Below(model.size() + 1);
-  const auto place = model.begin() + static_cast<std::ptrdiff_t>(at);
+  const auto position = model.begin() + static_cast<std::ptrdiff_t>(at);
   switch (chance.Below(shrink ? 12 : 8)) {
     case 0:
     case 1:
@@ -36,23 +36,23 @@ void Change(List& list, ListModel& model, Chance& chance, const Thresholds& thre
       return model.push_back(element);
     case 4:
       list.InsertBefore(at, element, thresholds);
-      model.insert(place, element);
+      model.insert(position, element);
       return;
     case 5:
       if (at == model.size()) return;
       list.Replace(at, element, thresholds);
-      *place = element;
+      *position = element;
       return;
     case 6: {
       if (at == model.size()) return;
       IntegerBuffer digits;
-      REQUIRE(list.At(at, digits) == *place);
+      REQUIRE(list.At(at, digits) == *position);
       return;
     }
     case 7: {
       const size_t count = std::min(chance.OneIn(10) ? chance.Below(200) : 1, model.size() - at);
       list.Erase(at, count);
-      model.erase(place, place + static_cast<std::ptrdiff_t>(count));
+      model.erase(position, position + static_cast<std::ptrdiff_t>(count));
       return;
     }
     default:

@@ -71,9 +71,9 @@ class CrashWorkload {
     partitions_ = static_cast<PartitionId>(1 + random_() % 6);
   }
 
-  void Run(int lives) {
-    for (int life = 0; life < lives; ++life) {
-      CAPTURE(life);
+  void Run(int incarnations) {
+    for (int incarnation = 0; incarnation < incarnations; ++incarnation) {
+      CAPTURE(incarnation);
       Open();
       const int steps = static_cast<int>(random_() % 150);
       for (int step = 0; step < steps; ++step) Step();

@@ -67,10 +67,10 @@ struct Model {
 
 struct Totals {
   sim::DiskFaultCounts faults;
-  uint64_t lives = 0;
-  uint64_t damaged_lives = 0;  // That began with a damaged log.
-  uint64_t corrupt = 0;        // Partitions found so,
-  uint64_t sound_beside = 0;   // and not so, in those lives.
+  uint64_t incarnations = 0;
+  uint64_t damaged_incarnations = 0;  // That began with a damaged log.
+  uint64_t corrupt = 0;               // Partitions found so,
+  uint64_t sound_beside = 0;          // and not so, in those lives.
   uint64_t discarded = 0;
   uint64_t could_not_open = 0;
   uint64_t reads_refused = 0;
@@ -87,9 +87,9 @@ class FaultsWorkload {
     sync_ = random_.Percent(60);
   }
 
-  void Run(int lives) {
-    for (int life = 0; life < lives; ++life) {
-      CAPTURE(life);
+  void Run(int incarnations) {
+    for (int incarnation = 0; incarnation < incarnations; ++incarnation) {
+      CAPTURE(incarnation);
       Open();
       if (log_) Live();
       End();
@@ -105,7 +105,7 @@ class FaultsWorkload {
     if (random_.Percent(5)) disk_.faults().read_errors = 1;
     if (random_.Percent(10)) disk_.LosePowerAfter(random_.Between(1, 10));
     auto log = SharedLog::Open(disk_, options_, nullptr);
-    ++totals_.lives;
+    ++totals_.incarnations;
     if (!log) {
       REQUIRE(log.error().code != Code::kInvalid);
       REQUIRE((disk_.power_is_off() || disk_.faults().no_space_to_create));
@@ -123,7 +123,7 @@ class FaultsWorkload {
     const auto recovered = log_->TakeRecovered();
     const bool damaged = !log_->damage().empty();
     if (damaged) REQUIRE(damages_);
-    totals_.damaged_lives += damaged ? 1 : 0;
+    totals_.damaged_incarnations += damaged ? 1 : 0;
     for (PartitionId id = 0; id < kLogPartitions; ++id) {
       CAPTURE(id);
       Model& model = models_[id];

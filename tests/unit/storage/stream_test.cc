@@ -70,8 +70,8 @@ class Pair {
 
   StreamId SomeId() {
     if (model.empty() || chance_.OneIn(10)) return {chance_.Below(last_.ms + 2), chance_.Below(3)};
-    auto place = model.lower_bound({chance_.Below(last_.ms + 1), 0});
-    return place == model.end() ? model.rbegin()->first : place->first;
+    auto position = model.lower_bound({chance_.Below(last_.ms + 1), 0});
+    return position == model.end() ? model.rbegin()->first : position->first;
   }
 
   void CheckRange() {

@@ -37,8 +37,8 @@ std::vector<uint64_t> HashesInOrder(const Table& table) {
     const Table::BucketRange range = table.BucketAt(position);
     CHECK(range.first_hash == position);
     std::vector<uint64_t> in_bucket;
-    Table::ForEachIn(range.bucket, [&](const Table::Place& place) {
-      in_bucket.push_back(table.HashOf(place.item()));
+    Table::ForEachIn(range.bucket, [&](const Table::SlotRef& ref) {
+      in_bucket.push_back(table.HashOf(ref.item()));
       CHECK(in_bucket.back() >= range.first_hash);
       CHECK(in_bucket.back() <= range.next_hash - 1);
     });
@@ -65,10 +65,10 @@ TEST_CASE("table: an empty one uses no memory, and an emptied one a single segme
     CHECK(account == table.memory_bytes());
     for (const Item* item : inserted) {
       const uint64_t hash = table.HashOf(item);
-      const Table::Place place = table.Find(hash, item->key());
-      REQUIRE(place);
-      REQUIRE(place.item() == item);
-      table.Erase(place, hash);
+      const Table::SlotRef ref = table.Find(hash, item->key());
+      REQUIRE(ref);
+      REQUIRE(ref.item() == item);
+      table.Erase(ref, hash);
     }
     CHECK(table.size() == 0);
     CHECK(table.segments() == 1);
@@ -106,9 +106,9 @@ TEST_CASE("table: dirty marks stay with their items through splits, merges and c
   const auto check = [&] {
     for (const Entry& entry : entries) {
       const uint64_t hash = table.HashOf(entry.item);
-      const Table::Place place = table.Find(hash, entry.item->key());
-      REQUIRE(place);
-      REQUIRE(place.dirty() == entry.dirty);
+      const Table::SlotRef ref = table.Find(hash, entry.item->key());
+      REQUIRE(ref);
+      REQUIRE(ref.dirty() == entry.dirty);
       REQUIRE(table.FindItem(hash, entry.item).item() == entry.item);
       if (entry.dirty) REQUIRE(table.SegmentAt(hash).dirty);
     }
