@@ -47,18 +47,17 @@ class SharedLog::Job : public SharedLog::WriteJob {
 
 class SharedLog::PrepareJob : public SharedLog::WriteJob {
  public:
-  explicit PrepareJob(LogTarget address) : target_(std::move(address)) {}
+  PrepareJob(std::shared_ptr<const LogTarget> target, uint64_t segment)
+      : target_(std::move(target)), segment_(segment) {}
 
-  void Run() override {
-    created =
-        CreateSegment(*target_.disk, target_.directory, target_.segment_bytes, target_.header);
-  }
-  uint64_t segment() const { return target_.header.number; }
+  void Run() override { created = target_->NewSegment(segment_); }
+  uint64_t segment() const { return segment_; }
 
   Result<std::unique_ptr<File>> created;
 
  private:
-  LogTarget target_;
+  std::shared_ptr<const LogTarget> target_;
+  uint64_t segment_;
 };
 
 class SharedLog::SyncJob : public SharedLog::WriteJob {
@@ -77,19 +76,24 @@ class SharedLog::SyncJob : public SharedLog::WriteJob {
 };
 
 SharedLog::SharedLog(Disk& disk, const Options& options)
-    : disk_(disk), must_exist_(options.must_exist) {
-  target_ = {.disk = &disk,
-             .directory = options.directory,
-             .segment_bytes = std::max<uint64_t>(options.segment_bytes, 4 * kSegmentHeaderBytes),
-             .header = {.shard = options.shard,
-                        .epoch = options.epoch,
-                        .cluster_id = options.cluster_id,
-                        .node_id = options.node_id},
-             .tail = nullptr};
-  target_.header.bytes = target_.segment_bytes;
+    : disk_(disk), target_(std::make_shared<LogTarget>()), must_exist_(options.must_exist) {
+  *target_ = {.disk = &disk,
+              .directory = options.directory,
+              .segment_bytes = std::max<uint64_t>(options.segment_bytes, 4 * kSegmentHeaderBytes),
+              .header = {.shard = options.shard,
+                         .epoch = options.epoch,
+                         .cluster_id = options.cluster_id,
+                         .node_id = options.node_id},
+              .tail = nullptr};
+  target_->header.bytes = target_->segment_bytes;
 }
 
 SharedLog::~SharedLog() = default;
+
+void SharedLog::SetClusterId(std::string cluster_id) {
+  target_ = std::make_shared<LogTarget>(*target_);  // A running job may be reading the old one.
+  target_->header.cluster_id = std::move(cluster_id);
+}
 
 // --- One partition's logical log ---
 
@@ -102,6 +106,8 @@ uint64_t SharedLog::AppendEntries(PartitionId partition, std::span<const raft::E
     assert(entry.index <= log.last().index + 1);  // The log has no holes.
     const std::string_view payload = PayloadOf(entry);
     LogPart& part = PartFor(RecordBytes(payload.size()));
+    const bool replaces_first = entry.index == log.base().index + 1 && !log.empty();
+    if (replaces_first) lowest_segment_stale_ = true;
     log.Append(entry.index, {.offset = part.end(),
                              .segment = static_cast<uint32_t>(part.segment),
                              .payload_bytes = static_cast<uint32_t>(payload.size()),
@@ -148,6 +154,7 @@ uint64_t SharedLog::Reset(PartitionId partition, raft::Position start,
       AppendRecordOf(partition, log,
                      {.kind = RecordKind::kReset, .term = start.term, .index = start.index}, state);
   log.Reset(start);
+  lowest_segment_stale_ = true;
   pending_.back().must_sync = true;
   return sequence;
 }
@@ -162,6 +169,7 @@ uint64_t SharedLog::Release(PartitionId partition, raft::Index index) {
       partition, log,
       {.kind = RecordKind::kRelease, .term = position.term, .index = position.index}, {});
   log.Release(position);
+  lowest_segment_stale_ = true;
   return sequence;
 }
 
@@ -215,7 +223,7 @@ uint64_t SharedLog::SegmentBytesAbove(PartitionId partition, raft::Index index) 
   const auto found = partitions_.find(partition);
   if (found == partitions_.end()) return 0;
   const EntryAddress* address = found->second.Find(std::max(index, found->second.base().index) + 1);
-  return address == nullptr ? 0 : (tail_segment_ - address->segment + 1) * target_.segment_bytes;
+  return address == nullptr ? 0 : (tail_segment_ - address->segment + 1) * target_->segment_bytes;
 }
 
 // --- The pending batch ---
@@ -224,7 +232,7 @@ uint64_t SharedLog::SegmentBytesAbove(PartitionId partition, raft::Index index) 
 // them.
 LogPart& SharedLog::PartFor(size_t bytes) {
   const size_t wanted = bytes + (pending_.empty() ? kBatchHeaderBytes : 0);
-  const bool fits = tail_offset_ + wanted <= target_.segment_bytes;
+  const bool fits = tail_offset_ + wanted <= target_->segment_bytes;
   if (!fits && tail_offset_ > kSegmentHeaderBytes) return Rotate();
   return pending_.empty() ? StartPart(false) : pending_.back();
 }
@@ -233,7 +241,7 @@ LogPart& SharedLog::StartPart(bool begins_segment) {
   LogPart& part = pending_.emplace_back();
   part.segment = tail_segment_;
   part.offset = tail_offset_;
-  part.seed = SegmentSeed(target_.header.node_id, target_.header.shard, tail_segment_);
+  part.seed = SegmentSeed(target_->header.node_id, target_->header.shard, tail_segment_);
   part.begins_segment = begins_segment;
   part.must_sync = begins_segment;
   part.bytes = std::move(spare_);
@@ -246,6 +254,7 @@ LogPart& SharedLog::StartPart(bool begins_segment) {
 // A segment begins with all that is known of every partition, so that it needs no earlier one.
 LogPart& SharedLog::Rotate() {
   ++tail_segment_;
+  lowest_segment_stale_ = true;
   tail_offset_ = kSegmentHeaderBytes;
   LogPart& part = StartPart(true);
   for (const auto& [partition, log] : partitions_) AppendState(part, partition, log);
@@ -403,15 +412,13 @@ std::unique_ptr<SharedLog::WriteJob> SharedLog::TakePrepareJob() {
   // A segment that is appended to but not yet created is the write job's business.
   if (!pending_.empty() && pending_.back().begins_segment) return nullptr;
   if (job_ != nullptr && !job_->parts.empty() && job_->parts.back().begins_segment) return nullptr;
-  if (tail_offset_ < target_.segment_bytes / 2) return nullptr;
+  if (tail_offset_ < target_->segment_bytes / 2) return nullptr;
   return Prepare(next);
 }
 
 std::unique_ptr<SharedLog::WriteJob> SharedLog::Prepare(uint64_t next) {
-  LogTarget address = target_;
-  address.header.number = next;
   preparing_segment_ = next;
-  return std::make_unique<PrepareJob>(std::move(address));
+  return std::make_unique<PrepareJob>(target_, next);
 }
 
 Status SharedLog::CompletePrepare(std::unique_ptr<WriteJob> done) {
@@ -444,12 +451,12 @@ std::vector<std::string> SharedLog::TakeObsoleteSegments() {
   if (error_) return paths;
   if (freed_below_ > oldest_segment_ && durable_sequence_ >= freed_barrier_) {
     for (; oldest_segment_ < freed_below_; ++oldest_segment_) {
-      paths.push_back(SegmentPath(target_.directory, oldest_segment_));
+      paths.push_back(SegmentPath(target_->directory, oldest_segment_));
       readers_.erase(oldest_segment_);
     }
   }
-  // Whatever changes what is in use appends a record that says so.
-  if (freed_below_ <= oldest_segment_ && freed_barrier_ != sequence_) {
+  if (freed_below_ <= oldest_segment_ && lowest_segment_stale_) {
+    lowest_segment_stale_ = false;
     freed_below_ = LowestSegmentInUse();
     freed_barrier_ = sequence_;
   }

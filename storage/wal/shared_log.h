@@ -142,7 +142,7 @@ class SharedLog {
   void AppendSyncMarker();
 
   // For segments to come: the cluster was not known when the log was opened.
-  void SetClusterId(std::string cluster_id) { target_.header.cluster_id = std::move(cluster_id); }
+  void SetClusterId(std::string cluster_id);
 
   uint64_t written_sequence() const {
     return written_sequence_;
@@ -188,7 +188,7 @@ class SharedLog {
   uint64_t LowestSegmentInUse() const;
 
   Disk& disk_;
-  LogTarget target_;
+  std::shared_ptr<LogTarget> target_;
   bool must_exist_ = false;
   std::map<PartitionId, PartitionLog> partitions_;
   std::vector<Error> damage_;
@@ -219,8 +219,10 @@ class SharedLog {
   uint64_t content_batch_ = 0;  // The last batch that was more than a sync marker.
 
   uint64_t oldest_segment_ = 1;
-  uint64_t freed_below_ = 0;  // Segments below are free once the barrier is durable; 0: none.
-  uint64_t freed_barrier_ = UINT64_MAX;  // The last record when that was found out.
+  uint64_t freed_below_ = 0;    // Segments below are free once the barrier is durable; 0: none.
+  uint64_t freed_barrier_ = 0;  // The last record when that was found out.
+  // Set by every change that can raise LowestSegmentInUse(), which walks all partitions.
+  bool lowest_segment_stale_ = true;
 
   mutable std::map<uint64_t, std::unique_ptr<File>> readers_;
 };

@@ -68,21 +68,21 @@ Result<std::unique_ptr<SharedLog>> SharedLog::Open(
 }
 
 Status SharedLog::Recover(const std::function<void(uint64_t, uint64_t)>& progress) {
-  if (Status status = disk_.MakeDirectory(target_.directory); !status) return status;
+  if (Status status = disk_.MakeDirectory(target_->directory); !status) return status;
   if (Status status = RemoveUnfinished(); !status) return status;
 
   Result<RecoveredLog> recovered = RecoverSharedLog(disk_,
-                                                    {.directory = target_.directory,
-                                                     .cluster_id = target_.header.cluster_id,
-                                                     .node_id = target_.header.node_id,
-                                                     .shard = target_.header.shard,
+                                                    {.directory = target_->directory,
+                                                     .cluster_id = target_->header.cluster_id,
+                                                     .node_id = target_->header.node_id,
+                                                     .shard = target_->header.shard,
                                                      .must_exist = must_exist_},
                                                     progress);
   if (!recovered) return tl::unexpected(recovered.error());
   Result<std::unique_ptr<TailMark>> tail = TailMark::Open(
-      disk_, target_.directory, TailSeed(target_.header.node_id, target_.header.shard));
+      disk_, target_->directory, TailSeed(target_->header.node_id, target_->header.shard));
   if (!tail) return tl::unexpected(tail.error());
-  target_.tail = std::move(*tail);
+  target_->tail = std::move(*tail);
   partitions_ = std::move(recovered->partitions);
   damage_ = std::move(recovered->damage);
   next_batch_ = recovered->last_batch + 1;
@@ -104,11 +104,11 @@ Status SharedLog::Recover(const std::function<void(uint64_t, uint64_t)>& progres
 
 // Segments that were being created when the process ended.
 Status SharedLog::RemoveUnfinished() {
-  const Result<std::vector<std::string>> names = disk_.List(target_.directory);
+  const Result<std::vector<std::string>> names = disk_.List(target_->directory);
   if (!names) return tl::unexpected(names.error());
   for (const std::string& name : *names) {
     if (!name.ends_with(".tmp")) continue;
-    if (Status status = disk_.Remove(target_.directory + "/" + name); !status) return status;
+    if (Status status = disk_.Remove(target_->directory + "/" + name); !status) return status;
   }
   return {};
 }
@@ -117,11 +117,9 @@ Status SharedLog::OpenTail(const RecoveredLog& recovered) {
   const bool fresh = recovered.end_segment == 0;
   tail_segment_ = fresh ? 1 : recovered.end_segment;
   tail_offset_ = fresh ? kSegmentHeaderBytes : recovered.end_offset;
-  SegmentHeader header = target_.header;
-  header.number = tail_segment_;
   Result<std::unique_ptr<File>> file =
-      fresh ? CreateSegment(disk_, target_.directory, target_.segment_bytes, header)
-            : disk_.Open(SegmentPath(target_.directory, tail_segment_));
+      fresh ? target_->NewSegment(tail_segment_)
+            : disk_.Open(SegmentPath(target_->directory, tail_segment_));
   if (!file) return tl::unexpected(file.error());
   file_ = std::move(*file);
   if (!fresh) {
@@ -132,8 +130,8 @@ Status SharedLog::OpenTail(const RecoveredLog& recovered) {
     if (Status status = WipeFrom(*file_, tail_offset_); !status) return status;
     if (Status status = file_->SyncData(); !status) return status;
   }
-  if (target_.tail->segment() == tail_segment_) return {};
-  return target_.tail->Set(tail_segment_);
+  if (target_->tail->segment() == tail_segment_) return {};
+  return target_->tail->Set(tail_segment_);
 }
 
 // After damage the log goes on in a segment that begins with the states of all partitions, so that
@@ -141,14 +139,14 @@ Status SharedLog::OpenTail(const RecoveredLog& recovered) {
 // damage is found: a crash meanwhile must not hide it. So the segment's number is one that no
 // segment had, not even one that is missing.
 Status SharedLog::AbandonTail(const RecoveredLog& recovered) {
-  tail_segment_ = std::max({recovered.end_segment, target_.tail->segment(), uint64_t{1}});
-  tail_offset_ = target_.segment_bytes;
+  tail_segment_ = std::max({recovered.end_segment, target_->tail->segment(), uint64_t{1}});
+  tail_offset_ = target_->segment_bytes;
   if (recovered.end_segment == 0) {
     oldest_segment_ = tail_segment_ + 1;
     return {};
   }
   Result<std::unique_ptr<File>> file =
-      disk_.Open(SegmentPath(target_.directory, recovered.end_segment));
+      disk_.Open(SegmentPath(target_->directory, recovered.end_segment));
   if (!file) return tl::unexpected(file.error());
   file_ = std::move(*file);
   if (Status status = Rewrite(*file_, recovered.undecided_offset, recovered.end_offset); !status) {
@@ -159,7 +157,7 @@ Status SharedLog::AbandonTail(const RecoveredLog& recovered) {
 
 Status SharedLog::WipeAbandonedTail(uint64_t segment, uint64_t offset) {
   if (segment == 0) return {};
-  const Result<std::unique_ptr<File>> file = disk_.Open(SegmentPath(target_.directory, segment));
+  const Result<std::unique_ptr<File>> file = disk_.Open(SegmentPath(target_->directory, segment));
   if (!file) return tl::unexpected(file.error());
   if (Status status = WipeFrom(**file, offset); !status) return status;
   return (*file)->SyncData();
@@ -167,7 +165,7 @@ Status SharedLog::WipeAbandonedTail(uint64_t segment, uint64_t offset) {
 
 Status SharedLog::RemoveSegments(const std::vector<uint64_t>& numbers) {
   for (const uint64_t number : numbers) {
-    if (Status status = disk_.Remove(SegmentPath(target_.directory, number)); !status)
+    if (Status status = disk_.Remove(SegmentPath(target_->directory, number)); !status)
       return status;
   }
   return {};

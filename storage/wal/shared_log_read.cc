@@ -31,7 +31,7 @@ std::string_view SharedLog::Unwritten(const EntryAddress& address) const {
 Result<const File*> SharedLog::ReaderOf(uint64_t segment) const {
   std::unique_ptr<File>& reader = readers_[segment];
   if (!reader) {
-    Result<std::unique_ptr<File>> file = disk_.Open(SegmentPath(target_.directory, segment));
+    Result<std::unique_ptr<File>> file = disk_.Open(SegmentPath(target_->directory, segment));
     if (!file) return tl::unexpected(file.error());
     reader = std::move(*file);
   }
@@ -70,12 +70,12 @@ std::vector<raft::Entry> SharedLog::Read(PartitionId partition, raft::Index firs
       raw = *read;
     }
     const std::optional<Record> record = DecodeRecord(
-        raw, SegmentSeed(target_.header.node_id, target_.header.shard, address->segment));
+        raw, SegmentSeed(target_->header.node_id, target_->header.shard, address->segment));
     if (!record || record->header.kind != RecordKind::kEntry ||
         record->header.partition != partition || record->header.index != index ||
         record->header.term != address->term) {
       read_error_ =
-          Error{Code::kCorrupt, SegmentPath(target_.directory, address->segment) + " at " +
+          Error{Code::kCorrupt, SegmentPath(target_->directory, address->segment) + " at " +
                                     std::to_string(address->offset) + ": the entry is damaged"};
       break;
     }

@@ -12,6 +12,12 @@ Status Failed(const char* failpoint) {
 
 }  // namespace
 
+Result<std::unique_ptr<File>> LogTarget::NewSegment(uint64_t number) const {
+  SegmentHeader numbered = header;
+  numbered.number = number;
+  return CreateSegment(*disk, directory, segment_bytes, numbered);
+}
+
 Status PartWriter::Run(const std::vector<LogPart>& parts, bool sync) {
   for (const LogPart& part : parts) {
     if (Status status = WritePart(part); !status) return status;
@@ -43,7 +49,7 @@ Status PartWriter::Sync() {
 Status PartWriter::MoveTo(uint64_t segment) {
   if (Failpoint("wal.rotate")) return Failed("wal.rotate");
   if (Status status = OpenSegment(segment); !status) return status;
-  return target_.tail->Set(segment);
+  return target_->tail->Set(segment);
 }
 
 Status PartWriter::OpenSegment(uint64_t segment) {
@@ -52,9 +58,7 @@ Status PartWriter::OpenSegment(uint64_t segment) {
     prepared_ = nullptr;
     return {};
   }
-  target_.header.number = segment;
-  Result<std::unique_ptr<File>> created =
-      CreateSegment(*target_.disk, target_.directory, target_.segment_bytes, target_.header);
+  Result<std::unique_ptr<File>> created = target_->NewSegment(segment);
   if (!created) return tl::unexpected(created.error());
   file_ = std::move(*created);
   return {};

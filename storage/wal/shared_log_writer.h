@@ -27,13 +27,15 @@ struct LogPart {
   uint64_t end() const { return offset + bytes.size(); }
 };
 
-// What a write job needs to know of the place it writes to.
+// The destination of writes. Jobs share it across threads, so it is immutable while any exists.
 struct LogTarget {
   Disk* disk = nullptr;
   std::string directory;
   uint64_t segment_bytes = 0;
   SegmentHeader header;  // Of segments to be created; the number is set as they are.
   std::shared_ptr<TailMark> tail;
+
+  Result<std::unique_ptr<File>> NewSegment(uint64_t number) const;
 };
 
 // Writes parts in order; each in one write. A segment that is complete is synced before the next
@@ -43,7 +45,8 @@ struct LogTarget {
 // any other nobody knows what is on disk; a sync that lacks space is one of those.
 class PartWriter {
  public:
-  PartWriter(LogTarget target, std::shared_ptr<File> file, std::shared_ptr<File> prepared)
+  PartWriter(std::shared_ptr<const LogTarget> target, std::shared_ptr<File> file,
+             std::shared_ptr<File> prepared)
       : target_(std::move(target)), file_(std::move(file)), prepared_(std::move(prepared)) {}
 
   Status Run(const std::vector<LogPart>& parts, bool sync);
@@ -56,7 +59,7 @@ class PartWriter {
   Status MoveTo(uint64_t segment);
   Status OpenSegment(uint64_t segment);
 
-  LogTarget target_;
+  std::shared_ptr<const LogTarget> target_;
   std::shared_ptr<File> file_;
   std::shared_ptr<File> prepared_;  // The next segment, or null.
 };
