@@ -64,29 +64,30 @@ void Database::AddLoaded(uint64_t hash, Item* item) {
 }
 
 Item* Database::PutString(const HashedKey& key, std::string_view value, bool keep_expiry) {
-  const Table::SlotRef ref = table_.Find(key.hash, key.key);
-  const bool keeps = keep_expiry && ref;
-  return Put(key, value, keeps ? ref.item()->expire_at_ms() : kNoExpiry, ref);
+  const Lookup old = LookUp(key);
+  const bool keeps = keep_expiry && old.item != nullptr;
+  return PutStringAt(old, key, value, keeps ? old.item->expire_at_ms() : kNoExpiry);
 }
 
 Item* Database::PutStringUntil(const HashedKey& key, std::string_view value, int64_t expire_at_ms) {
-  return Put(key, value, expire_at_ms, table_.Find(key.hash, key.key));
+  return PutStringAt(LookUp(key), key, value, expire_at_ms);
 }
 
-Item* Database::Put(const HashedKey& key, std::string_view value, int64_t expire_at_ms,
-                    const Table::SlotRef& ref) {
+Item* Database::PutStringAt(const Lookup& old, const HashedKey& key, std::string_view value,
+                            int64_t expire_at_ms) {
   Notify(key);
-  if (!ref) return Add(key, ItemFactory::NewString(key.key, value, expire_at_ms));
+  Item* item = old.item;
+  if (item == nullptr) return Add(key, ItemFactory::NewString(key.key, value, expire_at_ms));
 
-  MarkDirty(ref, key.hash);
-  Item* item = ref.item();
+  const auto slot = [&] { return old.ref ? old.ref : table_.FindItem(key.hash, item); };
+  if (item->epoch_ != state_.epoch) MarkDirty(slot(), key.hash);
   state_.Touch(*item);
   const bool had_expiry = item->expires();
   const bool expiry_fits = expire_at_ms == kNoExpiry || item->has_flag(Item::kExpirySlot);
   if (expiry_fits && ItemFactory::Overwrite(item, value)) {
     if (!had_expiry && expire_at_ms == kNoExpiry) return item;
     ItemFactory::WithExpiry(item, expire_at_ms);
-    TrackExpiry(key.hash, item, had_expiry, item);
+    if (had_expiry != item->expires()) TrackExpiry(key.hash, item, had_expiry, item);
     return item;
   }
   Item* fresh = ItemFactory::NewString(key.key, value, expire_at_ms);
@@ -94,7 +95,7 @@ Item* Database::Put(const HashedKey& key, std::string_view value, int64_t expire
   fresh->set_access(item->access());
   fresh->set_flag(Item::kPersisted, item->has_flag(Item::kPersisted));
   AccountItems(fresh->memory_bytes(), item->memory_bytes());
-  ref.Replace(fresh);
+  slot().Replace(fresh);
   TrackExpiry(key.hash, item, had_expiry, fresh);
   if (item->fields_expire()) {
     hashes_expiring_.Erase(hashes_expiring_.FindItem(key.hash, item), key.hash);

@@ -27,11 +27,19 @@ class Database {
   Database& operator=(const Database&) = delete;
 
   // Null if the key is not there. The pointer lives until the next change to this database.
-  Item* Find(const HashedKey& key) {
-    const Table::SlotRef ref = table_.Find(key.hash, key.key);
-    return ref ? ref.item() : nullptr;
-  }
+  Item* Find(const HashedKey& key) { return LookUp(key).item; }
   const Item* Find(const HashedKey& key) const { return const_cast<Database*>(this)->Find(key); }
+
+  // The result of a key lookup, which saves a following write its own. Valid until the next change
+  // to this database.
+  struct Lookup {
+    Item* item = nullptr;     // Null if the key does not exist.
+    Table::SlotRef ref = {};  // Optional: a write that needs it finds it by the item's address.
+  };
+  Lookup LookUp(const HashedKey& key) {
+    const Table::SlotRef ref = table_.Find(key.hash, key.key);
+    return {.item = ref ? ref.item() : nullptr, .ref = ref};
+  }
 
   // Brings the key's bucket towards the cache; a pipeline calls it for all its keys, then
   // PrefetchItem for all, then Find.
@@ -43,6 +51,9 @@ class Database {
   Item* PutString(const HashedKey& key, std::string_view value, bool keep_expiry = false);
   // The same with a new expiry, in one step; cheaper than PutString and SetExpiry.
   Item* PutStringUntil(const HashedKey& key, std::string_view value, int64_t expire_at_ms);
+  // Like PutStringUntil, for a key that the caller has looked up. Accepts kNoExpiry.
+  Item* PutStringAt(const Lookup& old, const HashedKey& key, std::string_view value,
+                    int64_t expire_at_ms);
   // Writes `bytes` at `offset` of the string under `key`, filling any gap with zeros; creates the
   // key. Keeps the expiry, and room to grow: appending (offset = size) again and again is cheap.
   Item* WriteString(const HashedKey& key, size_t offset, std::string_view bytes);
@@ -108,8 +119,6 @@ class Database {
         expiring_(state->hash_seed, &state->table_bytes),
         hashes_expiring_(state->hash_seed, &state->table_bytes) {}
 
-  Item* Put(const HashedKey& key, std::string_view value, int64_t expire_at_ms,
-            const Table::SlotRef& ref);
   Item* Add(const HashedKey& key, Item* item);  // A new item, of this epoch.
   void AddLoaded(uint64_t hash, Item* item);    // An item as the checkpoint has it: clean.
   void Notify(const HashedKey& key) {

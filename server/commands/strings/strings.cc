@@ -50,18 +50,28 @@ std::optional<SetOptions> ParseSetOptions(std::span<const std::string_view> opti
   return parsed;
 }
 
-// Before a key is overwritten unseen: if it is due it dies first, as those who listen are to hear.
-void ExpireFirst(Call& call, const storage::HashedKey& key) {
-  if (call.db().expiring_size() == 0) return;
-  const storage::Item* item = call.db().Find(key);
-  if (item != nullptr && call.IsExpired(*item)) (void)call.Find(key);
+using KeyLookup = storage::Database::Lookup;
+
+// Looks up a key that is overwritten without being read. A key past its deadline is expired first,
+// so that subscribers get the notification.
+KeyLookup LookUpToOverwrite(Call& call, const storage::HashedKey& key) {
+  const KeyLookup old = call.db().LookUp(key);
+  if (old.item == nullptr || !call.IsExpired(*old.item)) return old;
+  (void)call.Find(key);
+  return call.db().LookUp(key);
 }
 
-// Stores a value that dies at `deadline_ms`, and logs it in absolute terms.
-void PutUntil(Call& call, const storage::HashedKey& key, std::string_view value,
-              int64_t deadline_ms) {
-  ExpireFirst(call, key);
-  call.db().PutStringUntil(key, value, deadline_ms);
+// Reuses the result of Call::Find. Only on the leader does null prove that the key is absent: other
+// replicas hide an expired key without deleting it.
+KeyLookup ReuseLookup(Call& call, const storage::HashedKey& key, storage::Item* found) {
+  if (found != nullptr || call.may_tidy() || call.applying()) return {.item = found};
+  return call.db().LookUp(key);
+}
+
+// Stores a value that expires at `deadline_ms`, and logs the absolute deadline.
+void PutUntil(Call& call, const KeyLookup& old, const storage::HashedKey& key,
+              std::string_view value, int64_t deadline_ms) {
+  call.db().PutStringAt(old, key, value, deadline_ms);
   call.LogEffect({"set", key.key, value, "pxat", Decimal(deadline_ms).view()});
   call.Notify(KeyEvent::kString, "set", key.key);
   call.Notify(KeyEvent::kGeneric, "expire", key.key);
@@ -79,15 +89,20 @@ void SetWithOptions(Call& call, const storage::HashedKey& key) {
     deadline_ms = deadline.at_ms;
   }
 
-  const storage::Item* old = nullptr;
+  storage::Item* old = nullptr;
+  KeyLookup lookup;
   if (options->get || options->condition.given()) {
     call.set_reads(true);
     const Call::FoundString found = call.FindString(key);
     if (!found.ok) return;
     if (options->get) found.item == nullptr ? call.reply.Null() : call.reply.Bulk(found.value);
     old = found.item;
+    lookup = ReuseLookup(call, key, old);
   } else if (options->nx || options->xx || options->keep_ttl) {
     old = call.Find(key);
+    lookup = ReuseLookup(call, key, old);
+  } else {
+    lookup = LookUpToOverwrite(call, key);
   }
   const bool held =
       !options->condition.given() ||
@@ -98,10 +113,10 @@ void SetWithOptions(Call& call, const storage::HashedKey& key) {
   }
 
   if (deadline_ms != storage::kNoExpiry) {
-    PutUntil(call, key, value, deadline_ms);
+    PutUntil(call, lookup, key, value, deadline_ms);
   } else {
-    ExpireFirst(call, key);
-    call.db().PutString(key, value, options->keep_ttl);
+    if (options->keep_ttl && lookup.item != nullptr) deadline_ms = lookup.item->expire_at_ms();
+    call.db().PutStringAt(lookup, key, value, deadline_ms);
     if (!options->condition.given()) {
       call.LogAsIs();
     } else if (options->keep_ttl) {
@@ -118,8 +133,7 @@ void SetWithOptions(Call& call, const storage::HashedKey& key) {
 void PutAll(Call& call, std::span<const std::string_view> pairs) {
   for (size_t i = 0; i < pairs.size(); i += 2) {
     const storage::HashedKey key = call.Hash(pairs[i]);
-    ExpireFirst(call, key);
-    call.db().PutString(key, pairs[i + 1]);
+    call.db().PutStringAt(LookUpToOverwrite(call, key), key, pairs[i + 1], storage::kNoExpiry);
     call.Notify(KeyEvent::kString, "set", pairs[i]);
   }
   call.LogAsIs();
@@ -130,7 +144,8 @@ void SetExpiring(Call& call, ExpireOption::Unit unit, std::string_view command) 
   const ExpireOption expire(unit, call.args[2]);
   const ExpireOption::Deadline deadline = expire.DeadlineMs(call.now_ms, command);
   if (!deadline.error.empty()) return call.reply.Error(deadline.error);
-  PutUntil(call, call.Hash(call.args[1]), call.args[3], deadline.at_ms);
+  const storage::HashedKey key = call.Hash(call.args[1]);
+  PutUntil(call, LookUpToOverwrite(call, key), key, call.args[3], deadline.at_ms);
   call.reply.Ok();
 }
 
@@ -139,8 +154,7 @@ void SetExpiring(Call& call, ExpireOption::Unit unit, std::string_view command) 
 void Set(Call& call) {
   const storage::HashedKey key = call.Hash(call.args[1]);
   if (call.args.size() > 3) return SetWithOptions(call, key);
-  ExpireFirst(call, key);
-  call.db().PutString(key, call.args[2]);
+  call.db().PutStringAt(LookUpToOverwrite(call, key), key, call.args[2], storage::kNoExpiry);
   call.LogAsIs();
   call.Notify(KeyEvent::kString, "set", key.key);
   call.reply.Ok();
@@ -159,7 +173,7 @@ void GetSet(Call& call) {
   const Call::FoundString found = call.FindString(key);
   if (!found.ok) return;
   found.item == nullptr ? call.reply.Null() : call.reply.Bulk(found.value);
-  call.db().PutString(key, call.args[2]);
+  call.db().PutStringAt(ReuseLookup(call, key, found.item), key, call.args[2], storage::kNoExpiry);
   call.LogAsIs();
   call.Notify(KeyEvent::kString, "set", key.key);
 }
@@ -215,7 +229,7 @@ void GetEx(Call& call) {
 void SetNx(Call& call) {
   const storage::HashedKey key = call.Hash(call.args[1]);
   if (call.Find(key) != nullptr) return call.reply.Integer(0);
-  call.db().PutString(key, call.args[2]);
+  call.db().PutStringAt(ReuseLookup(call, key, nullptr), key, call.args[2], storage::kNoExpiry);
   call.LogAsIs();
   call.Notify(KeyEvent::kString, "set", key.key);
   call.reply.Integer(1);
