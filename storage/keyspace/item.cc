@@ -1,11 +1,12 @@
 #include "storage/keyspace/item.h"
 
-#include <charconv>
 #include <cstdlib>
+#include <memory>
 #include <new>
 
 #include "storage/keyspace/allocation.h"
 #include "storage/types/collections.h"
+#include "storage/types/number.h"
 #include "storage/types/stream.h"
 
 namespace storage {
@@ -22,21 +23,12 @@ char* Allocate(size_t bytes, bool zeros = false) {
   return static_cast<char*>(memory);
 }
 
-bool IsCanonicalInteger(std::string_view text) {
-  if (text.empty() || text.size() > 20) return false;
-  if (text == "0") return true;
-  const size_t digits_at = text[0] == '-' ? 1 : 0;
-  if (digits_at == text.size() || text[digits_at] == '0') return false;
-  int64_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  return error == std::errc() && end == text.data() + text.size();
-}
-
 }  // namespace
 
 Hash& Item::hash() {
   assert(type_ == Type::kHash);
-  return *static_cast<Hash*>(pointer());
+  static_assert(sizeof(Hash) == sizeof(void*) && alignof(Hash) == 1);
+  return *reinterpret_cast<Hash*>(bytes() + kCollectionOffset);
 }
 List& Item::list() {
   assert(type_ == Type::kList);
@@ -64,7 +56,7 @@ const char* Item::encoding() const {
   switch (type_) {
     case Type::kString:
       if (has_flag(kGrown)) return "raw";  // Also when it is a number.
-      if (IsCanonicalInteger(string())) return "int";
+      if (ParseInteger(string())) return "int";
       return value_size_ > kEmbeddedStringBytes ? "raw" : "embstr";
     case Type::kList:
       return list().encoding();
@@ -159,7 +151,12 @@ Item* ItemFactory::AdoptCollection(std::string_view key, Type type, void* collec
   const uint8_t flags = expire_at_ms == kNoExpiry ? uint8_t{0} : uint8_t{Item::kExpirySlot};
   Item* item = NewShell(key, type, flags, 0);
   if (flags != 0) item->set_expiry(expire_at_ms);
-  item->Store<void*>(item->pointer_offset(), collection);
+  if (type == Type::kHash) {
+    const std::unique_ptr<Hash> hash(static_cast<Hash*>(collection));
+    new (&item->hash()) Hash(std::move(*hash));
+  } else {
+    item->Store<void*>(item->pointer_offset(), collection);
+  }
   return item;
 }
 
@@ -177,9 +174,11 @@ Item* ItemFactory::NewCollection(std::string_view key, Type type, uint64_t hash_
     case Type::kSortedSet:
       collection = new SortedSet(hash_seed);
       break;
-    case Type::kHash:
-      collection = new Hash(hash_seed);
-      break;
+    case Type::kHash: {
+      Item* item = NewShell(key, type, 0, 0);
+      new (&item->hash()) Hash(hash_seed);
+      return item;
+    }
     case Type::kStream:
       collection = new Stream;
       break;
@@ -203,7 +202,7 @@ void ItemFactory::FreeValue(Item* item) {
       delete &item->sorted_set();
       return;
     case Type::kHash:
-      delete &item->hash();
+      item->hash().~Hash();
       return;
     case Type::kStream:
       delete &item->stream();
@@ -295,6 +294,7 @@ Item* ItemFactory::Reshape(Item* item, std::string_view key, bool expiry_slot) {
   shaped->set_access(item->access());
   if (expiry_slot) shaped->set_expiry(item->expire_at_ms());
   if (item->type_ != Type::kString) {
+    // This also relocates an embedded Hash, which consists of one pointer.
     shaped->Store<void*>(shaped->pointer_offset(), item->pointer());
     std::free(item);
     return shaped;

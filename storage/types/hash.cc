@@ -52,50 +52,43 @@ size_t NodeBytes(const char* node) {
 Hash::Full::Full(uint64_t seed) : table(seed, 0) {}
 Hash::Full::~Full() = default;
 
-Hash::Hash(uint64_t seed) : packed_(), seed_((seed ^ seed >> 31) & 0x7fffffff) {}
+Hash::Hash(uint64_t seed) {
+  set_pointer(PackedPairs::NewBlock(static_cast<uint32_t>((seed ^ seed >> 31) & 0x7fffffff)));
+}
+
+Hash::Hash(Hash&& other) noexcept {
+  set_pointer(other.pointer());
+  other.set_pointer(nullptr);
+}
 
 Hash::~Hash() {
-  if (!is_full_) {
-    packed_.~Packed();
+  if (packed()) {
+    std::free(pointer());
     return;
   }
-  full_->table.ForEach([](char* node) { std::free(node); });
-  delete full_;
-}
-
-void Hash::BecomeFull() {
-  static_assert(AllocatedSize(sizeof(Full)) == 80);  // As without deadlines.
-  assert(!is_full_);
-  packed_.~Packed();
-  full_ = new Full(seed_);
-  is_full_ = 1;
-}
-
-Packed::Position Hash::FindPacked(std::string_view field) const {
-  const PackedElement wanted(field);
-  for (Packed::Position at = packed_.begin(), end = packed_.end(); at != end;) {
-    if (wanted.Equals(at)) return at;
-    at = Packed::Next(Packed::Next(at));
-  }
-  return nullptr;
+  full()->table.ForEach([](char* node) { std::free(node); });
+  delete full();
 }
 
 bool Hash::Set(std::string_view field, std::string_view value, const Thresholds& thresholds) {
-  if (!is_full_) {
+  if (packed()) {
     if (field.size() <= thresholds.hash_value_max && value.size() <= thresholds.hash_value_max) {
-      if (const Packed::Position at = FindPacked(field)) {
-        packed_.Replace(Packed::Next(at), PackedElement(value));
+      PackedPairs view = pairs();
+      const PackedElement name(field);
+      if (const Packed::Position at = view.Find(name)) {
+        view.ReplaceValue(at, PackedElement(value));
+        set_pointer(view.block());
         return false;
       }
-      if (size() < thresholds.hash_entries_max) {
-        packed_.PushBack(PackedElement(field));
-        packed_.PushBack(PackedElement(value));
+      if (view.count() < thresholds.hash_entries_max) {
+        view.Append(name, PackedElement(value));
+        set_pointer(view.block());
         return true;
       }
     }
     ConvertToTable();
   }
-  if (full_->deadlines) [[unlikely]]
+  if (full()->deadlines) [[unlikely]]
     ClearDeadline(field);
   return SetInTable(field, value);
 }
@@ -114,103 +107,101 @@ std::optional<int64_t> Hash::Deadline(std::string_view field) const {
 
 void Hash::SetDeadline(std::string_view field, int64_t at_ms) {
   assert(Contains(field));
-  if (!is_full_) ConvertToTable();
-  if (!full_->deadlines) full_->deadlines = std::make_unique<FieldDeadlines>();
-  full_->deadlines->Set(field, at_ms);
+  if (packed()) ConvertToTable();
+  if (!full()->deadlines) full()->deadlines = std::make_unique<FieldDeadlines>();
+  full()->deadlines->Set(field, at_ms);
 }
 
 bool Hash::ClearDeadline(std::string_view field) {
-  if (deadlines() == nullptr || !full_->deadlines->Clear(field)) return false;
-  if (full_->deadlines->size() == 0) full_->deadlines.reset();
+  if (deadlines() == nullptr || !full()->deadlines->Clear(field)) return false;
+  if (full()->deadlines->size() == 0) full()->deadlines.reset();
   return true;
 }
 
 const FieldDeadlines* Hash::deadlines() const {
-  return is_full_ ? full_->deadlines.get() : nullptr;
+  return packed() ? nullptr : full()->deadlines.get();
 }
 
 bool Hash::SetInTable(std::string_view field, std::string_view value) {
-  const uint64_t hash = full_->table.Hash(field);
-  char* old_node = full_->table.Find(field, hash);
+  const uint64_t hash = full()->table.Hash(field);
+  char* old_node = full()->table.Find(field, hash);
   if (old_node != nullptr) {
     const std::string_view old_value = ValueOf(old_node);
     if (old_value.size() == value.size()) {
       std::memmove(const_cast<char*>(old_value.data()), value.data(), value.size());
       return false;
     }
-    full_->node_bytes -= NodeBytes(old_node);
+    full()->node_bytes -= NodeBytes(old_node);
   }
   char* node = NewNode(field, value);
-  full_->node_bytes += AllocatedSize(NodeSize(field.size(), value.size()));
+  full()->node_bytes += AllocatedSize(NodeSize(field.size(), value.size()));
   if (old_node == nullptr) {
-    full_->table.Insert(node, hash);
+    full()->table.Insert(node, hash);
     return true;
   }
-  full_->table.Replace(old_node, node, hash);
+  full()->table.Replace(old_node, node, hash);
   std::free(old_node);
   return false;
 }
 
 void Hash::ConvertToTable() {
-  const Packed packed = std::move(packed_);
-  BecomeFull();
-  IntegerBuffer field_digits;
-  IntegerBuffer value_digits;
-  for (Packed::Position at = packed.begin(); at != packed.end();) {
-    const Packed::Position value = Packed::Next(at);
-    SetInTable(Packed::Read(at, field_digits), Packed::Read(value, value_digits));
-    at = Packed::Next(value);
-  }
+  static_assert(AllocatedSize(sizeof(Full)) == 80);  // The pointer to the deadlines costs nothing.
+  const Hash old(std::move(*this));
+  assert(old.packed());
+  set_pointer(reinterpret_cast<char*>(new Full(old.pairs().seed())) + kFullTag);
+  old.ForEach([this](std::string_view field, std::string_view value) { SetInTable(field, value); });
 }
 
 bool Hash::Delete(std::string_view field) {
-  if (!is_full_) {
-    const Packed::Position at = FindPacked(field);
+  if (packed()) {
+    PackedPairs view = pairs();
+    const Packed::Position at = view.Find(PackedElement(field));
     if (at == nullptr) return false;
-    packed_.Erase(at, Packed::Next(Packed::Next(at)), 2);
+    view.Erase(at);
+    set_pointer(view.block());
     return true;
   }
-  char* node = full_->table.Remove(field);
+  char* node = full()->table.Remove(field);
   if (node == nullptr) return false;
-  if (full_->deadlines) [[unlikely]]
+  if (full()->deadlines) [[unlikely]]
     ClearDeadline(field);
-  full_->node_bytes -= NodeBytes(node);
+  full()->node_bytes -= NodeBytes(node);
   std::free(node);
   return true;
 }
 
 std::optional<std::string_view> Hash::Get(std::string_view field, IntegerBuffer& buffer) const {
-  if (!is_full_) {
-    const Packed::Position at = FindPacked(field);
+  if (packed()) {
+    const Packed::Position at = pairs().Find(PackedElement(field));
     if (at == nullptr) return std::nullopt;
-    return Packed::Read(Packed::Next(at), buffer);
+    return Packed::Read(PackedPairs::Next(at), buffer);
   }
-  const char* node = full_->table.Find(field);
+  const char* node = full()->table.Find(field);
   if (node == nullptr) return std::nullopt;
   return ValueOf(node);
 }
 
 bool Hash::Contains(std::string_view field) const {
-  return is_full_ ? full_->table.Find(field) != nullptr : FindPacked(field) != nullptr;
+  return (packed() ? pairs().Find(PackedElement(field)) : full()->table.Find(field)) != nullptr;
 }
 
 void Hash::ForEach(base::FunctionRef<void(std::string_view, std::string_view)> visit) const {
-  if (is_full_)
-    return full_->table.ForEach([&](char* node) { visit(FieldOf(node), ValueOf(node)); });
+  if (!packed())
+    return full()->table.ForEach([&](char* node) { visit(FieldOf(node), ValueOf(node)); });
   IntegerBuffer field_digits;
   IntegerBuffer value_digits;
-  for (Packed::Position at = packed_.begin(); at != packed_.end();) {
-    const Packed::Position value = Packed::Next(at);
+  for (Packed::Position at = pairs().begin(), end = pairs().end(); at != end;) {
+    const Packed::Position value = PackedPairs::Next(at);
     visit(Packed::Read(at, field_digits), Packed::Read(value, value_digits));
-    at = Packed::Next(value);
+    at = PackedPairs::Next(value);
   }
 }
 
 uint64_t Hash::Scan(uint64_t cursor, size_t count,
                     base::FunctionRef<void(std::string_view, std::string_view)> visit) const {
-  if (is_full_) {
-    return full_->table.Scan(cursor, count,
-                             [&](char* node) { visit(FieldOf(node), ValueOf(node)); });
+  if (!packed()) {
+    return full()->table.Scan(cursor, count,
+                              [&](char* node) { visit(FieldOf(node), ValueOf(node)); });
   }
   ForEach(visit);
   return 0;
@@ -219,22 +210,21 @@ uint64_t Hash::Scan(uint64_t cursor, size_t count,
 void Hash::Random(uint64_t random,
                   base::FunctionRef<void(std::string_view, std::string_view)> visit) const {
   assert(size() > 0);
-  if (is_full_) {
-    const char* node = full_->table.Random(random);
+  if (!packed()) {
+    const char* node = full()->table.Random(random);
     return visit(FieldOf(node), ValueOf(node));
   }
-  Packed::Position at = packed_.begin();
-  for (size_t skip = random % size() * 2; skip > 0; --skip) at = Packed::Next(at);
+  Packed::Position at = pairs().begin();
+  for (size_t skip = random % size() * 2; skip > 0; --skip) at = PackedPairs::Next(at);
   IntegerBuffer field_digits;
   IntegerBuffer value_digits;
-  visit(Packed::Read(at, field_digits), Packed::Read(Packed::Next(at), value_digits));
+  visit(Packed::Read(at, field_digits), Packed::Read(PackedPairs::Next(at), value_digits));
 }
 
 size_t Hash::memory_bytes() const {
-  const size_t own = AllocatedSize(sizeof(*this));
-  if (!is_full_) return own + packed_.memory_bytes();
-  const size_t deadline_bytes = full_->deadlines ? full_->deadlines->memory_bytes() : 0;
-  return own + AllocatedSize(sizeof(Full)) + full_->table.memory_bytes() + full_->node_bytes +
+  if (packed()) return pairs().memory_bytes();
+  const size_t deadline_bytes = full()->deadlines ? full()->deadlines->memory_bytes() : 0;
+  return AllocatedSize(sizeof(Full)) + full()->table.memory_bytes() + full()->node_bytes +
          deadline_bytes;
 }
 
@@ -250,7 +240,7 @@ void Hash::EncodeTo(std::string& out) const {
     AppendString(out, encoded);
   }
   if (packed()) {
-    out.append(packed_.raw());
+    pairs().EncodeTo(out);
     return;
   }
   ForEach([&out](std::string_view field, std::string_view value) {
@@ -269,11 +259,13 @@ std::unique_ptr<Hash> Hash::Decode(std::string_view bytes, uint64_t seed) {
   if (kind == kPackedKind) {
     std::optional<Packed> packed = Packed::FromRaw(bytes, *count * 2);
     if (!packed || !EveryNthIsUnique(*packed, 2)) return nullptr;
-    hash->packed_ = *std::move(packed);
+    PackedPairs view = hash->pairs();
+    view.Assign(*packed);
+    hash->set_pointer(view.block());
     return hash;
   }
   if (kind != kTableKind && kind != kDeadlinesKind) return nullptr;
-  hash->BecomeFull();
+  hash->ConvertToTable();
   std::unique_ptr<FieldDeadlines> deadlines;
   if (kind == kDeadlinesKind) {
     const std::optional<std::string_view> encoded = TakeString(bytes);
@@ -291,7 +283,7 @@ std::unique_ptr<Hash> Hash::Decode(std::string_view bytes, uint64_t seed) {
     deadlines->ForEach(
         [&](std::string_view field, int64_t) { known = known && hash->Contains(field); });
   }
-  hash->full_->deadlines = std::move(deadlines);
+  hash->full()->deadlines = std::move(deadlines);
   return known && bytes.empty() ? std::move(hash) : nullptr;
 }
 

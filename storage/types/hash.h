@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <cstring>
 #include <memory>
 #include <optional>
 #include <string>
@@ -9,7 +10,7 @@
 
 #include "base/function_ref.h"
 #include "storage/types/member_table.h"
-#include "storage/types/packed.h"
+#include "storage/types/packed_pairs.h"
 #include "storage/types/thresholds.h"
 
 namespace storage {
@@ -20,6 +21,7 @@ class Hash {
  public:
   explicit Hash(uint64_t seed = 0);  // Of the table's hash.
   ~Hash();
+  Hash(Hash&& other) noexcept;  // `other` may only be destroyed afterwards.
   Hash(const Hash&) = delete;
   Hash& operator=(const Hash&) = delete;
 
@@ -33,7 +35,7 @@ class Hash {
   // Until the next change. A packed integer's digits are written into `buffer`.
   std::optional<std::string_view> Get(std::string_view field, IntegerBuffer& buffer) const;
   bool Contains(std::string_view field) const;
-  size_t size() const { return is_full_ ? full_->table.size() : packed_.count() / 2; }
+  size_t size() const { return packed() ? pairs().count() : full()->table.size(); }
   // The views live until `visit` returns.
   void ForEach(base::FunctionRef<void(std::string_view field, std::string_view value)> visit) const;
   // As Database::Scan. A packed hash is visited whole.
@@ -51,8 +53,8 @@ class Hash {
   bool ClearDeadline(std::string_view field);               // True if it had one.
   const FieldDeadlines* deadlines() const;                  // Null if no field has one.
 
-  size_t memory_bytes() const;  // O(1), the object itself included.
-  bool packed() const { return is_full_ == 0; }
+  size_t memory_bytes() const;  // O(1). Excludes the object itself, which is part of its item.
+  bool packed() const { return (reinterpret_cast<uintptr_t>(pointer()) & kFullTag) == 0; }
   const char* encoding() const { return packed() ? "listpack" : "hashtable"; }
 
   // Appends all there is to know, for a checkpoint. Decode returns null for what EncodeTo has not
@@ -69,19 +71,23 @@ class Hash {
     std::unique_ptr<FieldDeadlines> deadlines;  // Null, or not empty.
   };
 
-  Packed::Position FindPacked(std::string_view field) const;  // Null if not there.
+  static constexpr size_t kFullTag = 1;
+
+  char* pointer() const {
+    char* value;
+    std::memcpy(&value, pointer_, sizeof(value));
+    return value;
+  }
+  void set_pointer(char* value) { std::memcpy(pointer_, &value, sizeof(value)); }
+  PackedPairs pairs() const { return PackedPairs(pointer()); }
+  Full* full() const { return reinterpret_cast<Full*>(pointer() - kFullTag); }
+
   bool SetInTable(std::string_view field, std::string_view value);
   void ConvertToTable();
-  void BecomeFull();  // Drops what is packed.
 
-  // A keyspace may hold millions of small hashes, so each is kept to 32 bytes besides its contents.
-  union {
-    Packed packed_;  // Fields and values in turn.
-    Full* full_;
-  };
-  uint32_t seed_ : 31;
-  uint32_t is_full_ : 1 = 0;
+  // Points to the block of a PackedPairs, or kFullTag bytes into a Full. A keyspace may hold
+  // millions of small hashes, so an Item embeds this object, unaligned, instead of a pointer to it.
+  char pointer_[sizeof(char*)];
 };
-static_assert(sizeof(Hash) == 32);
 
 }  // namespace storage

@@ -110,19 +110,25 @@ void PackedElement::SetInteger(int64_t value) {
 
 size_t PackedElement::stored_size() const { return size() + BackSize(size()); }
 
-void PackedElement::WriteTo(char* to) const {
+void PackedElement::WriteTo(char* to) const { Packed::WriteBack(WriteWithoutBack(to), size()); }
+
+char* PackedElement::WriteWithoutBack(char* to) const {
   std::memcpy(to, head_, head_size_);
   to += head_size_;
   if (!data_.empty()) std::memcpy(to, data_.data(), data_.size());
-  to += data_.size();
+  return to + data_.size();
+}
+
+char* Packed::WriteBack(char* to, size_t size) {
   // Highest group first; all but the first say that more stand before them.
-  size_t left = BackSize(size());
+  size_t left = BackSize(size);
   bool first = true;
   while (left-- > 0) {
-    const size_t group = size() >> (7 * left) & 0x7f;
+    const size_t group = size >> (7 * left) & 0x7f;
     *to++ = static_cast<char>(group | (first ? 0 : 0x80));
     first = false;
   }
+  return to;
 }
 
 Packed::~Packed() { std::free(data_); }
@@ -135,9 +141,13 @@ void Packed::Swap(Packed& other) {
   std::swap(count_, other.count_);
 }
 
-Packed::Position Packed::NextOfLong(Position position) {
+size_t Packed::SizeOfLong(Position position) {
   const Shape shape = ShapeOf(position);
-  const size_t size = shape.head + shape.data;
+  return shape.head + shape.data;
+}
+
+Packed::Position Packed::NextOfLong(Position position) {
+  const size_t size = SizeOfLong(position);
   return position + size + BackSize(size);
 }
 

@@ -49,6 +49,7 @@ class PackedElement {
            std::memcmp(position + head_size_, data_.data(), data_.size()) == 0;
   }
   void WriteTo(char* to) const;
+  char* WriteWithoutBack(char* to) const;  // Returns the end of the written bytes.
 
  private:
   PackedElement() = default;
@@ -81,6 +82,15 @@ class Packed {
     if (first < 0xc0) return position + 2 + (first & 0x3f);  // Short strings: nearly all elements.
     return NextOfLong(position);
   }
+  // The size of an element's head and data.
+  static size_t SizeWithoutBack(Position position) {
+    const uint8_t first = static_cast<uint8_t>(*position);
+    if (first < 0x80) return 1;
+    if (first < 0xc0) return first - size_t{0x7f};
+    return SizeOfLong(position);
+  }
+  // Writes the `back` of an element of `size` bytes, and returns its end.
+  static char* WriteBack(char* to, size_t size);
   static Position Previous(Position position);  // `place` must not be begin().
 
   // An integer's digits are written into `buffer`, and the view is of it.
@@ -109,6 +119,7 @@ class Packed {
 
  private:
   static Position NextOfLong(Position position);
+  static size_t SizeOfLong(Position position);
   void Swap(Packed& other);
   // Opens a gap at `offset` (from begin()), taking slack from whichever end moves fewer bytes.
   char* Open(size_t offset, size_t gap);

@@ -4,6 +4,7 @@
 
 #include <map>
 #include <set>
+#include <vector>
 
 #include "storage/types/field_deadlines.h"
 #include "tests/unit/storage/collection_test.h"
@@ -82,11 +83,53 @@ TEST_CASE("hash: it is packed up to the thresholds and a table beyond, for good"
   CHECK_FALSE(limited.packed());
 }
 
-TEST_CASE("hash: a small one takes its bytes and 32 more") {
+TEST_CASE("hash: a small one takes its bytes and a short header") {
   Hash hash;
   for (int i = 0; i < 5; ++i) hash.Set("field" + std::to_string(i), "1234567890");
-  // Five fields of 8 bytes and values of 6; Redis 7.0.15 says 128 for it, key and entry included.
-  CHECK(hash.memory_bytes() <= 112);
+  // Five fields of 7 bytes and values of 5; Redis 7.0.15 says 128 for it, key and entry included.
+  CHECK(hash.memory_bytes() <= 80);
+}
+
+TEST_CASE("hash: a packed one encodes as a Packed in insertion order, at every size") {
+  Chance chance(1);
+  const Thresholds unlimited{.hash_entries_max = SIZE_MAX, .hash_value_max = SIZE_MAX};
+  constexpr size_t kSizes[] = {0, 63, 64, 125, 126, 4095, 4096, 16378, 16379};
+  Hash hash;
+  std::vector<std::pair<std::string, std::string>> model;
+  for (int i = 0; i < 400 || !model.empty(); ++i) {
+    CAPTURE(i);
+    const std::string field =
+        i < 400 ? chance.Element(300) : model[chance.Below(model.size())].first;
+    const std::string value = i > 50 && chance.OneIn(8)
+                                  ? std::string(kSizes[chance.Below(std::size(kSizes))], 'v')
+                                  : chance.Element(1000, false);
+    auto found = std::find_if(model.begin(), model.end(),
+                              [&](const auto& pair) { return pair.first == field; });
+    if (i >= 400 && chance.OneIn(2)) {
+      REQUIRE(hash.Delete(field));
+      model.erase(found);
+    } else {
+      hash.Set(field, value, unlimited);
+      (found == model.end() ? model.emplace_back() : *found) = {field, value};
+    }
+
+    Packed packed;
+    for (const auto& pair : model) {
+      packed.PushBack(PackedElement(pair.first));
+      packed.PushBack(PackedElement(pair.second));
+    }
+    std::string expected(1, '\0');
+    AppendVarint(expected, model.size());
+    expected += packed.raw();
+    std::string encoded;
+    hash.EncodeTo(encoded);
+    REQUIRE(encoded == expected);
+
+    const std::unique_ptr<Hash> decoded = Hash::Decode(expected);
+    REQUIRE(decoded);
+    REQUIRE(ModelOf(*decoded) == ModelOf(hash));
+    REQUIRE(decoded->memory_bytes() == hash.memory_bytes());
+  }
 }
 
 TEST_CASE("hash: memory goes back to where it was") {
