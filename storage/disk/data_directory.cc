@@ -16,6 +16,8 @@
 #include <fstream>
 #include <optional>
 
+#include "base/parse_number.h"
+
 namespace storage {
 namespace {
 
@@ -46,11 +48,9 @@ std::optional<std::string> FromHex(std::string_view digits) {
   if (digits.size() % 2 != 0) return std::nullopt;
   std::string out;
   for (size_t i = 0; i < digits.size(); i += 2) {
-    unsigned value = 0;
-    const char* end = digits.data() + i + 2;
-    const auto [at, error] = std::from_chars(digits.data() + i, end, value, 16);
-    if (error != std::errc() || at != end) return std::nullopt;
-    out.push_back(static_cast<char>(value));
+    const auto value = base::ParseNumber<unsigned>(digits.substr(i, 2), 16);
+    if (!value) return std::nullopt;
+    out.push_back(static_cast<char>(*value));
   }
   return out;
 }
@@ -102,11 +102,10 @@ std::optional<std::string> TakeLine(std::string_view& text, std::string_view nam
 }
 
 template <typename T>
-bool ParseInto(const std::optional<std::string>& text, T& out) {
-  if (!text) return false;
-  const char* end = text->data() + text->size();
-  const auto [at, error] = std::from_chars(text->data(), end, out);
-  return error == std::errc() && at == end;
+bool ParseInto(std::optional<std::string_view> text, T& out, int radix = 10) {
+  const std::optional<T> number = text ? base::ParseNumber<T>(*text, radix) : std::nullopt;
+  if (number) out = *number;
+  return number.has_value();
 }
 
 // <partition>.<generation> live|wiping|lost <founder>,<founder>,... in hexadecimal
@@ -130,24 +129,16 @@ std::optional<std::string_view> TakeUpTo(std::string_view& text, char end) {
   return taken;
 }
 
-template <typename T>
-bool ParseNumber(const std::optional<std::string_view>& text, int base, T& out) {
-  if (!text) return false;
-  const char* end = text->data() + text->size();
-  const auto [at, error] = std::from_chars(text->data(), end, out, base);
-  return error == std::errc() && at == end;
-}
-
 std::optional<ReplicaRecord> DecodeReplica(std::string_view text) {
   ReplicaRecord replica;
-  if (!ParseNumber(TakeUpTo(text, '.'), 10, replica.partition)) return std::nullopt;
-  if (!ParseNumber(TakeUpTo(text, ' '), 10, replica.generation)) return std::nullopt;
+  if (!ParseInto(TakeUpTo(text, '.'), replica.partition)) return std::nullopt;
+  if (!ParseInto(TakeUpTo(text, ' '), replica.generation)) return std::nullopt;
   const auto state = std::find(kStates.begin(), kStates.end(), TakeUpTo(text, ' '));
   if (state == kStates.end()) return std::nullopt;
   replica.state = static_cast<ReplicaRecord::State>(state - kStates.begin());
   while (!text.empty()) {
     raft::NodeId founder = raft::kNobody;
-    if (!ParseNumber(TakeUpTo(text, ','), 16, founder)) return std::nullopt;
+    if (!ParseInto(TakeUpTo(text, ','), founder, 16)) return std::nullopt;
     replica.founders.push_back(founder);
   }
   return replica;

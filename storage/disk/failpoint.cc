@@ -1,19 +1,10 @@
 #include "storage/disk/failpoint.h"
 
-#include <charconv>
 #include <optional>
 
+#include "base/parse_number.h"
+
 namespace storage {
-namespace {
-
-std::optional<uint64_t> ParseNumber(std::string_view text) {
-  uint64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number;
-}
-
-}  // namespace
 
 std::string FailpointSet::Parse(std::string_view text) {
   std::string errors;
@@ -35,7 +26,7 @@ std::string FailpointSet::ParseOne(std::string_view text) {
 
   uint64_t only_pass = 0;
   if (const size_t at = action.find('@'); at != std::string_view::npos) {
-    const std::optional<uint64_t> pass = ParseNumber(action.substr(at + 1));
+    const std::optional<uint64_t> pass = base::ParseNumber<uint64_t>(action.substr(at + 1));
     if (!pass || *pass == 0) return error;
     only_pass = *pass;
     action = action.substr(0, at);
@@ -46,7 +37,7 @@ std::string FailpointSet::ParseOne(std::string_view text) {
   } else if (action == "fail") {
     decision.action = Action::kFail;
   } else if (action.starts_with("sleep:")) {
-    const std::optional<uint64_t> ms = ParseNumber(action.substr(6));
+    const std::optional<uint64_t> ms = base::ParseNumber<uint64_t>(action.substr(6));
     if (!ms) return error;
     decision = {.action = Action::kSleep, .sleep_ms = *ms};
   } else {

@@ -7,6 +7,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "base/random.h"
 #include "storage/types/size_class.h"
 
 namespace storage {
@@ -30,13 +31,6 @@ char* NodeOf(uint64_t slot) { return reinterpret_cast<char*>(slot & kAddressMask
 
 // A full segment is one with an eighth of its slots empty: searches end at an empty one.
 bool IsFull(uint32_t used, uint32_t capacity) { return used >= capacity - (capacity + 7) / 8; }
-
-uint64_t Mixed(uint64_t x) {  // splitmix64
-  x += 0x9e3779b97f4a7c15;
-  x = (x ^ x >> 30) * 0xbf58476d1ce4e5b9;
-  x = (x ^ x >> 27) * 0x94d049bb133111eb;
-  return x ^ x >> 31;
-}
 
 }  // namespace
 
@@ -247,7 +241,7 @@ void MemberTable::HalveDirectory() {
 char* MemberTable::Random(uint64_t random) const {
   assert(size_ > 0);
   for (;;) {
-    random = Mixed(random);
+    random = base::MixBits(random);
     const size_t index = IndexOf(random);
     const Segment* segment = directory_[index];
     const size_t run = size_t{1} << (depth_ - segment->depth);

@@ -6,6 +6,8 @@
 #include <cassert>
 #include <cstring>
 
+#include "base/little_endian.h"
+
 namespace storage {
 namespace {
 
@@ -17,13 +19,6 @@ constexpr std::string_view kMagic = "LOOMWAL\n";
 template <typename T>
 void Store(char* at, T value) {
   std::memcpy(at, &value, sizeof(value));
-}
-
-template <typename T>
-T Load(const char* at) {
-  T value;
-  std::memcpy(&value, at, sizeof(value));
-  return value;
 }
 
 }  // namespace
@@ -59,7 +54,7 @@ void AppendRecord(std::string& out, uint64_t seed, const RecordHeader& header,
 
 size_t ClaimedRecordBytes(std::string_view bytes) {
   if (bytes.size() < sizeof(uint32_t)) return 0;
-  const size_t length = Load<uint32_t>(bytes.data());
+  const size_t length = base::GetInteger<uint32_t>(bytes.data());
   if (length < kRecordHeaderBytes - kChecksummedFrom) return 0;
   return RecordBytes(length + kChecksummedFrom - kRecordHeaderBytes);
 }
@@ -68,17 +63,18 @@ std::optional<Record> DecodeRecord(std::string_view bytes, uint64_t seed) {
   const size_t size = ClaimedRecordBytes(bytes);
   if (size == 0 || size > bytes.size()) return std::nullopt;
   const char* at = bytes.data();
-  const size_t length = Load<uint32_t>(at);
-  if (XXH3_64bits_withSeed(at + kChecksummedFrom, length, seed) != Load<uint64_t>(at + 4)) {
+  const size_t length = base::GetInteger<uint32_t>(at);
+  if (XXH3_64bits_withSeed(at + kChecksummedFrom, length, seed) !=
+      base::GetInteger<uint64_t>(at + 4)) {
     return std::nullopt;
   }
   Record record;
-  record.header.kind = static_cast<RecordKind>(Load<uint8_t>(at + 12));
-  record.header.entry_kind = static_cast<raft::EntryKind>(Load<uint8_t>(at + 13));
-  record.header.partition = Load<uint32_t>(at + 16);
-  record.header.ordinal = Load<uint32_t>(at + 20);
-  record.header.term = Load<uint64_t>(at + 24);
-  record.header.index = Load<uint64_t>(at + 32);
+  record.header.kind = static_cast<RecordKind>(base::GetInteger<uint8_t>(at + 12));
+  record.header.entry_kind = static_cast<raft::EntryKind>(base::GetInteger<uint8_t>(at + 13));
+  record.header.partition = base::GetInteger<uint32_t>(at + 16);
+  record.header.ordinal = base::GetInteger<uint32_t>(at + 20);
+  record.header.term = base::GetInteger<uint64_t>(at + 24);
+  record.header.index = base::GetInteger<uint64_t>(at + 32);
   record.payload = bytes.substr(kRecordHeaderBytes, length + kChecksummedFrom - kRecordHeaderBytes);
   record.size = size;
   return record;
@@ -106,8 +102,8 @@ std::optional<BatchHeader> DecodeBatchHeader(std::string_view bytes, uint64_t se
   }
   const BatchHeader batch{.number = record->header.term,
                           .durable = record->header.index,
-                          .bytes = Load<uint64_t>(record->payload.data()),
-                          .offset = Load<uint64_t>(record->payload.data() + 8)};
+                          .bytes = base::GetInteger<uint64_t>(record->payload.data()),
+                          .offset = base::GetInteger<uint64_t>(record->payload.data() + 8)};
   const bool is_valid =
       batch.bytes >= kBatchHeaderBytes && batch.bytes <= kBatchBytesMax && batch.bytes % 8 == 0;
   if (batch.offset != offset || !is_valid) return std::nullopt;
@@ -131,12 +127,12 @@ std::string EncodePartitionState(const PartitionState& state) {
 std::optional<PartitionState> DecodePartitionState(std::string_view payload) {
   if (payload.size() != 49) return std::nullopt;
   PartitionState state;
-  state.hard_state.term = Load<uint64_t>(payload.data());
-  state.hard_state.voted_for = Load<uint64_t>(payload.data() + 8);
-  state.last.term = Load<uint64_t>(payload.data() + 16);
-  state.last.index = Load<uint64_t>(payload.data() + 24);
-  state.released.term = Load<uint64_t>(payload.data() + 32);
-  state.released.index = Load<uint64_t>(payload.data() + 40);
+  state.hard_state.term = base::GetInteger<uint64_t>(payload.data());
+  state.hard_state.voted_for = base::GetInteger<uint64_t>(payload.data() + 8);
+  state.last.term = base::GetInteger<uint64_t>(payload.data() + 16);
+  state.last.index = base::GetInteger<uint64_t>(payload.data() + 24);
+  state.released.term = base::GetInteger<uint64_t>(payload.data() + 32);
+  state.released.index = base::GetInteger<uint64_t>(payload.data() + 40);
   state.corrupt = payload[48] != 0;
   return state;
 }
@@ -168,23 +164,24 @@ std::string EncodeSegmentHeader(const SegmentHeader& header) {
 Result<SegmentHeader> DecodeSegmentHeader(std::string_view bytes) {
   const size_t checksum_at = kSegmentHeaderBytes - 8;
   if (bytes.size() < kSegmentHeaderBytes ||
-      Load<uint64_t>(bytes.data() + checksum_at) != XXH3_64bits(bytes.data(), checksum_at) ||
+      base::GetInteger<uint64_t>(bytes.data() + checksum_at) !=
+          XXH3_64bits(bytes.data(), checksum_at) ||
       bytes.substr(0, kMagic.size()) != kMagic) {
     return tl::unexpected(Error{Code::kCorrupt, "damaged segment header"});
   }
-  const uint32_t version = Load<uint32_t>(bytes.data() + 8);
+  const uint32_t version = base::GetInteger<uint32_t>(bytes.data() + 8);
   if (version != kSegmentVersion) {
     return tl::unexpected(Error{Code::kInvalid, "log format version " + std::to_string(version) +
                                                     " is not one that this program knows"});
   }
   SegmentHeader header;
-  header.shard = Load<uint32_t>(bytes.data() + 12);
-  header.number = Load<uint64_t>(bytes.data() + 16);
-  header.epoch = Load<uint64_t>(bytes.data() + 24);
-  header.bytes = Load<uint64_t>(bytes.data() + 32);
+  header.shard = base::GetInteger<uint32_t>(bytes.data() + 12);
+  header.number = base::GetInteger<uint64_t>(bytes.data() + 16);
+  header.epoch = base::GetInteger<uint64_t>(bytes.data() + 24);
+  header.bytes = base::GetInteger<uint64_t>(bytes.data() + 32);
   size_t at = 40;
   for (std::string* id : {&header.cluster_id, &header.node_id}) {
-    const size_t size = Load<uint16_t>(bytes.data() + at);
+    const size_t size = base::GetInteger<uint16_t>(bytes.data() + at);
     if (size > 1000) return tl::unexpected(Error{Code::kCorrupt, "segment header with a long id"});
     id->assign(bytes.substr(at + 2, size));
     at += 2 + size;

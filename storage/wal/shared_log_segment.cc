@@ -1,8 +1,9 @@
 #include "storage/wal/shared_log_segment.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdio>
+
+#include "base/parse_number.h"
 
 namespace storage {
 namespace {
@@ -20,10 +21,8 @@ std::string SegmentPath(const std::string& directory, uint64_t number) {
 
 std::optional<uint64_t> SegmentNumber(std::string_view name) {
   if (name.size() != kDigits + kSuffix.size() || !name.ends_with(kSuffix)) return std::nullopt;
-  uint64_t number = 0;
-  const auto [end, error] = std::from_chars(name.data(), name.data() + kDigits, number);
-  if (error != std::errc() || end != name.data() + kDigits || number == 0) return std::nullopt;
-  return number;
+  const auto number = base::ParseNumber<uint64_t>(name.substr(0, kDigits));
+  return number == uint64_t{0} ? std::nullopt : number;
 }
 
 Result<std::unique_ptr<File>> CreateSegment(Disk& disk, const std::string& directory,
