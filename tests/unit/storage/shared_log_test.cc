@@ -235,6 +235,28 @@ TEST_CASE("shared log: an obsolete segment stays until its release is durable") 
   CHECK_FALSE(log->TakeObsoleteSegments().empty());
 }
 
+TEST_CASE("shared log: every change that leaves a segment unused frees it") {
+  sim::SimulatedDisk disk;
+  auto log = Open(disk);
+  const auto frees_segments = [&] {
+    REQUIRE(Write(*log));
+    CHECK(log->TakeObsoleteSegments().empty());  // The first call only finds them.
+    return !log->TakeObsoleteSegments().empty();
+  };
+  Fill(*log, 0, 1, 300);
+  REQUIRE_FALSE(frees_segments());
+
+  SUBCASE("release") { log->Release(0, 300); }
+  SUBCASE("reset") { log->Reset(0, {.term = 2, .index = 500}); }
+  SUBCASE("replaced first entry") { Append(*log, 0, Entry(2, 1, "new")); }
+  SUBCASE("rotation without entries") {
+    log->Release(0, 300);
+    REQUIRE(frees_segments());
+    for (raft::Term term = 2; term < 1000; ++term) log->AppendHardState(0, {.term = term});
+  }
+  CHECK(frees_segments());
+}
+
 TEST_CASE("shared log: a record larger than a segment is stored all the same") {
   sim::SimulatedDisk disk;
   const std::string large(100 << 10, 'L');
