@@ -1,4 +1,4 @@
-// How storage says that the world misbehaved.
+// The error and result types of storage.
 #pragma once
 
 #include <string>
@@ -8,10 +8,10 @@ namespace storage {
 
 enum class Code {
   kNotFound,
-  kCorrupt,  // What was read is not what was written.
-  kIo,       // The system refused; for a write or a sync: nobody knows what is on disk.
+  kCorrupt,  // The data read differs from the data written.
+  kIo,       // A system call failed. After a write or sync, the contents on disk are unknown.
   kNoSpace,  // ENOSPC or EDQUOT.
-  kInvalid,  // The caller's input is of no use (a foreign or newer file).
+  kInvalid,  // The input is unusable, such as a file of another node or a newer version.
 };
 
 struct Error {

@@ -1,9 +1,8 @@
-// Takes a checkpoint's rows out of a keyspace without stopping it: the state at the moment Begin
-// was called, read out in slices on the owner's thread between commands. A key about to be changed
-// that is still to be read out is put aside first (the keyspace's BeginChange, PutString, Delete,
-// Clear do that by themselves).
+// Reads a checkpoint's rows from a keyspace without stopping it. The capture yields the state at
+// the time of Begin, in slices on the owner's thread between commands. BeginChange, PutString,
+// Delete and Clear automatically preserve the old value of a key that is not captured yet.
 //
-// Cost follows what changed since the last capture: clean parts of the table are skipped.
+// The cost is proportional to the changes since the last capture: clean segments are skipped.
 #pragma once
 
 #include <cstdint>
@@ -16,8 +15,7 @@
 
 namespace storage {
 
-// Rows with bytes of their own, to hand to a worker that writes them. In stored order across
-// slices.
+// Rows that own their bytes, for a worker to write. They are in stored order across slices.
 class CaptureSlice {
  public:
   Status WriteTo(CheckpointWriter& writer) const;
@@ -28,29 +26,27 @@ class CaptureSlice {
   friend class CaptureWalk;
   enum class Kind : uint8_t { kPut = 0, kDelete = 1, kDeleteDatabase = 2 };
 
-  // Between these two the row's value is appended to what BeginRow returns.
+  // Append the row's value to the returned string, then call EndRow.
   std::string& BeginRow(Kind kind, int database, uint64_t hash, std::string_view key);
   void EndRow();
 
-  std::string rows_;   // Encoded as capture.cc says.
-  size_t row_at_ = 0;  // Where the newest row begins.
+  std::string rows_;   // See capture.cc for the encoding.
+  size_t row_at_ = 0;  // The offset of the newest row.
   size_t count_ = 0;
 };
 
 class Capture {
  public:
-  // At most one capture of a keyspace at a time. `everything` reads out clean keys also (for a
-  // Kind::kFull checkpoint).
+  // A keyspace has at most one capture at a time. `everything` includes clean keys (Kind::kFull).
   static std::unique_ptr<Capture> Begin(Keyspace& keyspace, bool everything);
-  // The checkpoint was not ingested after all: its keys are dirty again.
-  // (Destroying a capture without Succeed does the same.)
+  // Without a call to Succeed the checkpoint counts as not ingested, and its keys are dirty again.
   virtual ~Capture() = default;
 
-  // Reads out about `bytes_max` more. Empty and done() when there is no more.
+  // Captures about `bytes_max` more bytes. At the end the slice is empty and done() is true.
   virtual CaptureSlice Next(size_t bytes_max) = 0;
   virtual bool done() const = 0;
   virtual uint64_t keys_at_begin() const = 0;
-  virtual void Succeed() = 0;  // The checkpoint is the current one.
+  virtual void Succeed() = 0;  // Call once the checkpoint is the current one.
 };
 
 // Fills an empty keyspace from a checkpoint, a slice at a time: several rows a call. The keys are

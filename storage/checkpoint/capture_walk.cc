@@ -25,7 +25,7 @@ CaptureWalk::CaptureWalk(Keyspace& keyspace, bool everything)
     std::swap(tombstones_[i], state_.tombstones[i]);
     std::swap(database_deleted_[i], state_.database_deleted[i]);
     std::swap(replaced_[i], state_.database_replaced[i]);
-    now_at_[i] = static_cast<int>(i);
+    current_index_[i] = static_cast<int>(i);
   }
   state_.changes = 0;
   state_.checkpoint_lost = false;
@@ -38,11 +38,11 @@ CaptureWalk::~CaptureWalk() {
     if (table) state_.garbage_bin().AddTable(*table);
   }
   if (succeeded_) return;
-  // Which keys were read out is not known any more, so that all of them count as dirty.
+  // The set of captured keys is not recorded, so all keys count as dirty.
   state_.checkpoint_lost = true;
   state_.changes += changes_;
   for (size_t i = 0; i < kDatabases; ++i) {
-    // A deletion of the whole database since then says more than any tombstone from before.
+    // A later deletion of the whole database supersedes earlier tombstones.
     if (!state_.database_deleted[i]) state_.tombstones[i].AddAll(tombstones_[i]);
     state_.database_deleted[i] = state_.database_deleted[i] || database_deleted_[i];
   }
@@ -54,9 +54,8 @@ void CaptureWalk::BeginEpoch() {
     ++state_.epoch;
     return;
   }
-  // After a capture that succeeded every item is of the last epoch or clean, and 1 is free again.
-  // Only after hundreds of failures in a row may older ones be left; then this one pause makes them
-  // equal.
+  // After a successful capture every item is clean or has the last epoch, so 1 is free again. Older
+  // epochs remain only after consecutive failures. One blocking scan then resets them.
   if (state_.checkpoint_lost) {
     for (int i = 0; i < keyspace_.databases_in_use(); ++i) {
       keyspace_.database(i).Scan(0, SIZE_MAX,
@@ -74,38 +73,38 @@ bool CaptureWalk::IsWanted(int database, const Item& item) const {
   return item.epoch_ != state_.epoch && (TakesAll(database) || item.epoch_ != 0);
 }
 
-int CaptureWalk::ThenAt(int database_now) const {
-  const auto* const at = std::find(now_at_.begin(), now_at_.end(), database_now);
-  return static_cast<int>(at - now_at_.begin());
+int CaptureWalk::OriginalIndex(int database_now) const {
+  const auto* const at = std::find(current_index_.begin(), current_index_.end(), database_now);
+  return static_cast<int>(at - current_index_.begin());
 }
 
 void CaptureWalk::BeforeSwap(int database, int other) {
-  std::swap(now_at_[static_cast<size_t>(ThenAt(database))],
-            now_at_[static_cast<size_t>(ThenAt(other))]);
+  std::swap(current_index_[static_cast<size_t>(OriginalIndex(database))],
+            current_index_[static_cast<size_t>(OriginalIndex(other))]);
 }
 
 void CaptureWalk::BeforeChange(int database_now, uint64_t hash, Item& item) {
-  const int database = ThenAt(database_now);
+  const int database = OriginalIndex(database_now);
   if (IsPassed(database, hash) || !IsWanted(database, item)) return;
   std::string value;
   EncodeValue(item, value);
   item.set_flag(Item::kPersisted, true);
   const bool is_new =
       preserved_.try_emplace({database, hash, std::string(item.key())}, std::move(value)).second;
-  assert(is_new);  // The item is of this epoch from here on.
+  assert(is_new);  // The item has the current epoch from now on.
 }
 
 void CaptureWalk::BeforeClear(int database_now, Table& table) {
-  const int database = ThenAt(database_now);
+  const int database = OriginalIndex(database_now);
   const auto at = static_cast<size_t>(database);
-  // What came after an earlier Clear is of this epoch, and none of our business.
+  // Items added after an earlier Clear have the current epoch and are not part of this capture.
   if (database < database_ || cleared_[at] || table.size() == 0) return;
   cleared_[at] = std::make_unique<Table>(table.hash_seed(), &cleared_bytes_);
   cleared_[at]->TakeFrom(table);
 }
 
 CaptureSlice CaptureWalk::Next(size_t bytes_max) {
-  // Looking at what is clean costs time also, so it counts as some bytes.
+  // Skipping clean data takes time too, so it is charged as bytes.
   constexpr size_t kSegmentCost = 16;
   constexpr size_t kBucketCost = 32;
   CaptureSlice slice;
@@ -116,7 +115,7 @@ CaptureSlice CaptureWalk::Next(size_t bytes_max) {
     Table& table = CurrentTable();
     wanted_.clear();
     uint64_t next_hash = 0;
-    std::optional<uint64_t> segment_left;  // A hash of the segment whose last bucket this is.
+    std::optional<uint64_t> segment_left;  // Set to a hash of the segment at its last bucket.
     if (table.size() != 0) {
       const Table::SegmentRange segment = table.SegmentAt(position_);
       next_hash = segment.next_hash;
@@ -140,7 +139,7 @@ CaptureSlice CaptureWalk::Next(size_t bytes_max) {
 Table& CaptureWalk::CurrentTable() {
   const std::unique_ptr<Table>& cleared = cleared_[static_cast<size_t>(database_)];
   if (cleared) return *cleared;
-  return keyspace_.database(now_at_[static_cast<size_t>(database_)]).table_;
+  return keyspace_.database(current_index_[static_cast<size_t>(database_)]).table_;
 }
 
 void CaptureWalk::Collect(const Table& table, const Table::BucketRange& range) {
@@ -148,7 +147,7 @@ void CaptureWalk::Collect(const Table& table, const Table::BucketRange& range) {
     if (!TakesAll(database_) && !ref.dirty()) return;
     const Item* item = ref.item();
     if (!IsWanted(database_, *item)) return;
-    // After a merge, or between two slices, a bucket may begin before the place where we stand.
+    // After a merge, or between two slices, a bucket may begin before position_.
     const uint64_t hash = table.HashOf(item);
     if (hash >= position_) wanted_.push_back({hash, item->key(), ref});
   });
@@ -157,8 +156,8 @@ void CaptureWalk::Collect(const Table& table, const Table::BucketRange& range) {
   });
 }
 
-// Merges what is wanted from the table, what was put aside and the tombstones, below `next_hash`
-// (0: to the end of the database), and goes on to there. False if the slice was full before.
+// Merges the table's wanted items, the preserved items and the tombstones below `next_hash` (0: the
+// end of the database), and advances to it. Returns false if the slice fills up first.
 bool CaptureWalk::Advance(CaptureSlice& slice, uint64_t next_hash, size_t rows_bytes_max) {
   const uint64_t last_hash = next_hash - 1;
   std::optional<uint64_t> emitted;
@@ -180,7 +179,7 @@ bool CaptureWalk::Advance(CaptureSlice& slice, uint64_t next_hash, size_t rows_b
     if (wanted != nullptr) consider({wanted->hash, wanted->key});
     if (has_preserved) consider({preserved->first.hash, preserved->first.key});
     if (has_tombstone) consider({tombstone_->hash(), tombstone_->key()});
-    // Stops between two hashes only: a key may be put aside later for any hash from position_ on.
+    // Stop only between two hashes: a key may be preserved later for any hash from position_ on.
     if (slice.bytes() >= rows_bytes_max && emitted && *emitted != least.hash) {
       position_ = least.hash;
       return false;
@@ -190,7 +189,7 @@ bool CaptureWalk::Advance(CaptureSlice& slice, uint64_t next_hash, size_t rows_b
     const bool from_preserved =
         has_preserved && RowKey{preserved->first.hash, preserved->first.key} == least;
     const bool is_deleted = has_tombstone && RowKey{tombstone_->hash(), tombstone_->key()} == least;
-    assert(!(from_table && from_preserved));  // What was put aside is of this epoch.
+    assert(!(from_table && from_preserved));  // A preserved item has the current epoch.
     if (from_table) {
       EmitItem(slice, *wanted);
       ++next_wanted;
@@ -202,7 +201,7 @@ bool CaptureWalk::Advance(CaptureSlice& slice, uint64_t next_hash, size_t rows_b
       slice.BeginRow(CaptureSlice::Kind::kDelete, database_, least.hash, least.key);
       slice.EndRow();
     }
-    // A key that was deleted and created again before the capture began has both; its row says all.
+    // A key deleted and re-created before the capture has a row, which supersedes its tombstone.
     if (is_deleted) tombstone_->Advance();
     if (from_preserved) preserved_.erase(preserved);
   }

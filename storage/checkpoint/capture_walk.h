@@ -1,10 +1,9 @@
-// The walk behind Capture: in hash order through each database, merging three sources of rows that
-// all come in that order. Those are the dirty items of the table, the items that were put aside
-// because they were about to be changed, and the tombstones of keys deleted since the capture
-// before.
+// Implements Capture. It walks each database in hash order and merges three sorted sources: the
+// table's dirty items, the items preserved before a change, and the tombstones of keys deleted
+// since the previous capture.
 //
-// Where the walk stands is a hash, so that segments may split and merge under it. Everything below
-// that hash is read out; a key above it that is about to be changed is put aside.
+// The walk's position is a hash, so segments may split and merge meanwhile. All keys below it are
+// captured. A key above it is preserved before it changes.
 #pragma once
 
 #include <array>
@@ -33,7 +32,6 @@ class CaptureWalk : public Capture, public CaptureSink {
   uint64_t keys_at_begin() const override { return keys_at_begin_; }
   void Succeed() override;
 
-  // It may touch the keyspace's own counts.
   static void CountChanges(Keyspace& keyspace, uint64_t changes) {
     keyspace.state_.changes += changes;
   }
@@ -43,7 +41,7 @@ class CaptureWalk : public Capture, public CaptureSink {
   void BeforeSwap(int database, int other) override;
 
  private:
-  // An item of the bucket at hand that is to be read out.
+  // An item of the current bucket that must be captured.
   struct Wanted {
     uint64_t hash;
     std::string_view key;
@@ -77,31 +75,30 @@ class CaptureWalk : public Capture, public CaptureSink {
 
   Keyspace& keyspace_;
   KeyspaceState& state_;
-  const int databases_;  // Others come into use only after it began.
+  const int databases_;  // Higher databases were unused when the walk began.
   const bool everything_;
   const uint64_t keys_at_begin_;
-  const uint64_t changes_;  // Before this capture; they count again if it fails.
+  const uint64_t changes_;  // The count before this capture; restored on failure.
   std::array<Tombstones, kDatabases> tombstones_;
   std::array<bool, kDatabases> database_deleted_ = {};
   std::array<bool, kDatabases> replaced_ = {};  // All keys there are dirty.
 
-  // Databases may be swapped while the walk is under way, and it goes on with what each held when
-  // it began. All other members count databases as they were then.
-  std::array<int, kDatabases> now_at_;  // Where the database of then is.
-  int ThenAt(int database_now) const;
+  // Databases may be swapped during the walk. This array maps each original index to the current
+  // one. All other members use the original indexes.
+  std::array<int, kDatabases> current_index_;
+  int OriginalIndex(int database_now) const;
 
-  // The walk stands before `position_` of `database_`.
+  // The walk resumes at `position_` of `database_`.
   int database_ = 0;
   uint64_t position_ = 0;
-  bool entering_ = true;  // Nothing of `database_` is read out yet.
+  bool entering_ = true;  // No row of `database_` is captured yet.
   bool done_ = false;
   bool succeeded_ = false;
-  std::optional<TombstoneReader> tombstone_;       // Of `database_`.
-  std::vector<Wanted> wanted_;                     // Of one bucket; kept for its memory.
-  std::map<PreservedKey, std::string> preserved_;  // To the encoded value.
+  std::optional<TombstoneReader> tombstone_;       // Reads the tombstones of `database_`.
+  std::vector<Wanted> wanted_;                     // Reused for each bucket.
+  std::map<PreservedKey, std::string> preserved_;  // Holds encoded values.
 
-  // What a database held before it was cleared during the capture, while it is still to be read
-  // out.
+  // The tables of databases that were cleared before the walk had captured them.
   size_t cleared_bytes_ = 0;
   std::array<std::unique_ptr<Table>, kDatabases> cleared_;
 };

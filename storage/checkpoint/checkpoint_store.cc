@@ -62,7 +62,7 @@ class FamilyReader : public CheckpointReader {
     }
     const std::string_view key = ViewOf(iterator_->key());
     if (key == kInfoKey) {
-      started_ = false;  // A call after the end begins again; nobody does that.
+      started_ = false;  // A call after the end would restart the iteration.
       return std::optional<CheckpointRow>();
     }
     std::optional<CheckpointRow> row = DecodeRowKey(key);
@@ -141,7 +141,8 @@ Status Empty(Disk& disk, const std::string& directory) {
 Result<std::unique_ptr<CheckpointStore>> CheckpointStore::Open(const std::string& directory,
                                                                const Options& options) {
   const std::unique_ptr<Disk> disk = MakePosixDisk();
-  const std::string staging = directory + "/staging";  // Beside the database: files are moved.
+  // Next to the database, so that files can be moved into it.
+  const std::string staging = directory + "/staging";
   if (Status status = disk->MakeDirectory(staging); !status) return tl::unexpected(status.error());
   if (Status status = Empty(*disk, staging); !status) return tl::unexpected(status.error());
 

@@ -47,14 +47,14 @@ class CheckpointWriter {
   // kInvalid for a value of more than kCheckpointValueBytesMax.
   virtual Status Put(const CheckpointRow& row) = 0;
   virtual Status Delete(int database, uint64_t hash, std::string_view key) = 0;
-  // Everything that earlier checkpoints hold of this database goes, before any Put of this one
-  // counts. Comes before the rows of this database and of those after it.
+  // Deletes the database's rows of earlier checkpoints, but none of this one. Call it before
+  // writing rows of this or any higher database.
   virtual Status DeleteDatabase(int database) = 0;
   virtual uint64_t bytes() const = 0;
   // Closes and syncs the files. Nothing is visible yet.
   virtual Status Finish(const CheckpointInfo& info) = 0;
-  // Makes the checkpoint the current one, atomically and durably. After Finish, once its index is
-  // committed.
+  // Makes the checkpoint the current one, atomically and durably. Call it after Finish, once the
+  // checkpoint's index is committed.
   virtual Status Ingest() = 0;
   // Destroying a writer that was not ingested removes its files.
 };
@@ -71,12 +71,12 @@ class CheckpointReader {
 class CheckpointStore {
  public:
   enum class Kind {
-    kIncremental,  // On top of the checkpoint that is there.
-    kFull,         // Replaces everything that was there (a snapshot was received).
+    kIncremental,  // Adds to the current checkpoint.
+    kFull,         // Replaces the current checkpoint (a snapshot was received).
   };
 
   struct Options {
-    uint64_t file_bytes = 64 << 20;  // About how large a checkpoint's files become.
+    uint64_t file_bytes = 64 << 20;  // The approximate size of a checkpoint file.
   };
 
   // Opens or creates `<directory>`; removes files of checkpoints that were never ingested.
@@ -85,19 +85,20 @@ class CheckpointStore {
   static Result<std::unique_ptr<CheckpointStore>> Open(const std::string& directory) {
     return Open(directory, Options());
   }
-  // Likewise; but a database that is damaged as a whole (kCorrupt) is moved aside to
-  // `<directory>.damaged`, in place of one that was there, and a new one is opened. Then no
-  // partition has a checkpoint: one whose log goes on behind one is lost, and comes from its peers.
+  // Like Open, but a database that is damaged as a whole (kCorrupt) is renamed to
+  // `<directory>.damaged`, replacing any earlier one, and a new database is created. No partition
+  // has a checkpoint then. A partition whose log depends on one is lost and recovers from its
+  // peers.
   struct Opened {
     std::unique_ptr<CheckpointStore> store;
-    std::optional<Error> replaced;  // Why the one that was there is not used.
+    std::optional<Error> replaced;  // The reason why the old database was replaced.
   };
   static Result<Opened> OpenOrReplace(const std::string& directory, const Options& options);
-  // For a look at it, beside a process that may use it: changes nothing, and only reads work.
+  // Opens the store for inspection, even while another process uses it. Only reads work.
   static Result<std::unique_ptr<CheckpointStore>> OpenReadOnly(const std::string& directory);
   virtual ~CheckpointStore() = default;
 
-  // Partitions that have a checkpoint, damaged or not; rising.
+  // Returns the partitions that have a checkpoint, damaged or not, in ascending order.
   virtual std::vector<PartitionId> Partitions() = 0;
   // Forgets the partition's checkpoint, whatever state it is in; durable when it returns.
   virtual Status DropPartition(PartitionId partition) = 0;

@@ -1,4 +1,4 @@
-// The bytes of a checkpoint's keys and of what stands beside its rows. Pure code.
+// Encodes a checkpoint's keys and metadata. The code does no I/O.
 #pragma once
 
 #include <cstdint>
@@ -13,12 +13,12 @@ namespace storage {
 
 // database + 1 u8 | hash u64 big-endian | key: so bytes compare as (database, hash, key) does.
 void EncodeRowKey(std::string& out, int database, uint64_t hash, std::string_view key);
-// The parts view `bytes`; `value` is left alone. Nothing when it is no row's key.
+// The result views `bytes` and has no `value`. Returns nullopt if `bytes` is not a row key.
 std::optional<CheckpointRow> DecodeRowKey(std::string_view bytes);
-// The first possible key of the database; that of the next one is the end of it.
+// Returns the database's lowest possible key. The next database's lowest key ends its range.
 std::string FirstRowKey(int database);
 
-// Sorts behind all rows: a checkpoint's info is known when its rows are written.
+// Sorts after all rows, because a checkpoint's info is known only once they are written.
 inline constexpr std::string_view kInfoKey =
     "\xff"
     "info";

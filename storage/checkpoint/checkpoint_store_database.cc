@@ -38,7 +38,7 @@ rocksdb::Options MakeOptions() {
   options.write_buffer_size = 64 << 10;
   options.max_write_buffer_number = 2;
 
-  // One quiet thread: the processors belong to the shards.
+  // Use one background thread, to leave the processors to the shards.
   options.max_background_jobs = 1;
   options.max_subcompactions = 1;
   options.rate_limiter.reset(rocksdb::NewGenericRateLimiter(kCompactionBytesPerSecond));
@@ -48,7 +48,7 @@ rocksdb::Options MakeOptions() {
   options.max_bytes_for_level_base = 256 << 20;
   options.level_compaction_dynamic_level_bytes = true;
   options.level0_file_num_compaction_trigger = 4;
-  // No writer is ever to be slowed down: there is only ingestion.
+  // Never throttle writers: ingestion is the only kind of write.
   options.level0_slowdown_writes_trigger = 1 << 20;
   options.level0_stop_writes_trigger = 1 << 20;
   options.soft_pending_compaction_bytes_limit = 0;
@@ -57,7 +57,7 @@ rocksdb::Options MakeOptions() {
   rocksdb::BlockBasedTableOptions table;
   table.block_size = kBlockBytes;
   table.block_cache = rocksdb::NewLRUCache(kBlockCacheBytes, /*num_shard_bits=*/1);
-  table.cache_index_and_filter_blocks = true;  // Bounded with the rest.
+  table.cache_index_and_filter_blocks = true;  // The cache size bounds them too.
   table.format_version = 5;
   table.checksum = rocksdb::kXXH3;
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
@@ -65,8 +65,8 @@ rocksdb::Options MakeOptions() {
   return options;
 }
 
-// Keeps RocksDB from writing a file LOG into a directory that is only looked at.
-class Silence : public rocksdb::Logger {
+// Keeps RocksDB from creating its LOG file in a directory that is opened read-only.
+class NullLogger : public rocksdb::Logger {
  public:
   using rocksdb::Logger::Logv;
   void Logv(const char*, va_list) override {}
@@ -103,11 +103,11 @@ bool HasInfo(const CheckpointFamily& family) {
   const rocksdb::Slice key(kInfoKey.data(), kInfoKey.size());
   const rocksdb::Status status =
       family.database().Get(rocksdb::ReadOptions(), family.handle(), key, &value);
-  return !status.IsNotFound();  // A damaged one counts: its reader will say so.
+  return !status.IsNotFound();  // A damaged one counts; its reader reports the damage.
 }
 
-// exFAT and many network file systems have no hard links. They say so in different words, and
-// RocksDB knows only some of them.
+// exFAT and many network file systems have no hard links. They return different errors, and RocksDB
+// recognizes only some of them.
 bool HasHardLinks(const std::string& file) {
   const std::string second = file + ".link";
   const bool linked = link(file.c_str(), second.c_str()) == 0;
@@ -135,11 +135,10 @@ Status CheckpointFamily::Ingest(const std::vector<std::string>& files) const {
   options.move_files = HasHardLinks(files.front());  // Else they are copied, and synced.
   options.failed_move_fall_back_to_copy = false;
   options.write_global_seqno = false;  // The manifest holds it; the file stays as it was synced.
-  options.verify_checksums_before_ingest = true;  // What it replaces cannot be had back.
+  options.verify_checksums_before_ingest = true;  // The replaced data cannot be restored.
   rocksdb::Status status = database_->IngestExternalFile(handle_, files, options);
   if (status.IsIOError() || status.IsNoSpace()) {
-    // A compaction may have run out of space earlier, which stops everything until it is told to go
-    // on.
+    // A compaction that ran out of space stops the database until Resume is called.
     if (database_->Resume().ok()) {
       status = database_->IngestExternalFile(handle_, files, options);
     }
@@ -156,7 +155,7 @@ Status CheckpointFamily::Drop() const {
 
 Result<std::unique_ptr<CheckpointDatabase>> CheckpointDatabase::Open(const std::string& directory) {
   std::unique_ptr<CheckpointDatabase> opened(new CheckpointDatabase(directory, MakeOptions()));
-  if (Status status = opened->CheckNotGutted(); !status) return tl::unexpected(status.error());
+  if (Status status = opened->CheckCurrentFile(); !status) return tl::unexpected(status.error());
   if (Status status = opened->CheckSpace(); !status) return tl::unexpected(status.error());
   Status status = opened->OpenFamilies(Mode::kStrict);
   if (!status && status.error().code == Code::kCorrupt) {
@@ -171,15 +170,15 @@ Result<std::unique_ptr<CheckpointDatabase>> CheckpointDatabase::Open(const std::
 Result<std::unique_ptr<CheckpointDatabase>> CheckpointDatabase::OpenReadOnly(
     const std::string& directory) {
   std::unique_ptr<CheckpointDatabase> opened(new CheckpointDatabase(directory, MakeOptions()));
-  if (Status status = opened->CheckNotGutted(); !status) return tl::unexpected(status.error());
+  if (Status status = opened->CheckCurrentFile(); !status) return tl::unexpected(status.error());
   if (Status status = opened->OpenFamilies(Mode::kReadOnly); !status) {
     return tl::unexpected(status.error());
   }
   return opened;
 }
 
-// RocksDB takes a directory without the file CURRENT for a new database, and would remove the rest.
-Status CheckpointDatabase::CheckNotGutted() const {
+// RocksDB treats a directory without CURRENT as a new database and would remove the other files.
+Status CheckpointDatabase::CheckCurrentFile() const {
   std::error_code error;
   if (std::filesystem::exists(directory_ + "/CURRENT", error)) return {};
   for (const auto& entry : std::filesystem::directory_iterator(directory_, error)) {
@@ -189,8 +188,8 @@ Status CheckpointDatabase::CheckNotGutted() const {
   return {};
 }
 
-// RocksDB as Debian builds it ends the process when its manifest finds no space. So it is not asked
-// to write one where there may be none.
+// Debian's build of RocksDB aborts if the disk is too full for its manifest. Check for space before
+// any operation that writes one.
 Status CheckpointDatabase::CheckSpace() {
   constexpr uint64_t kBytes = 256 << 10;
   constexpr uint64_t kBytesAFamily = 16 << 10;  // Mostly its options, which are written as text.
@@ -202,7 +201,7 @@ Status CheckpointDatabase::CheckSpace() {
       Error{Code::kNoSpace, directory_ + ": " + std::to_string(available) + " bytes are left"});
 }
 
-// Files are looked for; what is in them is checked when it is read.
+// Looks for missing files. Their contents are checked when they are read.
 void CheckpointDatabase::FindDamage() {
   std::vector<rocksdb::LiveFileMetaData> files;
   database_->GetLiveFilesMetaData(&files);
@@ -253,7 +252,7 @@ Status CheckpointDatabase::OpenFamilies(Mode mode) {
   options_.create_if_missing = mode != Mode::kReadOnly;
   options_.allow_fallocate = false;  // On a full disk, preallocation would use up the reserve.
   options_.paranoid_checks = mode == Mode::kStrict;
-  if (mode == Mode::kReadOnly) options_.info_log = std::make_shared<Silence>();
+  if (mode == Mode::kReadOnly) options_.info_log = std::make_shared<NullLogger>();
   std::vector<std::string> names;
   const rocksdb::Status listed = rocksdb::DB::ListColumnFamilies(options_, directory_, &names);
   if (!listed.ok() && !listed.IsPathNotFound() && !listed.IsNotFound()) {
@@ -284,7 +283,7 @@ Status CheckpointDatabase::OpenFamilies(Mode mode) {
     }
     auto family = std::make_shared<CheckpointFamily>(database_, handles[i], id->generation);
     std::shared_ptr<CheckpointFamily>& current = families_[id->partition];
-    // A newer generation without an info is one whose ingestion did not come to be.
+    // A newer generation without an info is left over from an unfinished ingestion.
     const bool newer = !current || family->generation() > current->generation();
     if (newer && (!current || HasInfo(*family))) std::swap(current, family);
     if (family) superseded.push_back(family);
@@ -320,8 +319,7 @@ Status CheckpointDatabase::IngestInto(PartitionId partition,
   return family->Ingest(files);
 }
 
-// A crash between the steps leaves two generations; the newer one counts if its files came to be in
-// it.
+// A crash between the steps leaves two generations. The newer one wins if its files were ingested.
 Status CheckpointDatabase::Replace(PartitionId partition, const std::vector<std::string>& files) {
   if (Status status = CheckSpace(); !status) return status;
   const std::shared_ptr<CheckpointFamily> old = Find(partition);
@@ -329,7 +327,7 @@ Status CheckpointDatabase::Replace(PartitionId partition, const std::vector<std:
       Create(partition, old ? old->generation() + 1 : 0);
   if (!fresh) return tl::unexpected(fresh.error());
   if (Status status = (*fresh)->Ingest(files); !status) {
-    // Its name is taken until the next start if this fails too; the checkpoint is not there anyway.
+    // If this fails too, the name stays taken until the next start. The family holds no checkpoint.
     if (Status dropped = (*fresh)->Drop(); !dropped) return dropped;
     return status;
   }

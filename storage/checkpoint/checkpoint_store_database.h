@@ -1,5 +1,5 @@
-// RocksDB as the checkpoint store uses it: options, column families that live as long as someone
-// reads them, and errors as ours.
+// Wraps RocksDB for the checkpoint store: options, column families that outlive their readers, and
+// error conversion.
 #pragma once
 
 #include <rocksdb/db.h>
@@ -18,8 +18,8 @@ namespace storage {
 
 Error RocksError(const rocksdb::Status& status, const std::string& what);
 
-// One partition's rows. A full checkpoint does not overwrite a family but replaces it by the next
-// generation of it, so what was there costs nothing any more.
+// One partition's rows. A full checkpoint replaces the family by its next generation instead of
+// overwriting it, so the old rows cause no further work.
 class CheckpointFamily {
  public:
   CheckpointFamily(std::shared_ptr<rocksdb::DB> database, rocksdb::ColumnFamilyHandle* handle,
@@ -45,19 +45,19 @@ class CheckpointFamily {
 
 class CheckpointDatabase {
  public:
-  // Damage to the files of single partitions is no error: DamageOf tells.
+  // Damage to the files of individual partitions is not an error. DamageOf reports it.
   static Result<std::unique_ptr<CheckpointDatabase>> Open(const std::string& directory);
   static Result<std::unique_ptr<CheckpointDatabase>> OpenReadOnly(const std::string& directory);
 
   std::vector<PartitionId> Partitions();
-  // A file of the partition is missing, or has another size than it should.
+  // Returns an error if a file of the partition is missing or has the wrong size.
   std::optional<Error> DamageOf(PartitionId partition);
   Status Drop(PartitionId partition);
   // Null if the partition has none.
   std::shared_ptr<CheckpointFamily> Find(PartitionId partition);
-  // On top of what the partition has.
+  // Adds the files to the partition's checkpoint.
   Status IngestInto(PartitionId partition, const std::vector<std::string>& files);
-  // Instead of what the partition has.
+  // Replaces the partition's checkpoint by the files.
   Status Replace(PartitionId partition, const std::vector<std::string>& files);
 
   const rocksdb::Options& options() const { return options_; }
@@ -69,7 +69,7 @@ class CheckpointDatabase {
 
   enum class Mode { kStrict, kLenient, kReadOnly };
 
-  Status CheckNotGutted() const;
+  Status CheckCurrentFile() const;
   Status CheckSpace();
   Status OpenFamilies(Mode mode);
   void FindDamage();

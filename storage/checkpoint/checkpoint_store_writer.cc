@@ -31,7 +31,8 @@ SstCheckpointWriter::SstCheckpointWriter(CheckpointDatabase& database, Partition
 
 SstCheckpointWriter::~SstCheckpointWriter() {
   file_.reset();
-  // Also what was ingested, if RocksDB copied it. At worst the next start does it.
+  // Ingested files remain here if RocksDB copied them. If unlink fails, the next start removes
+  // them.
   for (const std::string& path : paths_) unlink(path.c_str());
 }
 
@@ -68,13 +69,13 @@ uint64_t SstCheckpointWriter::bytes() const {
   return closed_bytes_ + (file_ ? file_->FileSize() : 0);
 }
 
-// Takes the next key; it goes into the open file or begins one.
+// Advances to the next key, and opens a new file if needed.
 Status SstCheckpointWriter::MoveTo(int database, uint64_t hash, std::string_view key) {
   assert(state_ == State::kWriting || state_ == State::kFailed);
   if (state_ == State::kFailed) {
     return tl::unexpected(Error{Code::kIo, stem_ + ": an earlier write failed"});
   }
-  EncodeRowKey(key_, database, hash, key);  // RocksDB refuses one that does not rise.
+  EncodeRowKey(key_, database, hash, key);  // RocksDB rejects keys that are out of order.
   if (file_ && file_->FileSize() >= file_bytes_) {
     if (Status status = CloseFile(key_); !status) return status;
   }
@@ -90,7 +91,7 @@ Status SstCheckpointWriter::OpenFile(std::string begin) {
   return status.ok() ? Status() : Fail(status);
 }
 
-// Ends the file, whose stretch of keys ends before `end`.
+// Closes the file, whose key range ends before `end`.
 Status SstCheckpointWriter::CloseFile(const std::string& end) {
   for (const int database : deleted_databases_) {
     const std::string from = std::max(begin_, FirstRowKey(database));
@@ -138,7 +139,7 @@ Status SstCheckpointWriter::Ingest() {
   if (!status) return status;
   state_ = State::kIngested;
   if (!deleted_databases_.empty()) {
-    // Else what was deleted would lie there until other writes happen to push it down.
+    // Without a compaction, deleted rows would stay on disk until other writes cause one.
     if (const std::shared_ptr<CheckpointFamily> family = database_.Find(partition_)) {
       rocksdb::experimental::SuggestCompactRange(&family->database(), family->handle(), nullptr,
                                                  nullptr);

@@ -13,10 +13,9 @@
 
 namespace storage {
 
-// Where a checkpoint deletes whole databases, each file deletes just what lies in its own stretch
-// of keys. The rows of the same file are spared, since a file's rows and deletions have one
-// sequence number and a deletion acts on lower ones only; the other files lie elsewhere. So the
-// files of a checkpoint never overlap, and can go to the lowest level that is free there.
+// When a checkpoint deletes whole databases, each file deletes only its own key range. The file's
+// own rows survive: they share the deletion's sequence number, and a deletion affects only lower
+// ones. The files of a checkpoint therefore never overlap and can go to the lowest free level.
 class SstCheckpointWriter : public CheckpointWriter {
  public:
   // `stem` is the path that the files' names begin with.
@@ -47,10 +46,10 @@ class SstCheckpointWriter : public CheckpointWriter {
   State state_ = State::kWriting;
 
   std::unique_ptr<rocksdb::SstFileWriter> file_;  // Null between files.
-  std::string begin_;                             // Of the open file's stretch of keys.
+  std::string begin_;                             // The start of the open file's key range.
   std::vector<std::string> paths_;                // The open one is the last.
   uint64_t closed_bytes_ = 0;
-  std::string key_;  // The last one.
+  std::string key_;  // The last key written.
   std::set<int> deleted_databases_;
 };
 

@@ -21,8 +21,7 @@ class KeyspaceLoader : public Loader {
     assert(keyspace.size() == 0);
   }
 
-  // Rows come from a disk, so that nothing about them is taken for granted. Their order is what
-  // keeps a key from coming twice.
+  // Rows come from disk and are untrusted. The order check also rules out duplicate keys.
   Status Add(const CheckpointRow& row) override {
     if (row.database < 0 || row.database >= kDatabases) return Corrupt("no such database");
     if (row.hash != KeyHash(row.key, keyspace_.hash_seed())) return Corrupt("hash is another");

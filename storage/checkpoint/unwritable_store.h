@@ -1,4 +1,4 @@
-// The checkpoint store of a server that keeps nothing, in a directory that it may only read.
+// The checkpoint store of a server without persistence in a read-only directory.
 #pragma once
 
 #include <memory>
@@ -8,7 +8,7 @@
 
 namespace storage {
 
-// Has the checkpoints that are in `directory`, if any. Every attempt to write one fails with `why`.
+// Serves the checkpoints in `directory`, if any. Every write fails with `why`.
 Result<std::unique_ptr<CheckpointStore>> OpenUnwritableStore(const std::string& directory,
                                                              const std::string& why);
 

@@ -25,8 +25,10 @@ constexpr std::string_view kFirstLine = "loomcache-node-meta 2\n";
 constexpr std::string_view kFirstLineOfOld = "loomcache-node-meta 1\n";  // Had no replicas.
 constexpr std::string_view kFirstWord = "loomcache-node-meta ";
 constexpr size_t kNodeIdDigits = 40;
-constexpr std::array<std::string_view, 3> kStates = {"live", "wiping", "lost"};  // In their order.
-constexpr std::array<std::string_view, 3> kKeeps = {"always", "later", "nothing"};  // As Keeps.
+// Indexed by ReplicaRecord::State.
+constexpr std::array<std::string_view, 3> kStates = {"live", "wiping", "lost"};
+// Indexed by Keeps.
+constexpr std::array<std::string_view, 3> kKeeps = {"always", "later", "nothing"};
 constexpr uint64_t kReserveBytesMax = 4 << 20;
 constexpr uint64_t kReserveBytesMin = 512 << 10;
 
@@ -148,7 +150,7 @@ std::optional<ReplicaRecord> DecodeReplica(std::string_view text) {
 
 std::string_view WordOf(ReplicaRecord::State state) { return kStates[static_cast<size_t>(state)]; }
 
-// Text, for people to read; the lines stand in this order, and the checksum is of all lines before
+// The format is readable text with the lines in this order. The checksum covers all lines before
 // it. The membership document is opaque, so it is written in hexadecimal.
 std::string EncodeNodeMeta(const NodeMeta& meta) {
   std::string out(kFirstLine);
@@ -208,7 +210,7 @@ Result<NodeMeta> DecodeNodeMeta(std::string_view text) {
     ok = replica.has_value();
     if (ok) meta.replicas.push_back(*replica);
   }
-  // Lines that came later: a directory from before them has none.
+  // These lines are optional, because older versions did not write them.
   std::optional<std::set<uint32_t>> made_logs = std::set<uint32_t>();
   std::optional<std::set<uint32_t>> failed_logs = made_logs;
   if (!rest.empty()) {
@@ -236,7 +238,7 @@ std::string CurrentBootId() {
   std::ifstream file("/proc/sys/kernel/random/boot_id");
   std::string id;
   std::getline(file, id);
-  return id;  // Empty where there is none: then every boot counts as another one.
+  return id;  // Empty if unavailable. Every start then counts as a new boot.
 }
 
 Result<std::unique_ptr<DataDirectory>> DataDirectory::Open(Disk& disk, const Options& options) {
@@ -265,8 +267,8 @@ Status DataDirectory::Lock() {
   lock_ = open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
   if (lock_ < 0) {
     const int error = errno;
-    // In a directory that this process cannot write, nothing is to be protected from it. Where it
-    // can, as with a lock file of another user, it must not go on beside the server that holds it.
+    // A process that cannot write to the directory needs no lock. One that can (the lock file may
+    // belong to another user) must not run alongside the server that holds the lock.
     if (access(path_.c_str(), W_OK) != 0) return {};
     return tl::unexpected(Error{Code::kIo, "open " + path + ": " + std::strerror(error)});
   }
@@ -299,7 +301,7 @@ Status DataDirectory::Load(const Options& options) {
       meta.may_have_lost = true;
     }
   } else if (file.error().code == Code::kNotFound) {
-    // A node that lost its name must not pass for a new one: its logs speak for the old one.
+    // A node that lost its id must not start as a new node: its logs belong to the old id.
     const Result<std::vector<std::string>> wal = disk_.List(path_ + "/wal");
     if (wal && !wal->empty()) return Invalid(path + " is missing, but there are logs in " + path_);
     Result<std::string> node_id = DrawNodeId();
@@ -362,7 +364,7 @@ Status DataDirectory::MarkLogsMade(const std::set<uint32_t>& logs) {
 
 void DataDirectory::ReleaseReserve() { (void)disk_.Remove(path_ + "/reserve"); }
 
-// Only what is written is sure to have blocks of its own.
+// Writes the whole file, because only written bytes are sure to have allocated blocks.
 void DataDirectory::KeepReserve() {
   const std::string path = path_ + "/reserve";
   if (disk_.Open(path)) return;

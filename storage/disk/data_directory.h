@@ -3,7 +3,7 @@
 //
 //   <dir>/LOCK         held with flock while the process lives
 //   <dir>/node.meta    the facts below, replaced as a whole
-//   <dir>/reserve      space that is given up when there is none left for what must be written
+//   <dir>/reserve      space that is released for essential writes when the disk is full
 //   <dir>/wal/, <dir>/checkpoints/
 #pragma once
 
@@ -20,29 +20,29 @@
 
 namespace storage {
 
-// One replica that this node has, or is getting rid of.
+// A replica that this node holds or is removing.
 struct ReplicaRecord {
   enum class State : uint8_t {
-    kLive,    // Its log knows all that it promised.
-    kWiping,  // What its log and checkpoint hold is on its way out.
-    kLost,    // It may have forgotten something: it must not vote as if it had not.
+    kLive,    // Its log holds all its votes and acknowledged entries.
+    kWiping,  // Its log and checkpoint are being removed.
+    kLost,    // It may have lost state, and must not vote as if it were complete.
   };
   uint32_t partition = 0;
-  uint16_t generation = 0;  // Of its Raft id.
+  uint16_t generation = 0;  // Part of its Raft id.
   State state = State::kLive;
-  // The first members of its group, for one that was there from the beginning. Empty: it joined,
-  // and learns from the others who is a member.
+  // The initial members of the group. Empty for a replica that joined later, which learns the
+  // membership from its peers.
   std::vector<raft::NodeId> founders = {};
   bool operator==(const ReplicaRecord&) const = default;
 };
 
 std::string_view WordOf(ReplicaRecord::State state);  // "live", "wiping", "lost".
 
-// What is left of an acknowledged write, whatever its peers have.
+// The durability of acknowledged writes on this node alone.
 enum class Keeps : uint8_t {
-  kAlways,   // All, also after a power loss (appendfsync always).
-  kLater,    // What was synced in time (everysec, no).
-  kNothing,  // Nothing after any restart (appendonly no).
+  kAlways,   // All survive, even a power loss (appendfsync always).
+  kLater,    // Synced writes survive (everysec, no).
+  kNothing,  // None survive a restart (appendonly no).
 };
 
 struct NodeMeta {
@@ -50,18 +50,18 @@ struct NodeMeta {
   std::string cluster_id;       // Empty until known.
   uint32_t logs = 1;            // Shared logs; fixed at the first start (`partition % logs`).
   uint64_t starts = 0;          // Counts process starts, this one included.
-  std::string boot_id;          // Of the machine's boot in which the node last ran.
+  std::string boot_id;          // The machine's boot in which the node last ran.
   bool clean_shutdown = true;   // False while a process runs.
-  Keeps keeps = Keeps::kLater;  // Of what the process that runs, or ran last, acknowledges.
-  // A process has ended, or the machine went down under it, in a way that its `keeps` did not
-  // cover. Stays until MarkComplete, over any number of starts.
+  Keeps keeps = Keeps::kLater;  // Applies to the current or most recent process.
+  // A process or the machine stopped in a way that `keeps` did not cover. The flag persists across
+  // restarts until MarkComplete.
   bool may_have_lost = false;
   std::string cluster;  // The membership document; opaque here.
   std::vector<ReplicaRecord> replicas;
-  std::set<uint32_t> made_logs;  // Were opened once: one that is not there was lost.
-  // Logs of which a write or a sync failed, and which have not been replaced since.
+  std::set<uint32_t> made_logs;  // Logs that were created. A missing one was lost.
+  // Logs that had a failed write or sync and have not been replaced since.
   std::set<uint32_t> failed_logs;
-  uint64_t election_timeout_ms = 0;  // For how long its voters' promises last; 0: not known.
+  uint64_t election_timeout_ms = 0;  // The duration of its voters' promises; 0 if unknown.
   bool operator==(const NodeMeta&) const = default;
 };
 
@@ -71,11 +71,11 @@ class DataDirectory {
     std::string path;
     uint32_t logs = 1;            // For a new directory; an existing one keeps its own.
     std::string boot_id;          // This boot's; CurrentBootId() outside of tests.
-    Keeps keeps = Keeps::kLater;  // From now on.
+    Keeps keeps = Keeps::kLater;  // The durability of this process.
   };
 
-  // Creates what is missing. kInvalid, with a message for a person, when another process uses the
-  // directory, or when it is not one of ours or of a newer version.
+  // Creates missing files. Returns kInvalid with a readable message if the directory is in use by
+  // another process, is not a LoomCache directory, or has a newer version.
   static Result<std::unique_ptr<DataDirectory>> Open(Disk& disk, const Options& options);
   ~DataDirectory();
   DataDirectory(const DataDirectory&) = delete;
@@ -89,19 +89,19 @@ class DataDirectory {
   const NodeMeta& meta() const { return meta_; }
   // Durable when it returns. The node id and the number of logs must not change.
   Status Save(const NodeMeta& meta);
-  // A failed log must not be used again, also not by the next process: what its files show may not
-  // be on disk. If this cannot be saved, SharedLog::Open still counts only what it writes and syncs
-  // anew, so nothing is promised twice; but nobody asks the peers for it either.
+  // A failed log must not be reused, even after a restart: its files may show data that is not on
+  // disk. If the mark cannot be saved, SharedLog::Open still trusts only data that it rewrites and
+  // syncs. No promise is then made twice, but the node does not recover from its peers either.
   Status MarkLogFailed(uint32_t log);
   Status MarkLogReplaced(uint32_t log);
-  Status MarkLogsMade(const std::set<uint32_t>& logs);  // These too, beside those known before.
-  // Space for a start on a full disk: a few small files. KeepReserve makes it again, as large as
-  // there is space for.
+  Status MarkLogsMade(const std::set<uint32_t>& logs);  // Adds to the known logs.
+  // Frees space for the few small files that a start on a full disk needs. KeepReserve re-creates
+  // the reserve, as far as space allows.
   void ReleaseReserve();
   void KeepReserve();
-  // Nothing is missing (all was synced when it was acknowledged) or has come back from the peers.
+  // Records that no data is missing: all acknowledged writes were synced or recovered from peers.
   Status MarkComplete();
-  // The last thing that a process does, once all its logs are synced.
+  // Call this last, once all logs are synced.
   Status MarkCleanShutdown();
 
  private:
@@ -120,7 +120,7 @@ class DataDirectory {
 
 std::string CurrentBootId();
 
-// The document's text, and back. For DataDirectory, and for tools that look at one.
+// Convert node.meta to and from text, for DataDirectory and inspection tools.
 std::string EncodeNodeMeta(const NodeMeta& meta);
 Result<NodeMeta> DecodeNodeMeta(std::string_view text);
 

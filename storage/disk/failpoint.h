@@ -9,12 +9,12 @@
 //   wal.before_write          | a batch is about to be written to the shared log
 //   wal.after_write           | it was written, and is not synced
 //   wal.before_sync           | the shared log is about to be synced
-//   wal.after_sync            | it was synced, and nobody knows yet
+//   wal.after_sync            | it was synced, and the result is not reported yet
 //   wal.rotate                | the next segment is about to be used (and created, if not prepared)
 //   checkpoint.before_finish  | the checkpoint's rows are written, its last file is not closed
 //   checkpoint.after_finish   | its files are complete and synced
 //   checkpoint.before_ingest  | the files are about to become the current checkpoint
-//   checkpoint.after_ingest   | they are, and nobody knows yet
+//   checkpoint.after_ingest   | they were ingested, and the result is not reported yet
 //   checkpoint.load           | a partition's checkpoint is about to be read
 //   partition.skip_effect     | an effect of the log is about to be applied: fail leaves it out, so
 //                             | that this replica silently differs from its peers
@@ -28,7 +28,7 @@
 
 namespace storage {
 
-// What a configuration asks for. Thread-safe once parsed.
+// The configured failpoints. Thread-safe once parsed.
 class FailpointSet {
  public:
   enum class Action { kNone, kCrash, kSleep, kFail };
@@ -37,9 +37,9 @@ class FailpointSet {
     uint64_t sleep_ms = 0;
   };
 
-  // Returns what was wrong with the text, or nothing. Keeps what was right.
+  // Returns an error message, or an empty string. Valid entries are kept in either case.
   std::string Parse(std::string_view text);
-  // Counts a pass and says what is to happen.
+  // Counts a pass and returns the action to take.
   Decision Pass(std::string_view name);
 
  private:
@@ -55,7 +55,7 @@ class FailpointSet {
   std::deque<Point> points_;  // Atomics do not move.
 };
 
-// True when the named operation is to fail. Crashes or sleeps by itself. Any thread.
+// Returns true if the named operation must fail. May crash or sleep. Thread-safe.
 bool Failpoint(std::string_view name);
 
 // Whether failpoints work in this program.

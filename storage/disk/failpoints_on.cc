@@ -12,7 +12,7 @@
 namespace storage {
 namespace {
 
-// The one piece of state that belongs to the process: so does the environment that it comes from.
+// This state is global because it comes from the process's environment.
 FailpointSet& FromEnvironment() {
   static FailpointSet& set = *[] {
     auto* parsed = new FailpointSet;

@@ -17,7 +17,8 @@ class File {
  public:
   virtual ~File() = default;
   virtual Status WriteAt(uint64_t offset, std::string_view bytes) = 0;  // All of it, or an error.
-  virtual Status SyncData() = 0;  // fdatasync. After an error nobody knows what is on disk.
+  // Calls fdatasync. After an error the contents on disk are unknown.
+  virtual Status SyncData() = 0;
   virtual Result<size_t> ReadAt(uint64_t offset, char* out,
                                 size_t size) const = 0;  // Short only at the end.
   virtual Result<uint64_t> Size() const = 0;

@@ -46,7 +46,7 @@ class PosixFile : public File {
     return {};
   }
 
-  // Not repeated on EINTR: a sync that did not finish may have dropped what it was to write.
+  // Does not retry on EINTR: an interrupted sync may have dropped the dirty pages.
   Status SyncData() override {
     if (fdatasync(descriptor_) < 0) return Failed("fdatasync", path_, errno);
     return {};
@@ -71,8 +71,8 @@ class PosixFile : public File {
     return static_cast<uint64_t>(status.st_size);
   }
 
-  // Writes the zeros for real: a block that is only allocated turns each first sync of it into a
-  // change of metadata (measured: 143 us a sync against 116 us).
+  // Writes real zeros. The first sync of a merely allocated block also updates metadata (measured:
+  // 143 us a sync against 116 us).
   Status FillWithZeros(uint64_t size) {
     if (const int error = posix_fallocate(descriptor_, 0, static_cast<off_t>(size)); error != 0) {
       return Failed("allocate", path_, error);
@@ -83,7 +83,7 @@ class PosixFile : public File {
       if (Status status = WriteAt(offset, std::string_view(zeros).substr(0, piece)); !status) {
         return status;
       }
-      // Piece by piece, so that a log's sync beside us does not queue behind all of it.
+      // Sync each piece, so that a concurrent log sync does not wait for the whole file.
       if (Status status = SyncData(); !status) return status;
     }
     if (fsync(descriptor_) < 0) return Failed("fsync", path_, errno);
@@ -97,8 +97,8 @@ class PosixFile : public File {
   std::string path_;
 };
 
-// Btrfs gives every write new blocks, so that a preallocated file would need space once more. Where
-// this is not btrfs it changes nothing. Only works on an empty file.
+// Disables copy-on-write on Btrfs, where overwriting a preallocated file would need new space. Has
+// no effect on other file systems. The file must be empty.
 void WriteInPlace(int descriptor) {
   unsigned flags = 0;
   if (ioctl(descriptor, FS_IOC_GETFLAGS, &flags) != 0) return;
@@ -119,7 +119,8 @@ Status SyncDirectory(const std::string& path) {
   const int result = fsync(descriptor);
   const int error = errno;
   close(descriptor);
-  if (result < 0 && error == EINVAL) return {};  // Network file systems may not know this for one.
+  // Network file systems may not support syncing a directory.
+  if (result < 0 && error == EINVAL) return {};
   if (result < 0) return Failed("fsync directory", path, error);
   return {};
 }
@@ -134,7 +135,7 @@ class PosixDisk : public Disk {
     auto file = std::make_unique<PosixFile>(descriptor, path);
     WriteInPlace(descriptor);
     if (Status status = file->FillWithZeros(size); !status) {
-      unlink(path.c_str());  // Gives the space back, if that was what it lacked.
+      unlink(path.c_str());  // Free the space, in case the disk is full.
       return tl::unexpected(status.error());
     }
     if (Status status = SyncDirectory(ParentOf(path)); !status) {

@@ -1,5 +1,5 @@
-// A file of which some sectors may be unreadable: what can be read is read, and the rest is zeros
-// and remembered. For recovery, which loses no more than what is lost.
+// A file with possibly unreadable sectors, which read as zeros and are recorded. Recovery uses it
+// to salvage all readable data.
 #pragma once
 
 #include <cstdint>
@@ -11,17 +11,17 @@
 
 namespace storage {
 
-// What a disk writes or refuses as a whole; on larger ones the neighbours are refused too.
+// The unit that a disk writes or fails atomically. With larger sectors, neighbours fail too.
 inline constexpr uint64_t kSectorBytes = 512;
 
 class TolerantFile : public File {
  public:
   explicit TolerantFile(std::unique_ptr<File> file) : file_(std::move(file)) {}
 
-  // Never an error: what the disk refuses is tried again in small pieces, and those that it refuses
-  // again are zeros.
+  // Never fails. A failed read is retried in small pieces, and pieces that fail again read as
+  // zeros.
   Result<size_t> ReadAt(uint64_t offset, char* out, size_t size) const override;
-  // Whether something of [begin, end) was read in vain.
+  // Returns true if a read failed within [begin, end).
   bool IsUnreadable(uint64_t begin, uint64_t end) const;
 
   Status WriteAt(uint64_t offset, std::string_view bytes) override {
@@ -34,7 +34,7 @@ class TolerantFile : public File {
   size_t ReadPiece(uint64_t offset, char* out, size_t size) const;
 
   std::unique_ptr<File> file_;
-  mutable std::vector<uint64_t> unreadable_;  // Where pieces begin.
+  mutable std::vector<uint64_t> unreadable_;  // The offsets of the failed pieces.
 };
 
 }  // namespace storage

@@ -1,6 +1,5 @@
-// For a server that keeps nothing, where it may only read: shows what is on the real disk, and
-// keeps in memory, as long as it lives, what is created or changed. Nothing is removed for real
-// either.
+// An overlay for a server without persistence in a read-only directory. It shows the real disk, and
+// keeps created and changed files in memory. It removes nothing from the real disk.
 #pragma once
 
 #include <memory>

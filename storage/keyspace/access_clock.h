@@ -1,6 +1,6 @@
-// What the 24 access bits of an item mean, as in Redis: without LFU the seconds of its last use;
-// with LFU the minutes of that in the upper 16 bits, and below a counter that grows with the
-// logarithm of uses and decays with time
+// Interprets the 24 access bits of an item as Redis does. Without LFU they hold the time of the
+// last access in seconds. With LFU the upper 16 bits hold that time in minutes, and the rest a
+// logarithmic counter that decays with time
 // (https://redis.io/docs/latest/develop/reference/eviction/).
 #pragma once
 
@@ -27,7 +27,7 @@ class AccessClock {
   void Touch(Item& item, uint64_t& random) const {
     const uint32_t access = item.access();
     const uint32_t touched = counts ? Counted(access, random) : seconds_;
-    if (touched != access) item.set_access(touched);  // Reads had better not write to memory.
+    if (touched != access) item.set_access(touched);  // Avoid memory writes on reads.
   }
 
   int64_t IdleSeconds(uint32_t access) const { return (seconds_ - access) & 0xffffff; }

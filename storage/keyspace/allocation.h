@@ -1,6 +1,6 @@
-// How many bytes the allocator really gives for a request. Requests are rounded up to jemalloc's
-// size classes before they are made, so that the whole of an allocation is known to be ours, can be
-// counted without asking the allocator, and is the same in every build.
+// The real size of an allocation. Requests are rounded up to jemalloc's size classes in advance.
+// The whole allocation is then usable, and its size is known without asking the allocator and equal
+// in every build.
 #pragma once
 
 #include <bit>

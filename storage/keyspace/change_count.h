@@ -1,5 +1,4 @@
-// How much has changed since the last checkpoint, as Redis counts it for save points: see
-// Keyspace::changes.
+// Counts changes since the last checkpoint as Redis does for save points. See Keyspace::changes.
 #pragma once
 
 #include <cstdint>

@@ -9,11 +9,11 @@ namespace {
 // Collections above this many elements are freed as garbage, not in the command that deletes them.
 constexpr size_t kElementsFreedAtOnce = 128;
 
-// As in Redis, a page of a table that has become sparse may be empty: looking for `count` keys
-// must not walk all of it.
+// As in Redis, a scan of a sparse table may return an empty page instead of walking the whole
+// table.
 constexpr size_t kBucketsPerKey = 10;
 
-// Goes on from the hash `position`; the hash to go on from after that, 0 at the end.
+// Scans from the hash `position`. Returns the hash to resume at, or 0 at the end.
 uint64_t ScanTable(const Table& table, uint64_t position, size_t count, Database::Visitor visit) {
   if (table.size() == 0) return 0;
   size_t visited = 0;
@@ -138,7 +138,7 @@ Item* Database::Replace(const HashedKey& key, Type type) {
   if (!ref) return Create(key, type);
   Notify(key);
   MarkDirty(ref, key.hash);
-  // Its tombstone stays: the row of what comes now takes precedence over it.
+  // The tombstone stays: the new item's row takes precedence over it.
   Discard(Remove(ref, key.hash));
   return Add(key, ItemFactory::NewCollection(key.key, type, state_.hash_seed));
 }
@@ -170,7 +170,7 @@ void Database::Rename(const HashedKey& from, const HashedKey& to) {
 
   MarkDirty(source, from.hash);
   Item* item = ItemFactory::Rekey(Remove(source, from.hash), to.key);
-  item->set_flag(Item::kPersisted, false);  // That was the old key's.
+  item->set_flag(Item::kPersisted, false);  // The flag applied to the old key.
   if (const Table::SlotRef target = table_.Find(to.hash, to.key)) {
     MarkDirty(target, to.hash);
     // Its tombstone stays: the row that the moved value leaves takes precedence over it.
@@ -186,7 +186,7 @@ void Database::MoveTo(Database& target, const HashedKey& key) {
   Notify(key);
   MarkDirty(ref, key.hash);
   Item* item = Remove(ref, key.hash);
-  item->set_flag(Item::kPersisted, false);  // That was the key here.
+  item->set_flag(Item::kPersisted, false);  // The flag applied to this database.
   target.Add(key, item);
 }
 
@@ -220,7 +220,7 @@ Item* Database::SetExpiry(Item* item, const HashedKey& key, int64_t expire_at_ms
   return after;
 }
 
-// After a change, or when it is new.
+// Updates hashes_expiring_ for a new or changed item.
 void Database::TrackFields(uint64_t hash, Item* item) {
   const bool expire = item->type() == Type::kHash && item->hash().deadlines() != nullptr;
   if (expire == item->fields_expire()) return;

@@ -29,7 +29,7 @@ Words Of(const void* bytes, size_t size, uint64_t seed = 0) {
 
 Words Of(std::string_view bytes, uint64_t seed = 0) { return Of(bytes.data(), bytes.size(), seed); }
 
-// Of two parts in this order. Each part is of fixed size, so no other two look the same.
+// Hashes an ordered pair. Both parts have a fixed size, so the input is unambiguous.
 Words Join(const Words& first, const Words& second) {
   const uint64_t both[] = {first.low, first.high, second.low, second.high};
   return Of(both, sizeof both);
@@ -65,7 +65,7 @@ Words HashGroup(std::string_view name, const StreamGroup& group) {
   return value;
 }
 
-// Entry by entry: replicas may pack them into other blocks.
+// Hashes entry by entry, because replicas may have different block boundaries.
 Words HashStream(const Stream& stream) {
   Words value;
   std::string text;
@@ -102,7 +102,7 @@ Words HashValue(const Item& item) {
     case Type::kSortedSet:
       item.sorted_set().ForRange(
           0, item.value_size() - 1, /*reverse=*/false, [&](std::string_view member, double score) {
-            // Packed scores know no -0, the others do: one score here.
+            // Normalize -0, which only the unpacked encoding preserves.
             value = Join(value, Of(member, std::bit_cast<uint64_t>(score + 0.0)));
             return true;
           });

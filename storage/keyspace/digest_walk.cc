@@ -9,13 +9,13 @@
 namespace storage {
 namespace {
 
-// Reading a database before it is cleared takes a pause; above so many keys the walk is given up.
+// Reading a database before it is cleared blocks the thread. Above this size the walk is aborted.
 constexpr size_t kKeysReadBeforeClear = 4096;
-// Above so many keys changed ahead of it the walk hurries, so that its memory stays bounded.
+// The walk speeds up once this many keys ahead of it have changed, to bound its memory.
 constexpr size_t kKnownKeysMax = size_t{1} << 17;
 constexpr size_t kHurryKeys = 16;
 
-// What a key costs beside the bytes of its value: a cache miss or two, and its hashes.
+// The fixed cost of a key: a cache miss or two, and its hashes.
 constexpr size_t kKeyCost = 64;
 constexpr size_t kElementCost = 32;
 constexpr size_t kKeysAtOnce = 16;
@@ -77,14 +77,14 @@ void DigestWalk::Step(size_t cost_max) {
   for (size_t cost = 0; !done() && !lost_ && cost < cost_max;) cost += ReadSome(kKeysAtOnce);
 }
 
-// Goes on by about so many keys; what that cost.
+// Advances by about `keys` keys and returns the cost.
 size_t DigestWalk::ReadSome(size_t keys) {
   if (done()) return 0;
-  size_t cost = kKeyCost;  // Of looking at buckets that may be empty.
+  size_t cost = kKeyCost;  // Empty buckets cost time too.
   if (!cleared_[static_cast<size_t>(database_)]) {
     const int database = database_;
     cursor_ = keyspace_.database(database).Scan(cursor_, keys, [&](const Item& item) {
-      // After segments have merged, a bucket may begin before the place where the walk stands.
+      // After segments have merged, a bucket may begin before the cursor.
       if (IsPassed(database, keyspace_.Hash(item.key()).hash)) return;
       if (!known_.empty() && known_.contains(IdOf(database, item.key()))) return;
       Add(database, item);

@@ -1,9 +1,9 @@
-// Takes digests of a keyspace without stopping it: the state at the moment the walk was made, read
-// in slices on the owner's thread between commands. A key that is about to be changed and was not
-// read yet is read first, so the owner passes on what a ChangeObserver is told.
+// Digests a keyspace without stopping it. The walk reads the state at the time of its construction,
+// in slices on the owner's thread between commands. An unread key must be read before it changes,
+// so the owner forwards all ChangeObserver calls.
 //
-// Keys are sorted into ranges, each with a digest of its own, by what the caller's function says of
-// a key's bytes: it must not depend on this keyspace, or replicas could not compare.
+// The caller's function assigns each key to a range with its own digest. It must depend only on the
+// key's bytes, so that replicas can compare results.
 #pragma once
 
 #include <array>
@@ -25,19 +25,19 @@ class DigestWalk {
   // `keyspace` outlives the walk.
   DigestWalk(const Keyspace& keyspace, size_t ranges, RangeOf range_of);
 
-  // Before the change is made to memory, for each change until the walk has ended.
+  // Call these before each change until the walk has ended.
   void BeforeChange(int database, const HashedKey& key);
   void BeforeClear(int database);
 
   // Reads keys that cost about `cost_max` bytes of work; a large collection is read whole.
   void Step(size_t cost_max);
   bool done() const { return database_ == databases_; }
-  // Too much was cleared at once to be read before: there is no digest of that moment any more.
+  // True if a database was cleared that was too large to read first. The walk has no result then.
   bool lost() const { return lost_; }
   const std::vector<KeyspaceDigest>& digests() const { return digests_; }  // Once it is done.
 
  private:
-  // A key by 128 bits of hash: another one with the same bits will not be met.
+  // Identifies a key by a 128-bit hash. Collisions are negligible.
   struct KeyId {
     uint64_t low;
     uint64_t high;
@@ -53,16 +53,16 @@ class DigestWalk {
   void Add(int database, const Item& item);
 
   const Keyspace& keyspace_;
-  const int databases_;  // Others come into use only after it began.
+  const int databases_;  // Higher databases were unused when the walk began.
   const RangeOf range_of_;
   std::vector<KeyspaceDigest> digests_;
 
-  // The walk stands before the keys at `cursor_` of `database_`.
+  // The walk resumes at `cursor_` of `database_`.
   int database_ = 0;
   uint64_t cursor_ = 0;
   bool lost_ = false;
-  std::array<bool, kDatabases> cleared_ = {};  // What is in there now came later.
-  // Keys still to come that need no reading: they were read before a change, or are new.
+  std::array<bool, kDatabases> cleared_ = {};  // Their current keys are newer than the walk.
+  // Keys ahead of the cursor to skip: they are new, or were read before a change.
   std::unordered_set<KeyId, LowBits> known_;
 };
 

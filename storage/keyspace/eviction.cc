@@ -17,15 +17,15 @@ int64_t MarkOf(Order order, const Item& item) {
   return order == Order::kExpiry ? item.expire_at_ms() : int64_t{item.access()};
 }
 
-// The greater, the sooner it is to go.
-int64_t WorthOf(Order order, int64_t mark, const AccessClock& clock) {
+// Keys with a greater result are evicted first.
+int64_t EvictionScore(Order order, int64_t mark, const AccessClock& clock) {
   if (order == Order::kExpiry) return -mark;
   const auto access = static_cast<uint32_t>(mark);
   return order == Order::kIdle ? clock.IdleSeconds(access) : -int64_t{clock.Frequency(access)};
 }
 
-// Visits about `count` keys, of which there must be some, from a random place on: hashes are in no
-// order that users could know.
+// Visits about `count` keys from a random cursor. There must be at least one key. Hash order is
+// unrelated to any order that users see.
 void VisitSome(const Database& database, bool only_expiring, size_t count, uint64_t& random,
                Database::Visitor visit) {
   constexpr int kCursorBits = 53;
@@ -35,7 +35,7 @@ void VisitSome(const Database& database, bool only_expiring, size_t count, uint6
     ++seen;
     visit(item);
   };
-  // A scan ends at the end, or in a stretch without keys: there are some further on.
+  // A scan may stop at the end of the table or in an empty range, so retry until it finds a key.
   while (seen == 0) {
     cursor = only_expiring ? database.ScanExpiring(cursor, count, counted)
                            : database.Scan(cursor, count, counted);
@@ -58,7 +58,7 @@ std::optional<Evictor::Victim> Evictor::Next(const Keyspace& keyspace, const Evi
       pool_.pop_back();
       const HashedKey key{.key = taken_.key, .hash = taken_.hash};
       const Item* item = keyspace.database(taken_.database).Find(key);
-      // It is gone, or was used since it was seen: that spares it.
+      // Skip a key that was deleted or accessed since it was sampled.
       if (item == nullptr || MarkOf(policy.order, *item) != taken_.mark) continue;
       return Victim{taken_.database, key};
     }
@@ -66,11 +66,11 @@ std::optional<Evictor::Victim> Evictor::Next(const Keyspace& keyspace, const Evi
   return std::nullopt;
 }
 
-// About `count` keys that lie together. Each key has the same chance to be the first of them, which
-// counts where all are worth the same: those in sparse places would go again and again, however
-// often they are asked for. So a group counts by how large it is.
+// Samples about `count` adjacent keys. Each key must be equally likely to come first. Otherwise
+// ties would repeatedly evict the keys in sparse buckets, however popular they are. A group is
+// therefore weighted by its size.
 void Evictor::Draw(const Database& database, bool only_expiring, size_t count, uint64_t& random) {
-  constexpr size_t kBucketMax = 11;  // Hardly any has more keys.
+  constexpr size_t kBucketMax = 11;  // Few buckets have more keys.
   do {
     drawn_.clear();
     VisitSome(database, only_expiring, count, random,
@@ -96,7 +96,7 @@ std::optional<Evictor::Victim> Evictor::NextAtRandom(const Keyspace& keyspace, b
   return std::nullopt;
 }
 
-// False: there is no key that may go.
+// Returns false if no key can be evicted.
 bool Evictor::Sample(const Keyspace& keyspace, const EvictionPolicy& policy, uint64_t& random) {
   bool any = false;
   for (int index = 0; index < keyspace.databases_in_use(); ++index) {
@@ -112,9 +112,9 @@ bool Evictor::Sample(const Keyspace& keyspace, const EvictionPolicy& policy, uin
 void Evictor::Offer(const Keyspace& keyspace, Order order, int database, const Item& item) {
   const AccessClock& clock = *keyspace.access_clock();
   const int64_t mark = MarkOf(order, item);
-  const int64_t worth = WorthOf(order, mark, clock);
+  const int64_t worth = EvictionScore(order, mark, clock);
   const auto position = std::find_if(pool_.begin(), pool_.end(), [&](const Candidate& candidate) {
-    return WorthOf(order, candidate.mark, clock) >= worth;
+    return EvictionScore(order, candidate.mark, clock) >= worth;
   });
   const bool full = pool_.size() == kPoolMax;
   if (full && position == pool_.begin()) return;
@@ -123,7 +123,7 @@ void Evictor::Offer(const Keyspace& keyspace, Order order, int database, const I
     return candidate.hash == hash && candidate.database == database && candidate.key == item.key();
   };
   if (std::any_of(pool_.begin(), pool_.end(), is_same)) return;
-  // The worst makes room; its string is used again.
+  // Drop the worst candidate and reuse its string.
   Candidate fresh;
   auto to = position;
   if (full) {

@@ -1,6 +1,6 @@
-// Chooses the keys whose loss hurts least, as Redis does: a few keys are looked at each time, and
-// the best candidates seen so far are kept in a pool, which makes the choice nearly as good as a
-// whole order of all keys would (https://redis.io/docs/latest/develop/reference/eviction/).
+// Chooses keys to evict as Redis does. Each call samples a few keys, and a pool keeps the best
+// candidates so far. The result is nearly as good as sorting all keys
+// (https://redis.io/docs/latest/develop/reference/eviction/).
 #pragma once
 
 #include <cstdint>
@@ -13,11 +13,11 @@
 namespace storage {
 
 struct EvictionPolicy {
-  enum class Order { kNone, kIdle, kFrequency, kExpiry, kRandom };  // Who goes first.
+  enum class Order { kNone, kIdle, kFrequency, kExpiry, kRandom };
 
   Order order = Order::kNone;
   bool only_expiring = false;  // Keys without an expiry stay.
-  size_t samples = 5;          // Keys of each database that one choice looks at.
+  size_t samples = 5;          // Keys sampled per database and eviction.
   bool operator==(const EvictionPolicy&) const = default;
 };
 
@@ -28,10 +28,10 @@ class Evictor {
     HashedKey key;  // Valid until the next call.
   };
 
-  // The policy was changed, or the keyspace is another one: what was seen says nothing any more.
+  // Drops the candidates. Call it when the policy or the keyspace changes.
   void Forget() { pool_.clear(); }
-  // The key that is to go next, or nothing if none may go. `random` is a generator's state. The
-  // keyspace must have an access clock.
+  // Returns the next key to evict, if any. `random` is a generator's state. The keyspace must have
+  // an access clock.
   std::optional<Victim> Next(const Keyspace& keyspace, const EvictionPolicy& policy,
                              uint64_t& random);
 
@@ -40,7 +40,7 @@ class Evictor {
     std::string key;
     uint64_t hash = 0;
     int database = 0;
-    int64_t mark = 0;  // What the item said when it was seen: its access bits, or its deadline.
+    int64_t mark = 0;  // The item's access bits or deadline when it was sampled.
   };
   static constexpr size_t kPoolMax = 16;  // Redis's EVPOOL_SIZE.
 
@@ -53,7 +53,7 @@ class Evictor {
   std::vector<Candidate> pool_;  // The best one last.
   std::vector<const Item*> drawn_;
   Candidate taken_;
-  int next_database_ = 0;  // At random, databases take turns.
+  int next_database_ = 0;  // Random eviction cycles through the databases.
 };
 
 }  // namespace storage

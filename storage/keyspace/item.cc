@@ -12,14 +12,14 @@
 namespace storage {
 namespace {
 
-// Redis stores short strings beside their object up to this length, and says so.
+// Redis reports strings up to this length as "embstr".
 constexpr size_t kEmbeddedStringBytes = 44;
 
-// Large blocks of zeros come from the system as pages that cost nothing before they are used: so
-// SETBIT far behind the end of a value does not hold up the thread.
+// The kernel provides large zeroed blocks lazily, so a SETBIT far beyond the end of a value does
+// not stall the thread.
 char* Allocate(size_t bytes, bool zeros = false) {
   void* memory = zeros ? std::calloc(1, bytes) : std::malloc(bytes);
-  if (memory == nullptr) std::abort();  // Nothing can be answered truthfully without memory.
+  if (memory == nullptr) std::abort();  // No correct reply is possible without memory.
   return static_cast<char*>(memory);
 }
 
@@ -74,7 +74,7 @@ const char* Item::encoding() const {
 
 size_t Item::allocated_bytes() const {
   if (allocated_units_ != 0) return size_t{allocated_units_} * 16;
-  return AllocationBytes(size_t{key_offset_} + key_size_);  // Nothing is inline beside such a key.
+  return AllocationBytes(size_t{key_offset_} + key_size_);  // Such a long key has no inline value.
 }
 
 size_t Item::memory_bytes() const {
@@ -250,10 +250,10 @@ Item* ItemFactory::Resize(Item* item, size_t size) {
   const size_t inline_end = size_t{item->key_offset_} + item->key_size_ + size;
   const bool fits = external ? size <= item->external_capacity()
                              : size <= kInlineValueBytes && inline_end <= item->allocated_bytes();
-  bool is_zero = false;  // Behind the old value.
+  bool is_zero = false;  // True if the bytes after the old value are already zero.
   if (!fits) {
     constexpr size_t kLargeBytes = 1 << 20;
-    // Half as much again, so that appending n bytes one by one copies O(n) bytes in all.
+    // Grow by half, so that appending n bytes one by one copies O(n) bytes in total.
     const size_t capacity = AllocationBytes(size + size / 2);
     is_zero = capacity >= kLargeBytes;
     char* grown = Allocate(capacity, is_zero);
@@ -281,7 +281,7 @@ Item* ItemFactory::Resize(Item* item, size_t size) {
 }
 
 Item* ItemFactory::Reshape(Item* item, std::string_view key, bool expiry_slot) {
-  // The new key may be too long, or the old one have been, for the value to stay where it is.
+  // An inline value becomes external if the new key is too long. An external one stays external.
   const bool was_inline = item->type_ == Type::kString && !item->has_flag(Item::kExternal);
   const bool stays_inline = was_inline && key.size() <= kInlineKeyBytes;
   const bool external = item->type_ == Type::kString && !stays_inline;
@@ -322,7 +322,7 @@ Item* ItemFactory::WithExpiry(Item* item, int64_t expire_at_ms) {
     if (expire_at_ms == kNoExpiry) return item;
     item = Reshape(item, item->key(), true);
   }
-  // A slot once made stays, so that a key whose expiry comes and goes is not moved each time.
+  // The slot is never removed, so setting and clearing an expiry does not move the item each time.
   item->set_expiry(expire_at_ms);
   return item;
 }

@@ -1,7 +1,7 @@
-// One key with its value: what a table slot points to. A string's bytes lie in the item itself when
-// they are short; a collection is a pointer.
+// One key with its value; table slots point to items. A short string is stored in the item. A
+// collection is a pointer, except that a Hash is itself one pointer and is embedded.
 //
-// In memory, one allocation, so that reading a short string costs one cache miss:
+// An item is one allocation, so that reading a short string costs one cache miss:
 //   header (16 bytes) | expiry i64, if it ever had one | value pointer, unless inline | key |
 //   inline value
 #pragma once
@@ -42,9 +42,9 @@ class Item {
     return (flags_ & kExpirySlot) ? Load<int64_t>(ExpiryOffset(type_)) : kNoExpiry;
   }
   bool expires() const { return expire_at_ms() != kNoExpiry; }
-  // It is a hash, and fields of it have deadlines.
+  // True for a hash with field deadlines.
   bool fields_expire() const { return (flags_ & kFieldsExpire) != 0; }
-  // False: nothing about it hangs on the time.
+  // False if neither the key nor any field can expire.
   bool may_expire() const { return (flags_ & (kExpirySlot | kFieldsExpire)) != 0; }
 
   // Each requires the type it names.
@@ -77,7 +77,7 @@ class Item {
     access_[2] = static_cast<uint8_t>(access >> 16);
   }
 
-  // What the item and its value occupy, as the allocator rounds it.
+  // The size of the item and its value, as the allocator rounds it.
   size_t memory_bytes() const;
   // Elements of a collection, bytes of a string.
   size_t value_size() const;
@@ -88,17 +88,17 @@ class Item {
   friend class CaptureWalk;
 
   static constexpr size_t kHeaderBytes = 16;
-  // A collection's pointer begins where a string has its size, and ends 4 bytes behind the header.
+  // A collection's pointer overlays value_size_ and ends 4 bytes after the header.
   static constexpr size_t kCollectionOffset = 12;
   enum Flag : uint8_t {
-    kExpirySlot = 1,  // There is room for an expiry; it may hold kNoExpiry.
+    kExpirySlot = 1,  // The item has an expiry field, which may hold kNoExpiry.
     kExternal = 2,    // A string whose bytes are an allocation of their own.
     kGrown = 4,       // Written to in place (APPEND, SETRANGE): its encoding is raw, as in Redis.
     kPersisted = 8,   // A checkpoint may hold the key, so its deletion must leave a tombstone.
-    kFieldsExpire = 16,  // See fields_expire(); the database keeps it true.
+    kFieldsExpire = 16,  // See fields_expire(). The database maintains it.
   };
 
-  // When the item last changed, in terms of captures: see Epoch in keyspace_state.h. 0 is clean.
+  // The capture epoch of the last change, or 0 if the item is clean. See KeyspaceState::epoch.
   uint8_t epoch() const { return epoch_; }
 
   Item() = default;
@@ -124,7 +124,7 @@ class Item {
   static constexpr size_t ExpiryOffset(Type type) {
     return type == Type::kString ? kHeaderBytes : kCollectionOffset + sizeof(void*);
   }
-  void set_expiry(int64_t at_ms) { Store(ExpiryOffset(type_), at_ms); }  // Into its slot.
+  void set_expiry(int64_t at_ms) { Store(ExpiryOffset(type_), at_ms); }  // Requires kExpirySlot.
   // Only external strings and collections have a pointer, external strings also a capacity.
   size_t pointer_offset() const {
     if (type_ != Type::kString) return kCollectionOffset;
@@ -144,14 +144,14 @@ class Item {
   uint8_t epoch_ = 0;
   uint8_t key_offset_ = 0;
   uint8_t access_[3] = {0, 0, 0};
-  uint8_t allocated_units_ = 0;  // Of 16 bytes; 0: too large to say, derived from the key's size.
+  uint8_t allocated_units_ = 0;  // Units of 16 bytes. 0: too large, derived from the key's size.
   uint32_t key_size_ = 0;
-  uint32_t value_size_ = 0;  // Of a string only.
+  uint32_t value_size_ = 0;  // Strings only.
 };
 
 static_assert(sizeof(Item) == 16);
 
-// Makes, resizes and frees items. Apart from Item so that readers of an item do not meet it.
+// Creates, resizes and frees items. It is a separate class to keep Item's interface small.
 class ItemFactory {
  public:
   static constexpr size_t kInlineValueBytes = 448;
@@ -167,12 +167,12 @@ class ItemFactory {
 
   // Writes a string's new value where the old one is; false if it does not fit or would waste much.
   static bool Overwrite(Item* item, std::string_view value);
-  // Cuts a string or fills it with zeros to `size`, with room to grow. The item may move.
+  // Truncates or zero-pads a string to `size`, with spare capacity. The item may move.
   static Item* Resize(Item* item, size_t size);
   static char* MutableString(Item* item);
 
-  // The same value, access and flags under another key or expiry; the old item is freed, unless it
-  // could be changed in place. The value does not move unless it lies in the item.
+  // Change the key or expiry and keep the value, access bits and flags. The old item is freed
+  // unless it is changed in place. That invalidates references to an inline string or a Hash.
   static Item* Rekey(Item* item, std::string_view key);
   static Item* WithExpiry(Item* item, int64_t expire_at_ms);
 

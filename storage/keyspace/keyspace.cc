@@ -28,7 +28,7 @@ void Garbage::AddTable(Table& table) {
 Keyspace::Keyspace(uint64_t hash_seed) : state_(hash_seed) {}
 
 Keyspace::~Keyspace() {
-  assert(state_.capture == nullptr);  // It would read what is gone.
+  assert(state_.capture == nullptr);  // A capture would read freed memory.
   for (const auto& database : databases_) {
     if (database) state_.garbage_bin().AddTable(database->table_);
   }
@@ -46,7 +46,7 @@ void Keyspace::Clear(int index) {
 
   if (state_.capture != nullptr) state_.capture->BeforeClear(index, database.table_);
   if (database.table_.size() != 0) state_.garbage_bin().AddTable(database.table_);
-  Table unused(state_.hash_seed, &state_.table_bytes);  // Its items are those of the other table.
+  Table unused(state_.hash_seed, &state_.table_bytes);  // The main table owns the items.
   unused.TakeFrom(database.expiring_);
   unused.TakeFrom(database.hashes_expiring_);
   database.AccountItems(0, database.item_bytes_);
@@ -60,13 +60,13 @@ void Keyspace::ClearAll() {
 
 void Keyspace::Swap(int database, int other) {
   if (database == other) return;
-  // Observers are told twice, since keys that were there change, and also those that are there now.
-  const auto tell = [&] {
+  // Notify observers before and after the swap, because both the old and the new keys change.
+  const auto notify = [&] {
     if (state_.observer == nullptr) return;
     state_.observer->OnClear(database);
     state_.observer->OnClear(other);
   };
-  tell();
+  notify();
   if (state_.capture != nullptr) state_.capture->BeforeSwap(database, other);
   this->database(database).SwapWith(this->database(other));
   for (const int index : {database, other}) {
@@ -75,7 +75,7 @@ void Keyspace::Swap(int database, int other) {
     state_.database_deleted[at] = true;
     state_.database_replaced[at] = true;
   }
-  tell();
+  notify();
 }
 
 size_t Keyspace::size() const {

@@ -30,8 +30,7 @@ class Database {
   Item* Find(const HashedKey& key) { return LookUp(key).item; }
   const Item* Find(const HashedKey& key) const { return const_cast<Database*>(this)->Find(key); }
 
-  // The result of a key lookup, which saves a following write its own. Valid until the next change
-  // to this database.
+  // The result of a key lookup, for reuse by a write. Valid until the next change to this database.
   struct Lookup {
     Item* item = nullptr;     // Null if the key does not exist.
     Table::SlotRef ref = {};  // Optional: a write that needs it finds it by the item's address.
@@ -41,8 +40,7 @@ class Database {
     return {.item = ref ? ref.item() : nullptr, .ref = ref};
   }
 
-  // Brings the key's bucket towards the cache; a pipeline calls it for all its keys, then
-  // PrefetchItem for all, then Find.
+  // A pipeline calls Prefetch for all its keys, then PrefetchItem for all, then Find.
   void Prefetch(uint64_t hash) const { table_.Prefetch(hash); }          // The bucket.
   void PrefetchItem(uint64_t hash) const { table_.PrefetchItem(hash); }  // The item, after that.
 
@@ -54,24 +52,25 @@ class Database {
   // Like PutStringUntil, for a key that the caller has looked up. Accepts kNoExpiry.
   Item* PutStringAt(const Lookup& old, const HashedKey& key, std::string_view value,
                     int64_t expire_at_ms);
-  // Writes `bytes` at `offset` of the string under `key`, filling any gap with zeros; creates the
-  // key. Keeps the expiry, and room to grow: appending (offset = size) again and again is cheap.
+  // Writes `bytes` at `offset` of the string, filling any gap with zeros. Creates a missing key and
+  // keeps the expiry. Spare capacity makes repeated appends cheap.
   Item* WriteString(const HashedKey& key, size_t offset, std::string_view bytes);
   // Creates an empty collection (not a string) under a key that does not exist.
   Item* Create(const HashedKey& key, Type type);
-  // The same in the place of whatever is there.
+  // Like Create, but replaces any existing value.
   Item* Replace(const HashedKey& key, Type type);
   // Takes an item that was made elsewhere (RESTORE), under a key that does not exist.
   Item* Insert(const HashedKey& key, Item* item);
   bool Delete(const HashedKey& key);
   // Moves the value and its expiry to `to`, replacing what was there. `from` must exist.
   void Rename(const HashedKey& from, const HashedKey& to);
-  // The same to another database, where the key must not be.
+  // Moves the key to another database, where it must not exist.
   void MoveTo(Database& target, const HashedKey& key);
 
-  // Every change in place to a collection stands between these two. BeginChange marks the item
-  // dirty, hands its old state to a running checkpoint and tells the observer; EndChange accounts
-  // the memory and deletes the item if its collection became empty (the pointer is then dead).
+  // These two calls bracket every in-place change to a collection. BeginChange marks the item
+  // dirty, hands its old state to a running checkpoint and notifies the observer. EndChange
+  // accounts the memory and deletes the item if its collection is empty, which invalidates the
+  // pointer.
   void BeginChange(Item* item, const HashedKey& key);
   void EndChange(Item* item, const HashedKey& key);
 
@@ -80,16 +79,16 @@ class Database {
 
   size_t size() const { return table_.size(); }              // Keys, expired ones included.
   size_t expiring_size() const { return expiring_.size(); }  // Keys with an expiry.
-  size_t item_bytes() const { return item_bytes_; }          // Of its keys and values.
+  size_t item_bytes() const { return item_bytes_; }          // Keys and values.
   size_t table_bytes() const {
     return table_.memory_bytes() + expiring_.memory_bytes() + hashes_expiring_.memory_bytes();
   }
-  int64_t average_expiry_ms(
-      int64_t now_ms) const;  // Average ms to live over a sample; 0 without any.
+  // Returns the average time to live of a sample, or 0 if no key expires.
+  int64_t average_expiry_ms(int64_t now_ms) const;
 
-  // Visits at least about `count` keys from the place `cursor` (0: the start) and returns the
-  // cursor to go on from, 0 at the end. Every key present from the first call to the last is
-  // visited at least once. A cursor has at most 53 bits. `visit` must not change the database.
+  // Visits about `count` keys or more from `cursor` (0: the start). Returns the next cursor, or 0
+  // at the end. Every key present from the first call to the last is visited at least once. A
+  // cursor has at most 53 bits. `visit` must not change the database.
   using Visitor = base::FunctionRef<void(const Item&)>;
   uint64_t Scan(uint64_t cursor, size_t count, Visitor visit) const;
   // Keys with a lower hash were visited before a scan came to `cursor`.
@@ -99,7 +98,7 @@ class Database {
   // Visits up to about `count` keys that have an expiry, from `cursor` on; for active expiry. Same
   // cursor rules.
   uint64_t ScanExpiring(uint64_t cursor, size_t count, Visitor visit) const;
-  // The same for hashes of which fields have a deadline.
+  // The same for hashes with field deadlines.
   size_t hashes_expiring_size() const { return hashes_expiring_.size(); }
   uint64_t ScanExpiringHashes(uint64_t cursor, size_t count, Visitor visit) const;
 
@@ -108,8 +107,8 @@ class Database {
   friend class CaptureWalk;
   friend class KeyspaceLoader;
 
-  // Cursors are hashes without their lowest 11 bits, which are 0 where a bucket begins. What is
-  // left is exact in a double and positive in an int64, whatever a client reads it into.
+  // A cursor is a hash without its lowest 11 bits, which are 0 at the start of a bucket. Clients
+  // can therefore hold it exactly in a double or a signed int64.
   static constexpr int kCursorShift = 11;
 
   Database(KeyspaceState* state, int index)
@@ -119,13 +118,13 @@ class Database {
         expiring_(state->hash_seed, &state->table_bytes),
         hashes_expiring_(state->hash_seed, &state->table_bytes) {}
 
-  Item* Add(const HashedKey& key, Item* item);  // A new item, of this epoch.
-  void AddLoaded(uint64_t hash, Item* item);    // An item as the checkpoint has it: clean.
+  Item* Add(const HashedKey& key, Item* item);  // Adds a dirty item.
+  void AddLoaded(uint64_t hash, Item* item);    // Adds a clean item from a checkpoint.
   void Notify(const HashedKey& key) {
     if (state_.observer != nullptr) state_.observer->OnChange(index_, key);
   }
   void MarkDirty(const Table::SlotRef& ref, uint64_t hash);
-  Item* Remove(const Table::SlotRef& ref, uint64_t hash);  // The item, owned by the caller now.
+  Item* Remove(const Table::SlotRef& ref, uint64_t hash);  // The caller owns the result.
   void Discard(Item* item);                                // Frees it, at once or as garbage.
   void TrackExpiry(uint64_t hash, const Item* before, bool had_expiry, Item* after);
   void TrackFields(uint64_t hash, Item* item);
@@ -139,43 +138,44 @@ class Database {
   KeyspaceState& state_;
   const int index_;
   Table table_;
-  Table expiring_;         // Those of table_'s items that have an expiry.
-  Table hashes_expiring_;  // Those that have fields with a deadline.
+  Table expiring_;         // The items of table_ that have an expiry.
+  Table hashes_expiring_;  // The items of table_ that have field deadlines.
   size_t item_bytes_ = 0;
 };
 
 class Keyspace {
  public:
-  // The seed hashes keys; replicas may differ in it, a checkpoint keeps it.
+  // The seed is for key hashes. It may differ between replicas, and checkpoints store it.
   explicit Keyspace(uint64_t hash_seed);
   ~Keyspace();
   Keyspace(const Keyspace&) = delete;
   Keyspace& operator=(const Keyspace&) = delete;
 
-  // Made when it is first asked for: most keyspaces need but one.
+  // Creates the database on first use. Most keyspaces need only one.
   Database& database(int index) { return At(index); }
   const Database& database(int index) const { return At(index); }
-  // Those behind them have never held a key: who looks at all need not look there.
+  // Databases from this index on have never held a key, so iterations can skip them.
   int databases_in_use() const { return state_.databases_in_use; }
   HashedKey Hash(std::string_view key) const;
 
-  void Clear(int database);  // What it held becomes garbage; nothing is freed here.
+  void Clear(int database);  // The contents become garbage; nothing is freed here.
   void ClearAll();
-  // All that each of the two holds is the other's. At once; the next checkpoint writes both anew.
+  // Swaps two databases in constant time. The next checkpoint rewrites both.
   void Swap(int database, int other);
-  // What Clear and the deletion of large collections left to free: destroy it on any thread. Null
-  // if there is none.
+  // Returns the memory that Clear and the deletion of large collections left to free, or null. Any
+  // thread may destroy it.
   std::unique_ptr<Garbage> TakeGarbage() { return std::move(state_.garbage); }
 
   // Items, collections and tables, as the allocator rounds them.
   size_t memory_bytes() const { return state_.item_bytes + state_.table_bytes; }
   size_t size() const;
   uint64_t hash_seed() const { return state_.hash_seed; }
-  // Keys changed since the last capture began (a key once).
+  // The number of changes counted since the last capture began.
   uint64_t changes() const { return state_.changes; }
 
   void set_observer(ChangeObserver* observer) { state_.observer = observer; }
-  // How uses of keys are noted, for eviction; outlives this. Writes of whole values are uses.
+  // The clock records accesses for eviction and must outlive this. Writing a whole value is an
+  // access.
   void set_access_clock(const AccessClock* clock) { state_.access = clock; }
   const AccessClock* access_clock() const { return state_.access; }
   void Touch(Item& item) { state_.Touch(item); }
@@ -191,7 +191,7 @@ class Keyspace {
     return *database;
   }
 
-  mutable KeyspaceState state_;  // A database that is made holds on to it.
+  mutable KeyspaceState state_;  // Mutable because At() hands it to new databases.
   mutable std::array<std::unique_ptr<Database>, kDatabases> databases_;
 };
 

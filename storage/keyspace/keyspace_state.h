@@ -1,5 +1,5 @@
-// What the databases of one keyspace share: memory counts, the observer, and what the next
-// checkpoint must hold.
+// The state shared by the databases of one keyspace: memory counts, the observer, and the changes
+// for the next checkpoint.
 #pragma once
 
 #include <array>
@@ -14,7 +14,7 @@
 
 namespace storage {
 
-inline constexpr int kDatabases = 128;  // As many as the setting `databases` may allow.
+inline constexpr int kDatabases = 128;  // The maximum of the setting `databases`.
 
 // A key with its hash under the keyspace's seed, computed once per command.
 struct HashedKey {
@@ -22,7 +22,7 @@ struct HashedKey {
   uint64_t hash = 0;
 };
 
-// Told of every change to a key, before the change is made to memory. Must not call back.
+// Is notified before every change to a key. It must not call back into the keyspace.
 class ChangeObserver {
  public:
   virtual ~ChangeObserver() = default;
@@ -36,13 +36,13 @@ class CaptureSink {
   virtual ~CaptureSink() = default;
   // The item is about to be changed or deleted, for the first time since the capture began.
   virtual void BeforeChange(int database, uint64_t hash, Item& item) = 0;
-  // The database is about to be emptied; takes its table if it is still to be read out.
+  // The database is about to be cleared. The sink takes the table if it still has to capture it.
   virtual void BeforeClear(int database, Table& table) = 0;
   // The two databases are about to take each other's tables.
   virtual void BeforeSwap(int database, int other) = 0;
 };
 
-// What was cleared and is still to be freed: that takes long, and may be done on any thread.
+// Deleted data that is not freed yet. Freeing is slow and may run on any thread.
 class Garbage {
  public:
   Garbage() = default;
@@ -50,11 +50,11 @@ class Garbage {
   Garbage(const Garbage&) = delete;
   Garbage& operator=(const Garbage&) = delete;
 
-  void AddTable(Table& table);  // With its items; leaves it empty.
+  void AddTable(Table& table);  // Takes the items too, and leaves `table` empty.
   void AddItem(Item* item) { items_.push_back(item); }
 
  private:
-  size_t bytes_ = 0;  // The tables' account.
+  size_t bytes_ = 0;  // The memory counter of tables_.
   std::vector<std::unique_ptr<Table>> tables_;
   std::vector<Item*> items_;
 };
@@ -68,22 +68,23 @@ struct KeyspaceState {
   int databases_in_use = 1;
   ChangeObserver* observer = nullptr;
   std::unique_ptr<Garbage> garbage;
-  const AccessClock* access = nullptr;  // Null: uses are not noted.
-  uint64_t access_random = 1;           // Its generator; nothing else hangs on it.
+  const AccessClock* access = nullptr;  // Null if accesses are not recorded.
+  uint64_t access_random = 1;           // Generator state, used only by `access`.
 
   void Touch(Item& item) {
     if (access != nullptr) access->Touch(item, access_random);
   }
 
-  // An item carries the epoch of its last change; each capture begins a new one. An item of an
-  // earlier epoch is dirty and waits for the capture to read it out, which sets 0: clean. So a key
-  // that was changed since the capture began is told from one that was dirty before.
+  // Each capture begins a new epoch, and an item carries the epoch of its last change. An item of
+  // an earlier epoch is dirty until the capture reads it and sets 0 (clean). This distinguishes
+  // keys changed during the capture from keys that were dirty before it.
   uint8_t epoch = 1;
   uint64_t changes = 0;
   CaptureSink* capture = nullptr;
-  std::array<Tombstones, kDatabases> tombstones;       // Since the last capture began.
-  std::array<bool, kDatabases> database_deleted = {};  // The same. Tombstones are of later.
-  // The same: every key there counts as dirty, whatever its item says.
+  std::array<Tombstones, kDatabases> tombstones;  // Since the last capture began.
+  // Cleared since the last capture began. The database's tombstones are newer than that.
+  std::array<bool, kDatabases> database_deleted = {};
+  // Replaced since the last capture began. All keys count as dirty, whatever their epoch.
   std::array<bool, kDatabases> database_replaced = {};
   bool checkpoint_lost = false;  // The last capture failed: every key counts as dirty.
 

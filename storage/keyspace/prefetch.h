@@ -1,4 +1,4 @@
-// Asks the processor to bring a cache line nearer.
+// Prefetches a cache line.
 #pragma once
 
 namespace storage {

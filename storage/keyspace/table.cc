@@ -11,7 +11,7 @@ namespace {
 
 void* AllocateAligned(size_t bytes) {
   void* memory = std::aligned_alloc(alignof(Bucket), bytes);
-  if (memory == nullptr) std::abort();  // Nothing can be answered truthfully without memory.
+  if (memory == nullptr) std::abort();  // No correct reply is possible without memory.
   std::memset(memory, 0, bytes);
   return memory;
 }
@@ -39,7 +39,7 @@ Table::SlotRef Table::FindItem(uint64_t hash, const Item* item) const {
     for (int slot = 0; slot < Bucket::kSlots; ++slot) {
       if (bucket->slots[slot] == raw && bucket->fingerprints[slot] != 0) return {bucket, slot};
     }
-    assert(bucket->chained());  // The item is there.
+    assert(bucket->chained());  // The item must exist.
   }
 }
 
@@ -97,7 +97,7 @@ void Table::Append(Bucket* bucket, const Moved& moved) {
   int slot = 0;
   while (slot < Bucket::kSlots && bucket->fingerprints[slot] != 0) ++slot;
   if (slot == Bucket::kSlots) {
-    // The last slot makes room for the pointer to the next bucket, and moves there.
+    // The last item moves to the new bucket, and its slot becomes the link.
     const int last = Bucket::kSlots - 1;
     Bucket* next = NewBucket();
     next->slots[0] = bucket->slots[last];
@@ -217,7 +217,7 @@ void Table::Start() {
 void Table::DoubleDirectory() { ResizeDirectory(directory_depth_ + 1); }
 
 void Table::HalveDirectory() {
-  // Not as soon as it could: a segment that splits again should not double it again.
+  // Halve one level late, so that the next split does not double the directory again.
   while (directory_depth_ > 2 && segments_of_depth_[directory_depth_] == 0 &&
          segments_of_depth_[directory_depth_ - 1] == 0) {
     ResizeDirectory(directory_depth_ - 1);
@@ -262,9 +262,8 @@ Table::SegmentRange Table::SegmentAt(uint64_t position) const {
 
 const Item* Table::Random(uint64_t random) const {
   if (size_ == 0) return nullptr;
-  // A random place of a random bucket, until one is taken: so a key in a full bucket is no less
-  // likely than one in an empty neighbourhood. Two buckets' worth of places covers nearly all
-  // chains.
+  // Draw random slots until one is occupied, so that keys in full and sparse buckets are equally
+  // likely. The slots of two buckets cover nearly all chains.
   constexpr int kTries = 500;
   for (int i = 0; i < kTries; ++i) {
     random = random * 6364136223846793005ULL + 1442695040888963407ULL;
@@ -279,7 +278,7 @@ const Item* Table::Random(uint64_t random) const {
     const int slot = choice % Bucket::kSlots;
     if (bucket->fingerprints[slot] != 0) return ItemOf(bucket->slots[slot]);
   }
-  // Very sparse: the first key from a random place on.
+  // The table is very sparse. Take the first key after a random hash.
   for (uint64_t position = random;;) {
     const BucketRange range = BucketAt(position);
     const Item* found = nullptr;

@@ -1,13 +1,13 @@
-// Items found by key: extendible hashing in pure hash order. A directory, indexed by the top bits
-// of the hash, points to segments of 64 buckets; within a segment of depth d the next 6 bits after
-// the d shared ones choose the bucket. Directory order times bucket order is therefore the order of
-// hashes, and stays so while segments split and merge: a place in it is just a hash.
+// Maps keys to items by extendible hashing. A directory, indexed by the top bits of the hash,
+// points to segments of 64 buckets. In a segment of depth d, the 6 bits after the d shared ones
+// choose the bucket. Buckets are therefore in hash order, even while segments split and merge, and
+// a hash serves as an iteration position.
 //
 // A bucket is one cache line of seven slots. A slot's upper 16 bits, which no address uses, keep 16
 // bits of the hash: a split moves items without touching them, and a wrong key is almost never
 // touched either.
 //
-// The table does not own its items: a database's keys with an expiry stand in two tables.
+// The table does not own its items: a key with an expiry is in two tables.
 #pragma once
 
 #include <bit>
@@ -53,10 +53,11 @@ class Table {
   static constexpr int kBucketBits = 6;
   static constexpr int kBuckets = 1 << kBucketBits;
   static constexpr uint32_t kSplitItems = kBuckets * Bucket::kSlots * 4 / 5;
-  static constexpr uint32_t kMergeItems = kBuckets * Bucket::kSlots * 2 / 5;  // Of both buddies.
+  // Counts both buddies together.
+  static constexpr uint32_t kMergeItems = kBuckets * Bucket::kSlots * 2 / 5;
   static constexpr int kDepthMax = 40;
 
-  // Where an item stands. Valid until the next Insert or Erase.
+  // Refers to an item's slot. Valid until the next Insert or Erase.
   struct SlotRef {
     Bucket* bucket = nullptr;
     int slot = 0;
@@ -65,14 +66,14 @@ class Table {
     Item* item() const { return ItemOf(bucket->slots[slot]); }
     bool dirty() const { return (bucket->marks >> slot & 1) != 0; }
     void Clean() const { bucket->marks = static_cast<uint8_t>(bucket->marks & ~(1U << slot)); }
-    // Another item under the same key.
+    // `other` must have the same key.
     void Replace(Item* other) const {
       bucket->slots[slot] = (bucket->slots[slot] & kTagMask) | Address(other);
     }
   };
 
-  // A bucket, or a segment, and the hashes it holds: from `first_hash` to before `next_hash`; 0
-  // there is the end of all hashes.
+  // A bucket or segment with its hash range [first_hash, next_hash). A `next_hash` of 0 means the
+  // end of the hash space.
   struct BucketRange {
     Bucket* bucket;
     uint64_t first_hash;
@@ -84,13 +85,13 @@ class Table {
     bool dirty;
   };
 
-  // Adds what the table's own memory comes to to `*account`, which outlives it, and keeps it true.
+  // The table tracks its own memory in `*account`, which must outlive it.
   Table(uint64_t hash_seed, size_t* account) : hash_seed_(hash_seed), account_(account) {}
   ~Table() { FreeSegments(); }
   Table(const Table&) = delete;
   Table& operator=(const Table&) = delete;
 
-  // All that `other` has, leaving it empty.
+  // Takes the contents of `other` and leaves it empty.
   void TakeFrom(Table& other);
 
   size_t size() const { return size_; }
@@ -111,7 +112,7 @@ class Table {
       if (!bucket->chained()) return {};
     }
   }
-  // The same for an item known to be there.
+  // Finds an item by its address. It must be in the table.
   SlotRef FindItem(uint64_t hash, const Item* item) const;
 
   void Prefetch(uint64_t hash) const {
@@ -121,7 +122,7 @@ class Table {
     if (size_ == 0) return;
     const Bucket* bucket = BucketOf(hash);
     const uint64_t matches = bucket->Matches(Fingerprint(hash));
-    // Only an overflowing bucket has its items elsewhere; that is rare enough to go without.
+    // Chained buckets are rare, so they are not prefetched.
     if (matches != 0) PrefetchLine(ItemOf(bucket->slots[std::countr_zero(matches) >> 3]));
   }
 
@@ -135,10 +136,10 @@ class Table {
 
   BucketRange BucketAt(uint64_t position) const;    // The table must not be empty.
   SegmentRange SegmentAt(uint64_t position) const;  // The same.
-  // To be called when a walk leaves the segment at `position`: finds out whether it is dirty still.
+  // Recomputes the dirty flag of the segment at `position`. A walk calls it at the segment's end.
   void RefreshDirty(uint64_t position);
 
-  // Visits every place of a bucket and of those chained to it.
+  // Visits every occupied slot of a bucket chain.
   template <typename Visit>
   static void ForEachIn(Bucket* bucket, const Visit& visit) {
     for (;; bucket = bucket->next()) {
@@ -155,11 +156,11 @@ class Table {
   }
 
   uint64_t HashOf(const Item* item) const;
-  // Each item with nearly the same chance; null when empty.
+  // Picks an item almost uniformly. Returns null if the table is empty.
   const Item* Random(uint64_t random) const;
 
  private:
-  // Of one segment, kept at the first directory entry that points to it.
+  // Stored at the first directory entry that points to the segment.
   struct SegmentInfo {
     uint32_t items = 0;
     bool dirty = false;  // False: no slot in it is dirty.
@@ -174,12 +175,12 @@ class Table {
     bool dirty;
   };
 
-  // The 16 hash bits kept in a slot: those after the first 8, which is what splits to depths 2 to
-  // 17 ask for, that is up to some 70 million keys. Others hash the key again.
+  // A slot keeps the 16 hash bits after the first 8. They serve splits to depths 2 to 17, or up to
+  // about 70 million keys. Other splits hash the key again.
   static constexpr int kTagShift = 40;
   static constexpr uint64_t kTagMask = 0xffff'0000'0000'0000ULL;
-  static constexpr uintptr_t kDepthMask =
-      63;  // Segments are aligned to 64, and leave these bits free.
+  // Segments are aligned to 64, which leaves these bits free.
+  static constexpr uintptr_t kDepthMask = 63;
 
   static uint8_t Fingerprint(uint64_t hash) {
     const auto low = static_cast<uint8_t>(hash);
@@ -219,7 +220,7 @@ class Table {
   bool HashBit(uint64_t raw, int bit_from_top) const;
   void Append(Bucket* bucket, const Moved& moved);
   template <typename Target>
-  void MoveOut(const Bucket& bucket, const Target& target);  // Frees what is chained to it.
+  void MoveOut(const Bucket& bucket, const Target& target);  // Frees the chained buckets.
 
   Segment* NewSegment();
   void FreeSegment(Segment* segment);
@@ -233,8 +234,8 @@ class Table {
   size_t size_ = 0;
   std::unique_ptr<uintptr_t[]> entries_;  // A Segment*, with its depth in the low bits.
   std::unique_ptr<SegmentInfo[]> infos_;
-  int directory_depth_ =
-      0;  // At least 1 once there are entries, so that IndexOf's shift is defined.
+  // At least 1 once there are entries, so that IndexOf's shift is defined.
+  int directory_depth_ = 0;
   size_t segments_ = 0;
   size_t segments_of_depth_[kDepthMax + 1] = {};
   size_t memory_bytes_ = 0;

@@ -1,5 +1,5 @@
-// Keys deleted since the last capture began, to be read out in order of (hash, key). Deleting only
-// appends; a bin of hashes is sorted when the reader comes to it, so that there is no pause.
+// The keys deleted since the last capture began, readable in (hash, key) order. A deletion only
+// appends. The reader sorts one bin of hashes at a time, which avoids a long pause.
 #pragma once
 
 #include <cstdint>
@@ -37,10 +37,10 @@ class TombstoneReader {
   void Advance();
 
  private:
-  void Settle();  // Goes on to the next bin that holds anything, once this one is used up.
+  void Settle();  // Advances to the next non-empty bin once the current one is exhausted.
 
   const Tombstones& tombstones_;
-  std::vector<std::pair<uint64_t, std::string_view>> sorted_;  // Of one bin, viewing it.
+  std::vector<std::pair<uint64_t, std::string_view>> sorted_;  // Views the current bin.
   size_t next_ = 0;
   size_t next_bin_ = 0;
   bool done_ = false;

@@ -1,4 +1,4 @@
-// Values as checkpoints hold them. Decoding trusts nothing: what is malformed is kCorrupt.
+// Encodes values for checkpoints. Decoding validates everything and returns kCorrupt on bad input.
 #pragma once
 
 #include <memory>
@@ -18,8 +18,7 @@ using ItemPtr = std::unique_ptr<Item, ItemDeleter>;
 // Appends the item's type, expiry and value; not its key.
 void EncodeValue(const Item& item, std::string& out);
 
-// A new item under `key` from what EncodeValue wrote; the seed is for a collection's own hash
-// table.
+// Creates an item from the output of EncodeValue. The seed is for a collection's own hash table.
 Result<ItemPtr> DecodeValue(std::string_view key, std::string_view value, uint64_t hash_seed);
 
 }  // namespace storage

@@ -30,8 +30,8 @@ int64_t TakeSigned(Reader& in, size_t bytes) {
 // Whether all of `in` has been read up to its end mark.
 bool AtEnd(const Reader& in) { return in.ok() && in.rest().empty(); }
 
-// --- Listpack: bytes u32 | count u16 | elements | 0xff
-// An element is as in storage/types/packed.h.
+// Listpack: bytes u32 | count u16 | elements | 0xff
+// Elements are as in storage/types/packed.h.
 
 size_t BackSize(size_t size) {
   // The bounds are Redis's: one less than would fit.
@@ -65,8 +65,8 @@ bool VisitListpackElement(uint8_t head, Reader& in, ElementVisitor visit) {
   }
 }
 
-// --- Ziplist: bytes u32 | tail u32 | count u16 | entries | 0xff
-// An entry: size of the one before, u8, or 0xfe and u32 | head | data
+// Ziplist: bytes u32 | tail u32 | count u16 | entries | 0xff
+// Entry: size of the previous entry, u8, or 0xfe and u32 | head | data
 
 bool VisitZiplistEntry(uint8_t head, Reader& in, ElementVisitor visit) {
   switch (head >> 6) {

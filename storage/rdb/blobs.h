@@ -1,6 +1,6 @@
-// Strings in which Redis keeps small collections whole. Each function calls `visit` for every
-// element in order and returns false if the bytes are malformed or `visit` returns false; a view
-// lives until `visit` returns. The bytes are hostile.
+// Reads the strings in which Redis stores small collections. Each function calls `visit` for every
+// element in order, and returns false if the bytes are malformed or `visit` returns false. A view
+// is valid until `visit` returns. The bytes are untrusted.
 #pragma once
 
 #include <string_view>
@@ -13,7 +13,7 @@ using ElementVisitor = base::FunctionRef<bool(std::string_view)>;
 
 bool ForEachInListpack(std::string_view blob, ElementVisitor visit);
 bool ForEachInZiplist(std::string_view blob, ElementVisitor visit);
-bool ForEachInZipmap(std::string_view blob, ElementVisitor visit);  // Fields and values in turn.
+bool ForEachInZipmap(std::string_view blob, ElementVisitor visit);  // Fields and values alternate.
 bool ForEachInIntset(std::string_view blob, ElementVisitor visit);
 
 }  // namespace storage::rdb

@@ -8,8 +8,7 @@ namespace {
 
 constexpr uint64_t kPolynomial = 0x95ac9329ac4bc9b5u;  // 0xad93d23594c935a9, lowest bit first.
 
-// kTables[k][b]: what byte b does to the checksum when k more bytes follow it. With eight of them a
-// word is taken at a time.
+// kTables[k][b] is the contribution of byte b when k more bytes follow it (slicing-by-8).
 constexpr auto kTables = [] {
   std::array<std::array<uint64_t, 256>, 8> tables{};
   for (uint64_t byte = 0; byte < 256; ++byte) {

@@ -1,4 +1,4 @@
-// The checksum behind RDB data: CRC-64 with Jones's polynomial, as Redis calculates it.
+// The checksum of RDB data: CRC-64 with the Jones polynomial, as in Redis.
 #pragma once
 
 #include <cstdint>

@@ -21,7 +21,7 @@ using Visitor = ElementVisitor;
 using Elements = base::FunctionRef<bool(Visitor)>;
 
 std::optional<Type> TypeOf(ValueType type, uint16_t version) {
-  // Where Valkey's types begin to differ from Redis's.
+  // From this type on, Valkey's numbers differ from Redis's.
   const bool differs = type >= ValueType::kHashOfValkey;
   if (differs && (type == ValueType::kHashOfValkey) != (version >= kFirstOfValkey)) {
     return std::nullopt;
@@ -125,11 +125,11 @@ bool FillList(List& list, Elements elements, const DecodeOptions& options) {
 bool FillSet(Set& set, Elements elements, const DecodeOptions& options) {
   return elements([&](std::string_view member) {
     options.progress();
-    return set.Add(member, options.thresholds);  // False for one that is there already.
+    return set.Add(member, options.thresholds);  // False for a duplicate.
   });
 }
 
-// Hands elements on in twos.
+// Visits the elements in pairs.
 bool ForEachPair(Elements elements,
                  base::FunctionRef<bool(std::string_view, std::string_view)> visit) {
   std::optional<std::string> first;
@@ -183,16 +183,16 @@ bool FillHashOfValkey(Hash& hash, Reader& in, const DecodeOptions& options) {
     const std::string value = in.TakeString();
     const auto deadline_ms = in.Take<int64_t>();
     if (!in.ok() || deadline_ms < kNone) return false;
-    // 0 is a time, long past, and is no deadline here.
+    // In Valkey 0 is a time in the past, but here it means no deadline.
     const int64_t at_ms = deadline_ms == kNone ? 0 : std::max<int64_t>(deadline_ms, 1);
     if (!AddWithDeadline(hash, field, value, static_cast<uint64_t>(at_ms), options)) return false;
   }
   return in.ok();
 }
 
-// The deadlines in it are whole, 0 for none.
+// The deadlines are absolute; 0 means none.
 bool FillHashListpackEx(Hash& hash, Reader& in, const DecodeOptions& options) {
-  (void)in.Take<uint64_t>();  // The earliest.
+  (void)in.Take<uint64_t>();  // The earliest deadline.
   std::vector<std::string> row;
   const bool whole = ForEachInListpack(in.TakeString(), [&](std::string_view element) {
     row.emplace_back(element);
@@ -250,8 +250,8 @@ bool Fill(Item& item, ValueType type, Reader& in, const DecodeOptions& options) 
   }
 }
 
-// As in Redis, a hash or a sorted set that comes packed stays so, however long its elements are:
-// the server that it comes from was told so. Up to where a packed one is a sensible thing.
+// As in Redis, a hash or sorted set that arrives packed stays packed even with long elements,
+// because the source server was configured that way. A sanity limit still applies.
 Thresholds ThresholdsFor(ValueType type, Thresholds thresholds) {
   constexpr size_t kPackedValueMax = 8 << 10;
   if (type == ValueType::kHashZiplist || type == ValueType::kHashListpack) {

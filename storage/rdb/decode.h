@@ -1,8 +1,8 @@
-// Makes items of RDB values: of all types and encodings that Redis writes up to 8.6 and Valkey up
-// to 9.0, and the ones that Redis 7.0 reads from older versions.
+// Decodes RDB values into items. It supports all types and encodings that Redis writes up to 8.6
+// and Valkey up to 9.0, and the older ones that Redis 7.0 reads.
 //
-// Values come from anybody who may send RESTORE. A malformed one gives null, costs no more memory
-// than a small multiple of its size, and never harms.
+// Values come from RESTORE and are untrusted. A malformed one safely yields null, and uses at most
+// a small multiple of its size in memory.
 #pragma once
 
 #include <cstdint>
@@ -21,15 +21,15 @@ struct DecodeOptions {
   uint64_t hash_seed = 0;  // For a collection's own hash table.
   Thresholds thresholds;
   int64_t expire_at_ms = kNoExpiry;
-  uint16_t version = kVersion;         // Of the payload: some types mean another thing in Valkey.
+  uint16_t version = kVersion;         // The payload's version. Some types differ in Valkey.
   base::FunctionRef<void()> progress;  // Called for each element.
 };
 
 // Takes a type and its value off `in`.
 ItemPtr DecodeItem(std::string_view key, Reader& in, const DecodeOptions& options);
 
-// For an error message, if `value` is of a type that cannot be read: its number, and what it is if
-// that is known. Else empty.
+// Describes an unsupported type for an error message: its number and, if known, its name. Returns
+// an empty string for a supported type.
 std::string UnknownType(std::string_view value, uint16_t version);
 
 }  // namespace storage::rdb

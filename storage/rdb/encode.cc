@@ -55,7 +55,7 @@ void EncodeList(const List& list, Progress progress, std::string& out) {
 void AppendIntset(const Set& set, Progress progress, std::string& out) {
   int64_t min = 0;
   int64_t max = 0;
-  std::string values;  // Of eight bytes each, made narrower below.
+  std::string values;  // Eight bytes each, narrowed below.
   set.ForEach([&](std::string_view member) {
     progress();
     const int64_t value = ParseInteger(member).value_or(0);
@@ -87,8 +87,8 @@ void EncodeSet(const Set& set, Progress progress, std::string& out) {
   });
 }
 
-// With the earliest deadline first, as eight bytes. Each field is preceded by its own: 0 for none,
-// else 1 more than it is later than the earliest.
+// The earliest deadline comes first, in eight bytes. Each field is preceded by 0 for no deadline,
+// or by its deadline - earliest + 1.
 void EncodeHashWithDeadlines(const Hash& hash, Progress progress, std::string& out) {
   const int64_t first_ms = hash.deadlines()->first();
   AppendType(out, ValueType::kHashMetadata);
@@ -139,7 +139,7 @@ void EncodeSortedSet(const SortedSet& set, Progress progress, std::string& out) 
   }
   AppendType(out, ValueType::kSortedSet2);
   AppendLength(out, set.size());
-  // From the highest score down: Redis inserts each at the head of its list then.
+  // Write in descending order, so that Redis inserts each member at the head of its skip list.
   set.ForRange(0, set.size() - 1, /*reverse=*/true, [&](std::string_view member, double score) {
     progress();
     AppendString(out, member);

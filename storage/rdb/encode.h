@@ -1,5 +1,5 @@
-// Writes items as Redis 7.0 does, so that it can read them, and what reads its files can, too. Only
-// hashes with fields that expire take a reader of 7.4's format: no earlier Redis has them.
+// Encodes items in the format of Redis 7.0, for Redis and other RDB readers. Only hashes with field
+// deadlines need the format of 7.4, which introduced them.
 #pragma once
 
 #include <string>

@@ -1,4 +1,4 @@
-// Redis's RDB format, as far as single values go: what DUMP gives and RESTORE takes.
+// Redis's RDB format for single values, as used by DUMP and RESTORE.
 //
 //   type u8 | value | version u16 | CRC-64 of all before it, u64; both little-endian
 //
@@ -15,10 +15,10 @@
 
 namespace storage::rdb {
 
-inline constexpr uint16_t kVersion = 10;             // Redis 7.0's. What is written, but for
-inline constexpr uint16_t kVersionOfDeadlines = 12;  // hashes with fields that expire: 7.4's.
-// From this version on they are Valkey's, whose types from 22 on are others than Redis's. Which
-// types a reader knows is what matters, not the version: newer ones still write the old types.
+inline constexpr uint16_t kVersion = 10;             // Redis 7.0. Written by default.
+inline constexpr uint16_t kVersionOfDeadlines = 12;  // Redis 7.4. Written for field deadlines.
+// Versions from this one on are Valkey's, whose types from 22 on differ from Redis's. Readability
+// depends on the type and not on the version: newer versions still write the old types.
 inline constexpr uint16_t kFirstOfValkey = 80;
 
 // Names as in Redis, for the versions that wrote them. 6 and 7 are modules' values.
@@ -34,19 +34,19 @@ enum class ValueType : uint8_t {
   kSetIntset = 11,
   kSortedSetZiplist = 12,
   kHashZiplist = 13,
-  kListQuicklist = 14,  // Of ziplists.
+  kListQuicklist = 14,  // Nodes are ziplists.
   kStreamListpacks = 15,
   kHashListpack = 16,
   kSortedSetListpack = 17,
-  kListQuicklist2 = 18,  // Of listpacks, and long elements plain.
+  kListQuicklist2 = 18,  // Nodes are listpacks or plain long elements.
   kStreamListpacks2 = 19,
   kSetListpack = 20,
   kStreamListpacks3 = 21,  // Consumers have two times.
   kHashOfValkey = 22,      // Each field with its value and a deadline i64, -1 for none.
   kHashMetadata = 24,      // Fields with deadlines: see encode.cc.
-  kHashListpackEx = 25,    // The same in a listpack: field, value, deadline in turn.
-  kStreamListpacks4 = 26,  // Remembers what producers have sent.
-  kStreamListpacks5 = 27,  // Pending entries may be nobody's.
+  kHashListpackEx = 25,    // The same as a listpack of (field, value, deadline).
+  kStreamListpacks4 = 26,  // Adds the producers' deduplication state.
+  kStreamListpacks5 = 27,  // Pending entries may have no consumer.
 };
 
 enum class StringEncoding : uint8_t { kInt8 = 0, kInt16 = 1, kInt32 = 2, kLzf = 3 };

@@ -11,11 +11,11 @@ namespace {
 constexpr size_t kHeaderBytes = 6;
 constexpr char kEnd = '\xff';
 
-// Elements of this size are the first whose `back` has one byte more than it would have to.
+// The smallest element size whose `back` is one byte longer than necessary.
 constexpr size_t kOddBackFrom = 16383;
 
-// In groups of seven bits, to be read from the last byte on. Where one byte more is taken than
-// would have to be, Redis takes it, too, and would lose its way otherwise.
+// Writes groups of seven bits, to be read backwards. At some sizes Redis uses one byte more than
+// necessary, and would misparse the shorter form.
 void AppendBack(std::string& out, size_t size) {
   const int groups = size <= 127        ? 1
                      : size < 16383     ? 2

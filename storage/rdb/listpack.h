@@ -22,8 +22,8 @@ class ListpackWriter {
   void AppendAll(const ListpackWriter& other);
   void AppendAll(const Packed& elements);
   size_t count() const { return count_; }
-  size_t size() const { return bytes_.size() + 1; }  // Of what Finish will return.
-  std::string Finish();                              // Begins a new one.
+  size_t size() const { return bytes_.size() + 1; }  // The size of Finish's result.
+  std::string Finish();                              // Also resets the writer.
 
  private:
   void Append(const PackedElement& element);

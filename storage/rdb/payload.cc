@@ -9,7 +9,7 @@ namespace {
 
 constexpr size_t kFooterBytes = sizeof(uint16_t) + sizeof(uint64_t);
 
-// Of the format that a reader has to know.
+// Returns the lowest format version that a reader needs.
 uint16_t VersionOf(std::string_view value) {
   const bool has_deadlines = value.starts_with(static_cast<char>(ValueType::kHashMetadata));
   return has_deadlines ? kVersionOfDeadlines : kVersion;

@@ -1,4 +1,4 @@
-// What stands behind a value that travels alone: the version of its format, and a checksum.
+// The trailer of a DUMP payload: the format version and a checksum.
 #pragma once
 
 #include <cstdint>
@@ -8,13 +8,13 @@
 
 namespace storage::rdb {
 
-// Appends both to what EncodeItem wrote.
+// Appends the trailer to the output of EncodeItem.
 void SealPayload(std::string& payload);
 struct Payload {
   std::string_view value;
   uint16_t version = 0;
 };
-// Nothing if it has changed on its way.
+// Returns nullopt if the payload is damaged.
 std::optional<Payload> OpenPayload(std::string_view payload);
 
 }  // namespace storage::rdb

@@ -78,7 +78,7 @@ std::string Reader::TakeCompressed() {
   const uint64_t compressed_size = TakeLength();
   const uint64_t size = TakeLength();
   const std::string_view compressed = TakeBytes(compressed_size);
-  // Three bytes of LZF data stand for 264 at most, so that a false size costs no memory.
+  // Three bytes of LZF data expand to at most 264. This bounds the memory for a forged size.
   constexpr uint64_t kRatioMax = 264 / 3;
   if (!ok_ || size == 0 || size > kStringBytesMax || size / kRatioMax > compressed.size()) {
     Fail();
@@ -98,7 +98,7 @@ double Reader::TakeTextDouble() {
   if (size == 255) return -std::numeric_limits<double>::infinity();
   if (size == 254) return std::numeric_limits<double>::infinity();
   const std::optional<double> value = size == 253 ? std::nullopt : ParseDouble(TakeBytes(size));
-  if (!value) Fail();  // 253 is NaN, which no score is.
+  if (!value) Fail();  // 253 is NaN, which is not a valid score.
   return value.value_or(0);
 }
 

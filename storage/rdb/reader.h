@@ -1,6 +1,5 @@
-// Takes values off RDB data. The data is hostile until proven otherwise: what does not fit makes
-// ok() false for good, everything taken from then on is empty or 0, and no length is believed
-// before there are bytes for it.
+// Reads untrusted RDB data. Malformed input makes ok() false permanently, and all later reads
+// return empty or 0. Every length is checked against the remaining bytes.
 #pragma once
 
 #include <cstdint>
@@ -21,7 +20,7 @@ class Reader {
   std::string_view rest() const { return rest_; }
   void Fail() { ok_ = false, rest_ = {}; }
 
-  // Until the data ends.
+  // The view is valid as long as the data.
   std::string_view TakeBytes(uint64_t size);
   // A fixed number of bytes, little-endian.
   template <typename T>
@@ -33,7 +32,7 @@ class Reader {
   }
   uint64_t TakeLength();
   std::string TakeString();
-  double TakeTextDouble();  // Of kSortedSet.
+  double TakeTextDouble();  // Reads a score of kSortedSet.
 
  private:
   struct Length {

@@ -35,8 +35,6 @@ StreamId TakeId(Reader& in) {
   return {ms, in.TakeLength()};
 }
 
-// --- Groups ---
-
 void EncodeGroup(std::string_view name, const StreamGroup& group, Progress progress,
                  std::string& out) {
   AppendString(out, name);
@@ -63,7 +61,7 @@ void EncodeGroup(std::string_view name, const StreamGroup& group, Progress progr
   }
 }
 
-// What the group has been given, without who has it, in the order of ids.
+// Reads the group's pending entries in id order, without their consumers.
 std::vector<PendingEntry> TakePending(Reader& in, Progress progress) {
   std::vector<PendingEntry> pending;
   const uint64_t count = in.TakeLength();
@@ -78,7 +76,7 @@ std::vector<PendingEntry> TakePending(Reader& in, Progress progress) {
   return pending;
 }
 
-// Each entry is one consumer's.
+// Each entry belongs to exactly one consumer.
 bool GiveTo(NamedConsumer& consumer, StreamId id, std::vector<PendingEntry>& pending,
             StreamGroup& group) {
   const auto entry = std::ranges::lower_bound(pending, id, {}, &PendingEntry::id);
@@ -104,8 +102,8 @@ bool TakeConsumer(ValueType type, Reader& in, std::vector<PendingEntry>& pending
   return in.ok();
 }
 
-// How many entries a group has read whose last one is `id`. Redis 5 did not write it down; it is
-// known at both ends only. Nothing has been deleted, as far as its streams tell.
+// Derives the entries read by a group whose last id is `id`, which Redis 5 did not store. The count
+// is known only at the two ends. Streams of that version record no deletions.
 int64_t EntriesUpTo(const Stream& stream, StreamId id) {
   const auto all = static_cast<int64_t>(stream.entries_added());
   if (all == 0 || id < stream.first_id()) return 0;
@@ -113,8 +111,8 @@ int64_t EntriesUpTo(const Stream& stream, StreamId id) {
   return id == stream.first_id() ? 1 : StreamGroup::kUnknown;
 }
 
-// Entries that consumers have given back (XNACK of Redis 8.8). Here each is somebody's: the first
-// consumer gets them, from whom all may claim them, as it was given them long ago.
+// Reads entries that consumers released (XNACK of Redis 8.8). Every pending entry needs an owner
+// here, so the first consumer gets them. Their old delivery time lets any consumer claim them.
 bool TakeReleased(Reader& in, std::vector<PendingEntry>& pending, Progress progress,
                   StreamGroup& group) {
   const uint64_t count = in.TakeLength();
@@ -150,10 +148,10 @@ bool TakeGroup(ValueType type, Reader& in, Progress progress, Stream& stream) {
          });
 }
 
-// What a stream remembers of its producers' messages, to add none twice: nobody asks here.
+// Skips the producers' deduplication state, which LoomCache does not use.
 void SkipProducers(Reader& in, Progress progress) {
-  (void)in.TakeLength();  // For how long.
-  (void)in.TakeLength();  // How many.
+  (void)in.TakeLength();  // Retention time.
+  (void)in.TakeLength();  // Size limit.
   const uint64_t producers = in.TakeLength();
   for (uint64_t i = 0; i < producers && in.ok(); ++i) {
     (void)in.TakeString();
@@ -164,8 +162,8 @@ void SkipProducers(Reader& in, Progress progress) {
       (void)TakeId(in);
     }
   }
-  (void)in.TakeLength();  // How many were added,
-  (void)in.TakeLength();  // and how many were there already.
+  (void)in.TakeLength();  // Messages added.
+  (void)in.TakeLength();  // Duplicates.
 }
 
 bool TakeNodes(Reader& in, Progress progress, Stream& stream) {
@@ -195,7 +193,7 @@ void EncodeStream(const Stream& stream, Progress progress, std::string& out) {
   };
   stream.ForEach([&](const StreamEntry& entry) {
     progress();
-    if (!node.HasRoom()) finish();
+    if (!node.HasCapacity()) finish();
     node.Append(entry);
     return true;
   });
@@ -218,7 +216,7 @@ bool DecodeStream(ValueType type, Reader& in, Progress progress, Stream& stream)
   stream.set_last_id(last_id);
   stream.set_entries_added(stream.size());
   if (HasCounters(type)) {
-    (void)TakeId(in);  // The first one: the entries tell.
+    (void)TakeId(in);  // The first id, which the entries imply.
     stream.set_max_deleted_id(TakeId(in));
     stream.set_entries_added(std::max<uint64_t>(in.TakeLength(), stream.size()));
   }

@@ -7,7 +7,7 @@
 //     pending: how many | each: id of 16 bytes | last delivery, Unix time in ms, u64 | deliveries
 //     consumers: how many | each: name | last seen, u64 | pending: how many | each: id of 16 bytes
 //
-// Ids of 16 bytes are big-endian, all others two lengths.
+// Ids of 16 bytes are big-endian. All other ids are written as two lengths.
 #pragma once
 
 #include <string>

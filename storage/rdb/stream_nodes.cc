@@ -130,7 +130,7 @@ void AppendNumber(ListpackWriter& out, uint64_t number) {
 
 }  // namespace
 
-bool StreamNodeWriter::HasRoom() const {
+bool StreamNodeWriter::HasCapacity() const {
   constexpr size_t kBytes = 4096;   // stream-node-max-bytes
   constexpr size_t kEntries = 100;  // stream-node-max-entries
   return entries_ == 0 || (entries_ < kEntries && listed_.size() < kBytes);

@@ -18,11 +18,11 @@ namespace storage::rdb {
 // Gathers entries into a node.
 class StreamNodeWriter {
  public:
-  bool HasRoom() const;  // Also when it is empty.
+  bool HasCapacity() const;  // True for an empty node.
   void Append(const StreamEntry& entry);
   size_t entries() const { return entries_; }
-  StreamId id() const { return id_; }  // Of the first entry, and of the node.
-  std::string Finish();                // Begins a new one.
+  StreamId id() const { return id_; }  // The node's id is that of its first entry.
+  std::string Finish();                // Also resets the writer.
 
  private:
   bool HasOurNames(const StreamEntry& entry) const;
@@ -30,7 +30,7 @@ class StreamNodeWriter {
   StreamId id_;
   size_t entries_ = 0;
   std::vector<std::string> names_;
-  ListpackWriter listed_;  // Entries only: how many there are stands before them.
+  ListpackWriter listed_;  // The entries, without the counts that precede them.
 };
 
 // Appends the entries of a node to `stream`. False if they are malformed or out of order.

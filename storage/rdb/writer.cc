@@ -14,7 +14,7 @@ void AppendEncoding(std::string& out, StringEncoding encoding) {
   out.push_back(static_cast<char>(0xc0 | static_cast<int>(encoding)));
 }
 
-// False for text that does not stand for a small integer.
+// Returns false unless the text is a small integer.
 bool AppendAsInteger(std::string& out, std::string_view text) {
   const std::optional<int64_t> value = ParseInteger(text);
   if (!value) return false;
@@ -33,7 +33,7 @@ bool AppendAsInteger(std::string& out, std::string_view text) {
   return true;
 }
 
-// False for what does not become shorter by at least four bytes.
+// Returns false unless compression saves at least four bytes.
 bool AppendCompressed(std::string& out, std::string_view text) {
   std::string compressed(text.size() - 4, '\0');
   const unsigned size = lzf_compress(text.data(), static_cast<unsigned>(text.size()),
@@ -64,7 +64,7 @@ void AppendLength(std::string& out, uint64_t length) {
 }
 
 void AppendString(std::string& out, std::string_view text) {
-  constexpr size_t kIntegerMax = 11;  // As Redis: what is longer fits none of the three.
+  constexpr size_t kIntegerMax = 11;  // As in Redis: longer text fits no integer encoding.
   constexpr size_t kUncompressedMax = 20;
   if (text.size() <= kIntegerMax && AppendAsInteger(out, text)) return;
   if (text.size() > kUncompressedMax && AppendCompressed(out, text)) return;

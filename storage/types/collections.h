@@ -1,6 +1,5 @@
-// The collection types: what commands may ask of them. Each file below holds one class with a
-// compact encoding for small values (a packed byte string) and a full one; limits are in
-// Thresholds.
+// The collection types. Each class has a compact encoding for small values and a full one.
+// Thresholds holds the limits.
 #pragma once
 
 #include "storage/types/hash.h"

@@ -1,5 +1,5 @@
-// Where the containers of one object get their memory, so that what they hold is known at any time
-// without a walk through them.
+// A memory resource that counts the bytes of one object's containers, so that their size is known
+// without a walk.
 #pragma once
 
 #include <cstdlib>
@@ -15,8 +15,8 @@ class CountedMemory : public std::pmr::memory_resource {
 
  private:
   void* do_allocate(size_t bytes, size_t /*alignment*/) override {
-    void* memory = std::malloc(bytes);    // Fit for all but over-aligned types, which nobody has.
-    if (memory == nullptr) std::abort();  // Nothing can be answered truthfully without memory.
+    void* memory = std::malloc(bytes);    // No user needs over-aligned types.
+    if (memory == nullptr) std::abort();  // No correct reply is possible without memory.
     bytes_ += AllocatedSize(bytes);
     return memory;
   }

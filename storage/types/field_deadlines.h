@@ -1,5 +1,5 @@
-// When fields of a hash are to die: for the few hashes that have such fields.
-// It has no clock; who has one deletes them.
+// The deadlines of a hash's fields, allocated only for hashes that have any. The class has no
+// clock: the caller deletes expired fields.
 #pragma once
 
 #include <cstdint>
@@ -16,8 +16,7 @@ namespace storage {
 
 class FieldDeadlines {
  public:
-  // What a score holds exactly, and some 8,900 years; Redis takes no later ones
-  // either.
+  // About 8,900 years, which a score holds exactly. Redis has the same limit.
   static constexpr int64_t kMaxMs = (int64_t{1} << 48) - 1;
 
   size_t size() const { return by_time_.size(); }
@@ -31,7 +30,7 @@ class FieldDeadlines {
 
   size_t memory_bytes() const { return by_time_.memory_bytes(); }
   void EncodeTo(std::string& out) const { by_time_.EncodeTo(out); }
-  // Null for what EncodeTo has not written.
+  // Returns null for malformed input.
   static std::unique_ptr<FieldDeadlines> Decode(std::string_view bytes);
 
  private:

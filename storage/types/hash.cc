@@ -228,8 +228,10 @@ size_t Hash::memory_bytes() const {
          deadline_bytes;
 }
 
-// kind u8 | pairs varint | packed: the bytes; table: field and value of each, as varint length and
-// bytes; mortal: the deadlines, as varint length and bytes, and then as a table.
+// kind u8 | pairs varint | body
+//   packed:    the bytes of a Packed
+//   table:     each field and value, as varint length and bytes
+//   deadlines: the deadlines, as varint length and bytes, then the body of a table
 void Hash::EncodeTo(std::string& out) const {
   const bool has_deadlines = deadlines() != nullptr;
   out.push_back(packed() ? kPackedKind : has_deadlines ? kDeadlinesKind : kTableKind);

@@ -19,20 +19,20 @@ class FieldDeadlines;
 
 class Hash {
  public:
-  explicit Hash(uint64_t seed = 0);  // Of the table's hash.
+  explicit Hash(uint64_t seed = 0);  // Seeds the hash table.
   ~Hash();
   Hash(Hash&& other) noexcept;  // `other` may only be destroyed afterwards.
   Hash(const Hash&) = delete;
   Hash& operator=(const Hash&) = delete;
 
-  // True if the field is new. One that was to die lives for ever from now on.
+  // Returns true if the field is new. Clears the field's deadline.
   bool Set(std::string_view field, std::string_view value,
            const Thresholds& thresholds = kDefaultThresholds);
-  // The same, but a field that was to die still is.
+  // Like Set, but keeps the field's deadline.
   bool SetKeepingDeadline(std::string_view field, std::string_view value,
                           const Thresholds& thresholds = kDefaultThresholds);
   bool Delete(std::string_view field);
-  // Until the next change. A packed integer's digits are written into `buffer`.
+  // The view is valid until the next change. A packed integer's digits are written into `buffer`.
   std::optional<std::string_view> Get(std::string_view field, IntegerBuffer& buffer) const;
   bool Contains(std::string_view field) const;
   size_t size() const { return packed() ? pairs().count() : full()->table.size(); }
@@ -46,8 +46,8 @@ class Hash {
   void Random(uint64_t random,
               base::FunctionRef<void(std::string_view field, std::string_view value)> visit) const;
 
-  // When the field is to die, if it is: in Unix milliseconds. This has no clock, and deletes
-  // nothing. Fields with a deadline are kept in a table, however few.
+  // Returns the field's deadline in Unix milliseconds, if any. The class has no clock and expires
+  // nothing. A hash with deadlines is always a table.
   std::optional<int64_t> Deadline(std::string_view field) const;
   void SetDeadline(std::string_view field, int64_t at_ms);  // The field must be there.
   bool ClearDeadline(std::string_view field);               // True if it had one.
@@ -57,8 +57,7 @@ class Hash {
   bool packed() const { return (reinterpret_cast<uintptr_t>(pointer()) & kFullTag) == 0; }
   const char* encoding() const { return packed() ? "listpack" : "hashtable"; }
 
-  // Appends all there is to know, for a checkpoint. Decode returns null for what EncodeTo has not
-  // written.
+  // Appends the complete state for a checkpoint. Decode returns null for malformed input.
   void EncodeTo(std::string& out) const;
   static std::unique_ptr<Hash> Decode(std::string_view bytes, uint64_t seed = 0);
 

@@ -1,5 +1,5 @@
-// Records in the order of their stream ids, in runs that lie in one piece each: cheap to add at the
-// end and to take from the front, logarithmic to find, and little more than the records in memory.
+// Records sorted by stream id, stored in contiguous runs. Appending and removing from the front are
+// cheap, lookup is logarithmic, and the memory overhead is small.
 #pragma once
 
 #include <algorithm>
@@ -22,7 +22,7 @@ class IdRuns {
   const Record& back() const { return runs_.back().back(); }
 
   Record* Find(StreamId id) {
-    if (size_ == 0 || back().id < id) return nullptr;  // Most are new.
+    if (size_ == 0 || back().id < id) return nullptr;  // The common case: a new id.
     const auto run = RunFor(id);
     if (run == runs_.end()) return nullptr;
     const auto position = LowerBoundIn(*run, id);
@@ -66,7 +66,7 @@ class IdRuns {
     return true;
   }
 
-  // Visits records from the first one not below `from` on, while `visit` returns true.
+  // Visits the records with id >= `from` while `visit` returns true.
   template <typename Visit>
   void ForEachFrom(StreamId from, const Visit& visit) const {
     for (auto run = RunFor(from); run != runs_.end(); ++run) {
@@ -80,7 +80,7 @@ class IdRuns {
   static constexpr size_t kRunRecords = 128;
   using Run = std::pmr::vector<Record>;
 
-  // The first run that ends at `id` or behind it.
+  // Returns the first run that ends at or after `id`.
   auto RunFor(StreamId id) { return RunIn(runs_, id); }
   auto RunFor(StreamId id) const { return RunIn(runs_, id); }
   template <typename Runs>
@@ -96,7 +96,7 @@ class IdRuns {
     });
   }
 
-  // Many short runs would hold more room than records.
+  // Merges short runs, which would otherwise waste most of their memory.
   void Join(typename std::pmr::vector<Run>::iterator run) {
     if (run + 1 == runs_.end()) {
       if (run == runs_.begin()) return;

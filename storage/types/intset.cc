@@ -77,7 +77,7 @@ void IntSet::Reserve(size_t bytes) {
 
 void IntSet::Widen(uint8_t width) {
   if (size_t{size_} * width > capacity_) Reserve(size_t{size_} * width);
-  // From the last on, so that no value is overwritten before it was read.
+  // Copy backwards, so that no value is overwritten before it is read.
   const uint8_t old_width = width_;
   for (size_t i = size_; i-- > 0;) {
     width_ = old_width;

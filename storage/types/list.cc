@@ -11,7 +11,7 @@ namespace storage {
 
 namespace {
 
-bool HasRoom(const Packed& block, size_t bytes, const Thresholds& thresholds) {
+bool HasCapacity(const Packed& block, size_t bytes, const Thresholds& thresholds) {
   return block.bytes() + bytes <= thresholds.list_block_bytes &&
          block.count() < thresholds.list_block_entries;
 }
@@ -28,7 +28,7 @@ void List::ChangeBlock(size_t at, Change change) {
 void List::InsertBlock(size_t at, Packed block) {
   block_bytes_ += block.memory_bytes();
   if (at == head_ && head_ == 0 && !blocks_.empty()) {
-    // Room for as many as there are, so that growing at the front is amortised like at the back.
+    // Reserve as many slots as there are blocks, so that growth at the front is amortised too.
     std::vector<Packed> wider;
     const size_t room = blocks_.size();
     wider.resize(room);
@@ -72,7 +72,7 @@ void List::EraseBlocks(size_t first, size_t last) {
 
 void List::PushFront(std::string_view element, const Thresholds& thresholds) {
   const PackedElement packed(element);
-  if (size_ == 0 || !HasRoom(blocks_[head_], packed.stored_size(), thresholds)) {
+  if (size_ == 0 || !HasCapacity(blocks_[head_], packed.stored_size(), thresholds)) {
     InsertBlock(head_, Packed());
   }
   ChangeBlock(head_, [&](Packed& block) { block.PushFront(packed); });
@@ -81,7 +81,7 @@ void List::PushFront(std::string_view element, const Thresholds& thresholds) {
 
 void List::PushBack(std::string_view element, const Thresholds& thresholds) {
   const PackedElement packed(element);
-  if (size_ == 0 || !HasRoom(blocks_.back(), packed.stored_size(), thresholds)) {
+  if (size_ == 0 || !HasCapacity(blocks_.back(), packed.stored_size(), thresholds)) {
     InsertBlock(blocks_.size(), Packed());
   }
   ChangeBlock(blocks_.size() - 1, [&](Packed& block) { block.PushBack(packed); });
@@ -169,7 +169,7 @@ void List::InsertBefore(size_t index, std::string_view element, const Thresholds
   const Spot spot = Find(index);
   const Packed::Position position = PositionIn(blocks_[spot.block], spot.index);
   ++size_;
-  if (HasRoom(blocks_[spot.block], packed.stored_size(), thresholds)) {
+  if (HasCapacity(blocks_[spot.block], packed.stored_size(), thresholds)) {
     return ChangeBlock(spot.block, [&](Packed& block) { block.Insert(position, packed); });
   }
   size_t before = spot.block;  // The element goes to this block's end.
@@ -179,12 +179,12 @@ void List::InsertBefore(size_t index, std::string_view element, const Thresholds
       tail = block.SplitOff(position, block.count() - spot.index);
     });
     InsertBlock(before + 1, std::move(tail));
-    if (HasRoom(blocks_[before], packed.stored_size(), thresholds)) {
+    if (HasCapacity(blocks_[before], packed.stored_size(), thresholds)) {
       return ChangeBlock(before, [&](Packed& block) { block.PushBack(packed); });
     }
     ++before;
   }
-  if (HasRoom(blocks_[before], packed.stored_size(), thresholds)) {
+  if (HasCapacity(blocks_[before], packed.stored_size(), thresholds)) {
     return ChangeBlock(before, [&](Packed& block) { block.PushFront(packed); });
   }
   Packed alone;

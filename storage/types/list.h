@@ -21,7 +21,7 @@ class List {
   std::string PopFront();  // Must not be empty.
   std::string PopBack();
   size_t size() const { return size_; }
-  // Until the next change. A packed integer's digits are written into `buffer`.
+  // The view is valid until the next change. A packed integer's digits are written into `buffer`.
   std::optional<std::string_view> At(size_t index, IntegerBuffer& buffer) const;
   void Replace(size_t index, std::string_view element,  // index < size().
                const Thresholds& thresholds = kDefaultThresholds);
@@ -34,15 +34,14 @@ class List {
   // The same, while `visit` returns true, and with `reverse` from last to first.
   void ForRangeWhile(size_t first, size_t last, bool reverse,
                      base::FunctionRef<bool(std::string_view)> visit) const;
-  // The elements in the pieces in which they are kept.
+  // Visits the blocks in order.
   void ForEachBlock(base::FunctionRef<void(const Packed&)> visit) const;
   List Clone() const;
   size_t memory_bytes() const;                                 // O(1), the object itself included.
   bool packed() const { return blocks_.size() - head_ <= 1; }  // One block at most.
   const char* encoding() const { return "quicklist"; }         // Redis 7.0 has no other for lists.
 
-  // Appends all there is to know, for a checkpoint. Decode returns null for what EncodeTo has not
-  // written.
+  // Appends the complete state for a checkpoint. Decode returns null for malformed input.
   void EncodeTo(std::string& out) const;
   static std::unique_ptr<List> Decode(std::string_view bytes);
 
@@ -55,14 +54,14 @@ class List {
   Packed::Position PositionIn(const Packed& block, size_t index) const;
   void InsertBlock(size_t at, Packed block);
   void EraseBlocks(size_t first, size_t last);
-  // Changes one block and keeps the account of its bytes.
+  // Changes one block and updates the memory count.
   template <typename Change>
   void ChangeBlock(size_t at, Change change);
 
   std::vector<Packed> blocks_;  // From head_ on none is empty.
   size_t size_ = 0;
   size_t block_bytes_ = 0;
-  uint32_t head_ = 0;  // Unused places in front, so that a block comes off without a move.
+  uint32_t head_ = 0;  // Unused slots in front, so that removing the first block moves nothing.
 };
 static_assert(sizeof(List) == 48);
 

@@ -16,7 +16,7 @@ namespace {
 
 constexpr uint32_t kCapacityMin = 4;
 constexpr uint32_t kCapacityMax = 64;  // Beyond it a segment splits.
-// A segment this deep grows instead: only equal hashes get here, and splitting would not part them.
+// A segment this deep grows instead of splitting, because it holds only colliding hashes.
 constexpr uint32_t kDepthMax = 32;
 constexpr unsigned kCursorBits = 40;
 
@@ -29,7 +29,7 @@ uint64_t SlotOf(const char* node, uint64_t hash) {
 }
 char* NodeOf(uint64_t slot) { return reinterpret_cast<char*>(slot & kAddressMask); }
 
-// A full segment is one with an eighth of its slots empty: searches end at an empty one.
+// A segment is full when only an eighth of its slots is empty. Probes need an empty slot to stop.
 bool IsFull(uint32_t used, uint32_t capacity) { return used >= capacity - (capacity + 7) / 8; }
 
 }  // namespace
@@ -118,8 +118,7 @@ void MemberTable::Replace(const char* old_node, char* new_node, uint64_t hash) {
   segment->slots[at] = SlotOf(new_node, hash);
 }
 
-// Linear probing without tombstones: what stood behind the hole moves up, unless its home is behind
-// it.
+// Backward-shift deletion: later slots move into the hole, unless their home slot is after it.
 void MemberTable::Take(Segment* segment, uint32_t at) {
   const uint32_t mask = segment->capacity - 1;
   uint32_t hole = at;
@@ -195,8 +194,7 @@ void MemberTable::Split(size_t index) {
   FreeSegment(segment);
 }
 
-// A segment mostly empty joins its buddy, so that memory and Random's luck follow the size
-// downwards.
+// A mostly empty segment merges with its buddy, which frees memory and keeps Random's hit rate up.
 void MemberTable::MergeOrShrink(size_t index) {
   Segment* segment = directory_[index];
   if (segment->used >= segment->capacity / 4) return;
@@ -236,8 +234,8 @@ void MemberTable::HalveDirectory() {
   }
 }
 
-// Draws slots until a full one comes up. A shallow segment stands in the directory several times,
-// so only its first place counts; else its members would come up more often.
+// Draws slots until one is occupied. A shallow segment has several directory entries. Only the
+// first one counts, or its members would be drawn more often.
 char* MemberTable::Random(uint64_t random) const {
   assert(size_ > 0);
   for (;;) {

@@ -1,14 +1,12 @@
-// A hash table of nodes that are found by a string: what large hashes, sets and sorted sets are
-// made of.
+// A hash table of nodes with string keys, used by large hashes, sets and sorted sets.
 //
-// A node is an allocation of the caller's; `key_offset` bytes into it stand a varint length and the
-// key. The table is extendible hashing: a directory over the top bits of the hash leads to segments
-// of at most 64 slots, and a full segment splits alone, so no insertion pauses at any size. A slot
-// holds the node's address and 16 low bits of the hash, so a search touches a node only where these
-// match.
+// The caller allocates the nodes. Each has a varint length and the key at `key_offset`. The table
+// uses extendible hashing: a directory over the top bits of the hash points to segments of at most
+// 64 slots. A full segment splits alone, so no insertion causes a long pause. A slot holds the
+// node's address and 16 low bits of the hash, so a search touches a node only if these match.
 //
-// Iteration is in hash order by segments. A scan's cursor is a place in the space of hashes, which
-// no split or merge moves, so a scan sees every member that stays from its start to its end.
+// Segments are iterated in hash order. A cursor is a hash value, which splits and merges do not
+// affect, so a scan sees every member that is present throughout.
 #pragma once
 
 #include <cstdint>
@@ -23,7 +21,7 @@ namespace storage {
 
 class MemberTable {
  public:
-  MemberTable(uint64_t seed, size_t key_offset);  // Frees no nodes: they are the caller's.
+  MemberTable(uint64_t seed, size_t key_offset);  // The caller owns the nodes.
   ~MemberTable();
   MemberTable(const MemberTable&) = delete;
   MemberTable& operator=(const MemberTable&) = delete;
@@ -32,9 +30,9 @@ class MemberTable {
   char* Find(std::string_view key, uint64_t hash) const;  // Null if not there.
   char* Find(std::string_view key) const { return Find(key, Hash(key)); }
   void Insert(char* node, uint64_t hash);  // Its key must not be there.
-  // The same key in another allocation.
+  // Both nodes must have the same key.
   void Replace(const char* old_node, char* new_node, uint64_t hash);
-  char* Remove(std::string_view key);  // The node, now the caller's; null if not there.
+  char* Remove(std::string_view key);  // Returns the node, or null if the key is missing.
 
   size_t size() const { return size_; }
   size_t memory_bytes() const { return memory_bytes_; }
@@ -44,11 +42,11 @@ class MemberTable {
     return {key, size};
   }
 
-  // Each node with the same probability. Must not be empty.
+  // Picks a node uniformly. The table must not be empty.
   char* Random(uint64_t random) const;
   void ForEach(base::FunctionRef<void(char*)> visit) const;
-  // Visits at least about `count` nodes from `cursor` (0: the start); returns where to go on, 0 at
-  // the end.
+  // Visits about `count` nodes or more from `cursor` (0: the start). Returns the next cursor, or 0
+  // at the end.
   uint64_t Scan(uint64_t cursor, size_t count, base::FunctionRef<void(char*)> visit) const;
 
  private:
@@ -65,7 +63,7 @@ class MemberTable {
   static void Take(Segment* segment, uint32_t at);
   void FreeSegment(Segment* segment);
   size_t IndexOf(uint64_t hash) const { return depth_ == 0 ? 0 : hash >> (64 - depth_); }
-  void Point(Segment* segment, size_t first);  // The directory's run from `first` leads there.
+  void Point(Segment* segment, size_t first);  // Sets its directory entries from `first` on.
   Segment* Resized(Segment* segment, uint32_t capacity, size_t index);
   void Split(size_t index);
   void MergeOrShrink(size_t index);
@@ -76,7 +74,7 @@ class MemberTable {
   uint32_t depth_ = 0;
   size_t size_ = 0;
   size_t memory_bytes_ = 0;
-  size_t deepest_ = 1;  // Segments as deep as the directory: at none, it is halved.
+  size_t deepest_ = 1;  // Segments as deep as the directory. At 0 the directory is halved.
   std::vector<Segment*> directory_;
 };
 

@@ -120,7 +120,7 @@ char* PackedElement::WriteWithoutBack(char* to) const {
 }
 
 char* Packed::WriteBack(char* to, size_t size) {
-  // Highest group first; all but the first say that more stand before them.
+  // The highest group comes first. All other groups have the continuation bit.
   size_t left = BackSize(size);
   bool first = true;
   while (left-- > 0) {
@@ -252,7 +252,7 @@ Packed::Position Packed::Erase(Position first, Position last, size_t count) {
 }
 
 void Packed::ShrinkIfSparse() {
-  // Less than half used is given back; what remains was paid for by the removals.
+  // Shrink once half of the buffer is unused. The removals amortise the copy.
   if (bytes_ == 0) {
     std::free(data_);
     data_ = nullptr;
@@ -306,7 +306,7 @@ std::optional<Packed> Packed::FromRaw(std::string_view raw, size_t count, bool o
     const Shape shape = ShapeOf(rest.data());
     const size_t size = shape.head + shape.data;
     if (rest.size() < size + BackSize(size)) return std::nullopt;
-    // Anything but the one way we would have written this element is foreign.
+    // Accept only the canonical encoding.
     IntegerBuffer buffer;
     const std::string_view value = Read(rest.data(), buffer);
     const bool verbatim = odd_verbatim && i % 2 == 1 && !ReadInteger(rest.data());

@@ -1,5 +1,5 @@
-// Strings one after another in one allocation: what small hashes, sets and sorted sets are, and the
-// blocks of lists. An element is
+// A sequence of strings in one allocation, used for small sets and sorted sets, list blocks, and
+// small hashes in checkpoints. An element is
 //
 //   head | data | back
 //
@@ -9,15 +9,14 @@
 //         1110llll l8              a string of l < 4096 bytes
 //         0xf0 l32                 any other string
 //         0xf1, f2, f3, f4         an integer of 16, 24, 32, 64 bits, which follow, little-endian
-//   back  the bytes of head and data together, in seven-bit groups to be read backwards: the last
-//   byte
-//         holds the lowest group, and a top bit says that more stand before it
+//   back  the size of head and data, in seven-bit groups that are read backwards. The last byte
+//         holds the lowest group. The top bit means that more groups precede it.
 //
 // It costs what Redis's listpack costs, less its header. Text that FormatInteger could have written
 // is always stored as an integer, in the shortest form, so equal strings have equal bytes.
 //
-// A Place is a pointer to an element, or end(); every change makes all places invalid but those
-// returned.
+// A Position is a pointer to an element, or end(). Every change invalidates all positions except
+// the returned one.
 #pragma once
 
 #include <cstdint>
@@ -30,12 +29,12 @@
 
 namespace storage {
 
-// An element's head worked out once, to be searched for or stored.
+// An element with a precomputed head, for searching or storing.
 class PackedElement {
  public:
   explicit PackedElement(std::string_view value);
   explicit PackedElement(int64_t value) { SetInteger(value); }
-  // A string whatever it looks like, for bytes that are not text.
+  // Stores binary data as a string, even if it looks like an integer.
   static PackedElement Verbatim(std::string_view value);
 
   size_t size() const { return head_size_ + data_.size(); }  // Without `back`.
@@ -91,9 +90,9 @@ class Packed {
   }
   // Writes the `back` of an element of `size` bytes, and returns its end.
   static char* WriteBack(char* to, size_t size);
-  static Position Previous(Position position);  // `place` must not be begin().
+  static Position Previous(Position position);  // `position` must not be begin().
 
-  // An integer's digits are written into `buffer`, and the view is of it.
+  // An integer is formatted into `buffer`, which the result then views.
   static std::string_view Read(Position position, IntegerBuffer& buffer);
   static std::optional<int64_t> ReadInteger(Position position);  // Empty for a string.
 
@@ -102,18 +101,17 @@ class Packed {
   size_t memory_bytes() const { return capacity_; }
 
   Position Insert(Position before, const PackedElement& element);  // Returns the new element.
-  Position Erase(Position first, Position last, size_t count);     // Returns what came after.
+  Position Erase(Position first, Position last, size_t count);     // Returns the next element.
   Position Replace(Position position, const PackedElement& element);
   void PushFront(const PackedElement& element);
   void PushBack(const PackedElement& element) { Insert(end(), element); }
-  // Moves the elements from `from` on, `count` of them, into a packed of their own.
+  // Moves the `count` elements from `from` to the end into a new Packed.
   Packed SplitOff(Position from, size_t count);
   void Append(const Packed& other);
 
   std::string_view raw() const { return {data_ + start_, bytes_}; }
-  // Empty unless `raw` is exactly `count` well-formed elements. Strings are shortest as integers
-  // where they can be, but for those stored Verbatim: elements at odd places are not held to that
-  // if `odd_verbatim`.
+  // Returns nullopt unless `raw` is exactly `count` elements in canonical encoding. With
+  // `odd_verbatim`, elements at odd indexes may be strings that look like integers.
   static std::optional<Packed> FromRaw(std::string_view raw, size_t count,
                                        bool odd_verbatim = false);
 
@@ -128,7 +126,7 @@ class Packed {
 
   char* data_ = nullptr;
   uint32_t capacity_ = 0;
-  uint32_t start_ = 0;  // Slack in front, so that neither end needs the whole moved.
+  uint32_t start_ = 0;  // Slack in front, which makes changes cheap at both ends.
   uint32_t bytes_ = 0;
   uint32_t count_ = 0;
 };

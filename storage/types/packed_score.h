@@ -1,5 +1,5 @@
-// How a score stands in a packed sorted set: an integer as one, else its digits or its eight bytes,
-// whichever is shorter.
+// A score in a packed sorted set. An integer is stored as such, any other score as its digits or
+// its eight bytes, whichever is shorter.
 #pragma once
 
 #include "storage/types/packed.h"
@@ -12,7 +12,7 @@ class PackedScore {
   PackedElement element() const;
 
   static double Read(Packed::Position position);
-  // Whether the element is what we write for some score.
+  // Returns true if the element is the canonical encoding of a score.
   static bool IsValid(Packed::Position position);
 
  private:

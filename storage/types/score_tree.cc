@@ -121,7 +121,7 @@ ScoreTree::Node* ScoreTree::InsertInto(Node* node, const Entry& entry) {
   if (node->is_leaf) return InsertIntoLeaf(static_cast<Leaf*>(node), entry);
   auto* inner = static_cast<Inner*>(node);
   const std::string_view member = entry.member();
-  // The last child that begins before the entry; the first child takes what is before all.
+  // Find the last child that begins before the entry, or else the first child.
   const Child* behind = std::partition_point(
       inner->children + 1, inner->children + inner->used,
       [&](const Child& child) { return IsBefore(child.first, entry.score, member); });
@@ -191,8 +191,8 @@ void ScoreTree::EraseFrom(Node* node, const Entry& entry) {
     child.first = FirstOf(child.node);
 }
 
-// Joins the small child with a neighbour where both fit into one, with room left for insertions;
-// where they do not, it takes half of what the neighbour has more. So no node is ever empty.
+// Merges the small child with a neighbour if both fit into one node with spare capacity. Otherwise
+// evens out their sizes. No node is ever empty.
 void ScoreTree::Rebalance(Inner* inner, uint32_t at) {
   if (inner->used == 1) {
     inner->children[0] = ChildOf(inner->children[0].node);

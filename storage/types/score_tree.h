@@ -1,8 +1,7 @@
-// Members in order of (score, bytes of the member), with ranks: a B+-tree whose inner nodes count.
+// Members ordered by (score, member), with ranks: a B+-tree with subtree counts.
 //
-// It keeps the addresses of nodes that belong to its user; eight bytes into a node stand the
-// member's length as a varint and the member. Scores are kept in the leaves, so that a search
-// touches a node only where scores are equal.
+// The tree points to nodes that the caller owns. Each has a varint length and the member at offset
+// 8. Scores are kept in the leaves, so a search touches a node only if scores are equal.
 #pragma once
 
 #include <cstdint>
@@ -32,9 +31,9 @@ class ScoreTree {
 
   void Insert(const Entry& entry);  // Must not be there.
   void Erase(const Entry& entry);   // Must be there.
-  // How many sort before (score, member).
+  // Counts the entries that sort before (score, member).
   size_t Rank(double score, std::string_view member) const;
-  // How many satisfy `is_before`, which holds for a prefix of the order and for nothing behind it.
+  // Counts the entries that satisfy `is_before`. They must form a prefix of the order.
   size_t CountWhile(base::FunctionRef<bool(const Entry&)> is_before) const;
   size_t size() const { return size_; }
   // Visits `count` entries from rank `first` on, downwards with `reverse`, while `visit` returns
@@ -50,7 +49,7 @@ class ScoreTree {
   struct Child {
     Node* node;
     size_t count;
-    Entry first;  // The least below `node`.
+    Entry first;  // The smallest entry in the subtree.
   };
 
   static Entry FirstOf(const Node* node);

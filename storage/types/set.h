@@ -17,7 +17,7 @@ namespace storage {
 
 class Set {
  public:
-  explicit Set(uint64_t seed = 0);  // Of the table's hash.
+  explicit Set(uint64_t seed = 0);  // Seeds the hash table.
   ~Set();
   Set(const Set&) = delete;
   Set& operator=(const Set&) = delete;
@@ -26,21 +26,20 @@ class Set {
   bool Add(std::string_view member, const Thresholds& thresholds = kDefaultThresholds);
   bool Remove(std::string_view member);  // True if it was there.
   bool Contains(std::string_view member) const;
-  // Each with the same probability. Must not be empty. The view lives until the next change. An
-  // integer's digits are written into `buffer`.
+  // Picks a member uniformly. The set must not be empty. The view is valid until the next change.
+  // An integer's digits are written into `buffer`.
   std::string_view Random(uint64_t random, IntegerBuffer& buffer) const;
   size_t size() const;
   // The view lives until `visit` returns.
   void ForEach(base::FunctionRef<void(std::string_view)> visit) const;
-  // As Database::Scan. A set that is no table is visited whole.
+  // As Database::Scan. A set in a compact encoding is visited whole.
   uint64_t Scan(uint64_t cursor, size_t count,
                 base::FunctionRef<void(std::string_view)> visit) const;
   size_t memory_bytes() const;  // O(1), the object itself included.
-  // "intset" or "hashtable": Redis 7.0 packs no sets of strings, so that we do does not show.
+  // A packed set reports "hashtable", because Redis 7.0 has no packed sets of strings.
   const char* encoding() const { return kind() == Kind::kIntegers ? "intset" : "hashtable"; }
 
-  // Appends all there is to know, for a checkpoint. Decode returns null for what EncodeTo has not
-  // written.
+  // Appends the complete state for a checkpoint. Decode returns null for malformed input.
   void EncodeTo(std::string& out) const;
   static std::unique_ptr<Set> Decode(std::string_view bytes, uint64_t seed = 0);
 
@@ -53,12 +52,12 @@ class Set {
   };
 
   Kind kind() const { return static_cast<Kind>(kind_); }
-  void Become(Kind kind);  // Empty, whatever it was.
+  void Become(Kind kind);  // Drops the contents.
 
   Packed::Position FindPacked(std::string_view member) const;  // Null if not there.
   bool AddToTable(std::string_view member);
   bool DecodeIntegers(std::string_view bytes, uint64_t count);
-  // Out of the integers, into what takes this member also.
+  // Converts an integer set to an encoding that can also hold `member`.
   void ConvertFor(std::string_view member, const Thresholds& thresholds);
   void ConvertToTable();
 

@@ -1,5 +1,5 @@
-// What an allocation of `bytes` really takes: jemalloc's size classes. Buffers grow to exactly
-// these, so no byte is held that the allocator would not hold anyway.
+// The real size of an allocation: jemalloc's size classes. Buffers grow to exactly these sizes, so
+// their spare capacity costs nothing.
 #pragma once
 
 #include <bit>

@@ -77,7 +77,7 @@ bool SortedSet::Set(std::string_view member, double score, const Thresholds& thr
   const Packed::Position at = FindPacked(member);
   if (at != nullptr) {
     const double old_score = PackedScore::Read(Packed::Next(at));
-    // Equal, but for the sign of zero, which is kept as it was first given.
+    // 0 and -0 compare equal, so the original sign is kept.
     if (old_score == score) return false;
     packed_.Erase(at, Packed::Next(Packed::Next(at)), 2);
     InsertPacked(member, score);
@@ -279,7 +279,7 @@ std::unique_ptr<SortedSet> SortedSet::Decode(std::string_view bytes, uint64_t se
   if (!count || *count > bytes.size() || (kind != kPackedScores && kind != kFullScores))
     return nullptr;
   auto set = std::make_unique<SortedSet>(seed);
-  // In order, a member once: what is found out of order was not written by us.
+  // Members must be sorted and unique.
   std::string last_member;
   double last_score = 0;
   bool is_first = true;

@@ -17,13 +17,13 @@ namespace storage {
 
 class SortedSet {
  public:
-  explicit SortedSet(uint64_t seed = 0);  // Of the table's hash.
+  explicit SortedSet(uint64_t seed = 0);  // Seeds the hash table.
   ~SortedSet();
   SortedSet(const SortedSet&) = delete;
   SortedSet& operator=(const SortedSet&) = delete;
 
-  // Of an empty one: so many members are to come, the longest of so many bytes. It takes the form
-  // that it needs for them now. (Which shows in a score of -0: only the packed form makes 0 of it.)
+  // Chooses the encoding of an empty set for `members` members of at most `longest` bytes. Clients
+  // can see the choice: only the packed encoding turns a score of -0 into 0.
   void Expect(size_t members, size_t longest, const Thresholds& thresholds);
   // Adds the member or changes its score (not NaN). True if it is new.
   bool Set(std::string_view member, double score,
@@ -37,8 +37,7 @@ class SortedSet {
   // lives until then.
   void ForRange(size_t first, size_t last, bool reverse,
                 base::FunctionRef<bool(std::string_view member, double score)> visit) const;
-  // How many members sort before (score, any member) / at or before it: rank bounds for
-  // ZRANGEBYSCORE.
+  // Count the members below, or at most at, `score`. These are the rank bounds of ZRANGEBYSCORE.
   size_t CountBelow(double score) const;
   size_t CountAtOrBelow(double score) const;
   // The same by member, where all scores are equal (ZRANGEBYLEX).
@@ -46,14 +45,13 @@ class SortedSet {
   size_t CountAtOrBelow(std::string_view member) const;
   uint64_t Scan(uint64_t cursor, size_t count,
                 base::FunctionRef<void(std::string_view member, double score)> visit) const;
-  // Any rank with the same probability, to be read through ForRange. Must not be empty.
+  // Picks a rank uniformly, for use with ForRange. The set must not be empty.
   size_t RandomRank(uint64_t random) const { return random % size(); }
   size_t memory_bytes() const;  // O(1), the object itself included.
   bool packed() const { return is_full_ == 0; }
   const char* encoding() const { return packed() ? "listpack" : "skiplist"; }  // As Redis names it.
 
-  // Appends all there is to know, for a checkpoint. Decode returns null for what EncodeTo has not
-  // written.
+  // Appends the complete state for a checkpoint. Decode returns null for malformed input.
   void EncodeTo(std::string& out) const;
   static std::unique_ptr<SortedSet> Decode(std::string_view bytes, uint64_t seed = 0);
 
@@ -69,13 +67,13 @@ class SortedSet {
   void InsertPacked(std::string_view member, double score);
   bool SetInFull(std::string_view member, double score);
   void ConvertToFull();
-  void BecomeFull();  // Drops what is packed.
+  void BecomeFull();  // Drops the packed contents.
   size_t CountWhile(base::FunctionRef<bool(std::string_view member, double score)> is_before) const;
 
   // A keyspace may hold millions of small sorted sets, so each is kept to 32 bytes besides its
   // contents.
   union {
-    Packed packed_;  // Members and scores in turn, in order.
+    Packed packed_;  // Sorted pairs of member and score.
     Full* full_;
   };
   uint32_t seed_ : 31;

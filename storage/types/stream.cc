@@ -10,7 +10,7 @@ void Stream::Append(StreamId id, Pairs pairs, const StreamLimits& limits) {
   assert(!pairs.empty() && pairs.size() % 2 == 0);
   size_t text_bytes = 0;
   for (const std::string_view text : pairs) text_bytes += text.size();
-  if (size_ > 0 && blocks_.back().HasRoom(text_bytes, limits)) {
+  if (size_ > 0 && blocks_.back().HasCapacity(text_bytes, limits)) {
     blocks_.back().Append(id, pairs);
   } else {
     if (size_ > 0) blocks_.back().Close();
@@ -88,7 +88,7 @@ size_t Stream::TrimTo(const Trim& trim) {
     position = block.Next(position);
     ++count;
   }
-  if (position == block.end()) {  // The ids that it held back were of erased entries.
+  if (position == block.end()) {  // The block's higher ids belonged to erased entries.
     DropBlock(head_);
   } else {
     block.Erase(block.begin(), position, count);
@@ -127,7 +127,7 @@ void Stream::ForRange(StreamId first, StreamId last, bool reverse, EntryVisitor 
     }
     return;
   }
-  // Entries can only be read forwards: their places are noted first.
+  // Entries can only be read forwards, so collect their positions first.
   std::vector<StreamBlock::Position> positions;
   for (size_t at = std::min(BlockFor(last) + 1, blocks_.size()); at > head_; --at) {
     const StreamBlock& block = blocks_[at - 1];

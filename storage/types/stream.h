@@ -1,6 +1,6 @@
 // An append-only log of entries with ids, and the consumer groups that read it.
 //
-// Entries lie packed in blocks, sorted by id, so that what is old comes off in whole blocks.
+// Entries are packed into blocks in id order, so that trimming can drop whole blocks.
 #pragma once
 
 #include <cstddef>
@@ -27,73 +27,64 @@ class Stream {
   Stream(const Stream&) = delete;
   Stream& operator=(const Stream&) = delete;
 
-  // --- Entries ---
-
   // `id` must be greater than last_id(), and there must be at least one pair.
   void Append(StreamId id, Pairs pairs, const StreamLimits& limits = {});
   bool Erase(StreamId id);  // As XDEL: max_deleted_id() remembers it. False: there was none.
 
-  // What a trim is to leave: entries that are young enough, or not too many.
+  // The entries that a trim keeps, by minimum id or maximum count.
   struct Trim {
     size_t length_max = SIZE_MAX;
     StreamId first = kStreamIdMin;
-    bool whole_blocks = false;  // Takes only what comes off at once, and at most `limit` entries.
+    bool whole_blocks = false;  // Removes only whole blocks, and at most `limit` entries.
     size_t limit = 0;           // 0: any number.
   };
-  size_t TrimTo(const Trim& trim);  // Returns how many entries that took away.
+  size_t TrimTo(const Trim& trim);  // Returns the number of entries removed.
   bool WouldTake(const Trim& trim) const { return NextStep(trim, 0) != TrimStep::kNone; }
 
   size_t size() const { return size_; }
   bool Contains(StreamId id) const { return Count(id, id, 1) == 1; }
-  // Entries from `first` to `last` (inclusive), `at_most` if there are more.
+  // Counts the entries from `first` to `last` (inclusive), up to `at_most`.
   size_t Count(StreamId first, StreamId last, size_t at_most = SIZE_MAX) const;
   // Visits them in order, or from last to first, while `visit` returns true.
   using EntryVisitor = base::FunctionRef<bool(const StreamEntry&)>;
   void ForRange(StreamId first, StreamId last, bool reverse, EntryVisitor visit) const;
   void ForEach(EntryVisitor visit) const { ForRange(kStreamIdMin, kStreamIdMax, false, visit); }
 
-  // --- Counters ---
-
-  StreamId first_id() const;                     // Of the first entry there is, or 0-0.
-  StreamId last_id() const { return last_id_; }  // Entries to come have greater ones.
+  StreamId first_id() const;                     // 0-0 if the stream is empty.
+  StreamId last_id() const { return last_id_; }  // New entries must have greater ids.
   StreamId max_deleted_id() const { return max_deleted_id_; }
-  uint64_t entries_added() const { return entries_added_; }  // Ever.
+  uint64_t entries_added() const { return entries_added_; }  // Includes deleted entries.
   void set_last_id(StreamId id);                             // Not below any entry's.
   void set_max_deleted_id(StreamId id) { max_deleted_id_ = id; }
   void set_entries_added(uint64_t count) { entries_added_ = count; }
-
-  // --- Consumer groups ---
 
   const StreamNames<StreamGroup>& groups() const { return groups_; }
   StreamGroup* FindGroup(std::string_view name);  // Null: there is none.
   StreamGroup* AddGroup(std::string_view name);   // Null: there is one already.
   bool DeleteGroup(std::string_view name);
 
-  // --- As any collection ---
-
   size_t memory_bytes() const { return AllocatedSize(sizeof *this) + memory_.bytes(); }
   const char* encoding() const { return "stream"; }
   // Ids under which Redis would keep the blocks: XINFO counts them.
   std::vector<StreamId> BlockIds() const;
 
-  // Appends all there is to know, for a checkpoint. Decode returns null for what EncodeTo has not
-  // written.
+  // Appends the complete state for a checkpoint. Decode returns null for malformed input.
   void EncodeTo(std::string& out) const;
   static std::unique_ptr<Stream> Decode(std::string_view bytes);
-  bool DecodeFrom(std::string_view bytes);  // The same into this one, which must be new.
+  bool DecodeFrom(std::string_view bytes);  // Decodes into this stream, which must be new.
 
  private:
-  size_t BlockFor(StreamId id) const;  // The first that ends at `id` or behind it, or the end.
-  enum class TrimStep { kNone, kBlock, kEntries };  // What comes off the first block.
+  size_t BlockFor(StreamId id) const;  // The first block that ends at or after `id`, or the end.
+  enum class TrimStep { kNone, kBlock, kEntries };  // The part of the first block to remove.
   TrimStep NextStep(const Trim& trim, size_t taken) const;
   void DropBlock(size_t at);
   void DropFirstBlock();
   bool DecodeBlocks(std::string_view& bytes);
   bool DecodeGroups(std::string_view& bytes);
 
-  CountedMemory memory_;  // Of all that follows.
+  CountedMemory memory_;  // Backs all members below.
   std::pmr::vector<StreamBlock> blocks_;
-  size_t head_ = 0;  // Unused places in front, so that a block comes off without a move.
+  size_t head_ = 0;  // Unused slots in front, so that removing the first block moves nothing.
   size_t size_ = 0;
   StreamId last_id_;
   StreamId max_deleted_id_;

@@ -17,11 +17,11 @@ constexpr size_t kBlockBytesMax = size_t{1} << 30;  // Redis, t_stream.c: STREAM
 struct EntryHead {
   bool own_names = false;
   StreamId id;
-  const char* rest = nullptr;  // What follows the id.
+  const char* rest = nullptr;  // The bytes after the id.
   const char* end = nullptr;
 };
 
-// Ids are distances from the base in time, and within its millisecond in number.
+// The time is relative to the base. So is the sequence number within the base's millisecond.
 StreamId Distance(StreamId id, StreamId base) {
   return {id.ms - base.ms, id.ms == base.ms ? id.seq - base.seq : id.seq};
 }
@@ -42,7 +42,7 @@ EntryHead ReadHead(const char* at, StreamId base) {
   return head;
 }
 
-// Parts of ids have 64 bits; TakeVarint knows 63.
+// Id parts have 64 bits, but TakeVarint accepts only 63.
 std::optional<uint64_t> TakeIdPart(std::string_view& bytes) {
   size_t size = 0;
   do {
@@ -98,7 +98,7 @@ char* StreamBlock::Grow(size_t bytes) {
   return bytes_.data() + before;
 }
 
-bool StreamBlock::HasRoom(size_t text_bytes, const StreamLimits& limits) const {
+bool StreamBlock::HasCapacity(size_t text_bytes, const StreamLimits& limits) const {
   const size_t bytes_max =
       limits.block_bytes == 0 ? kBlockBytesMax : std::min(limits.block_bytes, kBlockBytesMax);
   const size_t bytes = listpack_bytes_ + ListpackBytesOf(size_) + ListpackBytesOf(erased_);
@@ -171,7 +171,7 @@ StreamId StreamBlock::IdAt(Position position) const {
 
 StreamBlock::Position StreamBlock::LowerBound(StreamId id) const {
   if (id <= base_) return entries_at_;
-  const StreamId wanted = Distance(id, base_);  // Distances stand in the order of their ids.
+  const StreamId wanted = Distance(id, base_);  // Distances sort like their ids.
   const char* at = bytes_.data() + entries_at_;
   const char* const end = bytes_.data() + bytes_.size();
   while (at != end) {
@@ -210,8 +210,8 @@ void StreamBlock::Erase(Position first, Position last, size_t entries) {
     return bytes_.begin() + static_cast<ptrdiff_t>(position);
   };
   if (first == entries_at_) {
-    // A stream that is trimmed loses one entry after the other here: they leave a gap that is
-    // closed when it is worth the move.
+    // Trimming removes entries from the front one by one. They leave a gap, which is closed once it
+    // is large enough to justify the move.
     entries_at_ = static_cast<uint32_t>(last);
     if ((entries_at_ - names_end_) * 2 < bytes_.size()) return;
     first = names_end_;
@@ -222,7 +222,7 @@ void StreamBlock::Erase(Position first, Position last, size_t entries) {
 }
 
 // base ms, seq, last ms, seq u64 | entries, erased, listpack bytes, bytes of names u32 |
-// names and entries: bytes varint, then they.
+// size varint | names and entries
 void StreamBlock::EncodeTo(std::string& out) const {
   const uint64_t ids[] = {base_.ms, base_.seq, last_.ms, last_.seq};
   const uint32_t counts[] = {size_, erased_, listpack_bytes_, names_end_};

@@ -1,5 +1,5 @@
-// Neighbouring entries of a stream in one piece of memory. Most of them have the same field names,
-// so the first one's are written once, and each entry says only whether it shares them.
+// Adjacent stream entries in one buffer. Most entries have the same field names, so the first
+// entry's names are stored once, and each entry has a flag for whether it shares them.
 //
 //   names     how many varint | texts
 //   (a gap, where entries were taken from the front)
@@ -24,41 +24,41 @@
 
 namespace storage {
 
-// Until the next change to the stream.
+// A view of one entry, valid until the next change to the stream.
 class StreamEntry {
  public:
   StreamId id;
-  size_t pairs = 0;  // Of field and value.
+  size_t pairs = 0;  // The number of field-value pairs.
 
   using PairVisitor = base::FunctionRef<void(std::string_view field, std::string_view value)>;
   void ForEach(PairVisitor visit) const;
 
  private:
   friend class StreamBlock;
-  const char* names_ = nullptr;  // The block's; null: own ones stand before the values.
+  const char* names_ = nullptr;  // The block's names. Null if each value follows its own name.
   const char* texts_ = nullptr;
 };
 
 class StreamBlock {
  public:
   using Pairs = std::span<const std::string_view>;  // Field, value, field, value ...
-  using Position = size_t;                          // Of an entry; valid until a change.
+  using Position = size_t;  // An entry's offset, valid until the next change.
 
   explicit StreamBlock(std::pmr::memory_resource* memory)
       : bytes_(memory) {}  // To be decoded into.
   StreamBlock(StreamId first, Pairs pairs, std::pmr::memory_resource* memory);
 
-  // Redis's rules, so that `XTRIM ~` and XINFO say the same: what is erased still counts, and bytes
-  // are those that a listpack would have.
-  bool HasRoom(size_t text_bytes, const StreamLimits& limits) const;
+  // Follows Redis's rules, so that `XTRIM ~` and XINFO agree with it: erased entries still count,
+  // and sizes are listpack sizes.
+  bool HasCapacity(size_t text_bytes, const StreamLimits& limits) const;
   void Append(StreamId id, Pairs pairs);  // `id` must be greater than last_id().
   void Close();                           // Nothing more will be appended.
-  // No entry is there above `id`, but there may have been: it may be appended once more.
+  // Allows erased ids above `id` to be appended again. No entry above `id` may exist.
   void ForgetErasedAbove(StreamId id) { last_ = std::min(last_, id); }
 
   size_t size() const { return size_; }       // Entries; a stream keeps no empty block.
-  StreamId base() const { return base_; }     // Of the first entry that it ever had,
-  StreamId last_id() const { return last_; }  // and of the last one.
+  StreamId base() const { return base_; }     // The first id ever appended.
+  StreamId last_id() const { return last_; }  // The last id appended.
 
   Position begin() const { return entries_at_; }
   Position end() const { return bytes_.size(); }
@@ -68,22 +68,22 @@ class StreamBlock {
   StreamId IdAt(Position position) const;
 
   void Erase(Position first, Position last,
-             size_t entries);  // Those from `first` until before `last`.
+             size_t entries);  // Erases [first, last).
 
   void EncodeTo(std::string& out) const;
-  // Takes what EncodeTo wrote off `bytes`; false if that is damaged.
+  // Consumes the output of EncodeTo from `bytes`. Returns false if it is malformed.
   bool DecodeFrom(std::string_view& bytes);
 
  private:
   bool SharesNames(Pairs pairs) const;
-  char* Grow(size_t bytes);  // Returns where they begin.
+  char* Grow(size_t bytes);  // Returns the start of the new bytes.
   bool EntriesAreValid() const;
 
   StreamId base_;
   StreamId last_;
   uint32_t size_ = 0;
   uint32_t erased_ = 0;
-  uint32_t listpack_bytes_ = 0;  // Less its two counters.
+  uint32_t listpack_bytes_ = 0;  // Excludes the listpack's two counters.
   uint32_t names_end_ = 0;
   uint32_t entries_at_ = 0;
   std::pmr::vector<char> bytes_;

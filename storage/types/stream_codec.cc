@@ -6,7 +6,7 @@
 //     name | last id ms, seq | entries read i64
 //     consumers varint, then of each: name | seen i64
 //     pending varint, then of each: id ms, seq | delivered i64 | deliveries u64 | consumer varint
-//   (names: bytes varint, then they)
+//   (names: size varint, then the bytes)
 #include <cstring>
 #include <map>
 #include <utility>

@@ -22,8 +22,8 @@ struct StreamConsumer {
   using allocator_type = std::pmr::polymorphic_allocator<>;
   explicit StreamConsumer(allocator_type memory) : pending(memory) {}
 
-  int64_t seen_ms = 0;        // Replicas may differ in it: a poll that finds nothing is not logged.
-  IdRuns<PendingId> pending;  // Those of the group's pending entries that are this consumer's.
+  int64_t seen_ms = 0;        // May differ between replicas: an empty poll is not logged.
+  IdRuns<PendingId> pending;  // This consumer's share of the group's pending entries.
 };
 
 // In the order of their names, as Redis lists them.
@@ -34,7 +34,7 @@ using NamedConsumer = StreamConsumers::value_type;  // The name is `first`.
 
 struct PendingEntry {
   StreamId id;
-  int64_t delivered_ms = 0;  // For the last time.
+  int64_t delivered_ms = 0;  // The time of the last delivery.
   uint64_t deliveries = 0;
   NamedConsumer* consumer = nullptr;
 };
@@ -47,17 +47,17 @@ class StreamGroup {
   StreamGroup& operator=(const StreamGroup&) = delete;
 
   static constexpr int64_t kUnknown = -1;
-  StreamId last_id;                 // Of the last entry delivered as new.
-  int64_t entries_read = kUnknown;  // Of all that were ever added, up to `last_id`.
+  StreamId last_id;                 // The last entry delivered as new.
+  int64_t entries_read = kUnknown;  // Counts all entries ever added up to `last_id`.
 
   const StreamConsumers& consumers() const { return consumers_; }
   NamedConsumer* FindConsumer(std::string_view name);  // Null: there is none.
   NamedConsumer& FindOrAddConsumer(std::string_view name);
-  void DeleteConsumer(NamedConsumer& consumer);  // And what was pending for it.
+  void DeleteConsumer(NamedConsumer& consumer);  // Also deletes its pending entries.
 
   const IdRuns<PendingEntry>& pending() const { return pending_; }
   const PendingEntry* FindPending(StreamId id) { return pending_.Find(id); }
-  // The entry is pending for this consumer from now on, whoever had it before.
+  // Assigns the pending entry to its consumer, replacing any previous owner.
   void SetPending(const PendingEntry& entry);
   bool Acknowledge(StreamId id);  // False: it was not pending.
 

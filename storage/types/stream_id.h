@@ -1,5 +1,4 @@
-// The id of a stream's entry: a time and a number within it. Entries stand in the order of their
-// ids.
+// The id of a stream entry: a time and a sequence number. Entries are ordered by id.
 #pragma once
 
 #include <compare>

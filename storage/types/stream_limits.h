@@ -1,4 +1,4 @@
-// How large the blocks of a stream get. The defaults are Redis 7.0's; 0 is no limit.
+// Size limits of stream blocks. The defaults are Redis 7.0's; 0 means no limit.
 #pragma once
 
 #include <cstddef>

@@ -8,7 +8,7 @@
 namespace storage {
 namespace {
 
-// With the sign.
+// Includes the sign bit.
 size_t BytesOf(int64_t number) {
   const auto magnitude = static_cast<uint64_t>(number < 0 ? ~number : number);
   return static_cast<size_t>(std::bit_width(magnitude)) / 8 + 1;

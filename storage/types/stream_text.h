@@ -12,13 +12,13 @@
 
 namespace storage {
 
-// One to be stored, looked at once.
+// A text to store, parsed once.
 class StreamText {
  public:
   explicit StreamText(std::string_view text) : text_(text), number_(ParseInteger(text)) {}
 
   char* WriteTo(char* to) const;  // At most StreamTextMax(text) bytes.
-  size_t ListpackBytes() const;   // What Redis would need for it.
+  size_t ListpackBytes() const;   // Its size in a Redis listpack.
 
  private:
   std::string_view text_;
@@ -27,12 +27,12 @@ class StreamText {
 
 size_t StreamTextMax(std::string_view text);
 
-// Of an element of Redis's listpacks.
+// Returns the size of the number in a Redis listpack.
 size_t ListpackBytesOf(int64_t number);
 
 // Reads the text at `at` and moves on to the next. A number's digits are written into `buffer`.
 std::string_view ReadStreamText(const char*& at, IntegerBuffer& buffer);
-// Passes over a text in untrusted bytes; false if there is none.
+// Skips one text in untrusted bytes. Returns false if it is malformed.
 bool SkipStreamText(std::string_view& bytes);
 
 }  // namespace storage

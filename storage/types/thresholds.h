@@ -1,5 +1,5 @@
-// Up to where a collection keeps its compact encoding. A node's settings; the defaults are
-// Redis 7.0's.
+// The limits up to which collections keep their compact encoding. They are settings of a node, with
+// the defaults of Redis 7.0.
 #pragma once
 
 #include <cstddef>
@@ -19,8 +19,8 @@ struct Thresholds {
   size_t list_block_bytes = 8192;
   size_t list_block_entries = ~size_t{0};
   StreamLimits stream = {};
-  // Redis 7.0 has no packed sets, so no setting: above these a search through the bytes costs more
-  // than the table it saves.
+  // These have no setting, because Redis 7.0 has no packed sets. Above them, the linear search
+  // costs more than the table would.
   size_t set_packed_entries = 32;
   size_t set_packed_value = 64;
   size_t hll_sparse_bytes = 3000;  // hll-sparse-max-bytes

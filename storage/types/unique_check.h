@@ -1,4 +1,4 @@
-// Whether a packed collection from outside names no member twice.
+// Checks an untrusted packed collection for duplicate members.
 #pragma once
 
 #include "storage/types/packed.h"

@@ -17,7 +17,7 @@ Result<std::unique_ptr<SharedLog>> OpenLog(
     }
   }
   Result<std::unique_ptr<SharedLog>> log = SharedLog::Open(disk, options, progress);
-  // The mark goes once the new log remembers by itself what was lost.
+  // Clear the mark only once the new log has recorded the loss itself.
   if (!log || !failed || (*log)->HasPending()) return log;
   if (Status status = directory.MarkLogReplaced(number); !status) {
     return tl::unexpected(status.error());

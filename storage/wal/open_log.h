@@ -1,4 +1,4 @@
-// Opens a shard's log as a start does, with what the data directory remembers of it.
+// Opens a shard's log according to its state in the data directory.
 #pragma once
 
 #include <cstdint>
@@ -10,10 +10,9 @@
 
 namespace storage {
 
-// A log that is marked as failed is discarded first, and its successor says lost_partitions(); one
-// that was made and is not there likewise. `options.directory` and `must_exist` are filled in.
-// Closing the log that failed and calling this again after MarkLogFailed replaces it in a process
-// that lives on.
+// A log that is marked as failed is discarded first. Its replacement reports lost_partitions(), as
+// does that of a log that has disappeared. Fills in `options.directory` and `must_exist`. To
+// replace a failed log at run time, close it, call MarkLogFailed, and call this again.
 Result<std::unique_ptr<SharedLog>> OpenLog(
     DataDirectory& directory, Disk& disk, uint32_t number, SharedLog::Options options,
     const std::function<void(uint64_t done, uint64_t total)>& progress);

@@ -43,7 +43,7 @@ void PartitionLog::Rebase(raft::Index index) {
   assert(index <= base_.index);
   addresses_.clear();
   payload_bytes_ = 0;
-  // A term that is not known here is told by a release to come, or the log has a gap.
+  // A later release record supplies an unknown term. Without one, the log has a gap.
   base_ = index == released.index + 1 ? released : raft::Position{.index = index - 1};
 }
 

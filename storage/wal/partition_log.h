@@ -1,5 +1,5 @@
-// Where one partition's entries lie in a shared log, and the rest of what the log knows of it. In
-// memory only: the shared log writes records so that recovery can build it again.
+// The in-memory index of one partition in a shared log: its entry addresses and its state. Recovery
+// rebuilds it from the log's records.
 #pragma once
 
 #include <cstdint>
@@ -10,7 +10,7 @@
 
 namespace storage {
 
-// Where one entry's record begins. Kept for every entry, so it is kept small.
+// The address of an entry's record. Every entry has one, so it must stay small.
 struct EntryAddress {
   uint64_t offset = 0;
   uint32_t segment = 0;
@@ -21,16 +21,16 @@ static_assert(sizeof(EntryAddress) == 24);
 
 class PartitionLog {
  public:
-  // The index must lie above base(), and at most one above last(). What was at or above it is gone.
+  // Requires base() < index <= last() + 1. Drops existing entries at or above `index`.
   void Append(raft::Index index, const EntryAddress& address);
   void Reset(raft::Position start);
-  // Forgets entries up to there.
+  // Drops the entries up to `position`.
   void Release(raft::Position position);
-  // For recovery: the base was only said to be the last entry before the oldest segment, and now
-  // `index`, at or below it, replaces what followed. The base becomes what precedes `index`.
+  // Moves the base to just before `index`. Recovery starts with the last entry before the oldest
+  // segment as the base, and calls this when a later record replaces an index at or below it.
   void Rebase(raft::Index index);
 
-  // The position just before the first entry: where the log goes on when it has none.
+  // The position before the first entry. An empty log continues after it.
   raft::Position base() const { return base_; }
   raft::Position last() const;
   bool empty() const { return addresses_.empty(); }
@@ -40,7 +40,7 @@ class PartitionLog {
 
   raft::HardState hard_state;
   raft::Position released;  // Entries up to here may be missing on disk.
-  uint32_t ordinal = 0;     // Of the last record.
+  uint32_t ordinal = 0;     // The ordinal of the last record.
   bool corrupt = false;     // Until the next Reset.
 
  private:

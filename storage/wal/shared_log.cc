@@ -33,11 +33,11 @@ class SharedLog::Job : public SharedLog::WriteJob {
 
   std::vector<LogPart> parts;
   bool sync;
-  uint64_t sequence = 0;  // Written by this job, with all before.
+  uint64_t sequence = 0;  // The highest sequence that this job writes.
   uint64_t first_batch = 0;
   uint64_t last_batch = 0;
-  uint64_t content_batch = 0;      // The last that is more than a sync marker; 0 if none is.
-  uint64_t durable_batch = 0;      // As its last part says.
+  uint64_t content_batch = 0;      // The last batch that is not just a sync marker, or 0.
+  uint64_t durable_batch = 0;      // The value in the last part's header.
   std::shared_ptr<File> prepared;  // The segment it was given, or null.
   Status status;
 
@@ -95,14 +95,12 @@ void SharedLog::SetClusterId(std::string cluster_id) {
   target_->header.cluster_id = std::move(cluster_id);
 }
 
-// --- One partition's logical log ---
-
 uint64_t SharedLog::AppendEntries(PartitionId partition, std::span<const raft::Entry> entries) {
   ++sequence_;
   if (error_) return sequence_;
   PartitionLog& log = partitions_[partition];
   for (const raft::Entry& entry : entries) {
-    assert(entry.index > log.base().index);       // What a checkpoint holds is never replaced.
+    assert(entry.index > log.base().index);       // Checkpointed entries are never replaced.
     assert(entry.index <= log.last().index + 1);  // The log has no holes.
     const std::string_view payload = PayloadOf(entry);
     LogPart& part = PartFor(RecordBytes(payload.size()));
@@ -226,8 +224,6 @@ uint64_t SharedLog::SegmentBytesAbove(PartitionId partition, raft::Index index) 
   return address == nullptr ? 0 : (tail_segment_ - address->segment + 1) * target_->segment_bytes;
 }
 
-// --- The pending batch ---
-
 // The part that the next `bytes` go into; they stay within one segment if any segment can hold
 // them.
 LogPart& SharedLog::PartFor(size_t bytes) {
@@ -251,7 +247,7 @@ LogPart& SharedLog::StartPart(bool begins_segment) {
   return part;
 }
 
-// A segment begins with all that is known of every partition, so that it needs no earlier one.
+// A segment begins with the state of every partition, so that it needs no earlier segment.
 LogPart& SharedLog::Rotate() {
   ++tail_segment_;
   lowest_segment_stale_ = true;
@@ -275,8 +271,6 @@ void SharedLog::AppendSyncMarker() {
   part.sequence = ++sequence_;
 }
 
-// --- Writing ---
-
 bool SharedLog::HasPending() const { return !error_ && !pending_.empty(); }
 
 bool SharedLog::PendingMustSync() const {
@@ -289,8 +283,8 @@ std::unique_ptr<SharedLog::WriteJob> SharedLog::TakeJob(bool sync) {
   const auto waits = [&](const LogPart& part) {
     if (!part.begins_segment) return false;
     if (part.segment == preparing_segment_) return true;
-    // On a full disk only what was prepared is written to: creating a segment would fail, and a
-    // failed write is final.
+    // On a full disk, write only to a prepared segment. Creating one would fail, and a failed write
+    // is final.
     return no_space_ && !(prepared_ && part.segment == prepared_segment_);
   };
   const auto end = std::find_if(pending_.begin(), pending_.end(), waits);
@@ -335,7 +329,7 @@ void SharedLog::SealParts(Job& job) {
   job.last_batch = next_batch_ - 1;
 }
 
-// Nothing of it counts as written, and it will be written again, over what may be there of it.
+// Makes the job's parts pending again. The retry overwrites any partial write.
 void SharedLog::Requeue(Job& job) {
   no_space_ = true;
   next_batch_ = job.first_batch;
@@ -360,7 +354,7 @@ Status SharedLog::Complete(std::unique_ptr<WriteJob> done) {
   Job& job = static_cast<Job&>(*done);
   job_ = nullptr;
   in_flight_ = nullptr;
-  if (error_) return tl::unexpected(*error_);  // A sync beside it has failed.
+  if (error_) return tl::unexpected(*error_);  // A concurrent sync has failed.
   if (!job.status && job.status.error().code == Code::kNoSpace) {
     Requeue(job);
     return job.status;
@@ -409,7 +403,7 @@ std::unique_ptr<SharedLog::WriteJob> SharedLog::TakePrepareJob() {
   if (waits_for_space) next = begins->segment;
   if (prepared_ && prepared_segment_ == next) return nullptr;
   if (waits_for_space) return Prepare(next);
-  // A segment that is appended to but not yet created is the write job's business.
+  // The write job creates a segment that already has pending records.
   if (!pending_.empty() && pending_.back().begins_segment) return nullptr;
   if (job_ != nullptr && !job_->parts.empty() && job_->parts.back().begins_segment) return nullptr;
   if (tail_offset_ < target_->segment_bytes / 2) return nullptr;
@@ -432,8 +426,6 @@ Status SharedLog::CompletePrepare(std::unique_ptr<WriteJob> done) {
   return {};
 }
 
-// --- Freeing ---
-
 uint64_t SharedLog::LowestSegmentInUse() const {
   uint64_t lowest = tail_segment_;
   for (const auto& [partition, log] : partitions_) {
@@ -444,8 +436,8 @@ uint64_t SharedLog::LowestSegmentInUse() const {
   return lowest;
 }
 
-// A segment goes only once everything that made it needless is durable itself: the release marks,
-// the entries that replaced its entries, and the states at the head of the segment after it.
+// A segment is removed only once the records that made it obsolete are durable: the releases, the
+// entries that replaced its entries, and the states at the head of the next segment.
 std::vector<std::string> SharedLog::TakeObsoleteSegments() {
   std::vector<std::string> paths;
   if (error_) return paths;

@@ -93,7 +93,7 @@ void EncodeBatchHeader(char* at, uint64_t seed, const BatchHeader& batch) {
 
 std::optional<BatchHeader> DecodeBatchHeader(std::string_view bytes, uint64_t seed,
                                              uint64_t offset) {
-  // The claimed size is looked at first: a search tries every eighth byte of a segment.
+  // Check the claimed size first, because a search tries every eighth byte of a segment.
   if (bytes.size() < kBatchHeaderBytes) return std::nullopt;
   if (ClaimedRecordBytes(bytes) != kBatchHeaderBytes) return std::nullopt;
   const std::optional<Record> record = DecodeRecord(bytes.substr(0, kBatchHeaderBytes), seed);

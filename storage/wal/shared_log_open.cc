@@ -1,5 +1,4 @@
-// The start of a shared log: recovery, cutting the torn tail, and the state that the new life
-// begins with.
+// Opens a shared log: recovers it, cuts the torn tail, and writes the initial partition states.
 #include <algorithm>
 
 #include "storage/disk/tolerant_file.h"
@@ -13,7 +12,8 @@ namespace {
 
 constexpr size_t kPieceBytes = 1 << 20;
 
-// Writes again what is there. What cannot be read is left as it is: it is damage to be found again.
+// Rewrites the range with its own contents. Skips unreadable sectors, so that the damage stays
+// visible.
 Status Rewrite(File& file, uint64_t from, uint64_t to) {
   std::string piece;
   while (from < to) {
@@ -36,8 +36,7 @@ Status Rewrite(File& file, uint64_t from, uint64_t to) {
   return {};
 }
 
-// Overwrites what a torn write left behind the end: the next life's batches must not be followed by
-// bytes that look like more of them.
+// Zeroes the leftovers of a torn write, which could otherwise look like successors of new batches.
 Status WipeFrom(File& file, uint64_t offset) {
   const Result<uint64_t> size = file.Size();
   if (!size) return tl::unexpected(size.error());
@@ -96,13 +95,13 @@ Status SharedLog::Recover(const std::function<void(uint64_t, uint64_t)>& progres
     return WriteStates();
   }
   if (Status status = WriteStates(); !status) return status;
-  if (HasPending()) return {};  // There is no space for them.
+  if (HasPending()) return {};  // The disk is too full for the states.
   std::erase(recovered->dropped, tail_segment_);
   if (Status status = RemoveSegments(recovered->dropped); !status) return status;
   return WipeAbandonedTail(recovered->end_segment, recovered->end_offset);
 }
 
-// Segments that were being created when the process ended.
+// Removes segments that were being created when the process ended.
 Status SharedLog::RemoveUnfinished() {
   const Result<std::vector<std::string>> names = disk_.List(target_->directory);
   if (!names) return tl::unexpected(names.error());
@@ -123,7 +122,7 @@ Status SharedLog::OpenTail(const RecoveredLog& recovered) {
   if (!file) return tl::unexpected(file.error());
   file_ = std::move(*file);
   if (!fresh) {
-    // What was read may only have been in the kernel's memory; from here on it counts as durable.
+    // The recovered data may be only in the page cache. Make it durable before relying on it.
     if (Status status = Rewrite(*file_, recovered.undecided_offset, tail_offset_); !status) {
       return status;
     }
@@ -134,10 +133,10 @@ Status SharedLog::OpenTail(const RecoveredLog& recovered) {
   return target_->tail->Set(tail_segment_);
 }
 
-// After damage the log goes on in a segment that begins with the states of all partitions, so that
-// what is sound is told from what is not. Until those are durable nothing changes by which the
-// damage is found: a crash meanwhile must not hide it. So the segment's number is one that no
-// segment had, not even one that is missing.
+// After damage the log continues in a new segment, whose initial states distinguish intact from
+// corrupt partitions. The evidence of the damage stays untouched until these states are durable, so
+// that a crash cannot hide it. The segment therefore gets a number that was never used, even by a
+// missing segment.
 Status SharedLog::AbandonTail(const RecoveredLog& recovered) {
   tail_segment_ = std::max({recovered.end_segment, target_->tail->segment(), uint64_t{1}});
   tail_offset_ = target_->segment_bytes;
@@ -171,8 +170,8 @@ Status SharedLog::RemoveSegments(const std::vector<uint64_t>& numbers) {
   return {};
 }
 
-// Says in the log what this start believes: it marks all that was read as durable, and confirms the
-// partitions that came through earlier damage.
+// Logs the result of recovery. This marks all recovered data as durable, and confirms the
+// partitions that survived earlier damage.
 Status SharedLog::WriteStates() {
   if (next_batch_ == 1 && partitions_.empty()) return {};
   size_t bytes = 0;
@@ -187,7 +186,7 @@ Status SharedLog::WriteStates() {
   std::unique_ptr<WriteJob> job = TakeJob(/*sync=*/true);
   job->Run();
   const Status status = Complete(std::move(job));
-  if (!status && status.error().code == Code::kNoSpace) return {};  // It is pending.
+  if (!status && status.error().code == Code::kNoSpace) return {};  // The states stay pending.
   return status;
 }
 
@@ -198,8 +197,8 @@ Status SharedLog::Discard(Disk& disk, const Options& options) {
   for (const std::string& name : *names) {
     if (const std::optional<uint64_t> number = SegmentNumber(name)) numbers.push_back(*number);
   }
-  // The mark stays: without the newest segment, it tells that the log was lost. It may have been
-  // lost itself.
+  // Keep the tail mark, or re-create it if it is missing. It reveals the loss once the newest
+  // segment is gone.
   Result<std::unique_ptr<TailMark>> tail =
       TailMark::Open(disk, options.directory, TailSeed(options.node_id, options.shard));
   if (!tail) return tl::unexpected(tail.error());

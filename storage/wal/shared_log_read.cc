@@ -1,4 +1,4 @@
-// Reading entries of a shared log back, from the disk or from what is still to be written.
+// Reads entries of a shared log from disk or from the pending buffers.
 #include <algorithm>
 
 #include "storage/wal/shared_log.h"
@@ -19,7 +19,7 @@ const LogPart* PartHolding(const std::vector<LogPart>& parts, const EntryAddress
 
 }  // namespace
 
-// The record and what follows it, if it has not been written for certain; empty if it has.
+// Returns the buffered bytes from the record on, or an empty view if its write has completed.
 std::string_view SharedLog::Unwritten(const EntryAddress& address) const {
   const LogPart* part = PartHolding(pending_, address);
   if (part == nullptr && in_flight_ != nullptr) part = PartHolding(*in_flight_, address);
@@ -27,7 +27,7 @@ std::string_view SharedLog::Unwritten(const EntryAddress& address) const {
   return std::string_view(part->bytes).substr(address.offset - part->offset);
 }
 
-// Files of their own, since the worker writes through the other ones meanwhile.
+// Readers open their own files, because a worker may be writing through the others.
 Result<const File*> SharedLog::ReaderOf(uint64_t segment) const {
   std::unique_ptr<File>& reader = readers_[segment];
   if (!reader) {

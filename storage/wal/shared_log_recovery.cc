@@ -22,7 +22,7 @@ struct Segment {
   std::unique_ptr<TolerantFile> file;
 };
 
-// A record as pass two needs it; `damaged` stands for bytes that were no record.
+// A parsed record for the second pass. `damaged` marks bytes that are not a valid record.
 struct Seen {
   RecordHeader header;
   std::optional<PartitionState> state;
@@ -36,7 +36,7 @@ bool IsDamaged(const std::vector<Seen>& records) {
 
 struct Tracked {
   PartitionLog log;
-  size_t confirmed = 0;  // Damage known of when its last record was seen.
+  size_t confirmed = 0;  // The damage count at the partition's last record.
 };
 
 class Recovery {
@@ -56,16 +56,16 @@ class Recovery {
   void CheckUnused(const Segment& segment);
   void DetectTotalLoss(size_t at, uint64_t offset);
   void NoteBatch(uint64_t offset, const BatchHeader& batch);
-  // What to do where no batch begins: nullopt when the log ends here, else where to go on (the
-  // segment's size: in the next segment).
-  Result<std::optional<uint64_t>> GoOnFrom(size_t at, uint64_t offset);
+  // Handles an offset without a batch. Returns nullopt if the log ends here, or else the offset to
+  // resume at. The segment's size means the next segment.
+  Result<std::optional<uint64_t>> ResumeFrom(size_t at, uint64_t offset);
   Result<std::vector<Seen>> ReadBatch(const Segment& segment, FileWindow& window, uint64_t offset,
                                       const BatchHeader& batch) const;
 
   Result<std::optional<BatchHeader>> BatchAt(const Segment& segment, uint64_t offset) const;
-  // The first place at or behind `offset` where a batch begins.
+  // Returns the offset of the first batch at or after `offset`.
   Result<std::optional<uint64_t>> FindBatch(const Segment& segment, uint64_t offset) const;
-  // The newest batch that anything from here on says was durable.
+  // Returns the newest batch that any header from here on marks as durable.
   Result<uint64_t> DurableFrom(size_t at, uint64_t offset);
 
   void Apply(const Segment& segment, const Seen& seen, bool is_base);
@@ -79,13 +79,13 @@ class Recovery {
   const std::function<void(uint64_t, uint64_t)>& progress_;
   std::vector<Segment> segments_;
   std::map<PartitionId, Tracked> tracked_;
-  uint64_t tail_ = 0;  // The newest segment in use, as its mark says; 0 when that is not known.
+  uint64_t tail_ = 0;  // The newest segment in use according to the tail mark; 0 if unknown.
   bool tail_known_ = false;
-  // Batches of the segment at hand of which nobody said so far that they were synced.
+  // The batches of the current segment that no header has marked as durable yet.
   std::deque<std::pair<uint64_t, uint64_t>> undecided_;  // Number and offset.
-  uint64_t known_durable_ = 0;  // The newest batch that was said to be, as far as was looked.
+  uint64_t known_durable_ = 0;  // The highest result of DurableFrom so far.
   size_t damage_count_ = 0;
-  size_t damage_before_batch_ = 0;  // The one that is being applied.
+  size_t damage_before_batch_ = 0;  // damage_count_ before the current batch.
   std::optional<Error> unknown_record_;
   RecoveredLog out_;
 };
@@ -115,14 +115,14 @@ Result<RecoveredLog> Recovery::Run() {
   } else if (newest == 0 && options_.must_exist) {
     NoteDamage(1, 0, "the whole log is missing");
   } else if (out_.last_batch > 0 && !tail_known_) {
-    // It was written before the first batch. Where it is gone, the newest segments may be too.
+    // The mark is written before the first batch. Without it, the newest segments may be lost too.
     NoteDamage(newest, 0, "the mark of the newest segment is missing or cannot be read");
   }
   return Finish();
 }
 
-// A segment behind the end of the log. If it is marked as used, power was lost before its first
-// batch was durable; or the batch was damaged, and then hardly the batch alone.
+// Checks a segment after the end of the log. If it is marked as used, either power failed before
+// its first batch was durable, or that batch is damaged. Damage rarely affects only the batch.
 void Recovery::CheckUnused(const Segment& segment) {
   if (segment.number > tail_) return;
   constexpr uint64_t kFirstEnd = kSegmentHeaderBytes + kBatchHeaderBytes;
@@ -198,7 +198,7 @@ Result<bool> Recovery::ReadSegment(size_t at) {
     const Result<std::string_view> bytes = window.At(offset, kBatchHeaderBytes);
     if (!bytes) return tl::unexpected(bytes.error());
     std::optional<BatchHeader> batch = DecodeBatchHeader(*bytes, segment.seed, offset);
-    if (!batch) {  // Not all that is read wrong is written wrong.
+    if (!batch) {  // Retry, because a bad read may be transient.
       const Result<std::optional<BatchHeader>> again = BatchAt(segment, offset);
       if (!again) return tl::unexpected(again.error());
       batch = *again;
@@ -207,7 +207,7 @@ Result<bool> Recovery::ReadSegment(size_t at) {
     if (is_base && segment.number > 1) out_.last_batch = batch->number - 1;
 
     if (!batch) {
-      const Result<std::optional<uint64_t>> next = GoOnFrom(at, offset);
+      const Result<std::optional<uint64_t>> next = ResumeFrom(at, offset);
       if (!next) return tl::unexpected(next.error());
       out_.end_offset = offset;
       if (!*next) return true;
@@ -232,7 +232,7 @@ Result<bool> Recovery::ReadSegment(size_t at) {
     if (IsDamaged(*records)) {
       const Result<uint64_t> durable = DurableFrom(at, offset);
       if (!durable) return tl::unexpected(durable.error());
-      // All segments before the newest one are synced. What cannot be read was written once.
+      // All segments before the newest are synced. An unreadable sector counts as written.
       const bool is_certain =
           segment.number < tail_ || segment.file->IsUnreadable(offset, offset + batch->bytes);
       if (*durable < batch->number && !is_certain) {  // Torn: it was never acknowledged.
@@ -248,8 +248,9 @@ Result<bool> Recovery::ReadSegment(size_t at) {
   }
 }
 
-// For a segment that ends here. Older segments are removed only once the states at the head of the
-// next one are durable, so a log whose oldest segment has none did not lose them to a torn write.
+// Checks a segment that ends at `offset`. Older segments are removed only once the states at the
+// head of the next one are durable. If the oldest segment lacks them, the cause is not a torn
+// write.
 void Recovery::DetectTotalLoss(size_t at, uint64_t offset) {
   const uint64_t number = segments_[at].number;
   if (at > 0 || offset != kSegmentHeaderBytes || number == 1) return;
@@ -262,7 +263,7 @@ void Recovery::NoteBatch(uint64_t offset, const BatchHeader& batch) {
   while (!undecided_.empty() && undecided_.front().first <= batch.durable) undecided_.pop_front();
 }
 
-Result<std::optional<uint64_t>> Recovery::GoOnFrom(size_t at, uint64_t offset) {
+Result<std::optional<uint64_t>> Recovery::ResumeFrom(size_t at, uint64_t offset) {
   const Segment& segment = segments_[at];
   const bool has_next = at + 1 < segments_.size();
   if (has_next) {
@@ -314,7 +315,7 @@ Result<std::vector<Seen>> Recovery::ReadBatch(const Segment& segment, FileWindow
       seen.damaged = true;
       seen.address.offset = at;
       out.push_back(seen);
-      if (!plausible) break;  // Where the next record begins is anyone's guess.
+      if (!plausible) break;  // The next record's offset is unknown.
       at += claimed;
       continue;
     }
@@ -377,7 +378,7 @@ void Recovery::Apply(const Segment& segment, const Seen& seen, bool is_base) {
 
   Tracked& tracked = tracked_[seen.header.partition];
   PartitionLog& log = tracked.log;
-  // That no other partition was lost is known from the states of all, which stand in one batch.
+  // Only an intact batch with the states of all partitions proves that no other partition was lost.
   const bool confirms =
       seen.header.partition != kWholeLog ||
       (seen.header.kind == RecordKind::kState && damage_count_ == damage_before_batch_);
@@ -392,7 +393,7 @@ void Recovery::Apply(const Segment& segment, const Seen& seen, bool is_base) {
     case RecordKind::kHardState:
       log.hard_state = {.term = seen.header.term, .voted_for = seen.header.index};
       return;
-    case RecordKind::kReset:  // Says all there is to know, so earlier damage no longer counts.
+    case RecordKind::kReset:  // It holds the complete state, so earlier damage no longer counts.
       log.Reset({.term = seen.header.term, .index = seen.header.index});
       log.hard_state = seen.state->hard_state;
       return;
@@ -409,8 +410,8 @@ void Recovery::Apply(const Segment& segment, const Seen& seen, bool is_base) {
                                 ": was it written by a newer version?"};
 }
 
-// A state at the head of the oldest segment is where the partition's log begins for us; any other
-// one only confirms what is known already.
+// A state at the head of the oldest segment starts the partition's log. Any other state only
+// confirms it.
 void Recovery::ApplyState(Tracked& tracked, const Seen& seen, bool is_base) {
   PartitionLog& log = tracked.log;
   const PartitionState& state = *seen.state;
@@ -429,7 +430,7 @@ void Recovery::ApplyEntry(Tracked& tracked, const Seen& seen) {
   PartitionLog& log = tracked.log;
   const raft::Index index = seen.header.index;
   if (index <= log.released.index || index > log.last().index + 1) log.corrupt = true;
-  if (log.corrupt) return;  // Nothing of it will be used.
+  if (log.corrupt) return;  // Its entries will not be used.
   if (index <= log.base().index) log.Rebase(index);
   log.Append(index, seen.address);
 }
@@ -445,7 +446,7 @@ RecoveredLog Recovery::Finish() {
   for (auto& [partition, tracked] : tracked_) {
     PartitionLog& log = tracked.log;
     if (tracked.confirmed < damage_count_) log.corrupt = true;
-    // Entries that nobody released are gone, with the segments that held them.
+    // Unreleased entries were lost with their segments.
     if (log.base().index > log.released.index) {
       log.corrupt = true;
       out_.damage.push_back({Code::kCorrupt, options_.directory + ": entries " +
@@ -456,8 +457,8 @@ RecoveredLog Recovery::Finish() {
     }
     out_.partitions.emplace(partition, std::move(log));
   }
-  // Who said so may be torn itself, and wiped by this start. The batches to come must say it then,
-  // or the next start takes the damage for a torn write.
+  // The batch that proved durability may be torn, and then this start wipes it. Future batches must
+  // repeat the proof, or the next start would mistake the damage for a torn write.
   out_.last_batch = std::max(out_.last_batch, known_durable_);
   out_.undecided_offset = undecided_.empty() ? out_.end_offset : undecided_.front().second;
   for (Segment& segment : segments_) {

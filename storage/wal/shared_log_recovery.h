@@ -1,11 +1,10 @@
-// Reads all segments of a shared log after a start: what each partition holds, where the log ends,
-// and what was damaged. Changes nothing on disk.
+// Reads all segments of a shared log at startup, and finds each partition's contents, the end of
+// the log, and any damage. It changes nothing on disk.
 //
-// A bad record is a torn write if nothing says that it was ever synced, and then the log ends
-// before the write (batch) it belongs to. Every batch says which batches were durable when it was
-// written, so damage to a durable one is known for what it is: corruption. Whom it concerns is told
-// by the ordinals: a partition that shows up later with the expected ordinal lost nothing. Of
-// partitions that do not show up at all, kWholeLog says whether they may have lost something.
+// Every batch records which batches were durable when it was written. A bad record in a durable
+// batch is corruption. Any other bad record is a torn write, and the log ends before its batch.
+// Ordinals identify the affected partitions: a partition that appears later with the expected
+// ordinal lost nothing. kWholeLog tells whether partitions that never appear may have lost data.
 #pragma once
 
 #include <cstdint>
@@ -22,15 +21,15 @@ namespace storage {
 
 struct RecoveredLog {
   std::map<PartitionId, PartitionLog> partitions;
-  std::vector<uint64_t> segments;  // Present and to be kept, rising.
-  std::vector<uint64_t> dropped;   // Behind the cut; to be removed, falling.
-  uint64_t end_segment = 0;        // The log goes on here; 0 when there is no segment.
+  std::vector<uint64_t> segments;  // The segments to keep, in ascending order.
+  std::vector<uint64_t> dropped;  // The segments after the end, to remove in this descending order.
+  uint64_t end_segment = 0;       // The log continues here; 0 if there is no segment.
   uint64_t end_offset = 0;
-  uint64_t last_batch = 0;  // Number of the last batch known of: read, or said to be durable.
-  // Where the batches of the end segment begin of which nobody says that they were synced; the end
-  // offset when there are none.
+  uint64_t last_batch = 0;  // The last batch that was read or marked as durable.
+  // The offset of the first batch in the end segment that is not marked as durable, or else the end
+  // offset.
   uint64_t undecided_offset = 0;
-  std::vector<Error> damage;  // Each place that was damaged, for a person.
+  std::vector<Error> damage;  // One readable message for each damaged spot.
 };
 
 struct RecoveryOptions {
@@ -38,10 +37,10 @@ struct RecoveryOptions {
   std::string cluster_id;
   std::string node_id;
   uint32_t shard = 0;
-  bool must_exist = false;  // Then it is damage if there is nothing at all.
+  bool must_exist = false;  // If set, a missing log counts as damage.
 };
 
-// An error only when the disk cannot be read, or the segments are foreign or newer.
+// Fails only if the disk cannot be read, or the segments have another owner or a newer version.
 Result<RecoveredLog> RecoverSharedLog(Disk& disk, const RecoveryOptions& options,
                                       const std::function<void(uint64_t, uint64_t)>& progress);
 

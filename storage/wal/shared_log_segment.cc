@@ -56,7 +56,7 @@ Result<std::string_view> FileWindow::At(uint64_t offset, size_t size) {
     piece_bytes_ = std::min(piece_bytes_ * 2, kPieceBytesMax);
     if (buffer_.size() < piece) buffer_.resize(piece);
     Result<size_t> read = file_.ReadAt(offset, buffer_.data(), piece);
-    // A sector nearby may be unreadable, and nobody asked for that one.
+    // Retry without read-ahead, which may have hit an unreadable sector.
     if (!read && piece > wanted) read = file_.ReadAt(offset, buffer_.data(), wanted);
     if (!read) return tl::unexpected(read.error());
     begin_ = offset;

@@ -1,4 +1,4 @@
-// The files of a shared log: their names, their creation, and their reading in pieces.
+// Names, creates and reads the segment files of a shared log.
 #pragma once
 
 #include <cstdint>
@@ -20,14 +20,14 @@ inline uint64_t TailSeed(std::string_view node_id, uint32_t shard) {
 // The number in a file's name, or nothing if it is not a segment's name.
 std::optional<uint64_t> SegmentNumber(std::string_view name);
 
-// Creates the segment under another name and renames it, so that a segment always has its header.
-// Slow: for a worker.
+// Creates the segment under a temporary name and renames it, so that a segment always has its
+// header. This is slow and should run on a worker.
 Result<std::unique_ptr<File>> CreateSegment(Disk& disk, const std::string& directory,
                                             uint64_t bytes, const SegmentHeader& header);
 
 Result<SegmentHeader> ReadSegmentHeader(const File& file);
 
-// Reads a file in large pieces for someone who asks for small ones, mostly in rising order.
+// A read-ahead buffer for small, mostly sequential reads.
 class FileWindow {
  public:
   // Reads nothing at or beyond `limit`.
@@ -42,7 +42,7 @@ class FileWindow {
   const File& file_;
   uint64_t limit_;
   std::vector<char> buffer_;
-  size_t piece_bytes_ = 16 << 10;  // Doubles as more is asked for.
+  size_t piece_bytes_ = 16 << 10;  // Doubles as reading continues.
   uint64_t begin_ = 0;
   size_t size_ = 0;
 };

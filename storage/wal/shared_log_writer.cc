@@ -37,7 +37,7 @@ Status PartWriter::WritePart(const LogPart& part) {
 }
 
 Status PartWriter::Sync() {
-  if (!file_) return {};  // Nothing was there to be written to.
+  if (!file_) return {};  // No segment is open yet.
   if (Failpoint("wal.before_sync")) return Failed("wal.before_sync");
   if (Status status = file_->SyncData(); !status) {
     return tl::unexpected(Error{Code::kIo, status.error().what});

@@ -1,5 +1,5 @@
-// The writing half of a shared log: what was appended and is not yet written, and the job that
-// writes it. The job shares nothing with the shard's thread but bytes that neither changes.
+// The write path of a shared log: pending batches and their writer. A job shares only immutable
+// data with the shard's thread.
 #pragma once
 
 #include <cstdint>
@@ -19,30 +19,31 @@ struct LogPart {
   uint64_t segment = 0;
   uint64_t offset = 0;
   uint64_t seed = 0;
-  bool begins_segment = false;  // Nothing of an earlier segment may be unsynced once it is written.
+  bool begins_segment = false;  // Earlier segments must be synced before it is written.
   bool must_sync = false;
-  uint64_t sequence = 0;  // Appended completely with this part.
+  uint64_t sequence = 0;  // The last sequence that this part completes.
   std::string bytes;
 
   uint64_t end() const { return offset + bytes.size(); }
 };
 
-// The destination of writes. Jobs share it across threads, so it is immutable while any exists.
+// The destination of writes. Jobs read it on other threads, so it must not change once they share
+// it.
 struct LogTarget {
   Disk* disk = nullptr;
   std::string directory;
   uint64_t segment_bytes = 0;
-  SegmentHeader header;  // Of segments to be created; the number is set as they are.
+  SegmentHeader header;  // The template for new segments, without their number.
   std::shared_ptr<TailMark> tail;
 
   Result<std::unique_ptr<File>> NewSegment(uint64_t number) const;
 };
 
-// Writes parts in order; each in one write. A segment that is complete is synced before the next
-// one is touched, so whatever stands in a segment proves that all earlier ones are durable.
+// Writes parts in order, each with one write. A complete segment is synced before the next one is
+// touched, so any record in a segment proves that all earlier segments are durable.
 //
-// An error of kind kNoSpace leaves all as it was, and the same parts may be written again. After
-// any other nobody knows what is on disk; a sync that lacks space is one of those.
+// After kNoSpace the same parts may be written again. After any other error the contents on disk
+// are unknown. A sync that runs out of space is such an error.
 class PartWriter {
  public:
   PartWriter(std::shared_ptr<const LogTarget> target, std::shared_ptr<File> file,
@@ -51,7 +52,7 @@ class PartWriter {
 
   Status Run(const std::vector<LogPart>& parts, bool sync);
 
-  std::shared_ptr<File> file() const { return file_; }  // Of the last part.
+  std::shared_ptr<File> file() const { return file_; }  // The last part's file.
 
  private:
   Status WritePart(const LogPart& part);

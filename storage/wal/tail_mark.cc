@@ -8,7 +8,7 @@
 namespace storage {
 namespace {
 
-// Two slots, written in turn, on pages of their own: a torn write spares the other one. A slot:
+// Two slots on separate pages are written alternately, so a torn write leaves one intact. A slot:
 //   magic 8 bytes | version u64 | segment u64 | XXH3 u64 of all before
 constexpr uint64_t kSlotBytes = 4096;
 constexpr uint64_t kSlots = 2;

@@ -1,5 +1,5 @@
-// Which segment of a shared log is the newest in use. Written before the first batch of a segment,
-// so that the loss of the newest segment, behind which nothing speaks of it, is noticed.
+// Records the newest segment in use. It is written before a segment's first batch, and reveals the
+// loss of the newest segment, to which no other file refers.
 #pragma once
 
 #include <cstdint>
@@ -16,8 +16,7 @@ class TailMark {
   // Opens `<directory>/tail`, or creates it.
   static Result<std::unique_ptr<TailMark>> Open(Disk& disk, const std::string& directory,
                                                 uint64_t seed);
-  // What stands there; nullopt when nothing does, when there is no such file, or when the disk does
-  // not say what is in it.
+  // Returns the marked segment, or nullopt if the file is missing, unreadable or has no valid mark.
   static std::optional<uint64_t> Read(Disk& disk, const std::string& directory, uint64_t seed);
 
   uint64_t segment() const { return segment_; }

@@ -1,4 +1,4 @@
-// HEXPIRE, HTTL, HPERSIST and their like.
+// HEXPIRE, HTTL, HPERSIST and related commands.
 #include <unordered_set>
 #include <vector>
 
@@ -10,7 +10,7 @@
 namespace server::commands {
 namespace {
 
-// What is replied for each field.
+// The reply for one field.
 enum Outcome : int64_t { kNoField = -2, kNoDeadline = -1, kNotMet = 0, kDone = 1, kDeleted = 2 };
 
 enum class Condition { kNone, kNx, kXx, kGt, kLt };
@@ -23,7 +23,7 @@ Condition ParseCondition(std::string_view word) {
   return Condition::kNone;
 }
 
-// A field without a deadline lives for ever: nothing is greater than that, and everything is less.
+// A missing deadline compares as infinity.
 bool Holds(Condition condition, std::optional<int64_t> current_ms, int64_t wanted_ms) {
   switch (condition) {
     case Condition::kNone:
@@ -53,7 +53,7 @@ void SetDeadlines(Call& call, const TimeUnit& unit, std::string_view command) {
 
   const bool due = !call.applying() && *deadline_ms <= call.now_ms;
   std::vector<std::string_view> changed;
-  // One that is named again is not there any more.
+  // A field that is named again after its deletion counts as missing.
   std::unordered_set<std::string_view, SecretHash> deleted(0, SecretHash{&call});
   call.reply.Array(fields->size());
   for (const std::string_view field : *fields) {
@@ -71,9 +71,9 @@ void SetDeadlines(Call& call, const TimeUnit& unit, std::string_view command) {
   ExpireFieldsAt(call, found.item, key, changed, *deadline_ms);
 }
 
-// What `tell` makes of each field's deadline.
-template <typename Tell>
-void ReplyDeadlines(Call& call, Tell tell) {
+// Replies with each field's deadline, converted by `convert`.
+template <typename Convert>
+void ReplyDeadlines(Call& call, Convert convert) {
   const auto found = call.FindHash(call.Hash(call.args[1]));
   if (!found.ok) return;
   const auto fields = ParseFields(call, 2);
@@ -84,7 +84,7 @@ void ReplyDeadlines(Call& call, Tell tell) {
     if (found.value == nullptr || !found.value->Contains(field)) {
       call.reply.Integer(kNoField);
     } else if (const std::optional<int64_t> at_ms = found.value->Deadline(field)) {
-      call.reply.Integer(tell(*at_ms));
+      call.reply.Integer(convert(*at_ms));
     } else {
       call.reply.Integer(kNoDeadline);
     }

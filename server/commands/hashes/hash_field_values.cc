@@ -10,7 +10,7 @@
 namespace server::commands {
 namespace {
 
-// EX, PX, EXAT and PXAT. Empty: the word is none of them.
+// Parses EX, PX, EXAT or PXAT. Returns nullopt for any other word.
 std::optional<TimeUnit> ParseUnit(std::string_view word) {
   if (EqualsIgnoreCase(word, "ex")) return TimeUnit{.seconds = true, .relative = true};
   if (EqualsIgnoreCase(word, "px")) return TimeUnit{.relative = true};
@@ -19,7 +19,7 @@ std::optional<TimeUnit> ParseUnit(std::string_view word) {
   return std::nullopt;
 }
 
-// Replies the values, null where there is none; returns the fields that are there, each once.
+// Replies with the values, or null for missing fields. Returns the existing fields, each once.
 std::vector<std::string_view> ReplyValues(Call& call, const storage::Hash* hash,
                                           std::span<const std::string_view> fields) {
   std::vector<std::string_view> present;
@@ -44,7 +44,7 @@ struct SetRequest {
   std::span<const std::string_view> pairs;  // Field, value, field, value ...
 };
 
-// Empty after an error reply.
+// Returns nullopt after an error reply.
 std::optional<SetRequest> ParseSetRequest(Call& call) {
   SetRequest request;
   const auto fail = [&call](std::string_view error) {
@@ -97,7 +97,7 @@ bool ConditionHolds(const SetRequest& request, const storage::Hash* hash) {
   return true;
 }
 
-// In absolute terms, without conditions.
+// Logs the command with an absolute deadline and without conditions.
 void LogSet(Call& call, const SetRequest& request) {
   const Decimal deadline(request.deadline_ms.value_or(0));
   const Decimal count(static_cast<int64_t>(request.pairs.size() / 2));
@@ -148,7 +148,7 @@ void HSetEx(Call& call) {
   if (!ConditionHolds(*request, found.value)) return call.reply.Integer(0);
 
   call.reply.Integer(1);
-  // What is dead already never comes to be.
+  // Fields whose deadline has already passed are never stored.
   if (request->deadline_ms && !call.applying() && *request->deadline_ms <= call.now_ms) {
     std::vector<std::string_view> present;
     for (size_t i = 0; i < request->pairs.size(); i += 2) {

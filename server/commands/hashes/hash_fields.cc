@@ -1,4 +1,4 @@
-// What the commands on fields with deadlines share, and the changes they make.
+// Parsing and updates shared by the field expiry commands.
 #include "server/commands/hashes/hash_fields.h"
 
 #include <string>

@@ -1,8 +1,8 @@
-// Commands on the time that fields of hashes have left. They are of newer Redis versions than the
-// others here, and clients use them already.
+// Commands on the expiry of hash fields. They come from newer Redis versions than the other
+// commands, but clients already use them.
 //
-// Fields die by the leader's clock, which logs their deletion. A follower keeps them until then,
-// and shows them to clients that read there (READONLY).
+// The leader expires fields by its clock and logs their deletion. Until then a follower keeps them
+// and shows them to READONLY clients.
 #pragma once
 
 #include <optional>
@@ -27,28 +27,28 @@ void HGetDel(Call& call);
 void HGetEx(Call& call);
 void HSetEx(Call& call);
 
-// `FIELDS numfields field [field ...]` from args[at] to the end. Empty after an error reply;
-// `no_count` is the one for a number that is none.
+// Parses `FIELDS numfields field [field ...]` from args[at] to the end. Returns nullopt after an
+// error reply. `no_count` is the error for an invalid number.
 std::optional<std::span<const std::string_view>> ParseFields(
     Call& call, size_t at,
     std::string_view no_count = "ERR Number of fields must be a positive integer");
 
-// A client's time for fields, as a Unix time in milliseconds. Empty after an error reply.
+// Converts a client's expiry argument to Unix milliseconds. Returns nullopt after an error reply.
 struct TimeUnit {
   bool seconds = false;
-  bool relative = false;  // To now.
+  bool relative = false;  // Relative to the current time.
 };
 std::optional<int64_t> ParseFieldDeadline(Call& call, std::string_view amount, const TimeUnit& unit,
                                           std::string_view command);
 
-// Fields that are there get a deadline, or are deleted if the leader's clock has passed it. Logs
-// which of the two it was.
+// Sets the deadline of existing fields, or deletes them if the leader's clock has passed it. Logs
+// the outcome.
 void ExpireFieldsAt(Call& call, storage::Item* item, const storage::HashedKey& key,
                     std::span<const std::string_view> fields, int64_t deadline_ms);
-// Fields that are there are deleted.
+// Deletes existing fields.
 void DeleteFields(Call& call, storage::Item* item, const storage::HashedKey& key,
                   std::span<const std::string_view> fields);
-// Of fields that have one. Nothing happens if there are none.
+// Ignores fields without a deadline.
 void ClearDeadlines(Call& call, storage::Item* item, const storage::HashedKey& key,
                     std::span<const std::string_view> fields);
 

@@ -50,7 +50,7 @@ std::optional<Overflow> ParseOverflow(std::string_view word) {
   return std::nullopt;
 }
 
-// How many arguments the subcommand takes; 0 for what is none.
+// Returns the subcommand's number of arguments, or 0 for an unknown subcommand.
 size_t ParseKind(std::string_view word, FieldOperation::Kind& kind) {
   if (EqualsIgnoreCase(word, "get")) return kind = FieldOperation::Kind::kGet, 2;
   if (EqualsIgnoreCase(word, "set")) return kind = FieldOperation::Kind::kSet, 3;
@@ -58,7 +58,7 @@ size_t ParseKind(std::string_view word, FieldOperation::Kind& kind) {
   return 0;
 }
 
-// All that the call asks for, or nothing after an error reply.
+// Returns nullopt after an error reply.
 std::optional<std::vector<FieldOperation>> ParseOperations(Call& call) {
   std::vector<FieldOperation> operations;
   const auto fail = [&call](std::string_view error) {
@@ -94,8 +94,6 @@ std::optional<std::vector<FieldOperation>> ParseOperations(Call& call) {
   }
   return operations;
 }
-
-// --- Fields ---
 
 uint64_t ReadBits(std::string_view bytes, int64_t offset, int width) {
   uint64_t value = 0;
@@ -140,7 +138,7 @@ Limits LimitsOf(const FieldType& type) {
   return {-values / 2, values / 2 - 1};
 }
 
-// What is stored for `wanted`, or nothing where it does not fit and OVERFLOW says FAIL.
+// Returns the value to store, or nullopt if `wanted` does not fit under OVERFLOW FAIL.
 std::optional<int64_t> Fit(Wide wanted, const FieldOperation& operation) {
   const Limits limits = LimitsOf(operation.type);
   if (wanted >= limits.min && wanted <= limits.max) return static_cast<int64_t>(wanted);
@@ -148,8 +146,8 @@ std::optional<int64_t> Fit(Wide wanted, const FieldOperation& operation) {
     case Overflow::kFail:
       return std::nullopt;
     case Overflow::kSaturate: {
-      // As in Redis: what is SET so far below `max` that an int64_t cannot say how far, is too
-      // high.
+      // As in Redis, a SET value counts as too high if its distance below `max` overflows an
+      // int64_t.
       const bool is_high = wanted > limits.max || (operation.kind == FieldOperation::Kind::kSet &&
                                                    limits.max - wanted > INT64_MAX);
       return static_cast<int64_t>(is_high ? limits.max : limits.min);
@@ -163,7 +161,7 @@ std::optional<int64_t> Fit(Wide wanted, const FieldOperation& operation) {
                                   : static_cast<int64_t>(bits >> unused);
 }
 
-// True if the string has changed; where it `grew` for this, zeros are a change, too.
+// Returns true if the string changed. If it `grew` for this command, writing zeros counts too.
 bool RunOperation(Call& call, const storage::HashedKey& key, const FieldOperation& operation,
                   bool grew) {
   const storage::Item* item = call.db().Find(key);
@@ -206,7 +204,7 @@ void RunAll(Call& call, bool may_write) {
   const storage::HashedKey key = call.Hash(call.args[1]);
   const Call::FoundString found = call.FindString(key);
   if (!found.ok) return;
-  // Room for all fields is made first, also for those that OVERFLOW FAIL leaves alone.
+  // Grow the string for all fields first, including the ones that OVERFLOW FAIL skips.
   const auto bytes = static_cast<size_t>((last_written >> 3) + 1);
   const bool grows = bytes > found.value.size();
   if (grows) call.db().WriteString(key, bytes, {});

@@ -22,7 +22,7 @@ std::optional<BitOperation> ParseBitOperation(std::string_view word) {
   return std::nullopt;
 }
 
-// to[i] = combine(to[i], from[i]), eight bytes at a time; what is left over at the end, too.
+// Computes to[i] = combine(to[i], from[i]), eight bytes at a time and then the remainder.
 template <typename Combine>
 void CombineWords(char* to, const char* from, size_t size, Combine combine) {
   size_t at = 0;
@@ -57,7 +57,7 @@ void CombinePart(BitOperation operation, char* to, const char* from, size_t size
   }
 }
 
-// `to` is as long as the longest: a shorter one is followed by zeros.
+// `to` is as long as the longest source. Shorter sources are padded with zeros.
 void CombineInto(Call& call, BitOperation operation, std::string& to, std::string_view from) {
   constexpr size_t kPart = 16 << 10;
   const size_t size = std::min(to.size(), from.size());
@@ -78,8 +78,8 @@ void BitOp(Call& call) {
     return call.reply.Error("ERR BITOP NOT must be called with a single source key.");
   }
 
-  // An expired source is deleted when it is looked for, which must not move what was found before:
-  // all are looked for twice.
+  // A lookup deletes an expired source, which may invalidate earlier results. All sources are
+  // therefore looked up twice.
   size_t size = 0;
   call.set_reads(true);
   for (const std::string_view name : call.args.subspan(3)) {
@@ -104,7 +104,7 @@ void BitOp(Call& call) {
     if (i == 3) result.assign(source).resize(size);
     if (i > 3 || *operation == BitOperation::kNot) CombineInto(call, *operation, result, source);
   }
-  (void)call.Find(to);  // If it is due it dies first, as those who listen are to hear.
+  (void)call.Find(to);  // Expire the destination first, so that subscribers are notified.
   call.db().PutString(to, result);
   call.LogAsIs();
   call.Notify(KeyEvent::kString, "set", to.key);

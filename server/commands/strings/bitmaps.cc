@@ -20,7 +20,7 @@ std::optional<int64_t> Checked(Call& call, std::optional<int64_t> offset) {
   return std::nullopt;
 }
 
-// BYTE or BIT behind a range: whether it counts bits. Empty after an error reply.
+// Returns true for BIT, false for BYTE, and nullopt after an error reply.
 std::optional<bool> ParseUnit(Call& call, std::string_view word) {
   if (EqualsIgnoreCase(word, "bit")) return true;
   if (EqualsIgnoreCase(word, "byte")) return false;
@@ -28,7 +28,7 @@ std::optional<bool> ParseUnit(Call& call, std::string_view word) {
   return std::nullopt;
 }
 
-// Negative places count from the end; what lies outside is cut off. In bits, whatever the unit was.
+// Returns the range in bits, clamped to the string. Negative indexes count from the end.
 std::optional<BitRange> ResolveBits(int64_t first, int64_t last, bool in_bits, size_t bytes) {
   const auto size = static_cast<int64_t>(in_bits ? bytes * 8 : bytes);
   if (first < 0) first = std::max<int64_t>(size + first, 0);
@@ -48,7 +48,7 @@ std::optional<int64_t> ParseBitOffset(Call& call, std::string_view text) {
 std::optional<int64_t> ParseFieldOffset(Call& call, std::string_view text, int width) {
   if (!text.starts_with('#')) return ParseBitOffset(call, text);
   std::optional<int64_t> offset = ParseInteger(text.substr(1));
-  // As in Redis, where the product may wrap round to a place that is there.
+  // As in Redis, the product may wrap around to a valid offset.
   if (offset) {
     offset = static_cast<int64_t>(static_cast<uint64_t>(*offset) * static_cast<uint64_t>(width));
   }

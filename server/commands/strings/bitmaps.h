@@ -1,4 +1,4 @@
-// Commands on strings as rows of bits.
+// Commands on strings as bit arrays.
 #pragma once
 
 #include <optional>
@@ -15,9 +15,9 @@ void BitOp(Call& call);
 void BitField(Call& call);
 void BitFieldRo(Call& call);
 
-// A bit's place, or an error reply. What is logged has been checked, and is not again.
+// Returns nullopt after an error reply. Offsets from the log are not checked again.
 std::optional<int64_t> ParseBitOffset(Call& call, std::string_view text);
-// The same where `#3` is the place of the third field of `width` bits.
+// Like ParseBitOffset, but also accepts `#N` for N times `width` bits.
 std::optional<int64_t> ParseFieldOffset(Call& call, std::string_view text, int width);
 
 // clang-format off

@@ -15,8 +15,8 @@ uint64_t LoadWord(const char* from) {
   return word;
 }
 
-// How many bits are set in each of the eight bytes. The popcnt instruction is not on every machine
-// that we run on, and its replacement looks into a table.
+// Counts the set bits in each of the eight bytes. Some supported machines lack popcnt, and the
+// compiler's fallback uses a lookup table.
 constexpr uint64_t CountInBytes(uint64_t word) {
   word -= (word >> 1) & Repeat(0x55);
   word = (word & Repeat(0x33)) + ((word >> 2) & Repeat(0x33));
@@ -42,7 +42,7 @@ uint8_t ByteAt(std::string_view bytes, int64_t index) {
   return static_cast<uint8_t>(bytes[static_cast<size_t>(index)]);
 }
 
-// The first bit set in `byte`, which stands at `index`.
+// Returns the offset of the first set bit in `byte`, which is byte `index` of the string.
 std::optional<int64_t> FirstOf(uint8_t byte, int64_t index) {
   if (byte == 0) return std::nullopt;
   return index * 8 + std::countl_zero(byte);
@@ -81,7 +81,7 @@ int64_t CountBits(std::string_view bytes, const BitRange& range) {
 }
 
 std::optional<int64_t> FindBit(std::string_view bytes, const BitRange& range, bool wanted) {
-  // Where a bit is as wanted it becomes a set one.
+  // XOR with this turns the wanted bits into ones.
   const uint8_t flip = wanted ? 0 : 0xff;
   int64_t at = range.first >> 3;
   const int64_t last = range.last >> 3;

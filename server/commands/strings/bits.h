@@ -1,5 +1,5 @@
-// Bits of a string, counted as Redis does: bit 0 is the highest of the first byte. A word at a
-// time.
+// Counts and finds bits of a string, a word at a time. As in Redis, bit 0 is the highest bit of the
+// first byte.
 #pragma once
 
 #include <cstdint>
@@ -18,12 +18,12 @@ constexpr bool BitAt(std::string_view bytes, int64_t index) {
   return byte < bytes.size() && ((static_cast<uint8_t>(bytes[byte]) >> (7 - (index & 7))) & 1) != 0;
 }
 
-// Set bits of all the bytes.
+// Counts the set bits.
 int64_t CountBits(std::string_view bytes);
-// Set bits in the range, which must lie within the bytes.
+// Counts the set bits in the range, which must lie within the bytes.
 int64_t CountBits(std::string_view bytes, const BitRange& range);
 
-// The first bit in the range that is as wanted. The range must lie within the bytes.
+// Finds the first bit equal to `wanted` in the range, which must lie within the bytes.
 std::optional<int64_t> FindBit(std::string_view bytes, const BitRange& range, bool wanted);
 
 }  // namespace server::commands

@@ -8,7 +8,7 @@ namespace server::commands {
 namespace {
 
 constexpr size_t kShortZerosMax = 64;  // In one byte.
-constexpr size_t kRunMax = 4;          // Of registers that are not 0.
+constexpr size_t kRunMax = 4;          // The longest run of non-zero registers.
 constexpr uint8_t kSparseCountMax = 32;
 
 bool IsCount(char byte) { return (byte & 0x80) != 0; }
@@ -30,10 +30,10 @@ void AppendRun(std::string& out, uint8_t count, size_t length) {
 
 // The run that covers a register.
 struct Run {
-  size_t before = 0;  // Where the one before it stands; the first one, if there is none.
+  size_t before = 0;  // The offset of the previous run, or of this one if it is the first.
   size_t at = 0;
   size_t bytes = 0;
-  size_t first = 0;  // Register.
+  size_t first = 0;  // The index of its first register.
   size_t length = 0;
   uint8_t count = 0;
 };
@@ -80,7 +80,7 @@ std::optional<bool> HllValue::Raise(const HllMark& mark) {
 std::optional<bool> HllValue::RaiseDense(const HllMark& mark) {
   if (DenseRegister(bytes_, mark.index) >= mark.count) return false;
   const std::string changed = DenseBytesWith(bytes_, mark);
-  bytes_.replace(DensePlace(mark.index), changed.size(), changed);
+  bytes_.replace(DenseOffset(mark.index), changed.size(), changed);
   return true;
 }
 
@@ -136,7 +136,7 @@ bool HllValue::MakeDense() {
   const bool whole = ForEachSparseRun(bytes_, [&](uint8_t count, size_t length) {
     for (size_t i = index; count > 0 && i < index + length; ++i) {
       const std::string changed = DenseBytesWith(dense, {i, count});
-      dense.replace(DensePlace(i), changed.size(), changed);
+      dense.replace(DenseOffset(i), changed.size(), changed);
     }
     index += length;
   });

@@ -67,7 +67,7 @@ double Tau(double x) {
 
 HllMark HllMarkOf(std::string_view element) {
   const uint64_t hash = HashElement(element);
-  // The bit above the last one ends the search in any case.
+  // A sentinel bit guarantees that the search ends.
   const uint64_t rest = hash >> kIndexBits | uint64_t{1} << (64 - kIndexBits);
   return {.index = hash % kHllRegisters, .count = static_cast<uint8_t>(std::countr_zero(rest) + 1)};
 }
@@ -91,17 +91,17 @@ std::string EncodeCardinality(uint64_t cardinality) {
   return {reinterpret_cast<const char*>(&cardinality), sizeof(cardinality)};
 }
 
-size_t DensePlace(size_t index) { return kHllHeaderBytes + index * 6 / 8; }
+size_t DenseOffset(size_t index) { return kHllHeaderBytes + index * 6 / 8; }
 
 uint8_t DenseRegister(std::string_view value, size_t index) {
-  const size_t at = DensePlace(index);
+  const size_t at = DenseOffset(index);
   unsigned bits = static_cast<uint8_t>(value[at]);
   if (at + 1 < value.size()) bits |= unsigned{static_cast<uint8_t>(value[at + 1])} << 8;
   return static_cast<uint8_t>((bits >> (index * 6 % 8)) & 63);
 }
 
 std::string DenseBytesWith(std::string_view value, const HllMark& mark) {
-  std::string bytes(value.substr(DensePlace(mark.index), 2));
+  std::string bytes(value.substr(DenseOffset(mark.index), 2));
   const size_t shift = mark.index * 6 % 8;
   for (size_t i = 0; i < bytes.size(); ++i) {
     const auto mask = (63u << shift) >> (8 * i);

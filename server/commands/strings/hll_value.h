@@ -9,7 +9,7 @@
 //     01llllll llllllll  the same, for more of them
 //     1vvvvvll           l + 1 registers hold v + 1
 //
-// Such strings come from clients, so nothing about them is trusted. Pure.
+// These strings come from clients and are untrusted. The code does no I/O.
 #pragma once
 
 #include <array>
@@ -28,28 +28,28 @@ inline constexpr size_t kHllDenseBytes = kHllHeaderBytes + kHllRegisters * 6 / 8
 
 using HllRegisters = std::array<uint8_t, kHllRegisters>;
 
-// What one element does: its register holds at least `count` from then on.
+// The effect of one element: its register is raised to at least `count`.
 struct HllMark {
   size_t index;
   uint8_t count;
 };
 HllMark HllMarkOf(std::string_view element);
 
-// Whether it looks like one. The runs of a sparse value may still be malformed.
+// Checks the header. The runs of a sparse value may still be malformed.
 bool IsHll(std::string_view value);
-bool IsDenseHll(std::string_view value);  // Must be one.
+bool IsDenseHll(std::string_view value);  // Requires IsHll(value).
 
-// The cardinality it carries, unless that is out of date.
+// Returns nullopt if the cached cardinality is stale.
 std::optional<uint64_t> CachedCardinality(std::string_view value);
 std::string EncodeCardinality(uint64_t cardinality);
 
 uint8_t DenseRegister(std::string_view value, size_t index);
-// The two bytes at DensePlace(index), once that register holds `count`. The second one may be
-// beyond the end and is left out then.
-size_t DensePlace(size_t index);
+// Gives the two bytes at DenseOffset(index) with that register set to `count`. The second byte is
+// omitted if it lies beyond the end.
+size_t DenseOffset(size_t index);
 std::string DenseBytesWith(std::string_view value, const HllMark& mark);
 
-// Raises each register to what the value's says. False if the value is malformed.
+// Raises each register to the one in `value`. Returns false if the value is malformed.
 bool MergeHll(std::string_view value, HllRegisters& registers);
 
 uint64_t EstimateCardinality(const HllRegisters& registers);
@@ -81,7 +81,7 @@ bool ForEachSparseRun(std::string_view value, Visit&& visit) {
 // A value that is being changed.
 class HllValue {
  public:
-  // An empty one.
+  // Creates an empty value.
   explicit HllValue(size_t sparse_bytes_max);
   HllValue(std::string_view value, size_t sparse_bytes_max);
 
@@ -91,7 +91,7 @@ class HllValue {
   void ForgetCardinality();
 
   const std::string& bytes() const { return bytes_; }
-  // It has become dense because of the limit, which other nodes may have set otherwise.
+  // True if the size limit made the value dense. Other nodes may have a different limit.
   bool outgrew_limit() const { return outgrew_limit_; }
 
  private:

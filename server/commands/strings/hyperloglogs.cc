@@ -15,7 +15,7 @@ namespace {
 constexpr std::string_view kNotAnHll = "WRONGTYPE Key is not a valid HyperLogLog string value.";
 constexpr std::string_view kCorrupt = "INVALIDOBJ Corrupted HLL object detected";
 
-// As FindString, and what is there is a HyperLogLog, as far as its header tells.
+// Like FindString, but also requires a HyperLogLog header.
 Call::FoundString FindHll(Call& call, const storage::HashedKey& key) {
   Call::FoundString found = call.FindString(key);
   if (found.item != nullptr && !IsHll(found.value)) {
@@ -25,7 +25,8 @@ Call::FoundString FindHll(Call& call, const storage::HashedKey& key) {
   return found;
 }
 
-// The limit is this node's, so followers have none: they are told when a value has outgrown it.
+// The limit is a setting of this node. Followers apply none, because the leader logs the
+// conversion.
 HllValue ValueOf(const Call& call, const Call::FoundString& found) {
   const size_t limit =
       call.applying() ? std::numeric_limits<size_t>::max() : call.thresholds().hll_sparse_bytes;
@@ -49,7 +50,7 @@ bool AddToDense(Call& call, const storage::HashedKey& key, std::string_view valu
     const HllMark mark = HllMarkOf(element);
     if (DenseRegister(value, mark.index) >= mark.count) continue;
     const std::string bytes = DenseBytesWith(value, mark);
-    value = call.db().WriteString(key, DensePlace(mark.index), bytes)->string();
+    value = call.db().WriteString(key, DenseOffset(mark.index), bytes)->string();
     ++changes;
   }
   if (changes == 0) return false;
@@ -62,7 +63,7 @@ bool AddToDense(Call& call, const storage::HashedKey& key, std::string_view valu
   return true;
 }
 
-// Empty if the value is malformed; nothing has changed then.
+// Returns nullopt and changes nothing if the value is malformed.
 std::optional<bool> AddToSparse(Call& call, const storage::HashedKey& key,
                                 const Call::FoundString& found) {
   HllValue value = ValueOf(call, found);
@@ -79,7 +80,7 @@ std::optional<bool> AddToSparse(Call& call, const storage::HashedKey& key,
   return true;
 }
 
-// What all keys together have seen. False after an error reply.
+// Computes the union of all keys. Returns false after an error reply.
 bool MergeKeys(Call& call, HllRegisters& registers, bool& any_dense) {
   for (const std::string_view name : call.args.subspan(1)) {
     const Call::FoundString found = FindHll(call, call.Hash(name));
@@ -191,7 +192,7 @@ void PfDebug(Call& call) {
   }
 }
 
-// Counts that are known: sparse and dense agree, and the estimate is as good as it should be.
+// Checks on known cardinalities that sparse and dense values agree and the estimate is accurate.
 void PfSelfTest(SessionCall& call) {
   constexpr int kElements = 100'000;
   constexpr double kErrorMax = 0.0081 * 5;  // Five times the standard error.
@@ -199,7 +200,7 @@ void PfSelfTest(SessionCall& call) {
   HllValue dense(0);
   for (int i = 1; i <= kElements; ++i) {
     const HllMark mark = HllMarkOf(Decimal(i).view());
-    // A sparse value of many elements is slow, and read in other ways than a dense one only.
+    // A large sparse value is slow, and differs from a dense one only in how it is read.
     if (i <= 1000) sparse.Raise(mark);
     dense.Raise(mark);
     if (i != 1000 && i != kElements) continue;

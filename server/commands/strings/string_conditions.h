@@ -1,5 +1,5 @@
-// Compare and set, compare and delete: what SET and DELEX ask of the value that is there. Of newer
-// Redis versions than most commands here.
+// The conditions of SET and DELEX on the current value (compare-and-set, compare-and-delete). They
+// come from newer Redis versions than most commands.
 #pragma once
 
 #include <optional>
@@ -12,11 +12,11 @@ namespace server::commands {
 
 class ValueCondition {
  public:
-  // Takes `IFEQ value` and its like: IFNE, and IFDEQ and IFDNE, which compare digests. False when
-  // `name` is none of them, or one was taken already.
+  // Accepts IFEQ and IFNE, and IFDEQ and IFDNE, which compare digests. Returns false for any other
+  // `name`, or if a condition is already set.
   bool Take(std::string_view name, std::string_view argument);
   bool given() const { return kind_ != Kind::kNone; }
-  // Absent is equal to nothing.
+  // A missing key equals no value.
   bool Holds(std::optional<std::string_view> value) const;
 
  private:
@@ -25,7 +25,7 @@ class ValueCondition {
   std::string_view argument_;
 };
 
-// As DIGEST replies it: XXH3 in 16 hexadecimal digits.
+// Returns the reply of DIGEST: XXH3 in 16 hexadecimal digits.
 std::string ValueDigest(std::string_view value);
 
 void DelEx(Call& call);

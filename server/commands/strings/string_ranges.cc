@@ -16,8 +16,8 @@ void Append(Call& call) {
   if (found.item != nullptr && size > kStringBytesMax) return call.reply.Error(kStringTooLong);
 
   if (found.item == nullptr) {
-    call.db().PutString(key,
-                        suffix);  // Not a string made to grow, as far as OBJECT ENCODING tells.
+    // OBJECT ENCODING must not report a new key as grown.
+    call.db().PutString(key, suffix);
   } else {
     call.db().WriteString(key, found.value.size(), suffix);
   }

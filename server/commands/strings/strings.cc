@@ -24,7 +24,7 @@ struct SetOptions {
   ExpireOption expire;
 };
 
-// Empty when the options contradict each other or one is unknown: a syntax error, as Redis has it.
+// Returns nullopt for conflicting or unknown options, which Redis reports as a syntax error.
 std::optional<SetOptions> ParseSetOptions(std::span<const std::string_view> options) {
   SetOptions parsed;
   for (size_t i = 0; i < options.size(); ++i) {

@@ -67,15 +67,14 @@ class LengthTable {
   std::vector<uint32_t> cells_;
 };
 
-// Bytes that both have in a row: a[a_first, a_first + length) and the same of `b`.
+// A common substring: a[a_first, a_first + length) and the corresponding range of `b`.
 struct Match {
   size_t a_first;
   size_t b_first;
   size_t length;
 };
 
-// From the end of both strings to their beginning, as Redis goes: of several ways to match equally
-// much, all must come to the same.
+// Walks both strings backwards as Redis does, so that ties are broken in the same way.
 std::vector<Match> FindMatches(const LengthTable& table, std::string_view a, std::string_view b) {
   std::vector<Match> matches;
   size_t i = a.size();
@@ -131,12 +130,12 @@ std::string Joined(const std::vector<Match>& matches, std::string_view a) {
 }  // namespace
 
 void Lcs(Call& call) {
-  // The second look may delete an expired key, and the first view be dead then.
+  // The second lookup may delete an expired key and invalidate the first view.
   const std::string_view names[] = {call.args[1], call.args[2]};
   std::string_view values[2];
   bool are_strings = true;
   for (const int pass : {1, 2}) {
-    if (pass == 2) call.set_reads(false);  // A miss is told once.
+    if (pass == 2) call.set_reads(false);  // Report a miss only once.
     for (size_t i = 0; i < 2; ++i) {
       const storage::Item* item = call.Find(names[i]);
       are_strings &= item == nullptr || item->type() == storage::Type::kString;

@@ -15,7 +15,7 @@
 namespace storage {
 namespace {
 
-// What a checkpoint store holds, in stored order.
+// The contents of a checkpoint store, in stored order.
 using RowId = std::tuple<int, uint64_t, std::string>;
 using Rows = std::map<RowId, std::string>;
 

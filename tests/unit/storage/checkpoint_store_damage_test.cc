@@ -1,4 +1,4 @@
-// What a checkpoint store makes of damaged files: real ones, of a real RocksDB.
+// Tests the checkpoint store with damaged files of a real RocksDB.
 #include <doctest/doctest.h>
 #include <unistd.h>
 
@@ -60,7 +60,7 @@ void WriteCheckpoint(CheckpointStore& store, PartitionId partition, Kind kind, r
   if (!ingested) FAIL(ingested.error().what);
 }
 
-// Which file holds which partition.
+// Returns the file of each partition.
 std::map<PartitionId, std::string> WriteAll(const Directory& directory) {
   std::map<PartitionId, std::string> files;
   auto store = CheckpointStore::Open(directory.path());
@@ -76,7 +76,7 @@ std::map<PartitionId, std::string> WriteAll(const Directory& directory) {
   return files;
 }
 
-// What is wrong with the partition's checkpoint; nothing if all of it can be read.
+// Reads the partition's whole checkpoint and returns the first error.
 std::optional<storage::Error> Check(CheckpointStore& store, PartitionId partition) {
   auto reader = store.NewReader(partition);
   if (!reader) return reader.error();
@@ -174,7 +174,7 @@ TEST_CASE("checkpoint store: whichever byte of a file is wrong, it is never read
       continue;
     }
     const auto error = Check(**store, 1);
-    if (!error) continue;  // The byte was one that says nothing, or what was read was right.
+    if (!error) continue;  // The byte was insignificant, or the data read was correct.
     ++found;
     CHECK(error->code != Code::kNotFound);
     CHECK_FALSE(Check(**store, 0));

@@ -135,7 +135,7 @@ TEST_CASE("checkpoint store: a value that is too large for it is refused, and co
   const auto store = Open(directory.path());
   auto writer = *store->NewWriter(0, Kind::kFull);
   const size_t size = storage::kCheckpointValueBytesMax + 1;
-  const std::unique_ptr<char[]> untouched(new char[size]);  // So it takes no memory.
+  const std::unique_ptr<char[]> untouched(new char[size]);  // Untouched pages use no memory.
   const auto status = writer->Put({.hash = 1, .key = "a", .value = {untouched.get(), size}});
   REQUIRE_FALSE(status);
   CHECK(status.error().code == Code::kInvalid);

@@ -1,4 +1,4 @@
-// What the tests of the collections share: seeded randomness and mutated encodings.
+// Helpers for the collection tests: seeded randomness and mutated encodings.
 #pragma once
 
 #include <algorithm>
@@ -47,7 +47,7 @@ class Chance {
   std::mt19937_64 engine_;
 };
 
-// Truncations and flipped bits: whatever Decode takes must be sound enough to be used.
+// Truncates the encoding and flips bits. Any value that Decode accepts must be usable.
 template <typename Decode>
 void MutateAndDecode(const std::string& encoded, uint64_t seed, const Decode& decode) {
   const size_t step = encoded.size() / 150 + 1;

@@ -65,7 +65,7 @@ TEST_CASE_FIXTURE(DirectoryFixture, "data directory: a new one draws an id and k
 
 TEST_CASE_FIXTURE(DirectoryFixture, "data directory: one that can be written needs its lock") {
   std::filesystem::create_directories(path);
-  // As one of another user, which cannot be opened either.
+  // Simulates another user's lock file, which cannot be opened either.
   std::filesystem::create_symlink(temporary.path() + "/missing/file", path + "/LOCK");
   CHECK_FALSE(Open());
 }
@@ -168,7 +168,7 @@ TEST_CASE_FIXTURE(DirectoryFixture, "data directory: unsynced data is lost only 
     return (*Open(boot_id))->meta().may_have_lost;
   };
   CHECK_FALSE(lost_at("boot-1"));
-  CHECK_FALSE(lost_at("boot-1"));  // Killed, but the kernel lived on.
+  CHECK_FALSE(lost_at("boot-1"));  // The process was killed without a reboot.
   CHECK(lost_at("boot-2"));
   CHECK(lost_at("boot-2"));  // It is not forgotten by the next start.
   REQUIRE((*Open("boot-2"))->MarkComplete());
@@ -187,8 +187,8 @@ TEST_CASE_FIXTURE(DirectoryFixture,
     return (*Open(boot_id, 4, keeps))->meta().may_have_lost;
   };
   CHECK_FALSE(lost_at("boot-1", Keeps::kAlways));
-  CHECK_FALSE(lost_at("boot-2", Keeps::kLater));  // It was always.
-  CHECK(lost_at("boot-3", Keeps::kAlways));       // It was not.
+  CHECK_FALSE(lost_at("boot-2", Keeps::kLater));  // The previous run used kAlways.
+  CHECK(lost_at("boot-3", Keeps::kAlways));       // The previous run used kLater.
   REQUIRE((*Open("boot-3", 4, Keeps::kNothing))->MarkComplete());
   REQUIRE((*Open("boot-3", 4, Keeps::kNothing))->MarkCleanShutdown());
   CHECK(lost_at("boot-3", Keeps::kAlways));  // Neither boot nor shutdown matters then.

@@ -28,7 +28,7 @@ struct Value {
 };
 using DigestModel = std::map<std::pair<int, std::string>, Value>;
 
-// Encodings as small as they get, so that both of a pair hold the same in different ones.
+// Minimal thresholds, so that two keyspaces hold the same data in different encodings.
 constexpr Thresholds kTiny = {.hash_entries_max = 1,
                               .zset_entries_max = 1,
                               .set_intset_max = 1,
@@ -92,7 +92,7 @@ void WriteStream(Stream& stream, const Value& value, bool detour) {
   group.FindConsumer("reader")->second.seen_ms = detour;
 }
 
-// Writes the value in a way of its own each time: another order, another encoding, with detours.
+// Writes the value with a random order, encoding and intermediate states.
 void Write(Keyspace& keyspace, int at, const std::string& name, const Value& value,
            Chance& chance) {
   Database& database = keyspace.database(at);
@@ -155,7 +155,7 @@ void Build(Keyspace& keyspace, const DigestModel& model, Chance& chance) {
   keyspace.database(3).Delete(keyspace.Hash("guest"));
 }
 
-// The smallest change there is to a value of this type.
+// Makes the smallest possible change to a value of this type.
 void ChangeSlightly(Value& value, Chance& chance) {
   if (chance.OneIn(4)) {
     value.expire_at_ms = value.expire_at_ms == kNoExpiry
@@ -223,7 +223,7 @@ TEST_CASE("digest: keyspaces with equal contents are equal, however they were bu
     REQUIRE(Digest(one) == Digest(other));
     REQUIRE(Digest(one).keys == model.size());
 
-    // Cut anywhere by the key's bytes, the parts are equal also and add up to the whole.
+    // For any split by key, the parts are equal too and add up to the whole.
     const auto divisor = static_cast<size_t>(2 + chance.Below(5));
     KeyspaceDigest sum;
     for (size_t part = 0; part < divisor; ++part) {

@@ -29,7 +29,7 @@ std::vector<KeyspaceDigest> AtOnce(const Keyspace& keyspace) {
   return digests;
 }
 
-// Passes on to a walk what the keyspace is about to do.
+// Forwards the keyspace's change notifications to a walk.
 class Feeder : public ChangeObserver {
  public:
   void OnChange(int database, const HashedKey& key) override {
@@ -131,7 +131,7 @@ TEST_CASE("digest walk: a database of few keys may be cleared under it, and fill
   }
   const std::vector<KeyspaceDigest> expected = AtOnce(keyspace);
   feeder.walk = std::make_unique<DigestWalk>(keyspace, kRanges, RangeOf);
-  feeder.walk->Step(20'000);  // Stands within the first of them.
+  feeder.walk->Step(20'000);  // Stops within the first database.
   keyspace.database(0).PutString(keyspace.Hash("1"), "w");
   for (int round = 0; round < 2; ++round) {
     keyspace.ClearAll();
@@ -173,7 +173,7 @@ TEST_CASE("digest walk: hurries when very many keys change ahead of it") {
   for (int i = 0; i < 4 * kKeys && !feeder.walk->done(); ++i) {
     keyspace.database(0).PutString(keyspace.Hash("new:" + std::to_string(i)), "v");
   }
-  REQUIRE(feeder.walk->done());  // Nobody has called Step.
+  REQUIRE(feeder.walk->done());  // It finished without a call to Step.
   CHECK(feeder.walk->digests() == expected);
   keyspace.set_observer(nullptr);
 }

@@ -20,7 +20,7 @@ struct Store {
   Item* Put(const std::string& key, int database = 0, int64_t expire_at_ms = kNoExpiry) {
     return keyspace.database(database).PutStringUntil(keyspace.Hash(key), "v", expire_at_ms);
   }
-  // The key that was evicted; empty if none may be.
+  // Returns the evicted key, or an empty string if none is eligible.
   std::string Evict(const EvictionPolicy& policy) {
     const auto victim = evictor.Next(keyspace, policy, random);
     if (!victim) return "";
@@ -49,7 +49,7 @@ TEST_CASE("eviction: the keys that were not used for longest go first, nearly al
   for (int i = 0; i < kKeys / 2; ++i) {
     old += std::stoi(store.Evict({.order = Order::kIdle})) < kKeys / 2 ? 1 : 0;
   }
-  CHECK(old > kKeys / 2 * 85 / 100);  // Of one in two at random it would be half.
+  CHECK(old > kKeys / 2 * 85 / 100);  // Random eviction would give half.
 }
 
 TEST_CASE("eviction: a key that was used after it had been chosen stays") {
@@ -90,22 +90,22 @@ TEST_CASE("eviction: of keys with an expiry the next to die goes first, and othe
 }
 
 TEST_CASE("eviction: of keys that are worth the same, each has the same chance") {
-  // Keys are put back as soon as they are gone: none may go again and again for its place's sake.
+  // Evicted keys are re-inserted at once. No key may be evicted repeatedly because of its bucket.
   for (const Order order : {Order::kRandom, Order::kIdle}) {
     Store store;
     constexpr int kKeys = 2000;
-    constexpr int kTurns = 50;
+    constexpr int kRounds = 50;
     for (int i = 0; i < kKeys; ++i) store.Put(std::to_string(i));
     std::vector<int> gone(kKeys);
-    for (int i = 0; i < kKeys * kTurns; ++i) {
+    for (int i = 0; i < kKeys * kRounds; ++i) {
       const std::string key = store.Evict({.order = order});
       ++gone[static_cast<size_t>(std::stoi(key))];
       store.Put(key);
     }
     double squares = 0;
-    for (const int count : gone) squares += (count - kTurns) * (count - kTurns);
+    for (const int count : gone) squares += (count - kRounds) * (count - kRounds);
     CAPTURE(static_cast<int>(order));
-    CHECK(squares / kKeys < 10 * kTurns);  // By chance alone it would be kTurns.
+    CHECK(squares / kKeys < 10 * kRounds);  // By chance alone it would be kRounds.
   }
 }
 

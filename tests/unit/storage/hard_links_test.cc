@@ -1,5 +1,5 @@
-// Checkpoints on a file system without hard links. The function below stands before the C
-// library's, for RocksDB too.
+// Checkpoints on a file system without hard links. The function below overrides the C library's,
+// for RocksDB too.
 #include <doctest/doctest.h>
 #include <fcntl.h>
 #include <unistd.h>
@@ -13,7 +13,7 @@
 
 namespace {
 
-int link_error = 0;  // 0: links are made. C linkage leaves no other way in.
+int link_error = 0;  // 0: links succeed. Global because of C linkage.
 
 }  // namespace
 

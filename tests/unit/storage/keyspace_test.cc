@@ -133,8 +133,7 @@ TEST_CASE("keyspace: behaves as a map of strings with expiries while it grows an
     CheckEqual(keyspace, model);
   }
   CHECK(CountBytes(database) == 0);
-  // One small segment and its directory is all that an emptied database keeps, and its expiring
-  // keys.
+  // An emptied database keeps one segment and a directory each for its keys and its expiring keys.
   CHECK(keyspace.memory_bytes() <= 2 * (4096 + 128));
 }
 
@@ -155,7 +154,7 @@ TEST_CASE("keyspace: memory is what a recount finds") {
     } else {
       database.PutString(key, std::string(random() % 1000, 'v'));
     }
-    // 300 keys never split the first segment: beside it are the directory and chained buckets.
+    // 300 keys never split the first segment. The rest is the directory and chained buckets.
     const size_t bytes = keyspace.memory_bytes() - CountBytes(database);
     REQUIRE(bytes % 32 == 0);
     table_bytes = bytes;
@@ -184,8 +183,8 @@ TEST_CASE("keyspace: a scan visits every key that stays, whatever comes and goes
     do {
       cursor = database.Scan(cursor, 10, [&](const Item& item) { seen.emplace(item.key()); });
       REQUIRE(cursor < uint64_t{1} << 53);
-      // Hundreds of keys come, and go again, between two steps: segments split and merge behind and
-      // ahead of the cursor.
+      // Add and delete hundreds of keys between two steps, so that segments split and merge on both
+      // sides of the cursor.
       for (int i = 0; i < 200; ++i) {
         if (growing) {
           database.PutString(keyspace.Hash("noise:" + std::to_string(noise++)), "v");

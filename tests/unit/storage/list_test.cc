@@ -19,7 +19,7 @@ ListModel ModelOf(const List& list) {
   return model;
 }
 
-// One change, made to both.
+// Applies one change to the list and the model.
 void Change(List& list, ListModel& model, Chance& chance, const Thresholds& thresholds,
             bool shrink) {
   const std::string element = chance.Element(100000);

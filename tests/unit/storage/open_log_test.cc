@@ -1,4 +1,4 @@
-// What the data directory remembers of its logs, and what opening one makes of it.
+// Tests how OpenLog uses the log states in the data directory.
 #include "storage/wal/open_log.h"
 
 #include <doctest/doctest.h>
@@ -21,7 +21,7 @@ class OpenLogFixture {
   ~OpenLogFixture() { std::filesystem::remove_all(path_); }
 
  protected:
-  // As a process does.
+  // Simulates a process start.
   void Start() {
     directory_.reset();
     auto directory = DataDirectory::Open(*disk_, {.path = path_, .logs = 2, .boot_id = "b"});

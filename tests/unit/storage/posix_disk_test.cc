@@ -1,5 +1,5 @@
-// The real disk when the system calls give less than they were asked for. The linker puts the
-// functions below between posix_disk.cc and the C library (--wrap).
+// Tests the real disk with short and failing system calls. The linker puts the functions below
+// between posix_disk.cc and the C library (--wrap).
 #include <doctest/doctest.h>
 #include <sys/types.h>
 #include <unistd.h>
@@ -14,7 +14,7 @@
 
 namespace {
 
-// How the calls behave; the real ones are asked by default. C linkage leaves no other way in.
+// Hooks for the system calls, which pass through by default. Global because of C linkage.
 struct Calls {
   std::function<ssize_t(size_t count)> before_write;  // -1: errno is set. Else how much to write.
   std::function<ssize_t(size_t count)> before_read;
@@ -134,7 +134,7 @@ TEST_CASE_FIXTURE(DiskFixture,
     CHECK(status.error().code == (error == EIO ? Code::kIo : Code::kNoSpace));
     CHECK(turn == 2);
   }
-  calls_.before_write = [](size_t) -> ssize_t { return 0; };  // And it never gets anywhere.
+  calls_.before_write = [](size_t) -> ssize_t { return 0; };  // Never makes progress.
   CHECK(file_->WriteAt(0, "x").error().code == Code::kIo);
 }
 

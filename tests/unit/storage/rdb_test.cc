@@ -1,5 +1,4 @@
-// Values in Redis's RDB format. That Redis itself reads and writes the same is for
-// tests/differential/payloads.py to show.
+// Tests values in Redis's RDB format. tests/differential/payloads.py checks them against Redis.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -37,7 +36,7 @@ std::string Encode(const Item& item) {
   return value;
 }
 
-// All that is in a value, in one order.
+// Returns the value's contents in a canonical order.
 std::string Contents(const Item& item) {
   std::vector<std::string> parts;
   const auto add = [&parts](std::string_view a, std::string_view b = {}) {
@@ -106,7 +105,7 @@ class Generator {
       const std::string text = integers ? std::to_string(Below(1 << Below(30))) : Text();
       if (type == Type::kList) item->list().PushBack(text);
       if (type == Type::kSet) item->set().Add(text);
-      // Once each: a long value that is replaced leaves a table, which is packed when it is read.
+      // Set each field once. Replacing a long value would leave a table that decodes as packed.
       if (type == Type::kHash && !item->hash().Contains(text)) item->hash().Set(text, Text());
       if (type == Type::kHash && expire && Below(2) == 0) {
         item->hash().SetDeadline(text, static_cast<int64_t>(1 + Below(FieldDeadlines::kMaxMs)));
@@ -191,7 +190,7 @@ TEST_CASE("rdb: a damaged value is refused, or taken as something that can be wr
   }
 }
 
-// As their sources (src/rdb.c of 7.4) lay them out: there is none here to ask.
+// The bytes follow src/rdb.c of Redis 7.4, because no such server is available here.
 TEST_CASE("rdb: values that only newer versions of Redis write are read") {
   const std::string first_ms = "\x00\x68\xe5\xcf\x8b\x01\x00\x00"s;  // 1700000000000.
   const std::string hash =
@@ -222,7 +221,7 @@ TEST_CASE("rdb: values that only newer versions of Redis write are read") {
   std::string newer = written;
   newer[0] = '\x15';
   newer.insert(newer.size() - 1, 8,
-               '\x01');  // When it was active, before what is pending: nothing.
+               '\x01');  // The active time, before the empty pending list.
   const ItemPtr read = Decode(newer);
   REQUIRE(static_cast<bool>(read));
   CHECK(Encode(*read) == written);
@@ -262,7 +261,7 @@ TEST_CASE("rdb: an entry of a stream that no consumer holds can be claimed") {
   consumer.second.seen_ms = 5;
   group->SetPending({.id = {1, 1}, .delivered_ms = 7, .deliveries = 2, .consumer = &consumer});
   const std::string written = Encode(*stream);
-  // It moves from behind the consumer to behind all of them.
+  // Move the id from the consumer's list to the list after all consumers.
   const std::string id = written.substr(written.size() - 16);
   const std::string released = "\x1b" + written.substr(1, written.size() - 18) +
                                std::string(8, '\x01') + "\0\x01"s + id + std::string(5, '\0');

@@ -1,5 +1,5 @@
-// Random workloads on several partitions with power losses at random places, against a model: what
-// is recovered must be exactly what some prefix of all records says, at least all durable ones.
+// Checks random workloads with random power losses against a model. The recovered state must equal
+// a prefix of all records that includes the durable ones.
 #include <doctest/doctest.h>
 
 #include <cstdlib>
@@ -80,7 +80,7 @@ class CrashWorkload {
       job_.reset();
       prepare_.reset();
       log_.reset();
-      if (random_() % 4 != 0) disk_.Crash(random_);  // Else the process was killed, no more.
+      if (random_() % 4 != 0) disk_.Crash(random_);  // Otherwise only the process is killed.
     }
   }
 
@@ -96,7 +96,7 @@ class CrashWorkload {
     durable_ = 0;
   }
 
-  // Looks for the prefix that the log holds, and goes on from there.
+  // Finds the prefix that the log holds, and continues from it.
   void CheckRecovered() {
     size_t next = 0;
     while (next < operations_.size() && operations_[next].sequence <= durable_) {
@@ -170,7 +170,7 @@ class CrashWorkload {
     const ModelPartition now = Newest(id);
     raft::Term term = now.last().term + (random_() % 10 == 0 ? 1 : 0);
     raft::Index index = now.last().index + 1;
-    if (random_() % 10 == 0 && !now.entries.empty()) {  // Another leader knew better.
+    if (random_() % 10 == 0 && !now.entries.empty()) {  // A new leader overwrites entries.
       index -= random_() % now.entries.size();
       ++term;
     }
@@ -266,7 +266,7 @@ TEST_CASE("shared log: without a sync per write a power loss leaves a prefix") {
 
 namespace {
 
-// A log of three partitions, all of it durable and marked so; returns what it holds.
+// Writes a durable log of three partitions with a sync marker, and returns its entries.
 std::map<PartitionId, std::vector<raft::Entry>> WriteMarkedLog(sim::SimulatedDisk& disk,
                                                                const SharedLog::Options& options,
                                                                std::mt19937_64& random) {
@@ -346,6 +346,6 @@ TEST_CASE("shared log: whatever is damaged, no partition is silently wrong") {
       REQUIRE((*log)->Read(id, 1, SIZE_MAX).size() == expected.size());
     }
   }
-  CHECK((first == last || corrupt > 0));  // Or the test tests nothing.
+  CHECK((first == last || corrupt > 0));  // Otherwise the test is vacuous.
   CHECK((first == last || sound > 0));
 }

@@ -1,7 +1,6 @@
-// Random workloads on several partitions under every fault of a disk, against a model. A partition
-// that is not said to be corrupt holds exactly what some prefix of its records says, at least all
-// that were durable. One that is said to be corrupt was damaged, and can be given a new life. Power
-// losses, failed syncs and full disks corrupt nothing.
+// Checks random workloads under every disk fault against a model. A partition that is not reported
+// as corrupt holds a prefix of its records that includes the durable ones. A corrupt partition was
+// really damaged and can be reset. Power losses, failed syncs and full disks corrupt nothing.
 #include <doctest/doctest.h>
 
 #include <cstdlib>
@@ -42,7 +41,7 @@ struct State {
   }
 };
 
-// What a partition was told to store: a durable state, and the changes that may have become so.
+// A partition's durable state, and the later changes that may have become durable.
 struct Model {
   State durable;
   State newest;
@@ -51,7 +50,7 @@ struct Model {
     std::function<void(State&)> apply;
   };
   std::deque<Change> pending;
-  bool known_corrupt = false;  // It was found so, and its new life is not durable yet.
+  bool known_corrupt = false;  // Found corrupt, and its reset is not durable yet.
 
   void Do(uint64_t sequence, std::function<void(State&)> apply) {
     apply(newest);
@@ -68,9 +67,9 @@ struct Model {
 struct Totals {
   sim::DiskFaultCounts faults;
   uint64_t incarnations = 0;
-  uint64_t damaged_incarnations = 0;  // That began with a damaged log.
-  uint64_t corrupt = 0;               // Partitions found so,
-  uint64_t sound_beside = 0;          // and not so, in those lives.
+  uint64_t damaged_incarnations = 0;  // Starts with a damaged log.
+  uint64_t corrupt = 0;               // Corrupt partitions in these starts.
+  uint64_t intact = 0;                // Intact partitions in these starts.
   uint64_t discarded = 0;
   uint64_t could_not_open = 0;
   uint64_t reads_refused = 0;
@@ -98,8 +97,6 @@ class FaultsWorkload {
   }
 
  private:
-  // --- Between two lives ---
-
   void Open() {
     if (random_.Percent(5)) disk_.faults().no_space_to_create = true;
     if (random_.Percent(5)) disk_.faults().read_errors = 1;
@@ -136,8 +133,8 @@ class FaultsWorkload {
         Revive(id, model);
         continue;
       }
-      if (damaged) ++totals_.sound_beside;
-      if (model.known_corrupt) {  // Its new life had become durable, or nothing of it may show.
+      if (damaged) ++totals_.intact;
+      if (model.known_corrupt) {  // The reset became durable, or none of it may be visible.
         REQUIRE(!model.pending.empty());
         model.pending.front().apply(model.durable);
         model.pending.pop_front();
@@ -171,7 +168,7 @@ class FaultsWorkload {
     return true;
   }
 
-  // As a replica of a new generation, whose state its peers sent.
+  // Resets the partition like a re-created replica that got its state from its peers.
   void Revive(PartitionId id, Model& model) {
     const raft::Position start = {.term = ++generation_, .index = generation_ * 1000};
     const raft::HardState hard_state = {.term = generation_, .voted_for = 0};
@@ -206,8 +203,7 @@ class FaultsWorkload {
     ++totals_.discarded;
   }
 
-  // One thing at a time: what was damaged is found, and that it was found is durable, before the
-  // next.
+  // Allows new damage only after the previous damage was detected and durably recorded.
   bool MayDamage() { return damages_ && !std::exchange(damage_open_, true); }
 
   void Damage() {
@@ -228,15 +224,14 @@ class FaultsWorkload {
     }
   }
 
-  // --- In a life ---
-
   void Live() {
     const uint64_t steps = random_.Below(150);
     for (uint64_t step = 0; step < steps && !log_->error() && !disk_.power_is_off(); ++step) {
       if (random_.Percent(1)) Trouble();
       Step();
     }
-    if (random_.Percent(10)) log_->ForgetLost();  // All are revived by now, if it becomes durable.
+    // All partitions are reset by the time this is durable.
+    if (random_.Percent(10)) log_->ForgetLost();
   }
 
   void Trouble() {
@@ -301,7 +296,7 @@ class FaultsWorkload {
     Model& model = models_[id];
     raft::Term term = model.newest.last().term + (random_.Percent(10) ? 1 : 0);
     raft::Index index = model.newest.last().index + 1;
-    if (random_.Percent(10) && !model.newest.entries.empty()) {  // Another leader knew better.
+    if (random_.Percent(10) && !model.newest.entries.empty()) {  // A new leader overwrites entries.
       index -= random_.Below(model.newest.entries.size());
       ++term;
     }
@@ -334,7 +329,7 @@ class FaultsWorkload {
     model.Do(log_->Release(id, index), [=](State& state) { state.Release(index); });
   }
 
-  // What is given out is what was put in, or nothing and a reason.
+  // A read returns the appended entries, or nothing and an error.
   void CheckRead(PartitionId id) {
     const State& state = models_[id].newest;
     const auto entries = log_->Read(id, state.base.index + 1, 10000);
@@ -440,6 +435,6 @@ TEST_CASE("shared log: under all faults no partition is silently wrong, and all 
   CHECK(totals.faults.files_truncated > 20);
   CHECK(totals.discarded > 5);
   CHECK(totals.corrupt > 100);
-  CHECK(totals.sound_beside > 100);  // The others go on.
+  CHECK(totals.intact > 100);  // Undamaged partitions stay usable.
   CHECK(totals.reads_refused > 0);
 }

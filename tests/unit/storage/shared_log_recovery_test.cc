@@ -47,11 +47,11 @@ TEST_CASE("shared log: damage to all that the oldest segment holds is no torn wr
   bytes[kBegin + kBatchHeaderBytes + kRecordHeaderBytes] ^= 1;
   const RecoveredLog damaged = Recover(bytes);
   CHECK(damaged.damage.size() == 1);
-  CHECK(damaged.partitions.at(kWholeLog).corrupt);  // Partition 1 voted, and nobody knows.
+  CHECK(damaged.partitions.at(kWholeLog).corrupt);  // The vote of partition 1 is lost.
 }
 
-// The states of all partitions stand in one batch, that of the whole log last. What it says of
-// damage before them is void where one of them is gone.
+// One batch holds the states of all partitions, with that of kWholeLog last. It clears earlier
+// damage only if none of these states is lost.
 TEST_CASE("shared log: a lost state among those that confirm a log may have been anybody's") {
   const uint64_t seed = SegmentSeed("node", 0, 2);
   std::string bytes = BeginSegment();

@@ -277,7 +277,7 @@ TEST_CASE("shared log: a record larger than a segment is stored all the same") {
 TEST_CASE("shared log: a prepared segment is used, and a write waits for one under way") {
   sim::SimulatedDisk disk;
   auto log = Open(disk);
-  CHECK(log->TakePrepareJob() == nullptr);  // The first one is as good as empty.
+  CHECK(log->TakePrepareJob() == nullptr);  // The first segment is nearly empty.
   Fill(*log, 0, 1, 100);
   auto prepare = log->TakePrepareJob();
   REQUIRE(prepare != nullptr);
@@ -310,7 +310,7 @@ TEST_CASE("shared log: no space for a segment to prepare is not the end") {
   prepare->Run();
   CHECK(log->CompletePrepare(std::move(prepare)).error().code == storage::Code::kNoSpace);
 
-  // What needs the segment waits for it, and what came before is written.
+  // Records for the new segment wait for it, while earlier ones are written.
   raft::Index index = 100;
   do {
     Append(*log, 0, Entry(1, ++index, std::string(100, 'x')));
@@ -464,7 +464,7 @@ TEST_CASE("shared log: damage to synced entries concerns only their partition") 
     }
   }
   DamageEntry(disk, "p1i5;");
-  for (int start = 0; start < 3; ++start) {  // It stays so from start to start.
+  for (int start = 0; start < 3; ++start) {  // The state persists across restarts.
     auto log = Open(disk);
     auto recovered = log->TakeRecovered();
     CHECK(log->damage().size() == 1);
@@ -505,8 +505,8 @@ TEST_CASE(
   CHECK(recovered[0].corrupt);
 }
 
-// The only witness that batch 2 was durable is the torn first batch of the next segment. The start
-// that reads it must not be the last one that knows.
+// Only the torn first batch of the next segment proves that batch 2 was durable. The start that
+// reads this proof must preserve it for later starts.
 TEST_CASE("shared log: damage that only a torn write speaks of is found again at the next start") {
   sim::SimulatedDisk disk;
   {
@@ -570,7 +570,7 @@ TEST_CASE("shared log: a missing segment is corruption, whichever it is") {
       auto log = Open(disk);
       CHECK(log->TakeRecovered()[0].corrupt);
       CHECK((start > 0 || !log->damage().empty()));
-      // Behind the first segment all partitions are known by name.
+      // The segments after the first name all partitions.
       CHECK(log->lost_partitions() == (missing > 0));
     }
     auto log = Open(disk);
@@ -582,7 +582,7 @@ TEST_CASE("shared log: a missing segment is corruption, whichever it is") {
     CHECK_FALSE(log->lost_partitions());
     CHECK_FALSE(log->TakeRecovered()[0].corrupt);
     CHECK(log->Last(0) == raft::Position{.term = 3, .index = 2000});
-    Fill(*log, 0, 2001, 2400);  // Segments that are missing do not keep the others from going.
+    Fill(*log, 0, 2001, 2400);  // Missing segments do not block the removal of others.
     log->Release(0, 2400);
     REQUIRE(Write(*log));
     for (int i = 0; i < 3; ++i) {
@@ -616,7 +616,7 @@ TEST_CASE("shared log: a log that is not there at all is missed, if it should be
   SharedLog::Options options = kOptions;
   options.must_exist = true;
   CHECK(Open(disk, options)->lost_partitions());
-  CHECK(Open(disk)->lost_partitions());  // That it was lost is not forgotten.
+  CHECK(Open(disk)->lost_partitions());  // The loss is remembered.
 }
 
 TEST_CASE("shared log: one that was discarded is new, and remembers that partitions were lost") {
@@ -627,7 +627,7 @@ TEST_CASE("shared log: one that was discarded is new, and remembers that partiti
     {
       auto log = Open(disk);
       Fill(*log, 0, 1, 300);
-      log->Release(0, 300);  // The newest segment alone would pass for a whole log.
+      log->Release(0, 300);  // The newest segment alone would look like a complete log.
       log->AppendHardState(1, {.term = 7, .voted_for = 2});
       REQUIRE(Write(*log));
       disk.faults().sync_errors = 1;
@@ -643,7 +643,7 @@ TEST_CASE("shared log: one that was discarded is new, and remembers that partiti
     if (disk.power_is_off()) {
       ++cut;
       disk.Crash();
-      if (!discarded) {  // Whoever opens what is left is told, or finds it as it was.
+      if (!discarded) {  // Open either reports the loss or finds the log unchanged.
         auto left = Open(disk);
         auto recovered = left->TakeRecovered();
         const bool is_told = !recovered.contains(1) || recovered[1].corrupt;
@@ -660,7 +660,7 @@ TEST_CASE("shared log: one that was discarded is new, and remembers that partiti
     (*first)->Reset(1, {.term = 8, .index = 10}, {.term = 8});
     REQUIRE(Write(**first));
     auto log = Open(disk);
-    CHECK(log->lost_partitions());  // Partition 0 is still to come.
+    CHECK(log->lost_partitions());  // Partition 0 is not reset yet.
     CHECK(log->TakeRecovered().size() == 1);
     CHECK_FALSE(log->TakeRecovered()[1].corrupt);
     CHECK(log->TakeRecovered()[1].hard_state == raft::HardState{.term = 8});
@@ -681,7 +681,7 @@ TEST_CASE("shared log: what a failed sync kept from the disk is not taken for du
       REQUIRE_FALSE(Write(*log));
     }
     dropped += disk.counts().syncs_dropped;
-    // The process ends, and the next one reads what the kernel has in memory.
+    // The process ends, and the next one reads from the page cache.
     raft::Index last = 0;
     {
       auto log = Open(disk);

@@ -1,4 +1,4 @@
-// The disk that other tests trust to misbehave as told, and no further.
+// Checks that the simulated disk injects exactly the requested faults.
 #include "tests/simulation/simulated_disk.h"
 
 #include <doctest/doctest.h>
@@ -73,7 +73,7 @@ TEST_CASE("simulated disk: what a failed sync dropped is read until a crash, and
       const auto failed = file->SyncData();
       REQUIRE_FALSE(failed);
       CHECK(failed.error().code == Code::kIo);
-      REQUIRE(file->SyncData());  // As if all were well.
+      REQUIRE(file->SyncData());  // It falsely reports success.
       CHECK(ReadAll(disk, "f").starts_with("first"));
       crash ? disk.Crash() : disk.DropCaches();
       const bool is_there = ReadAll(disk, "f").starts_with("first");

@@ -45,7 +45,7 @@ Entries Between(const Entries& model, StreamId first, StreamId last) {
   return {model.lower_bound(first), model.upper_bound(last)};
 }
 
-// A stream and what it should hold, changed alike.
+// A stream and its model, which get the same changes.
 class Pair {
  public:
   Pair(uint64_t seed, const StreamLimits& limits) : chance_(seed), limits_(limits) {}
@@ -107,7 +107,7 @@ class Pair {
     model[last_] = texts;
   }
 
-  // As XSETID may: what was erased behind the last entry is forgotten.
+  // Like XSETID, forgets the erased ids after the last entry.
   void SetLastId() {
     last_ = model.empty() ? StreamId{chance_.Below(last_.ms + 1), 0} : model.rbegin()->first;
     stream.set_last_id(last_);
@@ -187,8 +187,6 @@ TEST_CASE("stream: a cheap trim takes whole blocks, and no more than its limit")
   CHECK(stream.TrimTo({.first = {450, 0}, .whole_blocks = true}) == 100);
   CHECK(stream.first_id() == StreamId{401, 0});
 }
-
-// --- Consumer groups ---
 
 struct Owner {
   std::string consumer;
