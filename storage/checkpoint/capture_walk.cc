@@ -3,14 +3,9 @@
 #include <algorithm>
 #include <cassert>
 
-#include "storage/keyspace/change_count.h"
 #include "storage/keyspace/value_codec.h"
 
 namespace storage {
-
-void CountChanges(Keyspace& keyspace, uint64_t changes) {
-  CaptureWalk::CountChanges(keyspace, changes);
-}
 
 CaptureWalk::CaptureWalk(Keyspace& keyspace, bool everything)
     : keyspace_(keyspace),

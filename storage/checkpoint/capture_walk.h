@@ -32,10 +32,6 @@ class CaptureWalk : public Capture, public CaptureSink {
   uint64_t keys_at_begin() const override { return keys_at_begin_; }
   void Succeed() override;
 
-  static void CountChanges(Keyspace& keyspace, uint64_t changes) {
-    keyspace.state_.changes += changes;
-  }
-
   void BeforeChange(int database, uint64_t hash, Item& item) override;
   void BeforeClear(int database, Table& table) override;
   void BeforeSwap(int database, int other) override;

@@ -7,6 +7,6 @@
 
 namespace storage {
 
-void CountChanges(Keyspace& keyspace, uint64_t changes);
+inline void CountChanges(Keyspace& keyspace, uint64_t changes) { keyspace.CountChanges(changes); }
 
 }  // namespace storage

@@ -172,6 +172,7 @@ class Keyspace {
   uint64_t hash_seed() const { return state_.hash_seed; }
   // The number of changes counted since the last capture began.
   uint64_t changes() const { return state_.changes; }
+  void CountChanges(uint64_t count) { state_.changes += count; }
 
   void set_observer(ChangeObserver* observer) { state_.observer = observer; }
   // The clock records accesses for eviction and must outlive this. Writing a whole value is an
