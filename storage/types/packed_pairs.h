@@ -36,7 +36,13 @@ class PackedPairs {
 
   Position begin() const { return begin_; }
   Position end() const { return begin_ + bytes_; }
-  static Position Next(Position element) { return element + Packed::SizeWithoutBack(element); }
+  static Position Next(Position element) {
+    // Short strings dominate a search. Their own branch keeps the dependency chain short.
+    const size_t first = static_cast<uint8_t>(*element);
+    if (first >= 0x80 && first < 0xc0) [[likely]]
+      return element + (first - 0x7f);
+    return element + Packed::SizeWithoutBack(element);
+  }
   // Returns the position of the field, or null.
   Position Find(const PackedElement& field) const {
     for (Position at = begin(), last = end(); at != last; at = Next(Next(at))) {
