@@ -33,11 +33,11 @@ std::optional<std::span<const std::string_view>> ParseFields(
     Call& call, size_t at,
     std::string_view no_count = "ERR Number of fields must be a positive integer");
 
-// Converts a client's expiry argument to Unix milliseconds. Returns nullopt after an error reply.
 struct TimeUnit {
   bool seconds = false;
   bool relative = false;  // Relative to the current time.
 };
+// Converts a client's expiry argument to Unix milliseconds. Returns nullopt after an error reply.
 std::optional<int64_t> ParseFieldDeadline(Call& call, std::string_view amount, const TimeUnit& unit,
                                           std::string_view command);
 

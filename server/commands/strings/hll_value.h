@@ -44,9 +44,9 @@ std::optional<uint64_t> CachedCardinality(std::string_view value);
 std::string EncodeCardinality(uint64_t cardinality);
 
 uint8_t DenseRegister(std::string_view value, size_t index);
-// Gives the two bytes at DenseOffset(index) with that register set to `count`. The second byte is
-// omitted if it lies beyond the end.
 size_t DenseOffset(size_t index);
+// Returns the two bytes at DenseOffset(index) with that register set to `count`. The second byte is
+// omitted if it lies beyond the end.
 std::string DenseBytesWith(std::string_view value, const HllMark& mark);
 
 // Raises each register to the one in `value`. Returns false if the value is malformed.

@@ -79,7 +79,7 @@ TEST_CASE("eviction: the least used keys go first, and use is forgotten with tim
   for (int i = 0; i < 10; ++i) CHECK(store.Evict(policy) != "new");
 }
 
-TEST_CASE("eviction: of keys with an expiry the next to die goes first, and others stay") {
+TEST_CASE("eviction: the key that expires next goes first, and keys without expiry stay") {
   Store store;
   store.Put("stays");
   for (int i = 9; i >= 0; --i) store.Put(std::to_string(i), i % 3, store.now_ms + 1000 * (i + 1));

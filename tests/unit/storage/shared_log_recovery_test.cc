@@ -52,7 +52,7 @@ TEST_CASE("shared log: damage to all that the oldest segment holds is no torn wr
 
 // One batch holds the states of all partitions, with that of kWholeLog last. It clears earlier
 // damage only if none of these states is lost.
-TEST_CASE("shared log: a lost state among those that confirm a log may have been anybody's") {
+TEST_CASE("shared log: a lost state in a confirming batch may belong to any partition") {
   const uint64_t seed = SegmentSeed("node", 0, 2);
   std::string bytes = BeginSegment();
   for (const PartitionId partition : {PartitionId{0}, PartitionId{1}, kWholeLog}) {

@@ -593,7 +593,7 @@ TEST_CASE("shared log: a missing segment is corruption, whichever it is") {
   }
 }
 
-TEST_CASE("shared log: without the mark of its newest segment nobody knows what is missing") {
+TEST_CASE("shared log: without the tail mark any partition may be lost") {
   sim::SimulatedDisk disk;
   {
     auto log = Open(disk);
