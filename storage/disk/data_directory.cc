@@ -114,7 +114,7 @@ bool ParseInto(std::optional<std::string_view> text, T& out, int radix = 10) {
 std::string EncodeReplica(const ReplicaRecord& replica) {
   std::string out = std::to_string(replica.partition) + "." + std::to_string(replica.generation) +
                     " " + std::string(WordOf(replica.state)) + " ";
-  for (const raft::NodeId founder : replica.founders) {
+  for (const uint64_t founder : replica.founders) {
     char digits[18];
     std::snprintf(digits, sizeof(digits), "%llx,", static_cast<unsigned long long>(founder));
     out += digits;
@@ -139,7 +139,7 @@ std::optional<ReplicaRecord> DecodeReplica(std::string_view text) {
   if (state == kStates.end()) return std::nullopt;
   replica.state = static_cast<ReplicaRecord::State>(state - kStates.begin());
   while (!text.empty()) {
-    raft::NodeId founder = raft::kNobody;
+    uint64_t founder = 0;
     if (!ParseInto(TakeUpTo(text, ','), founder, 16)) return std::nullopt;
     replica.founders.push_back(founder);
   }

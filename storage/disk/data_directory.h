@@ -14,7 +14,6 @@
 #include <string_view>
 #include <vector>
 
-#include "raft/core/types.h"
 #include "storage/disk/file.h"
 #include "storage/result.h"
 
@@ -30,9 +29,9 @@ struct ReplicaRecord {
   uint32_t partition = 0;
   uint16_t generation = 0;  // Part of its Raft id.
   State state = State::kLive;
-  // The initial members of the group. Empty for a replica that joined later, which learns the
+  // The Raft ids of the initial members. Empty for a replica that joined later, which learns the
   // membership from its peers.
-  std::vector<raft::NodeId> founders = {};
+  std::vector<uint64_t> founders = {};
   bool operator==(const ReplicaRecord&) const = default;
 };
 
