@@ -1,42 +1,34 @@
 #include "storage/keyspace/item.h"
 
-#include <charconv>
 #include <cstdlib>
+#include <memory>
 #include <new>
 
 #include "storage/keyspace/allocation.h"
 #include "storage/types/collections.h"
+#include "storage/types/number.h"
 #include "storage/types/stream.h"
 
 namespace storage {
 namespace {
 
-// Redis stores short strings beside their object up to this length, and says so.
+// Redis reports strings up to this length as "embstr".
 constexpr size_t kEmbeddedStringBytes = 44;
 
-// Large blocks of zeros come from the system as pages that cost nothing before they are used: so
-// SETBIT far behind the end of a value does not hold up the thread.
+// The kernel provides large zeroed blocks lazily, so a SETBIT far beyond the end of a value does
+// not stall the thread.
 char* Allocate(size_t bytes, bool zeros = false) {
   void* memory = zeros ? std::calloc(1, bytes) : std::malloc(bytes);
-  if (memory == nullptr) std::abort();  // Nothing can be answered truthfully without memory.
+  if (memory == nullptr) std::abort();  // No correct reply is possible without memory.
   return static_cast<char*>(memory);
-}
-
-bool IsCanonicalInteger(std::string_view text) {
-  if (text.empty() || text.size() > 20) return false;
-  if (text == "0") return true;
-  const size_t digits_at = text[0] == '-' ? 1 : 0;
-  if (digits_at == text.size() || text[digits_at] == '0') return false;
-  int64_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  return error == std::errc() && end == text.data() + text.size();
 }
 
 }  // namespace
 
 Hash& Item::hash() {
   assert(type_ == Type::kHash);
-  return *static_cast<Hash*>(pointer());
+  static_assert(sizeof(Hash) == sizeof(void*) && alignof(Hash) == 1);
+  return *reinterpret_cast<Hash*>(bytes() + kCollectionOffset);
 }
 List& Item::list() {
   assert(type_ == Type::kList);
@@ -64,7 +56,7 @@ const char* Item::encoding() const {
   switch (type_) {
     case Type::kString:
       if (has_flag(kGrown)) return "raw";  // Also when it is a number.
-      if (IsCanonicalInteger(string())) return "int";
+      if (ParseInteger(string())) return "int";
       return value_size_ > kEmbeddedStringBytes ? "raw" : "embstr";
     case Type::kList:
       return list().encoding();
@@ -82,7 +74,7 @@ const char* Item::encoding() const {
 
 size_t Item::allocated_bytes() const {
   if (allocated_units_ != 0) return size_t{allocated_units_} * 16;
-  return AllocationBytes(size_t{key_offset_} + key_size_);  // Nothing is inline beside such a key.
+  return AllocationBytes(size_t{key_offset_} + key_size_);  // Such a long key has no inline value.
 }
 
 size_t Item::memory_bytes() const {
@@ -159,7 +151,12 @@ Item* ItemFactory::AdoptCollection(std::string_view key, Type type, void* collec
   const uint8_t flags = expire_at_ms == kNoExpiry ? uint8_t{0} : uint8_t{Item::kExpirySlot};
   Item* item = NewShell(key, type, flags, 0);
   if (flags != 0) item->set_expiry(expire_at_ms);
-  item->Store<void*>(item->pointer_offset(), collection);
+  if (type == Type::kHash) {
+    const std::unique_ptr<Hash> hash(static_cast<Hash*>(collection));
+    new (&item->hash()) Hash(std::move(*hash));
+  } else {
+    item->Store<void*>(item->pointer_offset(), collection);
+  }
   return item;
 }
 
@@ -177,9 +174,11 @@ Item* ItemFactory::NewCollection(std::string_view key, Type type, uint64_t hash_
     case Type::kSortedSet:
       collection = new SortedSet(hash_seed);
       break;
-    case Type::kHash:
-      collection = new Hash(hash_seed);
-      break;
+    case Type::kHash: {
+      Item* item = NewShell(key, type, 0, 0);
+      new (&item->hash()) Hash(hash_seed);
+      return item;
+    }
     case Type::kStream:
       collection = new Stream;
       break;
@@ -203,7 +202,7 @@ void ItemFactory::FreeValue(Item* item) {
       delete &item->sorted_set();
       return;
     case Type::kHash:
-      delete &item->hash();
+      item->hash().~Hash();
       return;
     case Type::kStream:
       delete &item->stream();
@@ -251,10 +250,10 @@ Item* ItemFactory::Resize(Item* item, size_t size) {
   const size_t inline_end = size_t{item->key_offset_} + item->key_size_ + size;
   const bool fits = external ? size <= item->external_capacity()
                              : size <= kInlineValueBytes && inline_end <= item->allocated_bytes();
-  bool is_zero = false;  // Behind the old value.
+  bool is_zero = false;  // True if the bytes after the old value are already zero.
   if (!fits) {
     constexpr size_t kLargeBytes = 1 << 20;
-    // Half as much again, so that appending n bytes one by one copies O(n) bytes in all.
+    // Grow by half, so that appending n bytes one by one copies O(n) bytes in total.
     const size_t capacity = AllocationBytes(size + size / 2);
     is_zero = capacity >= kLargeBytes;
     char* grown = Allocate(capacity, is_zero);
@@ -282,7 +281,7 @@ Item* ItemFactory::Resize(Item* item, size_t size) {
 }
 
 Item* ItemFactory::Reshape(Item* item, std::string_view key, bool expiry_slot) {
-  // The new key may be too long, or the old one have been, for the value to stay where it is.
+  // An inline value becomes external if the new key is too long. An external one stays external.
   const bool was_inline = item->type_ == Type::kString && !item->has_flag(Item::kExternal);
   const bool stays_inline = was_inline && key.size() <= kInlineKeyBytes;
   const bool external = item->type_ == Type::kString && !stays_inline;
@@ -295,6 +294,7 @@ Item* ItemFactory::Reshape(Item* item, std::string_view key, bool expiry_slot) {
   shaped->set_access(item->access());
   if (expiry_slot) shaped->set_expiry(item->expire_at_ms());
   if (item->type_ != Type::kString) {
+    // This also relocates an embedded Hash, which consists of one pointer.
     shaped->Store<void*>(shaped->pointer_offset(), item->pointer());
     std::free(item);
     return shaped;
@@ -322,7 +322,7 @@ Item* ItemFactory::WithExpiry(Item* item, int64_t expire_at_ms) {
     if (expire_at_ms == kNoExpiry) return item;
     item = Reshape(item, item->key(), true);
   }
-  // A slot once made stays, so that a key whose expiry comes and goes is not moved each time.
+  // The slot is never removed, so setting and clearing an expiry does not move the item each time.
   item->set_expiry(expire_at_ms);
   return item;
 }

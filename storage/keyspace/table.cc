@@ -11,7 +11,7 @@ namespace {
 
 void* AllocateAligned(size_t bytes) {
   void* memory = std::aligned_alloc(alignof(Bucket), bytes);
-  if (memory == nullptr) std::abort();  // Nothing can be answered truthfully without memory.
+  if (memory == nullptr) std::abort();  // No correct reply is possible without memory.
   std::memset(memory, 0, bytes);
   return memory;
 }
@@ -32,14 +32,14 @@ HashRange RangeOf(uint64_t position, int depth) {
 
 uint64_t Table::HashOf(const Item* item) const { return KeyHash(item->key(), hash_seed_); }
 
-Table::Place Table::FindItem(uint64_t hash, const Item* item) const {
+Table::SlotRef Table::FindItem(uint64_t hash, const Item* item) const {
   assert(size_ != 0);
   const uint64_t raw = Address(item) | Tag(hash);
   for (Bucket* bucket = BucketOf(hash);; bucket = bucket->next()) {
     for (int slot = 0; slot < Bucket::kSlots; ++slot) {
       if (bucket->slots[slot] == raw && bucket->fingerprints[slot] != 0) return {bucket, slot};
     }
-    assert(bucket->chained());  // The item is there.
+    assert(bucket->chained());  // The item must exist.
   }
 }
 
@@ -56,7 +56,7 @@ void Table::Insert(uint64_t hash, Item* item, bool dirty) {
   ++size_;
 }
 
-void Table::Erase(const Place& place, uint64_t hash) {
+void Table::Erase(const SlotRef& ref, uint64_t hash) {
   Bucket* head = BucketOf(hash);
   Bucket* before_tail = nullptr;
   Bucket* tail = head;
@@ -69,18 +69,18 @@ void Table::Erase(const Place& place, uint64_t hash) {
   if (before_tail != nullptr) {
     while (tail->fingerprints[last] == 0) --last;
   } else {
-    last = place.slot;
+    last = ref.slot;
   }
-  Bucket* bucket = place.bucket;
-  bucket->slots[place.slot] = tail->slots[last];
-  bucket->fingerprints[place.slot] = tail->fingerprints[last];
-  const bool dirty = Place{tail, last}.dirty();
-  place.Clean();
-  if (dirty) bucket->marks = static_cast<uint8_t>(bucket->marks | 1U << place.slot);
+  Bucket* bucket = ref.bucket;
+  bucket->slots[ref.slot] = tail->slots[last];
+  bucket->fingerprints[ref.slot] = tail->fingerprints[last];
+  const bool dirty = SlotRef{tail, last}.dirty();
+  ref.Clean();
+  if (dirty) bucket->marks = static_cast<uint8_t>(bucket->marks | 1U << ref.slot);
 
   tail->slots[last] = 0;
   tail->fingerprints[last] = 0;
-  Place{tail, last}.Clean();
+  SlotRef{tail, last}.Clean();
   // The tail of a chain is filled from slot 0 up and emptied from above.
   if (before_tail != nullptr && last == 0) {
     FreeBucket(tail);
@@ -97,7 +97,7 @@ void Table::Append(Bucket* bucket, const Moved& moved) {
   int slot = 0;
   while (slot < Bucket::kSlots && bucket->fingerprints[slot] != 0) ++slot;
   if (slot == Bucket::kSlots) {
-    // The last slot makes room for the pointer to the next bucket, and moves there.
+    // The last item moves to the new bucket, and its slot becomes the link.
     const int last = Bucket::kSlots - 1;
     Bucket* next = NewBucket();
     next->slots[0] = bucket->slots[last];
@@ -217,7 +217,7 @@ void Table::Start() {
 void Table::DoubleDirectory() { ResizeDirectory(directory_depth_ + 1); }
 
 void Table::HalveDirectory() {
-  // Not as soon as it could: a segment that splits again should not double it again.
+  // Halve one level late, so that the next split does not double the directory again.
   while (directory_depth_ > 2 && segments_of_depth_[directory_depth_] == 0 &&
          segments_of_depth_[directory_depth_ - 1] == 0) {
     ResizeDirectory(directory_depth_ - 1);
@@ -262,28 +262,27 @@ Table::SegmentRange Table::SegmentAt(uint64_t position) const {
 
 const Item* Table::Random(uint64_t random) const {
   if (size_ == 0) return nullptr;
-  // A random place of a random bucket, until one is taken: so a key in a full bucket is no less
-  // likely than one in an empty neighbourhood. Two buckets' worth of places covers nearly all
-  // chains.
+  // Draw random slots until one is occupied, so that keys in full and sparse buckets are equally
+  // likely. The slots of two buckets cover nearly all chains.
   constexpr int kTries = 500;
   for (int i = 0; i < kTries; ++i) {
     random = random * 6364136223846793005ULL + 1442695040888963407ULL;
     const uint64_t mixed = random ^ random >> 29;
     const Bucket* bucket = BucketOf(mixed * 0x9e37'79b9'7f4a'7c15ULL);
-    const auto place = static_cast<int>(mixed & 15);
-    if (place >= 2 * Bucket::kSlots) continue;
-    if (place >= Bucket::kSlots) {
+    const auto choice = static_cast<int>(mixed & 15);
+    if (choice >= 2 * Bucket::kSlots) continue;
+    if (choice >= Bucket::kSlots) {
       if (!bucket->chained()) continue;
       bucket = bucket->next();
     }
-    const int slot = place % Bucket::kSlots;
+    const int slot = choice % Bucket::kSlots;
     if (bucket->fingerprints[slot] != 0) return ItemOf(bucket->slots[slot]);
   }
-  // Very sparse: the first key from a random place on.
+  // The table is very sparse. Take the first key after a random hash.
   for (uint64_t position = random;;) {
     const BucketRange range = BucketAt(position);
     const Item* found = nullptr;
-    ForEachIn(range.bucket, [&](const Place& place) { found = place.item(); });
+    ForEachIn(range.bucket, [&](const SlotRef& ref) { found = ref.item(); });
     if (found != nullptr) return found;
     position = range.next_hash;
   }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <cstring>
 #include <memory>
 #include <optional>
 #include <string>
@@ -9,7 +10,7 @@
 
 #include "base/function_ref.h"
 #include "storage/types/member_table.h"
-#include "storage/types/packed.h"
+#include "storage/types/packed_pairs.h"
 #include "storage/types/thresholds.h"
 
 namespace storage {
@@ -18,22 +19,23 @@ class FieldDeadlines;
 
 class Hash {
  public:
-  explicit Hash(uint64_t seed = 0);  // Of the table's hash.
+  explicit Hash(uint64_t seed = 0);  // Seeds the hash table.
   ~Hash();
+  Hash(Hash&& other) noexcept;  // `other` may only be destroyed afterwards.
   Hash(const Hash&) = delete;
   Hash& operator=(const Hash&) = delete;
 
-  // True if the field is new. One that was to die lives for ever from now on.
+  // Returns true if the field is new. Clears the field's deadline.
   bool Set(std::string_view field, std::string_view value,
            const Thresholds& thresholds = kDefaultThresholds);
-  // The same, but a field that was to die still is.
+  // Like Set, but keeps the field's deadline.
   bool SetKeepingDeadline(std::string_view field, std::string_view value,
                           const Thresholds& thresholds = kDefaultThresholds);
   bool Delete(std::string_view field);
-  // Until the next change. A packed integer's digits are written into `buffer`.
+  // The view is valid until the next change. A packed integer's digits are written into `buffer`.
   std::optional<std::string_view> Get(std::string_view field, IntegerBuffer& buffer) const;
   bool Contains(std::string_view field) const;
-  size_t size() const { return is_full_ ? full_->table.size() : packed_.count() / 2; }
+  size_t size() const { return packed() ? pairs().count() : full()->table.size(); }
   // The views live until `visit` returns.
   void ForEach(base::FunctionRef<void(std::string_view field, std::string_view value)> visit) const;
   // As Database::Scan. A packed hash is visited whole.
@@ -44,19 +46,18 @@ class Hash {
   void Random(uint64_t random,
               base::FunctionRef<void(std::string_view field, std::string_view value)> visit) const;
 
-  // When the field is to die, if it is: in Unix milliseconds. This has no clock, and deletes
-  // nothing. Fields with a deadline are kept in a table, however few.
+  // Returns the field's deadline in Unix milliseconds, if any. The class has no clock and expires
+  // nothing. A hash with deadlines is always a table.
   std::optional<int64_t> Deadline(std::string_view field) const;
   void SetDeadline(std::string_view field, int64_t at_ms);  // The field must be there.
   bool ClearDeadline(std::string_view field);               // True if it had one.
   const FieldDeadlines* deadlines() const;                  // Null if no field has one.
 
-  size_t memory_bytes() const;  // O(1), the object itself included.
-  bool packed() const { return is_full_ == 0; }
+  size_t memory_bytes() const;  // O(1). Excludes the object itself, which is part of its item.
+  bool packed() const { return (reinterpret_cast<uintptr_t>(pointer()) & kFullTag) == 0; }
   const char* encoding() const { return packed() ? "listpack" : "hashtable"; }
 
-  // Appends all there is to know, for a checkpoint. Decode returns null for what EncodeTo has not
-  // written.
+  // Appends the complete state for a checkpoint. Decode returns null for malformed input.
   void EncodeTo(std::string& out) const;
   static std::unique_ptr<Hash> Decode(std::string_view bytes, uint64_t seed = 0);
 
@@ -69,19 +70,23 @@ class Hash {
     std::unique_ptr<FieldDeadlines> deadlines;  // Null, or not empty.
   };
 
-  Packed::Place FindPacked(std::string_view field) const;  // Null if not there.
+  static constexpr size_t kFullTag = 1;
+
+  char* pointer() const {
+    char* value;
+    std::memcpy(&value, pointer_, sizeof(value));
+    return value;
+  }
+  void set_pointer(char* value) { std::memcpy(pointer_, &value, sizeof(value)); }
+  PackedPairs pairs() const { return PackedPairs(pointer()); }
+  Full* full() const { return reinterpret_cast<Full*>(pointer() - kFullTag); }
+
   bool SetInTable(std::string_view field, std::string_view value);
   void ConvertToTable();
-  void BecomeFull();  // Drops what is packed.
 
-  // A keyspace may hold millions of small hashes, so each is kept to 32 bytes besides its contents.
-  union {
-    Packed packed_;  // Fields and values in turn.
-    Full* full_;
-  };
-  uint32_t seed_ : 31;
-  uint32_t is_full_ : 1 = 0;
+  // Points to the block of a PackedPairs, or kFullTag bytes into a Full. A keyspace may hold
+  // millions of small hashes, so an Item embeds this object, unaligned, instead of a pointer to it.
+  char pointer_[sizeof(char*)];
 };
-static_assert(sizeof(Hash) == 32);
 
 }  // namespace storage

@@ -11,7 +11,7 @@ namespace storage {
 
 namespace {
 
-bool HasRoom(const Packed& block, size_t bytes, const Thresholds& thresholds) {
+bool HasCapacity(const Packed& block, size_t bytes, const Thresholds& thresholds) {
   return block.bytes() + bytes <= thresholds.list_block_bytes &&
          block.count() < thresholds.list_block_entries;
 }
@@ -28,7 +28,7 @@ void List::ChangeBlock(size_t at, Change change) {
 void List::InsertBlock(size_t at, Packed block) {
   block_bytes_ += block.memory_bytes();
   if (at == head_ && head_ == 0 && !blocks_.empty()) {
-    // Room for as many as there are, so that growing at the front is amortised like at the back.
+    // Reserve as many slots as there are blocks, so that growth at the front is amortised too.
     std::vector<Packed> wider;
     const size_t room = blocks_.size();
     wider.resize(room);
@@ -72,7 +72,7 @@ void List::EraseBlocks(size_t first, size_t last) {
 
 void List::PushFront(std::string_view element, const Thresholds& thresholds) {
   const PackedElement packed(element);
-  if (size_ == 0 || !HasRoom(blocks_[head_], packed.stored_size(), thresholds)) {
+  if (size_ == 0 || !HasCapacity(blocks_[head_], packed.stored_size(), thresholds)) {
     InsertBlock(head_, Packed());
   }
   ChangeBlock(head_, [&](Packed& block) { block.PushFront(packed); });
@@ -81,7 +81,7 @@ void List::PushFront(std::string_view element, const Thresholds& thresholds) {
 
 void List::PushBack(std::string_view element, const Thresholds& thresholds) {
   const PackedElement packed(element);
-  if (size_ == 0 || !HasRoom(blocks_.back(), packed.stored_size(), thresholds)) {
+  if (size_ == 0 || !HasCapacity(blocks_.back(), packed.stored_size(), thresholds)) {
     InsertBlock(blocks_.size(), Packed());
   }
   ChangeBlock(blocks_.size() - 1, [&](Packed& block) { block.PushBack(packed); });
@@ -93,9 +93,9 @@ std::string List::PopFront() {
   std::string element;
   IntegerBuffer digits;
   ChangeBlock(head_, [&](Packed& block) {
-    const Packed::Place place = block.begin();
-    element = Packed::Read(place, digits);
-    block.Erase(place, Packed::Next(place), 1);
+    const Packed::Position position = block.begin();
+    element = Packed::Read(position, digits);
+    block.Erase(position, Packed::Next(position), 1);
   });
   --size_;
   if (blocks_[head_].count() == 0) EraseBlocks(head_, head_ + 1);
@@ -107,9 +107,9 @@ std::string List::PopBack() {
   std::string element;
   IntegerBuffer digits;
   ChangeBlock(blocks_.size() - 1, [&](Packed& block) {
-    const Packed::Place place = Packed::Previous(block.end());
-    element = Packed::Read(place, digits);
-    block.Erase(place, block.end(), 1);
+    const Packed::Position position = Packed::Previous(block.end());
+    element = Packed::Read(position, digits);
+    block.Erase(position, block.end(), 1);
   });
   --size_;
   if (blocks_.back().count() == 0) EraseBlocks(blocks_.size() - 1, blocks_.size());
@@ -129,32 +129,32 @@ List::Spot List::Find(size_t index) const {
   return {block, blocks_[block].count() - from_end};
 }
 
-Packed::Place List::PlaceIn(const Packed& block, size_t index) const {
+Packed::Position List::PositionIn(const Packed& block, size_t index) const {
   if (index <= block.count() / 2) {
-    Packed::Place place = block.begin();
-    for (; index > 0; --index) place = Packed::Next(place);
-    return place;
+    Packed::Position position = block.begin();
+    for (; index > 0; --index) position = Packed::Next(position);
+    return position;
   }
-  Packed::Place place = block.end();
-  for (size_t i = block.count(); i > index; --i) place = Packed::Previous(place);
-  return place;
+  Packed::Position position = block.end();
+  for (size_t i = block.count(); i > index; --i) position = Packed::Previous(position);
+  return position;
 }
 
 std::optional<std::string_view> List::At(size_t index, IntegerBuffer& buffer) const {
   if (index >= size_) return std::nullopt;
   const Spot spot = Find(index);
-  return Packed::Read(PlaceIn(blocks_[spot.block], spot.index), buffer);
+  return Packed::Read(PositionIn(blocks_[spot.block], spot.index), buffer);
 }
 
 void List::Replace(size_t index, std::string_view element, const Thresholds& thresholds) {
   const Spot spot = Find(index);
   const PackedElement packed(element);
   const Packed& block = blocks_[spot.block];
-  const Packed::Place place = PlaceIn(block, spot.index);
-  const size_t old_size = static_cast<size_t>(Packed::Next(place) - place);
+  const Packed::Position position = PositionIn(block, spot.index);
+  const size_t old_size = static_cast<size_t>(Packed::Next(position) - position);
   const size_t new_bytes = block.bytes() - old_size + packed.stored_size();
   if (block.count() == 1 || new_bytes <= std::max(thresholds.list_block_bytes, block.bytes())) {
-    return ChangeBlock(spot.block, [&](Packed& changed) { changed.Replace(place, packed); });
+    return ChangeBlock(spot.block, [&](Packed& changed) { changed.Replace(position, packed); });
   }
   // Too large for this block: the element moves into another.
   InsertBefore(index, element, thresholds);
@@ -167,23 +167,24 @@ void List::InsertBefore(size_t index, std::string_view element, const Thresholds
   if (index == size_) return PushBack(element, thresholds);
   const PackedElement packed(element);
   const Spot spot = Find(index);
-  const Packed::Place place = PlaceIn(blocks_[spot.block], spot.index);
+  const Packed::Position position = PositionIn(blocks_[spot.block], spot.index);
   ++size_;
-  if (HasRoom(blocks_[spot.block], packed.stored_size(), thresholds)) {
-    return ChangeBlock(spot.block, [&](Packed& block) { block.Insert(place, packed); });
+  if (HasCapacity(blocks_[spot.block], packed.stored_size(), thresholds)) {
+    return ChangeBlock(spot.block, [&](Packed& block) { block.Insert(position, packed); });
   }
   size_t before = spot.block;  // The element goes to this block's end.
   if (spot.index > 0) {
     Packed tail;
-    ChangeBlock(before,
-                [&](Packed& block) { tail = block.SplitOff(place, block.count() - spot.index); });
+    ChangeBlock(before, [&](Packed& block) {
+      tail = block.SplitOff(position, block.count() - spot.index);
+    });
     InsertBlock(before + 1, std::move(tail));
-    if (HasRoom(blocks_[before], packed.stored_size(), thresholds)) {
+    if (HasCapacity(blocks_[before], packed.stored_size(), thresholds)) {
       return ChangeBlock(before, [&](Packed& block) { block.PushBack(packed); });
     }
     ++before;
   }
-  if (HasRoom(blocks_[before], packed.stored_size(), thresholds)) {
+  if (HasCapacity(blocks_[before], packed.stored_size(), thresholds)) {
     return ChangeBlock(before, [&](Packed& block) { block.PushFront(packed); });
   }
   Packed alone;
@@ -200,8 +201,8 @@ void List::Erase(size_t first, size_t count) {
   if (spot.index > 0) {
     const size_t here = std::min(count, blocks_[spot.block].count() - spot.index);
     ChangeBlock(spot.block, [&](Packed& block) {
-      const Packed::Place from = PlaceIn(block, spot.index);
-      block.Erase(from, PlaceIn(block, spot.index + here), here);
+      const Packed::Position from = PositionIn(block, spot.index);
+      block.Erase(from, PositionIn(block, spot.index + here), here);
     });
     count -= here;
     ++spot.block;
@@ -209,8 +210,8 @@ void List::Erase(size_t first, size_t count) {
   size_t last = spot.block;
   for (; count > 0 && count >= blocks_[last].count(); ++last) count -= blocks_[last].count();
   if (count > 0) {
-    ChangeBlock(last,
-                [&](Packed& block) { block.Erase(block.begin(), PlaceIn(block, count), count); });
+    ChangeBlock(
+        last, [&](Packed& block) { block.Erase(block.begin(), PositionIn(block, count), count); });
   }
   if (last > spot.block) EraseBlocks(spot.block, last);
 }
@@ -230,14 +231,14 @@ void List::ForRangeWhile(size_t first, size_t last, bool reverse,
   size_t left = last - first + 1;
   const Spot spot = Find(reverse ? last : first);
   size_t block = spot.block;
-  Packed::Place place = PlaceIn(blocks_[block], spot.index);
-  for (; visit(Packed::Read(place, digits)) && --left > 0;) {
+  Packed::Position position = PositionIn(blocks_[block], spot.index);
+  for (; visit(Packed::Read(position, digits)) && --left > 0;) {
     if (reverse) {
-      if (place == blocks_[block].begin()) place = blocks_[--block].end();
-      place = Packed::Previous(place);
+      if (position == blocks_[block].begin()) position = blocks_[--block].end();
+      position = Packed::Previous(position);
     } else {
-      place = Packed::Next(place);
-      if (place == blocks_[block].end()) place = blocks_[++block].begin();
+      position = Packed::Next(position);
+      if (position == blocks_[block].end()) position = blocks_[++block].begin();
     }
   }
 }

@@ -1,5 +1,5 @@
-// How a score stands in a packed sorted set: an integer as one, else its digits or its eight bytes,
-// whichever is shorter.
+// A score in a packed sorted set. An integer is stored as such, any other score as its digits or
+// its eight bytes, whichever is shorter.
 #pragma once
 
 #include "storage/types/packed.h"
@@ -11,9 +11,9 @@ class PackedScore {
   explicit PackedScore(double score);
   PackedElement element() const;
 
-  static double Read(Packed::Place place);
-  // Whether the element is what we write for some score.
-  static bool IsValid(Packed::Place place);
+  static double Read(Packed::Position position);
+  // Returns true if the element is the canonical encoding of a score.
+  static bool IsValid(Packed::Position position);
 
  private:
   bool is_integer_ = false;

@@ -17,11 +17,11 @@ constexpr size_t kBlockBytesMax = size_t{1} << 30;  // Redis, t_stream.c: STREAM
 struct EntryHead {
   bool own_names = false;
   StreamId id;
-  const char* rest = nullptr;  // What follows the id.
+  const char* rest = nullptr;  // The bytes after the id.
   const char* end = nullptr;
 };
 
-// Ids are distances from the base in time, and within its millisecond in number.
+// The time is relative to the base. So is the sequence number within the base's millisecond.
 StreamId Distance(StreamId id, StreamId base) {
   return {id.ms - base.ms, id.ms == base.ms ? id.seq - base.seq : id.seq};
 }
@@ -42,7 +42,7 @@ EntryHead ReadHead(const char* at, StreamId base) {
   return head;
 }
 
-// Parts of ids have 64 bits; TakeVarint knows 63.
+// Id parts have 64 bits, but TakeVarint accepts only 63.
 std::optional<uint64_t> TakeIdPart(std::string_view& bytes) {
   size_t size = 0;
   do {
@@ -98,7 +98,7 @@ char* StreamBlock::Grow(size_t bytes) {
   return bytes_.data() + before;
 }
 
-bool StreamBlock::HasRoom(size_t text_bytes, const StreamLimits& limits) const {
+bool StreamBlock::HasCapacity(size_t text_bytes, const StreamLimits& limits) const {
   const size_t bytes_max =
       limits.block_bytes == 0 ? kBlockBytesMax : std::min(limits.block_bytes, kBlockBytesMax);
   const size_t bytes = listpack_bytes_ + ListpackBytesOf(size_) + ListpackBytesOf(erased_);
@@ -159,17 +159,19 @@ void StreamBlock::Append(StreamId id, Pairs pairs) {
 
 void StreamBlock::Close() { bytes_.shrink_to_fit(); }
 
-StreamBlock::Place StreamBlock::Next(Place place) const {
+StreamBlock::Position StreamBlock::Next(Position position) const {
   uint64_t size = 0;
-  const char* rest = GetVarint(bytes_.data() + place, size);
+  const char* rest = GetVarint(bytes_.data() + position, size);
   return static_cast<size_t>(rest - bytes_.data()) + size / 2;
 }
 
-StreamId StreamBlock::IdAt(Place place) const { return ReadHead(bytes_.data() + place, base_).id; }
+StreamId StreamBlock::IdAt(Position position) const {
+  return ReadHead(bytes_.data() + position, base_).id;
+}
 
-StreamBlock::Place StreamBlock::LowerBound(StreamId id) const {
+StreamBlock::Position StreamBlock::LowerBound(StreamId id) const {
   if (id <= base_) return entries_at_;
-  const StreamId wanted = Distance(id, base_);  // Distances stand in the order of their ids.
+  const StreamId wanted = Distance(id, base_);  // Distances sort like their ids.
   const char* at = bytes_.data() + entries_at_;
   const char* const end = bytes_.data() + bytes_.size();
   while (at != end) {
@@ -186,8 +188,8 @@ StreamBlock::Place StreamBlock::LowerBound(StreamId id) const {
   return static_cast<size_t>(at - bytes_.data());
 }
 
-StreamEntry StreamBlock::At(Place place) const {
-  const EntryHead head = ReadHead(bytes_.data() + place, base_);
+StreamEntry StreamBlock::At(Position position) const {
+  const EntryHead head = ReadHead(bytes_.data() + position, base_);
   StreamEntry entry;
   entry.id = head.id;
   uint64_t pairs = 0;
@@ -201,13 +203,15 @@ StreamEntry StreamBlock::At(Place place) const {
   return entry;
 }
 
-void StreamBlock::Erase(Place first, Place last, size_t entries) {
+void StreamBlock::Erase(Position first, Position last, size_t entries) {
   size_ -= static_cast<uint32_t>(entries);
   erased_ += static_cast<uint32_t>(entries);
-  const auto from = [this](size_t place) { return bytes_.begin() + static_cast<ptrdiff_t>(place); };
+  const auto from = [this](size_t position) {
+    return bytes_.begin() + static_cast<ptrdiff_t>(position);
+  };
   if (first == entries_at_) {
-    // A stream that is trimmed loses one entry after the other here: they leave a gap that is
-    // closed when it is worth the move.
+    // Trimming removes entries from the front one by one. They leave a gap, which is closed once it
+    // is large enough to justify the move.
     entries_at_ = static_cast<uint32_t>(last);
     if ((entries_at_ - names_end_) * 2 < bytes_.size()) return;
     first = names_end_;
@@ -218,7 +222,7 @@ void StreamBlock::Erase(Place first, Place last, size_t entries) {
 }
 
 // base ms, seq, last ms, seq u64 | entries, erased, listpack bytes, bytes of names u32 |
-// names and entries: bytes varint, then they.
+// size varint | names and entries
 void StreamBlock::EncodeTo(std::string& out) const {
   const uint64_t ids[] = {base_.ms, base_.seq, last_.ms, last_.seq};
   const uint32_t counts[] = {size_, erased_, listpack_bytes_, names_end_};
@@ -246,10 +250,10 @@ bool StreamBlock::DecodeFrom(std::string_view& bytes) {
   const std::optional<std::string_view> held = TakeString(bytes);
   if (!held || held->size() > UINT32_MAX || held->size() < names_end_) return false;
   bytes_.assign(held->begin(), held->end());
-  return EntriesAreSound();
+  return EntriesAreValid();
 }
 
-bool StreamBlock::EntriesAreSound() const {
+bool StreamBlock::EntriesAreValid() const {
   std::string_view names(bytes_.data(), names_end_);
   const std::optional<uint64_t> shared = TakeVarint(names);
   if (!shared || *shared == 0) return false;

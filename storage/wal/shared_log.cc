@@ -33,11 +33,11 @@ class SharedLog::Job : public SharedLog::WriteJob {
 
   std::vector<LogPart> parts;
   bool sync;
-  uint64_t sequence = 0;  // Written by this job, with all before.
+  uint64_t sequence = 0;  // The highest sequence that this job writes.
   uint64_t first_batch = 0;
   uint64_t last_batch = 0;
-  uint64_t content_batch = 0;      // The last that is more than a sync marker; 0 if none is.
-  uint64_t durable_batch = 0;      // As its last part says.
+  uint64_t content_batch = 0;      // The last batch that is not just a sync marker, or 0.
+  uint64_t durable_batch = 0;      // The value in the last part's header.
   std::shared_ptr<File> prepared;  // The segment it was given, or null.
   Status status;
 
@@ -47,17 +47,17 @@ class SharedLog::Job : public SharedLog::WriteJob {
 
 class SharedLog::PrepareJob : public SharedLog::WriteJob {
  public:
-  explicit PrepareJob(LogPlace place) : place_(std::move(place)) {}
+  PrepareJob(std::shared_ptr<const LogTarget> target, uint64_t segment)
+      : target_(std::move(target)), segment_(segment) {}
 
-  void Run() override {
-    created = CreateSegment(*place_.disk, place_.directory, place_.segment_bytes, place_.header);
-  }
-  uint64_t segment() const { return place_.header.number; }
+  void Run() override { created = target_->NewSegment(segment_); }
+  uint64_t segment() const { return segment_; }
 
   Result<std::unique_ptr<File>> created;
 
  private:
-  LogPlace place_;
+  std::shared_ptr<const LogTarget> target_;
+  uint64_t segment_;
 };
 
 class SharedLog::SyncJob : public SharedLog::WriteJob {
@@ -76,31 +76,36 @@ class SharedLog::SyncJob : public SharedLog::WriteJob {
 };
 
 SharedLog::SharedLog(Disk& disk, const Options& options)
-    : disk_(disk), must_exist_(options.must_exist) {
-  place_ = {.disk = &disk,
-            .directory = options.directory,
-            .segment_bytes = std::max<uint64_t>(options.segment_bytes, 4 * kSegmentHeaderBytes),
-            .header = {.shard = options.shard,
-                       .epoch = options.epoch,
-                       .cluster_id = options.cluster_id,
-                       .node_id = options.node_id},
-            .tail = nullptr};
-  place_.header.bytes = place_.segment_bytes;
+    : disk_(disk), target_(std::make_shared<LogTarget>()), must_exist_(options.must_exist) {
+  *target_ = {.disk = &disk,
+              .directory = options.directory,
+              .segment_bytes = std::max<uint64_t>(options.segment_bytes, 4 * kSegmentHeaderBytes),
+              .header = {.shard = options.shard,
+                         .epoch = options.epoch,
+                         .cluster_id = options.cluster_id,
+                         .node_id = options.node_id},
+              .tail = nullptr};
+  target_->header.bytes = target_->segment_bytes;
 }
 
 SharedLog::~SharedLog() = default;
 
-// --- One partition's logical log ---
+void SharedLog::SetClusterId(std::string cluster_id) {
+  target_ = std::make_shared<LogTarget>(*target_);  // A running job may be reading the old one.
+  target_->header.cluster_id = std::move(cluster_id);
+}
 
 uint64_t SharedLog::AppendEntries(PartitionId partition, std::span<const raft::Entry> entries) {
   ++sequence_;
   if (error_) return sequence_;
   PartitionLog& log = partitions_[partition];
   for (const raft::Entry& entry : entries) {
-    assert(entry.index > log.base().index);       // What a checkpoint holds is never replaced.
+    assert(entry.index > log.base().index);       // Checkpointed entries are never replaced.
     assert(entry.index <= log.last().index + 1);  // The log has no holes.
     const std::string_view payload = PayloadOf(entry);
     LogPart& part = PartFor(RecordBytes(payload.size()));
+    const bool replaces_first = entry.index == log.base().index + 1 && !log.empty();
+    if (replaces_first) lowest_segment_stale_ = true;
     log.Append(entry.index, {.offset = part.end(),
                              .segment = static_cast<uint32_t>(part.segment),
                              .payload_bytes = static_cast<uint32_t>(payload.size()),
@@ -147,6 +152,7 @@ uint64_t SharedLog::Reset(PartitionId partition, raft::Position start,
       AppendRecordOf(partition, log,
                      {.kind = RecordKind::kReset, .term = start.term, .index = start.index}, state);
   log.Reset(start);
+  lowest_segment_stale_ = true;
   pending_.back().must_sync = true;
   return sequence;
 }
@@ -161,6 +167,7 @@ uint64_t SharedLog::Release(PartitionId partition, raft::Index index) {
       partition, log,
       {.kind = RecordKind::kRelease, .term = position.term, .index = position.index}, {});
   log.Release(position);
+  lowest_segment_stale_ = true;
   return sequence;
 }
 
@@ -197,9 +204,9 @@ raft::Index SharedLog::IndexBefore(PartitionId partition, raft::Index index, uin
   if (found == partitions_.end()) return index;
   uint64_t passed = 0;
   while (passed < bytes) {
-    const EntryPlace* place = found->second.Find(index);
-    if (place == nullptr) break;
-    passed += place->payload_bytes + kRecordHeaderBytes;
+    const EntryAddress* address = found->second.Find(index);
+    if (address == nullptr) break;
+    passed += address->payload_bytes + kRecordHeaderBytes;
     --index;
   }
   return index;
@@ -213,17 +220,15 @@ uint64_t SharedLog::bytes_since(PartitionId partition) const {
 uint64_t SharedLog::SegmentBytesAbove(PartitionId partition, raft::Index index) const {
   const auto found = partitions_.find(partition);
   if (found == partitions_.end()) return 0;
-  const EntryPlace* place = found->second.Find(std::max(index, found->second.base().index) + 1);
-  return place == nullptr ? 0 : (tail_segment_ - place->segment + 1) * place_.segment_bytes;
+  const EntryAddress* address = found->second.Find(std::max(index, found->second.base().index) + 1);
+  return address == nullptr ? 0 : (tail_segment_ - address->segment + 1) * target_->segment_bytes;
 }
-
-// --- The pending batch ---
 
 // The part that the next `bytes` go into; they stay within one segment if any segment can hold
 // them.
 LogPart& SharedLog::PartFor(size_t bytes) {
   const size_t wanted = bytes + (pending_.empty() ? kBatchHeaderBytes : 0);
-  const bool fits = tail_offset_ + wanted <= place_.segment_bytes;
+  const bool fits = tail_offset_ + wanted <= target_->segment_bytes;
   if (!fits && tail_offset_ > kSegmentHeaderBytes) return Rotate();
   return pending_.empty() ? StartPart(false) : pending_.back();
 }
@@ -232,7 +237,7 @@ LogPart& SharedLog::StartPart(bool begins_segment) {
   LogPart& part = pending_.emplace_back();
   part.segment = tail_segment_;
   part.offset = tail_offset_;
-  part.seed = SegmentSeed(place_.header.node_id, place_.header.shard, tail_segment_);
+  part.seed = SegmentSeed(target_->header.node_id, target_->header.shard, tail_segment_);
   part.begins_segment = begins_segment;
   part.must_sync = begins_segment;
   part.bytes = std::move(spare_);
@@ -242,9 +247,10 @@ LogPart& SharedLog::StartPart(bool begins_segment) {
   return part;
 }
 
-// A segment begins with all that is known of every partition, so that it needs no earlier one.
+// A segment begins with the state of every partition, so that it needs no earlier segment.
 LogPart& SharedLog::Rotate() {
   ++tail_segment_;
+  lowest_segment_stale_ = true;
   tail_offset_ = kSegmentHeaderBytes;
   LogPart& part = StartPart(true);
   for (const auto& [partition, log] : partitions_) AppendState(part, partition, log);
@@ -265,8 +271,6 @@ void SharedLog::AppendSyncMarker() {
   part.sequence = ++sequence_;
 }
 
-// --- Writing ---
-
 bool SharedLog::HasPending() const { return !error_ && !pending_.empty(); }
 
 bool SharedLog::PendingMustSync() const {
@@ -279,8 +283,8 @@ std::unique_ptr<SharedLog::WriteJob> SharedLog::TakeJob(bool sync) {
   const auto waits = [&](const LogPart& part) {
     if (!part.begins_segment) return false;
     if (part.segment == preparing_segment_) return true;
-    // On a full disk only what was prepared is written to: creating a segment would fail, and a
-    // failed write is final.
+    // On a full disk, write only to a prepared segment. Creating one would fail, and a failed write
+    // is final.
     return no_space_ && !(prepared_ && part.segment == prepared_segment_);
   };
   const auto end = std::find_if(pending_.begin(), pending_.end(), waits);
@@ -297,7 +301,7 @@ std::unique_ptr<SharedLog::WriteJob> SharedLog::TakeJob(bool sync) {
   });
   std::shared_ptr<File> prepared = takes_prepared ? std::move(prepared_) : nullptr;
   if (takes_prepared) prepared_ = nullptr;
-  auto job = std::make_unique<Job>(std::move(parts), PartWriter(place_, file_, prepared), sync);
+  auto job = std::make_unique<Job>(std::move(parts), PartWriter(target_, file_, prepared), sync);
   job->prepared = std::move(prepared);
   SealParts(*job);
   job->sequence = job->parts.empty() ? written_sequence_ : job->parts.back().sequence;
@@ -325,8 +329,8 @@ void SharedLog::SealParts(Job& job) {
   job.last_batch = next_batch_ - 1;
 }
 
-// Nothing of it counts as written, and it will be written again, over what may be there of it.
-void SharedLog::TakeBack(Job& job) {
+// Makes the job's parts pending again. The retry overwrites any partial write.
+void SharedLog::Requeue(Job& job) {
   no_space_ = true;
   next_batch_ = job.first_batch;
   if (job.prepared) {
@@ -350,9 +354,9 @@ Status SharedLog::Complete(std::unique_ptr<WriteJob> done) {
   Job& job = static_cast<Job&>(*done);
   job_ = nullptr;
   in_flight_ = nullptr;
-  if (error_) return tl::unexpected(*error_);  // A sync beside it has failed.
+  if (error_) return tl::unexpected(*error_);  // A concurrent sync has failed.
   if (!job.status && job.status.error().code == Code::kNoSpace) {
-    TakeBack(job);
+    Requeue(job);
     return job.status;
   }
   if (!job.status) return Fail(job.status.error());
@@ -374,15 +378,15 @@ Status SharedLog::Complete(std::unique_ptr<WriteJob> done) {
 
 // All segments before the last written one are synced: a job syncs a segment before it leaves it.
 std::unique_ptr<SharedLog::WriteJob> SharedLog::TakeSyncJob() {
-  if (error_ || sync_job_out_ || job_ != nullptr || written_sequence_ <= durable_sequence_)
+  if (error_ || sync_job_running_ || job_ != nullptr || written_sequence_ <= durable_sequence_)
     return nullptr;
-  sync_job_out_ = true;
+  sync_job_running_ = true;
   return std::make_unique<SyncJob>(file_, written_sequence_, next_batch_ - 1);
 }
 
 Status SharedLog::CompleteSync(std::unique_ptr<WriteJob> done) {
   const SyncJob& job = static_cast<const SyncJob&>(*done);
-  sync_job_out_ = false;
+  sync_job_running_ = false;
   if (error_) return tl::unexpected(*error_);
   if (!job.status) return Fail({Code::kIo, job.status.error().what});
   durable_sequence_ = std::max(durable_sequence_, job.sequence);
@@ -399,18 +403,16 @@ std::unique_ptr<SharedLog::WriteJob> SharedLog::TakePrepareJob() {
   if (waits_for_space) next = begins->segment;
   if (prepared_ && prepared_segment_ == next) return nullptr;
   if (waits_for_space) return Prepare(next);
-  // A segment that is appended to but not yet created is the write job's business.
+  // The write job creates a segment that already has pending records.
   if (!pending_.empty() && pending_.back().begins_segment) return nullptr;
   if (job_ != nullptr && !job_->parts.empty() && job_->parts.back().begins_segment) return nullptr;
-  if (tail_offset_ < place_.segment_bytes / 2) return nullptr;
+  if (tail_offset_ < target_->segment_bytes / 2) return nullptr;
   return Prepare(next);
 }
 
 std::unique_ptr<SharedLog::WriteJob> SharedLog::Prepare(uint64_t next) {
-  LogPlace place = place_;
-  place.header.number = next;
   preparing_segment_ = next;
-  return std::make_unique<PrepareJob>(std::move(place));
+  return std::make_unique<PrepareJob>(target_, next);
 }
 
 Status SharedLog::CompletePrepare(std::unique_ptr<WriteJob> done) {
@@ -424,8 +426,6 @@ Status SharedLog::CompletePrepare(std::unique_ptr<WriteJob> done) {
   return {};
 }
 
-// --- Freeing ---
-
 uint64_t SharedLog::LowestSegmentInUse() const {
   uint64_t lowest = tail_segment_;
   for (const auto& [partition, log] : partitions_) {
@@ -436,19 +436,19 @@ uint64_t SharedLog::LowestSegmentInUse() const {
   return lowest;
 }
 
-// A segment goes only once everything that made it needless is durable itself: the release marks,
-// the entries that replaced its entries, and the states at the head of the segment after it.
+// A segment is removed only once the records that made it obsolete are durable: the releases, the
+// entries that replaced its entries, and the states at the head of the next segment.
 std::vector<std::string> SharedLog::TakeObsoleteSegments() {
   std::vector<std::string> paths;
   if (error_) return paths;
   if (freed_below_ > oldest_segment_ && durable_sequence_ >= freed_barrier_) {
     for (; oldest_segment_ < freed_below_; ++oldest_segment_) {
-      paths.push_back(SegmentPath(place_.directory, oldest_segment_));
+      paths.push_back(SegmentPath(target_->directory, oldest_segment_));
       readers_.erase(oldest_segment_);
     }
   }
-  // Whatever changes what is in use appends a record that says so.
-  if (freed_below_ <= oldest_segment_ && freed_barrier_ != sequence_) {
+  if (freed_below_ <= oldest_segment_ && lowest_segment_stale_) {
+    lowest_segment_stale_ = false;
     freed_below_ = LowestSegmentInUse();
     freed_barrier_ = sequence_;
   }

@@ -12,6 +12,12 @@ Status Failed(const char* failpoint) {
 
 }  // namespace
 
+Result<std::unique_ptr<File>> LogTarget::NewSegment(uint64_t number) const {
+  SegmentHeader numbered = header;
+  numbered.number = number;
+  return CreateSegment(*disk, directory, segment_bytes, numbered);
+}
+
 Status PartWriter::Run(const std::vector<LogPart>& parts, bool sync) {
   for (const LogPart& part : parts) {
     if (Status status = WritePart(part); !status) return status;
@@ -31,7 +37,7 @@ Status PartWriter::WritePart(const LogPart& part) {
 }
 
 Status PartWriter::Sync() {
-  if (!file_) return {};  // Nothing was there to be written to.
+  if (!file_) return {};  // No segment is open yet.
   if (Failpoint("wal.before_sync")) return Failed("wal.before_sync");
   if (Status status = file_->SyncData(); !status) {
     return tl::unexpected(Error{Code::kIo, status.error().what});
@@ -43,7 +49,7 @@ Status PartWriter::Sync() {
 Status PartWriter::MoveTo(uint64_t segment) {
   if (Failpoint("wal.rotate")) return Failed("wal.rotate");
   if (Status status = OpenSegment(segment); !status) return status;
-  return place_.tail->Set(segment);
+  return target_->tail->Set(segment);
 }
 
 Status PartWriter::OpenSegment(uint64_t segment) {
@@ -52,9 +58,7 @@ Status PartWriter::OpenSegment(uint64_t segment) {
     prepared_ = nullptr;
     return {};
   }
-  place_.header.number = segment;
-  Result<std::unique_ptr<File>> created =
-      CreateSegment(*place_.disk, place_.directory, place_.segment_bytes, place_.header);
+  Result<std::unique_ptr<File>> created = target_->NewSegment(segment);
   if (!created) return tl::unexpected(created.error());
   file_ = std::move(*created);
   return {};

@@ -1,5 +1,5 @@
-// The writing half of a shared log: what was appended and is not yet written, and the job that
-// writes it. The job shares nothing with the shard's thread but bytes that neither changes.
+// The write path of a shared log: pending batches and their writer. A job shares only immutable
+// data with the shard's thread.
 #pragma once
 
 #include <cstdint>
@@ -19,36 +19,40 @@ struct LogPart {
   uint64_t segment = 0;
   uint64_t offset = 0;
   uint64_t seed = 0;
-  bool begins_segment = false;  // Nothing of an earlier segment may be unsynced once it is written.
+  bool begins_segment = false;  // Earlier segments must be synced before it is written.
   bool must_sync = false;
-  uint64_t sequence = 0;  // Appended completely with this part.
+  uint64_t sequence = 0;  // The last sequence that this part completes.
   std::string bytes;
 
   uint64_t end() const { return offset + bytes.size(); }
 };
 
-// What a write job needs to know of the place it writes to.
-struct LogPlace {
+// The destination of writes. Jobs read it on other threads, so it must not change once they share
+// it.
+struct LogTarget {
   Disk* disk = nullptr;
   std::string directory;
   uint64_t segment_bytes = 0;
-  SegmentHeader header;  // Of segments to be created; the number is set as they are.
+  SegmentHeader header;  // The template for new segments, without their number.
   std::shared_ptr<TailMark> tail;
+
+  Result<std::unique_ptr<File>> NewSegment(uint64_t number) const;
 };
 
-// Writes parts in order; each in one write. A segment that is complete is synced before the next
-// one is touched, so whatever stands in a segment proves that all earlier ones are durable.
+// Writes parts in order, each with one write. A complete segment is synced before the next one is
+// touched, so any record in a segment proves that all earlier segments are durable.
 //
-// An error of kind kNoSpace leaves all as it was, and the same parts may be written again. After
-// any other nobody knows what is on disk; a sync that lacks space is one of those.
+// After kNoSpace the same parts may be written again. After any other error the contents on disk
+// are unknown. A sync that runs out of space is such an error.
 class PartWriter {
  public:
-  PartWriter(LogPlace place, std::shared_ptr<File> file, std::shared_ptr<File> prepared)
-      : place_(std::move(place)), file_(std::move(file)), prepared_(std::move(prepared)) {}
+  PartWriter(std::shared_ptr<const LogTarget> target, std::shared_ptr<File> file,
+             std::shared_ptr<File> prepared)
+      : target_(std::move(target)), file_(std::move(file)), prepared_(std::move(prepared)) {}
 
   Status Run(const std::vector<LogPart>& parts, bool sync);
 
-  std::shared_ptr<File> file() const { return file_; }  // Of the last part.
+  std::shared_ptr<File> file() const { return file_; }  // The last part's file.
 
  private:
   Status WritePart(const LogPart& part);
@@ -56,7 +60,7 @@ class PartWriter {
   Status MoveTo(uint64_t segment);
   Status OpenSegment(uint64_t segment);
 
-  LogPlace place_;
+  std::shared_ptr<const LogTarget> target_;
   std::shared_ptr<File> file_;
   std::shared_ptr<File> prepared_;  // The next segment, or null.
 };

@@ -28,7 +28,7 @@ struct Value {
 };
 using DigestModel = std::map<std::pair<int, std::string>, Value>;
 
-// Encodings as small as they get, so that both of a pair hold the same in different ones.
+// Minimal thresholds, so that two keyspaces hold the same data in different encodings.
 constexpr Thresholds kTiny = {.hash_entries_max = 1,
                               .zset_entries_max = 1,
                               .set_intset_max = 1,
@@ -92,7 +92,7 @@ void WriteStream(Stream& stream, const Value& value, bool detour) {
   group.FindConsumer("reader")->second.seen_ms = detour;
 }
 
-// Writes the value in a way of its own each time: another order, another encoding, with detours.
+// Writes the value with a random order, encoding and intermediate states.
 void Write(Keyspace& keyspace, int at, const std::string& name, const Value& value,
            Chance& chance) {
   Database& database = keyspace.database(at);
@@ -148,14 +148,14 @@ void Write(Keyspace& keyspace, int at, const std::string& name, const Value& val
 }
 
 void Build(Keyspace& keyspace, const DigestModel& model, Chance& chance) {
-  for (const auto& [place, value] : Shuffled(model, chance)) {
+  for (const auto& [row_id, value] : Shuffled(model, chance)) {
     if (chance.OneIn(4)) keyspace.database(3).PutString(keyspace.Hash("guest"), "g");
-    Write(keyspace, place.first, place.second, value, chance);
+    Write(keyspace, row_id.first, row_id.second, value, chance);
   }
   keyspace.database(3).Delete(keyspace.Hash("guest"));
 }
 
-// The smallest change there is to a value of this type.
+// Makes the smallest possible change to a value of this type.
 void ChangeSlightly(Value& value, Chance& chance) {
   if (chance.OneIn(4)) {
     value.expire_at_ms = value.expire_at_ms == kNoExpiry
@@ -223,7 +223,7 @@ TEST_CASE("digest: keyspaces with equal contents are equal, however they were bu
     REQUIRE(Digest(one) == Digest(other));
     REQUIRE(Digest(one).keys == model.size());
 
-    // Cut anywhere by the key's bytes, the parts are equal also and add up to the whole.
+    // For any split by key, the parts are equal too and add up to the whole.
     const auto divisor = static_cast<size_t>(2 + chance.Below(5));
     KeyspaceDigest sum;
     for (size_t part = 0; part < divisor; ++part) {
@@ -248,10 +248,10 @@ TEST_CASE("digest: any single change to a key shows, and is gone once it is undo
   Build(keyspace, model, chance);
   const KeyspaceDigest before = Digest(keyspace);
   for (const auto& row : model) {
-    const auto& [place, value] = row;
+    const auto& [row_id, value] = row;
     CAPTURE(row.first.first);
     CAPTURE(row.first.second);
-    const auto& [database, key] = place;
+    const auto& [database, key] = row_id;
     Value changed = value;
     ChangeSlightly(changed, chance);
     Write(keyspace, database, key, changed, chance);
