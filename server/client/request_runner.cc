@@ -95,10 +95,10 @@ bool RequestRunner::RunDirectly(CommandRequest& request, size_t index, Partition
 void RequestRunner::Submit(CommandRequest& request, size_t index, size_t waiter) {
   const CommandRequest::Item& item = request.items()[index];
   Deferred command = request.options.Apply(*item.command, prepared_[index].parsed.args, item.slot);
+  request.may_have_errors = true;
   command.answer = [this, waiter, reservation = request.replies.Reserve()](std::string reply) {
     CommandRequest* waiting = requests_[waiter].get();
     assert(waiting != nullptr);  // A request stays until all its reservations are filled.
-    if (reply.starts_with('-')) waiting->may_have_errors = true;
     if (waiting->replies.Fill(reservation, std::move(reply))) Continue(waiter);
   };
   context_.services.partitions.Submit(request.partition, std::move(command));

@@ -33,13 +33,14 @@ void ExpiryCycle::RunCycle() {
   const uint64_t began_ns = ReadMonotonicNs();
   uint64_t sampled = 0;
   uint64_t expired = 0;
+  has_deadlines_ = false;
   const auto& all = hosts_.all();
   for (size_t i = 0; i < all.size() && !behind_; ++i) {
     PartitionHost& host = *all[next_host_++ % all.size()];
     Partition& partition = host.partition();
     if (!partition.started() || !partition.expiry().MayExpire()) continue;
     const uint64_t before = partition.key_counts().expired;
-    behind_ = true;
+    behind_ = has_deadlines_ = true;
     while (behind_ && ReadMonotonicNs() - began_ns < kExpireBudgetNs) {
       sampled += SampledKeys(partition.keyspace());
       behind_ = partition.expiry().ExpireSome(kExpireSampleKeys);

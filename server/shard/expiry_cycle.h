@@ -15,6 +15,8 @@ class ExpiryCycle {
 
   void Tick();
   bool behind() const { return behind_; }
+  // Whether the last cycle has seen keys that may expire.
+  bool has_deadlines() const { return has_deadlines_; }
   // The estimated share of expired keys among those with a deadline.
   double stale_share() const { return stale_share_; }
 
@@ -25,6 +27,7 @@ class ExpiryCycle {
   HostTable& hosts_;
   uint64_t last_cycle_ = 0;
   bool behind_ = false;  // The last cycle ran out of time.
+  bool has_deadlines_ = false;
   size_t next_host_ = 0;
   double stale_share_ = 0;
 };

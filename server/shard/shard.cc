@@ -9,7 +9,11 @@
 namespace server {
 namespace {
 
-constexpr uint64_t kTickMs = 10;
+int64_t LargestDivisor(int64_t number, int64_t at_most) {
+  int64_t divisor = std::clamp<int64_t>(at_most, 1, number);
+  while (number % divisor != 0) --divisor;
+  return divisor;
+}
 
 }  // namespace
 
@@ -65,13 +69,13 @@ Shard::~Shard() {
 
 void Shard::Run() {
   loop_.UpdateTime();
-  ticked_ms_ = loop_.monotonic_ms();
-  tick_.Every(kTickMs);
+  KeepAwake();
   loop_.events().Run([this] { return EndIteration(); });
 }
 
 // Each step may open gates for the next. Returns true if work is left for another iteration.
 bool Shard::EndIteration() {
+  if (hosts_.has_active() || clients_.has_work()) KeepAwake();
   if (loop_.has_deferred()) loop_.RunDeferred();
   replicas_.Flush();
   requests_.Flush();
@@ -85,16 +89,17 @@ bool Shard::EndIteration() {
   peers_.Flush();
   requests_.Flush();
   heartbeats_sent_ms_ = loop_.monotonic_ms();
+  if (schedule_.resting() && !IsIdle()) KeepAwake();
   return hosts_.has_work() || clients_.has_work() || loop_.has_deferred();
 }
 
 void Shard::OnTick() {
   loop_.UpdateTime();
   const uint64_t now_ms = loop_.monotonic_ms();
-  const uint64_t before_ms = std::exchange(ticked_ms_, now_ms);
-  const auto every = [&](uint64_t interval_ms) {
-    return now_ms / interval_ms != before_ms / interval_ms;
-  };
+  if (hosts_.has_active() || !IsIdle()) KeepAwake();
+  schedule_.BeginTick(now_ms);
+  // Nothing changes during a rest, so the walks over all partitions are rarely needed.
+  const bool walks = !schedule_.resting() || schedule_.Every(1000);
 
   replicas_.Tick();
   log_.Tick();
@@ -103,23 +108,48 @@ void Shard::OnTick() {
     clients_.SetPause({});
   router_.Tick();
   forwarding_.Tick();
-  maintenance_.expiry().Tick();
-  maintenance_.memory().Evict();
+  if (walks || maintenance_.expiry().has_deadlines()) maintenance_.expiry().Tick();
   tracking_.EnforceLimit();
-  health_.MeasureFitness(now_ms - before_ms);
-  if (every(100)) {
-    health_.PublishStats();
+  if (walks) health_.MeasureFitness(TickSchedule::kTickMs + schedule_.delay_ms());
+  if (schedule_.Every(100)) {
+    if (walks) health_.PublishStats();
     health_.CheckCoverage();
     maintenance_.memory().Share();
     LimitClientMemory(loop_, clients_);
   }
-  if (every(1000)) {
+  maintenance_.memory().Evict();
+  if (schedule_.Every(1000)) {
     clients_.OnSecond();
     health_.LogLoading();
     maintenance_.verification().StartDue();
     tracking_.keys().Sweep();
   }
   if (index() == 0) node_.OnTick(now_ms);
+
+  replicas_.Flush();  // Otherwise the tick's own work would count as activity.
+  tick_.After(schedule_.EndTick(RestMs()));
+}
+
+// False while something waits for a timeout, or continues in the next tick.
+bool Shard::IsIdle() {
+  return replicas_.idle() && router_.idle() && forwarding_.forwarder().calls() == 0 &&
+         !log_.failed() && !state().pause.active() && !maintenance_.expiry().behind() &&
+         stats().over_memory.get() == 0;
+}
+
+void Shard::KeepAwake() {
+  if (!schedule_.OnActivity(loop_.monotonic_ms())) return;
+  log_.Tick();  // It times writes by its last tick.
+  tick_.After(TickSchedule::kTickMs);
+}
+
+uint64_t Shard::RestMs() {
+  // The failure detector, and INFO's rates of the last two seconds, need ten ticks a second.
+  int64_t rest_ms = state().clustered() || schedule_.idle_ms() < 2000 ? 100 : 500;
+  if (maintenance_.expiry().has_deadlines()) rest_ms = std::min(rest_ms, 1000 / settings().hz);
+  // Each heartbeat interval must begin with a tick.
+  if (state().clustered()) rest_ms = LargestDivisor(settings().heartbeat_interval_ms, rest_ms);
+  return static_cast<uint64_t>(rest_ms);
 }
 
 void Shard::OnProgress() {

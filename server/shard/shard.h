@@ -18,6 +18,7 @@
 #include "server/shard/script_host.h"
 #include "server/shard/shard_health.h"
 #include "server/shard/shard_requests.h"
+#include "server/shard/tick_schedule.h"
 #include "server/shard/tracking.h"
 
 namespace server {
@@ -64,6 +65,9 @@ class Shard {
  private:
   bool EndIteration();
   void OnTick();
+  bool IsIdle();
+  void KeepAwake();
+  uint64_t RestMs();
   void OnClientClosed(const Session& session);
   void ServeWhileBusy();
 
@@ -91,7 +95,7 @@ class Shard {
   Services services_;
   const SessionContext session_context_;
   Timer tick_;
-  uint64_t ticked_ms_ = 0;
+  TickSchedule schedule_;
   uint64_t heartbeats_sent_ms_ = 0;
 };
 

@@ -42,7 +42,8 @@ FUNCTIONS_MAX = 44
 
 def folder_of(path: str) -> str | None:
     """The most specific row of DEPENDENCIES; None for tests and tools."""
-    return max((folder for folder in DEPENDENCIES if path.startswith(folder + "/")), key=len, default=None)
+    folders = [folder for folder in DEPENDENCIES if path.startswith(folder + "/")]
+    return max(folders, key=len) if folders else None
 
 
 @functools.cache
