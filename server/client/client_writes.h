@@ -1,4 +1,4 @@
-// What a client has written: the index of its last write in each partition. For WAIT.
+// The log index of a client's last write in each partition, for WAIT.
 #pragma once
 
 #include <algorithm>
@@ -13,7 +13,7 @@ class ClientWrites {
  public:
   struct Write {
     uint32_t partition;
-    raft::Index index;  // 0: it ran on another thread or node, which knows.
+    raft::Index index;  // 0 if it ran on another thread or node.
   };
 
   void Note(uint32_t partition, raft::Index index) {

@@ -1,8 +1,7 @@
-// Tells which commands took long, at little cost: for SLOWLOG and LATENCY.
+// Finds slow commands for SLOWLOG and LATENCY at little cost.
 //
-// A command that comes alone is timed as it is for CommandTimes. In a pipeline the processor's own
-// counter is read after each that may take long; those that never do (kFast) only if somebody wants
-// to know of times that short. Looking at the clock instead would cost some 3% of a SET.
+// A single command is timed with the clock. In a pipeline, the CPU counter is read after each
+// command that may take long. Short commands are timed only if the thresholds are very low.
 #pragma once
 
 #include <cstdint>
@@ -18,16 +17,19 @@ class CommandTimer {
 
   void SetSettings(const Settings& settings);
   bool on() const { return least_ns_ != UINT64_MAX; }
-  // Whether the time of this command of a pipeline is to be looked at, and not only with the next.
-  bool Times(const Command* command) const {
-    return each_ || command == nullptr || (command->flags & kFast) == 0;
+  // False if a pipelined command of `size` bytes is too short to be worth timing.
+  bool Times(const Command* command, size_t size) const {
+    constexpr size_t kShortSetBytes = 64 << 10;  // Redis does not flag SET as fast.
+    if (each_ || command == nullptr) return true;
+    return (command->flags & kFast) == 0 && !(command->name == "set" && size <= kShortSetBytes);
   }
   bool IsSlow(uint64_t ns) const { return ns >= least_ns_; }
 
-  uint64_t NsOf(uint64_t ticks) const;  // Ticks that have passed.
-  // The same by a ratio that is measured now and then: without a look at the clock.
+  // Converts a duration. It reads the clock to calibrate the counter.
+  uint64_t NsOf(uint64_t ticks) const;
+  // Calibrates only occasionally.
   uint64_t RoughNsOf(uint64_t ticks);
-  // The same, but 0 if that is certainly not slow; nearly always, and cheap.
+  // Returns 0 at no cost if the duration is certainly not slow.
   uint64_t SlowNsOf(uint64_t ticks) const { return ticks < least_ticks_ ? 0 : NsOf(ticks); }
 
  private:
@@ -38,7 +40,7 @@ class CommandTimer {
   bool each_ = false;
   uint32_t rough_uses_ = 0;
   double ns_per_tick_ = 0;
-  // Since then both clocks have run: their ratio is what a tick is worth.
+  // The start of the calibration.
   const uint64_t began_ticks_;
   const uint64_t began_ns_;
 };

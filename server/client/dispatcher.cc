@@ -87,7 +87,7 @@ DispatchOutcome Dispatcher::Dispatch(PreparedCommand& prepared) {
 }
 
 // Returns false after rejecting the command or closing the session.
-bool Dispatcher::Admit(PreparedCommand& prepared) {
+inline bool Dispatcher::Admit(PreparedCommand& prepared) {
   const Args args = prepared.parsed.args;
   if (prepared.command == nullptr) [[unlikely]] {
     if (!LooksLikeHttp(args[0])) return Reject(nullptr, UnknownCommand(args));
@@ -135,7 +135,7 @@ bool Dispatcher::Reject(const Command* command, std::string_view error) {
 }
 
 // Holds the session if it returns true.
-bool Dispatcher::MustWait(const Command& command, Args args) {
+inline bool Dispatcher::MustWait(const Command& command, Args args) {
   if (state_.pause.active() && IsPaused(context_.services, session_, command, args)) {
     status_.Add(Hold::kPause);
     return true;
@@ -156,7 +156,7 @@ bool Dispatcher::MustDrainBefore(const Command& command) const {
   });
 }
 
-DispatchOutcome Dispatcher::Run(const PreparedCommand& prepared) {
+inline DispatchOutcome Dispatcher::Run(const PreparedCommand& prepared) {
   const Command& command = *prepared.command;
   context_.stats.counters().commands.Add();
   const std::string& out = replies_.queue().buffer();

@@ -29,7 +29,7 @@ class Dispatcher {
 
  private:
   bool Admit(PreparedCommand& prepared);
-  bool Reject(const Command* command, std::string_view error);
+  [[gnu::cold]] bool Reject(const Command* command, std::string_view error);
   bool MustWait(const Command& command, Args args);
   bool MustDrainBefore(const Command& command) const;
   DispatchOutcome Run(const PreparedCommand& prepared);

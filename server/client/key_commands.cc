@@ -57,7 +57,7 @@ bool KeyCommands::MayReadStale(const Command& command) const {
          session_.multi.watched.empty() && (command.flags & (kWrite | kMayWrite)) == 0;
 }
 
-DispatchOutcome KeyCommands::RunAt(const PreparedCommand& prepared, const Destination& to) {
+inline DispatchOutcome KeyCommands::RunAt(const PreparedCommand& prepared, const Destination& to) {
   const Command& command = *prepared.command;
   if ((command.flags & kBlocking) != 0) return RunBlocking(command, prepared.parsed.args, to);
   const bool stale = state_.clustered() && MayReadStale(command);
@@ -75,20 +75,22 @@ DispatchOutcome KeyCommands::RunAt(const PreparedCommand& prepared, const Destin
   return Execute(prepared, *host, stale);
 }
 
-DispatchOutcome KeyCommands::Execute(const PreparedCommand& prepared, PartitionHost& host,
-                                     bool stale) {
+inline DispatchOutcome KeyCommands::Execute(const PreparedCommand& prepared, PartitionHost& host,
+                                            bool stale) {
   context_.hosts.Activate(host);
-  Request request{.command = prepared.command,
-                  .args = prepared.parsed.args,
-                  .raw = prepared.parsed.raw,
-                  .database = session_.database,
-                  .stale = stale,
-                  .first_key = {},
-                  .touches = !session_.no_touch,
-                  .client = session_.id,
-                  .tracker = session_.tracking.ForReads(session_.tracking.caching),
-                  .user = session_.rights.get(),
-                  .any_slot = state_.clustered() && Forwards(state_, session_)};
+  // With designated initializers, g++ would first clear it with a slow `rep stos`.
+  Request request;
+  request.command = prepared.command;
+  request.args = prepared.parsed.args;
+  request.raw = prepared.parsed.raw;
+  request.database = session_.database;
+  request.stale = stale;
+  request.touches = !session_.no_touch;
+  request.client = session_.id;
+  if (session_.tracking.tracker)
+    request.tracker = session_.tracking.ForReads(session_.tracking.caching);
+  request.user = session_.rights.get();
+  request.any_slot = state_.clustered() && Forwards(state_, session_);
   if (prepared.host == &host) request.first_key = prepared.first_key;
   Partition& partition = host.partition();
   resp::Writer reply = replies_.writer();

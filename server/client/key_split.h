@@ -1,6 +1,5 @@
-// A command that does the same with each of its keys (MGET, DEL: kEachKey), taken apart by
-// partition: so clients that know nothing of clusters can name any keys (cluster-forward). Each
-// part is atomic, the whole is not. Pure.
+// Splits a kEachKey command such as MGET or DEL by partition, so that with cluster-forward it may
+// name any keys. Each part is atomic, but the whole command is not.
 #pragma once
 
 #include <cstdint>
@@ -16,16 +15,16 @@ namespace server {
 
 struct KeyPart {
   uint32_t partition = 0;
-  std::vector<std::string_view> args;  // The command's name, and what belongs to these keys.
-  std::vector<size_t> positions;       // Of these keys among all keys of the command.
+  std::vector<std::string_view> args;  // The command's name, then these keys with their values.
+  std::vector<size_t> positions;       // Their indexes among the command's keys.
 };
 
-// In the order in which the partitions' first keys come. Arguments that do not fit the command make
+// The parts are ordered by their first keys. Malformed arguments yield
 // one part, whose handler refuses them.
 std::vector<KeyPart> SplitKeys(const Command& command, std::span<const std::string_view> args,
                                const discovery::PartitionMap& map);
 
-// The command's reply, from those of its parts; `positions` are the parts'.
+// Combines the replies of the parts, given their `positions`.
 std::string JoinReplies(const Command& command, std::span<const std::vector<size_t>> positions,
                         std::span<const std::string> replies);
 

@@ -47,7 +47,7 @@ void Pipeline::Suspend() {
   parser_.Release();
 }
 
-bool Pipeline::ReadBatch() {
+inline bool Pipeline::ReadBatch() {
   // Any command may authenticate the client, which changes the limits for the next one.
   const bool trusted = IsTrusted(context_.state, session_);
   parser_.set_authenticated(trusted);
@@ -57,6 +57,11 @@ bool Pipeline::ReadBatch() {
     if (size_ == batch_.size()) batch_.emplace_back();
     PreparedCommand& prepared = batch_[size_];
     if (parser_.Next(prepared.parsed) != resp::Parser::Outcome::kCommand) return false;
+    // Most pipelines repeat one command.
+    const std::string_view name = prepared.parsed.args[0];
+    const bool repeats = size_ > 0 && name == batch_[size_ - 1].parsed.args[0];
+    prepared.command =
+        repeats ? batch_[size_ - 1].command : context_.state.command_names.Find(name);
     Prepare(prepared);
     ++size_;
     if (MayHold(prepared.command)) break;
@@ -68,16 +73,17 @@ void Pipeline::ReadPostponed() {
   PreparedCommand& prepared = batch_.front();
   prepared.parsed.args.assign(postponed_.back().begin(), postponed_.back().end());
   prepared.parsed.raw = {};
+  prepared.command = context_.state.command_names.Find(prepared.parsed.args[0]);
   Prepare(prepared);
   size_ = 1;
 }
 
 // Locates the first key and prefetches its bucket, which then loads while other commands are
 // parsed.
-void Pipeline::Prepare(PreparedCommand& prepared) {
+inline void Pipeline::Prepare(PreparedCommand& prepared) {
   const ShardState& state = context_.state;
   const Args args = prepared.parsed.args;
-  const Command* command = prepared.command = state.command_names.Find(args[0]);
+  const Command* command = prepared.command;
   prepared.first = {};
   prepared.host = nullptr;
   if (command == nullptr || command->keys.first != 1 || command->handler == nullptr ||
@@ -108,7 +114,7 @@ void Pipeline::Prefetch() {
 }
 
 // Returns how many commands are done. It stops if one has to wait, or if the session ends.
-size_t Pipeline::DispatchBatch() {
+inline size_t Pipeline::DispatchBatch() {
   const CommandTimer& timer = context_.stats.timer();
   const bool timed = timer.on() && size_ > 1;
   uint64_t since = timed ? ReadTicks() : 0;
@@ -117,7 +123,7 @@ size_t Pipeline::DispatchBatch() {
     PreparedCommand& prepared = batch_[i];
     prepared.outcome = dispatcher_.Dispatch(prepared);
     if (prepared.outcome == DispatchOutcome::kPostponed) return i;
-    if (!timed || !timer.Times(prepared.command)) continue;
+    if (!timed || !timer.Times(prepared.command, prepared.parsed.raw.size())) continue;
     const uint64_t now = ReadTicks();
     if (const uint64_t ns = timer.SlowNsOf(now - since); ns != 0) [[unlikely]]
       NoteTime(prepared, ns);
@@ -127,7 +133,7 @@ size_t Pipeline::DispatchBatch() {
 }
 
 // Reads the clock once for the batch; see CommandTimes.
-void Pipeline::Count(std::span<const PreparedCommand> done, uint64_t& now_ns) {
+inline void Pipeline::Count(std::span<const PreparedCommand> done, uint64_t& now_ns) {
   if (done.empty()) return;
   const uint64_t began_ns = std::exchange(now_ns, context_.owner.ReadNs());
   const uint64_t each_ns = (now_ns - began_ns) / done.size();

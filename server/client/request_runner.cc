@@ -67,19 +67,21 @@ bool RequestRunner::RunDirectly(CommandRequest& request, size_t index, Partition
   if (partition.Admit(command, options.stale, context_.state.time.monotonic_ms) != Admission::kYes)
     return false;
 
-  const Request call{.command = &command,
-                     .args = prepared_[index].parsed.args,
-                     .raw = prepared_[index].parsed.raw,
-                     .database = options.database,
-                     .stale = options.stale,
-                     .first_key = prepared_[index].first_key,
-                     .touches = options.touches,
-                     .client = options.client,
-                     .tracker = options.tracker,
-                     .user = options.rights.get(),
-                     .any_slot = options.any_slot};
+  Request call;
+  call.command = &command;
+  call.args = prepared_[index].parsed.args;
+  call.raw = prepared_[index].parsed.raw;
+  call.database = options.database;
+  call.stale = options.stale;
+  call.first_key = prepared_[index].first_key;
+  call.touches = options.touches;
+  call.client = options.client;
+  call.tracker = options.tracker;
+  call.user = options.rights.get();
+  call.any_slot = options.any_slot;
   const CommandTimer& timer = context_.stats.timer();
-  const bool timed = timer.on() && (request.items().size() == 1 || timer.Times(&command));
+  const bool timed =
+      timer.on() && (request.items().size() == 1 || timer.Times(&command, call.raw.size()));
   std::string& out = request.replies.buffer();
   const size_t begin = out.size();
   resp::Writer reply(out, options.resp_version);

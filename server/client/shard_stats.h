@@ -19,7 +19,7 @@ class Counter {
     const uint64_t value = value_.load(std::memory_order_relaxed);
     return value - std::min(before, value);
   }
-  // Since the process started: what /metrics calls a counter never decreases.
+  // Since the process started. Counters in /metrics never decrease.
   uint64_t total() const { return value_.load(std::memory_order_relaxed); }
   void Reset() { before_.store(total(), std::memory_order_relaxed); }  // The owner's thread.
 
@@ -35,9 +35,9 @@ struct ShardStats {
   Counter commands;
   Counter input_bytes;
   Counter output_bytes;
-  Counter reads;  // From clients' sockets, and writes to them.
+  Counter reads;  // System calls on client sockets, like the next.
   Counter writes;
-  Counter peer_input_bytes;  // From other nodes, and to them.
+  Counter peer_input_bytes;
   Counter peer_output_bytes;
   Counter errors;
   Counter expired_keys;
@@ -45,30 +45,30 @@ struct ShardStats {
   Counter evicted_clients;
   Counter keyspace_hits;
   Counter keyspace_misses;
-  Counter expiry_ns;         // Spent on looking for keys whose time is over.
-  Counter expiry_cut_short;  // Rounds of that whose time ran out.
+  Counter expiry_ns;         // Time spent in active expiry.
+  Counter expiry_cut_short;  // Expiry cycles that ran out of time.
   Counter moved;             // Replies that sent a client elsewhere.
   Counter log_writes;
-  Counter elections_won;  // Leaderships that began here, handed over ones too.
+  Counter elections_won;  // Includes leaderships that were handed over.
   Counter checkpoints;
   Counter checkpoint_failures;
-  Counter verify_passes;  // As leader. These four are not reset: damage is not forgotten.
+  Counter verify_passes;  // These four are never reset, so damage stays visible.
   Counter verify_ranges;
   Counter verify_mismatches;
   Counter verify_silent;         // Replicas that did not answer.
   Counter keyspace_bytes;        // Memory of this shard's keys.
-  Counter client_bytes;          // Of its clients; 0 without maxmemory-clients, as is the next.
-  Counter largest_client_bytes;  // Of those that may be evicted.
+  Counter client_bytes;          // 0 without maxmemory-clients, like the next.
+  Counter largest_client_bytes;  // Among the clients that may be evicted.
   Counter keys_changed;          // Since the last checkpoint.
-  Counter move_bytes;            // Of snapshots sent to move replicas.
-  // What Fitness asks for, as it is now.
+  Counter move_bytes;            // Snapshot bytes sent to move replicas.
+  // Gauges for Fitness.
   Counter entries_to_apply;
   Counter log_is_full;
   Counter log_write_ms;
-  Counter over_memory;  // Keys take more than they may.
+  Counter over_memory;  // A partition exceeds its share of maxmemory.
   Counter iteration_ms;
 
-  // CONFIG RESETSTAT: what counts events; not what is open or stored now.
+  // CONFIG RESETSTAT resets the event counters, but no gauge.
   void Reset() {
     for (Counter* counter : {&connections_received,
                              &connections_rejected,
