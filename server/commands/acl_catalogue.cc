@@ -26,7 +26,7 @@ acl::Channels ChannelsOf(std::string_view name) {
   return name == "psubscribe" ? acl::Channels::kPatterns : acl::Channels::kNone;
 }
 
-// One for each key specification, from the flags that COMMAND INFO shows of it.
+// Derives the access mode of each key specification from its flags in COMMAND INFO.
 std::vector<uint8_t> KeyAccessOf(const Command& row) {
   std::vector<uint8_t> access;
   for (const commands::KeyDoc& key : commands::DocOf(row.name).key_specs()) {

@@ -1,4 +1,4 @@
-// For session commands whose answer is made of what every shard of the node has noted.
+// Lets a session command build its reply from the observations of all shards.
 #pragma once
 
 #include <functional>
@@ -13,7 +13,7 @@
 
 namespace server::commands {
 
-// `take` runs on each shard's thread, `reply` here with all that came of it.
+// `take` runs on each shard's thread. `reply` then runs on this thread with all results.
 template <typename Part>
 void AskShards(SessionCall& call, std::function<Part(Observations&)> take,
                std::function<void(resp::Writer&, std::vector<Part>)> reply) {

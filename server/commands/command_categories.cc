@@ -68,7 +68,7 @@ std::vector<std::string_view> CategoryNames(const Command& row) {
                                         !has(kConnection | kTransaction) && !sorts);
   if (on_keys || has(kAllKeys)) names.push_back("keyspace");
   const bool is_container = !row.subcommands.empty();
-  // What a script reads is not known.
+  // It is unknown whether a script reads.
   if (has(kRead) && row.group != "scripting") names.push_back("read");
   if (has(kWrite)) names.push_back("write");
   for (const GroupCategory& entry : kGroupCategories) {

@@ -48,7 +48,7 @@ void ReplyAll(resp::Writer& reply) {
   for (const Command* row : AllCommands()) ReplyInfo(reply, *row);
 }
 
-// The row of the call that COMMAND GETKEYS was given, or null after an error reply.
+// Returns the row of the command given to COMMAND GETKEYS, or null after an error reply.
 const Command* ResolveGiven(SessionCall& call, std::span<const std::string_view> given) {
   const Command* const row = call.node.state.command_names.Resolve(given);
   if (row == nullptr) {
@@ -75,7 +75,7 @@ std::optional<std::vector<size_t>> KeysOfGiven(SessionCall& call, const Command&
   return keys;
 }
 
-// The names of rows and subcommands that pass.
+// Replies with the names of the commands and subcommands that pass the filter.
 template <typename Passes>
 void ReplyNames(resp::Writer& reply, Passes passes) {
   std::vector<std::string_view> names;
@@ -125,7 +125,7 @@ void CommandList(SessionCall& call) {
     return call.reply.Error(kSyntaxError);
   }
   const std::string_view value = call.args[4];
-  if (EqualsIgnoreCase(call.args[3], "module")) return call.reply.Array(0);  // There are none.
+  if (EqualsIgnoreCase(call.args[3], "module")) return call.reply.Array(0);  // No modules.
   if (EqualsIgnoreCase(call.args[3], "aclcat")) {
     return ReplyNames(call.reply, [value](const Command& row) {
       const std::vector<std::string_view> categories = CategoryNames(row);
@@ -157,7 +157,7 @@ bool HasWord(std::span<const std::string_view> words, std::string_view wanted) {
       words, [wanted](std::string_view word) { return EqualsIgnoreCase(word, wanted); });
 }
 
-// What the arguments say of the key's use, where the command's row must cover all; else `flags`.
+// A row's key flags cover all uses of the command. This narrows them where the arguments allow it.
 std::string_view FlagsByUse(const Command& row, std::span<const std::string_view> given, size_t key,
                             std::string_view flags) {
   constexpr std::string_view kReads = "RO access";
@@ -181,7 +181,7 @@ void CommandGetKeysAndFlags(SessionCall& call) {
   if (!keys) return;
   const std::span<const KeyDoc> specs = DocOf(row->name).key_specs();
   call.reply.Array(keys->size());
-  // The keys stand in the order of their specifications, and only the last covers more than one.
+  // Keys are in the order of their specifications. Only the last specification covers several keys.
   std::string_view flags;
   for (size_t i = 0; i < keys->size(); ++i) {
     if (i < specs.size()) flags = specs[i].flags;

@@ -1,4 +1,4 @@
-// COMMAND and its subcommands, answered out of the rows and the documentation table.
+// COMMAND and its subcommands. Replies come from the command table and the documentation table.
 #pragma once
 
 #include "server/call/command.h"

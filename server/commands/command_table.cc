@@ -1,4 +1,4 @@
-// All commands, in one visible list, and a hash table over their names that the compiler builds.
+// The list of all commands, and a hash table of their names that is built at compile time.
 #include <algorithm>
 #include <array>
 #include <cassert>
@@ -77,7 +77,7 @@ constexpr auto kAllRows = [] {
   return rows;
 }();
 
-// Handlers are looked at in a unit test: GCC's UBSan forbids to compare their addresses here.
+// A unit test checks the handlers: with UBSan, GCC cannot compare their addresses at compile time.
 constexpr bool WellFormed(const Command& row) {
   if (row.name.empty() || row.arity == 0 || row.summary.empty() || row.group.empty()) return false;
   if ((row.flags & kWrite) != 0 && (row.flags & kRead) != 0) return false;
@@ -86,10 +86,9 @@ constexpr bool WellFormed(const Command& row) {
 static_assert(std::all_of(kAllRows.begin(), kAllRows.end(),
                           [](const Command* row) { return WellFormed(*row); }));
 
-// --- Lookup ---
+// A power of two, and large enough to keep probe sequences short.
 
-constexpr size_t kBuckets =
-    1024;  // A power of two, and at least four times the rows: short probes.
+constexpr size_t kBuckets = 1024;
 static_assert(kRows * 2 < kBuckets);
 
 constexpr size_t kLongestName = [] {
@@ -98,8 +97,8 @@ constexpr size_t kLongestName = [] {
   return longest;
 }();
 
-// Folds the case by setting one bit. That also makes a few signs equal ('@' and '`'): they only
-// share a bucket then, the comparison tells them apart.
+// Folds case by setting one bit. This also merges a few other characters ('@' and '`'), which the
+// comparison after the lookup tells apart.
 constexpr size_t Bucket(std::string_view name) {
   uint32_t hash = static_cast<uint32_t>(name.size());
   for (const char c : name) {
@@ -108,7 +107,7 @@ constexpr size_t Bucket(std::string_view name) {
   return (hash >> 20) % kBuckets;
 }
 
-// Row number plus one in each bucket; 0 is empty. Open addressing, by steps of one.
+// Each bucket holds a row number plus one, or 0 if it is empty. Collisions use linear probing.
 constexpr auto kIndex = [] {
   std::array<uint16_t, kBuckets> index{};
   for (size_t row = 0; row < kRows; ++row) {
@@ -132,7 +131,7 @@ const Command* FindCommand(std::string_view name) {
 
 const Command* FindSubcommand(const Command& container, std::string_view name) {
   for (const Command& row : container.subcommands) {
-    assert(row.name.starts_with(container.name));  // "config|get" stands under "config".
+    assert(row.name.starts_with(container.name));  // As in "config|get".
     if (EqualsIgnoreCase(name, row.name.substr(container.name.size() + 1))) return &row;
   }
   return nullptr;

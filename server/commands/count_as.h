@@ -8,10 +8,10 @@
 
 namespace server::commands {
 
-// What a command logs is one change, for save points. One that calls this, too, has made `changes`:
-// the elements that it added, changed or removed, as Redis counts them.
+// Counts the command as `changes` changes for save points, instead of one. Like Redis, callers
+// count the elements that they added, changed or removed.
 inline void CountAs(Call& call, size_t changes) {
-  storage::CountChanges(call.keyspace(), changes - 1);  // May be a step back, from 1 to 0.
+  storage::CountChanges(call.keyspace(), changes - 1);  // Subtracts one if `changes` is 0.
 }
 
 }  // namespace server::commands

@@ -1,4 +1,4 @@
-// Tells ACL LOG of what a client was refused.
+// Records denied commands and failed logins in the ACL LOG.
 #pragma once
 
 #include <span>
@@ -18,7 +18,7 @@ namespace server::commands {
 void NoteDenial(Services& node, const Session& session, const acl::Verdict& verdict,
                 const Command& command, std::span<const std::string_view> args,
                 std::string_view context);
-// Somebody who is not `user`, or does not know his password.
+// Records a failed attempt to authenticate as `user`.
 void NoteFailedLogin(Services& node, const Session& session, std::string_view command,
                      std::string_view user);
 

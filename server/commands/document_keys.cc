@@ -18,10 +18,10 @@ uint64_t NewestRevision(const storage::Hash* hash) {
 
 struct Wanted {
   std::string_view name;
-  std::optional<std::string_view> bytes;  // Nullopt: it is deleted.
+  std::optional<std::string_view> bytes;  // Nullopt deletes the document.
 };
 
-// Nullopt for arguments that are no changes.
+// Returns nullopt for malformed arguments.
 std::optional<std::vector<Wanted>> ParseChanges(std::span<const std::string_view> args) {
   std::vector<Wanted> changes;
   while (!args.empty()) {
@@ -85,8 +85,8 @@ void DocumentsChange(Call& call) {
   call.reply.Integer(*expected + 1);
 }
 
-// Little-endian: newest revision u64 | count u32 | for each document: size u32, name | revision u64
-// | 1 u8, size u32, bytes; or 0 u8.
+// Little-endian: newest revision u64 | count u32 | documents
+// Each document: name size u32 | name | revision u64 | has bytes u8 | if 1: size u32 | bytes
 std::string EncodeDocuments(const DocumentRows& documents) {
   std::string out;
   const auto put_text = [&out](std::string_view text) {
@@ -109,7 +109,7 @@ std::optional<DocumentRows> DecodeDocuments(std::string_view bytes) {
   DocumentRows documents;
   documents.revision = in.Take<uint64_t>();
   const auto count = in.Take<uint32_t>();
-  for (uint32_t i = 0; i < count && in.ok(); ++i) {  // Each takes bytes, so no count is believed.
+  for (uint32_t i = 0; i < count && in.ok(); ++i) {  // A false count fails when the input ends.
     DocumentRow row;
     row.name = in.TakeBytes(in.Take<uint32_t>());
     row.revision = in.Take<uint64_t>();

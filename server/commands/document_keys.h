@@ -1,12 +1,12 @@
-// Named documents in one hash of the control group: what server/cluster/documents.h asks its leader
-// for. Ordinary commands on an ordinary key, so that they are forwarded, gated and replicated as
-// any other; what they log is HSET and HDEL, which every version knows.
+// Internal commands that keep named documents in one hash of the control group; see
+// server/cluster/documents.h. They are ordinary commands on an ordinary key, so they are forwarded,
+// gated and replicated like any other. They log HSET and HDEL, which every version knows.
 //
 //   documents.read   key since
 //   documents.change key expected ("put" name bytes | "delete" name)...
 //
-// The hash has a field for each document, "<revision> <bytes>", and the field "" for the newest
-// revision of all: each change makes the next one.
+// The hash has one field per document, with the value "<revision> <bytes>". The field "" holds the
+// newest revision, which each change increments.
 #pragma once
 
 #include <cstdint>
@@ -24,11 +24,11 @@ void DocumentsChange(Call& call);
 
 // clang-format off
 inline constexpr Command kDocumentCommands[] = {
-    // EncodeDocuments of all, as one bulk string; those that are no newer than `since` without their
-    // bytes. Null: nothing is newer.
+    // Replies with all documents in one bulk string (EncodeDocuments), or null if none is newer
+    // than `since`. Only the newer documents include their bytes.
     {"documents.read", 3, kRead, {1, 1, 1}, DocumentsRead, nullptr,
      "generic", "7.0.0", "Internal: reads the documents that all nodes share"},
-    // The new revision; 0 if `expected` is not in force, and nothing was changed.
+    // Replies with the new revision. If `expected` is not current, changes nothing and replies 0.
     {"documents.change", -5, kWrite, {1, 1, 1}, DocumentsChange, nullptr,
      "generic", "7.0.0", "Internal: changes the documents that all nodes share"},
 };
@@ -36,8 +36,8 @@ inline constexpr Command kDocumentCommands[] = {
 
 struct DocumentRow {
   std::string name;
-  uint64_t revision = 0;             // That changed it last.
-  std::optional<std::string> bytes;  // Left out: whoever asks has them.
+  uint64_t revision = 0;             // The revision that last changed the document.
+  std::optional<std::string> bytes;  // Omitted if the reader already has them.
   bool operator==(const DocumentRow&) const = default;
 };
 struct DocumentRows {
@@ -47,7 +47,7 @@ struct DocumentRows {
 };
 
 std::string EncodeDocuments(const DocumentRows& documents);
-// Nullopt for what is not sound; bytes from outside, so nothing is asserted.
+// Returns nullopt for malformed input.
 std::optional<DocumentRows> DecodeDocuments(std::string_view bytes);
 
 }  // namespace server::commands

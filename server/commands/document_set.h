@@ -1,4 +1,4 @@
-// The documents that all nodes have, and what one may ask of them: see server/cluster/documents.h.
+// The documents that all nodes share, and changes to them. See server/cluster/documents.h.
 #pragma once
 
 #include <cstdint>
@@ -23,7 +23,7 @@ struct DocumentSet {
   uint64_t revision = 0;
   std::map<std::string, Document, std::less<>> all;  // By name.
 
-  const Document* Find(std::string_view name) const {  // Null: there is none.
+  const Document* Find(std::string_view name) const {  // Null if absent.
     const auto found = all.find(name);
     return found == all.end() ? nullptr : &found->second;
   }
@@ -32,12 +32,12 @@ using DocumentsPtr = std::shared_ptr<const DocumentSet>;
 
 struct DocumentChange {
   std::string name;                  // Not empty.
-  std::optional<std::string> bytes;  // Nullopt: it is to be gone.
+  std::optional<std::string> bytes;  // Nullopt deletes the document.
 };
-// All of them, or none; empty: nothing is to be done. Or why not: an error reply's text.
+// Zero or more changes to apply atomically, or the text of an error reply.
 using DocumentChanges = tl::expected<std::vector<DocumentChange>, std::string>;
-// Sees all there is, and says what to change. May run more than once, on the home shard's thread:
-// nothing but its result counts.
+// Computes changes from the current documents. It runs on the home shard's thread, possibly more
+// than once, so it must have no side effects.
 using DocumentEdit = std::function<DocumentChanges(const DocumentSet& present)>;
 
 }  // namespace server

@@ -1,5 +1,4 @@
-// When a key dies: the EX, PX, EXAT and PXAT options, and setting the deadline so that every
-// replica agrees on it.
+// Parses the EX, PX, EXAT and PXAT options, and sets deadlines so that all replicas agree on them.
 #pragma once
 
 #include <cstdint>
@@ -16,18 +15,18 @@ class ExpireOption {
 
   struct Deadline {
     int64_t at_ms = storage::kNoExpiry;
-    std::string error;  // Empty when `at_ms` holds.
+    std::string error;  // Empty if `at_ms` is valid.
   };
 
   ExpireOption() = default;
   ExpireOption(Unit unit, std::string_view amount) : unit_(unit), amount_(amount) {}
 
-  // Takes `EX 10` and its like. False when `name` is none of them, or contradicts what was given:
-  // the same one twice is fine, and the later counts, as in Redis.
+  // Accepts an option such as `EX 10`. Returns false if `name` is no expiry option or differs from
+  // an earlier one. If the same option is repeated, the last one wins, as in Redis.
   bool Take(std::string_view name, std::string_view amount);
   bool given() const { return unit_ != Unit::kNone; }
 
-  // Must be given. `command` is for the error's text.
+  // Requires given(). `command` appears in the error message.
   Deadline DeadlineMs(int64_t now_ms, std::string_view command) const;
 
  private:
@@ -37,9 +36,9 @@ class ExpireOption {
 
 std::string InvalidExpireTime(std::string_view command);
 
-// Sets the deadline of a live key, or deletes the key if the leader's clock has passed it, and logs
-// which of the two it was. While applying only the log decides: the deadline is set, whatever the
-// clock says.
+// Sets the deadline of a live key, or deletes the key if the deadline has passed on the leader's
+// clock, and logs the effect. A replica that applies the log ignores its clock and always sets the
+// deadline.
 void ExpireKeyAt(Call& call, storage::Item* item, const storage::HashedKey& key,
                  int64_t deadline_ms);
 

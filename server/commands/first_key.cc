@@ -10,7 +10,7 @@
 namespace server::commands {
 namespace {
 
-// Empty after an error reply. `numkeys_at` is the place of the number of keys.
+// `numkeys_at` is the index of the numkeys argument. Returns nullopt after an error reply.
 std::optional<PopRequest> ParsePopRequest(Call& call, size_t numkeys_at, const PopKind& kind) {
   const auto fail = [&call](std::string_view error) {
     call.reply.Error(error);
@@ -45,9 +45,9 @@ std::optional<int64_t> ParseTimeout(Call& call, std::string_view seconds) {
   };
   const std::optional<long double> amount = ParseLongDouble(seconds);
   if (!amount) return fail("ERR timeout is not a float or out of range");
-  // Rounded up, or a very short time would become 0, which is for ever.
+  // Round up, or a very short timeout would become 0, which means no timeout.
   const long double milliseconds = std::ceil(*amount * 1000);
-  // What no integer holds is negative to Redis.
+  // Redis reports a timeout that overflows as negative.
   constexpr int64_t kMax = std::numeric_limits<int64_t>::max();
   const bool fits = milliseconds <= static_cast<long double>(kMax);
   if (!fits || milliseconds < 0) return fail("ERR timeout is negative");
@@ -61,7 +61,7 @@ FirstKey FindFirst(Call& call, std::span<const std::string_view> keys, storage::
     storage::Item* item = call.Find(key);
     if (item == nullptr) continue;
     if (item->type() == type) return {.item = item, .key = key};
-    // Whoever has waited was told of no error when that could still be one.
+    // Only the first attempt reports WRONGTYPE. A client that is already blocked skips the key.
     if (call.runs_again()) continue;
     call.reply.Error(kWrongType);
     return {.ok = false};

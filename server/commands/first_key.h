@@ -1,5 +1,5 @@
-// What the commands share that pop from the first of several keys that holds something, and may
-// wait for one: BLPOP, LMPOP, BLMPOP, BZPOPMIN, ZMPOP ...
+// Shared code of the commands that pop from the first non-empty of several keys and may block:
+// BLPOP, LMPOP, BLMPOP, BZPOPMIN, ZMPOP ...
 #pragma once
 
 #include <cstdint>
@@ -11,13 +11,13 @@
 
 namespace server::commands {
 
-// How long to wait, in milliseconds; 0 is for ever. Empty after an error reply.
+// Returns the timeout in milliseconds (0: none), or nullopt after an error reply.
 std::optional<int64_t> ParseTimeout(Call& call, std::string_view seconds);
 
-// The first of `keys` that is there. `ok` is false after an error reply: it was of another type.
+// The first of `keys` that exists. `ok` is false after a WRONGTYPE reply.
 struct FirstKey {
   bool ok = true;
-  storage::Item* item = nullptr;  // Null: none is there.
+  storage::Item* item = nullptr;  // Null if none of the keys exists.
   storage::HashedKey key = {};
 };
 FirstKey FindFirst(Call& call, std::span<const std::string_view> keys, storage::Type type);
@@ -28,18 +28,18 @@ struct PopRequest {
   bool from_back = false;
   size_t count = 1;
 };
-// What they differ in.
+// The differences between popping from a list and from a sorted set.
 struct PopKind {
   storage::Type type;
   std::string_view front;  // The words that name the two ends: LEFT and RIGHT, or MIN and MAX.
   std::string_view back;
-  // Takes off, replies and logs; the key is there.
+  // Removes the elements, replies and logs. The key exists.
   void (*pop)(Call& call, const FirstKey& first, const PopRequest& request);
 };
 void PopSome(Call& call, const PopKind& kind);
 void PopSomeOrWait(Call& call, const PopKind& kind);  // The first argument is the timeout.
 
-// None was there. Where waiting is not allowed, that is as if the time had run out at once.
+// Blocks on `keys`. Where blocking is not allowed, replies as if the timeout had expired.
 void WaitForKeys(Call& call, std::span<const std::string_view> keys, int64_t timeout_ms);
 
 }  // namespace server::commands

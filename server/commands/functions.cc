@@ -28,16 +28,16 @@ const FunctionStore& StoreOf(const SessionCall& call) {
   return call.node.scripts.engine().functions().store();
 }
 
-// The cluster has one set of functions, and clients send what changes functions to every node, as
-// Redis needs it. What has been done for all by the first node is no error on the others.
+// The cluster has one set of functions, but cluster clients send each change to every node, as
+// Redis requires. The first node applies it for all, so repeating it on the others must not fail.
 bool IsSentToEveryNode(const SessionCall& call) {
   return call.node.topology()->cluster_enabled && !call.node.settings().cluster_standalone;
 }
 
-// Returns an error reply's text, or nothing.
+// Returns the text of an error reply, or an empty string on success.
 using Edit = std::function<std::string(FunctionSet& functions)>;
 
-// Those libraries that `documents` have, as this node knows them.
+// Returns the libraries of `known` whose code matches `documents`.
 FunctionSet SetOf(const DocumentSet& documents, const FunctionSet& known) {
   FunctionSet present;
   for (const auto& [name, library] : known.libraries) {
@@ -69,7 +69,7 @@ DocumentChanges ChangesBy(const DocumentSet& documents, const FunctionSet& known
   return changes;
 }
 
-// All nodes have the change, or will have it, when `reply` is sent.
+// Sends `reply` once every node has the change or is certain to receive it.
 void ChangeFunctions(
     SessionCall& call, Edit edit, std::string reply, std::function<void()> changed = [] {}) {
   const FunctionStore& store = StoreOf(call);
@@ -167,8 +167,8 @@ void FunctionDelete(SessionCall& call) {
   ChangeFunctions(
       call,
       [=, &store](FunctionSet& functions) -> std::string {
-        const bool is_there = functions.libraries.erase(name) > 0;
-        return is_there || (clustered && store.WasDeleted(name)) ? "" : "ERR Library not found";
+        const bool existed = functions.libraries.erase(name) > 0;
+        return existed || (clustered && store.WasDeleted(name)) ? "" : "ERR Library not found";
       },
       OkReply(), [=, &store] { store.ForgetDeleted(name); });
 }

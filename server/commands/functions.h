@@ -1,7 +1,7 @@
 // FUNCTION and FCALL. The functions themselves run in server/scripting/.
 //
-// Each library is a document that all nodes have (server/cluster/documents.h): "function/" and its
-// name, with the code that FUNCTION LOAD was given.
+// Each library is a document that all nodes share (server/cluster/documents.h). The document is
+// named "function/<library>" and holds the code given to FUNCTION LOAD.
 #pragma once
 
 #include <string_view>

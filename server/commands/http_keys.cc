@@ -15,10 +15,9 @@ namespace {
 
 constexpr int64_t kConditionFailed = -1;
 constexpr int64_t kNotChanged = -2;
-constexpr int64_t kTtlMsMax = int64_t{1}
-                              << 53;  // Far beyond any calendar; added to now, no overflow.
+constexpr int64_t kTtlMsMax = int64_t{1} << 53;  // Huge, but safe to add to the current time.
 
-// A tag of what is there; nothing where no string is.
+// Returns nullopt if the item is missing or not a string.
 std::optional<std::string> TagOf(const storage::Item* item) {
   if (item == nullptr || item->type() != storage::Type::kString) return std::nullopt;
   return EntityTag(item->string());
@@ -51,7 +50,7 @@ struct Conditions {
 
 bool HasNote(const Call& call) { return call.args[1] != call.args[2]; }
 
-// The content type that was kept with just this value.
+// Returns the stored content type if it belongs to the value with this tag.
 std::string_view TypeFor(Call& call, const std::string& tag) {
   if (!HasNote(call)) return {};
   const storage::Item* note = call.Find(call.args[2]);
@@ -106,7 +105,7 @@ void HttpGet(Call& call) {
   const Conditions conditions{call.args[4], call.args[5]};
   if (found.item == nullptr || conditions.match_fails(found.item)) {
     call.reply.Array(1);
-    // RFC 9110 §13.2.1: where the answer would be no success without them, conditions do not count.
+    // RFC 9110 §13.2.1: preconditions are ignored if the request would fail without them.
     return call.reply.Integer(found.item == nullptr ? 0 : kConditionFailed);
   }
   const bool changed = !conditions.none_match_fails(found.item);

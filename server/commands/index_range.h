@@ -1,5 +1,5 @@
-// Indexes as clients give them: negative ones count from the end, and ranges are cut to what is
-// there.
+// Resolves the indexes in commands. Negative indexes count from the end, and ranges are clamped to
+// the size.
 #pragma once
 
 #include <algorithm>
@@ -13,7 +13,7 @@ struct IndexRange {
   size_t last;  // Inclusive.
 };
 
-// Empty when nothing of the range is there.
+// Returns nullopt if the range contains no element.
 inline std::optional<IndexRange> ResolveRange(int64_t first, int64_t last, size_t size) {
   const auto count = static_cast<int64_t>(size);
   if (first < 0) first = std::max<int64_t>(count + first, 0);

@@ -1,4 +1,4 @@
-// What handlers tell listeners to keyspace notifications, where several commands say the same.
+// Keyspace notifications that several commands share.
 #pragma once
 
 #include <string_view>
@@ -7,7 +7,7 @@
 
 namespace server::commands {
 
-// Elements have left a collection, and with the last of them its key is gone.
+// Reports the removal of elements, followed by "del" if the collection became empty.
 inline void NotifyRemoved(Call& call, KeyEvent kind, std::string_view event, std::string_view key,
                           bool emptied) {
   call.Notify(kind, event, key);

@@ -9,8 +9,8 @@
 namespace server::commands {
 namespace {
 
-// Redis answers as many as are asked for until its memory is gone (CVE-2023-22458 was its
-// overflow).
+// Limits samples with repetition. Redis has no limit and runs out of memory (CVE-2023-22458 was an
+// overflow of this count).
 constexpr size_t kRepeatedMax = 1 << 24;
 
 }  // namespace
@@ -38,7 +38,7 @@ std::optional<SampleRequest> ParseSampleRequest(Call& call, std::string_view wit
       return std::nullopt;
     }
     request.with_values = true;
-    // Twice as many replies as elements must still be a number.
+    // The reply has two items per element, and their number must not overflow.
     if (*count < -kMax / 2 || *count > kMax / 2) {
       call.reply.Error(kOutOfRange);
       return std::nullopt;

@@ -1,4 +1,4 @@
-// Which elements SRANDMEMBER, HRANDFIELD and ZRANDMEMBER pick.
+// Random sampling for SRANDMEMBER, HRANDFIELD and ZRANDMEMBER.
 #pragma once
 
 #include <algorithm>
@@ -13,7 +13,7 @@
 
 namespace server::commands {
 
-// What "[count [WITHVALUES]]" asks for.
+// The arguments "[count [WITHVALUES]]".
 struct SampleRequest {
   bool has_count = false;
   bool with_values = false;
@@ -21,16 +21,16 @@ struct SampleRequest {
   size_t count = 1;
 };
 
-// Reads args[2] and an optional word at args[3] (`with_values_word`, empty: not allowed). Empty
-// after an error reply.
+// Parses args[2] and the optional `with_values_word` at args[3]; an empty word allows no option.
+// Returns nullopt after an error reply.
 std::optional<SampleRequest> ParseSampleRequest(Call& call, std::string_view with_values_word);
 
-// How many elements a collection of `size` has to give. Empty after an error reply: more than any
-// client could want.
+// Returns the size of the sample from a collection of `size` elements. Replies with an error and
+// returns nullopt if the count is excessive.
 std::optional<size_t> SampleSize(Call& call, const SampleRequest& request, size_t size);
 
-// Gives `emit(name, value)` the elements that are asked for. Of the collection, whose `size` is not
-// 0, `one(random, emit)` gives the element that a random number chooses, and `all(emit)` each.
+// Calls `emit(name, value)` for each sampled element of a non-empty collection. `one(random, emit)`
+// must emit the element that a random number selects, and `all(emit)` every element.
 template <typename One, typename All, typename Emit>
 void TakeSample(Call& call, const SampleRequest& request, size_t size, const One& one,
                 const All& all, const Emit& emit) {
@@ -41,7 +41,7 @@ void TakeSample(Call& call, const SampleRequest& request, size_t size, const One
     }
     return;
   }
-  if (request.count < size / 3) {  // Few are drawn twice.
+  if (request.count < size / 3) {  // Duplicate draws are rare.
     std::unordered_set<std::string, SecretHash> chosen(0, SecretHash{&call});
     while (chosen.size() < request.count) {
       call.Progress();

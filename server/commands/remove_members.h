@@ -1,4 +1,4 @@
-// What SREM, ZREM and HDEL share.
+// Shared code of SREM, ZREM and HDEL.
 #pragma once
 
 #include <optional>
@@ -10,8 +10,8 @@
 
 namespace server::commands {
 
-// Takes the members that the arguments name, from the third on, out of what was found, and replies
-// how many there were. `contains` and `remove` are given the collection and a member.
+// Removes the members in args[2...] from `found` and replies with the number removed. `contains`
+// and `remove` take the collection and a member.
 template <typename Collection, typename Contains, typename Remove>
 void RemoveMembers(Call& call, const storage::HashedKey& key, const Call::Found<Collection>& found,
                    KeyEvent kind, std::string_view event, Contains contains, Remove remove) {
@@ -21,7 +21,7 @@ void RemoveMembers(Call& call, const storage::HashedKey& key, const Call::Found<
   int64_t removed = 0;
   bool emptied = false;
   {
-    // Begun by the first member that is there: otherwise nothing is touched.
+    // Starts at the first existing member, so that the key stays untouched if there is none.
     std::optional<Change> change;
     for (const std::string_view member : call.args.subspan(2)) {
       if (collection.size() == 0) break;
@@ -30,7 +30,7 @@ void RemoveMembers(Call& call, const storage::HashedKey& key, const Call::Found<
       remove(collection, member);
       ++removed;
     }
-    emptied = collection.size() == 0;  // With the change it goes.
+    emptied = collection.size() == 0;  // ~Change frees an empty collection.
   }
   if (removed > 0) {
     call.LogAsIs();

@@ -1,5 +1,5 @@
-// What SCAN, HSCAN, SSCAN and ZSCAN have in common: options, filter, and a reply whose length is
-// known only at its end.
+// Shared code of SCAN, HSCAN, SSCAN and ZSCAN: options, filtering, and a reply whose length is not
+// known in advance.
 #pragma once
 
 #include <optional>
@@ -18,10 +18,10 @@ struct ScanOptions {
   bool Matches(std::string_view name) const;
 };
 
-// Options from args[first] on. Empty after an error reply.
+// Parses the options from args[first] on. Returns nullopt after an error reply.
 std::optional<ScanOptions> ParseScanOptions(Call& call, size_t first, bool type_allowed);
 
-// Bulk strings gathered first and counted, then sent as one array.
+// Collects and counts bulk strings, then sends them as one array.
 class CountedBulks {
  public:
   explicit CountedBulks(int version) : writer_(text_, version) {}

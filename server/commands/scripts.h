@@ -22,13 +22,13 @@ void ScriptFlush(SessionCall& call);
 void ScriptKill(SessionCall& call);
 void ScriptLoad(SessionCall& call);
 
-// What keeps some thread of the node for longer than busy-reply-threshold.
+// Returns the kind of script, if any, that has run on some thread beyond busy-reply-threshold.
 std::optional<scripting::Kind> LongScriptOf(const Services& node);
 
 // SCRIPT KILL and FUNCTION KILL.
 void KillLongScript(SessionCall& call, scripting::Kind kind);
 
-// Of EVAL and its kin.
+// The flags of all commands that run a script or function.
 inline constexpr uint32_t kRunsScript =
     kNoScript | kStale | kSkipMonitor | kNoMandatoryKeys | kMovableKeys;
 

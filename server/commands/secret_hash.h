@@ -1,4 +1,4 @@
-// For tables of what clients choose, such as members: std::hash keeps no secret, so that they could
+// A keyed hash for strings that clients choose, such as members. With std::hash, a client could
 // make any number of them collide.
 #pragma once
 

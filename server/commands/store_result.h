@@ -1,4 +1,4 @@
-// How SUNIONSTORE, ZRANGESTORE, SORT ... STORE and their like put their result under a key.
+// Stores the result of SUNIONSTORE, ZRANGESTORE, SORT ... STORE and similar commands under a key.
 #pragma once
 
 #include <cstddef>
@@ -15,8 +15,8 @@ struct ResultKind {
   std::string_view event;
 };
 
-// The result takes the place of whatever was there, of any type. An empty one leaves nothing.
-// `fill(item)` puts its `size` elements into a new collection. Replies the size.
+// Replaces the key, whatever its type, and replies with `size`. An empty result deletes the key.
+// `fill(item)` must put the `size` elements into the new collection.
 template <typename Fill>
 void StoreResult(Call& call, std::string_view name, const ResultKind& kind, size_t size,
                  const Fill& fill) {
