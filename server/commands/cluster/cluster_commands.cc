@@ -28,7 +28,7 @@ bool NamesNode(SessionCall& call, std::string_view name) {
   return false;
 }
 
-// Whether this node would answer commands for any key, as cluster_state tells it.
+// Decides cluster_state.
 bool IsUp(const Topology& topology, const SlotCounts& counts, bool full_coverage) {
   if (!topology.formed || counts.leaderless == counts.assigned) return false;
   return counts.leaderless == 0 || !full_coverage;
@@ -129,20 +129,19 @@ void ClusterLinks(SessionCall& call) {
   }
 }
 
-// Every node is a master, so that none has replicas to list: a partition's followers stand in
-// SLOTS.
+// Every node is a master, so there are no replicas to list. CLUSTER SLOTS shows the followers.
 void ClusterReplicas(SessionCall& call) {
   if (!RequireCluster(call) || !NamesNode(call, call.args[2])) return;
   call.reply.Array(0);
 }
 
-// Each node judges by what it hears itself; nobody reports to others.
+// Each node detects failures on its own and sends no failure reports.
 void ClusterCountFailureReports(SessionCall& call) {
   if (!RequireCluster(call) || !NamesNode(call, call.args[2])) return;
   call.reply.Integer(0);
 }
 
-// What Redis would save is in the logs of the partitions already.
+// The state that Redis would save is already in the logs.
 void ClusterSaveConfig(SessionCall& call) {
   if (!RequireCluster(call)) return;
   call.reply.Ok();
@@ -162,8 +161,8 @@ void ClusterFailover(SessionCall& call) {
       "and SHUTDOWN hands leadership over first");
 }
 
-// Its replicas move to the others first, so unlike Redis's this takes a while, and needs to be said
-// to one node only.
+// The node's replicas move to other nodes first. Unlike in Redis, the command therefore takes a
+// while. It needs to be sent to one node only.
 void ClusterForget(SessionCall& call) {
   if (!RequireCluster(call)) return;
   call.node.membership.Forget(

@@ -1,5 +1,5 @@
-// CLUSTER, in the shapes of Redis Cluster 7.0: every node is a master for the slots whose
-// partitions it leads at the moment.
+// CLUSTER, with the reply formats of Redis Cluster 7.0. Every node is a master for the slots of the
+// partitions that it currently leads.
 #pragma once
 
 #include "server/call/command.h"

@@ -1,7 +1,7 @@
-// CLUSTER DRAIN, UNDRAIN and REBALANCE: what a node holds moves to the others, and how far that is.
-#include <algorithm>
+// CLUSTER DRAIN, UNDRAIN and REBALANCE: moving replicas between nodes, and reporting the progress.
 #include <string>
 
+#include "base/ascii.h"
 #include "server/call/replies.h"
 #include "server/commands/api/services.h"
 #include "server/commands/cluster/cluster_commands.h"
@@ -17,8 +17,7 @@ std::function<void(std::string error)> OkOrError(SessionCall& call) {
 
 }  // namespace
 
-// Answers when nothing is left there. The node stays a member: CLUSTER FORGET is for one that is
-// not to come back.
+// Replies once the node holds no replica. It stays a member until CLUSTER FORGET removes it.
 void ClusterDrain(SessionCall& call) {
   if (!RequireCluster(call)) return;
   call.node.membership.Drain(std::string(call.args[2]), OkOrError(call));
@@ -31,10 +30,9 @@ void ClusterUndrain(SessionCall& call) {
 
 void ClusterRebalance(SessionCall& call) {
   if (!RequireCluster(call)) return;
-  std::string what(call.args[2]);
-  std::transform(what.begin(), what.end(), what.begin(),
-                 [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
-  if (what != "status") return call.reply.Error("ERR syntax error, try CLUSTER REBALANCE STATUS");
+  if (!base::EqualsIgnoreCase(call.args[2], "status")) {
+    return call.reply.Error("ERR syntax error, try CLUSTER REBALANCE STATUS");
+  }
   call.node.cluster_status.RebalanceStatus(
       [version = call.session.resp_version,
        answer = call.session.Defer()](const std::string& text) {

@@ -1,4 +1,4 @@
-// What commands of a cluster say on a server that is none.
+// Rejects cluster commands on a server that does not present itself as a cluster.
 #pragma once
 
 #include "server/commands/session/session_call.h"

@@ -1,4 +1,4 @@
-// CLUSTER HEALTH: how this node hears its peers.
+// CLUSTER HEALTH: the state of each peer's failure detector, link and circuit breaker.
 #include <cstdio>
 #include <string>
 #include <vector>

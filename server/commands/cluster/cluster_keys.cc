@@ -1,4 +1,4 @@
-// CLUSTER COUNTKEYSINSLOT and GETKEYSINSLOT: they run where the slot's partition is.
+// CLUSTER COUNTKEYSINSLOT and GETKEYSINSLOT. They run on the slot's partition.
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -17,9 +17,9 @@
 namespace server::commands {
 namespace {
 
-// Visits the keys of a slot until `visit` returns false. Keys are not indexed by slot, which would
-// cost memory and time on every write for what operators ask now and then: this walks all keys of
-// the partition, about 1 / partitions of what the cluster holds, in one turn.
+// Visits the keys of a slot until `visit` returns false. This scans the whole partition in one
+// event loop iteration. An index by slot would cost memory and time on every write, and only these
+// rare commands would use it.
 template <typename Visit>
 void ForEachKeyInSlot(Call& call, int64_t slot, Visit visit) {
   call.ReadsWholeKeyspace();
@@ -58,8 +58,8 @@ void GetKeysOnPartition(Call& call) {
   for (const std::string& key : keys) call.reply.Bulk(key);
 }
 
-// Rows of their own: as reads they are admitted and gated, while COMMAND INFO shows what Redis's
-// rows show.
+// These separate rows have kRead, so they are admitted and gated as reads. The public rows keep
+// Redis's flags for COMMAND INFO.
 constexpr Command kCountKeys = {"cluster|countkeysinslot", 3,       kRead,     {},
                                 CountKeysOnPartition,      nullptr, "cluster", "3.0.0",
                                 "On the partition."};
@@ -67,21 +67,21 @@ constexpr Command kGetKeys = {"cluster|getkeysinslot", 4,       kRead,     {},
                               GetKeysOnPartition,      nullptr, "cluster", "3.0.0",
                               "On the partition."};
 
-// Runs `row` with the call's arguments on the slot's partition. False: nothing of it counts as this
-// node's. What a follower holds does for READONLY clients alone, or tools would count it twice.
+// Runs `row` with the call's arguments on the slot's partition. Returns false if this node does not
+// serve the slot. Followers serve only READONLY clients, or tools would count keys twice.
 bool RunOnPartition(SessionCall& call, const Command& row, uint16_t slot) {
   const Topology& topology = *call.node.topology();
   if (topology.partitions.empty()) return false;
   const discovery::PartitionMap map(static_cast<uint32_t>(topology.partitions.size()));
   const uint32_t partition = map.PartitionOf(slot);
-  const PartitionPlacement& place = topology.partitions[partition];
-  const bool follows = std::ranges::count(place.replicas, topology.self) > 0;
-  if (place.leader != topology.self && !(follows && call.session.readonly)) return false;
+  const PartitionPlacement& placement = topology.partitions[partition];
+  const bool follows = std::ranges::count(placement.replicas, topology.self) > 0;
+  if (placement.leader != topology.self && !(follows && call.session.readonly)) return false;
 
   auto own = std::make_shared<std::vector<std::string>>(call.args.begin(), call.args.end());
   Deferred deferred;
   deferred.command = &row;
-  deferred.stale = true;  // They ask what this node holds, as a leader or as a follower.
+  deferred.stale = true;  // Reads the local replica, whether it leads or follows.
   deferred.slot = slot;
   deferred.bytes = sizeof(Deferred);
   deferred.run = [own, &row, version = call.reply.version(), database = call.session.database](

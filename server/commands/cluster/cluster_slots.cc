@@ -1,4 +1,4 @@
-// CLUSTER SLOTS, SHARDS and NODES: the same map of slots in three shapes. Redis 7.0, cluster.c.
+// CLUSTER SLOTS, SHARDS and NODES: the slot map in three formats. Redis 7.0, cluster.c.
 #include <algorithm>
 #include <string>
 #include <vector>
@@ -12,8 +12,8 @@
 namespace server::commands {
 namespace {
 
-// The nodes that clients can be told of, as this client is to see them. A node that has not found
-// out its own address yet has it from who reached it there.
+// Returns the topology to show to this client. If the node does not know its own address yet, it
+// uses the address that the client connected to.
 Topology ShownTo(const SessionCall& call) {
   Topology shown = *call.node.topology();
   for (ClusterNode& node : shown.nodes) {
@@ -22,13 +22,13 @@ Topology ShownTo(const SessionCall& call) {
   return shown;
 }
 
-// An entry of CLUSTER SLOTS: where to connect, and what else is known of the node's whereabouts.
+// Writes a node of CLUSTER SLOTS: its preferred endpoint, then its other addresses.
 void ReplyNodeOfRange(SessionCall& call, const ClusterNode& node) {
   resp::Writer& reply = call.reply;
   const EndpointType preferred = call.node.settings().cluster_preferred_endpoint_type;
   reply.Array(4);
   if (preferred == EndpointType::kUnknown) {
-    reply.Null();  // The client is to keep the host that it asked.
+    reply.Null();  // The client keeps using the host that it connected to.
   } else {
     reply.Bulk(EndpointHost(node, preferred == EndpointType::kHostname));
   }
@@ -76,7 +76,7 @@ void ReplyNodeOfShard(resp::Writer& reply, const Topology& topology, const Clust
   reply.Bulk("role");
   reply.Bulk("master");
   reply.Bulk("replication-offset");
-  reply.Integer(0);  // Each partition has a log of its own; no one number stands for them.
+  reply.Integer(0);  // Each partition has its own log, so there is no single offset.
   reply.Bulk("health");
   reply.Bulk(IsReachable(topology, node) ? "online" : "failed");
 }
@@ -100,11 +100,13 @@ void AppendNodeLine(std::string& out, const Topology& topology, const ClusterNod
   out += '\n';
 }
 
-// Here a node leads some slots and follows in others, but redis-py and node-redis keep the role in
-// which a node is named first: one that was a replica then gets no FLUSHALL and no SCAN. So before
-// anything else each is named as a leader, by one of its slots, where it stands for the followers
-// too: readers of replicas expect as many nodes as in its other slots. Envoy takes those of a
-// leader's first slots to be all, hence the last one.
+// A node leads some slots and follows in others, but redis-py and node-redis keep the role in which
+// they first see it. A node first listed as a replica would get no FLUSHALL or SCAN. The reply
+// therefore starts by listing each node as the leader of one slot.
+//
+// That entry repeats the node in place of its followers, because clients that read from replicas
+// expect as many nodes as in its other slots. It uses the last slot of a range, because Envoy
+// applies the replicas of a leader's first slots to all its slots.
 std::vector<SlotRange> LeadersFirst(std::vector<SlotRange> ranges) {
   std::vector<SlotRange> first;
   for (SlotRange& range : ranges) {
@@ -135,7 +137,7 @@ void ClusterSlots(SessionCall& call) {
     std::vector<const ClusterNode*> nodes = {topology.Find(range.owner)};
     for (const raft::NodeId follower : range.followers) {
       const ClusterNode* node = topology.Find(follower);
-      // As Redis leaves failed replicas out: a READONLY client would only run into it.
+      // Omit failed replicas, as Redis does, so that READONLY clients do not try them.
       if (node != nullptr && IsReachable(topology, *node)) nodes.push_back(node);
     }
     call.reply.Array(2 + nodes.size());

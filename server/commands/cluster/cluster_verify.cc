@@ -1,5 +1,5 @@
-// CLUSTER VERIFY: one partition after another has its replicas compared; the reply is one line for
-// each, more for each replica that is not equal, and a last line that sums up.
+// CLUSTER VERIFY compares the replicas of one partition at a time. The reply has a line per
+// partition, a line per differing or silent replica, and a summary.
 #include <memory>
 #include <string>
 #include <utility>
@@ -18,7 +18,7 @@ namespace {
 using State = Verifier::Replica::State;
 
 struct VerifyRound {
-  Services& node;  // Outlives the node's sessions and what they asked for.
+  Services& node;  // Outlives the node's sessions and their requests.
   TopologyPtr topology;
   std::vector<uint32_t> partitions;
   std::function<void(std::string)> answer;
@@ -57,14 +57,14 @@ void AddLines(VerifyRound& round, uint32_t partition, const Verifier::Outcome& o
       " silent=" + number(count(State::kSilent)) + " mismatches=" + number(outcome.mismatches()) +
       " ms=" + number(outcome.duration_ms));
   for (const Verifier::Replica& replica : outcome.replicas) {
-    const std::string who = Describe(*round.topology, replica.node);
-    if (replica.state == State::kSilent) round.lines.push_back(begin + "silent=" + who);
+    const std::string node = Describe(*round.topology, replica.node);
+    if (replica.state == State::kSilent) round.lines.push_back(begin + "silent=" + node);
     if (replica.state != State::kDiffers) continue;
     std::string slots;
     for (const uint32_t range : replica.differing) {
       slots += (slots.empty() ? "" : ",") + outcome.marker.SlotsText(range);
     }
-    round.lines.push_back(begin + "differing=" + who + " slots=" + slots);
+    round.lines.push_back(begin + "differing=" + node + " slots=" + slots);
   }
   ++round.verified;
   round.keys += outcome.keys;
@@ -72,13 +72,13 @@ void AddLines(VerifyRound& round, uint32_t partition, const Verifier::Outcome& o
   round.silent += count(State::kSilent);
 }
 
-void Go(const std::shared_ptr<VerifyRound>& round) {
+void VerifyNext(const std::shared_ptr<VerifyRound>& round) {
   if (round->next < round->partitions.size()) {
     const uint32_t partition = round->partitions[round->next++];
     return round->node.maintenance.Verify(partition,
                                           [round, partition](const Verifier::Outcome& outcome) {
                                             AddLines(*round, partition, outcome);
-                                            Go(round);
+                                            VerifyNext(round);
                                           });
   }
   round->lines.push_back("verified=" + std::to_string(round->verified) +
@@ -113,7 +113,7 @@ void ClusterVerify(SessionCall& call) {
     const auto partition = static_cast<uint32_t>(*id);
     const ClusterNode* leader = topology->Find(topology->partitions[partition].leader);
     if (!led_here(partition) && leader != nullptr) {
-      // A cluster client goes there by itself.
+      // A cluster client follows the redirection.
       const bool by_name =
           call.node.settings().cluster_preferred_endpoint_type == EndpointType::kHostname;
       const discovery::PartitionMap map(static_cast<uint32_t>(topology->partitions.size()));
@@ -134,7 +134,7 @@ void ClusterVerify(SessionCall& call) {
     }
   }
   round.answer = call.session.Defer();
-  Go(std::make_shared<VerifyRound>(std::move(round)));
+  VerifyNext(std::make_shared<VerifyRound>(std::move(round)));
 }
 
 }  // namespace server::commands

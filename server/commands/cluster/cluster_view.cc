@@ -12,21 +12,21 @@ bool IsReachable(const Topology& topology, raft::NodeId id) {
   return node != nullptr && commands::IsReachable(topology, *node);
 }
 
-// Clients can be sent there; to this node they have come already.
+// Whether clients can be sent to the node. They already know the address of this node.
 bool HasAddress(const Topology& topology, raft::NodeId id) {
   const ClusterNode* node = topology.Find(id);
   return node != nullptr && (id == topology.self || node->has_address());
 }
 
-raft::NodeId OwnerOf(const Topology& topology, const PartitionPlacement& place) {
-  if (HasAddress(topology, place.leader)) return place.leader;
-  for (const raft::NodeId replica : place.replicas) {
+raft::NodeId OwnerOf(const Topology& topology, const PartitionPlacement& placement) {
+  if (HasAddress(topology, placement.leader)) return placement.leader;
+  for (const raft::NodeId replica : placement.replicas) {
     if (IsReachable(topology, replica)) return replica;
   }
-  for (const raft::NodeId replica : place.replicas) {
+  for (const raft::NodeId replica : placement.replicas) {
     if (HasAddress(topology, replica)) return replica;
   }
-  return place.replicas.empty() ? raft::kNobody : topology.self;
+  return placement.replicas.empty() ? raft::kNobody : topology.self;
 }
 
 bool Continues(const SlotRange& range, const SlotRange& next) {
@@ -44,11 +44,11 @@ std::vector<SlotRange> SlotRanges(const Topology& topology) {
   if (!topology.formed || topology.partitions.empty()) return ranges;
   const discovery::PartitionMap map(static_cast<uint32_t>(topology.partitions.size()));
   for (uint32_t partition = 0; partition < map.partitions(); ++partition) {
-    const PartitionPlacement& place = topology.partitions[partition];
+    const PartitionPlacement& placement = topology.partitions[partition];
     SlotRange range{
-        map.FirstSlot(partition), map.LastSlot(partition), OwnerOf(topology, place), {}};
+        map.FirstSlot(partition), map.LastSlot(partition), OwnerOf(topology, placement), {}};
     if (topology.Find(range.owner) == nullptr) continue;
-    for (const raft::NodeId replica : place.replicas) {
+    for (const raft::NodeId replica : placement.replicas) {
       if (replica != range.owner) range.followers.push_back(replica);
     }
     const bool joins = !ranges.empty() && Continues(ranges.back(), range) &&
@@ -80,12 +80,12 @@ SlotCounts CountSlots(const Topology& topology) {
   if (!topology.formed || topology.partitions.empty()) return counts;
   const discovery::PartitionMap map(static_cast<uint32_t>(topology.partitions.size()));
   for (uint32_t partition = 0; partition < map.partitions(); ++partition) {
-    const PartitionPlacement& place = topology.partitions[partition];
+    const PartitionPlacement& placement = topology.partitions[partition];
     const uint32_t slots = map.LastSlot(partition) - map.FirstSlot(partition) + 1u;
     counts.assigned += slots;
-    if (place.leader == raft::kNobody) {
+    if (placement.leader == raft::kNobody) {
       counts.leaderless += slots;
-    } else if (!IsReachable(topology, place.leader)) {
+    } else if (!IsReachable(topology, placement.leader)) {
       counts.suspected += slots;
     } else {
       counts.ok += slots;
@@ -96,8 +96,8 @@ SlotCounts CountSlots(const Topology& topology) {
 
 uint64_t EpochOf(const Topology& topology, raft::NodeId node) {
   uint64_t epoch = 0;
-  for (const PartitionPlacement& place : topology.partitions) {
-    if (place.leader == node) epoch = std::max<uint64_t>(epoch, place.term);
+  for (const PartitionPlacement& placement : topology.partitions) {
+    if (placement.leader == node) epoch = std::max<uint64_t>(epoch, placement.term);
   }
   return epoch;
 }

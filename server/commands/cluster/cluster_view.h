@@ -28,15 +28,15 @@ std::vector<SlotRange> RangesOf(const std::vector<SlotRange>& ranges, raft::Node
 struct SlotCounts {
   uint32_t assigned = 0;
   uint32_t ok = 0;
-  uint32_t suspected = 0;  // Their leader is not heard by this node.
+  uint32_t suspected = 0;  // Slots whose leader is unreachable from this node.
   uint32_t leaderless = 0;
 };
 SlotCounts CountSlots(const Topology& topology);
 
-// Whether this node is the node itself, or hears it and knows where it is.
+// True for this node, and for a connected peer with a known address.
 bool IsReachable(const Topology& topology, const ClusterNode& node);
 
-// The newest term in which the node leads a partition, or 0: what stands for its config epoch.
+// Returns the node's config epoch: the highest term in which it leads a partition, or 0.
 uint64_t EpochOf(const Topology& topology, raft::NodeId node);
 
 }  // namespace server::commands

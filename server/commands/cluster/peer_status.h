@@ -1,4 +1,4 @@
-// How a node sees one of its peers: for CLUSTER HEALTH, INFO and metrics.
+// A node's view of one peer, for CLUSTER HEALTH, INFO and metrics.
 #pragma once
 
 #include <cstdint>
@@ -13,19 +13,19 @@ namespace server {
 struct PeerStatus {
   raft::NodeId id = raft::kNobody;
   std::string name;  // 40 hex digits; empty while it is not known.
-  std::string host;  // As ClusterNode has it, with the port of the peers.
+  std::string host;  // As in ClusterNode.
   int bus_port = 0;
-  double phi = 0;               // Of the failure detector; finite.
-  bool heard = false;           // Since this process began. If not, all below to `link_up` is 0.
-  bool suspected = false;       // phi has reached the threshold.
-  uint64_t silent_ms = 0;       // Since its last heartbeat.
-  double interval_mean_ms = 0;  // Of its heartbeats, as they arrive here.
+  double phi = 0;          // The failure detector's suspicion level; finite.
+  bool heard = false;      // Since the process started. If false, the fields up to `link_up` are 0.
+  bool suspected = false;  // phi has reached the threshold.
+  uint64_t silent_ms = 0;  // Since its last heartbeat.
+  double interval_mean_ms = 0;  // Between the arrivals of its heartbeats.
   double interval_deviation_ms = 0;
   uint64_t suspicions = 0;     // How often it was suspected.
   bool link_up = false;        // The home shard's outgoing link.
-  uint64_t link_failures = 0;  // Broken links and failed dials of it, since it was up last.
+  uint64_t link_failures = 0;  // Disconnections and failed dials since the link was last up.
   discovery::CircuitBreaker::State breaker = discovery::CircuitBreaker::State::kClosed;
-  uint64_t breaker_opened = 0;  // How often.
+  uint64_t breaker_opened = 0;  // How often the breaker has opened.
 };
 
 // An established link to or from a peer.

@@ -25,7 +25,7 @@ std::string NameOf(const Topology& topology, raft::NodeId node) {
   if (known != nullptr) return known->name;
   char digits[17];
   std::snprintf(digits, sizeof digits, "%016" PRIx64, node);
-  return std::string(digits, 12);  // The rest of the id says nothing of the node.
+  return std::string(digits, 12);  // Only these digits come from the node's name.
 }
 
 std::string EndpointHost(const ClusterNode& node, bool prefer_hostname) {

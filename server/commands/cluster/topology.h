@@ -1,5 +1,4 @@
-// Who is in the cluster and who leads what, as this node knows it: an immutable snapshot that every
-// shard holds.
+// This node's view of the cluster's members and leaders. Every shard holds an immutable snapshot.
 #pragma once
 
 #include <cstdint>
@@ -12,10 +11,11 @@
 
 namespace server {
 
-// Why a node had better not lead, the worst last. As nodes tell each other; see cluster/fitness.h.
+// Reasons why a node should not lead, in rising severity. Nodes report them to their peers; see
+// cluster/fitness.h.
 enum class Unfit { kNo, kBusy, kSlow, kFull, kBehind, kStopping };
 std::string_view WordOf(Unfit unfit);        // "no", "busy", "slow", "full", "behind", "stopping".
-Unfit UnfitFromWord(std::string_view word);  // kNo for one that is not known.
+Unfit UnfitFromWord(std::string_view word);  // kNo for an unknown word.
 
 struct ClusterNode {
   raft::NodeId id = raft::kNobody;
@@ -29,15 +29,15 @@ struct ClusterNode {
   std::string zone;
   uint32_t call_format = 1;  // See kCallFormat.
   bool connected = false;
-  bool suspected = false;  // It has been silent for too long, as far as this node hears.
+  bool suspected = false;  // This node has not heard from it for too long.
   Unfit unfit = Unfit::kNo;
-  uint64_t memory_level = 0;  // How large a partition may be there; 0: there is no maxmemory.
+  uint64_t memory_level = 0;  // Its size limit per partition; 0 without maxmemory.
   int64_t heard_ms = 0;       // Unix time of its last message; 0: never.
   bool operator==(const ClusterNode&) const = default;
 
-  // Whether clients can be sent there. Of a member that was not heard yet it is not known.
+  // Whether clients can be sent there. A member's address is unknown until it has been heard from.
   bool has_address() const { return (port != 0 || tls_port != 0) && !host.empty(); }
-  // Where clients are sent that came with or without TLS: to the same, if there is such a port.
+  // Returns the port that matches the client's use of TLS, or the other port if that one is off.
   int PortFor(bool encrypted) const {
     return (encrypted && tls_port != 0) || port == 0 ? tls_port : port;
   }
@@ -45,14 +45,14 @@ struct ClusterNode {
 
 struct PartitionPlacement {
   raft::NodeId leader = raft::kNobody;
-  raft::Term term = 0;                       // In which it leads.
+  raft::Term term = 0;                       // The leader's term.
   std::vector<raft::NodeId> replicas;        // The preferred leader first.
   raft::NodeId last_leader = raft::kNobody;  // Stays set during an election.
 };
 
 struct Topology {
   bool cluster_enabled = false;
-  bool formed = false;  // The cluster exists: places are known.
+  bool formed = false;  // The cluster exists and its placement is known.
   raft::NodeId self = raft::kNobody;
   uint64_t epoch = 0;  // The highest term seen of any partition: rises with every election.
   std::vector<ClusterNode> nodes;
@@ -68,14 +68,14 @@ struct Topology {
   }
 };
 
-// For the log: the node's name, or of one that is not known here the digits with which it begins.
+// Returns the node's name for log messages. For an unknown node, returns only its first digits.
 std::string NameOf(const Topology& topology, raft::NodeId node);
 
 using TopologyPtr = std::shared_ptr<const Topology>;
 
-// The host to name to clients, as cluster-preferred-endpoint-type asks for it. Empty while no
-// address is known: clients then take the host that they asked. "?" where a host name is asked for
-// and there is none, as Redis Cluster says it.
+// Returns the host to give to clients, according to cluster-preferred-endpoint-type. It is empty
+// while the address is unknown; clients then keep their current host. It is "?" if a host name is
+// preferred but not set, as in Redis Cluster.
 std::string EndpointHost(const ClusterNode& node, bool prefer_hostname);
 
 }  // namespace server
