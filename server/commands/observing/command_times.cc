@@ -4,15 +4,15 @@
 
 namespace server {
 
-void CommandTimes::Insert(size_t place, const Command& command) {
-  assert(all_.size() < kPlaces / 2);  // The command table is a few hundred rows.
+void CommandTimes::Insert(size_t bucket, const Command& command) {
+  assert(all_.size() < kBuckets / 2);  // The command table is a few hundred rows.
   all_.push_back(std::make_unique<CommandStat>());
   all_.back()->command = &command;
-  places_[place] = all_.back().get();
+  buckets_[bucket] = all_.back().get();
 }
 
 void CommandTimes::Reset() {
-  places_.fill(nullptr);
+  buckets_.fill(nullptr);
   all_.clear();
 }
 

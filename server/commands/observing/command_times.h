@@ -1,8 +1,8 @@
-// How often each command was called on one shard, and how long it took there.
+// Call counts and execution times per command on one shard.
 //
-// The clock is read once for each row of commands that came together, and each is said to have
-// taken an equal share: a clock for every command would cost more than some commands do. What a
-// reply waits for afterwards (its commit, another shard, a leader) is not in it.
+// The clock is read once per pipeline, and each command is charged an equal share. Reading it per
+// command would cost more than some commands do. The time that a reply then waits for its commit,
+// another shard or a leader is not included.
 #pragma once
 
 #include <array>
@@ -17,8 +17,8 @@ namespace server {
 
 struct CommandStat {
   const Command* command = nullptr;
-  uint64_t rejected = 0;  // It was not run: malformed, not allowed, or the node loads.
-  uint64_t failed = 0;    // It was, and its reply is an error.
+  uint64_t rejected = 0;  // Not run: malformed, denied, or sent while the node was loading.
+  uint64_t failed = 0;    // Run, with an error reply.
   Histogram times;        // Its total is the number of calls.
 };
 
@@ -26,24 +26,24 @@ class CommandTimes {
  public:
   // Valid until Reset.
   CommandStat& Of(const Command& command) {
-    size_t place = (reinterpret_cast<uintptr_t>(&command) / sizeof(Command)) % kPlaces;
-    while (places_[place] != nullptr && places_[place]->command != &command) {
-      place = (place + 1) % kPlaces;
+    size_t bucket = (reinterpret_cast<uintptr_t>(&command) / sizeof(Command)) % kBuckets;
+    while (buckets_[bucket] != nullptr && buckets_[bucket]->command != &command) {
+      bucket = (bucket + 1) % kBuckets;
     }
-    if (places_[place] == nullptr) [[unlikely]]
-      Insert(place, command);
-    return *places_[place];
+    if (buckets_[bucket] == nullptr) [[unlikely]]
+      Insert(bucket, command);
+    return *buckets_[bucket];
   }
   // The commands that were called or rejected.
   const std::vector<std::unique_ptr<CommandStat>>& all() const { return all_; }
   void Reset();
 
  private:
-  static constexpr size_t kPlaces = 1024;  // More than twice the rows there are, subcommands too.
+  static constexpr size_t kBuckets = 1024;  // Over twice the number of commands and subcommands.
 
-  void Insert(size_t place, const Command& command);
+  void Insert(size_t bucket, const Command& command);
 
-  std::array<CommandStat*, kPlaces> places_{};
+  std::array<CommandStat*, kBuckets> buckets_{};
   std::vector<std::unique_ptr<CommandStat>> all_;
 };
 

@@ -1,5 +1,5 @@
-// How often something took how long: counts in buckets of powers of two, from a microsecond to
-// eight seconds. Adding costs a few instructions and never allocates; owned by one thread.
+// A histogram of durations with power-of-two buckets from a microsecond to eight seconds. Adding
+// costs a few instructions and never allocates. It is not thread-safe.
 #pragma once
 
 #include <algorithm>
@@ -12,14 +12,13 @@ namespace server {
 
 class Histogram {
  public:
-  // Bucket i holds what took less than BoundNs(i), and not less than the bound before; the last one
-  // also what took longer.
+  // Bucket i counts durations in [BoundNs(i - 1), BoundNs(i)). The last bucket has no upper bound.
   static constexpr size_t kBuckets = 24;
   static constexpr uint64_t BoundNs(size_t bucket) { return uint64_t{1024} << bucket; }
 
   void Add(uint64_t ns, uint64_t times = 1) {
-    const auto place = static_cast<size_t>(std::bit_width(ns >> 10));
-    counts_[std::min(place, kBuckets - 1)] += times;
+    const auto bucket = static_cast<size_t>(std::bit_width(ns >> 10));
+    counts_[std::min(bucket, kBuckets - 1)] += times;
     sum_ns_ += ns * times;
   }
   void Add(const Histogram& other) {
@@ -34,8 +33,7 @@ class Histogram {
     for (const uint64_t count : counts_) total += count;
     return total;
   }
-  // What `fraction` of all took at most, to the precision of the buckets: the bound of the bucket
-  // that it is in. 0 if there was nothing.
+  // Returns the upper bound of the bucket that contains the quantile, or 0 without samples.
   uint64_t QuantileNs(double fraction) const {
     const auto wanted = static_cast<uint64_t>(fraction * static_cast<double>(total()));
     uint64_t seen = 0;

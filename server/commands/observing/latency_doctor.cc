@@ -26,7 +26,7 @@ std::string Describe(size_t number, std::string_view name, const LatencyEvent& e
   return std::to_string(number) + ". " + std::string(name) + text;
 }
 
-// What has helped others. Redis advises more, which has no cause here.
+// Redis gives more advice, about causes that do not exist here.
 std::string Advise(const LatencyEvents& events, const LatencyCircumstances& about) {
   std::string advice;
   const std::string threshold = std::to_string(about.threshold_ms * 1000) + "'";

@@ -1,4 +1,4 @@
-// LATENCY DOCTOR's report, in Redis's words.
+// The report of LATENCY DOCTOR.
 #pragma once
 
 #include <cstdint>

@@ -7,7 +7,7 @@ namespace {
 
 constexpr size_t kColumns = 80;
 constexpr int kGraphRows = 4;
-constexpr std::string_view kLevels = "_o#";  // Of the sign at a column's top.
+constexpr std::string_view kLevels = "_o#";  // The characters for the top of a column.
 
 std::string Ago(int64_t seconds) {
   if (seconds < 60) return std::to_string(seconds) + "s";
@@ -21,7 +21,7 @@ struct Column {
   std::string label;
 };
 
-char SignAt(const Column& column, int row) {
+char CharacterAt(const Column& column, int row) {
   const int levels = static_cast<int>(kLevels.size());
   const int level = column.height - (kGraphRows - row - 1) * levels;
   if (level < 0) return ' ';
@@ -31,16 +31,16 @@ char SignAt(const Column& column, int row) {
 // Redis's sparkline.c: the columns, an empty line, and each label from top to bottom.
 void Draw(const std::vector<Column>& columns, std::string& out) {
   for (int row = 0; row < kGraphRows; ++row) {
-    for (const Column& column : columns) out += SignAt(column, row);
+    for (const Column& column : columns) out += CharacterAt(column, row);
     out += '\n';
   }
   out.append(columns.size(), ' ');
   out += '\n';
   size_t longest = 0;
   for (const Column& column : columns) longest = std::max(longest, column.label.size());
-  for (size_t place = 0; place < longest; ++place) {
+  for (size_t index = 0; index < longest; ++index) {
     for (const Column& column : columns) {
-      out += place < column.label.size() ? column.label[place] : ' ';
+      out += index < column.label.size() ? column.label[index] : ' ';
     }
     out += '\n';
   }
@@ -48,9 +48,9 @@ void Draw(const std::vector<Column>& columns, std::string& out) {
 
 }  // namespace
 
-LatencyEvents Join(const std::vector<LatencyEvents>& of_shards) {
+LatencyEvents Join(const std::vector<LatencyEvents>& per_shard) {
   LatencyEvents joined;
-  for (const LatencyEvents& events : of_shards) {
+  for (const LatencyEvents& events : per_shard) {
     for (const auto& [name, event] : events) {
       LatencyEvent& sum = joined[name];
       sum.max_ms = std::max(sum.max_ms, event.max_ms);

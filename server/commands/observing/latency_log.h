@@ -1,4 +1,4 @@
-// What took longer than latency-monitor-threshold on one shard, by the kind of event: LATENCY.
+// One shard's delays that reached latency-monitor-threshold, by event, for LATENCY.
 #pragma once
 
 #include <algorithm>
@@ -20,7 +20,7 @@ struct LatencyEvent {
   static constexpr size_t kSamplesMax = 160;  // As in Redis: LATENCY_TS_LEN.
 
   std::deque<LatencySample> samples;  // The newest last.
-  uint64_t max_ms = 0;                // Of all time.
+  uint64_t max_ms = 0;                // Includes samples that have been dropped.
 
   void Add(const LatencySample& sample) {
     max_ms = std::max(max_ms, sample.ms);
@@ -35,10 +35,10 @@ struct LatencyEvent {
 
 using LatencyEvents = std::map<std::string, LatencyEvent, std::less<>>;
 
-// Of several shards, as if one had seen them all.
-LatencyEvents Join(const std::vector<LatencyEvents>& of_shards);
+// Merges the events of several shards.
+LatencyEvents Join(const std::vector<LatencyEvents>& per_shard);
 
-// LATENCY GRAPH's picture: a column for each sample, its height by how long that took.
+// Draws LATENCY GRAPH: one column per sample, whose height shows the latency.
 std::string DrawLatency(std::string_view event, const LatencyEvent& latency, int64_t now_s);
 
 }  // namespace server

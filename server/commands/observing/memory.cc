@@ -21,7 +21,7 @@ int64_t Difference(uint64_t whole, uint64_t part) {
   return static_cast<int64_t>(whole) - static_cast<int64_t>(part);
 }
 
-// In the order and with the names of Redis, also of what there is none of here.
+// Uses Redis's field names and order, including fields that do not apply here.
 std::string StatsReply(const MemoryReport& memory, int resp_version) {
   std::string out;
   resp::Writer reply(out, resp_version);
@@ -84,7 +84,7 @@ std::string StatsReply(const MemoryReport& memory, int resp_version) {
 
 }  // namespace
 
-// Values are known to the byte, so there is nothing to sample.
+// SAMPLES is ignored, because the exact size of every value is known.
 void MemoryUsage(Call& call) {
   for (size_t i = 3; i < call.args.size(); i += 2) {
     if (!EqualsIgnoreCase(call.args[i], "samples") || i + 1 == call.args.size()) {
@@ -96,7 +96,7 @@ void MemoryUsage(Call& call) {
   }
   const storage::Item* item = call.Find(call.args[2]);
   if (item == nullptr) return call.reply.Null();
-  constexpr size_t kTableBytesPerKey = 12;  // A slot, at the usual load.
+  constexpr size_t kTableBytesPerKey = 12;  // One hash table entry at the usual load factor.
   call.reply.Integer(static_cast<int64_t>(item->memory_bytes() + kTableBytesPerKey));
 }
 

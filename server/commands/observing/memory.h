@@ -1,4 +1,4 @@
-// MEMORY: what keys and the process take.
+// MEMORY: the memory usage of keys and of the process.
 #pragma once
 
 #include "server/call/command.h"

@@ -7,7 +7,7 @@ namespace {
 
 constexpr uint64_t kMegabyte = 1 << 20;
 
-// `whole` is more than `factor` times `part`, and by so much that it matters.
+// Whether `whole` exceeds `part` both by `factor` and by a significant number of bytes.
 bool Exceeds(uint64_t whole, uint64_t part, double factor) {
   return whole > part + 10 * kMegabyte &&
          static_cast<double>(whole) > factor * static_cast<double>(part);

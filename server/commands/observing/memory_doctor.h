@@ -1,4 +1,4 @@
-// MEMORY DOCTOR's report, in Redis's words.
+// The report of MEMORY DOCTOR.
 #pragma once
 
 #include <string>

@@ -1,4 +1,4 @@
-// What the process uses its memory for: MEMORY STATS and DOCTOR, INFO memory.
+// A breakdown of the process's memory, for MEMORY STATS, MEMORY DOCTOR and INFO memory.
 #pragma once
 
 #include <cstdint>
@@ -14,19 +14,19 @@ struct MemoryReport {
     uint64_t expires_bytes = 0;
   };
 
-  // As the allocator counts.
+  // The allocator's statistics.
   uint64_t allocated = 0;
-  uint64_t peak_allocated = 0;  // Looked at ten times a second.
+  uint64_t peak_allocated = 0;  // Sampled ten times a second.
   uint64_t startup_allocated = 0;
-  uint64_t active = 0;  // Pages that hold something.
-  uint64_t mapped = 0;  // Of those and others, what the allocator has of the system in memory.
+  uint64_t active = 0;  // Pages that contain allocations.
+  uint64_t mapped = 0;  // All resident pages of the allocator, active or not.
   uint64_t resident = 0;
   std::string_view allocator;
 
   uint64_t keyspace_bytes = 0;  // Keys, values and their tables.
   std::map<int, DatabaseTables> databases;
   uint64_t clients = 0;
-  uint64_t client_bytes = 0;  // What they have sent and not read yet.
+  uint64_t client_bytes = 0;  // Input and output buffers.
 
   uint64_t keys() const {
     uint64_t keys = 0;

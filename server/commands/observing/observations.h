@@ -1,5 +1,5 @@
-// What a shard notes of the commands that it runs, for those who look after the server: SLOWLOG,
-// LATENCY, INFO commandstats. Its thread alone touches it.
+// A shard's command statistics for SLOWLOG, LATENCY and INFO commandstats. Only the shard's thread
+// accesses them.
 #pragma once
 
 #include "server/commands/observing/command_times.h"
@@ -19,7 +19,7 @@ struct Observations {
   LatencyEvents latencies;
   ErrorCounts errors;
 
-  // `reply`: an error, as the client gets it.
+  // `reply` is an error in RESP.
   void CountError(std::string_view reply) {
     constexpr size_t kCodesMax = 128;  // As in Redis; scripts make up codes of their own.
     const std::string_view code = reply.substr(1, reply.find_first_of(" \r") - 1);

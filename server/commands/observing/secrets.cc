@@ -27,8 +27,8 @@ std::vector<std::string_view> HideSecrets(const Command& command,
                                           std::span<const std::string_view> args) {
   const std::string_view name = NameOf(command);
   std::vector<std::string_view> shown(args.begin(), args.end());
-  const auto is = [&](size_t place, std::string_view word) {
-    return place < args.size() && EqualsIgnoreCase(args[place], word);
+  const auto is = [&](size_t index, std::string_view word) {
+    return index < args.size() && EqualsIgnoreCase(args[index], word);
   };
   const auto hide = [&](size_t first, size_t count) {
     for (size_t i = first; i < shown.size() && i - first < count; ++i) shown[i] = kHidden;

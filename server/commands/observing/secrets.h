@@ -1,4 +1,4 @@
-// Commands as others may read them, in SLOWLOG and MONITOR: without passwords.
+// Redacts passwords from the commands that SLOWLOG and MONITOR show.
 #pragma once
 
 #include <span>
@@ -11,7 +11,7 @@ struct Command;
 
 namespace server::commands {
 
-// `args` may begin with another name that the command has here.
+// args[0] may differ from the command's name if the command was renamed.
 std::vector<std::string_view> HideSecrets(const Command& command,
                                           std::span<const std::string_view> args);
 

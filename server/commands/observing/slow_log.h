@@ -1,4 +1,4 @@
-// The commands that took longest on one shard, newest first: SLOWLOG.
+// One shard's slow commands, newest first, for SLOWLOG.
 #pragma once
 
 #include <atomic>
@@ -25,8 +25,8 @@ class SlowLog {
   // `ids` is shared by the logs of a node.
   explicit SlowLog(std::atomic<uint64_t>& ids) : ids_(ids) {}
 
-  // Keeps the newest `size_max`. Long commands are cut as in Redis; who adds one has hidden
-  // passwords.
+  // Keeps the newest `size_max` entries and truncates long commands as Redis does. The caller must
+  // have redacted passwords.
   void Add(SlowCommand command, std::span<const std::string_view> args, size_t size_max);
   const std::deque<SlowCommand>& commands() const { return commands_; }
   void Reset() { commands_.clear(); }
