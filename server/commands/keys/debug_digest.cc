@@ -18,8 +18,7 @@
 namespace server::commands {
 namespace {
 
-// Redis 7.0, debug.c: xorDigest and mixDigest. The first is for what has no order, the second for
-// what has one.
+// Redis 7.0, debug.c: xorDigest for unordered data, and mixDigest for ordered data.
 void Xor(Sha1Digest& digest, const Sha1Digest& other) {
   for (size_t i = 0; i < digest.size(); ++i) digest[i] ^= other[i];
 }
@@ -81,8 +80,8 @@ void AddValue(Sha1Digest& digest, const storage::Item& item) {
   if (item.expires()) XorIn(digest, "!!expire!!");
 }
 
-// Of one partition: for each database that holds keys its number in a byte, and the 20 bytes of its
-// keys' digests put together.
+// Digests one partition. For each non-empty database, the reply has its index (1 byte) and the
+// combined digest of its keys (20 bytes).
 void DigestKeys(Call& call) {
   call.ReadsWholeKeyspace();
   std::string all;
@@ -133,7 +132,7 @@ Deferred OnPartition(const Command& command, std::vector<std::string> args, int 
   return deferred;
 }
 
-// Replies of several partitions, in the order in which they were asked.
+// The replies of several partitions, in request order.
 struct Gathering {
   std::vector<std::string> replies;
   size_t missing = 0;
@@ -173,7 +172,7 @@ std::string Join(const std::vector<std::string>& replies) {
 
 }  // namespace
 
-// What is past its deadline counts as long as it is there.
+// An expired key counts until it is deleted.
 void DigestValue(Call& call) {
   call.ReadsWholeKeyspace();
   Sha1Digest digest = {};

@@ -1,8 +1,7 @@
-// DEBUG DIGEST and DEBUG DIGEST-VALUE: Redis's own digests of a data set and of a value, so that
-// ours can be compared with its. In a cluster, of the keys of the partitions that this node leads.
+// DEBUG DIGEST and DEBUG DIGEST-VALUE compute the same digests as Redis, so that data can be
+// compared between the two. In a cluster, DEBUG DIGEST covers the partitions that this node leads.
 //
-// They read everything in one go, as they do in Redis: CLUSTER VERIFY is the one to use while
-// clients work.
+// They block the thread until they finish, as in Redis. Use CLUSTER VERIFY under load.
 #pragma once
 
 #include <functional>
@@ -16,7 +15,7 @@ namespace server::commands {
 void DebugDigest(SessionCall& call);
 void DebugDigestValue(SessionCall& call);
 
-// Runs `command`, which nobody else can call, where the key lives; the key is its first argument.
+// Runs the internal `command` on the key's partition, with the key as its first argument.
 void AskKey(SessionCall& call, const Command& command, std::string_view key,
             std::function<void(std::string reply)> answer);
 

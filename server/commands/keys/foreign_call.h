@@ -1,4 +1,4 @@
-// Commands for a server that is not of this cluster, which MIGRATE sends keys to.
+// The commands that MIGRATE sends to a server outside this cluster.
 #pragma once
 
 #include <cstdint>
@@ -10,9 +10,9 @@ namespace server {
 struct ForeignCall {
   std::string host;
   uint16_t port = 0;
-  int64_t timeout_ms = 0;  // Without any progress.
-  // Whole commands in RESP. The greeting is AUTH and SELECT: nothing else is sent before it was
-  // answered well, or keys would come into a database that nobody asked for.
+  int64_t timeout_ms = 0;  // Idle timeout.
+  // Whole commands in RESP. The greeting is AUTH and SELECT. It must succeed before `commands` are
+  // sent, or keys could end up in the wrong database.
   std::vector<std::string> greeting;
   std::vector<std::string> commands;
 };
@@ -20,8 +20,8 @@ struct ForeignCall {
 struct ForeignOutcome {
   enum class Failure { kNone, kConnecting, kWriting, kReading };
   Failure failure = Failure::kNone;
-  std::string refused;  // The error that answered the greeting, or nothing.
-  // Of each of `commands` that was answered, in order: its error, or nothing if it succeeded.
+  std::string refused;  // The error reply to the greeting, or empty.
+  // One entry per answered command, in order: its error, or empty on success.
   std::vector<std::string> errors;
 };
 

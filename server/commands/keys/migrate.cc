@@ -1,8 +1,8 @@
 // MIGRATE: moves keys to another server, Redis or LoomCache.
 //
-// Others are served meanwhile, so a key may change on its way. It is watched from before it is read
-// until it is deleted, and deleted only if the other server has confirmed it and nobody has changed
-// it since; otherwise it goes once more. So nothing that was acknowledged is ever lost.
+// Other clients are served meanwhile, so a key may change in transit. Each key is watched before it
+// is read. It is deleted only if the target has confirmed it and it has not changed. A changed key
+// is sent again, so no acknowledged write is lost.
 #include <algorithm>
 #include <charconv>
 #include <memory>
@@ -25,7 +25,7 @@ namespace server::commands {
 namespace {
 
 constexpr size_t kOptionsAt = 6;
-constexpr int kTriesMax = 10;  // Of keys that keep changing.
+constexpr int kTriesMax = 10;  // Limits the attempts for keys that keep changing.
 
 struct MigrateOptions {
   std::string host;
@@ -34,11 +34,11 @@ struct MigrateOptions {
   int64_t timeout_ms = 0;
   bool copy = false;
   bool replace = false;
-  std::vector<std::string> auth;  // The whole command, if there is to be one.
+  std::vector<std::string> auth;  // The whole AUTH command, or empty.
   std::vector<std::string> keys;
 };
 
-// How many arguments belong to an option that stands before KEYS; nothing if it is none.
+// Returns the argument count of an option that precedes KEYS, or nullopt for an unknown option.
 std::optional<size_t> ArgumentsOf(std::string_view option) {
   if (EqualsIgnoreCase(option, "copy") || EqualsIgnoreCase(option, "replace")) return 0;
   if (EqualsIgnoreCase(option, "auth")) return 1;
@@ -78,7 +78,7 @@ std::optional<MigrateOptions> ParseMigrateOptions(SessionCall& call) {
   options.database = *database;
   options.timeout_ms = *timeout_ms > 0 ? *timeout_ms : 1000;
   options.host = args[1];
-  // What is no port leads nowhere.
+  // An invalid port stays 0, so connecting fails.
   std::from_chars(args[2].data(), args[2].data() + args[2].size(), options.port);
   return options;
 }
@@ -97,7 +97,7 @@ http::Reply Parsed(std::string_view reply) {
   return reader.Next().value_or(http::Reply());
 }
 
-// One MIGRATE under way. It lives as long as somebody owes it an answer.
+// One MIGRATE in progress. Its pending callbacks keep it alive.
 class Migration : public std::enable_shared_from_this<Migration> {
  public:
   Migration(SessionCall& call, MigrateOptions options, uint32_t partition, uint16_t slot)
@@ -129,9 +129,9 @@ class Migration : public std::enable_shared_from_this<Migration> {
  private:
   struct Key {
     std::string name;
-    std::string watch = {};  // What WATCH answered.
+    std::string watch = {};  // The reply to WATCH.
     bool sent = false;
-    bool changed = false;  // On its way.
+    bool changed = false;  // Modified in transit.
   };
 
   void Ask(PartitionCall call, std::function<void(std::string)> answer) {
@@ -141,14 +141,14 @@ class Migration : public std::enable_shared_from_this<Migration> {
     node_.partitions.Submit(partition_, std::move(deferred));
   }
 
-  // Asks for every key at once, and goes on with `next` when all have answered well.
+  // Sends the requests for all keys concurrently, and calls `next` once all have succeeded.
   template <typename AskOne>
   void ForEachKey(AskOne ask_one, void (Migration::*next)()) {
     struct Round {
       size_t missing;
       std::string error;
     };
-    // One is for this function: an answer may come at once, and `next` changes the keys.
+    // This function holds one count, because a reply may arrive at once and `next` changes keys_.
     const auto round = std::make_shared<Round>(Round{keys_.size() + 1, {}});
     const auto arrived = [self = shared_from_this(), round, next] {
       if (--round->missing > 0) return;
@@ -162,7 +162,7 @@ class Migration : public std::enable_shared_from_this<Migration> {
     arrived();
   }
 
-  // All in one turn, so that they fit together.
+  // Reads all keys in one transaction, so that values and TTLs are consistent.
   void ReadKeys() {
     PartitionCall call;
     call.transaction = true;
@@ -191,7 +191,7 @@ class Migration : public std::enable_shared_from_this<Migration> {
       const int64_t ttl_ms = left_ms < 0 ? 0 : std::max<int64_t>(left_ms, 1);
       std::vector<std::string> restore = {"RESTORE", keys_[i].name, std::to_string(ttl_ms),
                                           payload.text};
-      // What changed on its way is there already.
+      // The target already has an older value of a key that changed in transit.
       if (options_.replace || keys_[i].changed) restore.emplace_back("REPLACE");
       call.commands.push_back(Encoded(restore));
     }
@@ -204,7 +204,7 @@ class Migration : public std::enable_shared_from_this<Migration> {
 
   void OnSent(ForeignOutcome outcome) {
     outcome_ = ErrorOf(outcome);
-    // Only what was confirmed may go.
+    // Delete only the keys that the target has confirmed.
     size_t at = 0;
     std::erase_if(keys_, [&](const Key&) {
       const bool confirmed = at < outcome.errors.size() && outcome.errors[at].empty();
@@ -260,21 +260,21 @@ class Migration : public std::enable_shared_from_this<Migration> {
   const uint16_t slot_;
   const std::function<void(std::string)> answer_;
   std::vector<Key> keys_;
-  std::string outcome_;  // The reply, once all that can be deleted is.
+  std::string outcome_;  // The reply to send after the deletions.
   int tries_ = 0;
 };
 
 }  // namespace
 
-bool FindMigrateKeys(std::span<const std::string_view> args, std::vector<size_t>& places) {
+bool FindMigrateKeys(std::span<const std::string_view> args, std::vector<size_t>& indexes) {
   if (args.size() <= 3) return false;
   if (!args[3].empty()) {
-    places.push_back(3);
+    indexes.push_back(3);
     return true;
   }
   for (size_t i = kOptionsAt; i < args.size(); ++i) {
     if (EqualsIgnoreCase(args[i], "keys")) {
-      while (++i < args.size()) places.push_back(i);
+      while (++i < args.size()) indexes.push_back(i);
       return true;
     }
     i += ArgumentsOf(args[i]).value_or(0);
