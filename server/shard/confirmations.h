@@ -1,6 +1,5 @@
-// Work that goes on once other nodes have confirmed that they know of something. What there is to
-// know is numbered in the order in which it is sent, so who confirms a number knows all before it.
-// No I/O, no clock.
+// Defers callbacks until other nodes have confirmed a message. Messages are numbered in sending
+// order, so confirming one also confirms all earlier ones. It does no I/O and reads no clock.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +14,8 @@ namespace server {
 
 class Confirmations {
  public:
-  // Calls `done` once all of `nodes` have confirmed `number`, are gone, or `until_ms` has come.
+  // Calls `done` once each of `nodes` has confirmed `number` or is gone, at the latest at
+  // `until_ms`.
   void Await(uint64_t number, std::vector<raft::NodeId> nodes, uint64_t until_ms,
              std::function<void()> done) {
     std::erase_if(nodes, [&](raft::NodeId node) {
@@ -34,13 +34,13 @@ class Confirmations {
     DropUpTo(UINT64_MAX, node);
   }
   void Tick(uint64_t now_ms) {
-    EndThose([now_ms](const Waiting& each) { return each.until_ms <= now_ms; });
+    CompleteIf([now_ms](const Waiting& each) { return each.until_ms <= now_ms; });
   }
 
  private:
   struct Waiting {
     uint64_t number;
-    std::vector<raft::NodeId> nodes;  // That have not confirmed it.
+    std::vector<raft::NodeId> nodes;  // The nodes that have yet to confirm.
     uint64_t until_ms;
     std::function<void()> done;
   };
@@ -49,12 +49,12 @@ class Confirmations {
     for (Waiting& each : waiting_) {
       if (each.number <= number) std::erase(each.nodes, node);
     }
-    EndThose([](const Waiting& each) { return each.nodes.empty(); });
+    CompleteIf([](const Waiting& each) { return each.nodes.empty(); });
   }
-  template <typename Is>
-  void EndThose(const Is& is_over) {
+  template <typename Predicate>
+  void CompleteIf(const Predicate& is_over) {
     if (waiting_.empty()) return;
-    std::vector<std::function<void()>> over;  // They may await more.
+    std::vector<std::function<void()>> over;  // Run after the loop: they may call Await.
     std::erase_if(waiting_, [&](Waiting& each) {
       if (!is_over(each)) return false;
       over.push_back(std::move(each.done));
@@ -64,7 +64,7 @@ class Confirmations {
   }
 
   std::vector<Waiting> waiting_;
-  std::map<raft::NodeId, uint64_t> confirmed_;  // What each has confirmed last.
+  std::map<raft::NodeId, uint64_t> confirmed_;  // The last number that each node confirmed.
 };
 
 }  // namespace server

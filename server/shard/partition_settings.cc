@@ -12,8 +12,7 @@ constexpr int64_t kCompactEntriesMax = 1 << 16;
 constexpr int64_t kCompactValueMax = 8 << 10;
 
 storage::Thresholds ThresholdsOf(const Settings& settings) {
-  // A compact value is searched from its beginning and lies in one piece of memory, so there is an
-  // end to what may be asked for.
+  // Cap the settings, because a compact value is one allocation and is searched linearly.
   const auto count = [](int64_t setting) {
     return static_cast<size_t>(std::min(setting, kCompactEntriesMax));
   };
@@ -31,8 +30,8 @@ storage::Thresholds ThresholdsOf(const Settings& settings) {
       .block_bytes = static_cast<size_t>(settings.stream_node_max_bytes),
       .block_entries = static_cast<size_t>(settings.stream_node_max_entries),
   };
-  // As in Redis (quicklist.c): -1 to -5 are blocks of 4 to 64 kB, and a number of elements holds up
-  // to 8 kB.
+  // As in Redis (quicklist.c): -1 to -5 select blocks of 4 to 64 kB. Other values limit the
+  // elements per block, which then holds at most 8 kB.
   const int64_t list = settings.list_max_listpack_size;
   if (list < 0) {
     thresholds.list_block_bytes = size_t{4096} << (std::min<int64_t>(-list, 5) - 1);
@@ -42,8 +41,8 @@ storage::Thresholds ThresholdsOf(const Settings& settings) {
   return thresholds;
 }
 
-// Redis lets a command wait for so many microseconds (evict.c, evictionTimeLimitUs). Here keys are
-// counted, since a partition looks at no clock: two or three go in a microsecond.
+// Redis limits eviction per command by time (evict.c, evictionTimeLimitUs). A partition reads no
+// clock, so it counts keys instead. It evicts two or three per microsecond.
 size_t EvictionsAtOnce(int64_t tenacity) {
   if (tenacity == 100) return SIZE_MAX;
   const double micros = tenacity <= 10 ? 50.0 * static_cast<double>(tenacity)
@@ -94,7 +93,7 @@ storage::EvictionPolicy EvictionOf(const Settings& settings) {
 }
 
 storage::SyncMode SyncModeOf(const Settings& settings) {
-  // Then only the control group keeps a log, and it must not forget.
+  // Without appendonly only the control group has a log, and that log must be durable.
   if (!settings.appendonly) return storage::SyncMode::kAlways;
   switch (settings.appendfsync) {
     case AppendFsync::kAlways:

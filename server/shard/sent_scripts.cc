@@ -37,7 +37,7 @@ std::optional<PartitionCall> SentScripts::Complete(const PartitionCall& call,
 
     if (digests_.size() >= kKeptMax) Forget();
     std::string digest = base::ToLower(step.args[1]);
-    // A transaction would not say in a way that is quickly found that a script is unknown.
+    // Transactions always carry the source, because NOSCRIPT is costly to find in their replies.
     if (!call.transaction && digests_.contains(digest)) continue;
     const scripting::Library::Source source = library.Find(digest);
     if (source == nullptr) continue;

@@ -1,6 +1,6 @@
-// Which scripts a node was sent while its link was up. Clients load their scripts on the node that
-// they are connected to, and the leader that is to run one may never have seen it: the first
-// EVALSHA of each script travels as an EVAL with its source.
+// Tracks the scripts sent to a peer since its link came up. Clients load scripts on the node they
+// are connected to, so the leader may not have them. The first EVALSHA of each script is therefore
+// forwarded as an EVAL with the source.
 #pragma once
 
 #include <cstddef>
@@ -16,17 +16,17 @@ namespace server {
 
 class SentScripts {
  public:
-  // Whether any of its commands runs a script that the client has brought.
+  // Whether the call contains EVAL, EVALSHA or their read-only variants.
   static bool Concern(const PartitionCall& call);
-  // What is to be sent in the place of `call`; nullopt: the call as it is. Sources that pass by are
-  // added to `library`, since a client that has sent EVAL may go on with EVALSHA.
+  // Returns the call to send instead of `call`, or nullopt to send it unchanged. Adds the source of
+  // each EVAL to `library`, because the client may use EVALSHA next.
   std::optional<PartitionCall> Complete(const PartitionCall& call, scripting::Library& library);
 
  private:
   void Forget();
   void Learn(const std::string& source, scripting::Library& library);
 
-  uint64_t generation_ = 0;  // Of the library.
+  uint64_t generation_ = 0;  // The library's generation when it was last used.
   std::unordered_set<std::string> digests_;
   std::unordered_set<size_t> learnt_;  // Hashes of sources.
 };

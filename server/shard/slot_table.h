@@ -1,7 +1,7 @@
-// The connections of a shard: they come and go at any time, also while others are looked at.
+// Holds a shard's connections. Items may be added and removed at any time, even during iteration.
 //
-// Each is found by a number that is never used again. One that is removed stays alive until
-// FreeRemoved, because its own functions may still be running.
+// Each item has a number that is never reused. A removed item stays alive until FreeRemoved,
+// because its own functions may still be running.
 #pragma once
 
 #include <cstddef>
@@ -44,7 +44,7 @@ class SlotTable {
   }
   void FreeRemoved() { removed_.clear(); }
 
-  // `visit` may add and remove items. Those that are added meanwhile may be left out.
+  // `visit` may add and remove items. Items added meanwhile may be skipped.
   template <typename Visit>
   void ForEach(const Visit& visit) const {
     const size_t count = slots_.size();
@@ -65,7 +65,7 @@ class SlotTable {
     uint64_t number = 0;
     std::unique_ptr<T> item;  // Null: the slot is free.
   };
-  // A million items at a time; the rest of a number is a generation.
+  // Allows a million items at a time. The upper bits of a number are a generation.
   static constexpr int kSlotBits = 20;
   static size_t SlotOf(uint64_t number) { return number & ((uint64_t{1} << kSlotBits) - 1); }
 

@@ -102,7 +102,7 @@ void Standalone::OnStarted(raft::NodeId to) {
   }
 }
 
-// Kinds of a newer version are skipped.
+// Ignores message kinds that a newer version has added.
 void Standalone::OnMessage(raft::NodeId from, const RelayMessage& message) {
   switch (message.kind) {
     case RelayKind::kOffset:
@@ -212,7 +212,7 @@ void Standalone::RequestHandOver(raft::NodeId leader, raft::Term term) {
   });
 }
 
-// The search starts behind this node, so that repeated failovers reach every replica.
+// The search starts after this node, so that repeated failovers reach every replica.
 void Standalone::TryHandOver() {
   if (set_.epoch != hand_over_term_) return;
   std::vector<ClusterNode> nodes = home_.services().topology()->nodes;

@@ -32,7 +32,7 @@ class Standalone final : public StandaloneApi {
   void OnTopology();
   void Tick();
   bool Flush() { return relay_.Flush(); }
-  // Passes on those that affect the data; CONFIG SET has accepted them here.
+  // Sends the settings that affect data to the peers, after CONFIG SET has accepted them here.
   void ShareSettings(const std::vector<std::pair<std::string, std::string>>& pairs);
   RemoteTrackers& trackers() { return trackers_; }
   void Invalidate(const Tracker& remote, std::string_view key);
@@ -62,7 +62,7 @@ class Standalone final : public StandaloneApi {
   raft::Term hand_over_term_ = 0;
   uint64_t hand_over_until_ms_ = 0;
   uint64_t next_offset_ms_ = 0;
-  uint64_t leader_deadline_ms_ = 0;  // Until then the leader may be out of reach; 0: it is not.
+  uint64_t leader_deadline_ms_ = 0;  // Ends the wait for an unreachable leader; 0: not waiting.
 };
 
 }  // namespace server
