@@ -13,7 +13,7 @@ namespace server {
 
 class Session;
 
-// How far each node's log reaches. Clients get these indexes as replication offsets.
+// The last log index of each node. Clients see it as the replication offset.
 using ReplicaOffsets = std::map<raft::NodeId, raft::Index>;
 
 struct ReplicaSet {

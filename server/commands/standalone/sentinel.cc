@@ -212,7 +212,7 @@ void SentinelMyId(SessionCall& call) {
   if (RequireSentinel(call)) call.reply.Bulk(NameOf(topology, topology.self));
 }
 
-// It never grants the vote that a real Sentinel may ask for with this command.
+// Never grants the vote that a real Sentinel may request with this command.
 void SentinelIsMasterDown(SessionCall& call) {
   if (!RequireSentinel(call)) return;
   const std::optional<int64_t> port = ParseInteger(call.args[3]);

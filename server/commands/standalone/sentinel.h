@@ -1,4 +1,4 @@
-// SENTINEL, in the shapes of Redis Sentinel 7.0: every node is a Sentinel of its own cluster.
+// SENTINEL, with the reply formats of Redis Sentinel 7.0. Every node is a Sentinel of its cluster.
 #pragma once
 
 #include "server/call/command.h"

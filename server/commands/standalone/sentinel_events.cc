@@ -11,7 +11,7 @@ std::string NamedMaster(const ReplicaSet& set) {
   return set.name + " " + HostAndPort(*set.master());
 }
 
-// `known` is the member as it was before in the same role, or null.
+// `known` is the member's previous state in the same role, or null.
 void AddMemberEvents(const std::string& role, const std::string& details,
                      const ReplicaSet::Member* known, bool up, std::vector<SentinelEvent>& events) {
   const std::string message = role + " " + details;
