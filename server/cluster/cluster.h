@@ -45,7 +45,7 @@ class Cluster {
   void OnFrame(const std::string& from, PeerFrame kind, std::string_view payload);
   // A local replica reports the leader of a partition or of kControlGroup, by replica or node id.
   void OnLeader(uint32_t partition, raft::NodeId leader, raft::Term term);
-  // A local replica that leads in `term` reports its PartitionHost::settled_revision.
+  // A local replica that leads in `term` reports its GroupMembership::settled_revision.
   void OnOwnSettled(uint32_t partition, raft::Term term, uint64_t revision);
 
   // All other functions use the time of the last tick. Tick often until the cluster is formed,

@@ -11,7 +11,7 @@
 //
 // A session command on any shard of any node can change them:
 //
-//   call.node.ChangeDocuments(
+//   call.node.config.ChangeDocuments(
 //       [code, replace](const DocumentSet& present) -> DocumentChanges {
 //         if (present.Find("function/mylib") && !replace) {
 //           return tl::unexpected("ERR Library 'mylib' already exists");

@@ -47,14 +47,14 @@ class ReplicaKeeper {
     // Closes the host if it is open, then durably removes its log and checkpoint. Calls `done` on
     // the home thread, never from within `wipe`. After done(false) the keeper retries later.
     std::function<void(uint32_t partition, std::function<void(bool ok)> done)> wipe;
-    // Calls PartitionHost::SetWanted if the host is open.
+    // Calls GroupMembership::SetWanted if the host is open.
     std::function<void(uint32_t partition, std::vector<raft::NodeId> voters, uint64_t revision)>
         want;
     // Creates the host from a lost replica's data, as the only member of its group. Calls
     // OnRecreated when the host has finished. Optional; without it the replica stays lost.
     std::function<void(uint32_t partition, raft::NodeId replica)> recreate;
-    // Runs PartitionHost::Conclude, closes the host, and calls OnConcluded. Optional; without it
-    // the replica stays unchanged.
+    // Runs CheckpointSchedule::Conclude, closes the host, and calls OnConcluded. Optional; without
+    // it the replica stays unchanged.
     std::function<void(uint32_t partition)> conclude = nullptr;
   };
 
@@ -79,7 +79,7 @@ class ReplicaKeeper {
   // position of its remaining data, if known.
   void OnLost(uint32_t partition, const std::string& reason,
               raft::Position last = kUnknownPosition);
-  // An open replica has had no leader for long, or has one again: see PartitionHost::Owner.
+  // An open replica has had no leader for long, or has one again: see HostOwner::OnStranded.
   void OnStranded(uint32_t partition, std::optional<Stranded> stranded);
   // Completes `conclude`. The host is closed, and its checkpoint covers the log up to `last`.
   void OnConcluded(uint32_t partition, const raft::Position& last);
