@@ -1,4 +1,4 @@
-// Users, alone and in a cluster, where every node has the same.
+// ACL users on a single server, and in a cluster, where all nodes share them.
 #include <doctest/doctest.h>
 
 #include <fstream>
@@ -76,7 +76,7 @@ TEST_CASE("acl: in a cluster every node has the same users, before it lets clien
   for (size_t node = 0; node < 3; ++node) {
     CHECK(WaitFor([&] { return LetsIn(cluster.node(node).port(), "alice", "pw"); }));
   }
-  // Changed by two nodes at a time: both changes count.
+  // Concurrent changes through two nodes both take effect.
   Client other(cluster.node(1).port());
   for (int i = 0; i < 20; ++i) {
     const std::string key = "~k" + std::to_string(i);

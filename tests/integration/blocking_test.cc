@@ -1,4 +1,4 @@
-// Commands that wait for keys: BLPOP and its kin.
+// Blocking commands, such as BLPOP.
 #include <doctest/doctest.h>
 
 #include <chrono>
@@ -24,7 +24,7 @@ bool Waiting(Client& client, int count) {
   });
 }
 
-// hiredis sends nothing before it is asked for a reply; a command that waits must go out first.
+// Uses a raw socket, because hiredis would not send a blocking command until its reply is read.
 struct Waiter {
   explicit Waiter(uint16_t port, const std::string& command) : raw(port) {
     raw.Send(command + "\r\n");
@@ -81,7 +81,7 @@ TEST_CASE("blocking: CLIENT UNBLOCK ends it, as if time had run out or with an e
   for (const bool with_error : {false, true}) {
     Waiter waiter(server.port(), "CLIENT ID\r\nBLPOP list 0");
     const std::string id_line =
-        waiter.raw.Read(4);  // ":12\r" or more; the rest comes with the end.
+        waiter.raw.Read(4);  // ":12\r" or the start of a longer id; the rest is read later.
     REQUIRE(Waiting(client, 1));
     const std::string id = id_line.substr(1, id_line.find('\r') - 1);
     std::vector<std::string> unblock = {"CLIENT", "UNBLOCK", id};

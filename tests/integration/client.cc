@@ -41,7 +41,7 @@ std::string Show(const redisReply& reply) {
 
 }  // namespace
 
-// A server that closes a connection while we write to it is a result, not the end of the test.
+// SIGPIPE must not end the test when the server closes a connection during a write.
 void Client::IgnoreBrokenPipes() { std::signal(SIGPIPE, SIG_IGN); }
 
 Client::Client(uint16_t port) : context_(redisConnectWithTimeout("127.0.0.1", port, kTimeout)) {

@@ -1,4 +1,4 @@
-// Two clients for tests: one that speaks the protocol by hiredis, and one that sends any bytes.
+// Two clients for tests: one uses hiredis, and the other sends raw bytes.
 #pragma once
 
 #include <hiredis/hiredis.h>
@@ -41,11 +41,11 @@ class RawClient {
   RawClient(const RawClient&) = delete;
   RawClient& operator=(const RawClient&) = delete;
 
-  // Sends without waiting for room; returns how much the kernel took.
+  // Sends without blocking, and returns the number of bytes that the kernel accepted.
   size_t SendSome(std::string_view bytes);
   // False when the server closed the connection meanwhile.
   bool Send(std::string_view bytes);
-  // Reads until `bytes` have come, the server closes, or the time is over.
+  // Reads until `bytes` have arrived, the server closes the connection, or the limit expires.
   std::string Read(size_t bytes, std::chrono::milliseconds limit = std::chrono::seconds(5));
   // Everything until the server closes; `closed()` tells whether it did.
   std::string ReadToEnd(std::chrono::milliseconds limit = std::chrono::seconds(5));

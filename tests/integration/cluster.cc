@@ -34,7 +34,7 @@ Cluster::Cluster(const std::vector<std::string>& more_arguments,
   Start();
 }
 
-// All at once: each then takes as long as the slowest, and nobody waits for a majority.
+// Stops all nodes concurrently, so that their shutdowns overlap and none waits for a majority.
 Cluster::~Cluster() {
   for (const auto& node : nodes_) node->Signal(SIGTERM);
 }

@@ -1,4 +1,4 @@
-// Three nodes on this machine that form a cluster, found by a static list.
+// A local cluster of three nodes with static seeds.
 #pragma once
 
 #include <memory>
@@ -19,7 +19,7 @@ class Cluster {
  public:
   static constexpr uint16_t kNodes = 3;
 
-  // `first_arguments` are the first node's alone. `http`: every node has an HTTP port.
+  // `first_arguments` apply only to the first node. `http` gives every node an HTTP port.
   explicit Cluster(const std::vector<std::string>& more_arguments = {},
                    const std::vector<std::string>& first_arguments = {}, bool http = false);
   ~Cluster();
@@ -27,7 +27,7 @@ class Cluster {
   Cluster& operator=(const Cluster&) = delete;
 
   std::string LogOf(uint16_t port) const;
-  // Kills all nodes, and starts them with these arguments behind those that they had.
+  // Kills all nodes and restarts them with these additional arguments.
   void RestartAll(const std::vector<std::string>& more_arguments);
   ServerProcess& node(uint16_t port) { return *nodes_[static_cast<size_t>(port - base_port_)]; }
   std::vector<uint16_t> ports() const;
@@ -39,8 +39,7 @@ class Cluster {
   static std::vector<SlotRange> Slots(uint16_t port);
   static uint16_t LeaderOf(uint16_t slot, uint16_t ask);
 
-  // As a cluster client does it: sent to a node, then to where MOVED says, until it is answered.
-  // Only for commands that may be repeated.
+  // Follows MOVED and retries, like a cluster client. The command must be safe to repeat.
   std::string Call(const std::vector<std::string>& command);
 
  private:

@@ -1,4 +1,4 @@
-// Leaders that are at one command for long, and leaders that are stuck.
+// Leaders that run one long command, and leaders that are stuck.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -27,7 +27,7 @@ uint64_t MsSince(Clock::time_point begin) {
       std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now() - begin).count());
 }
 
-// Members `prefix`0 and on; some thousand in each command.
+// Adds the members `prefix`0, `prefix`1 ..., a few thousand per command.
 void FillSet(Client& client, const std::string& key, const std::string& prefix, int count) {
   constexpr int kEach = 5000;
   for (int i = 0; i < count; i += kEach) {
@@ -37,8 +37,7 @@ void FillSet(Client& client, const std::string& key, const std::string& prefix, 
   }
 }
 
-// Who leads what in which term, as one node sees it: of each line of CLUSTER NODES the node, its
-// epoch (the newest term that it leads in) and its slots.
+// Returns one node's view of the leaders: the name, epoch and slots of each line of CLUSTER NODES.
 std::vector<std::string> Leaders(uint16_t ask) {
   std::vector<std::string> leaders;
   std::istringstream lines(Client(ask).Call({"CLUSTER", "NODES"}));
@@ -55,8 +54,7 @@ std::vector<std::string> Leaders(uint16_t ask) {
   return leaders;
 }
 
-// The same, once leaderships have been given to whom the ring wants: until they stay where they
-// are.
+// Like Leaders, but first waits until leaderships have stopped moving to their preferred nodes.
 std::vector<std::string> SettledLeaders(uint16_t ask) {
   std::vector<std::string> leaders = Leaders(ask);
   for (Clock::time_point since = Clock::now(); MsSince(since) < 3000;) {
@@ -87,7 +85,7 @@ TEST_CASE("cluster: a leader at one long command keeps its leadership, and so do
 
   const auto begin = Clock::now();
   REQUIRE(client.Call({"SUNIONSTORE", "{t}u", "{t}a", "{t}b"}) == std::to_string(2 * kMembers));
-  // Its followers run it too, one after the other or at once, and then confirm the lease again.
+  // The followers also run the command, and then renew the lease.
   REQUIRE(WaitFor(
       [&] {
         return client.Call({"SUNION", "{t}a", "{t}b"}).size() > kMembers;
@@ -110,7 +108,7 @@ TEST_CASE(
   const uint16_t stuck = Cluster::LeaderOf(SlotOf("x"), cluster.ports()[0]);
   REQUIRE(cluster.Call({"SET", "x", "0"}) == "OK");
   std::thread sleeper([stuck] { Client(stuck).Call({"DEBUG", "SLEEP", "4"}); });
-  // Meanwhile the others elect one of them, and go on.
+  // Meanwhile the other nodes elect a new leader and keep serving.
   const auto begin = Clock::now();
   uint16_t other = 0;
   CHECK(WaitFor(

@@ -1,4 +1,4 @@
-// Scripts and functions of a cluster: clients bring them to one node or to all, as Redis needs it.
+// Scripts and functions in a cluster. Clients load them on one node, or on all as Redis requires.
 #include <doctest/doctest.h>
 
 #include <string>
@@ -13,7 +13,7 @@ using integration::WaitFor;
 
 namespace {
 
-constexpr int kScriptKeys = 30;  // Of which each node leads some.
+constexpr int kScriptKeys = 30;  // Enough for each node to lead some.
 
 std::string ScriptKey(int i) { return "key-" + std::to_string(i); }
 
@@ -45,7 +45,7 @@ TEST_CASE("scripts: what was loaded through one node runs for every key, through
       CHECK(client.Call({"EXEC"}) == "[" + next + "]");
     }
   }
-  // A node that has restarted knows none, and is sent what it needs by those that do.
+  // A restarted node has no scripts. Its peers send them as needed.
   cluster.node(2).Terminate();
   cluster.node(2).Start();
   Client client(cluster.node(0).port());
@@ -62,7 +62,7 @@ TEST_CASE("scripts: what was loaded through one node runs for every key, through
     CHECK(each.Call({"SCRIPT", "EXISTS", sha}) == "[0]");
     CHECK(each.Call({"EVALSHA", sha, "1", ScriptKey(0)}).starts_with("-NOSCRIPT"));
   }
-  // One that was brought by EVAL for one key runs by its digest for others.
+  // A script sent with EVAL for one key also runs with EVALSHA for other keys.
   const std::string ours = "return 'ours'";
   const std::string digest = client.Call({"EVAL", "return redis.sha1hex(ARGV[1])", "0", ours});
   for (int i = 0; i < kScriptKeys; ++i) {
@@ -81,7 +81,7 @@ TEST_CASE("scripts: what changes functions may be sent to every node of a cluste
     CHECK(client.Call({"FUNCTION", "LOAD", Library("2")}) == "-ERR Library 'lib' already exists");
     CHECK(client.Call({"FCALL", "f", "0"}) == "1");
   }
-  // The change is known everywhere when it is answered.
+  // Every node has the change by the time of the reply.
   for (int i = 0; i < 10; ++i) {
     const std::string result = std::to_string(i);
     CHECK(clients[static_cast<size_t>(i) % 3].Call(

@@ -1,5 +1,5 @@
-// A machine that is suspended and goes on: CLOCK_MONOTONIC does not count that time. The process is
-// stopped meanwhile, and a preloaded library (tools/crash/clock_shim.cc) takes the time away.
+// Simulates the suspension of a machine, during which CLOCK_MONOTONIC stops. The process is paused,
+// and a preloaded library (tools/crash/clock_shim.cc) subtracts that time.
 #include <doctest/doctest.h>
 
 #include <array>
@@ -51,11 +51,11 @@ class SuspendableNode {
   }
   // As after a suspend: CLOCK_BOOTTIME has counted the time.
   void Resume() { Continue(0, Missed(milliseconds(20))); }
-  // As a virtual machine that was stopped from outside: all clocks have counted `seen` alone.
+  // Resumes like a virtual machine paused by its host: all clocks have advanced by only `seen`.
   void ResumeUnseen(milliseconds seen) { Continue(Missed(seen), 0); }
 
  private:
-  // No monotonic clock goes back, and it may have run for a moment after the signal.
+  // The process may have run briefly after the signal, and its monotonic clock must not go back.
   int64_t Missed(milliseconds seen) const {
     return std::chrono::nanoseconds(steady_clock::now() - since_ - seen).count();
   }
@@ -65,7 +65,7 @@ class SuspendableNode {
   }
   void Write(const std::array<int64_t, 3>& offsets) const {
     std::fstream file(path_, std::ios::in | std::ios::out | std::ios::binary);
-    if (!file) file.open(path_, std::ios::out | std::ios::binary);  // Never cut: it is mapped.
+    if (!file) file.open(path_, std::ios::out | std::ios::binary);  // Mapped: never truncate it.
     file.write(reinterpret_cast<const char*>(offsets.data()), sizeof offsets);
   }
 
@@ -75,7 +75,7 @@ class SuspendableNode {
   steady_clock::time_point since_;
 };
 
-// Writes to keys whose leader stands still, and returns what that one answers when it goes on.
+// Writes to keys while their leader is suspended, and returns that node's replies after it resumes.
 std::vector<std::string> AnswersAfter(const std::function<void(SuspendableNode&)>& resume) {
   Cluster cluster;
   REQUIRE(cluster.WaitOk());
@@ -128,7 +128,7 @@ TEST_CASE("cluster: a leader whose machine was suspended gives no stale answer w
   }
 }
 
-// Its lease would go on for 100 ms more.
+// Its lease appears to be valid for another 100 ms.
 TEST_CASE("cluster: nor does one that has seen a long pause, though not how long it was") {
   const auto resume = [](SuspendableNode& node) { node.ResumeUnseen(milliseconds(300)); };
   for (const std::string& answer : AnswersAfter(resume)) {

@@ -1,4 +1,4 @@
-// Three nodes on this machine, found by a static list.
+// Tests of a local cluster of three nodes with static seeds.
 #include "tests/integration/cluster.h"
 
 #include <doctest/doctest.h>
@@ -49,7 +49,7 @@ TEST_CASE("cluster: three nodes share the slots, send clients to the leader, and
     for (const uint16_t port : cluster.ports()) {
       CAPTURE(port);
       int64_t next = 0;
-      size_t with_leaders_alone = 0;  // One slot of each, to name it as such.
+      size_t with_leaders_alone = 0;  // The single-slot entries that introduce a node as a leader.
       for (const SlotRange& range : Cluster::Slots(port)) {
         CHECK(range.first == next);
         next = range.last + 1;

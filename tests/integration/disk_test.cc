@@ -1,5 +1,5 @@
-// Servers on a real file system of a few megabytes, which is filled and emptied under them. Needs
-// the right to mount one; skipped, and says so, where that is not given.
+// Runs servers on a real file system of a few megabytes, which the tests fill and empty. Without
+// permission to mount one, the tests are skipped with a message.
 #include <doctest/doctest.h>
 
 #include <filesystem>
@@ -19,14 +19,14 @@ using integration::WaitFor;
 
 namespace {
 
-// Writes are refused from the middle of a segment on, when the next one cannot be made. What was
-// admitted before that is known waits for space, so there must be time to find out.
+// The next segment is created when the current one is half full. If that fails, writes are refused.
+// Writes admitted earlier wait for space, so the server needs time to notice.
 const std::vector<std::string> kArguments = {"--appendonly",       "yes", "--appendfsync", "always",
                                              "--wal-segment-size", "4mb", "--save",        ""};
 
 std::string Value(int i) { return std::to_string(i) + std::string(4000, 'v'); }
 
-// Writes until it is refused; returns the answer, and adds what was acknowledged.
+// Writes until the server refuses, and returns that reply. Counts successes in `acknowledged`.
 std::string WriteUntilRefused(Client& client, int& acknowledged) {
   constexpr int kMore = 10000;  // Far more than the disk can hold.
   for (const int end = acknowledged + kMore; acknowledged < end; ++acknowledged) {
@@ -106,7 +106,7 @@ TEST_CASE("disk: on btrfs, too, a full one refuses writes instead of keeping cli
   CheckAll(later, acknowledged);
 }
 
-// More at once than the rest of a segment holds.
+// Pipelines more writes than fit into the rest of the segment.
 TEST_CASE("disk: what was admitted before a full one was noticed is answered within seconds") {
   TinyDisk disk("40m");
   if (!disk.mounted()) return;

@@ -21,7 +21,7 @@ constexpr int kKeys = 200;
 
 std::string KeyOf(int i) { return "key-" + std::to_string(i); }
 
-// Sixteen of them, and eight with odd numbers, lie in all eight partitions.
+// The first sixteen keys cover all eight partitions, and so do the eight odd ones among them.
 std::string SpreadKey(int i) { return "watched-" + std::to_string(i * 101); }
 
 }  // namespace
@@ -57,7 +57,7 @@ TEST_CASE("forward: a client that knows nothing of clusters works through one no
                                        "kind of value]");
     }
     CHECK(each.Call({"GET"}) == "-ERR wrong number of arguments for 'get' command");
-    // Keys of any partitions, where each stands for itself.
+    // Commands that treat each key independently may span partitions.
     CHECK(each.Call({"MSET", "a", "1", "b", "2", "c", "3"}) == "OK");
     CHECK(each.Call({"MGET", "c", "nothing", "a", "b", "c"}) == "[3, (nil), 1, 2, 3]");
     CHECK(each.Call({"EXISTS", "a", "b", "a", "nothing"}) == "3");
@@ -108,7 +108,7 @@ TEST_CASE("forward: WATCH works wherever the key is led, and when its leader cha
   };
   for (size_t node = 0; node < 3; ++node) {
     Client client(cluster.node(node).port());
-    for (int i = 0; i < 12; ++i) {  // Of which each node leads some.
+    for (int i = 0; i < 12; ++i) {  // Each node leads some of these keys.
       CAPTURE(node);
       CAPTURE(i);
       const std::string key = KeyOf(i) + "-" + std::to_string(node);
@@ -128,9 +128,9 @@ TEST_CASE("forward: WATCH works wherever the key is led, and when its leader cha
       CHECK(run(client, key) == "[2, PONG]");
       CHECK(client.Call({"WATCH", key, key}) == "OK");
       CHECK(other.Call({"SET", key, "1"}) == "OK");
-      CHECK(other.Call({"SET", key, "2"}) == "OK");  // As before, and written all the same.
+      CHECK(other.Call({"SET", key, "2"}) == "OK");  // The same value still counts as a write.
       CHECK(run(client, key) == "(nil)");
-      // All at once, and nothing overtakes.
+      // In one pipeline, the commands keep their order.
       client.Append({"WATCH", key});
       client.Append({"MULTI"});
       client.Append({"SET", key, "3"});
@@ -149,7 +149,7 @@ TEST_CASE("forward: WATCH works wherever the key is led, and when its leader cha
     }
   }
   Client client(cluster.node(0).port());
-  CHECK(client.Call({"WATCH", "a", "b"}) == "OK");  // Of two partitions.
+  CHECK(client.Call({"WATCH", "a", "b"}) == "OK");  // In two partitions.
   CHECK(run(client, "a") == "-CROSSSLOT Keys in request don't hash to the same slot");
   for (int i = 0; i < 16; ++i) CHECK(client.Call({"SET", SpreadKey(i), "1"}) == "OK");
   std::vector<std::unique_ptr<Client>> watching;
@@ -162,7 +162,7 @@ TEST_CASE("forward: WATCH works wherever the key is led, and when its leader cha
   int ran = 0;
   for (int i = 0; i < 16; ++i) {
     const std::string reply = run(*watching[static_cast<size_t>(i)], SpreadKey(i));
-    // Where another node leads by now, nobody knows any more whether the key has changed.
+    // After a change of leader it is unknown whether the key has changed.
     if (i % 2 == 0 || reply != "[2, PONG]") CHECK(reply == "(nil)");
     ran += reply == "(nil)" ? 0 : 1;
   }
@@ -187,7 +187,7 @@ TEST_CASE("forward: leaders come and go, and nobody is sent away or told a wrong
     }
   };
   count(64);
-  CHECK(cluster.node(1).Terminate());  // Handed over: nothing is unknown.
+  CHECK(cluster.node(1).Terminate());  // After a handover no outcome is unknown.
   count(64);
   CHECK(unknown == 0);
   cluster.node(1).Start();

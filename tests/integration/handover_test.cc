@@ -1,4 +1,4 @@
-// Nodes that come and go in order, and leaderships that leave where they had better not be.
+// Graceful stops and restarts, and the handover of leadership from unfit nodes.
 #include <doctest/doctest.h>
 
 #include <chrono>
@@ -28,8 +28,8 @@ struct FreeReply {
   void operator()(redisReply* reply) const { freeReplyObject(reply); }
 };
 
-// The ports of those who own slots, as CLUSTER SLOTS of a node has it; nullopt when it cannot be
-// reached. Every slot has an owner with an address.
+// Returns the ports of the slot owners in a node's CLUSTER SLOTS, or nullopt if the node is
+// unreachable. Checks that every slot has an owner with an address.
 std::optional<std::set<uint16_t>> Owners(uint16_t port) {
   const std::unique_ptr<redisContext, void (*)(redisContext*)> context(
       redisConnectWithTimeout("127.0.0.1", port, {.tv_sec = 2, .tv_usec = 0}), redisFree);
@@ -38,7 +38,7 @@ std::optional<std::set<uint16_t>> Owners(uint16_t port) {
       static_cast<redisReply*>(redisCommand(context.get(), "CLUSTER SLOTS")));
   REQUIRE(reply != nullptr);
   REQUIRE(reply->type == REDIS_REPLY_ARRAY);
-  std::map<int64_t, int64_t> ranges;  // The last slot, by the first.
+  std::map<int64_t, int64_t> ranges;  // Maps the first slot to the last.
   std::set<uint16_t> owners;
   for (size_t i = 0; i < reply->elements; ++i) {
     const redisReply& range = *reply->element[i];
@@ -76,7 +76,7 @@ TEST_CASE("handover: the first map that a node gives out after its start is whol
       REQUIRE(cluster.node(2).Terminate());
     } else {
       cluster.node(2).Kill();
-      // Until the others have found out: the map says what is, not what will be.
+      // The slot map changes only once the other nodes have noticed.
       REQUIRE(WaitFor([&] { return !Leads(cluster, 2, 0); }));
     }
     cluster.node(2).Start();
@@ -106,7 +106,7 @@ TEST_CASE("handover: whoever has connected to a node that stops is answered") {
   for (int round = 0; round < 3; ++round) {
     CAPTURE(round);
     cluster.node(1).Signal(SIGTERM);
-    // One after another until none is let in any more; each asks once.
+    // Connect repeatedly until the node refuses. Each connection sends one request.
     size_t answered = 0;
     while (true) {
       Client client(cluster.node(1).port());
@@ -163,7 +163,7 @@ TEST_CASE("handover: writes go on when a leader's disk is full, and it leads aga
 
   Writer writer(cluster);
   disk.Fill();
-  // What is written until it knows that its disk is full.
+  // Write until the node notices that its disk is full.
   int number = 0;
   const auto write = [&] {
     const std::string key = "large" + std::to_string(number++ % 64);

@@ -1,4 +1,4 @@
-// How nodes hear each other, and a node that is drained.
+// Peer health, and draining a node.
 #include <doctest/doctest.h>
 
 #include <chrono>
@@ -21,8 +21,7 @@ std::string Ask(LivingCluster& cluster, size_t asked, const std::vector<std::str
   return Client(cluster.node(asked).port()).Call(command);
 }
 
-// Whether that is so as node `asked` tells it of node `name`; `text`: of its part of CLUSTER
-// HEALTH.
+// Whether node `asked` has `text` in its CLUSTER HEALTH entry for node `name`.
 bool Says(LivingCluster& cluster, size_t asked, const std::string& name, const std::string& text) {
   const std::string all = Ask(cluster, asked, {"CLUSTER", "HEALTH"});
   const size_t begin = all.find("node, " + name);
@@ -48,7 +47,7 @@ TEST_CASE(
     CHECK_FALSE(Says(cluster, asked, name, "breaker, closed"));
     CHECK(Ask(cluster, asked, {"INFO", "health"}).find("peers_suspected:1") != std::string::npos);
   }
-  // The others have taken over what it led, and name themselves.
+  // The other nodes have taken over its partitions and list themselves as leaders.
   REQUIRE(WaitFor([&] { return cluster.Info(0, "cluster_slots_ok") == 16384; }, kPatience));
   CHECK(Ask(cluster, 0, {"CLUSTER", "SLOTS"}).find(name) != std::string::npos);  // As a replica.
 
@@ -84,7 +83,7 @@ TEST_CASE("health: a node is drained under load, stays empty, and gets its share
         "-ERR Unknown node " + std::string(40, '0'));
   CHECK(Ask(cluster, 0, {"CLUSTER", "UNDRAIN", cluster.NameOf(1)}) ==
         "-ERR The node is not being drained");
-  // By another node than the one that is drained, and by itself.
+  // Drain through another node, then through the drained node itself.
   CHECK(Ask(cluster, 0, {"CLUSTER", "DRAIN", cluster.NameOf(1)}) == "OK");
   CHECK(cluster.ReplicasOn(1, 0) == 0);
   CHECK(Ask(cluster, 1, {"CLUSTER", "DRAIN", cluster.NameOf(1)}) == "OK");

@@ -1,4 +1,4 @@
-// A client of the HTTP port: one request a connection, the answer taken apart.
+// An HTTP client that sends one request per connection and parses the response.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +9,7 @@
 namespace integration {
 
 struct HttpReply {
-  int status = 0;                              // 0: no answer, or none that can be read.
+  int status = 0;                              // 0: the response is missing or malformed.
   std::map<std::string, std::string> headers;  // Names in lower case.
   std::string body;
 };

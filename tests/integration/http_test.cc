@@ -26,7 +26,7 @@ using integration::WaitFor;
 
 namespace {
 
-// A server of its own with an HTTP port.
+// A single server with an HTTP port.
 struct Served {
   TemporaryFolder folder;
   uint16_t port = FreePorts(2);
@@ -131,7 +131,7 @@ TEST_CASE("http: who may only ask is not listened to any further when a body beg
   }
 }
 
-// A thread of its own serves HTTP; which of all a client meets is chance.
+// HTTP has its own thread. A client may be assigned to any shard.
 TEST_CASE("http: a loop that does not turn is named, and the others are asked all the same") {
   const Served served({"--threads", "4"});
   HttpReply livez;
@@ -293,7 +293,7 @@ TEST_CASE("http: a time to live is given in seconds, and over when it is over") 
   CHECK(Put(served.http, "k?ttl=0", "v").status == 400);
   CHECK(Put(served.http, "short?ttl=1", "v", {"Content-Type: text/plain"}).status == 201);
   CHECK(WaitFor([&] { return GetKey(served.http, "short").status == 404; }));
-  CHECK(WaitFor([&] { return client.Call({"DBSIZE"}) == "1"; }));  // What it was kept with, too.
+  CHECK(WaitFor([&] { return client.Call({"DBSIZE"}) == "1"; }));  // The content type goes too.
 }
 
 TEST_CASE("http: conditions decide whether a value is written or sent") {
@@ -310,7 +310,7 @@ TEST_CASE("http: conditions decide whether a value is written or sent") {
   CHECK(GetKey(served.http, "k", {"If-None-Match: " + one}).body == "2");
   CHECK(StatusOf(served.http, "DELETE", "k", {"If-Match: " + one}) == 412);
   CHECK(StatusOf(served.http, "DELETE", "k", {"If-Match: *"}) == 204);
-  // What would fail in any case fails as it would without a condition.
+  // A precondition does not change the status of a request that fails anyway.
   for (const char* method : {"GET", "HEAD", "DELETE"}) {
     for (const std::string& condition :
          {std::string("If-Match: *"), "If-Match: " + one, std::string("If-None-Match: *")}) {
@@ -368,7 +368,7 @@ TEST_CASE("http: a content type that a Redis client wrote ends no header") {
   CHECK(got.headers.at("content-type") == "application/octet-stream");
   CHECK_FALSE(got.headers.contains("set-cookie"));
   CHECK(got.body == "v");
-  // Nor does anybody write there over HTTP.
+  // HTTP clients cannot write that key either.
   CHECK(Put(served.http, "http-type%2F%7Bk%7D", tag + " text/html").status == 403);
   CHECK(GetKey(served.http, "http-type/%7Bk%7D").status == 403);
 }
@@ -421,9 +421,8 @@ TEST_CASE("http: a connection that is idle holds nothing of the large values tha
 
 namespace {
 
-// Puts one value after the other for as long as it is let in; each on a connection of its own, or
-// all on one until the server says that it closes it. Returns how many were sent and never
-// answered.
+// Sends PUTs until the server refuses. Uses one connection per request, or with `keeps_alive` one
+// connection until the server announces its close. Returns the number of unanswered requests.
 int PutUntilRefused(uint16_t http, bool keeps_alive, std::atomic<int>& answered) {
   const std::string put =
       std::string("PUT /v1/keys/k HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 1\r\n") +
@@ -475,7 +474,7 @@ TEST_CASE("http: keys are given to nobody unless it is on, and with a password t
   Client client(closed.port);
   CHECK(client.Call({"CONFIG", "SET", "http-data", "yes"}) == "OK");
   CHECK(Put(closed.http, "k", "v").status == 201);
-  // Pages of another name that a browser on this machine was made to ask with.
+  // DNS rebinding: a local browser sends the request with another site's host name.
   RawClient page(closed.http);
   REQUIRE(page.Send("GET /v1/keys/k HTTP/1.1\r\nHost: evil.example\r\nConnection: close\r\n\r\n"));
   CHECK(integration::ParseHttpReply(page.ReadToEnd()).status == 403);
@@ -492,7 +491,7 @@ TEST_CASE("http: keys are given to nobody unless it is on, and with a password t
   CHECK(HttpGet(closed.http, "/livez").status == 200);
   CHECK(HttpGet(closed.http, "/metrics").status == 200);
 
-  // Not by what an earlier request on the same connection knew.
+  // Credentials of an earlier request on the connection do not carry over.
   RawClient kept(closed.http);
   const std::string get = "GET /v1/keys/k HTTP/1.1\r\nHost: 127.0.0.1\r\n";
   REQUIRE(kept.Send(get + right + "\r\n\r\n" + get + wrong + "\r\nConnection: close\r\n\r\n"));
@@ -508,7 +507,7 @@ TEST_CASE(
     REQUIRE(WaitFor([&] { return HttpGet(Cluster::HttpPortOf(port), "/readyz").status == 200; },
                     std::chrono::seconds(60)));
   }
-  // 503: certainly not done; leaderships may move just after the start.
+  // 503 means not executed. Leaderships may move just after the start.
   const auto call = [&](uint16_t port, const integration::HttpCall& what) {
     HttpReply reply;
     WaitFor([&] {

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""INFO has every field that redis-server 7.0 has, of the same kind, and says what has happened."""
+"""Checks that INFO has every field of redis-server 7.0, with the same type and a correct value."""
 
 import argparse
 import base64
@@ -44,13 +44,13 @@ def answers(port: int) -> bool:
     try:
         with Connection(port) as connection:
             return connection.call("PING") == "PONG"
-    except Exception:  # Not yet, or it loads.
+    except Exception:  # Not listening yet, or still loading.
         return False
 
 
 @contextmanager
 def started(binary: str, *arguments: str) -> Iterator[int]:
-    """Its port. It has to end in order."""
+    """Starts a server and yields its port. The server must shut down cleanly."""
     with socket.socket() as probe:
         probe.bind(("127.0.0.1", 0))
         port = probe.getsockname()[1]
@@ -66,7 +66,7 @@ def started(binary: str, *arguments: str) -> Iterator[int]:
 
 
 def use(connection: Connection) -> None:
-    """What gives fields another form than on an idle server."""
+    """Runs commands, because some fields have a different form on an idle server."""
     connection.call("SET", "k", "v")
     connection.call("EVAL", "return 1", "0")
     before = int(info(connection)["rdb_saves"])
@@ -156,7 +156,7 @@ def ask_http(port: int, method: str, key: str, body: bytes | None = None) -> tup
 
 
 def check_http_users(binary: str) -> None:
-    """What HTTP runs for its users is shown as no client's command, and in words that rules know."""
+    """Internal HTTP commands must not appear as client commands, and must use the names that ACL rules know."""
     with socket.socket() as probe:
         probe.bind(("127.0.0.1", 0))
         http_port = probe.getsockname()[1]

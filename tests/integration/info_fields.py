@@ -1,4 +1,4 @@
-"""Which fields of Redis 7.0's INFO monitoring tools read, from their sources.
+"""The INFO fields of Redis 7.0 that monitoring tools read, according to their sources.
 
 redis_exporter: exporter/exporter.go and info.go; Datadog: redisdb/constants.py; Telegraf:
 plugins/inputs/redis/redis.go; Zabbix: templates/db/redis; collectd: src/redis.c.

@@ -1,4 +1,4 @@
-// Servers that share one `dir`, as Debian's redis-server@ units do, and what a start says about
+// Servers that share one `dir`, as Debian's redis-server@ units do, and startup messages about
 // settings.
 #include <doctest/doctest.h>
 
@@ -67,7 +67,7 @@ TEST_CASE("instances: the data directory of an earlier version opens unchanged")
     CHECK(Client(server.port()).Call({"SET", "name", "earlier"}) == "OK");
     CHECK(server.Terminate());
   }
-  REQUIRE(std::filesystem::remove(folder.path() + "/instance"));  // It did not write that.
+  REQUIRE(std::filesystem::remove(folder.path() + "/instance"));  // Older versions lack it.
   ServerProcess server({.port = 0, .directory = folder.path(), .arguments = Named("cache.rdb")});
   REQUIRE(server.WaitReady());
   CHECK(GetName(server) == "earlier");

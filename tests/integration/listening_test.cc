@@ -1,4 +1,4 @@
-// What clients hear besides replies: channels, keyspace notifications, invalidations.
+// Push messages: channels, keyspace notifications and invalidations.
 #include <doctest/doctest.h>
 
 #include <string>

@@ -14,7 +14,7 @@ namespace integration {
 namespace {
 
 constexpr uint16_t kFounders = 3;
-constexpr uint16_t kPorts = 10;  // Of which each node may take several in turn.
+constexpr uint16_t kPorts = 10;  // A node may use several over time.
 constexpr int kPartitions = 6;
 
 // Empty if there is no such line.
@@ -63,7 +63,7 @@ LivingCluster::LivingCluster(Options options) : options_(std::move(options)) {
   REQUIRE(WaitWhole(1));
 }
 
-// All at once, as in Cluster.
+// Stops all nodes concurrently, like ~Cluster.
 LivingCluster::~LivingCluster() {
   for (const Node& node : nodes_) node.process->Signal(SIGTERM);
 }

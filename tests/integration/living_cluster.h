@@ -1,5 +1,5 @@
-// A cluster whose nodes come, go, move and lose their disks, and a client that writes to it all the
-// while and remembers what was acknowledged.
+// A cluster whose nodes join, leave, move and lose their disks, and a client that keeps writing to
+// it and records the acknowledged writes.
 #pragma once
 
 #include <atomic>
@@ -16,11 +16,10 @@ namespace integration {
 class LivingCluster {
  public:
   struct Options {
-    std::vector<std::string> arguments;  // More than what makes a cluster.
+    std::vector<std::string> arguments;  // In addition to the cluster settings.
   };
 
-  // Three nodes, that are started and have formed a cluster when this returns, unless the test has
-  // failed.
+  // Starts three nodes and waits until they form a cluster. Fails the test otherwise.
   LivingCluster() : LivingCluster(Options()) {}
   explicit LivingCluster(Options options);
   ~LivingCluster();
@@ -35,25 +34,25 @@ class LivingCluster {
   std::string NameOf(size_t i) const;
 
   void EmptyDisk(size_t i);
-  // The next Start of this node has this in LOOMCACHE_FAILPOINTS; nothing when it is empty.
+  // Starts the node with `failpoints`, which may be empty, in LOOMCACHE_FAILPOINTS.
   void StartWithFailpoints(size_t i, const std::string& failpoints);
-  // All nodes, which do not run now, get other ports, and the seeds that name them.
+  // Gives all nodes new ports and matching seeds. No node may be running.
   void MoveAll();
-  // This one gets other ports; the others are not told.
+  // Gives one node new ports without updating the other nodes' seeds.
   void Move(size_t i);
 
-  // A number of CLUSTER INFO of this node, -1 if it does not answer.
+  // Returns a numeric field of the node's CLUSTER INFO, or -1 if the node does not answer.
   int64_t Info(size_t i, const std::string& field) const;
-  // All running nodes know a registry of at least this revision, the same one, all groups have the
-  // members that it wants, and no replica waits to be restored.
+  // Waits until all running nodes have the same registry revision, at least `revision_min`, all
+  // groups have their intended members, and no replica awaits restoration.
   bool WaitWhole(int64_t revision_min) const;
-  // How many replicas of partitions lie on this node, as CLUSTER SLOTS of node `asked` tells it.
+  // Counts the partition replicas on node `i`, according to CLUSTER SLOTS of node `asked`.
   size_t ReplicasOn(size_t i, size_t asked) const;
-  // The least that a node holds once every replica is where the ring wants it.
+  // The minimum number of replicas per node once placement has settled.
   size_t ShareMin() const;
   std::string LogOf(size_t i) const;
 
-  // As a cluster client does it; any node first. Only for commands that may be repeated.
+  // Starts at any node and follows MOVED. The command must be safe to repeat.
   std::string Call(const std::vector<std::string>& command) const;
   std::vector<uint16_t> ports() const;
 
@@ -69,7 +68,7 @@ class LivingCluster {
   uint16_t NewPort();
 
   Options options_;
-  std::vector<uint16_t> ports_;  // Unused ones, from the front on.
+  std::vector<uint16_t> ports_;  // Unused ports, taken from the front.
   size_t next_port_ = 0;
   std::vector<uint16_t> seeds_;
   std::vector<Node> nodes_;
@@ -90,7 +89,7 @@ class Writer {
   void Write();
 
   const LivingCluster& cluster_;
-  const std::vector<uint16_t> ports_;  // The cluster's may change meanwhile.
+  const std::vector<uint16_t> ports_;  // A copy, because the cluster's ports may change.
   std::atomic<bool> stopping_ = false;
   std::atomic<uint64_t> acknowledged_ = 0;
   std::vector<uint64_t> last_acknowledged_;

@@ -1,4 +1,4 @@
-// How much of the disk the logs of a cluster take.
+// The disk usage of a cluster's logs.
 #include <doctest/doctest.h>
 
 #include <filesystem>
@@ -13,7 +13,7 @@ namespace {
 
 uint64_t BytesIn(const std::string& directory) {
   uint64_t bytes = 0;
-  std::error_code error;  // Files go while this looks.
+  std::error_code error;  // Files may be deleted during the scan.
   for (std::filesystem::recursive_directory_iterator file(directory, error), end; file != end;
        file.increment(error)) {
     if (file->is_regular_file(error)) bytes += file->file_size(error);

@@ -1,4 +1,4 @@
-// What bytes a server must not be harmed by. The replies are those of redis-server 7.0.15.
+// Malformed input must not harm the server. The replies are those of redis-server 7.0.15.
 #include <doctest/doctest.h>
 
 #include <memory>
@@ -96,7 +96,8 @@ TEST_CASE("malformed: a command cut anywhere waits for its rest, and its end fre
     CAPTURE(cut);
     RawClient client(server.port());
     REQUIRE(client.Send(wire.substr(0, cut)));
-    REQUIRE(Client(server.port()).Call({"PING"}) == "PONG");  // Half a frame holds up nobody else.
+    // A partial frame blocks no other client.
+    REQUIRE(Client(server.port()).Call({"PING"}) == "PONG");
     REQUIRE(client.Send(wire.substr(cut)));
     REQUIRE(client.Read(5) == "+OK\r\n");
   }
@@ -171,7 +172,7 @@ TEST_CASE("malformed: the port for peers keeps no connection that does not say w
   const auto bus_port = static_cast<uint16_t>(server.port() + 10000);
   std::vector<std::unique_ptr<RawClient>> strangers;
   for (int i = 0; i < 200; ++i) strangers.push_back(std::make_unique<RawClient>(bus_port));
-  // So many at a time are too many: the oldest makes room at once.
+  // The limit on unidentified connections is exceeded, so the oldest is closed at once.
   strangers.front()->ReadToEnd(std::chrono::seconds(2));
   CHECK(strangers.front()->closed());
   strangers.back()->ReadToEnd(std::chrono::milliseconds(100));

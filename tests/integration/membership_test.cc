@@ -1,4 +1,4 @@
-// Nodes that join, leave, and come back at other addresses.
+// Nodes that join, leave, and restart at other addresses.
 #include <doctest/doctest.h>
 
 #include <chrono>
@@ -37,7 +37,7 @@ TEST_CASE("membership: a fourth node joins and is used, and one that is forgotte
   CHECK(writer.Missing() == 0);
 }
 
-// It is not among the seeds: the others know its address only as that of the node that it was.
+// The node is not a seed. Its peers know its address only from its previous incarnation.
 TEST_CASE("membership: a node that joined later comes back with an empty disk") {
   LivingCluster cluster;
   const size_t fourth = cluster.Add();
@@ -72,7 +72,7 @@ TEST_CASE("membership: nodes that come back at other addresses find each other")
   REQUIRE(cluster.WaitWhole(1));
   REQUIRE(WaitFor([&] { return cluster.ReplicasOn(1, 0) == 6; }));
   CHECK(cluster.Call({"GET", "key"}) == "value");
-  // It takes the two others to serve without the one that did not move, or moved as they did.
+  // With node 0 down, service depends on both other nodes at their new addresses.
   cluster.node(0).Kill();
   CHECK(cluster.Call({"GET", "key"}) == "value");
 }

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Reads /metrics of a real server with a strict eye: python3-prometheus-client's parser, rules of the
-text format (0.0.4) that it lets pass, and promtool's linter where it is installed.
+"""Validates /metrics of a real server with python3-prometheus-client's parser, with the rules of the text format
+(0.0.4) that the parser does not enforce, and with promtool's linter if it is installed.
 
   metrics_check.py --binary build/debug/loomcache
 """
@@ -16,7 +16,7 @@ import sys
 import tempfile
 import time
 
-# The distribution's package, also where another Python comes first.
+# Finds the distribution's package even if another Python is first in PATH.
 sys.path.append("/usr/lib/python3/dist-packages")
 from prometheus_client.parser import text_string_to_metric_families  # noqa: E402
 
@@ -39,7 +39,7 @@ WANTED = {
 
 
 def check_text(text):
-    """The rules of the format; returns the values by name and labels."""
+    """Checks the format, and returns the values by name and labels."""
     assert text.endswith("\n")
     types, values, last_family, closed = {}, {}, None, set()
     helped = None
@@ -154,7 +154,7 @@ CLUSTER_WANTED = {
 
 
 def check_never_back(before, after):
-    """Counters, and histograms, which are counters too."""
+    """Checks that counters and histograms never decrease."""
     types, earlier = check_text(before)
     _, later = check_text(after)
     for (name, labels), value in earlier.items():
@@ -171,8 +171,7 @@ def wait_connected(port, peers):
 
 
 def check_cluster(binary, folder):
-    """Every node of three tells of the two others, and of each group once. What it has sent to another one
-    it has sent, whatever becomes of the link."""
+    """Each of three nodes reports both peers, and each group once. Its traffic counters survive a lost link."""
     nodes = [(free_port(), free_port(), free_port()) for _ in range(3)]
     seeds = ",".join(f"127.0.0.1:{bus}" for _, bus, _ in nodes)
     servers = []

@@ -1,4 +1,4 @@
-// Keys that move between servers, of which either may be Redis.
+// MIGRATE between two servers, either of which may be Redis.
 #include <doctest/doctest.h>
 
 #include <atomic>
@@ -91,8 +91,7 @@ TEST_CASE(
   CHECK(client.Call({"GET", "key"}) == "here");
 }
 
-// Each increment is on one of the two servers in the end: none was deleted that
-// the other has not.
+// Every write ends up on one of the two servers. The source deletes nothing that the target lacks.
 TEST_CASE("migrate: writes to a key that is on its way are not lost") {
   const TemporaryFolder folder;
   const TemporaryFolder other_folder;
@@ -114,7 +113,7 @@ TEST_CASE("migrate: writes to a key that is on its way are not lost") {
     writer.join();
     written += kWrites;
     if (reply == "OK") moved += std::stoll(other.Call({"LLEN", "list"}));
-    // An error says that the list is on both sides, and then it counts here.
+    // After an error the list is on both servers, and the source's copy counts.
     other.Call({"DEL", "list"});
   }
   CHECK(moved > 0);

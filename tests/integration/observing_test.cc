@@ -1,4 +1,4 @@
-// What a server tells of the commands that it has run.
+// A server's reports about the commands that it has run.
 #include <doctest/doctest.h>
 
 #include <string>

@@ -43,8 +43,7 @@ std::string LogOf(const std::string& directory, uint16_t port) {
   return directory + "/server-" + std::to_string(port) + ".log";
 }
 
-// Starts two servers at the same time that cannot both have what they ask for, and checks that one
-// of them serves and the other one ends.
+// Starts two servers that compete for one resource, and checks that one serves and the other exits.
 void CheckOneServes(const ServerProcess::Options& first, const ServerProcess::Options& second) {
   std::array<std::unique_ptr<ServerProcess>, 2> servers = {std::make_unique<ServerProcess>(first),
                                                            std::make_unique<ServerProcess>(second)};
@@ -280,7 +279,7 @@ TEST_CASE("process: memory returns to the system after FLUSHALL") {
   for (int i = 0; i < kKeys; ++i) REQUIRE(client.Receive() == "OK");
   CHECK(server.ResidentBytes() > before + kKeys * value.size());
   CHECK(client.Call({"FLUSHALL"}) == "OK");
-  // Nothing is asked of it meanwhile.
+  // The server is idle meanwhile.
   CHECK(WaitFor([&] { return server.ResidentBytes() < before + (20 << 20); },
                 std::chrono::seconds(60)));
 }

@@ -19,7 +19,7 @@ using integration::Writer;
 
 namespace {
 
-// A while of writes, on any machine.
+// Waits for a number of writes, so that the test does not depend on the machine's speed.
 void WaitForWrites(const Writer& writer, uint64_t more) {
   const uint64_t wanted = writer.acknowledged() + more;
   REQUIRE(WaitFor([&] { return writer.acknowledged() >= wanted; }, std::chrono::seconds(60)));
@@ -31,13 +31,13 @@ void CheckNothingMissing(Writer& writer) {
   CHECK(writer.Missing() == 0);
 }
 
-// A node that is one of two that have all data must have come back whole: the other one goes.
+// Proves that the restored node is complete by stopping the other node that has all data.
 void CheckServesWithout(LivingCluster& cluster, Writer& writer, size_t other) {
   cluster.node(other).Kill();
   CheckNothingMissing(writer);
 }
 
-// As far as the node can tell at its next start.
+// Makes the node's next start look like one after a power loss.
 void LosePower(LivingCluster& cluster, size_t i) {
   cluster.node(i).Kill();
   const std::string path = cluster.folder(i) + "/node.meta";
@@ -161,7 +161,7 @@ TEST_CASE("repair: after a power loss of two nodes with everysec the partitions 
   for (const size_t i : {1, 2}) cluster.node(i).Start();
   REQUIRE(cluster.WaitWhole(revision + 1));
   WaitForWrites(writer, 200);
-  CheckNothingMissing(writer);  // It was all written, if not synced.
+  CheckNothingMissing(writer);  // Everything was written, though perhaps not synced.
 }
 
 TEST_CASE("repair: without an append-only file what one of three nodes has in memory is kept") {

@@ -1,4 +1,4 @@
-// Save points: which changes count, and that a checkpoint comes of them. The counts are those of
+// Save points: which changes count, and that they trigger a checkpoint. The counts are those of
 // redis-server 7.0.15; LOOMCACHE_BINARY=redis-server checks them again.
 #include <doctest/doctest.h>
 

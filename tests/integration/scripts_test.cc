@@ -1,4 +1,4 @@
-// Scripts and functions on a real server: what others see of a long one, and what outlives it.
+// Scripts and functions on a real server: long scripts as other clients see them, and persistence.
 #include <doctest/doctest.h>
 
 #include <memory>
@@ -16,7 +16,7 @@ using integration::WaitFor;
 
 namespace {
 
-constexpr int kScriptClients = 8;  // On two threads: never all on one.
+constexpr int kScriptClients = 8;  // Enough to reach both threads.
 
 }  // namespace
 
@@ -35,7 +35,7 @@ TEST_CASE("scripts: while one takes long, all clients are told so until it is en
   RawClient runner(server.port());
   // It catches all errors but that of SCRIPT KILL.
   REQUIRE(runner.Send("EVAL \"while true do pcall(function() while true do end end) end\" 0\r\n"));
-  // Also what comes before it counts as long is answered when it does.
+  // A command that arrives before the busy threshold also gets BUSY once the threshold is reached.
   const std::string busy =
       "-BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.";
   CHECK(WaitFor([&] { return clients[0]->Call({"GET", "key"}) == busy; }));

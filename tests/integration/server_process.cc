@@ -78,7 +78,7 @@ ServerProcess::ServerProcess(Options options) : options_(std::move(options)) {
 
 ServerProcess::~ServerProcess() {
   if (pid_ <= 0) return;
-  Signal(SIGCONT);  // One that was paused would not notice SIGTERM.
+  Signal(SIGCONT);  // A paused process would not handle SIGTERM.
   if (!was_asked_to_stop_) Signal(SIGTERM);
   if (WaitFor([this] { return !IsRunning(); }, std::chrono::seconds(60))) return;
   FAIL_CHECK("the server on port ", port(), " does not end");

@@ -1,6 +1,5 @@
-// A real server process for a test: started on free ports with a folder of its own, ended by its
-// pid. However it ends, the test fails if the server crashed, or was asked to stop and did not end
-// with exit code 0.
+// A real server process for a test. It gets free ports and its own folder, and is stopped by pid.
+// The test fails if the server crashes, or exits with a nonzero code when asked to stop.
 #pragma once
 
 #include <sys/types.h>
@@ -14,11 +13,11 @@
 
 namespace integration {
 
-// Waits for a condition of the world, with a limit; the only way in which these tests wait.
+// Polls a condition up to a time limit. The tests wait in no other way.
 bool WaitFor(const std::function<bool()>& condition,
              std::chrono::milliseconds limit = std::chrono::seconds(20));
 
-// A folder that is gone when the test is over.
+// A folder that is removed on destruction.
 class TemporaryFolder {
  public:
   TemporaryFolder();
@@ -31,14 +30,14 @@ class TemporaryFolder {
   std::string path_;
 };
 
-// The first of `count` neighbouring ports that nobody listens on, nor on those 10000 above.
+// Returns the first of `count` consecutive free ports whose bus ports (+10000) are free too.
 uint16_t FreePorts(uint16_t count = 1);
 
 // The program under test: the loomcache of this build, or what LOOMCACHE_BINARY names. Tests of a
 // single server also pass with redis-server there, which is how they were checked.
 std::string ServerBinary();
 
-// Arguments of a server that leaves nothing behind.
+// Arguments that turn persistence off.
 inline const std::vector<std::string> kInMemory = {"--appendonly", "no", "--save", ""};
 
 class ServerProcess {
@@ -51,14 +50,14 @@ class ServerProcess {
   };
 
   explicit ServerProcess(Options options);
-  ~ServerProcess();  // Stops it in order if it still runs.
+  ~ServerProcess();  // Stops the server gracefully if it still runs.
   ServerProcess(const ServerProcess&) = delete;
   ServerProcess& operator=(const ServerProcess&) = delete;
 
   // While LOOMCACHE_FAILPOINTS is set, runs the server that is linked with failpoints instead.
   void Start();
   bool WaitReady() const;  // PING is answered with PONG.
-  void Kill();             // -9
+  void Kill();             // SIGKILL.
   bool Terminate();        // Whether SIGTERM ended it with status 0.
   void Signal(int number);
 

@@ -1,4 +1,4 @@
-// How the server fits in among the machine's services: in the background, or under systemd.
+// The server as a system service: daemonized, or under systemd.
 #include <doctest/doctest.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
@@ -22,7 +22,7 @@ using integration::WaitFor;
 
 namespace {
 
-// What systemd has: a socket that NOTIFY_SOCKET names to the processes that are started.
+// Stands in for systemd's socket, which child processes find through NOTIFY_SOCKET.
 class Listener {
  public:
   explicit Listener(const std::string& path) : fd_(socket(AF_UNIX, SOCK_DGRAM, 0)) {
@@ -70,7 +70,7 @@ pid_t PidIn(const std::string& file) {
 TEST_CASE("service: systemd hears that the server is ready, and that it stops") {
   const TemporaryFolder folder;
   const Listener systemd(folder.path() + "/notify");
-  // As the distribution's files have it: the one that is supervised stays where it was started.
+  // These are the distribution's settings. A supervised server must not fork.
   ServerProcess server({.port = 0,
                         .directory = folder.path(),
                         .arguments = {"--supervised", "systemd", "--daemonize", "yes"}});

@@ -1,4 +1,4 @@
-// How a client's session ends, and what clients that do not read, or send too much, get and cost.
+// How sessions end, and the replies and memory use of clients that do not read or send too much.
 #include <doctest/doctest.h>
 
 #include <atomic>
@@ -33,7 +33,7 @@ struct Single {
   std::string Call(const std::vector<std::string>& command) const {
     return Client(server.port()).Call(command);
   }
-  // Of the client with this name; empty without it.
+  // Returns the named client's line of CLIENT LIST, or an empty string.
   std::string LineOf(const std::string& name) const {
     const std::string list = Call({"CLIENT", "LIST"});
     const size_t found = list.find(" name=" + name + " ");
@@ -53,7 +53,7 @@ std::string BulkReply(const std::string& value) {
   return "$" + std::to_string(value.size()) + "\r\n" + value + "\r\n";
 }
 
-// Has three large replies waiting that it does not read.
+// Makes the client request three large replies and leave them unread.
 void BeDeaf(RawClient& client, const Single& single, const std::string& name) {
   REQUIRE(client.Send("CLIENT SETNAME " + name + "\r\n"));
   REQUIRE(client.Read(5) == "+OK\r\n");
@@ -71,7 +71,7 @@ TEST_CASE("sessions: what comes behind QUIT is dropped, while earlier replies st
   BeDeaf(client, single, "deaf");
   REQUIRE(client.Send("QUIT\r\n"));
   REQUIRE(WaitFor([&] { return single.Has("deaf", "cmd=quit"); }));
-  // Each packet is read by itself: the server answers others between them.
+  // The server reads each packet separately, because it answers another client in between.
   for (int i = 0; i < 3; ++i) {
     CHECK(client.Send("SET after quit\r\n"));
     CHECK(single.Call({"PING"}) == "PONG");

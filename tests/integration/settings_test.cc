@@ -1,4 +1,4 @@
-// What settings promise, seen from outside: at start, and changed on a running server.
+// The observable effects of settings, at startup and when changed at run time.
 #include <doctest/doctest.h>
 #include <netdb.h>
 #include <netinet/in.h>
@@ -29,7 +29,7 @@ std::string InfoField(Client& client, const std::string& name) {
   return info.substr(begin, info.find('\r', begin) - begin);
 }
 
-// A socket that `use` (bind or connect) can do with this address.
+// Whether `use` (bind or connect) succeeds with this address.
 bool Can(decltype(connect)* use, const char* host, uint16_t port) {
   addrinfo hints{};
   hints.ai_flags = AI_NUMERICHOST;
@@ -65,8 +65,8 @@ TEST_CASE("settings: proto-max-bulk-len changes for connections that are open") 
   const TemporaryFolder folder;
   ServerProcess server({.port = 0, .directory = folder.path(), .arguments = kInMemory});
   REQUIRE(server.WaitReady());
-  // The length alone: a connection that is closed with bytes unread may lose the reply (TCP resets
-  // it).
+  // Send only the length. Closing a connection with unread input resets it, which may lose the
+  // reply.
   integration::RawClient open(server.port());
   REQUIRE(open.Send("PING\r\n"));
   CHECK(open.Read(7) == "+PONG\r\n");

@@ -1,4 +1,4 @@
-// Our slots against those of redis-server: both must send a key to the same place.
+// LoomCache and redis-server must map every key to the same slot.
 #include "discovery/slots.h"
 
 #include <doctest/doctest.h>
@@ -17,7 +17,7 @@ using integration::TemporaryFolder;
 
 namespace {
 
-// Mostly braces and few letters, so that every rule about tags is met; and any bytes.
+// Uses mostly braces and a few letters, to cover all hash tag rules, and some arbitrary bytes.
 std::string RandomKey(std::mt19937_64& random) {
   const bool tagged = random() % 2 == 0;
   std::string key(random() % 40, '\0');

@@ -1,4 +1,4 @@
-// One server, spoken to as any Redis client would.
+// A single server as an ordinary Redis client sees it.
 #include <doctest/doctest.h>
 
 #include <chrono>
@@ -51,7 +51,7 @@ TEST_CASE("standalone: what was acknowledged is there after kill -9") {
     CHECK(client.Call({"SET", "in9", "9"}) == "OK");
   }
 
-  for (int round = 0; round < 2; ++round) {  // The second time from what the first recovery wrote.
+  for (int round = 0; round < 2; ++round) {  // The second round reads the first recovery's files.
     CAPTURE(round);
     server.Kill();
     server.Start();
@@ -108,7 +108,7 @@ TEST_CASE("standalone: without a log a stop saves everything, however it is aske
   server.Signal(SIGTERM);
   CHECK(restarted() == std::to_string(kKeys));
 
-  // Behind a checkpoint that is under way, and has not what came since.
+  // Stop during a checkpoint that lacks the latest writes.
   Client client(server.port());
   CHECK(client.Call({"EVAL", fill, "0", "b"}) == "OK");
   CHECK(client.Call({"BGSAVE"}) == "Background saving started");
@@ -196,7 +196,7 @@ TEST_CASE("standalone: MULTI is atomic, WATCH sees other clients, errors abort")
   CHECK(client.Call({"EXEC"}) == "-ERR EXEC without MULTI");
 }
 
-// What a transaction needs from other threads keeps it waiting; WAIT does not, as in Redis.
+// A transaction waits for its work on other threads. WAIT inside it does not block, as in Redis.
 TEST_CASE("standalone: commands that come behind EXEC run after it") {
   const TemporaryFolder folder;
   ServerProcess server(
@@ -366,7 +366,7 @@ TEST_CASE("standalone: maxclients turns away the next client with an error") {
                         .arguments = With(kInMemory, {"--maxclients", "10"})});
   REQUIRE(server.WaitReady());
   std::vector<std::unique_ptr<Client>> clients;
-  WaitFor([&] {  // Those of WaitReady may take a moment to be gone.
+  WaitFor([&] {  // WaitReady's connections may take a moment to close.
     clients.clear();
     for (int i = 0; i < 10; ++i) clients.push_back(std::make_unique<Client>(server.port()));
     for (const auto& client : clients) {
@@ -402,7 +402,7 @@ TEST_CASE("standalone: RESP3 has its own nil, maps and doubles, and HELLO 2 goes
   RawClient client(server.port());
   REQUIRE(client.Send("HELLO 3\r\n"));
   CHECK(client.Read(1) == "%");
-  // The rest of HELLO's map is as long as the version is; a marker ends it.
+  // The length of HELLO's reply depends on the version, so read up to a marker.
   REQUIRE(client.Send("ECHO end\r\n"));
   std::string hello;
   REQUIRE(WaitFor([&] { return (hello += client.Read(1)).ends_with("$3\r\nend\r\n"); }));
@@ -437,7 +437,7 @@ TEST_CASE("standalone: replies far larger than a socket's buffer arrive as they 
   const TemporaryFolder folder;
   ServerProcess server({.port = 0, .directory = folder.path(), .arguments = kInMemory});
   REQUIRE(server.WaitReady());
-  // No two stretches are alike, so that bytes at a wrong place are seen.
+  // The value does not repeat, so misplaced bytes are detected.
   std::string value;
   for (int i = 0; value.size() < (8 << 20); ++i) value += std::to_string(i) + ",";
   Client client(server.port());
@@ -494,7 +494,7 @@ TEST_CASE("standalone: what waits for EXEC counts as unread input, and is bounde
   Client client(server.port());
   REQUIRE(client.Call({"CONFIG", "SET", "client-query-buffer-limit", "1mb"}) == "OK");
   const std::string value(400'000, 'x');
-  for (int round = 0; round < 3; ++round) {  // Each transaction for itself.
+  for (int round = 0; round < 3; ++round) {  // Each transaction is counted separately.
     CHECK(client.Call({"MULTI"}) == "OK");
     CHECK(client.Call({"SET", "a", value}) == "QUEUED");
     CHECK(client.Call({"SET", "b", value}) == "QUEUED");

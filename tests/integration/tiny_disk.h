@@ -17,14 +17,14 @@ namespace integration {
 
 class TinyDisk {
  public:
-  // On `directory`, which exists, or on a folder of its own. Where that is not allowed mounted() is
-  // false, and a message says so.
+  // Mounts on the existing `directory`, or on a temporary folder. Without permission, prints a
+  // message and leaves mounted() false.
   explicit TinyDisk(const std::string& size, const std::string& directory = "")
       : directory_(directory.empty() ? folder_.path() : directory) {
     mounted_ = mount("loom-tiny", directory_.c_str(), "tmpfs", 0, ("size=" + size).c_str()) == 0;
     if (!mounted_) MESSAGE("skipped: no right to mount a small file system");
   }
-  // One that writes nothing in place unless it is asked to.
+  // Selects a copy-on-write file system.
   struct Btrfs {
     std::string size;
   };
@@ -54,7 +54,7 @@ class TinyDisk {
     close(file);
   }
   void Empty() { std::filesystem::remove(filler()); }
-  // From now on it is read-only.
+  // Makes the file system read-only.
   bool ForbidWrites() {
     return mount(nullptr, directory_.c_str(), nullptr, MS_REMOUNT | MS_RDONLY, nullptr) == 0;
   }

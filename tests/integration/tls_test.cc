@@ -77,7 +77,7 @@ class TlsCluster {
     }
     for (uint16_t i = 0; i < kNodes; ++i) {
       REQUIRE(WaitFor([&] {
-        // Nor is it loading any more.
+        // The node must also have finished loading.
         return Client(port(i)).Call({"CLUSTER", "INFO"}).find("cluster_state:ok") !=
                    std::string::npos &&
                Client(port(i)).Call({"DBSIZE"}) == "0";
@@ -89,7 +89,8 @@ class TlsCluster {
   uint16_t port(uint16_t i) const { return static_cast<uint16_t>(base_port_ + i); }
   uint16_t tls_port(uint16_t i) const { return static_cast<uint16_t>(base_port_ + kNodes + i); }
 
-  // What redis-cli prints; "client" names the pair of files that it shows, "" none.
+  // Returns redis-cli's output. `pair` names its certificate and key, such as "client"; "" for
+  // none.
   std::string Cli(uint16_t to, const std::string& pair, const std::string& command) const {
     std::string line = "timeout 10 redis-cli --tls --cacert " + file("ca.crt") + " -p " +
                        std::to_string(tls_port(to));
@@ -120,7 +121,7 @@ TEST_CASE("tls: clients are led from node to node on ports that speak as they do
   const std::string plain = Client(cluster.port(0)).Call({"CLUSTER", "NODES"});
   CHECK(plain.find(":" + std::to_string(cluster.port(1)) + "@") != std::string::npos);
   CHECK(plain.find(":" + std::to_string(cluster.tls_port(1)) + "@") == std::string::npos);
-  // A value of many records.
+  // The value spans many TLS records.
   CHECK(cluster.Cli(0, "client", "-c SETRANGE large 500000 end") == "500003\n");
   CHECK(cluster.Cli(2, "client", "-c GET large").size() == 500'004);
 }
@@ -183,7 +184,7 @@ TEST_CASE("tls: why nodes do not hear each other stands in their logs") {
   CHECK(WaitFor([&] { return times(1, "no link to " + bus(0) + foreign) == 1; }));
   CHECK(WaitFor([&] { return times(0, "no link from 127.0.0.1: it does not speak TLS") == 1; }));
   CHECK(WaitFor([&] { return times(2, "no link from 127.0.0.1: it speaks TLS, and this") == 1; }));
-  // Clients are let in after a second, in which each node has dialled many times.
+  // Clients are accepted after a second. By then each node has dialled many times.
   for (int i = 0; i < 3; ++i) {
     CHECK(WaitFor([&] { return times(i, "accept connections, but in no cluster yet") == 1; }));
   }
@@ -199,7 +200,7 @@ TEST_CASE("tls: certificates are exchanged while the server runs, and bad ones a
                          "Unable to update "
                          "TLS configuration."));
   CHECK(cluster.Cli(0, "client", "PING") == "PONG\n");
-  // Another authority takes over: what it signed is let in once the files are exchanged.
+  // Switch to another authority. Its certificates are accepted once the files are replaced.
   test_tls::Authority next;
   next.Issue(cluster.file("next.crt"), cluster.file("next.key"));
   CHECK(cluster.Cli(0, "next", "PING").find("PONG") == std::string::npos);
@@ -209,7 +210,7 @@ TEST_CASE("tls: certificates are exchanged while the server runs, and bad ones a
   std::filesystem::rename(cluster.file("next.key"), cluster.file("node.key"));
   CHECK(WaitFor([&] { return cluster.Cli(0, "node", "PING") == "PONG\n"; }));
   CHECK(cluster.Cli(0, "client", "PING").find("PONG") == std::string::npos);
-  // All nodes have them: a node that restarts is let in by the others.
+  // Once all nodes have the new files, they accept a restarted node.
   for (uint16_t i = 1; i < TlsCluster::kNodes; ++i) {
     CHECK(WaitFor([&] { return cluster.Cli(i, "node", "PING") == "PONG\n"; }));
   }

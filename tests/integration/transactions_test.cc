@@ -22,7 +22,7 @@ namespace {
 
 constexpr const char* kSeven = "59b6ab2fbe0ee4b25733de0f62e6cda4899ef8e9";  // SHA-1 of "return 7".
 
-// Connections of a server with threads belong to any of them, so several clients try it.
+// A connection may be assigned to any thread, so use several clients.
 constexpr int kClients = 8;
 
 }  // namespace
@@ -85,7 +85,7 @@ TEST_CASE("transactions: on a server with threads all commands are answered in t
     for (const auto& command : commands) CHECK(client.Call(command) == "QUEUED");
     CHECK(client.Call({"EXEC"}) ==
           "[OK, " + std::string(kSeven) + ", 7, OK, OK, one, v, [hz, 10], OK, 0, OK, two]");
-    // What comes behind EXEC in one pipeline runs in the database that the transaction has chosen.
+    // Commands pipelined after EXEC run in the database that the transaction has selected.
     for (const std::vector<std::string>& command : std::vector<std::vector<std::string>>{
              {"MULTI"}, {"SELECT", "2"}, {"GET", "k"}, {"EXEC"}, {"GET", "k"}}) {
       client.Append(command);
@@ -125,7 +125,7 @@ TEST_CASE("transactions: a refused one leaves alone what came behind it in a pip
 TEST_CASE("transactions: a cluster's client can follow what EXEC answers") {
   Cluster cluster;
   REQUIRE(cluster.WaitOk());
-  const uint16_t leader = Cluster::LeaderOf(12182, cluster.ports()[0]);  // Of "foo".
+  const uint16_t leader = Cluster::LeaderOf(12182, cluster.ports()[0]);  // The slot of "foo".
   for (const uint16_t port : cluster.ports()) {
     CAPTURE(port);
     Client client(port);
@@ -163,7 +163,7 @@ TEST_CASE("transactions: WAIT counts the replicas that have the client's writes"
   }
   stops = true;
   writer.join();
-  // A replica that does not answer counts for nothing.
+  // An unresponsive replica is not counted.
   cluster.node(2).Signal(SIGSTOP);
   Client client(cluster.node(0).port());
   CHECK(integration::WaitFor([&] { return client.Call({"SET", "k", "v"}) == "OK"; }));

@@ -1,5 +1,4 @@
-// CLUSTER VERIFY on three nodes: replicas are equal while writes go on, and one that differs is
-// found and named.
+// CLUSTER VERIFY on three nodes: replicas are equal under writes, and a differing one is reported.
 #include <doctest/doctest.h>
 
 #include <atomic>
@@ -25,7 +24,7 @@ constexpr int kPartitions = 4;
 
 class Cluster {
  public:
-  // Node `damaged` (0: none) leaves out the effect that it applies as its Nth.
+  // Node `damaged` (0: none) skips the Nth effect that it should apply.
   explicit Cluster(uint16_t damaged = 0, std::vector<std::string> more = {})
       : base_port_(FreePorts(kNodes)) {
     std::string seeds;
@@ -63,14 +62,14 @@ class Cluster {
 
   std::string Name(uint16_t i) const { return Client(port(i)).Call({"CLUSTER", "MYID"}); }
 
-  // CLUSTER VERIFY of all nodes or the first of them, one after another.
+  // Runs CLUSTER VERIFY on each of the first `nodes` nodes.
   std::string VerifyAll(uint16_t nodes = kNodes) const {
     std::string all;
     for (uint16_t i = 0; i < nodes; ++i) all += Client(port(i)).Call({"CLUSTER", "VERIFY"}) + "\n";
     return all;
   }
 
-  // A number of INFO's, of all nodes or the first of them together.
+  // Sums an INFO field over the first `nodes` nodes.
   int64_t Info(const std::string& field, uint16_t nodes = kNodes) const {
     int64_t sum = 0;
     for (uint16_t i = 0; i < nodes; ++i) {
@@ -148,7 +147,7 @@ TEST_CASE("verify: one lost effect on one follower is found, and the node named"
   Cluster cluster(2,
                   {"--verify-interval", "0"});  // Else the first pass of a node may be under way.
   const std::string damaged = cluster.Name(1);
-  // Whatever the 20th was that it applied as a follower, nothing later touches that key again.
+  // Each key is written once, so no later write repairs the skipped 20th effect.
   for (int i = 0; i < 300; ++i) {
     REQUIRE(cluster.Call({"SET", "key" + std::to_string(i), "v"}) == "OK");
   }
@@ -160,7 +159,7 @@ TEST_CASE("verify: one lost effect on one follower is found, and the node named"
   CHECK(Count(all, "equal=1 differing=1 silent=0 mismatches=1") == 1);
   CHECK(cluster.Info("verify_mismatches") == 1);
 
-  // The whole partition written anew, the replica is equal again.
+  // Rewriting the whole partition makes the replica equal again.
   for (uint16_t i = 0; i < kNodes; ++i) {
     REQUIRE(Client(cluster.port(i)).Call({"FLUSHALL"}) == "OK");
   }
