@@ -1,6 +1,6 @@
-// Transfers between three accounts, many of them of unknown outcome: each answer tells the state
-// of all accounts, and what was done in between has to add up. A search over sums finds in a moment
-// what one over orders does not find in hours.
+// Checks transfers between three accounts when many outcomes are unknown. Each reply reveals all
+// balances, and the transfers between two replies must add up to the change. Searching subset sums
+// takes a moment where searching orders takes hours.
 #include "tests/linearizability/bank_order.h"
 
 #include <algorithm>
@@ -16,8 +16,8 @@ namespace {
 
 constexpr size_t kAccounts = 3;
 constexpr size_t kUnknownMax = 60;
-constexpr size_t kSubsetsMax = 200;    // Tried of those that explain one step.
-constexpr size_t kChosenFromMax = 36;  // Halves of so many are listed.
+constexpr size_t kSubsetsMax = 200;    // Subsets tried per step.
+constexpr size_t kChosenFromMax = 36;  // The subsets of each half of this many are enumerated.
 constexpr size_t kStepsMax = 20'000;
 
 using Balances = std::array<int64_t, kAccounts>;  // They add up to zero.
@@ -119,7 +119,7 @@ class BankOrder {
     return unknown_.size() <= kUnknownMax;
   }
 
-  // Explains the rest from this state on; `used`: the unknown ones that took place.
+  // Explains the remaining calls from `state`. `used` marks the unknown calls that took effect.
   bool Go(const Balances& state, uint64_t used, size_t explained) {
     if (explained == known_.size()) return true;
     if (++steps_ > kStepsMax || !seen_.insert(done_ + std::to_string(used)).second) return false;
@@ -151,8 +151,8 @@ class BankOrder {
     return false;
   }
 
-  // Of the unknown ones that are left and had been called by then, those that add up to `change`:
-  // the smallest first.
+  // Returns the subsets that add up to `change`, smallest first. Considers the unused unknown calls
+  // that were invoked by `before`.
   std::vector<uint64_t> SubsetsOf(uint64_t used, const Balances& change, int64_t before) const {
     std::vector<size_t> left;
     for (size_t u = 0; u < unknown_.size(); ++u) {
@@ -187,7 +187,7 @@ class BankOrder {
     return found;
   }
 
-  // The model has the last word, and time.
+  // Checks the order against the model and against real time.
   bool IsConfirmed() const {
     State state;
     int64_t now = INT64_MIN;
@@ -205,7 +205,7 @@ class BankOrder {
   const Calls& calls_;
   std::vector<Known> known_;
   std::vector<Unknown> unknown_;
-  std::string done_;  // Of known_.
+  std::string done_;  // One flag per call in known_.
   std::vector<size_t> order_;
   std::unordered_set<std::string> seen_;
   size_t steps_ = 0;

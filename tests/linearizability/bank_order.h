@@ -1,12 +1,12 @@
-// Finds an order for transfers many of which have an unknown outcome. Inner to the checker.
+// Finds an order for transfers when many outcomes are unknown. Internal to the checker.
 #pragma once
 
 #include "tests/linearizability/call.h"
 
 namespace linearizability {
 
-// TRANSFER and BALANCES of three accounts that begin empty: true if an order was found that the
-// model confirms. False says nothing.
+// Takes TRANSFER and BALANCES on three initially empty accounts. Returns true if it finds an order
+// that the model confirms. False is inconclusive.
 bool FindBankOrder(const Calls& calls);
 
 }  // namespace linearizability

@@ -14,7 +14,7 @@ std::string Cut(const std::string& text) {
          text.substr(text.size() - kWord / 2);
 }
 
-// The last of them by time, in order of their invocation.
+// Formats the latest calls in order of invocation.
 std::string Lines(const char* title, std::vector<const Call*> calls) {
   if (calls.empty()) return "";
   std::sort(calls.begin(), calls.end(),

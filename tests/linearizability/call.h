@@ -1,5 +1,5 @@
-// The operations on one object as the checks see them: only those that may have had an effect, and
-// a few words to name them to a person. Inner to the checker.
+// The operations on one object that may have had an effect, and their descriptions for reports.
+// Internal to the checker.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +17,7 @@ struct Call {
   size_t index = 0;  // In the history, for reports.
   uint64_t client = 0;
   int64_t invoked = 0;
-  int64_t returned = kNever;  // kNever: of unknown outcome.
+  int64_t returned = kNever;  // kNever if the outcome is unknown.
   Command command;
   std::string reply;
 
@@ -26,11 +26,11 @@ struct Call {
 
 using Calls = std::vector<Call>;
 
-// What a check of one object came to.
+// The result of checking one object.
 struct Finding {
   bool linearizable = true;
-  size_t culprit = 0;  // Index in Calls of the one without explanation.
-  std::string reason;  // Lines for a person.
+  size_t culprit = 0;  // The index in Calls of the unexplained call.
+  std::string reason;  // Human-readable lines.
 };
 
 inline Finding Violation(size_t culprit, std::string reason) {
@@ -40,8 +40,7 @@ inline Finding Violation(size_t culprit, std::string reason) {
 // "#57 client 3 [1200, 1530] GET -> 5"; long words are cut.
 std::string ToString(const Call& call);
 
-// The calls around the culprit: those that returned last before it, that overlap it, and that are
-// of unknown outcome.
+// Describes the calls that returned just before the culprit, overlap it, or have unknown outcomes.
 std::string Surroundings(const Calls& calls, size_t culprit);
 
 }  // namespace linearizability

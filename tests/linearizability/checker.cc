@@ -34,8 +34,8 @@ void Add(const Operation& operation, size_t index, Object& object) {
   object.calls.push_back(std::move(call));
 }
 
-// In a history of whole values, those that no answer shows are all alike. Giving them one name
-// makes writes of unknown outcome, which may pile up, all the same to the search.
+// If a history writes only whole values, the values that no reply shows are interchangeable. Giving
+// them one name lets the search treat many writes of unknown outcome as equivalent.
 void NameUnseenValuesAlike(Calls& calls) {
   static const std::string kUnseen("\0unseen", 7);
   std::unordered_set<std::string> seen;

@@ -6,8 +6,8 @@
 // An operation with Outcome::kUnknown takes effect at any time from its call on, or never.
 // kNotExecuted takes none: a later answer that shows its value has no explanation.
 //
-// What happened at the same instant counts as overlapping, so a coarse clock hides violations: a
-// recorder with one thread does best to count its own events.
+// Events with equal timestamps count as overlapping, so a coarse clock hides violations. A
+// single-threaded recorder should use an event counter as its clock.
 #pragma once
 
 #include <cstddef>
@@ -19,16 +19,16 @@
 
 namespace linearizability {
 
-// What the search may spend on each object. The problem is NP-complete; what exceeds this is
+// The search budget per object. The problem is NP-complete. An object that exceeds the budget is
 // undecided, which is never a pass. Histories of the shapes in fast_checks.h need no search.
 struct Limits {
   uint64_t steps_max = 50'000'000;                // Commands tried on the model.
-  uint64_t memory_bytes_max = uint64_t{1} << 30;  // Of remembered configurations, about.
+  uint64_t memory_bytes_max = uint64_t{1} << 30;  // Approximate, for memoized configurations.
 };
 
 enum class Answer {
   kLinearizable,
-  kUndecided,  // Ran into a limit, or holds what the model does not know.
+  kUndecided,  // A limit was reached, or the model does not know a command.
   kViolation,
 };
 
@@ -36,13 +36,13 @@ enum class Answer {
 struct Problem {
   std::string object;
   Answer answer = Answer::kUndecided;
-  size_t operation = 0;  // Of a violation: the index in the history of the one without explanation.
-  std::string report;  // For a person, several lines: what is wrong, and the operations around it.
+  size_t operation = 0;  // For a violation: the history index of the unexplained operation.
+  std::string report;    // Describes the problem and the surrounding operations, in several lines.
 };
 
 struct Verdict {
   Answer answer = Answer::kLinearizable;  // The worst of all objects.
-  size_t operations = 0;                  // All of the history.
+  size_t operations = 0;                  // In the whole history.
   size_t not_executed = 0;
   size_t unknown = 0;
   size_t objects = 0;

@@ -1,5 +1,5 @@
-// Checks in O(n log n) for the histories that workloads are made to leave, however long, and
-// however many outcomes are unknown. Each is exact for its shape. Inner to the checker.
+// O(n log n) checks for the history shapes that the workloads produce, with any number of unknown
+// outcomes. Each is exact for its shape. Internal to the checker.
 #pragma once
 
 #include <optional>
@@ -8,7 +8,7 @@
 
 namespace linearizability {
 
-// None of these: nothing, when the calls are not of that shape.
+// Each function returns nullopt if the calls do not have its shape.
 
 // SET and GET, and no value written twice.
 std::optional<Finding> CheckRegister(const Calls& calls);
@@ -22,8 +22,8 @@ std::optional<Finding> CheckAppendOnlyList(const Calls& calls);
 // SADD of one member and SMEMBERS, and no member added twice.
 std::optional<Finding> CheckGrowingSet(const Calls& calls);
 
-// One OPEN, then TRANSFER and BALANCES that name every account. Finds only answers in which money
-// came or went; what it does not object to needs the search.
+// One OPEN, then TRANSFER and BALANCES that name every account. Detects only replies with a wrong
+// total. A history that passes still needs the search.
 std::optional<Finding> CheckBankTotal(const Calls& calls);
 
 }  // namespace linearizability

@@ -6,10 +6,10 @@
 namespace linearizability {
 namespace {
 
-// The write of one value and the reads that returned it. Something of it must have happened at or
-// before `first_return`, something at or after `last_call`: where the former is the earlier, the
-// value stood for all the time between (a forward zone), and else all of it can happen at one
-// instant between the latter and the former (a backward zone). Gibbons, Korach 1997, §4.
+// The write of one value and the reads that returned it. One of them took effect by `first_return`,
+// and one no earlier than `last_call`. If `first_return` is earlier, the register held the value
+// throughout that interval (a forward zone). Otherwise all of them can take effect at one instant
+// between the two times (a backward zone). Gibbons, Korach 1997, §4.
 struct Cluster {
   size_t first = 0;  // The call that returns first, and the one that is called last.
   size_t last = 0;
@@ -54,7 +54,7 @@ Finding Conflict(const Calls& calls, const Cluster& one, const Cluster& other) {
                                 "  and the other " + describe(other));
 }
 
-// Zones in which a value stands must not overlap, and none that needs an instant may lie in one.
+// Forward zones must not overlap, and no backward zone may lie inside a forward zone.
 Finding CheckZones(const Calls& calls, std::vector<Cluster> clusters) {
   std::sort(clusters.begin(), clusters.end(),
             [](const Cluster& a, const Cluster& b) { return a.first_return < b.first_return; });
@@ -94,7 +94,7 @@ std::optional<Finding> CheckRegister(const Calls& calls) {
     const auto write = writes.find(calls[i].reply);
     Cluster& cluster = clusters[calls[i].reply];
     cluster.read = true;
-    if (calls[i].reply == kAbsent) {  // Written before all: nothing was there.
+    if (calls[i].reply == kAbsent) {  // The initial state counts as the earliest write.
       cluster.Add(calls, i);
       cluster.first_return = INT64_MIN;
       continue;
@@ -108,7 +108,7 @@ std::optional<Finding> CheckRegister(const Calls& calls) {
   }
   std::vector<Cluster> zones;
   for (const auto& [value, cluster] : clusters) {
-    // A write of unknown outcome that nobody saw need not have happened.
+    // A write of unknown outcome that no read saw need not have happened.
     if (!cluster.read && cluster.first_return == kNever) continue;
     zones.push_back(cluster);
   }

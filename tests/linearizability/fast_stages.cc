@@ -1,5 +1,5 @@
-// Histories whose answers tell the order of all writes: they are laid out in stages, and time has
-// to agree with them.
+// Checks histories whose replies reveal the order of all writes. The calls are arranged in stages,
+// which must agree with real time.
 #include <algorithm>
 #include <set>
 #include <string_view>
@@ -11,14 +11,14 @@
 namespace linearizability {
 namespace {
 
-// A step of the object's life: first its writes, in any order, then the reads that saw just this.
+// One state of the object: the writes that produced it, in any order, then the reads that saw it.
 struct Stage {
   std::vector<size_t> writes;
   std::vector<size_t> reads;
   bool needs_filler = false;  // Some write of unknown outcome took place here, no matter which.
 };
 
-// Runs through the stages, giving each call the earliest time that what precedes it leaves.
+// Walks the stages and gives each call the earliest time that its predecessors allow.
 class Timeline {
  public:
   explicit Timeline(const Calls& calls) : calls_(calls) {}
@@ -64,7 +64,7 @@ class Timeline {
 
   const Calls& calls_;
   int64_t now_ = INT64_MIN;
-  size_t latest_ = 0;  // The call that made it as late as this.
+  size_t latest_ = 0;  // The call that last advanced the time.
 };
 
 std::optional<size_t> ParseCount(const std::string& text) {
@@ -136,8 +136,7 @@ bool IsPlainElement(const std::string& element) {
   return !element.empty() && element.find(',') == std::string::npos;
 }
 
-// A list to which each element is pushed once. The longest answer to LRANGE is what all others are
-// the beginning of.
+// A list to which each element is pushed once. Every LRANGE reply must be a prefix of the longest.
 class AppendOnlyList {
  public:
   explicit AppendOnlyList(const Calls& calls) : calls_(calls), sequence_(calls) {}
@@ -193,7 +192,7 @@ class AppendOnlyList {
     return write ? sequence_.PlaceWrite(call, *length) : sequence_.PlaceRead(call, *length);
   }
 
-  // The element at that place of the longest list was pushed once, and by its answer there.
+  // Checks that this element of the longest list was pushed once, with a reply that fits its index.
   std::optional<Finding> PlaceElement(size_t place, std::unordered_set<size_t>& seen) {
     const std::string element(longest_[place]);
     const auto found = pushes_.find(element);
@@ -301,7 +300,7 @@ std::optional<Finding> CheckGrowingSet(const Calls& calls) {
     present = members;
     present_call = call;
   }
-  stages.emplace_back();  // What was added after the last read.
+  stages.emplace_back();  // For members added after the last read.
   for (const auto& [member, add] : adds) {
     if (calls[add].is_known() && !seen.contains(add)) stages.back().writes.push_back(add);
   }

@@ -1,5 +1,5 @@
-// What clients asked and were told, in the order of one clock: the input of the linearizability
-// checker. The simulator fills it in virtual time, the crash test from real processes.
+// The input of the linearizability checker: clients' requests and replies, timed by one clock. The
+// simulator records it in virtual time, and the crash test from real processes.
 #pragma once
 
 #include <cstdint>
@@ -19,8 +19,8 @@ struct Operation {
   // Any unit, one clock for all clients of a history. `returned` counts for kDone only.
   int64_t invoked = 0;
   int64_t returned = 0;
-  // Linearizability is local: operations on different objects are checked apart from each other.
-  // A key, or what stands for all keys that one transaction touches ("{bank}").
+  // A key, or a name for all keys of a transaction ("{bank}"). Linearizability is local, so each
+  // object is checked separately.
   std::string object;
   // Names of Redis commands on that object, or of a transaction that the model knows:
   // {"SET","5"} {"GET"} {"INCRBY","1"} {"RPUSH","a"} {"LRANGE"} {"LPOP"} {"SADD","a"} {"SMEMBERS"}

@@ -87,7 +87,7 @@ bool ParseOutcome(std::string_view field, Outcome& outcome) {
   return false;
 }
 
-// What is wrong with the line, or nothing.
+// Returns an error message, or an empty string on success.
 std::string ParseLine(std::string_view line, Operation& operation) {
   const std::vector<std::string_view> fields = SplitFields(line);
   if (fields.size() < 7) return "fewer than 7 fields";

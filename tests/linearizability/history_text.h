@@ -7,9 +7,9 @@
 //   4 1210 - unknown {b}reg:1 - SET 6
 //   4 1910 - not-executed {b}reg:1 - SET 7
 //
-// `client` and the times are decimal; `returned` and `reply` are "-" unless the outcome is done. In
-// the other fields a byte outside '!'..'~', and '%', stands as %XX (hexadecimal), and an empty one
-// is "%". Empty lines and lines that begin with '#' say nothing.
+// `client` and the times are decimal. `returned` and `reply` are "-" unless the outcome is done.
+// Other fields escape '%' and bytes outside '!'..'~' as %XX, and an empty field is "%". Empty lines
+// and lines that begin with '#' are ignored.
 #pragma once
 
 #include <string>
@@ -19,13 +19,13 @@
 
 namespace linearizability {
 
-// One line, with its line feed: what a recorder appends.
+// Returns one line, including its line feed.
 std::string ToLine(const Operation& operation);
 std::string ToText(const History& history);
 
 struct ParsedHistory {
   History history;
-  std::string error;  // Empty, or what is wrong with the first bad line, with its number.
+  std::string error;  // Describes the first bad line, with its number; empty on success.
 };
 
 // A last line without line feed is an error: its recorder died in the middle of it.

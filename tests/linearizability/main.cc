@@ -1,6 +1,5 @@
-// check-history <file>...: whether the operations in all the files together, which share one clock,
-// are linearizable. Exits with 0 if they are, 1 if not or not known to be, 2 if a file cannot be
-// read.
+// check-history <file>... checks the combined operations of the files, which must share one clock.
+// Exits with 0 if they are linearizable, 1 if not or undecided, and 2 if a file cannot be read.
 #include <cstdio>
 #include <fstream>
 #include <iterator>

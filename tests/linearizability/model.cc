@@ -33,7 +33,7 @@ std::string Join(const Texts& texts) {
 
 bool IsAbsent(const State& state) { return std::holds_alternative<std::monostate>(state); }
 
-// Whether a command on values of type T gets an error: the key holds something else.
+// Whether the key holds a type other than T.
 template <typename T>
 bool IsWrongType(const State& state) {
   return !IsAbsent(state) && !std::holds_alternative<T>(state);
@@ -273,7 +273,7 @@ std::string TypeReply(const Command&, const State& state) {
 
 struct Row {
   std::string_view name;
-  size_t words_min, words_max;  // The name counts.
+  size_t words_min, words_max;  // Including the command name.
   std::string (*reply)(const Command&, const State&);
   void (*apply)(const Command&, State&);  // Null: a read.
 };
@@ -325,7 +325,7 @@ bool IsOpenKnown(const Command& command) {
   return true;
 }
 
-// Each with its size before it, so that no two lists look alike.
+// Prefixes the size, so that different lists have different encodings.
 void AddTo(std::string& bytes, std::string_view text) {
   bytes += std::to_string(text.size());
   bytes += ':';

@@ -1,10 +1,11 @@
-// The part of Redis that histories speak of, for one object: what each command does to its state
-// and what it answers. Deliberately plain, so that it can be believed.
+// A sequential model of one Redis object: each command's effect and reply. It is kept simple so
+// that it is easy to trust.
 //
-//   string   SET v [NX|XX]   GET   GETSET v   SETNX v   INCR   DECR   INCRBY n   DECRBY n   APPEND
-//   v list     RPUSH v...   LPUSH v...   RPOP   LPOP   LLEN   LRANGE (the whole of it) set SADD
-//   v...   SREM v...   SCARD   SISMEMBER v   SMEMBERS bank     OPEN name balance... creates or
-//   resets accounts          -> OK
+//   string   SET v [NX|XX]   GET   GETSET v   SETNX v   INCR   DECR   INCRBY n   DECRBY n
+//            APPEND v
+//   list     RPUSH v...   LPUSH v...   RPOP   LPOP   LLEN   LRANGE (the whole list)
+//   set      SADD v...   SREM v...   SCARD   SISMEMBER v   SMEMBERS
+//   bank     OPEN name balance...              creates or resets accounts          -> OK
 //            TRANSFER from to amount           one MULTI, balances may go negative -> from,to after
 //            TRANSFER from to amount CHECKED   the same; refuses to overdraw       -> or "refused"
 //            BALANCES [name...]                of the named, or all by name        -> 5,(nil),7
@@ -27,26 +28,26 @@ namespace linearizability {
 
 using Command = std::vector<std::string>;
 
-// What a key holds; of a bank, the balances.
+// The value of a key, or the balances of a bank.
 using List = std::deque<std::string>;
 using Set = std::set<std::string>;
 using Bank = std::map<std::string, int64_t>;
 using State = std::variant<std::monostate, std::string, List, Set, Bank>;
 
-// Whether the model knows the command, with this number of arguments and these numbers in it.
+// Whether the model supports the command with these arguments.
 bool IsKnown(const Command& command);
 
-// Whether it changes no state, ever. Only of known commands.
+// Whether the command never changes the state. Requires IsKnown.
 bool IsRead(const Command& command);
 
-// What a known command would answer in that state, and what it would make of the state.
+// The reply to a command in a state, and its effect on the state. Both require IsKnown.
 std::string Reply(const Command& command, const State& state);
 void Apply(const Command& command, State& state);
 
-// Whether `recorded` may stand for what the model answered.
+// Whether `recorded` is an acceptable form of the model's reply.
 bool Agrees(const Command& command, const std::string& answered, const std::string& recorded);
 
-// Two states that are the same have the same; others practically never (128 bits).
+// A 128-bit hash of a state. Collisions are negligible.
 struct Fingerprint {
   uint64_t low = 0;
   uint64_t high = 0;
@@ -54,7 +55,7 @@ struct Fingerprint {
 };
 Fingerprint FingerprintOf(const State& state);
 
-// For a person; long states are cut.
+// For reports. Truncates long states.
 std::string ToString(const State& state);
 
 }  // namespace linearizability

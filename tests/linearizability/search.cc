@@ -36,15 +36,15 @@ size_t SizeOf(const State& state) {
   return 1;
 }
 
-// A depth-first search through the returns in the order of time. At each return its call must have
-// taken effect: if it has not yet, it does so now, if need be after other calls that are open, as
-// few of them as possible ("just in time"). A configuration (which return, which open calls have
-// taken effect, which state) is never looked at twice: what follows depends on nothing else.
+// A depth-first search over the returns in time order. A call must have taken effect by its return.
+// If it has not, it takes effect then, after as few other open calls as possible ("just in time").
+// A configuration consists of the return, the open calls that have taken effect, and the state. It
+// determines the rest of the search, so none is visited twice.
 //
-// Calls of unknown outcome stay open for ever, so that blind trials would multiply. One of them is
-// therefore *loose* until a later call needs it: an order in which it could as well take effect
-// after that call is left out, since the one with it later is looked at, too. And the whole search
-// is made with at most one, then two, and so on of them at each return, for wrong turns are many.
+// Calls of unknown outcome stay open forever, which would multiply the orders to try. Such a call
+// is therefore *loose* until a later call needs it. The search skips an order if a loose call could
+// equally take effect later, because it tries that order too. It also deepens iteratively, allowing
+// one, then two, and so on of these calls per return, because most branches fail.
 class Searcher {
  public:
   Searcher(const Calls& calls, const Limits& limits) : calls_(calls), limits_(limits) { Prepare(); }
@@ -77,15 +77,15 @@ class Searcher {
   // Calls that take effect one after the other ahead of the one that is due.
   struct Attempt {
     std::vector<size_t> path;
-    size_t loose_begin = 0;  // Where in `path` those begin that nothing has needed yet.
+    size_t loose_begin = 0;  // The index in `path` of the first loose call.
     bool tried = false;
   };
 
-  // What is possible at one return, from one configuration.
+  // The alternatives at one return, from one configuration.
   struct Frame {
     size_t due = 0;              // Which return: an index in returns_.
-    size_t order_size = 0;       // Of order_, when the frame was entered.
-    std::optional<State> state;  // Kept in some frames only: big states would be too many.
+    size_t order_size = 0;       // The size of order_ when the frame was entered.
+    std::optional<State> state;  // Only some frames keep it, to save memory.
     // Attempts with n calls of unknown outcome in levels[n], in order of length.
     std::vector<std::vector<Attempt>> levels{{Attempt()}};
     size_t level = 0;  // The next one to look at.
@@ -171,8 +171,8 @@ class Searcher {
     }
   }
 
-  // Whether this configuration is a new one. `loose` calls restrict what may follow, depending on
-  // the state before them.
+  // Records the configuration and returns whether it is new. `loose` calls restrict what may
+  // follow, depending on the state before them.
   bool Remember(size_t due, const State& state, const std::vector<size_t>& loose,
                 const State& firm) {
     steps_ += SizeOf(state) / 64;
@@ -191,7 +191,7 @@ class Searcher {
     return true;
   }
 
-  // Goes on behind return `due` - 1. True: all is explained.
+  // Continues after return `due` - 1. Returns true if all calls are explained.
   bool Enter(size_t due, State state) {
     while (true) {
       while (due < returns_.size() && taken_[returns_[due]]) ++due;
@@ -227,7 +227,7 @@ class Searcher {
     return state;
   }
 
-  // One step of the search. True: all is explained.
+  // Takes one step of the search. Returns true if all calls are explained.
   bool Advance() {
     Frame& frame = frames_.back();
     while (order_.size() > frame.order_size) Untake();
@@ -248,7 +248,7 @@ class Searcher {
     }
     attempt.tried = true;
     const size_t due = returns_[frame.due];
-    if (!taken_[due]) {  // It is, if it is a read that fitted behind the path.
+    if (!taken_[due]) {  // A read that fits after the path has already been taken.
       if (!Fits(due, state)) {
         NoteDeadEnd(frame.due, state);
         return false;
@@ -260,7 +260,7 @@ class Searcher {
     return Enter(frame.due + 1, std::move(state));
   }
 
-  // Takes the calls of an attempt, and leaves the loose ones and the state before them at hand.
+  // Applies an attempt's calls, and saves the loose calls and the state before them.
   State Follow(const Attempt& attempt) {
     State state = StateOfTop();
     loose_.clear();
@@ -273,8 +273,8 @@ class Searcher {
     return state;
   }
 
-  // Whether each loose call has to take effect before this one, which fits the state behind them:
-  // not so, if it fits without, and the loose one after it leads to the same state.
+  // Whether every loose call must precede `call`, which fits the state after them. A loose call
+  // need not if `call` fits without it, and applying it afterwards gives the same state.
   bool IsNeededBy(size_t call, const State& state) {
     if (loose_.empty()) return true;
     State with = state;
@@ -304,7 +304,7 @@ class Searcher {
       Apply(calls_[call].command, next);
       AddAttempt(call, {}, std::move(next));
     }
-    // Of those with one and the same effect the oldest goes first.
+    // Among calls with the same effect, try the oldest first.
     for (size_t i = 0; i < unknown_.size(); ++i) {
       if (used_[i] == unknown_[i].size()) continue;
       const size_t call = unknown_[i][used_[i]];
@@ -316,7 +316,7 @@ class Searcher {
       ++steps_;
       State next = state;
       Apply(calls_[call].command, next);
-      // What nobody was told of and what changes nothing may as well never have happened.
+      // A call of unknown outcome that changes nothing can be treated as never executed.
       if (FingerprintOf(next) == FingerprintOf(state)) continue;
       if (loose_.empty()) firm_ = state;
       std::vector<size_t> loose = loose_;
@@ -325,7 +325,7 @@ class Searcher {
     }
   }
 
-  // With one more call, which has led to `state`.
+  // Adds an attempt that is extended by `call`, which has led to `state`.
   void AddAttempt(size_t call, std::vector<size_t> loose, State state) {
     Frame& frame = frames_.back();
     const size_t order_size = order_.size();
@@ -360,7 +360,7 @@ class Searcher {
     top_.reset();
   }
 
-  // Keeps what a person needs of the furthest that any order came.
+  // Records the furthest point that any order has reached, for the report.
   void NoteDeadEnd(size_t due, const State& state) {
     constexpr size_t kStates = 6;
     if (due < furthest_ || (due == furthest_ && dead_ends_.size() >= kStates)) return;
@@ -388,22 +388,22 @@ class Searcher {
   const Limits limits_;
 
   std::vector<size_t> returns_;               // Known calls by the time of their return.
-  std::vector<size_t> open_;                  // Of all returns, one behind the other.
-  std::vector<size_t> open_begin_;            // Where those of each return begin in open_.
-  std::vector<std::vector<size_t>> unknown_;  // Writes of unknown outcome, those alike together.
-  std::vector<size_t> class_of_;              // Of each unknown write: which list of unknown_.
-  std::vector<Fingerprint> keys_;             // Of each call, to tell sets of calls apart.
+  std::vector<size_t> open_;                  // The open calls of all returns, concatenated.
+  std::vector<size_t> open_begin_;            // Each return's offset in open_.
+  std::vector<std::vector<size_t>> unknown_;  // Writes of unknown outcome, grouped by effect.
+  std::vector<size_t> class_of_;              // Each unknown write's index in unknown_.
+  std::vector<Fingerprint> keys_;             // One per call, for hashing sets of calls.
 
-  std::vector<size_t> order_;  // What has taken effect in the present configuration.
+  std::vector<size_t> order_;  // The calls applied in the current configuration.
   std::vector<bool> taken_;
-  std::vector<size_t> used_;  // How many of each list in unknown_.
+  std::vector<size_t> used_;  // The number of calls applied from each group in unknown_.
   Fingerprint used_set_;
-  std::vector<size_t> loose_;  // At the end of order_, and the state before them.
+  std::vector<size_t> loose_;  // The loose calls at the end of order_.
   State firm_;
   std::vector<Frame> frames_;
-  size_t levels_max_ = 0;     // Of each frame, in this run.
-  bool left_out_ = false;     // Whether that left anything out.
-  std::optional<State> top_;  // Of the last frame, if at hand.
+  size_t levels_max_ = 0;     // The limit per frame in this pass.
+  bool left_out_ = false;     // Whether the limit excluded an attempt.
+  std::optional<State> top_;  // The last frame's state, if cached.
   size_t since_kept_ = 1;
   std::unordered_set<Fingerprint, FingerprintHash> seen_;
 

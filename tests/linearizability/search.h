@@ -1,5 +1,6 @@
-// The general check: a search for an order of the calls that the model explains. Takes any commands
-// that the model knows; exponential at worst, so bounded. Inner to the checker.
+// The general check searches for an order of the calls that the model explains. It accepts all
+// commands of the model. It is bounded, because its worst case is exponential. Internal to the
+// checker.
 #pragma once
 
 #include <optional>
@@ -11,7 +12,7 @@ namespace linearizability {
 
 struct SearchResult {
   std::optional<Finding> finding;  // None: a limit was reached first.
-  Finding furthest;                // Then, how far it came: a violation, for all it knows.
+  Finding furthest;  // After a limit: the furthest point reached, as a possible violation.
   uint64_t steps = 0;
 };
 
