@@ -17,7 +17,7 @@ struct CloseFile {
 };
 
 void Must(bool ok) {
-  if (!ok) std::abort();  // Of a test's own making.
+  if (!ok) std::abort();  // A bug in the test.
 }
 
 void AddExtension(X509* certificate, X509* issuer, int kind, const std::string& value) {

@@ -16,8 +16,8 @@ class Authority {
 
   // The authority's own certificate, as PEM.
   void WriteCertificate(const std::string& path) const;
-  // A new key and its certificate, which ends `seconds` from now. `usage`: its extendedKeyUsage, if
-  // it is to have one.
+  // Writes a new key and a certificate that expires in `seconds`. `usage` is the optional
+  // extendedKeyUsage.
   void Issue(const std::string& certificate_path, const std::string& key_path, long seconds = 3600,
              const std::string& usage = "") const;
 
@@ -32,7 +32,7 @@ class Authority {
   using Certificate = std::unique_ptr<x509_st, FreeCertificate>;
 
   static Key NewKey();
-  // Signed by itself if there is no authority yet.
+  // Self-signs if there is no authority yet.
   Certificate Sign(const Key& key, const std::string& name, long seconds,
                    const std::string& usage = "") const;
 

@@ -1,4 +1,4 @@
-// A node's TLS settings, with files of an authority of its own that are gone with this.
+// A node's TLS settings, with temporary certificate files from a private authority.
 #pragma once
 
 #include <doctest/doctest.h>
