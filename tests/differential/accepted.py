@@ -1,4 +1,4 @@
-"""What differs on purpose, and why: differences.toml."""
+"""Reads the intended differences and their reasons from differences.toml."""
 
 import fnmatch
 import pathlib
@@ -15,7 +15,7 @@ def include_standalone() -> None:
 
 
 def why(command, kind="", theirs=None):
-    """The reason why a command may differ in this way, or None. `theirs`: what Redis answered."""
+    """Returns the reason why a command may differ in this way, or None. `theirs` is Redis's reply."""
     for row in ROWS:
         if "redis" in row and (theirs is None or not fits(show(theirs), row["redis"])):
             continue

@@ -1,4 +1,4 @@
-"""Which command comes next, and wrapped in what: alone, in MULTI, or called by Lua."""
+"""Chooses the next command and how to send it: alone, in MULTI, or from Lua."""
 
 import dataclasses
 import re
@@ -9,9 +9,9 @@ from syntax import Writer
 from words import Key, Words
 
 DATA_GROUPS = {"string", "bitmap", "hyperloglog", "hash", "list", "set", "sorted-set", "geo", "stream", "generic"}
-# Not here: they leave the server, wait for replicas, or go through all that there is (data.py scans).
+# Excluded here: these contact other servers, wait for replicas, or iterate over everything (data.py tests scans).
 ELSEWHERE = {"migrate", "wait", "pfselftest", "pfdebug", *SCANS}
-# Most calls find something only if as many others put it there.
+# Calls that create data. Without enough of them, most other calls would find nothing.
 BUILDERS = """
 set <k> <v>
 hset <k> <m> <v> <m> <v> <m> <v>
@@ -32,7 +32,7 @@ pfadd <k> <v> <v> <m> <m>
 setbit <k> <bit> 1
 set <k> <v>
 """.strip().splitlines()
-# Keys that die soon, and a call that gives them the time to.
+# Calls that make keys expire soon, and a call that waits for the expiry.
 DYING = """
 set <k> <v> px 1|5|10
 psetex <k> 1|5 <v>
@@ -50,9 +50,9 @@ class Step:
     """One call, or a whole transaction."""
 
     words: list
-    about: list | None = None  # Says how to compare, if other words than those that are sent.
+    about: list | None = None  # The words that select the comparison, if they differ from those sent.
     transaction: bool = False  # Then `words` is a list of calls.
-    dying: bool = False  # The key has but some ms to live, if any.
+    dying: bool = False  # The key expires within milliseconds, or already has.
 
     def wires(self):
         return [["MULTI"], *self.words, ["EXEC"]] if self.transaction else [self.words]
@@ -61,11 +61,11 @@ class Step:
         return "; ".join(" ".join(map(quoted, words)) for words in self.wires())
 
     def command(self):
-        """The words to judge it by; of a transaction those of its first call."""
+        """Returns the words that select the comparison. For a transaction, they are those of its first call."""
         return self.words[0] if self.transaction else self.about or self.words
 
     def difference(self, theirs, ours):
-        """Both replies, one for each wire, and the words they belong to, if they are not the same."""
+        """Returns the first pair of differing replies, with the call that caused them."""
         for words, a, b in zip(self.wires(), theirs, ours):
             if not same(["multi"] if self.transaction else self.command(), a, b):
                 if not self.transaction:
@@ -109,7 +109,7 @@ class Calls:
         return f"{first}|{second}" if first in CONTAINERS and second.isalpha() else first
 
     def tire_of(self, name):
-        """It differs, and has been reported: let others have their turn."""
+        """Chooses a command less often after its difference has been reported."""
         if name in self.weights:
             self.weights[name] *= 0.3
 
@@ -117,7 +117,7 @@ class Calls:
         return self.random.choices(list(self.weights), list(self.weights.values()))[0]
 
     def one(self):
-        """A call of some command, mostly a right one."""
+        """Returns a random call, usually a valid one."""
         if self.random.random() < 0.3:
             return self.from_pattern(self.random.choice(self.builders))
         name = self.name()
@@ -131,7 +131,7 @@ class Calls:
         return tame(among_equal_scores(self.apart(words)))
 
     def apart(self, words):
-        """GT and LT look at a deadline that was counted from an earlier moment: the same number again is no tie."""
+        """Avoids repeating a TTL with GT or LT: the old deadline started earlier, so equal TTLs are no reliable tie."""
         lower = [word.lower() for word in words]
         compares = lower[0] in ("expire", "pexpire") and {"gt", "lt"} & set(lower[3:])
         if compares and re.fullmatch(r"[1-9]\d{0,10}", words[2]):
@@ -161,7 +161,7 @@ class Calls:
         return steps
 
     def steps(self):
-        """One call and what it takes around it."""
+        """Generates one call and the supporting steps that it needs."""
         if self.random.random() < 0.002 and "blpop" not in self.missing:
             yield Step(self.from_pattern(self.random.choice(DYING)), dying=True)
             yield Step(PAUSE)
@@ -180,13 +180,13 @@ class Calls:
 
     def from_lua(self, words):
         keys = [word for word in words if isinstance(word, Key)]
-        # Lua keeps the maps of RESP3 in an order of its own.
+        # Lua reorders RESP3 maps.
         scripts = SCRIPTS[:-1] if words[0].lower() in ("xinfo", "xread", "xreadgroup") else SCRIPTS
         return ["EVAL", self.random.choice(scripts), str(len(keys)), *keys, *words]
 
     def transaction(self, words):
         inner = [words]
-        # Nothing comes behind a call whose outcome is chance.
+        # A call with a random outcome ends the transaction.
         while self.random.random() < 0.5 and not list(self.aftermath(inner[-1])):
             inner.append(self.one())
         yield Step(inner, transaction=True)
@@ -194,14 +194,14 @@ class Calls:
 
     @staticmethod
     def aftermath(words):
-        """What chance or the clock has changed is different in each server."""
+        """Yields cleanup for a call whose effect depends on randomness or the clock, and so differs between servers."""
         name = words[0].lower()
         if name == "spop" or name == "xadd" and "*" in words or in_any_order(words):
             yield Step(["DEL", "none", *(word for word in words if isinstance(word, Key))])
 
 
 def among_equal_scores(words):
-    """Ranges by name mean nothing where scores differ; in "flat" none do."""
+    """Lexicographic ranges are undefined if scores differ. All scores in the key "flat" are equal."""
     lower = [word.lower() for word in words]
     if not lower[0].endswith(("bylex", "lexcount")) and "bylex" not in lower:
         return words
@@ -209,7 +209,7 @@ def among_equal_scores(words):
     return [Key("flat") if at >= first and isinstance(word, Key) else word for at, word in enumerate(words)]
 
 
-# Where Redis would take gigabytes: the place of a number, and the range that it must not be in.
+# Arguments that would make Redis allocate gigabytes: the argument's index, and the range to avoid.
 GREEDY = {
     "srandmember": (2, -(2**63) + 1, -1000),
     "hrandfield": (2, -(2**63) + 1, -1000),
@@ -219,7 +219,7 @@ GREEDY = {
 }
 
 
-# Keys that die within these milliseconds are there or not by chance; those of DYING are waited for.
+# Keys that expire within this many milliseconds make results depend on timing. DYING waits for its keys instead.
 SOON = 60_000
 
 

@@ -22,7 +22,7 @@ from waiting import Waiting
 from watching import Watching
 from wire import Connection
 
-# Each takes its turn.
+# Rounds cycle through these kinds.
 KINDS = (Data, Data, Messages, Data, Sessions, Data, Waiting, Watching,
          Payloads, OldPayloads, Databases)
 
@@ -53,7 +53,7 @@ class Campaign:
             self.rounds += 1
 
     def divergences(self):
-        """What was found and is not meant to be, most frequent first."""
+        """Returns the unintended differences, most frequent first."""
         found = sorted(self.findings.all.values(), key=lambda one: -one.count)
         return [one for one in found
                 if accepted.why(one.difference.command, one.difference.kind, one.difference.theirs) is None]
@@ -71,7 +71,7 @@ class Campaign:
 
 @contextlib.contextmanager
 def both_servers(options):
-    """Each with a folder of its own, until the end."""
+    """Runs both servers, each in its own folder, until the context ends."""
     with contextlib.ExitStack() as stack:
         folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="loomcache-diff-"))
         servers: list[Server] = []
@@ -79,7 +79,7 @@ def both_servers(options):
         for binary, *more in ((options.reference, "--enable-debug-command", "yes"), (options.binary,)):
             if servers and getattr(options, "standalone", False):
                 accepted.include_standalone()
-                Connection(servers[0].port).ask("CONFIG", "SET", "appendonly", "yes")  # As the nodes have it.
+                Connection(servers[0].port).ask("CONFIG", "SET", "appendonly", "yes")  # Matches the nodes' setting.
                 fleet = replicated.LoomCache(binary, ["--save", ""])
                 servers.append(ThreeNodes(stack.enter_context(fleet)))
                 break
@@ -100,7 +100,7 @@ def compare(servers, options):
 
 
 def between(options):
-    """Two servers that run already."""
+    """Compares two servers that are already running."""
     return compare([Server(None, options.port_a), Server(None, options.port_b)], options)
 
 

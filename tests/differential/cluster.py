@@ -1,4 +1,4 @@
-"""A cluster of three nodes on this machine, whose nodes can be killed and brought back."""
+"""A local cluster of three nodes that can be killed and restarted."""
 
 import os
 import pathlib
@@ -25,7 +25,7 @@ ENCODINGS = [
 
 
 def free_base():
-    """Neighbouring ports that nobody listens on, nor on those 10000 above: all below the ephemeral ones."""
+    """Finds consecutive free ports whose bus ports (+10000) are free too, all below the ephemeral range."""
     for base in range(13100, 14000, 10):
         ports = [base + i + above for i in range(NODES) for above in (0, 10000)]
         try:
@@ -65,7 +65,7 @@ class Cluster:
         self.killed.add(i)
 
     def stop(self):
-        """All at once. Those that the test killed and did not start again have ended as they should."""
+        """Stops all nodes concurrently. Skips the exit check for nodes that the test killed and did not restart."""
         running = {i: self.processes[i] for i in range(NODES) if i not in self.killed}
         for one in running.values():
             process.ask_to_stop(one)
@@ -79,7 +79,7 @@ class Cluster:
         return Connection(self.base + i)
 
     def wait_ready(self):
-        """Every partition is led, and every node runs and is reachable."""
+        """Waits until every partition has a leader and every node is reachable."""
         deadline = time.monotonic() + 60
         while time.monotonic() < deadline:
             for i, one in self.processes.items():

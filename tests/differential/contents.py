@@ -1,4 +1,4 @@
-"""All that the servers hold, key by key, in a form that does not hang on how they keep it."""
+"""Reads the contents of the servers key by key, in a form that does not depend on the encoding."""
 
 from replies import is_error, pairs, without_clock
 
@@ -28,7 +28,7 @@ def canonical(kind, reply):
 
 
 def differing(pair):
-    """The first key that does not hold the same in both servers: (key, one, other), or None."""
+    """Returns the first key that differs between the servers as (key, one, other), or None."""
     names = pair.keys()
     if names[0] != names[1]:
         key = min(set(names[0]) ^ set(names[1]))
@@ -55,7 +55,7 @@ def first_difference(known, theirs, ours):
         if canonical(kind, a) != canonical(kind, b):
             return key, a, b
         a, b = theirs[2 * n + 1], ours[2 * n + 1]
-        # At the end of all clocks copies are made a little shorter: see tools/copy-from-redis.
+        # tools/copy-from-redis slightly shortens deadlines near the largest possible time.
         if abs(int(a[1]) - int(b[1])) > (1500 if int(a[1]) < 1 << 62 else 10_000):
             return f"{key} (time to live)", a, b
     return None

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""tools/copy-from-redis, from a Redis that is written to, to LoomCache, on to a cluster, and back to a Redis.
+"""Tests tools/copy-from-redis: from a Redis under writes to LoomCache, then to a cluster, and back to Redis.
 
     tests/differential/copying.py --binary build/release/loomcache [--seed 1]
 
-All must hold the same. Exits with 1 if they do not.
+Exits with 1 unless all servers end up with the same data.
 """
 
 import argparse
@@ -29,7 +29,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tools"))
 from loomtools.reference import is_comparable  # noqa: E402
 
 TOOL = pathlib.Path(__file__).resolve().parents[2] / "tools" / "copy-from-redis"
-SKIPPED = 77  # As ctest knows it.
+SKIPPED = 77  # ctest's SKIP_RETURN_CODE.
 KEYS = 3000
 DATABASES = 16
 WRITING_S = 1.5
@@ -40,19 +40,19 @@ def copy(old, new, *options, **more):
 
 
 def await_step(copying):
-    """Until it takes over changes."""
+    """Waits until the tool follows changes."""
     for line in copying.stdout:
         if line.startswith("in step"):
             return
 
 
 def write(server, calls):
-    """Any calls, right and wrong ones, for some seconds."""
+    """Sends random valid and invalid calls for a few seconds."""
     client = Connection(server.port)
     deadline = time.monotonic() + WRITING_S
     while time.monotonic() < deadline:
         client.exchange([words for step in calls.batch(40) for words in step.wires()])
-        time.sleep(0.01)  # The copy is to have a chance to see what is between.
+        time.sleep(0.01)  # Lets the tool see intermediate states.
 
 
 def check(copying):
@@ -82,9 +82,9 @@ def run(options, folder, stack):
     copying.send_signal(signal.SIGINT)
     check(copying)
     pair = Pair(first, ours)
-    for database in reversed(range(DATABASES)):  # Of which a cluster takes the first.
+    for database in reversed(range(DATABASES)):  # A cluster receives only the first database.
         pair.exchange([["SELECT", str(database)]])
-        # PFCOUNT keeps its result in the value, and tells nobody.
+        # PFCOUNT caches its result in the value without a notification.
         pair.exchange([["PFCOUNT", key] for key in pair.keys()[0]])
         if found := differing(pair):
             return found
@@ -92,7 +92,7 @@ def run(options, folder, stack):
             pair.exchange([["FLUSHDB"]])
     cluster.wait_ready()
     check(copy(ours.port, cluster.base))
-    # Leaderships of a young cluster may move meanwhile: the tool asks to begin anew then.
+    # Leaders may still move in a new cluster. The tool then asks to be restarted.
     attempts = 5
     while copy(cluster.base, last.port, "--replace").wait(timeout=60) != 0:
         attempts -= 1

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""tools/copy-from-redis, from a Redis whose CONFIG is blocked, as that of managed services is.
+"""Tests tools/copy-from-redis with a Redis that blocks CONFIG, as managed services do.
 
     tests/differential/copying_blocked.py --binary build/release/loomcache
 
@@ -20,14 +20,14 @@ from servers import Server, free_port
 from wire import Connection
 
 TOOL = pathlib.Path(__file__).resolve().parents[2] / "tools" / "copy-from-redis"
-SKIPPED = 77  # As ctest knows it.
+SKIPPED = 77  # ctest's SKIP_RETURN_CODE.
 RENAMED = ("--rename-command", "CONFIG", "")
 DENIED = ("--user", "default", "on", "nopass", "~*", "&*", "+@all", "-config")
 UNFOLLOWED = "does not tell of changes"
 
 
 class Case:
-    """An old server with these options, and a new one."""
+    """A source server with these options, and a target server."""
 
     def __init__(self, binary: str, folder: str, stack: contextlib.ExitStack, *options: str) -> None:
         self.ports = []
@@ -63,7 +63,7 @@ def follows(case: Case) -> list[str]:
 
 
 def copies_once(case: Case) -> list[str]:
-    """Events are off, or not for all types: that is said, and what there is is copied, also with --follow."""
+    """If events are off or incomplete, the tool says so and copies the data once, even with --follow."""
     copying = case.copy("--follow")
     errors = copying.communicate(timeout=60)[1]
     if copying.returncode != 0 or UNFOLLOWED not in errors or case.keys() != {b"before"}:

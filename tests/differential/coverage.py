@@ -1,4 +1,4 @@
-"""docs/commands.md: every command of Redis 7.0.15, what COMMAND says of it, and whether it is the same here."""
+"""Generates docs/commands.md, which compares COMMAND's output for every command of Redis 7.0.15 with ours."""
 
 import pathlib
 
@@ -8,8 +8,8 @@ from wire import Connection
 FILE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "commands.md"
 
 FIELDS = ("arity", "flags", "first key", "last key", "step", "categories", "tips", "key specs")
-PROSE = ("summary", "complexity", "replaced_by")  # Of COMMAND DOCS. We word these ourselves.
-COUNTED = ("Commandstats", "Errorstats", "Latencystats", "Keyspace")  # Sections that hang on what was done.
+PROSE = ("summary", "complexity", "replaced_by")  # COMMAND DOCS fields that we word ourselves.
+COUNTED = ("Commandstats", "Errorstats", "Latencystats", "Keyspace")  # Sections that depend on earlier commands.
 HEAD = """# Commands
 
 `tools/diff-test --coverage` generates this page from `COMMAND INFO` and `COMMAND DOCS` of LoomCache and of
@@ -19,7 +19,7 @@ the replies; intended differences come from `tests/differential/differences.toml
 
 
 def canonical(reply):
-    """As Python has it, with sets sorted."""
+    """Converts a reply to Python values, with sets sorted."""
     sign, value = reply
     if sign == b"%":
         return {canonical(value[i]): canonical(value[i + 1]) for i in range(0, len(value), 2)}
@@ -30,7 +30,7 @@ def canonical(reply):
 
 
 def rows(port):
-    """COMMAND INFO's fields and COMMAND DOCS of each command and subcommand, without what stands below it."""
+    """Returns COMMAND INFO and COMMAND DOCS for each command and subcommand, without nested subcommands."""
     connection = Connection(port, 3)
     found = {}
 

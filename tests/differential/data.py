@@ -1,4 +1,4 @@
-"""Calls that read and change keys: many in one go, then the contents of both servers."""
+"""Sends batches of calls that read and change keys, then compares the contents of both servers."""
 
 import time
 
@@ -9,11 +9,11 @@ from wire import Lost, parse_all
 
 BATCHES = 12
 BATCH = 60
-SILENT = b"!"  # Stands for the type of a reply that did not come.
+SILENT = b"!"  # The type marker of a missing reply.
 
 
 class Data:
-    """One round begins with empty servers, so that whatever it finds can be shown from there."""
+    """Each round starts with empty servers, so that its findings can be reproduced."""
 
     def __init__(self, pair, calls, findings):
         self.pair, self.calls, self.findings = pair, calls, findings
@@ -34,7 +34,7 @@ class Data:
                 return
 
     def play(self, history, steps):
-        """Whether the servers hold different things now."""
+        """Runs the steps and returns whether the servers' contents now differ."""
         for at, found in self.differences(steps):
             self.calls.tire_of(found.command)
             if not self.findings.is_known(found):
@@ -48,7 +48,7 @@ class Data:
         return name not in self.calls.commands or "readonly" not in self.calls.commands[name].flags
 
     def differences(self, steps):
-        """Each step with other replies, by its place."""
+        """Finds the steps whose replies differ, with their indexes."""
         wires = [words for step in steps for words in step.wires()]
         self.compared += len(wires)
         try:
@@ -68,14 +68,14 @@ class Data:
                 yield at, Difference.of(*found)
 
     def who_is_silent(self, lost):
-        """What both said instead of a reply. They begin anew."""
-        time.sleep(0.2)  # One that crashes writes its report first.
+        """Describes how each server behaved when a reply was missing, and resets both."""
+        time.sleep(0.2)  # A crashing server writes its report first.
         ended = lost.port in self.pair.reset()
         said = (SILENT, b"has ended" if ended else str(lost).encode())
         return [said if server.port == lost.port else (b"+", b"answers") for server in self.pair.servers]
 
     def last_difference(self, steps):
-        """What the last of these steps is answered, if that differs."""
+        """Returns the difference between the replies to the last step, if any."""
         self.pair.flush()
         return next((found for at, found in self.differences(steps) if at == len(steps) - 1), None)
 
@@ -101,7 +101,7 @@ class Data:
         self.pair.exchange([words for step in steps for words in step.wires()], self.protocol)
 
     def scan(self, history):
-        """A whole scan, which each server may do in steps of its own."""
+        """Compares a complete scan. Each server may divide it into different steps."""
         name = self.random.choice([name for name in sorted(SCANS) if name not in self.calls.missing])
         words = self.calls.write(name)
         self.calls.used[name] = self.calls.used.get(name, 0) + 1
@@ -120,7 +120,7 @@ class Data:
 
 
 def scan_all(connection, words):
-    """All that a scan finds until its cursor is 0 again, in order and once; or the error."""
+    """Returns the sorted, distinct results of a complete scan, or the error."""
     at = 1 if words[0].lower() == "scan" else 2
     width = 2 if words[0].lower() in ("hscan", "zscan") else 1
     found = set()

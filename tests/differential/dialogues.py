@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Holds the dialogues of dialogues.txt with redis-server and with loomcache, and compares what all clients hear."""
+"""Runs the dialogues of dialogues.txt against redis-server and loomcache, and compares what each client receives."""
 
 import argparse
 import pathlib
@@ -37,7 +37,7 @@ class Dialogue:
     def __init__(self, port: int) -> None:
         self.port, self.clients, self.ids = port, {}, {}
         self.queueing: set[str] = set()  # Clients within MULTI, where PING would be queued.
-        self.named: set[str] = set()  # Those whose ids the server was given.
+        self.named: set[str] = set()  # Clients whose ids were sent to the server.
 
     def client(self, name: str) -> Connection:
         if name not in self.clients:
@@ -46,7 +46,7 @@ class Dialogue:
         return self.clients[name]
 
     def say(self, line: str) -> str:
-        """What the client of this line hears; nothing yet if it does not wait."""
+        """Sends the line and returns its client's reply, unless the line does not wait for one."""
         name, how, rest = line[0], line[1], line[2:]
         rest, _, wanted = rest.partition(" | ")
         client = self.client(name)

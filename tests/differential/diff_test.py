@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Patterns of calls, right and wrong ones, that COMMAND DOCS alone would not lead to: add yours.
+"""Patterns for valid and invalid calls that cannot be derived from COMMAND DOCS. Add new ones here.
 
-tools/diff-test sends them to redis-server and to loomcache and compares what comes of it; so does this file,
-with two servers that run already:
+tools/diff-test sends them to redis-server and loomcache and compares the results. This file does the same for two
+servers that are already running:
 
     tests/differential/diff_test.py --port-a 6379 --port-b 7001 --commands 'x*,sort'
 """
@@ -306,7 +306,7 @@ class Generator:
             words.append(token)
 
     def spoil(self, words):
-        """Leaves one argument out, adds one, or makes one nonsense."""
+        """Drops, adds or corrupts one argument."""
         at = self.random.randrange(1, len(words) + 1)
         kind = self.random.randrange(3)
         if kind == 0 and at < len(words):
@@ -327,7 +327,7 @@ class Generator:
         if kind == "i":
             return str(self.random.randrange(-3, 8))
         if kind == "count":
-            # Redis 7.0 fills its memory for a huge negative one: as many members, with repetitions.
+            # Redis 7.0 runs out of memory on a huge negative count, because it returns that many members.
             return choose([str(self.random.randrange(-6, 12)), str(2**62), str(2**63), str(-(2**63))])
         if kind == "n":
             edges = [2**63 - 1, -(2**63), 2**63, 2**62, -(2**62) - 1, 2**31, -(2**63) + 1, 2**29]
@@ -385,7 +385,7 @@ class Generator:
 
 
 def main():
-    """Against two servers that run already; tools/diff-test starts them itself."""
+    """Compares two running servers. tools/diff-test starts its own."""
     parser = argparse.ArgumentParser(description=__doc__.split("\n")[0])
     parser.add_argument("--port-a", type=int, required=True, help="the reference")
     parser.add_argument("--port-b", type=int, required=True)

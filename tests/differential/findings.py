@@ -1,4 +1,4 @@
-"""Differences that were found: each once, with the fewest calls that show it."""
+"""Collects each distinct difference once, with the fewest calls that reproduce it."""
 
 import dataclasses
 import os
@@ -7,16 +7,16 @@ import time
 import accepted
 from replies import kind_of_difference, name_of, show
 
-SHOWN = 400  # Signs of a reply; of longer ones those around the first difference.
+SHOWN = 400  # Characters shown of a reply, around the first difference.
 
 
 @dataclasses.dataclass
 class Difference:
     command: str
-    kind: str  # What two of them have in common when they are one.
+    kind: str  # Equal for duplicates of one difference.
     theirs: tuple
     ours: tuple
-    command_is_guess: bool = False  # Until there are few calls: it is the last one's.
+    command_is_guess: bool = False  # The last call's command is assumed until the steps are minimized.
 
     @staticmethod
     def of(words, theirs, ours):
@@ -49,7 +49,7 @@ class Findings:
         self.all = {}
 
     def add(self, difference, steps, find, where, seconds=4):
-        """`find(steps)` is what showed it, and is asked again whether fewer steps do."""
+        """Records a difference that `find(steps)` reported, and calls `find` again to minimize the steps."""
         if self.is_known(difference):
             return
 
@@ -71,7 +71,7 @@ class Findings:
         print(f"{difference.command} differs on purpose: {reason}" if reason else finding.text(), flush=True)
 
     def is_known(self, difference):
-        """Counts one more of it then."""
+        """Also counts the occurrence if the difference is known."""
         known = self.all.get((difference.command, difference.kind))
         if known and not difference.command_is_guess:
             known.count += 1

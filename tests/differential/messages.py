@@ -1,4 +1,4 @@
-"""What subscribers hear while keys change: keyspace notifications, in their order, and what is published."""
+"""Compares what subscribers receive while keys change: keyspace notifications, their order, and published messages."""
 
 import itertools
 
@@ -10,12 +10,12 @@ ROUNDS = 4
 CALLS = 60
 CLASSES = ("KEA", "KEAmn", "EA", "K$gl", "Elshzt", "AKx")
 MARK = "=mark="
-# Keys that expire are found at different times.
+# The servers detect expired keys at different times.
 UNTIMELY = (b"expired",)
 
 
 class Messages:
-    """One subscriber a server hears all; a mark is published after each call, to tell what belongs to it."""
+    """One subscriber per server receives everything. A mark published after each call delimits its messages."""
 
     def __init__(self, pair, calls, findings):
         self.pair, self.calls, self.findings, self.compared = pair, calls, findings, 0
@@ -35,7 +35,7 @@ class Messages:
         self.pair.exchange([["CONFIG", "SET", "notify-keyspace-events", ""]])
 
     def difference(self, steps):
-        """The first call after which the subscribers hear different things."""
+        """Finds the first call after which the subscribers receive different messages."""
         self.pair.exchange([["FLUSHALL"], ["CONFIG", "SET", "notify-keyspace-events", self.classes]])
         self.compared += len(steps)
         subscribers = self.pair.connect(self.protocol)
@@ -84,6 +84,6 @@ def without_kind(reply):
 
 
 def is_untimely(reply):
-    """Or the beginning of a mark, which is cut in two."""
+    """Also matches the first part of a mark that was split."""
     return isinstance(reply[1], list) and any(
         isinstance(item[1], bytes) and item[1].endswith(UNTIMELY) for item in reply[1])

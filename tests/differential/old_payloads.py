@@ -1,4 +1,4 @@
-"""Values in every encoding that Redis has ever written: payloads.py moves what today's writes."""
+"""Payloads in every encoding that Redis has ever written. payloads.py covers the current encodings."""
 
 import struct
 
@@ -132,7 +132,7 @@ class OldPayloads:
                     self.findings.add(found, steps, self.difference, "a value of an older Redis")
 
     def difference(self, steps):
-        """Versions that the reference does not know count as its own there: here the type of the value decides."""
+        """Newer payload versions are relabelled for the reference. LoomCache goes by the value's type instead."""
         self.pair.flush()
         self.compared += len(steps)
         words = [step.words for step in steps]

@@ -21,7 +21,7 @@ class Payloads:
                 self.findings.add(found, steps, self.difference, "DUMP, and RESTORE in the other server")
 
     def difference(self, steps):
-        """A value that the other server does not take as it is."""
+        """Finds a value that the other server does not restore unchanged."""
         self.pair.flush()
         self.pair.exchange([call for step in steps for call in step.wires()])
         connections = self.pair.both()

@@ -1,15 +1,15 @@
 #!/usr/bin/env python3
-"""Random calls to a cluster of three nodes, after which all replicas must hold the same.
+"""Sends random calls to a cluster of three nodes, and checks that all replicas end up equal.
 
     tests/differential/replicas.py --binary build/release/loomcache --seconds 60 [--seed 1]
 
-The calls are those of tools/diff-test, right and wrong ones, alone and in transactions, on keys that expire soon
-too. The nodes keep collections in different encodings, so that nothing may hang on one. Between rounds
-nodes are killed and come back: from their logs, from checkpoints, and, when much was written meanwhile,
-from a snapshot of a peer. After each round CLUSTER VERIFY on every node compares the replicas.
+It uses the calls of tools/diff-test: valid and invalid, alone and in transactions, also on keys that expire soon. The
+nodes use different encodings for collections, to expose any dependence on one. Between rounds, nodes are killed and
+recover from their logs, from checkpoints, or after many writes from a peer's snapshot. After each round, CLUSTER VERIFY
+on every node compares the replicas.
 
-With --first, the first node runs another program, such as an earlier release: what one of them logs must mean the
-same to the other.
+With --first, the first node runs another binary, such as an earlier release. Both versions must interpret each other's
+log entries in the same way.
 
 The seed is printed; it replays the calls, though not their timing. Exits with 1 if replicas differ.
 """
@@ -43,13 +43,13 @@ spop <k> 2
 
 
 class Sender:
-    """Sends each call to whoever leads its keys. A lost connection is a call whose fate is unknown."""
+    """Sends each call to the leader of its keys. After a lost connection, the call's outcome is unknown."""
 
     def __init__(self, cluster):
         self.cluster, self.clients, self.leader_of = cluster, {}, {}
 
     def send(self, tag, calls):
-        """All in one pipeline; the number that were done. What was refused is not tried again."""
+        """Sends the calls in one pipeline and returns how many were executed. Refused calls are not retried."""
         port = self.leader_of.get(tag, self.cluster.base)
         try:
             if port not in self.clients:
@@ -96,14 +96,14 @@ class Batches:
 
 
 def verify(cluster):
-    """How many partitions were compared, and the lines of CLUSTER VERIFY that say that something is wrong."""
+    """Returns the number of partitions compared, and the lines of CLUSTER VERIFY that report a problem."""
     wrong, compared = [], 0
     for i in range(NODES):
         for _ in range(40):
             lines = [line.decode() for _, line in cluster.client(i).ask("CLUSTER", "VERIFY")[1]]
             if not any("error=" in line or "silent=" in line and "silent=0" not in line for line in lines):
                 break
-            time.sleep(0.5)  # A leader was handing over, or a node was still coming back.
+            time.sleep(0.5)  # A leader was handing over, or a node was still recovering.
         compared += sum(line.startswith("partition=") for line in lines)
         wrong += [line for line in lines if "differing=" in line and "differing=0" not in line
                   or "error=" in line or "silent=" in line and "silent=0" not in line]
@@ -129,7 +129,7 @@ def show_differences(cluster):
 
 
 def disturb(cluster, sender, calls):
-    """Kills a node and brings it back, with work meanwhile, so that it has something to catch up on."""
+    """Kills a node, writes while it is down, and restarts it, so that it has to catch up."""
     kind = calls.random.choice(["nothing", "log", "log", "checkpoint", "snapshot", "all"])
     victims = range(NODES) if kind == "all" else [calls.random.randrange(NODES)]
     if kind == "nothing":
@@ -193,7 +193,7 @@ def main():
             snapshots = sum(cluster.output(i).count("receives a snapshot") for i in range(NODES))
         finally:
             if options.first and 0 not in cluster.killed:
-                cluster.kill(0)  # How an earlier release ends is not what this looks at.
+                cluster.kill(0)  # The shutdown of an earlier release is not under test.
             cluster.stop()
     print(f"rounds {rounds} {kinds}, calls {sent}, done {done}, snapshots {snapshots},"
           f" partitions compared {compared}, differing 0")

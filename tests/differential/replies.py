@@ -1,32 +1,32 @@
-"""When two replies say the same. Mostly that is: byte for byte. What is excepted stands in tables here."""
+"""Decides whether two replies are equivalent. They must match byte for byte, except as the tables here allow."""
 
 import re
 import time
 
-# The order is free: of items, or of pairs of items.
+# The order of items, or of pairs of items, is unspecified.
 UNORDERED = {"smembers", "sinter", "sunion", "sdiff", "keys", "hkeys", "hvals", "command|list",
              "pubsub|channels", "pubsub|shardchannels"}
 UNORDERED_PAIRS = {"hgetall", "config|get"}
-# Chance, a clock or a process decides: only the shape counts, but for errors.
+# These depend on randomness, the clock or the process. Only the shape is compared, except for errors.
 BY_CHANCE = {"spop", "srandmember", "hrandfield", "zrandmember", "randomkey", "time", "lastsave", "info",
              "client|list", "client|info", "client|id", "acl|genpass", "memory|usage", "object|idletime",
              "object|freq", "dump", "function|dump", "lolwut", "cluster|myid", "memory|stats",
              "memory|malloc-stats"}
-# What they say hangs on all that was done before.
+# These depend on all earlier commands.
 ANYTHING = {"command", "latency|histogram", "latency|latest", "latency|history", "slowlog|get", "slowlog|len",
             "acl|cat"}
-# Scans meet the same, in their own order and in as many steps as they like (`scan_all` in data.py).
+# Scans must find the same elements, in any order and any number of steps (`scan_all` in data.py).
 SCANS = {"scan", "hscan", "sscan", "zscan"}
-# Numbers that change by themselves: times to live go on between two calls.
+# Tolerances for numbers that change between two calls, such as TTLs.
 NEAR = {"ttl": 1, "pttl": 1500, "expiretime": 1, "pexpiretime": 1500,
         "dbsize": 2}  # Keys that have expired count until they are removed.
-# Fields that tell of times, of who asks, or of how a server keeps things inside.
+# Fields that depend on time, the client, or a server's internal representation.
 FREE_FIELDS = {b"id", b"client-info", b"age-seconds",
                b"radix-tree-keys", b"radix-tree-nodes", b"idle", b"inactive", b"seen-time", b"active-time",
                b"active"}
 WITH_FREE_FIELDS = {"hello", "acl|log"}
 TODAY = re.compile(rf"\b{int(time.time() * 1000) // 10**9}\d{{9}}(-\d+)?\b")
-# What Redis says of a string tells how it was made (by INCRBYFLOAT, by COPY), not only what it is.
+# In Redis a string's encoding also depends on the command that created it, such as INCRBYFLOAT or COPY.
 SHORT_ENCODINGS = (b"int", b"embstr", b"raw")
 
 CONTAINERS = {"acl", "client", "cluster", "command", "config", "function", "latency", "memory", "module",
@@ -34,7 +34,7 @@ CONTAINERS = {"acl", "client", "cluster", "command", "config", "function", "late
 
 
 def name_of(words):
-    """As the tables call it: "xinfo|stream" for XINFO STREAM."""
+    """Returns the name used in the tables: "xinfo|stream" for XINFO STREAM."""
     name = words[0].lower()
     return f"{name}|{words[1].lower()}" if name in CONTAINERS and len(words) > 1 else name
 
@@ -51,7 +51,7 @@ def shape(reply):
 
 
 def with_sorted_sets(reply, also=b""):
-    """RESP3 says of some replies that their order is free, at whatever depth."""
+    """Sorts the unordered aggregates of RESP3, at any depth."""
     sign, value = reply
     if not isinstance(value, list):
         return reply
@@ -71,7 +71,7 @@ def without_free_fields(reply):
 
 
 def without_clock(reply):
-    """As text, without times of today in milliseconds: IDs that XADD makes up, when a message was delivered."""
+    """Returns the reply as text with current timestamps masked, such as generated stream IDs and delivery times."""
     return TODAY.sub("now", repr(without_free_fields(reply)))
 
 
@@ -80,7 +80,7 @@ def pairs(items):
 
 
 def in_any_order(words, ours=None):
-    """SORT by texts that may be the same, or of a set as it is: here that is sorted, a list need not be."""
+    """Whether SORT's order is unspecified: weights may tie, or a set is returned unsorted. We sort such a set."""
     lower = [word.lower() for word in words]
     if lower[0] not in ("sort", "sort_ro") or "by" not in lower[:-1]:
         return False
@@ -90,7 +90,7 @@ def in_any_order(words, ours=None):
 
 
 def same(words, a, b):
-    """Whether these are both right answers to one call."""
+    """Whether the two replies to the call are equivalent."""
     if a == b or (a := with_sorted_sets(a)) == (b := with_sorted_sets(b)):
         return True
     name = name_of(words)
@@ -133,7 +133,7 @@ def without_idle_times(reply):
 
 
 def general(reply):
-    """An error without what stands in it by accident, or what type another reply has."""
+    """Returns an error without its variable parts, or the type of any other reply."""
     sign, value = reply
     if sign not in b"-!":
         return "null" if value is None or sign == b"_" else f"a {sign.decode()}"
@@ -142,7 +142,7 @@ def general(reply):
 
 
 def kind_of_difference(a, b):
-    """What two findings have in common when they are one."""
+    """Returns a key that is equal for duplicate findings."""
     one, other = general(a), general(b)
     if one == other and isinstance(a[1], list) and isinstance(b[1], list):
         return f"{one}, other lengths" if len(a[1]) != len(b[1]) else f"{one}, other items"

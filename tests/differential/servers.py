@@ -21,7 +21,7 @@ def free_port():
 
 
 class Server:
-    """A process of its own, or, without a binary, whoever listens on the port."""
+    """Starts a server process, or uses the server already on the port if there is no binary."""
 
     def __init__(self, binary, port, folder=None, *more):
         self.port, self.process = port, None
@@ -48,7 +48,7 @@ class Server:
         return self.port
 
     def revive(self):
-        """True if it had ended."""
+        """Restarts the process and returns True if it had exited."""
         if self.process is None or self.process.poll() is None:
             return False
         self.start()
@@ -85,11 +85,11 @@ class Pair:
         return self.connections[protocol]
 
     def exchange(self, calls, protocol=2):
-        """What each server replies to the calls, as bytes; both work at the same time."""
+        """Sends the calls to both servers concurrently, and returns their replies as bytes."""
         return self.exchange_each([calls, calls], protocol)
 
     def exchange_each(self, calls_of_each, protocol=2):
-        """The same with other calls for each server."""
+        """Like exchange, with different calls for each server."""
         connections = self.both(protocol)
         for connection, calls in zip(connections, calls_of_each):
             connection.send([*calls, ["PING", "=end="]])
@@ -120,7 +120,7 @@ class Pair:
         self.exchange([["FLUSHALL"]])
 
     def reset(self):
-        """After a lost connection: new ones, to new processes if need be. The ports of those that had ended."""
+        """Reconnects after a lost connection. Restarts the servers that have exited and returns their ports."""
         for pair in self.connections.values():
             for connection in pair:
                 connection.close()

@@ -1,4 +1,4 @@
-"""What a connection says of itself and of the server: HELLO, MULTI, SUBSCRIBE, CLIENT, CONFIG, ACL ..."""
+"""Compares session and server commands: HELLO, MULTI, SUBSCRIBE, CLIENT, CONFIG, ACL ..."""
 
 import pathlib
 
@@ -10,12 +10,12 @@ from wire import Connection, Lost, parse_all
 PATTERNS = [line for line in pathlib.Path(__file__).with_name("sessions.txt").read_text().splitlines()
             if line and line[0] != "#"]
 GROUPS = {"connection", "server", "transactions", "pubsub", "scripting", "cluster"}
-# They end servers or other connections, change what is compared elsewhere, or never answer.
+# These stop the server, close other connections, disturb other comparisons, or never reply.
 NEVER = {"shutdown", "debug", "monitor", "sync", "psync", "replconf", "replicaof", "slaveof", "failover",
          "module|load", "module|loadex", "module|unload", "client|kill", "client|pause", "client|reply",
          "config|set", "config|rewrite", "save", "bgsave", "bgrewriteaof", "restore-asking", "acl|setuser",
          "acl|save", "acl|load", "command", "command|info", "command|docs", "swapdb"}
-# Back to what the next round expects. Who is let in by AUTH may do all, or the connection is given up.
+# Restores the state for the next round. A user that passes AUTH has all permissions, or the connection is dropped.
 CLEAN = [["FLUSHALL"], ["FUNCTION", "FLUSH"], ["SCRIPT", "FLUSH"], ["ACL", "DELUSER", "u1", "u2"],
          ["ACL", "LOG", "RESET"], ["SLOWLOG", "RESET"], ["CONFIG", "SET", "hz", "10"],
          ["CONFIG", "SET", "maxmemory", "0"], ["CONFIG", "SET", "maxmemory-policy", "noeviction"],
@@ -56,7 +56,7 @@ class Sessions:
         return tame(words)
 
     def difference(self, steps):
-        """The first call that is answered otherwise."""
+        """Finds the first call whose replies differ."""
         self.pair.exchange(CLEAN)
         self.compared += len(steps)
         theirs, ours = (converse(server.next_port(), self.protocol, steps) for server in self.pair.servers)
@@ -72,7 +72,7 @@ class Sessions:
 
 
 def same_in_exec(steps, a, b):
-    """Whether these are right answers of EXEC: each to the step behind whose mark it stands."""
+    """Whether two EXEC replies are equivalent. The marks assign each element to its step."""
     if not isinstance(a[1], list) or not isinstance(b[1], list) or len(a[1]) != len(b[1]):
         return False
     words = None
@@ -85,24 +85,24 @@ def same_in_exec(steps, a, b):
 
 
 def mark_of(reply):
-    """The step behind which a PING said this, or None."""
+    """Returns the step that this PING reply marks, or None."""
     text = reply[1]
     is_mark = isinstance(text, bytes) and len(text) > 2 and text[:1] == text[-1:] == b"=" and text[1:-1].isdigit()
     return int(text[1:-1]) if is_mark else None
 
 
 def in_no_order(reply):
-    """A channel that was left, without how many remained."""
+    """Strips the number of remaining subscriptions from an unsubscribe reply."""
     return (reply[0], reply[1][:2]) if isinstance(reply[1], list) else reply
 
 
 def converse(port, protocol, steps):
-    """What was said after each step, by its place. Within MULTI that is all at once, after EXEC."""
+    """Returns the replies by step index. Within MULTI, they all arrive after EXEC."""
     connection = Connection(port, protocol, timeout=3)
     calls = []
     for at, step in enumerate(steps):
         calls += [step.words, ["PING", f"={at}="]]
-    calls += [["CLIENT", "REPLY", "ON"], ["DISCARD"]]  # Whatever was begun, the end is heard.
+    calls += [["CLIENT", "REPLY", "ON"], ["DISCARD"]]  # Ensures a final reply in any session state.
     try:
         replies = parse_all(connection.exchange(calls))
     except Lost as lost:

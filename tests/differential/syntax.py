@@ -1,4 +1,4 @@
-"""Calls made from what COMMAND DOCS says of each command's syntax, rightly and a little wrongly."""
+"""Generates valid and slightly invalid calls from each command's syntax in COMMAND DOCS."""
 
 import dataclasses
 import pathlib
@@ -25,7 +25,7 @@ class Command:
 
 
 def plain(reply):
-    """A reply as Python has it: text, lists, dictionaries."""
+    """Converts a reply to Python strings, lists and dictionaries."""
     sign, value = reply
     if sign == b"%":
         return {plain(value[i]): plain(value[i + 1]) for i in range(0, len(value), 2)}
@@ -42,7 +42,7 @@ def argument(fields):
 
 
 def read_commands(connection):
-    """All commands of a server by name; a container only by its subcommands, unless it runs alone."""
+    """Returns a server's commands by name. Subcommands replace their container, unless it can run alone."""
     infos = {}
     for info in plain(connection.ask("COMMAND")):
         for name, arity, flags, *_ in (info, *info[9]):
@@ -63,7 +63,7 @@ def read_commands(connection):
 
 
 class Writer:
-    """Writes calls of one command after another; `words` (words.py) makes up what stands in them."""
+    """Generates calls of a command. `words` (words.py) supplies the argument values."""
 
     def __init__(self, words):
         self.words, self.random = words, words.random
@@ -80,7 +80,7 @@ class Writer:
         self.count_keys(pieces)
         written = [words for _, words in pieces]
         chance = self.random.random()
-        if chance < 0.1:  # Options may stand in any order; what must come first is then missed.
+        if chance < 0.1:  # Options may come in any order. This also misplaces positional arguments.
             self.random.shuffle(written)
         elif chance < 0.16 and written:
             written.append(self.random.choice(written))
@@ -104,7 +104,7 @@ class Writer:
         return words
 
     def count_keys(self, pieces):
-        """NUMKEYS says mostly how many follow."""
+        """Makes NUMKEYS match the number of keys in most calls."""
         for (one, words), (_, following) in zip(pieces, pieces[1:]):
             if one.name == "numkeys" and self.random.random() < 0.93:
                 words[-1] = str(len(following))

@@ -1,4 +1,4 @@
-"""Clients that wait for keys, served in the order in which they came by whatever fills a key."""
+"""Compares blocked clients, which are served in arrival order when a command fills their key."""
 
 from calls import Step
 from findings import Difference
@@ -20,7 +20,7 @@ xread count 1 block <ms> streams <x> <x> $ 0-0
 xreadgroup group g1 alice|bob block <ms> streams <x> >
 xreadgroup group g1 carol count 1 block <ms> noack streams <x> >
 """.strip().splitlines()
-# What lets them go on, or does not.
+# Calls that may or may not unblock them.
 FILLING = """
 lpush <k> <v>
 rpush <k> <v> <v> <v>
@@ -75,7 +75,7 @@ class Waiting:
                 self.findings.add(found, steps, self.difference, "each that waits is a client", seconds=8)
 
     def step(self):
-        """Somebody who waits, or a call, a transaction or a script that may end it."""
+        """Returns a blocking call, or a call, transaction or script that may unblock one."""
         if self.random.random() < 0.45:
             return Step(self.write(self.random.choice(self.waiting)), about=[self.random.choice((2, 3))])
         calls = [self.write(self.random.choice(self.filling)) for _ in range(self.random.choice((1, 1, 1, 2, 3)))]
@@ -99,7 +99,7 @@ class Waiting:
         return words
 
     def difference(self, steps):
-        """Whoever is answered otherwise."""
+        """Finds a step whose replies differ."""
         self.pair.flush()
         self.compared += len(steps)
         theirs, ours = (self.play(server.next_port(), steps) for server in self.pair.servers)
@@ -111,16 +111,16 @@ class Waiting:
 
     @staticmethod
     def play(port, steps):
-        """What each step is answered in the end. Each of those who wait has a connection of its own."""
+        """Returns each step's final reply. Each blocking call has its own connection."""
         driver = Connection(port, timeout=3)
         said: list = [None] * len(steps)
         waiters = []
         try:
             for at, step in enumerate(steps):
-                if step.about:  # Somebody who waits, and speaks this protocol.
+                if step.about:  # A blocking call, with its protocol version.
                     waiter = Connection(port, step.about[0], timeout=3)
                     number = waiter.ask("CLIENT", "ID")[1].decode()
-                    # The PONG says that the server has read what stands behind it too.
+                    # The PONG shows that the server has also read the command after it.
                     waiter.send([["PING", "=before="], step.words])
                     waiter.read_until("=before=")
                     waiters.append((at, waiter, number))

@@ -1,4 +1,4 @@
-"""Who watches keys, in a transaction or as a cache of its own, hears of the same changes."""
+"""Checks that WATCH and client-side caching report the same changes on both servers."""
 
 from findings import Difference
 from replies import name_of
@@ -6,7 +6,7 @@ from wire import parse_all
 from words import ANY_KEY
 
 ROUNDS = 12
-PREPARATION = 12  # Calls that fill keys before anybody watches.
+PREPARATION = 12  # Calls that fill keys before they are watched.
 
 
 class Watching:
@@ -15,7 +15,7 @@ class Watching:
         self.random = calls.random
 
     def round(self):
-        """Few keys at a time: of many, one is always changed."""
+        """Watches few keys at a time, because among many, one would always change."""
         for _ in range(ROUNDS):
             self.keys = self.random.sample(ANY_KEY, 3)
             steps = self.calls.batch(PREPARATION)
@@ -26,7 +26,7 @@ class Watching:
                 self.findings.add(found, steps, self.difference, where)
 
     def difference(self, steps):
-        """What the last call tells those who watch, if that is not the same."""
+        """Returns the difference in what watchers see of the last call, if any."""
         *before, last = steps
         self.pair.flush()
         self.pair.exchange([call for step in before for call in step.wires()])

@@ -1,7 +1,7 @@
-"""The Redis protocol as the tester needs it: many calls at once, replies as bytes first, as trees if need be.
+"""A RESP client for the differential tests. It pipelines calls and parses the replies only on demand.
 
-Words are strings whose characters are bytes (latin-1). A reply is a pair of its type's sign and what is in
-it: bytes, a list of replies, or None for the null of RESP2.
+Words are strings whose characters are bytes (latin-1). A parsed reply is a pair of its type marker and its content:
+bytes, a list of replies, or None for the null of RESP2.
 """
 
 import socket
@@ -15,7 +15,7 @@ def encode(words):
 
 
 def parse(data, at=0):
-    """The reply that begins at `at`, and where the next one begins. IndexError: it is not all there."""
+    """Returns the reply at offset `at` and the next offset. Raises IndexError if the reply is incomplete."""
     end = data.find(END, at)
     if end < 0:
         raise IndexError
@@ -55,11 +55,11 @@ class Lost(Exception):
     def __init__(self, why, data):
         super().__init__(why)
         self.data = data
-        self.port = 0  # Of the server, where somebody knows it.
+        self.port = 0  # The server's port, if known.
 
 
 class Connection:
-    """One client. Whatever is asked is followed by a PING that says where the replies end."""
+    """One client. A PING follows each request to mark the end of its replies."""
 
     def __init__(self, port, protocol=2, timeout=10):
         self.socket = socket.create_connection(("127.0.0.1", port), timeout=timeout)
@@ -75,7 +75,7 @@ class Connection:
             raise Lost(f"cannot send: {error}", b"") from error
 
     def read_until(self, marker):
-        """All up to and with the bulk string `marker`, which is left out."""
+        """Reads through the bulk string `marker`, and returns the bytes before it."""
         ending = b"$%d\r\n%s\r\n" % (len(marker), marker.encode())
         data, searched = self.unread, 0
         while (at := data.find(ending, searched)) < 0:

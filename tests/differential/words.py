@@ -1,10 +1,10 @@
-"""What stands in the calls: keys, numbers at their limits, bytes that are no text."""
+"""Generates arguments: keys, numbers at their limits, and binary strings."""
 
 import random
 
 import diff_test
 
-# Keys that mostly hold what the commands of a group want; any command may meet any of them.
+# Keys that usually hold the type that a command group expects. Any command may get any of them.
 POOLS = {
     "string": ("str1", "str2"),
     "bitmap": ("str2", "bits"),
@@ -18,7 +18,7 @@ POOLS = {
 }
 ANY_KEY = sorted({key for pool in POOLS.values() for key in pool} | {"key1", "key2", "none"})
 
-# Kinds of words that name keys, and of which group; None is that of the command.
+# The word kinds that name keys, with their groups. None means the command's own group.
 KEYS = {"k": None, "h": "hyperloglog", "g": "geo", "x": "stream"}
 
 CHOICES = {
@@ -29,11 +29,11 @@ CHOICES = {
     "lon": ["13.361389", "15.087269", "2.35", "-180", "180", "0", "-0.1276", "14", "12.75"],
     "lat": ["38.115556", "37.502669", "48.85", "85.05112878", "0", "51.507351", "37", "38.5"],
     "city": ["Palermo", "Catania", "Paris", "London", "edge", "none"],
-    # Not between 2^24 and 2^32: both servers would hold that much, and send it.
+    # Avoid 2^24 to 2^32: both servers would allocate and send that many bits.
     "bit": ["0", "1", "7", "8", "100", "1000", "13", "2", "5", "-1", "x", "4294967296", str(2**63 - 1)],
     "bits": ["u8", "i8", "u1", "i64", "u63", "i5", "i16", "u8", "u4", "i1", "u64", "i65", "u0", "x"],
     "binary": ["\x00", "\xff\xfe\x00", "a\x00b", "\xc3\xa9", "\r\n", "\x80" * 5],
-    # What Redis 7.0.15 dumps: two strings, a list, a hash, two sets, a sorted set, a stream with a group.
+    # Payloads from Redis 7.0.15: two strings, a list, a hash, two sets, a sorted set, a stream with a group.
     "dump": [
         "\x00\x05hello\n\x00cr\xdfve4 \n",
         "\x00\xc0\x0c\n\x00<*\xf8Q\\\x04\xbc\xd5",
@@ -55,14 +55,14 @@ CHOICES = {
 
 
 class Key(str):
-    """A word that names a key: a cluster puts a tag before it."""
+    """A word that names a key. Cluster tests prefix it with a hash tag."""
 
 
 class Words(diff_test.Generator):
     def __init__(self, seed):
         super().__init__(seed)
         self.random = random.Random(seed)
-        self.group = None  # Of the command that is being written.
+        self.group = None  # The group of the command being generated.
 
     def word(self, kind):
         if kind in KEYS:
@@ -70,7 +70,7 @@ class Words(diff_test.Generator):
             return Key(self.random.choice(pool if self.random.random() < 0.85 else ANY_KEY))
         if kind in ("km", "lon", "lat") and self.random.random() < 0.02:
             kind = "odd"
-        if kind in ("lon", "lat") and self.random.random() < 0.9:  # Two at one place come in any order.
+        if kind in ("lon", "lat") and self.random.random() < 0.9:  # Members at equal coordinates have no fixed order.
             return f"{self.random.uniform(-85, 85):.6f}"
         if kind in CHOICES:
             return self.random.choice(CHOICES[kind])
