@@ -1,4 +1,4 @@
-// What rules allow, and how they read back: compared with redis-server 7.0.15 by hand.
+// The permissions that ACL rules grant, and their text form. Compared with redis-server 7.0.15.
 #include <doctest/doctest.h>
 
 #include "server/acl/sha256.h"
@@ -67,7 +67,7 @@ class Subject {
 TEST_CASE("acl: the hashes of passwords are SHA-256") {
   CHECK(Sha256("") == "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855");
   CHECK(Sha256("abc") == "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad");
-  // One block and two, around where the length no longer fits behind the text.
+  // Sizes around the point where the length field needs a second block.
   CHECK(Sha256(std::string(55, 'a')) ==
         "9f4390f8d30c2dd92ec9f095b65e2b9ae9b0a925a5258e241c9f1e910f734318");
   CHECK(Sha256(std::string(56, 'a')) ==
