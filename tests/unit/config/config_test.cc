@@ -17,7 +17,7 @@ namespace {
 using server::Config;
 using server::ConfigError;
 
-// A directory that is gone after the test.
+// A directory that is removed after the test.
 class Directory {
  public:
   Directory() {
@@ -286,7 +286,7 @@ TEST_CASE("config: no two listeners are given one port") {
   CHECK(Contains(clash(clustered({"--tls-port", "7", "--cluster-port", "7"})),
                  "'tls-port' and 'cluster-port' must differ"));
 
-  // 0 is none, and who is in no cluster does not listen on its port.
+  // Port 0 is disabled, and a server outside a cluster does not listen on the bus port.
   CHECK(Loaded({.arguments = {"--port", "0", "--unixsocket", "s"}}).settings().http_port == 0);
   Loaded({.arguments = {"--cluster-port", "6379"}});
   Loaded({.arguments = clustered({"--http-port", "8080", "--tls-port", "6380"})});
@@ -392,7 +392,7 @@ TEST_CASE("config: SET changes all or nothing, with the errors of Redis") {
   CHECK(Set(config, {"maxmemory", "5mb", "foo"}) == "ERR syntax error");
   CHECK(Set(config, {"databases", "3", "foo", "2"}) ==
         failed("databases", "can't set immutable config"));
-  CHECK(Set(config, {"appendonly", "yes", "port", "6379"}) == "OK");  // As they are.
+  CHECK(Set(config, {"appendonly", "yes", "port", "6379"}) == "OK");  // Unchanged values.
   CHECK(Set(config, {"appendonly", "no"}) == failed("appendonly", "can't set immutable config"));
   CHECK(Set(config, {"hz", "5x", "hz", "6"}) == failed("hz", "duplicate parameter"));
   CHECK(Set(config, {"timeout", "-1"}) ==

@@ -1,4 +1,4 @@
-// Configurations that were written for Redis or Valkey: what starts those starts this server.
+// Configuration files that start Redis or Valkey must also start this server.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -48,7 +48,7 @@ std::string AllWarnings(Config config) {
   return joined;
 }
 
-// What the distributed files set, from one version to the next. A later line counts.
+// The settings in the stock files of successive versions. Later lines override earlier ones.
 constexpr std::string_view kStock[] = {
     // 2.6
     "daemonize no\npidfile /var/run/redis.pid\nport 6379\ntimeout 0\ntcp-keepalive 0\n"
@@ -115,7 +115,7 @@ TEST_CASE("foreign files: a setting without effect is named once, with the reaso
             "'json.max-path-limit' has no effect: modules are not supported",
             "'masterauth', 'repl-timeout', 'replica-priority' have no effect: replication is by "
             "Raft"});
-  CHECK(ValueOf(config, "activedefrag") == "no");  // What is in force.
+  CHECK(ValueOf(config, "activedefrag") == "no");  // The effective value.
 
   const auto set = [&](std::string_view name, std::string_view value) {
     const auto result = config.Set(std::vector<std::string_view>{name, value});
