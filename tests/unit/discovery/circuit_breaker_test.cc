@@ -17,7 +17,7 @@ CircuitBreaker Breaker() {
       {.failures_max = 3, .open_first_ms = 200, .open_max_ms = 1000, .probe_ms = 500, .seed = 7});
 }
 
-// When it lets the next probe through, asked every millisecond.
+// Polls every millisecond, and returns the time at which the next probe is admitted.
 uint64_t NextAdmitted(CircuitBreaker& breaker, uint64_t now_ms) {
   while (!breaker.Admit(now_ms)) ++now_ms;
   return now_ms;

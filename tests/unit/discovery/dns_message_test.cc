@@ -14,7 +14,7 @@ using discovery::ReadSrvAnswer;
 using discovery::SrvRecord;
 using Bytes = std::vector<uint8_t>;
 
-// Writes messages as a server would, and worse.
+// Builds DNS responses, including malformed ones.
 struct Message {
   Bytes bytes;
 
@@ -34,10 +34,10 @@ struct Message {
 
   explicit Message(unsigned answers, unsigned code = 0) {
     U16(1), U16(0x8180 | code), U16(1), U16(answers), U16(0), U16(0);
-    Name("_bus._tcp.cache");  // At 12.
+    Name("_bus._tcp.cache");  // At offset 12.
     U16(33), U16(1);
   }
-  // Ends before the target.
+  // Writes an SRV record up to, but not including, its target.
   void Srv(unsigned ttl_s, unsigned port, size_t target_bytes) {
     Pointer(12);
     U16(33), U16(1), U32(ttl_s), U16(static_cast<unsigned>(6 + target_bytes));
@@ -60,9 +60,9 @@ TEST_CASE("dns message: records are read, compressed names, aliases and other ty
   message.Name("C-0.Example");
   message.Srv(20, 17002, 2);
   message.Pointer(target_at);
-  message.Srv(20, 17002, 2);  // The same once more.
+  message.Srv(20, 17002, 2);  // A duplicate.
   message.Pointer(target_at);
-  message.Srv(20, 0, 1);  // "Not here."
+  message.Srv(20, 0, 1);  // "Service not available."
   message.U8(0);
   const auto answer = ReadSrvAnswer(message.bytes);
   CHECK(answer.outcome == Lookup::kFound);

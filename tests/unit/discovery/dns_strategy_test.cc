@@ -24,7 +24,7 @@ SrvAnswer Without(Lookup outcome, const std::string& why = "why") {
   return {.outcome = outcome, .records = {}, .ttl_s = 0, .why = why};
 }
 
-// Answers at once what it was told to, or keeps the question.
+// Returns preset answers at once, or holds the query.
 class FakeResolver final : public discovery::Resolver {
  public:
   void AskSrv(const std::string& name, std::function<void(const SrvAnswer&)> done) override {
@@ -120,7 +120,7 @@ TEST_CASE_FIXTURE(Fixture, "dns: whatever goes wrong later, the last good answer
   Pass(10);
   const std::vector<Endpoint> good = strategy.endpoints();
   (void)Notices();
-  // Addresses only confuse where SRV records work.
+  // Address records are ignored while SRV records work.
   resolver.addresses = {.outcome = Lookup::kFound, .records = {"10.0.0.9"}, .ttl_s = 5, .why = ""};
   for (const Lookup outcome : {Lookup::kFailed, Lookup::kNoSuchName, Lookup::kNoRecords}) {
     resolver.srv = Without(outcome);
@@ -169,7 +169,7 @@ TEST_CASE_FIXTURE(Fixture,
 TEST_CASE_FIXTURE(Fixture, "dns: the TTL says when to ask again, between a floor and a ceiling") {
   const auto asked_in_10_min = [&](uint32_t ttl_s) {
     resolver.srv = Found({{"c-0", 1}}, ttl_s);
-    Pass(120'000);  // The wait that another TTL has begun.
+    Pass(120'000);  // The wait that started with the previous TTL.
     const int before = resolver.asked;
     Pass(600'000);
     return resolver.asked - before;

@@ -12,7 +12,7 @@ using discovery::PhiDetector;
 
 namespace {
 
-// Hears a peer every `interval_ms`, `count` times; returns when the last one came.
+// Records `count` heartbeats `interval_ms` apart, and returns the time of the last.
 uint64_t Hear(PhiDetector& detector, uint64_t from_ms, uint64_t interval_ms, int count) {
   for (int i = 0; i < count; ++i) detector.Heard(from_ms += interval_ms);
   return from_ms;
@@ -35,7 +35,7 @@ TEST_CASE("phi: it is -log10 of the chance that a heartbeat comes so late") {
   const uint64_t last_ms = Hear(detector, 0, 100, 200);
   REQUIRE(detector.mean_ms() == doctest::Approx(100));
   REQUIRE(detector.deviation_ms() == doctest::Approx(20));
-  // One half of all come later than the mean; beyond that, tables of the normal distribution.
+  // Half of all intervals exceed the mean. The other values are from normal distribution tables.
   CHECK(detector.Phi(last_ms + 100) == doctest::Approx(0.30103));
   CHECK(detector.Phi(last_ms + 120) == doctest::Approx(-std::log10(0.158655)).epsilon(1e-4));
   CHECK(detector.Phi(last_ms + 160) == doctest::Approx(-std::log10(1.349898e-3)).epsilon(1e-4));
@@ -128,13 +128,13 @@ TEST_CASE("phi: a network that has become slower is learnt, and suspicion ends")
   CHECK(suspicions > 0);
   CHECK(suspicions < 60);
   CHECK_FALSE(detector.Suspects(now_ms + 400));
-  // And unlearnt.
+  // The detector adapts back.
   now_ms = Hear(detector, now_ms, 50, 250);
   CHECK(detector.suspected_at_ms() - now_ms < 350);
 }
 
 TEST_CASE("phi: heartbeats that come in bursts after a pause of the network are no failure") {
-  // TCP sends again after 200 ms and more what was lost: the beats meanwhile come all at once.
+  // TCP retransmits after 200 ms or more. The delayed heartbeats then arrive together.
   PhiDetector detector({});
   std::mt19937_64 random(Seed());
   CAPTURE(Seed());

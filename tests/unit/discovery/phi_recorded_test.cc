@@ -1,5 +1,5 @@
-// The failure detector against heartbeats as they arrived (arrivals/*.txt): real nodes under load,
-// on links with jitter, loss and reordering, each of them alive all the time.
+// Replays recorded heartbeat arrivals (arrivals/*.txt) into the failure detector. They come from
+// real nodes under load, on links with jitter, loss and reordering. No node failed.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -28,9 +28,9 @@ std::vector<uint64_t> Recorded(const std::string& name) {
 }
 
 struct Replayed {
-  size_t suspicions = 0;               // Each of them unfounded.
-  size_t longer = 0;                   // Intervals that a timeout of 300 ms would take for a death.
-  std::vector<uint64_t> until_missed;  // Had it died after a heartbeat; in order of size.
+  size_t suspicions = 0;  // All are false positives.
+  size_t longer = 0;      // Intervals that a fixed timeout of 300 ms would report as failures.
+  std::vector<uint64_t> until_missed;  // Detection times for a crash after a heartbeat, sorted.
 
   uint64_t median() const { return until_missed[until_missed.size() / 2]; }
 };

@@ -32,7 +32,7 @@ std::vector<RingNode> RandomNodes(std::mt19937_64& random, size_t count, size_t 
 
 size_t CeilDiv(size_t a, size_t b) { return (a + b - 1) / b; }
 
-// Replicas in `now` that were not in `before`: what would have to be copied.
+// Counts the replicas in `now` that are not in `before`, and so must be copied.
 size_t Moved(const Placement& before, const Placement& now) {
   size_t moved = 0;
   for (size_t p = 0; p < now.replicas.size(); ++p) {
@@ -43,8 +43,8 @@ size_t Moved(const Placement& before, const Placement& now) {
   return moved;
 }
 
-// What any even placement on `nodes` would have to copy: the places that are gone or too many, or
-// those that the emptier nodes lack.
+// A lower bound on the copies for any even placement on `nodes`: the lost and surplus replicas, or
+// the replicas that underloaded nodes lack.
 size_t LeastMoved(const Placement& before, std::span<const RingNode> nodes) {
   std::map<uint64_t, size_t> held;
   for (const RingNode& node : nodes) held[node.id] = 0;
@@ -132,8 +132,8 @@ TEST_CASE("ring: the answer does not hang on the order of the node list") {
   }
 }
 
-// The constants of the hash are part of the contract between nodes of different versions: were they
-// to change, a rolling upgrade would move every partition twice.
+// Nodes of different versions must use the same hash constants. Otherwise a rolling upgrade would
+// move every partition twice.
 TEST_CASE("ring: placement stays the same from version to version") {
   const std::vector<RingNode> nodes = {{11, "a"}, {22, "b"}, {33, "c"}, {44, "a"}};
   const Placement placement = Place(nodes, 4, 2);
@@ -178,7 +178,7 @@ TEST_CASE("ring: one node more or less moves the least that keeps all even") {
         const Placement with = Place(nodes, partitions, 3);
         const Placement without = Place(fewer, partitions, 3, with);
         CheckBalance(without, count - 1, partitions, 3);
-        // Where all the emptier nodes have a replica of a partition, another one must make way.
+        // If all underloaded nodes already hold a partition, another partition must move too.
         const size_t least = LeastMoved(with, fewer);
         CHECK(Moved(with, without) <= least + least / 8 + 3);
         const Placement again = Place(nodes, partitions, 3, without);
@@ -228,7 +228,7 @@ TEST_CASE("ring: what is placed well stays, however unequal the zones") {
           if (zones != 0 && random() % 3 == 0) node.zone = "zone-0";
         }
         const Placement placement = Place(nodes, 48, factor);
-        // With fewer zones than replicas a second look may find one more way to separate two.
+        // With fewer zones than replicas, a second pass may separate another pair.
         const Placement settled = Place(nodes, 48, factor, placement);
         CHECK(Moved(placement, settled) <= (factor <= zones || zones < 2 ? 0 : 2));
         CHECK(Place(nodes, 48, factor, settled) == settled);
@@ -262,7 +262,7 @@ TEST_CASE("ring: replication factors of 1, 3 and 5 in three and five zones") {
           const std::vector<RingNode> nodes = RandomNodes(random, count, zones);
           const Placement placement = Place(nodes, 48, factor);
           CheckBalance(placement, count, 48, factor);
-          // Five zones have room in 15 nodes for what each node is to hold, three for factor 3.
+          // Separation is always possible with equally large zones, at least one per replica.
           const bool room = factor <= zones && count % zones == 0;
           if (room) CHECK(PartitionsWithSharedZone(placement, nodes) == 0);
         }
