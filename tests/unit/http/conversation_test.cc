@@ -12,7 +12,7 @@ using server::http::Method;
 using server::http::Request;
 using server::http::Response;
 
-// Answers with what was asked, at once unless told to keep it.
+// Echoes each request, immediately unless told to hold it.
 struct Echo final : Conversation::Handler {
   Conversation* conversation = nullptr;
   std::vector<Request> seen;
@@ -248,7 +248,7 @@ TEST_CASE("http: what is held is counted by its buffers, and given back with the
   wire.Feed("PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 9000000\r\n\r\n");
   size_t fed = 0;
   for (; fed < kBytes; fed += 64 << 10) wire.Feed(std::string(64 << 10, 'x'));
-  // A string that grew piece by piece has room for more than is in it.
+  // A string that grew incrementally has more capacity than content.
   CHECK(wire.conversation.held_bytes() > fed + (1 << 20));
   CHECK(wire.conversation.receives_body());
   wire.conversation.Abort(503, "no room", 0);
@@ -294,7 +294,7 @@ TEST_CASE("http: the next request of a pipeline waits for the answer, and little
   CHECK(wire.conversation.held_bytes() < 130 << 10);  // A buffer may have grown to twice its need.
   CHECK(wire.handler.seen.size() == 1);
   wire.conversation.Answer({.body = "one"}, 0);
-  CHECK(wire.handler.seen.size() == 1);  // The answer has not left.
+  CHECK(wire.handler.seen.size() == 1);  // The response has not been sent.
   wire.SendAll();
   CHECK(wire.handler.seen.size() == 2);
   CHECK(wire.sent.ends_with("one"));
@@ -323,7 +323,7 @@ TEST_CASE("http: connections end as the client asked") {
   old_kept.Feed("GET / HTTP/1.0\r\nConnection: keep-alive\r\n\r\n");
   CHECK(old_kept.conversation.idle());
 
-  // Half-closed behind the request: answered, then closed.
+  // A client that half-closes after its request gets the response before the close.
   Wire ends;
   ends.handler.later = true;
   ends.Feed(kGet);
@@ -344,7 +344,7 @@ TEST_CASE("http: a client that is slow is let go, each step having its own patie
   CHECK(idle.conversation.closed());
   CHECK(idle.sent.empty());
 
-  // A byte now and then does not help: the head's time runs from its first.
+  // Trickling bytes does not extend the head's timeout, which starts at the first byte.
   Wire head;
   for (uint64_t ms = 0; ms < limits.head_ms; ms += 1000) {
     head.Feed("G", ms);
@@ -368,7 +368,7 @@ TEST_CASE("http: a client that is slow is let go, each step having its own patie
   body.SendAll(20'000);
   CHECK(body.status() == 408);
 
-  // An answer that is not taken.
+  // The client does not read the response.
   Wire answer;
   answer.conversation.Receive(kGet, 0);
   CHECK_FALSE(answer.conversation.TakeOutput().empty());
@@ -422,13 +422,13 @@ TEST_CASE("http: HTTP/1.0 is told whether the connection stays") {
   const auto [kept, stays] = answer("Connection: Keep-Alive\r\n");
   CHECK(kept.find("\r\nConnection: keep-alive\r\n") != std::string::npos);
   CHECK(stays);
-  // A list in two lines is one list.
+  // Repeated header lines form one list.
   for (const char* headers : {"", "Connection: Keep-Alive\r\nConnection: close\r\n"}) {
     const auto [closed, goes_on] = answer(headers);
     CHECK(closed.find("\r\nConnection: close\r\n") != std::string::npos);
     CHECK_FALSE(goes_on);
   }
-  Wire newer;  // Which takes that for granted.
+  Wire newer;  // HTTP/1.1 keeps the connection by default.
   newer.Feed(kGet);
   CHECK(newer.sent.find("\r\nConnection:") == std::string::npos);
 }

@@ -105,7 +105,7 @@ TEST_CASE("http data: a content encoding is kept with the content type, or refus
   CHECK(got(kept({{"content-encoding", "identity"}})) == "application/octet-stream (none)");
   CHECK(got(kept({{"content-encoding", "Identity, GZip"}})) == "application/octet-stream gzip");
   CHECK(kept({{"content-encoding", "g z"}}) == "400");
-  CHECK(got("text/css\nSet-Cookie: a") == "text/css (none)");  // Some Redis client's.
+  CHECK(got("text/css\nSet-Cookie: a") == "text/css (none)");  // Stored by a Redis client.
   const auto nowhere =
       ParseKeyRequest(At(Method::kPut, "/v1/keys/a}b", {{"content-encoding", "gzip"}}));
   REQUIRE_FALSE(nowhere);
@@ -127,7 +127,7 @@ TEST_CASE("http data: what cannot be meant is refused") {
   CHECK(status(At(Method::kGet, "/v1/keys/")) == 400);
   CHECK(status(At(Method::kGet, "/v1/keys/%zz")) == 400);
   CHECK(status(At(Method::kOther, "/v1/keys/k")) == 405);
-  // Where content types are kept.
+  // The keys that store content types.
   for (const char* note :
        {"http-type/%7Bk%7D", "http-type/{k}", "http-type:{a}b", "%68ttp-type:"}) {
     CAPTURE(note);

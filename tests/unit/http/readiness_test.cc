@@ -79,8 +79,8 @@ TEST_CASE("ready: a server of its own is no member, and waits for nobody") {
 }
 
 TEST_CASE("ready: pods that are started one after another do not wait for each other for ever") {
-  // The first of three, with an empty disk: it cannot form a cluster before there are others, which
-  // are started only once it is ready.
+  // The first of three nodes has an empty disk. It needs the others to form a cluster, but they
+  // start only after it is ready.
   ReadyFacts alone = Sound();
   alone.member = false;
   alone.expected = {};
@@ -92,7 +92,7 @@ TEST_CASE("ready: pods that are started one after another do not wait for each o
   CHECK(verdict.ready);
   CHECK(ReadyText(verdict).find("[~] member: ") != std::string::npos);
 
-  // After all were stopped: a member whose partitions have no leader, since it is alone.
+  // After a full shutdown, the first member to restart is alone, so its partitions have no leader.
   ReadyFacts restarted = Sound();
   restarted.connected = {"a", "b"};
   restarted.leaderless = {1};
@@ -109,7 +109,7 @@ TEST_CASE("ready: who has met all others is held to everything from then on") {
   ReadyFacts facts = Sound();
   facts.connected = {"a", "b"};
   (void)readiness.Judge(facts, 2);
-  facts.connected = {"a", "c"};  // Never all at a time, but each was there.
+  facts.connected = {"a", "c"};  // Each peer has been connected, though never all at once.
   (void)readiness.Judge(facts, 3);
   facts.connected = {"a"};
   facts.leaderless = {1};

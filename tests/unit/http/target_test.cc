@@ -9,7 +9,7 @@ using namespace server::http;  // NOLINT: what is tested.
 TEST_CASE("http: percent-encoding names any bytes, and a broken one nothing") {
   CHECK(PercentDecode("a%20b%2Fc%2fd") == "a b/c/d");
   CHECK(PercentDecode("%00%ff") == std::string("\0\xff", 2));
-  CHECK(PercentDecode("a+b") == "a+b");  // Only forms write a space so.
+  CHECK(PercentDecode("a+b") == "a+b");  // Only form encoding uses '+' for a space.
   CHECK(PercentDecode("") == "");
   for (const char* broken : {"%", "%4", "a%", "a%4", "%zz", "%4g", "%%41"}) {
     CAPTURE(broken);
