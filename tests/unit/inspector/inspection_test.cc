@@ -1,4 +1,4 @@
-// What tools/inspect says of data directories, sound and damaged: real files.
+// Runs tools/inspect's analysis on real data directories, both intact and damaged.
 #include "tools/inspector/inspection.h"
 
 #include <doctest/doctest.h>
@@ -98,7 +98,7 @@ class Fixture {
     options.verify = verify;
     const auto before = Listing();
     inspector::Inspection inspection = inspector::Inspect(*disk, options);
-    CHECK(Listing() == before);  // It only looks.
+    CHECK(Listing() == before);  // Inspection changes nothing.
     return inspection;
   }
   static std::string Text(const inspector::Inspection& inspection,
@@ -190,7 +190,7 @@ TEST_CASE_FIXTURE(Fixture, "inspect: damage is found where it is, and what it co
   CHECK(at <= 30'000);
   CHECK(at > 28'000);
   CHECK(log.segments.at(1).damage.empty());
-  // One of the two had its record there.
+  // The damaged record belonged to one of the two partitions.
   const auto replays = inspection.Replays();
   const bool first_is_bad = replays.at(0).verdict == Verdict::kLogDamaged;
   const bool second_is_bad = replays.at(1).verdict == Verdict::kLogDamaged;
