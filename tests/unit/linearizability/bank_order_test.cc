@@ -11,8 +11,8 @@ using namespace linearizability;
 
 namespace {
 
-// What clients of a bank see that is out of reach for a while: transfers of unknown outcome, some
-// of which take place while others read.
+// Generates the history of a bank during an outage. Transfers have unknown outcomes, and some take
+// effect while other clients read.
 Calls AfterAnOutage(sim::Random& random, int unknown) {
   Calls calls;
   State state;
@@ -64,7 +64,7 @@ TEST_CASE("bank order: what took place in an outage is found by what it adds up 
     sim::Random random(seed);
     Calls calls = AfterAnOutage(random, 24);
     CHECK(FindBankOrder(calls));
-    // Money that came from nowhere, and an answer of before the last known transfer.
+    // Corrupt the history with a wrong total, and with a reply from before the last known transfer.
     Calls wrong = calls;
     wrong.back().reply = "1000000,-1000000,0";
     CHECK_FALSE(FindBankOrder(wrong));

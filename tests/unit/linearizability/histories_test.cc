@@ -31,7 +31,7 @@ History On(const std::string& object, const std::string& lines) {
 
 Answer Judge(const std::string& lines) { return Check(On("k", lines)).answer; }
 
-// The same history with a command in it that no fast check takes, so that the search decides.
+// Adds a command that no fast check accepts, so that the search decides.
 Answer JudgeBySearch(const std::string& lines) {
   return Check(On("k", lines + "9 -9 -8 done none TYPE\n")).answer;
 }
@@ -243,7 +243,7 @@ TEST_CASE(
   CAPTURE(report);
   CHECK(report.find("object k, 4 operations: VIOLATION") != std::string::npos);
   CHECK(report.find("#1 client 1 [3, 4] SET b NX -> OK") != std::string::npos);
-  CHECK(report.find("\"a\"") != std::string::npos);  // The state it met.
+  CHECK(report.find("\"a\"") != std::string::npos);  // The state at the violation.
   CHECK(report.find("#0 client 1 [1, 2] SET a -> OK") != std::string::npos);
 }
 

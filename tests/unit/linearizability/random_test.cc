@@ -21,7 +21,7 @@ using linearizability::Outcome;
 using linearizability::State;
 using sim::Random;
 
-// All orders of all subsets that contain what is done. For a handful of operations.
+// Tries all orders of all subsets that include the completed operations. Only for tiny histories.
 class BruteForce {
  public:
   explicit BruteForce(const History& history) : taken_(history.size()) {
@@ -47,7 +47,7 @@ class BruteForce {
   }
 
  private:
-  // Whether something that returned before it was called has not taken effect yet.
+  // Whether an operation that returned before this one was called has yet to take effect.
   bool MustWait(const Operation& operation) const {
     for (size_t i = 0; i < operations_.size(); ++i) {
       const bool before =
@@ -160,8 +160,8 @@ const Workload kWorkloads[] = {
      }},
 };
 
-// A history that is linearizable, since this is how it came about: at odd times things happen, one
-// after the other, each between its call and its return.
+// Generates a history that is linearizable by construction. Operations take effect sequentially at
+// odd timestamps, each between its call and its return.
 History Good(const Workload& workload, Random& random, int operations, int64_t stretch) {
   History history;
   State state;
@@ -242,7 +242,7 @@ TEST_CASE(
       for (uint64_t i = random.Below(3); i > 0; --i) Corrupt(history, random);
       const bool explained = BruteForce(history).Explains();
       const linearizability::Verdict verdict = Check(history);
-      // And without the fast checks, which take no history with a TYPE in it.
+      // Repeat without the fast checks, which accept no history that contains TYPE.
       History slow = history;
       slow.push_back({.invoked = -9000,
                       .returned = -8000,
@@ -263,6 +263,6 @@ TEST_CASE(
     }
   }
   if (std::getenv("LOOM_SEED")) return;
-  CHECK(good > 2000);  // Both kinds were really there.
+  CHECK(good > 2000);  // Both valid and invalid histories occurred.
   CHECK(bad > 2000);
 }
