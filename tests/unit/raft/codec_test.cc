@@ -123,7 +123,7 @@ TEST_CASE("codec: damaged messages are refused or read as what they now say") {
         wire[random.Below(wire.size())] = static_cast<char>(random.Below(256));
       }
       const std::optional<Message> back = Decode(wire);
-      if (back) CHECK(Encoded(*back) == wire);  // Nothing was invented, nothing passed over.
+      if (back) CHECK(Encoded(*back) == wire);  // Decoding added and dropped nothing.
     }
   }
 }

@@ -1,4 +1,4 @@
-// Single rules of the core, each by the message that would break it.
+// Tests each rule of the core with a message that would break it.
 #include "raft/core/core.h"
 
 #include <doctest/doctest.h>
@@ -144,7 +144,7 @@ TEST_CASE("core: nobody gets a vote while a leader may hold a lease on us") {
   CHECK_FALSE(f.core.Step(3, PreVoteRequest{.term = 2, .last = {1, 9}}));
   CHECK_FALSE(f.core.Step(3, VoteRequest{.term = 2, .last = {1, 9}}));
   CHECK(f.core.term() == 1);
-  f.core.Suspect(2);  // May be wrong: its lease is waited for.
+  f.core.Suspect(2);  // The suspicion may be wrong, so the lease must expire first.
   CHECK_FALSE(f.core.Step(3, PreVoteRequest{.term = 2, .last = {1, 9}}));
   f.core.Tick(1499);
   CHECK_FALSE(f.core.Step(3, PreVoteRequest{.term = 2, .last = {1, 9}}));
@@ -165,7 +165,7 @@ TEST_CASE("core: a vote is kept over a restart") {
             {.hard_state = {.term = 5, .voted_for = 2}, .snapshot = {{}, {{1, 2, 3}, {}, {}}}},
             log);
   core.Tick(1000);
-  core.Tick(1500);  // An older leader's lease is over, and nobody campaigns before this.
+  core.Tick(1500);  // An older leader's lease has expired. No node campaigns earlier.
   Core::Output output;
   const auto grants = [&](NodeId to) {
     REQUIRE(core.Step(to, VoteRequest{.term = 5, .last = {1, 9}}));
@@ -214,7 +214,7 @@ TEST_CASE("core: a write that ends after its entries were truncated stands for t
   f.core.Step(2, Append{.term = 1, .prev = {1, 3}, .entries = f.Entries(1, 4, 6)});
   f.Take();
   f.core.Step(3, Append{.term = 2, .prev = {1, 4}, .entries = f.Entries(2, 5, 6)});
-  f.core.StoredUpTo(6);  // Of the first append.
+  f.core.StoredUpTo(6);  // Completes the first append.
   CHECK(f.core.log().stored() == 4);
 }
 
@@ -257,7 +257,7 @@ TEST_CASE("core: more voters or learners than the bounds are refused") {
   CHECK(IsSound(voters));
   voters.voters.push_back(kVotersMax + 1);
   CHECK_FALSE(IsSound(voters));
-  // 1,001 learners as bytes, and a count below 128 written long.
+  // Encodings with 1,001 learners, and with a count below 128 in the long form.
   std::string bytes = EncodeConfiguration(WithLearners(1000));
   bytes[1 + 3 * 8 + 1 + 1] = static_cast<char>(1001 & 0xFF);
   CHECK_FALSE(DecodeConfiguration(bytes + "12345678"));
@@ -286,7 +286,7 @@ TEST_CASE("core: a leader of a thousand learners knows each of them") {
   CHECK(core.IsActive(777));
   CHECK(core.IsCaughtUp(777, 0));
   CHECK_FALSE(core.IsCaughtUp(778, 100));
-  core.Tick(1060 + 500);  // In one step: this process did not run, and could not hear.
+  core.Tick(1060 + 500);  // One step: the process was paused and could not receive.
   CHECK(core.IsActive(777));
   for (uint64_t now_ms = 1570; now_ms <= 2020; now_ms += 10) core.Tick(now_ms);
   CHECK_FALSE(core.IsActive(777));

@@ -1,5 +1,4 @@
-// Members that come and go: what an owner does with the core, step by step, and a crash at each of
-// them.
+// Membership changes, driven step by step as the core's owner would, with a crash at each step.
 #include <doctest/doctest.h>
 
 #include <string>
@@ -14,13 +13,13 @@ using sim::RaftCluster;
 
 enum class Victim { kNobody, kNew, kLeader, kFollower };
 
-// Takes node 4, which knows nothing at all, into the group in the place of node 3: listens first,
-// votes once it has caught up.
+// Replaces node 3 with the empty node 4, which joins as a learner and is promoted once it has
+// caught up.
 class Replacement {
  public:
   explicit Replacement(RaftCluster& cluster) : cluster_(cluster) {}
 
-  // Does what is to be done next, if anything can be done now. True once nothing is left.
+  // Takes the next step if possible. Returns true once the replacement is complete.
   bool Advance() {
     sim::RaftNode* leader = cluster_.Leader();
     if (leader == nullptr) return false;
@@ -53,8 +52,7 @@ NodeId Choose(RaftCluster& cluster, Victim victim) {
   return victim == Victim::kLeader ? leader->id() : leader->id() % 3 + 1;
 }
 
-// The victim crashes `after_ms` after the learner was proposed, or after its promotion was; it
-// comes back a little later.
+// The victim crashes `after_ms` after the learner or its promotion was proposed, and soon restarts.
 void RunReplacement(RaftCluster& cluster, Victim victim, bool at_promotion, uint64_t after_ms) {
   Replacement replacement(cluster);
   NodeId crashed = raft::kNobody;
@@ -80,7 +78,7 @@ void RunReplacement(RaftCluster& cluster, Victim victim, bool at_promotion, uint
   }
   REQUIRE(done);
   if (crashed != raft::kNobody) cluster.Start(crashed);
-  // Its vote counts: with one of the old ones it is a majority.
+  // The new voter and one old voter form a majority.
   const auto all_have_it = [&] {
     const sim::RaftNode* leader = cluster.Leader();
     if (leader == nullptr) return false;
@@ -118,7 +116,7 @@ TEST_CASE("raft: a node that knows nothing becomes a voter, whoever crashes on t
               cluster.ProposeAnywhere("before" + std::to_string(i));
               cluster.Run(4);
             }
-            if (snapshot) {  // What the new one needs first is in no log any more.
+            if (snapshot) {  // The first entries that the new node needs have been compacted.
               for (const NodeId id : {1, 2, 3}) cluster.node(id).Checkpoint();
             }
             RunReplacement(cluster, victim, at_promotion, after_ms);
@@ -157,7 +155,7 @@ TEST_CASE("raft: a member that was removed and runs on disturbs nobody") {
       REQUIRE(cluster.Leader()->replica().core().term() == term);
     }
     CHECK(cluster.node(removed).replica().core().role() == raft::Role::kPreCandidate);
-    // Nor does an answer of one whose term is far ahead, for whatever reason.
+    // A reply from the removed node must not disrupt the leader either, however high its term.
     cluster.node(leader).replica().OnMessage(removed, raft::AppendReply{.term = term + 50});
     cluster.Run(100);
     CHECK(cluster.Leader()->replica().core().term() == term);

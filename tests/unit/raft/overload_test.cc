@@ -1,5 +1,4 @@
-// What is slow, full, busy or too large: bounded memory, and leaders that make way only when that
-// helps.
+// Under overload, memory stays bounded, and leaders step down only when that helps.
 #include <doctest/doctest.h>
 
 #include <string>
@@ -37,7 +36,7 @@ TEST_CASE("raft: while a majority is slow, writes are refused and memory stays w
     CAPTURE(seed);
     RaftCluster cluster({.seed = seed,
                          .members = {{1, 2, 3}, {}, {}},
-                         .sync_ms_max = 400,  // Everybody's disk.
+                         .sync_ms_max = 400,  // On all nodes.
                          .core = SmallBounds()});
     const NodeId leader = WaitForLeader(cluster);
     const raft::Core& core = cluster.node(leader).replica().core();
@@ -46,15 +45,16 @@ TEST_CASE("raft: while a majority is slow, writes are refused and memory stays w
     for (int i = 0; i < 5'000; ++i) {
       ++(cluster.Propose(Value(i)) ? proposed : refused);
       if (i % 4 == 0) cluster.Run(2);
-      // What waits for a majority, and what slow followers may still want; one entry beyond each.
+      // The limits for uncommitted entries and for slow followers, each exceeded by at most one
+      // entry.
       REQUIRE(core.log().window_bytes() <= (256 + 128 + 4) * kKiB);
       for (const NodeId to : {1, 2, 3}) {
         REQUIRE(cluster.network().FlyingBytes(leader, to) <= (32 + 8 + 4) * kKiB);
       }
     }
     CHECK(refused > 0);
-    CHECK(proposed > 256);  // As much as may wait.
-    // And goes on once there is room.
+    CHECK(proposed > 256);  // Reached the limit for uncommitted entries.
+    // Proposals are accepted again once the backlog shrinks.
     REQUIRE(cluster.RunUntil([&] { return cluster.Propose("after"); }, 20'000));
     REQUIRE(cluster.RunUntil([&] { return cluster.IsAcknowledged("after"); }, 20'000));
   }
@@ -71,7 +71,7 @@ TEST_CASE("raft: a follower on a slow network is sent no more than its window, a
       cluster.Propose(Value(i));
       cluster.Run(2);
       REQUIRE(cluster.network().FlyingBytes(leader, slow) <= (32 + 8 + 4) * kKiB);
-      // Entries that only the slow one lacks are read from the disk again, not kept.
+      // Entries that only the slow follower lacks are reread from disk instead of kept in memory.
       REQUIRE(cluster.node(leader).replica().core().log().window_bytes() <= (256 + 128 + 4) * kKiB);
     }
     REQUIRE(cluster.RunUntil([&] { return cluster.Converged(); }, 10'000));

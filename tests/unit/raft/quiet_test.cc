@@ -1,5 +1,5 @@
-// The short ways of a quiet group (raft/core/core_quiet.cc) do what the long ones do: two copies of
-// a core, one taking each, are indistinguishable.
+// The fast paths of a quiet group (raft/core/core_quiet.cc) must match the full paths. Two copies
+// of a core take one path each, and must stay indistinguishable.
 #include <doctest/doctest.h>
 
 #include <deque>
@@ -30,7 +30,7 @@ std::string Text(const std::vector<Core::Envelope>& messages) {
   return text;
 }
 
-// All that can be learned of a core from outside; some of it only by asking a copy.
+// Describes all observable state of a core. Some of it is found by probing a copy.
 std::string Describe(const Core& core, uint64_t now_ms) {
   std::ostringstream text;
   text << static_cast<int>(core.role()) << ' ' << core.term() << ' ' << core.leader() << ' '
@@ -42,7 +42,7 @@ std::string Describe(const Core& core, uint64_t now_ms) {
   text << Text(alive);
   for (uint64_t later = 0; later < 2 * kElectionMs; later += 30) {
     text << core.WantsTick(now_ms + later) << core.HasLease(now_ms + later);
-    // Would it vote for another, and what does it do when nobody is heard any more?
+    // Probe whether it would grant a vote, and how it reacts when all peers fall silent.
     Core asked = core;
     for (uint64_t ms = 0; ms <= later; ms += 30) asked.Tick(now_ms + ms);
     const NodeId other = core.id() == 3 ? 2 : 3;
@@ -54,7 +54,7 @@ std::string Describe(const Core& core, uint64_t now_ms) {
   return text.str();
 }
 
-// Three members; each message and each tick goes the short way where that is offered.
+// Three members. Messages and ticks take the fast path wherever it applies.
 class Group {
  public:
   explicit Group(uint64_t seed) : random_(seed) {

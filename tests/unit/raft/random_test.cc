@@ -1,4 +1,4 @@
-// Whole groups under random misfortune. LOOM_SEED=<seed> replays one run.
+// Whole groups under random faults. LOOM_SEED=<seed> replays one run.
 #include <doctest/doctest.h>
 
 #include <functional>
@@ -18,8 +18,7 @@ raft::Core::Options SmallLimits() {
   return options;
 }
 
-// Writes and reads while misfortune strikes, then heals and requires that all is well. `also` is
-// called in each round.
+// Writes and reads under faults, then heals the group and checks it. Calls `also` in each round.
 void Ordeal(RaftCluster& cluster, int rounds, size_t crashed_max,
             const std::function<void()>& also = {}) {
   std::string broken;
@@ -32,7 +31,7 @@ void Ordeal(RaftCluster& cluster, int rounds, size_t crashed_max,
       cluster.Run(cluster.random().Below(20));
     }
     cluster.Heal();
-    cluster.Run(2'000);  // What was under way may still bring a leader down.
+    cluster.Run(2'000);  // Messages in flight may still depose a leader.
     REQUIRE(cluster.RunUntil([&] { return cluster.Leader() != nullptr; }, 10'000));
     REQUIRE(cluster.RunUntil([&] { return cluster.Propose("after"); }, 2'000));
     REQUIRE(cluster.RunUntil([&] { return cluster.IsAcknowledged("after"); }, 10'000));

@@ -1,4 +1,4 @@
-// The replica by itself: what the network of simulated members does not show.
+// Tests a single replica for behaviour that simulated groups do not expose.
 #include "raft/replica.h"
 
 #include <doctest/doctest.h>
@@ -107,7 +107,7 @@ TEST_CASE("replica: a group of one leads from its first tick and commits within 
   CHECK(alone.machine.committed < *index);
   alone.replica->Flush();
   CHECK(alone.machine.committed == *index);
-  CHECK(alone.machine.applied == 0);  // What it proposed it had executed.
+  CHECK(alone.machine.applied == 0);  // It executed its own proposals in advance.
   CHECK(alone.outbox.sent.empty());
 }
 
@@ -121,7 +121,7 @@ TEST_CASE("replica: all entries of a turn go to the log in one write") {
   CHECK(alone.log.stores == before + 1);
   alone.replica->Tick(2000);
   alone.replica->Flush();
-  CHECK(alone.log.stores == before + 1);  // Nothing to do, nothing done.
+  CHECK(alone.log.stores == before + 1);  // An idle replica stores nothing.
 }
 
 TEST_CASE("replica: a group of one keeps no entry in memory that is committed") {
@@ -247,7 +247,7 @@ TEST_CASE("replica: a write does not make the entries durable that replaced its 
   REQUIRE(log.tickets.size() == 2);
   replica.OnStored(log.tickets[0]);
   CHECK(replica.core().log().stored() == 1);
-  CHECK(outbox.sent.empty());  // The acknowledgement of an old term helps nobody.
+  CHECK(outbox.sent.empty());  // An acknowledgement from an old term is useless.
   replica.OnStored(log.tickets[1]);
   CHECK(replica.core().log().stored() == 3);
   CHECK(outbox.sent.size() == 1);
@@ -299,7 +299,7 @@ TEST_CASE("replica: what it has to say does not pile up behind a disk that is st
     replica.OnMessage(2, Heartbeat{.term = 1, .commit = 0, .round = round});
     replica.Flush();
   }
-  CHECK(outbox.sent.empty());  // The term is on its way to the disk.
+  CHECK(outbox.sent.empty());  // The term is not durable yet.
   replica.OnStored(log.tickets.back());
   REQUIRE(outbox.sent.size() == 1);
   CHECK(std::get<HeartbeatReply>(outbox.sent[0].second).round == 100);

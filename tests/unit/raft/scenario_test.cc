@@ -16,7 +16,7 @@ std::string ReadFile(const std::filesystem::path& path) {
   return {std::istreambuf_iterator<char>(file), {}};
 }
 
-// The file as it would read if its traces were what happens now.
+// Returns the file's text with the traces that the current code produces.
 std::string Replay(const std::string& text) {
   Stage stage;
   std::string out;

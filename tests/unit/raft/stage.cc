@@ -151,8 +151,8 @@ void Stage::Tick(raft::NodeId id, uint64_t ms) {
   nodes_[id]->replica().Tick(clocks_[id]);
 }
 
-// As time passes for a process that runs. What a candidate repeats is left out: once there is one,
-// the rest is a single step.
+// Advances time in small steps, as for a running process. Once the node is a candidate, the rest is
+// one step, which omits its retries.
 void Stage::TickInSteps(raft::NodeId id, uint64_t ms) {
   constexpr uint64_t kStepMs = 10;
   const raft::Core& core = nodes_[id]->replica().core();
@@ -177,7 +177,7 @@ void Stage::Deliver(std::istringstream& in) {
   while (DeliverOnce(std::nullopt)) Settle();
 }
 
-// Takes out what is under way now, so that answers wait for the next call.
+// Delivers only the messages now in flight. Their replies wait for the next call.
 bool Stage::DeliverOnce(const std::optional<Link>& only) {
   std::vector<Letter> letters;
   std::erase_if(under_way_, [&](Letter& letter) {

@@ -1,15 +1,15 @@
-// Plays the commands of a scenario on a few members and returns the trace they cause. Nothing moves
-// unless a command says so: no message arrives and no clock goes on by itself.
+// Runs a scenario's commands on a few members and returns the trace. Messages arrive and clocks
+// advance only on command.
 //
 //   nodes 3 [learners 4,5] [waiting 6] [append-bytes 1]
 //                            members 1 to 3, and others
-//   tick 1 600               node 1's clock goes on, as for a process that runs; `tick all 50`
+//   tick 1 600               node 1's clock advances, as for a process that runs; `tick all 50`
 //   pause 1 600              the same, but the process did not run meanwhile
 //   alive 1                  node 1 is busy for long, and says that it is alive
-//   elect 1                  node 1's clock goes on to its election timeout; then `deliver`
-//   deliver [1->2]           delivers what is under way (on one link: once), and syncs, until all
+//   elect 1                  node 1's clock advances to its election timeout; then `deliver`
+//   deliver [1->2]           delivers messages in flight (on one link: once), and syncs, until all
 //                            is quiet
-//   drop 1->2                loses what is under way on the link; `drop all` for all links
+//   drop 1->2                loses messages in flight on the link; `drop all` for all links
 //   cut 1->2 | isolate 1 | heal
 //   propose 1 x              node 1 executes and proposes x
 //   hold 1 | release 1       node 1's writes do not reach its disk | they do again
@@ -29,7 +29,7 @@
 
 class Stage {
  public:
-  // Executes one line; the answer is its trace.
+  // Executes one line and returns its trace.
   std::string Play(const std::string& line);
 
  private:
@@ -49,7 +49,7 @@ class Stage {
   void Drop(std::istringstream& in);
   void Configure(std::istringstream& in);
   void Status();
-  void Settle();  // Flushes everyone, and syncs who is not held, until nothing more happens.
+  void Settle();  // Flushes all nodes and syncs those not held, until nothing changes.
   void Trace(const std::string& line) { out_ << line << "\n"; }
 
   std::map<raft::NodeId, std::unique_ptr<sim::RaftNode>> nodes_;

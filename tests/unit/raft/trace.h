@@ -1,4 +1,4 @@
-// Consensus as text, for the traces of scenarios.
+// Formats Raft messages and state for scenario traces.
 #pragma once
 
 #include <string>
