@@ -56,7 +56,7 @@ void Mutate(Random& random, std::string& wire) {
   }
 }
 
-// Everything that a reader of the stream can tell, as one text.
+// Parses the stream and returns all observable results as text.
 std::string Read(const std::string& wire, bool authenticated, Random* cuts, size_t piece_bytes) {
   Parser parser({.bulk_bytes_max = 1000, .inline_bytes_max = 64});
   parser.set_authenticated(authenticated);

@@ -11,7 +11,7 @@ namespace {
 using resp::Parser;
 using Outcome = resp::Parser::Outcome;
 
-// What reading a stream came to: each command's arguments, then the error or nothing.
+// The result of parsing a stream: each command's arguments, and the error if there was one.
 struct Reading {
   std::vector<std::vector<std::string>> commands;
   std::vector<std::string> raws;
@@ -189,7 +189,7 @@ TEST_CASE("resp: a whole pipeline is read where it lies, and nothing is held aft
     CHECK(command.raw.data() == wire.data() + i * one.size());
     CHECK(command.raw == one);
     if (i == 0) slots = command.args.data();
-    CHECK(command.args.data() == slots);  // The caller's vector is used again as it is.
+    CHECK(command.args.data() == slots);  // The caller's vector is reused.
     for (const std::string_view arg : command.args) {
       CHECK(arg.data() > wire.data());
       CHECK(arg.data() < wire.data() + wire.size());

@@ -18,7 +18,7 @@ TEST_CASE("reply size: each reply ends where the next one begins, whatever it co
       const size_t begin = replies.size();
       write();
       const size_t size = replies.size() - begin;
-      writer.Ok();  // What follows does not count.
+      writer.Ok();  // The next reply must not be counted.
       CHECK(ReplySize(std::string_view(replies).substr(begin)) == size);
     };
     check([&] { writer.Ok(); });

@@ -71,7 +71,7 @@ TEST_CASE("resp: doubles are printed as ZSCORE of Redis 7.0 prints them") {
     const std::string reply = Written(3, [&](Writer& w) { w.Double(value); });
     return reply.substr(1, reply.size() - 3);
   };
-  // The left column of redis-server 7.0.15's own answers.
+  // The expected values are replies of redis-server 7.0.15.
   CHECK(text(1e20) == "1e+20");
   CHECK(text(1e16) == "10000000000000000");
   CHECK(text(1e17) == "1e+17");
