@@ -23,7 +23,7 @@ TEST_CASE("confirmations: work goes on once every node knows, is gone, or takes 
   CHECK(order == "-ab");
   confirmations.Tick(100);
   CHECK(order == "-abc");
-  confirmations.Await(2, {7}, 200, note('d'));  // It has said so already.
+  confirmations.Await(2, {7}, 200, note('d'));  // Already confirmed.
   CHECK(order == "-abcd");
 }
 

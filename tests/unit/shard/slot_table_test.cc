@@ -28,7 +28,7 @@ TEST_CASE("slot table: items may be removed while all are visited") {
   table.ForEach([&](Item& item) {
     table.Remove(item.number);
     if (item.value == 3) table.Remove(numbers[5]);
-    visited.push_back(item.value);  // It is still there.
+    visited.push_back(item.value);  // The removed item is still alive.
   });
 
   CHECK(visited == std::vector<int>{0, 1, 2, 3, 4, 6, 7, 8, 9});
