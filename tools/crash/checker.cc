@@ -63,8 +63,7 @@ Verdict CheckCounter(std::string_view key, const CounterHistory& history, int64_
     verdict.Note(Quote(key) + " gave " + std::to_string(returned[i]) + " to two clients");
   }
 
-  // Increments by one: the answer n says that n of them had happened, all of which must still be
-  // there.
+  // Each increment adds one. A reply of n proves n increments, none of which may be lost.
   const int64_t acknowledged = static_cast<int64_t>(returned.size());
   const int64_t least = returned.empty() ? 0 : std::max(acknowledged, returned.back());
   if (stored < least) {

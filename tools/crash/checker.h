@@ -1,4 +1,4 @@
-// Compares what clients were told with what the servers hold afterwards. Pure: it is handed both.
+// Compares the replies that clients received with the servers' final data. It does no I/O.
 #pragma once
 
 #include <cstdint>
@@ -10,14 +10,14 @@
 
 namespace crash {
 
-// What a client knows of a write once its attempt is over.
+// The outcome of a write, as its client knows it.
 enum class Fate {
   kAcknowledged,  // Must be there, once.
   kUnknown,       // May be there, at most once: -UNCERTAIN, a timeout, a closed connection.
   kRefused,       // Must not be there: the server said that it was certainly not executed.
 };
 
-// What a check found wrong. All zero is a pass.
+// The violations that a check found. All zero is a pass.
 struct Verdict {
   uint64_t lost = 0;           // Acknowledged and missing.
   uint64_t applied_twice = 0;  // There more than once, or a value handed out to two clients.
@@ -25,7 +25,7 @@ struct Verdict {
   uint64_t torn = 0;                 // A transaction of which a part is missing.
   uint64_t not_linearizable = 0;     // Objects whose answers no order explains.
   uint64_t undecided = 0;            // Objects on which the linearizability checker gave up.
-  std::vector<std::string> samples;  // The first few, for a person.
+  std::vector<std::string> samples;  // Descriptions of the first few.
 
   bool passed() const {
     return lost + applied_twice + refused_yet_applied + torn + not_linearizable + undecided == 0;
@@ -50,8 +50,8 @@ using ListHistory = std::map<std::string, Fate>;
 Verdict CheckList(std::string_view key, const ListHistory& history,
                   const std::vector<std::string>& stored);
 
-// Accounts and a journal, written by transactions that take from one account what they give to
-// another. The journal's ids end in ":<from>:<to>:<amount>", accounts by their names in `balances`.
+// Checks accounts and a journal that were written by transfer transactions. Journal ids end in
+// ":<from>:<to>:<amount>", with the account names of `balances`.
 Verdict CheckTransfers(std::string_view key, const ListHistory& history,
                        const std::map<std::string, int64_t>& balances,
                        const std::vector<std::string>& journal);

@@ -1,8 +1,9 @@
-// Preloaded into a node by tools/crash-test and integration tests: lies to the process about time.
-// The file LOOM_CRASH_CLOCK holds two int64 of nanoseconds, mapped, so that a change counts at
-// once: how far the wall clock is ahead, and for how long the machine was suspended.
-// CLOCK_MONOTONIC does not count the latter, CLOCK_BOOTTIME does. Sanitizers and allocators call
-// clocks early, so nothing here allocates.
+// Shifts a node's clocks. tools/crash-test and integration tests preload it.
+//
+// The file LOOM_CRASH_CLOCK holds two int64 values in nanoseconds: the wall clock's offset, and the
+// time spent suspended. It is mapped, so changes apply at once. CLOCK_BOOTTIME counts suspended
+// time, and CLOCK_MONOTONIC does not. Sanitizers and allocators read clocks early, so nothing here
+// allocates.
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <pthread.h>
@@ -84,8 +85,8 @@ time_t time(time_t* out) noexcept {
   return now.tv_sec;
 }
 
-// A deadline computed from a shifted clock is handed to a kernel that knows the real one. Only wall
-// clocks count in billions of seconds; a deadline on a monotonic clock is left alone.
+// Converts a deadline from the shifted wall clock to the kernel's real one. Only wall clocks reach
+// billions of seconds, so smaller deadlines are monotonic and stay unchanged.
 int pthread_cond_timedwait(pthread_cond_t* condition, pthread_mutex_t* mutex,
                            const timespec* deadline) {
   using Function = int (*)(pthread_cond_t*, pthread_mutex_t*, const timespec*);

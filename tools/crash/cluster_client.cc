@@ -16,7 +16,7 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::steady_clock;
 
-constexpr int kDialMs = 500;  // Also of a question about who owns what.
+constexpr int kDialMs = 500;  // Also the timeout for CLUSTER SLOTS.
 constexpr milliseconds kGraceWhenStopping(700);
 
 timeval ToTimeval(int ms) { return {.tv_sec = ms / 1000, .tv_usec = ms % 1000 * 1000}; }
@@ -36,7 +36,7 @@ bool Append(redisContext* context, const Command& command) {
                                 sizes.data()) == REDIS_OK;
 }
 
-// "MOVED 3999 127.0.0.1:7002": the node to go to.
+// Extracts the address from "MOVED 3999 127.0.0.1:7002".
 std::optional<std::string> MovedTo(std::string_view error) {
   if (!error.starts_with("MOVED ")) return std::nullopt;
   const size_t space = error.rfind(' ');
@@ -50,7 +50,7 @@ ClusterClient::ClusterClient(Options options, uint64_t seed)
 
 redisContext* ClusterClient::Connect(const std::string& node) {
   Context& context = contexts_[node];
-  // One that was closed while we used another node would make the next command's fate unknown.
+  // Detect a connection that closed while idle. It would make the next command's outcome unknown.
   char byte = 0;
   const bool closed =
       context != nullptr && recv(context->fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) == 0;
@@ -132,7 +132,7 @@ Reply ClusterClient::Await(redisContext& context, steady_clock::time_point deadl
       deadline = std::min(deadline, now + kGraceWhenStopping);
     }
     if (now >= deadline) return nullptr;
-    constexpr milliseconds kLook(100);  // For whether we are to stop.
+    constexpr milliseconds kLook(100);  // How often to check for a stop request.
     const auto wait = std::min<steady_clock::duration>(deadline - now, kLook);
     pollfd readable = {.fd = context.fd, .events = POLLIN, .revents = 0};
     poll(&readable, 1, static_cast<int>(std::chrono::ceil<milliseconds>(wait).count()));
@@ -192,7 +192,7 @@ Result ClusterClient::RunOnce(uint16_t slot, const std::vector<Command>& command
   std::string node = OwnerOf(slot);
   Result result;
   for (int attempt = 0; attempt <= options_.redirections_max; ++attempt) {
-    const auto invoked = steady_clock::now();  // Attempts before were certainly not executed.
+    const auto invoked = steady_clock::now();  // Earlier attempts were certainly not executed.
     result = Ask(node, commands);
     result.invoked = invoked;
     result.returned = steady_clock::now();

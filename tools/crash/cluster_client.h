@@ -1,8 +1,8 @@
-// A cluster client that knows, for each command, whether it was done, refused, or nobody knows.
+// A cluster client that classifies each command as acknowledged, refused or of unknown outcome.
 //
-// Blocking, for one thread. Follows CLUSTER SLOTS and MOVED; a server without cluster support is
-// taken as one that serves every slot. It never sends a write again by itself unless it was told
-// that the write was not executed.
+// It blocks and is not thread-safe. It follows CLUSTER SLOTS and MOVED, and assumes that a server
+// without cluster support serves every slot. It retries a write only after a reply that says the
+// write was not executed.
 #pragma once
 
 #include <hiredis/hiredis.h>
@@ -29,7 +29,7 @@ using Reply = std::unique_ptr<redisReply, ReplyDeleter>;
 
 using Command = std::vector<std::string>;
 
-// One question to one node, and what came of it.
+// One request to one node, and its result.
 struct Attempt {
   std::chrono::steady_clock::time_point invoked{};
   std::chrono::steady_clock::time_point returned{};
@@ -39,12 +39,12 @@ struct Attempt {
 
 struct Result {
   Fate fate = Fate::kRefused;
-  Reply reply;        // With kAcknowledged; of the last command.
+  Reply reply;        // With kAcknowledged: the last command's reply.
   std::string error;  // With kRefused and kUnknown: why.
-  // When the command set out, as far as its fate is concerned, and when it was over.
+  // The start of the attempt that decided the outcome, and its end.
   std::chrono::steady_clock::time_point invoked{};
   std::chrono::steady_clock::time_point returned{};
-  // Unless acknowledged: all that was tried, for a person.
+  // All attempts of a command that was not acknowledged, for reports.
   std::vector<Attempt> attempts = {};
 };
 
@@ -52,12 +52,12 @@ class ClusterClient {
  public:
   struct Options {
     std::vector<std::string> nodes;  // "host:port"
-    int timeout_ms = 3000;           // After this an answer is unknown.
-    // Once set, no answer is waited for much longer, whatever timeout_ms says.
+    int timeout_ms = 3000;           // After this time the outcome is unknown.
+    // Once the flag is set, waits end soon, regardless of timeout_ms.
     const std::atomic<bool>* stopping = nullptr;
     int redirections_max = 8;
-    // More than one: what was certainly not executed is sent again, and MOVED makes it ask who owns
-    // what, as ordinary client libraries do.
+    // With more than one attempt, the client retries commands that were certainly not executed, and
+    // refreshes its slot map after MOVED, as ordinary libraries do.
     int attempts = 1;
   };
 
@@ -67,11 +67,11 @@ class ClusterClient {
   // one decides: it is the only command, or an EXEC.
   Result Run(uint16_t slot, const std::vector<Command>& commands);
 
-  // Run for commands that may be sent again, such as reads: until it succeeds or the limit is over.
+  // Repeats Run until it succeeds or the limit expires. The command must be safe to repeat.
   Result RunUntilDone(uint16_t slot, const Command& command, std::chrono::milliseconds limit);
 
  private:
-  // Adds to `attempts` what failed.
+  // Appends failures to `attempts`.
   Result RunOnce(uint16_t slot, const std::vector<Command>& commands,
                  std::vector<Attempt>& attempts);
 
@@ -82,11 +82,11 @@ class ClusterClient {
 
   redisContext* Connect(const std::string& node);
   std::string OwnerOf(uint16_t slot);
-  // Asks a random node who owns what; at most every few milliseconds.
+  // Fetches the slot map from a random node, at most every few milliseconds.
   void Refresh();
   bool RefreshFrom(const std::string& node);
   Result Ask(const std::string& node, const std::vector<Command>& commands);
-  // The next reply on this connection, or null when the time is over or the connection broken.
+  // Returns the next reply, or null after the deadline or if the connection breaks.
   Reply Await(redisContext& context, std::chrono::steady_clock::time_point deadline);
 
   const Options options_;

@@ -1,17 +1,17 @@
 // crash_client: the load and the checks behind tools/crash-test and the failover benchmarks.
 //
-//   crash_client --nodes host:port,... [--partitions 16] [--patient 6] [--impatient 6] [--watchers
-//   0]
+//   crash_client --nodes host:port,... [--partitions 16] [--patient 6] [--impatient 6]
+//                [--watchers 0]
 //                [--seed 1] [--patient-ms 8000] [--probe-ms 3000] [--pace-ms 0] [--attempts 1]
 //
 // Reads commands from standard input and answers each with one line of JSON:
 //   start                     begins a round of load
 //   stop                      ends it; reports what was acknowledged and the pauses by partition
-//   load MILLISECONDS         both, with so much time between them
+//   load MILLISECONDS         both, with this time between them
 //   verify LIMIT_MS           checks the last round; a key must be readable within the limit
 //   verify-all LIMIT_MS       checks all rounds that were not forgotten
-//   history FILE              writes what clients of the last round did and were told, as
-//                             tests/linearizability/history_text.h says
+//   history FILE              writes the last round's history in the format of
+//                             tests/linearizability/history_text.h
 //   forget                    forgets all rounds
 #include <algorithm>
 #include <csignal>
@@ -162,7 +162,7 @@ class Session {
  public:
   explicit Session(const crash::LoadOptions& options) : options_(options) {}
 
-  // Answers one command; false if there is none of that name, or none of that name now.
+  // Runs one command. Returns false if it is unknown or invalid in the current state.
   bool Obey(const std::string& action, const std::string& argument) {
     if (action == "start" || action == "load") {
       rounds_.push_back(std::make_unique<Round>(started_++, options_));
@@ -232,7 +232,7 @@ int main(int argc, char** argv) {
     std::fprintf(stderr, "usage: crash_client --nodes host:port,... [--partitions N]\n");
     return 2;
   }
-  std::signal(SIGPIPE, SIG_IGN);  // A node that is gone is an answer like any other.
+  std::signal(SIGPIPE, SIG_IGN);  // Nodes are expected to disappear.
   Session session(options);
   for (std::string line; std::getline(std::cin, line);) {
     std::istringstream words(line);

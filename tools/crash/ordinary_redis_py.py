@@ -3,8 +3,8 @@
 
   ordinary_redis_py.py HOST:PORT,HOST:PORT... SEED
 
-Obeys start, stop and verify MS as crash_client does. A retry may push twice, so only what is missing
-counts: each acknowledged id must be in its list, and a counter must not be below what it answered.
+It accepts start, stop and verify MS, like crash_client. A retry may push twice, so only losses count: each acknowledged
+id must be in its list, and a counter must not be below its largest reply.
 """
 
 import json
@@ -18,7 +18,7 @@ from redis.exceptions import RedisClusterException, RedisError
 
 WORKERS = 3
 PAUSE_SECONDS = 0.005
-# The last one it raises when a node that has just started names no leader of any slot.
+# The library raises IndexError when a node that has just started lists no leader for any slot.
 ERRORS = (RedisError, RedisClusterException, OSError, IndexError)
 
 
@@ -42,7 +42,7 @@ class Load:
     def start(self):
         self.round += 1
         self.running = True
-        self.acknowledged = {}  # Of a list: ids. Of a counter: the largest answer.
+        self.acknowledged = {}  # The ids for a list, or the largest reply for a counter.
         self.failed = [0] * WORKERS
         self.threads = [threading.Thread(target=self.work, args=(i,)) for i in range(WORKERS)]
         for thread in self.threads:
@@ -105,8 +105,8 @@ class Load:
 
 
 def main():
-    logging.disable()  # The library tells of every retry,
-    sys.unraisablehook = lambda _: None  # and of nodes that it could not connect to.
+    logging.disable()  # The library logs every retry.
+    sys.unraisablehook = lambda _: None  # It also reports nodes that it could not connect to.
     load = Load([node.rsplit(":", 1) for node in sys.argv[1].split(",")], sys.argv[2])
     for line in sys.stdin:
         action, *arguments = line.split()

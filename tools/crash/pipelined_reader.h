@@ -1,5 +1,5 @@
-// Reads objects through one node, and sends the next question before the last one is answered: what
-// a node that stood still finds in its sockets when it goes on.
+// Pipelines reads through one node, so that a paused node finds requests in its sockets when it
+// resumes.
 #pragma once
 
 #include <chrono>
@@ -13,7 +13,7 @@
 
 namespace crash {
 
-// For one thread.
+// Not thread-safe.
 class PipelinedReader {
  public:
   struct Answer {
@@ -25,11 +25,11 @@ class PipelinedReader {
 
   explicit PipelinedReader(std::string node) : node_(std::move(node)) {}
 
-  // Asks for all of the object, unless too much is unanswered or the node cannot be reached.
+  // Requests the whole object, unless too many reads are pending or the node is unreachable.
   void Send(Kind kind, const std::string& object);
 
-  // What was answered by the deadline, which it waits for. A broken connection answers nothing: an
-  // unanswered read says nothing to anybody.
+  // Waits until the deadline and returns the replies received. Reads on a broken connection are
+  // dropped, because an unanswered read does not constrain the history.
   std::vector<Answer> Receive(std::chrono::steady_clock::time_point deadline);
 
  private:

@@ -16,13 +16,13 @@ using std::chrono::milliseconds;
 using std::chrono::steady_clock;
 
 constexpr size_t kObjectsOfAKind = 6;
-constexpr uint64_t kWatcher = 500'000'000;  // As a client in the history.
+constexpr uint64_t kWatcher = 500'000'000;  // A client id in the history.
 constexpr size_t kFailuresKept = 20;
 constexpr uint64_t kOperationsOfAnObject = 150;  // Keeps lists short and histories easy to check.
 
 int64_t Nanoseconds(steady_clock::time_point time) { return time.time_since_epoch().count(); }
 
-// Answers that every cluster gives while it heals; any other is worth showing.
+// Whether the error is normal while a cluster recovers. Other errors are reported.
 bool IsOrdinaryRefusal(std::string_view error) {
   for (const std::string_view prefix : {"MOVED", "ASK", "CLUSTERDOWN", "TRYAGAIN", "LOADING",
                                         "MASTERDOWN", "READONLY", "MISCONF", "cannot connect"}) {
@@ -180,8 +180,8 @@ std::pair<Kind, std::string> Round::PickObject(std::mt19937_64& random) {
   return {kind, "{" + Name(NameOf(kind), i) + ":" + std::to_string(generation) + "}"};
 }
 
-// Asks one node on, whatever became of the questions before, and whoever leads by now: if a leader
-// answers after its time, this client is told.
+// Keeps reading through one node, regardless of earlier replies and leader changes. This catches a
+// deposed leader that still answers.
 void Round::Watch(uint32_t watcher) {
   constexpr milliseconds kPace(10);
   const discovery::PartitionMap map(options_.partitions);
@@ -189,7 +189,7 @@ void Round::Watch(uint32_t watcher) {
   PipelinedReader reader(options_.nodes[watcher % options_.nodes.size()]);
   Tally tally;
   std::vector<Recorded> recorded;
-  std::vector<bool> refused(options_.partitions);  // By that node, when last asked.
+  std::vector<bool> refused(options_.partitions);  // Whether the node refused the last read.
   uint64_t name = kWatcher + watcher * 1'000'000;
 
   for (auto next = steady_clock::now(); !stopping_; next += kPace) {
@@ -221,7 +221,7 @@ void Round::Work(uint32_t worker) {
   ClusterClient client = MakeClient(1000 + worker, is_patient ? options_.patient_ms : impatient_ms);
   Tally tally;
   std::vector<Recorded> recorded;
-  // A command whose outcome is unknown may still be under way, so who goes on is another client.
+  // A command of unknown outcome may still take effect, so the worker continues under a new id.
   uint64_t name = worker * 1'000'000;
 
   for (uint64_t n = 0; !stopping_; ++n) {

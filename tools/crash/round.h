@@ -1,8 +1,8 @@
 // One round of load with a record of every answer, and the check of it afterwards.
 //
-// Probes write keys once, one probe for each partition, so that its pauses are seen. Clients work
-// on small shared objects, whose histories must be linearizable; some wait long for an answer,
-// others give up early and go on. Watchers read those objects through one node each, whoever leads.
+// One probe per partition writes each key once and measures the pauses. Clients work on small
+// shared objects, whose histories must be linearizable. Some have long timeouts and others short
+// ones. Each watcher reads those objects through one node, whether or not it leads.
 #pragma once
 
 #include <atomic>
@@ -28,14 +28,14 @@ namespace crash {
 struct LoadOptions {
   std::vector<std::string> nodes;  // "host:port"
   uint32_t partitions = 16;
-  uint32_t patient = 6;  // Clients of each sort.
+  uint32_t patient = 6;  // The number of clients of each kind.
   uint32_t impatient = 6;
   uint32_t watchers = 0;  // Each reads through one node, leader or not.
   int patient_ms =
-      8000;  // How long they wait for an answer; impatient ones up to a fifth of probes'.
+      8000;  // Reply timeout. Impatient clients wait up to a fifth of the probes' timeout.
   int probe_ms = 3000;
-  uint32_t pace_ms = 0;  // On average between an answer and the next command.
-  int attempts = 1;      // Of a command that is certain not to have been executed.
+  uint32_t pace_ms = 0;  // The mean delay between a reply and the next command.
+  int attempts = 1;      // Only commands that were certainly not executed are retried.
   uint64_t seed = 1;
 };
 
@@ -44,10 +44,10 @@ struct Tally {
   uint64_t unknown = 0;
   uint64_t refused = 0;
   uint64_t stale_reads = 0;  // A read that did not see the acknowledged write before it.
-  std::string refusal;       // One that says neither where to go nor to wait, for a person.
-  // Commands that were not acknowledged, the first ones: each with all that was tried.
+  std::string refusal;  // An example of an error that asks for neither a redirection nor a retry.
+  // All attempts of the first few commands that were not acknowledged.
   std::vector<std::vector<Attempt>> failures;
-  std::vector<uint32_t> latencies_us;  // Of what was acknowledged, from when it set out last.
+  std::vector<uint32_t> latencies_us;  // The last attempt of each acknowledged command.
 
   void Count(const Result& result);
   void Add(const Tally& other);
@@ -58,16 +58,16 @@ class Round {
   Round(uint32_t number, const LoadOptions& options);
   ~Round() { Stop(); }
 
-  // Writes from now on, until Stop. Once.
+  // Starts the load, which runs until Stop. Call it only once.
   void Start();
   void Stop();
-  // Reads everything back and checks it all; may be called again in later rounds. `unreadable`
-  // counts keys that no node gave out within the limit.
+  // Reads everything back and checks it. It may be called again in later rounds. `unreadable`
+  // counts keys that no node returned within the limit.
   Verdict Verify(std::chrono::milliseconds limit, uint64_t& unreadable);
 
   const Tally& tally() const { return tally_; }
   const Service& service() const { return service_; }
-  // What the clients did, with the reads of Verify.
+  // Returns the clients' operations and the reads of Verify.
   linearizability::History History() const;
 
  private:
@@ -78,7 +78,7 @@ class Round {
   struct Recorded {
     Kind kind;
     linearizability::Operation operation;
-    std::string journal_id;  // Of a transfer.
+    std::string journal_id;  // Set for a transfer.
   };
   struct Shared {  // An object that clients share; replaced by a fresh one after some operations.
     std::atomic<uint64_t> operations = 0;
@@ -118,7 +118,7 @@ class Round {
   std::vector<std::vector<Register>> registers_;  // By partition; each touched by its probe only.
   std::map<Kind, std::vector<std::unique_ptr<Shared>>> shared_;
   Service service_;
-  std::mutex mutex_;  // Of what follows.
+  std::mutex mutex_;  // Guards the members below.
   Tally tally_;
   std::vector<Recorded> recorded_;
 };

@@ -1,4 +1,4 @@
-// The second half of Round: everything is read back and compared with what clients were told.
+// Round's verification: reads all data back and compares it with the clients' replies.
 #include <algorithm>
 #include <atomic>
 #include <chrono>
@@ -17,7 +17,7 @@ using std::chrono::milliseconds;
 constexpr size_t kVerifiers = 8;
 constexpr size_t kRegistersOfARead = 200;
 constexpr int kReadMs = 3000;
-constexpr uint64_t kVerifier = 1'000'000'000;  // As a client in the history.
+constexpr uint64_t kVerifier = 1'000'000'000;  // A client id in the history.
 
 Fate FateOf(linearizability::Outcome outcome) {
   if (outcome == linearizability::Outcome::kDone) return Fate::kAcknowledged;
@@ -95,7 +95,7 @@ Verdict Round::CheckOnce(const std::string& object, const Final& final,
   const redisReply& stored = *final.read.reply;
   switch (final.kind) {
     case Kind::kRegister:
-      return {};  // That the last write counts is for the linearizability checker.
+      return {};  // The linearizability checker verifies that the last write wins.
     case Kind::kCounter:
       return CheckCounter(object, counter, stored.str == nullptr ? 0 : std::stoll(stored.str));
     case Kind::kList:

@@ -16,7 +16,7 @@ Service::Service(size_t partitions, Time begin) {
 void Service::OnAcknowledged(size_t partition, Time now) {
   Partition& one = *all_[partition];
   const std::lock_guard lock(one.mutex);
-  if (now <= one.last) return;  // Threads hand in their times in any order.
+  if (now <= one.last) return;  // Threads report their times in any order.
   const Gap gap = {.since = one.last, .length = now - one.last};
   if (gap.length > one.longest.length) one.longest = gap;
   if (gap.length >= kWorthNoting) one.pauses.push_back(gap);

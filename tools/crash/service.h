@@ -1,4 +1,4 @@
-// When a partition served: the times at which it acknowledged writes, and the pauses between them.
+// Tracks the availability of partitions: the times of acknowledged writes, and the pauses between.
 #pragma once
 
 #include <chrono>
@@ -16,7 +16,7 @@ struct Gap {
   std::chrono::steady_clock::duration length{};
 };
 
-// Any thread.
+// Thread-safe.
 class Service {
  public:
   using Time = std::chrono::steady_clock::time_point;
@@ -27,7 +27,7 @@ class Service {
   void End(Time now);
 
   Gap Longest(size_t partition) const;
-  // All that were worth noting (50 ms), oldest first.
+  // Returns the pauses of 50 ms or more, oldest first.
   std::vector<Gap> Pauses(size_t partition) const;
   size_t partitions() const { return all_.size(); }
 

@@ -1,5 +1,5 @@
-// What the clients do: operations on small objects, each in the words of the linearizability model
-// and as the commands that go over the wire.
+// The clients' operations on small objects, both in the terms of the linearizability model and as
+// Redis commands.
 #pragma once
 
 #include <cstdint>
@@ -24,16 +24,16 @@ struct Step {
   bool is_write = false;
 };
 
-// A random operation; `unique` is a text that nobody uses twice in this object.
+// Returns a random operation. `unique` must not be used twice for this object.
 Step RandomStep(Kind kind, const std::string& object, const std::string& unique,
                 std::mt19937_64& random);
 
-// Reads all of it.
+// Reads the whole object.
 Step FinalRead(Kind kind, const std::string& object);
 
-// The journal of a bank, which no operation of the model speaks of: one id a transfer.
+// Reads a bank's journal, which has one id per transfer and is not part of the model.
 Command ReadJournal(const std::string& object);
-std::string JournalId(const Step& transfer);  // As pushed by it.
+std::string JournalId(const Step& transfer);  // The id that the transfer pushes.
 
 // The reply in the canonical text of history.h.
 std::string Canonical(const Step& step, const redisReply& reply);

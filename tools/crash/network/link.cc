@@ -10,7 +10,7 @@ namespace {
 constexpr int64_t kSecondUs = 1'000'000;
 constexpr int64_t kQueueUsMax = kSecondUs / 4;
 
-// A whole number or a fraction, all of the text.
+// Parses the whole text as an integer or decimal fraction.
 std::optional<double> ParseNumber(const std::string& text) {
   char* end = nullptr;
   const double number = std::strtod(text.c_str(), &end);

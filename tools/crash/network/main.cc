@@ -3,7 +3,7 @@
 //   crash_network SEED ADDRESS=NAMESPACE ...
 //
 // Makes a TUN device "loom0" in each namespace (a file; empty: its own) and carries IPv4 packets
-// between them. Configuring the devices is the caller's. Ports are numbered from 0, in the order of
+// between them. The caller must configure the devices. Ports are numbered from 0, in the order of
 // the arguments. Reads commands from standard input, and answers each with "ok" or "error":
 //   link FROM TO [name=value ...]   the conditions of that direction from now on (link.h)
 // Ends, and takes the devices with it, when its input ends.
@@ -36,7 +36,7 @@ bool Obey(crash::Switch& network, const std::string& line) {
   return true;
 }
 
-// Runs every whole line of `input`, and leaves what is not one yet.
+// Runs and removes every complete line of `input`.
 void ObeyLines(crash::Switch& network, std::string& input) {
   for (size_t end = input.find('\n'); end != std::string::npos; end = input.find('\n')) {
     std::puts(Obey(network, input.substr(0, end)) ? "ok" : "error");

@@ -18,7 +18,7 @@ namespace {
 
 constexpr size_t kPacketBytesMax = 65536;
 constexpr size_t kPacketsOnTheWayMax = 200'000;
-constexpr int kPacketsPerTurn = 64;  // Of one port, before the others have their turn.
+constexpr int kPacketsPerTurn = 64;  // Read from one port before moving to the next.
 
 int64_t NowUs() {
   const auto now = std::chrono::steady_clock::now().time_since_epoch();

@@ -27,8 +27,8 @@ class Descriptor {
   int fd_;
 };
 
-// Makes the TUN device of a namespace (a file such as /run/netns/n1; empty: the caller's own). An
-// invalid descriptor, with errno, when it cannot be.
+// Creates a TUN device in a namespace (a file such as /run/netns/n1; empty: the caller's). On
+// failure, returns an invalid descriptor and sets errno.
 Descriptor OpenTun(const std::string& namespace_path, const std::string& device);
 
 class Switch {
@@ -49,7 +49,7 @@ class Switch {
  private:
   struct Packet {
     int64_t arrives_us;
-    uint64_t number;  // Of two that arrive at once, the one sent first.
+    uint64_t number;  // Breaks ties in arrival time by sending order.
     size_t to;
     std::vector<uint8_t> bytes;
     bool operator<(const Packet& other) const {
