@@ -62,7 +62,7 @@ std::unique_ptr<storage::TolerantFile> OpenSegment(storage::Disk& disk, const st
   return std::make_unique<storage::TolerantFile>(std::move(*file));
 }
 
-// Whose log it is: the meta file says so, or, where that is lost, the segments.
+// Reads the log's identity from the meta file, or from the segments if that file is lost.
 Identity IdentityOf(storage::Disk& disk, const Inspection& inspection, const LogReport& log) {
   Identity identity = {.node_id = {}, .cluster_id = {}, .shard = log.number};
   if (inspection.meta) {
@@ -76,7 +76,7 @@ Identity IdentityOf(storage::Disk& disk, const Inspection& inspection, const Log
     const auto header = storage::ReadSegmentHeader(*file);
     if (!header) continue;
     identity = {header->node_id, header->cluster_id, header->shard};
-    if (!identity.cluster_id.empty()) break;  // Those from before the cluster was known have none.
+    if (!identity.cluster_id.empty()) break;  // Segments that predate the cluster have no id.
   }
   return identity;
 }
@@ -183,7 +183,7 @@ void ReadCheckpoints(storage::Disk& disk, const Options& options, Inspection& ou
   }
 }
 
-// As ReplicaRecovery::Restore decides.
+// Mirrors ReplicaRecovery::Restore.
 ReplayReport ReplayOf(const storage::PartitionLog* log, const CheckpointReport* checkpoint) {
   using Verdict = ReplayReport::Verdict;
   ReplayReport out;
@@ -220,7 +220,7 @@ bool IsInUse(const std::string& path) {
   const int lock = open((path + "/LOCK").c_str(), O_RDONLY | O_CLOEXEC);
   if (lock < 0) return false;
   const bool in_use = flock(lock, LOCK_SH | LOCK_NB) < 0;
-  close(lock);  // And lets go of it: a server may start while we look.
+  close(lock);  // Releases the lock, so a server may start during the inspection.
   return in_use;
 }
 

@@ -1,4 +1,4 @@
-// All that a data directory says of itself, read without changing anything.
+// Reads and describes a data directory without changing it.
 #pragma once
 
 #include <cstdint>
@@ -20,23 +20,23 @@ namespace inspector {
 struct LogReport {
   uint32_t number = 0;
   std::string directory;
-  std::string error;       // It cannot be read at all, and what follows is empty.
+  std::string error;       // Set if the log is unreadable. The fields below are then empty.
   uint64_t tail_mark = 0;  // The newest segment in use, as the mark says; 0: none.
   std::vector<SegmentReport> segments;
-  std::vector<storage::Error> damage;  // As a start would find it.
-  bool lost_partitions = false;        // Partitions that are not here may have been lost.
+  std::vector<storage::Error> damage;  // The damage that recovery would find.
+  bool lost_partitions = false;        // Unlisted partitions may have been lost.
   std::map<storage::PartitionId, storage::PartitionLog> partitions;
 };
 
 struct CheckpointReport {
   std::optional<storage::CheckpointInfo> info;
   std::string damage;  // Why it cannot be used, as far as it was read.
-  uint64_t rows = 0;   // These three only if all of it was read.
-  uint64_t bytes = 0;  // Of keys and values.
+  uint64_t rows = 0;   // These three are set only if the whole checkpoint was read.
+  uint64_t bytes = 0;  // The size of keys and values.
   bool verified = false;
 };
 
-// What a start would make of a partition.
+// How a server would recover a partition at startup.
 struct ReplayReport {
   enum class Verdict {
     kNothing,
@@ -57,20 +57,20 @@ struct Inspection {
   std::optional<storage::NodeMeta> meta;
   std::string meta_damage;
   std::vector<LogReport> logs;
-  std::string checkpoints_damage;  // Of the database as a whole.
+  std::string checkpoints_damage;  // Damage to the database as a whole.
   std::map<storage::PartitionId, CheckpointReport> checkpoints;
 
   bool IsSound() const;
-  // Of all partitions that a log or a checkpoint knows.
+  // Covers every partition that appears in a log or a checkpoint.
   std::map<storage::PartitionId, ReplayReport> Replays() const;
 };
 
 struct Options {
   std::string path;
   bool verify = false;  // Reads checkpoints row by row too; logs are always read whole.
-  // What is being read, and how far it is; may be null.
+  // Reports the current item and its progress; may be null.
   std::function<void(const std::string& what, uint64_t done, uint64_t total)> progress;
-  // Every sound record, as it lies; may be null.
+  // Receives every intact record in file order; may be null.
   std::function<void(uint32_t log, uint64_t segment, uint64_t offset,
                      const storage::BatchHeader& batch, const storage::Record& record)>
       on_record;
@@ -78,7 +78,7 @@ struct Options {
 
 // True when a process uses the directory now.
 bool IsInUse(const std::string& path);
-// False for a directory that holds nothing of a node's.
+// False if the directory contains none of a node's files.
 bool IsDataDirectory(const std::string& path);
 Inspection Inspect(storage::Disk& disk, const Options& options);
 

@@ -57,7 +57,7 @@ std::optional<Arguments> Parse(const std::vector<std::string_view>& words) {
   return out;
 }
 
-// One line on a terminal that is written over and over.
+// One terminal line that is redrawn in place.
 class ProgressBar {
  public:
   ~ProgressBar() {

@@ -1,4 +1,4 @@
-// An inspection for people, and for programs.
+// Prints an inspection as text or JSON.
 #pragma once
 
 #include <optional>
@@ -9,7 +9,7 @@
 
 namespace inspector {
 
-// `only` leaves out what concerns other partitions; what concerns whole files stays.
+// `only` hides the other partitions. Information about whole files is always printed.
 void PrintText(std::ostream& out, const Inspection& inspection,
                std::optional<storage::PartitionId> only);
 // The members of one JSON object, without its braces.
@@ -22,7 +22,7 @@ std::string RecordText(uint32_t log, uint64_t segment, uint64_t offset,
 std::string RecordJson(uint32_t log, uint64_t segment, uint64_t offset,
                        const storage::BatchHeader& batch, const storage::Record& record);
 
-// As logs print it.
+// Uses the format of the server's log messages.
 std::string ReplicaText(raft::NodeId id);
 std::string JsonString(const std::string& text);
 

@@ -8,7 +8,7 @@ namespace {
 
 using storage::PartitionId;
 
-// Objects and lists, with the commas where they belong.
+// Writes JSON objects and arrays, and inserts the commas.
 class Writer {
  public:
   explicit Writer(std::ostream& out) : out_(out) {}

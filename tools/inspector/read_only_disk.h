@@ -1,4 +1,4 @@
-// A disk that changes nothing, for a look at a directory that is someone else's.
+// A read-only Disk, for inspecting a directory that a server owns.
 #pragma once
 
 #include <memory>
@@ -7,7 +7,7 @@
 
 namespace inspector {
 
-// Reads as the real disk does; whatever would change something is refused.
+// Reads from the real disk and refuses all modifications.
 std::unique_ptr<storage::Disk> MakeReadOnlyDisk();
 
 }  // namespace inspector

@@ -13,7 +13,7 @@ using storage::kBatchHeaderBytes;
 using storage::Record;
 using storage::RecordKind;
 
-// Bytes of a tolerant file: what cannot be read is zeros, so there are no errors here.
+// Cannot fail, because a tolerant file returns zeros for unreadable bytes.
 std::string_view BytesAt(FileWindow& window, uint64_t offset, size_t size) {
   const storage::Result<std::string_view> bytes = window.At(offset, size);
   return bytes ? *bytes : std::string_view();
@@ -63,7 +63,7 @@ class Scan {
         if (on_record_) on_record_(at, batch, *record);
       } else {
         report_.damage.push_back({at, "damaged record in batch " + std::to_string(batch.number)});
-        if (!plausible) return;  // Where the next one begins is anyone's guess.
+        if (!plausible) return;  // The next record's offset is unknown.
       }
       at += claimed;
     }
@@ -100,7 +100,7 @@ class Scan {
     }
   }
 
-  // 0 when no batch begins at or behind `offset`.
+  // Returns 0 if no batch begins at or after `offset`.
   uint64_t FindBatch(uint64_t offset) {
     for (; offset + kBatchHeaderBytes <= report_.bytes;) {
       const std::string_view bytes = BytesAt(window_, offset, kBatchHeaderBytes);
