@@ -1,1 +1,1 @@
-"""What the scripts of tools/ share. Standard library only."""
+"""Shared modules of the scripts in tools/. Standard library only."""

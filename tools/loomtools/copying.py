@@ -1,4 +1,4 @@
-"""Copies keys from one server to another, and again those that have changed meanwhile."""
+"""Copies keys from one server to another, and recopies the keys that change meanwhile."""
 
 import time
 
@@ -6,12 +6,12 @@ import redis
 
 BATCH_BYTES = 8 << 20
 BATCH_KEYS = 500
-LISTEN_S = 0.1  # The old server holds events that were not read, and in the end hangs up.
+LISTEN_S = 0.1  # The source buffers unread events and eventually disconnects.
 ROUNDS_AT_END = 3
-# A key whose copy took so long (a large one) rests for so many times that before it is copied again.
+# A key that took this long to copy waits a multiple of its copy time before it is copied again.
 SLOW_S = 0.02
 REST = 20
-# The first byte of their dumps (RDB_TYPE_STREAM_LISTPACKS to _5): XACK and its like have no event.
+# The type bytes of stream dumps (RDB_TYPE_STREAM_LISTPACKS to _5). Commands such as XACK cause no event.
 STREAMS = (15, 19, 21, 26, 27)
 
 
@@ -22,14 +22,14 @@ class Copy:
         self.sources, self.target, self.report = sources, target, report
         self.copied, self.listened = 0, 0.0
         self.changed = {}  # Places, in the order of their changes.
-        self.rests = {}  # Until when, by place.
-        self.streams, self.failed = set(), {}  # Places; of what failed, why.
+        self.rests = {}  # The earliest time of the next copy, by place.
+        self.streams, self.failed = set(), {}  # The places of streams, and the errors by place.
         self.functions_failed = None
 
     def scan(self):
         for source in self.sources.nodes:
             for database in source.databases():
-                self.target.client(database).ping()  # Whether it has such a database.
+                self.target.client(database).ping()  # Checks that the database exists.
         for source in self.sources.nodes:
             for database in source.databases():
                 cursor = None
@@ -47,7 +47,7 @@ class Copy:
         self.listened = time.monotonic()
 
     def take_changes(self):
-        """Copies what changed since it was copied, but for what rests. How many keys that were."""
+        """Recopies the changed keys, except those still waiting after a slow copy. Returns their number."""
         self.listen()
         now = time.monotonic()
         places = [place for place in self.changed if self.rests.get(place, 0) <= now]
@@ -57,7 +57,7 @@ class Copy:
         return len(places)
 
     def finish(self):
-        """For when nobody writes any more."""
+        """Completes the copy after all writers have stopped."""
         self.copy_functions()
         self.changed |= dict.fromkeys(self.streams)
         for _ in range(ROUNDS_AT_END):
@@ -121,7 +121,7 @@ class Copy:
 
 
 def milliseconds_until(dies_at):
-    """As RESTORE takes it: 0 for never. Redis drops a key whose deadline is beyond the end of its clock."""
+    """Returns the TTL for RESTORE, or 0 for none. Redis drops a key whose deadline overflows its clock."""
     if dies_at is None:
         return 0
     longest = (1 << 63) - 1 - int((time.time() + 1) * 1000)

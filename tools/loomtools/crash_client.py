@@ -9,7 +9,7 @@ from .server import ROOT
 
 
 class LoadProgram:
-    """A program that obeys lines on its standard input, and answers each with a line of JSON."""
+    """A program that reads commands from standard input, and answers each with a line of JSON."""
 
     def __init__(self, command):
         self.program = command[0]
@@ -29,7 +29,7 @@ class LoadProgram:
             self.process.wait()
 
     def begin(self, action, *arguments):
-        with contextlib.suppress(BrokenPipeError):  # finish tells.
+        with contextlib.suppress(BrokenPipeError):  # finish() reports the failure.
             self.process.stdin.write(" ".join([action, *map(str, arguments)]) + "\n")
             self.process.stdin.flush()
 

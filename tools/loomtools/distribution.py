@@ -36,7 +36,7 @@ def _output(*command: str) -> str:
 
 
 def find_mirror(suite: str, named: list[str]) -> str | None:
-    """The first mirror that serves the suite: of those named, then of this machine's distribution."""
+    """Returns the first mirror that serves the suite. Tries `named`, then this machine's mirrors."""
     rows = _output("apt-get", "indextargets", "--format", "$(LABEL) $(REPO_URI)").splitlines()
     known = [row.split()[-1] for row in rows if re.fullmatch(r"(Debian|Ubuntu) \S+", row)]
     for mirror in dict.fromkeys(named + known):

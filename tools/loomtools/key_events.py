@@ -1,7 +1,7 @@
-"""Whether a server tells of every change of its keys, and how it is made to (notify-keyspace-events).
+"""Checks whether a server reports every key change, and turns that on (notify-keyspace-events).
 
-Managed services block CONFIG, and have the setting among their own parameters. Then the server is tried out: a key is
-written and deleted again, as each type in turn, in one transaction, so that nobody else ever sees it.
+Managed services block CONFIG and offer the setting among their own parameters. Such a server is probed instead: one
+transaction writes and deletes a key of each type, so that no other client sees the key.
 """
 
 import os
@@ -12,7 +12,7 @@ from redis.crc import key_slot
 
 SETTING = "notify-keyspace-events"
 PATTERN = "__keyevent@*__:*"
-# Deaths by the clock (x) and evictions (e) are not needed: copies have the same time to live.
+# Expiry (x) and eviction (e) events are not needed: copies have the same time to live.
 CLASSES = set("g$lshzt")
 TRIAL = (("SET", "1"), ("RPUSH", "1"), ("SADD", "1"), ("HSET", "1", "1"), ("ZADD", "1", "1"), ("XADD", "*", "1", "1"))
 TRIAL_EVENTS = {command[0].lower() for command in TRIAL} | {"del"}
@@ -23,19 +23,19 @@ def tells_all(setting: str) -> bool:
 
 
 class KeyEvents:
-    """Of one server. `owns(slot)`: whether it takes keys of that slot."""
+    """One server's notification setting. `owns(slot)` says whether the server accepts keys of that slot."""
 
     def __init__(self, client: redis.Redis, owns: Callable[[int], bool]) -> None:
         self.client, self.owns = client, owns
-        self.before = None  # The setting, if it was changed.
-        self.readable = True  # CONFIG GET says what it is.
+        self.before = None  # The original setting, if it was changed.
+        self.readable = True  # CONFIG GET works.
         setting = self.read()
         if setting is not None and not tells_all(setting):
             try:
                 client.config_set(SETTING, setting + "AE")
                 self.before = setting
             except redis.ResponseError:
-                pass  # It is as it is.
+                pass  # The setting cannot be changed.
         self.are_on = self.check()
 
     def read(self) -> str | None:
@@ -47,7 +47,7 @@ class KeyEvents:
         return setting
 
     def check(self) -> bool:
-        """Whether every change is told of now."""
+        """Whether the server currently reports every change."""
         setting = self.read() if self.readable else None
         return tells_all(setting) if setting is not None else self.try_out()
 
@@ -56,20 +56,20 @@ class KeyEvents:
         listener = self.client.pubsub()
         try:
             listener.psubscribe(PATTERN)
-            listener.get_message(timeout=5)  # That it listens.
+            listener.get_message(timeout=5)  # The subscription's confirmation.
             pipeline = self.client.pipeline(transaction=True)
             for name, *arguments in TRIAL:
                 pipeline.execute_command(name, key, *arguments)
                 pipeline.delete(key)
             pipeline.execute()
-            listener.unsubscribe("end")  # Answered behind all events.
+            listener.unsubscribe("end")  # The reply follows all events.
             heard = set()
             while (message := listener.get_message(timeout=5)) and message["type"] != "unsubscribe":
                 if message["type"] == "pmessage" and message["data"] == key:
                     heard.add(message["channel"].split(b":", 1)[1].decode())
             return TRIAL_EVENTS <= heard
         except redis.ResponseError:
-            return False  # It may not be written to, or not be listened to.
+            return False  # Writing or subscribing is not permitted.
         finally:
             listener.close()
 

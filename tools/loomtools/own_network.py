@@ -8,7 +8,7 @@ MARK = "LOOM_OWN_NETWORK"
 
 
 def enter() -> None:
-    """Runs this program again in a namespace of its own; goes on where it is if the system refuses that."""
+    """Re-executes this program in a private namespace. Continues without one if the system refuses."""
     if os.environ.get(MARK):
         subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
         return

@@ -1,4 +1,4 @@
-"""How a server process has to end. Every test and tool that stops one does it here, so that none misses a crash."""
+"""Stops server processes and checks their exit. All tests and tools use it, so that none misses a crash."""
 
 import signal
 import subprocess
@@ -12,12 +12,12 @@ class WrongExit(AssertionError):
 
 
 def describe(code: int) -> str:
-    """An exit code as `subprocess` has it."""
+    """Describes a return code of `subprocess`."""
     return f"exit code {code}" if code >= 0 else f"signal {signal.Signals(-code).name}"
 
 
 def ask_to_stop(process: subprocess.Popen[Any]) -> None:
-    """SIGTERM, without waiting; a paused process would not notice it."""
+    """Sends SIGTERM without waiting. Resumes a paused process, which would not handle the signal."""
     if process.poll() is None:
         process.send_signal(signal.SIGCONT)
         process.terminate()
@@ -25,7 +25,7 @@ def ask_to_stop(process: subprocess.Popen[Any]) -> None:
 
 def check_stopped(process: subprocess.Popen[Any], name: str = "the server", seconds: float = STOP_SECONDS,
                   may_fail: bool = False) -> None:
-    """Waits until it has ended, which must be with exit code 0; after `may_fail` only a crash is wrong."""
+    """Waits for the exit and requires code 0. With `may_fail`, only a crash is an error."""
     try:
         code = process.wait(seconds)
     except subprocess.TimeoutExpired:

@@ -1,4 +1,4 @@
-"""The servers between which keys are copied: python3-redis's clients, and what they are asked for that."""
+"""Accesses the source and target servers of a copy through python3-redis."""
 
 import functools
 import time
@@ -21,7 +21,7 @@ def is_cluster(url):
 
 
 class Source:
-    """One node that keys come from, and what it says of their changes. `connect(database)` makes its clients."""
+    """One source node and its change notifications. `connect(database)` creates its clients."""
 
     def __init__(self, connect, owns=lambda slot: True):
         self.client = functools.cache(connect)
@@ -37,7 +37,7 @@ class Source:
                 self.listener.close()
             self.events.set_back()
         except redis.RedisError:
-            pass  # It is gone, and its setting with it.
+            pass  # The server is gone, so there is no setting to restore.
 
     def check(self, now):
         if self.listener is None:
@@ -52,12 +52,12 @@ class Source:
         return [int(name[2:]) for name in self.client(0).info("keyspace")]
 
     def changes(self):
-        """(database, key) of all that changed since the last call."""
+        """Returns (database, key) for each key that changed since the last call."""
         changed = set()
         if self.listener is None:
             return changed
         try:
-            self.listener.unsubscribe("end")  # Answered behind all events, whatever state the server is in.
+            self.listener.unsubscribe("end")  # The reply follows all events, in any state of the server.
             while message := self.listener.get_message(timeout=60):
                 if message["type"] == "unsubscribe":
                     return changed
@@ -70,16 +70,16 @@ class Source:
         raise Changed("the old server does not answer")
 
     def sizes(self, database, keys):
-        """About how many bytes each takes; 0 where there is none."""
+        """Returns each key's approximate size in bytes, or 0 for a missing key."""
         pipeline = self.client(database).pipeline(transaction=False)
         for key in keys:
             pipeline.memory_usage(key)
-        # Where it is not allowed, keys are copied in batches of so many, however large they are.
+        # If MEMORY USAGE is denied, only the number of keys limits a batch.
         return [size if isinstance(size, int) else 0 for size in pipeline.execute(raise_on_error=False)]
 
     def read(self, database, keys):
-        """The dump of each key, None if it is not there, and when it expires by this machine's monotonic clock,
-        or None."""
+        """Returns each key's dump (None if missing) and its deadline on the local monotonic clock (None without
+        one)."""
         pipeline = self.client(database).pipeline(transaction=False)
         for key in keys:
             pipeline.dump(key).pttl(key)
@@ -93,7 +93,7 @@ class Sources:
 
     def __init__(self, url):
         self.url, self.nodes, self.next_check = url, [], 0.0
-        self.owners = None  # Of the slots of a cluster.
+        self.owners = None  # The slot owners, if the source is a cluster.
         try:
             if not is_cluster(url):
                 self.nodes.append(Source(lambda database: redis.Redis.from_url(url, db=database)))
@@ -115,18 +115,18 @@ class Sources:
         return owner is not None and owner[1] == address[1] and owner[0] in (address[0], b"", "", address[0].encode())
 
     def are_followed(self):
-        """Whether all tell of what changes."""
+        """Whether all nodes report their changes."""
         return all(node.listener is not None for node in self.nodes)
 
     def read_owners(self):
         ranges = redis.Redis.from_url(self.url).execute_command("CLUSTER SLOTS")
-        if isinstance(ranges, dict):  # As python3-redis shows it.
+        if isinstance(ranges, dict):  # python3-redis has parsed the reply.
             return {slot: entry["primary"][:2] for (first, last), entry in ranges.items()
                     for slot in range(first, last + 1)}
         return {slot: tuple(entry[2][:2]) for entry in ranges for slot in range(entry[0], entry[1] + 1)}
 
     def check(self, now=False):
-        """Once a second, whether all changes are still heard of."""
+        """Checks once a second that all changes are still reported."""
         if not now and time.monotonic() < self.next_check:
             return
         self.next_check = time.monotonic() + 1
@@ -161,7 +161,7 @@ class Target:
         return self.connect(0).config_get("cluster-forward").get("cluster-forward") == "yes"
 
     def nodes(self):
-        """Those that take writes."""
+        """Returns the nodes that accept writes."""
         return [node.redis_connection for node in self.cluster.get_primaries()] if self.cluster else [self.connect(0)]
 
     def holds_keys(self):

@@ -93,7 +93,7 @@ class Server:
         return state is not None and b"cluster_state:ok" in state
 
     def kill(self, number=signal.SIGKILL):
-        """Sends the signal, and waits for the end if it means one."""
+        """Sends the signal, and waits for the exit if the signal ends the process."""
         if number == signal.SIGTERM:
             self.stop()
             return
@@ -102,7 +102,7 @@ class Server:
             self.process.wait(timeout=60)
 
     def signal(self, number):
-        """Without waiting for what comes of it."""
+        """Sends the signal without waiting."""
         self.check_ended()
         self.may_fail |= number == signal.SIGKILL
         if self.is_running():
@@ -113,12 +113,12 @@ class Server:
             processes.ask_to_stop(self.process)
 
     def stop(self):
-        """Raises WrongExit, also if it had crashed before."""
+        """Stops the server. Raises WrongExit for an unclean exit, including an earlier crash."""
         self.ask_to_stop()
         self.check_ended(wait=True)
 
     def check_ended(self, wait=False):
-        """Raises WrongExit if it has ended as it should not have."""
+        """Raises WrongExit if the server has exited abnormally."""
         if self.process is None or not wait and self.is_running():
             return
         process, self.process = self.process, None  # Its end is reported once.
@@ -147,7 +147,7 @@ class Server:
             refs.write("5")
 
     def children_rss_bytes(self):
-        """Of a forked child, such as Redis's while it saves."""
+        """Returns the RSS of forked children, such as Redis's during a save."""
         total = 0
         with open(f"/proc/{self.process.pid}/task/{self.process.pid}/children") as children:
             pids = children.read().split()
@@ -169,7 +169,7 @@ class Server:
 
 
 class Fleet:
-    """The servers of one system; ends them when it is left, and removes their data unless told not to."""
+    """The servers of one system. Leaving the context stops them and removes their data, unless `keep` is set."""
 
     def __init__(self, servers, directory):
         self.servers = servers
@@ -187,7 +187,7 @@ class Fleet:
                 shutil.rmtree(self.directory, ignore_errors=True)
 
     def stop(self, has_failed=False):
-        """All at the same time. Raises WrongExit afterwards, or prints it where something else has failed before."""
+        """Stops all servers concurrently. Then raises WrongExit if needed, or only prints it if `has_failed`."""
         wrong = []
         for server in self.servers:
             server.ask_to_stop()
@@ -211,7 +211,7 @@ class Fleet:
         return next(server for server in self.servers if server.port == port)
 
     def wait_settled(self, quiet_seconds=2.5, seconds=60):
-        """Until leaderships have stayed where they are for a while: nodes spread them once they run."""
+        """Waits until no leadership has moved for `quiet_seconds`. Nodes balance them after startup."""
         deadline = time.monotonic() + seconds
         last, since = None, time.monotonic()
         while time.monotonic() < deadline:
@@ -236,7 +236,7 @@ def loomcache_path(preset="release"):
 
 
 def loomcache(directory, *arguments, preset="release"):
-    """One LoomCache on its own."""
+    """A single LoomCache server."""
     port = free_ports(1)
     server = Server("loomcache", loomcache_path(preset), port, directory, arguments)
     return Fleet([server.start().wait_ready()], directory)

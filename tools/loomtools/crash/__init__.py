@@ -1,1 +1,1 @@
-"""What tools/crash-test is made of: a network of its own, nodes in it, faults, load, and the report."""
+"""The parts of tools/crash-test: a private network, nodes, faults, load, and the report."""

@@ -1,4 +1,4 @@
-"""Rounds of load with a fault each, until the time is over; then the report."""
+"""Runs rounds of load with one fault each until the time is up, then prints the report."""
 
 import contextlib
 import os
@@ -13,10 +13,10 @@ from . import cluster, faults, ordinary, report, sandbox
 from .network import Network
 
 HEAL_SECONDS = 60
-# Of a fault under which every partition is to be served after at most a failover. Many times what is
-# seen on a quiet machine: this finds a cluster that stands still, tools/failover says how long it takes.
+# The longest allowed pause under a fault that should cost at most a failover. It is generous, because it only detects a
+# stalled cluster. tools/failover measures the actual times.
 GAP_SECONDS_MAX = 15.0
-ROUNDS_KEPT = 12  # Their keys are checked once more and forgotten, lest the data grow for ever.
+ROUNDS_KEPT = 12  # After this many rounds their keys are rechecked and deleted, to bound the data.
 
 
 class Campaign:
@@ -29,11 +29,11 @@ class Campaign:
         self.choice = random.Random(options.seed)
         self.scene = faults.Scene(fleet, self.choice, faults.failpoint_names(options.preset))
         self.rows = {}
-        self.by_ordinary_clients = 0  # Acknowledged, of all that rows count.
+        self.by_ordinary_clients = 0  # Their share of the acknowledged operations in the rows.
         self.wrong = False
 
     def round(self, number, fault, beside=None):
-        """One round; true unless the cluster did not heal, after which no further one makes sense."""
+        """Runs one round. Returns False if the cluster did not heal, which ends the campaign."""
         self.client.call("start")
         for program in self.ordinary_clients:
             program.call("start")
@@ -119,7 +119,7 @@ class Campaign:
         print(f"    history of the round: {path}", flush=True)
 
     def forget(self):
-        """Checks once more what the last rounds left, and empties the cluster."""
+        """Rechecks the data of the last rounds, and empties the cluster."""
         answers = self.client.verify("verify-all", seconds=30)
         row = report.Row()
         row.count(answers)
@@ -139,14 +139,14 @@ class Campaign:
 
 
 def why_replicas_differ(fleet, partitions):
-    """None once CLUSTER VERIFY has found all replicas of every partition to be the same; else why not."""
+    """Returns None once CLUSTER VERIFY finds the replicas of every partition equal, or else the reason."""
     deadline = time.monotonic() + HEAL_SECONDS
     while True:
         problem = None
         verified = 0
         for node in fleet.servers:
             try:
-                reply = str(node.call("CLUSTER", "VERIFY", timeout=60))  # Of what this node leads.
+                reply = str(node.call("CLUSTER", "VERIFY", timeout=60))  # Covers the partitions that this node leads.
             except (OSError, ConnectionError, resp.ReplyError) as error:
                 problem = f"replicas were not compared: {error}"
                 continue
@@ -162,7 +162,7 @@ def why_replicas_differ(fleet, partitions):
 
 
 def schedule(options, chosen, choice):
-    """The faults of each round, without end: drawn, or each in turn."""
+    """Yields the faults of each round forever, in random or listed order."""
     while True:
         batch = list(chosen)
         if not options.in_order:
@@ -173,14 +173,14 @@ def schedule(options, chosen, choice):
 
 
 def run(options, chosen, directory, has_network):
-    """Plays the campaign and prints its report; true if anything was wrong."""
+    """Runs the campaign and prints its report. Returns True if it found a failure."""
     if has_network:
         sandbox.prepare()
     network = Network(options.nodes, options.preset, options.seed) if has_network else None
     deadline = time.monotonic() + options.minutes * 60 if options.minutes else None
     with contextlib.ExitStack() as stack:
         fleet = stack.enter_context(cluster.start(options, directory, network))
-        fleet.keep = True  # Until it is known that nobody will want to look.
+        fleet.keep = True  # Keep the files until the run is known to have passed.
         client = stack.enter_context(CrashClient(
             fleet.nodes(), options.preset, partitions=options.partitions, seed=options.seed,
             watchers=options.nodes, pace_ms=options.pace_ms, probe_ms=400, patient_ms=8000))

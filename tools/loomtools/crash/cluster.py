@@ -1,4 +1,4 @@
-"""The nodes under test: each a process that can be killed, paused, starved of disk, and lied to about time."""
+"""The nodes under test: processes that can be killed or paused, and given a full disk or a shifted clock."""
 
 import mmap
 import os
@@ -34,7 +34,7 @@ class Node(server.Server):
         self.environment = {"LD_PRELOAD": library, "LOOM_CRASH_CLOCK": path}
 
     def start(self, environment=None):
-        # The log stands outside the data directory: a full disk must not silence it.
+        # Keep the log file outside the data directory, so that a full disk does not silence it.
         with open(self.log_path, "ab") as log:
             self.process = subprocess.Popen(
                 self.command, stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT,
@@ -46,7 +46,7 @@ class Node(server.Server):
             return log.read()[-2000:].decode(errors="replace")
 
     def set_clock(self, seconds):
-        """How far its wall clock is ahead of ours."""
+        """Sets how far the node's wall clock is ahead of ours."""
         struct.pack_into("<q", self.offset, 0, int(seconds * 1e9))
 
     def suspend(self):
@@ -55,7 +55,7 @@ class Node(server.Server):
 
     def resume(self):
         """As after a suspend of its machine: CLOCK_MONOTONIC has not counted the time."""
-        # It may have run for a moment after the signal, and no monotonic clock goes back.
+        # The process may have run briefly after the signal, and its monotonic clock must not go back.
         self.suspended += time.monotonic() - self.suspended_at - 0.02
         struct.pack_into("<q", self.offset, 8, int(self.suspended * 1e9))
         self.signal(signal.SIGCONT)
@@ -70,7 +70,7 @@ class Node(server.Server):
         self.small_disk = True
 
     def remove_small_disk(self, keep):
-        """What lies on it is gone with it, unless it is to be kept."""
+        """Discards the disk's contents unless `keep` is set."""
         if not self.small_disk:
             return
         if keep:
@@ -101,7 +101,7 @@ class Node(server.Server):
             shutil.rmtree(path) if os.path.isdir(path) else os.remove(path)
 
     def mend(self):
-        """Whatever was done to it, it runs again as it should."""
+        """Undoes all faults and makes sure that the node runs."""
         self.signal(signal.SIGCONT)
         if self.has_clock():
             self.set_clock(0)
@@ -127,7 +127,7 @@ class Cluster(server.Fleet):
             super().__exit__(kind, *arguments)
 
     def slot_ranges(self):
-        """As the first node that answers tells it."""
+        """Returns the slot map of the first node that answers."""
         for node in self.servers:
             if node.is_running():
                 try:
@@ -150,7 +150,7 @@ class Cluster(server.Fleet):
 
 
 def start(options, directory, network):
-    """A cluster that is ready to be used; faults of the network only with a network."""
+    """Starts a cluster and waits until it is ready. Network faults require `network`."""
     tools = os.path.join(server.ROOT, "build", options.preset, "tools")
     base = options.port or server.free_ports(options.nodes)
     hosts = network.addresses if network else ["127.0.0.1"] * options.nodes

@@ -1,4 +1,4 @@
-"""Faults of disks."""
+"""Disk faults."""
 
 import glob
 import os
@@ -22,7 +22,7 @@ def disk_full_restart(scene):
     yield f"disk of {node.name} full, then kill -9 and start", scene.seconds(0.5, 2)
     node.kill(signal.SIGKILL)
     node.start()
-    node.may_fail = True  # Without space for its files it says so and ends.
+    node.may_fail = True  # Without space for its files, the node logs an error and exits.
     yield "", scene.seconds(0.5, 2)
     node.free_disk()
 
@@ -36,7 +36,7 @@ def disk_replaced(scene):
 
 
 def disk_damaged(scene):
-    """A bit of a log segment that is closed: what it held was synced long ago."""
+    """Flips a bit in a closed log segment, whose contents were synced long ago."""
     node = scene.node()
     node.kill(signal.SIGKILL)
     segments = sorted(glob.glob(os.path.join(node.directory, "wal", "*", "*.dat")))

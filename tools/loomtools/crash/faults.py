@@ -1,7 +1,7 @@
-"""Faults as data: a name, what it takes, whether service goes on meanwhile, and a generator that does it.
+"""Faults as data: a name, the requirements, the expected availability, and a generator that injects the fault.
 
-The generator makes the fault and yields (what it did, for how many seconds it shall last); it is then
-resumed, and mends it or goes on to the next step. Whatever it leaves behind, the round mends.
+The generator injects the fault and yields (description, duration in seconds). When resumed, it repairs the fault or
+takes the next step. The round repairs anything that is left.
 """
 
 import dataclasses
@@ -14,9 +14,9 @@ from typing import Callable
 from ..server import ROOT
 from . import disk_faults, network_faults, process_faults
 
-# What a client may hope for while the fault lasts.
+# The expected availability during a fault.
 SERVES = "serves"  # Every partition, after at most a failover.
-STOPS = "stops"  # Some partitions have no majority, or their clients no way to it.
+STOPS = "stops"  # Some partitions have no majority, or clients cannot reach it.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -25,8 +25,8 @@ class Fault:
     service: str
     act: Callable
     about: str
-    needs: frozenset = frozenset()  # Of "network", "clock", "small disk", "failpoints".
-    nodes: int = 3  # At least so many.
+    needs: frozenset = frozenset()  # Any of "network", "clock", "small disk", "failpoints".
+    nodes: int = 3  # The minimum cluster size.
 
 
 def _fault(name, service, act, about, *needs, nodes=3):
@@ -120,7 +120,7 @@ def failpoint_names(preset):
 
 
 def offers(options, has_network):
-    """What faults may need and find here."""
+    """Returns the requirements of faults that this environment meets."""
     found = set()
     if has_network:
         found |= {"network", "small disk"}
@@ -139,7 +139,7 @@ def why_not(fault, offers, nodes):
 
 
 class Scene:
-    """What a fault acts on."""
+    """The cluster and context that a fault acts on."""
 
     def __init__(self, cluster, choice: random.Random, failpoints):
         self.cluster = cluster
@@ -149,7 +149,7 @@ class Scene:
         self.failpoints = failpoints
 
     def leader(self):
-        """The node that leads some partition, and which."""
+        """Returns the leader of some partition, and that partition."""
         ranges = sorted(self.cluster.slot_ranges())
         if not ranges:
             return self.node(), "leader unknown"

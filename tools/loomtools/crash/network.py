@@ -44,14 +44,14 @@ class Network:
         self.process.wait()
 
     def wrapper(self, node):
-        """What runs a program inside the namespace of a node."""
+        """Returns the command prefix that runs a program in a node's namespace."""
         return ["nsenter", f"--net=/run/netns/{self.names[node]}"]
 
     def peers(self, node):
         return [other for other in self.nodes if other != node]
 
     def set(self, pairs, **conditions):
-        """The conditions of these directed pairs from now on; what they were before is forgotten."""
+        """Replaces the link conditions of these directed pairs."""
         settings = " ".join(f"{name}={float(value):.6f}" for name, value in conditions.items())
         pairs = list(pairs)
         self.process.stdin.write("".join(f"link {a} {b} {settings}\n" for a, b in pairs))
@@ -75,5 +75,5 @@ def both_ways(pairs):
 
 
 def between(group, others):
-    """Every directed pair that crosses from one of these to one of those, or back."""
+    """Returns all directed pairs between `group` and `others`, in both directions."""
     return both_ways((a, b) for a in group for b in others if a != b)

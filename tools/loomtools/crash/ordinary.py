@@ -1,4 +1,4 @@
-"""Client libraries as people use them, as load beside ours: with retries of their own."""
+"""Adds load from ordinary client libraries, with their own retry logic."""
 
 import os
 
@@ -18,6 +18,6 @@ COMMANDS = {
 
 
 def start(options, fleet):
-    """A program for each client asked for; they obey the same lines as crash_client."""
+    """Starts a program for each requested client. They accept the same commands as crash_client."""
     return [LoadProgram(COMMANDS[name](fleet.nodes(), str(options.seed)))
             for name in options.clients.split(",") if name]

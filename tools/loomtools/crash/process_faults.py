@@ -10,7 +10,7 @@ def _kill(victims):
     for victim in victims:
         victim.signal(signal.SIGKILL)
     for victim in victims:
-        victim.kill()  # Waits as well.
+        victim.kill()  # Also waits for the exit.
 
 
 def _names(nodes):

@@ -1,4 +1,4 @@
-"""What a campaign found, by kind of fault."""
+"""A campaign's results, by kind of fault."""
 
 import dataclasses
 
@@ -14,8 +14,8 @@ class Row:
     unknown: int = 0
     refused: int = 0
     wrong: dict = dataclasses.field(default_factory=lambda: dict.fromkeys(WRONG, 0))
-    longest_gap: float = 0.0  # Without an acknowledged write to some partition, s.
-    longest_recovery: float = 0.0  # From the mend to the first one in every partition.
+    longest_gap: float = 0.0  # Seconds without an acknowledged write to some partition.
+    longest_recovery: float = 0.0  # From the repair until every partition has acknowledged a write.
 
     def add(self, other):
         for field in ("times", "operations", "acknowledged", "unknown", "refused"):
@@ -34,7 +34,7 @@ class Row:
 
 
 def gaps_of(load, mended):
-    """The longest pause of all partitions, and the longest one after the moment of the mend."""
+    """Returns the longest pause of any partition, overall and after the repair."""
     longest = recovery = 0.0
     for pauses in load["pauses"]:
         for pause in pauses:
@@ -60,7 +60,7 @@ def _cells(name, row):
 
 
 def table(rows):
-    """Text: a line for each kind of fault, and one for all."""
+    """Formats one line per kind of fault, and a total."""
     total = Row()
     for row in rows.values():
         total.add(row)

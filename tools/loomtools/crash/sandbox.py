@@ -1,7 +1,7 @@
-"""A mount and a network namespace for this program alone.
+"""Private mount and network namespaces for this program.
 
-All that is made inside (the nodes' namespaces, devices, mounts) is gone when the last process in it
-has ended, however it ended: there is nothing to clean up, and nothing to collide with.
+The namespaces, devices and mounts created inside disappear with the last process, however it ends. They need no cleanup
+and cannot collide with others.
 """
 
 import os
@@ -30,13 +30,13 @@ def why_not():
 
 
 def enter(seed):
-    """Runs this program again, inside and with this seed. Does not return."""
+    """Re-executes this program in the sandbox with this seed. Does not return."""
     os.environ[MARK] = "yes"
     os.execvp("unshare", ["unshare", "--mount", "--net", sys.executable, sys.argv[0],
                           "--seed", str(seed), *sys.argv[1:]])
 
 
 def prepare():
-    """Inside: an empty place for the names of the nodes' namespaces, and a loopback that is up."""
+    """Inside the sandbox, mounts an empty /run/netns and brings the loopback device up."""
     subprocess.run(["mount", "-t", "tmpfs", "tmpfs", "/run/netns"], check=True)
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)

@@ -1,4 +1,4 @@
-"""How soon the others notice that a node is gone: by the failure detector, the circuit breaker, and an election."""
+"""Measures how soon the failure detector, the circuit breaker and an election react to a lost node."""
 
 import time
 
@@ -10,14 +10,14 @@ SIGNS = ("suspected", "breaker open", "others lead")
 
 
 def signs(connection, name):
-    """Those that `connection`'s node shows of the node with this name."""
+    """Returns the SIGNS that `connection`'s node shows for the named node."""
     rows = [dict(zip(row[::2], row[1::2])) for row in connection.call("CLUSTER", "HEALTH")]
     peer = next(row for row in rows if row[b"node"] == name)
     if peer[b"state"] == b"suspected":
         yield "suspected"
     if peer[b"breaker"] != b"closed":
         yield "breaker open"
-    # A leader that is suspected is named no more, whether or not there is another.
+    # A suspected leader is no longer listed, even before it has a successor.
     left = all(leader[2] != name for _, _, leader, *_ in connection.call("CLUSTER", "SLOTS"))
     if left and b"cluster_slots_ok:16384\r" in connection.call("CLUSTER", "INFO"):
         yield "others lead"
@@ -40,13 +40,13 @@ def until_noticed(pods, pod, act):
 
 
 def noticed(scene, times=5):
-    """A leader is killed, or its link is cut: until the others suspect it, stop relying on it, and lead."""
+    """Kills a leader or cuts its link, and times the suspicion, the circuit breaker and the election."""
     with formed(scene) as pods:
         for what in ("kill -9", "a cut link"):
             found = []
             for turn in range(times):
                 pod = pods.pods[turn % 3]
-                time.sleep(3)  # Leaderships are back where they belong.
+                time.sleep(3)  # Lets leaderships return to their preferred nodes.
                 if what == "kill -9":
                     found.append(until_noticed(pods, pod, pod.kill))
                     pod.start()

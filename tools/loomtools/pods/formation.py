@@ -1,4 +1,4 @@
-"""A cluster from nothing: pods with empty volumes, in every order, with DNS early, late or silent."""
+"""Cluster formation: pods with empty volumes start in every order, with DNS early, late or silent."""
 
 import itertools
 import os
@@ -8,15 +8,15 @@ from .stateful_set import StatefulSet
 
 
 def one_cluster(pods):
-    """No pod may have founded one of its own, whatever it saw and when."""
+    """Checks that no pod has founded a separate cluster."""
     ids = pods.clusters()
     if len(ids) != 1 or None in ids:
         raise AssertionError(f"not one cluster but {ids}")
 
 
 def form(scene, order, pauses, dns_lags=None):
-    """Starts the pods in this order. `pauses`: before each start; `dns_lags`: after a pod's start, for so
-    long DNS does not know it. Returns the seconds from the last start until all is whole."""
+    """Starts the pods in this order. `pauses` are the delays before each start, and `dns_lags` the delays until DNS
+    lists each pod. Returns the seconds from the last start until the cluster is healthy."""
     with StatefulSet(scene.folder(), scene.network, scene.dns, scene.preset) as pods:
         pods.scale(len(order))
         due = []
@@ -73,14 +73,14 @@ def random_order(choice):
 
 
 def nobody_in_dns(scene):
-    """The service answers NXDOMAIN, then names only some; nobody founds a cluster before there are three."""
+    """DNS answers NXDOMAIN, then lists only some pods. No cluster may form before three have met."""
     with StatefulSet(scene.folder(), scene.network, scene.dns, scene.preset) as pods:
         pods.scale(3)
         for pod in pods.pods:
             pod.start(announced=False)
         time.sleep(2)
         assert_none(pods)
-        scene.dns.set(pods.pods[0].name, pods.pods[0].address)  # Each now knows one, and it knows them.
+        scene.dns.set(pods.pods[0].name, pods.pods[0].address)  # All pods now reach the first one.
         begin = time.monotonic()
         pods.wait_whole()
         one_cluster(pods)

@@ -21,7 +21,7 @@ def run(*command):
 
 
 class Network:
-    """Hands out addresses, none of them twice, and takes them away."""
+    """Assigns and withdraws addresses. No address is reused."""
 
     def __init__(self, directory):
         run("ip", "link", "add", BRIDGE, "type", "bridge")
@@ -32,7 +32,7 @@ class Network:
 
     @staticmethod
     def _use_dns(directory):
-        """As the kubelet writes it into every pod."""
+        """Writes resolv.conf as the kubelet does for a pod."""
         path = os.path.join(directory, "resolv.conf")
         with open(path, "w", encoding="ascii") as file:
             file.write(f"nameserver {GATEWAY}\n"
@@ -56,12 +56,12 @@ class Network:
 
     @staticmethod
     def unplug(name):
-        """The pod's machine is gone: what was under way is lost, and nobody is told."""
+        """Simulates the loss of the pod's machine. Packets in flight are lost, and peers are not notified."""
         run("ip", "link", "del", "veth" + name.removeprefix("pod-"))
 
     @staticmethod
     def cut(name):
-        """Nothing passes any more, and nobody is told."""
+        """Silently drops all of the pod's packets."""
         run("ip", "link", "set", "veth" + name.removeprefix("pod-"), "nomaster")
 
     @staticmethod
@@ -76,9 +76,8 @@ class Network:
 
 
 class Dns:
-    """dnsmasq, which knows the pods of the headless service and nobody else. Every change of the
-    records is a new process, since SRV records are read at the start only: for a few milliseconds
-    nobody answers."""
+    """A dnsmasq that knows only the pods of the headless service. It reads SRV records only at startup, so every change
+    restarts it, and DNS is down for a few milliseconds."""
 
     def __init__(self, directory, ttl_s=5):
         self.directory = directory
@@ -111,7 +110,7 @@ class Dns:
             self.process = None
 
     def start(self):
-        """After stop."""
+        """Restarts the server after stop()."""
         with self.lock:
             self._restart()
 

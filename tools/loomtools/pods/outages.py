@@ -1,5 +1,4 @@
-"""Pods that go and come back: with other addresses, without their data, with somebody else's; and DNS that
-fails or lies meanwhile."""
+"""Pods restart with new addresses, without data, or with another pod's data, while DNS fails or is wrong."""
 
 import contextlib
 import re
@@ -12,7 +11,7 @@ from .stateful_set import PORT, StatefulSet, name_of
 
 
 class Writer:
-    """Writes rising numbers, and knows what was acknowledged. Addresses pods by name, as a client would."""
+    """Writes rising numbers and records the acknowledged ones. Addresses pods by name, as a client would."""
 
     KEYS = 64
 
@@ -44,7 +43,7 @@ class Writer:
                 time.sleep(0.02)
 
     def check(self):
-        """Every key has what was acknowledged last, or what was sent after it."""
+        """Checks that every key has its last acknowledged value or a later one."""
         for key in range(self.KEYS):
             server.wait_until(lambda k=key: self._is_right(k), 20, f"key:{key} is right")
 
@@ -59,7 +58,7 @@ class Writer:
 
 
 def call(pods, *command):
-    """Through any pod, following MOVED; False where nobody could do it."""
+    """Sends the command through any pod and follows MOVED. Returns False if no pod could run it."""
     for pod in pods.running():
         host = pod.address
         for _ in range(4):
@@ -84,14 +83,14 @@ def formed(scene, count=3, **options):
 
 
 def nothing_is_lost(pods, writer):
-    """Ends the load: what it was told is there, and the nodes are of one cluster."""
+    """Stops the load, and checks that acknowledged writes survive and that the nodes form one cluster."""
     writer.stop()
     writer.check()
     formation.one_cluster(pods)
 
 
 def back_with_new_address(scene, times=3):
-    """A pod goes, each time another way, and is back elsewhere with its volume, under load."""
+    """Under load, a pod stops in a different way each time, and restarts at a new address with its volume."""
     with formed(scene) as pods:
         writer = Writer(pods)
         for how in ("stop", "kill", "crash"):
@@ -146,7 +145,7 @@ def all_at_once(scene):
 
 
 def all_at_once_with_stale_dns(scene, stale_seconds=5):
-    """The same, and for a while DNS, or a cache before it, has the old addresses."""
+    """All pods restart at new addresses, while DNS or a cache still serves the old ones for a time."""
     with formed(scene) as pods:
         old = {pod.name: pod.address for pod in pods.pods}
         for pod in pods.pods:
@@ -163,7 +162,7 @@ def all_at_once_with_stale_dns(scene, stale_seconds=5):
 
 
 def addresses_change_hands(scene):
-    """All pods restart, and DNS says of each, for a while, what is another one's by now."""
+    """All pods restart, and for a time DNS maps each name to another pod's address."""
     with formed(scene) as pods:
         for pod in pods.pods:
             pod.kill()
@@ -181,7 +180,7 @@ def addresses_change_hands(scene):
 
 
 def empty_volume(scene):
-    """A pod comes back without its data: it takes the place of its former self."""
+    """A pod restarts without its data and replaces its previous incarnation."""
     with formed(scene) as pods:
         writer = Writer(pods)
         time.sleep(0.5)
@@ -196,7 +195,7 @@ def empty_volume(scene):
 
 
 def swapped_volumes(scene):
-    """Two pods come back with each other's volume: the id on the disk is who a node is."""
+    """Two pods restart with each other's volumes. The id on the disk identifies a node."""
     with formed(scene) as pods:
         writer = Writer(pods)
         time.sleep(0.5)
@@ -213,7 +212,7 @@ def swapped_volumes(scene):
 
 
 def lying_dns(scene):
-    """A cluster that has formed does not mind what DNS says, or that it says nothing."""
+    """Wrong or missing DNS answers do not affect a formed cluster."""
     with formed(scene) as pods:
         writer = Writer(pods)
         known = {pod.name: pod.address for pod in pods.pods}
@@ -225,7 +224,7 @@ def lying_dns(scene):
         for what, records in lies.items():
             scene.dns.replace(records)
             watch(pods, writer, f"DNS names {what}", 7)
-        # Those pods that it had named before the lies began are among them.
+        # The count includes the pods that DNS listed before its answers became wrong.
         if not re.search(r" 10[1-3] nodes are known", pods.pods[0].log()):
             raise AssertionError("a hundred records were not read")
         scene.dns.stop()
@@ -237,8 +236,8 @@ def lying_dns(scene):
 
 
 def watch(pods, writer, what, seconds):
-    """The members stay who they are, no link breaks, and writes go on. Who leads may change: on a busy
-    machine that needs no DNS."""
+    """Checks that membership is stable, no link breaks, and writes continue. Leaders may change, because a busy machine
+    causes that regardless of DNS."""
     until = time.monotonic() + seconds
     before = writer.count, broken_links(pods)
     while time.monotonic() < until:
@@ -259,9 +258,9 @@ def broken_links(pods):
 
 
 def two_clusters_meet(scene):
-    """A DNS mistake: each service names the pods of both. They stay apart, and say so once."""
+    """DNS lists the pods of both clusters under each service. The clusters stay apart and log it once."""
     with formed(scene) as pods:
-        for pod in pods.pods:  # Else nodes that have none yet would join this one.
+        for pod in pods.pods:  # Otherwise nodes without a cluster would join this one.
             pod.kill()
         with StatefulSet(scene.folder(), scene.network, scene.dns, scene.preset) as others:
             others.scale(3)
@@ -284,7 +283,7 @@ def two_clusters_meet(scene):
 
 
 def announced_names(scene):
-    """What clients are told are the pods' names."""
+    """Clients are given the pods' host names."""
     with formed(scene) as pods:
         slots = pods.pods[0].call("CLUSTER", "SLOTS")
         hosts = {node[0].decode() for _, _, *nodes in slots for node in nodes}
@@ -294,7 +293,7 @@ def announced_names(scene):
 
 
 def addresses_only(scene):
-    """DNS without SRV records: the addresses of the service's name do as well."""
+    """Without SRV records, discovery uses the service's address records."""
     scene.dns.has_srv = False
     try:
         with formed(scene) as pods:

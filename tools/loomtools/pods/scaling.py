@@ -17,7 +17,7 @@ FACTOR = 3
 
 
 def placement(pod):
-    """Which nodes hold each partition, by the middle of its slots."""
+    """Returns the nodes that hold each partition, identified by its middle slot."""
     slots = resp.call_once(PORT, "CLUSTER", "SLOTS", host=pod.address)
     holders = {}
     for partition in range(PARTITIONS):
@@ -36,7 +36,7 @@ def moved(before, after):
 
 
 def least(before, names):
-    """To leave nobody outside of `names` with anything, and nobody within with more than its share."""
+    """Returns the fewest moves that leave replicas only on `names`, and no node with more than its share."""
     share = -(-PARTITIONS * FACTOR // len(names))
     held = collections.Counter(name for holders in before.values() for name in holders)
     outside = sum(count for name, count in held.items() if name not in names)
@@ -45,7 +45,7 @@ def least(before, names):
 
 def grow_and_shrink(scene):
     """3 to 5 and back to 3: no failed request, no lost write, and how much was moved."""
-    # Clients look up no names: dnsmasq, which starts anew with each change, would lose their questions.
+    # Clients use IP addresses, because dnsmasq restarts on each change and would lose their queries.
     with formed(scene, partitions=PARTITIONS, endpoint_type="ip") as pods:
         nodes = ",".join(f"{pod.address}:{PORT}" for pod in pods.pods)
         with CrashClient(nodes, preset=scene.preset, partitions=PARTITIONS, patient=4, impatient=0,
@@ -100,7 +100,7 @@ def grow(pods):
 
 
 def shrink(pods):
-    """As k8s/scale does it: all that are to go are drained at once, then stopped, then forgotten."""
+    """Drains all leaving pods concurrently, then stops and forgets them, as k8s/scale does."""
     staying, leaving = pods.pods[:3], pods.pods[3:]
     names = [pod.call("CLUSTER", "MYID").decode() for pod in leaving]
 
@@ -121,7 +121,7 @@ def shrink(pods):
 
 
 def wait_placed(pods, count, on=None):
-    """Nobody else holds anything, and nobody more than its share."""
+    """Waits until only the pods in `on` hold replicas, and none has more than its share."""
     on = on or pods.running()
     names = ids(on)
 

@@ -23,7 +23,7 @@ class Pod:
         self.address = None
 
     def start(self, announced=True):
-        """At a new address, which DNS knows from now on, unless told not to."""
+        """Starts the pod at a new address, and publishes it in DNS if `announced`."""
         network = self.owner.network
         self.place, self.address = network.attach()
         wrapper = ["setpriv", "--pdeathsig", "KILL", "nsenter", f"--net=/run/netns/{self.place}"]
@@ -46,7 +46,7 @@ class Pod:
             self._is_gone()
 
     def crash(self):
-        """With its machine: nobody gets a packet that says so."""
+        """Simulates a machine crash: peers receive no FIN or RST."""
         self.owner.network.unplug(self.place)
         self.node.kill(signal.SIGKILL)
         self._is_gone()
@@ -112,7 +112,7 @@ class StatefulSet:
             shutil.rmtree(self.directory, ignore_errors=True)
 
     def scale(self, count):
-        """Pods that there are to be; the new ones are not started."""
+        """Sets the number of pods. New pods are not started."""
         while len(self.pods) < count:
             pod = Pod(len(self.pods), self)
             os.makedirs(pod.volume, exist_ok=True)
@@ -127,8 +127,7 @@ class StatefulSet:
             pod.start()
 
     def is_whole(self, members=None):
-        """Every pod is of the same cluster, with so many members, all partitions are served, and every
-        replica is where it should be."""
+        """Whether all pods form one cluster of `members` nodes, with all partitions served and all replicas placed."""
         pods = self.running()
         with concurrent.futures.ThreadPoolExecutor(len(pods)) as pool:
             states = list(pool.map(Pod.cluster_info, pods))
@@ -139,7 +138,7 @@ class StatefulSet:
                 and all(serves(pod, min(3, members or len(pods))) for pod in pods))
 
     def wait_whole(self, seconds=60, members=None):
-        """How long that took."""
+        """Waits for is_whole, and returns the seconds that it took."""
         begin = time.monotonic()
         try:
             server.wait_until(lambda: self.is_whole(members), seconds, "the cluster is whole")
@@ -158,8 +157,7 @@ def name_of(pod):
 
 
 def serves(pod, replicas):
-    """It reaches all others, knows a leader of every slot, and of what it leads itself every replica is in
-    step: what was written up to now is on all of them."""
+    """Whether the pod reaches all peers, knows every slot's leader, and its followers have all writes so far."""
     try:
         with resp.Connection(PORT, host=pod.address, timeout=2.0) as connection:
             links = [line.split()[7] for line in connection.call("CLUSTER", "NODES").decode().splitlines()]

@@ -1,4 +1,4 @@
-"""What a random client says: calls of every data type, and those that change its session or the server."""
+"""Generates a random client's calls: for every data type, for its session, and for the server."""
 
 import pathlib
 import random
@@ -18,7 +18,7 @@ PASSWORD = "secret"
 DATABASES = 4
 LARGE_BYTES = (20_000, 300_000, 3_000_000)
 
-# One call each, in the language of tests/differential: a|b is a choice, ?x may be left out, <x> is made up.
+# One pattern per call, as in tests/differential: a|b is a choice, ?x is optional, <x> is generated.
 SESSION = """
 multi
 multi
@@ -176,11 +176,11 @@ SCRIPT_TEXTS = (
     "return redis.call('nosuch')",
     "this is no Lua",
 )
-SHAS = ("a" * 40, "4e6d8fc8bb01276962cce5371fa795a7763657ae")  # Of none, and of the first script.
+SHAS = ("a" * 40, "4e6d8fc8bb01276962cce5371fa795a7763657ae")  # An unknown digest, and that of the first script.
 
 
 def read_commands(port: int) -> dict[str, Any]:
-    """All that the server knows, by name."""
+    """Returns the server's commands by name."""
     return syntax.read_commands(Connection(port, 3))
 
 
@@ -207,14 +207,14 @@ class RandomWords(Words):
 
 
 class RandomCalls(Calls):
-    """Of one client. `clients` are the numbers of connections that may be killed."""
+    """Generates one client's calls. `clients` holds the ids of the connections that may be killed."""
 
     def __init__(self, commands: dict[str, Any], clients: list[int], tags: int) -> None:
         super().__init__(0, commands, words=RandomWords(clients))
-        self.tags = tags  # Of keys, so that those of a call lie in one partition; 0 for none.
+        self.tags = tags  # The number of hash tags, which keep a call's keys in one partition; 0 for none.
 
     def seed(self, seed: str) -> random.Random:
-        """The same calls from now on as after the same seed before."""
+        """Resets the generator, so that equal seeds produce equal calls."""
         self.words.newest = 1
         self.random.seed(seed)
         return self.random

@@ -1,4 +1,4 @@
-"""One run: servers, random clients, control connections and changes; then what all of them must have kept to."""
+"""Runs servers, random clients, control connections and administrative changes, then checks the results."""
 
 import contextlib
 import os
@@ -32,9 +32,9 @@ def start(mode: str, directory: str, preset: str, arguments: list[str]) -> serve
 
 
 def restart(node: server.Server, fleet: server.Fleet, choice: random.Random) -> None:
-    """In order, or by a crash. Raises if it had crashed before, does not end as asked, or does not come back."""
+    """Stops or kills a node and restarts it. Raises if it had crashed, exits wrongly, or fails to start."""
     if choice.random() < 0.7:
-        for _ in range(choice.choice((0, 0, 1, 3))):  # Service managers may ask again, at any moment of the stop.
+        for _ in range(choice.choice((0, 0, 1, 3))):  # Service managers may repeat the signal during shutdown.
             node.ask_to_stop()
             time.sleep(choice.uniform(0, 0.3))
         node.stop()
@@ -59,7 +59,7 @@ class Length(NamedTuple):
 
 
 def disturb(fleet: server.Fleet, scene: Scene, length: Length) -> None:
-    """Until the run is over or something is wrong."""
+    """Disturbs the servers until the run ends or fails."""
     choice = random.Random(f"{scene.seed}/restarts")
     deadline = time.monotonic() + length.seconds
 
@@ -76,7 +76,7 @@ def disturb(fleet: server.Fleet, scene: Scene, length: Length) -> None:
 
 
 def finish(fleet: server.Fleet, scene: Scene, changes: Changes, controls: list[Control]) -> None:
-    """Every server answers, and every control connection gets what it should."""
+    """Checks that every server answers, and that every control connection gets correct replies."""
     scene.is_calm.set()
     changes.join(2 * ANSWER_SECONDS)
     changes.calm()
@@ -92,7 +92,7 @@ def finish(fleet: server.Fleet, scene: Scene, changes: Changes, controls: list[C
 
 
 def unexpected_lines(log: str) -> list[str]:
-    """Errors, and what no logger wrote: assertions and reports of sanitizers."""
+    """Returns errors and lines that bypassed the logger, such as assertions and sanitizer reports."""
     wrong = []
     for line in log.splitlines():
         match = LINE.match(line)
@@ -141,7 +141,7 @@ def play(mode: str, seed: int, length: Length, clients: int, preset: str, argume
 
 
 def run(mode: str, seed: int, length: Length, clients: int, preset: str, arguments: list[str]) -> bool:
-    """Plays and reports; true if nothing was wrong."""
+    """Runs the campaign and prints its report. Returns True if it passed."""
     scene = play(mode, seed, length, clients, preset, arguments)
     print(f"{mode}, seed {seed}: {scene.connections} connections, {scene.commands} random commands, "
           f"{scene.checked} answers checked, {len(scene.failures)} failures", flush=True)

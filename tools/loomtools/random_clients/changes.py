@@ -1,4 +1,4 @@
-"""What an administrator changes meanwhile: databases, users, functions and settings."""
+"""Administrative changes during a run: databases, users, functions and settings."""
 
 import random
 import threading
@@ -13,7 +13,7 @@ LIBRARIES = (
     "#!lua name=lib2\nredis.register_function{function_name='f2', flags={'no-writes'},"
     " callback=function(keys) return redis.call('exists', keys[1]) end}",
 )
-# Back to where a server begins, as far as random clients change it for others.
+# The defaults of the changed settings that affect other clients.
 CALM = ("maxclients", "10000", "maxmemory", "0", "client-output-buffer-limit", "normal 0 0 0", "maxmemory-clients", "0")
 
 
@@ -40,7 +40,7 @@ class Changes(threading.Thread):
                     self.scene.fail(f"{self.name}: {type(error).__name__}: {error}")
 
     def call(self, port: int, *words: str) -> None:
-        """An error reply is as good: users may be gone, and a cluster between two leaders."""
+        """Ignores error replies, because a user may have been deleted or an election may be in progress."""
         if port not in self.connections:
             self.connections[port] = connect(port)
         self.said = words
@@ -50,7 +50,7 @@ class Changes(threading.Thread):
             pass
 
     def calm(self) -> None:
-        """What was changed for all clients is as before."""
+        """Restores the settings that affect all clients."""
         for port in self.scene.ports:
             deadline = time.monotonic() + ANSWER_SECONDS
             while True:
@@ -84,7 +84,7 @@ class Changes(threading.Thread):
             self.call(port, "SWAPDB", "0", self.random.choice("123"))
 
     def evict(self, port: int) -> None:
-        """Seldom in a cluster, where all nodes heed the limit of one, and hear a little later that it is gone."""
+        """Rare in a cluster, where one node's limit applies to all, and its removal takes time to spread."""
         if self.scene.is_cluster and self.random.random() < 0.8:
             return
         with self.scene.wipes.one(settling_seconds=3.0 if self.scene.is_cluster else 0.0):

@@ -13,7 +13,7 @@ from .calls import PASSWORD, USERS, RandomCalls
 from .replies import Malformed, ReplyStream
 from .scene import ANSWER_SECONDS, Scene
 
-STUCK_SECONDS = 0.3  # So long without taking a byte: the server waits for this client to read.
+STUCK_SECONDS = 0.3  # If the server accepts no byte for this long, it is waiting for this client to read.
 KEY_TAGS = 8
 GARBAGE = (b"*-1\r\n", b"\r\n\r\n", b"*3\r\n$3\r\nSET\r\n$-5\r\n", b"*1\r\n:1\r\n", b"GET \"a\r\n", b"*99999999\r\n",
            b"\0" * 40 + b"\r\n")
@@ -26,7 +26,7 @@ def encode(words: list[str]) -> bytes:
 
 
 class Unanswered(AssertionError):
-    """The server says nothing more, and keeps the connection."""
+    """The server has stopped replying but keeps the connection open."""
 
 
 class RandomClient(threading.Thread):
@@ -59,7 +59,7 @@ class Life:
         self.random = calls.seed(seed)
         self.replies = ReplyStream()
         self.reads = True
-        self.may_answer = True  # Nothing was said after which no answer can be expected.
+        self.may_answer = True  # False after sending something that may prevent further replies.
         self.said: list[str] = []
         self.socket = socket.socket()
         if self.random.random() < 0.3:
@@ -80,7 +80,7 @@ class Life:
             self.random.choice(self.ENDINGS)(self)
 
     def introduce(self) -> None:
-        """Its number is for other clients, who may kill it."""
+        """Publishes the connection's id, so that other clients can kill it."""
         self.socket.sendall(b"CLIENT ID\r\n")
         answer = re.fullmatch(rb":(\d+)\r\n", self.socket.recv(100))
         if answer:  # Else it was refused: too many clients, or the server is not ready.
@@ -107,14 +107,14 @@ class Life:
         return wire
 
     def long_pipeline(self) -> bytes:
-        """More replies than the server sends before this client reads."""
+        """Returns a pipeline whose replies exceed what the server can send before this client reads."""
         count = self.random.choice((1000, 10_000))
         self.scene.count(commands=count + 1)
         self.said.append(f"{count} times GET")
         return encode(["SET", "{t0}page", "x" * 1000]) + encode(["GET", "{t0}page"]) * count
 
     def say(self, wire: bytes) -> None:
-        """At once or in pieces, as packets of their own."""
+        """Sends the bytes at once, or split into separate packets."""
         count = self.random.choice((0, 0, 0, 1, 2, 10, 40))
         cuts = sorted(self.random.randrange(1, len(wire)) for _ in range(count if len(wire) > 1 else 0))
         pause = self.random.choice((0, 0, 0, 0.001, 0.01))
@@ -124,7 +124,7 @@ class Life:
             time.sleep(pause if cuts else 0)
 
     def send(self, data: bytes) -> bool:
-        """False once the server takes no more. Reads meanwhile, if this client reads at all."""
+        """Returns False once the server accepts no more. Reads meanwhile, if this client reads at all."""
         rest, last = memoryview(data), time.monotonic()
         while rest:
             readable, writable, _ = select.select([self.socket] if self.reads else [], [self.socket], [], STUCK_SECONDS)
@@ -135,7 +135,7 @@ class Life:
             if readable or writable:
                 last = time.monotonic()
             elif not self.reads or not self.may_answer or self.scene.is_stopping.is_set():
-                self.may_answer = False  # What was cut short is not ended any more.
+                self.may_answer = False  # The truncated command will never be completed.
                 return False
             elif time.monotonic() - last > ANSWER_SECONDS:
                 raise self.unanswered()
@@ -148,7 +148,7 @@ class Life:
         self.replies.feed(data)
 
     def read_on(self, marker: bytes = b"") -> None:
-        """Until the server closes the connection (which raises OSError), or has said this."""
+        """Reads until `marker` arrives. Raises OSError if the server closes the connection."""
         deadline = time.monotonic() + ANSWER_SECONDS
         while not marker or not self.replies.ends_with(marker):
             if self.scene.is_stopping.is_set():
@@ -163,7 +163,7 @@ class Life:
         return Unanswered(f"no answer in {ANSWER_SECONDS:.0f} s after {'; '.join(self.said[-30:])}")
 
     def leave(self) -> None:
-        """The socket is closed, whatever was not read or not said to the end."""
+        """Closes the socket, regardless of unread replies and incomplete commands."""
 
     def leave_amid_a_command(self) -> None:
         self.send(b"*3\r\n$3\r\nSET\r\n$4\r\nhalf\r\n$100\r\nabc")
@@ -177,7 +177,7 @@ class Life:
         self.read_on()
 
     def quit_and_go_on(self) -> None:
-        """Bytes that arrive when the session is over."""
+        """Sends more bytes after QUIT."""
         self.send(encode(["QUIT"]))
         for _ in range(5):
             time.sleep(self.random.choice((0, 0.001, 0.01)))
@@ -188,7 +188,7 @@ class Life:
         time.sleep(0.5)
 
     def hear_all(self) -> None:
-        """Whatever it did before, a client that reads on is answered, unless the server closes the connection."""
+        """A client that keeps reading must get its replies, unless the server closes the connection."""
         if not self.may_answer:
             return
         self.reads = True

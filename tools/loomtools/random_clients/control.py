@@ -1,4 +1,4 @@
-"""A well-behaved connection that runs beside the random ones, and knows each answer that it must get."""
+"""A well-behaved connection that runs beside the random ones and checks every reply."""
 
 import random
 import threading
@@ -11,24 +11,24 @@ from .scene import ANSWER_SECONDS, Scene, connect
 
 KEYS = 4
 BATCH = 12
-# What a cluster may say while leaderships move. After UNCERTAIN a write may have happened.
+# Errors that are allowed while leaderships move. After UNCERTAIN a write may have happened.
 REFUSALS = ("MOVED", "CLUSTERDOWN", "TRYAGAIN", "LOADING", "EXECABORT", "NOREPLICAS", "UNCERTAIN")
 SCRIPT = "return {ARGV[1], redis.call('get', KEYS[1])}"
 
 
 class Wrong(AssertionError):
-    """An answer that no server may give here."""
+    """The server sent an incorrect reply."""
 
 
 class Value:
-    """One key, and what it may hold: numbers, each of which is written once."""
+    """One key and its possible values. Each value is a number that is written once."""
 
     def __init__(self, name: str, scene: Scene) -> None:
         self.name, self.scene = name, scene
         self.newest = 0
         self.known: set[int | None] = {None}
         self.known_since = 0.0
-        self.uncertain: set[int | None] = set()  # Written, or not, or not yet.
+        self.uncertain: set[int | None] = set()  # Writes of unknown outcome, which may still take effect.
 
     def next(self) -> int:
         self.newest += 1
@@ -66,11 +66,11 @@ class Control(threading.Thread):
                 self.round()
                 time.sleep(self.random.choice((0, 0.001, 0.02)))
             self.check_calm()
-        except Exception as error:  # Whatever it is, it must not vanish with the thread.
+        except Exception as error:  # No exception may be lost with the thread.
             self.scene.fail(f"{self.name}, port {self.port}: {type(error).__name__}: {error}")
 
     def check_calm(self) -> None:
-        """Now that nothing is disturbed any more, all must be answered rightly."""
+        """After the disturbances have ended, every call must get the correct reply."""
         deadline = time.monotonic() + ANSWER_SECONDS
         while True:
             self.refused = 0
@@ -82,7 +82,7 @@ class Control(threading.Thread):
             time.sleep(0.05)
 
     def round(self) -> None:
-        """One pipeline. A single server must answer each call; of a cluster's nodes any may go away."""
+        """Sends one pipeline. A single server must answer every call, whereas a cluster node may disconnect."""
         self.expected = []
         for _ in range(self.random.randrange(1, BATCH)):
             self.random.choice((self.echo, self.write, self.read, self.transaction, self.script))()
@@ -129,7 +129,7 @@ class Control(threading.Thread):
             return error
 
     def was_refused(self, reply: Any) -> bool:
-        """Whether it is a refusal that may come here; other errors are wrong."""
+        """Whether the reply is an allowed refusal. Any other error is a failure."""
         if not isinstance(reply, resp.ReplyError):
             return False
         if str(reply).startswith(("OOM", "EXECABORT")) and self.scene.wipes.since(self.sent_at):
@@ -142,7 +142,7 @@ class Control(threading.Thread):
         return True
 
     def move(self, port: int) -> None:
-        """The next pipeline goes there, if that is one of our servers."""
+        """Directs the next pipeline to `port`, if it belongs to one of our servers."""
         if port not in self.scene.ports:
             raise Wrong(f"sent to port {port}, which is no node's")
         self.port = port

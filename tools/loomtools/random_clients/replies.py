@@ -1,19 +1,19 @@
-"""Follows a stream of replies without keeping them, to see that it stays one."""
+"""Checks that a stream of replies is well-formed, without storing it."""
 
-LINES = b"+-:_#,("  # What ends with the line.
+LINES = b"+-:_#,("  # The types that consist of one line.
 SIZED = b"$=!"
 AGGREGATES = b"*%~>|"
 LINE_BYTES_MAX = 64 << 20  # MONITOR shows whole commands.
 
 
 class Malformed(AssertionError):
-    """These bytes are no reply of RESP2 or RESP3."""
+    """The bytes are neither valid RESP2 nor RESP3."""
 
 
 class ReplyStream:
     def __init__(self) -> None:
-        self.replies = 0  # All that were begun, also within others.
-        self._rest = b""  # A line that is not all there.
+        self.replies = 0  # Includes incomplete and nested replies.
+        self._rest = b""  # An incomplete line.
         self._skipped = 0  # Bytes of a string that are still to come, with its line end.
         self._recent = b""
 
@@ -48,5 +48,5 @@ class ReplyStream:
             raise Malformed(f"not a reply: {line[:200]!r}, received last: {self._recent!r}")
 
     def ends_with(self, data: bytes) -> bool:
-        """Whether that was the last that came; at most 200 bytes."""
+        """Whether the stream so far ends with `data`, which has at most 200 bytes."""
         return self._recent.endswith(data)

@@ -1,4 +1,4 @@
-"""What all threads of one run share."""
+"""The state that all threads of a run share."""
 
 import contextlib
 import threading
@@ -7,8 +7,8 @@ from collections.abc import Iterator
 
 from .. import resp
 
-ANSWER_SECONDS = 60.0  # Many times what any answer takes here: this finds those that never come.
-UNCERTAIN_SECONDS = 5.0  # What a lost connection had asked for happens by then, or never.
+ANSWER_SECONDS = 60.0  # Generous, because it only detects replies that never come.
+UNCERTAIN_SECONDS = 5.0  # A lost connection's requests take effect within this time, or never.
 
 
 def connect(port: int) -> resp.Connection:
@@ -23,7 +23,7 @@ def connect(port: int) -> resp.Connection:
 
 
 class Wipes:
-    """When keys may have vanished, or come back from another database."""
+    """Tracks the periods in which keys may have been removed, or swapped in from another database."""
 
     def __init__(self) -> None:
         self._running = 0
@@ -34,7 +34,7 @@ class Wipes:
         self._running += 1
         try:
             yield
-        except OSError:  # It may still happen.
+        except OSError:  # The command may still take effect.
             self._last_end = time.monotonic() + UNCERTAIN_SECONDS
             raise
         finally:
@@ -52,12 +52,12 @@ class Scene:
         self.ports = ports
         self.is_cluster = is_cluster
         self.wipes = Wipes()
-        self.clients: dict[int, list[int]] = {port: [] for port in ports}  # Those that may be killed.
+        self.clients: dict[int, list[int]] = {port: [] for port in ports}  # Client ids that may be killed.
         self.connections = 0
         self.commands = 0
-        self.checked = 0  # Replies that had to be right, and were.
+        self.checked = 0  # Replies verified as correct.
         self.failures: list[str] = []
-        # One after the other: random clients hold still; servers are asked to end, amid calls again; they have ended.
+        # The final phases, in order: random clients pause, servers are stopped under renewed load, servers have exited.
         self.is_calm = threading.Event()
         self.is_stopping = threading.Event()
         self.is_ended = threading.Event()
