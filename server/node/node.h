@@ -28,7 +28,7 @@
 #include "server/http/readiness.h"
 #include "server/io/process_scheduling.h"
 #include "server/io/worker.h"
-#include "server/node/complaints.h"
+#include "server/node/repeat_filter.h"
 #include "server/node/shard_services.h"
 #include "server/partition/bandwidth.h"
 #include "server/peer/peer_pulses.h"

@@ -1,4 +1,4 @@
-#include "server/node/complaints.h"
+#include "server/node/repeat_filter.h"
 
 #include <doctest/doctest.h>
 
