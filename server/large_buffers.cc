@@ -1,7 +1,6 @@
-// Large buffers on large pages. A value of 50 MB is in a dozen buffers on its way through a
-// cluster, and each costs a page fault for every 4 KB: more than copying it, and long enough for
-// peers to take the node for dead. Small ones stay as they are: looking for free large pages may
-// take time.
+// Puts large buffers on huge pages. A 50 MB value passes through a dozen buffers in a cluster, and
+// each costs a page fault per 4 KB. That takes longer than the copy, and long enough for peers to
+// suspect the node. Small buffers keep normal pages, because finding a free huge page can be slow.
 #include <sys/mman.h>
 
 #include <cstddef>
@@ -23,7 +22,7 @@ void WantLargePages(void* memory, size_t bytes) {
 
 }  // namespace
 
-// Strings and vectors come here. Memory is given back as before.
+// Strings and vectors allocate here. The existing operator delete still frees the memory.
 void* operator new(size_t bytes) {
   void* memory = std::malloc(bytes);
   if (memory == nullptr) throw std::bad_alloc();

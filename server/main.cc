@@ -18,14 +18,15 @@
 #include "server/logging/destinations.h"
 #include "server/logging/logging.h"
 #include "server/node/command_line.h"
+#include "server/node/live_config.h"
 #include "server/node/node.h"
 #include "server/node/start_check.h"
 #include "storage/disk/failpoint.h"
 
 namespace {
 
-// The data directory, from where relative names of other files count.
-bool GoTo(const std::string& directory) {
+// Relative file names in the settings are relative to the data directory.
+bool EnterDirectory(const std::string& directory) {
   std::error_code error;
   std::filesystem::create_directories(directory, error);
   std::filesystem::current_path(directory, error);
@@ -34,8 +35,8 @@ bool GoTo(const std::string& directory) {
   return !error;
 }
 
-// As Redis does, but where a service manager waits for this very process.
-bool GoToBackground(const server::Settings& settings) {
+// A supervised process stays in the foreground, because the service manager waits for its pid.
+bool Daemonize(const server::Settings& settings) {
   if (!settings.daemonize || server::IsSupervised(settings)) return true;
   if (daemon(/*nochdir=*/1, /*noclose=*/0) == 0) return true;
   server::logging::Error("cannot go to the background: {}", std::strerror(errno));
@@ -95,12 +96,12 @@ int main(int argc, char** argv) {
     return 1;
   }
   if (only_checks) return Check(*config);
-  if (!GoTo(config->settings().dir)) return 1;
+  if (!EnterDirectory(config->settings().dir)) return 1;
   if (!server::logging::OpenDestinations(config->settings())) return 1;
-  server::Node::ApplyLogLevel(config->settings());
-  if (!GoToBackground(config->settings())) return 1;
+  server::ApplyLogLevel(config->settings());
+  if (!Daemonize(config->settings())) return 1;
   for (const std::string& warning : config->TakeWarnings()) server::logging::Warn("{}", warning);
-  server::PurgeInBackground();  // Behind the fork.
+  server::PurgeInBackground();  // Its threads would not survive Daemonize.
   const std::string logfile = config->settings().logfile;
   const int exit_code = Run(std::move(*config));
   if (exit_code != 0 && !logfile.empty()) {

@@ -1,11 +1,10 @@
-// HTTP data access: /v1/keys/<key>. What a request means is http/key_request.h's; here is who may
-// ask, and the way to the keys.
+// HTTP data access: /v1/keys/<key>. This file authorizes and runs the requests that
+// http/key_request.h parses.
 #include "server/admin/http_server.h"
 #include "server/call/access.h"
 #include "server/commands/api/users_api.h"
 #include "server/http/key_request.h"
 #include "server/http/target.h"
-#include "server/node/node.h"
 #include "server/shard/shard.h"
 
 namespace server {
@@ -18,15 +17,15 @@ http::Response ResponseFor(const http::HttpError& error) {
   return response;
 }
 
-// Certainly not done.
-http::Response NotNow(const std::string& why) {
+// Refuses a request that has certainly not run.
+http::Response RetryLater(const std::string& why) {
   http::Response response = http::TextResponse(503, why);
   response.headers.push_back({"Retry-After", "1"});
   return response;
 }
 
 http::Response ShuttingDown() {
-  http::Response response = NotNow("the node is shutting down");
+  http::Response response = RetryLater("the node is shutting down");
   response.close = true;
   return response;
 }
@@ -38,8 +37,8 @@ std::optional<http::Credentials> CredentialsOf(const http::Request& request) {
   return given;
 }
 
-// Without a password only who is on this machine, as for clients of the Redis protocol; and nobody
-// whom a page of another name in a browser here sends (DNS rebinding).
+// Without a password, only local clients are served, as with the Redis protocol. The Host check
+// stops a foreign web page in a local browser (DNS rebinding).
 bool IsProtectedFrom(const HttpConnection& client, const http::Request& head) {
   return !client.from_here() || !http::IsPlainHost(head.Find("host").value_or("127.0.0.1"));
 }
@@ -76,8 +75,8 @@ std::optional<http::Response> HttpServer::RefuseKeys(const HttpConnection& clien
 
 void HttpServer::OnKeys(HttpConnection& client, http::Request request, Answer answer) {
   const Settings& settings = home_.settings();
-  if (node_.stopping()) return answer(ShuttingDown());  // Since its head came.
-  if (!HasRoomForCommand()) return answer(NotNow("too many keys are being asked for"));
+  if (node_.stopping()) return answer(ShuttingDown());  // It may have begun after RefuseKeys.
+  if (!CanRunCommand()) return answer(RetryLater("too many keys are being asked for"));
   auto parsed = http::ParseKeyRequest(request);
   if (!parsed) return answer(ResponseFor(parsed.error()));
   if (request.body.size() > static_cast<uint64_t>(settings.proto_max_bulk_len)) {
@@ -91,11 +90,11 @@ void HttpServer::OnKeys(HttpConnection& client, http::Request request, Answer an
 
   auto run = [this, &client, key = std::move(*parsed), value = std::move(request.body),
               answer]() mutable { Run(client, key, std::move(value), answer); };
-  // Each request says anew who asks; without a word it is the default user.
+  // Each request authenticates separately. Without credentials it runs as the default user.
   const std::optional<http::Credentials> given = CredentialsOf(request);
   if (!given && home_.state().users->all().size() == 1) return run();
-  const http::Credentials who = given.value_or(http::Credentials{"default", ""});
-  const std::vector<std::string> auth = {"http.auth", who.user, who.password};
+  const http::Credentials login = given.value_or(http::Credentials{"default", ""});
+  const std::vector<std::string> auth = {"http.auth", login.user, login.password};
   commands->Call(auth, [run = std::move(run), answer](std::optional<http::Reply> reply) mutable {
     if (!reply) return answer(http::TextResponse(503, "the connection to the keyspace was lost"));
     if (reply->kind == http::Reply::Kind::kError) return answer(http::ErrorResponse(reply->text));
@@ -103,20 +102,20 @@ void HttpServer::OnKeys(HttpConnection& client, http::Request request, Answer an
   });
 }
 
-// `client` outlives its commands, and so what is called with their replies.
+// `client` outlives its LocalClient, and therefore the reply callbacks.
 void HttpServer::Run(HttpConnection& client, const http::KeyRequest& key, std::string value,
                      Answer answer) {
   const bool is_large = value.size() > http::kValueAtOnceBytes;
   const std::vector<std::string> command = http::CommandFor(key, std::move(value));
   client.commands()->Call(command, [=, this, &client](std::optional<http::Reply> reply) {
-    // The other end keeps what it has read until the next command comes, which may take long.
+    // The server side keeps its input buffer until the next command, which may be far off.
     if (is_large) client.commands().reset();
     if (!reply) return answer(http::LostResponse(key.method));
     const uint64_t left_out = http::BytesLeftOut(key, *reply);
     if (left_out == 0) return answer(http::ResponseFor(key, std::move(*reply)));
-    // Twice: it leaves one buffer while it comes into the next.
-    if (!HasRoomForAnswer(2 * left_out)) {
-      return answer(NotNow("too much is being read from this node at the same time"));
+    // The value counts twice, because it is copied from one buffer to the next.
+    if (!CanBufferAnswer(2 * left_out)) {
+      return answer(RetryLater("too much is being read from this node at the same time"));
     }
     client.Expect(2 * left_out);
     http::KeyRequest whole = key;

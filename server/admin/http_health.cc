@@ -2,14 +2,12 @@
 #include "server/admin/http_server.h"
 #include "server/config/version.h"
 #include "server/http/json_writer.h"
-#include "server/node/node.h"
 #include "server/shard/shard.h"
 
 namespace server {
 namespace {
 
-// A follower is given so many messages ahead of its acknowledgements at most: one that is at work
-// lacks some entries at any moment.
+// A busy follower always lacks the entries that are in flight, so allow for that many.
 constexpr uint64_t kBehindEntries = 1000;
 
 void CheckJson(const http::ReadyCheck& check, http::JsonWriter& json) {
@@ -22,8 +20,8 @@ void CheckJson(const http::ReadyCheck& check, http::JsonWriter& json) {
 
 }  // namespace
 
-// Alive: every loop takes letters and answers them. What is on the disk, who is connected and who
-// leads is none of its business: a restart would not make that better.
+// The node is alive if every shard answers a message. Disks, peers and leaders do not count,
+// because a restart would not repair them.
 void HttpServer::Livez(const http::Request&, Answer answer) {
   AskShards(ReportKind::kAlive, [answer = std::move(answer)](const Reports& reports) {
     std::string silent;
@@ -78,12 +76,13 @@ void HttpServer::Health(const http::Request&, Answer answer) {
         if (partition.serving && !partition.control) ++leading;
       }
     }
+    const NodeSummary node = node_.Summary();
     http::JsonWriter json;
     json.BeginObject();
     json.Key("status").Text(verdict.ready ? "ready" : "unready");
-    json.Key("node").Text(node_.node_id());
+    json.Key("node").Text(node.id);
     json.Key("version").Text(kVersion);
-    json.Key("uptime_seconds").Number(node_.uptime_s());
+    json.Key("uptime_seconds").Number(node.uptime_s);
     json.Key("partitions").BeginObject();
     json.Key("here").Number(static_cast<int64_t>(facts.partitions));
     json.Key("leading").Number(static_cast<int64_t>(leading));

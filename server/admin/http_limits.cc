@@ -1,4 +1,4 @@
-// What the HTTP port has room for: clients, commands and memory.
+// The limits of the HTTP port: clients, commands and memory.
 #include <algorithm>
 
 #include "server/admin/http_server.h"
@@ -6,16 +6,16 @@
 namespace server {
 namespace {
 
-// The rest of kConnectionsMax is there for probes whenever keys wait for their leaders.
+// The rest of kConnectionsMax stays available to probes while commands wait for their leaders.
 constexpr size_t kCommandsMax = 192;
-constexpr size_t kHeldBytesMax = 256 << 20;  // Of requests and answers, over all connections.
+constexpr size_t kHeldBytesMax = 256 << 20;  // Requests and responses of all connections.
 
 }  // namespace
 
-// Probes are not to be kept out by clients that hold their connections, whether they are silent,
-// send a request bit by bit or do not take an answer. Who has kept us waiting for longest goes: a
-// probe is among the newest. Only those whose requests are being run are left alone.
-bool HttpServer::EvictSome() {
+// Clients that are silent, send slowly or do not read must not keep probes out. The client that has
+// been stalled longest is evicted, since a probe is among the newest. Clients whose requests are
+// running are exempt. Returns false if no connection could be freed.
+bool HttpServer::EvictIfFull() {
   std::erase_if(connections_, [](const auto& connection) { return connection->closed(); });
   if (connections_.size() < kConnectionsMax) return true;
   HttpConnection* slowest = nullptr;
@@ -32,8 +32,8 @@ bool HttpServer::EvictSome() {
   return true;
 }
 
-// Only bodies make room: heads are small, and may be those of probes. What is closed holds its
-// memory until the next tick.
+// Aborts only requests with bodies, because heads are small and may belong to probes. A closed
+// connection holds its memory until the next tick.
 void HttpServer::LimitRequests() {
   size_t held = 0;
   HttpConnection* largest = nullptr;
@@ -49,8 +49,8 @@ void HttpServer::LimitRequests() {
   }
 }
 
-// One answer at a time may be larger than all that there is room for: else nobody could read it.
-bool HttpServer::HasRoomForAnswer(uint64_t bytes) const {
+// One response at a time may exceed the limit. Otherwise a larger value could never be read.
+bool HttpServer::CanBufferAnswer(uint64_t bytes) const {
   size_t held = 0;
   bool alone = true;
   for (const auto& connection : connections_) {
@@ -60,7 +60,7 @@ bool HttpServer::HasRoomForAnswer(uint64_t bytes) const {
   return alone || held + bytes <= kHeldBytesMax;
 }
 
-bool HttpServer::HasRoomForCommand() const {
+bool HttpServer::CanRunCommand() const {
   return std::count_if(connections_.begin(), connections_.end(), [](const auto& connection) {
            return connection->runs_command();
          }) < static_cast<std::ptrdiff_t>(kCommandsMax);

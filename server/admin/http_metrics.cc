@@ -1,4 +1,4 @@
-// /metrics: what this node counts and measures, for Prometheus.
+// /metrics: this node's statistics in the format of Prometheus.
 #include <sys/resource.h>
 
 #include <array>
@@ -7,7 +7,6 @@
 #include "server/config/version.h"
 #include "server/http/exposition.h"
 #include "server/io/process_memory.h"
-#include "server/node/node.h"
 #include "server/shard/shard.h"
 
 namespace server {
@@ -80,7 +79,7 @@ constexpr Total kTotals[] = {
 
 void Databases(const Reports& reports, Exposition& out) {
   std::map<int, ShardReport::DatabaseReport> databases;
-  databases[0];  // There is always one.
+  databases[0];  // Database 0 is reported even if it is empty.
   for (const auto& report : reports) {
     for (const auto& [index, own] : report->databases) {
       databases[index].keys += own.keys;
@@ -227,48 +226,48 @@ void Links(const Reports& reports, const Topology& topology, Exposition& out) {
 
 std::string HttpServer::MetricsText(const Reports& reports) {
   Exposition out;
+  const NodeSummary node = node_.Summary();
+  const ShardGroup& shards = home_.group();
   const Settings& settings = home_.settings();
   const Topology& topology = *home_.services().topology();
   const http::ReadyFacts facts = FactsOf(reports);
   out.Begin(Type::kGauge, "info", "What this is; always 1.");
   out.Sample(uint64_t{1}, {{"version", kVersion},
-                           {"node", node_.node_id()},
+                           {"node", node.id},
                            {"mode", settings.cluster_enabled ? "cluster" : "standalone"}});
-  out.Gauge("uptime_seconds", "Since the process started.", static_cast<double>(node_.uptime_s()));
+  out.Gauge("uptime_seconds", "Since the process started.", static_cast<double>(node.uptime_s));
   out.Gauge("ready", "1 while /readyz says so.",
             readiness_.Judge(facts, home_.loop().monotonic_ms()).ready ? 1 : 0);
   Process(out);
   out.Gauge("memory_dataset_bytes", "Memory of keys and values.",
-            static_cast<double>(node_.keyspace_bytes()));
+            static_cast<double>(shards.Sum(&ShardStats::keyspace_bytes)));
   out.Gauge("memory_max_bytes", "maxmemory; 0 is no limit.",
             static_cast<double>(settings.maxmemory));
   out.Gauge("clients_connected", "Clients of the Redis protocol.",
-            static_cast<double>(node_.clients()));
+            static_cast<double>(shards.shared().clients.count()));
   out.Gauge("clients_max", "maxclients, as far as open files allow.",
-            static_cast<double>(node_.clients_max()));
+            static_cast<double>(shards.shared().clients.count_max()));
   out.Gauge("http_connections", "Clients of the HTTP port.",
             static_cast<double>(connections_.size()));
   for (const Total& total : kTotals) {
     uint64_t sum = 0;
-    for (size_t i = 0; i < node_.shards(); ++i)
-      sum += (node_.shard(i).stats().*total.counter).total();
+    for (const auto& shard : shards) sum += (shard->stats().*total.counter).total();
     out.Counter(total.name, total.help, sum);
   }
   Databases(reports, out);
   Commands(reports, out);
   Logs(reports, out);
-  out.Gauge("checkpoint_running", "1 while BGSAVE or SAVE is at work.",
-            node_.checkpoint_running() ? 1 : 0);
+  out.Gauge("checkpoint_running", "1 while BGSAVE or SAVE is at work.", node.saves.running ? 1 : 0);
   out.Gauge("checkpoint_last_success_timestamp_seconds",
             "Unix time of the last BGSAVE or SAVE, or of the start.",
-            static_cast<double>(node_.last_checkpoint_s()));
+            static_cast<double>(node.saves.last_s));
   Groups(reports, out);
   out.Begin(Type::kGauge, "loop_turn_seconds", "Mean time between a shard's looks at the clock.");
-  for (size_t i = 0; i < node_.shards(); ++i) {
-    const auto iteration_ms = static_cast<double>(node_.shard(i).stats().iteration_ms.get());
+  for (size_t i = 0; i < shards.size(); ++i) {
+    const auto iteration_ms = static_cast<double>(shards[i].stats().iteration_ms.get());
     out.Sample(iteration_ms / 1e3, {{"shard", std::to_string(i)}});
   }
-  if (const int64_t expires_s = node_.certificate_expires_s(); expires_s != 0) {
+  if (const int64_t expires_s = node.certificate_expires_s; expires_s != 0) {
     out.Gauge("tls_certificate_expiry_timestamp_seconds",
               "Unix time at which the first of this node's certificates ends.",
               static_cast<double>(expires_s));
@@ -278,7 +277,7 @@ std::string HttpServer::MetricsText(const Reports& reports) {
   out.Gauge("cluster_nodes", "Members of the cluster.", static_cast<double>(facts.expected_count));
   out.Gauge("cluster_nodes_connected", "Those of them that are here, this one included.",
             static_cast<double>(facts.connected.size()));
-  const RegistryStatus registry = node_.registry_status();
+  const RegistryStatus& registry = node.registry;
   out.Gauge("lost_replicas", "Replicas here that wait to be restored by their peers.",
             static_cast<double>(registry.lost_replicas));
   out.Gauge("unsettled_groups", "Groups whose members are not known to be those that are wanted.",
@@ -291,11 +290,11 @@ std::string HttpServer::MetricsText(const Reports& reports) {
 void HttpServer::Metrics(const http::Request&, Answer answer) {
   AskShards(ReportKind::kAll, [this, answer = std::move(answer)](const Reports& reports) {
     for (const auto& report : reports) {
-      // Sums over fewer shards would look like counters that went back.
+      // Sums over fewer shards would look like counter resets.
       if (!report) return answer(http::TextResponse(503, "a shard does not answer"));
     }
     std::string text = MetricsText(reports);
-    if (!HasRoomForAnswer(text.size())) {
+    if (!CanBufferAnswer(text.size())) {
       return answer(http::TextResponse(503, "too much is being read from this node"));
     }
     answer({.status = 200,

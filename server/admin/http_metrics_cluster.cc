@@ -1,8 +1,5 @@
-// /metrics: how this node sees its peers, and how far the cluster is from what it should be.
-#include <charconv>
-
+// /metrics: the health of the peers, and the progress of rebalancing.
 #include "server/admin/http_server.h"
-#include "server/node/node.h"
 
 namespace server {
 namespace {
@@ -34,42 +31,29 @@ constexpr PeerGauge kPeerGauges[] = {
      [](const PeerStatus& peer) { return static_cast<double>(peer.breaker_opened); }},
 };
 
-struct RebalanceGauge {
-  std::string_view field;  // Of INFO and CLUSTER REBALANCE STATUS.
-  Type type;
-  std::string_view name;
-  std::string_view help;
-};
-
-constexpr RebalanceGauge kRebalanceGauges[] = {
-    {"rebalance_replicas_to_move", Type::kGauge, "rebalance_replicas_to_move",
-     "Replicas that are to be on a node that has none of the partition."},
-    {"rebalance_replicas_to_drop", Type::kGauge, "rebalance_replicas_to_drop",
-     "Replicas on nodes that are to have none."},
-    {"rebalance_partitions_moving", Type::kGauge, "rebalance_partitions_moving",
-     "Partitions whose members are changing."},
-    {"rebalance_bytes_sent", Type::kCounter, "rebalance_sent_bytes_total",
-     "Bytes that this node has sent to move replicas."},
-};
-
 }  // namespace
 
 void HttpServer::WriteCluster(Exposition& out) const {
   const std::vector<PeerStatus> peers = node_.PeerHealth();
-  for (const PeerGauge& gauge : kPeerGauges) {
-    out.Begin(gauge.type, gauge.name, gauge.help);
-    for (const PeerStatus& peer : peers) out.Sample(gauge.value(peer), {{"peer", peer.name}});
+  for (const PeerGauge& row : kPeerGauges) {
+    out.Begin(row.type, row.name, row.help);
+    for (const PeerStatus& peer : peers) out.Sample(row.value(peer), {{"peer", peer.name}});
   }
-  const auto fields = node_.RebalanceStatus();
-  for (const RebalanceGauge& gauge : kRebalanceGauges) {
-    for (const auto& [field, text] : fields) {
-      uint64_t value = 0;
-      if (field != gauge.field) continue;
-      (void)std::from_chars(text.data(), text.data() + text.size(), value);
-      out.Begin(gauge.type, gauge.name, gauge.help);
-      out.Sample(value);
-    }
-  }
+  const std::optional<RebalanceStatus> rebalance = node_.Rebalance();
+  if (!rebalance) return;
+  const auto gauge = [&out](std::string_view name, std::string_view help, uint64_t value) {
+    out.Begin(Type::kGauge, name, help);
+    out.Sample(value);
+  };
+  gauge("rebalance_replicas_to_move",
+        "Replicas that are to be on a node that has none of the partition.",
+        rebalance->progress.to_move);
+  gauge("rebalance_replicas_to_drop", "Replicas on nodes that are to have none.",
+        rebalance->progress.to_drop);
+  gauge("rebalance_partitions_moving", "Partitions whose members are changing.",
+        rebalance->progress.moving.size());
+  out.Counter("rebalance_sent_bytes_total", "Bytes that this node has sent to move replicas.",
+              rebalance->bytes_sent);
 }
 
 }  // namespace server

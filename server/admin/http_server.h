@@ -1,7 +1,6 @@
-// The HTTP port of a node: probes, health and metrics for whoever can reach it, and with http-data
-// keys and values for whoever may. Runs on the home shard's thread, and listens from the first turn
-// of its loop on, also while partitions are loaded, until nothing else keeps the process from
-// ending.
+// The HTTP port of a node. Probes, health and metrics need no authentication. With http-data,
+// authorized clients can also access keys. It runs on the home shard, and listens from before the
+// partitions are loaded until the last stage of the shutdown.
 #pragma once
 
 #include <functional>
@@ -13,45 +12,46 @@
 #include <vector>
 
 #include "server/admin/http_connection.h"
+#include "server/admin/node_status.h"
 #include "server/admin/shard_report.h"
 #include "server/http/exposition.h"
 #include "server/http/key_request.h"
 #include "server/http/readiness.h"
-#include "server/io/handle.h"
 #include "server/io/listener.h"
+#include "server/io/stream.h"
+#include "server/io/timer.h"
 
 namespace server {
 
-class Node;
 class Shard;
 
 class HttpServer {
  public:
-  // More clients than this at a time: the one that has kept us waiting for longest is let go.
+  // Beyond this limit, the client that has been stalled longest is closed.
   static constexpr size_t kConnectionsMax = 256;
 
-  HttpServer(Node& node, Shard& home);
+  HttpServer(const NodeStatus& node, Shard& home);
   ~HttpServer();
 
-  bool Bind();    // To http-bind and http-port; false (logged) if that is not possible.
-  bool Listen();  // On those; likewise. The home shard's loop is about to run.
-  // Lets nobody in any more, and each client go with its next answer or when it is idle. To be
-  // called again until it is true: nobody is left.
-  bool Leave();
+  // Both log the cause if they return false.
+  bool Bind();
+  bool Listen();  // Call it just before the home shard's loop runs.
+  // Stops accepting, and closes each client after its next response or when it is idle. Call it
+  // repeatedly. It returns true when no client is left.
+  bool Close();
 
  private:
   using Answer = HttpConnection::Answer;
-  // By shard; nothing of one that has not answered in time.
+  // By shard. Nullopt if the shard has not answered in time.
   using Reports = std::vector<std::optional<ShardReport>>;
   using OnReports = std::function<void(const Reports&)>;
-  // One question to all shards. Whoever has it while it is under way waits for the same answer, so
-  // that many who ask cost a shard no more than one.
+  // One query to all shards. Concurrent requests share it, so they add no load on the shards.
   struct Poll {
     Reports reports;
     size_t missing = 0;
     uint64_t deadline_ms = 0;
     std::vector<OnReports> waiting;
-    bool over = false;  // All have answered, or the time is up.
+    bool finished = false;  // All have answered, or the time is up.
   };
   struct Route {
     std::string_view path;
@@ -59,18 +59,19 @@ class HttpServer {
   };
   static const Route kRoutes[];
 
-  void Accept(Handle<uv_stream_t> stream);
+  void Accept(Stream stream);
   void OnTick();
+  uint64_t now_ms() const;  // The clock of the connections.
   std::optional<http::Response> Refuse(const http::Request& head) const;
   void OnRequest(http::Request request, Answer answer);
   void AskShards(ReportKind kind, OnReports done);
   static void Finish(std::shared_ptr<Poll> poll);
 
-  // http_room.cc
-  bool EvictSome();
+  // http_limits.cc
+  bool EvictIfFull();
   void LimitRequests();
-  bool HasRoomForAnswer(uint64_t bytes) const;
-  bool HasRoomForCommand() const;
+  bool CanBufferAnswer(uint64_t bytes) const;
+  bool CanRunCommand() const;
 
   // http_health.cc
   void Livez(const http::Request& request, Answer answer);
@@ -90,15 +91,15 @@ class HttpServer {
   void OnKeys(HttpConnection& client, http::Request request, Answer answer);
   void Run(HttpConnection& client, const http::KeyRequest& key, std::string value, Answer answer);
 
-  Node& node_;
+  const NodeStatus& node_;
   Shard& home_;
   HttpConnection::Events events_;
   http::Readiness readiness_;
   std::vector<std::unique_ptr<Listener>> listeners_;
-  bool is_leaving_ = false;
+  bool closing_ = false;
   std::list<std::unique_ptr<HttpConnection>> connections_;
   std::map<ReportKind, std::shared_ptr<Poll>> polls_;  // The last of each kind.
-  Handle<uv_timer_t> tick_;
+  Timer tick_;
 };
 
 }  // namespace server

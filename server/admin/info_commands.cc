@@ -1,9 +1,11 @@
-// INFO commandstats and latencystats, of all shards together, as Redis writes them.
+// The INFO sections about commands: calls, errors and latencies.
 #include <cstdio>
 #include <map>
 
+#include "server/admin/info_parts.h"
+#include "server/admin/info_section.h"
 #include "server/call/internal_command.h"
-#include "server/node/node.h"
+#include "server/shard/shard.h"
 
 namespace server {
 namespace {
@@ -14,10 +16,10 @@ std::string Line(const char* format, const std::string& name, auto... values) {
   return name + ":" + text + "\r\n";
 }
 
-std::map<std::string, CommandStat> Join(const std::vector<std::vector<CommandStat>>& of_shards) {
+std::map<std::string, CommandStat> Join(const std::vector<ShardInfo>& shards) {
   std::map<std::string, CommandStat> commands;
-  for (const auto& of_shard : of_shards) {
-    for (const CommandStat& own : of_shard) {
+  for (const ShardInfo& shard : shards) {
+    for (const CommandStat& own : shard.command_stats) {
       if (IsInternal(*own.command)) continue;
       CommandStat& sum = commands[std::string(own.command->name)];
       sum.rejected += own.rejected;
@@ -30,9 +32,9 @@ std::map<std::string, CommandStat> Join(const std::vector<std::vector<CommandSta
 
 }  // namespace
 
-std::string Node::CommandStats(const ShardCommands& of_shards) {
+std::string CommandstatsSection(const InfoParts& parts) {
   std::string text = "# Commandstats\r\n";
-  for (const auto& [name, stat] : Join(of_shards)) {
+  for (const auto& [name, stat] : Join(parts.shards)) {
     const uint64_t calls = stat.times.total();
     const auto usec = static_cast<double>(stat.times.sum_ns()) / 1000;
     text += Line("calls=%llu,usec=%llu,usec_per_call=%.2f,rejected_calls=%llu,failed_calls=%llu",
@@ -45,10 +47,23 @@ std::string Node::CommandStats(const ShardCommands& of_shards) {
   return text;
 }
 
-std::string Node::LatencyStats(const ShardCommands& of_shards,
-                               const std::vector<double>& percentiles) {
+std::string ErrorstatsSection(const InfoParts& parts) {
+  ErrorCounts sums;
+  for (const ShardInfo& shard : parts.shards) {
+    for (const auto& [code, count] : shard.error_counts) sums[code] += count;
+  }
+  InfoSection section("Errorstats");
+  for (const auto& [code, count] : sums)
+    section.Add("errorstat_" + code, "count=" + std::to_string(count));
+  return section.text();
+}
+
+std::string LatencystatsSection(const InfoParts& parts) {
+  const Settings& settings = parts.caller.settings();
+  if (!settings.latency_tracking) return {};
+  const std::vector<double>& percentiles = settings.latency_tracking_info_percentiles;
   std::string text = "# Latencystats\r\n";
-  for (const auto& [name, stat] : Join(of_shards)) {
+  for (const auto& [name, stat] : Join(parts.shards)) {
     if (stat.times.total() == 0) continue;
     text += "latency_percentiles_usec_" + name + ":";
     for (size_t i = 0; i < percentiles.size(); ++i) {

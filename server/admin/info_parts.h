@@ -1,41 +1,64 @@
-// What INFO shows, gathered from all shards.
+// The values that INFO has gathered, and the functions that format them.
 #pragma once
 
+#include <sys/resource.h>
+
+#include <algorithm>
 #include <cstdint>
 #include <map>
-#include <set>
+#include <optional>
 #include <string>
-#include <utility>
 #include <vector>
 
-#include "server/node/node.h"
+#include "server/admin/node_status.h"
+#include "server/admin/shard_info.h"
+#include "server/admin/stats_sampler.h"
 
 namespace server {
 
-struct Node::InfoParts {
-  struct DatabaseCount {
-    uint64_t keys = 0;
-    uint64_t expires = 0;
-    uint64_t ttl_weighted = 0;
-  };
-  // 0 for what no shard has named.
-  uint64_t sum(std::string_view name) const {
-    const auto found = sums.find(name);
-    return found == sums.end() ? 0 : found->second;
-  }
-  void AddDatabase(std::string_view name, std::string_view counts);  // See DescribeDatabases.
-
-  std::map<int, DatabaseCount> databases;
-  std::map<std::string, uint64_t, std::less<>> sums;
-  std::set<std::string> tracked_prefixes;
-  uint64_t largest_input_bytes = 0;  // Of one client.
-  uint64_t largest_output_bytes = 0;
-  std::vector<std::string> peers;  // As INFO shows them, like the next ones.
-  std::vector<std::pair<std::string, std::string>> rebalance;
-  std::vector<std::vector<CommandStat>> commands;  // By shard.
-  ErrorCounts errors;
-  MemoryReport memory;
-  ClientRoute client;
+// The values that only the home shard can read.
+struct HomeInfo {
+  StatsSampler::Values sampled;
+  rusage thread_usage{};
+  std::vector<PeerStatus> peers;
+  std::optional<RebalanceStatus> rebalance;
 };
+
+struct InfoParts {
+  uint64_t Sum(uint64_t ShardInfo::*field) const {
+    uint64_t sum = 0;
+    for (const ShardInfo& shard : shards) sum += shard.*field;
+    return sum;
+  }
+  uint64_t Max(uint64_t ShardInfo::*field) const {
+    uint64_t max = 0;
+    for (const ShardInfo& shard : shards) max = std::max(max, shard.*field);
+    return max;
+  }
+
+  Shard& caller;  // The sections are formatted on its thread.
+  ClientRoute client;
+  NodeSummary node = {};
+  HomeInfo home = {};
+  MemoryReport memory = {};
+  std::vector<ShardInfo> shards = {};
+  std::map<int, DatabaseInfo> databases = {};
+};
+
+// Each returns an empty string if the settings disable its section.
+std::string ServerSection(const InfoParts& parts);
+std::string ClientsSection(const InfoParts& parts);
+std::string MemorySection(const InfoParts& parts);
+std::string PersistenceSection(const InfoParts& parts);
+std::string StatsSection(const InfoParts& parts);
+std::string ReplicationSection(const InfoParts& parts);
+std::string CpuSection(const InfoParts& parts);
+std::string ModulesSection(const InfoParts& parts);
+std::string CommandstatsSection(const InfoParts& parts);
+std::string ErrorstatsSection(const InfoParts& parts);
+std::string LatencystatsSection(const InfoParts& parts);
+std::string ClusterSection(const InfoParts& parts);
+std::string HealthSection(const InfoParts& parts);
+std::string KeyspaceSection(const InfoParts& parts);
 
 }  // namespace server

@@ -8,8 +8,7 @@
 
 namespace server {
 
-std::string HumanBytes(uint64_t bytes);  // "1.38M", as redis-cli users read it.
-std::string TwoPlaces(double value);     // "1.38"
+std::string HumanBytes(uint64_t bytes);  // "1.38M"
 
 class InfoSection {
  public:
@@ -26,10 +25,11 @@ class InfoSection {
     }
     text_ += "\r\n";
   }
-  void AddBytes(const std::string& name, uint64_t bytes) {  // Also for people.
+  void AddBytes(const std::string& name, uint64_t bytes) {  // Adds a "_human" field too.
     Add(name, bytes);
     Add(name + "_human", HumanBytes(bytes));
   }
+  void AddLines(std::string_view lines) { text_ += lines; }
   const std::string& text() const { return text_; }
 
  private:

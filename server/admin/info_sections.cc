@@ -1,5 +1,5 @@
-// INFO: the sections that have a field for whatever tools of Redis 7.0 read. What does not exist
-// here has the value that Redis shows while its counterpart is idle.
+// The sections of INFO. They have every field that tools for Redis 7.0 read. A field for a feature
+// that does not exist here has the value that Redis shows while the feature is idle.
 #include <link.h>
 #include <sys/resource.h>
 #include <sys/utsname.h>
@@ -14,15 +14,14 @@
 
 #include "server/admin/info_parts.h"
 #include "server/admin/info_section.h"
+#include "server/call/replies.h"
 #include "server/commands/standalone/roles.h"
 #include "server/config/version.h"
 #include "server/io/service_manager.h"
+#include "server/shard/shard.h"
 
 namespace server {
 namespace {
-
-constexpr std::string_view kRedisVersion =
-    "7.0.15";  // What clients read; the commands and replies are its.
 
 struct IdleField {
   std::string_view name;
@@ -41,9 +40,8 @@ constexpr IdleField kIdleRewrite[] = {
     {"aof_last_bgrewrite_status", "ok"},   {"aof_rewrites"},
     {"aof_rewrites_consecutive_failures"},
 };
-// Followers have no stream of their own to fall behind in. MIGRATE keeps no connection, RESTORE
-// checks what it reads while it does, buffers are not resized by a timer, and clients' sockets are
-// served by the threads that run their commands.
+// There is no Redis replication stream. MIGRATE caches no connection, RESTORE validates while it
+// reads, no timer resizes buffers, and there are no separate I/O threads.
 constexpr IdleField kIdleStats[] = {
     {"sync_full"},
     {"sync_partial_ok"},
@@ -80,10 +78,10 @@ void Add(InfoSection& section, std::span<const IdleField> fields) {
 }
 
 std::string Percent(uint64_t part, uint64_t whole) {
-  return TwoPlaces(whole == 0 ? 0 : 100 * static_cast<double>(part) / static_cast<double>(whole));
+  return TwoDecimals(whole == 0 ? 0 : 100 * static_cast<double>(part) / static_cast<double>(whole));
 }
 
-std::string Kilobytes(uint64_t bytes) { return TwoPlaces(static_cast<double>(bytes) / 1024); }
+std::string Kilobytes(uint64_t bytes) { return TwoDecimals(static_cast<double>(bytes) / 1024); }
 
 std::string SecondsText(uint64_t microseconds) {
   char text[32];
@@ -97,8 +95,7 @@ uint64_t Microseconds(const timeval& time) {
   return static_cast<uint64_t>(time.tv_sec) * 1'000'000 + static_cast<uint64_t>(time.tv_usec);
 }
 
-// The first bytes of what the linker has put into the program to tell builds apart; zeros if it has
-// not.
+// Returns the first bytes of the linker's build id, or zeros if there is none.
 std::string BuildId() {
   std::string id;
   const auto visit = [](dl_phdr_info* object, size_t, void* found) {
@@ -132,38 +129,34 @@ std::string BuildId() {
   return id.empty() ? "0000000000000000" : id;
 }
 
-}  // namespace
-
-// What the home shard alone knows, as lines "name=value".
-std::string Node::DescribeForInfo() const {
-  std::string out;
-  const auto add = [&out](std::string_view name, uint64_t value) {
-    out += std::string(name) + "=" + std::to_string(value) + "\n";
-  };
-  add("commands_per_second", command_rate_.per_second());
-  add("input_per_second", input_rate_.per_second());
-  add("output_per_second", output_rate_.per_second());
-  add("peer_input_per_second", peer_input_rate_.per_second());
-  add("peer_output_per_second", peer_output_rate_.per_second());
-  const uint64_t over_memory_ms = over_memory_since_ms_ == 0 ? 0 : now_ms_ - over_memory_since_ms_;
-  add("over_memory_ms", over_memory_ms);
-  add("over_memory_total_ms", over_memory_ms_ + over_memory_ms);
-  rusage usage{};
-  getrusage(RUSAGE_THREAD, &usage);
-  add("home_cpu_sys", Microseconds(usage.ru_stime));
-  add("home_cpu_user", Microseconds(usage.ru_utime));
-  return out;
+std::string DescribePeer(const PeerStatus& peer) {
+  return "id=" + peer.name + ",addr=" + peer.host + ":" + std::to_string(peer.bus_port) +
+         ",state=" + std::string(StateWordOf(peer)) + ",phi=" + TwoDecimals(peer.phi) +
+         ",silent_ms=" + std::to_string(peer.silent_ms) +
+         ",suspicions=" + std::to_string(peer.suspicions) +
+         ",link=" + (peer.link_up ? "up" : "down") +
+         ",breaker=" + std::string(WordOf(peer.breaker)) +
+         ",breaker_opened=" + std::to_string(peer.breaker_opened);
 }
 
-std::string Node::ServerSection(Shard& asker) const {
-  const Settings& settings = asker.settings();
+size_t CountTrackedPrefixes(const InfoParts& parts) {
+  std::set<std::string_view> prefixes;
+  for (const ShardInfo& shard : parts.shards)
+    prefixes.insert(shard.tracked_prefixes.begin(), shard.tracked_prefixes.end());
+  return prefixes.size();
+}
+
+}  // namespace
+
+std::string ServerSection(const InfoParts& parts) {
+  const Settings& settings = parts.caller.settings();
   const int64_t now_s = std::time(nullptr);
   static const std::string kBuildId = BuildId();
   std::error_code ignored;
   utsname system{};
   uname(&system);
   InfoSection section("Server");
-  section.Add("redis_version", kRedisVersion);
+  section.Add("redis_version", commands::kCompatibleRedisVersion);
   section.Add("redis_git_sha1", "00000000");
   section.Add("redis_git_dirty", 0);
   section.Add("redis_build_id", kBuildId);
@@ -177,140 +170,146 @@ std::string Node::ServerSection(Shard& asker) const {
   section.Add("gcc_version", __VERSION__);
   section.Add("process_id", getpid());
   section.Add("process_supervised", IsSupervised(settings) ? "systemd" : "no");
-  section.Add("run_id", node_id_);
+  section.Add("run_id", parts.node.id);
   section.Add("tcp_port", settings.port);
-  section.Add("server_time_usec", asker.services().wall_ms() * 1000);
-  section.Add("uptime_in_seconds", now_s - started_s_);
-  section.Add("uptime_in_days", (now_s - started_s_) / 86400);
+  section.Add("server_time_usec", parts.caller.services().wall_ms() * 1000);
+  section.Add("uptime_in_seconds", parts.node.uptime_s);
+  section.Add("uptime_in_days", parts.node.uptime_s / 86400);
   section.Add("hz", settings.hz);
   section.Add("configured_hz", settings.hz);
   section.Add("lru_clock", now_s & 0xffffff);
   section.Add("executable", std::filesystem::read_symlink("/proc/self/exe", ignored).string());
-  section.Add("config_file", config_.file());
+  section.Add("config_file", parts.node.config_file);
   section.Add("io_threads_active", 0);
   section.Add("threads", settings.threads);
   return section.text();
 }
 
-std::string Node::ClientsSection(const InfoParts& parts) const {
+std::string ClientsSection(const InfoParts& parts) {
   InfoSection section("Clients");
-  section.Add("connected_clients", parts.sum("clients"));
-  section.Add("cluster_connections", parts.sum("peer_links"));
-  section.Add("maxclients", clients_max());
-  section.Add("client_recent_max_input_buffer", parts.largest_input_bytes);
-  section.Add("client_recent_max_output_buffer", parts.largest_output_bytes);
-  section.Add("blocked_clients", parts.sum("blocked_clients"));
-  section.Add("tracking_clients", parts.sum("tracking_clients"));
-  section.Add("clients_in_timeout_table", parts.sum("blocked_with_timeout"));
+  section.Add("connected_clients", parts.Sum(&ShardInfo::connections));
+  section.Add("cluster_connections", parts.Sum(&ShardInfo::peer_links));
+  section.Add("maxclients", parts.caller.group().shared().clients.count_max());
+  section.Add("client_recent_max_input_buffer", parts.Max(&ShardInfo::largest_input_bytes));
+  section.Add("client_recent_max_output_buffer", parts.Max(&ShardInfo::largest_output_bytes));
+  section.Add("blocked_clients", parts.Sum(&ShardInfo::blocked_clients));
+  section.Add("tracking_clients", parts.Sum(&ShardInfo::tracking_clients));
+  section.Add("clients_in_timeout_table", parts.Sum(&ShardInfo::blocked_with_timeout));
   return section.text();
 }
 
-std::string Node::PersistenceSection(Shard& asker, const InfoParts& parts) const {
+std::string PersistenceSection(const InfoParts& parts) {
   const int64_t now_s = std::time(nullptr);
-  const int64_t checkpoint_began_s = checkpoint_began_s_;
+  const SaveStatus& saves = parts.node.saves;
+  const bool loading = parts.caller.state().loading();
   InfoSection section("Persistence");
-  section.Add("loading", loading() ? 1 : 0);
+  section.Add("loading", loading ? 1 : 0);
   section.Add("async_loading", 0);
-  if (loading()) {
-    const uint64_t loaded = parts.sum("loaded");
-    const uint64_t left = parts.sum("to_load") - std::min(parts.sum("to_load"), loaded);
-    const auto elapsed_s = static_cast<uint64_t>(now_s - started_s_);
-    section.Add("loading_start_time", started_s_);
-    section.Add("loading_loaded_perc", Percent(loaded, parts.sum("to_load")));
+  if (loading) {
+    const uint64_t loaded = parts.Sum(&ShardInfo::loaded_keys);
+    const uint64_t left =
+        parts.Sum(&ShardInfo::keys_to_load) - std::min(parts.Sum(&ShardInfo::keys_to_load), loaded);
+    const auto elapsed_s = static_cast<uint64_t>(parts.node.uptime_s);
+    section.Add("loading_start_time", parts.node.started_s);
+    section.Add("loading_loaded_perc", Percent(loaded, parts.Sum(&ShardInfo::keys_to_load)));
     section.Add("loading_eta_seconds", loaded == 0 ? 1 : elapsed_s * left / loaded);
     section.Add("loading_loaded_keys", loaded);
-    section.Add("loading_total_keys", parts.sum("to_load"));
+    section.Add("loading_total_keys", parts.Sum(&ShardInfo::keys_to_load));
   }
   Add(section, kIdleForks);
-  section.Add("current_fork_perc", Percent(parts.sum("saved_keys"), parts.sum("keys_to_save")));
-  section.Add("current_save_keys_processed", parts.sum("saved_keys"));
-  section.Add("current_save_keys_total", parts.sum("keys_to_save"));
-  section.Add("rdb_changes_since_last_save", parts.sum("changed"));
-  section.Add("rdb_bgsave_in_progress", checkpoint_running() ? 1 : 0);
-  section.Add("bgsave_in_progress", checkpoint_running() ? 1 : 0);
-  section.Add("rdb_last_save_time", last_checkpoint_s());
-  section.Add("rdb_last_bgsave_status", parts.sum("checkpoint_failed") == 0 ? "ok" : "err");
-  section.Add("rdb_last_bgsave_time_sec", last_checkpoint_took_s_.load());
-  section.Add("rdb_current_bgsave_time_sec",
-              checkpoint_began_s == 0 ? -1 : now_s - checkpoint_began_s);
-  section.Add("rdb_saves", parts.sum("checkpoints"));
-  section.Add("rdb_last_load_keys_expired", 0);  // That comes later, by the log.
-  section.Add("rdb_last_load_keys_loaded", parts.sum("loaded"));
-  section.Add("aof_enabled", asker.settings().appendonly ? 1 : 0);
+  section.Add("current_fork_perc",
+              Percent(parts.Sum(&ShardInfo::saved_keys), parts.Sum(&ShardInfo::keys_to_save)));
+  section.Add("current_save_keys_processed", parts.Sum(&ShardInfo::saved_keys));
+  section.Add("current_save_keys_total", parts.Sum(&ShardInfo::keys_to_save));
+  section.Add("rdb_changes_since_last_save", parts.Sum(&ShardInfo::keys_changed));
+  section.Add("rdb_bgsave_in_progress", saves.running ? 1 : 0);
+  section.Add("bgsave_in_progress", saves.running ? 1 : 0);
+  section.Add("rdb_last_save_time", saves.last_s);
+  section.Add("rdb_last_bgsave_status",
+              parts.Sum(&ShardInfo::checkpoint_failed) == 0 ? "ok" : "err");
+  section.Add("rdb_last_bgsave_time_sec", saves.last_took_s);
+  section.Add("rdb_current_bgsave_time_sec", saves.began_s == 0 ? -1 : now_s - saves.began_s);
+  section.Add("rdb_saves", parts.Sum(&ShardInfo::checkpoints));
+  section.Add("rdb_last_load_keys_expired", 0);  // Keys expire after loading, through the log.
+  section.Add("rdb_last_load_keys_loaded", parts.Sum(&ShardInfo::loaded_keys));
+  section.Add("aof_enabled", parts.caller.settings().appendonly ? 1 : 0);
   Add(section, kIdleRewrite);
-  section.Add("aof_last_write_status", parts.sum("log_full") == 0 ? "ok" : "err");
-  if (asker.settings().appendonly) {
-    section.Add("aof_current_size", parts.sum("log_size"));
-    section.Add("aof_base_size", parts.sum("log_size_before"));
+  section.Add("aof_last_write_status", parts.Sum(&ShardInfo::log_full) == 0 ? "ok" : "err");
+  if (parts.caller.settings().appendonly) {
+    section.Add("aof_current_size", parts.Sum(&ShardInfo::log_bytes));
+    section.Add("aof_base_size", parts.Sum(&ShardInfo::log_base_bytes));
     section.Add("aof_pending_rewrite", 0);
-    // What waits for the disk is in the log's own batches, and leaves with the present iteration.
+    // Pending writes are in the log's batches, which are submitted at the end of this iteration.
     section.Add("aof_buffer_length", 0);
-    section.Add("aof_pending_bio_fsync", parts.sum("log_syncs"));
-    section.Add("aof_delayed_fsync", 0);  // Writes go on beside a sync.
+    section.Add("aof_pending_bio_fsync", parts.Sum(&ShardInfo::log_syncs));
+    section.Add("aof_delayed_fsync", 0);  // Writes continue during a sync.
   }
-  section.Add("checkpoint_failures", parts.sum("checkpoint_failures"));
-  section.Add("log_writes", parts.sum("log_writes"));
+  section.Add("checkpoint_failures", parts.Sum(&ShardInfo::checkpoint_failures));
+  section.Add("log_writes", parts.Sum(&ShardInfo::log_writes));
   return section.text();
 }
 
-std::string Node::StatsSection(const InfoParts& parts) const {
+std::string StatsSection(const InfoParts& parts) {
+  const SharedState& shared = parts.caller.group().shared();
+  const StatsSampler::Values& sampled = parts.home.sampled;
   InfoSection section("Stats");
-  section.Add("total_connections_received", parts.sum("received"));
-  section.Add("total_commands_processed", parts.sum("commands"));
-  section.Add("instantaneous_ops_per_sec", parts.sum("commands_per_second"));
-  section.Add("total_net_input_bytes", parts.sum("input"));
-  section.Add("total_net_output_bytes", parts.sum("output"));
-  section.Add("total_net_repl_input_bytes", parts.sum("peer_input"));
-  section.Add("total_net_repl_output_bytes", parts.sum("peer_output"));
-  section.Add("instantaneous_input_kbps", Kilobytes(parts.sum("input_per_second")));
-  section.Add("instantaneous_output_kbps", Kilobytes(parts.sum("output_per_second")));
-  section.Add("instantaneous_input_repl_kbps", Kilobytes(parts.sum("peer_input_per_second")));
-  section.Add("instantaneous_output_repl_kbps", Kilobytes(parts.sum("peer_output_per_second")));
-  section.Add("rejected_connections", parts.sum("rejected"));
-  section.Add("expired_keys", parts.sum("expired"));
-  section.Add("expired_stale_perc", Percent(parts.sum("stale"), parts.sum("expiring")));
-  section.Add("expired_time_cap_reached_count", parts.sum("expiry_cut_short"));
-  section.Add("expire_cycle_cpu_milliseconds", parts.sum("expiry_ms"));
-  section.Add("evicted_keys", parts.sum("evicted"));
-  section.Add("evicted_clients", parts.sum("evicted_clients"));
-  section.Add("total_eviction_exceeded_time", parts.sum("over_memory_total_ms"));
-  section.Add("current_eviction_exceeded_time", parts.sum("over_memory_ms"));
-  section.Add("keyspace_hits", parts.sum("hits"));
-  section.Add("keyspace_misses", parts.sum("misses"));
-  section.Add("pubsub_channels", shards_.shared().subscribers.size(ChannelKind::kPlain));
-  section.Add("pubsub_patterns", shards_.shared().subscribers.size(ChannelKind::kPattern));
-  section.Add("pubsubshard_channels", shards_.shared().subscribers.size(ChannelKind::kSharded));
-  section.Add("tracking_total_keys", parts.sum("tracking_keys"));
-  section.Add("tracking_total_items", parts.sum("tracking_items"));
-  section.Add("tracking_total_prefixes", parts.tracked_prefixes.size());
+  section.Add("total_connections_received", parts.Sum(&ShardInfo::connections_received));
+  section.Add("total_commands_processed", parts.Sum(&ShardInfo::commands));
+  section.Add("instantaneous_ops_per_sec", sampled.commands_per_second);
+  section.Add("total_net_input_bytes", parts.Sum(&ShardInfo::input_bytes));
+  section.Add("total_net_output_bytes", parts.Sum(&ShardInfo::output_bytes));
+  section.Add("total_net_repl_input_bytes", parts.Sum(&ShardInfo::peer_input_bytes));
+  section.Add("total_net_repl_output_bytes", parts.Sum(&ShardInfo::peer_output_bytes));
+  section.Add("instantaneous_input_kbps", Kilobytes(sampled.input_per_second));
+  section.Add("instantaneous_output_kbps", Kilobytes(sampled.output_per_second));
+  section.Add("instantaneous_input_repl_kbps", Kilobytes(sampled.peer_input_per_second));
+  section.Add("instantaneous_output_repl_kbps", Kilobytes(sampled.peer_output_per_second));
+  section.Add("rejected_connections", parts.Sum(&ShardInfo::connections_rejected));
+  section.Add("expired_keys", parts.Sum(&ShardInfo::expired_keys));
+  section.Add("expired_stale_perc",
+              Percent(parts.Sum(&ShardInfo::stale_keys), parts.Sum(&ShardInfo::expiring_keys)));
+  section.Add("expired_time_cap_reached_count", parts.Sum(&ShardInfo::expiry_cut_short));
+  section.Add("expire_cycle_cpu_milliseconds", parts.Sum(&ShardInfo::expiry_ms));
+  section.Add("evicted_keys", parts.Sum(&ShardInfo::evicted_keys));
+  section.Add("evicted_clients", parts.Sum(&ShardInfo::evicted_clients));
+  section.Add("total_eviction_exceeded_time", sampled.over_memory_total_ms);
+  section.Add("current_eviction_exceeded_time", sampled.over_memory_ms);
+  section.Add("keyspace_hits", parts.Sum(&ShardInfo::keyspace_hits));
+  section.Add("keyspace_misses", parts.Sum(&ShardInfo::keyspace_misses));
+  section.Add("pubsub_channels", shared.subscribers.size(ChannelKind::kPlain));
+  section.Add("pubsub_patterns", shared.subscribers.size(ChannelKind::kPattern));
+  section.Add("pubsubshard_channels", shared.subscribers.size(ChannelKind::kSharded));
+  section.Add("tracking_total_keys", parts.Sum(&ShardInfo::tracking_keys));
+  section.Add("tracking_total_items", parts.Sum(&ShardInfo::tracking_items));
+  section.Add("tracking_total_prefixes", CountTrackedPrefixes(parts));
   Add(section, kIdleStats);
-  section.Add("total_error_replies", parts.sum("errors"));
-  section.Add("total_reads_processed", parts.sum("reads"));
-  section.Add("total_writes_processed", parts.sum("writes"));
-  section.Add("total_moved_replies", parts.sum("moved"));
+  section.Add("total_error_replies", parts.Sum(&ShardInfo::errors));
+  section.Add("total_reads_processed", parts.Sum(&ShardInfo::reads));
+  section.Add("total_writes_processed", parts.Sum(&ShardInfo::writes));
+  section.Add("total_moved_replies", parts.Sum(&ShardInfo::moved));
   return section.text();
 }
 
-std::string Node::ReplicationSection(Shard& asker, const InfoParts& parts) const {
+std::string ReplicationSection(const InfoParts& parts) {
   InfoSection section("Replication");
-  if (standalone()) {
+  if (parts.caller.group().standalone() != nullptr) {
     for (const auto& [name, value] :
-         commands::RoleFields(commands::ReplicaSetFor(asker.services(), parts.client))) {
+         commands::RoleFields(commands::ReplicaSetFor(parts.caller.services(), parts.client))) {
       section.Add(name, value);
     }
   } else {
     section.Add("role", "master");
     section.Add("connected_slaves", 0);
-    section.Add("master_replid", node_id_);
+    section.Add("master_replid", parts.node.id);
     section.Add("master_repl_offset", 0);
   }
   Add(section, kIdleReplication);
-  section.Add("partitions_hosted", parts.sum("hosted"));
-  section.Add("partitions_leading", parts.sum("leading"));
+  section.Add("partitions_hosted", parts.Sum(&ShardInfo::hosted));
+  section.Add("partitions_leading", parts.Sum(&ShardInfo::leading));
   return section.text();
 }
 
-std::string Node::CpuSection(const InfoParts& parts) {
+std::string CpuSection(const InfoParts& parts) {
   rusage usage{};
   getrusage(RUSAGE_SELF, &usage);
   InfoSection section("CPU");
@@ -318,8 +317,45 @@ std::string Node::CpuSection(const InfoParts& parts) {
   section.Add("used_cpu_user", SecondsText(Microseconds(usage.ru_utime)));
   section.Add("used_cpu_sys_children", SecondsText(0));
   section.Add("used_cpu_user_children", SecondsText(0));
-  section.Add("used_cpu_sys_main_thread", SecondsText(parts.sum("home_cpu_sys")));
-  section.Add("used_cpu_user_main_thread", SecondsText(parts.sum("home_cpu_user")));
+  section.Add("used_cpu_sys_main_thread",
+              SecondsText(Microseconds(parts.home.thread_usage.ru_stime)));
+  section.Add("used_cpu_user_main_thread",
+              SecondsText(Microseconds(parts.home.thread_usage.ru_utime)));
+  return section.text();
+}
+
+std::string ModulesSection(const InfoParts& /*parts*/) { return InfoSection("Modules").text(); }
+
+std::string ClusterSection(const InfoParts& parts) {
+  InfoSection section("Cluster");
+  section.Add("cluster_enabled", parts.caller.settings().appears_as_cluster() ? 1 : 0);
+  if (parts.home.rebalance) section.AddLines(RebalanceLines(*parts.home.rebalance));
+  section.Add("verify_passes", parts.Sum(&ShardInfo::verify_passes));
+  section.Add("verify_ranges_checked", parts.Sum(&ShardInfo::verify_ranges));
+  section.Add("verify_mismatches", parts.Sum(&ShardInfo::verify_mismatches));
+  section.Add("verify_silent_replicas", parts.Sum(&ShardInfo::verify_silent));
+  return section.text();
+}
+
+std::string HealthSection(const InfoParts& parts) {
+  if (!parts.caller.settings().cluster_enabled) return {};
+  const std::vector<PeerStatus>& peers = parts.home.peers;
+  InfoSection section("Health");
+  section.Add("peers", peers.size());
+  section.Add("peers_suspected", std::ranges::count_if(peers, &PeerStatus::suspected));
+  for (size_t i = 0; i < peers.size(); ++i)
+    section.Add("peer" + std::to_string(i), DescribePeer(peers[i]));
+  return section.text();
+}
+
+std::string KeyspaceSection(const InfoParts& parts) {
+  InfoSection section("Keyspace");
+  for (const auto& [index, count] : parts.databases) {
+    const uint64_t ttl = count.expires == 0 ? 0 : count.ttl_sum_ms / count.expires;
+    section.Add("db" + std::to_string(index), "keys=" + std::to_string(count.keys) +
+                                                  ",expires=" + std::to_string(count.expires) +
+                                                  ",avg_ttl=" + std::to_string(ttl));
+  }
   return section.text();
 }
 

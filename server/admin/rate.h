@@ -1,4 +1,4 @@
-// How fast a counter rises: the mean over its last samples, as INFO's instantaneous_* fields tell.
+// The rate of a counter, averaged over its last samples, for INFO's instantaneous_* fields.
 #pragma once
 
 #include <array>
@@ -9,7 +9,7 @@ namespace server {
 
 class Rate {
  public:
-  // Ten times a second or so. A counter that was reset has risen by nothing.
+  // Call it about ten times a second. A reset of the counter gives a sample of 0.
   void Sample(uint64_t now_ms, uint64_t count) {
     if (last_ms_ != 0 && now_ms > last_ms_) {
       const uint64_t risen = count >= last_count_ ? count - last_count_ : 0;

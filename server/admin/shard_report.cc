@@ -16,7 +16,7 @@ PartitionReport ReportOf(const PartitionHost& host, bool control) {
   const raft::Core& core = replica.core();
   const auto& voters = core.configuration().voters;
   report.serving = partition.serving();
-  // One that leads and does not serve yet has its log to run first.
+  // A leader that is still applying its log does not count.
   report.has_leader = report.serving || (core.leader() != raft::kNobody && !partition.IsLeader());
   report.voter = std::find(voters.begin(), voters.end(), core.id()) != voters.end();
   report.term = core.term();

@@ -6,10 +6,12 @@
 #include <string_view>
 #include <utility>
 
+#include "base/ascii.h"
+
 namespace server {
 namespace {
 
-// Of the settings that a command line may have. Those of Redis that have no effect here count too.
+// The list includes Redis settings that have no effect here.
 // The rules of a `--user` hold passwords.
 constexpr std::array<std::string_view, 7> kSecretOptions = {
     "--requirepass",         "--masterauth",
@@ -19,20 +21,19 @@ constexpr std::array<std::string_view, 7> kSecretOptions = {
 
 bool NamesSecret(std::string_view option) {
   return std::any_of(kSecretOptions.begin(), kSecretOptions.end(), [&](std::string_view secret) {
-    return std::equal(option.begin(), option.end(), secret.begin(), secret.end(),
-                      [](char a, char b) { return (a >= 'A' && a <= 'Z' ? a + 32 : a) == b; });
+    return base::EqualsIgnoreCase(option, secret);
   });
 }
 
-// Never longer than what it stands for, and of one length for all secrets that are worth the name.
+// The mask must fit in place of the secret, and must not reveal the length of a real one.
 std::string Hidden(size_t size) { return std::string(std::min<size_t>(size, 3), '*'); }
 
 }  // namespace
 
 std::vector<std::string> WithoutSecrets(std::vector<std::string> arguments) {
   bool is_secret = false;
-  bool needs_value =
-      false;  // As ReadCommandLine: the next argument is one, whatever it looks like.
+  // As in ReadCommandLine, the argument after an option is a value even if it begins with "--".
+  bool needs_value = false;
   for (std::string& argument : arguments) {
     if (std::exchange(needs_value, false) || !argument.starts_with("--")) {
       if (is_secret) argument = Hidden(argument.size());
@@ -52,7 +53,7 @@ std::vector<std::string> WithoutSecrets(std::vector<std::string> arguments) {
 
 void HideSecrets(int argc, char** argv) {
   if (argc < 2) return;
-  // The kernel has them one behind the other, and shows this memory.
+  // The kernel stores the arguments contiguously, and /proc shows that memory.
   char* const begin = argv[1];
   char* end = begin;
   for (int i = 1; i < argc; ++i) {

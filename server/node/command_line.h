@@ -1,4 +1,4 @@
-// What `ps` and /proc show of how this process was started, to every user of the machine.
+// Hides passwords in the command line, which `ps` and /proc show to every user of the machine.
 #pragma once
 
 #include <string>
@@ -6,11 +6,10 @@
 
 namespace server {
 
-// The arguments, without the program's name, with asterisks for passwords and the like.
+// Replaces secrets with asterisks. `arguments` excludes the program name.
 std::vector<std::string> WithoutSecrets(std::vector<std::string> arguments);
 
-// Takes the secrets out of the process's own arguments. Once they have been read: `argv` is good
-// for nothing afterwards but its first element.
+// Overwrites the arguments of this process. Only argv[0] is usable afterwards.
 void HideSecrets(int argc, char** argv);
 
 }  // namespace server

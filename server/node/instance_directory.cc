@@ -14,7 +14,7 @@ namespace {
 
 constexpr std::string_view kDefaultName = "dump.rdb";
 
-// The first name that is not the default: what tells this instance from others.
+// The first file name that differs from its default identifies the instance.
 std::string NameOf(const Settings& settings) {
   if (settings.dbfilename != kDefaultName) return settings.dbfilename;
   if (settings.appenddirname != "appendonlydir") return settings.appenddirname;
@@ -36,7 +36,7 @@ std::string OwnerOf(const std::string& directory) {
   return name;
 }
 
-// As storage::DataDirectory locks it.
+// Tests the lock that storage::DataDirectory takes.
 bool IsInUse(const std::string& directory) {
   const int lock = open((directory + "/LOCK").c_str(), O_RDWR | O_CLOEXEC);
   if (lock < 0) return false;

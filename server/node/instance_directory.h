@@ -1,8 +1,8 @@
 // Several servers may share one `dir`, each with a `dbfilename` of its own, as Debian's
 // redis-server@ units do. Data with the default names is in `dir` itself:
 //
-//   <dir>/...                  of the instance that <dir>/instance names
-//   <dir>/<dbfilename>.d/...   of an instance with another one
+//   <dir>/...                  the instance that <dir>/instance names
+//   <dir>/<dbfilename>.d/...   any other instance
 //
 // Earlier versions kept all data in `dir`, whatever `dbfilename` was, and did not write that file.
 // Such data belongs to the first instance that opens it.
@@ -16,15 +16,15 @@
 
 namespace server {
 
-// Looks into `dir`, and changes nothing.
+// Returns the data directory of this instance. Changes nothing on disk.
 std::string InstanceDirectory(const Settings& settings);
 
-// Writes <dir>/instance, if it is missing and `directory` is `dir`. For the server that holds the
+// Writes <dir>/instance, if it is missing and `directory` is `dir`. The caller must hold the
 // directory's lock.
 storage::Status ClaimDirectory(const Settings& settings, const std::string& directory,
                                storage::Disk& disk);
 
-// Files with data that Redis has written there. This server does not read them.
+// Returns the data files of Redis in `dir`. This server does not read them.
 std::vector<std::string> FilesOfRedis(const Settings& settings);
 
 }  // namespace server

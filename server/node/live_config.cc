@@ -1,33 +1,73 @@
-// CONFIG, and what follows from a changed setting.
-#include <strings.h>
+#include "server/node/live_config.h"
 
+#include <sys/resource.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <string_view>
+#include <utility>
+
+#include "base/ascii.h"
 #include "resp/writer.h"
+#include "server/admin/http_server.h"
 #include "server/call/replies.h"
 #include "server/logging/logging.h"
-#include "server/node/node.h"
-#include "server/node/node_users.h"
+#include "server/node/start_check.h"
+#include "server/shard/shard.h"
 
 namespace server {
-
 namespace {
+
+// File descriptors that clients cannot take: for log segments, RocksDB and peers.
+constexpr rlim_t kReservedFiles = 128;
 
 bool TouchesTls(const std::vector<std::string_view>& names_and_values) {
   for (size_t i = 0; i < names_and_values.size(); i += 2) {
     const std::string_view name = names_and_values[i];
-    if (name.size() > 4 && strncasecmp(name.data(), "tls-", 4) == 0) return true;
+    if (name.size() > 4 && base::EqualsIgnoreCase(name.substr(0, 4), "tls-")) return true;
   }
   return false;
 }
 
-}  // namespace
-
-storage::Keeps Node::KeepsOf(const Settings& settings) {
-  if (!settings.appendonly) return storage::Keeps::kNothing;
-  return settings.appendfsync == AppendFsync::kAlways ? storage::Keeps::kAlways
-                                                      : storage::Keeps::kLater;
+// Raises the limit on open files for maxclients, as far as the system allows. Returns the number of
+// clients that fit.
+int64_t RaiseFileLimit(const Settings& settings) {
+  rlimit files{};
+  if (getrlimit(RLIMIT_NOFILE, &files) != 0) return settings.maxclients;
+  const rlim_t reserved =
+      kReservedFiles + (settings.http_port == 0 ? 0 : HttpServer::kConnectionsMax);
+  const rlim_t wanted = static_cast<rlim_t>(settings.maxclients) + reserved;
+  if (files.rlim_cur < wanted) {
+    rlimit raised = files;
+    raised.rlim_cur = std::min(wanted, files.rlim_max);
+    if (setrlimit(RLIMIT_NOFILE, &raised) == 0) files = raised;
+  }
+  return static_cast<int64_t>(files.rlim_cur > 2 * reserved ? files.rlim_cur - reserved : reserved);
 }
 
-std::string Node::ConfigGet(const std::vector<std::string>& patterns, int resp_version) {
+}  // namespace
+
+void ApplyLogLevel(const Settings& settings) {
+  switch (settings.loglevel) {
+    case LogLevel::kDebug:
+      return logging::SetLevel(logging::Level::kDebug);
+    case LogLevel::kVerbose:
+    case LogLevel::kNotice:
+      return logging::SetLevel(logging::Level::kInfo);
+    case LogLevel::kWarning:
+      return logging::SetLevel(logging::Level::kWarn);
+  }
+}
+
+bool LiveConfig::Start() {
+  ApplyLimits();
+  (void)oom_score_.Apply(config_.settings());  // A failure is only logged, as in Redis.
+  const std::string fault = ApplyRenames(config_.settings(), shards_.shared().command_names);
+  if (!fault.empty()) logging::Error("{}", fault);
+  return fault.empty();
+}
+
+std::string LiveConfig::Get(const std::vector<std::string>& patterns, int resp_version) const {
   const std::vector<std::string_view> views(patterns.begin(), patterns.end());
   const Config::NamesAndValues found = config_.Get(views);
   std::string reply;
@@ -40,7 +80,7 @@ std::string Node::ConfigGet(const std::vector<std::string>& patterns, int resp_v
   return reply;
 }
 
-std::string Node::ConfigSet(const std::vector<std::pair<std::string, std::string>>& pairs) {
+tl::expected<void, std::string> LiveConfig::Set(const ConfigApi::Pairs& pairs) {
   std::vector<std::string_view> flat;
   for (const auto& [name, value] : pairs) {
     flat.push_back(name);
@@ -48,17 +88,17 @@ std::string Node::ConfigSet(const std::vector<std::pair<std::string, std::string
   }
   const Config before = config_;
   const Config::SetResult result = config_.Set(flat);
-  if (!result) return commands::ErrorReply(result.error());
+  if (!result) return tl::unexpected(result.error());
   const bool sets_oom_score =
       config_.settings().oom_score_adj != before.settings().oom_score_adj ||
       config_.settings().oom_score_adj_values != before.settings().oom_score_adj_values;
   const auto refuse = [&](std::string_view name, const std::string& why) {
     config_ = before;
     if (sets_oom_score) (void)oom_score_.Apply(before.settings());
-    return commands::ErrorReply("ERR CONFIG SET failed (possibly related to argument '" +
-                                std::string(name) + "') - " + why);
+    return tl::unexpected("ERR CONFIG SET failed (possibly related to argument '" +
+                          std::string(name) + "') - " + why);
   };
-  if (const int64_t possible = ClientsPossible(config_.settings().maxclients);
+  if (const int64_t possible = RaiseFileLimit(config_.settings());
       config_.settings().maxclients != before.settings().maxclients &&
       config_.settings().maxclients > possible) {
     return refuse("maxclients",
@@ -71,71 +111,47 @@ std::string Node::ConfigSet(const std::vector<std::pair<std::string, std::string
                   "Failed to apply new oom_score_adj configuration, check server logs.");
   }
   std::string why;
-  if (TouchesTls(flat) && !LoadTls(why)) {
+  if (TouchesTls(flat) && !certificates_.Load(why)) {
     logging::Warn("TLS goes on with the certificates that it has: {}", why);
     return refuse(flat[0], "Unable to update TLS configuration. Check server logs.");
   }
-  if (!KeepWhatIsKept()) {
+  if (!storage_.SaveDurability()) {
     return refuse("appendfsync",
                   "The node cannot write down that it keeps less from now on: its disk is full or "
                   "fails");
   }
   for (const std::string& warning : config_.TakeWarnings()) logging::Warn("{}", warning);
-  ApplySettings();
-  users_->OnSettings(before.settings(), *settings_);
-  return commands::OkReply();
+  Publish();
+  users_.OnSettings(before.settings(), config_.settings());
+  return {};
 }
 
-std::string Node::ConfigRewrite() {
-  std::string reply;
-  resp::Writer writer(reply, 2);
-  if (settings_->aclfile.empty() && !cluster_enabled_) {
-    auto lines = users_->Lines(settings_->requirepass);
-    if (!lines.empty() || !settings_->users.empty()) config_.SetUsers(std::move(lines));
+std::string LiveConfig::Rewrite() {
+  const Settings& settings = config_.settings();
+  if (settings.aclfile.empty() && !settings.cluster_enabled) {
+    auto lines = users_.Lines(settings.requirepass);
+    if (!lines.empty() || !settings.users.empty()) config_.SetUsers(std::move(lines));
   }
-  if (const auto result = config_.Rewrite(); result) {
-    writer.Ok();
-  } else {
-    writer.Error(result.error());
+  const auto result = config_.Rewrite();
+  return result ? commands::OkReply() : commands::ErrorReply(result.error());
+}
+
+void LiveConfig::ApplyLimits() {
+  const Settings& settings = config_.settings();
+  if (const int64_t possible = RaiseFileLimit(settings); possible < settings.maxclients) {
+    logging::Warn("maxclients is {} and not {}: the limit on open files allows no more", possible,
+                  settings.maxclients);
+    config_.LimitClients(possible);
   }
-  return reply;
+  SharedState& shared = shards_.shared();
+  shared.clients.set_count_max(settings.maxclients);
+  shared.move_bandwidth.set_bytes_per_second(static_cast<uint64_t>(settings.rebalance_bandwidth));
 }
 
-// What is acknowledged from now on may be kept less well: that stands on the disk before it is so,
-// for the next start must know that this node may have forgotten something.
-bool Node::KeepWhatIsKept() {
-  const storage::Keeps keeps = KeepsOf(config_.settings());
-  if (keeps <= data_directory_->meta().keeps) return true;
-  storage::NodeMeta changed = data_directory_->meta();
-  changed.keeps = keeps;
-  return SaveMeta(changed);
-}
-
-void Node::ApplySettings() {
-  settings_ = std::make_shared<const Settings>(config_.settings());
-  LimitClients();
-  ApplyLogLevel(*settings_);
-  shards_.shared().move_bandwidth.set_bytes_per_second(
-      static_cast<uint64_t>(settings_->rebalance_bandwidth));
-  OnAllShards([settings = settings_](Shard& shard) { shard.SetSettings(settings); });
-}
-
-void Node::ApplyLogLevel(const Settings& settings) {
-  switch (settings.loglevel) {
-    case LogLevel::kDebug:
-      return logging::SetLevel(logging::Level::kDebug);
-    case LogLevel::kVerbose:
-    case LogLevel::kNotice:
-      return logging::SetLevel(logging::Level::kInfo);
-    case LogLevel::kWarning:
-      return logging::SetLevel(logging::Level::kWarn);
-  }
-}
-
-void Node::ResetStats() {
-  OnAllShards([](Shard& shard) { shard.ResetStats(); });
-  shards_.shared().lazy_free.ResetStats();
-  over_memory_ms_ = 0;
+void LiveConfig::Publish() {
+  ApplyLimits();
+  ApplyLogLevel(config_.settings());
+  shards_.OnAll([settings = Snapshot()](Shard& shard) { shard.SetSettings(settings); });
 }
 
 }  // namespace server

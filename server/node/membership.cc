@@ -1,13 +1,23 @@
-// What the node does for its cluster: joins the pieces that form it, and creates its partitions.
+#include "server/node/membership.h"
+
 #include <algorithm>
+#include <functional>
+#include <optional>
+#include <string_view>
+#include <utility>
 
 #include "server/cluster/control_access.h"
 #include "server/io/system_random.h"
 #include "server/logging/logging.h"
-#include "server/node/node.h"
+#include "server/node/control_replica.h"
+#include "server/shard/leadership.h"
+#include "server/shard/shard.h"
+#include "server/shard/standalone.h"
 
 namespace server {
 namespace {
+
+constexpr uint64_t kCountEveryMs = 100;
 
 std::string RandomName() {
   static constexpr char kDigits[] = "0123456789abcdef";
@@ -26,123 +36,157 @@ std::string WhyNotStandalone(const Settings& settings, const Registry& registry)
          ": use 'cluster-forward yes', or copy the data into a new cluster";
 }
 
-}  // namespace
-
-bool Node::StartCluster() {
-  if (!MakeDiscovery()) return false;
-  const storage::NodeMeta& meta = data_directory_->meta();
-  std::optional<Registry> known;
-  if (!meta.cluster.empty()) {
-    known = DecodeRegistry(meta.cluster);
-    if (!known) {
-      logging::Error("{}: {}", data_directory_->path(), WhyNotARegistry(meta.cluster));
-      return false;
-    }
-    if (const std::string why = WhyNotStandalone(*settings_, *known); !why.empty()) {
-      logging::Error("{}", why);
-      return false;
-    }
-    partitions_ = static_cast<uint32_t>(known->placements.size());
-  } else if (recovered_[0].contains(0) || store_->Info(0).value_or(std::nullopt)) {
-    // A node stores nothing before it is a member. Taken for partition 0, this data would be out of
-    // reach, and its log could replace entries that the cluster has committed.
-    logging::Error(
-        "{} belongs to a single server; for a node of a cluster, set dir to a new folder",
-        data_directory_->path());
-    return false;
-  }
-  if (!KeepOldPromises() || !MakeKeeper()) return false;
-  StartWatch();
-  cluster_ = std::make_unique<Cluster>(config_.settings(), meta.node_id, RandomName(),
-                                       std::move(known), ClusterEvents());
-  keeper_->Start();
-  cluster_->Tick(0, 0);
-  // With `bind ""` clients come by the unix socket alone, but nodes have to reach each other.
-  const std::vector<std::string> everywhere = {"*", "-::*"};
-  const std::vector<std::string>& hosts = settings_->bind.empty() ? everywhere : settings_->bind;
-  for (const auto& shard : shards_) {
-    if (!shard->peers().Start(hosts, static_cast<int>(settings_->cluster_port))) return false;
-  }
-  return true;
-}
-
-// What its voters promised before a restart holds for as long as it did then, should
-// `election-timeout-ms` be lower now: a leader that is cut off may still count on it.
-bool Node::KeepOldPromises() {
-  const uint64_t before_ms = data_directory_->meta().election_timeout_ms;
-  const auto own_ms = static_cast<uint64_t>(settings_->election_timeout_ms);
-  if (before_ms > own_ms) {
-    logging::Info("election-timeout-ms was {} and is {}: for the first {} ms no replica here votes",
-                  before_ms, own_ms, before_ms);
-    old_promises_ms_ = before_ms;
-    for (const auto& shard : shards_) shard->peers().set_out_of_elections(true);
-  }
-  if (before_ms >= own_ms) return true;
-  storage::NodeMeta changed = data_directory_->meta();
-  changed.election_timeout_ms = own_ms;
-  return SaveMeta(changed);
-}
-
-void Node::EndOldPromises() {
-  if (old_promises_end_ms_ == 0) old_promises_end_ms_ = now_ms_ + old_promises_ms_;
-  if (now_ms_ < old_promises_end_ms_) return;
-  old_promises_ms_ = 0;
-  OnAllShards([](Shard& shard) { shard.peers().set_out_of_elections(false); });
-  storage::NodeMeta changed = data_directory_->meta();
-  changed.election_timeout_ms = static_cast<uint64_t>(settings_->election_timeout_ms);
-  SaveMeta(changed);  // Else the next start waits once more.
-}
-
-// Settings that only matter when a cluster forms.
-void Node::TellWhatCounts(const Registry& registry) const {
-  const auto tell = [](const char* setting, int64_t here, size_t formed) {
+// These settings matter only when a cluster forms.
+void WarnOfIgnoredSettings(const Settings& settings, const Registry& registry) {
+  const auto compare = [](const char* setting, int64_t here, size_t formed) {
     if (here == static_cast<int64_t>(formed)) return;
     logging::Warn("{} is {} here, but the cluster was formed with {}, and that is what counts",
                   setting, here, formed);
   };
-  tell("partitions", settings_->partitions, registry.placements.size());
-  tell("replication-factor", settings_->replication_factor, registry.replication_factor);
+  compare("partitions", settings.partitions, registry.placements.size());
+  compare("replication-factor", settings.replication_factor, registry.replication_factor);
 }
 
-Cluster::Events Node::ClusterEvents() {
+bool AllGroupsLed(const Topology& topology) {
+  const auto is_led = [](const PartitionPlacement& group) { return group.leader != raft::kNobody; };
+  return topology.formed && is_led(topology.control) &&
+         std::ranges::all_of(topology.partitions, is_led);
+}
+
+}  // namespace
+
+bool Membership::Start() {
+  if (!addresses_.Start(storage_.self())) return false;
+  const storage::NodeMeta& meta = storage_.meta();
+  std::optional<Registry> known;
+  if (!meta.cluster.empty()) {
+    known = DecodeRegistry(meta.cluster);
+    if (!known) {
+      logging::Error("{}: {}", storage_.path(), WhyNotARegistry(meta.cluster));
+      return false;
+    }
+    if (const std::string why = WhyNotStandalone(settings_, *known); !why.empty()) {
+      logging::Error("{}", why);
+      return false;
+    }
+  } else if (storage_.FindRecovered(0) != nullptr ||
+             storage_.store().Info(0).value_or(std::nullopt)) {
+    // A node stores nothing before it is a member. As partition 0, these keys would be unreachable,
+    // and their log could replace entries that the cluster has committed.
+    logging::Error(
+        "{} belongs to a single server; for a node of a cluster, set dir to a new folder",
+        storage_.path());
+    return false;
+  }
+  if (!election_hold_.Start() || !replicas_.MakeKeeper()) return false;
+  cluster_ = std::make_unique<Cluster>(settings_, meta.node_id, RandomName(), std::move(known),
+                                       MakeEvents());
+  replicas_.keeper()->Start();
+  cluster_->Tick(0, 0);
+  // With `bind ""` clients use only the Unix socket, but peers still need TCP.
+  const std::vector<std::string> everywhere = {"*", "-::*"};
+  const std::vector<std::string>& hosts = settings_.bind.empty() ? everywhere : settings_.bind;
+  for (const auto& shard : shards_) {
+    if (!shard->peers().Start(hosts, static_cast<int>(settings_.cluster_port))) return false;
+  }
+  return true;
+}
+
+void Membership::Stop() {
+  addresses_.Stop();
+  cluster_.reset();
+}
+
+void Membership::Tick(uint64_t now_ms) {
+  if (!cluster_) return;
+  addresses_.Tick(now_ms, cluster_->registry());
+  const Unfit unfit = load_.UpdateFitness(now_ms, shutdown_.irrevocable());
+  const bool serves = formed() && documents_.known();  // See PublishTopology.
+  cluster_->SetUnfit(serves ? unfit : std::max(unfit, Unfit::kBehind));
+  liveness_.Tick(now_ms);
+  cluster_->Tick(now_ms, shards_[0].state().time.wall_ms);
+  replicas_.keeper()->Tick(now_ms);
+  election_hold_.Tick(now_ms);
+  if (now_ms - counted_ms_ < kCountEveryMs) return;
+  counted_ms_ = now_ms;
+  lost_replicas_ = replicas_.keeper()->lost().size();
+  unsettled_groups_ = cluster_->UnsettledPartitions();
+}
+
+bool Membership::idle() const {
+  if (!cluster_) return true;
+  return all_groups_led_ && lost_replicas_ == 0 && unsettled_groups_ == 0 &&
+         !election_hold_.active() && cluster_->next_tick_ms() != 0;
+}
+
+void Membership::OnAnnouncement(const Announcement& announcement, const std::string& from) {
+  addresses_.OnAnnouncement(announcement, from);
+  if (cluster_) cluster_->OnAnnouncement(announcement, shards_[0].state().time.wall_ms, from);
+  if (formed_) documents_.OnAnnounced(*NodeIdOf(announcement.node), announcement.documents);
+}
+
+void Membership::OnMemory(size_t shard, std::vector<PartitionMemory> partitions) {
+  if (!cluster_) return;
+  load_.OnMemory(shard, std::move(partitions));
+  cluster_->SetMemoryLevel(load_.memory_level());
+}
+
+void Membership::OnDocumentsKnown() {
+  if (topology_) PublishTopology(topology_);
+}
+
+void Membership::OnDocumentsChanged() {
+  if (cluster_) cluster_->AnnounceSoon();
+}
+
+http::ReadyFacts Membership::ReadyFacts() const {
+  http::ReadyFacts facts;
+  facts.clustered = settings_.cluster_enabled;
+  if (!cluster_) return facts;
+  const std::optional<Registry>& registry = cluster_->registry();
+  facts.member = registry && registry->IsMember(storage_.node_id());
+  facts.lost_replicas = replicas_.keeper()->lost().size();
+  for (const ClusterNode& node : shards_[0].state().topology->nodes) {
+    const bool counts = !registry || registry->IsMember(node.name);
+    if (counts && node.connected) facts.connected.insert(node.name);
+  }
+  if (!registry) {
+    facts.expected_count = static_cast<size_t>(settings_.bootstrap_expect);
+    return facts;
+  }
+  for (const RegistryNode& node : registry->nodes) {
+    if (registry->IsMember(node.name)) facts.expected.insert(node.name);
+  }
+  facts.expected_count = facts.expected.size();
+  return facts;
+}
+
+ClusterEvents Membership::MakeEvents() {
   Shard& home = shards_[0];
-  Cluster::Events events;
+  ClusterEvents events;
   events.send = [&home](raft::NodeId to, PeerFrame kind, std::string_view payload) {
     home.peers().Send(to, kind, payload);
   };
-  events.save = [this](const Registry& registry) {
-    if (const std::string why = WhyNotStandalone(*settings_, registry); !why.empty()) {
-      OnFatal(why);
-      return false;
-    }
-    storage::NodeMeta changed = data_directory_->meta();
-    changed.cluster_id = registry.cluster_id;
-    changed.cluster = Encode(registry);
-    return SaveMeta(changed);
-  };
+  events.save = [this](const Registry& registry) { return Save(registry); };
   events.adopted = [this](const Registry& registry) { Adopt(registry); };
   events.publish = [this](TopologyPtr topology) { PublishTopology(std::move(topology)); };
-  events.announce = [this](const Announcement& announcement) {
-    OnAllShards([announcement](Shard& shard) { shard.peers().Announce(announcement); });
-  };
-  events.may_found = [this] { return MayFound(); };
+  events.announce = [this](const Announcement& announcement) { Announce(announcement); };
+  events.may_found = [this] { return addresses_.AllTried(); };
   events.connected = [&home](raft::NodeId node) { return home.peers().connected(node); };
-  events.suspected = [this](raft::NodeId node) { return watch_->Suspects(node); };
+  events.suspected = [this](raft::NodeId node) { return liveness_.Suspects(node); };
   events.transfer = [this](uint32_t partition, raft::NodeId to) {
-    OnShard(*ShardOf(partition),
-            [partition, to](Shard& shard) { TransferLeadership(shard.hosts(), partition, to); });
+    shards_.On(shards_.IndexOf(partition),
+               [partition, to](Shard& shard) { TransferLeadership(shard.hosts(), partition, to); });
   };
-  events.lost = [this] { return keeper_->lost(); };
-  events.stranded = [this] { return keeper_->stranded(); };
-  events.replicas = [this] { return keeper_->records().size(); };
-  events.documents = [this] { return documents_->revision(); };
+  events.lost = [this] { return replicas_.keeper()->lost(); };
+  events.stranded = [this] { return replicas_.keeper()->stranded(); };
+  events.replicas = [this] { return replicas_.keeper()->replica_count(); };
+  events.documents = [this] { return documents_.revision(); };
   events.settled = [this](uint32_t partition, uint64_t revision) {
-    keeper_->OnSettled(partition, revision);
+    replicas_.keeper()->OnSettled(partition, revision);
   };
-  events.control_leader = [&home] {
-    PartitionHost* host = home.hosts().Find(kControlGroup);
-    return host != nullptr && host->partition().serving();
-  };
+  events.control_leader = [&home] { return LeadsControlGroup(home.hosts()); };
+  events.control_index = [&home] { return ControlIndex(home.hosts()); };
   events.read_registry = [&home](std::function<void(std::optional<std::string>)> done) {
     if (PartitionHost* host = home.hosts().Find(kControlGroup))
       host->Submit(ReadRegistry(std::move(done)));
@@ -155,67 +199,57 @@ Cluster::Events Node::ClusterEvents() {
   return events;
 }
 
-// The newest registry, which is on the disk.
-void Node::Adopt(const Registry& registry) {
+bool Membership::Save(const Registry& registry) {
+  if (const std::string why = WhyNotStandalone(settings_, registry); !why.empty()) {
+    shutdown_.Abort(why);
+    return false;
+  }
+  storage::NodeMeta changed = storage_.meta();
+  changed.cluster_id = registry.cluster_id;
+  changed.cluster = Encode(registry);
+  return storage_.SaveMeta(changed);
+}
+
+// Cluster's constructor calls this too, while cluster_ is still null.
+void Membership::Adopt(const Registry& registry) {
   const discovery::PartitionMap map(static_cast<uint32_t>(registry.placements.size()));
-  partitions_ = map.partitions();
-  if (!formed_) TellWhatCounts(registry);
+  if (!formed_) WarnOfIgnoredSettings(settings_, registry);
   formed_ = true;
   registry_revision_ = registry.revision;
-  OnAllShards([map, id = registry.cluster_id, level = registry.feature_level](Shard& shard) {
+  shards_.OnAll([map, id = registry.cluster_id, level = registry.feature_level](Shard& shard) {
     shard.state().partition_map = map;
     shard.peers().SetCluster(id);
     shard.peers().SetFeatureLevel(level);
     shard.log().SetClusterId(id);
   });
   for (const RegistryNode& node : registry.nodes) {
-    if (node.state != RegistryNode::State::kRemoved || heard_.erase(node.id()) == 0) continue;
-    shards_.shared().pulses.Forget(node.id());
-    watch_->Forget(node.id());
-    OnAllShards([id = node.id()](Shard& shard) {
-      shard.peers().SetAddress(id, std::nullopt);
-      shard.peers().ForgetElectionTimeout(id);
-      shard.peers().ForgetHealth(id);
-    });
+    if (node.state != RegistryNode::State::kRemoved) continue;
+    if (addresses_.Forget(node.id())) liveness_.Forget(node.id());
   }
-  RememberNames(registry);
-  keeper_->SetRegistry(registry);
+  addresses_.AddStableNames(registry);
+  replicas_.SetRegistry(registry);
 }
 
-void Node::PublishTopology(TopologyPtr topology) {
+void Membership::Announce(const Announcement& announcement) {
+  if (!announcement_ || *announcement_ != announcement)
+    announcement_ = std::make_shared<const Announcement>(announcement);
+  shards_[0].peers().Announce(announcement);
+  for (size_t i = 1; i < shards_.size(); ++i) {
+    shards_.On(i, [shared = announcement_](Shard& shard) { shard.peers().Announce(*shared); });
+  }
+}
+
+void Membership::PublishTopology(TopologyPtr topology) {
   topology_ = topology;
-  if (topology->formed && !documents_->known()) {
-    // It has just been taken in, and does not know yet who may do what there.
+  all_groups_led_ = AllGroupsLed(*topology);
+  if (topology->formed && !documents_.known()) {
+    // A new member must not serve clients before it knows the cluster's users.
     auto not_yet = std::make_shared<Topology>(*topology);
     not_yet->formed = false;
     topology = std::move(not_yet);
   }
-  OnAllShards([topology](Shard& shard) { shard.SetTopology(topology); });
-  if (standalone()) standalone()->OnTopology();
-}
-
-void Node::OnLeader(uint32_t partition, raft::NodeId leader, raft::Term term) {
-  if (!cluster_enabled_) return;
-  OnShard(shards_[0], [this, partition, leader, term](Shard&) {
-    if (cluster_) cluster_->OnLeader(partition, leader, term);
-  });
-}
-
-void Node::OnAnnouncement(const Announcement& announcement, const std::string& from) {
-  OnShard(shards_[0], [this, announcement, from](Shard& home) {
-    HearFrom(announcement, from);
-    HearOf(announcement.knows);
-    if (cluster_) cluster_->OnAnnouncement(announcement, home.services().wall_ms(), from);
-    if (!formed_) return;
-    documents_->OnAnnounced(announcement.documents);
-    documents_heard_.OnConfirmed(*NodeIdOf(announcement.node), announcement.documents);
-  });
-}
-
-void Node::OnFormingFrame(const std::string& from, PeerFrame kind, std::string_view payload) {
-  OnShard(shards_[0], [this, from, kind, own = std::string(payload)](Shard&) {
-    if (cluster_) cluster_->OnFrame(from, kind, own);
-  });
+  shards_.OnAll([topology](Shard& shard) { shard.SetTopology(topology); });
+  if (Standalone* standalone = shards_.standalone()) standalone->OnTopology();
 }
 
 }  // namespace server

@@ -1,283 +1,204 @@
 #include "server/node/node.h"
 
-#include <sys/resource.h>
-
-#include <algorithm>
 #include <csignal>
-#include <ctime>
+#include <functional>
+#include <utility>
 
 #include "server/admin/http_server.h"
-#include "server/io/process_memory.h"
 #include "server/io/process_signals.h"
 #include "server/io/service_manager.h"
+#include "server/io/signal_watch.h"
 #include "server/io/system_random.h"
 #include "server/logging/logging.h"
-#include "server/node/node_users.h"
-#include "server/node/start_check.h"
-#include "storage/wal/open_log.h"
+#include "server/shard/shard.h"
+#include "server/shard/standalone.h"
 
 namespace server {
 namespace {
 
-constexpr rlim_t kReservedFiles =
-    128;  // For segments, RocksDB and peers: clients never take the last ones. HTTP has more.
 constexpr uint64_t kListenAfterMs = 1000;
 
 }  // namespace
 
 Node::Node(Config config)
     : config_(std::move(config)),
-      settings_(std::make_shared<const Settings>(config_.settings())),
-      cluster_enabled_(settings_->cluster_enabled),
-      disk_(storage::MakePosixDisk()),
-      started_s_(std::time(nullptr)),
-      random_seed_(RandomBits()) {
-  last_checkpoint_s_ = started_s_;  // As in Redis, which counts what it starts with as saved.
+      storage_(settings_, shards_),
+      certificates_(settings_, shards_),
+      users_(UserEvents()),
+      live_config_(config_, shards_, storage_, certificates_, users_),
+      saves_(settings_, shards_),
+      shutdown_(settings_, shards_, saves_, [this] { return !http_ || http_->Close(); }),
+      documents_(
+          settings_, shards_, storage_, users_,
+          {.on_known = [this] { membership_.OnDocumentsKnown(); },
+           .on_changed = [this] { membership_.OnDocumentsChanged(); },
+           .is_member = [this](std::string_view node) { return membership_.IsMember(node); }}),
+      replicas_(settings_, shards_, storage_, RandomBits()),
+      membership_(settings_, shards_, storage_, replicas_, documents_, shutdown_),
+      rebalancing_(settings_, shards_, membership_),
+      sampler_(shards_),
+      replica_reports_(shards_, membership_, replicas_, shutdown_),
+      peer_reports_(shards_, membership_) {}
+
+Node::~Node() { StopParts(); }  // A failed start has not done it.
+
+NodeUsers::Events Node::UserEvents() {
+  NodeUsers::Events events;
+  events.publish = [this](const acl::UsersPtr& users, bool reloaded) {
+    shards_.OnAll([users, reloaded](Shard& shard) { shard.clients().SetUsers(users, reloaded); });
+  };
+  if (settings_.cluster_enabled)
+    events.change_documents = std::bind_front(&NodeDocuments::Change, &documents_);
+  return events;
 }
 
-Node::~Node() = default;
-
 bool Node::Open() {
-  startup_allocated_ = ReadAllocatorMemory().allocated;
-  LimitClients();
-  (void)oom_score_.Apply(*settings_);  // It has said why not, and Redis goes on, too.
-  if (!RenameCommands()) return false;
-  if (!StartUsers() || !OpenData()) return false;
+  sampler_.Start();
+  if (!live_config_.Start()) return false;
+  if (const std::string error = users_.Start(settings_); !error.empty()) {
+    logging::Error("access control lists: {}", error);
+    return false;
+  }
+  if (!storage_.Open()) return false;
 
   auto topology = std::make_shared<Topology>();
-  topology->cluster_enabled = settings_->cluster_enabled;
-  topology->self = self();
-  shards_.Create({settings_, topology, users_->all(), logs_}, {*this, *this, *this});
-  std::string error;
-  if (!LoadTls(error)) {
+  topology->cluster_enabled = settings_.cluster_enabled;
+  topology->self = storage_.self();
+  shards_.Create({live_config_.Snapshot(), topology, users_.all(), storage_.meta().logs},
+                 {*this, replica_reports_, peer_reports_});
+  if (std::string error; !certificates_.Load(error)) {
     logging::Error("cannot set up TLS: {}", error);
     return false;
   }
-  for (const auto& shard : shards_) {
-    if (!shard->ports().Bind()) return false;
-  }
-  if (!BindHttp()) return false;
-  WritePidFile(settings_->pidfile);  // Not before: it may be that of the server that runs.
-  if (!OpenLogs()) return false;
-  StartDocuments();
-  if (settings_->cluster_enabled) return StartCluster();
-  OpenReplica(0, self(), {self()});
-  OpenReplica(kControlGroup, self(), {self()});
+  if (!BindPorts()) return false;
+  WritePidFile(settings_.pidfile);  // Any earlier, it could replace the file of a running server.
+  if (!storage_.OpenLogs()) return false;
+  documents_.Start();
+  if (settings_.cluster_enabled) return membership_.Start();
+  replicas_.OpenSingleServer();
   return true;
 }
 
-bool Node::RenameCommands() {
-  const std::string fault = ApplyRenames(*settings_, shards_.shared().command_names);
-  if (!fault.empty()) logging::Error("{}", fault);
-  return fault.empty();
-}
-
-// maxclients is what the limit on open files allows, as in Redis, less what the server itself
-// needs.
-void Node::LimitClients() {
-  const int64_t possible = ClientsPossible(settings_->maxclients);
-  if (possible < settings_->maxclients) {
-    logging::Warn("maxclients is {} and not {}: the limit on open files allows no more", possible,
-                  settings_->maxclients);
-    config_.LimitClients(possible);
-    settings_ = std::make_shared<const Settings>(config_.settings());
+bool Node::BindPorts() {
+  for (const auto& shard : shards_) {
+    if (!shard->ports().Bind()) return false;
   }
-  shards_.shared().clients.set_count_max(settings_->maxclients);
-}
-
-// Raises the limit on open files as far as so many clients need and the system lets us.
-int64_t Node::ClientsPossible(int64_t clients) const {
-  rlimit files{};
-  if (getrlimit(RLIMIT_NOFILE, &files) != 0) return clients;
-  const rlim_t reserved =
-      kReservedFiles + (settings_->http_port == 0 ? 0 : HttpServer::kConnectionsMax);
-  const rlim_t wanted = static_cast<rlim_t>(clients) + reserved;
-  if (files.rlim_cur < wanted) {
-    rlimit raised = files;
-    raised.rlim_cur = std::min(wanted, files.rlim_max);
-    if (setrlimit(RLIMIT_NOFILE, &raised) == 0) files = raised;
-  }
-  return static_cast<int64_t>(files.rlim_cur > 2 * reserved ? files.rlim_cur - reserved : reserved);
-}
-
-NodeServices Node::ServicesFor(Shard& shard) {
-  return services_.emplace_back(std::make_unique<ShardServices>(*this, shard))->all();
+  if (settings_.http_port == 0) return true;
+  const NodeStatus& status = *this;
+  http_ = std::make_unique<HttpServer>(status, shards_[0]);
+  return http_->Bind();
 }
 
 int Node::Run() {
-  for (const int signal : {SIGTERM, SIGINT}) {
-    auto handle = MakeHandle<uv_signal_t>(
-        [this](uv_signal_t* raw) { return uv_signal_init(shards_[0].loop().events().raw(), raw); },
-        this);
-    uv_signal_start(
-        handle.get(),
-        [](uv_signal_t* raw, int number) { static_cast<Node*>(raw->data)->OnSignal(number); },
-        signal);
-    signals_.push_back(std::move(handle));
-  }
+  Serve();
+  InsistOnSignals();
+  StopParts();
+  const bool synced = shards_.Destroy();
+  if (shutdown_.exit_code() != 0) return shutdown_.exit_code();
+  // Unsynced writes could still be lost before the next start.
+  if (synced) storage_.MarkCleanShutdown();
+  logging::Info("stopped");
+  return 0;
+}
+
+void Node::Serve() {
+  EventLoop& loop = shards_[0].loop().events();
+  const SignalWatch sigterm(loop, SIGTERM, [this] { shutdown_.OnSignal(SIGTERM); });
+  const SignalWatch sigint(loop, SIGINT, [this] { shutdown_.OnSignal(SIGINT); });
   shards_.Run([this] {
-    // Answer probes while partitions load, or a liveness probe would kill a node that starts
-    // slowly.
+    // Answer probes while partitions load, or a liveness probe would kill a slowly starting node.
     if (http_ && !http_->Listen()) OnFatal("probes cannot be answered");
   });
-  signals_.clear();
-  InsistOnSignals();
+}
+
+// Releases everything that must not outlive the shards.
+void Node::StopParts() {
   http_.reset();
-  discovery_.reset();
-  cluster_.reset();
-  keeper_.reset();
-  const bool synced = shards_.Destroy();
-  const bool clean = exit_code_ == 0;
-  if (clean) {
-    // Else what the machine still holds in memory may be lost before the next start.
-    const storage::Status status =
-        synced ? data_directory_->MarkCleanShutdown() : storage::Status();
-    if (!status) logging::Error("{}", status.error().what);
-    logging::Info("stopped");
-  }
-  return exit_code_;
-}
-
-void Node::OnHome(Shard& asker, std::function<std::string(Node&)> work,
-                  std::function<void(std::string)> answer) {
-  OnShard(shards_[0], [this, &asker, work = std::move(work), answer = std::move(answer)](Shard&) {
-    OnShard(asker, [result = work(*this), answer](Shard&) { answer(result); });
-  });
-}
-
-void Node::OnEveryShard(Shard& asker, std::function<std::string(Shard&)> work,
-                        std::function<void(std::string)> answer) {
-  struct Gathering {
-    std::string joined;
-    size_t missing;
-    std::function<void(std::string)> answer;
-  };
-  auto gathering = std::make_shared<Gathering>(Gathering{"", shards_.size(), std::move(answer)});
-  for (const auto& shard : shards_) {
-    OnShard(*shard, [this, &asker, work, gathering](Shard& here) {
-      OnShard(asker, [part = work(here), gathering](Shard&) {
-        gathering->joined += part;
-        if (--gathering->missing == 0) gathering->answer(std::move(gathering->joined));
-      });
-    });
-  }
+  membership_.Stop();
+  replicas_.Stop();
 }
 
 void Node::OnTick(uint64_t monotonic_ms) {
-  now_ms_ = monotonic_ms;
-  if (cluster_) {
-    Discover();
-    JudgeFitness();
-    WatchPeers();
-    cluster_->Tick(monotonic_ms, shards_[0].services().wall_ms());
-    keeper_->Tick(monotonic_ms);
-    WatchReplicas(monotonic_ms);
-    WatchDrains();
-    if (standalone()) standalone()->Tick();
-    if (old_promises_ms_ != 0) EndOldPromises();
-  }
-  WatchDocuments();
-  if (!listening_) MaybeListen();
-  MeasureRates();
-  WatchCertificates();
-  ForgetUnheard();
-  CheckSavePoints(monotonic_ms);
-  if (stage_ != Stage::kServing) ContinueShutdown();
+  membership_.Tick(monotonic_ms);
+  rebalancing_.Tick(monotonic_ms, stopping());
+  if (Standalone* standalone = shards_.standalone()) standalone->Tick();
+  documents_.Tick(monotonic_ms, membership_.registry());
+  if (!listening_) MaybeListen(monotonic_ms);
+  sampler_.Tick(monotonic_ms);
+  certificates_.Tick(monotonic_ms);
+  saves_.Tick(monotonic_ms);
+  shutdown_.Tick(monotonic_ms);
 }
 
-// Clients are let in once they can be served and told who leads what: who is refused tries another
-// node at once, where an empty map, a hole in it or -LOADING would fail its commands. Where that
-// takes long, somebody may want to see how it goes.
-void Node::MaybeListen() {
-  if (running_since_ms_ == 0) running_since_ms_ = now_ms_;
-  const bool ready = !loading() && (!formed() || cluster_->KnowsLeaders());
-  if (stage_ != Stage::kServing || (formed() && !documents_->known())) return;
-  if (!ready && now_ms_ - running_since_ms_ < kListenAfterMs) return;
+bool Node::idle() const {
+  return listening_ && !loading() && !stopping() && documents_.idle() && membership_.idle() &&
+         rebalancing_.idle();
+}
+
+// Accepts clients once the node can serve and redirect them. A refused client tries another node at
+// once, whereas an incomplete slot map or LOADING would fail its commands. A slow start listens
+// after kListenAfterMs anyway, so that operators can watch its progress.
+void Node::MaybeListen(uint64_t now_ms) {
+  if (first_tick_ms_ == 0) first_tick_ms_ = now_ms;
+  const bool ready = !loading() && (!formed() || membership_.cluster()->KnowsLeaders());
+  if (stopping() || (formed() && !documents_.known())) return;
+  if (!ready && now_ms - first_tick_ms_ < kListenAfterMs) return;
   listening_ = true;
-  // The home shard first, which finds out whether another process has the ports; the others by
-  // message, behind the map that was published to them.
+  // The home shard goes first, and detects another process on the ports. The other shards get this
+  // message after the topology.
   if (!shards_[0].ports().Listen()) return OnFatal("clients cannot be served");
-  OnAllShards([this](Shard& shard) {
+  shards_.OnAll([this](Shard& shard) {
     if (shard.index() != 0 && !shard.ports().Listen()) OnFatal("clients cannot be served");
   });
-  // In Redis's words: tests and tools that start a server wait for them.
+  // Tests and tools that start a server wait for these words of Redis.
   logging::Info("Ready to accept connections{} port={} tls-port={} threads={} dir={}",
-                cluster_enabled_ && !formed() ? ", but in no cluster yet:" : "", settings_->port,
-                settings_->tls_port, shards_.size(), data_directory_->path());
-  TellServiceManager(*settings_, "READY=1\nSTATUS=Ready to accept connections");
+                settings_.cluster_enabled && !formed() ? ", but in no cluster yet:" : "",
+                settings_.port, settings_.tls_port, shards_.size(), storage_.path());
+  TellServiceManager(settings_, "READY=1\nSTATUS=Ready to accept connections");
 }
 
-// What INFO tells of the last moments.
-void Node::MeasureRates() {
-  constexpr uint64_t kEveryMs = 100;
-  if (now_ms_ - rates_measured_ms_ < kEveryMs) return;
-  const bool new_second = now_ms_ / 1000 != rates_measured_ms_ / 1000;
-  rates_measured_ms_ = now_ms_;
-  uint64_t commands = 0;
-  uint64_t input = 0;
-  uint64_t output = 0;
-  uint64_t peer_input = 0;
-  uint64_t peer_output = 0;
-  bool over_memory = false;
-  for (const auto& shard : shards_) {
-    peer_input += shard->stats().peer_input_bytes.get();
-    peer_output += shard->stats().peer_output_bytes.get();
-    over_memory = over_memory || shard->stats().over_memory.get() != 0;
-    commands += shard->stats().commands.get();
-    input += shard->stats().input_bytes.get();
-    output += shard->stats().output_bytes.get();
-  }
-  command_rate_.Sample(now_ms_, commands);
-  input_rate_.Sample(now_ms_, input);
-  output_rate_.Sample(now_ms_, output);
-  peer_input_rate_.Sample(now_ms_, peer_input);
-  peer_output_rate_.Sample(now_ms_, peer_output);
-  if (over_memory && over_memory_since_ms_ == 0) over_memory_since_ms_ = now_ms_;
-  if (!over_memory && over_memory_since_ms_ != 0) {
-    over_memory_ms_ += now_ms_ - std::exchange(over_memory_since_ms_, 0);
-  }
-  if (new_second)
-    peak_allocated_ = std::max(peak_allocated_.load(), ReadAllocatorMemory().allocated);
-}
+bool Node::loading() const { return shards_[0].state().loading(); }
 
-void Node::JudgeFitness() {
-  Fitness::Measured measured;
-  measured.stopping = stage_ != Stage::kServing && stage_ != Stage::kSaving;
-  for (const auto& shard : shards_) {
-    const ShardStats& stats = shard->stats();
-    measured.to_apply = std::max(measured.to_apply, stats.entries_to_apply.get());
-    measured.log_full = measured.log_full || stats.log_is_full.get() != 0;
-    measured.write_ms = std::max(measured.write_ms, stats.log_write_ms.get());
-    measured.iteration_ms = std::max(measured.iteration_ms, stats.iteration_ms.get());
-  }
-  const Unfit unfit = fitness_.Update(now_ms_, measured);
-  // Who has just been taken in serves nobody before it knows the users: see PublishTopology.
-  const bool serves = formed() && documents_->known();
-  cluster_->SetUnfit(serves ? unfit : std::max(unfit, Unfit::kBehind));
+NodeServices Node::ServicesFor(Shard& /*shard*/) {
+  const ShardServices::Parts parts{shards_,   live_config_, users_,       documents_, saves_,
+                                   shutdown_, membership_,  rebalancing_, sampler_,   *this};
+  const size_t index = services_.size();  // The shards are constructed in order.
+  return services_.emplace_back(std::make_unique<ShardServices>(parts, index))->all();
 }
 
 void Node::OnMemory(size_t shard, std::vector<PartitionMemory> partitions) {
-  OnShard(shards_[0], [this, shard, partitions = std::move(partitions)](Shard& home) {
-    if (!cluster_) return;
-    memory_.resize(shards_.size());
-    memory_[shard] = partitions;
-    if (shard != 0) return;  // Once a round is enough.
-    const auto maxmemory = static_cast<uint64_t>(home.settings().maxmemory);
-    if (maxmemory == 0) {
-      memory_level_ = 0;
-    } else {
-      std::vector<PartitionMemory> all;
-      for (const auto& own : memory_) all.insert(all.end(), own.begin(), own.end());
-      memory_level_ = RoundedMemoryLevel(MemoryLevel(all, maxmemory), memory_level_);
-    }
-    cluster_->SetMemoryLevel(memory_level_);
+  shards_.On(0, [this, shard, partitions = std::move(partitions)](Shard&) mutable {
+    membership_.OnMemory(shard, std::move(partitions));
   });
 }
 
-uint64_t Node::keyspace_bytes() const {
-  uint64_t used = 0;
-  for (const auto& shard : shards_) used += shard->stats().keyspace_bytes.get();
-  return used;
+void Node::MarkLog(uint32_t log, bool failed) {
+  shards_.On(0, [this, log, failed](Shard&) { storage_.MarkLog(log, failed); });
+}
+
+void Node::OnFatal(const std::string& what) {
+  shards_.On(0, [this, what](Shard&) { shutdown_.Abort(what); });
+}
+
+bool Node::AdoptSetting(const std::string& name, const std::string& value) {
+  return live_config_.Set({{name, value}}).has_value();
+}
+
+NodeSummary Node::Summary() const {
+  return {.id = storage_.node_id(),
+          .config_file = config_file_,
+          .started_s = started_s_,
+          .uptime_s = std::time(nullptr) - started_s_,
+          .certificate_expires_s = certificates_.expires_s(),
+          .saves = saves_.status(),
+          .registry = membership_.registry_status()};
+}
+
+http::ReadyFacts Node::ReadyFacts() const {
+  http::ReadyFacts facts = membership_.ReadyFacts();
+  facts.stopping = stopping();
+  facts.listening = listening_ && !loading();
+  return facts;
 }
 
 }  // namespace server

@@ -1,36 +1,25 @@
-// The documents that all nodes have: who hears of them here. What needs to make something of them
-// listens in StartDocuments.
+#include "server/node/node_documents.h"
+
+#include <string_view>
+#include <vector>
+
 #include "raft/frame.h"
 #include "server/commands/functions.h"
 #include "server/logging/logging.h"
-#include "server/node/node.h"
-#include "server/node/node_users.h"
+#include "server/node/control_replica.h"
 #include "server/node/shared_passwords.h"
+#include "server/scripting/engine.h"
+#include "server/shard/shard.h"
 
 namespace server {
 namespace {
 
 constexpr size_t kCopyBytesMax = 1 << 30;
+constexpr uint64_t kConfirmTimeoutMs = 1000;
 
 }  // namespace
 
-bool Node::StartUsers() {
-  NodeUsers::Events events;
-  events.publish = [this](const acl::UsersPtr& users, bool anew) {
-    OnAllShards([users, anew](Shard& shard) { shard.clients().SetUsers(users, anew); });
-  };
-  if (cluster_enabled_) {
-    events.change_documents = [this](DocumentEdit edit, Documents::Done done) {
-      ChangeForAll(std::move(edit), std::move(done));
-    };
-  }
-  users_ = std::make_unique<NodeUsers>(std::move(events));
-  const std::string error = users_->Start(*settings_);
-  if (!error.empty()) logging::Error("access control lists: {}", error);
-  return error.empty();
-}
-
-void Node::StartDocuments() {
+void NodeDocuments::Start() {
   Shard& home = shards_[0];
   Documents::Events events;
   events.run = [&home](PartitionCall call, std::function<void(std::string reply)> answer) {
@@ -39,71 +28,92 @@ void Node::StartDocuments() {
     deferred.answer = std::move(answer);
     home.services().partitions.Submit(kControlGroup, std::move(deferred));
   };
-  events.known = [this] { OnDocumentsKnown(); };
-  if (cluster_enabled_) events.save = [this](const std::string& copy) { SaveDocuments(copy); };
-  documents_ = std::make_unique<Documents>(std::move(events), SavedDocuments());
-  documents_->Listen("", [this](const DocumentsPtr&) {
-    if (cluster_) cluster_->AnnounceSoon();
-  });
+  // Clients get LOADING until the documents are known, unless the node has yet to join a cluster.
+  const bool loads = !settings_.cluster_enabled || !storage_.meta().cluster.empty();
+  if (loads) ++shards_.shared().counters.partitions_loading;
+  events.known = [this, loads] {
+    if (loads) --shards_.shared().counters.partitions_loading;
+    events_.on_known();
+  };
+  if (settings_.cluster_enabled) events.save = [this](const std::string& copy) { SaveCopy(copy); };
+  documents_ = std::make_unique<Documents>(std::move(events), ReadCopy());
+  documents_->Listen("", [this](const DocumentsPtr&) { events_.on_changed(); });
   documents_->Listen(std::string(commands::kFunctionDocuments),
-                     [this](const DocumentsPtr& all) { OnFunctions(all); });
-  if (cluster_enabled_) {
-    for (const std::string_view prefix : {std::string_view("acl/"), kPasswordDocuments}) {
+                     [this](const DocumentsPtr& all) { LoadFunctions(all); });
+  if (settings_.cluster_enabled) {
+    for (const std::string_view prefix : {kUserDocuments, kPasswordDocuments}) {
       documents_->Listen(std::string(prefix),
-                         [this](const DocumentsPtr& all) { users_->OnDocuments(all); });
+                         [this](const DocumentsPtr& all) { users_.OnDocuments(all); });
     }
   }
-  documents_load_ = !cluster_enabled_ || !data_directory_->meta().cluster.empty();
-  if (documents_load_) PartitionLoads();
 }
 
-void Node::OnDocumentsKnown() {
-  if (documents_load_) PartitionReady();
-  if (topology_) PublishTopology(topology_);
+void NodeDocuments::Tick(uint64_t now_ms, const Registry* registry) {
+  documents_->EndLateChanges(now_ms);
+  if (settings_.cluster_enabled && registry == nullptr) return;
+  HostTable& hosts = shards_[0].hosts();
+  documents_->Tick(now_ms, settings_.cluster_enabled && LeadsControlGroup(hosts),
+                   ControlIndex(hosts));
+  confirmations_.Tick(now_ms);
+  if (registry != nullptr && known())
+    users_.SharePassword(storage_.node_id(), registry->revision, events_.is_member);
 }
 
-void Node::WatchDocuments() {
-  documents_->EndLateChanges(now_ms_);
-  if (cluster_enabled_ && !formed_) return;
-  const PartitionHost* control = shards_[0].hosts().Find(kControlGroup);
-  const bool leads = cluster_enabled_ && control != nullptr && control->partition().serving();
-  documents_->Tick(now_ms_, leads);
-  documents_heard_.Tick(now_ms_);
-  if (!cluster_enabled_ || !documents_->known()) return;
-  const auto is_member = [this](std::string_view node) {
-    return cluster_ && cluster_->registry() && cluster_->registry()->IsMember(node);
+void NodeDocuments::Change(DocumentEdit edit, Documents::Done done) {
+  ++changes_pending_;
+  const auto finish = [this, done = std::move(done)](const std::string& error) {
+    --changes_pending_;
+    done(error);
   };
-  if (is_member(node_id_)) users_->SharePassword(node_id_, is_member);
+  documents_->Change(std::move(edit), [this, finish](const std::string& error) {
+    if (!error.empty()) return finish(error);
+    AwaitPeers([finish] { finish(""); });
+  });
 }
 
-void Node::ChangeForAll(DocumentEdit edit, Documents::Done done) {
-  documents_->Change(std::move(edit), [this, done = std::move(done)](const std::string& error) {
-    constexpr uint64_t kWaitMs = 1000;
-    if (!error.empty() || !topology_) return done(error);
-    std::vector<raft::NodeId> others;
-    for (const ClusterNode& node : topology_->nodes) {
-      const bool hears = node.connected && !node.suspected;
-      if (node.id != topology_->self && hears) others.push_back(node.id);
+void NodeDocuments::AwaitPeers(std::function<void()> done) {
+  Shard& home = shards_[0];
+  std::vector<raft::NodeId> peers;
+  for (const ClusterNode& node : home.state().topology->nodes) {
+    if (node.id != storage_.self() && node.connected && !node.suspected) peers.push_back(node.id);
+  }
+  confirmations_.Await(revision(), std::move(peers), home.loop().monotonic_ms() + kConfirmTimeoutMs,
+                       std::move(done));
+}
+
+void NodeDocuments::OnAnnounced(raft::NodeId node, uint64_t revision) {
+  documents_->OnAnnounced(revision);
+  confirmations_.OnConfirmed(node, revision);
+}
+
+// Builds the set of libraries that all shards run. Unchanged libraries are reused.
+void NodeDocuments::LoadFunctions(const DocumentsPtr& all) {
+  const scripting::FunctionSetPtr known = shards_.shared().scripts.functions.Get();
+  auto functions = std::make_shared<scripting::FunctionSet>();
+  for (auto next = all->all.lower_bound(commands::kFunctionDocuments);
+       next != all->all.end() && next->first.starts_with(commands::kFunctionDocuments); ++next) {
+    const std::string name = next->first.substr(commands::kFunctionDocuments.size());
+    const std::string& code = next->second.bytes;
+    const auto same = known->libraries.find(name);
+    if (same != known->libraries.end() && same->second->code == code) {
+      functions->libraries.emplace(name, same->second);
+      continue;
     }
-    documents_heard_.Await(documents_->revision(), std::move(others), now_ms_ + kWaitMs,
-                           [done] { done(""); });
-  });
+    auto library =
+        shards_[0].scripts().engine().functions().Read(code, scripting::kStoredLoadingMax);
+    if (library) {
+      functions->libraries.emplace(name, std::move(*library));
+    } else {
+      logging::Error("the functions of library {} cannot be used here: {}", name, library.error());
+    }
+  }
+  shards_.shared().scripts.functions.Set(std::move(functions));
 }
 
-void Node::ChangeDocuments(Shard& asker, DocumentEdit edit,
-                           std::function<void(std::string error)> answer) {
-  OnShard(shards_[0], [this, &asker, edit = std::move(edit), answer = std::move(answer)](Shard&) {
-    // By letter, behind what has changed.
-    ChangeForAll(edit, [this, &asker, answer](const std::string& error) {
-      OnShard(asker, [answer, error](Shard&) { answer(error); });
-    });
-  });
-}
-
-// A copy for a start at which the control group has lost its majority: what it has committed can
-// be read nowhere then, and clients are to be served all the same, with the users that there were.
-std::string Node::SavedDocuments() const {
-  const auto file = disk_->Open(data_directory_->path() + "/documents");
+// The copy lets a node start and serve with the last known users while the control group has no
+// majority.
+std::string NodeDocuments::ReadCopy() const {
+  const auto file = storage_.disk().Open(storage_.path() + "/documents");
   const auto size = file ? (*file)->Size() : storage::Result<uint64_t>(0);
   if (!size || *size == 0 || *size > kCopyBytesMax) return {};
   std::string bytes(*size, '\0');
@@ -115,16 +125,16 @@ std::string Node::SavedDocuments() const {
   return std::string(frame.payload);
 }
 
-void Node::SaveDocuments(const std::string& copy) {
+void NodeDocuments::SaveCopy(const std::string& copy) {
   std::string bytes;
-  raft::AppendFrame({}, copy, bytes);  // For its checksum.
-  const std::string path = data_directory_->path() + "/documents";
+  raft::AppendFrame({}, copy, bytes);  // The frame adds a checksum.
+  const std::string path = storage_.path() + "/documents";
   const auto save = [&]() -> storage::Status {
-    auto file = disk_->CreatePreallocated(path + ".tmp", bytes.size());
+    auto file = storage_.disk().CreatePreallocated(path + ".tmp", bytes.size());
     if (!file) return tl::unexpected(file.error());
     if (storage::Status status = (*file)->WriteAt(0, bytes); !status) return status;
     if (storage::Status status = (*file)->SyncData(); !status) return status;
-    return disk_->Rename(path + ".tmp", path);
+    return storage_.disk().Rename(path + ".tmp", path);
   };
   if (const storage::Status status = save(); !status) {
     logging::Warn("no copy of the documents is kept here: {}", status.error().what);

@@ -1,141 +1,128 @@
-// The replicas of this node: what the keeper decides of them is carried out on their shards.
+#include "server/node/node_replicas.h"
+
+#include <algorithm>
 #include <utility>
 
-#include "server/logging/logging.h"
-#include "server/node/node.h"
+#include "server/shard/partition_settings.h"
+#include "server/shard/shard.h"
 
 namespace server {
-namespace {
 
-constexpr uint64_t kWatchEveryMs = 100;
-
-using Record = ReplicaKeeper::Record;
-
-}  // namespace
-
-bool Node::SaveMeta(const storage::NodeMeta& meta) {
-  const storage::Status status = data_directory_->Save(meta);
-  if (!status) logging::Error("{}", status.error().what);
-  return status.has_value();
+void NodeReplicas::OpenSingleServer() {
+  const raft::NodeId self = storage_.self();
+  Open(0, self, {self});
+  Open(kControlGroup, self, {self});
 }
 
-bool Node::SaveReplicas(const std::vector<Record>& records) {
-  storage::NodeMeta changed = data_directory_->meta();
-  changed.replicas = records;
-  return SaveMeta(changed);
+bool NodeReplicas::MakeKeeper() {
+  keeper_ =
+      std::make_unique<ReplicaKeeper>(storage_.self(), storage_.meta().replicas, KeeperEvents());
+  keeper_->LoseAtStart(storage_.lost_at_start(),
+                       [this](uint32_t partition) { return storage_.LastOnDisk(partition); });
+  // The node-wide mark may be cleared only after the lost replicas are recorded.
+  return !storage_.meta().may_have_lost || (Save(keeper_->records()) && storage_.MarkComplete());
 }
 
-bool Node::MakeKeeper() {
+void NodeReplicas::SetRegistry(const Registry& registry) {
+  partitions_ = static_cast<uint32_t>(registry.placements.size());
+  keeper_->SetRegistry(registry);
+}
+
+void NodeReplicas::OnConcluded(uint32_t partition, const raft::Position& last) {
+  storage_.OnConcluded(partition);
+  if (keeper_) keeper_->OnConcluded(partition, last);
+}
+
+ReplicaKeeper::Events NodeReplicas::KeeperEvents() {
   ReplicaKeeper::Events events;
-  events.save = [this](const std::vector<Record>& records) { return SaveReplicas(records); };
+  events.save = [this](const std::vector<ReplicaKeeper::Record>& records) { return Save(records); };
   events.open = [this](uint32_t partition, raft::NodeId replica,
                        const std::vector<raft::NodeId>& founders) {
-    OpenReplica(partition, replica, founders);
+    Open(partition, replica, founders);
   };
   events.wipe = [this](uint32_t partition, std::function<void(bool)> done) {
-    WipeReplica(partition, std::move(done));
+    Wipe(partition, std::move(done));
   };
   events.want = [this](uint32_t partition, std::vector<raft::NodeId> voters, uint64_t revision) {
-    OnShard(*ShardOf(partition), [partition, voters = std::move(voters), revision](Shard& owner) {
-      owner.replicas().SetWanted(partition, voters, revision);
-    });
+    shards_.On(shards_.IndexOf(partition),
+               [partition, voters = std::move(voters), revision](Shard& owner) {
+                 owner.replicas().SetWanted(partition, voters, revision);
+               });
   };
   events.recreate = [this](uint32_t partition, raft::NodeId replica) {
-    // The lost one may still be handing over.
-    OnShard(*ShardOf(partition), [partition](Shard& owner) { owner.replicas().Close(partition); });
-    OpenReplica(partition, replica, {replica}, /*recreated=*/true);
+    // The lost replica may still be handing over its leadership.
+    shards_.On(shards_.IndexOf(partition),
+               [partition](Shard& owner) { owner.replicas().Close(partition); });
+    Open(partition, replica, {replica}, /*recreated=*/true);
   };
   events.conclude = [this](uint32_t partition) {
-    OnShard(*ShardOf(partition),
-            [partition](Shard& owner) { owner.replicas().Conclude(partition); });
+    shards_.On(shards_.IndexOf(partition),
+               [partition](Shard& owner) { owner.replicas().Conclude(partition); });
   };
-  keeper_ =
-      std::make_unique<ReplicaKeeper>(self(), data_directory_->meta().replicas, std::move(events));
-  keeper_->LoseAtStart(lost_at_start_,
-                       [this](uint32_t partition) { return LastOnDisk(partition); });
-  // Which replicas forgot something is written down now, so that the mark of it may go.
-  if (!data_directory_->meta().may_have_lost) return true;
-  if (!SaveReplicas(keeper_->records())) return false;
-  const storage::Status status = data_directory_->MarkComplete();
-  if (!status) logging::Error("{}", status.error().what);
-  return status.has_value();
+  return events;
 }
 
-raft::Position Node::LastOnDisk(uint32_t partition) const {
-  const auto& log = recovered_[LogOf(partition)];
-  const auto found = log.find(partition);
-  const bool sound = found != log.end() && !found->second.corrupt;
-  raft::Position last = sound ? found->second.last : raft::Position();
-  const auto checkpoint = store_->Info(partition);
-  if (checkpoint && *checkpoint) last = std::max(last, (*checkpoint)->snapshot.last);
-  return last;
+bool NodeReplicas::Save(const std::vector<ReplicaKeeper::Record>& records) {
+  storage::NodeMeta changed = storage_.meta();
+  changed.replicas = records;
+  return storage_.SaveMeta(changed);
 }
 
-void Node::OpenReplica(uint32_t partition, raft::NodeId replica,
-                       const std::vector<raft::NodeId>& founders, bool recreated) {
-  const Replicas::Files files{.store = store_.get(),
-                              .logged = settings_->appendonly || partition == kControlGroup};
+void NodeReplicas::Open(uint32_t partition, raft::NodeId replica,
+                        const std::vector<raft::NodeId>& founders, bool recreated) {
+  const Replicas::Files files{.store = &storage_.store(),
+                              .logged = settings_.appendonly || partition == kControlGroup};
   PartitionHost::Options options = OptionsOf(partition, replica, founders);
   options.recreated = recreated;
-  OnShard(*ShardOf(partition),
-          [files, options](Shard& owner) { owner.replicas().Open(options, files); });
+  shards_.On(shards_.IndexOf(partition),
+             [files, options](Shard& owner) { owner.replicas().Open(options, files); });
 }
 
-void Node::WipeReplica(uint32_t partition, std::function<void(bool ok)> done) {
-  recovered_[LogOf(partition)].erase(partition);
-  OnShard(*ShardOf(partition), [this, partition, done = std::move(done)](Shard& owner) {
-    owner.replicas().Wipe({partition, store_.get(), [this, done](bool ok) {
-                             OnShard(shards_[0], [done, ok](Shard&) { done(ok); });
+void NodeReplicas::Wipe(uint32_t partition, std::function<void(bool ok)> done) {
+  storage_.OnWiped(partition);
+  shards_.On(shards_.IndexOf(partition), [this, partition, done = std::move(done)](Shard& owner) {
+    owner.replicas().Wipe({partition, &storage_.store(), [this, done](bool ok) {
+                             shards_.On(0, [done, ok](Shard&) { done(ok); });
                            }});
   });
 }
 
-// By letter, also from the home shard: whoever reports is in the middle of something.
-void Node::OnLost(uint32_t partition, const std::string& reason, raft::Position last) {
-  shards_[0].loop().mailbox().Post([this, partition, reason, last] {
-    if (keeper_) return keeper_->OnLost(partition, reason, last);
-    // Alone there is nobody to restore it.
-    OnFatal("partition " + std::to_string(partition) + " " + reason);
-  });
+PartitionHost::Options NodeReplicas::OptionsOf(storage::PartitionId id, raft::NodeId replica,
+                                               std::vector<raft::NodeId> founders) const {
+  const auto partitions = static_cast<uint64_t>(partitions_);
+  PartitionHost::Options options;
+  options.partition.id = id;
+  options.partition.raft.id = replica;
+  options.partition.raft.seed = random_seed_ ^ (uint64_t{id} * 0x9e3779b97f4a7c15);
+  options.partition.raft.election_timeout_ms = static_cast<uint64_t>(settings_.election_timeout_ms);
+  options.partition.raft.heartbeat_interval_ms =
+      static_cast<uint64_t>(settings_.heartbeat_interval_ms);
+  options.partition.raft.campaigns_first =
+      !founders.empty() && founders.front() == options.partition.raft.id;
+  options.partition.hash_seed = random_seed_ * (2 * uint64_t{id} + 1);
+  options.partition.random_seed = ~options.partition.raft.seed;
+  options.partition.partitions = partitions_;
+  static_assert(kDatabasesMax <= storage::kDatabases);
+  options.partition.databases = static_cast<int>(settings_.databases);
+  options.partition.clustered = settings_.cluster_enabled;
+  options.partition.log_effects = settings_.appendonly || settings_.cluster_enabled;
+  options.initial.voters = std::move(founders);
+  const PartitionHost::Live live = LiveOptionsOf(settings_, partitions_);
+  options.partition.reads_by_round = live.reads_by_round;
+  options.partition.thresholds = live.thresholds;
+  options.election_wait_ms = live.election_wait_ms;
+  options.checkpoint_log_bytes = live.checkpoint_log_bytes;
+  options.kept_log_bytes = std::max<uint64_t>((64 << 20) / partitions, 4 << 20);
+  // Entries are held for followers that receive a snapshot. All logs share the disk budget, and all
+  // partitions share the memory budget. The cap keeps a partition from having to refuse writes.
+  constexpr uint64_t kHeldLogBytes = uint64_t{8} << 30;
+  constexpr uint64_t kHeldMemoryBytes = 256 << 20;
+  constexpr uint64_t kHeldMemoryBytesMax = 64 << 20;
+  options.held_log_bytes_max = settings_.appendonly
+                                   ? kHeldLogBytes / storage_.meta().logs
+                                   : std::min(kHeldMemoryBytes / partitions, kHeldMemoryBytesMax);
+  if (const auto* recovered = storage_.FindRecovered(id)) options.recovered = *recovered;
+  return options;
 }
-
-void Node::OnSettled(uint32_t partition, raft::Term term, uint64_t revision) {
-  shards_[0].loop().mailbox().Post([this, partition, term, revision] {
-    if (cluster_) cluster_->OnOwnSettled(partition, term, revision);
-  });
-}
-
-void Node::OnRecreated(uint32_t partition) {
-  shards_[0].loop().mailbox().Post([this, partition] {
-    if (keeper_) keeper_->OnRecreated(partition);
-  });
-}
-
-void Node::OnStranded(uint32_t partition, const std::optional<Stranded>& stranded) {
-  shards_[0].loop().mailbox().Post([this, partition, stranded] {
-    if (keeper_) keeper_->OnStranded(partition, stranded);
-  });
-}
-
-void Node::OnConcluded(uint32_t partition, const raft::Position& last) {
-  shards_[0].loop().mailbox().Post([this, partition, last] {
-    // What the log held at the start says nothing any more: its successor begins with the
-    // checkpoint alone.
-    storage::SharedLog::Recovered& log = recovered_[LogOf(partition)][partition];
-    log = {};
-    log.corrupt = true;
-    if (keeper_) keeper_->OnConcluded(partition, last);
-  });
-}
-
-// For those who ask how the cluster is.
-void Node::WatchReplicas(uint64_t monotonic_ms) {
-  if (monotonic_ms - last_watch_ms_ < kWatchEveryMs) return;
-  last_watch_ms_ = monotonic_ms;
-  lost_replicas_ = keeper_->lost().size();
-  unsettled_groups_ = cluster_->UnsettledPartitions();
-}
-
-std::string Node::Forget(const std::string& name) { return cluster_->Forget(name).value_or(""); }
 
 }  // namespace server

@@ -18,7 +18,6 @@
 namespace server {
 namespace {
 
-constexpr std::string_view kPrefix = "acl/";
 constexpr std::string_view kDefaultUserDocument = "acl/default";
 
 std::vector<std::string_view> Words(std::string_view text) {
@@ -31,8 +30,8 @@ std::vector<std::string_view> Words(std::string_view text) {
   return words;
 }
 
-// Rules that a program of this version has written, or of another: what it does not know it leaves
-// out, so a command that is not here is neither allowed nor denied.
+// Another version may have written the rules. Unknown rules are skipped, so a command that this
+// version lacks is neither allowed nor denied.
 acl::User UserOf(const std::string& name, std::string_view rules, const acl::Users& among) {
   acl::User user(name, among.commands(), /*all_channels=*/false);
   for (const std::string& rule : acl::JoinSelectors(Words(rules)).rules) {
@@ -57,7 +56,7 @@ std::string ReadFile(const std::string& path, std::string& text) {
   return {};
 }
 
-// The old file or the new one is there at all times.
+// Replaces the file atomically.
 bool ReplaceFile(const std::string& path, std::string_view text) {
   const std::string temporary = path + ".tmp-" + std::to_string(getpid());
   const int fd = open(temporary.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
@@ -76,6 +75,7 @@ NodeUsers::NodeUsers(Events events) : events_(std::move(events)) {}
 std::string NodeUsers::Start(const Settings& settings) {
   file_ = settings.aclfile;
   password_ = settings.requirepass;
+  denials_max_ = static_cast<size_t>(settings.acllog_max_len);
   if (!file_.empty() && !settings.users.empty()) {
     return "users are defined in the configuration and in an ACL file: only one of both may be";
   }
@@ -84,7 +84,7 @@ std::string NodeUsers::Start(const Settings& settings) {
   for (const std::vector<std::string>& line : settings.users) {
     std::vector<std::string_view> rules(line.begin(), line.end());
     rules[0] = "reset";
-    // A new user says nothing of payloads; `reset` would.
+    // Skip `reset` for a new user, because it would add the sanitize-payload flag.
     const bool is_new = users.Find(line[0]) == nullptr;
     const std::string error = users.Set(line[0], std::span(rules).subspan(is_new ? 1 : 0));
     if (!error.empty()) return "user '" + line[0] + "': " + error;
@@ -102,23 +102,25 @@ std::string NodeUsers::Start(const Settings& settings) {
   return {};
 }
 
-void NodeUsers::Publish(bool anew) {
+void NodeUsers::Publish(bool reloaded) {
   all_ = documents_ ? std::make_shared<const acl::Users>(Joined(*documents_)) : own_;
-  events_.publish(all_, anew);
+  events_.publish(all_, reloaded);
 }
 
 void NodeUsers::OnSettings(const Settings& before, const Settings& now) {
   const bool password = before.requirepass != now.requirepass;
   password_ = now.requirepass;
+  denials_max_ = static_cast<size_t>(now.acllog_max_len);
+  shared_at_revision_.reset();
   if (!password && before.acl_pubsub_default == now.acl_pubsub_default) return;
   acl::Users users = *own_;
   users.set_all_channels_by_default(AllowsAllChannels(now));
   if (password) users.SetDefaultPassword(now.requirepass);
   own_ = std::make_shared<const acl::Users>(std::move(users));
   Publish();
-  const std::string name = std::string(kPrefix) + std::string(acl::kDefaultUser);
+  const std::string name = std::string(kUserDocuments) + std::string(acl::kDefaultUser);
   if (!password || !documents_ || documents_->Find(name) == nullptr) return;
-  // ACL SETUSER has made the default user the whole cluster's.
+  // The default user has a document, which overrides the configuration.
   Change(
       [word = now.requirepass](acl::Users& all) {
         all.SetDefaultPassword(word);
@@ -131,6 +133,7 @@ void NodeUsers::OnSettings(const Settings& before, const Settings& now) {
 
 void NodeUsers::OnDocuments(const DocumentsPtr& all) {
   documents_ = all;
+  shared_at_revision_.reset();
   const acl::UsersPtr before = all_;
   Publish();
   NoteRemoved(*before, *all_);
@@ -148,9 +151,9 @@ void NodeUsers::NoteRemoved(const acl::Users& before, const acl::Users& now) {
   while (removed_.size() > kKeptMax) removed_.pop_front();
 }
 
-// Redis needs ACL SETUSER on every node, and there it is an error to remove a password that the
-// user does not have. Here the first node removes it for all, so that on the others it has just
-// gone.
+// Tools for Redis repeat ACL SETUSER on every node, and removing an absent password is an error.
+// Here the first node removes it for all. So a failed edit is retried with each recently removed
+// password restored.
 bool NodeUsers::EditWithRemoved(acl::Users& users, const UsersApi::Edit& edit) const {
   const acl::Users before = users;
   for (auto password = removed_.rbegin(); password != removed_.rend(); ++password) {
@@ -166,20 +169,20 @@ bool NodeUsers::EditWithRemoved(acl::Users& users, const UsersApi::Edit& edit) c
   return false;
 }
 
-// What the documents say counts, else what this node's configuration does.
+// Documents override this node's configuration.
 acl::Users NodeUsers::Joined(const DocumentSet& documents) const {
   acl::Users users = *own_;
-  for (auto at = documents.all.lower_bound(kPrefix); at != documents.all.end(); ++at) {
-    if (!at->first.starts_with(kPrefix)) break;
-    const std::string name = at->first.substr(kPrefix.size());
+  for (auto at = documents.all.lower_bound(kUserDocuments); at != documents.all.end(); ++at) {
+    if (!at->first.starts_with(kUserDocuments)) break;
+    const std::string name = at->first.substr(kUserDocuments.size());
     if (at->second.bytes.empty()) {
       users.Delete(name);
     } else {
       users.Put(UserOf(name, at->second.bytes, users));
     }
   }
-  const bool is_clusters = documents.Find(kDefaultUserDocument) != nullptr;
-  if (!password_.empty() && !is_clusters) {
+  const bool has_document = documents.Find(kDefaultUserDocument) != nullptr;
+  if (!password_.empty() && !has_document) {
     acl::User user = *users.default_user();
     for (const std::string& hash : SharedPasswords(documents)) (void)user.Apply("#" + hash);
     users.Put(std::move(user));
@@ -187,11 +190,15 @@ acl::Users NodeUsers::Joined(const DocumentSet& documents) const {
   return users;
 }
 
-void NodeUsers::SharePassword(const std::string& node,
-                              const std::function<bool(std::string_view node)>& is_member) {
+void NodeUsers::SharePassword(const std::string& node, uint64_t registry_revision,
+                              const IsMember& is_member) {
+  if (!documents_ || sharing_ || shared_at_revision_ == registry_revision) return;
   const std::string hash = password_.empty() ? "" : acl::Sha256(password_);
-  if (!documents_ || sharing_) return;
-  if (ChangeSharedPassword(*documents_, node, hash, is_member).documents.empty()) return;
+  if (!is_member(node) ||
+      ChangeSharedPassword(*documents_, node, hash, is_member).documents.empty()) {
+    shared_at_revision_ = registry_revision;
+    return;
+  }
   sharing_ = true;
   events_.change_documents(
       [this, node, hash, is_member](const DocumentSet& present) -> DocumentChanges {
@@ -230,11 +237,12 @@ void NodeUsers::Change(const UsersApi::Edit& edit, UsersApi::Answer answer) {
         std::vector<DocumentChange> changes;
         for (const auto& [name, user] : users.all()) {
           if (before.Find(name) == user) continue;
-          changes.push_back({std::string(kPrefix) + name, user->Text()});
+          changes.push_back({std::string(kUserDocuments) + name, user->Text()});
         }
         for (const auto& [name, user] : before.all()) {
-          // An empty one also hides whom a node's configuration has.
-          if (users.Find(name) == nullptr) changes.push_back({std::string(kPrefix) + name, ""});
+          // An empty document also hides a user in a node's configuration.
+          if (users.Find(name) == nullptr)
+            changes.push_back({std::string(kUserDocuments) + name, ""});
         }
         return changes;
       },
@@ -258,7 +266,7 @@ void NodeUsers::Load(UsersApi::Answer answer) {
         return std::string();
       },
       [this, answer = std::move(answer)](const std::string& error) {
-        if (error.empty()) Publish(/*anew=*/true);
+        if (error.empty()) Publish(/*reloaded=*/true);
         answer(error);
       });
 }

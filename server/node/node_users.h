@@ -1,13 +1,14 @@
-// The node's users, on the home shard: where they come from, who hears of changes, ACL LOG.
+// The node's users and the ACL log.
 //
-// Those of the configuration (`user`, `aclfile`, `requirepass`) are this node's own. On a server on
-// its own ACL SETUSER changes them. In a cluster it makes a document "acl/<name>" of the user,
-// which all nodes have (documents.h), and which counts instead of what a node's configuration says;
-// an empty one says that there is no such user.
+// Users from the configuration (`user`, `aclfile`, `requirepass`) are local to this node. On a
+// single server, ACL SETUSER changes them. In a cluster it writes the document "acl/<name>", which
+// overrides the configuration of every node. An empty document deletes the user.
 #pragma once
 
+#include <cstdint>
 #include <deque>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -20,39 +21,43 @@
 
 namespace server {
 
+inline constexpr std::string_view kUserDocuments = "acl/";
+
 class NodeUsers {
  public:
+  using IsMember = std::function<bool(std::string_view node)>;
   struct Events {
-    // To all shards. `anew`: who is not the default user has to log in again (ACL LOAD).
-    std::function<void(acl::UsersPtr users, bool anew)> publish;
-    // Null for a server on its own.
+    // Sends the users to all shards. After ACL LOAD, `reloaded` makes all but the default user log
+    // in again.
+    std::function<void(acl::UsersPtr users, bool reloaded)> publish;
+    // Null on a single server.
     std::function<void(DocumentEdit edit, std::function<void(std::string error)> done)>
         change_documents;
   };
 
   explicit NodeUsers(Events events);
 
-  // What the configuration says. Returns why the server cannot start with it, or nothing.
+  // Reads the configured users. Returns an error, or an empty string.
   std::string Start(const Settings& settings);
   void OnSettings(const Settings& before, const Settings& now);
   void OnDocuments(const DocumentsPtr& all);
-  // In a cluster, again and again: has all nodes accept this one's requirepass
-  // (shared_passwords.h). Where ACL SETUSER has made the default user the cluster's, a password
-  // that is new to it counts for that user as well.
-  void SharePassword(const std::string& node,
-                     const std::function<bool(std::string_view node)>& is_member);
+  // Makes all nodes accept this node's requirepass (shared_passwords.h), even if the default user
+  // has a document. Call it on every tick. It does nothing while its inputs stay the same.
+  void SharePassword(const std::string& node, uint64_t registry_revision,
+                     const IsMember& is_member);
 
   const acl::UsersPtr& all() const { return all_; }
   void Change(const UsersApi::Edit& edit, UsersApi::Answer answer);
   void Load(UsersApi::Answer answer);
   std::string Save() const;
-  // As lines "user ..." of a configuration file, for CONFIG REWRITE. The default user is left out
-  // if `requirepass` says all there is to say.
+  // Returns the "user" lines for CONFIG REWRITE. The default user is omitted if `requirepass`
+  // describes it completely.
   std::vector<std::vector<std::string>> Lines(const std::string& requirepass) const;
+  void AddDenial(const acl::Denial& denial) { denials_.Add(denial, denials_max_); }
   acl::Denials& denials() { return denials_; }
 
  private:
-  void Publish(bool anew = false);
+  void Publish(bool reloaded = false);
   acl::Users Joined(const DocumentSet& documents) const;
   void NoteRemoved(const acl::Users& before, const acl::Users& now);
   bool EditWithRemoved(acl::Users& users, const UsersApi::Edit& edit) const;
@@ -60,16 +65,19 @@ class NodeUsers {
   const Events events_;
   std::string file_;
   std::string password_;  // requirepass
-  bool sharing_ = false;  // A change of the documents is under way.
-  acl::UsersPtr own_;     // Of the configuration; of a server on its own, as changed since.
+  bool sharing_ = false;  // A change of the documents is in progress.
+  // The registry revision at which SharePassword found nothing to do. Any other input resets it.
+  std::optional<uint64_t> shared_at_revision_;
+  acl::UsersPtr own_;  // The configured users. On a single server, it includes later changes.
   DocumentsPtr documents_;
   acl::UsersPtr all_;
   acl::Denials denials_;
+  size_t denials_max_ = 0;
   struct Password {
     std::string user;
     std::string hash;
   };
-  std::deque<Password> removed_;  // The newest last.
+  std::deque<Password> removed_;  // Recently removed passwords, oldest first.
 };
 
 }  // namespace server

@@ -1,174 +1,168 @@
-// Shutting down in order: a checkpoint if it is asked for, leaderships handed over, logs synced,
-// replies sent.
-#include <csignal>
-#include <utility>
+#include "server/node/orderly_shutdown.h"
 
-#include "server/admin/http_server.h"
+#include <algorithm>
+#include <csignal>
+#include <memory>
+
 #include "server/io/service_manager.h"
 #include "server/logging/logging.h"
-#include "server/node/node.h"
+#include "server/shard/leadership.h"
+#include "server/shard/shard.h"
 
 namespace server {
 namespace {
 
-constexpr uint64_t kHandOverPatienceMs = 3000;
-constexpr uint64_t kWaitForFittestMs = 1000;  // Of that.
-constexpr uint64_t kReplyPatienceMs = 2000;
+constexpr uint64_t kHandOverTimeoutMs = 3000;
+constexpr uint64_t kWaitForFittestMs = 1000;  // The first part of kHandOverTimeoutMs.
+constexpr uint64_t kLastRepliesTimeoutMs = 2000;
 constexpr uint64_t kQuietMs = 50;  // Longer than clients take to follow a MOVED.
-// So long clients that go on sending are told where to go; then each is let go when it has been
-// silent, since one that sends many commands at a time has some on their way at any moment. Who is
-// not silent for long is let go after an answer.
-constexpr uint64_t kShowTheWayMs = 150;
+// Clients are redirected for kRedirectMs. Then each is closed once it has been silent for
+// kSilentMs, because a pipelining client always has commands in flight. After kBusyClientsMs, a
+// client is closed after its next reply.
+constexpr uint64_t kRedirectMs = 150;
 constexpr int64_t kSilentMs = 150;
 constexpr uint64_t kBusyClientsMs = 1000;
 
 }  // namespace
 
-void Node::OnSignal(int signal) {
+void OrderlyShutdown::OnSignal(int signal) {
   logging::Info("received {}, shutting down", signal == SIGTERM ? "SIGTERM" : "SIGINT");
-  if (stage_ != Stage::kServing) {
-    // As Redis: who presses Ctrl-C twice insists. Service managers may send SIGTERM twice.
+  if (stopping()) {
+    // As in Redis, a second Ctrl-C exits at once. Service managers may send SIGTERM twice.
     if (signal != SIGINT) return;
     logging::Warn("not waiting for the rest");
     exit_code_ = 1;
     return Finish();
   }
   const ShutdownOptions& options =
-      signal == SIGTERM ? settings_->shutdown_on_sigterm : settings_->shutdown_on_sigint;
+      signal == SIGTERM ? settings_.shutdown_on_sigterm : settings_.shutdown_on_sigint;
   if (options.force) {
-    shutdown_askers_.push_back([this](const std::string& error) {
-      if (!error.empty()) BeginShutdown(/*save=*/false);
+    waiters_.push_back([this](const std::string& error) {
+      if (!error.empty()) Begin(/*save=*/false);
     });
   }
-  // As Redis: what a log would keep a save point's checkpoint keeps.
-  const bool saves = !options.nosave && !settings_->appendonly && !settings_->save.empty();
-  BeginShutdown(options.save || saves);
+  // As in Redis, a server with save points and no log saves before it exits.
+  const bool saves = !options.nosave && !settings_.appendonly && !settings_.save.empty();
+  Begin(options.save || saves);
 }
 
-void Node::RequestShutdown(Shard& asker, bool save, std::function<void(std::string)> done) {
-  OnShard(shards_[0], [this, &asker, save, done = std::move(done)](Shard&) {
-    shutdown_askers_.push_back([this, &asker, done](const std::string& error) {
-      OnShard(asker, [done, error](Shard&) { done(error); });
-    });
-    if (stage_ != Stage::kServing) return;
-    logging::Info("a client has sent SHUTDOWN, shutting down");
-    BeginShutdown(save);
-  });
+void OrderlyShutdown::Request(bool save, Done done) {
+  waiters_.push_back(std::move(done));
+  if (stopping()) return;
+  logging::Info("a client has sent SHUTDOWN, shutting down");
+  Begin(save);
 }
 
-void Node::BeginShutdown(bool save) {
-  if (!save) return HandOver();
-  stage_ = Stage::kSaving;
-  SaveLast();
+void OrderlyShutdown::Abort(const std::string& what) {
+  logging::Error("stopping: {}", what);
+  exit_code_ = 1;
+  Finish();
 }
 
-// Behind a checkpoint that is under way, whose contents are older.
-void Node::SaveLast() {
-  if (saving_last_ || checkpoint_running()) return;  // ContinueShutdown comes again.
-  saving_last_ = true;
-  Checkpoint(shards_[0], [this](const std::string& error) {
-    saving_last_ = false;
-    if (error.empty()) return HandOver();
-    if (error == kCheckpointUnderWay) return;
+void OrderlyShutdown::Tick(uint64_t now_ms) {
+  now_ms_ = now_ms;
+  if (stage_ == Stage::kSaving) Save();
+  if (stage_ == Stage::kHandingOver) HandOver();
+  if (stage_ == Stage::kReplying) FinishReplies();
+}
+
+void OrderlyShutdown::Begin(bool save) {
+  if (!save) return BeginHandOver();
+  Enter(Stage::kSaving);
+  Save();
+}
+
+// Waits for a running save first, because that one may lack the latest writes.
+void OrderlyShutdown::Save() {
+  if (saving_ || saves_.status().running) return;  // The next tick tries again.
+  saving_ = true;
+  saves_.Start(0, [this](const std::string& error) {
+    saving_ = false;
+    if (error.empty()) return BeginHandOver();
+    if (error == Saves::kAlreadyRunning) return;
     logging::Error("not shutting down: the checkpoint failed: {}", error);
-    stage_ = Stage::kServing;
-    TellShutdownAskers(error);
+    Enter(Stage::kServing);
+    Notify(error);
   });
 }
 
-void Node::TellShutdownAskers(const std::string& error) {
-  for (const auto& tell : std::exchange(shutdown_askers_, {})) tell(error);
+void OrderlyShutdown::Notify(const std::string& error) {
+  for (const Done& done : std::exchange(waiters_, {})) done(error);
 }
 
-// From here on there is no way back: until then a failed checkpoint lets the node go on.
-void Node::HandOver() {
-  TellServiceManager(*settings_, "STOPPING=1");
-  stage_ = Stage::kHandingOver;
-  stage_deadline_ms_ = now_ms_ + kHandOverPatienceMs;
+void OrderlyShutdown::BeginHandOver() {
+  TellServiceManager(settings_, "STOPPING=1");
+  Enter(Stage::kHandingOver);
 }
 
-void Node::ContinueShutdown() {
-  if (stage_ == Stage::kSaving) SaveLast();
-  if (stage_ == Stage::kHandingOver && !asking_shards_) {
-    asking_shards_ = true;
-    const bool waits = now_ms_ + kHandOverPatienceMs < stage_deadline_ms_ + kWaitForFittestMs;
-    OnEveryShard(
-        shards_[0],
-        [this, waits](Shard& shard) {
-          // Again and again: a transfer may fail, or a leadership come back.
-          return std::string(
-              cluster_ && HandOverAll(shard.hosts(), *shard.state().topology, waits) ? 1 : 0, 'x');
-        },
-        [this](const std::string& leading) {
-          asking_shards_ = false;
-          if (leading.empty() || now_ms_ >= stage_deadline_ms_) SyncAll();
-        });
-  }
-  if (stage_ == Stage::kReplying && !asking_shards_) {
-    asking_shards_ = true;
-    const bool lets_go = cluster_ && now_ms_ >= replying_since_ms_ + kShowTheWayMs;
-    const bool busy_too = now_ms_ >= replying_since_ms_ + kBusyClientsMs;
-    OnEveryShard(
-        shards_[0],
-        [lets_go, busy_too](Shard& shard) {
-          const bool done = lets_go ? shard.clients().Dismiss(kSilentMs, busy_too)
-                                    : !shard.clients().OweReplies();
-          return std::string(done ? 0 : 1, 'x');
-        },
-        [this, lets_go](const std::string& waiting) {
-          asking_shards_ = false;
-          // A command that meets a closed connection has an unknown fate.
-          uint64_t commands = 0;
-          for (const auto& shard : shards_) commands += shard->stats().commands.get();
-          if (!waiting.empty() || commands != std::exchange(commands_before_, commands)) {
-            last_busy_ms_ = now_ms_;
-          }
-          const bool quiet =
-              waiting.empty() && (lets_go || now_ms_ - last_busy_ms_ >= (cluster_ ? kQuietMs : 0));
-          if ((quiet || now_ms_ >= stage_deadline_ms_) && LeaveHttp()) Finish();
-        });
-  }
+// Runs on every tick, because a transfer may fail or a leadership may return.
+void OrderlyShutdown::HandOver() {
+  const auto leads_nothing = [waits = stage_ms() < kWaitForFittestMs](Shard& shard) {
+    return !shard.settings().cluster_enabled ||
+           !HandOverAll(shard.hosts(), *shard.state().topology, waits);
+  };
+  AskShards(leads_nothing, [this](bool all) {
+    if (all || stage_ms() >= kHandOverTimeoutMs) SyncLogs();
+  });
 }
 
-// When nothing else is left to do: until then probes are to hear how it goes. Again and again,
-// until it is true.
-bool Node::LeaveHttp() {
-  if (!http_) return true;
-  if (leaving_http_since_ms_ == 0) leaving_http_since_ms_ = now_ms_;
-  return http_->Leave() || now_ms_ >= leaving_http_since_ms_ + kReplyPatienceMs;
-}
-
-// What was acknowledged is on disk already, as appendfsync promises; a shutdown in order leaves
-// nothing to chance.
-void Node::SyncAll() {
-  stage_ = Stage::kSyncing;
+// Makes every acknowledged write durable, whatever appendfsync says.
+void OrderlyShutdown::SyncLogs() {
+  Enter(Stage::kSyncing);
   auto missing = std::make_shared<size_t>(shards_.size());
-  OnAllShards([this, missing](Shard& shard) {
+  shards_.OnAll([this, missing](Shard& shard) {
     shard.ports().Close();
     shard.log().writer().SyncNow([this, missing] {
-      OnShard(shards_[0], [this, missing](Shard&) {
+      shards_.On(0, [this, missing](Shard&) {
         if (--*missing != 0) return;
-        stage_ = Stage::kReplying;
-        TellShutdownAskers("");  // Nobody waits for their answers.
+        Enter(Stage::kReplying);
+        Notify("");  // Otherwise the next stage would wait for their replies.
         last_busy_ms_ = now_ms_;
-        replying_since_ms_ = now_ms_;
-        stage_deadline_ms_ = now_ms_ + kReplyPatienceMs;
       });
     });
   });
 }
 
-void Node::Finish() {
-  stage_ = Stage::kDone;
-  OnAllShards([](Shard& shard) { shard.Stop(); });
+void OrderlyShutdown::FinishReplies() {
+  const bool closes = settings_.cluster_enabled && stage_ms() >= kRedirectMs;
+  const auto is_done = [closes, busy_too = stage_ms() >= kBusyClientsMs](Shard& shard) {
+    return closes ? shard.clients().Dismiss(kSilentMs, busy_too) : !shard.clients().OweReplies();
+  };
+  AskShards(is_done, [this, closes](bool all) {
+    // Wait for a pause. A client cannot know the outcome of a command that meets a closed
+    // connection.
+    const uint64_t commands = shards_.Sum(&ShardStats::commands);
+    if (!all || commands != std::exchange(commands_before_, commands)) last_busy_ms_ = now_ms_;
+    const uint64_t quiet_ms = settings_.cluster_enabled ? kQuietMs : 0;
+    const bool quiet = all && (closes || now_ms_ - last_busy_ms_ >= quiet_ms);
+    if ((quiet || stage_ms() >= kLastRepliesTimeoutMs) && FinishHttp()) Finish();
+  });
 }
 
-void Node::OnFatal(const std::string& what) {
-  OnShard(shards_[0], [this, what](Shard&) {
-    logging::Error("stopping: {}", what);
-    exit_code_ = 1;
-    Finish();
+// The HTTP port closes last, so that probes can follow the shutdown.
+bool OrderlyShutdown::FinishHttp() {
+  if (closing_http_since_ms_ == 0) closing_http_since_ms_ = now_ms_;
+  return close_http_() || now_ms_ >= closing_http_since_ms_ + kLastRepliesTimeoutMs;
+}
+
+void OrderlyShutdown::Finish() {
+  Enter(Stage::kDone);
+  shards_.OnAll([](Shard& shard) { shard.Stop(); });
+}
+
+// Does nothing while the previous question is unanswered.
+void OrderlyShutdown::AskShards(const std::function<bool(Shard&)>& is_done,
+                                std::function<void(bool all)> then) {
+  if (std::exchange(asking_shards_, true)) return;
+  shards_.Gather<bool>(0, is_done, [this, then = std::move(then)](const std::vector<bool>& done) {
+    asking_shards_ = false;
+    then(std::ranges::count(done, false) == 0);
   });
+}
+
+void OrderlyShutdown::Enter(Stage stage) {
+  stage_ = stage;
+  stage_began_ms_ = now_ms_;
 }
 
 }  // namespace server

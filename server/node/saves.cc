@@ -1,8 +1,9 @@
-// Checkpoints of the whole node: BGSAVE, SAVE, and Redis's save points.
-#include <ctime>
+#include "server/node/saves.h"
+
+#include <memory>
 
 #include "server/logging/logging.h"
-#include "server/node/node.h"
+#include "server/shard/shard.h"
 
 namespace server {
 namespace {
@@ -11,49 +12,48 @@ constexpr uint64_t kSaveAgainMs = 5000;  // Redis's CONFIG_BGSAVE_RETRY_DELAY.
 
 }  // namespace
 
-void Node::Checkpoint(Shard& asker, std::function<void(std::string)> answer) {
-  if (checkpoints_running_.exchange(1) != 0) return answer(kCheckpointUnderWay);
-  checkpoint_began_s_ = std::time(nullptr);
-  struct Gathering {
+void Saves::Start(size_t caller, const std::function<void(std::string)>& done) {
+  if (running_.exchange(true)) return done(kAlreadyRunning);
+  began_s_ = std::time(nullptr);
+  struct Progress {
     size_t missing;
     std::string error;
   };
-  auto gathering = std::make_shared<Gathering>(Gathering{shards_.size(), ""});
-  for (const auto& shard : shards_) {
-    OnShard(*shard, [this, &asker, gathering, answer](Shard& here) {
-      here.checkpoints().RunAll([this, &asker, gathering, answer](const std::string& error) {
-        OnShard(asker, [this, gathering, answer, error](Shard&) {
-          if (gathering->error.empty()) gathering->error = error;
-          if (--gathering->missing != 0) return;
-          last_checkpoint_took_s_ = std::time(nullptr) - checkpoint_began_s_.exchange(0);
-          checkpoints_running_ = 0;
-          if (gathering->error.empty()) last_checkpoint_s_ = std::time(nullptr);
-          last_checkpoint_ok_ = gathering->error.empty();
-          answer(gathering->error);
-        });
-      });
+  const auto progress = std::make_shared<Progress>(Progress{shards_.size(), ""});
+  const auto on_shard_done = [this, caller, progress, done](const std::string& error) {
+    shards_.On(caller, [this, progress, done, error](Shard&) {
+      if (progress->error.empty()) progress->error = error;
+      if (--progress->missing != 0) return;
+      OnEnded(progress->error.empty());
+      done(progress->error);
     });
-  }
+  };
+  shards_.OnAll([on_shard_done](Shard& shard) { shard.checkpoints().RunAll(on_shard_done); });
 }
 
-// Redis's save points, for those who rely on them; the log's size alone asks for checkpoints too.
-void Node::CheckSavePoints(uint64_t monotonic_ms) {
-  if (monotonic_ms - last_save_check_ms_ < 1000) return;
-  last_save_check_ms_ = monotonic_ms;
-  if (settings_->save.empty() || checkpoint_running() || loading()) return;
-  // From the last checkpoint that was asked for, by whomever; a failed one is tried again.
-  if (last_save_ms_ == 0 || last_save_seen_s_ != last_checkpoint_s()) last_save_ms_ = monotonic_ms;
-  last_save_seen_s_ = last_checkpoint_s();
-  if (!last_checkpoint_ok_ && monotonic_ms - last_save_try_ms_ < kSaveAgainMs) return;
-  uint64_t changes = 0;
-  for (const auto& shard : shards_) changes += shard->stats().keys_changed.get();
-  const uint64_t seconds = (monotonic_ms - last_save_ms_) / 1000;
-  for (const SavePoint& point : settings_->save) {
+void Saves::OnEnded(bool ok) {
+  last_took_s_ = std::time(nullptr) - began_s_.exchange(0);
+  if (ok) last_s_ = std::time(nullptr);
+  last_ok_ = ok;
+  running_ = false;
+}
+
+void Saves::Tick(uint64_t now_ms) {
+  if (now_ms - checked_ms_ < 1000) return;
+  checked_ms_ = now_ms;
+  if (settings_.save.empty() || running_ || shards_[0].state().loading()) return;
+  // Save points count from the last successful save, including SAVE and BGSAVE.
+  if (saved_ms_ == 0 || seen_last_s_ != last_s_) saved_ms_ = now_ms;
+  seen_last_s_ = last_s_;
+  if (!last_ok_ && now_ms - tried_ms_ < kSaveAgainMs) return;
+  const uint64_t changes = shards_.Sum(&ShardStats::keys_changed);
+  const uint64_t seconds = (now_ms - saved_ms_) / 1000;
+  for (const SavePoint& point : settings_.save) {
     if (seconds < static_cast<uint64_t>(point.seconds) ||
         changes < static_cast<uint64_t>(point.changes) || changes == 0)
       continue;
-    last_save_try_ms_ = monotonic_ms;
-    return Checkpoint(shards_[0], [](const std::string& error) {
+    tried_ms_ = now_ms;
+    return Start(0, [](const std::string& error) {
       if (!error.empty()) logging::Error("checkpoint by save point failed: {}", error);
     });
   }

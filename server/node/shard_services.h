@@ -6,16 +6,31 @@
 #include <string>
 #include <vector>
 
+#include "server/admin/info.h"
 #include "server/commands/api/services.h"
+#include "server/node/live_config.h"
+#include "server/node/rebalancing.h"
 #include "server/node/shard_users.h"
 
 namespace server {
 
-class Node;
-
 class ShardServices final : ConfigApi, ReportsApi, PersistenceApi, MembershipApi, ClusterStatusApi {
  public:
-  ShardServices(Node& node, Shard& shard) : node_(node), shard_(shard), users_(node, shard) {}
+  struct Parts {
+    ShardGroup& shards;
+    LiveConfig& config;
+    NodeUsers& users;
+    NodeDocuments& documents;
+    Saves& saves;
+    OrderlyShutdown& shutdown;
+    Membership& membership;
+    Rebalancing& rebalancing;
+    StatsSampler& sampler;
+    const NodeStatus& status;
+  };
+
+  ShardServices(const Parts& node, size_t shard)
+      : node_(node), shard_(shard), home_(node.shards, shard), users_(home_, node.users) {}
 
   NodeServices all() { return {*this, *this, *this, *this, *this, users_}; }
 
@@ -43,8 +58,9 @@ class ShardServices final : ConfigApi, ReportsApi, PersistenceApi, MembershipApi
   void PeerHealth(std::function<void(std::vector<PeerStatus>)> answer) override;
   void RebalanceStatus(Answer answer) override;
 
-  Node& node_;
-  Shard& shard_;
+  const Parts node_;
+  const size_t shard_;
+  const HomeCaller home_;
   ShardUsers users_;
 };
 

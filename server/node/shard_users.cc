@@ -1,56 +1,33 @@
 #include "server/node/shard_users.h"
 
-#include "server/node/node.h"
-#include "server/node/node_users.h"
-#include "server/shard/shard.h"
+#include <utility>
 
 namespace server {
 
-// Runs on the home shard; the answer comes behind what has changed.
-void ShardUsers::Ask(std::function<void(NodeUsers& users, Answer answer)> ask, Answer answer) {
-  Node& node = node_;
-  node.OnShard(node.shard(0),
-               [this, &node, ask = std::move(ask), answer = std::move(answer)](Shard&) {
-                 ask(node.users(), [this, &node, answer](const std::string& error) {
-                   node.OnShard(shard_, [answer, error](Shard&) { answer(error); });
-                 });
-               });
-}
-
 void ShardUsers::Change(Edit edit, Answer answer) {
-  Ask([edit = std::move(edit)](NodeUsers& users,
-                               Answer done) { users.Change(edit, std::move(done)); },
-      std::move(answer));
-}
-
-void ShardUsers::Load(Answer answer) {
-  Ask([](NodeUsers& users, Answer done) { users.Load(std::move(done)); }, std::move(answer));
-}
-
-void ShardUsers::Save(Answer answer) {
-  Ask([](NodeUsers& users, const Answer& done) { done(users.Save()); }, std::move(answer));
-}
-
-void ShardUsers::Note(acl::Denial denial) {
-  Node& node = node_;
-  node.OnShard(node.shard(0), [&node, denial = std::move(denial)](Shard& home) {
-    node.users().denials().Add(denial, static_cast<size_t>(home.settings().acllog_max_len));
+  home_.Run([this, edit = std::move(edit), reply = home_.ReplyTo(std::move(answer))] {
+    users_.Change(edit, reply);
   });
 }
 
+void ShardUsers::Load(Answer answer) {
+  home_.Run([this, reply = home_.ReplyTo(std::move(answer))] { users_.Load(reply); });
+}
+
+void ShardUsers::Save(Answer answer) {
+  home_.Call([this] { return users_.Save(); }, std::move(answer));
+}
+
+void ShardUsers::Note(acl::Denial denial) {
+  home_.Run([this, denial = std::move(denial)] { users_.AddDenial(denial); });
+}
+
 void ShardUsers::Denials(std::function<void(const std::deque<acl::Denial>& all)> answer) {
-  auto found = std::make_shared<std::deque<acl::Denial>>();
-  Ask(
-      [found](NodeUsers& users, const Answer& done) {
-        *found = users.denials().all();
-        done("");
-      },
-      [found, answer = std::move(answer)](const std::string&) { answer(*found); });
+  home_.Call([this] { return users_.denials().all(); }, std::move(answer));
 }
 
 void ShardUsers::ForgetDenials() {
-  Node& node = node_;
-  node.OnShard(node.shard(0), [&node](Shard&) { node.users().denials().Clear(); });
+  home_.Run([this] { users_.denials().Clear(); });
 }
 
 }  // namespace server

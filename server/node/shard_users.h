@@ -1,17 +1,17 @@
-// One shard's view of the users: an immutable set that the home shard exchanges.
+// Runs the ACL commands of one shard on the home shard.
 #pragma once
 
+#include <functional>
+
 #include "server/commands/api/users_api.h"
+#include "server/node/home_caller.h"
+#include "server/node/node_users.h"
 
 namespace server {
 
-class Node;
-class NodeUsers;
-class Shard;
-
 class ShardUsers final : public UsersApi {
  public:
-  ShardUsers(Node& node, Shard& shard) : node_(node), shard_(shard) {}
+  ShardUsers(const HomeCaller& home, NodeUsers& users) : home_(home), users_(users) {}
 
   void Change(Edit edit, Answer answer) override;
   void Load(Answer answer) override;
@@ -21,10 +21,8 @@ class ShardUsers final : public UsersApi {
   void ForgetDenials() override;
 
  private:
-  void Ask(std::function<void(NodeUsers& users, Answer answer)> ask, Answer answer);
-
-  Node& node_;
-  Shard& shard_;
+  const HomeCaller& home_;
+  NodeUsers& users_;
 };
 
 }  // namespace server

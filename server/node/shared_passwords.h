@@ -2,7 +2,7 @@
 // the last one has it, each node accepts the passwords of all: clients do not know which node has
 // which.
 //
-//   document password/<node id>   SHA-256 of that node's requirepass; none without one
+//   document password/<node id>   SHA-256 of that node's requirepass; absent if it has none
 #pragma once
 
 #include <functional>
@@ -19,12 +19,12 @@ inline constexpr std::string_view kPasswordDocuments = "password/";
 
 std::set<std::string> SharedPasswords(const DocumentSet& documents);  // Hashes.
 
-// What makes the documents say that `node` has the password with this hash (empty: none), and
-// nothing of nodes that are no members any more. No documents: they say so already.
+// The change that records the password hash of `node` (empty for none) and removes the hashes of
+// former members. `documents` is empty if nothing has to change.
 struct PasswordChange {
   std::vector<DocumentChange> documents;
-  std::vector<std::string> added;    // Hashes that no node had,
-  std::vector<std::string> retired;  // and that none has any more. Both empty for the first node.
+  std::vector<std::string> added;    // Hashes that no node had before. Empty for the first node.
+  std::vector<std::string> retired;  // Hashes that no node has any more.
 };
 PasswordChange ChangeSharedPassword(const DocumentSet& present, std::string_view node,
                                     std::string_view hash,

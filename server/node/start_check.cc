@@ -6,6 +6,7 @@
 #include <cstring>
 #include <filesystem>
 
+#include "server/io/event_loop.h"
 #include "server/io/listener.h"
 #include "server/io/tls_context.h"
 #include "server/node/node_users.h"
@@ -13,7 +14,8 @@
 namespace server {
 namespace {
 
-// Why the path cannot be used with this `mode` of access(2), or created together with its parents.
+// Returns why the path cannot be used with this `mode` of access(2), or created together with its
+// parents.
 std::string WhyUnusable(const std::filesystem::path& path, int mode) {
   if (eaccess(path.c_str(), mode) == 0) return {};
   if (errno != ENOENT || !path.has_relative_path()) return std::strerror(errno);
@@ -28,14 +30,10 @@ std::string WhyNoLogFile(const std::string& path) {
 
 // Binds to a port that the kernel chooses, since a running server may have the real one.
 std::string WhyNoListener(const std::vector<std::string>& hosts) {
-  uv_loop_t loop;
-  if (const int status = uv_loop_init(&loop); status != 0) return uv_strerror(status);
+  EventLoop loop;
   std::vector<std::unique_ptr<Listener>> listeners;
   std::string error;
-  const bool bound = Listener::Bind(&loop, hosts, {}, nullptr, listeners, error);
-  listeners.clear();
-  uv_run(&loop, UV_RUN_DEFAULT);  // Frees the closed handles.
-  uv_loop_close(&loop);
+  const bool bound = Listener::Bind(loop.raw(), hosts, {}, nullptr, listeners, error);
   return bound ? "" : error;
 }
 
@@ -46,7 +44,7 @@ std::string WhyNoUnixSocket(const Settings& settings) {
   return std::strerror(errno);
 }
 
-// A start changes into `dir` instead, after creating it.
+// Makes file names relative to `dir`. A real start creates `dir` and changes into it instead.
 void ResolveFileNames(Settings& settings) {
   for (std::string* name :
        {&settings.logfile, &settings.unixsocket, &settings.aclfile, &settings.tls_cert_file,

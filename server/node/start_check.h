@@ -1,4 +1,4 @@
-// What a start requires beyond well-formed settings: for the node, and for --check-config.
+// The requirements of a start beyond well-formed settings. The node and --check-config share them.
 #pragma once
 
 #include <string>
@@ -15,8 +15,8 @@ bool KeepsData(const Settings& settings);
 // Carries out every rename-command. Returns the first fault, or an empty string.
 std::string ApplyRenames(const Settings& settings, CommandNames& names);
 
-// Why these settings would not start a server for the current user. Changes nothing, so it works
-// beside a running server. It neither tries the ports nor reads the data in `dir`.
+// Returns why these settings would not start a server for the current user. Changes nothing, so it
+// works beside a running server. It neither tries the ports nor reads the data in `dir`.
 std::vector<std::string> CheckStart(Settings settings);
 
 }  // namespace server

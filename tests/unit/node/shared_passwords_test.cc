@@ -55,7 +55,7 @@ TEST_CASE("shared passwords: those of nodes that have left count no more") {
   const PasswordChange change = ChangeSharedPassword(documents, "a", "new", is_member);
   CHECK(change.retired == std::vector<std::string>{"old"});
   CHECK(Apply(documents, change).all.size() == 1);
-  // Without a password there is none to tell of.
+  // A node without a password has no document.
   CHECK(Apply(documents, ChangeSharedPassword(documents, "a", "", is_member)).all.empty());
 }
 

@@ -1,0 +1,48 @@
+// The information that INFO, the probes and the metrics need from the node.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "server/admin/rebalance_status.h"
+#include "server/commands/api/node_apis.h"
+#include "server/http/readiness.h"
+
+namespace server {
+
+// SAVE, BGSAVE and save points. Points in time are Unix seconds.
+struct SaveStatus {
+  bool running = false;
+  int64_t began_s = 0;       // 0 unless a save is running.
+  int64_t last_s = 0;        // The last successful save, or the start of the process.
+  int64_t last_took_s = -1;  // -1 before the first save.
+};
+
+// The views are valid as long as the node.
+struct NodeSummary {
+  std::string_view id;
+  std::string_view config_file;
+  int64_t started_s = 0;
+  int64_t uptime_s = 0;
+  int64_t certificate_expires_s = 0;  // 0 without TLS.
+  SaveStatus saves;
+  RegistryStatus registry;
+};
+
+class NodeStatus {
+ public:
+  virtual ~NodeStatus() = default;
+  virtual NodeSummary Summary() const = 0;  // Any shard may call it.
+
+  // Only the home shard may call these.
+  virtual bool stopping() const = 0;
+  // Omits the facts that have to be gathered from the shards.
+  virtual http::ReadyFacts ReadyFacts() const = 0;
+  // All other members, ordered by id. Empty on a single server.
+  virtual std::vector<PeerStatus> PeerHealth() const = 0;
+  virtual std::optional<RebalanceStatus> Rebalance() const = 0;  // Nullopt on a single server.
+};
+
+}  // namespace server

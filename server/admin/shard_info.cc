@@ -1,0 +1,114 @@
+#include "server/admin/shard_info.h"
+
+#include <algorithm>
+
+#include "server/scripting/engine.h"
+#include "server/shard/shard.h"
+
+namespace server {
+namespace {
+
+void CopyCounters(const ShardStats& stats, ShardInfo& info) {
+  info.connections = stats.connections.get();
+  info.connections_received = stats.connections_received.get();
+  info.connections_rejected = stats.connections_rejected.get();
+  info.commands = stats.commands.get();
+  info.input_bytes = stats.input_bytes.get();
+  info.output_bytes = stats.output_bytes.get();
+  info.reads = stats.reads.get();
+  info.writes = stats.writes.get();
+  info.peer_input_bytes = stats.peer_input_bytes.get();
+  info.peer_output_bytes = stats.peer_output_bytes.get();
+  info.errors = stats.errors.get();
+  info.expired_keys = stats.expired_keys.get();
+  info.evicted_keys = stats.evicted_keys.get();
+  info.evicted_clients = stats.evicted_clients.get();
+  info.expiry_cut_short = stats.expiry_cut_short.get();
+  info.keyspace_hits = stats.keyspace_hits.get();
+  info.keyspace_misses = stats.keyspace_misses.get();
+  info.moved = stats.moved.get();
+  info.log_writes = stats.log_writes.get();
+  info.checkpoints = stats.checkpoints.get();
+  info.checkpoint_failures = stats.checkpoint_failures.get();
+  info.verify_passes = stats.verify_passes.get();
+  info.verify_ranges = stats.verify_ranges.get();
+  info.verify_mismatches = stats.verify_mismatches.get();
+  info.verify_silent = stats.verify_silent.get();
+  info.expiry_ms = stats.expiry_ns.get() / 1'000'000;
+}
+
+void CountClient(const Session& session, ShardInfo& info) {
+  info.largest_input_bytes = std::max(info.largest_input_bytes, session.activity().input_bytes);
+  info.largest_output_bytes = std::max(info.largest_output_bytes, session.activity().output_bytes);
+  if (session.tracking.tracker) {
+    ++info.tracking_clients;
+    const std::vector<std::string>& prefixes = session.tracking.tracker->prefixes;
+    info.tracked_prefixes.insert(prefixes.begin(), prefixes.end());
+  }
+  const bool waits = session.key_wait && session.last_command->session != nullptr;
+  if (waits || session.activity().postponed) ++info.blocked_clients;  // WAIT, CLIENT PAUSE
+}
+
+void CountKeys(const storage::Keyspace& keyspace, int64_t wall_ms, ShardInfo& info) {
+  for (int index = 0; index < keyspace.databases_in_use(); ++index) {
+    const storage::Database& database = keyspace.database(index);
+    if (database.size() == 0) continue;
+    DatabaseInfo& sum = info.databases[index];
+    sum.keys += database.size();
+    sum.expires += database.expiring_size();
+    sum.ttl_sum_ms +=
+        static_cast<uint64_t>(database.average_expiry_ms(wall_ms)) * database.expiring_size();
+    info.expiring_keys += database.expiring_size();
+  }
+}
+
+void CountPartition(PartitionHost& host, const ShardState& state, ShardInfo& info) {
+  info.blocked_clients += host.deferred().blocked_clients();
+  info.blocked_with_timeout += host.deferred().blocked_with_timeout();
+  if (!HasSlots(host)) return;
+  const Partition& partition = host.partition();
+  ++info.hosted;
+  info.leading += partition.serving() ? 1 : 0;
+  info.checkpoint_failed += host.checkpoints().failed() ? 1 : 0;
+  info.keys_changed += partition.keyspace().changes();
+  info.loaded_keys += host.loader().loaded_keys();
+  info.keys_to_load += host.loader().keys_to_load();
+  const Checkpointer::Progress progress = host.checkpoints().progress();
+  info.saved_keys += progress.keys;
+  info.keys_to_save += progress.total;
+  // As with DBSIZE, the sum over the nodes of a cluster counts each key once.
+  if (state.settings->appears_as_cluster() && !partition.serving()) return;
+  CountKeys(partition.keyspace(), state.time.wall_ms, info);
+}
+
+}  // namespace
+
+ShardInfo InfoOf(Shard& shard) {
+  shard.health().PublishStats();  // The counters must include the client's last command.
+  ShardInfo info;
+  CopyCounters(shard.stats(), info);
+  shard.clients().ForEach([&info](const Session& session) { CountClient(session, info); });
+  info.tracking_keys = shard.tracking().keys().keys();
+  info.tracking_items = shard.tracking().keys().items();
+  for (const auto& host : shard.hosts().all()) CountPartition(*host, shard.state(), info);
+  info.stale_keys = static_cast<uint64_t>(shard.maintenance().expiry().stale_share() *
+                                          static_cast<double>(info.expiring_keys));
+  info.log_full = shard.log().full() ? 1 : 0;
+  info.log_syncs = shard.log().writer().syncs() ? 1 : 0;
+  info.log_bytes = shard.log().bytes();
+  info.log_base_bytes = shard.log().base_bytes();
+  for (const LinkStatus& link : shard.peers().Status()) {
+    ++info.peer_links;
+    info.peer_queued_bytes += link.queued_bytes;
+  }
+  if (const scripting::Engine* engine = shard.scripts().started_engine()) {
+    info.script_lua_bytes = engine->memory_bytes();
+    info.function_lua_bytes = engine->functions().memory_bytes();
+  }
+  const Observations& observations = shard.command_stats().observations();
+  for (const auto& stat : observations.command_times.all()) info.command_stats.push_back(*stat);
+  info.error_counts = observations.errors;
+  return info;
+}
+
+}  // namespace server

@@ -1,0 +1,92 @@
+// One shard's contribution to INFO, as plain values that can leave its thread.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "server/commands/observing/observations.h"
+
+namespace server {
+
+class Shard;
+
+struct DatabaseInfo {
+  uint64_t keys = 0;
+  uint64_t expires = 0;
+  uint64_t ttl_sum_ms = 0;
+};
+
+struct ShardInfo {
+  // Copies of ShardStats.
+  uint64_t connections = 0;
+  uint64_t connections_received = 0;
+  uint64_t connections_rejected = 0;
+  uint64_t commands = 0;
+  uint64_t input_bytes = 0;
+  uint64_t output_bytes = 0;
+  uint64_t reads = 0;
+  uint64_t writes = 0;
+  uint64_t peer_input_bytes = 0;
+  uint64_t peer_output_bytes = 0;
+  uint64_t errors = 0;
+  uint64_t expired_keys = 0;
+  uint64_t evicted_keys = 0;
+  uint64_t evicted_clients = 0;
+  uint64_t expiry_cut_short = 0;
+  uint64_t keyspace_hits = 0;
+  uint64_t keyspace_misses = 0;
+  uint64_t moved = 0;
+  uint64_t log_writes = 0;
+  uint64_t checkpoints = 0;
+  uint64_t checkpoint_failures = 0;
+  uint64_t verify_passes = 0;
+  uint64_t verify_ranges = 0;
+  uint64_t verify_mismatches = 0;
+  uint64_t verify_silent = 0;
+  uint64_t expiry_ms = 0;
+
+  // Clients.
+  uint64_t blocked_clients = 0;
+  uint64_t blocked_with_timeout = 0;
+  uint64_t largest_input_bytes = 0;
+  uint64_t largest_output_bytes = 0;
+  uint64_t tracking_clients = 0;
+  uint64_t tracking_keys = 0;
+  uint64_t tracking_items = 0;
+  std::set<std::string> tracked_prefixes;  // CLIENT TRACKING BCAST
+
+  // Numbers of partitions.
+  uint64_t hosted = 0;
+  uint64_t leading = 0;
+  uint64_t checkpoint_failed = 0;
+
+  // Keys.
+  uint64_t keys_changed = 0;
+  uint64_t loaded_keys = 0;
+  uint64_t keys_to_load = 0;
+  uint64_t saved_keys = 0;
+  uint64_t keys_to_save = 0;
+  uint64_t expiring_keys = 0;
+  uint64_t stale_keys = 0;  // An estimate of the expired keys that are not deleted yet.
+  std::map<int, DatabaseInfo> databases;
+
+  // The log. The first two are 0 or 1.
+  uint64_t log_full = 0;
+  uint64_t log_syncs = 0;
+  uint64_t log_bytes = 0;
+  uint64_t log_base_bytes = 0;
+
+  uint64_t peer_links = 0;
+  uint64_t peer_queued_bytes = 0;
+  uint64_t script_lua_bytes = 0;
+  uint64_t function_lua_bytes = 0;
+  std::vector<CommandStat> command_stats;
+  ErrorCounts error_counts;
+};
+
+ShardInfo InfoOf(Shard& shard);  // Call it on the shard's thread.
+
+}  // namespace server

@@ -1,0 +1,54 @@
+// CONFIG GET, SET and REWRITE. Applies the settings to the process and publishes them to the
+// shards.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "server/config/config.h"
+#include "server/io/process_scheduling.h"
+#include "server/node/certificates.h"
+#include "server/node/node_storage.h"
+#include "server/node/node_users.h"
+
+namespace server {
+
+void ApplyLogLevel(const Settings& settings);
+
+class LiveConfig {
+ public:
+  LiveConfig(Config& config, ShardGroup& shards, NodeStorage& storage, Certificates& certificates,
+             NodeUsers& users)
+      : config_(config),
+        shards_(shards),
+        storage_(storage),
+        certificates_(certificates),
+        users_(users) {}
+
+  // Applies the initial settings, before the shards exist. Logs the cause if it returns false.
+  bool Start();
+  // An immutable copy for other threads.
+  std::shared_ptr<const Settings> Snapshot() const {
+    return std::make_shared<const Settings>(config_.settings());
+  }
+
+  // These return a RESP reply.
+  std::string Get(const std::vector<std::string>& patterns, int resp_version) const;
+  std::string Rewrite();
+  // Applies all pairs, or none and returns the text of the error reply.
+  tl::expected<void, std::string> Set(const ConfigApi::Pairs& pairs);
+
+ private:
+  void ApplyLimits();
+  void Publish();
+
+  Config& config_;
+  ShardGroup& shards_;
+  NodeStorage& storage_;
+  Certificates& certificates_;
+  NodeUsers& users_;
+  OomScore oom_score_;
+};
+
+}  // namespace server

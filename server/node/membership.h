@@ -1,0 +1,89 @@
+// Runs this node's Cluster: supplies its inputs, and carries out its decisions on the disk and the
+// shards. On a single server it is never started.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "server/cluster/cluster.h"
+#include "server/http/readiness.h"
+#include "server/node/election_hold.h"
+#include "server/node/node_documents.h"
+#include "server/node/node_load.h"
+#include "server/node/node_replicas.h"
+#include "server/node/orderly_shutdown.h"
+#include "server/node/peer_addresses.h"
+#include "server/node/peer_liveness.h"
+
+namespace server {
+
+class Membership {
+ public:
+  Membership(const Settings& settings, ShardGroup& shards, NodeStorage& storage,
+             NodeReplicas& replicas, NodeDocuments& documents, OrderlyShutdown& shutdown)
+      : settings_(settings),
+        shards_(shards),
+        storage_(storage),
+        replicas_(replicas),
+        documents_(documents),
+        shutdown_(shutdown) {}
+
+  // Opens the replicas and the cluster port. Logs the cause if it returns false.
+  bool Start();
+  void Stop();
+  void Tick(uint64_t now_ms);
+  // The cluster is formed, led and settled, and this node has nothing new to announce.
+  bool idle() const;
+
+  void OnAnnouncement(const Announcement& announcement, const std::string& from);
+  void OnMemory(size_t shard, std::vector<PartitionMemory> partitions);
+  void OnDocumentsKnown();
+  void OnDocumentsChanged();
+
+  Cluster* cluster() const { return cluster_.get(); }  // Null before Start and after Stop.
+  // Null until the cluster has formed.
+  const Registry* registry() const {
+    return cluster_ && cluster_->formed() ? &*cluster_->registry() : nullptr;
+  }
+  bool IsMember(std::string_view node) const { return registry() && registry()->IsMember(node); }
+  std::vector<PeerStatus> PeerHealth() const { return liveness_.Describe(); }
+  http::ReadyFacts ReadyFacts() const;  // Fills in only the facts about the cluster.
+
+  // Any thread may call these.
+  bool formed() const { return formed_.load(); }
+  RegistryStatus registry_status() const {
+    return {registry_revision_.load(), lost_replicas_.load(), unsettled_groups_.load()};
+  }
+
+ private:
+  ClusterEvents MakeEvents();
+  bool Save(const Registry& registry);
+  void Adopt(const Registry& registry);
+  void Announce(const Announcement& announcement);
+  void PublishTopology(TopologyPtr topology);
+
+  const Settings& settings_;
+  ShardGroup& shards_;
+  NodeStorage& storage_;
+  NodeReplicas& replicas_;
+  NodeDocuments& documents_;
+  OrderlyShutdown& shutdown_;
+  ElectionHold election_hold_{settings_, shards_, storage_};
+  PeerAddresses addresses_{settings_, shards_};
+  PeerLiveness liveness_{settings_, shards_};
+  NodeLoad load_{settings_, shards_};
+  std::unique_ptr<Cluster> cluster_;
+  TopologyPtr topology_;  // The last one from cluster_, or null.
+  bool all_groups_led_ = false;
+  std::shared_ptr<const Announcement> announcement_;  // The last one, which all shards share.
+  uint64_t counted_ms_ = 0;  // The last update of lost_replicas_ and unsettled_groups_.
+  std::atomic<bool> formed_ = false;
+  std::atomic<uint64_t> registry_revision_ = 0;
+  std::atomic<uint64_t> lost_replicas_ = 0;
+  std::atomic<uint64_t> unsettled_groups_ = 0;
+};
+
+}  // namespace server

@@ -1,0 +1,61 @@
+// Connects Documents to the control group, the copy on disk, the users and the function libraries.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "server/cluster/documents.h"
+#include "server/cluster/registry.h"
+#include "server/node/node_storage.h"
+#include "server/node/node_users.h"
+#include "server/shard/confirmations.h"
+
+namespace server {
+
+class NodeDocuments {
+ public:
+  struct Events {
+    std::function<void()> on_known;
+    std::function<void()> on_changed;
+    NodeUsers::IsMember is_member;
+  };
+
+  NodeDocuments(const Settings& settings, ShardGroup& shards, NodeStorage& storage,
+                NodeUsers& users, Events events)
+      : settings_(settings),
+        shards_(shards),
+        storage_(storage),
+        users_(users),
+        events_(std::move(events)) {}
+
+  void Start();  // Call it once the shards exist, before any other function.
+  // `registry` is null until the cluster has formed, and on a single server.
+  void Tick(uint64_t now_ms, const Registry* registry);
+  // `done` waits up to a second until all reachable nodes have the change.
+  void Change(DocumentEdit edit, Documents::Done done);
+  void OnAnnounced(raft::NodeId node, uint64_t revision);
+
+  bool known() const { return documents_->known(); }
+  uint64_t revision() const { return documents_->revision(); }
+  bool idle() const { return known() && changes_pending_ == 0; }
+
+ private:
+  void AwaitPeers(std::function<void()> done);
+  void LoadFunctions(const DocumentsPtr& all);
+  std::string ReadCopy() const;
+  void SaveCopy(const std::string& copy);
+
+  const Settings& settings_;
+  ShardGroup& shards_;
+  NodeStorage& storage_;
+  NodeUsers& users_;
+  const Events events_;
+  std::unique_ptr<Documents> documents_;
+  Confirmations confirmations_;  // The revisions that other nodes have announced.
+  size_t changes_pending_ = 0;
+};
+
+}  // namespace server

@@ -1,0 +1,49 @@
+// Opens and wipes this node's replicas on their shards. In a cluster, ReplicaKeeper decides when.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "server/cluster/replica_keeper.h"
+#include "server/node/node_storage.h"
+#include "server/partition/partition_host.h"
+
+namespace server {
+
+class NodeReplicas {
+ public:
+  NodeReplicas(const Settings& settings, ShardGroup& shards, NodeStorage& storage,
+               uint64_t random_seed)
+      : settings_(settings), shards_(shards), storage_(storage), random_seed_(random_seed) {}
+
+  // Opens the only partition and the control group of a server without a cluster.
+  void OpenSingleServer();
+  // Logs the cause if it returns false.
+  bool MakeKeeper();
+  void Stop() { keeper_.reset(); }
+  void SetRegistry(const Registry& registry);
+  void OnConcluded(uint32_t partition, const raft::Position& last);
+  ReplicaKeeper* keeper() const {
+    return keeper_.get();
+  }  // Null without a cluster, and after Stop.
+
+ private:
+  ReplicaKeeper::Events KeeperEvents();
+  bool Save(const std::vector<ReplicaKeeper::Record>& records);
+  void Open(uint32_t partition, raft::NodeId replica, const std::vector<raft::NodeId>& founders,
+            bool recreated = false);
+  void Wipe(uint32_t partition, std::function<void(bool ok)> done);
+  PartitionHost::Options OptionsOf(storage::PartitionId id, raft::NodeId replica,
+                                   std::vector<raft::NodeId> founders) const;
+
+  const Settings& settings_;
+  ShardGroup& shards_;
+  NodeStorage& storage_;
+  const uint64_t random_seed_;
+  uint32_t partitions_ = 1;
+  std::unique_ptr<ReplicaKeeper> keeper_;
+};
+
+}  // namespace server

@@ -1,0 +1,73 @@
+// The node's data directory, checkpoint store and logs, and what they contained at the start.
+//
+// A function that returns false has logged the cause.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "server/shard/shard_group.h"
+#include "storage/checkpoint/checkpoint_store.h"
+#include "storage/disk/data_directory.h"
+#include "storage/wal/shared_log.h"
+
+namespace server {
+
+class NodeStorage {
+ public:
+  using Recovered = storage::SharedLog::Recovered;
+
+  NodeStorage(const Settings& settings, ShardGroup& shards)
+      : settings_(settings), shards_(shards) {}
+
+  bool Open();      // Locks the directory and opens the checkpoint store.
+  bool OpenLogs();  // Reads the logs and hands them to the shards, which must exist.
+
+  // These write node.meta.
+  bool SaveMeta(const storage::NodeMeta& meta);
+  // Call it before weaker durability settings take effect. The next start must know that
+  // acknowledged writes may be missing.
+  bool SaveDurability();
+  bool MarkComplete();  // Clears NodeMeta::may_have_lost.
+  void MarkLog(uint32_t log, bool failed);
+  void MarkCleanShutdown();
+
+  // The replicas whose data on disk must not be used, with the reasons.
+  const std::map<uint32_t, std::string>& lost_at_start() const { return lost_at_start_; }
+  // Returns null if the log had no record of the partition at the start.
+  const Recovered* FindRecovered(uint32_t partition) const;
+  raft::Position LastOnDisk(uint32_t partition) const;
+  void OnWiped(uint32_t partition) { recovered_[shards_.IndexOf(partition)].erase(partition); }
+  // The replica's successor begins with the checkpoint alone, and ignores the log.
+  void OnConcluded(uint32_t partition);
+
+  const storage::NodeMeta& meta() const { return directory_->meta(); }
+  const std::string& path() const { return directory_->path(); }
+  storage::Disk& disk() { return *disk_; }
+  storage::CheckpointStore& store() { return *store_; }
+  // Any thread may read these two after Open.
+  const std::string& node_id() const { return node_id_; }
+  raft::NodeId self() const { return self_; }
+
+ private:
+  void LogOtherData(const std::string& dir) const;
+  bool OpenStore();
+  bool OpenLog(uint32_t index);
+  void MarkLost(uint32_t partition, const std::string& reason);
+  void MarkUnsyncedLost();
+
+  const Settings& settings_;
+  ShardGroup& shards_;
+  std::unique_ptr<storage::Disk> disk_ = storage::MakePosixDisk();
+  std::unique_ptr<storage::DataDirectory> directory_;
+  std::unique_ptr<storage::CheckpointStore> store_;
+  std::string node_id_;
+  raft::NodeId self_ = raft::kNobody;
+  std::vector<std::map<storage::PartitionId, Recovered>> recovered_;  // By log.
+  std::map<uint32_t, std::string> lost_at_start_;
+};
+
+}  // namespace server

@@ -1,0 +1,68 @@
+// Stops the node in stages: save if requested, hand over leaderships, sync the logs, and send the
+// last replies.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "server/node/saves.h"
+
+namespace server {
+
+class OrderlyShutdown {
+ public:
+  using Done = std::function<void(std::string error)>;
+  using CloseHttp = std::function<bool()>;  // See HttpServer::Close.
+
+  OrderlyShutdown(const Settings& settings, ShardGroup& shards, Saves& saves, CloseHttp close_http)
+      : settings_(settings), shards_(shards), saves_(saves), close_http_(std::move(close_http)) {}
+
+  void OnSignal(int signal);
+  // SHUTDOWN. `done` gets an empty string once the logs are synced. If it gets an error, the node
+  // keeps running.
+  void Request(bool save, Done done);
+  // Skips all stages, and makes the exit code 1.
+  void Abort(const std::string& what);
+  void Tick(uint64_t now_ms);
+
+  bool stopping() const { return stage_ != Stage::kServing; }
+  // Until this is true, a failed save can cancel the shutdown.
+  bool irrevocable() const { return stage_ > Stage::kSaving; }
+  int exit_code() const { return exit_code_; }
+
+ private:
+  enum class Stage { kServing, kSaving, kHandingOver, kSyncing, kReplying, kDone };
+
+  void Begin(bool save);
+  void Save();
+  void Notify(const std::string& error);
+  void BeginHandOver();
+  void HandOver();
+  void SyncLogs();
+  void FinishReplies();
+  bool FinishHttp();
+  void Finish();
+  void AskShards(const std::function<bool(Shard&)>& is_done, std::function<void(bool all)> then);
+  void Enter(Stage stage);
+  uint64_t stage_ms() const { return now_ms_ - stage_began_ms_; }
+
+  const Settings& settings_;
+  ShardGroup& shards_;
+  Saves& saves_;
+  const CloseHttp close_http_;
+  Stage stage_ = Stage::kServing;
+  std::vector<Done> waiters_;
+  int exit_code_ = 0;
+  bool saving_ = false;
+  bool asking_shards_ = false;
+  uint64_t now_ms_ = 0;
+  uint64_t stage_began_ms_ = 0;
+  uint64_t last_busy_ms_ = 0;     // The time of the last client activity.
+  uint64_t commands_before_ = 0;  // The command count at that time.
+  uint64_t closing_http_since_ms_ = 0;
+};
+
+}  // namespace server

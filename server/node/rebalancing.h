@@ -1,0 +1,41 @@
+// Reports the progress of replica moves, and answers CLUSTER DRAIN when the node is empty.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "server/admin/rebalance_status.h"
+#include "server/node/membership.h"
+
+namespace server {
+
+class Rebalancing {
+ public:
+  Rebalancing(const Settings& settings, ShardGroup& shards, const Membership& membership)
+      : settings_(settings), shards_(shards), membership_(membership) {}
+
+  void Drain(const std::string& name, MembershipApi::Done done);
+  void Tick(uint64_t now_ms, bool stopping);
+  bool idle() const { return waiters_.empty(); }
+
+  std::optional<RebalanceStatus> Status() const;  // Nullopt on a single server.
+  // CLUSTER REBALANCE STATUS: the fields, and a line with the target nodes of each moving
+  // partition.
+  std::string StatusText() const;
+
+ private:
+  struct Waiter {
+    std::string node;
+    MembershipApi::Done done;
+  };
+
+  const Settings& settings_;
+  ShardGroup& shards_;
+  const Membership& membership_;
+  std::vector<Waiter> waiters_;
+  uint64_t polled_ms_ = 0;
+};
+
+}  // namespace server
