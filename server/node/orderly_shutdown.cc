@@ -1,0 +1,168 @@
+#include "server/node/orderly_shutdown.h"
+
+#include <algorithm>
+#include <csignal>
+#include <memory>
+
+#include "server/io/service_manager.h"
+#include "server/logging/logging.h"
+#include "server/shard/leadership.h"
+#include "server/shard/shard.h"
+
+namespace server {
+namespace {
+
+constexpr uint64_t kHandOverTimeoutMs = 3000;
+constexpr uint64_t kWaitForFittestMs = 1000;  // The first part of kHandOverTimeoutMs.
+constexpr uint64_t kLastRepliesTimeoutMs = 2000;
+constexpr uint64_t kQuietMs = 50;  // Longer than clients take to follow a MOVED.
+// Clients are redirected for kRedirectMs. Then each is closed once it has been silent for
+// kSilentMs, because a pipelining client always has commands in flight. After kBusyClientsMs, a
+// client is closed after its next reply.
+constexpr uint64_t kRedirectMs = 150;
+constexpr int64_t kSilentMs = 150;
+constexpr uint64_t kBusyClientsMs = 1000;
+
+}  // namespace
+
+void OrderlyShutdown::OnSignal(int signal) {
+  logging::Info("received {}, shutting down", signal == SIGTERM ? "SIGTERM" : "SIGINT");
+  if (stopping()) {
+    // As in Redis, a second Ctrl-C exits at once. Service managers may send SIGTERM twice.
+    if (signal != SIGINT) return;
+    logging::Warn("not waiting for the rest");
+    exit_code_ = 1;
+    return Finish();
+  }
+  const ShutdownOptions& options =
+      signal == SIGTERM ? settings_.shutdown_on_sigterm : settings_.shutdown_on_sigint;
+  if (options.force) {
+    waiters_.push_back([this](const std::string& error) {
+      if (!error.empty()) Begin(/*save=*/false);
+    });
+  }
+  // As in Redis, a server with save points and no log saves before it exits.
+  const bool saves = !options.nosave && !settings_.appendonly && !settings_.save.empty();
+  Begin(options.save || saves);
+}
+
+void OrderlyShutdown::Request(bool save, Done done) {
+  waiters_.push_back(std::move(done));
+  if (stopping()) return;
+  logging::Info("a client has sent SHUTDOWN, shutting down");
+  Begin(save);
+}
+
+void OrderlyShutdown::Abort(const std::string& what) {
+  logging::Error("stopping: {}", what);
+  exit_code_ = 1;
+  Finish();
+}
+
+void OrderlyShutdown::Tick(uint64_t now_ms) {
+  now_ms_ = now_ms;
+  if (stage_ == Stage::kSaving) Save();
+  if (stage_ == Stage::kHandingOver) HandOver();
+  if (stage_ == Stage::kReplying) FinishReplies();
+}
+
+void OrderlyShutdown::Begin(bool save) {
+  if (!save) return BeginHandOver();
+  Enter(Stage::kSaving);
+  Save();
+}
+
+// Waits for a running save first, because that one may lack the latest writes.
+void OrderlyShutdown::Save() {
+  if (saving_ || saves_.status().running) return;  // The next tick tries again.
+  saving_ = true;
+  saves_.Start(0, [this](const std::string& error) {
+    saving_ = false;
+    if (error.empty()) return BeginHandOver();
+    if (error == Saves::kAlreadyRunning) return;
+    logging::Error("not shutting down: the checkpoint failed: {}", error);
+    Enter(Stage::kServing);
+    Notify(error);
+  });
+}
+
+void OrderlyShutdown::Notify(const std::string& error) {
+  for (const Done& done : std::exchange(waiters_, {})) done(error);
+}
+
+void OrderlyShutdown::BeginHandOver() {
+  TellServiceManager(settings_, "STOPPING=1");
+  Enter(Stage::kHandingOver);
+}
+
+// Runs on every tick, because a transfer may fail or a leadership may return.
+void OrderlyShutdown::HandOver() {
+  const auto leads_nothing = [waits = stage_ms() < kWaitForFittestMs](Shard& shard) {
+    return !shard.settings().cluster_enabled ||
+           !HandOverAll(shard.hosts(), *shard.state().topology, waits);
+  };
+  AskShards(leads_nothing, [this](bool all) {
+    if (all || stage_ms() >= kHandOverTimeoutMs) SyncLogs();
+  });
+}
+
+// Makes every acknowledged write durable, whatever appendfsync says.
+void OrderlyShutdown::SyncLogs() {
+  Enter(Stage::kSyncing);
+  auto missing = std::make_shared<size_t>(shards_.size());
+  shards_.OnAll([this, missing](Shard& shard) {
+    shard.ports().Close();
+    shard.log().writer().SyncNow([this, missing] {
+      shards_.On(0, [this, missing](Shard&) {
+        if (--*missing != 0) return;
+        Enter(Stage::kReplying);
+        Notify("");  // Otherwise the next stage would wait for their replies.
+        last_busy_ms_ = now_ms_;
+      });
+    });
+  });
+}
+
+void OrderlyShutdown::FinishReplies() {
+  const bool closes = settings_.cluster_enabled && stage_ms() >= kRedirectMs;
+  const auto is_done = [closes, busy_too = stage_ms() >= kBusyClientsMs](Shard& shard) {
+    return closes ? shard.clients().Dismiss(kSilentMs, busy_too) : !shard.clients().OweReplies();
+  };
+  AskShards(is_done, [this, closes](bool all) {
+    // Wait for a pause. A client cannot know the outcome of a command that meets a closed
+    // connection.
+    const uint64_t commands = shards_.Sum(&ShardStats::commands);
+    if (!all || commands != std::exchange(commands_before_, commands)) last_busy_ms_ = now_ms_;
+    const uint64_t quiet_ms = settings_.cluster_enabled ? kQuietMs : 0;
+    const bool quiet = all && (closes || now_ms_ - last_busy_ms_ >= quiet_ms);
+    if ((quiet || stage_ms() >= kLastRepliesTimeoutMs) && FinishHttp()) Finish();
+  });
+}
+
+// The HTTP port closes last, so that probes can follow the shutdown.
+bool OrderlyShutdown::FinishHttp() {
+  if (closing_http_since_ms_ == 0) closing_http_since_ms_ = now_ms_;
+  return close_http_() || now_ms_ >= closing_http_since_ms_ + kLastRepliesTimeoutMs;
+}
+
+void OrderlyShutdown::Finish() {
+  Enter(Stage::kDone);
+  shards_.OnAll([](Shard& shard) { shard.Stop(); });
+}
+
+// Does nothing while the previous question is unanswered.
+void OrderlyShutdown::AskShards(const std::function<bool(Shard&)>& is_done,
+                                std::function<void(bool all)> then) {
+  if (std::exchange(asking_shards_, true)) return;
+  shards_.Gather<bool>(0, is_done, [this, then = std::move(then)](const std::vector<bool>& done) {
+    asking_shards_ = false;
+    then(std::ranges::count(done, false) == 0);
+  });
+}
+
+void OrderlyShutdown::Enter(Stage stage) {
+  stage_ = stage;
+  stage_began_ms_ = now_ms_;
+}
+
+}  // namespace server
