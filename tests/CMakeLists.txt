@@ -47,7 +47,7 @@ loom_unit_test(partition SOURCES simulation/partition_*.cc PRECOMPILE server/par
                LINK loom_simulated loom_partition)
 loom_unit_test(cluster LINK loom_cluster)
 loom_unit_test(http LINK loom_http loom_discovery)
-loom_unit_test(io LINK loom_peer loom_test_tls)
+loom_unit_test(io LINK loom_io loom_test_tls)
 loom_unit_test(peer LINK loom_peer)
 loom_unit_test(client LINK loom_client)
 loom_unit_test(shard LINK loom_shard)

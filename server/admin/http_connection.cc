@@ -1,7 +1,5 @@
 #include "server/admin/http_connection.h"
 
-#include <sys/socket.h>
-
 #include <algorithm>
 #include <ctime>
 #include <utility>
@@ -9,33 +7,26 @@
 namespace server {
 namespace {
 
-// So much at a time, so that it shows whether the client takes it.
+// Output is written in chunks, so that the progress of a slow client is visible.
 constexpr size_t kWriteBytes = 256 << 10;
 
 }  // namespace
 
-HttpConnection::HttpConnection(Handle<uv_stream_t> stream, std::unique_ptr<TlsSession> session,
-                               const Client& client, const uv_buf_t& read_buffer,
-                               const Events& events, uint64_t now_ms)
-    : socket_(std::make_unique<Socket>(std::move(stream), std::move(session), *this)),
+HttpConnection::HttpConnection(EventLoop& loop, Stream stream, std::unique_ptr<TlsSession> session,
+                               const Client& client, const Events& events)
+    : loop_(loop),
+      socket_(std::make_unique<Socket>(std::move(stream), std::move(session), *this)),
       from_here_(client.from_here),
       events_(events),
-      conversation_(*this, {}, now_ms),
+      conversation_(*this, {}, loop.now_ms()),
       self_(std::make_shared<HttpConnection*>(this)),
-      read_buffer_(read_buffer),
-      address_(client.address),
-      now_ms_(now_ms) {}
+      address_(client.address) {}
 
 HttpConnection::~HttpConnection() { *self_ = nullptr; }
 
 bool HttpConnection::Start() {
-  Follow();
+  UpdateSocket();
   return reading_;
-}
-
-uint64_t HttpConnection::Now() {
-  if (socket_) now_ms_ = uv_now(socket_->stream()->loop);
-  return now_ms_;
 }
 
 void HttpConnection::Close() {
@@ -44,14 +35,14 @@ void HttpConnection::Close() {
 }
 
 void HttpConnection::OnReceived(std::string_view bytes) {
-  conversation_.Receive(bytes, Now());
+  conversation_.Receive(bytes, loop_.now_ms());
   events_.on_received();
   Pump();
 }
 
-void HttpConnection::OnEnded(int status) {
-  if (status != UV_EOF) return Close();
-  conversation_.OnEnd(Now());
+void HttpConnection::OnEnded(Socket::End end) {
+  if (end == Socket::End::kBroken) return Close();
+  conversation_.OnEnd(loop_.now_ms());
   Pump();
 }
 
@@ -66,7 +57,7 @@ void HttpConnection::OnRequest(http::Request request) {
     HttpConnection* connection = *self;
     if (connection == nullptr) return;
     connection->expected_bytes_ = 0;
-    connection->conversation_.Answer(response, connection->Now());
+    connection->conversation_.Answer(response, connection->loop_.now_ms());
     connection->Pump();
   });
 }
@@ -78,32 +69,29 @@ void HttpConnection::Tick(uint64_t now_ms) {
 }
 
 void HttpConnection::Abort(int status, const std::string& what) {
-  conversation_.Abort(status, what, Now());
+  conversation_.Abort(status, what, loop_.now_ms());
   Pump();
 }
 
 void HttpConnection::Leave(uint64_t idle_ms) {
   if (closed()) return;
   conversation_.BeLast();
-  if (!conversation_.idle() || Now() - conversation_.since_ms() < idle_ms) return;
-  // A loop that was kept waiting itself may not have read yet what came meanwhile.
-  int fd = -1;
-  char byte = 0;
-  uv_fileno(reinterpret_cast<uv_handle_t*>(socket_->stream()), &fd);
-  if (recv(fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) <= 0) Close();
+  if (!conversation_.idle() || loop_.now_ms() - conversation_.since_ms() < idle_ms) return;
+  // A delayed event loop may not have read the client's last bytes yet.
+  if (!socket_->HasUnreadInput()) Close();
 }
 
-// Sends what there is to send, and lets the conversation go on when it has left.
+// Sends the pending output, and then lets the conversation continue.
 void HttpConnection::Pump() {
   if (std::exchange(pumping_, true)) return;
   while (!closed() && !sending_) {
     if (sent_ == output_.size()) {
       sent_ = 0;
-      // What was sent goes first: a string that is assigned an empty one keeps its memory.
+      // Free the sent bytes first. Assigning an empty string would keep their memory.
       std::string().swap(output_);
       output_ = conversation_.TakeOutput();
       if (output_.empty()) {
-        conversation_.OnSent(Now());
+        conversation_.OnSent(loop_.now_ms());
         output_ = conversation_.TakeOutput();
       }
       if (output_.empty()) break;
@@ -111,31 +99,32 @@ void HttpConnection::Pump() {
     if (!Send()) Close();
   }
   pumping_ = false;
-  if (!closed()) Follow();
+  if (!closed()) UpdateSocket();
 }
 
 bool HttpConnection::Send() {
   const size_t size = std::min(output_.size() - sent_, kWriteBytes);
-  const int sent = socket_->TryWrite(std::string_view(output_).substr(sent_, size));
-  if (sent > 0) {
-    sent_ += static_cast<size_t>(sent);
-    conversation_.OnProgress(Now());
+  const std::optional<size_t> sent =
+      socket_->TryWrite(std::string_view(output_).substr(sent_, size));
+  if (!sent) return false;
+  if (*sent > 0) {
+    sent_ += *sent;
+    conversation_.OnProgress(loop_.now_ms());
     return true;
   }
-  if (sent != UV_EAGAIN) return false;
   sending_ = true;
-  const bool begun = socket_->Write(output_.substr(sent_, size), 0, [this](int status) {
+  const bool begun = socket_->Write(output_.substr(sent_, size), 0, [this](bool ok) {
     sending_ = false;
-    if (status != 0) return Close();
-    conversation_.OnProgress(Now());
+    if (!ok) return Close();
+    conversation_.OnProgress(loop_.now_ms());
     Pump();
   });
   sent_ += size;
   return begun;
 }
 
-// Does with the socket what the conversation has come to.
-void HttpConnection::Follow() {
+// Closes, shuts down or reads the socket, as the conversation requires.
+void HttpConnection::UpdateSocket() {
   if (conversation_.closed()) return Close();
   if (conversation_.wants_shutdown() && !std::exchange(shut_down_, true) && !socket_->Shutdown()) {
     return Close();
@@ -147,7 +136,7 @@ void HttpConnection::Follow() {
     socket_->StopReading();
     return;
   }
-  if (!socket_->Read(read_buffer_)) Close();
+  if (!socket_->Read(loop_.read_buffer())) Close();
 }
 
 }  // namespace server

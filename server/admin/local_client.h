@@ -1,6 +1,5 @@
-// A client of this node's own: speaks the Redis protocol to a connection of the home shard over a
-// socket pair, so that what it asks for goes the way of any client's commands, checks, limits and
-// waiting included. One command at a time.
+// An in-process client that speaks RESP to the home shard over a socket pair. Its commands pass the
+// same checks, limits and waits as any other client's. It runs one command at a time.
 #pragma once
 
 #include <functional>
@@ -10,40 +9,37 @@
 #include <vector>
 
 #include "server/http/reply_reader.h"
-#include "server/io/handle.h"
+#include "server/io/socket.h"
 
 namespace server {
 
 class Shard;
 
-class LocalClient {
+class LocalClient final : public Socket::User {
  public:
-  // Nothing: the connection was lost, and with it what became of the command.
+  // Gets nullopt if the connection was lost. The outcome of the command is then unknown.
   using Done = std::function<void(std::optional<http::Reply>)>;
 
-  // Null if it cannot be had: too many clients, or open files. On the shard's thread, which must
-  // outlive it. `address`: whom CLIENT LIST names.
+  // Returns null at the limit of clients or open files. Call it on the shard's thread. The shard
+  // must outlive the client. CLIENT LIST shows `address`.
   static std::unique_ptr<LocalClient> Connect(Shard& shard, const std::string& address);
-  ~LocalClient();
   LocalClient(const LocalClient&) = delete;
   LocalClient& operator=(const LocalClient&) = delete;
 
-  bool connected() const { return stream_ != nullptr; }
+  bool connected() const { return socket_ != nullptr; }
   bool busy() const { return done_ != nullptr; }
-  // While connected() and not busy(). `done` is called once, perhaps from within, and not once this
-  // is gone, which `done` may cause.
+  // Requires connected() and not busy(). Calls `done` once, possibly before returning, unless the
+  // client is destroyed first. `done` may destroy it.
   void Call(const std::vector<std::string>& command, Done done);
 
  private:
-  struct Sending;
-
-  explicit LocalClient(Shard& shard) : shard_(shard) {}
-  void OnRead(ssize_t size, const char* bytes);
-  void Lose();
+  LocalClient() = default;
+  void OnReceived(std::string_view bytes) override;
+  void OnEnded(Socket::End) override { Disconnect(); }
+  void Disconnect();
   void Finish(std::optional<http::Reply> reply);
 
-  Shard& shard_;
-  Handle<uv_pipe_t> stream_;
+  std::unique_ptr<Socket> socket_;
   http::ReplyReader reader_;
   Done done_;
 };

@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "discovery/dns_message.h"
-#include "server/peer/peer_link.h"
+#include "server/io/address.h"
 
 namespace server {
 namespace {
@@ -22,7 +22,7 @@ using discovery::SrvAnswer;
 
 constexpr int kClassInternet = 1;
 constexpr int kTypeSrv = 33;
-constexpr int kEdnsBytes = 1232;  // What passes everywhere in one packet: DNS Flag Day 2020.
+constexpr int kEdnsBytes = 1232;  // Avoids fragmentation: DNS Flag Day 2020.
 constexpr uint64_t kTimerMs = 50;
 constexpr size_t kAnswerAddressesMax = 1024;
 constexpr char kLate[] = "no answer in time";
@@ -63,9 +63,9 @@ struct DnsResolver::Ticket {
   std::string name;
 };
 
-DnsResolver::DnsResolver(uv_loop_t* loop, Options options)
-    : loop_(loop), options_(std::move(options)) {
-  ares_library_init(ARES_LIB_INIT_ALL);  // Counted.
+DnsResolver::DnsResolver(EventLoop& loop, Options options)
+    : loop_(loop.raw()), options_(std::move(options)) {
+  ares_library_init(ARES_LIB_INIT_ALL);  // Reference-counted.
   timer_ =
       MakeHandle<uv_timer_t>([this](uv_timer_t* raw) { return uv_timer_init(loop_, raw); }, this);
 }
@@ -78,13 +78,13 @@ DnsResolver::~DnsResolver() {
 void DnsResolver::AskSrv(const std::string& name, std::function<void(const SrvAnswer&)> done) {
   if (!Join(srv_, name, std::move(done))) return;
   ares_search(channel_, name.c_str(), kClassInternet, kTypeSrv, OnSrvReply,
-              new Ticket{*this, name});  // OnSrvReply, which is called exactly once, takes it back.
+              new Ticket{*this, name});  // OnSrvReply is called exactly once and frees it.
 }
 
 void DnsResolver::AskAddresses(const std::string& name,
                                std::function<void(const AddressAnswer&)> done) {
   if (!Join(addresses_, name, std::move(done))) return;
-  // Sorting by preference would open a socket for each; who dials tries them in turn.
+  // Sorting would open a socket for each address. Callers try them one by one anyway.
   ares_addrinfo_hints hints{};
   hints.ai_flags = ARES_AI_NOSORT;
   hints.ai_family = AF_UNSPEC;
@@ -93,12 +93,12 @@ void DnsResolver::AskAddresses(const std::string& name,
                    new Ticket{*this, name});
 }
 
-// True if c-ares is to be asked; else somebody has done so already, or it is answered.
+// Returns true if a query must be started, and false if one is in flight or `done` has been called.
 template <typename Answer>
 bool DnsResolver::Join(Questions<Answer>& questions, const std::string& name,
                        std::function<void(const Answer&)> done) {
   uv_update_time(loop_);
-  const uint64_t deadline_ms = uv_now(loop_) + options_.patience_ms;
+  const uint64_t deadline_ms = uv_now(loop_) + options_.total_timeout_ms;
   const auto known = questions.find(name);
   if (known != questions.end()) {
     known->second.waiters.push_back({deadline_ms, std::move(done)});
@@ -123,7 +123,7 @@ bool DnsResolver::Join(Questions<Answer>& questions, const std::string& name,
   return true;
 }
 
-// The channel, with the servers as they are configured now.
+// Creates the channel if there is none, with the currently configured servers.
 bool DnsResolver::Open(std::string& why) {
   if (channel_ != nullptr) return true;
   ares_options options{};
@@ -164,7 +164,8 @@ bool DnsResolver::Open(std::string& why) {
   return false;
 }
 
-// Since this was asked last: a machine may get other servers while it runs.
+// Returns whether system_file has changed since the last call. A running machine may get new
+// servers.
 bool DnsResolver::SystemChanged() {
   struct stat status {};
   const bool there = stat(options_.system_file.c_str(), &status) == 0;
@@ -189,7 +190,7 @@ void DnsResolver::OnSocket(int fd, bool readable, bool writable) {
     auto* resolver = static_cast<DnsResolver*>(raw->data);
     int raw_fd = ARES_SOCKET_BAD;
     if (uv_fileno(reinterpret_cast<uv_handle_t*>(raw), &raw_fd) != 0) return;
-    // An error is read off the socket like anything else.
+    // c-ares detects an error when it uses the socket.
     const bool reads = status < 0 || (events & UV_READABLE) != 0;
     const bool writes = status < 0 || (events & UV_WRITABLE) != 0;
     ares_process_fd(resolver->channel_, reads ? raw_fd : ARES_SOCKET_BAD,
@@ -200,14 +201,14 @@ void DnsResolver::OnSocket(int fd, bool readable, bool writable) {
 
 void DnsResolver::OnSrvReply(void* ticket, int status, int, unsigned char* bytes, int size) {
   const std::unique_ptr<Ticket> own(static_cast<Ticket*>(ticket));
-  if (IsEnding(status)) return;  // Nobody waits any more.
+  if (IsEnding(status)) return;  // No caller is waiting.
   SrvAnswer answer;
   if (status == ARES_SUCCESS) {
     answer = discovery::ReadSrvAnswer({bytes, static_cast<size_t>(size)});
   } else {
     answer = {.outcome = OutcomeOf(status), .why = ares_strerror(status)};
   }
-  Tell(own->resolver.srv_, own->name, answer);
+  Complete(own->resolver.srv_, own->name, answer);
 }
 
 void DnsResolver::OnAddressReply(void* ticket, int status, int, ares_addrinfo* found) {
@@ -215,20 +216,20 @@ void DnsResolver::OnAddressReply(void* ticket, int status, int, ares_addrinfo* f
   AddressAnswer answer{.outcome = OutcomeOf(status), .why = ares_strerror(status)};
   if (status == ARES_SUCCESS) answer = ReadAddresses(*found);
   if (found != nullptr) ares_freeaddrinfo(found);
-  if (!IsEnding(status)) Tell(own->resolver.addresses_, own->name, answer);
+  if (!IsEnding(status)) Complete(own->resolver.addresses_, own->name, answer);
 }
 
 template <typename Answer>
-void DnsResolver::Tell(Questions<Answer>& questions, const std::string& name,
-                       const Answer& answer) {
+void DnsResolver::Complete(Questions<Answer>& questions, const std::string& name,
+                           const Answer& answer) {
   const auto question = questions.find(name);
-  if (question == questions.end()) return;  // Nobody waits any more.
+  if (question == questions.end()) return;  // No caller is waiting.
   const auto waiters = std::move(question->second.waiters);
-  questions.erase(question);  // First: whoever is told may ask again.
+  questions.erase(question);  // Erase first, because a callback may ask again.
   for (const auto& waiter : waiters) waiter.done(answer);
 }
 
-// All who have waited until then.
+// Fails the callers whose deadline has passed. Returns whether there were any.
 template <typename Answer>
 bool DnsResolver::Fail(Questions<Answer>& questions, const std::string& why, uint64_t now_ms) {
   std::vector<typename Question<Answer>::Waiter> late;
@@ -247,20 +248,20 @@ bool DnsResolver::Fail(Questions<Answer>& questions, const std::string& why, uin
 }
 
 void DnsResolver::OnTimer() {
-  ares_process_fd(channel_, ARES_SOCKET_BAD, ARES_SOCKET_BAD);  // Tries again what timed out.
+  ares_process_fd(channel_, ARES_SOCKET_BAD, ARES_SOCKET_BAD);  // Retries queries that timed out.
   const uint64_t now_ms = uv_now(loop_);
   const bool late_srv = Fail(srv_, kLate, now_ms);
   const bool late_address = Fail(addresses_, kLate, now_ms);
-  // Here nothing of c-ares is on the stack.
-  if ((late_srv || late_address || in_flight() == 0) && SystemChanged()) StartAnew();
-  if (in_flight() == 0) uv_timer_stop(timer_.get());  // Last: there may be no channel any more.
+  // The channel can be replaced here, because no c-ares function is on the stack.
+  if ((late_srv || late_address || in_flight() == 0) && SystemChanged()) ResetChannel();
+  if (in_flight() == 0) uv_timer_stop(timer_.get());  // Must be last: the channel may be gone.
 }
 
-// c-ares reads the system's file once, so a changed one takes another channel.
-void DnsResolver::StartAnew() {
+// c-ares reads system_file only once, so a change needs a new channel.
+void DnsResolver::ResetChannel() {
   ares_destroy(std::exchange(channel_, nullptr));
-  // All questions first: whoever is told may ask again, for a name of either kind, and that is the
-  // new channel's to answer.
+  // Remove all questions first. A callback may start a lookup of either kind, which belongs to the
+  // new channel.
   auto srv = std::exchange(srv_, {});
   auto addresses = std::exchange(addresses_, {});
   Fail(srv, kChanged, UINT64_MAX);

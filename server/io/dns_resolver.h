@@ -2,7 +2,7 @@
 // server blocks no thread. Reads /etc/hosts and /etc/resolv.conf (servers, search domains, ndots).
 // Queries use EDNS and are repeated over TCP if the answer is truncated.
 //
-// On the loop's thread only, and gone before the loop is closed.
+// Use it only on the loop's thread, and destroy it before the loop.
 #pragma once
 
 #include <uv.h>
@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "discovery/resolver.h"
+#include "server/io/event_loop.h"
 #include "server/io/handle.h"
 
 struct ares_addrinfo;
@@ -25,18 +26,18 @@ namespace server {
 class DnsResolver final : public discovery::Resolver {
  public:
   struct Options {
-    std::vector<std::string> servers = {};         // "address:port"; empty: those of the system.
-    std::vector<std::string> domains = {};         // To search; empty: those of the system.
-    std::string system_file = "/etc/resolv.conf";  // Where the system's stand.
-    int timeout_ms = 500;         // Of the first try at a server; doubled for the next.
-    int tries = 2;                // At each server.
-    uint64_t patience_ms = 5000;  // For an answer, whatever goes on beneath.
+    std::vector<std::string> servers = {};         // "address:port"; empty: the system's.
+    std::vector<std::string> domains = {};         // Search domains; empty: the system's.
+    std::string system_file = "/etc/resolv.conf";  // Lists the system's servers and domains.
+    int timeout_ms = 500;                          // For the first try at a server; then doubled.
+    int tries = 2;                                 // Per server.
+    uint64_t total_timeout_ms = 5000;              // Covers all tries and servers.
   };
 
-  // Different names in flight; what is asked beyond fails at once.
+  // Limits the distinct names in flight. Further lookups fail at once.
   static constexpr size_t kQuestionsMax = 256;
 
-  DnsResolver(uv_loop_t* loop, Options options);
+  DnsResolver(EventLoop& loop, Options options);
   ~DnsResolver() override;
 
   void AskSrv(const std::string& name,
@@ -45,8 +46,8 @@ class DnsResolver final : public discovery::Resolver {
                     std::function<void(const discovery::AddressAnswer&)> done) override;
 
  private:
-  // One name that c-ares looks up, for all who have asked meanwhile. Those who are not told in time
-  // are told so; c-ares goes on, since a single question of its cannot be taken back.
+  // One c-ares lookup, shared by all callers that ask for the name meanwhile. A caller fails at its
+  // deadline. The lookup continues, because c-ares cannot cancel a single query.
   template <typename Answer>
   struct Question {
     struct Waiter {
@@ -57,13 +58,13 @@ class DnsResolver final : public discovery::Resolver {
   };
   template <typename Answer>
   using Questions = std::map<std::string, Question<Answer>>;
-  struct Ticket;  // What c-ares gives back with a reply.
+  struct Ticket;  // The context of a c-ares callback.
 
   template <typename Answer>
   bool Join(Questions<Answer>& questions, const std::string& name,
             std::function<void(const Answer&)> done);
   template <typename Answer>
-  static void Tell(Questions<Answer>& questions, const std::string& name, const Answer& answer);
+  static void Complete(Questions<Answer>& questions, const std::string& name, const Answer& answer);
   template <typename Answer>
   static bool Fail(Questions<Answer>& questions, const std::string& why, uint64_t now_ms);
 
@@ -73,13 +74,13 @@ class DnsResolver final : public discovery::Resolver {
   static void OnSrvReply(void* ticket, int status, int timeouts, unsigned char* bytes, int size);
   static void OnAddressReply(void* ticket, int status, int timeouts, ares_addrinfo* found);
   void OnTimer();
-  void StartAnew();
+  void ResetChannel();
   size_t in_flight() const { return srv_.size() + addresses_.size(); }
 
   uv_loop_t* const loop_;
   const Options options_;
-  ares_channeldata* channel_ = nullptr;  // Made for the first question.
-  int64_t system_version_ = 0;           // Of system_file, when channel_ was made.
+  ares_channeldata* channel_ = nullptr;  // Created for the first question.
+  int64_t system_version_ = 0;           // The mtime of system_file when channel_ was created.
   std::map<int, Handle<uv_poll_t>> polls_;
   Handle<uv_timer_t> timer_;
   Questions<discovery::SrvAnswer> srv_;

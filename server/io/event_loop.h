@@ -3,6 +3,7 @@
 
 #include <uv.h>
 
+#include <cstdint>
 #include <functional>
 #include <span>
 #include <vector>
@@ -23,6 +24,8 @@ class EventLoop {
   void Run(std::function<bool()> end_iteration);
   void Stop() { uv_stop(&loop_); }
 
+  // A monotonic time that is read once per iteration.
+  uint64_t now_ms() const { return uv_now(&loop_); }
   // All sockets of the loop read into this buffer.
   std::span<char> read_buffer() { return read_buffer_; }
   uv_loop_t* raw() { return &loop_; }  // For this folder only.

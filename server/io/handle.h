@@ -1,4 +1,4 @@
-// Owns a libuv handle: it lives until its close callback has run, and nobody else calls uv_close.
+// Owns a libuv handle, which lives until its close callback has run. No other code calls uv_close.
 #pragma once
 
 #include <uv.h>
@@ -16,7 +16,7 @@ struct HandleCloser {
   }
 };
 
-// An accepted stream is a TCP or a pipe handle underneath, and must be freed as what it is.
+// A stream is a TCP or a pipe handle, and must be freed as that type.
 template <>
 struct HandleCloser<uv_stream_t> {
   void operator()(uv_stream_t* handle) const {
@@ -30,13 +30,11 @@ struct HandleCloser<uv_stream_t> {
   }
 };
 
-// Holds only handles that were initialised: uv_*_init first, then MakeHandle's result is safe to
-// destroy.
+// Only an initialised handle can be closed, so create it with MakeHandle.
 template <typename T>
 using Handle = std::unique_ptr<T, HandleCloser<T>>;
 
-// uv_buf_init takes only 32 bits of a size. What is read into a buffer, or sent from it, stays its
-// owner's.
+// Replaces uv_buf_init, which truncates the size to 32 bits. The result does not own the bytes.
 inline uv_buf_t BufferOf(std::string_view bytes) {
   uv_buf_t buffer{};
   buffer.base = const_cast<char*>(bytes.data());

@@ -9,8 +9,8 @@
 
 namespace server {
 
-// The first probe follows after `seconds` of silence, and three more thirds of that later a client
-// that answers none of them is given up. False if the system refuses an option.
+// Sends the first probe after `seconds` of silence. The connection is closed after three unanswered
+// probes, which take `seconds` again. Returns false if the system refuses an option.
 inline bool KeepAlive(int socket, int seconds) {
   constexpr int kProbes = 3;
   constexpr int kSecondsMax = 32767;  // Linux refuses more.

@@ -17,13 +17,13 @@
 namespace server {
 namespace {
 
-// What cannot be had, as errno has it, and in words.
+// An errno value and its description.
 struct Failure {
   int code = 0;
   std::string what;
 };
 
-// A machine without IPv6 says it in one of these ways, and so does one that lacks the address.
+// Whether the error means that the machine lacks IPv6 or the address.
 bool IsMissing(int code) {
   return code == EADDRNOTAVAIL || code == EAFNOSUPPORT || code == EPROTONOSUPPORT;
 }
@@ -38,7 +38,7 @@ Addresses Resolve(const std::string& host, int port, Failure& failure) {
   addrinfo* found = nullptr;
   const char* name = host.c_str();
   if (host.empty() || host == "*") name = "0.0.0.0";
-  if (host == "::*") name = "::";  // As Redis writes "every IPv6 address".
+  if (host == "::*") name = "::";  // Redis's notation for all IPv6 addresses.
   const int result = getaddrinfo(name, std::to_string(port).c_str(), &hints, &found);
   if (result != 0) failure = {EINVAL, gai_strerror(result)};
   return {found, freeaddrinfo};
@@ -64,12 +64,11 @@ bool IsCovered(const std::vector<Addresses>& addresses, size_t index) {
   return false;
 }
 
-// Binds a socket without listening yet; -1: see `failure`.
+// Binds a socket without listening. On failure, returns -1 and sets `failure`.
 //
-// The kernel lets a socket without SO_REUSEPORT listen only where no other socket does, and then
-// lets no other one listen there. So the process's first socket gets the option when it listens,
-// and the sockets that share its port listen after it: of two processes that start at the same time
-// one is refused, whatever the order of their steps.
+// A socket without SO_REUSEPORT can listen only on a free port, and then excludes all others. The
+// process's first socket therefore gets the option after it listens, and its other sockets listen
+// later. If two processes start at the same time, one is always refused.
 int BoundSocket(const addrinfo& address, const Listener::Port& port, Failure& failure) {
   const int fd = socket(address.ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   const int on = 1;
@@ -89,7 +88,7 @@ int BoundSocket(const addrinfo& address, const Listener::Port& port, Failure& fa
   return -1;
 }
 
-// For the other sockets of this process that will listen on the same port.
+// Lets the other sockets of this process listen on the same port.
 int LetOthersShare(const uv_stream_t& listening) {
   const int on = 1;
   int fd = -1;
@@ -99,7 +98,7 @@ int LetOthersShare(const uv_stream_t& listening) {
   return shares ? 0 : uv_translate_sys_error(errno);
 }
 
-// Whether a process accepts connections there. What a killed one left behind refuses them.
+// Whether a process listens there. The socket file of a killed process refuses connections.
 bool IsServed(const sockaddr_un& address) {
   const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   if (fd < 0) return false;
@@ -121,7 +120,7 @@ int BoundPath(const std::string& path, int permissions, std::string& error) {
     error = "another process listens there";
     return -1;
   }
-  unlink(path.c_str());  // Left behind by a process that was killed, as Redis does.
+  unlink(path.c_str());  // Removes the file of a killed process, as Redis does.
   const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   if (fd >= 0 && bind(fd, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0) {
     if (permissions != 0) chmod(path.c_str(), static_cast<mode_t>(permissions));
@@ -132,9 +131,9 @@ int BoundPath(const std::string& path, int permissions, std::string& error) {
   return -1;
 }
 
-// One to accept into.
-Handle<uv_stream_t> MakeStream(const uv_stream_t& server) {
-  Handle<uv_stream_t> stream;
+// Creates an unconnected stream of the listener's type.
+Stream MakeStream(const uv_stream_t& server) {
+  Stream stream;
   if (server.type == UV_NAMED_PIPE) {
     auto pipe = MakeHandle<uv_pipe_t>(
         [&](uv_pipe_t* raw) { return uv_pipe_init(server.loop, raw, 0); }, nullptr);
@@ -149,7 +148,7 @@ Handle<uv_stream_t> MakeStream(const uv_stream_t& server) {
 
 }  // namespace
 
-// The file goes with its listener, unless another process has taken the name.
+// Removes the socket file on destruction, unless another process has taken the path.
 class Listener::SocketFile {
  public:
   explicit SocketFile(std::string path) : path_(std::move(path)), identity_(Identity()) {}
@@ -176,7 +175,7 @@ class Listener::SocketFile {
 Listener::Listener(OnAccept on_accept) : on_accept_(std::move(on_accept)) {}
 Listener::~Listener() = default;
 
-bool Listener::Bind(uv_loop_t* loop, const std::vector<std::string>& hosts, const Port& port,
+bool Listener::Bind(EventLoop& loop, const std::vector<std::string>& hosts, const Port& port,
                     const OnAccept& on_accept, std::vector<std::unique_ptr<Listener>>& listeners,
                     std::string& error) {
   const auto is_optional = [](const std::string& host) { return host.starts_with('-'); };
@@ -198,7 +197,7 @@ bool Listener::Bind(uv_loop_t* loop, const std::vector<std::string>& hosts, cons
       return false;
     }
     std::unique_ptr<Listener> listener(new Listener(on_accept));
-    auto tcp = MakeHandle<uv_tcp_t>([loop](uv_tcp_t* raw) { return uv_tcp_init(loop, raw); },
+    auto tcp = MakeHandle<uv_tcp_t>([&loop](uv_tcp_t* raw) { return uv_tcp_init(loop.raw(), raw); },
                                     listener.get());
     if (const int result = uv_tcp_open(tcp.get(), fd); result != 0) {
       close(fd);
@@ -211,16 +210,16 @@ bool Listener::Bind(uv_loop_t* loop, const std::vector<std::string>& hosts, cons
   return true;
 }
 
-std::unique_ptr<Listener> Listener::BindPath(uv_loop_t* loop, const std::string& path,
+std::unique_ptr<Listener> Listener::BindPath(EventLoop& loop, const std::string& path,
                                              int permissions, OnAccept on_accept,
                                              std::string& error) {
   const int fd = BoundPath(path, permissions, error);
   if (fd < 0) return nullptr;
   std::unique_ptr<Listener> listener(new Listener(std::move(on_accept)));
   listener->file_ = std::make_unique<SocketFile>(path);
-  auto pipe = MakeHandle<uv_pipe_t>([loop](uv_pipe_t* raw) { return uv_pipe_init(loop, raw, 0); },
-                                    listener.get());
-  // Not uv_pipe_bind, which removes the path at the end even if it is another process's by then.
+  auto pipe = MakeHandle<uv_pipe_t>(
+      [&loop](uv_pipe_t* raw) { return uv_pipe_init(loop.raw(), raw, 0); }, listener.get());
+  // uv_pipe_bind would remove the path on close, even if another process owned it by then.
   const int result = uv_pipe_open(pipe.get(), fd);
   if (result != 0) close(fd);
   listener->server_.reset(reinterpret_cast<uv_stream_t*>(pipe.release()));
@@ -262,7 +261,7 @@ void Listener::AcceptPending() {
   while (true) {
     const int accepted = accept4(fd, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (accepted < 0) return;
-    Handle<uv_stream_t> stream = MakeStream(*server_);
+    Stream stream = MakeStream(*server_);
     const int result = server_->type == UV_NAMED_PIPE
                            ? uv_pipe_open(reinterpret_cast<uv_pipe_t*>(stream.get()), accepted)
                            : uv_tcp_open(reinterpret_cast<uv_tcp_t*>(stream.get()), accepted);
@@ -277,7 +276,7 @@ void Listener::AcceptPending() {
 void Listener::OnConnection(uv_stream_t* server, int status) {
   auto* listener = static_cast<Listener*>(server->data);
   if (status != 0) return;
-  Handle<uv_stream_t> stream = MakeStream(*server);
+  Stream stream = MakeStream(*server);
   if (uv_accept(server, stream.get()) != 0) return;
   listener->on_accept_(std::move(stream));
 }

@@ -75,7 +75,7 @@ AllocatorMemory ReadAllocatorMemory() {
 }
 
 void PurgeAllocator() { malloc_trim(0); }
-void PurgeInBackground() {}  // The sanitizers' allocators and glibc's know no such thing.
+void PurgeInBackground() {}  // Not supported by glibc or the sanitizers.
 
 std::string DescribeAllocator() { return "Stats not supported for the current allocator"; }
 #endif

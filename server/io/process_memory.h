@@ -1,4 +1,4 @@
-// What this process has of the machine's memory.
+// The memory usage of this process.
 #pragma once
 
 #include <cstdint>
@@ -8,18 +8,18 @@
 namespace server {
 
 struct AllocatorMemory {
-  uint64_t allocated = 0;  // To the program.
-  uint64_t active = 0;     // The pages that hold some of that.
-  uint64_t resident = 0;   // Those, and others that it keeps for later.
+  uint64_t allocated = 0;  // In use by the program.
+  uint64_t active = 0;     // Pages that hold allocations.
+  uint64_t resident = 0;   // Active pages, and pages kept for reuse.
 };
 
 uint64_t ResidentBytes();
 AllocatorMemory ReadAllocatorMemory();
 std::string_view AllocatorName();
-void PurgeAllocator();  // Gives the system what is kept for later.
-// From now on that happens by itself some seconds after memory was freed, also when nothing is
-// allocated any more. Starts threads, which no fork takes along.
+void PurgeAllocator();  // Returns unused pages to the system.
+// Purges automatically a few seconds after memory is freed, even in an idle process. It starts
+// threads, which do not survive a fork.
 void PurgeInBackground();
-std::string DescribeAllocator();  // Its own report.
+std::string DescribeAllocator();  // Returns the allocator's own report.
 
 }  // namespace server

@@ -1,5 +1,4 @@
-// Where the system keeps this process among others: how soon it ends it when memory runs out, and
-// on which processors its threads run.
+// The OOM score of the process and the CPU affinity of its threads.
 #pragma once
 
 #include <pthread.h>
@@ -11,17 +10,17 @@
 
 namespace server {
 
-// oom-score-adj. On one thread.
+// Implements oom-score-adj. Not thread-safe.
 class OomScore {
  public:
-  // False (logged) if the system does not let us.
+  // Logs and returns false if the system refuses the change.
   bool Apply(const Settings& settings);
 
  private:
-  std::optional<int> before_;  // What it was before we changed it; nothing while it is that.
+  std::optional<int> before_;  // The original score, or nullopt while it is unchanged.
 };
 
-// `cpus` as the setting has them: see cpu_list.h. Empty changes nothing.
+// See cpu_list.h for the syntax of `cpus`. An empty list changes nothing.
 void PinThread(pthread_t thread, const std::string& cpus);
 
 }  // namespace server

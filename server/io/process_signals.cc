@@ -14,12 +14,12 @@
 namespace server {
 namespace {
 
-// Where a signal handler finds them: it gets no arguments of ours, and may not allocate memory.
+// These are global, because a signal handler gets no context and must not allocate.
 char pid_file[PATH_MAX] = "";  // Empty: none was written.
 volatile sig_atomic_t exit_status = EXIT_SUCCESS;
 
-// With _exit and not by the signal itself: the kernel lets no signal that a process leaves at its
-// default end the first process of a container.
+// Uses _exit instead of raising the signal again. The kernel does not apply a signal's default
+// action to the first process of a container.
 void End(int /*signal*/) {
   RemovePidFile();
   _exit(exit_status);

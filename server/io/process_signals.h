@@ -6,19 +6,18 @@
 
 namespace server {
 
-// For the whole life of the process: neither a closed terminal (SIGHUP), nor a closed connection
-// (SIGPIPE), nor a limit on file sizes (SIGXFSZ; the write fails instead) ends it.
+// Keeps the process alive after a closed terminal (SIGHUP), a closed connection (SIGPIPE) or an
+// exceeded file size limit (SIGXFSZ; the write fails instead).
 void IgnoreSignals();
 
-// While the process starts, SIGTERM and SIGINT end it at once, as Redis does while it loads. The
-// pid file goes with it.
+// For startup: SIGTERM and SIGINT remove the pid file and exit at once, as in Redis while it loads.
 void EndOnSignals();
 
-// Once the event loop has ended: SIGTERM changes nothing any more, and SIGINT ends the process at
-// once with a status that says that it was not shut down in order.
+// For the time after the event loop: SIGTERM is ignored, and SIGINT exits at once with a status
+// that reports an unclean shutdown.
 void InsistOnSignals();
 
-// Nothing happens without a path. A failure is logged, and the server goes on, as Redis does.
+// Does nothing if the path is empty. As in Redis, a failure is only logged.
 void WritePidFile(const std::string& path);
 void RemovePidFile();  // If this process has written one.
 

@@ -24,7 +24,7 @@ bool Send(std::string_view path, std::string_view state) {
     return false;
   }
   std::memcpy(address.sun_path, path.data(), path.size());
-  if (path.starts_with('@')) address.sun_path[0] = '\0';  // It has no place in the file system.
+  if (path.starts_with('@')) address.sun_path[0] = '\0';  // An abstract socket.
   const auto size = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + path.size());
   const int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
   if (fd < 0) return false;

@@ -1,5 +1,5 @@
-// What a service manager is told of this process: `supervised`, with systemd's protocol
-// (sd_notify(3), which says that it may be spoken without libsystemd).
+// Reports the state of the process to a service manager (setting `supervised`). It uses the
+// protocol of sd_notify(3), which may be implemented without libsystemd.
 #pragma once
 
 #include <string_view>
@@ -8,11 +8,11 @@
 
 namespace server {
 
-// Nobody has Upstart any more: it is not told. Somebody waits to hear of us; then the process must
-// stay the one that was started.
+// Whether a service manager waits for notifications. The process must not daemonize then. Upstart
+// is obsolete and is not notified.
 bool IsSupervised(const Settings& settings);
 
-// `state` is "READY=1" and the like, a line for each. Does nothing where nobody listens.
+// `state` has one assignment per line, such as "READY=1". Does nothing without a service manager.
 void TellServiceManager(const Settings& settings, std::string_view state);
 
 }  // namespace server

@@ -2,6 +2,7 @@
 
 #include <linux/sockios.h>
 #include <sys/ioctl.h>
+#include <sys/socket.h>
 
 #include <algorithm>
 #include <array>
@@ -13,7 +14,7 @@ namespace server {
 namespace {
 
 constexpr size_t kRecordBytes = 16 << 10;         // The most that one TLS record holds.
-constexpr size_t kEncryptAtOnceBytes = 64 << 10;  // Before it shows whether the socket takes it.
+constexpr size_t kEncryptAtOnceBytes = 64 << 10;  // Encrypted per write attempt.
 constexpr size_t kEncryptInOneGoBytes = 1 << 20;
 
 }  // namespace
@@ -24,11 +25,11 @@ struct Socket::Sending {
   uv_write_t request{};
   std::string bytes;
   size_t size = 0;
-  std::function<void(int status)> done;
+  OnWritten done;
   std::shared_ptr<Socket*> self;
 };
 
-Socket::Socket(Handle<uv_stream_t> stream, std::unique_ptr<TlsSession> session, User& user)
+Socket::Socket(Stream stream, std::unique_ptr<TlsSession> session, User& user)
     : stream_(std::move(stream)),
       session_(std::move(session)),
       user_(user),
@@ -39,15 +40,13 @@ Socket::Socket(Handle<uv_stream_t> stream, std::unique_ptr<TlsSession> session, 
 Socket::~Socket() {
   *self_ = nullptr;
   if (!session_ || !ready_ || encrypted_bytes_ != 0) return;
-  session_->SayClosed();
-  const std::string bytes = session_->TakeOutput();
-  const uv_buf_t buffer = BufferOf(bytes);
-  (void)uv_try_write(stream_.get(), &buffer, 1);
+  session_->SendCloseNotify();
+  (void)TryWriteRaw(session_->TakeOutput());
 }
 
-bool Socket::Read(const uv_buf_t& buffer) {
-  buffer_ = buffer;
-  if (session_ && !SendOutput()) return false;  // A client's first word.
+bool Socket::Read(std::span<char> buffer) {
+  buffer_ = BufferOf({buffer.data(), buffer.size()});
+  if (session_ && !SendOutput()) return false;  // Sends the ClientHello.
   const auto allocate = [](uv_handle_t* handle, size_t, uv_buf_t* into) {
     *into = static_cast<Socket*>(handle->data)->buffer_;
   };
@@ -56,20 +55,32 @@ bool Socket::Read(const uv_buf_t& buffer) {
 
 void Socket::StopReading() { uv_read_stop(stream_.get()); }
 
+void Socket::ReceiveNow(std::span<char> buffer) {
+  const ssize_t size = recv(file_descriptor(), buffer.data(), buffer.size(), MSG_DONTWAIT);
+  if (size > 0) Deliver({buffer.data(), static_cast<size_t>(size)});
+}
+
+bool Socket::HasUnreadInput() const {
+  char byte = 0;
+  return recv(file_descriptor(), &byte, 1, MSG_PEEK | MSG_DONTWAIT) > 0;
+}
+
 void Socket::OnRead(uv_stream_t* stream, ssize_t size, const uv_buf_t* buffer) {
   auto* socket = static_cast<Socket*>(stream->data);
   if (size == 0) return;
   if (size < 0) {
     uv_read_stop(stream);
-    return socket->user_.OnEnded(static_cast<int>(size));
+    return socket->user_.OnEnded(size == UV_EOF ? End::kEndOfInput : End::kBroken);
   }
-  socket->Take({buffer->base, static_cast<size_t>(size)});
+  socket->Deliver({buffer->base, static_cast<size_t>(size)});
 }
 
-void Socket::Take(std::string_view bytes) { session_ ? OnBytes(bytes) : user_.OnReceived(bytes); }
+void Socket::Deliver(std::string_view bytes) {
+  session_ ? Decrypt(bytes) : user_.OnReceived(bytes);
+}
 
-void Socket::OnBytes(std::string_view bytes) {
-  const auto self = self_;  // Whoever is told may destroy this.
+void Socket::Decrypt(std::string_view bytes) {
+  const auto self = self_;  // A callback may destroy this socket.
   session_->Feed(bytes);
   std::array<char, kRecordBytes> plain;
   while (true) {
@@ -85,16 +96,16 @@ void Socket::OnBytes(std::string_view bytes) {
         if (*self == nullptr) return;
         break;
       case TlsSession::Outcome::kNeedMore:
-        if (!SendOutput()) user_.OnEnded(UV_EPIPE);
+        if (!SendOutput()) user_.OnEnded(End::kBroken);
         return;
       case TlsSession::Outcome::kClosed:
         uv_read_stop(stream_.get());
-        return user_.OnEnded(UV_EOF);
+        return user_.OnEnded(End::kEndOfInput);
       case TlsSession::Outcome::kFailed:
-        (void)SendOutput();  // It says why.
+        (void)SendOutput();  // Sends the TLS alert.
         user_.OnTlsFailed(session_->error());
         uv_read_stop(stream_.get());
-        return user_.OnEnded(UV_EPROTO);
+        return user_.OnEnded(End::kBroken);
     }
   }
 }
@@ -104,36 +115,31 @@ void Socket::OnReady() {
   if (SendOutput()) EncryptWaiting();
 }
 
-// False if the connection is broken, which reading will find as well.
+// Returns false if the connection is broken. Reading detects that too.
 bool Socket::SendOutput(bool later) {
   std::string bytes = session_->TakeOutput();
   if (bytes.empty()) return true;
   size_t sent = 0;
   if (encrypted_bytes_ == 0 && !later) {
-    const uv_buf_t buffer = BufferOf(bytes);
-    const int result = uv_try_write(stream_.get(), &buffer, 1);
-    if (result < 0 && result != UV_EAGAIN) return false;
-    if (result > 0) sent = static_cast<size_t>(result);
+    const std::optional<size_t> taken = TryWriteRaw(bytes);
+    if (!taken) return false;
+    sent = *taken;
   }
   return sent == bytes.size() || Send(std::move(bytes), sent, /*done=*/nullptr);
 }
 
-int Socket::TryWrite(std::string_view bytes) {
-  if (!session_) {
-    const uv_buf_t buffer = BufferOf(bytes);
-    return uv_try_write(stream_.get(), &buffer, 1);
-  }
+std::optional<size_t> Socket::TryWriteEncrypted(std::string_view bytes) {
   bytes = bytes.substr(0, kEncryptInOneGoBytes);
   size_t taken = 0;
   while (ready_ && encrypted_bytes_ == 0 && taken < bytes.size()) {
     const std::string_view some = bytes.substr(taken, kEncryptAtOnceBytes);
-    if (!session_->Encrypt(some) || !SendOutput()) return UV_EPIPE;
+    if (!session_->Encrypt(some) || !SendOutput()) return std::nullopt;
     taken += some.size();
   }
-  return taken > 0 ? static_cast<int>(taken) : UV_EAGAIN;
+  return taken;
 }
 
-bool Socket::Write(std::string bytes, size_t begin, std::function<void(int status)> done) {
+bool Socket::Write(std::string bytes, size_t begin, OnWritten done) {
   if (!session_) return Send(std::move(bytes), begin, std::move(done));
   waiting_ = std::move(bytes);
   waiting_begin_ = begin;
@@ -142,12 +148,12 @@ bool Socket::Write(std::string bytes, size_t begin, std::function<void(int statu
   return true;
 }
 
-// A piece at a time: a large reply is not held twice.
+// Encrypts in chunks, so that a large reply is not held in memory twice.
 void Socket::EncryptWaiting() {
   if (!waiting_done_) return;
-  int status = 0;
+  bool ok = true;
   const size_t end = waiting_begin_ + kEncryptInOneGoBytes;
-  while (status == 0 && waiting_begin_ < waiting_.size()) {
+  while (ok && waiting_begin_ < waiting_.size()) {
     const std::string_view rest = std::string_view(waiting_).substr(waiting_begin_);
     if (waiting_begin_ >= end) {
       // A client that reads as fast as this encrypts must not keep others waiting: the rest follows
@@ -155,21 +161,21 @@ void Socket::EncryptWaiting() {
       const std::string_view some = rest.substr(0, kEncryptAtOnceBytes);
       waiting_begin_ += some.size();
       if (session_->Encrypt(some) && SendOutput(/*later=*/true)) return;
-      status = UV_EPIPE;
+      ok = false;
       break;
     }
-    const int taken = TryWrite(rest);
-    if (taken == UV_EAGAIN) return;
-    if (taken < 0) status = taken;
-    if (taken > 0) waiting_begin_ += static_cast<size_t>(taken);
+    const std::optional<size_t> taken = TryWriteEncrypted(rest);
+    ok = taken.has_value();
+    if (ok && *taken == 0) return;
+    waiting_begin_ += taken.value_or(0);
   }
-  if (status == 0 && encrypted_bytes_ != 0) return;
+  if (ok && encrypted_bytes_ != 0) return;
   std::string().swap(waiting_);  // An assignment would keep the memory of a large reply.
   waiting_begin_ = 0;
-  std::exchange(waiting_done_, nullptr)(status);
+  std::exchange(waiting_done_, nullptr)(ok);
 }
 
-bool Socket::Send(std::string bytes, size_t begin, std::function<void(int status)> done) {
+bool Socket::Send(std::string bytes, size_t begin, OnWritten done) {
   auto sending = std::make_unique<Sending>();
   sending->bytes = std::move(bytes);
   sending->size = sending->bytes.size() - begin;
@@ -182,31 +188,28 @@ bool Socket::Send(std::string bytes, size_t begin, std::function<void(int status
         const std::unique_ptr<Sending> own(static_cast<Sending*>(request->data));
         Socket* socket = *own->self;
         if (socket == nullptr) return;
-        if (!socket->session_) return own->done(status);
+        if (!socket->session_) return own->done(status == 0);
         socket->encrypted_bytes_ -= own->size;
         if (status == 0) return socket->EncryptWaiting();
-        if (socket->waiting_done_) std::exchange(socket->waiting_done_, nullptr)(status);
+        if (socket->waiting_done_) std::exchange(socket->waiting_done_, nullptr)(false);
       });
   if (result != 0) return false;
   if (session_) encrypted_bytes_ += sending->size;
-  sending.release();  // The callback takes it back: libuv calls it exactly once, also when the
-                      // stream is closed.
+  // The callback frees it. libuv calls it exactly once, even if the stream is closed.
+  sending.release();
   return true;
 }
 
 size_t Socket::unsent_bytes() const {
-  uv_os_fd_t file = -1;
   int in_kernel = 0;
-  if (uv_fileno(reinterpret_cast<const uv_handle_t*>(stream_.get()), &file) == 0) {
-    (void)ioctl(file, SIOCOUTQ, &in_kernel);
-  }
+  (void)ioctl(file_descriptor(), SIOCOUTQ, &in_kernel);
   return uv_stream_get_write_queue_size(stream_.get()) + (waiting_.size() - waiting_begin_) +
          static_cast<size_t>(in_kernel);
 }
 
 bool Socket::Shutdown() {
   if (session_ && ready_) {
-    session_->SayClosed();
+    session_->SendCloseNotify();
     if (!SendOutput()) return false;
   }
   auto request = std::make_unique<uv_shutdown_t>();

@@ -1,79 +1,94 @@
-// A connected stream of bytes, in plain or in TLS: its users do not see which. On its loop's
-// thread.
+// A connected byte stream that hides whether it uses TLS. Use it only on its loop's thread.
 #pragma once
 
 #include <functional>
 #include <memory>
+#include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
-#include "server/io/handle.h"
+#include "server/io/stream.h"
 #include "server/io/tls_session.h"
 
 namespace server {
 
 class Socket {
  public:
+  enum class End { kEndOfInput, kBroken };
+  using OnWritten = std::function<void(bool ok)>;
+
   class User {
    public:
     virtual ~User() = default;
-    // Any of these may destroy the socket.
+    // OnReceived and OnEnded may destroy the socket.
     virtual void OnReceived(std::string_view bytes) = 0;
-    // The other side sends no more (UV_EOF), or the connection is broken. Said once.
-    virtual void OnEnded(int status) = 0;
-    // Said before OnEnded, and destroys nothing. Strangers knock with anything: mostly it is no
-    // event for the log of a quiet server.
+    // Called once.
+    virtual void OnEnded(End end) = 0;
+    // Called before OnEnded, and must not destroy the socket. Port scanners cause most failures, so
+    // the default logs at debug level.
     virtual void OnTlsFailed(const std::string& why);
   };
 
-  // `session` null: plain.
-  Socket(Handle<uv_stream_t> stream, std::unique_ptr<TlsSession> session, User& user);
+  // `session` is null for a plain connection.
+  Socket(Stream stream, std::unique_ptr<TlsSession> session, User& user);
   ~Socket();
   Socket(const Socket&) = delete;
   Socket& operator=(const Socket&) = delete;
 
-  // Reads into this buffer, which several sockets of a loop may share. False if that is impossible.
-  bool Read(const uv_buf_t& buffer);
-  // What has come with the same read as other bytes is still handed over.
+  // Starts reading into `buffer`, which the sockets of a loop may share. Returns false on failure.
+  bool Read(std::span<char> buffer);
+  // Bytes that have already been read are still delivered.
   void StopReading();
-  // Hands over bytes that were read off the stream in another way.
-  void Take(std::string_view bytes);
+  // Reads once without the event loop and delivers the bytes. Only the loop reports a disconnect.
+  void ReceiveNow(std::span<char> buffer);
+  bool HasUnreadInput() const;
 
-  // As uv_try_write: how many bytes were taken, UV_EAGAIN if none can be now, or an error.
-  int TryWrite(std::string_view bytes);
-  // Sends the bytes from `begin` on, however long that takes; `done` gets libuv's status, and is
-  // dropped with the socket. False if that is impossible.
-  bool Write(std::string bytes, size_t begin, std::function<void(int status)> done);
-  // What the other side has not acknowledged yet: it changes as long as that takes anything.
+  // Returns how many bytes the socket accepted at once, or nullopt if the connection is broken.
+  std::optional<size_t> TryWrite(std::string_view bytes) {
+    return session_ ? TryWriteEncrypted(bytes) : TryWriteRaw(bytes);
+  }
+  // Sends the bytes from `begin` on, without a timeout. `done` is not called after the socket is
+  // destroyed. Returns false if the write cannot start.
+  bool Write(std::string bytes, size_t begin, OnWritten done);
+  // Counts the unacknowledged bytes. The result changes as long as the other side reads.
   size_t unsent_bytes() const;
-  // As uv_shutdown: what was written leaves, and then nothing more.
+  // Closes the sending direction after the pending writes.
   bool Shutdown();
 
-  uv_stream_t* stream() const { return stream_.get(); }
+  int file_descriptor() const { return FileDescriptorOf(stream_); }
   bool encrypted() const { return session_ != nullptr; }
 
  private:
   struct Sending;
 
   static void OnRead(uv_stream_t* stream, ssize_t size, const uv_buf_t* buffer);
-  void OnBytes(std::string_view bytes);
+  std::optional<size_t> TryWriteRaw(std::string_view bytes) {
+    const uv_buf_t buffer = BufferOf(bytes);
+    const int result = uv_try_write(stream_.get(), &buffer, 1);
+    if (result >= 0) return static_cast<size_t>(result);
+    if (result == UV_EAGAIN) return 0;
+    return std::nullopt;
+  }
+  std::optional<size_t> TryWriteEncrypted(std::string_view bytes);
+  void Deliver(std::string_view bytes);
+  void Decrypt(std::string_view bytes);
   void OnReady();
   bool SendOutput(bool later = false);
   void EncryptWaiting();
-  bool Send(std::string bytes, size_t begin, std::function<void(int status)> done);
+  bool Send(std::string bytes, size_t begin, OnWritten done);
 
-  Handle<uv_stream_t> stream_;
+  Stream stream_;
   std::unique_ptr<TlsSession> session_;
   User& user_;
   uv_buf_t buffer_{};
-  std::shared_ptr<Socket*> self_;  // Null inside once this is gone: libuv's callbacks ask it.
+  std::shared_ptr<Socket*> self_;  // Holds null after destruction, for late callbacks.
 
-  size_t encrypted_bytes_ = 0;  // With libuv.
-  // Of Write: what is to be encrypted when the handshake is done, and when what was encrypted
-  // before has left.
+  size_t encrypted_bytes_ = 0;  // Queued in libuv.
+  // Plaintext from Write. It waits for the handshake and for earlier ciphertext to be sent.
   std::string waiting_;
   size_t waiting_begin_ = 0;
-  std::function<void(int status)> waiting_done_;
+  OnWritten waiting_done_;
   bool ready_ = false;
 };
 

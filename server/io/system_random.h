@@ -1,4 +1,4 @@
-// Randomness from the system, for what must differ between nodes and between starts.
+// Randomness from the system, for values that must differ between nodes and between starts.
 #pragma once
 
 #include <sys/random.h>

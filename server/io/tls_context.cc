@@ -21,7 +21,7 @@ KeyPair ServerPair(const Settings& settings) {
   return {settings.tls_cert_file, settings.tls_key_file, settings.tls_key_file_pass};
 }
 
-// Without one of its own, a dialling node shows the same as a listening one.
+// Without a client certificate, a node dials with its server certificate.
 KeyPair ClientPair(const Settings& settings) {
   if (settings.tls_client_cert_file.empty()) return ServerPair(settings);
   return {settings.tls_client_cert_file, settings.tls_client_key_file,
@@ -51,7 +51,7 @@ bool LoadPair(SSL_CTX* context, const KeyPair& pair, std::string& error) {
       return static_cast<int>(text.size());
     });
   } else {
-    // Else OpenSSL would ask at the terminal.
+    // Otherwise OpenSSL would prompt on the terminal.
     SSL_CTX_set_default_passwd_cb(context, [](char*, int, int, void*) -> int { return -1; });
   }
   const bool loaded = SSL_CTX_use_certificate_chain_file(context, pair.certificate.c_str()) == 1 ||
@@ -94,16 +94,16 @@ bool SetProtocols(SSL_CTX* context, const Settings& settings, std::string& error
          Refuse("tls-ciphersuites", error);
 }
 
-// Who resumes a session is not asked for a certificate again: what counts is what was asked when it
-// began. So a session is good only where the same was asked. Its ticket is sealed with keys that
-// each SSL_CTX has for itself, and a change of tls-auth-clients makes another one.
+// A resumed session skips certificate verification, so it must be valid only under the rules that
+// created it. Each SSL_CTX encrypts tickets with its own keys, and a change of tls-auth-clients
+// creates a new SSL_CTX.
 void ResumeSessions(SSL_CTX* context, bool caches) {
   static constexpr unsigned char kClients[] = "loomcache clients";
   SSL_CTX_set_session_id_context(context, kClients, sizeof kClients - 1);
   SSL_CTX_set_session_cache_mode(context, caches ? SSL_SESS_CACHE_SERVER : SSL_SESS_CACHE_OFF);
 }
 
-// Links between nodes are few and last: each shows its certificate anew.
+// Peer links are few and long-lived, so each does a full handshake.
 void ResumeNoSessions(SSL_CTX* context) {
   static constexpr unsigned char kPeers[] = "loomcache peers";
   SSL_CTX_set_session_id_context(context, kPeers, sizeof kPeers - 1);

@@ -1,5 +1,5 @@
-// Certificates and rules of TLS, as the settings name them. Immutable once made: sessions that have
-// begun keep theirs when certificates are exchanged.
+// The TLS certificates and options from the settings. A context is immutable, so existing sessions
+// keep their certificates when the files are replaced.
 #pragma once
 
 #include <cstdint>
@@ -13,21 +13,20 @@ namespace server {
 
 class TlsContext {
  public:
-  // Whether anything of the node speaks TLS.
+  // Whether any port or link of the node uses TLS.
   static bool IsWanted(const Settings& settings);
-  // Reads the files. Null: `error` says which and why.
+  // Reads the files. On failure, returns null and puts the file and the reason in `error`.
   static std::shared_ptr<const TlsContext> Make(const Settings& settings, std::string& error);
 
   std::unique_ptr<TlsSession> AcceptClient() const;
-  // Between nodes both sides show a certificate that the other's authority has signed, whatever
-  // tls-auth-clients says, as on Redis's cluster bus.
+  // Nodes always verify each other's certificates, regardless of tls-auth-clients, as on Redis's
+  // cluster bus.
   std::unique_ptr<TlsSession> AcceptPeer() const;
   std::unique_ptr<TlsSession> DialPeer() const;
 
-  // When the first of our own certificates ends; Unix time.
+  // The earliest expiry of this node's certificates, in Unix time.
   int64_t expires_s() const { return expires_s_; }
-  // Of the files that were read, as they are on the disk now; changes when one of them is
-  // exchanged.
+  // Returns a value that changes when one of the configured files is replaced on disk.
   static std::string Fingerprint(const Settings& settings);
 
  private:
@@ -38,8 +37,8 @@ class TlsContext {
 
   TlsContext() = default;
 
-  Context clients_;  // Accepts them.
-  Context peers_;    // Accepts them; apart, so that no client's session is good for a node's.
+  Context clients_;  // Accepts clients.
+  Context peers_;    // Accepts peers. It is separate, so that it resumes no client's session.
   Context dials_;
   TlsSession::Verify verify_clients_ = TlsSession::Verify::kRequired;
   int64_t expires_s_ = INT64_MAX;

@@ -28,7 +28,7 @@ int Bounded(size_t size) { return static_cast<int>(std::min<size_t>(size, INT_MA
 
 }  // namespace
 
-// Of a record: type 20 to 23, then version 3.x.
+// A record starts with a type from 20 to 23 and version 3.x.
 bool LooksLikeTls(std::string_view first_bytes) {
   return first_bytes.size() >= 3 && first_bytes[0] >= 20 && first_bytes[0] <= 23 &&
          first_bytes[1] == 3 && first_bytes[2] <= 4;
@@ -39,8 +39,8 @@ void TlsSession::Free::operator()(ssl_st* ssl) const { SSL_free(ssl); }
 TlsSession::TlsSession(ssl_ctx_st& context, Role role, Verify verify) : ssl_(SSL_new(&context)) {
   BIO* in = BIO_new(BIO_s_mem());
   BIO* out = BIO_new(BIO_s_mem());
-  assert(ssl_ && in != nullptr && out != nullptr);  // Else there is no memory left.
-  BIO_set_mem_eof_return(in, -1);                   // An empty one is no end: more may come.
+  assert(ssl_ && in != nullptr && out != nullptr);  // Fails only when out of memory.
+  BIO_set_mem_eof_return(in, -1);                   // An empty buffer is not the end of input.
   SSL_set_bio(ssl_.get(), in, out);
   SSL_set_verify(ssl_.get(), ModeOf(verify), nullptr);
   if (role == Role::kServer) {
@@ -48,14 +48,14 @@ TlsSession::TlsSession(ssl_ctx_st& context, Role role, Verify verify) : ssl_(SSL
     return;
   }
   SSL_set_connect_state(ssl_.get());
-  (void)SSL_do_handshake(ssl_.get());  // The client speaks first.
+  (void)SSL_do_handshake(ssl_.get());  // Produces the ClientHello.
   ERR_clear_error();
 }
 
 TlsSession::~TlsSession() = default;
 
 void TlsSession::Feed(std::string_view bytes) {
-  if (!std::exchange(heard_, true)) speaks_tls_ = bytes.size() < 3 || LooksLikeTls(bytes);
+  if (!std::exchange(received_any_, true)) speaks_tls_ = bytes.size() < 3 || LooksLikeTls(bytes);
   (void)BIO_write(SSL_get_rbio(ssl_.get()), bytes.data(), Bounded(bytes.size()));
 }
 
@@ -81,7 +81,7 @@ TlsSession::Outcome TlsSession::Decrypt(char* out, size_t capacity, size_t& size
   return Outcome::kFailed;
 }
 
-// What OpenSSL says, and what of it is whose fault.
+// Describes an OpenSSL error and says which side caused it.
 std::string TlsSession::Explain(unsigned long code) const {
   if (!speaks_tls_) return "it does not speak TLS";
   const char* text = ERR_reason_error_string(code);
@@ -104,14 +104,14 @@ bool TlsSession::Encrypt(std::string_view bytes) {
     const int written = SSL_write(ssl_.get(), bytes.data(), Bounded(bytes.size()));
     if (written <= 0) {
       ERR_clear_error();
-      return false;  // Memory takes all that is given.
+      return false;  // A memory BIO never asks for a retry.
     }
     bytes.remove_prefix(static_cast<size_t>(written));
   }
   return true;
 }
 
-void TlsSession::SayClosed() {
+void TlsSession::SendCloseNotify() {
   (void)SSL_shutdown(ssl_.get());
   ERR_clear_error();
 }

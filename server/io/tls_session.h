@@ -1,5 +1,5 @@
-// One TLS connection without its socket: bytes in, bytes out. What OpenSSL does is behind this and
-// tls_context.h.
+// One TLS connection without its socket: bytes in, bytes out. This class and TlsContext wrap
+// OpenSSL.
 #pragma once
 
 #include <memory>
@@ -11,7 +11,7 @@ struct ssl_st;
 
 namespace server {
 
-// Whether a connection that begins so speaks TLS.
+// Whether the first bytes of a connection are a TLS record.
 bool LooksLikeTls(std::string_view first_bytes);
 
 class TlsSession {
@@ -19,21 +19,21 @@ class TlsSession {
   enum class Role { kServer, kClient };
   enum class Verify { kNo, kIfGiven, kRequired };  // The other side's certificate.
 
-  // `context` has the certificate, and whom to trust. The session keeps it.
+  // `context` holds the certificate and the trusted authorities. The session keeps it alive.
   TlsSession(ssl_ctx_st& context, Role role, Verify verify);
   ~TlsSession();
   TlsSession(const TlsSession&) = delete;
   TlsSession& operator=(const TlsSession&) = delete;
 
-  // What came from the socket; then Decrypt until it yields nothing, and TakeOutput.
+  // Takes bytes from the socket. Then call Decrypt until it yields nothing, and TakeOutput.
   void Feed(std::string_view bytes);
   enum class Outcome { kBytes, kNeedMore, kClosed, kFailed };
-  // `size` is set to how much of `out`, of `capacity` bytes, is filled.
+  // Sets `size` to the number of bytes written to `out`.
   Outcome Decrypt(char* out, size_t capacity, size_t& size);
-  // Once ready(). False: the connection has failed.
+  // Requires ready(). Returns false if the connection has failed.
   bool Encrypt(std::string_view bytes);
-  void SayClosed();
-  // What is to be sent, in order.
+  void SendCloseNotify();
+  // Returns the next bytes to send.
   std::string TakeOutput();
 
   bool ready() const;         // The handshake is done.
@@ -46,7 +46,7 @@ class TlsSession {
   std::string Explain(unsigned long code) const;
 
   std::unique_ptr<ssl_st, Free> ssl_;
-  bool heard_ = false;  // Anything from the other side.
+  bool received_any_ = false;  // Whether any bytes have been received.
   bool speaks_tls_ = true;
   std::string error_;
 };

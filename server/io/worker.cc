@@ -39,13 +39,12 @@ void Worker::Submit(std::function<void()> work) {
 }
 
 void Worker::Work(bool background) {
-  // A sync that a signal breaks off counts as failed: signals are for the loops.
+  // Leave signals to the event loops, because an interrupted sync counts as failed.
   sigset_t all;
   sigfillset(&all);
   pthread_sigmask(SIG_BLOCK, &all, nullptr);
   if (background) {
-    // Linux keeps a nice value for each thread. Best effort: without it the work is done all the
-    // same.
+    // Linux keeps a nice value for each thread. A failure to set it is harmless.
     (void)setpriority(PRIO_PROCESS, static_cast<id_t>(gettid()), kBackgroundNice);
   }
   std::unique_lock lock(mutex_);

@@ -13,13 +13,13 @@ namespace server {
 
 class Worker {
  public:
-  // A `background` thread gives way to others: it never costs the loops their turn on a busy
+  // A `background` thread has a lower priority, so that it does not delay the event loops on a busy
   // machine.
   explicit Worker(const std::string& thread_name, bool background = false);
   ~Worker();
   pthread_t native_handle() { return thread_.native_handle(); }
   void Submit(std::function<void()> work);  // Any thread.
-  // Finishes what was submitted and ends the thread; what is submitted later is dropped.
+  // Finishes the queued work and ends the thread. Work that is submitted later is dropped.
   void Stop();
 
  private:

@@ -1,7 +1,6 @@
 #include "server/shard/connection.h"
 
-#include <sys/socket.h>
-
+#include <optional>
 #include <string>
 
 namespace server {
@@ -26,9 +25,9 @@ void Connection::OnReceived(std::string_view bytes) {
   UpdateReading();
 }
 
-void Connection::OnEnded(int status) {
+void Connection::OnEnded(Socket::End end) {
   reading_ = false;
-  status == UV_EOF ? session_.OnInputEnded() : session_.Close();
+  end == Socket::End::kEndOfInput ? session_.OnInputEnded() : session_.Close();
 }
 
 void Connection::Flush() {
@@ -42,17 +41,15 @@ void Connection::Flush() {
 
 void Connection::Send() {
   const ClientSession::Output output = session_.Take();
-  const int sent = output.bytes.empty() ? 0 : socket_->TryWrite(output.bytes);
-  if (sent > 0) session_.OnSent(static_cast<size_t>(sent));
+  const std::optional<size_t> sent = output.bytes.empty() ? 0 : socket_->TryWrite(output.bytes);
+  if (sent && *sent > 0) session_.OnSent(*sent);
   if (output.close) return socket_.reset();
-  if (sent < 0 && sent != UV_EAGAIN) return session_.Close();
-  if (static_cast<size_t>(sent) == output.bytes.size()) return;
+  if (!sent) return session_.Close();
+  if (*sent == output.bytes.size()) return;
 
   size_t begin = 0;
   std::string rest = session_.TakeRest(begin);
-  const auto on_written = [this](int status) {
-    status == 0 ? session_.OnRestSent() : session_.Close();
-  };
+  const auto on_written = [this](bool ok) { ok ? session_.OnRestSent() : session_.Close(); };
   if (!socket_->Write(std::move(rest), begin, on_written)) session_.Close();
 }
 
@@ -62,19 +59,14 @@ void Connection::UpdateReading() {
     socket_->StopReading();
     reading_ = false;
   } else {
-    const std::span<char> buffer = loop_.events().read_buffer();
-    reading_ = socket_->Read(BufferOf({buffer.data(), buffer.size()}));
+    reading_ = socket_->Read(loop_.events().read_buffer());
   }
 }
 
 void Connection::ServeNow(std::span<char> buffer) {
   if (!socket_ || session_.running()) return;
   session_.Resume();
-  // The event loop will notice a disconnect later.
-  const ssize_t size =
-      reading_ ? recv(session_.origin.file_descriptor, buffer.data(), buffer.size(), MSG_DONTWAIT)
-               : 0;
-  if (size > 0) socket_->Take({buffer.data(), static_cast<size_t>(size)});
+  if (reading_) socket_->ReceiveNow(buffer);
   Flush();
   flush_scheduled_ = true;  // Resume has scheduled one, and the list must not grow with each call.
 }
@@ -87,9 +79,7 @@ void Connection::OnSecond() {
 void Connection::CloseIfSilent(int64_t silent_ms) {
   if (session_.owes_replies() || loop_.state().time.wall_ms - received_ms_ < silent_ms) return;
   // A delayed event loop may not have read the client's last bytes yet.
-  char byte = 0;
-  if (recv(session_.origin.file_descriptor, &byte, 1, MSG_PEEK | MSG_DONTWAIT) <= 0)
-    session_.Close();
+  if (!socket_->HasUnreadInput()) session_.Close();
 }
 
 }  // namespace server

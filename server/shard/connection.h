@@ -36,7 +36,7 @@ class Connection final : public Socket::User {
 
  private:
   void OnReceived(std::string_view bytes) override;
-  void OnEnded(int status) override;
+  void OnEnded(Socket::End end) override;
   void Send();
   void UpdateReading();
 

@@ -1,8 +1,7 @@
-// Asks one server elsewhere, once: dials it, sends commands and gathers their replies. On its
-// loop's thread.
+// A single-use client for MIGRATE. It dials another server, sends commands and collects the
+// replies. Use it only on its loop's thread.
 #pragma once
 
-#include <array>
 #include <functional>
 #include <memory>
 #include <string>
@@ -11,8 +10,9 @@
 #include "discovery/resolver.h"
 #include "server/commands/keys/foreign_call.h"
 #include "server/http/reply_reader.h"
-#include "server/io/handle.h"
+#include "server/io/dialler.h"
 #include "server/io/socket.h"
+#include "server/io/timer.h"
 
 namespace server {
 
@@ -20,42 +20,39 @@ class MigrationClient final : public Socket::User {
  public:
   using Done = std::function<void(ForeignOutcome)>;
 
-  // `session` null: without TLS.
-  MigrationClient(uv_loop_t* loop, std::unique_ptr<TlsSession> session, ForeignCall call);
+  // `session` is null for a plain connection.
+  MigrationClient(EventLoop& loop, discovery::Resolver& resolver,
+                  std::unique_ptr<TlsSession> session, ForeignCall call);
   ~MigrationClient() override;
 
-  // `done` is called once, perhaps from within, unless this is gone before, which `done` may cause.
-  void Start(discovery::Resolver& resolver, Done done);
+  // Calls `done` once, possibly before returning, unless the client is destroyed first. `done` may
+  // destroy it.
+  void Start(Done done);
 
  private:
   using Failure = ForeignOutcome::Failure;
-  struct Dial;
 
-  void OnResolved(const discovery::AddressAnswer& answer);
-  void Connect(const std::string& address);
-  void OnConnected(int status);
+  void OnDialled(Dialler::Outcome outcome, Stream stream);
   void SendSome();
   void OnReceived(std::string_view bytes) override;
-  void OnEnded(int status) override;
+  void OnEnded(Socket::End end) override;
   void OnReply(const http::Reply& reply);
-  void Patience();  // Time begins anew.
+  void RestartTimeout();
   void Finish(Failure failure);
 
-  uv_loop_t* loop_;
+  EventLoop& loop_;
   std::unique_ptr<TlsSession> session_;
   ForeignCall call_;
   Done done_;
   ForeignOutcome outcome_;
 
-  Handle<uv_timer_t> timer_;
-  Handle<uv_stream_t> dialled_;     // While it connects.
-  std::unique_ptr<Socket> socket_;  // Once it has.
-  std::shared_ptr<MigrationClient*>
-      self_;  // Null inside once this is gone: libuv's callbacks ask it.
-  std::array<char, 4096> read_buffer_;
+  Timer timeout_;
+  Dialler dialler_;
+  std::unique_ptr<Socket> socket_;          // Null until connected.
+  std::shared_ptr<MigrationClient*> self_;  // Holds null after destruction.
   http::ReplyReader reader_;
   size_t greeted_ = 0;  // Commands of the greeting that were answered.
-  size_t sent_ = 0;     // Of call_.commands.
+  size_t sent_ = 0;     // An index into call_.commands.
   bool sending_ = false;
 };
 

@@ -1,5 +1,4 @@
-// c-ares on a real loop against DNS servers that this test plays: over UDP and TCP, silent,
-// failing.
+// Runs c-ares on a real loop against fake DNS servers: UDP and TCP, silent and failing.
 #include "server/io/dns_resolver.h"
 
 #include <arpa/inet.h>
@@ -48,7 +47,7 @@ void AppendName(Bytes& to, const std::string& name) {
   to.push_back(0);
 }
 
-// Knows names; what it does not know is NXDOMAIN. On the loop of the test.
+// A DNS server on the test's loop. It answers NXDOMAIN for unknown names.
 class Server {
  public:
   static constexpr size_t kUdpBytesMax = 1232;
@@ -83,7 +82,7 @@ class Server {
   std::string address() const { return "127.0.0.1:" + std::to_string(port_); }
 
   bool silent = false;
-  unsigned code = 0;  // Answered to everything, unless 0.
+  unsigned code = 0;  // If not 0, the response code for every query.
   std::map<std::string, std::vector<SrvRecord>> srv;
   std::map<std::string, std::vector<std::string>> a;
   std::vector<std::string> asked;  // "udp name" or "tcp name".
@@ -184,14 +183,7 @@ class Server {
 class ResolverFixture {
  public:
   ResolverFixture() {
-    uv_loop_init(&loop_);
-    for (int i = 0; i < 2; ++i) servers_.push_back(std::make_unique<Server>(&loop_));
-  }
-  ~ResolverFixture() {
-    resolver_.reset();
-    servers_.clear();
-    uv_run(&loop_, UV_RUN_DEFAULT);
-    CHECK(uv_loop_close(&loop_) == 0);
+    for (int i = 0; i < 2; ++i) servers_.push_back(std::make_unique<Server>(loop_.raw()));
   }
 
   Server& server(size_t i = 0) { return *servers_[i]; }
@@ -199,12 +191,12 @@ class ResolverFixture {
     if (options.servers.empty()) {
       options.servers = {servers_[0]->address(), servers_[1]->address()};
     }
-    resolver_ = std::make_unique<DnsResolver>(&loop_, options);
+    resolver_ = std::make_unique<DnsResolver>(loop_, options);
   }
   bool RunUntil(const std::function<bool()>& condition) {
     const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(20);
     while (!condition() && std::chrono::steady_clock::now() < deadline) {
-      uv_run(&loop_, UV_RUN_ONCE);
+      uv_run(loop_.raw(), UV_RUN_ONCE);
     }
     return condition();
   }
@@ -222,7 +214,7 @@ class ResolverFixture {
   }
 
  protected:
-  uv_loop_t loop_{};
+  server::EventLoop loop_;
   std::vector<std::unique_ptr<Server>> servers_;
   std::unique_ptr<DnsResolver> resolver_;
 };
@@ -294,7 +286,7 @@ TEST_CASE_FIXTURE(ResolverFixture,
 }
 
 TEST_CASE_FIXTURE(ResolverFixture,
-                  "dns resolver: what is not there is told from what is not known") {
+                  "dns resolver: a missing name is distinguished from a failed lookup") {
   Make({.timeout_ms = 50});
   server().a["cache.test"] = {"10.0.0.1"};
   CHECK(Srv("_bus._tcp.nobody.test").outcome == Lookup::kNoSuchName);
@@ -310,8 +302,8 @@ TEST_CASE_FIXTURE(ResolverFixture,
 }
 
 TEST_CASE_FIXTURE(ResolverFixture,
-                  "dns resolver: all who ask for a name wait for one question, in bounded time") {
-  Make({.timeout_ms = 60'000, .patience_ms = 200});
+                  "dns resolver: callers share one query for a name, and each has a timeout") {
+  Make({.timeout_ms = 60'000, .total_timeout_ms = 200});
   for (Server* other : {&server(0), &server(1)}) other->silent = true;
   int failed = 0;
   for (int i = 0; i < 100; ++i) {
@@ -323,7 +315,7 @@ TEST_CASE_FIXTURE(ResolverFixture,
   CHECK(RunUntil([&] { return failed == 100; }));
   CHECK(server().asked.size() == 1);
 
-  // The question is still c-ares's: more names than it may have fail at once.
+  // The query is still in flight. Names beyond the limit fail at once.
   for (size_t i = 1; i < DnsResolver::kQuestionsMax; ++i) {
     resolver_->AskSrv("name-" + std::to_string(i) + ".test", [](const SrvAnswer&) {});
   }
@@ -342,7 +334,7 @@ TEST_CASE_FIXTURE(ResolverFixture, "dns resolver: /etc/hosts counts") {
 }
 
 TEST_CASE_FIXTURE(ResolverFixture,
-                  "dns resolver: who is told may ask again, and end while others wait") {
+                  "dns resolver: a callback may ask again, and destruction drops pending lookups") {
   Make({});
   server().srv["cache.test"] = {{"c-0.test", 1}};
   int told = 0;
@@ -364,7 +356,7 @@ class ChangingFixture : public ResolverFixture {
  public:
   ChangingFixture() {
     close(mkstemp(file_.data()));
-    Make({.system_file = file_, .patience_ms = 300});
+    Make({.system_file = file_, .total_timeout_ms = 300});
     for (const auto& each : servers_) {
       each->silent = true;
       each->a["cache.test"] = {"10.0.0.1"};
@@ -379,7 +371,7 @@ class ChangingFixture : public ResolverFixture {
   void Pass(uint64_t ms) {
     bool over = false;
     auto timer = MakeHandle<uv_timer_t>(
-        [this](uv_timer_t* raw) { return uv_timer_init(&loop_, raw); }, &over);
+        [this](uv_timer_t* raw) { return uv_timer_init(loop_.raw(), raw); }, &over);
     uv_timer_start(
         timer.get(), [](uv_timer_t* raw) { *static_cast<bool*>(raw->data) = true; }, ms, 0);
     REQUIRE(RunUntil([&] { return over; }));
@@ -392,8 +384,8 @@ class ChangingFixture : public ResolverFixture {
 }  // namespace
 
 TEST_CASE_FIXTURE(ChangingFixture,
-                  "dns resolver: who is told that the servers changed may ask the new ones") {
-  // The file is looked at when somebody has waited for too long; the other question is younger.
+                  "dns resolver: a caller can retry with the new servers after a change") {
+  // The file is checked when a caller times out. The other question is younger.
   std::vector<std::string> told;
   resolver_->AskAddresses("c-0.test", [&](const AddressAnswer&) { told.emplace_back("late"); });
   Pass(150);

@@ -7,7 +7,7 @@ namespace {
 
 TEST_CASE("buffers: a size above 4 GiB is kept") {
   const char byte = 0;
-  const std::string_view large(&byte, (size_t{5} << 30) + 1);  // Nobody looks at its bytes.
+  const std::string_view large(&byte, (size_t{5} << 30) + 1);  // Its bytes are never read.
   CHECK(BufferOf(large).len == (size_t{5} << 30) + 1);
 }
 

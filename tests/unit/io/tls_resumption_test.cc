@@ -1,4 +1,4 @@
-// Resumed TLS sessions skip certificates, so whom a port resumes decides whom it lets in.
+// A resumed TLS session skips certificate checks, so resumption is part of access control.
 #include <doctest/doctest.h>
 #include <openssl/ssl.h>
 
@@ -17,7 +17,7 @@ using server::TlsSession;
 using test_tls::Files;
 using test_tls::Load;
 
-// Somebody without a certificate, who keeps the session that a server gave him.
+// A client without a certificate that keeps its last session.
 class Stranger {
  public:
   explicit Stranger(int version) : context_(SSL_CTX_new(TLS_client_method())) {
@@ -25,7 +25,7 @@ class Stranger {
     SSL_CTX_set_max_proto_version(context_.get(), version);
   }
 
-  // Whether the server lets him in; `resumes`: he offers the session that he was given last.
+  // Returns whether the server accepts the client. With `resumes`, it offers its last session.
   bool EntersBy(TlsSession& server, bool resumes) {
     const std::unique_ptr<SSL, Free> ssl(SSL_new(context_.get()));
     BIO* in = BIO_new(BIO_s_mem());
@@ -49,7 +49,7 @@ class Stranger {
     }
     resumed_ = SSL_session_reused(ssl.get()) == 1;
     session_.reset(SSL_get1_session(ssl.get()));
-    // OpenSSL does not resume what was not closed in peace.
+    // OpenSSL resumes only sessions that were shut down cleanly.
     SSL_set_shutdown(ssl.get(), SSL_SENT_SHUTDOWN | SSL_RECEIVED_SHUTDOWN);
     return server.ready();
   }
@@ -83,7 +83,7 @@ TEST_CASE("tls: a session that a client was given opens no link between nodes") 
       CHECK_FALSE(stranger.EntersBy(*context->AcceptPeer(), /*resumes=*/false));
       REQUIRE(stranger.EntersBy(*context->AcceptClient(), /*resumes=*/false));
       CHECK_FALSE(stranger.EntersBy(*context->AcceptPeer(), /*resumes=*/true));
-      // It is worth something where it came from, else this would show nothing.
+      // Control: the session can be resumed where it was issued.
       REQUIRE(stranger.EntersBy(*context->AcceptClient(), /*resumes=*/true));
       CHECK(stranger.resumed());
     }

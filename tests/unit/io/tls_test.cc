@@ -21,7 +21,7 @@ using server::TlsSession;
 using test_tls::Files;
 using test_tls::Load;
 
-// What one side's output brings out of the other, bytes cut into pieces at random.
+// Feeds one side's output to the other in random chunks, and returns the result.
 std::string Carry(TlsSession& from, TlsSession& to, sim::Random& random,
                   TlsSession::Outcome& outcome) {
   std::string bytes = from.TakeOutput();
@@ -40,7 +40,7 @@ std::string Carry(TlsSession& from, TlsSession& to, sim::Random& random,
   return plain;
 }
 
-// True once both sides have shaken hands.
+// Returns true if both sides complete the handshake.
 bool ShakeHands(TlsSession& client, TlsSession& server, sim::Random& random) {
   auto outcome = TlsSession::Outcome::kNeedMore;
   for (int i = 0; i < 4; ++i) {
@@ -71,13 +71,13 @@ TEST_CASE("tls: what goes in on one side comes out on the other, however it is c
       REQUIRE(from.Encrypt(text));
       CHECK(Carry(from, to, random, outcome) == text);
     }
-    client->SayClosed();
+    client->SendCloseNotify();
     Carry(*client, *server, random, outcome);
     CHECK(outcome == TlsSession::Outcome::kClosed);
   }
 }
 
-TEST_CASE("tls: who is signed by another authority is refused, on either side") {
+TEST_CASE("tls: a certificate of another authority is refused, on either side") {
   const Files ours;
   const Files theirs;
   sim::Random random(1);
@@ -86,7 +86,7 @@ TEST_CASE("tls: who is signed by another authority is refused, on either side") 
   CHECK_FALSE(ShakeHands(*foreign->DialPeer(), *context->AcceptPeer(), random));
   CHECK_FALSE(ShakeHands(*context->DialPeer(), *foreign->AcceptPeer(), random));
   CHECK_FALSE(ShakeHands(*foreign->DialPeer(), *context->AcceptClient(), random));
-  // With tls-auth-clients no only the nodes among each other have to show who they are.
+  // With `tls-auth-clients no`, only peers need certificates.
   Settings open = ours.settings;
   open.tls_auth_clients = server::TlsAuthClients::kNo;
   Settings trusts_ours = theirs.settings;
@@ -96,7 +96,7 @@ TEST_CASE("tls: who is signed by another authority is refused, on either side") 
   CHECK_FALSE(ShakeHands(*guest->DialPeer(), *Load(open)->AcceptPeer(), random));
 }
 
-TEST_CASE("tls: whoever refuses says what is wrong, and who is refused hears it") {
+TEST_CASE("tls: both sides report the reason for a refusal") {
   const Files ours;
   const Files theirs;
   sim::Random random(1);
@@ -125,7 +125,7 @@ TEST_CASE("tls: whoever refuses says what is wrong, and who is refused hears it"
   CHECK(refusing.ends_with(": its extendedKeyUsage lacks clientAuth"));
 
   const auto server = context->AcceptPeer();
-  server->Feed(std::string("\x20\x03\0\0", 4) + std::string(800, 'x'));  // A frame of ours.
+  server->Feed(std::string("\x20\x03\0\0", 4) + std::string(800, 'x'));  // A peer frame.
   std::array<char, 100> buffer;
   size_t size = 0;
   CHECK(server->Decrypt(buffer.data(), buffer.size(), size) == TlsSession::Outcome::kFailed);
@@ -158,7 +158,7 @@ TEST_CASE("tls: noise ends the session and nothing else") {
   }
 }
 
-TEST_CASE("tls: what is wrong with the files is said") {
+TEST_CASE("tls: errors in the files are reported") {
   const Files files;
   std::string error;
   const auto fails = [&](auto change) {
@@ -183,7 +183,7 @@ TEST_CASE("tls: what is wrong with the files is said") {
   CHECK_FALSE(fails([](Settings& s) { s.tls_protocols = "TLSv1.2"; }));
 }
 
-TEST_CASE("tls: when certificates end is known, and that they were exchanged") {
+TEST_CASE("tls: the expiry and the replacement of certificates are detected") {
   const Files files;
   CHECK(std::abs(Load(files.settings)->expires_s() - std::time(nullptr) - 3600) < 60);
   const std::string before = TlsContext::Fingerprint(files.settings);
