@@ -8,7 +8,7 @@ namespace server {
 namespace {
 
 constexpr size_t kRowBytes = 4 + 2 + 2 + 8 + 8 + 8;
-constexpr uint8_t kThese = 0;
+constexpr uint8_t kListed = 0;
 constexpr uint8_t kAgain = 1;
 
 void PutRow(const HeartbeatRow& row, std::string& out) {
@@ -31,20 +31,32 @@ HeartbeatRow TakeRow(base::Reader& in) {
   return row;
 }
 
-auto PlaceOf(std::vector<HeartbeatRow>& rows, uint32_t partition) {
-  return std::lower_bound(
-      rows.begin(), rows.end(), partition,
-      [](const HeartbeatRow& row, uint32_t wanted) { return row.partition < wanted; });
+constexpr auto kByPartition = [](const HeartbeatRow& a, const HeartbeatRow& b) {
+  return a.partition < b.partition;
+};
+
+// Inserts the row, or replaces the previous row of its partition.
+void KeepIn(std::vector<HeartbeatRow>& rows, const HeartbeatRow& row) {
+  const auto at = std::lower_bound(rows.begin(), rows.end(), row, kByPartition);
+  if (at != rows.end() && at->partition == row.partition) {
+    *at = row;
+  } else {
+    rows.insert(at, row);
+  }
 }
 
-// The last row of a partition is the one that is kept.
-void KeepIn(std::vector<HeartbeatRow>& rows, const HeartbeatRow& row) {
-  const auto place = PlaceOf(rows, row.partition);
-  if (place != rows.end() && place->partition == row.partition) {
-    *place = row;
-  } else {
-    rows.insert(place, row);
+// Drops the rows at the ascending indexes `removed`, and advances the others by one round.
+void AdvanceRows(std::vector<HeartbeatRow>& rows, const std::vector<uint32_t>& removed) {
+  size_t dropped = 0;
+  for (size_t i = 0; i < rows.size(); ++i) {
+    if (dropped < removed.size() && removed[dropped] == i) {
+      ++dropped;
+      continue;
+    }
+    if (dropped != 0) rows[i - dropped] = rows[i];
+    ++rows[i - dropped].round;
   }
+  rows.resize(rows.size() - dropped);
 }
 
 HeartbeatRow Next(HeartbeatRow row) {
@@ -55,9 +67,10 @@ HeartbeatRow Next(HeartbeatRow row) {
 }  // namespace
 
 void HeartbeatWriter::Write(std::vector<HeartbeatRow>& rows, std::string& out) {
-  std::stable_sort(rows.begin(), rows.end(), [](const HeartbeatRow& a, const HeartbeatRow& b) {
-    return a.partition < b.partition;
-  });
+  // stable_sort allocates and moves rows even if they are in order.
+  if (!std::is_sorted(rows.begin(), rows.end(), kByPartition)) {
+    std::stable_sort(rows.begin(), rows.end(), kByPartition);
+  }
   // Both are sorted: walk them side by side.
   changed_.clear();
   missing_.clear();
@@ -67,7 +80,7 @@ void HeartbeatWriter::Write(std::vector<HeartbeatRow>& rows, std::string& out) {
     for (; at < kept_.size() && kept_[at].partition < row.partition; ++at) {
       missing_.push_back(static_cast<uint32_t>(at));
     }
-    // A partition that speaks twice in a turn is listed, each time.
+    // If a partition has several rows, all are listed.
     const bool twice = (i > 0 && rows[i - 1].partition == row.partition) ||
                        (i + 1 < rows.size() && rows[i + 1].partition == row.partition);
     const bool as_expected = !twice && at < kept_.size() && row == Next(kept_[at]);
@@ -78,7 +91,7 @@ void HeartbeatWriter::Write(std::vector<HeartbeatRow>& rows, std::string& out) {
 
   const size_t again_bytes = missing_.size() * 4 + changed_.size() * kRowBytes + 8;
   if (again_bytes >= rows.size() * kRowBytes) {
-    base::PutInteger(kThese, out);
+    base::PutInteger(kListed, out);
     for (const HeartbeatRow& row : rows) {
       PutRow(row, out);
       KeepIn(kept_, row);
@@ -86,9 +99,8 @@ void HeartbeatWriter::Write(std::vector<HeartbeatRow>& rows, std::string& out) {
   } else {
     base::PutInteger(kAgain, out);
     base::PutInteger(static_cast<uint32_t>(missing_.size()), out);
-    for (const uint32_t place : missing_) base::PutInteger(place, out);
-    for (size_t i = missing_.size(); i-- > 0;) kept_.erase(kept_.begin() + missing_[i]);
-    for (HeartbeatRow& row : kept_) ++row.round;
+    for (const uint32_t index : missing_) base::PutInteger(index, out);
+    AdvanceRows(kept_, missing_);
     for (const HeartbeatRow& row : changed_) {
       PutRow(row, out);
       KeepIn(kept_, row);
@@ -98,13 +110,12 @@ void HeartbeatWriter::Write(std::vector<HeartbeatRow>& rows, std::string& out) {
   rows.clear();
 }
 
-bool HeartbeatReader::Read(std::string_view payload,
-                           const std::function<void(const HeartbeatRow&)>& visit) {
+bool HeartbeatReader::Read(std::string_view payload, Visit visit) {
   if (payload.empty()) return false;
   const auto kind = static_cast<uint8_t>(payload[0]);
   payload.remove_prefix(1);
   if (kind == kAgain) return ReadAgain(payload, visit);
-  if (kind != kThese || payload.size() % kRowBytes != 0) return false;
+  if (kind != kListed || payload.size() % kRowBytes != 0) return false;
   base::Reader in(payload);
   while (in.rest() > 0) {
     const HeartbeatRow row = TakeRow(in);
@@ -114,35 +125,33 @@ bool HeartbeatReader::Read(std::string_view payload,
   return true;
 }
 
-bool HeartbeatReader::ReadAgain(std::string_view payload,
-                                const std::function<void(const HeartbeatRow&)>& visit) {
+bool HeartbeatReader::ReadAgain(std::string_view payload, Visit visit) {
   base::Reader in(payload);
   const auto removed = in.Take<uint32_t>();
   if (!in.ok() || removed > kept_.size() || in.rest() < size_t{removed} * 4) return false;
-  std::vector<uint32_t> places(removed);
-  for (uint32_t& place : places) place = in.Take<uint32_t>();
-  for (size_t i = places.size(); i-- > 0;) {
-    const bool ascends = i + 1 == places.size() || places[i] < places[i + 1];
-    if (!ascends || places[i] >= kept_.size()) return false;
-    kept_.erase(kept_.begin() + places[i]);
+  removed_.clear();
+  for (uint32_t i = 0; i < removed; ++i) {
+    const auto index = in.Take<uint32_t>();
+    if (index >= kept_.size() || (i > 0 && index <= removed_.back())) return false;
+    removed_.push_back(index);
   }
-  for (HeartbeatRow& row : kept_) ++row.round;
+  AdvanceRows(kept_, removed_);
   if (in.rest() < 4 || (in.rest() - 4) % kRowBytes != 0) return false;
-  std::vector<HeartbeatRow> several;  // A partition that speaks twice in a frame.
+  listed_.clear();
+  listed_partitions_.clear();
   while (in.rest() > 4) {
     const HeartbeatRow row = TakeRow(in);
     KeepIn(kept_, row);
-    several.push_back(row);
+    listed_.push_back(row);
+    listed_partitions_.push_back(row.partition);
   }
   if (in.Take<uint32_t>() != kept_.size()) return false;
-  // What is listed is said in its order; the rest once each.
-  read_ = kept_;
-  for (const HeartbeatRow& row : several) {
-    const auto place = PlaceOf(read_, row.partition);
-    if (place != read_.end() && place->partition == row.partition) read_.erase(place);
+  // Deliver the repeated rows, and then the listed rows in order. A partition may be listed twice.
+  std::ranges::sort(listed_partitions_);
+  for (const HeartbeatRow& row : kept_) {
+    if (!std::ranges::binary_search(listed_partitions_, row.partition)) visit(row);
   }
-  for (const HeartbeatRow& row : read_) visit(row);
-  for (const HeartbeatRow& row : several) visit(row);
+  for (const HeartbeatRow& row : listed_) visit(row);
   return true;
 }
 

@@ -1,11 +1,11 @@
-// Heartbeats, and their answers, of all groups between two nodes in one frame each. When nothing
-// has happened in a group its next row is known beforehand: the round after the last one. So both
-// ends of a connection keep the rows that were last sent, and a frame says only what is different:
+// Encodes the heartbeats of all groups between two nodes as one frame, and likewise the replies.
+// The next row of an idle group is predictable: only its round grows by one. Both ends of a
+// connection therefore keep the last rows, and a frame can list only the differences:
 //
-//   0 u8 | row*                                      these rows are to be kept
+//   0 u8 | row*                                      delivers and keeps these rows
 //   1 u8 | removed count u32 | removed row numbers u32* | row* | rows kept u32
-//        all rows that are kept come again, each with its next round, but those that were removed
-//        before; the rows listed replace or join them. The count tells whether both ends agree.
+//        repeats all kept rows, except the removed ones, with the next round. Listed rows replace
+//        or join them. The final count checks that both ends agree.
 //   row: partition u32 | from u16 | to u16 | term u64 | value u64 | round u64
 //
 // Idle traffic therefore grows with the number of nodes, not of partitions. A connection delivers
@@ -13,11 +13,11 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "base/function_ref.h"
 #include "server/partition/replica_id.h"
 
 namespace server {
@@ -34,30 +34,32 @@ struct HeartbeatRow {
 
 class HeartbeatWriter {
  public:
-  // Appends the payload of a frame that says these rows, and empties them.
+  // Appends the payload of a frame for `rows`, and clears `rows`.
   void Write(std::vector<HeartbeatRow>& rows, std::string& out);
   void Clear() { kept_.clear(); }
 
  private:
-  void Keep(const HeartbeatRow& row);
-
-  std::vector<HeartbeatRow> kept_;  // By partition, one each.
+  std::vector<HeartbeatRow> kept_;  // One row per partition, sorted.
   std::vector<HeartbeatRow> changed_;
-  std::vector<uint32_t> missing_;  // Places in kept_.
+  std::vector<uint32_t> missing_;  // Indexes into kept_.
 };
 
 class HeartbeatReader {
  public:
-  // Shows each row of the frame. False if it is malformed, or the two ends do not agree: the
-  // connection is to be closed.
-  [[nodiscard]] bool Read(std::string_view payload,
-                          const std::function<void(const HeartbeatRow&)>& visit);
+  using Visit = base::FunctionRef<void(const HeartbeatRow&)>;
+
+  // Visits each row of the frame. `visit` must not use this reader. Returns false if the frame is
+  // malformed or the two ends disagree. The connection must then be closed.
+  [[nodiscard]] bool Read(std::string_view payload, Visit visit);
 
  private:
-  bool ReadAgain(std::string_view payload, const std::function<void(const HeartbeatRow&)>& visit);
+  bool ReadAgain(std::string_view payload, Visit visit);
 
   std::vector<HeartbeatRow> kept_;
-  std::vector<HeartbeatRow> read_;
+  // These are members, so that their memory is reused.
+  std::vector<uint32_t> removed_;
+  std::vector<HeartbeatRow> listed_;
+  std::vector<uint32_t> listed_partitions_;
 };
 
 }  // namespace server

@@ -1,9 +1,8 @@
-// When a connection that a peer dialled has been silent for too long: whoever it is says its name
-// at once, and from then on several times a second that it is there. One that vanished without a
-// word (no FIN), or never meant to say anything, would be held for ever.
+// The idle timeout of an inbound link. A peer identifies itself at once and then announces itself
+// several times a second. Without a timeout, a connection that never sends, or whose peer vanished
+// without a FIN, would stay open forever.
 //
-// Times are milliseconds of a clock that stands still while this process does: what was said
-// meanwhile waits in the socket, and is read before anybody is given up.
+// Times come from a RunningClock, so a pause of this process does not close links.
 #pragma once
 
 #include <cstdint>
@@ -12,26 +11,26 @@ namespace server {
 
 class InboundTimeout {
  public:
-  static constexpr uint64_t kUntilNamedMs = 3000;
+  static constexpr uint64_t kUntilIdentifiedMs = 3000;
   static constexpr uint64_t kSilenceMs = 30'000;
 
   explicit InboundTimeout(uint64_t now_ms) : since_ms_(now_ms) {}
 
-  // Bytes have come. They prolong nothing for who has not said its name.
-  void Heard(uint64_t now_ms) {
-    if (named_) since_ms_ = now_ms;
+  // Received bytes extend the timeout only for an identified peer.
+  void OnReceived(uint64_t now_ms) {
+    if (identified_) since_ms_ = now_ms;
   }
-  void Named(uint64_t now_ms) {
-    named_ = true;
+  void OnIdentified(uint64_t now_ms) {
+    identified_ = true;
     since_ms_ = now_ms;
   }
   bool IsOver(uint64_t now_ms) const {
-    return now_ms - since_ms_ > (named_ ? kSilenceMs : kUntilNamedMs);
+    return now_ms - since_ms_ > (identified_ ? kSilenceMs : kUntilIdentifiedMs);
   }
 
  private:
   uint64_t since_ms_;
-  bool named_ = false;
+  bool identified_ = false;
 };
 
 }  // namespace server

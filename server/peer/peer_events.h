@@ -1,7 +1,8 @@
-// What the links of a shard report, to that shard and to the node.
+// The interfaces through which a shard's links report to the shard and to the node.
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 
@@ -50,12 +51,14 @@ class PeerInbox {
                              std::string_view payload) = 0;
 };
 
-// What the links learn about other nodes. The node implements it, and every shard calls it.
+// Receives information about other nodes. The node implements it, and every shard calls it.
 class PeerObserver {
  public:
   virtual ~PeerObserver() = default;
-  // Received on a link that was dialled from the address `from`.
-  virtual void OnAnnouncement(const Announcement& announcement, const std::string& from) = 0;
+  // `from` is the sender's address. The announcement is shared, so that it can cross threads
+  // without a copy. A link passes the same object until the announcement changes.
+  virtual void OnAnnouncement(const std::shared_ptr<const Announcement>& announcement,
+                              const std::string& from) = 0;
   virtual void OnReached(const Announcement& announcement, const std::string& host) = 0;
   // A node of another cluster was refused.
   virtual void OnForeignNode(const Announcement& announcement, const std::string& host) = 0;

@@ -1,160 +1,139 @@
-// One outgoing link: dials its endpoint until it is up, again when it breaks, and sends what a turn
-// has gathered.
+// One outgoing link. It dials its endpoint until it is up, redials when it breaks, and sends the
+// frames that an event loop iteration has queued.
 #pragma once
 
-#include <array>
-#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
-#include "discovery/backoff.h"
 #include "discovery/endpoint.h"
-#include "discovery/resolver.h"
 #include "raft/frame.h"
-#include "server/cluster/announcement.h"
-#include "server/io/handle.h"
+#include "server/io/dialler.h"
 #include "server/io/socket.h"
+#include "server/peer/dial_schedule.h"
 #include "server/peer/heartbeat_rows.h"
+#include "server/peer/local_identity.h"
 #include "server/peer/peer_socket.h"
 #include "server/peer/send_queue.h"
 
 namespace server {
 
-// The address without the port, as text.
-std::string HostText(const sockaddr* address);
-
-// False if the text is no IPv4 or IPv6 address.
-bool ReadAddress(const std::string& text, uint16_t port, sockaddr_storage& address);
-
-bool IsAddress(const std::string& text);  // And not a name.
-
 class PeerLink final : public Socket::User {
  public:
-  // Not needed: the peer is this node itself, or one that is reached already. Who is dialled by a
-  // name may be somebody else before long.
+  // kNotNeeded: the peer is this node, or another link reaches it. The link still dials again
+  // later, because its name may then resolve to another node.
   enum class Verdict { kAccept, kRefuse, kNotNeeded };
-  struct Events {
-    // The peer has said who it is. What is not accepted is closed, and dialled again later.
-    std::function<Verdict(PeerLink& link, const Announcement& announcement)> on_up;
-    // An established link broke; `refused`: and the peer's port is closed now, so its process is
-    // gone.
-    std::function<void(PeerLink& link)> on_down;
-    // After that, or when a dial has failed.
-    std::function<void(PeerLink& link)> on_failed;
-    std::function<void(PeerLink& link)> on_refused;
-    // Why a connection did not come to be, or broke: for the log. May be empty.
-    std::function<void(PeerLink& link, const std::string& why)> on_tls_failed = nullptr;
+
+  class Owner {
+   public:
+    virtual ~Owner() = default;
+    virtual std::unique_ptr<TlsSession> MakeTlsSession() = 0;  // Null without TLS.
+    // The peer has identified itself. A link that is not accepted closes and dials again later.
+    virtual Verdict OnLinkUp(PeerLink& link, const Announcement& announcement) = 0;
+    virtual void OnLinkDown(PeerLink& link) = 0;  // An established link is about to close.
+    // Follows OnLinkDown and every failed dial.
+    virtual void OnLinkFailed(PeerLink& link, bool port_closed) = 0;
+    virtual void OnTlsFailed(PeerLink& link, const std::string& why) = 0;
   };
 
-  // `dial_session` makes the TLS session of a connection; null: there is no TLS.
-  using DialSession = std::function<std::unique_ptr<TlsSession>()>;
-  PeerLink(uv_loop_t* loop, discovery::Resolver& resolver, discovery::Endpoint endpoint,
-           Events events, DialSession dial_session = nullptr);
-  ~PeerLink() override;
+  struct Context {
+    EventLoop& loop;
+    discovery::Resolver& resolver;
+    const LocalIdentity& identity;
+    Owner& owner;
+    bool& flush_needed;  // The link sets it when it has frames to send or sent bytes to count.
+  };
+
+  // See Dialler::Target for `source`.
+  PeerLink(const Context& context, discovery::Endpoint endpoint, std::string source);
 
   const discovery::Endpoint& endpoint() const { return endpoint_; }
-  raft::NodeId node() const { return node_; }  // kNobody while it is not up.
+  const std::string& host() const { return dialler_.address(); }
   bool up() const { return node_ != raft::kNobody; }
-  // Whom it reached last; kNobody before the first time.
-  raft::NodeId last_node() const { return last_node_; }
-  // The first frame of each connection; `number` tells it from others.
-  void set_greeting(std::string frame, uint64_t number) {
-    greeting_ = std::move(frame);
-    greeting_number_ = number;
+  raft::NodeId node() const { return node_; }            // kNobody while the link is down.
+  raft::NodeId last_node() const { return last_node_; }  // kNobody if it has never been up.
+  uint32_t features() const { return features_; }        // The peer's, while the link is up.
+  bool tried() const { return schedule_.tried(); }  // A dial has failed or the link has broken.
+  // See Peers::idle.
+  bool idle() const {
+    return up() ? silent_ms_ == 0 : !socket_ && !dialler_.busy() && schedule_.waits_long();
   }
-  // From where it dials addresses of the same family, if this machine has it; empty: as the system
-  // chooses.
-  void set_source(std::string address) { source_ = std::move(address); }
-  // The number of the greeting that the peer was sent last on this connection.
-  uint64_t said() const { return said_; }
-  void set_said(uint64_t number) { said_ = number; }
-  uint32_t features() const { return features_; }    // Of the peer, while it is up.
-  const std::string& host() const { return host_; }  // The address that was dialled last.
-  // For how long no byte has been acknowledged, though some were on their way, when WatchSilence
-  // looked last.
-  uint64_t silent_ms() const { return silent_ms_; }
-  void WatchSilence(uint64_t now_ms);
-  bool IsDrained() const;  // The peer's kernel has all that was sent.
-  // Frames were sent on this connection that must not be overtaken: see Peers::OrderedLinkTo.
-  bool carries_ordered = false;
-  bool tried() const { return tried_; }       // A dial has ended, however it ended.
-  void Close() { Break(/*refused=*/false); }  // To be dialled again.
-  void DialSoon() { redial_at_ms_ = 0; }      // If it is down: with the next tick.
 
-  // The queue that Flush sends. Null while the link is down or its backlog is at the limit, which
-  // bounds the memory spent on a dead peer. The caller then drops the frame, and Raft resends it.
-  SendQueue* Queue();
-  std::string* Buffer() {  // For small frames, which leave first.
-    SendQueue* queue = Queue();
-    return queue != nullptr ? &queue->urgent() : nullptr;
-  }
-  void Flush();
-  // What the socket takes at once, in the middle of a turn; if the link is broken, Flush will see.
-  void TryFlush();
   void Tick(uint64_t monotonic_ms);
+  void Close() { Break(DialSchedule::Retry::kBackoff); }  // The link dials again.
+  void DialSoon() { schedule_.DialSoon(); }               // At the next tick, if it is down.
 
-  // For CLUSTER LINKS.
-  int64_t created_ms = 0;  // Unix time at which it came up.
-  uint64_t messages_sent = 0;
-  uint64_t bytes_sent = 0;  // Until they are taken to be counted.
+  // Updates silent_ms(): how long bytes have been in flight without any acknowledgement.
+  void WatchSilence(uint64_t now_ms);
+  uint64_t silent_ms() const { return silent_ms_; }
+  bool IsDrained() const;  // The peer's kernel has acknowledged every byte.
+
+  // False while the link is down or its backlog is at the limit, which bounds the memory spent on
+  // a dead peer. The caller then drops the frame, and Raft resends it.
+  bool writable() const { return up() && queued_bytes() <= kQueuedBytesMax; }
   size_t queued_bytes() const { return queue_.bytes() + sending_bytes_; }
+  // These three require writable().
+  SendQueue& Queue() {
+    context_.flush_needed = true;
+    return queue_;
+  }
+  void AddHeartbeat(const HeartbeatRow& row, bool is_reply) {
+    context_.flush_needed = true;
+    (is_reply ? heartbeat_replies_ : heartbeats_).rows.push_back(row);
+  }
+  void QueueAnnouncement();
+  // Queues the added heartbeats as one frame, and the replies as another.
+  void QueueHeartbeats();
 
-  // Heartbeats and answers of a turn, gathered for one frame each.
+  void Flush();
+  // Sends the urgent bytes that the socket accepts at once. It leaves errors to Flush and calls no
+  // callback, so it is safe during a command.
+  void TryFlush();
+  uint64_t TakeBytesSent() { return std::exchange(bytes_sent_, 0); }
+
+  // This connection has carried frames that must not be overtaken. See spare_links.h.
+  bool carries_ordered = false;
+  // For CLUSTER LINKS.
+  int64_t created_ms = 0;  // The Unix time at which it came up.
+  uint64_t messages_sent = 0;
+
+ private:
+  static constexpr size_t kQueuedBytesMax = 64 << 20;
+
   struct Heartbeats {
     std::vector<HeartbeatRow> rows;
     HeartbeatWriter writer;
   };
-  Heartbeats heartbeats;
-  Heartbeats heartbeat_replies;
 
- private:
-  struct Dial;
-  void Resolve();
-  void OnResolved(const discovery::AddressAnswer& answer);
-  void Connect(const sockaddr* address);
-  void OnConnected(int status);
+  void OnDialled(Dialler::Outcome outcome, Stream stream);
   void OnReceived(std::string_view bytes) override;
-  void OnEnded(int status) override;
-  void OnTlsFailed(const std::string& why) override;
+  void OnEnded(Socket::End) override { Close(); }
+  void OnTlsFailed(const std::string& why) override { context_.owner.OnTlsFailed(*this, why); }
   void SendLater(std::string_view bytes);
-  void Break(bool refused);
+  void Break(DialSchedule::Retry retry, bool port_closed = false);
 
-  uv_loop_t* loop_;
-  discovery::Resolver& resolver_;
+  const Context context_;
   const discovery::Endpoint endpoint_;
-  std::string source_;
-  Events events_;
-  std::string greeting_;
-  uint64_t greeting_number_ = 0;
-  uint64_t said_ = 0;
-  uint32_t features_ = 0;
-  static constexpr unsigned kReadBytes = 4096;
-
-  const DialSession dial_session_;
-  Handle<uv_stream_t> dialled_;     // While it connects.
-  std::unique_ptr<Socket> socket_;  // Once it has.
-  std::array<char, kReadBytes> read_buffer_;
-  std::shared_ptr<PeerLink*> self_;  // Null inside once this is gone: callbacks of libuv ask it.
+  const std::string source_;
+  Dialler dialler_;
+  DialSchedule schedule_;
+  std::unique_ptr<Socket> socket_;  // Null until connected.
   std::unique_ptr<raft::FrameReader> reader_;
-  std::string host_;
   raft::NodeId node_ = raft::kNobody;
   raft::NodeId last_node_ = raft::kNobody;
-  bool dialling_ = false;
-  bool tried_ = false;
-  uint64_t generation_ = 0;  // Of the connection: late callbacks of an earlier one are ignored.
-  uint64_t dials_ = 0;       // Of the addresses that a name has, each is tried in its turn.
+  uint32_t features_ = 0;
   AckWatch ack_watch_;
   uint64_t silent_ms_ = 0;
+
+  uint64_t announced_version_ = 0;  // The last one sent on this connection.
+  Heartbeats heartbeats_;
+  Heartbeats heartbeat_replies_;
   SendQueue queue_;
-  std::string writing_;  // Kept for its memory.
+  std::string writing_;  // A member, so that its memory is reused.
   size_t sending_bytes_ = 0;
-  uint64_t now_ms_ = 0;
-  uint64_t redial_at_ms_ = 0;
-  uint64_t dial_age_ms_ = 0;  // While it connects.
-  uint64_t pause_ms_ = 0;     // Before the next dial, if the backoff is not to decide.
-  discovery::Backoff backoff_;
+  uint64_t bytes_sent_ = 0;
 };
 
 }  // namespace server

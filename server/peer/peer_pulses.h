@@ -1,5 +1,5 @@
-// When each peer was heard last, on whatever shard: written by those that read the peers' links,
-// read by the home shard, where the failure detectors are.
+// The time at which any shard last heard each peer. The shards that read the links write it. The
+// failure detectors on the home shard read it.
 #pragma once
 
 #include <atomic>
@@ -12,12 +12,12 @@
 
 namespace server {
 
-// Any thread. The lock is taken once for each connection and each tick, not for a heartbeat.
+// Thread-safe. The lock is taken once per connection and per tick, not per heartbeat.
 class PeerPulses {
  public:
   class Pulse {
    public:
-    // The latest of all shards' counts.
+    // Keeps the latest time of all shards.
     void Beat(uint64_t monotonic_ms) {
       uint64_t seen = at_ms_.load(std::memory_order_relaxed);
       while (seen < monotonic_ms &&
@@ -34,7 +34,7 @@ class PeerPulses {
     const std::lock_guard lock(mutex_);
     std::shared_ptr<Watched>& watched = pulses_[node];
     if (!watched) watched = std::make_shared<Watched>();
-    // Of strangers that are too many nobody asks.
+    // A node beyond the limit gets a pulse that is never read.
     const std::shared_ptr<Pulse> pulse(watched, &watched->pulse);
     if (pulses_.size() > kPulsesMax) pulses_.erase(node);
     return pulse;
@@ -44,7 +44,8 @@ class PeerPulses {
     pulses_.erase(node);
   }
 
-  // Calls `visit(node, monotonic_ms)` for each peer that was heard since the last call. One thread.
+  // Calls `visit(node, monotonic_ms)` for each peer heard since the last call. Only one thread may
+  // call this.
   template <typename Visit>
   void ForEachBeat(Visit&& visit) {
     const std::lock_guard lock(mutex_);

@@ -18,11 +18,11 @@ constexpr int kUnsentBytesMax = 128 << 10;
 // TCP's own minimum of 200 ms is most of an election timeout. Delayed acknowledgements take 40 ms.
 constexpr int kRetransmitMinUs = 50'000;
 constexpr int kRetransmitMaxMs = 1000;
-// The C library's headers lack the names of these two (since Linux 6.15) ...
+// The C library's headers lack these two options of Linux 6.15.
 constexpr int kTcpRtoMaxMs = 44;
 constexpr int kTcpRtoMinUs = 45;
 
-// ... and what the kernel says behind its tcp_info, since Linux 4.1.
+// The C library's tcp_info lacks these fields of Linux 4.1.
 struct LongTcpInfo {
   tcp_info usual;
   uint64_t pacing_rate;
@@ -39,10 +39,10 @@ void SetTcpOption(int file, int option, int value) {
 
 void SetPeerOptions(int file) {
   SetTcpOption(file, TCP_USER_TIMEOUT, kUserTimeoutMs);
-  SetTcpOption(file, TCP_NOTSENT_LOWAT,
-               kUnsentBytesMax);  // What the kernel holds cannot be overtaken.
-  SetTcpOption(file, TCP_THIN_LINEAR_TIMEOUTS,
-               1);  // Little traffic: no exponential backoff at first.
+  // Urgent frames cannot overtake bytes that the kernel already holds.
+  SetTcpOption(file, TCP_NOTSENT_LOWAT, kUnsentBytesMax);
+  // With little traffic, the first retransmissions do not back off exponentially.
+  SetTcpOption(file, TCP_THIN_LINEAR_TIMEOUTS, 1);
   SetTcpOption(file, kTcpRtoMinUs, kRetransmitMinUs);
   SetTcpOption(file, kTcpRtoMaxMs, kRetransmitMaxMs);
 }
@@ -61,9 +61,9 @@ uint64_t AckWatch::SilentMs(int file, uint64_t now_ms) {
   }
   if (since_ms_ == 0) return 0;
   const uint64_t silent_ms = now_ms - since_ms_;
-  const uint64_t far_ms =
-      2 * uint64_t{info.usual.tcpi_rtt} / 1000;  // It takes so long in any case.
-  return silent_ms > far_ms ? silent_ms - far_ms : 0;
+  // Two round trips are a normal wait.
+  const uint64_t normal_ms = 2 * uint64_t{info.usual.tcpi_rtt} / 1000;
+  return silent_ms > normal_ms ? silent_ms - normal_ms : 0;
 }
 
 size_t UnacknowledgedBytes(int file) {

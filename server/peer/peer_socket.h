@@ -1,4 +1,4 @@
-// What connections between nodes ask of TCP, and how it fares with them.
+// TCP options and TCP statistics for peer links.
 #pragma once
 
 #include <cstddef>
@@ -6,21 +6,20 @@
 
 namespace server {
 
-// For both ends. Options that the kernel does not know are left out.
+// Both ends call this. Options that the kernel lacks are skipped.
 void SetPeerOptions(int file);
 
-// Finds out that a connection says nothing, though it has something to say. After lost packets or a
-// cut, TCP waits longer before each retransmission, for seconds in the end, also if the network has
-// been well again for long.
+// Detects a stalled connection. After packet loss or a network partition, TCP backs off for up to
+// seconds between retransmissions, even if the network has long recovered.
 class AckWatch {
  public:
-  // To be called several times within the time that matters. For how long no byte has been
-  // acknowledged while some were on their way; 0: all is well.
+  // Returns how long bytes have been in flight without any acknowledgement, or 0. The result is
+  // only as precise as the interval between calls.
   uint64_t SilentMs(int file, uint64_t now_ms);
 
  private:
   uint64_t acked_bytes_ = 0;
-  uint64_t since_ms_ = 0;  // 0: nothing was on its way.
+  uint64_t since_ms_ = 0;  // 0 if no bytes were in flight.
 };
 
 // Bytes that the peer's kernel has not acknowledged, sent or not.

@@ -8,7 +8,7 @@
 namespace server {
 namespace {
 
-constexpr size_t kSentPrefixBytesMax = 1 << 20;  // Of what has left, more is not kept for long.
+constexpr size_t kSentPrefixBytesMax = 1 << 20;  // More sent bytes than this are freed soon.
 
 }  // namespace
 
@@ -19,7 +19,7 @@ std::string& SendQueue::BeginBulk(const raft::FrameHeader& header) {
 }
 
 void SendQueue::EndBulk() {
-  if (bulk_.size() - frame_begin_ > 2 * kPieceBytes) return CutIntoParts();
+  if (bulk_.size() - frame_begin_ > 2 * kChunkBytes) return CutIntoParts();
   raft::EndFrame(frame_begin_, bulk_);
   bulk_ends_.push_back(bulk_.size());
 }
@@ -31,8 +31,8 @@ void SendQueue::CutIntoParts() {
   bulk_.resize(frame_begin_);
   raft::FrameHeader header = header_;
   header.kind = static_cast<uint8_t>(PeerFrame::kPart);
-  for (size_t at = 0; at < payload.size(); at += kPieceBytes) {
-    const size_t size = std::min(kPieceBytes, payload.size() - at);
+  for (size_t at = 0; at < payload.size(); at += kChunkBytes) {
+    const size_t size = std::min(kChunkBytes, payload.size() - at);
     const size_t begin = raft::BeginFrame(header, bulk_);
     bulk_.push_back(static_cast<char>(header_.kind));
     bulk_.push_back(at + size == payload.size() ? 1 : 0);
@@ -49,7 +49,7 @@ bool SendQueue::Take(std::string& out) {
 
   size_t end = bulk_ends_.front();
   bulk_ends_.pop_front();
-  while (!bulk_ends_.empty() && bulk_ends_.front() - bulk_begin_ <= kPieceBytes) {
+  while (!bulk_ends_.empty() && bulk_ends_.front() - bulk_begin_ <= kChunkBytes) {
     end = bulk_ends_.front();
     bulk_ends_.pop_front();
   }
@@ -59,8 +59,8 @@ bool SendQueue::Take(std::string& out) {
   return true;
 }
 
-// A link that is the bottleneck of a long catch-up never runs empty, so what waits is moved to the
-// front from time to time: when less waits than has left, which moves each byte once on average.
+// During a long catch-up the queue may never empty, so the unsent bytes are moved to the front when
+// they are fewer than the sent ones. That moves each byte once on average.
 void SendQueue::DropSent() {
   if (bulk_ends_.empty()) {
     bulk_.clear();

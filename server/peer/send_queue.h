@@ -2,7 +2,7 @@
 // then entries and snapshots, in chunks. A heartbeat overtakes everything not yet handed to the
 // socket, so that a large entry cannot delay it and cause an election.
 //
-// A frame too large for one piece travels as parts (PeerFrame::kPart), each a frame of its own:
+// A frame too large for one chunk is sent as several frames of kind PeerFrame::kPart:
 //   kind u8 of the whole | last u8 (0 or 1) | bytes
 // The parts of a frame follow each other, with nothing but urgent frames between.
 #pragma once
@@ -19,21 +19,21 @@ namespace server {
 
 class SendQueue {
  public:
-  static constexpr size_t kPieceBytes = 64 << 10;
+  static constexpr size_t kChunkBytes = 64 << 10;
 
   // Whole frames are appended here.
   std::string& urgent() { return urgent_; }
 
-  // The same for what is large: append the payload in between.
+  // Queues a bulk frame. Append its payload between the two calls.
   std::string& BeginBulk(const raft::FrameHeader& header);
   void EndBulk();
 
-  // Takes out what is to be written next: all that is urgent, and bulk up to about kPieceBytes,
-  // ending with a whole frame. False if nothing waits. `out` is replaced.
+  // Replaces `out` with the next bytes to write: all urgent frames, and whole bulk frames up to
+  // about kChunkBytes. Returns false if the queue is empty.
   bool Take(std::string& out);
 
   size_t bytes() const { return urgent_.size() + bulk_.size() - bulk_begin_; }
-  // What the queue holds for them, in bytes: not much more, however long it is never empty.
+  // The allocated bytes. They stay proportional to bytes() even if the queue never empties.
   size_t memory() const { return urgent_.capacity() + bulk_.capacity(); }
   void Clear();
 
@@ -43,20 +43,20 @@ class SendQueue {
 
   std::string urgent_;
   std::string bulk_;
-  size_t bulk_begin_ = 0;         // What comes before has left.
-  std::deque<size_t> bulk_ends_;  // Of the frames in bulk_, as places in it.
-  raft::FrameHeader header_;      // Of the frame that is being appended.
+  size_t bulk_begin_ = 0;         // Earlier bytes have been sent.
+  std::deque<size_t> bulk_ends_;  // The end offset of each frame in bulk_.
+  raft::FrameHeader header_;      // Belongs to the frame being appended.
   size_t frame_begin_ = 0;
 };
 
-// Puts the parts of frames together again; one for each connection.
+// Reassembles frames from their parts. Each connection has one.
 class PartJoiner {
  public:
-  // What a whole frame may hold at most.
+  // The limit applies to a reassembled frame.
   explicit PartJoiner(size_t payload_bytes_max) : payload_bytes_max_(payload_bytes_max) {}
 
-  // The payload and kind of the frame that this part completes; nullopt if more are to come.
-  // Valid until the next call. What is malformed turns it bad.
+  // Returns the frame that this part completes, or nullopt. The frame is valid until the next call.
+  // A malformed part sets bad().
   std::optional<raft::FrameReader::Frame> Add(const raft::FrameReader::Frame& part);
   bool bad() const { return bad_; }
 

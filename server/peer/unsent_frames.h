@@ -1,7 +1,7 @@
-// Frames for peers that no link reaches yet, or only one that is far behind: kept until there is a
-// link with room. Only for what its receiver waits for and nobody repeats: replies to forwarded
-// calls, and pieces of snapshots and their acknowledgements. A node that has just been started
-// reaches the others before all of them reach it, so the first replies to it find no link.
+// Keeps frames until their peer has a writable link. It is only for frames that the receiver awaits
+// and that are never resent: replies to forwarded calls, snapshot chunks and their
+// acknowledgements. A newly started node reaches its peers before they reach it, so the first
+// replies to it find no link.
 #pragma once
 
 #include <cstdint>
@@ -17,15 +17,15 @@ namespace server {
 
 class UnsentFrames {
  public:
-  static constexpr size_t kBytesMax = 64 << 20;  // Beyond it, what comes is dropped.
-  static constexpr uint64_t kKeptMs = 10'000;    // By then its receiver has given up.
+  static constexpr size_t kBytesMax = 64 << 20;  // Further frames are dropped.
+  static constexpr uint64_t kKeptMs = 10'000;    // The receiver has timed out by then.
 
-  // Puts a frame on its way. False: there is still no link with room.
+  // Queues a frame. Returns false if there is still no writable link.
   using Send = std::function<bool(raft::NodeId to, const raft::FrameHeader& header,
                                   const std::string& payload)>;
 
   void Keep(raft::NodeId to, const raft::FrameHeader& header, std::string payload, uint64_t now_ms);
-  // The oldest first, until `send` refuses one; to each peer.
+  // Sends each peer's frames in order, until `send` refuses one.
   void SendAll(const Send& send, uint64_t now_ms);
 
   bool empty() const { return frames_.empty(); }

@@ -33,9 +33,9 @@ void Sort(Rows& rows) {
 struct Link {
   HeartbeatWriter writer;
   HeartbeatReader reader;
-  size_t bytes = 0;  // Of the last frame.
+  size_t bytes = 0;  // The size of the last frame.
 
-  // What comes out at the other end.
+  // Returns the rows that the reader decodes.
   Rows Pass(Rows rows) {
     std::string frame;
     writer.Write(rows, frame);
@@ -64,7 +64,7 @@ TEST_CASE("heartbeat rows: one busy partition among quiet ones costs its own row
   next[500].value += 7;
   CHECK(link.Pass(next) == next);
   CHECK(link.bytes < 64);
-  // And one that speaks between the others' turns.
+  // One partition sends between the rounds of the others.
   const Rows alone = {{.partition = 500, .from = 1, .to = 2, .term = 3, .value = 9, .round = 600}};
   CHECK(link.Pass(alone) == alone);
   CHECK(link.bytes < 64);
@@ -74,7 +74,7 @@ TEST_CASE("heartbeat rows: one busy partition among quiet ones costs its own row
   CHECK(link.bytes < 16);
 }
 
-TEST_CASE("heartbeat rows: whatever is said, in whatever order, comes out as it was") {
+TEST_CASE("heartbeat rows: any rows in any order are decoded unchanged") {
   for (const uint64_t seed : sim::Seeds(50)) {
     CAPTURE(seed);
     sim::Random random(seed);
@@ -86,11 +86,11 @@ TEST_CASE("heartbeat rows: whatever is said, in whatever order, comes out as it 
         if (random.Percent(4)) row.term += random.Below(3);
         if (random.Percent(5)) row.value += random.Below(9);
         if (random.Percent(3)) row.to = static_cast<server::Generation>(random.Below(4));
-        if (random.Percent(20) && random.Percent(20)) continue;  // Leads no more, for once.
+        if (random.Percent(20) && random.Percent(20)) continue;  // Skips this round.
         row.round += random.Percent(5) ? 3 : 1;
         rows.push_back(row);
         if (!random.Percent(3)) continue;
-        ++row.round;  // Speaks twice.
+        ++row.round;  // A second row in the same frame.
         rows.push_back(row);
       }
       for (size_t k = rows.size(); k > 1 && random.Percent(30); --k) {
@@ -128,6 +128,6 @@ TEST_CASE("heartbeat rows: an end that lost its state, and garbage, are noticed"
     REQUIRE(reader.Read(good, ignore));
     std::string bad(random.Between(1, 80), '\0');
     for (char& byte : bad) byte = static_cast<char>(random.Below(4));
-    (void)reader.Read(bad, ignore);  // Whatever it says, nothing breaks.
+    (void)reader.Read(bad, ignore);  // Any result is fine, but it must not crash.
   }
 }

@@ -4,20 +4,20 @@
 
 using server::InboundTimeout;
 
-TEST_CASE("inbound patience: who does not say its name is given up, whatever else it sends") {
-  InboundTimeout patience(1000);
-  for (uint64_t now_ms = 1000; now_ms <= 1000 + InboundTimeout::kUntilNamedMs; now_ms += 10) {
-    patience.Heard(now_ms);
-    REQUIRE_FALSE(patience.IsOver(now_ms));
+TEST_CASE("inbound timeout: an unidentified peer times out even if it sends bytes") {
+  InboundTimeout timeout(1000);
+  for (uint64_t now_ms = 1000; now_ms <= 1000 + InboundTimeout::kUntilIdentifiedMs; now_ms += 10) {
+    timeout.OnReceived(now_ms);
+    REQUIRE_FALSE(timeout.IsOver(now_ms));
   }
-  CHECK(patience.IsOver(1001 + InboundTimeout::kUntilNamedMs));
+  CHECK(timeout.IsOver(1001 + InboundTimeout::kUntilIdentifiedMs));
 }
 
-TEST_CASE("inbound patience: who has said it is given up once it is silent for long") {
-  InboundTimeout patience(0);
-  patience.Named(2000);
-  CHECK_FALSE(patience.IsOver(20'000));
-  patience.Heard(20'000);
-  CHECK_FALSE(patience.IsOver(20'000 + InboundTimeout::kSilenceMs));
-  CHECK(patience.IsOver(20'001 + InboundTimeout::kSilenceMs));
+TEST_CASE("inbound timeout: an identified peer times out after a long silence") {
+  InboundTimeout timeout(0);
+  timeout.OnIdentified(2000);
+  CHECK_FALSE(timeout.IsOver(20'000));
+  timeout.OnReceived(20'000);
+  CHECK_FALSE(timeout.IsOver(20'000 + InboundTimeout::kSilenceMs));
+  CHECK(timeout.IsOver(20'001 + InboundTimeout::kSilenceMs));
 }

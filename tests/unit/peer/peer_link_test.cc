@@ -1,4 +1,4 @@
-// A link whose names are slow to be looked up, and what they stand for.
+// Tests how a link resolves and dials its endpoint.
 #include "server/peer/peer_link.h"
 
 #include <doctest/doctest.h>
@@ -33,17 +33,16 @@ class SlowResolver final : public discovery::Resolver {
     }
   }
 
-  std::vector<std::string> addresses;  // None: it is slow.
+  std::vector<std::string> addresses;  // While empty, lookups stay pending.
   std::vector<std::function<void(const AddressAnswer&)>> waiting;
   int asked = 0;
 };
 
-class LinkFixture {
+class LinkFixture : public PeerLink::Owner {
  public:
   LinkFixture() {
-    uv_loop_init(&loop_);
     listener_ =
-        MakeHandle<uv_tcp_t>([this](uv_tcp_t* raw) { return uv_tcp_init(&loop_, raw); }, this);
+        MakeHandle<uv_tcp_t>([this](uv_tcp_t* raw) { return uv_tcp_init(loop_.raw(), raw); }, this);
     sockaddr_in address{};
     uv_ip4_addr("127.0.0.1", 0, &address);
     REQUIRE(uv_tcp_bind(listener_.get(), reinterpret_cast<sockaddr*>(&address), 0) == 0);
@@ -56,28 +55,26 @@ class LinkFixture {
     port_ = ntohs(address.sin_port);
   }
 
-  ~LinkFixture() {
-    link_.reset();
-    listener_.reset();
-    uv_run(&loop_, UV_RUN_DEFAULT);
-    CHECK(uv_loop_close(&loop_) == 0);
+  std::unique_ptr<server::TlsSession> MakeTlsSession() override { return nullptr; }
+  PeerLink::Verdict OnLinkUp(PeerLink&, const server::Announcement&) override {
+    return PeerLink::Verdict::kRefuse;
   }
+  void OnLinkDown(PeerLink&) override {}
+  void OnLinkFailed(PeerLink&, bool) override {}
+  void OnTlsFailed(PeerLink&, const std::string&) override {}
 
   void Dial(const std::string& host) {
     link_ = std::make_unique<PeerLink>(
-        &loop_, resolver_, discovery::Endpoint{host, port_},
-        PeerLink::Events{.on_up = [](PeerLink&, const auto&) { return PeerLink::Verdict::kRefuse; },
-                         .on_down = [](PeerLink&) {},
-                         .on_failed = [](PeerLink&) {},
-                         .on_refused = [](PeerLink&) {}});
+        PeerLink::Context{loop_, resolver_, identity_, *this, flush_needed_},
+        discovery::Endpoint{host, port_}, "");
   }
   void Pass(uint64_t ms) {
     for (const uint64_t until_ms = now_ms_ + ms; now_ms_ < until_ms; now_ms_ += 10) {
       link_->Tick(now_ms_);
-      uv_run(&loop_, UV_RUN_NOWAIT);
+      uv_run(loop_.raw(), UV_RUN_NOWAIT);
     }
   }
-  // As real time passes.
+  // Waits in real time.
   bool Connects() {
     for (int i = 0; i < 500 && connections_ == 0; ++i) {
       Pass(10);
@@ -87,7 +84,9 @@ class LinkFixture {
   }
 
  protected:
-  uv_loop_t loop_{};
+  server::EventLoop loop_;
+  server::LocalIdentity identity_;
+  bool flush_needed_ = false;
   SlowResolver resolver_;
   Handle<uv_tcp_t> listener_;
   uint16_t port_ = 0;
@@ -118,7 +117,7 @@ TEST_CASE_FIXTURE(LinkFixture, "peer link: an answer for one that has ended does
   link_.reset();
   resolver_.addresses = {"127.0.0.1"};
   resolver_.Answer();
-  uv_run(&loop_, UV_RUN_NOWAIT);
+  uv_run(loop_.raw(), UV_RUN_NOWAIT);
   CHECK(connections_ == 0);
 }
 
@@ -143,4 +142,15 @@ TEST_CASE_FIXTURE(LinkFixture, "peer link: nonsense for an address is a dial tha
   CHECK(link_->tried());
   resolver_.addresses = {"127.0.0.1"};
   CHECK(Connects());
+}
+
+TEST_CASE_FIXTURE(LinkFixture, "peer link: a link that is down is idle only during a long delay") {
+  Dial("localhost");
+  CHECK_FALSE(link_->idle());
+  Pass(10);
+  CHECK_FALSE(link_->idle());
+  resolver_.Answer();  // The name has no address.
+  CHECK(link_->idle());
+  link_->DialSoon();
+  CHECK_FALSE(link_->idle());
 }

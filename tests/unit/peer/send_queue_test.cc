@@ -28,7 +28,7 @@ void PutUrgent(SendQueue& queue, const std::string& payload) {
                     queue.urgent());
 }
 
-// The payloads of what was written, large frames put together again.
+// Returns the written payloads, with large frames reassembled.
 struct Receiver {
   FrameReader reader{1 << 30};
   PartJoiner parts{1 << 30};
@@ -50,7 +50,7 @@ struct Receiver {
 
 }  // namespace
 
-TEST_CASE("send queue: what is urgent leaves first, and all of it in one write if it is little") {
+TEST_CASE("send queue: urgent frames go first, and small frames share one write") {
   SendQueue queue;
   PutBulk(queue, 1, "entries");
   PutBulk(queue, 2, "more entries");
@@ -74,7 +74,7 @@ TEST_CASE("send queue: a heartbeat waits for one piece of a large entry, not for
   Receiver receiver;
   size_t written = 0;
   for (int i = 0; queue.Take(out); ++i) {
-    CHECK(out.size() < 2 * SendQueue::kPieceBytes);
+    CHECK(out.size() < 2 * SendQueue::kChunkBytes);
     receiver.Feed(out);
     written += out.size();
     if (i == 3) PutUrgent(queue, "now");
@@ -87,7 +87,7 @@ TEST_CASE("send queue: a heartbeat waits for one piece of a large entry, not for
   CHECK(receiver.partitions == std::vector<uint32_t>{0, 7, 8});
 }
 
-TEST_CASE("send queue: a queue that never runs empty keeps no memory of what has left") {
+TEST_CASE("send queue: a queue that never runs empty frees the sent bytes") {
   SendQueue queue;
   const std::string payload(60'000, 'x');
   std::string out;

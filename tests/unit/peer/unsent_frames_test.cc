@@ -7,7 +7,7 @@
 namespace server {
 namespace {
 
-TEST_CASE("unsent frames: they wait for a link with room, and leave in order") {
+TEST_CASE("unsent frames: they wait for a writable link and are sent in order") {
   UnsentFrames frames;
   frames.Keep(1, {.kind = 10}, "a", 100);
   frames.Keep(1, {.kind = 10}, "b", 100);

@@ -1,0 +1,104 @@
+#include "server/peer/frame_router.h"
+
+#include <optional>
+#include <utility>
+
+#include "raft/codec.h"
+
+namespace server {
+namespace {
+
+constexpr size_t kDeferredOverheadBytes = 128;
+
+bool IsElectionMessage(const raft::Message& message) {
+  return std::holds_alternative<raft::PreVoteRequest>(message) ||
+         std::holds_alternative<raft::PreVoteReply>(message) ||
+         std::holds_alternative<raft::VoteRequest>(message) ||
+         std::holds_alternative<raft::VoteReply>(message) ||
+         std::holds_alternative<raft::TimeoutNow>(message);
+}
+
+}  // namespace
+
+void FrameRouter::OnFrame(const std::string& from, raft::NodeId from_id,
+                          const raft::FrameReader::Frame& frame) {
+  const bool is_raft = frame.header.kind == static_cast<uint8_t>(PeerFrame::kRaft);
+  if (deferring_ && (!is_raft || env_.inbox.HasReplica(frame.header.partition))) {
+    return Defer(frame.payload.size(),
+                 [this, from, from_id, header = frame.header, own = std::string(frame.payload)] {
+                   OnFrame(from, from_id, {header, own});
+                 });
+  }
+  switch (static_cast<PeerFrame>(frame.header.kind)) {
+    case PeerFrame::kPrepare:
+    case PeerFrame::kPrepared:
+    case PeerFrame::kRegistry:
+      return env_.observer.OnFormingFrame(from, static_cast<PeerFrame>(frame.header.kind),
+                                          frame.payload);
+    default:
+      break;
+  }
+  // Drop frames of another cluster, and frames that arrive before this node has joined.
+  if (!identity_.IsFromOwnCluster(frame.header)) return;
+  switch (static_cast<PeerFrame>(frame.header.kind)) {
+    case PeerFrame::kRaft:
+      if (std::optional<raft::Message> message = raft::Decode(frame.payload)) {
+        Deliver({.partition = frame.header.partition,
+                 .from = ReplicaIdOf(from_id, frame.header.from_generation),
+                 .to = frame.header.to_generation},
+                std::move(*message));
+      }
+      return;
+    case PeerFrame::kCall:
+    case PeerFrame::kCallReply:
+    case PeerFrame::kCallEnd:
+    case PeerFrame::kPublish:
+    case PeerFrame::kRelay:
+      return env_.inbox.OnClientFrame(from_id, static_cast<PeerFrame>(frame.header.kind),
+                                      frame.header.partition, frame.payload);
+    case PeerFrame::kDigest:
+      return env_.inbox.OnDigest({.partition = frame.header.partition,
+                                  .from = ReplicaIdOf(from_id, frame.header.from_generation),
+                                  .to = frame.header.to_generation},
+                                 frame.payload);
+    default:
+      return;  // The frame is from a newer version.
+  }
+}
+
+void FrameRouter::OnHeartbeat(raft::NodeId from_node, const HeartbeatRow& row, bool is_reply) {
+  const Envelope envelope{
+      .partition = row.partition, .from = ReplicaIdOf(from_node, row.from), .to = row.to};
+  if (is_reply) {
+    Deliver(envelope,
+            raft::HeartbeatReply{.term = row.term, .round = row.round, .last = row.value});
+  } else {
+    Deliver(envelope, raft::Heartbeat{.term = row.term, .commit = row.value, .round = row.round});
+  }
+}
+
+void FrameRouter::Deliver(const Envelope& envelope, raft::Message&& message) {
+  if (out_of_elections_ && IsElectionMessage(message)) return;
+  if (deferring_ && env_.inbox.HasReplica(envelope.partition)) {
+    return Defer(0, [this, envelope, message = std::move(message)]() mutable {
+      Deliver(envelope, std::move(message));
+    });
+  }
+  env_.inbox.OnRaftMessage(envelope, std::move(message));
+}
+
+void FrameRouter::Defer(size_t bytes, std::function<void()> work) {
+  deferred_bytes_ += bytes + kDeferredOverheadBytes;
+  deferred_.push_back(std::move(work));
+}
+
+void FrameRouter::RunDeferred() {
+  while (!deferred_.empty()) {
+    const std::function<void()> work = std::move(deferred_.front());
+    deferred_.pop_front();
+    work();
+  }
+  deferred_bytes_ = 0;
+}
+
+}  // namespace server

@@ -1,0 +1,164 @@
+#include "server/peer/frame_sender.h"
+
+#include <utility>
+
+#include "raft/codec.h"
+
+namespace server {
+namespace {
+
+constexpr size_t kReplyBytesMax = kPeerPayloadBytesMax - 1024;  // A call's header takes less.
+constexpr std::string_view kReplyTooLarge =
+    "-ERR The command ran, but its reply is too large for cluster-forward: ask the node that leads "
+    "the key\r\n";
+
+bool IsWritable(const PeerLink* link) { return link != nullptr && link->writable(); }
+
+// `encode` appends the payload to its argument.
+template <typename Encoder>
+void QueueBulk(PeerLink& link, const raft::FrameHeader& header, const Encoder& encode) {
+  SendQueue& queue = link.Queue();
+  encode(queue.BeginBulk(header));
+  queue.EndBulk();
+  ++link.messages_sent;
+}
+
+}  // namespace
+
+class FrameSender::PartitionTransport final : public raft::Transport {
+ public:
+  PartitionTransport(FrameSender& sender, uint32_t partition)
+      : sender_(sender), partition_(partition) {}
+  void set_self(raft::NodeId self) { self_ = self; }
+  void Send(raft::NodeId to, raft::Message message) override {
+    sender_.SendRaft(partition_, self_, to, message);
+  }
+
+ private:
+  FrameSender& sender_;
+  const uint32_t partition_;
+  raft::NodeId self_ = raft::kNobody;
+};
+
+FrameSender::FrameSender(const ShardState& state, const LocalIdentity& identity,
+                         OutgoingLinks& links, PeerHealth& health)
+    : state_(state), identity_(identity), links_(links), health_(health) {}
+
+FrameSender::~FrameSender() = default;
+
+raft::Transport& FrameSender::TransportFor(uint32_t partition, raft::NodeId self) {
+  std::unique_ptr<PartitionTransport>& transport = transports_[partition];
+  if (!transport) transport = std::make_unique<PartitionTransport>(*this, partition);
+  transport->set_self(self);
+  return *transport;
+}
+
+void FrameSender::Send(raft::NodeId to, PeerFrame kind, std::string_view payload) {
+  PeerLink* const link = links_.LinkTo(to);
+  if (!IsWritable(link)) return;
+  raft::AppendFrame(identity_.HeaderFor(kind), payload, link->Queue().urgent());
+}
+
+raft::FrameHeader FrameSender::ReplicaHeader(PeerFrame kind, uint32_t partition, raft::NodeId from,
+                                             raft::NodeId to) const {
+  raft::FrameHeader header = identity_.HeaderFor(kind, partition);
+  header.from_generation = GenerationOf(from);
+  header.to_generation = GenerationOf(to);
+  return header;
+}
+
+void FrameSender::SendDigest(uint32_t partition, raft::NodeId from, raft::NodeId to,
+                             std::string_view report) {
+  PeerLink* const link = links_.LinkTo(NodeOf(to));
+  if (!IsWritable(link)) return;
+  raft::AppendFrame(ReplicaHeader(PeerFrame::kDigest, partition, from, to), report,
+                    link->Queue().urgent());
+  ++link->messages_sent;
+}
+
+void FrameSender::SendRaft(uint32_t partition, raft::NodeId from, raft::NodeId to,
+                           const raft::Message& message) {
+  const bool is_chunk = std::holds_alternative<raft::SnapshotChunk>(message);
+  const bool is_snapshot = is_chunk || std::holds_alternative<raft::SnapshotReply>(message);
+  PeerLink* const link = is_chunk ? links_.OrderedLinkTo(NodeOf(to)) : links_.LinkTo(NodeOf(to));
+  const raft::FrameHeader header = ReplicaHeader(PeerFrame::kRaft, partition, from, to);
+  if (!IsWritable(link) || (is_snapshot && unsent_.HasFor(NodeOf(to)))) {
+    if (!is_snapshot) return;  // Raft resends all other messages.
+    std::string payload;
+    raft::Encode(message, payload);
+    return unsent_.Keep(NodeOf(to), header, std::move(payload), state_.time.monotonic_ms);
+  }
+  HeartbeatRow row{.partition = partition, .from = GenerationOf(from), .to = GenerationOf(to)};
+  if (const auto* heartbeat = std::get_if<raft::Heartbeat>(&message)) {
+    row.term = heartbeat->term;
+    row.value = heartbeat->commit;
+    row.round = heartbeat->round;
+    return link->AddHeartbeat(row, /*is_reply=*/false);
+  }
+  if (const auto* reply = std::get_if<raft::HeartbeatReply>(&message)) {
+    row.term = reply->term;
+    row.value = reply->last;
+    row.round = reply->round;
+    return link->AddHeartbeat(row, /*is_reply=*/true);
+  }
+  if (is_chunk) link->carries_ordered = true;
+  if (is_chunk || std::holds_alternative<raft::Append>(message)) {
+    return QueueBulk(*link, header, [&](std::string& out) { raft::Encode(message, out); });
+  }
+  std::string& out = link->Queue().urgent();
+  const size_t begin = raft::BeginFrame(header, out);
+  raft::Encode(message, out);
+  raft::EndFrame(begin, out);
+  ++link->messages_sent;
+}
+
+bool FrameSender::SendCall(raft::NodeId to, uint32_t partition, const CallHeader& header,
+                           const PartitionCall& call, const std::optional<CallOrigin>& origin) {
+  constexpr uint32_t kKnowsCalls = 1;  // Older releases would silently drop the frame.
+  PeerLink* const link = links_.OrderedLinkTo(to);
+  if (!IsWritable(link) || link->features() < kKnowsCalls || !health_.Admit(to)) return false;
+  // Small calls are bulk frames too, so that all calls arrive in order.
+  QueueBulk(*link, identity_.HeaderFor(PeerFrame::kCall, partition), [&](std::string& out) {
+    Encode(header, out);
+    Encode(call, origin, out);
+  });
+  link->carries_ordered = true;
+  return true;
+}
+
+void FrameSender::SendCallReply(raft::NodeId to, uint32_t partition, const CallHeader& header,
+                                std::string_view reply) {
+  const raft::FrameHeader frame = identity_.HeaderFor(PeerFrame::kCallReply, partition);
+  const auto encode = [&](std::string& out) {
+    Encode(header, out);
+    out += reply.size() > kReplyBytesMax ? kReplyTooLarge : reply;
+  };
+  PeerLink* const link = links_.LinkTo(to);
+  if (IsWritable(link)) return QueueBulk(*link, frame, encode);
+  std::string payload;
+  encode(payload);
+  unsent_.Keep(to, frame, std::move(payload), state_.time.monotonic_ms);
+}
+
+void FrameSender::SendCallEnd(raft::NodeId to, uint32_t partition, const CallHeader& header,
+                              KeyWait::End end) {
+  PeerLink* const link = links_.OrderedLinkTo(to);
+  if (!IsWritable(link)) return;  // A call ends when its link breaks.
+  QueueBulk(*link, identity_.HeaderFor(PeerFrame::kCallEnd, partition), [&](std::string& out) {
+    Encode(header, out);
+    out.push_back(static_cast<char>(end));
+  });
+}
+
+void FrameSender::RetryUnsent() {
+  const auto send = [this](raft::NodeId to, const raft::FrameHeader& header,
+                           const std::string& payload) {
+    PeerLink* const link = links_.OrderedLinkTo(to);
+    if (!IsWritable(link)) return false;
+    QueueBulk(*link, header, [&](std::string& out) { out += payload; });
+    return true;
+  };
+  unsent_.SendAll(send, state_.time.monotonic_ms);
+}
+
+}  // namespace server

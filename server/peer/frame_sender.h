@@ -1,0 +1,53 @@
+// Encodes messages as frames and queues each on the right outgoing link. Peers documents the
+// functions that it forwards here.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "raft/replica.h"
+#include "server/partition/forwarder.h"
+#include "server/partition/partition_call.h"
+#include "server/peer/outgoing_links.h"
+#include "server/peer/unsent_frames.h"
+
+namespace server {
+
+class FrameSender {
+ public:
+  FrameSender(const ShardState& state, const LocalIdentity& identity, OutgoingLinks& links,
+              PeerHealth& health);
+  ~FrameSender();
+
+  raft::Transport& TransportFor(uint32_t partition, raft::NodeId self);
+  void Send(raft::NodeId to, PeerFrame kind, std::string_view payload);
+  void SendDigest(uint32_t partition, raft::NodeId from, raft::NodeId to, std::string_view report);
+  bool SendCall(raft::NodeId to, uint32_t partition, const CallHeader& header,
+                const PartitionCall& call, const std::optional<CallOrigin>& origin);
+  void SendCallReply(raft::NodeId to, uint32_t partition, const CallHeader& header,
+                     std::string_view reply);
+  void SendCallEnd(raft::NodeId to, uint32_t partition, const CallHeader& header, KeyWait::End end);
+
+  bool has_unsent() const { return !unsent_.empty(); }
+  void RetryUnsent();
+
+ private:
+  class PartitionTransport;
+
+  void SendRaft(uint32_t partition, raft::NodeId from, raft::NodeId to,
+                const raft::Message& message);
+  raft::FrameHeader ReplicaHeader(PeerFrame kind, uint32_t partition, raft::NodeId from,
+                                  raft::NodeId to) const;
+
+  const ShardState& state_;
+  const LocalIdentity& identity_;
+  OutgoingLinks& links_;
+  PeerHealth& health_;
+  UnsentFrames unsent_;
+  std::map<uint32_t, std::unique_ptr<PartitionTransport>> transports_;
+};
+
+}  // namespace server

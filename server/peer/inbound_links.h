@@ -1,0 +1,46 @@
+// Listens on the cluster bus, owns the accepted links, and closes them when they time out.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "server/io/listener.h"
+#include "server/peer/inbound_link.h"
+
+namespace server {
+
+class InboundLinks {
+ public:
+  InboundLinks(const PeerEnvironment& env, const LocalIdentity& identity, FrameRouter& router,
+               std::map<raft::NodeId, PeerTraffic>& traffic,
+               std::function<void(raft::NodeId)> on_beat);
+
+  // Peers documents these two.
+  bool Start(const std::vector<std::string>& hosts, int bus_port);
+  void ReceiveNow();
+
+  void Tick(uint64_t monotonic_ms);
+  bool flush_needed() const { return router_.has_deferred() || !closed_.empty(); }
+  // Handles the deferred frames and frees the closed links.
+  void Flush();
+  void AppendStatus(std::vector<LinkStatus>& status) const;
+
+ private:
+  void LimitUnidentified();
+  void OnClosed(InboundLink& link);
+
+  const PeerEnvironment& env_;
+  FrameRouter& router_;
+  RunningClock clock_;
+  uint64_t checked_ms_ = 0;  // On clock_.
+  const InboundLink::Context context_;
+  std::vector<std::unique_ptr<InboundLink>> links_;  // Oldest first.
+  std::vector<std::unique_ptr<InboundLink>> closed_;
+  std::vector<char> buffer_;  // For ReceiveNow. The running command may be in the loop's buffer.
+  std::vector<std::unique_ptr<Listener>> listeners_;
+};
+
+}  // namespace server

@@ -1,0 +1,52 @@
+#include "server/peer/local_identity.h"
+
+#include "base/parse_number.h"
+#include "server/logging/logging.h"
+
+namespace server {
+namespace {
+
+constexpr raft::FrameHeader kAnnouncementHeader{.kind =
+                                                    static_cast<uint8_t>(PeerFrame::kAnnouncement)};
+
+}  // namespace
+
+LocalIdentity::LocalIdentity() { raft::AppendFrame(kAnnouncementHeader, "", frame_); }
+
+void LocalIdentity::SetCluster(const std::string& cluster_id) {
+  cluster_id_ = cluster_id;
+  incarnation_ =
+      base::ParseNumber<uint64_t>(std::string_view(cluster_id).substr(0, 16), 16).value_or(0);
+}
+
+void LocalIdentity::SetAnnouncement(const Announcement& announcement) {
+  if (announcement == announcement_) return;
+  announcement_ = announcement;
+  ++version_;
+  frame_.clear();
+  raft::AppendFrame(kAnnouncementHeader, Encode(announcement), frame_);
+}
+
+bool LocalIdentity::Accepts(const Announcement& announcement, const std::string& host,
+                            PeerObserver& observer) const {
+  if (!CanSpeakWith(announcement)) {
+    logging::Warn("node {} is refused: it speaks peer protocols {} to {}, this node {} to {}",
+                  announcement.node, announcement.protocol_min, announcement.protocol,
+                  kPeerProtocolMin, kPeerProtocol);
+    return false;
+  }
+  if (announcement.features < feature_level_) {
+    logging::Warn(
+        "node {} is refused: it has features of level {}, and the cluster uses level {}: "
+        "it runs an older version than all members have run",
+        announcement.node, announcement.features, feature_level_);
+    return false;
+  }
+  // Nodes of different clusters refuse each other. A node without a cluster is compatible with all.
+  const bool foreign =
+      !announcement.cluster.empty() && !cluster_id_.empty() && announcement.cluster != cluster_id_;
+  if (foreign) observer.OnForeignNode(announcement, host);
+  return !foreign;
+}
+
+}  // namespace server

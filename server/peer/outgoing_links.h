@@ -1,0 +1,80 @@
+// The links that a shard dials, and which node each of them reaches.
+//
+// Every endpoint from discovery has a link. A node that none of them reaches gets a fallback link
+// to its last known address. Such a node is new, or has restarted with another address.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "server/peer/peer_environment.h"
+#include "server/peer/peer_health.h"
+#include "server/peer/peer_link.h"
+#include "server/peer/spare_links.h"
+
+namespace server {
+
+class OutgoingLinks final : private PeerLink::Owner {
+ public:
+  OutgoingLinks(const PeerEnvironment& env, const LocalIdentity& identity, PeerHealth& health,
+                std::map<raft::NodeId, PeerTraffic>& traffic);
+
+  // Peers documents these four.
+  void SetEndpoints(const std::vector<discovery::Endpoint>& endpoints);
+  void SetAddress(raft::NodeId node, const std::optional<discovery::Endpoint>& endpoint);
+  void DialBack(const std::string& name);
+  bool all_tried() const;
+
+  PeerLink* LinkTo(raft::NodeId node) const;  // Null if no link to the node is up.
+  // For frames that must arrive in order, even while links are replaced.
+  PeerLink* OrderedLinkTo(raft::NodeId node) const;
+  bool connected(raft::NodeId node) const { return by_node_.contains(node); }
+  void AppendStatus(std::vector<LinkStatus>& status) const;
+
+  void QueueAnnouncement();
+  bool flush_needed() const { return flush_needed_; }
+  void Flush();
+  void SendHeartbeatsNow();
+  void Tick(uint64_t monotonic_ms);
+  bool idle() const;
+
+ private:
+  struct Address {
+    discovery::Endpoint endpoint;
+    uint64_t unreached_since_ms = 0;  // 0 while a link reaches the node.
+  };
+
+  std::unique_ptr<TlsSession> MakeTlsSession() override;
+  PeerLink::Verdict OnLinkUp(PeerLink& link, const Announcement& announcement) override;
+  void OnLinkDown(PeerLink& link) override;
+  void OnLinkFailed(PeerLink& link, bool port_closed) override;
+  void OnTlsFailed(PeerLink& link, const std::string& why) override;
+
+  std::unique_ptr<PeerLink> MakeLink(const discovery::Endpoint& endpoint);
+  bool ReachesExpectedNode(PeerLink& link, raft::NodeId id);
+  bool TakesOver(PeerLink& link, PeerLink& other, const Announcement& announcement) const;
+  void FlushAndCount(PeerLink& link);
+  void DropUnneeded();
+  void ReplaceSilent(uint64_t monotonic_ms);
+  void DialUnreached(uint64_t monotonic_ms);
+
+  const PeerEnvironment& env_;
+  const LocalIdentity& identity_;
+  PeerHealth& health_;
+  std::map<raft::NodeId, PeerTraffic>& traffic_;
+  bool flush_needed_ = false;
+  std::vector<discovery::Endpoint> endpoints_;  // From discovery.
+  std::map<raft::NodeId, Address> addresses_;
+  std::vector<std::unique_ptr<PeerLink>> links_;
+  std::map<raft::NodeId, PeerLink*> by_node_;         // The links that are up.
+  std::map<PeerLink*, raft::NodeId> last_node_;       // The node that a broken link reached.
+  std::map<PeerLink*, raft::NodeId> fallback_links_;  // The node that each is meant to reach.
+  SpareLinks spares_;
+  uint64_t checked_ms_ = 0;
+  bool fallback_pending_ = false;  // An unreached node is about to get a fallback link.
+};
+
+}  // namespace server
