@@ -46,8 +46,7 @@ bool HttpServer::Bind() {
   const Settings& settings = home_.settings();
   std::string error;
   const bool bound = Listener::Bind(
-      home_.loop().events().raw(), settings.http_bind,
-      {.number = static_cast<int>(settings.http_port)},
+      home_.loop().events(), settings.http_bind, {.number = static_cast<int>(settings.http_port)},
       [this](Handle<uv_stream_t> stream) { Accept(std::move(stream)); }, listeners_, error);
   if (!bound) logging::Error("cannot listen on {} for HTTP", error);
   return bound;
@@ -96,11 +95,8 @@ void HttpServer::Accept(Handle<uv_stream_t> stream) {
   uv_tcp_nodelay(reinterpret_cast<uv_tcp_t*>(stream.get()), 1);
   const HttpConnection::Client client{.from_here = IsFromLoopback(stream),
                                       .address = PeerAddressOf(stream)};
-  connections_.push_back(
-      std::make_unique<HttpConnection>(std::move(stream), std::move(session), client,
-                                       BufferOf({home_.loop().events().read_buffer().data(),
-                                                 home_.loop().events().read_buffer().size()}),
-                                       events_, uv_now(home_.loop().events().raw())));
+  connections_.push_back(std::make_unique<HttpConnection>(home_.loop().events(), std::move(stream),
+                                                          std::move(session), client, events_));
   if (!connections_.back()->Start()) connections_.back()->Close();
 }
 

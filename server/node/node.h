@@ -93,7 +93,8 @@ class Node final : public ShardOwner, public ReplicaEvents, public PeerObserver 
   void OnStranded(uint32_t partition, const std::optional<Stranded>& stranded) override;
   void OnConcluded(uint32_t partition, const raft::Position& last) override;
   // It came on a link that `from` dialled.
-  void OnAnnouncement(const Announcement& announcement, const std::string& from) override;
+  void OnAnnouncement(const std::shared_ptr<const Announcement>& announcement,
+                      const std::string& from) override;
   void OnReached(const Announcement& announcement, const std::string& host) override;
   // It is of another cluster, and was refused.
   void OnForeignNode(const Announcement& announcement, const std::string& host) override;

@@ -201,8 +201,10 @@ void Node::OnLeader(uint32_t partition, raft::NodeId leader, raft::Term term) {
   });
 }
 
-void Node::OnAnnouncement(const Announcement& announcement, const std::string& from) {
-  OnShard(shards_[0], [this, announcement, from](Shard& home) {
+void Node::OnAnnouncement(const std::shared_ptr<const Announcement>& shared,
+                          const std::string& from) {
+  OnShard(shards_[0], [this, shared, from](Shard& home) {
+    const Announcement& announcement = *shared;
     HearFrom(announcement, from);
     HearOf(announcement.knows);
     if (cluster_) cluster_->OnAnnouncement(announcement, home.services().wall_ms(), from);

@@ -28,14 +28,10 @@ std::string WhyNoLogFile(const std::string& path) {
 
 // Binds to a port that the kernel chooses, since a running server may have the real one.
 std::string WhyNoListener(const std::vector<std::string>& hosts) {
-  uv_loop_t loop;
-  if (const int status = uv_loop_init(&loop); status != 0) return uv_strerror(status);
+  EventLoop loop;
   std::vector<std::unique_ptr<Listener>> listeners;
   std::string error;
-  const bool bound = Listener::Bind(&loop, hosts, {}, nullptr, listeners, error);
-  listeners.clear();
-  uv_run(&loop, UV_RUN_DEFAULT);  // Frees the closed handles.
-  uv_loop_close(&loop);
+  const bool bound = Listener::Bind(loop, hosts, {}, nullptr, listeners, error);
   return bound ? "" : error;
 }
 

@@ -18,7 +18,7 @@ bool ClientPorts::Bind() {
   const ClientOrigin origin{.address = address, .local_address = address, .unix_socket = true};
   std::string error;
   auto listener = Listener::BindPath(
-      loop_.events().raw(), settings.unixsocket, static_cast<int>(settings.unixsocketperm),
+      loop_.events(), settings.unixsocket, static_cast<int>(settings.unixsocketperm),
       [this, origin](Stream stream) { Accept(std::move(stream), origin); }, error);
   if (!listener) {
     logging::Error("cannot listen on {}: {}", settings.unixsocket, error);
@@ -34,7 +34,7 @@ bool ClientPorts::BindPort(int64_t port, const ClientOrigin& origin) {
   const Settings& settings = loop_.settings();
   std::string error;
   const bool bound = Listener::Bind(
-      loop_.events().raw(), settings.bind,
+      loop_.events(), settings.bind,
       {.number = static_cast<int>(port),
        .first = loop_.index() == 0,
        .mark = settings.socket_mark_id},

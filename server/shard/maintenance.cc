@@ -28,9 +28,9 @@ void Maintenance::Verify(uint32_t partition, Verification::Done done) {
 void Maintenance::CallForeign(ForeignCall call, std::function<void(ForeignOutcome)> done) {
   std::unique_ptr<TlsSession> tls =
       loop_.settings().tls_cluster ? loop_.tls()->DialPeer() : nullptr;
-  MigrationClient& client = *migrations_.emplace_back(
-      std::make_unique<MigrationClient>(loop_.events().raw(), std::move(tls), std::move(call)));
-  client.Start(loop_.resolver(), [this, &client, done = std::move(done)](ForeignOutcome outcome) {
+  MigrationClient& client = *migrations_.emplace_back(std::make_unique<MigrationClient>(
+      loop_.events(), loop_.resolver(), std::move(tls), std::move(call)));
+  client.Start([this, &client, done = std::move(done)](ForeignOutcome outcome) {
     std::erase_if(migrations_, [&](const auto& each) { return each.get() == &client; });
     done(std::move(outcome));
   });

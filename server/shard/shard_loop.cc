@@ -8,7 +8,7 @@ ShardLoop::ShardLoop(ShardGroup& group, ShardState state, std::function<void()> 
       on_stalled_(std::move(on_stalled)),
       mailbox_(events_, [this] { UpdateTime(); }),
       executor_(group.shared().checkpoint_worker, mailbox_),
-      resolver_(events_.raw(), {.servers = settings().discovery_dns_servers}),
+      resolver_(events_, {.servers = settings().discovery_dns_servers}),
       delay_timer_(events_, [this] { RunDueTasks(); }) {
   SetSettings(state_.settings);
   UpdateTime();
