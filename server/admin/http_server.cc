@@ -44,8 +44,7 @@ bool HttpServer::Bind() {
   const Settings& settings = home_.settings();
   std::string error;
   const bool bound = Listener::Bind(
-      home_.loop().events().raw(), settings.http_bind,
-      {.number = static_cast<int>(settings.http_port)},
+      home_.loop().events(), settings.http_bind, {.number = static_cast<int>(settings.http_port)},
       [this](Stream stream) { Accept(std::move(stream)); }, listeners_, error);
   if (!bound) logging::Error("cannot listen on {} for HTTP", error);
   return bound;
@@ -90,15 +89,12 @@ void HttpServer::Accept(Stream stream) {
   SetNoDelay(stream);
   const HttpConnection::Client client{.from_here = IsFromLoopback(stream),
                                       .address = PeerAddressOf(stream)};
-  connections_.push_back(
-      std::make_unique<HttpConnection>(std::move(stream), std::move(session), client,
-                                       BufferOf({home_.loop().events().read_buffer().data(),
-                                                 home_.loop().events().read_buffer().size()}),
-                                       events_, now_ms()));
+  connections_.push_back(std::make_unique<HttpConnection>(home_.loop().events(), std::move(stream),
+                                                          std::move(session), client, events_));
   if (!connections_.back()->Start()) connections_.back()->Close();
 }
 
-uint64_t HttpServer::now_ms() const { return uv_now(home_.loop().events().raw()); }
+uint64_t HttpServer::now_ms() const { return home_.loop().events().now_ms(); }
 
 void HttpServer::OnTick() {
   for (const auto& connection : connections_) connection->Tick(now_ms());

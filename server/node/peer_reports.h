@@ -16,7 +16,8 @@ class PeerReports final : public PeerObserver {
   PeerReports(ShardGroup& shards, Membership& membership)
       : shards_(shards), membership_(membership) {}
 
-  void OnAnnouncement(const Announcement& announcement, const std::string& from) override;
+  void OnAnnouncement(const std::shared_ptr<const Announcement>& announcement,
+                      const std::string& from) override;
   void OnReached(const Announcement& announcement, const std::string& host) override;
   void OnFormingFrame(const std::string& from, PeerFrame kind, std::string_view payload) override;
   void OnForeignNode(const Announcement& announcement, const std::string& host) override;

@@ -33,7 +33,7 @@ std::string WhyNoListener(const std::vector<std::string>& hosts) {
   EventLoop loop;
   std::vector<std::unique_ptr<Listener>> listeners;
   std::string error;
-  const bool bound = Listener::Bind(loop.raw(), hosts, {}, nullptr, listeners, error);
+  const bool bound = Listener::Bind(loop, hosts, {}, nullptr, listeners, error);
   return bound ? "" : error;
 }
 
