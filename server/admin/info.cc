@@ -14,6 +14,7 @@
 #include "server/call/peer_commands.h"
 #include "server/cluster/text_lines.h"
 #include "server/commands/keys/databases.h"
+#include "server/commands/observing/info_selection.h"
 #include "server/commands/standalone/roles.h"
 #include "server/partition/partition_call.h"
 #include "server/shard/shard.h"
@@ -44,18 +45,10 @@ constexpr SectionRow kSections[] = {
     {"keyspace", KeyspaceSection},
 };
 
-bool IsAsked(const std::vector<std::string>& sections, std::string_view name, bool by_default) {
-  if (sections.empty()) return by_default;
-  return std::ranges::any_of(sections, [&](const std::string& section) {
-    return section == name || section == "all" || section == "everything" ||
-           (section == "default" && by_default);
-  });
-}
-
 std::string InfoText(const std::vector<std::string>& sections, const InfoParts& parts) {
   std::string text;
   for (const SectionRow& row : kSections) {
-    if (!IsAsked(sections, row.name, row.by_default)) continue;
+    if (!SelectsSection(sections, row.name, row.by_default)) continue;
     const std::string section = row.format(parts);
     if (!text.empty() && !section.empty()) text += "\r\n";
     text += section;
@@ -118,7 +111,7 @@ void AskLeaderForDatabases(Shard& shard, std::function<void(std::optional<std::s
 void FinishInfo(const std::shared_ptr<InfoParts>& parts, const InfoRequest& request) {
   Shard& caller = parts->caller;
   const bool asks_leader = caller.group().standalone() != nullptr &&
-                           IsAsked(request.sections, "keyspace", /*by_default=*/true) &&
+                           SelectsSection(request.sections, "keyspace", /*by_default=*/true) &&
                            !caller.state().Leads(0) &&
                            commands::ReplicaSetFor(caller.services(), {}).master_is_up;
   if (!asks_leader) return request.done(InfoText(request.sections, *parts));

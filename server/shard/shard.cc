@@ -134,7 +134,7 @@ void Shard::OnTick() {
 bool Shard::IsIdle() {
   return replicas_.idle() && router_.idle() && forwarding_.forwarder().calls() == 0 &&
          !log_.failed() && !state().pause.active() && !maintenance_.expiry().behind() &&
-         stats().over_memory.get() == 0;
+         stats().over_memory.get() == 0 && peers_.idle() && (index() != 0 || node_.idle());
 }
 
 void Shard::KeepAwake() {

@@ -5,6 +5,7 @@
 #include "server/call/replies.h"
 #include "server/commands/api/services.h"
 #include "server/commands/api/standalone_api.h"
+#include "server/commands/observing/info_selection.h"
 
 namespace server::commands {
 namespace {
@@ -99,9 +100,7 @@ std::vector<std::pair<std::string, std::string>> RoleFields(const ReplicaSet& se
 // This port may have no password, so it reveals nothing about the data or the machine.
 std::string SentinelInfo(const SessionCall& call, const std::vector<std::string>& sections) {
   const auto asked = [&](std::string_view name) {
-    return sections.empty() || std::ranges::any_of(sections, [name](const std::string& each) {
-             return each == name || each == "default" || each == "all" || each == "everything";
-           });
+    return SelectsSection(sections, name, /*by_default=*/true);
   };
   const ReplicaSet set = ReplicaSetFor(call.node, RouteOf(call.session));
   std::string text;
