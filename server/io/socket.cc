@@ -139,6 +139,15 @@ std::optional<size_t> Socket::TryWriteEncrypted(std::string_view bytes) {
   return taken;
 }
 
+// uv_try_write would use write(), which takes a detour through the kernel's file layer.
+std::optional<size_t> Socket::TryWriteRaw(std::string_view bytes) {
+  if (stream_->write_queue_size != 0) return 0;
+  const ssize_t sent = send(descriptor_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
+  if (sent >= 0) return static_cast<size_t>(sent);
+  if (errno == EAGAIN || errno == ENOBUFS || errno == EINTR) return 0;
+  return std::nullopt;
+}
+
 bool Socket::Write(std::string bytes, size_t begin, OnWritten done) {
   if (!session_) return Send(std::move(bytes), begin, std::move(done));
   waiting_ = std::move(bytes);

@@ -56,20 +56,14 @@ class Socket {
   // Closes the sending direction after the pending writes.
   bool Shutdown();
 
-  int file_descriptor() const { return FileDescriptorOf(stream_); }
+  int file_descriptor() const { return descriptor_; }
   bool encrypted() const { return session_ != nullptr; }
 
  private:
   struct Sending;
 
   static void OnRead(uv_stream_t* stream, ssize_t size, const uv_buf_t* buffer);
-  std::optional<size_t> TryWriteRaw(std::string_view bytes) {
-    const uv_buf_t buffer = BufferOf(bytes);
-    const int result = uv_try_write(stream_.get(), &buffer, 1);
-    if (result >= 0) return static_cast<size_t>(result);
-    if (result == UV_EAGAIN) return 0;
-    return std::nullopt;
-  }
+  std::optional<size_t> TryWriteRaw(std::string_view bytes);
   std::optional<size_t> TryWriteEncrypted(std::string_view bytes);
   void Deliver(std::string_view bytes);
   void Decrypt(std::string_view bytes);
@@ -79,6 +73,7 @@ class Socket {
   bool Send(std::string bytes, size_t begin, OnWritten done);
 
   Stream stream_;
+  const int descriptor_ = FileDescriptorOf(stream_);
   std::unique_ptr<TlsSession> session_;
   User& user_;
   uv_buf_t buffer_{};

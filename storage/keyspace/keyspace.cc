@@ -54,6 +54,12 @@ void Keyspace::Clear(int index) {
   state_.database_deleted[at] = true;
 }
 
+Database& Keyspace::Create(int index) const {
+  std::unique_ptr<Database>& database = databases_[static_cast<size_t>(index)];
+  database.reset(new Database(&state_, index));
+  return *database;
+}
+
 void Keyspace::ClearAll() {
   for (int i = 0; i < databases_in_use(); ++i) Clear(i);
 }

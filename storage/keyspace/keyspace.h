@@ -186,11 +186,10 @@ class Keyspace {
   friend class KeyspaceLoader;
 
   Database& At(int index) const {
-    std::unique_ptr<Database>& database = databases_[static_cast<size_t>(index)];
-    if (!database) [[unlikely]]
-      database.reset(new Database(&state_, index));
-    return *database;
+    Database* database = databases_[static_cast<size_t>(index)].get();
+    return database != nullptr ? *database : Create(index);
   }
+  [[gnu::cold]] Database& Create(int index) const;
 
   mutable KeyspaceState state_;  // Mutable because At() hands it to new databases.
   mutable std::array<std::unique_ptr<Database>, kDatabases> databases_;
