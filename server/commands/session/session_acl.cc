@@ -22,7 +22,7 @@ constexpr std::string_view kNoFile =
     "via the ACL SETUSER command and then issue a CONFIG REWRITE (assuming you have a Redis "
     "configuration file set) in order to store users in the Redis configuration.";
 
-// For what takes one argument at most.
+// For subcommands with at most one argument.
 bool HasTooMany(SessionCall& call) {
   if (call.args.size() <= 3) return false;
   ReplySubcommandSyntaxError(call);

@@ -1,4 +1,4 @@
-// ACL: the users, what they may do, and who was refused what.
+// ACL: users, their rights, and the log of denials.
 #pragma once
 
 #include "server/call/command.h"

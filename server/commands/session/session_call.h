@@ -1,5 +1,5 @@
-// What a session handler may see: PING, CLIENT, CONFIG, INFO, CLUSTER, MULTI ... run where the
-// connection lives, on its shard's thread, and never touch a key.
+// The arguments of a session handler. Commands such as PING, CLIENT, CONFIG and MULTI run on the
+// connection's thread, and never touch a key.
 #pragma once
 
 #include <span>
@@ -22,7 +22,7 @@ struct SessionCall {
   Services& node;
 };
 
-// To a subcommand with too many arguments, or too few, where Redis has but this text.
+// Redis's error for a subcommand with the wrong number of optional arguments.
 inline void ReplySubcommandSyntaxError(SessionCall& call) {
   call.reply.Error("ERR unknown subcommand or wrong number of arguments for '" +
                    std::string(call.args[1].substr(0, 128)) + "'. Try " +

@@ -41,7 +41,7 @@ void ClientSetName(SessionCall& call) {
   call.reply.Ok();
 }
 
-// Of Redis 7.2: clients send it as they connect, whatever the server's version.
+// Added in Redis 7.2. Clients send it when they connect, whatever the server's version.
 void ClientSetInfo(SessionCall& call) {
   const std::string attribute(call.args[2]);
   const bool is_name = EqualsIgnoreCase(attribute, "lib-name");
@@ -63,9 +63,8 @@ void ClientInfo(SessionCall& call) {
   call.reply.Verbatim(line, "txt");
 }
 
-// The connection looks at the mode when a reply is complete, and SKIP is over then. SKIP's own
-// reply, which is none, is therefore given through Defer first: the next one is the one to be
-// dropped.
+// SKIP drops the next reply that completes. Its own empty reply therefore completes first, through
+// Defer.
 void ClientReply(SessionCall& call) {
   Session& session = call.session;
   if (EqualsIgnoreCase(call.args[2], "on")) {
@@ -90,7 +89,7 @@ void ClientNoTouch(SessionCall& call) {
   if (ParseSwitch(call, call.session.no_touch)) call.reply.Ok();
 }
 
-// Only its partition knows whether the client still waits: it looks in its next tick.
+// Only the partition knows whether the client is still blocked. It checks in its next tick.
 void ClientUnblock(SessionCall& call) {
   const bool with_error = call.args.size() == 4 && EqualsIgnoreCase(call.args[3], "error");
   const bool says_timeout = call.args.size() == 4 && EqualsIgnoreCase(call.args[3], "timeout");
@@ -121,7 +120,7 @@ void ClientPause(SessionCall& call) {
   const std::optional<int64_t> timeout_ms = ParseInteger(call.args[2]);
   if (!timeout_ms) return call.reply.Error("ERR timeout is not an integer or out of range");
   if (*timeout_ms < 0) return call.reply.Error("ERR timeout is negative");
-  // What reaches beyond all time is over at once, as in Redis.
+  // A timeout that overflows ends at once, as in Redis.
   const auto until_ms = AddWithoutOverflow(call.node.wall_ms(), *timeout_ms);
   if (until_ms) call.node.clients.Pause({*until_ms, writes_only});
   call.reply.Ok();

@@ -1,4 +1,4 @@
-// CLIENT: what the node knows of its connections, and what a connection tells of itself.
+// CLIENT: inspects and controls connections.
 #pragma once
 
 #include <string_view>
@@ -10,7 +10,7 @@
 
 namespace server::commands {
 
-// Texts that CLIENT LIST prints between spaces: printable, without spaces.
+// True if the text is printable and has no spaces, which separate the fields of CLIENT LIST.
 bool IsClientText(std::string_view text);
 inline constexpr std::string_view kBadClientName =
     "ERR Client names cannot contain spaces, newlines or special characters.";

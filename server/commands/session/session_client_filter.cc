@@ -102,7 +102,7 @@ void DescribeClient(const Session& session, int64_t now_ms, std::string& out) {
   Field(out, "redir",
         session.tracking.tracker ? static_cast<int64_t>(session.tracking.redirects_to) : -1);
   Field(out, "resp", session.resp_version);
-  // Of Redis 7.2, with CLIENT SETINFO; who does not use it sees the line of 7.0.
+  // Added in Redis 7.2. A client that does not send CLIENT SETINFO gets the line of 7.0.
   if (!session.library_name.empty()) Field(out, "lib-name", session.library_name);
   if (!session.library_version.empty()) Field(out, "lib-ver", session.library_version);
 }

@@ -1,4 +1,4 @@
-// Which connections CLIENT LIST and CLIENT KILL mean, and how one line describes a connection.
+// Selects connections for CLIENT LIST and CLIENT KILL, and describes them.
 #pragma once
 
 #include <cstdint>
@@ -11,26 +11,25 @@
 
 namespace server::commands {
 
-// Redis's classes of connections. Ours are all kNormal: peers speak Raft on a port of their own,
-// and there is no replication stream.
+// Redis's classes of connections. No client is a master or replica, because peers use their own
+// port.
 enum class ClientType { kNormal, kMaster, kReplica, kPubSub };
 std::optional<ClientType> ParseClientType(std::string_view name);
 
-// A value with text of its own: it travels to every shard.
+// It owns its strings, because it is copied to every shard.
 struct ClientFilter {
   std::optional<std::string> address;
   std::optional<std::string> local_address;
   std::optional<std::string> user;
   std::optional<ClientType> type;
   std::vector<uint64_t> ids;        // Empty: all.
-  std::optional<uint64_t> but_not;  // The session that asks, where it is to be passed over.
+  std::optional<uint64_t> but_not;  // The calling session, with SKIPME.
 
   bool Matches(const Session& session) const;
 };
 
-// Appends the line of CLIENT LIST, without its line break. Redis 7.0, networking.c,
-// catClientInfoString. What has no counterpart here (its own reply buffers, blocked reads of the
-// argument vector) is 0.
+// Appends a line of CLIENT LIST without its line break (catClientInfoString in Redis 7.0). Fields
+// without a counterpart here are 0.
 void DescribeClient(const Session& session, int64_t now_ms, std::string& out);
 
 }  // namespace server::commands

@@ -138,7 +138,7 @@ void ClientKill(SessionCall& call) {
       [filter = std::move(filter), self = call.session.id](Session& session, std::string& out) {
         if (!filter.Matches(session)) return;
         session.id == self ? session.CloseAfterReply() : session.Close();
-        out += '.';  // One for each: only their number is asked.
+        out += '.';  // The length of the output counts the closed sessions.
       },
       [answer = std::move(answer), old_form](const std::string& closed) {
         if (!old_form) return answer(":" + std::to_string(closed.size()) + "\r\n");

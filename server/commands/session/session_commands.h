@@ -1,4 +1,4 @@
-// The rows of commands that run where the connection lives, one array for each file of handlers.
+// The rows of all session commands, in one array for each file of handlers.
 #pragma once
 
 #include <array>

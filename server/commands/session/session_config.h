@@ -1,4 +1,4 @@
-// CONFIG. The node has one configuration, so that all of it answers later.
+// CONFIG. The home shard owns the configuration, so these commands may answer later.
 #pragma once
 
 #include "server/call/command.h"

@@ -86,7 +86,7 @@ void Ping(SessionCall& call) {
     return call.reply.Error("ERR wrong number of arguments for 'ping' command");
   }
   if (call.session.resp_version == 2 && call.session.subscriptions.any()) {
-    // What a client of RESP2 that listens gets must look like a message.
+    // A RESP2 subscriber expects every reply to look like a message.
     call.reply.Array(2);
     call.reply.Bulk("pong");
     return call.reply.Bulk(call.args.size() == 1 ? std::string_view() : call.args[1]);

@@ -1,4 +1,4 @@
-// Commands on the connection itself: who it is, what it speaks, which database it has selected.
+// Commands that set a connection's user, protocol and database.
 #pragma once
 
 #include "server/call/command.h"
@@ -31,7 +31,7 @@ inline constexpr Command kConnectionCommands[] = {
     {"auth", -2,
      kNoScript | kLoading | kStale | kFast | kNoAuth | kAllowBusy | kConnection, {}, nullptr, Auth,
      "connection", "1.0.0", "Logs in as a user"},
-    // For the user of an HTTP request: neither shown as a client's command, nor renamed with AUTH.
+    // Authenticates an HTTP request. MONITOR hides it, and renaming AUTH does not affect it.
     {"http.auth", 3,
      kNoScript | kLoading | kStale | kFast | kNoAuth | kAllowBusy | kConnection, {}, nullptr, Auth,
      "connection", "7.0.0", "Internal: logs in an HTTP request"},

@@ -1,4 +1,4 @@
-// DEBUG: the subcommands that tests of clients use, where they are real.
+// DEBUG: the subcommands that the tests of client libraries use.
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
@@ -19,8 +19,7 @@
 namespace server::commands {
 namespace {
 
-// Blocks the shard's thread, as it does in Redis: that is what it is for. What is not a number is
-// zero, as strtod reads it.
+// Blocks the shard's thread on purpose, as in Redis. Text that is not a number counts as zero.
 void Sleep(SessionCall& call) {
   const double seconds = std::strtod(std::string(call.args[2]).c_str(), nullptr);
   constexpr double kLongestSeconds = 86'400;

@@ -11,7 +11,7 @@
 namespace server::commands {
 namespace {
 
-// `reply` gets the events of all shards as one.
+// `reply` gets the merged events of all shards.
 void WithEvents(SessionCall& call, std::function<void(resp::Writer&, const LatencyEvents&)> reply) {
   AskShards<LatencyEvents>(
       call, [](Observations& own) { return own.latencies; },
@@ -32,14 +32,14 @@ void ReplyHistogram(resp::Writer& reply, const Histogram& times) {
   for (size_t i = 0; i < Histogram::kBuckets; ++i) {
     if (times.count(i) == 0) continue;
     up_to += times.count(i);
-    // What Redis's histogram, which is exact to two digits, says in place of a power of two.
+    // The value that Redis reports for a power of two. Its histogram is exact to two digits.
     const uint64_t bound_ns = Histogram::BoundNs(i);
     reply.Integer(static_cast<int64_t>((bound_ns + bound_ns / 128 - 1) / 1000));
     reply.Integer(static_cast<int64_t>(up_to));
   }
 }
 
-// Those that were named, with the subcommands of containers; all if none was.
+// A container's name selects its subcommands. Without names, all commands are selected.
 bool IsAsked(const Command& command, const std::vector<std::string>& names) {
   if (names.empty()) return true;
   for (const std::string& name : names) {

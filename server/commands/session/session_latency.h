@@ -1,4 +1,4 @@
-// LATENCY: what took long on this node, and how long its commands take.
+// LATENCY: the node's slow events, and the histograms of its commands.
 #pragma once
 
 #include "server/call/command.h"

@@ -46,7 +46,7 @@ constexpr Words WordsOf(ChannelKind kind) {
   return {};
 }
 
-// Sharded channels are counted by themselves.
+// Sharded channels are counted separately.
 int64_t CountFor(const Session& session, ChannelKind kind) {
   const Subscriptions& all = session.subscriptions;
   if (kind == ChannelKind::kSharded) return static_cast<int64_t>(all.of(kind).size());
@@ -62,7 +62,7 @@ void ReplyOne(SessionCall& call, ChannelKind kind, std::string_view word,
   writer.Bulk(word);
   name != nullptr ? writer.Bulk(*name) : writer.Null();
   writer.Integer(CountFor(call.session, kind));
-  // Messages come also to who wants no replies.
+  // CLIENT REPLY OFF does not suppress messages.
   call.session.reply_mode == ReplyMode::kOn ? call.reply.Raw(message) : call.session.Push(message);
 }
 

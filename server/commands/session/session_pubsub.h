@@ -1,4 +1,4 @@
-// SUBSCRIBE, PUBLISH and their kin. Messages reach connections through Session::Push.
+// The Pub/Sub commands. Messages reach clients through Session::Push.
 #pragma once
 
 #include "server/call/command.h"
@@ -15,7 +15,7 @@ void SSubscribe(SessionCall& call);
 void SUnsubscribe(SessionCall& call);
 void Publish(SessionCall& call);
 void SPublish(SessionCall& call);
-// The same amid the commands of a transaction or script, when their turn has come.
+// The variants that run inside a transaction or script.
 void PublishNested(Call& call);
 void SPublishNested(Call& call);
 void PubSubChannels(SessionCall& call);
@@ -24,7 +24,7 @@ void PubSubNumSub(SessionCall& call);
 void PubSubShardChannels(SessionCall& call);
 void PubSubShardNumSub(SessionCall& call);
 
-// Ends all that the session listens to, without a word to it.
+// Removes all subscriptions without notifying the client.
 void ForgetSubscriptions(SessionCall& call);
 
 inline constexpr uint32_t kListens = kPubSub | kNoScript | kLoading | kStale;

@@ -1,5 +1,4 @@
-// Commands of Redis whose work is done in another way here, or not at all: each says what to use
-// instead.
+// Redis commands that do not apply here. Their errors name the alternative.
 #pragma once
 
 #include "server/call/command.h"

@@ -16,7 +16,8 @@
 namespace server::commands {
 namespace {
 
-// The node logs how it ended. Within a transaction it begins after that: it must not hold a part.
+// The node logs the outcome. A running transaction ends first, or the checkpoint would hold only a
+// part of it.
 void StartCheckpoint(SessionCall& call) {
   Services& node = call.node;
   const auto start = [&node] { node.persistence.Checkpoint([](const std::string&) {}); };
@@ -25,7 +26,7 @@ void StartCheckpoint(SessionCall& call) {
 
 }  // namespace
 
-// Asks the clock itself, not the turn's time: who asks for microseconds wants them.
+// Reads the clock, because the shard's time has only milliseconds.
 void Time(SessionCall& call) {
   const auto now = std::chrono::system_clock::now().time_since_epoch();
   const int64_t us = std::chrono::duration_cast<std::chrono::microseconds>(now).count();
@@ -63,7 +64,7 @@ void BackgroundSave(SessionCall& call) {
                                                  : "Background saving started");
 }
 
-// A checkpoint is what makes the log shorter.
+// A checkpoint shortens the log.
 void BackgroundRewrite(SessionCall& call) {
   if (call.node.persistence.checkpoint_running()) {
     return call.reply.Error("ERR Background append only file rewriting already in progress");
@@ -75,8 +76,7 @@ void BackgroundRewrite(SessionCall& call) {
 
 void LastSave(SessionCall& call) { call.reply.Integer(call.node.persistence.last_checkpoint_s()); }
 
-// NOW does nothing by itself: there are no replicas to wait for but those of Raft, and what was
-// acknowledged is on a majority already.
+// NOW has no effect, because every acknowledged write is on a majority already.
 void Shutdown(SessionCall& call) {
   bool save = false;
   bool nosave = false;
@@ -108,7 +108,7 @@ void Shutdown(SessionCall& call) {
   const bool saves = save || (!nosave && !call.node.settings().save.empty());
   auto answer = call.session.Defer();
   Services& node = call.node;
-  // As Redis answers: nothing, if all goes well.
+  // As in Redis, a successful shutdown sends no reply.
   const auto end = [answer = std::move(answer)](const std::string& error) {
     answer(error.empty() ? "" : ErrorReply("ERR Errors trying to SHUTDOWN. Check logs."));
   };
@@ -148,7 +148,7 @@ void Monitor(SessionCall& call) {
 
 void Lolwut(SessionCall& call) {
   if (call.args.size() >= 3 && EqualsIgnoreCase(call.args[1], "version")) {
-    // Of the art of versions 5 and 6 there is only what its measures have to be.
+    // The pictures of versions 5 and 6 are not drawn, but their arguments are checked.
     const size_t measures = call.args[2] == "5" ? 3 : call.args[2] == "6" ? 2 : 0;
     const auto numbers = call.args.subspan(2);
     for (const std::string_view number : numbers.first(std::min(numbers.size(), 1 + measures))) {

@@ -1,5 +1,4 @@
-// Commands on the node: checkpoints under the names of RDB and AOF, its end, what it tells of
-// itself.
+// Commands that concern the node: saving, shutting down and reporting.
 #pragma once
 
 #include "server/call/command.h"

@@ -12,7 +12,7 @@ namespace {
 
 constexpr int64_t kShownUnlessAsked = 10;
 
-// Each shard keeps as many: together they may have more.
+// Each shard keeps up to slowlog-max-len entries, so together they may exceed it.
 size_t KeptCommands(const SessionCall& call) {
   return static_cast<size_t>(call.node.settings().slowlog_max_len);
 }

@@ -88,7 +88,7 @@ std::string PrefixError(const Options& options, const Tracker* before) {
   return {};
 }
 
-// Why these options do not go together, or with those that are in force. In Redis's order.
+// The error if the options conflict with each other or with the active ones, in Redis's order.
 std::string Objection(const Session& session, const Options& options) {
   if (!options.broadcast && !options.prefixes.empty()) {
     return "ERR PREFIX option requires BCAST mode to be enabled";

@@ -1,5 +1,5 @@
-// CLIENT TRACKING, CACHING, TRACKINGINFO and GETREDIR: who keeps copies of keys hears when they
-// change (https://redis.io/docs/latest/develop/reference/client-side-caching/).
+// CLIENT TRACKING, CACHING, TRACKINGINFO and GETREDIR
+// (https://redis.io/docs/latest/develop/reference/client-side-caching/).
 #pragma once
 
 #include "server/commands/session/session_call.h"

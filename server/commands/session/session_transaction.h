@@ -1,4 +1,4 @@
-// MULTI and what belongs to it. The session runs and watches; here is only who may ask for it when.
+// MULTI and its related commands. These handlers check the state, and the session does the work.
 #pragma once
 
 #include <string_view>

@@ -1,8 +1,7 @@
-// Who listens to which channels, on all shards of this node. Any thread may ask.
+// The subscriptions of all shards of this node. It is thread-safe.
 //
-// PUBLISH has to say how many get its message, wherever they are connected, and scripts cannot wait
-// for that. So this has a lock, as nothing else on a command's way; a node on which nobody listens
-// does not take it.
+// PUBLISH must return the number of receivers at once, because scripts cannot wait. That needs a
+// lock, which is skipped while there are no subscribers.
 #pragma once
 
 #include <array>
@@ -27,10 +26,10 @@ class Subscribers {
 
   struct Receiver {
     ClientAddress client;
-    std::string pattern;  // That matched; empty: the channel itself.
+    std::string pattern;  // The pattern that matched, if any.
     bool by_pattern = false;
   };
-  // Who gets a message on this channel: `kind` is kPlain or kSharded.
+  // The receivers of a message. `kind` is kPlain or kSharded.
   std::vector<Receiver> Find(ChannelKind kind, std::string_view channel) const;
 
   size_t CountHere(ChannelKind kind, std::string_view name) const;
@@ -58,7 +57,7 @@ class Subscribers {
   mutable std::mutex mutex_;
   std::array<Listeners, 3> listeners_;                // By ChannelKind.
   std::map<uint64_t, std::array<Counts, 3>> remote_;  // By node and ChannelKind.
-  std::atomic<size_t> count_ = 0;                     // Of pairs of a name and a client.
+  std::atomic<size_t> count_ = 0;                     // The number of subscriptions.
 };
 
 }  // namespace server
