@@ -24,9 +24,12 @@ loom_library(loom_test_tls UNOPTIMISED SOURCES tls/*.cc LINK PkgConfig::OPENSSL)
 loom_library(loom_linearizability SOURCES linearizability/*.cc EXCLUDE "/main.cc$" LINK PkgConfig::XXHASH)
 loom_program(check-history SOURCES linearizability/main.cc LINK loom_linearizability)
 
+# Client sessions without I/O, and the driver of their fuzzer.
+loom_library(loom_session_simulation SOURCES simulation/session/*.cc LINK loom_client)
+
 # Whole clusters; tools/simulator runs them.
 loom_library(loom_cluster_simulation SOURCES simulation/cluster/*.cc
-             LINK loom_simulated loom_cluster loom_linearizability)
+             LINK loom_simulated loom_session_simulation loom_cluster loom_linearizability)
 
 loom_unit_test(simulation LINK loom_cluster_simulation loom_simulator)
 loom_unit_test(linearizability LINK loom_linearizability)
@@ -49,7 +52,7 @@ loom_unit_test(cluster LINK loom_cluster)
 loom_unit_test(http LINK loom_http loom_discovery)
 loom_unit_test(io LINK loom_peer loom_test_tls)
 loom_unit_test(peer LINK loom_peer)
-loom_unit_test(client LINK loom_client)
+loom_unit_test(client LINK loom_session_simulation)
 loom_unit_test(shard LINK loom_shard)
 loom_unit_test(node LINK loom_node)
 

@@ -1,0 +1,101 @@
+// The node's services for simulated sessions. Settings and users are real, and the rest are stubs.
+// Each request waits until the test answers it, in any order.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "server/commands/api/services.h"
+#include "server/config/config.h"
+
+namespace sim {
+
+class SimServices final : public server::MaintenanceApi,
+                          private server::ConfigApi,
+                          private server::ReportsApi,
+                          private server::PersistenceApi,
+                          private server::MembershipApi,
+                          private server::ClusterStatusApi,
+                          private server::UsersApi {
+ public:
+  struct Events {
+    std::function<void(const server::Settings&)> on_settings;
+    std::function<void(const server::acl::UsersPtr&)> on_users;
+  };
+
+  explicit SimServices(Events events);
+
+  server::NodeServices all() { return {*this, *this, *this, *this, *this, *this}; }
+  const server::Settings& settings() const { return config_.settings(); }
+  const server::acl::UsersPtr& users() const { return users_; }
+
+  // The requests that wait, oldest first. Calling one carries it out and answers it.
+  const std::vector<std::function<void()>>& pending() const { return pending_; }
+  void Complete(size_t index);
+
+ private:
+  template <typename Callback, typename... Results>
+  void Later(Callback callback, Results... results) {
+    pending_.emplace_back([=] { callback(results...); });
+  }
+  void Refuse(Done done) { Later(std::move(done), "ERR not simulated"); }
+
+  void ConfigGet(std::vector<std::string>, int, Done done) override { Later(done, "*0\r\n"); }
+  void ConfigSet(Pairs pairs, Done done) override;
+  void ConfigRewrite(Done done) override { Later(done, "+OK\r\n"); }
+  void ChangeDocuments(server::DocumentEdit, Done done) override { Refuse(done); }
+
+  void Info(std::vector<std::string>, const server::ClientRoute&, Done done) override {
+    Later(done, "info");
+  }
+  void Memory(std::function<void(const server::MemoryReport&)> done) override {
+    Later(done, server::MemoryReport{});
+  }
+  void Observe(std::function<void(size_t, server::Observations&)>,
+               std::function<void()> done) override {
+    Later(done);
+  }
+  void ResetStats() override {}
+  void PurgeMemory() override {}
+  std::string DescribeAllocator() override { return {}; }
+
+  void Checkpoint(Done done) override { Later(done, ""); }
+  bool checkpoint_running() const override { return false; }
+  int64_t last_checkpoint_s() const override { return 0; }
+  void Shutdown(bool, Done done) override { Refuse(done); }
+
+  void Forget(std::string, Done done) override { Refuse(done); }
+  void Drain(std::string, Done done) override { Refuse(done); }
+  void Undrain(std::string, Done done) override { Refuse(done); }
+
+  server::RegistryStatus registry_status() const override { return {}; }
+  std::vector<server::LinkStatus> PeerLinks() const override { return {}; }
+  void PeerHealth(std::function<void(std::vector<server::PeerStatus>)> done) override { done({}); }
+  void RebalanceStatus(Done done) override { Later(done, ""); }
+
+  void Change(Edit edit, Done done) override;
+  void Load(Done done) override { Refuse(done); }
+  void Save(Done done) override { Refuse(done); }
+  void Note(server::acl::Denial) override {}
+  void Denials(std::function<void(const std::deque<server::acl::Denial>&)> done) override {
+    done({});
+  }
+  void ForgetDenials() override {}
+
+  void Verify(uint32_t, std::function<void(const server::Verifier::Outcome&)> done) override {
+    done({});
+  }
+  void SetActiveExpiry(bool) override {}
+  void CallForeign(server::ForeignCall, std::function<void(server::ForeignOutcome)> done) override {
+    Later(done, server::ForeignOutcome{server::ForeignOutcome::Failure::kConnecting, {}, {}});
+  }
+
+  const Events events_;
+  server::Config config_;
+  server::acl::UsersPtr users_;
+  std::vector<std::function<void()>> pending_;
+};
+
+}  // namespace sim

@@ -1,0 +1,270 @@
+#include "tests/simulation/session/sim_shard.h"
+
+#include <algorithm>
+
+#include "server/client/pushes.h"
+#include "server/partition/errors.h"
+#include "tests/simulation/session/sim_server.h"
+
+namespace sim {
+namespace {
+
+struct ShardRequest final : server::CommandRequest {
+  explicit ShardRequest(SimShard& from) : sender(from) {}
+  SimShard& sender;
+};
+
+}  // namespace
+
+SimShard::SimShard(SimServer& server, server::ShardState state)
+    : server_(server),
+      state_(std::move(state)),
+      scripts_(context_, server.scripts()),
+      services_{server.services().all(),
+                state_,
+                *this,
+                *this,
+                server.services(),
+                *this,
+                *this,
+                *this,
+                scripts_},
+      context_{services_, state_, hosts_, forwarder_, stats_, *this, *this},
+      runner_(context_, {.on_done =
+                             [](RequestPtr request) {
+                               SimShard& sender = static_cast<ShardRequest&>(*request).sender;
+                               sender.Return(std::move(request));
+                             },
+                         .on_ran = [](const server::Request&, uint64_t) {}}) {}
+
+SimShard::~SimShard() {
+  for (const auto& [id, connection] : connections_) connection->Detach();
+  for (const auto& connection : closed_) connection->Detach();
+}
+
+void SimShard::Accept(const std::shared_ptr<SimConnection>& connection, uint64_t id,
+                      server::ClientOrigin origin) {
+  origin.address = "client:" + std::to_string(id);
+  connection->Attach(std::make_unique<server::ClientSession>(
+      context_, server::ClientSession::Identity{id, {state_.index, id}, std::move(origin)}));
+  connections_[id] = connection;
+}
+
+server::ClientSession* SimShard::Find(uint64_t connection) const {
+  const auto found = connections_.find(connection);
+  return found == connections_.end() ? nullptr : &found->second->session();
+}
+
+void SimShard::ForEach(base::FunctionRef<void(server::ClientSession&)> visit) {
+  for (auto next = connections_.begin(); next != connections_.end();) {
+    const uint64_t id = next->first;
+    visit(next->second->session());
+    next = connections_.upper_bound(id);
+  }
+}
+
+void SimShard::OnActive(uint64_t connection) {
+  if (std::ranges::find(active_, connection) == active_.end()) active_.push_back(connection);
+}
+
+void SimShard::OnYielded(uint64_t connection) {
+  Defer([this, connection] {
+    if (server::ClientSession* session = Find(connection)) session->Resume();
+  });
+}
+
+void SimShard::OnClosed(uint64_t connection) {
+  SimConnection& closed = *closed_.emplace_back(connections_.at(connection));
+  closed.Flush();
+  connections_.erase(connection);
+  if (closed.reason().kind == server::CloseReason::Kind::kBug)
+    server_.ReportBug(connection, closed.reason().text);
+}
+
+uint64_t SimShard::ReadNs() { return state_.monotonic_ns + server_.options().batch_ns; }
+
+void SimShard::Flush() {
+  for (const Task& task : std::exchange(deferred_, {})) task();
+  while (!active_.empty()) {
+    const auto found = connections_.find(active_.front());
+    active_.pop_front();
+    if (found == connections_.end()) continue;
+    SimConnection& connection = *found->second;
+    connection.Flush();
+    server_.Check(connection.session());
+  }
+  for (const auto& connection : std::exchange(closed_, {})) connection->Detach();
+}
+
+void SimShard::Tick() {
+  const uint64_t now_ms = state_.time.monotonic_ms;
+  while (!timers_.empty() && timers_.begin()->first <= now_ms)
+    timers_.extract(timers_.begin()).mapped()();
+  if (state_.pause.active() && state_.time.wall_ms >= state_.pause.until_ms) SetPause({});
+  if (std::exchange(second_, now_ms / 1000) == now_ms / 1000) return;
+  ForEach([this](const server::Session& session) { connections_.at(session.id)->OnSecond(); });
+  tracked_keys_.Sweep();
+}
+
+void SimShard::After(int64_t delay_ms, Task task) {
+  timers_.emplace(state_.time.monotonic_ms + static_cast<uint64_t>(delay_ms), std::move(task));
+}
+
+bool SimShard::has_work() const {
+  return hosts_.has_work() || !active_.empty() || !deferred_.empty();
+}
+
+bool SimShard::idle() const {
+  return mailbox_.empty() && timers_.empty() && requests_sent_ == 0 &&
+         std::ranges::none_of(connections_, [](const auto& entry) {
+           const server::ClientSession& session = entry.second->session();
+           return session.owes_replies() || session.has_backlog() || session.status().ended();
+         });
+}
+
+void SimShard::Post(Task task) {
+  mailbox_.push_back(std::move(task));
+  if (server_.options().on_posted) server_.options().on_posted(*this);
+}
+
+bool SimShard::Deliver() {
+  if (mailbox_.empty()) return false;
+  const Task task = std::move(mailbox_.front());
+  mailbox_.pop_front();
+  task();
+  return true;
+}
+
+void SimShard::OnAll(const std::function<void(SimShard&)>& work, const Task& done) {
+  auto missing = std::make_shared<size_t>(state_.shards);
+  for (SimShard& shard : server_.shards()) {
+    On(shard, [this, &shard, work, done, missing] {
+      work(shard);
+      if (!done) return;
+      shard.On(*this, [done, missing] {
+        if (--*missing == 0) done();
+      });
+    });
+  }
+}
+
+void SimShard::Submit(uint32_t partition, server::Deferred command) {
+  if (SimShard& owner = server_.ShardOf(partition); &owner != this) {
+    command.answer = [this, answer = command.answer](const std::string& reply) {
+      Post([answer, reply] { answer(reply); });
+    };
+    return owner.Post([&owner, partition, command] { owner.Submit(partition, command); });
+  }
+  if (server::PartitionHost* host = hosts_.Find(partition)) return host->Submit(std::move(command));
+  const server::PartitionPlacement* placement = state_.PlacementOf(partition);
+  std::string error;
+  if (placement != nullptr && !state_.Leads(partition))
+    error = state_.MovedError(command.slot, placement->leader, command.encrypted);
+  if (error.empty()) error = server::kClusterDownError;
+  command.answer("-" + error + "\r\n");
+}
+
+SimShard::RequestPtr SimShard::NewRequest(uint32_t partition) {
+  if (&server_.ShardOf(partition) == this) return nullptr;
+  if (pool_.empty()) return std::make_unique<ShardRequest>(*this);
+  RequestPtr request = std::move(pool_.back());
+  pool_.pop_back();
+  return request;
+}
+
+void SimShard::Send(RequestPtr request) {
+  ++requests_sent_;
+  SimShard& owner = server_.ShardOf(request->partition);
+  owner.Post([&owner, held = std::make_shared<RequestPtr>(std::move(request))] {
+    owner.runner_.Run(std::move(*held));
+  });
+}
+
+void SimShard::Return(RequestPtr request) {
+  Post([this, held = std::make_shared<RequestPtr>(std::move(request))] {
+    --requests_sent_;
+    if (server::ClientSession* session = Find((*held)->connection)) session->OnReplies(**held);
+    pool_.emplace_back(std::move(*held))->Clear();
+  });
+}
+
+void SimShard::OnReady(uint64_t waiter) {
+  if ((waiter & server::RequestRunner::kWaiterBit) != 0) return runner_.OnReady(waiter);
+  if (server::ClientSession* session = Find(waiter)) session->OnGateOpened(state_.monotonic_ns);
+}
+
+void SimShard::FailReplies(const server::GateError& error) {
+  runner_.OnGatesFailed(error);
+  ForEach([&](server::ClientSession& session) { session.OnGatesFailed(error); });
+}
+
+void SimShard::ForEachSession(Visitor visit, std::function<void(std::string)> done) {
+  auto out = std::make_shared<std::string>();
+  OnAll([=](SimShard& shard) { shard.ForEach([&](server::Session& each) { visit(each, *out); }); },
+        [=] { done(*out); });
+}
+
+void SimShard::Pause(const server::PauseState& pause) {
+  OnAll([pause](SimShard& shard) { shard.SetPause(pause); });
+}
+
+void SimShard::SetPause(const server::PauseState& pause) {
+  state_.pause = state_.pause.With(pause);
+  for (const auto& host : hosts_.all()) host->partition().set_paused(pause.active());
+  if (!pause.active()) ForEach([](server::ClientSession& session) { session.OnPauseEnded(); });
+}
+
+std::optional<server::ClientAddress> SimShard::AddressOf(uint64_t client) const {
+  for (const SimShard& shard : server_.shards()) {
+    if (const server::Session* session = shard.Find(client)) return session->address;
+  }
+  return std::nullopt;
+}
+
+void SimShard::ShowToMonitors(const server::Command& command, server::Args, int, std::string_view) {
+  if ((command.flags & server::kAdmin) != 0) return;
+  OnAll([line = "+monitor " + std::string(command.name) + "\r\n"](SimShard& shard) {
+    shard.ForEach([&](server::Session& session) {
+      if (session.monitors && session.reply_mode == server::ReplyMode::kOn) session.Push(line);
+    });
+  });
+}
+
+server::Subscribers& SimShard::subscribers() { return server_.subscribers(); }
+
+int64_t SimShard::Publish(server::ChannelKind kind, std::string_view channel,
+                          std::string_view message) {
+  const auto receivers = subscribers().Find(kind, channel);
+  for (const server::Subscribers::Receiver& receiver : receivers) {
+    SimShard& to = server_.shards()[receiver.client.shard];
+    On(to, [&to, kind, receiver, name = std::string(channel), text = std::string(message)] {
+      std::string scratch;
+      if (server::Session* session = to.Find(receiver.client.connection))
+        server::PushMessage(*session, {kind, name, text}, receiver, scratch);
+    });
+  }
+  return std::ssize(receivers);
+}
+
+void SimShard::Track(std::shared_ptr<const server::Tracker> tracker, Task done) {
+  OnAll([tracker](SimShard& shard) { shard.tracked_keys_.Add(tracker); }, done);
+}
+
+void SimShard::Invalidate(const server::KeyNotification& change) {
+  auto readers = change.readers;
+  // They are ordered by memory address, which differs between runs.
+  std::ranges::sort(readers, {}, [](const auto& reader) { return reader->client; });
+  for (const auto& reader : readers) {
+    if (reader->replaced) continue;
+    SimShard& to = server_.shards()[reader->listener.shard];
+    On(to, [&to, reader, key = change.key] {
+      if (server::Session* listener = to.Find(reader->listener.connection)) {
+        server::PushInvalidation(*listener, {&key, 1}, reader->redirected);
+      } else if (server::Session* session = to.Find(reader->client)) {
+        server::PushBrokenRedirect(*session);
+      }
+    });
+  }
+}
+
+}  // namespace sim

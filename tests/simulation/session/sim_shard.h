@@ -1,0 +1,107 @@
+// One thread of a SimServer. It provides the SessionContext that server/shard provides in
+// production.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <vector>
+
+#include "base/function_ref.h"
+#include "server/client/request_runner.h"
+#include "tests/simulation/session/sim_connection.h"
+#include "tests/simulation/session/sim_scripts.h"
+
+namespace sim {
+
+class SimServer;
+
+class SimShard final : public server::PartitionsApi,
+                       public server::ClientsApi,
+                       public server::ChannelsApi,
+                       private server::TrackingApi,
+                       private server::Scheduler,
+                       private server::SessionOwner,
+                       private server::RequestTransport {
+ public:
+  using Task = std::function<void()>;
+
+  SimShard(SimServer& server, server::ShardState state);
+  ~SimShard() override;
+
+  server::ShardState& state() { return state_; }
+  server::HostTable& hosts() { return hosts_; }
+  server::CommandStats& stats() { return stats_; }
+  server::TrackedKeys& tracked_keys() { return tracked_keys_; }
+  SimScripts& scripts() { return scripts_; }
+
+  void Accept(const std::shared_ptr<SimConnection>& connection, uint64_t id,
+              server::ClientOrigin origin);
+  void ForEach(base::FunctionRef<void(server::ClientSession&)> visit);  // It may close sessions.
+  // Runs the oldest message from another shard. Returns false if there is none.
+  bool Deliver();
+  void Flush();  // Ends an event loop iteration for the sessions.
+  void Tick();
+  bool has_work() const;
+  // True if no message, timer, request or reply is outstanding.
+  bool idle() const;
+
+  // Events of this shard's partitions.
+  void OnReady(uint64_t waiter);
+  void FailReplies(const server::GateError& error);
+  void Invalidate(const server::KeyNotification& change);
+
+  void Submit(uint32_t partition, server::Deferred command) override;
+  void Pause(const server::PauseState& pause) override;
+  int64_t Publish(server::ChannelKind kind, std::string_view channel,
+                  std::string_view message) override;
+
+ private:
+  using RequestPtr = std::unique_ptr<server::CommandRequest>;
+
+  server::ClientSession* Find(uint64_t connection) const;
+  void Post(Task task);
+  void On(SimShard& shard, Task task) { &shard == this ? task() : shard.Post(std::move(task)); }
+  void OnAll(const std::function<void(SimShard&)>& work, const Task& done = {});
+  void SetPause(const server::PauseState& pause);
+  void Return(RequestPtr request);
+
+  void ForEachSession(Visitor visit, std::function<void(std::string)> done) override;
+  std::optional<server::ClientAddress> AddressOf(uint64_t client) const override;
+  void ShowToMonitors(const server::Command& command, server::Args, int, std::string_view) override;
+  server::Subscribers& subscribers() override;
+  void Track(std::shared_ptr<const server::Tracker> tracker, Task done) override;
+  void Defer(Task task) override { deferred_.push_back(std::move(task)); }
+  void After(int64_t delay_ms, Task task) override;
+  void OnActive(uint64_t connection) override;
+  void OnYielded(uint64_t connection) override;
+  void OnClosed(uint64_t connection) override;
+  void OnProgress() override {}
+  uint64_t ReadNs() override;
+  RequestPtr NewRequest(uint32_t partition) override;
+  void Send(RequestPtr request) override;
+
+  SimServer& server_;
+  server::ShardState state_;
+  server::ShardStats counters_;
+  server::CommandStats stats_{state_, counters_};
+  server::TrackedKeys tracked_keys_{0};
+  server::HostTable hosts_;
+  const server::Forwarder forwarder_{0, 0, {}};  // Always empty.
+  SimScripts scripts_;
+  server::Services services_;
+  const server::SessionContext context_;
+  server::RequestRunner runner_;
+  std::map<uint64_t, std::shared_ptr<SimConnection>> connections_;  // By client id.
+  std::vector<std::shared_ptr<SimConnection>> closed_;
+  std::deque<uint64_t> active_;
+  std::deque<Task> mailbox_;
+  std::vector<Task> deferred_;
+  std::multimap<uint64_t, Task> timers_;
+  std::vector<RequestPtr> pool_;
+  size_t requests_sent_ = 0;  // Those that have not returned.
+  uint64_t second_ = 0;
+};
+
+}  // namespace sim
