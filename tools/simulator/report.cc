@@ -12,6 +12,7 @@ void Totals::Add(const sim::RunResult& result) {
   simulated_us += result.duration;
   for (size_t i = 0; i < faults.size(); ++i) faults[i] += result.faults[i];
   disk_faults += result.disk_faults;
+  sessions += result.clients.sessions;
   asked += result.clients.asked;
   done += result.clients.done;
   not_executed += result.clients.not_executed;
@@ -30,6 +31,7 @@ Totals& Totals::operator+=(const Totals& other) {
   simulated_us += other.simulated_us;
   for (size_t i = 0; i < faults.size(); ++i) faults[i] += other.faults[i];
   disk_faults += other.disk_faults;
+  sessions += other.sessions;
   asked += other.asked;
   done += other.done;
   not_executed += other.not_executed;
@@ -61,6 +63,7 @@ void Print(const Totals& totals, double wall_seconds, double cpu_seconds) {
   std::printf("a core               %.1f s of its time: %.0f times as fast as real time\n",
               cpu_seconds, hours * 3600 / cpu_seconds);
   std::printf("seeds                %" PRIu64 "\n", totals.runs);
+  std::printf("client sessions      %" PRIu64 "\n", totals.sessions);
   std::printf("operations           %" PRIu64 ": done %" PRIu64 ", not executed %" PRIu64
               ", unknown %" PRIu64 "\n",
               totals.asked, totals.done, totals.not_executed, totals.unknown);

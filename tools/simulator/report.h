@@ -14,6 +14,7 @@ struct Totals {
   int64_t simulated_us = 0;
   sim::FaultCounts faults{};
   sim::DiskFaultCounts disk_faults;
+  uint64_t sessions = 0;
   uint64_t asked = 0;
   uint64_t done = 0;
   uint64_t not_executed = 0;

@@ -1,54 +1,38 @@
 #include "tests/simulation/cluster/clients.h"
 
-#include <cassert>
-
 namespace sim {
 namespace {
 
 using linearizability::Outcome;
 
 constexpr int kHopsMax = 8;
-constexpr uint32_t kLostPpm = 2000;  // Applies to requests and to replies.
+constexpr std::string_view kWatchFailed = "*-1\r\n";
 
-std::string ToResp(const Words& words) {
-  std::string resp = "*" + std::to_string(words.size()) + "\r\n";
-  for (const std::string& word : words) {
-    resp += "$" + std::to_string(word.size()) + "\r\n" + word + "\r\n";
-  }
-  return resp;
+// A watched transfer first reads the account that it debits.
+std::vector<Words> CommandsOf(const Request& request, bool watched) {
+  if (request.commands.size() == 1) return request.commands;
+  std::vector<Words> commands;
+  const std::string& key = request.commands[0][1];
+  if (watched) commands = {{"WATCH", key}, {"GET", key}};
+  commands.push_back({"MULTI"});
+  commands.insert(commands.end(), request.commands.begin(), request.commands.end());
+  commands.push_back({"EXEC"});
+  return commands;
 }
 
-server::Gate RunOne(server::Partition& partition, const Words& words, bool as_came,
-                    std::string& reply) {
-  const std::vector<std::string_view> args(words.begin(), words.end());
-  const std::string raw = as_came ? ToResp(words) : "";
-  resp::Writer writer(reply, 2);
-  server::Request request;
-  request.command = server::FindCommand(args[0]);
-  request.args = args;
-  request.raw = raw;
-  return partition.Execute(request, writer);
-}
-
-// Runs the commands as EXEC does: atomically, in one log entry.
-server::Gate RunAll(server::Partition& partition, const std::vector<Words>& commands, bool as_came,
-                    std::string& reply) {
-  if (commands.size() == 1) return RunOne(partition, commands[0], as_came, reply);
-  server::Gate last;
-  bool wrote = false;
-  resp::Writer(reply, 2).Array(commands.size());
-  for (const Words& words : commands) {
-    const server::Gate gate = RunOne(partition, words, false, reply);
-    wrote = wrote || gate.index == partition.entry().index();
-    last.index = std::max(last.index, gate.index);
-    last.read = std::max(last.read, gate.read);
-  }
-  if (wrote) last.read = 0;
-  return last;
+// True if a watched transfer ran although the balance that it had read has changed.
+bool MissedChange(const Request& request, const std::vector<std::string>& replies) {
+  const bool watched = replies.size() == request.commands.size() + 4 && replies[0] == "+OK\r\n";
+  if (!watched || !replies[1].starts_with('$') || !replies.back().starts_with("*2")) return false;
+  const int64_t read =
+      replies[1] == "$-1\r\n" ? 0 : std::stoll(CanonicalReply(request, replies[1]));
+  const int64_t left = std::stoll(CanonicalReply(request, replies.back()));
+  return left != read - std::stoll(request.commands[0][2]);
 }
 
 bool IsRefusal(const std::string& reply) {
-  for (const char* error : {"-CLUSTERDOWN", "-TRYAGAIN", "-LOADING", "-MISCONF", "-OOM"}) {
+  for (const char* error :
+       {"-CLUSTERDOWN", "-TRYAGAIN", "-LOADING", "-MISCONF", "-OOM", "-EXECABORT"}) {
     if (reply.starts_with(error)) return true;
   }
   return false;
@@ -69,6 +53,7 @@ void Clients::DrawManners() {
   manners_.resize(plan.clients + 1);
   for (size_t client = 1; client <= plan.clients; ++client) {
     manners_[client].only_reads = random_.Percent(plan.readers_percent);
+    if (random_.Percent(30)) manners_[client].pipeline_max = 4;
     if (random_.Percent(plan.wanderers_percent)) {
       manners_[client].wanders_percent = random_.Between(5, 60);
     } else if (random_.Percent(30)) {
@@ -100,22 +85,25 @@ Time Clients::NextAtWork(Time at) const {
 void Clients::Next(size_t client) {
   if (stopped_) return;
   const Manner& manner = manners_[client];
-  OperationPtr operation =
-      New(client, manner.only_reads ? workload_.DrawRead(random_) : workload_.Draw(random_));
-  if (random_.Percent(manner.wanders_percent)) ViewOf(client, operation->partition) = 0;
-  operation->then = [this, client](Outcome, const std::string&) {
-    const auto think = static_cast<uint64_t>(environment_.plan.think_max);
-    const Time at = environment_.queue.now() + static_cast<Time>(random_.Below(think));
-    environment_.queue.At(NextAtWork(at), [this, client] { Next(client); });
-  };
-  Begin(operation);
+  const auto missing = std::make_shared<uint64_t>(random_.Between(1, manner.pipeline_max));
+  for (uint64_t count = *missing; count > 0; --count) {
+    OperationPtr operation =
+        New(client, manner.only_reads ? workload_.DrawRead(random_) : workload_.Draw(random_));
+    if (random_.Percent(manner.wanders_percent)) ViewOf(client, operation->partition) = 0;
+    operation->then = [this, client, missing](Outcome, const std::string&) {
+      if (--*missing > 0) return;
+      const auto think = static_cast<uint64_t>(environment_.plan.think_max);
+      const Time at = environment_.queue.now() + static_cast<Time>(random_.Below(think));
+      environment_.queue.At(NextAtWork(at), [this, client] { Next(client); });
+    };
+    Begin(operation);
+  }
 }
 
 Clients::OperationPtr Clients::New(size_t client, Request request) {
   auto operation = std::make_shared<Operation>();
   operation->client = client;
-  operation->slot = discovery::SlotOf(request.commands[0][1]);
-  operation->partition = map_.PartitionOf(operation->slot);
+  operation->partition = map_.PartitionOf(discovery::SlotOf(request.commands[0][1]));
   operation->request = std::move(request);
   operation->recorded = kUnrecorded;
   return operation;
@@ -137,6 +125,7 @@ void Clients::Begin(const OperationPtr& operation) {
         static_cast<uint64_t>(plan.timeout_min), static_cast<uint64_t>(plan.timeout_max)));
     environment_.queue.At(environment_.queue.now() + timeout, [this, operation] {
       if (operation->finished) return;
+      if (const auto link = operation->link.lock(); link && operation->under_way) link->Close();
       // Most clients then try another node, so some reach the new leader while others do not.
       if (random_.Percent(manners_[operation->client].leaves_percent)) {
         ViewOf(operation->client, operation->partition) = 0;
@@ -157,38 +146,32 @@ Seat& Clients::ViewOf(size_t client, uint32_t partition) {
 
 void Clients::Send(const OperationPtr& operation) {
   const Seat to = ViewOf(operation->client, operation->partition);
+  const std::shared_ptr<ClientLink> link = LinkFor(*operation, to);
+  if (!link) {
+    ViewOf(operation->client, operation->partition) = 0;
+    return Retry(operation, static_cast<Time>(random_.Between(10, 100)) * kMillisecond);
+  }
   operation->under_way = true;
-  const uint64_t attempt = ++operation->attempt;
-  if (IsLost(*operation)) return;
-  environment_.queue.At(environment_.queue.now() + Delay(),
-                        [this, operation, attempt, to] { Arrive(operation, attempt, to); });
+  operation->link = link;
+  link->Send(CommandsOf(operation->request, /*watched=*/random_.Percent(50)),
+             [this, operation, to](const auto& replies) { OnReplies(operation, to, replies); });
+  // Some clients disconnect without waiting for the reply.
+  if (!operation->patient && random_.Below(300) == 0) link->Close();
 }
 
-bool Clients::IsLost(const Operation& operation) {
-  return !operation.patient && random_.Below(1'000'000) < kLostPpm;
-}
-
-void Clients::Arrive(const OperationPtr& operation, uint64_t attempt, Seat at) {
-  server::Deferred command;
-  const std::vector<Words>& commands = operation->request.commands;
-  command.command = server::FindCommand(commands[0][0]);
-  assert(command.command != nullptr && "the workload names a command that there is not");
-  command.slot = operation->slot;
-  command.run = [commands, as_came = random_.Percent(50)](server::Partition& partition,
-                                                          std::string& reply) {
-    return RunAll(partition, commands, as_came, reply);
-  };
-  const auto answer = [this, operation, attempt, at](const std::optional<std::string>& reply) {
-    if (IsLost(*operation)) return;
-    environment_.queue.At(
-        environment_.queue.now() + Delay(),
-        [this, operation, attempt, at, reply] { OnReply(operation, attempt, at, reply); });
-  };
-  if (environment_.node(at).Submit(operation->partition, std::move(command), answer)) return;
-  // The connection is refused.
-  if (operation->finished || operation->attempt != attempt) return;
-  ViewOf(operation->client, operation->partition) = 0;
-  Retry(operation, static_cast<Time>(random_.Between(10, 100)) * kMillisecond);
+// Returns null if the connection is refused.
+std::shared_ptr<ClientLink> Clients::LinkFor(const Operation& operation, Seat to) {
+  std::shared_ptr<ClientLink>& link = links_[{operation.client, to}];
+  // An old connection may have broken unnoticed, which would cost the run its final reads.
+  if (link && link->usable() && !operation.patient) return link;
+  SimNode& node = environment_.node(to);
+  if (!node.listening()) return nullptr;
+  ++counts_.sessions;
+  link = std::make_shared<ClientLink>(
+      ClientLink::Environment{environment_.queue, random_, node, environment_.violation},
+      /*lossy=*/!operation.patient);
+  link->Connect();
+  return link;
 }
 
 void Clients::Retry(const OperationPtr& operation, Time delay) {
@@ -198,16 +181,21 @@ void Clients::Retry(const OperationPtr& operation, Time delay) {
   });
 }
 
-void Clients::OnReply(const OperationPtr& operation, uint64_t attempt, Seat from,
-                      const std::optional<std::string>& reply) {
-  if (operation->finished || attempt != operation->attempt) return;
+void Clients::OnReplies(const OperationPtr& operation, Seat from,
+                        const std::vector<std::string>& replies) {
+  if (operation->finished) return;
+  if (operation->patient) operation->link.lock()->Close();
+  if (MissedChange(operation->request, replies))
+    environment_.violation("EXEC ran after a change of the watched " +
+                           operation->request.commands[0][1]);
+  const std::string* reply = replies.empty() ? nullptr : &replies.back();
   Seat& view = ViewOf(operation->client, operation->partition);
   if (!reply || reply->starts_with("-UNCERTAIN")) {
     view = 0;
     return Finish(operation, Outcome::kUnknown, "");
   }
   if (reply->starts_with("-MOVED ")) {
-    view = std::stoull(reply->substr(reply->rfind(' ')));
+    view = std::stoull(reply->substr(reply->rfind(':') + 1)) - kPortBase;
     if (++operation->hops % kHopsMax != 0 || operation->patient) {
       return Retry(operation, operation->hops > 2 ? 20 * kMillisecond : 1);
     }
@@ -220,6 +208,8 @@ void Clients::OnReply(const OperationPtr& operation, uint64_t attempt, Seat from
     }
     return Finish(operation, Outcome::kNotExecuted, "");
   }
+  // A follower may have seen the change, so the node need not be the leader.
+  if (*reply == kWatchFailed) return Retry(operation, Delay());
   view = from;
   Finish(operation, Outcome::kDone, *reply);
 }

@@ -1,4 +1,4 @@
-// The clients of a simulated cluster. Each sends one request at a time to the presumed leader,
+// The clients of a simulated cluster. Each sends one request or a pipeline to the presumed leaders,
 // follows MOVED and times out. Requests and replies are recorded as a history.
 #pragma once
 
@@ -11,7 +11,7 @@
 
 #include "discovery/partition_map.h"
 #include "tests/linearizability/history.h"
-#include "tests/simulation/cluster/sim_node.h"
+#include "tests/simulation/cluster/client_link.h"
 #include "tests/simulation/cluster/workload.h"
 
 namespace sim {
@@ -26,6 +26,7 @@ class Clients {
     std::function<void(const std::string& what)> violation;
   };
   struct Counts {
+    uint64_t sessions = 0;
     uint64_t asked = 0;
     uint64_t done = 0;
     uint64_t not_executed = 0;
@@ -51,9 +52,8 @@ class Clients {
     size_t client;
     Request request;
     uint32_t partition;
-    uint16_t slot;
-    size_t recorded;  // Its index in the history, or kUnrecorded.
-    uint64_t attempt = 0;
+    size_t recorded;                 // Its index in the history, or kUnrecorded.
+    std::weak_ptr<ClientLink> link;  // It carries the last attempt.
     int hops = 0;
     bool under_way = false;  // An attempt was sent and not answered.
     bool finished = false;
@@ -62,6 +62,7 @@ class Clients {
   };
   struct Manner {
     bool only_reads = false;
+    uint64_t pipeline_max = 1;
     uint64_t wanders_percent = 0;  // The chance of sending an operation to a random node.
     uint64_t leaves_percent = 70;  // The chance of switching nodes after a timeout.
   };
@@ -74,13 +75,11 @@ class Clients {
   void Next(size_t client);
   void Begin(const OperationPtr& operation);
   void Send(const OperationPtr& operation);
-  void Arrive(const OperationPtr& operation, uint64_t attempt, Seat at);
-  void OnReply(const OperationPtr& operation, uint64_t attempt, Seat from,
-               const std::optional<std::string>& reply);
+  std::shared_ptr<ClientLink> LinkFor(const Operation& operation, Seat to);
+  void OnReplies(const OperationPtr& operation, Seat from, const std::vector<std::string>& replies);
   void Retry(const OperationPtr& operation, Time delay);
   void Finish(const OperationPtr& operation, linearizability::Outcome outcome,
               const std::string& reply);
-  bool IsLost(const Operation& operation);
   Time Delay() { return static_cast<Time>(random_.Between(100, 2000)); }
   Seat& ViewOf(size_t client, uint32_t partition);
 
@@ -89,6 +88,7 @@ class Clients {
   const discovery::PartitionMap map_;
   Workload workload_;
   std::map<std::pair<size_t, uint32_t>, Seat> views_;
+  std::map<std::pair<size_t, Seat>, std::shared_ptr<ClientLink>> links_;
   std::vector<Manner> manners_;  // By client; the run itself is client 0.
   linearizability::History history_;
   Counts counts_;

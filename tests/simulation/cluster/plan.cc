@@ -112,15 +112,16 @@ Plan Draw(uint64_t seed, const PlanLimits& limits) {
   plan.duration = static_cast<Time>(random.Between(10, 40)) * kSecond;
   if (limits.duration != 0) plan.duration = limits.duration;
   if (random.Percent(30)) DrawSnapshots(random, plan);
+  plan.shards = static_cast<uint32_t>(random.Between(1, 3));
   return plan;
 }
 
 std::string Plan::Text() const {
   std::string text = "seed " + std::to_string(seed) + ": " + std::to_string(nodes) + " nodes, " +
                      std::to_string(partitions) + " partitions of " + std::to_string(replicas) +
-                     ", logs " + std::to_string(logs) + ", election timeout " +
-                     std::to_string(election_timeout_ms) + " ms, heartbeats " +
-                     std::to_string(heartbeat_interval_ms) + " ms, " +
+                     ", shards " + std::to_string(shards) + ", logs " + std::to_string(logs) +
+                     ", election timeout " + std::to_string(election_timeout_ms) +
+                     " ms, heartbeats " + std::to_string(heartbeat_interval_ms) + " ms, " +
                      (reads_by_round ? "readindex" : "lease") + ", appendfsync " +
                      (sync_mode == storage::SyncMode::kAlways        ? "always"
                       : sync_mode == storage::SyncMode::kEverySecond ? "everysec"

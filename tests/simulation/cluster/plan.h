@@ -30,6 +30,7 @@ struct Plan {
   uint32_t partitions = 8;
   uint32_t replicas = 3;  // Per partition.
   uint32_t logs = 1;      // Per node.
+  uint32_t shards = 1;    // Per node. They divide its clients and partitions.
   uint64_t election_timeout_ms = 500;
   uint64_t heartbeat_interval_ms = 50;
   bool reads_by_round = false;

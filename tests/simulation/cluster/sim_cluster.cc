@@ -232,6 +232,7 @@ std::string SimCluster::WhatDiffers() const {
   for (const auto& node : nodes_) {
     const std::string name = "node " + std::to_string(node->seat());
     if (!node->running()) return name + " does not run: " + node->refuses();
+    if (node->owes_replies()) return name + " has a session that still waits";
     const server::RegistryNode* member = registry->Find(node->self());
     const bool removed = member != nullptr && member->state != server::RegistryNode::State::kActive;
     if (removed) continue;

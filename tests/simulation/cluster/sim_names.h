@@ -13,6 +13,7 @@ namespace sim {
 using Seat = uint64_t;
 
 constexpr uint64_t kSeats = 16;
+constexpr uint64_t kPortBase = 7000;  // A node's client port is this plus its seat.
 
 constexpr raft::NodeId NodeIdAt(Seat seat, uint64_t tenant) {
   return (seat + kSeats * tenant) << 16;

@@ -41,7 +41,8 @@ void SimNode::Start() {
   paused_until_ = 0;
   refuses_.clear();
   running_ = true;
-  time_ = {clock_.wall_ms(), clock_.monotonic_ms()};
+  StartServer();
+  UpdateTime();
   if (!OpenLogs()) {
     if (refuses_ != noted_) Note("does not start: " + refuses_);
     noted_ = refuses_;
@@ -55,6 +56,11 @@ void SimNode::Start() {
   StartCluster();
   TickAfter(static_cast<Time>(random_.Below(kTick)));
   ScheduleIterationEnd();
+}
+
+void SimNode::UpdateTime() {
+  time_ = {clock_.wall_ms(), clock_.monotonic_ms()};
+  server_->SetTime(time_);
 }
 
 void SimNode::Kill() {
@@ -95,25 +101,19 @@ void SimNode::EndProcess(bool machine_too) {
   cluster_.reset();
   host_ticks_ = {};
   std::fill(by_partition_.begin(), by_partition_.end(), nullptr);
-  replicas_.clear();  // Work that the destructors submit is dropped.
+  // The kernel closes a dead process's sockets. A machine that goes down just falls silent.
+  if (!machine_too) std::ranges::for_each(server_->shards(), &SimShard::CloseSockets);
+  server_.reset();  // Work that the destructors submit is dropped.
+  replicas_.clear();
   keeper_.reset();
   logs_.clear();
   lost_at_start_.clear();
   heard_.clear();
   deferred_tasks_.clear();
   checkpoints_.reset();
-  active_.clear();
-  flushing_.clear();
-  gates_opened_.clear();
   for (std::string& packet : packets_) packet.clear();
-  replies_.clear();
   held_.clear();
   running_ = false;
-  auto waiting = std::exchange(waiting_, {});
-  // The kernel closes a dead process's sockets. A machine that goes down just falls silent.
-  if (!machine_too) {
-    for (const auto& [request, answer] : waiting) answer(std::nullopt);
-  }
   world_.OnProcessEnded(*this, machine_too);
 }
 
@@ -177,48 +177,40 @@ void SimNode::ScheduleIterationEnd() {
 }
 
 void SimNode::EndIteration() {
+  UpdateTime();
   FlushPartitions();
   for (Log& log : logs_) {
-    while (log.writer->Write() && !active_.empty()) FlushPartitions();
+    while (log.writer->Write() && server_->has_work()) FlushPartitions();
   }
-  for (size_t i = 0; i < gates_opened_.size(); ++i) gates_opened_[i]->replies().ServeWaiters();
-  gates_opened_.clear();
+  server_->ServeWaiters();
   while (!deferred_tasks_.empty() && !dying_) {
     for (EventQueue::Work& task : std::exchange(deferred_tasks_, {})) task();
   }
   if (dying_) return;
-  for (auto& [request, reply] : replies_) {
-    const auto found = waiting_.find(request);
-    if (found == waiting_.end()) continue;
-    const Answer answer = std::move(found->second);
-    waiting_.erase(found);
-    answer(std::move(reply));
-  }
-  replies_.clear();
+  for (SimShard& shard : server_->shards()) shard.Flush();
   for (Seat to = 1; to < packets_.size(); ++to) {
     if (!packets_[to].empty()) world_.Send(seat_, to, std::exchange(packets_[to], {}));
   }
   PaceCheckpoints();
-  if (!active_.empty()) At(world_.queue().now() + 50, true, [] {});
+  if (server_->has_work()) At(world_.queue().now() + 50, true, [] {});
   if (tick_at_ > world_.queue().now() + kTick && !IsQuiet()) TickAfter(kTick);
 }
 
 void SimNode::FlushPartitions() {
-  std::swap(active_, flushing_);
-  for (server::PartitionHost* host : flushing_) {
-    host->active_mark = false;
-    Log& log = LogOf(host->id());
-    const uint64_t before = log.log->last_sequence();
-    host->Flush();
-    // The control group always waits for a sync, regardless of appendfsync.
-    const bool has_slots = host->id() < world_.plan().partitions;
-    if (!has_slots && log.log->last_sequence() != before) log.writer->SyncNow([] {});
-    (void)host->partition().keyspace().TakeGarbage();
-    if (host->partition().started()) world_.OnFlushed(*this, *replica(host->id()));
-    host_ticks_.OnFlushed(*host);
-    may_pace_ = may_pace_ || host->checkpoints().running();
-  }
-  flushing_.clear();
+  for (SimShard& shard : server_->shards())
+    shard.hosts().ForEachActive([this](server::PartitionHost& host) { FlushHost(host); });
+}
+
+void SimNode::FlushHost(server::PartitionHost& host) {
+  Log& log = LogOf(host.id());
+  const uint64_t before = log.log->last_sequence();
+  host.Flush();
+  // The control group always waits for a sync, regardless of appendfsync.
+  if (!server::HasSlots(host) && log.log->last_sequence() != before) log.writer->SyncNow([] {});
+  (void)host.partition().keyspace().TakeGarbage();
+  if (host.partition().started()) world_.OnFlushed(*this, *replica(host.id()));
+  host_ticks_.OnFlushed(host);
+  may_pace_ = may_pace_ || host.checkpoints().running();
 }
 
 void SimNode::PaceCheckpoints() {
@@ -241,6 +233,7 @@ void SimNode::OnTick() {
   host_ticks_.Tick(time_.monotonic_ms, world_.plan().heartbeat_interval_ms);
   if (time_.monotonic_ms >= expire_at_ms_) ExpireKeys();
   for (Log& log : logs_) log.writer->Tick(time_.monotonic_ms);
+  for (SimShard& shard : server_->shards()) shard.Tick();
   JudgeFitness();
   watch_->Tick(time_.monotonic_ms);
   cluster_->Tick(time_.monotonic_ms, time_.wall_ms);
@@ -277,15 +270,11 @@ void SimNode::ExpireKeys() {
 }
 
 void SimNode::OnActive(server::PartitionHost& host) {
-  if (host.active_mark) return;
-  host.active_mark = true;
-  active_.push_back(&host);
+  server_->ShardOf(host.id()).hosts().Activate(host);
 }
 
 void SimNode::OnGatesOpened(server::PartitionHost& host) {
-  if (std::find(gates_opened_.begin(), gates_opened_.end(), &host) == gates_opened_.end()) {
-    gates_opened_.push_back(&host);
-  }
+  server_->ShardOf(host.id()).hosts().OnGatesOpened(host);
 }
 
 void SimNode::OnRoleChanged(server::PartitionHost& host) {
@@ -409,24 +398,8 @@ void SimNode::SuspectLeader(Seat peer) {
   }
 }
 
-bool SimNode::Submit(uint32_t partition, server::Deferred command, Answer answer) {
-  if (!running_ || dying_) return false;
-  const uint64_t request = ++last_request_;
-  waiting_.emplace(request, std::move(answer));
-  command.answer = [this, request](std::string reply) {
-    replies_.emplace_back(request, std::move(reply));
-  };
-  // The queue needs a copyable capture.
-  auto held = std::make_shared<server::Deferred>(std::move(command));
-  const auto run = [this, partition, held] {
-    SimReplica* to = replica(partition);
-    if (to == nullptr) {
-      return held->answer("-" + ElsewhereError(partition, held->slot) + "\r\n");
-    }
-    to->host->Submit(std::move(*held));
-  };
-  RunEvent(incarnation_, true, run, kClients);
-  return true;
+void SimNode::Accept(const std::shared_ptr<SimConnection>& connection) {
+  server_->Accept(connection, static_cast<uint32_t>(random_.Below(world_.plan().shards)));
 }
 
 // As Shard::TransferLeadership does it.

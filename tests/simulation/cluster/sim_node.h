@@ -1,6 +1,6 @@
 // One machine of a simulated cluster and its node. It stands in for the production node and shards,
-// in virtual time. PartitionHost, SharedLog, LogWriter, Cluster, ReplicaKeeper and their
-// dependencies are production code. Disk, store, clock, network and randomness are simulated.
+// in virtual time. ClientSession, PartitionHost, SharedLog, LogWriter, Cluster, ReplicaKeeper and
+// their dependencies are production code. Disk, store, clock, network and randomness are simulated.
 //
 // The disk, the store and the contents of node.meta outlive the process. The node's events pass
 // through At, which holds them during a pause and drops them when the process ends.
@@ -32,6 +32,7 @@
 #include "tests/simulation/cluster/sim_names.h"
 #include "tests/simulation/memory_store.h"
 #include "tests/simulation/random.h"
+#include "tests/simulation/session/sim_server.h"
 #include "tests/simulation/simulated_disk.h"
 
 namespace sim {
@@ -39,8 +40,8 @@ namespace sim {
 // One partition on one node, with the state that the checks keep for it.
 struct SimReplica {
   std::unique_ptr<raft::Transport> transport;
-  std::unique_ptr<server::PartitionHost> host;
-  raft::Index recovered_last = 0;  // The last log index when the replica was opened.
+  server::PartitionHost* host = nullptr;  // The node's SimServer owns it.
+  raft::Index recovered_last = 0;         // The last log index when the replica was opened.
   raft::Term led_term = 0;
   raft::Index checked_commit = 0;
   raft::Position checked_last = {};
@@ -81,6 +82,7 @@ class SimNode final : private server::PartitionHost::Owner {
   const SimReplica* replica(uint32_t partition) const { return by_partition_[IndexOf(partition)]; }
   // These require a running process.
   const server::Cluster& cluster() const { return *cluster_; }
+  bool owes_replies() const { return !server_->idle(); }
   const server::ReplicaKeeper& keeper() const { return *keeper_; }
 
   void Start();
@@ -93,10 +95,12 @@ class SimNode final : private server::PartitionHost::Owner {
   // CLUSTER FORGET; false if the node refuses.
   bool Forget(raft::NodeId node);
 
-  // Submits a client's command. `answer` gets the reply when it leaves the node, or nullopt if the
-  // connection breaks. Returns false if the node is not listening.
-  using Answer = std::function<void(std::optional<std::string> reply)>;
-  bool Submit(uint32_t partition, server::Deferred command, Answer answer);
+  bool listening() const { return running_ && !dying_; }
+  // Both require a listening node. A paused node accepts connections, but holds their events.
+  void Accept(const std::shared_ptr<SimConnection>& connection);
+  void OnClientEvent(EventQueue::Work event) {
+    RunEvent(incarnation_, true, std::move(event), kClients);
+  }
 
   void OnPacket(Seat from, std::string packet);
   void OnLinkBroken(Seat peer);
@@ -125,9 +129,12 @@ class SimNode final : private server::PartitionHost::Owner {
   // server::PartitionHost::Owner
   void OnActive(server::PartitionHost& host) override;
   void OnGatesOpened(server::PartitionHost& host) override;
-  void OnGatesFailed(server::PartitionHost&, raft::Index, server::GateFailure) override {}
+  void OnGatesFailed(server::PartitionHost& host, raft::Index above,
+                     server::GateFailure failure) override {
+    server_->OnGatesFailed(host, above, failure);
+  }
   void OnRoleChanged(server::PartitionHost& host) override;
-  void OnReady(const std::vector<uint64_t>&) override {}
+  void OnReady(const std::vector<uint64_t>& waiters) override { server_->OnReady(waiters); }
   bool DiskIsShort() const override {
     return std::any_of(logs_.begin(), logs_.end(), [](const Log& log) { return log.full; });
   }
@@ -167,10 +174,11 @@ class SimNode final : private server::PartitionHost::Owner {
                        }});
       return;
     }
-    time_ = {clock_.wall_ms(), clock_.monotonic_ms()};
+    UpdateTime();
     work();
     if (on_node) ScheduleIterationEnd();
   }
+  void UpdateTime();
   void Resume();
   void EndSoon();
   void EndProcess(bool machine_too);
@@ -187,6 +195,7 @@ class SimNode final : private server::PartitionHost::Owner {
   Log& LogOf(uint32_t partition) { return logs_[partition % logs_.size()]; }
 
   // sim_node_home.cc
+  void StartServer();
   void StartCluster();
   server::Cluster::Events ClusterEvents();
   server::ReplicaKeeper::Events KeeperEvents();
@@ -201,7 +210,6 @@ class SimNode final : private server::PartitionHost::Owner {
   void SendToAll(server::PeerFrame kind, std::string_view payload);
   void OnControlFrame(raft::NodeId from, server::PeerFrame kind, std::string_view payload);
   void OnAnnouncement(raft::NodeId from, std::string_view text);
-  std::string ElsewhereError(uint32_t partition, uint16_t slot) const;
 
   size_t IndexOf(uint32_t partition) const {  // The control group comes last.
     return std::min<size_t>(partition, by_partition_.size() - 1);
@@ -209,6 +217,7 @@ class SimNode final : private server::PartitionHost::Owner {
   void ScheduleIterationEnd();
   void EndIteration();
   void FlushPartitions();
+  void FlushHost(server::PartitionHost& host);
   void PaceCheckpoints();
   void OnTick();
   bool IsQuiet() const;
@@ -253,25 +262,19 @@ class SimNode final : private server::PartitionHost::Owner {
   server::Fitness fitness_;
   std::unique_ptr<server::PeerWatch> watch_;
   std::unique_ptr<server::ReplicaKeeper> keeper_;
-  server::TopologyPtr topology_;
+  std::unique_ptr<SimServer> server_;
   struct Heard {  // The last contact with another node.
     Time at = 0;
     std::string text;
     server::Announcement said;
   };
   std::map<raft::NodeId, Heard> heard_;
-  server::IterationTime time_;  // The partitions read this clock.
+  server::IterationTime time_;
   std::map<uint32_t, SimReplica> replicas_;
   std::vector<SimReplica*> by_partition_;
   server::HostTicks host_ticks_;
   std::vector<EventQueue::Work> deferred_tasks_;  // They run at the end of the iteration.
-  std::vector<server::PartitionHost*> active_;
-  std::vector<server::PartitionHost*> flushing_;
-  std::vector<server::PartitionHost*> gates_opened_;
-  std::vector<std::string> packets_;                       // This iteration's output, by receiver.
-  std::map<uint64_t, Answer> waiting_;                     // Clients, by request.
-  std::vector<std::pair<uint64_t, std::string>> replies_;  // Sent when the iteration ends.
-  uint64_t last_request_ = 0;
+  std::vector<std::string> packets_;              // This iteration's output, by receiver.
   bool iteration_end_scheduled_ = false;
   bool pacing_ = false;
   bool may_pace_ = false;  // A checkpoint may be running.

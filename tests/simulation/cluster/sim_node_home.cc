@@ -4,9 +4,7 @@
 #include <cassert>
 
 #include "base/little_endian.h"
-#include "server/call/replies.h"
 #include "server/cluster/control_access.h"
-#include "server/partition/errors.h"
 #include "tests/simulation/cluster/sim_node.h"
 
 namespace sim {
@@ -24,15 +22,26 @@ class ReplicaTransport final : public raft::Transport {
   const Sender send_;
 };
 
-using server::commands::ErrorReply;
-
 }  // namespace
+
+void SimNode::StartServer() {
+  const auto deliver = [this](SimShard& shard) {
+    const auto delay = static_cast<Time>(random_.Below(random_.Percent(5) ? 5000 : 100));
+    At(world_.queue().now() + delay, true, [&shard] { shard.Deliver(); });
+  };
+  server_ = std::make_unique<SimServer>(SimServer::Options{
+      .mode = ServerMode::kCluster,
+      .shards = world_.plan().shards,
+      .partitions = world_.plan().partitions,
+      .on_posted = deliver,
+      .on_bug = [this](const std::string& what) { world_.Violation(seat_, what); }});
+}
 
 void SimNode::StartCluster() {
   const Plan& plan = world_.plan();
   settings_ = {};
   settings_.cluster_enabled = true;
-  settings_.port = 7000 + static_cast<int64_t>(seat_);
+  settings_.port = static_cast<int64_t>(kPortBase + seat_);
   settings_.cluster_port = 17000 + static_cast<int64_t>(seat_);
   settings_.cluster_announce_hostname = "seat-" + std::to_string(seat_);
   // Another address at every start, as on Kubernetes.
@@ -45,7 +54,6 @@ void SimNode::StartCluster() {
   settings_.rebalance_max_moves = 2;
 
   StartWatch();
-  topology_ = std::make_shared<server::Topology>();
   keeper_ = std::make_unique<server::ReplicaKeeper>(self(), records_, KeeperEvents());
   keeper_->LoseAtStart(lost_at_start_,
                        [this](uint32_t partition) { return LastOnDisk(partition); });
@@ -95,7 +103,7 @@ server::Cluster::Events SimNode::ClusterEvents() {
     return true;
   };
   events.adopted = [this](const server::Registry& registry) { Adopt(registry); };
-  events.publish = [this](server::TopologyPtr topology) { topology_ = std::move(topology); };
+  events.publish = [this](const server::TopologyPtr& topology) { server_->SetTopology(topology); };
   events.announce = [this](const server::Announcement& announcement) {
     SendToAll(server::PeerFrame::kAnnouncement, server::Encode(announcement));
   };
@@ -216,14 +224,13 @@ void SimNode::AddPartition(uint32_t partition, raft::NodeId own,
   }
   Note("partition " + std::to_string(partition) + " opens, generation " +
        std::to_string(server::GenerationOf(own)) + ", its log: " + log);
-  added.host = std::make_unique<server::PartitionHost>(
+  added.host = &server_->AddHost(std::make_unique<server::PartitionHost>(
       options, server::PartitionHost::Environment{.owner = *this,
                                                   .executor = *checkpoints_,
                                                   .store = store_.get(),
                                                   .log = LogOf(partition).log.get(),
-                                                  .transport = *added.transport});
+                                                  .transport = *added.transport}));
   added.host->checkpoints().on_ended = [this](auto&, const auto&) { RefuseWrites(); };
-  added.host->partition().FollowTime(time_);
   by_partition_[IndexOf(partition)] = &added;
   host_ticks_.Add(*added.host);
   added.host->Load();
@@ -232,20 +239,15 @@ void SimNode::AddPartition(uint32_t partition, raft::NodeId own,
 void SimNode::RemovePartition(uint32_t partition) {
   const auto found = replicas_.find(partition);
   if (found == replicas_.end()) return;
-  server::PartitionHost* host = found->second.host.get();
+  server::PartitionHost* host = found->second.host;
   if (host->partition().started() && host->partition().IsLeader()) {
     cluster_->OnLeader(partition, raft::kNobody, host->partition().replica().core().term() + 1);
   }
-  std::vector<server::Deferred> waiting = host->Close();
-  std::erase(active_, host);
-  std::erase(gates_opened_, host);
   host_ticks_.Remove(*host);
+  server_->RemoveHost(*host);
   by_partition_[IndexOf(partition)] = nullptr;
   replicas_.erase(found);
   Note("partition " + std::to_string(partition) + " closed");
-  for (server::Deferred& command : waiting) {
-    command.answer(ErrorReply(ElsewhereError(partition, command.slot)));
-  }
 }
 
 void SimNode::WipePartition(uint32_t partition, std::function<void(bool ok)> done) {
@@ -301,22 +303,8 @@ void SimNode::OnAnnouncement(raft::NodeId from, std::string_view text) {
   cluster_->OnAnnouncement(said, clock_.wall_ms());
 }
 
-// Redirects a command that has not run to a node that may know the leader.
-std::string SimNode::ElsewhereError(uint32_t partition, uint16_t slot) const {
-  if (partition < topology_->partitions.size()) {
-    const raft::NodeId leader = topology_->partitions[partition].leader;
-    if (leader != raft::kNobody && server::NodeOf(leader) != self()) {
-      const std::string moved = MovedError(slot, leader, /*encrypted=*/false);
-      if (!moved.empty()) return moved;
-    }
-  }
-  return std::string(server::kClusterDownError);
-}
-
-std::string SimNode::MovedError(uint16_t slot, raft::NodeId leader, bool) const {
-  const server::ClusterNode* node = topology_->Find(server::NodeOf(leader));
-  if (node == nullptr || node->port == 0) return "";
-  return "MOVED " + std::to_string(slot) + " " + std::to_string(node->port - 7000);
+std::string SimNode::MovedError(uint16_t slot, raft::NodeId leader, bool encrypted) const {
+  return server_->ShardOf(0).state().MovedError(slot, leader, encrypted);
 }
 
 void SimNode::OnSettled(server::PartitionHost& host) {

@@ -7,10 +7,9 @@
 #include <vector>
 
 #include "tests/simulation/random.h"
+#include "tests/simulation/session/wire.h"
 
 namespace sim {
-
-using Words = std::vector<std::string>;
 
 struct Request {
   std::string object;           // Its name in the history; empty if unchecked.

@@ -36,6 +36,11 @@ void SimConnection::SetWindow(size_t bytes) {
   if (rest_.empty()) session_->OnRestSent();
 }
 
+void SimConnection::OnProcessEnded() {
+  reason_ = server::CloseReason{};
+  if (on_output) on_output();
+}
+
 void SimConnection::Flush() {
   if (!closed()) Send();
   if (closed()) return;

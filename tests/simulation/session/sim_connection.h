@@ -33,6 +33,7 @@ class SimConnection {
   // For the shard.
   void Attach(std::unique_ptr<server::ClientSession> session) { session_ = std::move(session); }
   void Detach() { session_.reset(); }
+  void OnProcessEnded();  // The kernel closes the socket.
   void Flush();
   void OnSecond();
 

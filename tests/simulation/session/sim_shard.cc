@@ -42,6 +42,10 @@ SimShard::~SimShard() {
   for (const auto& connection : closed_) connection->Detach();
 }
 
+void SimShard::CloseSockets() {
+  for (const auto& [id, connection] : connections_) connection->OnProcessEnded();
+}
+
 void SimShard::Accept(const std::shared_ptr<SimConnection>& connection, uint64_t id,
                       server::ClientOrigin origin) {
   origin.address = "client:" + std::to_string(id);

@@ -43,6 +43,7 @@ class SimShard final : public server::PartitionsApi,
   bool Deliver();
   void Flush();  // Ends an event loop iteration for the sessions.
   void Tick();
+  void CloseSockets();  // Only destruction may follow.
   bool has_work() const;
   // True if no message, timer, request or reply is outstanding.
   bool idle() const;

@@ -39,6 +39,7 @@ TEST_CASE("simulation: without faults every command is carried out") {
     CAPTURE(seed);
     const sim::RunResult result = Run(seed, limits);
     CHECK(result.violation.empty());
+    CHECK(result.clients.sessions > 0);
     CHECK(result.clients.done > 100);
     CHECK(result.clients.not_executed * 50 < result.clients.done);
     CHECK(result.states_compared > 0);
