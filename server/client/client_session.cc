@@ -76,14 +76,14 @@ void ClientSession::RunCommands() {
     replies_.Finish();
     return CloseAfterReply();
   }
-  if (!backlog_ && input_ended_) return CloseAfterReply();
+  if (!backlog_ && status_.input_ended()) return CloseAfterReply();
   flow_.CheckInput(pipeline_.bytes());
 }
 
 void ClientSession::OnInputEnded() {
   const bool owed = backlog_ || flow_.sending_bytes() > 0 || !replies_.queue().empty();
   if (!owed || key_wait) return Close();
-  input_ended_ = true;
+  status_.OnInputEnded();
   backlog_ ? status_.Activate() : CloseAfterReply();
 }
 
@@ -151,10 +151,13 @@ void ClientSession::Resume() {
 
 // An ended session reads in order to notice a disconnect.
 bool ClientSession::wants_input() const {
-  return !input_ended_ && (!backlog_ || status_.ended() || pipeline_.bytes() < flow_.InputMax());
+  return !status_.input_ended() &&
+         (!backlog_ || status_.ended() || pipeline_.bytes() < flow_.InputMax());
 }
 
 void ClientSession::OnSecond(size_t unacknowledged) {
+  // WAIT may never end, and a disconnect can no longer be noticed.
+  if (status_.input_ended() && key_wait && !status_.Has(Hold::kBlocked)) return Close();
   const std::string_view broken = BrokenInvariant();
   if (status_.Require(broken.empty(), broken)) flow_.OnSecond(unacknowledged, backlog_);
 }

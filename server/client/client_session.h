@@ -32,7 +32,8 @@ class ClientSession final : public Session {
   // Runs the commands in `bytes`, and copies what cannot run yet. The clock must have been read
   // after the bytes were; see Partition::Admit.
   void Receive(std::string_view bytes);
-  // The client sends no more. It still gets the replies to what it has sent.
+  // The client sends no more. It still gets the replies to what it has sent, unless a command
+  // blocks.
   void OnInputEnded();
   // Replies from another shard. Those from partitions and timers arrive through Defer's result.
   void OnReplies(CommandRequest& request) { replies_.OnReplies(request); }
@@ -91,7 +92,6 @@ class ClientSession final : public Session {
   bool running_ = false;
   bool backlog_ = false;  // The input may hold complete commands.
   bool yielded_ = false;
-  bool input_ended_ = false;
   bool close_when_answered_ = false;
 };
 

@@ -149,11 +149,17 @@ bool Dispatcher::MustWait(const Command& command, Args args) {
 
 // For example, SCRIPT FLUSH must not overtake the EVALSHA before it.
 bool Dispatcher::MustDrainBefore(const Command& command) const {
-  if (!IsStandalone(state_, session_)) return false;
-  if (command.name != "exec") return !session_.multi.open && MayAskAllShards(command);
-  return std::ranges::any_of(session_.multi.queued, [](const QueuedCommand& each) {
-    return each.command->session != nullptr;
-  });
+  if (command.session == nullptr) return false;
+  const auto needs_order = [this](const Command* each) {
+    return each->session != nullptr &&
+           (IsStandalone(state_, session_) || each->group == "scripting");
+  };
+  const MultiState& multi = session_.multi;
+  if (command.name != "exec")
+    return !multi.open && MayAskAllShards(command) && needs_order(&command);
+  // The client may have written a watched key in another partition than the transaction's.
+  if (multi.watch && state_.partitions() > 1) return true;
+  return std::ranges::any_of(multi.queued, needs_order, &QueuedCommand::command);
 }
 
 DispatchOutcome Dispatcher::Run(const PreparedCommand& prepared) {

@@ -173,6 +173,8 @@ DispatchOutcome KeyCommands::RunBlocking(const Command& command, Args args, cons
     call.began_ms = static_cast<int64_t>(state_.time.monotonic_ms);
   Deferred deferred = OptionsFor(command).Apply(std::move(call), to.slot);
   session_.key_wait = deferred.wait = std::make_shared<KeyWait>();
+  // A client that may have left gets one attempt. An element that it waited for would be lost.
+  if (status_.input_ended()) deferred.wait->end.store(KeyWait::End::kError);
   status_.Add(Hold::kBlocked);
   SubmitBlocking(to.partition, deferred);
   return DispatchOutcome::kSubmitted;
@@ -199,6 +201,8 @@ DispatchOutcome KeyCommands::RunWithoutKeys(const Command& script, Args args,
   Deferred deferred = OptionsFor(script).Apply(script, args, to.slot);
   deferred.answer = replies_.Defer(script);
   RunKeylessScript(context_.services, deferred, to.partition);
+  // The script may move to another partition, where later commands must not arrive first.
+  if (replies_.awaited() > 0) status_.Add(Hold::kDrain);
   return DispatchOutcome::kSubmitted;
 }
 

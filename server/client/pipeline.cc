@@ -10,7 +10,7 @@ namespace {
 
 constexpr size_t kBatchMax = 64;
 
-// True if the command may hold the session once it has been dispatched. It ends its batch.
+// True if the command often holds the session. It ends its batch, whose rest would need a copy.
 bool MayHold(const Command* command) {
   if (command == nullptr) return false;
   if ((command->flags & kBlocking) != 0 || !command->subcommands.empty()) return true;
@@ -39,7 +39,7 @@ bool Pipeline::RunBatch(uint64_t& now_ns) {
       postponed_.emplace_back(batch_[i].parsed.args.begin(), batch_[i].parsed.args.end());
   }
   if (size_ == kBatchMax) context_.owner.OnProgress();
-  return more || has_postponed();
+  return more || has_postponed() || status_.held();
 }
 
 void Pipeline::Suspend() {
@@ -113,7 +113,7 @@ size_t Pipeline::DispatchBatch() {
   const bool timed = timer.on() && size_ > 1;
   uint64_t since = timed ? ReadTicks() : 0;
   for (size_t i = 0; i < size_; ++i) {
-    if (status_.ended()) return i;
+    if (status_.ended() || status_.held()) return i;
     PreparedCommand& prepared = batch_[i];
     prepared.outcome = dispatcher_.Dispatch(prepared);
     if (prepared.outcome == DispatchOutcome::kPostponed) return i;

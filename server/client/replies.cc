@@ -66,6 +66,8 @@ void Replies::OnUnblocked(const Command& command, std::string reply) {
     return;
   status_.Release(Hold::kBlocked);
   session_.key_wait.reset();
+  if (status_.input_ended() && IsErrorReply(reply, kClientUnblockedError))
+    return status_.CloseAfterReply();  // See KeyCommands::RunBlocking.
   if (!Inspect(command, reply)) return Abandon();
   queue_.buffer() += reply;
   Finish();

@@ -16,7 +16,7 @@ enum class Hold : uint8_t {
   kBlocked = 2,      // A command such as BLPOP waits for keys.
   kTransaction = 4,  // EXEC may still change the session.
   kPause = 8,        // CLIENT PAUSE
-  kDrain = 16,       // Forwarded commands have to be answered first.
+  kDrain = 16,       // Submitted commands have to be answered first.
 };
 
 struct CloseReason {
@@ -58,7 +58,9 @@ class SessionStatus {
     return invariant;
   }
 
-  bool ended() const { return ended_; }  // No further command runs.
+  void OnInputEnded() { input_ended_ = true; }
+  bool input_ended() const { return input_ended_; }  // The client may have disconnected.
+  bool ended() const { return ended_; }              // No further command runs.
   bool closed() const { return closed_; }
   const CloseReason& reason() const { return reason_; }
   // False once the session is closed or destroyed. Callbacks check it before they touch the
@@ -69,6 +71,7 @@ class SessionStatus {
   const SessionContext& context_;
   Session& session_;
   unsigned holds_ = 0;
+  bool input_ended_ = false;
   bool ended_ = false;
   bool closed_ = false;
   CloseReason reason_;

@@ -149,8 +149,9 @@ void Transaction::CheckAdmission(std::function<void()> proceed) {
   check.command = plan_.Strictest();
   check.slot = plan_.destination().slot;
   check.encrypted = session_.origin.encrypted;
-  check.run = [self = shared_from_this()](Partition& on, std::string& out) {
-    resp::Writer reply(out, 2);
+  check.run = [self = shared_from_this(), version = session_.resp_version](Partition& on,
+                                                                           std::string& out) {
+    resp::Writer reply(out, version);
     self->WatchedChanged(on) ? reply.NullArray() : reply.Ok();
     return Gate{};
   };

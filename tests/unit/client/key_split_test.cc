@@ -8,16 +8,16 @@
 namespace server {
 namespace {
 
-using Args = std::vector<std::string_view>;
+using PartArgs = std::vector<std::string_view>;
 
 // With 16384 partitions each slot has one of its own. Slots: a 15495, b 3300, c 7365.
 const discovery::PartitionMap kMap(16384);
 
-std::vector<KeyPart> Split(const Args& args) {
+std::vector<KeyPart> Split(const PartArgs& args) {
   return SplitKeys(*FindCommand(args[0]), args, kMap);
 }
 
-std::string Join(const Args& args, const std::vector<std::string>& replies) {
+std::string Join(const PartArgs& args, const std::vector<std::string>& replies) {
   std::vector<std::vector<size_t>> positions;
   for (const KeyPart& part : Split(args)) positions.push_back(part.positions);
   return JoinReplies(*FindCommand(args[0]), positions, replies);
@@ -29,13 +29,13 @@ TEST_CASE("key split: each partition gets its keys, in order, with what belongs 
   const std::vector<KeyPart> parts = Split({"MSET", "a", "1", "b", "2", "{a}x", "3", "a", "4"});
   REQUIRE(parts.size() == 2);
   CHECK(parts[0].partition == discovery::SlotOf("a"));
-  CHECK(parts[0].args == Args{"MSET", "a", "1", "{a}x", "3", "a", "4"});
+  CHECK(parts[0].args == PartArgs{"MSET", "a", "1", "{a}x", "3", "a", "4"});
   CHECK(parts[0].positions == std::vector<size_t>{0, 2, 3});
-  CHECK(parts[1].args == Args{"MSET", "b", "2"});
+  CHECK(parts[1].args == PartArgs{"MSET", "b", "2"});
   // A value is missing: the handler has to say so.
   const std::vector<KeyPart> wrong = Split({"MSET", "a", "1", "b"});
   REQUIRE(wrong.size() == 1);
-  CHECK(wrong[0].args == Args{"MSET", "a", "1", "b"});
+  CHECK(wrong[0].args == PartArgs{"MSET", "a", "1", "b"});
 }
 
 TEST_CASE("key split: values come back where their keys stood") {

@@ -1,0 +1,236 @@
+// A session on a single server. Client ids count from 1.
+#include "tests/simulation/session/wire.h"
+#include "tests/unit/client/session_fixture.h"
+
+TEST_CASE("session: input may be cut at any byte") {
+  SessionFixture rig;
+  const std::string bytes = sim::ToResp({"SET", "k", "v"}) + "SAVE\r\n" + sim::ToResp({"GET", "k"});
+  for (size_t cut = 0; cut < bytes.size(); ++cut) {
+    CAPTURE(cut);
+    auto& client = rig.Connect();
+    client.Write(bytes.substr(0, cut));
+    client.Write(bytes.substr(cut));
+    CHECK(rig.Ask(client, "DEL k") == "+OK|+OK|$1|v|:1|");
+  }
+}
+
+TEST_CASE("session: commands wait for the CONFIG SET before them") {
+  SessionFixture rig;
+  auto& client = rig.Connect();
+  rig.services_slow = true;
+  CHECK(rig.Ask(client, "PING;CONFIG SET timeout 0;INCR k") == "+PONG|");
+  CHECK(rig.Ask("INCR k") == ":1|");
+  rig.services_slow = false;
+  CHECK(rig.Ask(client, "PING") == "+OK|:2|+PONG|");
+}
+
+TEST_CASE("session: QUIT sends all earlier replies and runs nothing after it") {
+  SessionFixture rig;
+  auto& client = rig.Connect();
+  client.SetWindow(4);
+  CHECK(rig.Ask(client, "INCR k;INCR k;QUIT;INCR k") == ":1|");
+  CHECK_FALSE(client.closed());
+  client.SetWindow(100);
+  CHECK(rig.Ask(client, "INCR k") == ":2|+OK|");
+  CHECK(client.closed());
+  CHECK(rig.Ask("INCR k") == ":3|");
+}
+
+TEST_CASE("session: RESET restores the state of a new connection") {
+  SessionFixture rig;
+  auto& client = rig.Connect();
+  rig.Ask(client, "HELLO 3;SELECT 1;SET k 1;WATCH k;INCR k;SUBSCRIBE c;CLIENT REPLY OFF;MULTI");
+  CHECK(rig.Ask(client, "RESET;GET k;MULTI;EXEC;PUBLISH c x") == "+RESET|$-1|+OK|*0|:0|");
+}
+
+TEST_CASE("session: CLIENT REPLY also drops replies that arrive later") {
+  for (const uint32_t shard : {0u, 1u}) {
+    SessionFixture rig({.shards = 2});
+    auto& client = rig.Connect(shard);
+    CHECK(rig.Ask(client, "INCR k;CLIENT REPLY SKIP;INCR k;INCR k") == ":1|:3|");
+    CHECK(rig.Ask(client, "CLIENT REPLY OFF;INCR k;INFO;RPUSH l x;BLPOP l 0;NOSUCH") == "");
+    CHECK(rig.Ask(client, "CLIENT REPLY ON;INCR k") == "+OK|:5|");
+  }
+}
+
+TEST_CASE("session: CLIENT PAUSE WRITE holds a pipeline from its first write") {
+  SessionFixture rig;
+  auto& client = rig.Connect();
+  CHECK(rig.Ask(client, "CLIENT PAUSE 200 WRITE;GET k;INCR k;GET k") == "+OK|$-1|");
+  rig.Run(199);
+  CHECK(rig.Output(client) == "");
+  rig.Run(1);
+  CHECK(rig.Output(client) == ":1|$1|1|");
+}
+
+TEST_CASE("session: an unknown command behind a paused write is refused under MONITOR") {
+  SessionFixture rig;
+  auto& monitor = rig.Connect();
+  auto& client = rig.Connect();
+  rig.Ask(monitor, "CLIENT PAUSE 100 WRITE;MONITOR");
+  CHECK(rig.Ask(client, "INCR k;NOSUCH") == "");
+  rig.Run(100);
+  CHECK(rig.Output(client) == ":1|-ERR|");
+  CHECK(rig.Output(monitor) == "+monitor incr|");
+}
+
+TEST_CASE("session: a paused command runs before the protocol error behind it") {
+  SessionFixture rig;
+  auto& client = rig.Connect();
+  rig.Ask("CLIENT PAUSE 100");
+  CHECK(rig.Ask(client, "INCR k;*1;oops") == "");
+  rig.Run(100);
+  CHECK(rig.Output(client) == ":1|-ERR|");
+  CHECK(client.closed());
+}
+
+TEST_CASE("session: CLIENT KILL closes others at once and its own client after the reply") {
+  SessionFixture rig({.shards = 2});
+  auto& blocked = rig.Connect(1);
+  auto& client = rig.Connect();
+  rig.Ask(blocked, "BLPOP l 0");
+  CHECK(rig.Ask(client, "CLIENT KILL ID 1;RPUSH l x;LLEN l") == ":1|:1|:1|");
+  CHECK(blocked.closed());
+  CHECK(rig.Ask(client, "CLIENT KILL ID 2 SKIPME no;PING") == ":1|");
+  CHECK(client.closed());
+}
+
+TEST_CASE("session: a blocked command holds the commands behind it") {
+  SessionFixture rig;
+  auto& client = rig.Connect();
+  CHECK(rig.Ask(client, "BLPOP l 0;BLPOP l 0.1;BLPOP l 0;PING") == "");
+  rig.Ask("RPUSH l x");
+  CHECK(rig.Output(client) == "*2|$1|l|$1|x|");
+  rig.Run(200);
+  CHECK(rig.Output(client) == "*-1|");
+  CHECK(rig.Ask("CLIENT UNBLOCK 1 ERROR") == ":1|");
+  rig.Run(10);
+  CHECK(rig.Output(client) == "-UNBLOCKED|+PONG|");
+}
+
+TEST_CASE("session: a client that half-closes gets its replies") {
+  for (const uint32_t shard : {0u, 1u}) {
+    SessionFixture rig({.shards = 2});
+    auto& client = rig.Connect(shard);
+    rig.Send(client, "SAVE;RPUSH l x;BLPOP l 0;WAIT 0 0;PING");
+    client.EndInput();
+    rig.Settle();
+    CHECK(rig.Output(client) == "+OK|:1|*2|$1|l|$1|x|:0|+PONG|");
+    CHECK(client.closed());
+  }
+}
+
+TEST_CASE("session: a command that blocks after its client has left takes no element") {
+  for (const uint32_t shard : {0u, 1u}) {
+    SessionFixture rig({.shards = 2});
+    auto& client = rig.Connect(shard);
+    rig.Ask("CLIENT PAUSE 100");
+    rig.Send(client, "BLPOP l 0;INCR k");
+    client.EndInput();
+    rig.Run(100);
+    CHECK(rig.Ask("RPUSH l x;LLEN l") == ":1|:1|");
+    rig.Run(1000);
+    CHECK(client.closed());
+    CHECK(rig.Output(client) == "");
+    CHECK(rig.Ask("GET k") == "$-1|");
+  }
+}
+
+TEST_CASE("session: an endless WAIT that begins after its client has left ends") {
+  SessionFixture rig;
+  auto& client = rig.Connect();
+  rig.Send(client, "SAVE;WAIT 1 0");
+  client.EndInput();
+  rig.Run(2000);
+  CHECK(client.closed());
+  CHECK(rig.server().idle());
+}
+
+TEST_CASE("session: WAIT with the largest timeout keeps waiting") {
+  SessionFixture rig;
+  auto& client = rig.Connect();
+  rig.Send(client, "WAIT 1 9223372036854775807");
+  rig.Run(1000);
+  CHECK(rig.Ask("CLIENT UNBLOCK 1") == ":1|");
+  rig.Run(100);
+  CHECK(rig.Output(client) == ":0|");
+}
+
+TEST_CASE("session: a client that exceeds a limit is closed") {
+  SessionFixture rig;
+  auto& client = rig.Connect();
+  const std::string value(50'000, 'x');
+  REQUIRE(rig.Ask("CONFIG SET client-query-buffer-limit 1mb client-output-buffer-limit "
+                  "'normal 80000 1000 2';SET k " +
+                  value) == "+OK|+OK|");
+  client.SetWindow(0);
+  SUBCASE("an incomplete command") {
+    client.Write("*1\r\n$2000000\r\n" + std::string(1'100'000, 'x'));
+  }
+  SUBCASE("queued commands") {
+    rig.Send(client, "MULTI");
+    for (int i = 0; i < 22; ++i) rig.Send(client, "ECHO " + value);
+  }
+  SUBCASE("the hard limit on output") { rig.Ask(client, "GET k;GET k"); }
+  SUBCASE("the soft limit on output") {
+    rig.Ask(client, "GET k");
+    rig.Run(2000);
+    CHECK_FALSE(client.closed());
+    rig.Run(1100);
+  }
+  CHECK(ClosedFor(client, CloseKind::kLimit));
+}
+
+TEST_CASE("session: the idle timeout spares subscribers and blocked clients") {
+  SessionFixture rig;
+  auto& idle = rig.Connect();
+  auto& subscriber = rig.Connect();
+  auto& blocked = rig.Connect();
+  rig.Ask(idle, "CONFIG SET timeout 1");
+  rig.Ask(subscriber, "SUBSCRIBE c");
+  rig.Ask(blocked, "BLPOP l 0");
+  rig.Run(2100);
+  CHECK(idle.closed());
+  CHECK_FALSE(subscriber.closed());
+  CHECK_FALSE(blocked.closed());
+}
+
+TEST_CASE("session: AUTH and RESET apply to the next command of a pipeline") {
+  SessionFixture rig;
+  rig.Ask("ACL SETUSER default >secret");
+  CHECK(rig.Ask("INCR k;AUTH wrong;AUTH secret;INCR k;RESET;INCR k") ==
+        "-NOAUTH|-WRONGPASS|+OK|:1|+RESET|-NOAUTH|");
+}
+
+TEST_CASE("session: a client that has not logged in gets small buffers") {
+  SessionFixture rig;
+  rig.Ask("ACL SETUSER default >secret");
+  CHECK(rig.Ask("*11") == "-ERR|");
+  auto& client = rig.Connect();
+  client.SetWindow(0);
+  for (int i = 0; i < 10'000; ++i) rig.Send(client, "PING");
+  CHECK(client.session().memory_bytes() < 50'000);
+  rig.Run(7000);
+  CHECK(ClosedFor(client, CloseKind::kLimit));
+}
+
+TEST_CASE("session: changes of its user apply to queued and blocked commands") {
+  SessionFixture rig;
+  auto& client = rig.Connect();
+  rig.Ask(client, "ACL SETUSER u on nopass ~* +@all;AUTH u x;MULTI;INCR k");
+  rig.Ask("ACL SETUSER u -incr");
+  CHECK(rig.Ask(client, "EXEC;BLPOP l 0") == "*1|-NOPERM|");
+  rig.Ask("ACL DELUSER u");
+  CHECK(client.closed());
+}
+
+TEST_CASE("session: a duplicate reply closes only that session") {
+  SessionFixture rig;
+  auto& client = rig.Connect();
+  auto& other = rig.Connect();
+  rig.Send(client, "SAVE");
+  rig.server().services().pending().at(0)();  // Settle answers it again.
+  CHECK(rig.Ask(other, "SAVE;PING") == "+OK|+PONG|");
+  CHECK(ClosedFor(client, CloseKind::kBug));
+  rig.expected_bug = "session 1: a command was answered twice";
+}

@@ -1,0 +1,92 @@
+// Sessions whose commands cross shards, or wait for a commit.
+#include "tests/unit/client/session_fixture.h"
+
+namespace {
+
+// Key b is on shard 0, and key a on shard 1.
+sim::SimServer::Options TwoShardCluster() {
+  return {.mode = sim::ServerMode::kCluster, .shards = 2, .partitions = 2};
+}
+
+}  // namespace
+
+TEST_CASE("session: replies keep their order across shards and gates") {
+  SessionFixture rig(TwoShardCluster());
+  auto& client = rig.Connect();
+  rig.Send(client, "PING;INCRBY a 1;INCRBY b 2;NOSUCH;INCRBY a 2;ECHO x;DBSIZE");
+  for (int i = 0; i < 5; ++i) {  // Shard 1 is stalled, while b commits.
+    rig.EndIteration();
+    rig.Replicate();
+  }
+  CHECK(rig.Output(client) == "+PONG|");
+  rig.Settle();
+  CHECK(rig.Output(client) == ":1|:2|-ERR|:3|$1|x|:2|");
+}
+
+TEST_CASE("session: each reply behind a failed gate becomes one error") {
+  for (const uint32_t shard : {0u, 1u}) {
+    SessionFixture rig(TwoShardCluster());
+    auto& client = rig.Connect(shard);
+    rig.link_cut = true;
+    CHECK(rig.Ask(client, "INCR a;GET a;PING;MULTI;INCR a;EXEC") == "");
+    rig.Run(3000);
+    CHECK(rig.Output(client) == "-UNCERTAIN|-UNCERTAIN|+PONG|+OK|+QUEUED|-UNCERTAIN|");
+    CHECK(rig.server().idle());
+  }
+}
+
+TEST_CASE("session: with cluster-standalone a failed gate closes after the earlier replies") {
+  for (const uint32_t shard : {0u, 1u}) {
+    SessionFixture rig({.mode = sim::ServerMode::kStandalone, .shards = 2});
+    auto& client = rig.Connect(shard);
+    rig.link_cut = true;
+    rig.Send(client, "GET a;INCR a;PING");
+    rig.Run(3000);
+    CHECK(rig.Output(client) == "$-1|");
+    CHECK(ClosedFor(client, CloseKind::kOutcomeUnknown));
+  }
+}
+
+TEST_CASE("session: its commands on another shard outlive it") {
+  SessionFixture rig(TwoShardCluster());
+  auto& client = rig.Connect();
+  rig.Send(client, "INCR a;MULTI;INCR a;SELECT 1;EXEC");
+  client.Reset();
+  CHECK(rig.Ask("INCR a") == ":3|");
+  CHECK(rig.server().idle());
+}
+
+TEST_CASE("session: a message from another shard is dropped after the last UNSUBSCRIBE") {
+  SessionFixture rig({.shards = 2});
+  auto& client = rig.Connect(1);
+  rig.Ask(client, "SUBSCRIBE c");
+  rig.Send(rig.Connect(0), "PUBLISH c x");
+  CHECK(rig.Ask(client, "UNSUBSCRIBE;PING") == "*3|$11|unsubscribe|$1|c|:0|+PONG|");
+}
+
+TEST_CASE("session: an EXEC that WATCH aborts on another shard answers in RESP3") {
+  SessionFixture rig({.shards = 2});
+  auto& client = rig.Connect(1);
+  rig.Ask(client, "HELLO 3;WATCH k");
+  CHECK(rig.Ask(client, "INCR k;MULTI;CONFIG SET timeout 0;GET k;EXEC") ==
+        ":1|+OK|+QUEUED|+QUEUED|_|");
+}
+
+TEST_CASE("session: SCRIPT FLUSH does not overtake an EVALSHA on another shard") {
+  SessionFixture rig({.shards = 2});
+  auto& client = rig.Connect(1);
+  for (const std::string flush : {"SCRIPT FLUSH", "MULTI;SCRIPT FLUSH;EXEC"}) {
+    const std::string sha = rig.Ask(client, "SCRIPT LOAD 'return 1'").substr(4, 40);
+    CHECK(rig.Ask(client, "EVALSHA " + sha + " 0;" + flush).substr(0, 7) == ":1|+OK|");
+  }
+}
+
+TEST_CASE("session: no command overtakes a script that moves to its key's partition") {
+  SessionFixture rig({.mode = sim::ServerMode::kCluster, .shards = 3, .partitions = 2});
+  CHECK(rig.Ask(rig.Connect(2), "EVAL \"return redis.call('incr', 'a')\" 0;INCR a") == ":1|:2|");
+}
+
+TEST_CASE("session: EXEC sees the client's own write to a watched key on another shard") {
+  SessionFixture rig(TwoShardCluster());
+  CHECK(rig.Ask("WATCH a;INCR a;MULTI;INCR b;EXEC") == "+OK|:1|+OK|+QUEUED|*-1|");
+}
