@@ -41,6 +41,28 @@ fuzz_target(restore values)
 fuzz_target(wal_record wal resp)
 fuzz_target(peer_frame peer values)
 
+# Sessions need most of the server. To keep the build short, none of it is optimised, and only the
+# sessions' own code is instrumented.
+find_package(PkgConfig REQUIRED)
+pkg_check_modules(SERVER REQUIRED IMPORTED_TARGET lua5.1 lua5.1-cjson lua5.1-bitop libcrypto)
+fuzz_library(sessions server/client/*.cc server/commands/session/*.cc)
+fuzz_library(harness tests/simulation/session/*.cc)
+target_compile_options(sessions PRIVATE -O0)
+target_compile_options(harness PRIVATE -O0 -fno-sanitize=fuzzer-no-link,undefined)
+set(plain_libraries)
+foreach(folder server/commands server/partition server/scripting server/call server/config server/acl
+               server/http storage raft resp discovery)
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE ${root} ${root}/${folder}/*.cc)
+  list(FILTER sources EXCLUDE REGEX "/session/|/(unwritable_store|failpoints_on|checkpoint_store(_database|_writer)?).cc$")
+  string(MAKE_C_IDENTIFIER plain_${folder} name)
+  fuzz_library(${name} ${sources})
+  target_compile_options(${name} PRIVATE -O0 -g0 -fno-sanitize=all)
+  target_link_libraries(${name} PRIVATE PkgConfig::SERVER)
+  list(APPEND plain_libraries ${name})
+endforeach()
+list(JOIN plain_libraries , plain_libraries)
+fuzz_target(client_session "$<LINK_GROUP:RESCAN,harness,sessions,${plain_libraries}>" http_parser)
+
 add_executable(make_corpus EXCLUDE_FROM_ALL make_corpus.cc)
 target_link_libraries(make_corpus PRIVATE peer wal values resp xxhash lzf)
 target_link_options(make_corpus PRIVATE -fsanitize=fuzzer-no-link)
