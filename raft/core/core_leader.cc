@@ -26,7 +26,9 @@ void Core::TickLeader() {
     }
   }
 
-  if (attentive_ms_ >= quorum_until_ms_ && !IsSoleVoter()) CheckQuorum();
+  // An early check only moves the deadline. Otherwise it would often fall between a heartbeat and
+  // its reply, which would then miss the fast path.
+  if (attentive_ms_ + early_ms >= quorum_until_ms_ && !IsSoleVoter()) CheckQuorum();
 }
 
 // A leader that cannot reach a majority steps down, so that its clients can find the new one.

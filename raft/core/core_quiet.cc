@@ -9,7 +9,7 @@ namespace raft {
 bool Core::LeaderIsDue() const {
   const uint64_t early_ms = options_.heartbeat_interval_ms / 8;  // See TickLeader.
   return transferring() || now_ms_ + early_ms >= next_heartbeat_ms_ ||
-         (attentive_ms_ >= quorum_until_ms_ && !IsSoleVoter());
+         (attentive_ms_ + early_ms >= quorum_until_ms_ && !IsSoleVoter());
 }
 
 std::optional<HeartbeatReply> Core::AnswerQuietly(uint64_t now_ms, NodeId from,

@@ -18,12 +18,6 @@ Log::Log(const LogReader& reader, Position base, Position last)
   assert(last.index >= base.index);
 }
 
-Position Log::last() const {
-  if (count_ == 0) return before_;
-  const Entry& newest = At(count_ - 1);
-  return {newest.term, newest.index};
-}
-
 std::optional<Term> Log::TermAt(Index index) const {
   if (const Entry* entry = Find(index)) return entry->term;
   if (index == before_.index) return before_.term;

@@ -19,7 +19,10 @@ class Log {
   // Entries after `base` and up to `last` are durable and can be read from `reader`.
   Log(const LogReader& reader, Position base, Position last);
 
-  Position last() const;
+  // Inline, so that a caller that needs only the index does not touch the entry.
+  Position last() const {
+    return {count_ == 0 ? before_.term : At(count_ - 1).term, before_.index + count_};
+  }
   Position base() const { return base_; }
   Index stored() const { return stored_; }
   size_t window_bytes() const { return window_bytes_; }

@@ -2,8 +2,8 @@
 // size is fixed: keys that share a bucket only wait a little longer than necessary.
 #pragma once
 
-#include <array>
 #include <cstdint>
+#include <vector>
 
 #include "raft/core/types.h"
 
@@ -16,7 +16,7 @@ class HazardTable {
     newest_ = index;
   }
   void WroteAll(raft::Index index) {
-    buckets_.fill(index);
+    buckets_.assign(kBuckets, index);
     newest_ = index;
   }
   // Call it after a truncation. The recorded indexes may never commit, so no read may wait for
@@ -27,7 +27,8 @@ class HazardTable {
 
  private:
   static constexpr size_t kBuckets = 4096;
-  std::array<raft::Index, kBuckets> buckets_{};
+  // On the heap, so that the fields that a heartbeat reads stay close together.
+  std::vector<raft::Index> buckets_ = std::vector<raft::Index>(kBuckets);
   raft::Index newest_ = 0;
 };
 

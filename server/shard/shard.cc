@@ -96,7 +96,7 @@ bool Shard::EndIteration() {
 void Shard::OnTick() {
   loop_.UpdateTime();
   const uint64_t now_ms = loop_.monotonic_ms();
-  if (hosts_.has_active() || !IsIdle()) KeepAwake();
+  if (hosts_.has_active() || !IsIdle()) schedule_.OnActivity(now_ms);
   schedule_.BeginTick(now_ms);
   // Nothing changes during a rest, so the walks over all partitions are rarely needed.
   const bool walks = !schedule_.resting() || schedule_.Every(1000);
@@ -110,7 +110,7 @@ void Shard::OnTick() {
   forwarding_.Tick();
   if (walks || maintenance_.expiry().has_deadlines()) maintenance_.expiry().Tick();
   tracking_.EnforceLimit();
-  if (walks) health_.MeasureFitness(TickSchedule::kTickMs + schedule_.delay_ms());
+  health_.MeasureFitness(TickSchedule::kTickMs + schedule_.delay_ms());
   if (schedule_.Every(100)) {
     if (walks) health_.PublishStats();
     health_.CheckCoverage();
@@ -127,7 +127,7 @@ void Shard::OnTick() {
   if (index() == 0) node_.OnTick(now_ms);
 
   replicas_.Flush();  // Otherwise the tick's own work would count as activity.
-  tick_.After(schedule_.EndTick(RestMs()));
+  tick_.After(schedule_.PlanNext(now_ms, RestMs()));
 }
 
 // False while something waits for a timeout, or continues in the next tick.
@@ -140,7 +140,7 @@ bool Shard::IsIdle() {
 void Shard::KeepAwake() {
   if (!schedule_.OnActivity(loop_.monotonic_ms())) return;
   log_.Tick();  // It times writes by its last tick.
-  tick_.After(TickSchedule::kTickMs);
+  tick_.After(schedule_.PlanNext(loop_.monotonic_ms(), RestMs()));
 }
 
 uint64_t Shard::RestMs() {

@@ -19,16 +19,15 @@ void ShardHealth::MeasureFitness(uint64_t tick_ms) {
   stats.iteration_ms.Set(static_cast<uint64_t>(mean_tick_ms_));
   stats.log_is_full.Set(log_.full() ? 1 : 0);
   stats.log_write_ms.Set(log_.writer().write_ms());
-  uint64_t to_apply = 0;
-  for (const auto& host : hosts_.all()) to_apply = std::max(to_apply, host->entries_to_apply());
-  stats.entries_to_apply.Set(to_apply);
 }
 
 void ShardHealth::PublishStats() {
   ShardStats& stats = loop_.stats();
   uint64_t bytes = 0;
   uint64_t changes = 0;
+  uint64_t to_apply = 0;
   for (const auto& host : hosts_.all()) {
+    to_apply = std::max(to_apply, host->entries_to_apply());
     bytes += host->partition().keyspace().memory_bytes();
     if (!HasSlots(*host)) continue;
     changes += host->partition().keyspace().changes();
@@ -39,6 +38,7 @@ void ShardHealth::PublishStats() {
     stats.keyspace_misses.Add(counts.misses);
   }
   stats.keyspace_bytes.Set(bytes);
+  stats.entries_to_apply.Set(to_apply);
   stats.keys_changed.Set(changes);
 }
 

@@ -13,26 +13,31 @@ class TickSchedule {
   static constexpr uint64_t kTickMs = 10;
 
   // Something has happened, or something waits for a timeout. Returns true if that ends a rest, and
-  // the next tick is then due in kTickMs.
+  // the next tick must be planned again.
   bool OnActivity(uint64_t now_ms) {
     active_ms_ = now_ms;
-    if (resting_) due_ms_ = now_ms + kTickMs;
     return std::exchange(resting_, false);
   }
 
-  void BeginTick(uint64_t now_ms) { previous_ms_ = std::exchange(now_ms_, now_ms); }
+  void BeginTick(uint64_t now_ms) {
+    previous_ms_ = std::exchange(now_ms_, now_ms);
+    planned_ = false;
+  }
   // True in the first tick of each interval.
   bool Every(uint64_t interval_ms) const {
     return now_ms_ / interval_ms != previous_ms_ / interval_ms;
   }
   // How much later than planned this tick has begun.
   uint64_t delay_ms() const { return now_ms_ - std::min(now_ms_, due_ms_); }
-  // Returns the time until the next tick. A rest ends just after the next multiple of `rest_ms`.
-  uint64_t EndTick(uint64_t rest_ms) {
-    resting_ = rest_ms > kTickMs && now_ms_ >= active_ms_ + kRestAfterMs;
-    const uint64_t wait_ms = resting_ ? rest_ms - now_ms_ % rest_ms + 1 : kTickMs;
-    due_ms_ = now_ms_ + wait_ms;
-    return wait_ms;
+  // Returns the time until the next tick. Ticks follow multiples of their interval, so that
+  // heartbeats keep their rhythm when a rest begins or ends.
+  uint64_t PlanNext(uint64_t now_ms, uint64_t rest_ms) {
+    resting_ = rest_ms > kTickMs && now_ms >= active_ms_ + kRestAfterMs;
+    const uint64_t interval_ms = resting_ ? rest_ms : kTickMs;
+    const uint64_t next_ms = now_ms - now_ms % interval_ms + interval_ms + 1;  // Timers round down.
+    due_ms_ = planned_ ? std::min(due_ms_, next_ms) : next_ms;  // Activity never postpones a tick.
+    planned_ = true;
+    return due_ms_ - std::min(due_ms_, now_ms);
   }
 
   bool resting() const { return resting_; }
@@ -46,6 +51,7 @@ class TickSchedule {
   uint64_t previous_ms_ = 0;
   uint64_t due_ms_ = 0;
   uint64_t active_ms_ = 0;
+  bool planned_ = false;
   bool resting_ = true;
 };
 
