@@ -20,7 +20,7 @@ class Log {
   Log(const LogReader& reader, Position base, Position last);
 
   // Inline, so that a caller that needs only the index does not touch the entry.
-  Position last() const {
+  [[gnu::always_inline]] Position last() const {
     return {count_ == 0 ? before_.term : At(count_ - 1).term, before_.index + count_};
   }
   Position base() const { return base_; }
