@@ -8,18 +8,18 @@
 #include <string_view>
 #include <vector>
 
-#include "raft/bytes.h"
+#include "base/little_endian.h"
 #include "raft/codec.h"
-#include "server/control/announcement.h"
-#include "server/control/peer_frame.h"
-#include "server/control/registry.h"
-#include "server/net/heartbeat_rows.h"
+#include "server/cluster/announcement.h"
+#include "server/cluster/peer_frame.h"
+#include "server/cluster/registry.h"
 #include "server/partition/batch.h"
 #include "server/partition/snapshot_rows.h"
+#include "server/peer/heartbeat_rows.h"
+#include "storage/keyspace/value_codec.h"
 #include "storage/rdb/decode.h"
-#include "storage/shared_log.h"
-#include "storage/shared_log_segment.h"
-#include "storage/value_codec.h"
+#include "storage/wal/shared_log.h"
+#include "storage/wal/shared_log_segment.h"
 #include "tests/fuzz/require.h"
 #include "tests/simulation/simulated_disk.h"
 
@@ -36,7 +36,7 @@ void Save(const std::string& name, std::string_view bytes) {
 // As peer_frame_fuzz.cc reads it.
 std::string Frame(PeerFrame kind, std::string_view payload) {
   std::string out(1, static_cast<char>(kind));
-  raft::PutInteger(static_cast<uint16_t>(payload.size()), out);
+  base::PutInteger(static_cast<uint16_t>(payload.size()), out);
   return out.append(payload);
 }
 
@@ -111,7 +111,7 @@ void SaveDocuments() {
   registry.nodes = {
       {.name = name, .stable_name = "node-0.loom:17001", .zone = "a b", .seat = node}};
   registry.control.replicas = {node};
-  registry.places = {registry.control, {.since = 2, .replicas = {node + 1}, .past = {node}}};
+  registry.placements = {registry.control, {.since = 2, .replicas = {node + 1}, .past = {node}}};
   Require(server::DecodeAnnouncement(Encode(announcement)) == announcement);
   Require(server::DecodeRegistry(Encode(registry)) == registry);
   SavePeer("registry", Frame(PeerFrame::kRegistry, Encode(registry)));
