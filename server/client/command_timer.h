@@ -13,10 +13,12 @@ namespace server {
 
 class CommandTimer {
  public:
+  // A few milliseconds at most. After a longer command, the time of the shard is out of date.
+  static constexpr uint64_t kLongTicks = 1'000'000;
+
   CommandTimer();
 
   void SetSettings(const Settings& settings);
-  bool on() const { return least_ns_ != UINT64_MAX; }
   // False if a pipelined command of `size` bytes is too short to be worth timing.
   bool Times(const Command* command, size_t size) const {
     constexpr size_t kShortSetBytes = 64 << 10;  // Redis does not flag SET as fast.

@@ -20,6 +20,8 @@ bool MayHold(const Command* command) {
 }  // namespace
 
 bool Pipeline::RunBatch(uint64_t& now_ns) {
+  constexpr uint64_t kTimeAgeNsMax = 1'000'000;
+  if (now_ns > context_.state.monotonic_ns + kTimeAgeNsMax) context_.owner.RefreshTime();
   const bool resumes = has_postponed();
   bool more = true;
   if (resumes) {
@@ -116,7 +118,7 @@ void Pipeline::Prefetch() {
 // Returns how many commands are done. It stops if one has to wait, or if the session ends.
 inline size_t Pipeline::DispatchBatch() {
   const CommandTimer& timer = context_.stats.timer();
-  const bool timed = timer.on() && size_ > 1;
+  const bool timed = size_ > 1;
   uint64_t since = timed ? ReadTicks() : 0;
   for (size_t i = 0; i < size_; ++i) {
     if (status_.ended() || status_.held()) return i;
@@ -127,6 +129,7 @@ inline size_t Pipeline::DispatchBatch() {
     const uint64_t now = ReadTicks();
     if (const uint64_t ns = timer.SlowNsOf(now - since); ns != 0) [[unlikely]]
       NoteTime(prepared, ns);
+    if (now - since > CommandTimer::kLongTicks) context_.owner.RefreshTime();
     since = now;
   }
   return size_;

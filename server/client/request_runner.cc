@@ -80,14 +80,17 @@ bool RequestRunner::RunDirectly(CommandRequest& request, size_t index, Partition
   call.user = options.rights.get();
   call.any_slot = options.any_slot;
   const CommandTimer& timer = context_.stats.timer();
-  const bool timed =
-      timer.on() && (request.items().size() == 1 || timer.Times(&command, call.raw.size()));
+  const bool timed = request.items().size() == 1 || timer.Times(&command, call.raw.size());
   std::string& out = request.replies.buffer();
   const size_t begin = out.size();
   resp::Writer reply(out, options.resp_version);
   const uint64_t began = timed ? ReadTicks() : 0;
   const Gate gate = partition.Execute(call, reply);
-  if (timed) events_.on_ran(call, ReadTicks() - began);
+  if (timed) {
+    const uint64_t ticks = ReadTicks() - began;
+    events_.on_ran(call, ticks);
+    if (ticks > CommandTimer::kLongTicks) context_.owner.RefreshTime();
+  }
   if (out[begin] == '-') request.may_have_errors = true;
   request.replies.Close(&partition, gate);
   host.deferred().ServeBlocked();

@@ -24,6 +24,9 @@ class SessionOwner {
   virtual void OnClosed(uint64_t connection) = 0;
   // Called regularly during a long pipeline.
   virtual void OnProgress() = 0;
+  // Updates the time in ShardState after a slow command. Otherwise the next command would compute
+  // deadlines from the past. Virtual time needs nothing.
+  virtual void RefreshTime() {}
   // Reads the clock behind ShardState::monotonic_ns.
   virtual uint64_t ReadNs() = 0;
 };

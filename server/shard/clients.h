@@ -60,6 +60,7 @@ class Clients final : public SessionOwner, public ClientsApi {
   void OnYielded(uint64_t connection) override { yielded_.push_back(connection); }
   void OnClosed(uint64_t connection) override;
   void OnProgress() override { events_.on_progress(); }
+  void RefreshTime() override { loop_.UpdateTime(); }
   uint64_t ReadNs() override { return ReadMonotonicNs(); }
 
   ShardLoop& loop_;
