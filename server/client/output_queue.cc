@@ -90,9 +90,14 @@ std::string_view OutputQueue::Ready() {
   while (waits() && IsOpen(marks_[first_])) {
     Mark& mark = marks_[first_];
     if (mark.reservation != 0) {
-      const std::string reply = std::move(mark.reply);
-      InsertReady(reply);
+      std::string reply = std::move(mark.reply);
       filled_bytes_ -= reply.size();
+      if (bytes_.empty() && reply.size() > kKeptCapacity) {
+        bytes_ = std::move(reply);
+        ready_ = closed_ = bytes_.size();
+      } else {
+        InsertReady(reply);
+      }
     }
     ready_ += mark.size;
     PopMark();

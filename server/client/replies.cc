@@ -45,8 +45,14 @@ void Replies::OnReply(const RequestId& id, std::string reply) {
 void Replies::OnReplies(CommandRequest& request) {
   std::string_view rest = request.replies.Ready();
   const size_t count = request.items().size();
-  if (!request.may_have_errors)
-    return OnFilled(queue_.FillWithCopy(request.reservation, rest), count);
+  if (!request.may_have_errors) {
+    // Small replies are copied, so that the request keeps its buffer.
+    constexpr size_t kCopiedBytesMax = 64 << 10;
+    if (rest.size() <= kCopiedBytesMax)
+      return OnFilled(queue_.FillWithCopy(request.reservation, rest), count);
+    size_t begin = 0;  // Stays 0, because nothing was consumed.
+    return OnFilled(queue_.Fill(request.reservation, request.replies.TakeReady(begin)), count);
+  }
 
   std::string inspected;
   bool known = true;
