@@ -59,7 +59,7 @@ std::string JoinReplies(const Command& command, std::span<const std::vector<size
     std::string_view elements = replies[i];
     elements.remove_prefix(elements.find("\r\n") + 2);
     bytes += elements.size();
-    for (const size_t place : positions[i]) values[place] = TakeValue(elements);
+    for (const size_t position : positions[i]) values[position] = TakeValue(elements);
   }
   std::string joined = "*" + std::to_string(count) + "\r\n";
   joined.reserve(joined.size() + bytes);

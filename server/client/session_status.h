@@ -10,7 +10,7 @@
 
 namespace server {
 
-// Why later commands must wait. Several reasons can apply at once, and each ends by itself.
+// Why later commands must wait. Several reasons can apply at once, and each is released separately.
 enum class Hold : uint8_t {
   kAnswer = 1,       // A command such as CONFIG SET has to take effect first.
   kBlocked = 2,      // A command such as BLPOP waits for keys.

@@ -56,7 +56,7 @@ void ReplicaKeeper::OnLost(uint32_t partition, const std::string& reason, raft::
     replica.last = kUnknownPosition;
     if (std::exchange(replica.recreated, raft::kNobody) == raft::kNobody) return;
     replica.open = false;
-    logging::Error("partition {} could not be born again here: {}; a restart tries once more",
+    logging::Error("partition {} could not be re-created here: {}; a restart tries once more",
                    partition, reason);
     return;
   }

@@ -39,7 +39,8 @@ void Mailbox::Post(std::function<void()> task, bool urgent) {
   Wake();
 }
 
-// The exchange is sequentially consistent, because uv_async_send skips a wake-up that is pending.
+// uv_async_send does nothing while a wake-up is pending. With a weaker memory order, that wake-up
+// could miss this message.
 void Mailbox::PostWithoutWaking(std::unique_ptr<Message> message) {
   Message* const posted = message.release();
   Message* before = newest_.load(std::memory_order_relaxed);

@@ -167,7 +167,10 @@ uint64_t LogWriter::write_ms() const {
 void LogWriter::Tick(uint64_t monotonic_ms) {
   now_ms_ = monotonic_ms;
   if (log_ == nullptr || failed_) return;
-  if (mode_ == storage::SyncMode::kEverySecond && monotonic_ms - last_sync_ms_ >= kSyncEveryMs) {
+  // Syncs follow whole seconds, as the ticks of a resting shard do, so that a rest never delays
+  // one.
+  if (mode_ == storage::SyncMode::kEverySecond &&
+      monotonic_ms / kSyncEveryMs != last_sync_ms_ / kSyncEveryMs) {
     last_sync_ms_ = monotonic_ms;
     SyncWritten();
   }

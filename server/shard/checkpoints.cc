@@ -48,7 +48,7 @@ void Checkpoints::OnEnded(PartitionHost& host, const Checkpointer::Result& resul
       logging::Error("partition {} checkpoint failed: {}", host.id(), result.error);
       break;
     case Checkpointer::Outcome::kAborted:
-      logging::Info("partition {} checkpoint given up: {}", host.id(), result.error);
+      logging::Info("partition {} checkpoint aborted: {}", host.id(), result.error);
       break;
   }
   if (remaining_.empty() || remaining_.front() != host.id()) return;

@@ -151,6 +151,7 @@ void Replicas::Flush() {
 void Replicas::FlushHost(PartitionHost& host) {
   const storage::SharedLog* log = log_.get();
   const uint64_t sequence = log != nullptr ? log->last_sequence() : 0;
+  // Only this flush stores, so a host that awaits the log is listed already.
   const bool was_awaiting = host.awaits_log();
   host.Flush();
   if (!was_awaiting && host.awaits_log()) awaiting_log_.push_back(&host);

@@ -7,15 +7,6 @@
 #include "server/shard/standalone.h"
 
 namespace server {
-namespace {
-
-int64_t LargestDivisor(int64_t number, int64_t at_most) {
-  int64_t divisor = std::clamp<int64_t>(at_most, 1, number);
-  while (number % divisor != 0) --divisor;
-  return divisor;
-}
-
-}  // namespace
 
 Shard::Shard(ShardGroup& group, ShardState state, const NodeEvents& node)
     : node_(node.owner),
@@ -139,7 +130,7 @@ bool Shard::IsIdle() {
 
 void Shard::KeepAwake() {
   if (!schedule_.OnActivity(loop_.monotonic_ms())) return;
-  log_.Tick();  // It times writes by its last tick.
+  log_.Tick();  // Otherwise the rest would count towards the duration of the next write.
   tick_.After(schedule_.PlanNext(loop_.monotonic_ms(), RestMs()));
 }
 
@@ -147,8 +138,11 @@ uint64_t Shard::RestMs() {
   // The failure detector, and INFO's rates of the last two seconds, need ten ticks a second.
   int64_t rest_ms = state().clustered() || schedule_.idle_ms() < 2000 ? 100 : 500;
   if (maintenance_.expiry().has_deadlines()) rest_ms = std::min(rest_ms, 1000 / settings().hz);
-  // Each heartbeat interval must begin with a tick.
-  if (state().clustered()) rest_ms = LargestDivisor(settings().heartbeat_interval_ms, rest_ms);
+  if (state().clustered()) {
+    // A rest must not look like a stall, and each heartbeat interval must begin with a tick.
+    rest_ms = std::clamp<int64_t>(settings().election_timeout_ms / 4, 1, rest_ms);
+    while (settings().heartbeat_interval_ms % rest_ms != 0) --rest_ms;
+  }
   return static_cast<uint64_t>(rest_ms);
 }
 

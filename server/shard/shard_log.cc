@@ -143,9 +143,8 @@ void ShardLog::OnFailed(const std::string& what) {
                    loop_.index(), what);
     return node_.OnFatal("the log cannot be written: " + what);
   }
-  logging::Error(
-      "log of shard {} failed: {}; its partitions are given up, their peers restore them",
-      loop_.index(), what);
+  logging::Error("log of shard {} failed: {}; its partitions are closed, their peers restore them",
+                 loop_.index(), what);
   node_.MarkLog(loop_.index(), /*failed=*/true);
   recovery_ = Recovery();
   events_.on_failed();
@@ -193,7 +192,7 @@ void ShardLog::Recreate() {
 
 void ShardLog::OnRecreated(storage::Result<std::unique_ptr<storage::SharedLog>> log) {
   if (!log) {
-    logging::Error("log of shard {} cannot be begun anew: {}", loop_.index(), log.error().what);
+    logging::Error("log of shard {} cannot be re-created: {}", loop_.index(), log.error().what);
     recovery_->reopening = false;
     recovery_->next_try_ms = loop_.monotonic_ms() + kRecreateEveryMs;
     return;
