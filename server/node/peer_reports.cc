@@ -13,9 +13,8 @@ constexpr size_t kForeignNodesMax = 1000;
 
 void PeerReports::OnAnnouncement(const std::shared_ptr<const Announcement>& announcement,
                                  const std::string& from) {
-  if (shards_.IsCurrent(0))
-    shards_.On(
-        0, [this, announcement, from](Shard&) { membership_.OnAnnouncement(*announcement, from); });
+  shards_.On(
+      0, [this, announcement, from](Shard&) { membership_.OnAnnouncement(*announcement, from); });
 }
 
 void PeerReports::OnReached(const Announcement& announcement, const std::string& host) {
