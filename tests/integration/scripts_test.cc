@@ -127,3 +127,20 @@ TEST_CASE("scripts: holes of the Lua libraries are closed") {
   CHECK(eval("return {unpack({1, 2, 3}, 2147483647, -2147483648)}") == "[]");
   CHECK(eval("return {pcall(unpack)}").find("table expected") != std::string::npos);
 }
+
+TEST_CASE("scripts: a TTL that is pipelined behind a slow script counts from its end") {
+  const TemporaryFolder folder;
+  ServerProcess server({.port = 0, .directory = folder.path(), .arguments = {"--threads", "2"}});
+  REQUIRE(server.WaitReady());
+  for (int i = 0; i < 8; ++i) {  // Some of them connect to the thread without the partition.
+    Client client(server.port());
+    integration::RawClient raw(server.port());
+    REQUIRE(
+        raw.Send("EVAL \"for i = 1, 5e6 do end local t = redis.call('time') "
+                 "return redis.call('set', 'ended', t[1] * 1000 + math.floor(t[2] / 1000))\" 0\r\n"
+                 "SET lock 1 PX 100000\r\n"));
+    REQUIRE(raw.Read(10) == "+OK\r\n+OK\r\n");
+    const int64_t set_ms = std::stoll(client.Call({"PEXPIRETIME", "lock"})) - 100000;
+    CHECK(set_ms >= std::stoll(client.Call({"GET", "ended"})));
+  }
+}
