@@ -29,6 +29,4 @@ void ForEachPart(std::string_view text, char separator, Visit&& visit) {
   }
 }
 
-using base::ParseNumber;
-
 }  // namespace server

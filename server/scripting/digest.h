@@ -28,6 +28,4 @@ class Digest {
   std::array<char, kSize> hex_;
 };
 
-// Normalises a digest, which clients may send in any case.
-
 }  // namespace server::scripting
