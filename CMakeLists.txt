@@ -20,7 +20,6 @@ find_package(RocksDB REQUIRED)
 pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv>=1.44.2)  # See EventLoop::WaitLending.
 pkg_check_modules(CARES REQUIRED IMPORTED_TARGET libcares)
 pkg_check_modules(OPENSSL REQUIRED IMPORTED_TARGET openssl)
-pkg_check_modules(LUA REQUIRED IMPORTED_TARGET lua5.1 lua5.1-cjson lua5.1-bitop)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
 find_path(HTTP_PARSER_INCLUDE http_parser.h REQUIRED)  # It brings no file for pkg-config.
 find_library(HTTP_PARSER_LIBRARY http_parser REQUIRED)
@@ -29,6 +28,7 @@ if(NOT LOOM_SANITIZE)  # Sanitizers bring an allocator of their own.
   pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
 endif()
 
+include(tools/cmake/lua.cmake)
 include(tools/cmake/targets.cmake)
 
 # Each library links only what it may include. Ninja compiles in this order, so the largest come
@@ -52,7 +52,7 @@ loom_library(loom_cluster SOURCES server/cluster/*.cc LINK loom_commands loom_lo
 loom_library(loom_interop SOURCES server/interop/*.cc LINK loom_commands)
 loom_library(loom_peer SOURCES server/peer/*.cc LINK loom_cluster loom_io)
 loom_library(loom_scripting SOURCES server/scripting/*.cc LINK loom_call)
-target_link_libraries(loom_scripting PRIVATE PkgConfig::LUA)
+target_link_libraries(loom_scripting PRIVATE loom_lua)
 loom_library(loom_io SOURCES server/io/*.cc
              LINK loom_logging PkgConfig::UV PkgConfig::CARES PkgConfig::OPENSSL Threads::Threads)
 loom_library(loom_call SOURCES server/call/*.cc LINK loom_acl loom_storage)

@@ -7,6 +7,7 @@
 #include "server/scripting/guards.h"
 #include "server/scripting/libraries.h"
 #include "server/scripting/read_only.h"
+#include "server/scripting/string_table.h"
 
 extern "C" {
 #include <lua-bitop.h>
@@ -76,6 +77,7 @@ LuaState NewState(Random& random, LuaMemory& memory) {
   LuaState state(lua_newstate(Allocate, &memory));
   lua_State* lua = state.get();
   assert(lua != nullptr);
+  CheckStringTable(lua);
   Open(lua, "", luaopen_base);
   Open(lua, LUA_TABLIBNAME, luaopen_table);
   Open(lua, LUA_STRLIBNAME, luaopen_string);

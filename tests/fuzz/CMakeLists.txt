@@ -45,7 +45,8 @@ fuzz_target(peer_frame peer values)
 # Sessions need most of the server. To keep the build short, none of it is optimised, and only the
 # sessions' own code is instrumented.
 find_package(PkgConfig REQUIRED)
-pkg_check_modules(SERVER REQUIRED IMPORTED_TARGET lua5.1 lua5.1-cjson lua5.1-bitop libcrypto)
+pkg_check_modules(SERVER REQUIRED IMPORTED_TARGET libcrypto)
+include(${root}/tools/cmake/lua.cmake)
 fuzz_library(sessions server/client/*.cc server/commands/session/*.cc)
 fuzz_library(harness tests/simulation/session/*.cc)
 target_compile_options(sessions PRIVATE -O0)
@@ -58,7 +59,7 @@ foreach(folder server/commands server/partition server/scripting server/call ser
   string(MAKE_C_IDENTIFIER plain_${folder} name)
   fuzz_library(${name} ${sources})
   target_compile_options(${name} PRIVATE -O0 -g0 -fno-sanitize=all)
-  target_link_libraries(${name} PRIVATE PkgConfig::SERVER)
+  target_link_libraries(${name} PRIVATE PkgConfig::SERVER loom_lua)
   list(APPEND plain_libraries ${name})
 endforeach()
 list(JOIN plain_libraries , plain_libraries)

@@ -144,6 +144,49 @@ TEST_CASE("scripts: holes of the Lua libraries are closed") {
   CHECK(eval("return {pcall(unpack)}").find("table expected") != std::string::npos);
 }
 
+TEST_CASE("scripts: strings that differ in one byte do not collide, wherever that byte is") {
+  const TemporaryFolder folder;
+  ServerProcess server({.port = 0, .directory = folder.path(), .arguments = {"--save", ""}});
+  REQUIRE(server.WaitReady());
+  Client client(server.port());
+  // Keys with equal hashes take the same slots in the same order, so the order of `pairs` would be
+  // the same for each position that is not hashed.
+  const std::string count_orders = R"(
+      local size, seen, count = tonumber(ARGV[1]), {}, 0
+      for at = 1, size do
+        local keys, order = {}, {}
+        for byte = 1, 100 do
+          keys[string.rep('x', at - 1) .. string.char(byte) .. string.rep('x', size - at)] = byte
+        end
+        for _, byte in pairs(keys) do order[#order + 1] = string.char(byte) end
+        local text = table.concat(order)
+        if not seen[text] then seen[text], count = true, count + 1 end
+      end
+      return count)";
+  for (const int size : {32, 64, 128, 129, 400}) {
+    CAPTURE(size);
+    CHECK(client.Call({"EVAL", count_orders, "0", std::to_string(size)}) == std::to_string(size));
+  }
+}
+
+TEST_CASE("scripts: a string that is made again during its collection stays valid") {
+  const TemporaryFolder folder;
+  ServerProcess server({.port = 0, .directory = folder.path(), .arguments = {"--save", ""}});
+  REQUIRE(server.WaitReady());
+  const std::string code = R"(
+      local function name(i) return string.rep('x', i % 200) .. i end
+      local kept = {}
+      for round = 1, 30 do
+        for i = 1, 1000 do name(i) end
+        for i = 1, 1000 do
+          if i % 30 + 1 == round then kept[name(i)] = i collectgarbage('step') end
+        end
+      end
+      for i = 1, 1000 do if kept[name(i)] ~= i then return i end end
+      return 'valid')";
+  CHECK(Client(server.port()).Call({"EVAL", code, "0"}) == "valid");
+}
+
 TEST_CASE("scripts: a TTL that is pipelined behind a slow script counts from its end") {
   const TemporaryFolder folder;
   ServerProcess server({.port = 0, .directory = folder.path(), .arguments = {"--threads", "2"}});

@@ -1,0 +1,15 @@
+// Replaces Lua's function that interns strings, so that all their bytes are hashed.
+//
+// Lua 5.1 hashes at most 32 bytes of a string. Records that differ only in an id then collide, and
+// reading n of them takes n * n steps. The linker redirects Lua's own calls
+// (tools/cmake/lua.cmake).
+#pragma once
+
+#include "server/scripting/lua_api.h"
+
+namespace server::scripting {
+
+// Asserts that the linked Lua has the memory layout that the replacement assumes.
+void CheckStringTable(lua_State* lua);
+
+}  // namespace server::scripting

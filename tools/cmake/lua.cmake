@@ -1,0 +1,13 @@
+# Defines loom_lua: the distribution's Lua 5.1 with cjson and bit.
+#
+# Lua is linked statically, because only then can the linker redirect its internal calls to
+# server/scripting/string_table.cc. cjson and bit find Lua's functions in the program.
+pkg_check_modules(LUA REQUIRED lua5.1)
+pkg_check_modules(LUA_MODULES REQUIRED lua5.1-cjson lua5.1-bitop)
+find_library(LUA_ARCHIVE liblua5.1.a HINTS ${LUA_LIBRARY_DIRS} REQUIRED)
+list(FILTER LUA_MODULES_LINK_LIBRARIES EXCLUDE REGEX "/liblua5\\.1\\.so$")
+
+add_library(loom_lua INTERFACE)
+target_include_directories(loom_lua SYSTEM INTERFACE ${LUA_INCLUDE_DIRS} ${LUA_MODULES_INCLUDE_DIRS})
+target_link_libraries(loom_lua INTERFACE ${LUA_MODULES_LINK_LIBRARIES} ${LUA_ARCHIVE} m ${CMAKE_DL_LIBS})
+target_link_options(loom_lua INTERFACE LINKER:--wrap=luaS_newlstr,--undefined=__wrap_luaS_newlstr)
