@@ -52,12 +52,17 @@ void Interpreter::Open() {
   state_ = std::make_unique<State>();
   lua_State* lua = state_->lua.get();
   if (kind_ == Kind::kScript) {
-    lua_pushcfunction(lua, DescribeError);
-    lua_setglobal(lua, "__redis__err__handler");
+    for (const char* name : {"__redis__err__handler", "__server__err__handler"}) {
+      lua_pushcfunction(lua, DescribeError);
+      lua_setglobal(lua, name);
+    }
   }
   PushRedisTable(lua, *this);
   lua_setglobal(lua, "redis");
   LockGlobals(lua);
+  PushRealGlobals(lua);
+  AddValkeyAlias(lua);
+  lua_pop(lua, 1);
   lua_pushlightuserdata(lua, &interpreter_key);
   lua_pushlightuserdata(lua, this);
   lua_rawset(lua, LUA_REGISTRYINDEX);

@@ -231,11 +231,22 @@ void SetLogAndVersion(lua_State* lua, Interpreter& interpreter) {
       {"LOG_NOTICE", 2},
       {"LOG_WARNING", 3},
       {"REDIS_VERSION_NUM", kRedisVersionNumber},
+      {"VALKEY_VERSION_NUM", kRedisVersionNumber},
   };
   SetFunctions(lua, interpreter, kFunctions);
   SetConstants(lua, kConstants);
-  PushString(lua, commands::kCompatibleRedisVersion);
-  lua_setfield(lua, -2, "REDIS_VERSION");
+  // Valkey continues Redis's version numbers, so scripts can compare either with the same result.
+  for (const char* name : {"REDIS_VERSION", "VALKEY_VERSION"}) {
+    PushString(lua, commands::kCompatibleRedisVersion);
+    lua_setfield(lua, -2, name);
+  }
+  lua_pushliteral(lua, "loomcache");
+  lua_setfield(lua, -2, "SERVER_NAME");
+}
+
+void AddValkeyAlias(lua_State* lua) {
+  lua_getfield(lua, -1, "redis");
+  lua_setfield(lua, -2, "server");
 }
 
 void PushRedisTable(lua_State* lua, Interpreter& interpreter) {

@@ -11,5 +11,7 @@ class Interpreter;
 void PushRedisTable(lua_State* lua, Interpreter& interpreter);
 // Adds the part that is available while a library loads: redis.log and the version.
 void SetLogAndVersion(lua_State* lua, Interpreter& interpreter);
+// Valkey's name for `redis` is `server`. Adds it to the globals on top of the stack.
+void AddValkeyAlias(lua_State* lua);
 
 }  // namespace server::scripting

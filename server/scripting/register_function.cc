@@ -157,6 +157,7 @@ LoadGlobals::LoadGlobals(lua_State* lua, Interpreter& interpreter) : lua_(lua) {
   RefuseMissing(lua);
   MakeReadOnly(lua);
   lua_setfield(lua, -2, "redis");
+  AddValkeyAlias(lua);
   RefuseMissing(lua);
   Redirect(lua, LUA_GLOBALSINDEX);
 }

@@ -2,6 +2,7 @@
 
 #include <cassert>
 #include <cstdlib>
+#include <ctime>
 
 #include "server/scripting/compile.h"
 #include "server/scripting/guards.h"
@@ -29,6 +30,19 @@ void OpenAs(lua_State* lua, const char* name, lua_CFunction library) {
   lua_pushcfunction(lua, library);
   lua_call(lua, 0, 1);
   lua_setglobal(lua, name);
+}
+
+int ProcessorSeconds(lua_State* lua) {
+  lua_pushnumber(lua, static_cast<lua_Number>(std::clock()) / CLOCKS_PER_SEC);
+  return 1;
+}
+
+// As in Redis 8 and Valkey, `os` has only `clock`.
+int OpenOs(lua_State* lua) {
+  lua_newtable(lua);
+  lua_pushcfunction(lua, ProcessorSeconds);
+  lua_setfield(lua, -2, "clock");
+  return 1;
 }
 
 // Errors are tables since Redis 7, but pcall still returns their text.
@@ -86,6 +100,7 @@ LuaState NewState(Random& random, LuaMemory& memory) {
   OpenAs(lua, "cjson", luaopen_cjson);
   OpenAs(lua, "cmsgpack", OpenMsgPack);
   OpenAs(lua, "struct", OpenStruct);
+  OpenAs(lua, "os", OpenOs);
   for (const char* name : {"dofile", "loadfile", "print", "getfenv", "setfenv", "newproxy"}) {
     lua_pushnil(lua);
     lua_setglobal(lua, name);

@@ -1,4 +1,4 @@
-// A Lua state with only the libraries that Redis 7.0 offers: no files, processes or clock. The
+// A Lua state with only the libraries that Redis offers: no files or processes. The
 // globals are read-only, so that scripts cannot affect each other.
 #pragma once
 

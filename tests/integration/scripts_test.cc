@@ -187,6 +187,31 @@ TEST_CASE("scripts: a string that is made again during its collection stays vali
   CHECK(Client(server.port()).Call({"EVAL", code, "0"}) == "valid");
 }
 
+TEST_CASE("scripts: the globals of Valkey and Redis 8 exist, also while a library loads") {
+  const TemporaryFolder folder;
+  ServerProcess server({.port = 0, .directory = folder.path(), .arguments = {"--save", ""}});
+  REQUIRE(server.WaitReady());
+  Client client(server.port());
+  const std::string library = R"(#!lua name=shop
+      local at_load = {server.SERVER_NAME, server.VALKEY_VERSION, redis.VALKEY_VERSION_NUM}
+      server.log(server.LOG_DEBUG, 'loading')
+      server.register_function('versions', function() return at_load end)
+      server.register_function('set', function(keys) return server.call('set', keys[1], 1) end))";
+  CHECK(client.Call({"FUNCTION", "LOAD", library}) == "shop");
+  CHECK(client.Call({"FCALL", "versions", "0"}) == "[loomcache, 7.0.15, 458767]");
+  CHECK(client.Call({"FCALL", "set", "1", "key"}) == "OK");
+  CHECK(client.Call({"FUNCTION", "LOAD", "#!lua name=early\nserver.call('ping')"})
+            .find("nonexistent global variable 'call'") != std::string::npos);
+
+  const auto eval = [&client](const std::string& code) { return client.Call({"EVAL", code, "0"}); };
+  CHECK(eval("return server == redis and server.call('get', 'key')") == "1");
+  CHECK(eval("local began = os.clock() while os.clock() == began do end return 1") == "1");
+  CHECK(eval("local names = {} for name in pairs(os) do names[#names + 1] = name end "
+             "return names") == "[clock]");
+  for (const char* change : {"server.call = nil", "os.clock = nil", "server = nil"})
+    CHECK(eval(change).find("readonly table") != std::string::npos);
+}
+
 TEST_CASE("scripts: a TTL that is pipelined behind a slow script counts from its end") {
   const TemporaryFolder folder;
   ServerProcess server({.port = 0, .directory = folder.path(), .arguments = {"--threads", "2"}});
