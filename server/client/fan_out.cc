@@ -6,6 +6,7 @@
 #include <random>
 
 #include "base/parse_number.h"
+#include "server/call/numbers.h"
 #include "server/call/replies.h"
 #include "server/call/ticks.h"
 #include "server/partition/errors.h"
@@ -17,6 +18,9 @@ namespace {
 
 using Answer = std::function<void(std::string)>;
 
+constexpr int kScanPartitionBits = 14;
+static_assert(discovery::kSlots <= 1 << kScanPartitionBits);
+
 // A node that forwards answers for the whole cluster.
 std::vector<uint32_t> AskedPartitions(const Services& services) {
   const Topology& topology = *services.topology();
@@ -27,12 +31,6 @@ std::vector<uint32_t> AskedPartitions(const Services& services) {
   }
   return asked;
 }
-
-// A cluster's cursor is inner * partitions + partition, where inner is the partition's own.
-struct ScanCursor {
-  uint64_t inner = 0;
-  uint32_t partition = 0;
-};
 
 std::string ScanReply(uint64_t cursor, std::string_view elements) {
   const std::string digits = std::to_string(cursor);
@@ -49,7 +47,7 @@ std::string RewriteScanReply(std::string_view reply, uint32_t partition,
   const size_t end = rest.find("\r\n");
   const uint64_t inner = base::ParseNumber<uint64_t>(rest.substr(0, end)).value_or(0);
   const std::string_view elements = rest.substr(end + 2);
-  if (inner != 0) return ScanReply(inner * partitions + partition, elements);
+  if (inner != 0) return ScanReply(ScanCursor{inner, partition}.Encode(partitions), elements);
   for (const uint32_t next : asked) {
     if (next > partition) return ScanReply(next, elements);
   }
@@ -60,9 +58,8 @@ void Scan(Services& services, PartitionCall call, Answer answer) {
   std::vector<std::string>& args = call.steps.front().args;
   const std::vector<uint32_t> asked = AskedPartitions(services);
   const uint32_t partitions = services.state.partitions();
-  const std::optional<uint64_t> cursor = base::ParseNumber<uint64_t>(args[1]);
-  ScanCursor at;
-  if (cursor) at = {*cursor / partitions, static_cast<uint32_t>(*cursor % partitions)};
+  const std::optional<uint64_t> cursor = commands::ParseCursor(args[1]);
+  const ScanCursor at = ScanCursor::Decode(cursor.value_or(0), partitions);
   // A partition that moved away is skipped: its keys are the new leader's.
   uint32_t partition = partitions;
   for (const uint32_t id : asked) {
@@ -108,6 +105,19 @@ void SwapDatabases(Services& services, const PartitionCall& call, const Answer& 
 }
 
 }  // namespace
+
+// A cursor is position * partitions + partition. The position is the inner cursor without its low
+// bits, which are 0 in any table of fewer than 2^38 buckets. Its lowest bit is set, which tells it
+// from the whole inner cursor that 0.1.0 puts there, so that a scan outlasts an upgrade.
+uint64_t ScanCursor::Encode(uint32_t partitions) const {
+  return (inner >> kScanPartitionBits | 1) * partitions + partition;
+}
+
+ScanCursor ScanCursor::Decode(uint64_t cursor, uint32_t partitions) {
+  const uint64_t position = cursor / partitions;
+  return {.inner = position % 2 == 0 ? position : (position - 1) << kScanPartitionBits,
+          .partition = static_cast<uint32_t>(cursor % partitions)};
+}
 
 void RunParts(Services& services, std::vector<CommandPart> parts,
               std::function<void(std::vector<std::string> replies)> done) {
