@@ -4,7 +4,6 @@
 
 #include "server/admin/info_parts.h"
 #include "server/admin/info_section.h"
-#include "server/call/internal_command.h"
 #include "server/shard/shard.h"
 
 namespace server {

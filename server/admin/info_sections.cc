@@ -340,7 +340,7 @@ std::string TransactionsSection(const InfoParts& parts) {
   TransactionStatus status;
   for (const ShardInfo& shard : parts.shards) status.Add(shard.transactions);
   InfoSection section("Transactions");
-  section.Add("transactions_enabled", parts.caller.state().transactions ? 1 : 0);
+  section.Add("transactions_enabled", parts.caller.state().transactions() ? 1 : 0);
   section.Add("transactions_committed", status.counts.committed);
   section.Add("transactions_retried", status.counts.retried);
   section.Add("transactions_uncertain", status.counts.uncertain);

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "server/call/internal_command.h"
 #include "server/call/key_positions.h"
 
 namespace server {
@@ -39,7 +38,8 @@ std::vector<acl::KeyUse> KeysOf(const acl::Catalogue& catalogue, const Command& 
     keys.push_back({index, AccessOf(entry, command, args, keys.size())});
   });
   if (!sound) keys.clear();  // The handler will refuse it.
-  // The second key stores the content type, which counts as part of the value.
+  // An HTTP command's second key stores the content type, which counts as part of the value. The
+  // node derives its name from the first key.
   if (IsInternal(command) && keys.size() > 1) keys.resize(1);
   return keys;
 }

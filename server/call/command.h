@@ -7,6 +7,8 @@
 #include <string_view>
 #include <vector>
 
+#include "server/call/features.h"
+
 namespace server {
 
 class Call;
@@ -42,6 +44,7 @@ enum Flag : uint32_t {
   kNoMandatoryKeys = 1u << 25,  // "no_mandatory_keys"
   kMayWrite = 1u << 26,         // Whether it writes is known only after it runs: scripts.
   kAsking = 1u << 27,           // "asking"
+  kInternal = 1u << 28,         // Only the node itself sends it. Unknown to clients and scripts.
 };
 
 // Appends the argument indexes of all keys, for commands whose keys follow a keyword (GEORADIUS's
@@ -79,14 +82,21 @@ struct Command {
   std::string_view since;    // Redis version.
   std::string_view summary;  // One line.
   std::span<const Command> subcommands = {};
+  // Refused until the cluster has adopted this. A new command needs a feature if older versions
+  // could not apply its effects.
+  Feature needs = Feature::kNone;
 };
 
+constexpr bool IsInternal(const Command& command) { return (command.flags & kInternal) != 0; }
+
 // Case-insensitive lookups that return null for an unknown name. Subcommands are found through
-// their container.
+// their container. Internal commands are found too, so look up a client's words in CommandNames.
 const Command* FindCommand(std::string_view name);
 const Command* FindSubcommand(const Command& container, std::string_view name);
 // All rows, in one visible list (command_table.cc).
 std::span<const Command* const> AllCommands();
+// The same without the internal ones.
+std::span<const Command* const> PublicCommands();
 
 // Whether `count` arguments (the name included) fit the row's arity.
 constexpr bool ArityFits(const Command& command, size_t count) {

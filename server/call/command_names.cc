@@ -6,14 +6,14 @@
 namespace server {
 
 std::string CommandNames::Rename(std::string_view from, std::string_view to) {
-  const Command* const row = Find(from);
+  const Command* const row = FindWithInternal(from);
   // The same directive may come twice, for example from a file and the command line.
   const Command* const own = FindCommand(from);
-  if (row == nullptr && own != nullptr && (to.empty() || Find(to) == own)) return {};
+  if (row == nullptr && own != nullptr && (to.empty() || FindWithInternal(to) == own)) return {};
   if (row == nullptr) return "No such command in rename-command";
   renamed_[base::ToLower(from)] = nullptr;
   if (to.empty()) return {};
-  if (Find(to) != nullptr) return "Target command name already exists";
+  if (FindWithInternal(to) != nullptr) return "Target command name already exists";
   renamed_[base::ToLower(to)] = row;
   return {};
 }
@@ -24,7 +24,8 @@ const Command* CommandNames::Resolve(std::span<const std::string_view> args) con
 
 const Command* CommandNames::ResolveReplicated(std::span<std::string_view> args) const {
   if (const Command* row = renamed_.empty() ? nullptr : FindRenamed(args[0])) args[0] = row->name;
-  return CommandOf(args);
+  const Command* row = CommandOf(args);
+  return row != nullptr && IsInternal(*row) ? nullptr : row;
 }
 
 std::string_view CommandNames::NewNameOf(std::string_view original) const {

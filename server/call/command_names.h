@@ -17,8 +17,13 @@ class CommandNames {
   std::string Rename(std::string_view from, std::string_view to);
 
   bool has_no_renames() const { return renamed_.empty(); }
-  // Ignores case. Returns null for an unknown name.
+  // Ignores case. Returns null for an unknown name, and for an internal command.
   const Command* Find(std::string_view name) const {
+    const Command* row = FindWithInternal(name);
+    return row != nullptr && IsInternal(*row) ? nullptr : row;
+  }
+  // For requests that the node itself has composed.
+  const Command* FindWithInternal(std::string_view name) const {
     return renamed_.empty() ? FindCommand(name) : FindRenamed(name);
   }
   // Returns the row of the command or subcommand that `args` name, or null.

@@ -14,26 +14,33 @@ void AwaitKeys(Call& call);
 inline void RefuseStep(Call& call) { call.reply.Error("ERR A transaction step cannot be nested"); }
 inline void ConfirmFence(Call& call) { call.reply.Ok(); }
 
-inline constexpr Command kDatabasesInfo = {"databases.info", 1,  kRead, {}, DatabasesInfo,
-                                           nullptr,          "", "",    ""};
-inline constexpr Command kDescribeObject = {
-    "debug.object", 2, kRead | kNoTouch, {1, 1, 1}, DescribeObject, nullptr, "", "", ""};
+inline constexpr Command kDatabasesInfo = {
+    "databases.info", 1, kRead | kInternal, {}, DatabasesInfo, nullptr, "", "", ""};
+inline constexpr Command kDescribeObject = {"debug.object",
+                                            2,
+                                            kRead | kNoTouch | kInternal,
+                                            {1, 1, 1},
+                                            DescribeObject,
+                                            nullptr,
+                                            "",
+                                            "",
+                                            ""};
 inline constexpr Command kDigestValue = {
-    "debug.digest-value", 2, kRead, {1, 1, 1}, DigestValue, nullptr, "", "", ""};
+    "debug.digest-value", 2, kRead | kInternal, {1, 1, 1}, DigestValue, nullptr, "", "", ""};
 // See FenceCall.
-inline constexpr Command kFence = {"calls.fence", 1,  kMayWrite, {}, ConfirmFence,
-                                   nullptr,       "", "",        ""};
+inline constexpr Command kFence = {
+    "calls.fence", 1, kMayWrite | kInternal, {}, ConfirmFence, nullptr, "", "", ""};
 
 // keys.await kind (key detail)...  replies 1 once a key is ready. The kind is "list", "zset",
 // "stream" with the last seen id as the detail, or "group" with the group's name.
 inline constexpr Command kAwaitKeys = {
-    "keys.await", -4, kBlocking | kNoTouch, {2, -1, 2}, AwaitKeys, nullptr, "", "", ""};
+    "keys.await", -4, kBlocking | kNoTouch | kInternal, {2, -1, 2}, AwaitKeys, nullptr, "", "", ""};
 
 // Each carries a StepRequest, which Participant runs.
 inline constexpr Command kTransactionRead = {
-    "transaction.read", 2, kRead, {}, RefuseStep, nullptr, "", "", ""};
+    "transaction.read", 2, kRead | kInternal, {}, RefuseStep, nullptr, "", "", ""};
 inline constexpr Command kTransactionWrite = {
-    "transaction.write", 2, kMayWrite, {}, RefuseStep, nullptr, "", "", ""};
+    "transaction.write", 2, kMayWrite | kInternal, {}, RefuseStep, nullptr, "", "", ""};
 
 inline bool IsTransactionStep(const Command& command) {
   return &command == &kTransactionRead || &command == &kTransactionWrite;

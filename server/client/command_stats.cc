@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/call/internal_command.h"
 #include "server/commands/observing/secrets.h"
 
 namespace server {

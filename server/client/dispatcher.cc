@@ -121,6 +121,8 @@ inline bool Dispatcher::Admit(PreparedCommand& prepared) {
     const std::string error = AccessRefusal(context_.services, session_, command, args);
     if (!error.empty()) return Reject(&command, error);
   }
+  if (!state_.features.Has(command.needs)) [[unlikely]]
+    return Reject(&command, kNotUpgradedError);
   if (session_.subscriptions.any() && session_.resp_version == 2 && !RunsWhileSubscribed(command))
       [[unlikely]]
     return Reject(&command, NotWhileSubscribed(command));

@@ -32,7 +32,7 @@ DispatchOutcome KeyCommands::Run(const PreparedCommand& prepared) {
   const KeyScope scope = ScopeOf(state_, session_);
   if ((command.flags & kAllKeys) != 0 && scope != KeyScope::kAll) {
     const bool atomic = command.name == "swapdb"
-                            ? state_.transactions
+                            ? state_.transactions()
                             : MaySpan(state_, scope) && (command.flags & kWrite) != 0;
     return atomic ? RunLater(prepared, {.spans = true}) : RunOnAllPartitions(command, args);
   }

@@ -49,6 +49,12 @@ void Pipeline::Suspend() {
   parser_.Release();
 }
 
+// The node composes the commands of an HTTP client, so these may be internal.
+inline const Command* Pipeline::Find(std::string_view name) const {
+  const CommandNames& names = context_.state.command_names;
+  return session_.origin.http ? names.FindWithInternal(name) : names.Find(name);
+}
+
 inline bool Pipeline::ReadBatch() {
   // Any command may authenticate the client, which changes the limits for the next one.
   const bool trusted = IsTrusted(context_.state, session_);
@@ -62,8 +68,7 @@ inline bool Pipeline::ReadBatch() {
     // Most pipelines repeat one command.
     const std::string_view name = prepared.parsed.args[0];
     const bool repeats = size_ > 0 && name == batch_[size_ - 1].parsed.args[0];
-    prepared.command =
-        repeats ? batch_[size_ - 1].command : context_.state.command_names.Find(name);
+    prepared.command = repeats ? batch_[size_ - 1].command : Find(name);
     Prepare(prepared);
     ++size_;
     if (MayHold(prepared.command)) break;
@@ -75,7 +80,7 @@ void Pipeline::ReadPostponed() {
   PreparedCommand& prepared = batch_.front();
   prepared.parsed.args.assign(postponed_.back().begin(), postponed_.back().end());
   prepared.parsed.raw = {};
-  prepared.command = context_.state.command_names.Find(prepared.parsed.args[0]);
+  prepared.command = Find(prepared.parsed.args[0]);
   Prepare(prepared);
   size_ = 1;
 }

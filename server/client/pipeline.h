@@ -37,6 +37,7 @@ class Pipeline {
   bool has_postponed() const { return !postponed_.empty(); }
 
  private:
+  const Command* Find(std::string_view name) const;
   bool ReadBatch();
   void ReadPostponed();
   void Prepare(PreparedCommand& prepared);

@@ -39,7 +39,7 @@ inline KeyScope ScopeOf(const ShardState& state, const Session& session) {
 
 // True if a command of this scope may use the keys of several partitions.
 inline bool MaySpan(const ShardState& state, KeyScope scope) {
-  return scope == KeyScope::kPartition && state.transactions;
+  return scope == KeyScope::kPartition && state.transactions();
 }
 
 // True if a command must queue behind calls that were forwarded to the partition's leader. With

@@ -153,12 +153,11 @@ std::string Encode(const Announcement& announcement) {
   names("undrain", announcement.undrain);
   text += "replicas=" + std::to_string(announcement.replicas) +
           "\nprotocol-min=" + std::to_string(announcement.protocol_min) +
-          "\nfeatures=" + std::to_string(announcement.features) +
           "\nsentinel-port=" + std::to_string(announcement.sentinel_port) +
           "\nforwards=" + (announcement.forwards ? "1" : "0") +
           "\ncalls=" + std::to_string(announcement.call_format) +
           "\ndocuments=" + std::to_string(announcement.documents) + "\n";
-  text += "knows=";
+  text += EncodeFeatures(announcement.features) + "knows=";
   for (size_t i = 0; i < announcement.knows.size() && i < kKnowsMax; ++i) {
     const PeerAddress& known = announcement.knows[i];
     text += known.node + "@" + discovery::ToString(known.endpoint) + ",";
@@ -169,6 +168,7 @@ std::string Encode(const Announcement& announcement) {
 std::optional<Announcement> DecodeAnnouncement(std::string_view text) {
   Announcement announcement;
   announcement.protocol = announcement.protocol_min = 0;
+  FeatureLines features;
   ForEachLine(text, [&](std::string_view key, std::string_view value) {
     if (key == "protocol") announcement.protocol = base::ParseNumber<int>(value).value_or(0);
     if (key == "cluster") announcement.cluster = value;
@@ -198,7 +198,7 @@ std::optional<Announcement> DecodeAnnouncement(std::string_view text) {
     if (key == "replicas") announcement.replicas = base::ParseNumber<uint64_t>(value).value_or(0);
     if (key == "protocol-min")
       announcement.protocol_min = base::ParseNumber<int>(value).value_or(0);
-    if (key == "features") announcement.features = base::ParseNumber<uint32_t>(value).value_or(0);
+    features.Read(key, value);
     if (key == "forwards") announcement.forwards = value == "1";
     if (key == "calls") announcement.call_format = base::ParseNumber<uint32_t>(value).value_or(1);
     if (key == "documents") {
@@ -206,6 +206,7 @@ std::optional<Announcement> DecodeAnnouncement(std::string_view text) {
     }
     if (key == "knows") DecodeKnows(value, announcement.knows);
   });
+  announcement.features = features.known();
   // The first version sent no minimum, and supported only its own protocol.
   if (announcement.protocol_min == 0) announcement.protocol_min = announcement.protocol;
   const bool valid = announcement.protocol > 0 && NodeIdOf(announcement.node) &&

@@ -1,7 +1,7 @@
 // A node's description of itself. It is sent when a link opens and then several times a second.
 //
 // The format is one "key=value" per line, so that a version can add keys that older ones skip:
-//   protocol=3  protocol-min=3  features=2  calls=<format>  forwards=<0 or 1>
+//   protocol=3  protocol-min=3  calls=<format>  forwards=<0 or 1>  and EncodeFeatures's keys
 //   cluster=<40 hex or empty>  node=<40 hex>  ip=  hostname=  zone=
 //   port=7001  tls-port=  bus-port=17001  sentinel-port=  election-timeout-ms=500
 //   registry=<revision>  documents=<revision>  replicas=<count>
@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "discovery/endpoint.h"
+#include "server/call/features.h"
 #include "server/commands/cluster/topology.h"
 #include "server/partition/replica_id.h"
 #include "server/partition/stranded.h"
@@ -30,7 +31,7 @@ namespace server {
 inline constexpr int kPeerProtocol = 3;
 inline constexpr int kPeerProtocolMin = 3;
 // The newest format of forwarded calls that this program accepts. Format 2 adds SWAPDB, MOVE and
-// CallOrigin. Unlike a feature level it is agreed per peer, so it does not prevent a downgrade.
+// CallOrigin. Unlike a Feature it is agreed per peer, so it does not prevent a downgrade.
 inline constexpr uint32_t kCallFormat = 2;
 
 // A group that a node leads. Its committed members match the placement of registry revision
@@ -69,7 +70,7 @@ struct PeerAddress {
 struct Announcement {
   int protocol = kPeerProtocol;
   int protocol_min = kPeerProtocolMin;
-  uint32_t features = 0;  // See kFeatureLevel.
+  FeatureSet features;  // Those that it supports, and that this program knows.
   uint32_t call_format = 1;
   bool forwards = false;  // cluster-forward
   std::string cluster;    // Empty until the node belongs to a cluster.

@@ -55,13 +55,13 @@ bool ClusterBootstrap::Propose(uint64_t now_ms) {
 
 Registry ClusterBootstrap::Compose(const std::vector<std::string>& names) const {
   std::vector<RegistryNode> nodes;
-  uint32_t features =
-      std::min(events_.features,
-               WantedFeatureLevel(settings_.forwards(), static_cast<size_t>(settings_.partitions)));
+  FeatureSet features =
+      events_.features &
+      WantedFeatures(settings_.forwards(), static_cast<size_t>(settings_.partitions));
   for (const std::string& name : names) {
     const NodeTable::Entry& entry = nodes_.entries().at(name);
     const ClusterNode& node = entry.node;
-    if (name != nodes_.self().name) features = std::min(features, entry.announced.features);
+    if (name != nodes_.self().name) features = features & entry.announced.features;
     nodes.push_back({name, StableNameOf(node), node.zone, RegistryNode::State::kActive, node.id});
   }
   return FirstRegistry(cluster_id_, std::move(nodes), static_cast<uint32_t>(settings_.partitions),

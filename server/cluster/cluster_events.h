@@ -48,7 +48,7 @@ struct ClusterEvents {
   std::function<void(uint64_t expected, std::string text, std::function<void(bool ok)> done)>
       edit_registry;
 
-  uint32_t features = kFeatureLevel;  // Tests lower it to act as an older version.
+  FeatureSet features = FeatureSet::All();  // Tests remove some to act as an older version.
 };
 
 }  // namespace server

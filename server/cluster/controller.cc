@@ -19,7 +19,7 @@ class Round {
   }
 
   Decision Run() {
-    RaiseFeatures();
+    AdoptFeatures();
     Repair();
     RecoverFromQuorumLoss();
     AdmitNodes();
@@ -106,26 +106,26 @@ class Round {
     }
   }
 
-  // Raises the level once all members support it. A disconnected member blocks this, because it may
+  // Adopts a feature once all members support it. A disconnected member blocks this, because it may
   // return with an older version.
-  void RaiseFeatures() {
+  void AdoptFeatures() {
     const bool forwards = std::ranges::any_of(facts_.nodes, &NodeFacts::forwards);
-    uint32_t level = WantedFeatureLevel(forwards, next_.placements.size());
+    FeatureSet added = WantedFeatures(forwards, next_.placements.size()).Without(next_.features);
     for (const RegistryNode& node : next_.nodes) {
       if (node.state == State::kRemoved) continue;
       const NodeFacts* facts = FactsOf(node);
-      level = std::min(level, facts != nullptr && facts->connected ? facts->features : 0);
+      added = added & (facts != nullptr && facts->connected ? facts->features : FeatureSet());
     }
-    if (level <= next_.feature_level) return;
-    next_.feature_level = level;
-    why_.push_back("all members have features of level " + std::to_string(level));
+    if (added.empty()) return;
+    next_.features = next_.features | added;
+    why_.push_back("all members have these features, which are now in use: " + added.Names());
   }
 
   void AdmitNodes() {
     for (const NodeFacts& node : facts_.nodes) {
       if (!node.connected || !node.cluster.empty() || next_.Find(std::string_view(node.name)))
         continue;
-      if (node.features < next_.feature_level) {
+      if (!next_.features.Without(node.features).empty()) {
         why_.push_back("node " + node.name +
                        " is refused: its version is older than the cluster's");
         continue;

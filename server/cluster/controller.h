@@ -24,7 +24,7 @@ struct NodeFacts {
   std::string cluster;      // Empty: it belongs to none.
   std::string stable_name;  // Empty while unknown.
   std::string zone;
-  uint32_t features = 0;
+  FeatureSet features = {};
   bool forwards = false;
   bool connected = false;
   uint64_t gone_ms = 0;  // How long it has been disconnected, capped at kGoneAfterMs.
@@ -95,8 +95,8 @@ struct RebalanceProgress {
 RebalanceProgress ProgressOf(const Registry& registry, const ControlFacts& facts,
                              TargetCache& cache);
 
-// Builds the registry of revision 1. All nodes must be active and support `feature_level`.
+// Builds the registry of revision 1. All nodes must be active and support `features`.
 Registry FirstRegistry(std::string cluster_id, std::vector<RegistryNode> nodes, uint32_t partitions,
-                       uint32_t replication_factor, uint32_t feature_level);
+                       uint32_t replication_factor, FeatureSet features);
 
 }  // namespace server

@@ -61,7 +61,7 @@ std::optional<std::string> WhyNotDrain(const Registry& registry, const ControlFa
                                        std::string_view name) {
   const RegistryNode* node = registry.Find(name);
   if (node == nullptr) return "Unknown node " + std::string(name);
-  if (registry.feature_level < kFeatureDrain) {
+  if (!registry.features.Has(Feature::kDrain)) {
     return "Nodes can be drained once all members run a version that knows it";
   }
   if (node->state == State::kDraining) return "The node is being drained";
@@ -132,11 +132,11 @@ RebalanceProgress ProgressOf(const Registry& registry, const ControlFacts& facts
 }
 
 Registry FirstRegistry(std::string cluster_id, std::vector<RegistryNode> nodes, uint32_t partitions,
-                       uint32_t replication_factor, uint32_t feature_level) {
+                       uint32_t replication_factor, FeatureSet features) {
   Registry registry;
   registry.cluster_id = std::move(cluster_id);
   registry.replication_factor = replication_factor;
-  registry.feature_level = feature_level;
+  registry.features = features;
   registry.nodes = std::move(nodes);
   for (RegistryNode& node : registry.nodes) node.seat = node.id();
   const std::vector<discovery::RingNode> ring = RingOf(registry);

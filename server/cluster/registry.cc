@@ -12,7 +12,7 @@ namespace server {
 namespace {
 
 // A program that finds an unknown version reports it and stops.
-constexpr std::string_view kFirstVersion = "2";  // Written while the feature level is 0.
+constexpr std::string_view kFirstVersion = "2";  // Written while there are no features.
 constexpr std::string_view kVersion = "3";
 constexpr size_t kTextMax = 255;  // Limits a stable name or a zone.
 
@@ -176,7 +176,7 @@ bool IsValid(const Registry& registry) {
   std::set<raft::NodeId> seats;
   for (const RegistryNode& node : registry.nodes) {
     if (!ids.insert(node.id()).second) return false;
-    if (node.state == RegistryNode::State::kDraining && registry.feature_level < kFeatureDrain) {
+    if (node.state == RegistryNode::State::kDraining && !registry.features.Has(Feature::kDrain)) {
       return false;
     }
     if (node.state != RegistryNode::State::kRemoved && !seats.insert(node.seat).second)
@@ -268,17 +268,17 @@ std::vector<raft::NodeId> Registry::NodesOf(uint32_t partition) const {
 
 // Lines of key=value, ids in hexadecimal, free text with %XX:
 //   version=3  cluster=<40 hex>  revision=<n>  replication-factor=<n>
-//   features=<level>                              at least 1; version 2 has none, which is level 0
+//   features=<level>  feature-names=<name>,...    see EncodeFeatures; version 2 has neither
 //   node=<name> <state> <seat> <stable name> <zone>
 //   control=<since> <replicas> <past> <recreated>
 //   place=<since> <replicas> <past> <recreated>      one a partition, in order
 std::string Encode(const Registry& registry) {
-  const bool first = registry.feature_level == 0;
+  const bool first = registry.features.empty();
   std::string text = "version=" + std::string(first ? kFirstVersion : kVersion) +
                      "\ncluster=" + registry.cluster_id +
                      "\nrevision=" + std::to_string(registry.revision) +
                      "\nreplication-factor=" + std::to_string(registry.replication_factor) + "\n";
-  if (!first) text += "features=" + std::to_string(registry.feature_level) + "\n";
+  if (!first) text += EncodeFeatures(registry.features);
   for (const RegistryNode& node : registry.nodes) {
     text += "node=" + node.name + " " + std::string(NameOf(node.state)) + " " + Hex(node.seat) +
             " " + Escaped(node.stable_name) + " " + Escaped(node.zone) + "\n";
@@ -291,12 +291,13 @@ std::string Encode(const Registry& registry) {
 
 std::optional<Registry> DecodeRegistry(std::string_view text) {
   Registry registry;
+  FeatureLines features;
   bool versioned = false;
   bool controlled = false;
   bool valid = true;
   ForEachLine(text, [&](std::string_view key, std::string_view value) {
     if (key == "version") versioned = value == kVersion || value == kFirstVersion;
-    if (key == "features") registry.feature_level = base::ParseNumber<uint32_t>(value).value_or(0);
+    features.Read(key, value);
     if (key == "cluster") registry.cluster_id = value;
     if (key == "revision") registry.revision = base::ParseNumber<uint64_t>(value).value_or(0);
     if (key == "replication-factor") {
@@ -318,26 +319,25 @@ std::optional<Registry> DecodeRegistry(std::string_view text) {
   });
   // A missing final newline means that the text was truncated.
   if (!versioned || !controlled || !valid || !text.ends_with('\n')) return std::nullopt;
-  if (registry.feature_level > kFeatureLevel) return std::nullopt;
-  if (!IsValid(registry)) return std::nullopt;
+  registry.features = features.known();
+  if (!features.unknown().empty() || !IsValid(registry)) return std::nullopt;
   return registry;
 }
 
 std::string WhyNotARegistry(std::string_view text) {
   std::string version;
-  uint32_t features = 0;
+  FeatureLines features;
   ForEachLine(text, [&](std::string_view key, std::string_view value) {
     if (key == "version") version = value;
-    if (key == "features") features = base::ParseNumber<uint32_t>(value).value_or(0);
+    features.Read(key, value);
   });
   if (!version.empty() && version != kVersion && version != kFirstVersion) {
     return "its cluster document is of version " + version + ", this program reads versions " +
            std::string(kFirstVersion) + " and " + std::string(kVersion);
   }
-  if (features > kFeatureLevel) {
-    return "its cluster uses features of level " + std::to_string(features) +
-           ", this program knows those up to level " + std::to_string(kFeatureLevel) +
-           ": a node cannot go back to an older version once all have run the newer one";
+  if (!features.unknown().empty()) {
+    return "its cluster uses features that this program lacks (" + features.unknown() +
+           "): a node cannot go back to an older version once all have run the newer one";
   }
   return "its cluster document is damaged";
 }

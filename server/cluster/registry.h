@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "server/call/features.h"
 #include "server/partition/replica_id.h"
 
 namespace server {
@@ -18,24 +19,15 @@ inline constexpr size_t kRegistryNodesMax = 1000;
 inline constexpr size_t kReplicasMax = 16;      // Per partition.
 inline constexpr size_t kControlVotersMax = 5;  // The control group's largest target size.
 
-// Feature levels; each includes the lower ones. The cluster's level is raised once all members
-// support it, and is never lowered. The registry may then hold data that an older version would not
-// understand, so older versions can no longer join.
-inline constexpr uint32_t kFeatureDrain = 1;  // Nodes may be drained.
-inline constexpr uint32_t kFeatureAgain = 1;  // PeerFrame::kAnnouncementAgain.
-// The ledger and the calls of transactions across partitions. A cluster adopts it only once a
-// member needs it, so that others can still go back to the older version.
-inline constexpr uint32_t kFeatureTransactions = 2;
-// The level that this program supports.
-inline constexpr uint32_t kFeatureLevel = kFeatureTransactions;
-
-constexpr uint32_t WantedFeatureLevel(bool forwards, size_t partitions) {
-  return forwards && partitions > 1 ? kFeatureTransactions : kFeatureAgain;
+// The features that a cluster adopts as soon as all members support them.
+constexpr FeatureSet WantedFeatures(bool forwards, size_t partitions) {
+  return forwards && partitions > 1 ? kDefaultFeatures | FeatureSet{Feature::kTransactions}
+                                    : kDefaultFeatures;
 }
 
 struct RegistryNode {
   // A node that left or was replaced stays listed as removed, so that its id is never reused. A
-  // draining node stays a member but is assigned no replicas; that state needs kFeatureDrain.
+  // draining node stays a member but is assigned no replicas; that state needs Feature::kDrain.
   enum class State : uint8_t { kActive, kDraining, kLeaving, kRemoved };
 
   std::string name;  // 40 hex digits.
@@ -76,7 +68,9 @@ struct Registry {
   std::string cluster_id;  // 40 hex digits.
   uint64_t revision = 1;
   uint32_t replication_factor = 1;
-  uint32_t feature_level = 0;  // All members support this level.
+  // All members support these, and none is ever removed. Data may depend on them, so a version
+  // that lacks one can no longer join.
+  FeatureSet features = {};
   std::vector<RegistryNode> nodes;
   std::vector<GroupPlacement> placements;  // Indexed by partition.
   GroupPlacement control;

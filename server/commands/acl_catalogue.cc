@@ -3,7 +3,6 @@
 #include <map>
 
 #include "server/call/access.h"
-#include "server/call/internal_command.h"
 #include "server/commands/command_categories.h"
 #include "server/commands/docs/command_doc.h"
 
@@ -34,6 +33,8 @@ std::vector<uint8_t> KeyAccessOf(const Command& row) {
       return key.flags.find(flag) != std::string::npos;
     };
     const bool writes = has("insert") || has("update") || has("delete");
+    // SORT's patterns stand for no key argument. MayReadAllKeys checks them.
+    if (key.kind == commands::KeyDoc::Kind::kUnknown && !writes) continue;
     access.push_back(
         static_cast<uint8_t>((has("access") ? acl::kReads : 0) | (writes ? acl::kWrites : 0)));
   }

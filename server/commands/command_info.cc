@@ -44,8 +44,8 @@ void ReplyInfo(resp::Writer& reply, const Command& row) {
 }
 
 void ReplyAll(resp::Writer& reply) {
-  reply.Array(AllCommands().size());
-  for (const Command* row : AllCommands()) ReplyInfo(reply, *row);
+  reply.Array(PublicCommands().size());
+  for (const Command* row : PublicCommands()) ReplyInfo(reply, *row);
 }
 
 // Returns the row of the command given to COMMAND GETKEYS, or null after an error reply.
@@ -79,7 +79,7 @@ std::optional<std::vector<size_t>> KeysOfGiven(SessionCall& call, const Command&
 template <typename Passes>
 void ReplyNames(resp::Writer& reply, Passes passes) {
   std::vector<std::string_view> names;
-  for (const Command* row : AllCommands()) {
+  for (const Command* row : PublicCommands()) {
     if (passes(*row)) names.push_back(row->name);
     for (const Command& subcommand : row->subcommands) {
       if (passes(subcommand)) names.push_back(subcommand.name);
@@ -94,7 +94,7 @@ void ReplyNames(resp::Writer& reply, Passes passes) {
 void CommandAll(SessionCall& call) { ReplyAll(call.reply); }
 
 void CommandCount(SessionCall& call) {
-  call.reply.Integer(static_cast<int64_t>(AllCommands().size()));
+  call.reply.Integer(static_cast<int64_t>(PublicCommands().size()));
 }
 
 void CommandInfo(SessionCall& call) {
@@ -108,7 +108,7 @@ void CommandInfo(SessionCall& call) {
 
 void CommandDocs(SessionCall& call) {
   std::vector<const Command*> rows;
-  if (call.args.size() == 2) rows.assign(AllCommands().begin(), AllCommands().end());
+  if (call.args.size() == 2) rows.assign(PublicCommands().begin(), PublicCommands().end());
   for (const std::string_view name : call.args.subspan(2)) {
     if (const Command* row = FindByFullName(call.node.state.command_names, name))
       rows.push_back(row);

@@ -68,14 +68,21 @@ constexpr size_t CountRows() {
 
 constexpr size_t kRows = CountRows();
 
+// The internal rows come last.
 constexpr auto kAllRows = [] {
   std::array<const Command*, kRows> rows{};
   size_t next = 0;
-  for (const std::span<const Command>& family : kFamilies) {
-    for (const Command& row : family) rows[next++] = &row;
+  for (const bool internal : {false, true}) {
+    for (const std::span<const Command>& family : kFamilies) {
+      for (const Command& row : family) {
+        if (IsInternal(row) == internal) rows[next++] = &row;
+      }
+    }
   }
   return rows;
 }();
+constexpr auto kPublicRows = static_cast<size_t>(
+    std::ranges::count_if(kAllRows, [](const Command* row) { return !IsInternal(*row); }));
 
 // A unit test checks the handlers: with UBSan, GCC cannot compare their addresses at compile time.
 constexpr bool WellFormed(const Command& row) {
@@ -138,5 +145,7 @@ const Command* FindSubcommand(const Command& container, std::string_view name) {
 }
 
 std::span<const Command* const> AllCommands() { return kAllRows; }
+
+std::span<const Command* const> PublicCommands() { return std::span(kAllRows).first(kPublicRows); }
 
 }  // namespace server

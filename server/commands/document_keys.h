@@ -26,10 +26,10 @@ void DocumentsChange(Call& call);
 inline constexpr Command kDocumentCommands[] = {
     // Replies with all documents in one bulk string (EncodeDocuments), or null if none is newer
     // than `since`. Only the newer documents include their bytes.
-    {"documents.read", 3, kRead, {1, 1, 1}, DocumentsRead, nullptr,
+    {"documents.read", 3, kRead | kInternal, {1, 1, 1}, DocumentsRead, nullptr,
      "generic", "7.0.0", "Internal: reads the documents that all nodes share"},
     // Replies with the new revision. If `expected` is not current, changes nothing and replies 0.
-    {"documents.change", -5, kWrite, {1, 1, 1}, DocumentsChange, nullptr,
+    {"documents.change", -5, kWrite | kInternal, {1, 1, 1}, DocumentsChange, nullptr,
      "generic", "7.0.0", "Internal: changes the documents that all nodes share"},
 };
 // clang-format on

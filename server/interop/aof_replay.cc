@@ -4,7 +4,6 @@
 
 #include "base/ascii.h"
 #include "base/parse_number.h"
-#include "server/call/internal_command.h"
 #include "server/interop/load_errors.h"
 
 namespace server {
@@ -97,7 +96,7 @@ storage::Status AofReplay::Select(uint64_t offset) {
 
 std::string AofReplay::Execute() {
   const Command* command = options_.names.ResolveReplicated(args_);
-  if (command == nullptr || IsInternal(*command)) return "is unknown";
+  if (command == nullptr) return "is unknown";
   if (!ArityFits(*command, args_.size())) return "has the wrong number of arguments";
   const std::string_view name = command->name;
   // Redis logs PFCOUNT because it updates the cached cardinality.

@@ -216,11 +216,11 @@ void Membership::Adopt(const Registry& registry) {
   if (!formed_) WarnOfIgnoredSettings(settings_, registry);
   formed_ = true;
   registry_revision_ = registry.revision;
-  shards_.OnAll([map, id = registry.cluster_id, level = registry.feature_level](Shard& shard) {
+  shards_.OnAll([map, id = registry.cluster_id, features = registry.features](Shard& shard) {
     shard.state().partition_map = map;
-    shard.state().transactions = level >= kFeatureTransactions;
+    shard.state().features = features;
     shard.peers().SetCluster(id);
-    shard.peers().SetFeatureLevel(level);
+    shard.peers().RequireFeatures(features);
     shard.log().SetClusterId(id);
   });
   for (const RegistryNode& node : registry.nodes) {

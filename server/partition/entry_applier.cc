@@ -4,6 +4,7 @@
 #include <cassert>
 #include <optional>
 
+#include "resp/split_args.h"
 #include "server/call/command_of.h"
 #include "server/partition/ledger.h"
 #include "storage/disk/failpoint.h"
@@ -56,7 +57,13 @@ void EntryApplier::Apply(const raft::Entry& entry) {
 void EntryApplier::RunEffect(std::span<const std::string_view> effect, int database,
                              int64_t now_ms) {
   const Command* command = CommandOf(effect);
-  // Skipping an effect that this version does not know would make the replicas diverge.
+  // Skipping an effect that this version does not know would make the replicas diverge. No leader
+  // logs one (Command::needs), but an operator may start this version on a newer one's data.
+  if (command == nullptr) [[unlikely]] {
+    std::string why = "a newer version wrote this log, and only that version can apply ";
+    resp::AppendQuoted(effect[0].substr(0, 64), why);
+    owner_.OnEffectFailed(why);
+  }
   assert(command != nullptr && command->handler != nullptr && "unknown effect in the log");
   assert(database < storage::kDatabases);
   reply_.clear();

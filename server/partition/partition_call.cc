@@ -30,7 +30,7 @@ constexpr uint8_t kTransactionFlag = 1;
 constexpr uint8_t kStaleFlag = 2;
 constexpr uint8_t kUserFlag = 4;
 constexpr uint8_t kOriginFlag = 8;
-constexpr uint8_t kMaySpanFlag = 16;  // Needs kFeatureTransactions.
+constexpr uint8_t kMaySpanFlag = 16;  // Needs Feature::kTransactions.
 constexpr uint8_t kClientFlag = 32;   // Likewise.
 enum class StepKind : uint8_t { kReply, kCommand, kWatch, kScript, kReplicas };
 

@@ -114,9 +114,9 @@ void FrameSender::SendRaft(uint32_t partition, raft::NodeId from, raft::NodeId t
 
 bool FrameSender::SendCall(raft::NodeId to, uint32_t partition, const CallHeader& header,
                            const PartitionCall& call, const std::optional<CallOrigin>& origin) {
-  constexpr uint32_t kKnowsCalls = 1;  // Older releases would silently drop the frame.
   PeerLink* const link = links_.OrderedLinkTo(to);
-  if (!IsWritable(link) || link->features() < kKnowsCalls || !health_.Admit(to)) return false;
+  if (!IsWritable(link) || !link->features().Has(Feature::kCalls) || !health_.Admit(to))
+    return false;
   // Small calls are bulk frames too, so that all calls arrive in order.
   QueueBulk(*link, identity_.HeaderFor(PeerFrame::kCall, partition), [&](std::string& out) {
     Encode(header, out);

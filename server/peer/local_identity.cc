@@ -35,11 +35,11 @@ bool LocalIdentity::Accepts(const Announcement& announcement, const std::string&
                   kPeerProtocolMin, kPeerProtocol);
     return false;
   }
-  if (announcement.features < feature_level_) {
+  if (const FeatureSet missing = features_.Without(announcement.features); !missing.empty()) {
     logging::Warn(
-        "node {} is refused: it has features of level {}, and the cluster uses level {}: "
+        "node {} is refused: it lacks features that the cluster uses ({}): "
         "it runs an older version than all members have run",
-        announcement.node, announcement.features, feature_level_);
+        announcement.node, missing.Names());
     return false;
   }
   // Nodes of different clusters refuse each other. A node without a cluster is compatible with all.

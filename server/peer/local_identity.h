@@ -16,7 +16,7 @@ class LocalIdentity {
   LocalIdentity();
 
   void SetCluster(const std::string& cluster_id);
-  void set_feature_level(uint32_t level) { feature_level_ = level; }
+  void set_features(FeatureSet features) { features_ = features; }
   void SetAnnouncement(const Announcement& announcement);
 
   const std::string& name() const { return announcement_.node; }
@@ -39,7 +39,7 @@ class LocalIdentity {
  private:
   std::string cluster_id_;
   uint64_t incarnation_ = 0;
-  uint32_t feature_level_ = 0;
+  FeatureSet features_;  // The cluster's.
   Announcement announcement_;
   std::string frame_;
   uint64_t version_ = 0;

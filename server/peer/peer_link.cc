@@ -84,7 +84,7 @@ void PeerLink::QueueAnnouncement() {
   const uint64_t version = context_.identity.announcement_version();
   const bool unchanged = std::exchange(announced_version_, version) == version;
   std::string& out = Queue().urgent();
-  if (unchanged && features_ >= kFeatureAgain) {
+  if (unchanged && features_.Has(Feature::kCalls)) {
     raft::AppendFrame({.kind = static_cast<uint8_t>(PeerFrame::kAnnouncementAgain)}, "", out);
   } else {
     out += context_.identity.announcement_frame();

@@ -54,7 +54,7 @@ class PeerLink final : public Socket::User {
   bool up() const { return node_ != raft::kNobody; }
   raft::NodeId node() const { return node_; }            // kNobody while the link is down.
   raft::NodeId last_node() const { return last_node_; }  // kNobody if it has never been up.
-  uint32_t features() const { return features_; }        // The peer's, while the link is up.
+  FeatureSet features() const { return features_; }      // The peer's, while the link is up.
   bool tried() const { return schedule_.tried(); }  // A dial has failed or the link has broken.
   // See Peers::idle.
   bool idle() const {
@@ -123,7 +123,7 @@ class PeerLink final : public Socket::User {
   std::unique_ptr<raft::FrameReader> reader_;
   raft::NodeId node_ = raft::kNobody;
   raft::NodeId last_node_ = raft::kNobody;
-  uint32_t features_ = 0;
+  FeatureSet features_;
   AckWatch ack_watch_;
   uint64_t silent_ms_ = 0;
 

@@ -50,8 +50,8 @@ class Peers {
   // Nodes and frames of other clusters are refused. Until this is called, only announcements and
   // the frames that form a cluster are handled.
   void SetCluster(const std::string& cluster_id) { identity_.SetCluster(cluster_id); }
-  // Nodes below this level are refused. See Registry::feature_level.
-  void SetFeatureLevel(uint32_t level) { identity_.set_feature_level(level); }
+  // Nodes that lack one of these are refused. See Registry::features.
+  void RequireFeatures(FeatureSet features) { identity_.set_features(features); }
   // Sends this node's announcement on all links. An unchanged one is not copied or encoded.
   void Announce(const Announcement& announcement);
 

@@ -104,6 +104,7 @@ std::string_view Caller::WhyNot(Run& run, const Command& command,
     return "ERR Wrong number of args calling Redis command from script";
   }
   if ((command.flags & kNoScript) != 0) return kNotFromScripts;
+  if (host_ != nullptr && !host_->features().Has(command.needs)) return kNotUpgradedError;
   if (command.name == "xread" && AsksToBlock(args)) {
     return "ERR xread command is not allowed with BLOCK option from scripts";
   }

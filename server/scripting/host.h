@@ -6,6 +6,7 @@
 
 #include "resp/writer.h"
 #include "server/acl/denials.h"
+#include "server/call/features.h"
 
 namespace server {
 struct Command;
@@ -23,6 +24,7 @@ class Host {
  public:
   virtual ~Host() = default;
   virtual const CommandNames& command_names() const = 0;
+  virtual FeatureSet features() const = 0;  // Those that the cluster has adopted.
   // Called before a script's command runs.
   virtual void OnCommand(const Command& command, std::span<const std::string_view> args,
                          int database) = 0;

@@ -5,7 +5,6 @@
 #include <memory>
 
 #include "resp/split_args.h"
-#include "server/call/internal_command.h"
 #include "server/commands/observing/secrets.h"
 #include "server/logging/logging.h"
 #include "server/shard/shard.h"

@@ -56,7 +56,7 @@ bool Forwarding::Forward(uint32_t partition, raft::NodeId leader, Deferred& comm
 
 bool Forwarding::SendsOrigin(raft::NodeId to, uint32_t partition, const PartitionCall& call) const {
   const bool wanted =
-      loop_.settings().cluster_standalone || (loop_.state().transactions && IsWorthReceipt(call));
+      loop_.settings().cluster_standalone || (loop_.state().transactions() && IsWorthReceipt(call));
   if (!wanted || partition == kControlGroup) return false;
   const ClusterNode* node = loop_.state().topology->Find(to);
   return node != nullptr && node->call_format >= 2;
@@ -67,7 +67,7 @@ bool Forwarding::Send(raft::NodeId to, uint32_t partition, const CallHeader& hea
   std::optional<CallOrigin> origin;
   if (SendsOrigin(to, partition, call)) {
     origin = OriginOf(call, term, loop_.monotonic_ms());
-  } else if (loop_.state().transactions && call.client != 0) {
+  } else if (loop_.state().transactions() && call.client != 0) {
     // A command that waits for a lock holds up the later ones of its own client only.
     origin = {.client = call.client, .only_client = true};
   }
@@ -114,7 +114,7 @@ void Forwarding::ForgetScriptsOf(raft::NodeId node) {
 }
 
 void Forwarding::Tick() {
-  if (loop_.settings().cluster_standalone || loop_.state().transactions) {
+  if (loop_.settings().cluster_standalone || loop_.state().transactions()) {
     for (const auto& host : hosts_.all())
       forwarder_.OnReceipts(host->id(), host->partition().applier().TakeReceipts());
   }

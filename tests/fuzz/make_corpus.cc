@@ -114,7 +114,7 @@ void SaveDocuments() {
   SavePeer("announcement", Frame(PeerFrame::kAnnouncement, Encode(announcement)));
 
   server::Registry registry{
-      .cluster_id = name, .revision = 2, .feature_level = server::kFeatureLevel};
+      .cluster_id = name, .revision = 2, .features = server::FeatureSet::All()};
   registry.nodes = {
       {.name = name, .stable_name = "node-0.loom:17001", .zone = "a b", .seat = node}};
   registry.control.replicas = {node};

@@ -54,12 +54,14 @@ struct ShardState {
   PauseState pause = {};
   // cluster-require-full-coverage is on, and a partition has lacked a leader for too long.
   bool cluster_is_down = false;
-  bool transactions = false;  // All nodes can run transactions across partitions.
+  FeatureSet features = kDefaultFeatures;  // Those that the cluster has adopted.
   // Set while a script has occupied this thread for longer than busy-reply-threshold.
   std::optional<scripting::Kind> busy_with = {};
 
   bool loading() const { return counters.partitions_loading.load(std::memory_order_relaxed) != 0; }
   bool monitored() const { return counters.monitors.load(std::memory_order_relaxed) != 0; }
+  // Whether all nodes can run transactions across partitions.
+  bool transactions() const { return features.Has(Feature::kTransactions); }
   bool clustered() const { return topology->cluster_enabled; }
   uint32_t partitions() const { return partition_map.partitions(); }
   // Null if the partition is unknown.

@@ -32,8 +32,7 @@ inline constexpr Command kConnectionCommands[] = {
      kNoScript | kLoading | kStale | kFast | kNoAuth | kAllowBusy | kConnection, {}, nullptr, Auth,
      "connection", "1.0.0", "Logs in as a user"},
     // Authenticates an HTTP request. MONITOR hides it, and renaming AUTH does not affect it.
-    {"http.auth", 3,
-     kNoScript | kLoading | kStale | kFast | kNoAuth | kAllowBusy | kConnection, {}, nullptr, Auth,
+    {"http.auth", 3, kInternal | kLoading | kStale | kNoAuth | kAllowBusy, {}, nullptr, Auth,
      "connection", "7.0.0", "Internal: logs in an HTTP request"},
     {"hello", -1,
      kNoScript | kLoading | kStale | kFast | kNoAuth | kAllowBusy | kConnection, {}, nullptr, Hello,

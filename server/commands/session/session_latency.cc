@@ -2,7 +2,6 @@
 
 #include <map>
 
-#include "server/call/internal_command.h"
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
 #include "server/commands/ask_shards.h"

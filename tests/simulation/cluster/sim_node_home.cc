@@ -46,7 +46,8 @@ void SimNode::StartServer() {
     };
   }
   server_ = std::make_unique<SimServer>(std::move(options));
-  for (SimShard& shard : server_->shards()) shard.state().transactions = forwards;
+  for (SimShard& shard : server_->shards())
+    shard.state().features = forwards ? server::FeatureSet::All() : server::kDefaultFeatures;
 }
 
 bool SimNode::IsConnected(raft::NodeId node) const {

@@ -28,6 +28,7 @@ class SimScripts final : public server::ScriptsApi, public server::scripting::Ho
   const server::CommandNames& command_names() const override {
     return context_.state.command_names;
   }
+  server::FeatureSet features() const override { return context_.state.features; }
   void OnCommand(const server::Command& command, server::Args args, int database) override {
     if (context_.state.monitored())
       context_.services.clients.ShowToMonitors(command, args, database, "lua");

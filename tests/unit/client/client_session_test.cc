@@ -234,3 +234,42 @@ TEST_CASE("session: a duplicate reply closes only that session") {
   CHECK(ClosedFor(client, CloseKind::kBug));
   rig.expected_bug = "session 1: a command was answered twice";
 }
+
+TEST_CASE("session: internal commands are unknown to clients and scripts") {
+  SessionFixture rig;
+  auto& client = rig.Connect();
+  const auto ask = [&](const std::string& command) {
+    rig.Send(client, command);
+    rig.Settle();
+    return client.TakeOutput();
+  };
+  const std::string listed = ask("COMMAND LIST;COMMAND;COMMAND DOCS;ACL CAT slow;ACL CAT fast");
+  size_t internal = 0;
+  for (const server::Command* row : server::AllCommands()) {
+    if (!IsInternal(*row)) continue;
+    ++internal;
+    const std::string name(row->name);
+    CAPTURE(name);
+    CHECK(listed.find(name) == std::string::npos);
+    CHECK(ask(name + " a b c d").starts_with("-ERR unknown command"));
+    CHECK(rig.Ask("MULTI;" + name + " a b c d;EXEC") == "+OK|-ERR|-EXECABORT|");
+    CHECK(ask("EVAL \"return redis.call('" + name + "')\" 0")
+              .starts_with("-ERR Unknown Redis command"));
+    CHECK(ask("COMMAND INFO " + name) == "*1\r\n$-1\r\n");
+  }
+  CHECK(internal == server::AllCommands().size() - server::PublicCommands().size());
+  CHECK(rig.Ask(rig.Connect(0, {.http = true}), "http.delete a b \"\" \"\"") == ":0|");
+}
+
+TEST_CASE("session: a command waits for the feature that its row names") {
+  SessionFixture rig({.mode = sim::ServerMode::kCluster});
+  auto& client = rig.Connect();
+  const auto is_refused = [&](server::FeatureSet features) {
+    rig.server().shards()[0].state().features = features;
+    rig.Send(client, "CLUSTER DRAIN nobody");
+    rig.Settle();
+    return client.TakeOutput().find(server::kNotUpgradedError) != std::string::npos;
+  };
+  CHECK(is_refused({server::Feature::kCalls, server::Feature::kTransactions}));
+  CHECK_FALSE(is_refused({server::Feature::kDrain}));
+}

@@ -14,7 +14,7 @@ Registry Sample() {
     nodes.push_back({NameOf(i), "host " + std::to_string(i) + "=%,\n", i % 2 == 0 ? "zone b" : "",
                      RegistryNode::State::kActive, raft::kNobody});
   }
-  Registry registry = FirstRegistry(std::string(40, 'b'), nodes, 16, 3, kFeatureLevel);
+  Registry registry = FirstRegistry(std::string(40, 'b'), nodes, 16, 3, FeatureSet::All());
   registry.revision = 7;
   const raft::NodeId old = registry.placements[2].replicas[0];
   registry.placements[2].Replace(old, *registry.placements[2].NextReplicaOn(old));

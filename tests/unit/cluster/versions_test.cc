@@ -22,7 +22,7 @@ void FormOfVersions(World& world) {
 void Age(World& world) {
   for (int i = 1; i <= world.size(); ++i) {
     world.Stop(i);
-    world.at(i).features = 0;
+    world.at(i).features = {};
     world.Start(i);
   }
 }
@@ -47,11 +47,11 @@ TEST_CASE("versions: what the previous release announces is understood, and ours
   REQUIRE(first.has_value());
   CHECK(CanSpeakWith(*first));
   CHECK(first->protocol_min == 3);
-  CHECK(first->features == 0);
+  CHECK(first->features.empty());
   CHECK(first->leads == std::vector<Leadership>{{3, 2, 1}});
   // It compares this with its own version, and skips the keys that it does not know.
   Announcement ours = *first;
-  ours.features = kFeatureLevel;
+  ours.features = FeatureSet::All();
   CHECK(Encode(ours).starts_with("protocol=3\n"));
 }
 
@@ -59,9 +59,9 @@ TEST_CASE("versions: without new features the registry is one that the previous 
   World world(3, 3);
   FormOfVersions(world);
   Registry registry = world.Newest();
-  CHECK(registry.feature_level == kFeatureAgain);
+  CHECK(registry.features == kDefaultFeatures);
   CHECK(Encode(registry).starts_with("version=3\n"));
-  registry.feature_level = 0;
+  registry.features = {};
   const std::string text = Encode(registry);
   CHECK(text.starts_with("version=2\n"));
   CHECK(text.find("features") == std::string::npos);
@@ -75,10 +75,45 @@ TEST_CASE("versions: a program that is too old for its cluster says so") {
   World world(3, 3);
   FormOfVersions(world);
   Registry registry = world.Newest();
-  registry.feature_level = kFeatureLevel + 1;
-  const std::string text = Encode(registry);
+  registry.features = {Feature::kDrain};
+  std::string text = Encode(registry);
+  CHECK(DecodeRegistry(text) == registry);
+  text.insert(text.find("=drain") + 1, "time-travel,");
   CHECK_FALSE(DecodeRegistry(text).has_value());
-  CHECK(WhyNotARegistry(text).find("cannot go back to an older version") != std::string::npos);
+  CHECK(WhyNotARegistry(text).find("(time-travel): a node cannot go back") != std::string::npos);
+}
+
+TEST_CASE("versions: 0.1.0 reads the sets of features that it knows, and refuses all others") {
+  CHECK(EncodeFeatures({}) == "features=0\n");
+  CHECK(EncodeFeatures({Feature::kDrain, Feature::kCalls}) == "features=1\n");
+  CHECK(EncodeFeatures({Feature::kDrain, Feature::kCalls, Feature::kTransactions}) ==
+        "features=2\n");
+  CHECK(EncodeFeatures({Feature::kTransactions}) == "features=3\nfeature-names=transactions\n");
+}
+
+TEST_CASE("versions: a newer node's unknown features are skipped") {
+  const std::string text = std::string(kFirstAnnouncement);
+  for (const char* lines : {"features=3\nfeature-names=time-travel,calls\n",
+                            "feature-names=calls,time-travel\nfeatures=3\n"}) {
+    const auto newer = DecodeAnnouncement(text + lines);
+    REQUIRE(newer.has_value());
+    CHECK(newer->features == FeatureSet{Feature::kCalls});
+  }
+}
+
+TEST_CASE("versions: each feature is adopted by itself") {
+  World world(3, 3);
+  Age(world);
+  FormOfVersions(world);
+  const FeatureSet supported[] = {FeatureSet::All(), {Feature::kCalls}, kDefaultFeatures};
+  for (int i = 1; i <= 3; ++i) {
+    world.Stop(i);
+    world.at(i).features = supported[i - 1];
+    world.Start(i);
+  }
+  REQUIRE(world.RunUntil([&] { return !world.Newest().features.empty(); }));
+  world.Run(5000);
+  CHECK(world.Newest().features == FeatureSet{Feature::kCalls});
 }
 
 TEST_CASE("versions: a rolling upgrade raises the features once the last member has them") {
@@ -86,20 +121,20 @@ TEST_CASE("versions: a rolling upgrade raises the features once the last member 
   Age(world);
   FormOfVersions(world);
   // The proposer knows its own, and what the others say.
-  CHECK(world.Newest().feature_level == 0);
+  CHECK(world.Newest().features.empty());
   for (int i = 1; i <= 3; ++i) {
     world.Run(5000);
-    CHECK(world.Newest().feature_level == 0);
+    CHECK(world.Newest().features.empty());
     const auto why = world.at(1).cluster->Drain(NameOf(2));
     REQUIRE(why.has_value());
     CHECK(why->find("once all members run a version") != std::string::npos);
     world.Stop(i);
     world.Run(1000);
-    world.at(i).features = kFeatureLevel;
+    world.at(i).features = FeatureSet::All();
     world.Start(i);
     if (i < 3) REQUIRE(world.RunUntil([&] { return world.Quiet(); }));
   }
-  REQUIRE(world.RunUntil([&] { return world.Newest().feature_level == kFeatureAgain; }));
+  REQUIRE(world.RunUntil([&] { return world.Newest().features == kDefaultFeatures; }));
   REQUIRE(world.RunUntil([&] { return world.Quiet(); }));
   CHECK_FALSE(world.at(1).cluster->Drain(NameOf(2)).has_value());
 }
@@ -111,27 +146,27 @@ TEST_CASE("versions: while a member is away its version is not known, and nothin
   world.Stop(4);
   for (int i = 1; i <= 3; ++i) {
     world.Stop(i);
-    world.at(i).features = kFeatureLevel;
+    world.at(i).features = FeatureSet::All();
     world.Start(i);
     world.Run(3000);
   }
   world.Run(20'000);
-  CHECK(world.Newest().feature_level == 0);
-  world.at(4).features = kFeatureLevel;
+  CHECK(world.Newest().features.empty());
+  world.at(4).features = FeatureSet::All();
   world.Start(4);
-  REQUIRE(world.RunUntil([&] { return world.Newest().feature_level == kFeatureAgain; }));
+  REQUIRE(world.RunUntil([&] { return world.Newest().features == kDefaultFeatures; }));
 }
 
 TEST_CASE("versions: an older newcomer is not taken in where the features are in use") {
   World world(3, 3);
   FormOfVersions(world);
   const int fresh = world.Add();
-  world.at(fresh).features = 0;
+  world.at(fresh).features = {};
   world.Start(fresh);
   world.Run(10'000);
   CHECK_FALSE(world.Newest().IsMember(NameOf(fresh)));
   world.Stop(fresh);
-  world.at(fresh).features = kFeatureLevel;
+  world.at(fresh).features = FeatureSet::All();
   world.Start(fresh);
   REQUIRE(world.RunUntil([&] { return world.Newest().IsMember(NameOf(fresh)); }));
 }

@@ -44,7 +44,7 @@ class World {
     int saves = 0;
     bool disk_fails = false;
     bool cut = false;
-    uint32_t features = kFeatureLevel;  // The level that it supports at its next start.
+    FeatureSet features = FeatureSet::All();  // Those that it supports at its next start.
     // It dies at the save or wipe so many steps from now; -1: never. Each has two steps: before
     // it takes effect, and after.
     int dies_in = -1;

@@ -31,6 +31,8 @@ TEST_CASE("access: a key needs the rights that the command uses it with") {
   CHECK(Try(node, "u", {"mget", "r1", "both", "w1"}) == Denied::kKey);
   CHECK(Try(node, "u", {"lmove", "both", "w1", "left", "left"}) == Denied::kNo);
   CHECK(Try(node, "u", {"lmove", "r1", "w1", "left", "left"}) == Denied::kKey);  // It deletes.
+  CHECK(Try(node, "u", {"sort", "r1", "store", "w1"}) == Denied::kNo);
+  CHECK(Try(node, "u", {"sort", "r1", "store", "r2"}) == Denied::kKey);
   CHECK(Try(node, "u", {"get"}) == Denied::kNo);                                 // No key at all.
 }
 

@@ -1,0 +1,82 @@
+// Abilities that not every version has. A node announces those that it supports, and a cluster
+// adopts one once all its members support it. See docs/internals/membership.md.
+#pragma once
+
+#include <cstdint>
+#include <initializer_list>
+#include <iterator>
+#include <string>
+#include <string_view>
+
+namespace server {
+
+enum class Feature : uint8_t {
+  kNone,          // Every version has it.
+  kDrain,         // The registry may list a node as draining.
+  kCalls,         // PeerFrame::kCall and PeerFrame::kAnnouncementAgain.
+  kTransactions,  // The ledger and the calls of transactions across partitions.
+};
+
+// By Feature. The names are on disk and on the wire, so they never change.
+inline constexpr std::string_view kFeatureNames[] = {"", "drain", "calls", "transactions"};
+
+class FeatureSet {
+ public:
+  constexpr FeatureSet() = default;
+  constexpr FeatureSet(std::initializer_list<Feature> features) {
+    for (const Feature feature : features) bits_ |= BitOf(feature);
+  }
+
+  // All that this program supports.
+  static constexpr FeatureSet All() {
+    return FeatureSet((uint64_t{1} << (std::size(kFeatureNames) - 1)) - 1);
+  }
+
+  constexpr bool Has(Feature feature) const { return (BitOf(feature) & ~bits_) == 0; }
+  constexpr bool empty() const { return bits_ == 0; }
+  constexpr FeatureSet operator|(FeatureSet other) const { return FeatureSet(bits_ | other.bits_); }
+  constexpr FeatureSet operator&(FeatureSet other) const { return FeatureSet(bits_ & other.bits_); }
+  constexpr FeatureSet Without(FeatureSet other) const { return FeatureSet(bits_ & ~other.bits_); }
+  bool operator==(const FeatureSet&) const = default;
+
+  std::string Names() const;  // Separated by commas.
+
+ private:
+  constexpr explicit FeatureSet(uint64_t bits) : bits_(bits) {}
+  static constexpr uint64_t BitOf(Feature feature) {
+    return (uint64_t{1} << static_cast<unsigned>(feature)) >> 1;
+  }
+
+  uint64_t bits_ = 0;
+};
+
+// What a cluster adopts without being asked. It adopts the rest only once a member needs them,
+// because each adopted feature bars the way back to the versions that lack it.
+inline constexpr FeatureSet kDefaultFeatures = FeatureSet::All().Without({Feature::kTransactions});
+
+// Formats the lines of an announcement or a registry that list features:
+//   features=<level>  feature-names=<name>,...
+// Version 0.1.0 reads only the level, which counts its features in the order of their introduction.
+// The names are left out if the level says the same.
+std::string EncodeFeatures(FeatureSet features);
+
+// Collects those lines, in any order. The input is untrusted.
+class FeatureLines {
+ public:
+  void Read(std::string_view key, std::string_view value);  // Ignores other keys.
+
+  FeatureSet known() const { return known_; }
+  // Describes the features that this program lacks. Empty if there are none.
+  const std::string& unknown() const { return unknown_; }
+
+ private:
+  FeatureSet known_;
+  std::string unknown_;
+  bool has_names_ = false;
+};
+
+// The error reply to a command whose row names a feature that the cluster has not adopted.
+inline constexpr std::string_view kNotUpgradedError =
+    "ERR This command can be used once all nodes run a version that knows it";
+
+}  // namespace server
