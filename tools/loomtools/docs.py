@@ -28,7 +28,7 @@ def anchors_of(text: str) -> set[str]:
 class Manual:
     def __init__(self, root: Path) -> None:
         self.root = root.resolve()
-        self.pages = [self.root / "README.md", *sorted(self.root.glob("docs/**/*.md"))]
+        self.pages = [self.root / "README.md", *self.root.glob("CHANGELOG.md"), *sorted(self.root.glob("docs/**/*.md"))]
         self.settings = set(re.findall(r'(?:\{|Other\()"([\w-]+)",', self._read("server/config/*.cc")))
         rows = re.findall(r'\.name = "([^"]+)"', self._read("server/commands/docs/*_docs.cc"))
         self.commands = {name.upper().replace("|", " ") for name in rows}

@@ -33,7 +33,7 @@ TEST_CASE("access: a key needs the rights that the command uses it with") {
   CHECK(Try(node, "u", {"lmove", "r1", "w1", "left", "left"}) == Denied::kKey);  // It deletes.
   CHECK(Try(node, "u", {"sort", "r1", "store", "w1"}) == Denied::kNo);
   CHECK(Try(node, "u", {"sort", "r1", "store", "r2"}) == Denied::kKey);
-  CHECK(Try(node, "u", {"get"}) == Denied::kNo);                                 // No key at all.
+  CHECK(Try(node, "u", {"get"}) == Denied::kNo);  // No key at all.
 }
 
 TEST_CASE("access: the name of a sharded channel is no key") {
