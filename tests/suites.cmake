@@ -14,7 +14,7 @@ function(loom_test name timeout)
   add_test(NAME ${name} COMMAND ${ARGN} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} ${only})
   set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT ${timeout} SKIP_RETURN_CODE 77)
   # These mostly wait, so tools/test overlaps them with each other and with the fuzzers' build. The rest run alone.
-  if(NOT name MATCHES "^(unit|interop|fuzz|differential.(copying|as_))")
+  if(NOT name MATCHES "^(unit|interop|fuzz|upgrade|differential.(copying|as_))")
     set_tests_properties(${name} PROPERTIES PROCESSORS 3)
   endif()
 endfunction()
@@ -55,6 +55,7 @@ loom_test(differential.coverage 60 tools/diff-test --binary ${server} --coverage
 loom_test(differential.seeds 60 ${python} tests/differential/test_seeds.py)
 loom_test(differential.dialogues 180 ${python} tests/differential/dialogues.py --binary ${server})
 include(${CMAKE_CURRENT_LIST_DIR}/copying.cmake)
+include(${CMAKE_CURRENT_LIST_DIR}/upgrades.cmake)
 
 foreach(area alerts compose manifests)
   loom_test(k8s.${area} 60 ${python} tests/k8s/test_${area}.py)

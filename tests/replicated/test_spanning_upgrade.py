@@ -1,18 +1,19 @@
-"""A rolling upgrade from a version without transactions across partitions, which LOOMCACHE_BEFORE names."""
+"""A rolling upgrade from the last released commit without transactions across partitions."""
 
-import os
+import subprocess
 import sys
 
-from fixture import ThreeNodes, main, pipeline
+from fixture import ThreeNodes, main, pipeline, server
 from spanning import A, B, NEAR_A, forwarding, transaction
 
-SKIPPED = 77  # ctest's SKIP_RETURN_CODE.
+COMMIT = "de0cd8b"
 INCREMENT = "return redis.call('incr', KEYS[1])"
 
 
 class Upgrade(ThreeNodes):
     def test_transactions_begin_with_the_last_upgrade(self) -> None:
-        cluster = self.enterContext(forwarding.Cluster(os.environ["LOOMCACHE_BEFORE"]))
+        before = subprocess.check_output([f"{server.ROOT}/tools/build-released", COMMIT], text=True).strip()
+        cluster = self.enterContext(forwarding.Cluster(before))
         for upgraded in cluster.servers:
             for node in cluster.servers:
                 client = self.connect(node)
@@ -33,6 +34,4 @@ class Upgrade(ThreeNodes):
 
 
 if __name__ == "__main__":
-    if "LOOMCACHE_BEFORE" not in os.environ:
-        sys.exit(SKIPPED)
     main()

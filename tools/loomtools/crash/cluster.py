@@ -20,6 +20,7 @@ class Node(server.Server):
                          arguments, host=host,
                          wrapper=[*wrapper, "setpriv", "--pdeathsig", "KILL"])
         self.index = index
+        self.upgraded_command: list[str] | None = None  # Set while the node runs the released program.
         self.small_disk = False
         self.environment = {}
         self.suspended = 0.0  # Seconds, in all.
@@ -169,8 +170,10 @@ def start(options, directory, network):
         folder = os.path.join(directory, f"node-{i + 1}")
         os.makedirs(folder, exist_ok=True)
         wrapper = network.wrapper(i) if network else []
-        nodes.append(Node(i, program, hosts[i], base + i, folder,
+        nodes.append(Node(i, options.released or program, hosts[i], base + i, folder,
                           arguments, wrapper, clock))
+        if options.released:
+            nodes[i].upgraded_command = [program if word == options.released else word for word in nodes[i].command]
     if network:
         for node in nodes if options.memory_disks else nodes[-1:]:
             node.shrink_disk()

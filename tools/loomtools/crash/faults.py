@@ -26,7 +26,7 @@ class Fault:
     service: str
     act: Callable
     about: str
-    needs: frozenset = frozenset()  # Any of "network", "clock", "small disk", "failpoints", "transactions".
+    needs: frozenset = frozenset()  # Keys of _MISSING.
     nodes: int = 3  # The minimum cluster size.
 
 
@@ -85,6 +85,7 @@ TABLE = (
            "a leader is cut off, writes on, is killed and comes back", "network"),
     _fault("stop-node", SERVES, _p.stop_node, "SIGTERM of a node"),
     _fault("rolling-restart", SERVES, _p.rolling_restart, "SIGTERM and start of every node in turn"),
+    _fault("upgrade-node", SERVES, _p.upgrade_node, "a node of the last release restarts with this version", "upgrade"),
     _fault("crash-at-failpoint", SERVES, _p.crash_at_failpoint,
            "a node ends at a named point of its code", "failpoints"),
     _fault("crash-at-step", SERVES, _p.crash_at_step,
@@ -109,6 +110,7 @@ _MISSING = {
     "small disk": "needs a mount of its own",
     "failpoints": "needs a build with failpoints: --preset debug",
     "transactions": "needs --transactions",
+    "upgrade": "needs --upgrade",
 }
 
 
@@ -134,6 +136,8 @@ def offers(options, has_network):
         found.add("failpoints")
     if options.transactions:
         found.add("transactions")
+    if options.upgrade:
+        return frozenset(found - {"failpoints", "transactions"} | {"upgrade"})  # A release has no failpoints.
     return frozenset(found)
 
 

@@ -145,6 +145,14 @@ def rolling_restart(scene):
             yield "every node stopped and started in turn", 0.1
 
 
+def upgrade_node(scene: "Scene") -> Iterator[tuple[str, float]]:
+    node = scene.choice.choice([node for node in scene.nodes if node.upgraded_command] or scene.nodes)
+    node.kill(signal.SIGTERM)
+    node.command, node.upgraded_command = node.upgraded_command or node.command, None
+    node.start()
+    yield f"{node.name} restarted with this version", scene.seconds(0.5, 1.5)
+
+
 def crash_at_failpoint(scene):
     victim = scene.node()
     point = f"{scene.choice.choice(scene.failpoints)}=crash@{scene.choice.choice((1, 10, 100, 1000))}"

@@ -1,0 +1,79 @@
+"""Clusters that mix this version with the last release, which RELEASED_SERVER names.
+
+tools/crash-test --upgrade checks the same upgrade under load.
+"""
+
+import os
+import sys
+from typing import Any
+
+from fixture import ThreeNodes, main, pipeline, replicated, resp, server
+from loomtools import forwarding
+from loomtools.crash.campaign import why_replicas_differ
+
+SKIPPED = 77  # ctest's SKIP_RETURN_CODE.
+RELEASED = os.environ.get("RELEASED_SERVER", "")
+LIBRARY = "#!lua name=kept\nredis.register_function('kept', function() return 7 end)"
+WRITES = ("INCR {}string", "HINCRBYFLOAT {}hash f 0.5", "HSETEX {}hash EX 9000 FIELDS 1 g x", "RPUSH {}list a b",
+          "LMOVE {}list {}moved LEFT RIGHT", "SADD {}set a b c", "SPOP {}set", "ZINCRBY {}zset 1 a",
+          "XADD {}stream * a b", "PFADD {}hll a", "COPY {}hash {}copy REPLACE", "RENAME {}copy {}renamed",
+          "EXPIRE {}string 9000", "EVAL \"return redis.call('incr', KEYS[1])\" 1 {}script")
+
+
+def write_commands(node: server.Server) -> dict[bytes, int]:
+    """The arity of each command that may write."""
+    return {row[0]: abs(row[1]) for row in node.call("COMMAND") if "write" in row[2]}
+
+
+def replace(fleet: Any, node: server.Server, program: str) -> None:
+    node.stop()
+    node.command[0] = program
+    node.start().wait_ready()
+    fleet.wait_complete()
+
+
+class Upgrade(ThreeNodes):
+    def write_through_all(self, fleet: server.Fleet, partitions: int) -> None:
+        for node in fleet.servers:
+            client = self.connect(node)
+            for prefix in "abcd":
+                pipeline(client, *(command.replace("{}", prefix) for command in WRITES))
+            self.assertEqual(client.call("FCALL", "kept", 0), 7)
+            self.assertEqual(client.call("AUTH", "kept", "secret"), "OK")
+        self.assertIsNone(why_replicas_differ(fleet, partitions))
+
+    def upgrade(self, fleet: server.Fleet, partitions: int) -> None:
+        first, second, third = fleet.servers
+        first.call("FUNCTION", "LOAD", LIBRARY)
+        first.call("ACL", "SETUSER", "kept", "on", ">secret", "+@all", "-documents.change", "~*")
+        self.write_through_all(fleet, partitions)
+
+        replace(fleet, first, sys.argv[1])
+        self.write_through_all(fleet, partitions)
+        # An old follower would stop at the effect of such a command.
+        known = write_commands(second)
+        for name, arity in write_commands(first).items():
+            if name not in known:
+                self.refused("once all nodes run a version that knows it", first, name, *["1"] * (arity - 1))
+
+        replace(fleet, second, sys.argv[1])
+        self.write_through_all(fleet, partitions)
+        replace(fleet, first, RELEASED)  # The way back is open until the last node is upgraded.
+        self.write_through_all(fleet, partitions)
+        for node in first, third:
+            replace(fleet, node, sys.argv[1])
+        self.write_through_all(fleet, partitions)
+        self.assertEqual(resp.call_once(third.port, "MGET", "astring", "dscript"), [b"15", b"15"])
+
+    def test_one_redis(self) -> None:
+        self.upgrade(self.enterContext(replicated.LoomCache(RELEASED)), 1)
+
+    def test_forwarding(self) -> None:
+        self.upgrade(self.enterContext(forwarding.Cluster(RELEASED, forwarding.FOR_TESTS)), forwarding.PARTITIONS)
+
+
+if __name__ == "__main__":
+    if not RELEASED:
+        print("skipped: export RELEASED_SERVER=$(tools/build-released)")
+        sys.exit(SKIPPED)
+    main()

@@ -1,0 +1,17 @@
+# Upgrades from earlier releases.
+
+# The data that releases wrote, and the names that they offered, are kept beside the repository.
+foreach(check IN ITEMS check surface)
+  loom_test(upgrade.released_${check} 600 tests/released ${check}.py ${server})
+endforeach()
+
+# These are skipped without RELEASED_SERVER: see tools/build-released.
+loom_test(upgrade.mixed 600 ${python} tests/replicated/test_upgrade.py ${server})
+
+# The leader dies while each version has the majority.
+set(upgrade tools/crash-test --preset ${preset} --built --upgrade --rounds 5 --in-order --faults upgrade-node,kill-leader)
+loom_test(upgrade.cluster 300 ${upgrade})
+loom_test(upgrade.standalone 300 ${upgrade} --standalone)
+loom_test(upgrade.transactions 300 ${upgrade} --transactions)
+
+loom_test(nightly.upgrade_to_transactions 3600 ${python} tests/replicated/test_spanning_upgrade.py ${server})
