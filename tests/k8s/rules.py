@@ -52,6 +52,10 @@ class Manifests:
                 result[variable["name"]] = variable["value"]
             elif "secretKeyRef" in source:
                 result[variable["name"]] = "a-password"
+            elif reference := source.get("configMapKeyRef"):
+                data = self.named("ConfigMap", reference["name"])["data"]
+                if reference["key"] in data:
+                    result[variable["name"]] = data[reference["key"]]
             else:
                 path = source["fieldRef"]["fieldPath"]
                 result[variable["name"]] = {"metadata.name": pod_name,
@@ -100,7 +104,7 @@ def names(m):
         if target is None and not external:
             yield f"there is no {kind} {place['name']}"
         keys = target["data"] if target else EXTERNAL_SECRETS.get(place["name"], ())
-        if "key" in place and place["key"] not in keys:
+        if "key" in place and place["key"] not in keys and not place.get("optional"):
             yield f"{kind} {place['name']} has no key {place['key']}"
     for volume in m.pod.get("volumes", ()):
         secret = volume.get("secret", {}).get("secretName")
@@ -213,6 +217,8 @@ def settings(m):
         value = given.get(name, "6379" if name == "port" else None)
         if value is not None and value != str(m.ports.get(port)):
             yield f"{name} is {value}, and the container's port {port} is {m.ports.get(port)}"
+    if "tls-port" in given and "sentinel-port" in given and given.get("sentinel-tls") != "yes":
+        yield "the Sentinel port sends clients to the port without TLS"
     if "http-port" not in given:
         yield "http-port is not set, so that no probe is answered"
     replicas = m.stateful_set["spec"]["replicas"]

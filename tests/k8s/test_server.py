@@ -252,7 +252,7 @@ class Formed(unittest.TestCase):
             self.addCleanup(pods[-1].__exit__)
         for pod in pods:
             pod.await_status("/readyz", 200)
-        if overlay == "replicated":
+        if overlay.startswith("replicated"):
             return pods
         # cluster_size counts the nodes that lead, and pods can be ready before leadership has spread.
         with pods[0].connect() as connection:
@@ -285,6 +285,15 @@ class Formed(unittest.TestCase):
                 self.assertEqual(connection.call("LLEN", "b"), count)
                 self.assertRegex(b":".join(sentinel.call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")),
                                  rb"^loomcache-\d\.loomcache-headless\..*:6379$")
+
+    def test_with_the_tls_component_sentinel_names_the_tls_port(self) -> None:
+        pods = self.form("replicated-tls")
+        trusted = ssl.create_default_context(cafile=self.certificates.path("ca.crt"))
+        trusted.check_hostname = False
+        with trusted.wrap_socket(socket.create_connection((pods[0].host, 26379), PATIENCE_SECONDS)) as secured:
+            secured.sendall(b"SENTINEL GET-MASTER-ADDR-BY-NAME mymaster\r\n")
+            with secured.makefile("rb") as replies:
+                self.assertEqual([replies.readline() for _ in range(5)][-1], b"6380\r\n")
 
     def test_with_the_tls_component_nodes_and_clients_speak_tls(self):
         pods = self.form("everything")

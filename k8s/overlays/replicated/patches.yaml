@@ -10,6 +10,15 @@ spec:
           ports:
             - name: sentinel
               containerPort: 26379
+          env:
+            # Only the TLS component has this key. It cannot set the variable itself, because
+            # overlays without a Sentinel port would refuse it.
+            - name: LOOMCACHE_SENTINEL_TLS
+              valueFrom:
+                configMapKeyRef:
+                  name: loomcache
+                  key: SENTINEL_TLS
+                  optional: true
 ---
 apiVersion: v1
 kind: Service
