@@ -9,26 +9,37 @@ from typing import Any
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "tools"))
 from loomtools import own_network, replicated, resp, server  # noqa: E402
 
+WAIT_SECONDS = 60
+# An overloaded machine stalls a node for longer than the default timeouts. That must not move the leader that a test
+# has looked up, or make a command give up. Tests that need an election add ELECTING.
+STEADY = ("--election-timeout-ms", "20000", "--phi-acceptable-pause-ms", "20000", "--cluster-election-wait", "60000")
+ELECTING = ("--election-timeout-ms", "2000", "--phi-acceptable-pause-ms", "1500")
+
 
 class ThreeNodes(unittest.TestCase):
     def start(self, *arguments: str) -> None:
-        self.fleet = self.enterContext(replicated.LoomCache(sys.argv[1], arguments))
+        self.fleet = self.enterContext(replicated.LoomCache(sys.argv[1], [*STEADY, *arguments]))
         self.leader = self.fleet.master()
         self.follower, self.other = self.fleet.replicas()
 
     def connect(self, node: server.Server) -> resp.Connection:
-        return self.enterContext(resp.Connection(node.port))
+        return self.enterContext(resp.Connection(node.port, timeout=WAIT_SECONDS))
 
     def sentinel(self, node: server.Server) -> resp.Connection:
-        return self.enterContext(resp.Connection(node.port + replicated.NODES))
+        return self.enterContext(resp.Connection(node.port + replicated.NODES, timeout=WAIT_SECONDS))
 
     def refused(self, error: str, client: resp.Connection | server.Server, *command: object) -> None:
         with self.assertRaisesRegex(resp.ReplyError, error):
             client.call(*command)
 
     def eventually(self, read: Callable[[], Any], expected: object) -> None:
+        def holds() -> bool:
+            try:
+                return bool(read() == expected)
+            except ConnectionError:  # The last attempt below reports it.
+                return False
         try:
-            server.wait_until(lambda: read() == expected, 20, "")
+            server.wait_until(holds, WAIT_SECONDS, "")
         except TimeoutError:
             self.assertEqual(read(), expected)
 

@@ -3,7 +3,7 @@
 import sys
 from typing import Any
 
-from fixture import ThreeNodes, resp, server
+from fixture import STEADY, ThreeNodes, resp, server
 from loomtools import forwarding
 
 # Keys of four different partitions, and another one of the first.
@@ -13,12 +13,15 @@ NEAR_A = forwarding.key_in(1, "near")
 
 class Spanning(ThreeNodes):
     cluster: forwarding.Cluster
+    arguments: tuple[str, ...] = ()
 
     @classmethod
     def setUpClass(cls) -> None:
-        cls.cluster = cls.enterClassContext(forwarding.Cluster(sys.argv[1], forwarding.FOR_TESTS))
+        arguments = [*forwarding.FOR_TESTS, *STEADY, *cls.arguments]
+        cls.cluster = cls.enterClassContext(forwarding.Cluster(sys.argv[1], arguments))
 
     def setUp(self) -> None:
+        forwarding.wait_balanced(self.cluster.ports)  # A node that an earlier test has slowed may have handed over.
         self.clients = [self.connect(node) for node in self.cluster.servers]
         self.client, self.second, self.third = self.clients
         self.client.call("FLUSHALL")

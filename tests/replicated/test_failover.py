@@ -6,7 +6,7 @@ import subprocess
 import threading
 from collections.abc import Callable
 
-from fixture import ThreeNodes, info, main, pipeline
+from fixture import ELECTING, ThreeNodes, info, main, pipeline
 
 
 class Failover(ThreeNodes):
@@ -46,7 +46,7 @@ class Failover(ThreeNodes):
         self.assertEqual(followers[1].call("MGET", "last", "a", "b"), [b"%d" % len(pushed)] * 3)
 
     def test_writes_run_once_when_the_leader_is_killed(self) -> None:
-        self.start()
+        self.start(*ELECTING)
         for _ in range(5):
             leader = self.fleet.master()
             self.check_exactly_once(leader.kill)
@@ -54,7 +54,7 @@ class Failover(ThreeNodes):
             self.fleet.wait_complete()
 
     def test_writes_run_once_when_the_leader_falls_silent(self) -> None:
-        self.start("--threads", "2")
+        self.start("--threads", "2", *ELECTING)
         self.addCleanup(self.leader.signal, signal.SIGCONT)
         self.check_exactly_once(lambda: self.leader.signal(signal.SIGSTOP))
         last = self.follower.call("GET", "last")
@@ -79,7 +79,7 @@ class Failover(ThreeNodes):
         self.assertIsNone(idle.read())
 
     def test_a_blocked_reader_misses_no_entry_of_a_stream(self) -> None:
-        self.start()
+        self.start(*ELECTING)
         readers = [self.connect(node) for node in (self.follower, self.other)]
         for reader in readers:
             reader.send("XREAD", "BLOCK", 0, "STREAMS", "events", "$")
@@ -101,7 +101,7 @@ class Failover(ThreeNodes):
         self.assertEqual(pipeline(self.connect(self.other), "RPUSH queue job", "LLEN queue"), [1, 1])
 
     def test_databases_survive_a_checkpoint_and_a_restart(self) -> None:
-        self.start()
+        self.start(*ELECTING)
         pipeline(self.connect(self.follower), "SELECT 15", "MSET a 1 b 2", "MOVE b 3", "SAVE", "SWAPDB 3 4")
         digest = self.leader.call("DEBUG", "DIGEST")
         for node in self.fleet.servers:
@@ -113,7 +113,7 @@ class Failover(ThreeNodes):
         self.assertEqual(pipeline(self.connect(self.other), "SELECT 4", "GET b"), ["OK", b"2"])
 
     def test_a_node_without_a_majority_sends_its_clients_away(self) -> None:
-        self.start("--cluster-election-wait", "200")
+        self.start(*ELECTING, "--cluster-election-wait", "200")
         subscriber, writer, late = (self.connect(self.leader) for _ in range(3))
         subscriber.call("SUBSCRIBE", "news")
         self.follower.kill()

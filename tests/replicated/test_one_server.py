@@ -3,7 +3,7 @@
 import signal
 import subprocess
 
-from fixture import ThreeNodes, info, main, pipeline
+from fixture import ELECTING, ThreeNodes, info, main, pipeline
 
 
 class OneServer(ThreeNodes):
@@ -13,7 +13,7 @@ class OneServer(ThreeNodes):
         for node in self.fleet.servers:
             shown = info(node)
             self.assertEqual((shown["redis_mode"], shown["cluster_enabled"]), ("standalone", "0"))
-            self.assertEqual(shown["db3"], "keys=1,expires=0,avg_ttl=0")
+            self.eventually(lambda: info(node).get("db3"), "keys=1,expires=0,avg_ttl=0")  # WAIT counts stored entries.
             self.assertEqual(shown["master_replid"], info(self.leader)["master_replid"])
             for probe in ("INFO", "NODES", "SLOTS", "SHARDS"):
                 self.refused("cluster support disabled", node, "CLUSTER", probe)
@@ -58,7 +58,7 @@ class OneServer(ThreeNodes):
         self.assertEqual(self.leader.call("CONFIG", "GET", "timeout")[1], b"0")
 
     def test_copies_are_invalidated_by_writes_and_by_a_new_leader(self) -> None:
-        self.start("--threads", "2")
+        self.start("--threads", "2", *ELECTING)
         reader, listener = self.connect(self.follower), self.connect(self.follower)
         reader.call("CLIENT", "TRACKING", "ON", "NOLOOP", "REDIRECT", listener.call("CLIENT", "ID"))
         listener.call("SUBSCRIBE", "__redis__:invalidate")

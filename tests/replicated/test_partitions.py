@@ -3,7 +3,8 @@
 import subprocess
 import sys
 
-from fixture import ThreeNodes, info, main, pipeline, replicated
+from fixture import STEADY, ThreeNodes, info, main, pipeline, replicated
+from loomtools import forwarding
 
 # With two partitions, "a" and "d" are in one, and "b" and "c" in the other. All have different slots.
 COPY_SCRIPT = "return redis.call('copy', KEYS[1], ARGV[1], 'replace')"
@@ -11,12 +12,13 @@ COPY_SCRIPT = "return redis.call('copy', KEYS[1], ARGV[1], 'replace')"
 
 class TwoPartitions(replicated.LoomCache):
     def __init__(self) -> None:
-        super().__init__(sys.argv[1], "--cluster-standalone no --sentinel-port 0 --cluster-enabled yes"
-                                      " --partitions 2 --cluster-forward yes".split())
+        super().__init__(sys.argv[1], [*STEADY, *"--cluster-standalone no --sentinel-port 0 --cluster-enabled yes"
+                                                " --partitions 2 --cluster-forward yes".split()])
 
     def wait_complete(self) -> None:
         self.wait_healed()
-        self.wait_settled()
+        forwarding.wait_balanced(self.ports)
+        forwarding.wait_for_transactions(self.ports)
 
 
 class Partitions(ThreeNodes):

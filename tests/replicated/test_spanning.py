@@ -7,7 +7,7 @@ import itertools
 import signal
 from typing import Any
 
-from fixture import main, pipeline, resp, server
+from fixture import ELECTING, WAIT_SECONDS, main, pipeline, resp, server
 from spanning import A, B, C, D, NEAR_A, Spanning, forwarding, transaction
 
 LISTS = f"RPUSH {A} 3 1 2; RPUSH {B} x"
@@ -109,7 +109,7 @@ class Commands(Spanning):
         self.client.call("MSET", *(word for key in accounts for word in (key, 100)))
 
         def run(number: int) -> None:
-            with resp.Connection(self.cluster.ports[number % 3]) as client:
+            with resp.Connection(self.cluster.ports[number % 3], timeout=WAIT_SECONDS) as client:
                 for source, target in list(itertools.permutations(accounts, 2))[number % 2::2] * 4:
                     if number < 2:
                         client.call("EVAL", TRANSFER, 2, source, target, 7)
@@ -213,7 +213,7 @@ class Commands(Spanning):
 
     def test_competing_workers_get_each_element_once(self) -> None:
         def work(number: int) -> list[bytes]:
-            with resp.Connection(self.cluster.ports[number % 3]) as client:
+            with resp.Connection(self.cluster.ports[number % 3], timeout=WAIT_SECONDS) as client:
                 return list(iter(lambda: client.call("BLPOP", A, B, C, 0)[1], b"stop"))
         with concurrent.futures.ThreadPoolExecutor(6) as pool:
             taken = pool.map(work, range(6))
@@ -376,7 +376,7 @@ class Commands(Spanning):
         self.assertEqual(text(self.client.read()), ["smessage", B, "x"])
 
     def test_wait_covers_every_partition_of_a_transaction(self) -> None:
-        self.assertEqual(pipeline(self.client, f"MSET {A} 1 {B} 1", f"RENAME {A} {C}", "WAIT 2 10000"), ["OK", "OK", 2])
+        self.assertEqual(pipeline(self.client, f"MSET {A} 1 {B} 1", f"RENAME {A} {C}", "WAIT 2 0"), ["OK", "OK", 2])
 
     def test_a_node_that_does_not_forward_redirects_and_refuses(self) -> None:
         self.configure("cluster-forward", "no")
@@ -407,6 +407,8 @@ class Commands(Spanning):
 
 
 class KilledLeader(Spanning):
+    arguments = ELECTING
+
     def test_transactions_take_effect_once_and_blocked_clients_wait_on(self) -> None:
         victim = self.cluster.leader_of(A)
         node = next(each for each in self.cluster.servers if each is not victim)

@@ -1,6 +1,7 @@
 """Three nodes with several partitions and cluster-forward, which clients use like one Redis."""
 
 import binascii
+import collections
 import itertools
 import tempfile
 from collections.abc import Sequence
@@ -26,6 +27,24 @@ def key_in(partition: int, prefix: str = "key") -> str:
     return next(key for number in itertools.count() if partition_of(key := f"{prefix}{number}") == partition)
 
 
+def wait_balanced(ports: Sequence[int]) -> None:
+    """Waits until all nodes name the same leaders, and each leads its share. No leadership moves after that."""
+    def is_balanced() -> bool:
+        views = [[(first, last, nodes[0]) for first, last, nodes in resp.slot_ranges(port)] for port in ports]
+        led = collections.Counter(dict.fromkeys(ports, 0))
+        for first, last, leader in views[0]:
+            led[leader] += last - first + 1
+        share = SLOTS // int(resp.call_once(ports[0], "CONFIG", "GET", "partitions")[1])
+        return (all(view == views[0] for view in views) and led.total() == SLOTS
+                and max(led.values()) - min(led.values()) <= share)
+    server.wait_until(is_balanced, 120, "each node leads its share of the partitions")
+
+
+def wait_for_transactions(ports: Sequence[int]) -> None:
+    server.wait_until(lambda: all(resp.info(port).get("transactions_enabled") != "0" for port in ports), 120,
+                      "transactions across partitions start")
+
+
 class Cluster(server.Fleet):
     """Starts when it is entered. HTTP ports follow `ports`."""
 
@@ -45,13 +64,14 @@ class Cluster(server.Fleet):
             for each in self.servers:
                 each.start()
             self.wait_complete()
+            wait_for_transactions(self.ports)
         return self
 
     def wait_complete(self) -> None:
         for each in self.servers:
             each.wait_ready()
         self.wait_healed()
-        self.wait_settled()
+        wait_balanced(self.ports)
 
     def leader_of(self, key: str) -> server.Server:
         slot = self.servers[0].call("CLUSTER", "KEYSLOT", key)
