@@ -33,6 +33,7 @@ ClientSession::ClientSession(const SessionContext& context, Identity identity)
   if (origin.http) name = "http";
   authenticated = origin.sentinel && state.settings->sentinel_requirepass.empty();
   if (!origin.sentinel) SetUser(*state.users, state.users->default_user());
+  expects_master = state.settings->cluster_standalone && state.Leads(0);
 }
 
 ClientSession::~ClientSession() { multi.Unwatch(); }
@@ -167,9 +168,16 @@ void ClientSession::OnSecond(size_t unacknowledged) {
 
 // The last command is still answered, because it may have made this very change.
 void ClientSession::OnUsersChanged(const acl::Users& before, bool reloaded) {
-  if (status_.ended() || origin.sentinel || ApplyUsers(context_.state, *this, before, reloaded))
+  if (status_.ended() || !is_acl_user() || ApplyUsers(context_.state, *this, before, reloaded))
     return;
   key_wait ? Close() : CloseAfterReply();  // A blocked command may never be answered.
+}
+
+// Sentinel closes all clients of a replica that it promotes, and libraries rely on that to read the
+// role again. Clients that never asked for the role keep their connections.
+void ClientSession::OnPromoted() {
+  expects_master = true;
+  if (expects_replica && !is_replica()) CloseAfterReply();
 }
 
 void ClientSession::OnPauseEnded() {

@@ -61,8 +61,9 @@ std::string_view KeyCommands::Route(const Command& command, Args args, Destinati
 bool KeyCommands::MayReadStale(const Command& command) const {
   const Settings& settings = *state_.settings;
   if (session_.readonly && !settings.cluster_standalone) return true;
-  return (session_.readonly || settings.cluster_follower_reads) && !used_leader_ &&
-         session_.multi.watched.empty() && (command.flags & (kWrite | kMayWrite)) == 0;
+  const bool by_default = settings.cluster_follower_reads && !session_.expects_master;
+  return (session_.readonly || by_default) && !used_leader_ && session_.multi.watched.empty() &&
+         (command.flags & (kWrite | kMayWrite)) == 0;
 }
 
 inline DispatchOutcome KeyCommands::RunAt(const PreparedCommand& prepared, const Destination& to) {

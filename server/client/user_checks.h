@@ -11,7 +11,7 @@ namespace server {
 // False while the client gets the small buffers of one that has not logged in.
 inline bool IsTrusted(const ShardState& state, const Session& session) {
   return session.authenticated &&
-         !(session.origin.sentinel && state.settings->sentinel_requirepass.empty());
+         (session.is_acl_user() || !state.settings->sentinel_requirepass.empty());
 }
 
 // If false, AccessRefusal refuses nothing.

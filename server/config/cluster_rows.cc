@@ -87,7 +87,7 @@ std::vector<Setting> SentinelRows() {
        IntegerKind{&Settings::sentinel_announce_port, 0, 65535},
        "Sentinel port given to clients. 0 means `sentinel-port`."},
       {"sentinel-requirepass", When::kAtStart, "", TextKind{&Settings::sentinel_requirepass},
-       "Password of `sentinel-port`, to which `requirepass` and ACL users do not apply."},
+       "Password of the user `default` on `sentinel-port`, where `requirepass` does not apply."},
       {"sentinel-tls", When::kAtStart, "no", BoolKind{&Settings::sentinel_tls},
        "Speak TLS on `sentinel-port`, and send its clients to `tls-port`."},
   };

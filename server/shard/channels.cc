@@ -15,6 +15,9 @@
 namespace server {
 namespace {
 
+// StackExchange.Redis reads the roles of all its servers again after any message on this channel.
+constexpr std::string_view kRolesChangedChannel = "__Booksleeve_MasterChanged";
+
 // Between nodes: kind u8 | length of the channel u32 | channel | message
 std::string PublishFrame(ChannelKind kind, std::string_view channel, std::string_view message) {
   std::string payload(1, static_cast<char>(kind));
@@ -27,6 +30,8 @@ std::string PublishFrame(ChannelKind kind, std::string_view channel, std::string
 }  // namespace
 
 int64_t Channels::Publish(ChannelKind kind, std::string_view channel, std::string_view message) {
+  if (channel == kSentinelHelloChannel) [[unlikely]]
+    loop_.group().On(0, [](Shard& home) { home.channels().OnSentinelHello(); });
   const Topology& topology = *loop_.state().topology;
   if (topology.cluster_enabled) {
     const std::string frame = PublishFrame(kind, channel, message);
@@ -38,6 +43,16 @@ int64_t Channels::Publish(ChannelKind kind, std::string_view channel, std::strin
   }
   const auto elsewhere = static_cast<int64_t>(subscribers().CountRemoteReceivers(kind, channel));
   return PublishOnNode(kind, channel, message) + elsewhere;
+}
+
+// A Sentinel publishes every 2 s, to its master and to each replica that it has found.
+void Channels::OnSentinelHello() {
+  constexpr uint64_t kSilenceMs = 60'000;
+  const uint64_t now_ms = loop_.monotonic_ms();
+  if (now_ms < std::exchange(sentinel_gone_ms_, now_ms + kSilenceMs)) return;
+  logging::Warn(
+      "a Redis Sentinel watches this server or its master. Before a switch by hand, send SENTINEL "
+      "REMOVE to every Sentinel, or it makes the new master a replica again and erases its writes");
 }
 
 void Channels::OnFrame(std::string_view frame) {
@@ -92,9 +107,15 @@ void Channels::OnTopology(const Topology& before) {
   const Settings& settings = loop_.settings();
   if (!settings.cluster_standalone) return;
   const ReplicaSet now = ReplicaSetOf(*loop_.state().topology, settings, {});
-  if (SentinelEventsBetween(ReplicaSetOf(before, settings, {}), now).empty()) return;
-  clients_.ForEach([&](const ClientSession& session) {
+  const ReplicaSet earlier = ReplicaSetOf(before, settings, {});
+  const bool promoted = now.is_master() && !earlier.is_master();
+  if (!promoted && SentinelEventsBetween(earlier, now).empty()) return;
+  clients_.ForEach([&](ClientSession& session) {
     if (session.subscriptions.any()) PushSentinelEvents(session, before);
+    if (!promoted) return;
+    if (session.subscriptions.of(ChannelKind::kPlain).contains(kRolesChangedChannel))
+      Deliver(ChannelKind::kPlain, {{session.address, {}, false}}, kRolesChangedChannel, "*");
+    session.OnPromoted();
   });
 }
 

@@ -10,6 +10,9 @@
 
 namespace server {
 
+// Redis Sentinels find each other through this channel of the servers that they watch.
+inline constexpr std::string_view kSentinelHelloChannel = "__sentinel__:hello";
+
 class Channels final : public ChannelsApi {
  public:
   Channels(ShardLoop& loop, Clients& clients, Peers& peers)
@@ -19,6 +22,7 @@ class Channels final : public ChannelsApi {
   int64_t Publish(ChannelKind kind, std::string_view channel, std::string_view message) override;
   void OnFrame(std::string_view frame);  // Another node has published.
   void Notify(const KeyNotification& notification);
+  // Tells the clients of a node with cluster-standalone what has changed.
   void OnTopology(const Topology& before);
 
  private:
@@ -28,10 +32,12 @@ class Channels final : public ChannelsApi {
   void Deliver(ChannelKind kind, const Receivers& receivers, std::string_view channel,
                std::string_view message);
   void PushSentinelEvents(const Session& session, const Topology& before);
+  void OnSentinelHello();
 
   ShardLoop& loop_;
   Clients& clients_;
   Peers& peers_;
+  uint64_t sentinel_gone_ms_ = 0;  // A hello after this time is logged.
 };
 
 }  // namespace server

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "server/commands/standalone/replica_set.h"
 #include "server/io/keep_alive.h"
 #include "server/logging/logging.h"
 
@@ -71,6 +72,10 @@ bool ClientPorts::AcceptLocal(Stream stream, const std::string& address) {
 bool ClientPorts::Accept(Stream stream, ClientOrigin origin) {
   loop_.UpdateTime();
   loop_.stats().connections_received.Add();
+  if (origin.sentinel && !ServesAsSentinel()) {
+    loop_.stats().connections_rejected.Add();
+    return false;
+  }
   if (const std::string_view refusal = Admit(stream, origin); !refusal.empty()) {
     loop_.stats().connections_rejected.Add();
     // A TLS client cannot be told before the handshake.
@@ -85,6 +90,14 @@ bool ClientPorts::Accept(Stream stream, ClientOrigin origin) {
     origin.local_address = LocalAddressOf(stream);
   }
   return clients_.Add(std::move(stream), std::move(origin));
+}
+
+// Lettuce and Redisson ask only the first Sentinel that completes their handshake. A node that has
+// no master to name, and cannot elect one, must therefore fail it. An error reply would stop
+// others.
+bool ClientPorts::ServesAsSentinel() const {
+  const ReplicaSet set = ReplicaSetOf(*loop_.state().topology, loop_.settings(), {});
+  return set.can_name_master() || set.has_quorum();
 }
 
 // Returns the reply for a refused client, or nothing.

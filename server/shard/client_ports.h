@@ -30,6 +30,7 @@ class ClientPorts {
  private:
   bool BindPort(int64_t port, const ClientOrigin& origin);
   bool Accept(Stream stream, ClientOrigin origin);
+  bool ServesAsSentinel() const;
   std::string_view Admit(const Stream& stream, const ClientOrigin& origin);
 
   ShardLoop& loop_;

@@ -1,6 +1,6 @@
 """The Sentinel protocol."""
 
-from fixture import ThreeNodes, main, replicated, resp
+from fixture import ELECTING, ThreeNodes, info, main, pipeline, replicated, resp, server
 
 NAME = replicated.NAME
 
@@ -37,7 +37,7 @@ class Sentinel(ThreeNodes):
             self.assertCountEqual([int(other["port"]) for other in others], ports[1:])
 
     def test_events_follow_a_killed_leader_and_its_return(self) -> None:
-        self.start()
+        self.start(*ELECTING)
         everything, switches = self.sentinel(self.follower), self.connect(self.other)
         everything.call("PSUBSCRIBE", "*")
         switches.call("SUBSCRIBE", "+switch-master")
@@ -61,16 +61,114 @@ class Sentinel(ThreeNodes):
             self.assertIsNot(self.fleet.master(), before)
             self.fleet.wait_complete()
 
-    def test_a_minority_names_no_master(self) -> None:
+    def test_a_follower_that_is_cut_off_names_its_last_master_as_down(self) -> None:
         self.start()
         self.other.kill()
         self.leader.kill()
         client = self.sentinel(self.follower)
-        self.eventually(lambda: client.call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", NAME), None)
+        self.eventually(lambda: client.call("INFO").count(b"status=sdown"), 1)
+        for asker in (client, self.sentinel(self.follower), self.follower):
+            self.assertEqual(asker.call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", NAME),
+                             [b"127.0.0.1", b"%d" % self.leader.port])
         self.assertIn("s_down", replicated.fields(client.call("SENTINEL", "MASTER", NAME))["flags"])
         self.assertEqual(client.call("SENTINEL", "IS-MASTER-DOWN-BY-ADDR", "127.0.0.1", self.leader.port, 0, "*")[0], 1)
         self.refused("^NOQUORUM 1 usable", client, "SENTINEL", "CKQUORUM", NAME)
         self.refused("^NOGOODSLAVE", client, "SENTINEL", "FAILOVER", NAME)
+
+    def test_a_node_without_a_master_to_name_makes_clients_ask_the_next(self) -> None:
+        self.start(*ELECTING)
+        earlier = self.sentinel(self.leader)
+        earlier.call("PING")
+        self.follower.kill()
+        self.other.kill()
+        self.eventually(lambda: info(self.leader)["role"], "slave")
+        for client in (earlier, self.leader):
+            self.assertRaises(ConnectionError, client.call, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", NAME)
+        self.assertRaises(ConnectionError, self.sentinel(self.leader).call, "PING")
+        self.refused("^NOQUORUM", self.leader, "SENTINEL", "CKQUORUM", NAME)
+        self.follower.start()
+        self.eventually(lambda: len(self.sentinel(self.leader).call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", NAME)), 2)
+
+    def promote(self, node: server.Server) -> None:
+        while self.fleet.master() is not node:
+            self.assertEqual(node.call("SENTINEL", "FAILOVER", NAME), "OK")
+            self.fleet.wait_complete()
+
+    def test_a_new_leader_closes_only_the_clients_that_have_asked_for_its_role(self) -> None:
+        self.start("--threads", "2")
+        askers = [self.connect(self.follower) for _ in range(3)]
+        askers[0].call("ROLE")
+        askers[1].call("INFO", "Replication")
+        pipeline(askers[2], "CLIENT SETINFO lib-name SE.Redis", "HELLO")
+        self.refused("unknown command", askers[2], "SENTINEL", "MASTERS")
+        ordinary, listener = self.connect(self.follower), self.connect(self.follower)
+        watcher = self.sentinel(self.follower)
+        pipeline(ordinary, "HELLO", "INFO", "INFO all")
+        listener.call("SUBSCRIBE", "__Booksleeve_MasterChanged")
+        watcher.call("ROLE")
+        of_old_leader = self.connect(self.leader)
+        of_old_leader.call("ROLE")
+
+        self.promote(self.follower)
+        for client in askers:
+            self.assertRaises(ConnectionError, client.read)
+        self.assertEqual(listener.read(), [b"message", b"__Booksleeve_MasterChanged", b"*"])
+        self.assertEqual([client.call("INCR", "a") for client in (ordinary, of_old_leader)], [1, 2])
+        self.assertEqual(watcher.call("PING"), "PONG")
+
+    def test_stackexchange_redis_takes_only_the_sentinel_port_for_a_sentinel(self) -> None:
+        self.start()
+        for introduction in ("SETINFO lib-name SE.Redis", "SETNAME web-1(SE.Redis-v2.6.70)"):
+            data, sentinel = self.connect(self.leader), self.sentinel(self.leader)
+            for client in (data, sentinel):
+                client.call("CLIENT", *introduction.split())
+            self.refused("^ERR unknown command", data, "SENTINEL", "MASTERS")
+            self.assertEqual(len(sentinel.call("SENTINEL", "MASTERS")), 1)
+        self.assertEqual(len(self.leader.call("SENTINEL", "MASTERS")), 1)
+
+    def test_the_clients_of_a_former_leader_still_read_from_the_leader(self) -> None:
+        self.start("--cluster-follower-reads", "yes", "--threads", "2")
+        former = self.follower
+        early = self.connect(former)
+        early.call("PING")
+        self.promote(former)
+        writer, reader = self.connect(former), self.connect(former)
+        self.assertEqual([writer.call("PING"), reader.call("PING")], ["PONG"] * 2)
+        self.assertEqual(former.call("SENTINEL", "FAILOVER", NAME), "OK")
+        for count in range(1, 20):
+            writer.call("INCR", "a")
+            self.assertEqual([int(client.call("GET", "a")) for client in (writer, reader, early)], [count] * 3)
+            self.assertEqual(pipeline(reader, "MULTI", "GET a", "EXEC")[-1], [b"%d" % count])
+        self.assertEqual(info(former)["keyspace_hits"], "0")
+
+        reader.call("READONLY")
+        for client in (reader, self.connect(former)):
+            before = info(former)["keyspace_hits"]
+            self.eventually(lambda: client.call("GET", "a") and info(former)["keyspace_hits"] != before, True)
+
+    def test_acl_users_log_in_to_the_port_with_their_own_rights(self) -> None:
+        self.start("--sentinel-requirepass", "secret")
+        self.follower.call("ACL", "SETUSER", "app", "on", ">app-secret", "~*", "&+switch-master", "+@all", "-@admin",
+                           "+sentinel|get-master-addr-by-name")
+        self.follower.call("ACL", "SETUSER", "operator", "on", ">operator-secret", "+sentinel")
+        client, operator = self.sentinel(self.follower), self.sentinel(self.follower)
+        self.refused("^WRONGPASS", client, "AUTH", "app", "secret")
+        client.call("HELLO", 2, "AUTH", "app", "app-secret")
+        self.assertEqual(int(client.call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", NAME)[1]), self.leader.port)
+        self.refused("^NOPERM", client, "SENTINEL", "FAILOVER", NAME)
+        self.refused("^NOPERM", client, "SUBSCRIBE", "+sdown")
+        self.refused("unknown command", client, "GET", "a")
+        self.assertIn(b"+sdown", self.follower.call("ACL", "LOG", 1)[0])
+        client.call("AUTH", "secret")
+        self.assertEqual(len(client.call("SENTINEL", "MASTERS")), 1)
+
+        operator.call("AUTH", "operator", "operator-secret")
+        self.assertEqual(operator.call("SENTINEL", "FAILOVER", NAME), "OK")
+        self.follower.call("ACL", "SETUSER", "operator", "-sentinel")
+        self.refused("^NOPERM", operator, "SENTINEL", "MASTERS")
+        self.follower.call("ACL", "DELUSER", "operator", "app")
+        self.assertRaises(ConnectionError, operator.read)
+        self.assertEqual(client.call("PING"), "PONG")
 
     def test_the_port_needs_no_data_password_and_gives_no_access(self) -> None:
         self.start()
@@ -83,6 +181,9 @@ class Sentinel(ThreeNodes):
             self.refused("64 subscriptions", client, "SUBSCRIBE", "x" * 129)
             for command in ("RESET", "GET a", "CONFIG GET *", "MULTI", "CLIENT LIST", "PUBLISH a b", "SHUTDOWN"):
                 self.refused("unknown command", client, *command.split())
+        self.assertEqual(pipeline(self.connect(self.leader), "AUTH secret", "ACL SETUSER operator on >own +sentinel"),
+                         ["OK"] * 2)
+        self.assertEqual(pipeline(before, "AUTH operator own", f"SENTINEL FAILOVER {NAME}"), ["OK"] * 2)
 
     def test_the_port_has_its_own_password(self) -> None:
         self.start("--sentinel-requirepass", "secret")

@@ -33,7 +33,7 @@ struct ClientOrigin {
   int file_descriptor = -1;  // Only shown by CLIENT LIST.
   bool unix_socket = false;
   bool encrypted = false;
-  bool sentinel = false;  // It uses sentinel-port, and is not an ACL user.
+  bool sentinel = false;  // It uses sentinel-port, where `default` is not an ACL user.
   bool http = false;      // It stands for an HTTP client, whose commands are always forwarded.
 
   // The address at which the client has reached this node; empty for a Unix socket.
@@ -147,6 +147,8 @@ class Session {
     if (std::exchange(monitors, on) != on) count += on ? 1 : -1;
   }
 
+  // Only sentinel-requirepass applies to the default user of the Sentinel port.
+  bool is_acl_user() const { return !origin.sentinel || user != acl::kDefaultUser; }
   bool is_replica() const { return replica && replica->attached; }
 
   uint64_t id = 0;
@@ -162,6 +164,10 @@ class Session {
   bool no_touch = false;
   bool monitors = false;
   bool readonly = false;  // READONLY: followers may answer.
+
+  // What the client may believe about the role of a node with cluster-standalone.
+  bool expects_replica = false;  // It has asked for the role while the node followed.
+  bool expects_master = false;   // The node has led since the client connected.
 
   bool authenticated = true;
   std::shared_ptr<const acl::User> rights;  // Null if the user may do everything.

@@ -25,14 +25,15 @@ constexpr std::string_view kWrongPassword =
     "WRONGPASS invalid username-password pair or user is disabled.";
 
 // Hashes are compared, so that the time taken reveals nothing about the password.
-bool AuthenticateToSentinel(SessionCall& call, std::string_view user, std::string_view password) {
+bool AuthenticateToSentinel(SessionCall& call, std::string_view password) {
   const std::string& required = call.node.settings().sentinel_requirepass;
-  if (user != acl::kDefaultUser ||
-      (!required.empty() && acl::Sha256(password) != acl::Sha256(required))) {
-    NoteFailedLogin(call.node, call.session, call.args[0], user);
+  if (!required.empty() && acl::Sha256(password) != acl::Sha256(required)) {
+    NoteFailedLogin(call.node, call.session, call.args[0], acl::kDefaultUser);
     return false;
   }
   call.session.authenticated = true;
+  call.session.user = acl::kDefaultUser;
+  call.session.rights = nullptr;
   return true;
 }
 
@@ -42,7 +43,8 @@ bool HasNoPassword(SessionCall& call) {
 }
 
 bool Authenticate(SessionCall& call, std::string_view user, std::string_view password) {
-  if (call.session.origin.sentinel) return AuthenticateToSentinel(call, user, password);
+  if (call.session.origin.sentinel && user == acl::kDefaultUser)
+    return AuthenticateToSentinel(call, password);
   const acl::Users& users = *call.node.state.users;
   const acl::UserPtr found = users.Authenticate(user, password);
   if (found == nullptr) {

@@ -128,6 +128,7 @@ void Info(SessionCall& call) {
   for (const std::string_view section : call.args.subspan(1))
     sections.push_back(base::ToLower(section));
   if (call.session.origin.sentinel) return call.reply.Verbatim(SentinelInfo(call, sections), "txt");
+  if (std::ranges::count(sections, "replication") != 0) NoteRoleQuery(call);
   auto answer = call.session.Defer();
   call.node.reports.Info(std::move(sections), RouteOf(call.session),
                          [answer = std::move(answer), version = call.reply.version()](

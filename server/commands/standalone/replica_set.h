@@ -42,6 +42,11 @@ struct ReplicaSet {
   const Member* Find(raft::NodeId node) const;
   const Member* master() const { return Find(master_id); }
   bool is_master() const { return master_is_up && master_id == self; }
+  // False if no leader is known, or if the last one was this node, which has stepped down.
+  bool can_name_master() const {
+    return master() != nullptr && (master_is_up || master_id != self);
+  }
+  bool has_quorum() const { return CountUp() >= quorum; }
   std::vector<Member> Replicas() const;        // All but the master.
   std::vector<Member> OtherSentinels() const;  // All but this node.
   size_t CountUp() const;

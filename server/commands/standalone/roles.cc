@@ -34,6 +34,11 @@ ReplicaSet ReplicaSetFor(Services& node, const ClientRoute& client) {
   return ReplicaSetOf(*node.topology(), node.settings(), client, node.standalone->Offsets());
 }
 
+void NoteRoleQuery(SessionCall& call) {
+  if (call.node.standalone == nullptr) return;
+  call.session.expects_replica = !ReplicaSetFor(call.node, {}).is_master();
+}
+
 void ReplyRole(SessionCall& call) {
   const ReplicaSet set = ReplicaSetFor(call.node, RouteOf(call.session));
   resp::Writer& reply = call.reply;
@@ -43,6 +48,7 @@ void ReplyRole(SessionCall& call) {
     reply.Array(1);
     return reply.Bulk(set.name);
   }
+  NoteRoleQuery(call);
   const auto offset = static_cast<int64_t>(OwnOffset(set));
   if (!set.is_master()) {
     const ReplicaSet::Member master = FollowedMaster(set);

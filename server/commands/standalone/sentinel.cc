@@ -48,28 +48,38 @@ void PollUntil(Services& node, const SetCondition& ready, int64_t left_ms,
       kPollMs, [&node, ready, left_ms, done] { PollUntil(node, ready, left_ms - kPollMs, done); });
 }
 
-// Replies once the replica set is `ready`, or after the timeout.
+void Disconnect(Services& node, uint64_t client) {
+  node.clients.ForEachSession(
+      [client](Session& session, std::string&) {
+        if (session.id == client) session.Close();
+      },
+      [](const std::string&) {});
+}
+
+// Replies once the replica set is `ready`, or after the timeout. If `answerable` is given and does
+// not hold by then, it closes the connection instead.
 void ReplyWhen(SessionCall& call, const SetCondition& ready, int64_t timeout_ms,
-               const SetReply& write) {
+               const SetReply& write, const SetCondition& answerable = {}) {
   const ClientRoute route = RouteOf(call.session);
   if (const ReplicaSet set = ReplicaSetFor(call.node, route); ready(set))
-    return write(set, call.reply);
+    return !answerable || answerable(set) ? write(set, call.reply) : call.session.CloseAfterReply();
   PollUntil(call.node, ready, timeout_ms,
-            [&node = call.node, route, write, version = call.reply.version(),
-             answer = call.session.Defer()] {
+            [&node = call.node, route, write, answerable, client = call.session.id,
+             version = call.reply.version(), answer = call.session.Defer()] {
+              const ReplicaSet set = ReplicaSetFor(node, route);
+              if (answerable && !answerable(set)) return Disconnect(node, client);
               std::string reply;
               resp::Writer writer(reply, version);
-              write(ReplicaSetFor(node, route), writer);
+              write(set, writer);
               answer(std::move(reply));
             });
 }
 
 // A client that is told of no master backs off, often for longer than the election takes.
-void ReplyAfterElection(SessionCall& call, const SetReply& write) {
-  const auto decided = [](const ReplicaSet& set) {
-    return set.master_is_up || set.CountUp() < set.quorum;
-  };
-  ReplyWhen(call, decided, call.node.settings().cluster_election_wait, write);
+void ReplyAfterElection(SessionCall& call, const SetReply& write,
+                        const SetCondition& answerable = {}) {
+  const auto decided = [](const ReplicaSet& set) { return set.master_is_up || !set.has_quorum(); };
+  ReplyWhen(call, decided, call.node.settings().cluster_election_wait, write, answerable);
 }
 
 // There are no pings, and no link has commands pending. Clients still expect these fields.
@@ -116,15 +126,23 @@ void WriteMaster(const ReplicaSet& set, resp::Writer& reply) {
 
 std::string_view WhyNoFailover(const SessionCall& call, const ReplicaSet& set) {
   const bool anonymous =
-      call.session.origin.sentinel && call.node.settings().sentinel_requirepass.empty();
+      !call.session.is_acl_user() && call.node.settings().sentinel_requirepass.empty();
   if (anonymous && (NeedsPassword(*call.node.state.users) ||
                     !call.node.state.users->default_user()->allows_all())) {
-    return "NOPERM This port has no password: send SENTINEL FAILOVER to the client port, or set "
-           "sentinel-requirepass";
+    return "NOPERM This port has no password: log in as an ACL user, send SENTINEL FAILOVER to the "
+           "client port, or set sentinel-requirepass";
   }
   if (set.CountUp() < std::max<size_t>(set.quorum, 2))
     return "NOGOODSLAVE No suitable replica to promote";
   return set.master_is_up ? "" : "INPROG Failover already in progress";
+}
+
+// StackExchange.Redis sends SENTINEL MASTERS to every server. Unless INFO corrects that, it takes a
+// server that answers for a Sentinel, and sends it no data commands.
+bool ProbesForSentinel(const Session& session) {
+  constexpr std::string_view kLibrary = "SE.Redis";  // Also a part of its default client name.
+  return !session.origin.sentinel && (session.library_name.starts_with(kLibrary) ||
+                                      session.name.find(kLibrary) != std::string::npos);
 }
 
 }  // namespace
@@ -138,16 +156,17 @@ bool RunsOnSentinelPort(const Command& command) {
          std::ranges::find(kNames, command.name) != std::end(kNames);
 }
 
-// Sentinel would name a master that is down. Null makes a client ask the next node instead.
+// Like Sentinel, a node that is cut off names the last master that it knows. Clients take null or
+// an error as final, and ask the next node only if the connection fails.
 void SentinelMasterAddress(SessionCall& call) {
   if (!RequireSentinel(call)) return;
   if (call.args[2] != call.node.settings().sentinel_master_name) return call.reply.NullArray();
-  ReplyAfterElection(call, [](const ReplicaSet& set, resp::Writer& reply) {
-    if (!set.master_is_up) return reply.NullArray();
+  const auto write = [](const ReplicaSet& set, resp::Writer& reply) {
     reply.Array(2);
     reply.Bulk(set.master()->host);
     reply.Bulk(std::to_string(set.master()->port));
-  });
+  };
+  ReplyAfterElection(call, write, &ReplicaSet::can_name_master);
 }
 
 void SentinelMaster(SessionCall& call) {
@@ -156,6 +175,10 @@ void SentinelMaster(SessionCall& call) {
 
 void SentinelMasters(SessionCall& call) {
   if (!RequireSentinel(call)) return;
+  if (ProbesForSentinel(call.session)) {
+    NoteRoleQuery(call);  // Without INFO, it has read the role from HELLO.
+    return call.reply.Error("ERR unknown command 'sentinel': this library needs the Sentinel port");
+  }
   ReplyAfterElection(call, [](const ReplicaSet& set, resp::Writer& reply) {
     if (set.master() == nullptr) return reply.Array(0);
     reply.Array(1);
@@ -200,7 +223,7 @@ void SentinelCheckQuorum(SessionCall& call) {
   if (!RequireMasterName(call)) return;
   const ReplicaSet set = ReplicaSetFor(call.node, {});
   const std::string usable = std::to_string(set.CountUp()) + " usable Sentinels. ";
-  if (set.CountUp() < set.quorum) {
+  if (!set.has_quorum()) {
     return call.reply.Error("NOQUORUM " + usable + "An election needs " +
                             std::to_string(set.quorum));
   }
