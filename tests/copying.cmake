@@ -4,7 +4,7 @@ foreach(script copying copying_blocked)
   loom_test(differential.${script} 180 ${python} tests/differential/${script}.py --binary ${server})
 endforeach()
 loom_test(differential.copying_scan 180 ${python} tests/differential/copying.py --binary ${server} --scan)
-foreach(area files live clusters migration)
+foreach(area files live clusters migration sentinel)
   loom_test(differential.copying_${area} 300 ${python} tests/differential/copying_${area}.py ${server})
 endforeach()
 loom_test(nightly.copying_migration 900

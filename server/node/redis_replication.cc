@@ -54,6 +54,11 @@ void RedisReplication::Promote(const Answer& answer) {
     server_.ContinueStream(*position);
   config_.SetMaster(std::nullopt);
   logging::Info("became a master; remove 'replicaof' from the configuration if it is there");
+  if (home_.channels().subscribers().CountHere(ChannelKind::kPlain, kSentinelHelloChannel) != 0) {
+    logging::Warn(
+        "a Redis Sentinel still watches this server. Unless it has sent this promotion, it will "
+        "undo it and erase all writes from now on: send SENTINEL REMOVE to every Sentinel");
+  }
 
   // A running transaction ends first.
   home_.loop().Defer([this, answer] {

@@ -17,6 +17,7 @@ from .master_link import Refused
 from .rdb_values import Malformed
 from .report import Changed, Failure, Report, warn
 from .scan import LIMITS, copy_by_scan
+from .sentinels import warn_if_watched
 from .source import Source
 from .target import Target
 
@@ -47,6 +48,7 @@ def open_keyspace(options: argparse.Namespace, target: Target) -> Keyspace:
 
 def copy_server(options: argparse.Namespace, target: Target, report: Report) -> None:
     url, keyspace = Url(options.old), open_keyspace(options, target)
+    warn_if_watched(url)
     if options.scan:
         warn(LIMITS)
     else:
