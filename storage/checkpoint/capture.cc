@@ -1,6 +1,7 @@
 #include "storage/checkpoint/capture.h"
 
 #include <cstring>
+#include <utility>
 
 #include "storage/checkpoint/capture_walk.h"
 
@@ -15,6 +16,15 @@ struct RowHeader {
   uint8_t kind;
   uint8_t database;
 };
+
+std::string JoinPieces(const std::vector<std::string>& pieces) {
+  size_t size = 0;
+  for (const std::string& piece : pieces) size += piece.size();
+  std::string joined;
+  joined.reserve(size);
+  for (const std::string& piece : pieces) joined += piece;
+  return joined;
+}
 
 }  // namespace
 
@@ -38,8 +48,15 @@ void CaptureSlice::EndRow() {
   std::memcpy(rows_.data() + row_at_, &header, sizeof(header));
 }
 
+void CaptureSlice::PutLarge(int database, uint64_t hash, std::string_view key, Pieces value) {
+  BeginRow(Kind::kPutLarge, database, hash, key);
+  for (const std::string& piece : value) large_bytes_ += piece.size();
+  large_.push_back(std::move(value));
+}
+
 Status CaptureSlice::WriteTo(CheckpointWriter& writer) const {
   const std::string_view rows = rows_;
+  auto large = large_.begin();
   for (size_t at = 0; at < rows.size();) {
     RowHeader header;
     std::memcpy(&header, rows.data() + at, sizeof(header));
@@ -53,6 +70,12 @@ Status CaptureSlice::WriteTo(CheckpointWriter& writer) const {
         status = writer.Put(
             {.hash = header.hash, .database = header.database, .key = key, .value = value});
         break;
+      case Kind::kPutLarge: {
+        const std::string joined = JoinPieces(*large++);
+        status = writer.Put(
+            {.hash = header.hash, .database = header.database, .key = key, .value = joined});
+        break;
+      }
       case Kind::kDelete:
         status = writer.Delete(header.database, header.hash, key);
         break;
@@ -65,7 +88,7 @@ Status CaptureSlice::WriteTo(CheckpointWriter& writer) const {
   return {};
 }
 
-size_t CaptureSlice::bytes() const { return rows_.size(); }
+size_t CaptureSlice::bytes() const { return rows_.size() + large_bytes_; }
 size_t CaptureSlice::rows() const { return count_; }
 
 std::unique_ptr<Capture> Capture::Begin(Keyspace& keyspace, bool everything) {

@@ -9,6 +9,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "storage/checkpoint/checkpoint_store.h"
 #include "storage/keyspace/keyspace.h"
@@ -24,15 +25,20 @@ class CaptureSlice {
 
  private:
   friend class CaptureWalk;
-  enum class Kind : uint8_t { kPut = 0, kDelete = 1, kDeleteDatabase = 2 };
+  enum class Kind : uint8_t { kPut = 0, kDelete = 1, kDeleteDatabase = 2, kPutLarge = 3 };
+  // A large value. The worker joins the pieces, so that the owner never copies all at once.
+  using Pieces = std::vector<std::string>;
 
   // Append the row's value to the returned string, then call EndRow.
   std::string& BeginRow(Kind kind, int database, uint64_t hash, std::string_view key);
   void EndRow();
+  void PutLarge(int database, uint64_t hash, std::string_view key, Pieces value);
 
   std::string rows_;   // See capture.cc for the encoding.
   size_t row_at_ = 0;  // The offset of the newest row.
   size_t count_ = 0;
+  std::vector<Pieces> large_;  // The values of the kPutLarge rows.
+  size_t large_bytes_ = 0;
 };
 
 class Capture {
@@ -45,7 +51,8 @@ class Capture {
   // Without a call to Succeed the checkpoint counts as not ingested, and its keys are dirty again.
   virtual ~Capture() = default;
 
-  // Captures about `bytes_max` more bytes. At the end the slice is empty and done() is true.
+  // Captures about `bytes_max` more bytes. A large value takes several calls, and its row is in the
+  // slice of the last.
   virtual CaptureSlice Next(size_t bytes_max) = 0;
   virtual bool done() const = 0;
   virtual uint64_t keys_at_begin() const = 0;

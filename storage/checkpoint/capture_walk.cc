@@ -3,10 +3,28 @@
 #include <algorithm>
 #include <cassert>
 #include <span>
+#include <utility>
 
 #include "storage/keyspace/value_codec.h"
 
 namespace storage {
+namespace {
+
+constexpr size_t kLargeItemBytes = 256 << 10;
+
+}  // namespace
+
+bool CaptureWalk::Unfinished::Continue(size_t bytes_max) {
+  constexpr size_t kPieceBytes = 1 << 20;
+  size_t bytes = 0;
+  do {
+    if (pieces.empty() || pieces.back().size() >= kPieceBytes) pieces.emplace_back();
+    const size_t before = pieces.back().size();
+    cursor = EncodeValuePart(*item, cursor, pieces.back());
+    bytes += pieces.back().size() - before;
+  } while (cursor != 0 && bytes < bytes_max);
+  return cursor == 0;
+}
 
 CaptureWalk::CaptureWalk(Keyspace& keyspace, bool everything)
     : keyspace_(keyspace),
@@ -79,11 +97,12 @@ void CaptureWalk::BeforeSwap(int database, int other) {
 void CaptureWalk::BeforeChange(int database_now, uint64_t hash, Item& item) {
   const int database = OriginalIndex(database_now);
   if (IsPassed(database, hash) || !IsWanted(database, item)) return;
-  std::string value;
-  EncodeValue(item, value);
+  Unfinished value = unfinished_.item == &item ? std::exchange(unfinished_, {}) : Unfinished{&item};
+  value.Continue(SIZE_MAX);
   item.set_flag(Item::kPersisted, true);
   const bool is_new =
-      preserved_.try_emplace({database, hash, std::string(item.key())}, std::move(value)).second;
+      preserved_.try_emplace({database, hash, std::string(item.key())}, std::move(value.pieces))
+          .second;
   assert(is_new);  // The item has the current epoch from now on.
 }
 
@@ -207,6 +226,7 @@ bool CaptureWalk::Advance(CaptureSlice& slice, uint64_t next_hash, size_t rows_b
       position_ = least.hash;
       return false;
     }
+    const bool may_pause = emitted != least.hash;
     emitted = least.hash;
     const bool from_table = wanted != nullptr && RowKey{wanted->hash, wanted->key} == least;
     const bool from_preserved =
@@ -214,12 +234,13 @@ bool CaptureWalk::Advance(CaptureSlice& slice, uint64_t next_hash, size_t rows_b
     const bool is_deleted = has_tombstone && RowKey{tombstone_->hash(), tombstone_->key()} == least;
     assert(!(from_table && from_preserved));  // A preserved item has the current epoch.
     if (from_table) {
-      EmitItem(slice, *wanted);
+      if (!EmitItem(slice, *wanted, may_pause ? rows_bytes_max : SIZE_MAX)) {
+        position_ = least.hash;
+        return false;
+      }
       ++next_wanted;
     } else if (from_preserved) {
-      slice.BeginRow(CaptureSlice::Kind::kPut, database_, least.hash, least.key) +=
-          preserved->second;
-      slice.EndRow();
+      EmitPreserved(slice, least, std::move(preserved->second));
     } else {
       slice.BeginRow(CaptureSlice::Kind::kDelete, database_, least.hash, least.key);
       slice.EndRow();
@@ -232,13 +253,30 @@ bool CaptureWalk::Advance(CaptureSlice& slice, uint64_t next_hash, size_t rows_b
   return true;
 }
 
-void CaptureWalk::EmitItem(CaptureSlice& slice, const Wanted& wanted) {
+// Returns false if the item is large, and `bytes_max` more bytes of it have not completed it.
+bool CaptureWalk::EmitItem(CaptureSlice& slice, const Wanted& wanted, size_t bytes_max) {
   Item* item = wanted.ref.item();
-  EncodeValue(*item, slice.BeginRow(CaptureSlice::Kind::kPut, database_, wanted.hash, wanted.key));
-  slice.EndRow();
+  if (item->memory_bytes() < kLargeItemBytes) {
+    EncodeValue(*item,
+                slice.BeginRow(CaptureSlice::Kind::kPut, database_, wanted.hash, wanted.key));
+    slice.EndRow();
+  } else {
+    assert(unfinished_.item == nullptr || unfinished_.item == item);  // The walk has waited here.
+    unfinished_.item = item;
+    if (!unfinished_.Continue(bytes_max)) return false;
+    slice.PutLarge(database_, wanted.hash, wanted.key, std::exchange(unfinished_, {}).pieces);
+  }
   item->epoch_ = 0;
   item->set_flag(Item::kPersisted, true);
   wanted.ref.Clean();
+  return true;
+}
+
+void CaptureWalk::EmitPreserved(CaptureSlice& slice, const RowKey& key,
+                                CaptureSlice::Pieces value) {
+  if (value.size() > 1) return slice.PutLarge(database_, key.hash, key.key, std::move(value));
+  slice.BeginRow(CaptureSlice::Kind::kPut, database_, key.hash, key.key) += value.front();
+  slice.EndRow();
 }
 
 void CaptureWalk::EnterDatabase(CaptureSlice& slice) {

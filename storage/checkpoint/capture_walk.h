@@ -55,6 +55,15 @@ class CaptureWalk : public Capture, public CaptureSink {
     std::string key;
     auto operator<=>(const PreservedKey&) const = default;
   };
+  // The large item at the walk's position, while it is encoded over several slices.
+  struct Unfinished {
+    const Item* item = nullptr;
+    uint64_t cursor = 0;
+    CaptureSlice::Pieces pieces = {};
+
+    // Encodes about `bytes_max` more bytes. Returns true once the value is complete.
+    bool Continue(size_t bytes_max);
+  };
 
   void BeginEpoch();
   bool IsPassed(int database, uint64_t hash) const;
@@ -66,7 +75,8 @@ class CaptureWalk : public Capture, public CaptureSink {
   static void Prefetch(const Table& table, const Table::SegmentRange& segment);
   void Collect(const Table& table, const Table::BucketRange& range);
   bool Advance(CaptureSlice& slice, uint64_t next_hash, size_t rows_bytes_max);
-  void EmitItem(CaptureSlice& slice, const Wanted& wanted);
+  bool EmitItem(CaptureSlice& slice, const Wanted& wanted, size_t bytes_max);
+  void EmitPreserved(CaptureSlice& slice, const RowKey& key, CaptureSlice::Pieces value);
   void EnterDatabase(CaptureSlice& slice);
   void LeaveDatabase();
 
@@ -90,9 +100,10 @@ class CaptureWalk : public Capture, public CaptureSink {
   bool entering_ = true;  // No row of `database_` is captured yet.
   bool done_ = false;
   bool succeeded_ = false;
-  std::optional<TombstoneReader> tombstone_;       // Reads the tombstones of `database_`.
-  std::vector<Wanted> wanted_;                     // Reused for each bucket.
-  std::map<PreservedKey, std::string> preserved_;  // Holds encoded values.
+  std::optional<TombstoneReader> tombstone_;                // Reads the tombstones of `database_`.
+  std::vector<Wanted> wanted_;                              // Reused for each bucket.
+  std::map<PreservedKey, CaptureSlice::Pieces> preserved_;  // Holds encoded values.
+  Unfinished unfinished_;
 
   // The tables of databases that were cleared before the walk had captured them.
   size_t cleared_bytes_ = 0;

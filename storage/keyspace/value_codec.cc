@@ -28,9 +28,7 @@ Result<ItemPtr> Adopt(std::string_view key, Type type, std::unique_ptr<Collectio
   return ItemPtr(ItemFactory::AdoptCollection(key, type, collection.release(), expire_at_ms));
 }
 
-}  // namespace
-
-void EncodeValue(const Item& item, std::string& out) {
+void EncodeKindAndExpiry(const Item& item, std::string& out) {
   const int64_t expire_at_ms = item.expire_at_ms();
   const auto type = static_cast<uint8_t>(item.type());
   if (expire_at_ms == kNoExpiry) {
@@ -39,21 +37,40 @@ void EncodeValue(const Item& item, std::string& out) {
     out.push_back(static_cast<char>(type | kHasExpiry));
     out.append(reinterpret_cast<const char*>(&expire_at_ms), sizeof(expire_at_ms));
   }
+}
+
+uint64_t EncodeStringPart(std::string_view bytes, uint64_t offset, std::string& out) {
+  constexpr size_t kPartBytes = 64 << 10;
+  out.append(bytes.substr(offset, kPartBytes));
+  return offset + kPartBytes < bytes.size() ? offset + kPartBytes : 0;
+}
+
+}  // namespace
+
+void EncodeValue(const Item& item, std::string& out) {
+  uint64_t cursor = 0;
+  do {
+    cursor = EncodeValuePart(item, cursor, out);
+  } while (cursor != 0);
+}
+
+uint64_t EncodeValuePart(const Item& item, uint64_t cursor, std::string& out) {
+  if (cursor == 0) EncodeKindAndExpiry(item, out);
   switch (item.type()) {
     case Type::kString:
-      out.append(item.string());
-      return;
+      break;
     case Type::kList:
-      return item.list().EncodeTo(out);
+      return item.list().EncodePart(cursor, out);
     case Type::kSet:
-      return item.set().EncodeTo(out);
+      return item.set().EncodePart(cursor, out);
     case Type::kSortedSet:
-      return item.sorted_set().EncodeTo(out);
+      return item.sorted_set().EncodePart(cursor, out);
     case Type::kHash:
-      return item.hash().EncodeTo(out);
+      return item.hash().EncodePart(cursor, out);
     case Type::kStream:
-      return item.stream().EncodeTo(out);
+      return item.stream().EncodePart(cursor, out);
   }
+  return EncodeStringPart(item.string(), cursor, out);
 }
 
 Result<ItemPtr> DecodeValue(std::string_view key, std::string_view value, uint64_t hash_seed) {

@@ -1,6 +1,7 @@
 // Encodes values for checkpoints. Decoding validates everything and returns kCorrupt on bad input.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -17,6 +18,8 @@ using ItemPtr = std::unique_ptr<Item, ItemDeleter>;
 
 // Appends the item's type, expiry and value; not its key.
 void EncodeValue(const Item& item, std::string& out);
+// EncodeValue in parts, with the contract of storage/types/encode_parts.h.
+uint64_t EncodeValuePart(const Item& item, uint64_t cursor, std::string& out);
 
 // Creates an item from the output of EncodeValue. The seed is for a collection's own hash table.
 Result<ItemPtr> DecodeValue(std::string_view key, std::string_view value, uint64_t hash_seed);

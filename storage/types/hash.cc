@@ -232,20 +232,22 @@ size_t Hash::memory_bytes() const {
 //   packed:    the bytes of a Packed
 //   table:     each field and value, as varint length and bytes
 //   deadlines: the deadlines, as varint length and bytes, then the body of a table
-void Hash::EncodeTo(std::string& out) const {
-  const bool has_deadlines = deadlines() != nullptr;
-  out.push_back(packed() ? kPackedKind : has_deadlines ? kDeadlinesKind : kTableKind);
-  AppendVarint(out, size());
-  if (has_deadlines) {
-    std::string encoded;
-    deadlines()->EncodeTo(encoded);
-    AppendString(out, encoded);
+uint64_t Hash::EncodePart(uint64_t cursor, std::string& out) const {
+  if (cursor == 0) {
+    const bool has_deadlines = deadlines() != nullptr;
+    out.push_back(packed() ? kPackedKind : has_deadlines ? kDeadlinesKind : kTableKind);
+    AppendVarint(out, size());
+    if (has_deadlines) {
+      std::string encoded;
+      deadlines()->EncodeTo(encoded);
+      AppendString(out, encoded);
+    }
   }
   if (packed()) {
     pairs().EncodeTo(out);
-    return;
+    return 0;
   }
-  ForEach([&out](std::string_view field, std::string_view value) {
+  return Scan(cursor, kElementsPerPart, [&out](std::string_view field, std::string_view value) {
     AppendString(out, field);
     AppendString(out, value);
   });

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "base/function_ref.h"
+#include "storage/types/encode_parts.h"
 #include "storage/types/member_table.h"
 #include "storage/types/packed_pairs.h"
 #include "storage/types/thresholds.h"
@@ -58,7 +59,8 @@ class Hash {
   const char* encoding() const { return packed() ? "listpack" : "hashtable"; }
 
   // Appends the complete state for a checkpoint. Decode returns null for malformed input.
-  void EncodeTo(std::string& out) const;
+  void EncodeTo(std::string& out) const { EncodeAllParts(*this, out); }
+  uint64_t EncodePart(uint64_t cursor, std::string& out) const;  // See encode_parts.h.
   static std::unique_ptr<Hash> Decode(std::string_view bytes, uint64_t seed = 0);
 
  private:

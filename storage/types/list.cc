@@ -264,12 +264,14 @@ size_t List::memory_bytes() const {
 }
 
 // blocks varint, then of each: elements varint | bytes varint | the bytes
-void List::EncodeTo(std::string& out) const {
-  AppendVarint(out, blocks_.size() - head_);
-  for (size_t i = head_; i < blocks_.size(); ++i) {
-    AppendVarint(out, blocks_[i].count());
-    AppendString(out, blocks_[i].raw());
-  }
+uint64_t List::EncodePart(uint64_t cursor, std::string& out) const {
+  const size_t count = blocks_.size() - head_;
+  if (cursor == 0) AppendVarint(out, count);
+  if (count == 0) return 0;
+  const Packed& block = blocks_[head_ + cursor];
+  AppendVarint(out, block.count());
+  AppendString(out, block.raw());
+  return (cursor + 1) % count;
 }
 
 std::unique_ptr<List> List::Decode(std::string_view bytes) {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/function_ref.h"
+#include "storage/types/encode_parts.h"
 #include "storage/types/packed.h"
 #include "storage/types/thresholds.h"
 
@@ -42,7 +43,8 @@ class List {
   const char* encoding() const { return "quicklist"; }         // Redis 7.0 has no other for lists.
 
   // Appends the complete state for a checkpoint. Decode returns null for malformed input.
-  void EncodeTo(std::string& out) const;
+  void EncodeTo(std::string& out) const { EncodeAllParts(*this, out); }
+  uint64_t EncodePart(uint64_t cursor, std::string& out) const;  // See encode_parts.h.
   static std::unique_ptr<List> Decode(std::string_view bytes);
 
  private:

@@ -193,19 +193,24 @@ size_t Set::memory_bytes() const {
 
 // kind u8 | members varint | integers: 8 bytes each, rising; packed: the bytes; table: length and
 // bytes each
-void Set::EncodeTo(std::string& out) const {
-  out.push_back(static_cast<char>(kind_));
-  AppendVarint(out, size());
+uint64_t Set::EncodePart(uint64_t cursor, std::string& out) const {
+  if (cursor == 0) {
+    out.push_back(static_cast<char>(kind_));
+    AppendVarint(out, size());
+  }
+  if (kind() == Kind::kTable) {
+    return Scan(cursor, kElementsPerPart,
+                [&out](std::string_view member) { AppendString(out, member); });
+  }
   if (kind() == Kind::kPacked) {
     out.append(packed_.raw());
-  } else if (kind() == Kind::kTable) {
-    ForEach([&out](std::string_view member) { AppendString(out, member); });
   } else {
     for (size_t i = 0; i < integers_.size(); ++i) {
       const int64_t value = integers_.At(i);
       out.append(reinterpret_cast<const char*>(&value), sizeof(value));
     }
   }
+  return 0;
 }
 
 std::unique_ptr<Set> Set::Decode(std::string_view bytes, uint64_t seed) {

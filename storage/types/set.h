@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "base/function_ref.h"
+#include "storage/types/encode_parts.h"
 #include "storage/types/intset.h"
 #include "storage/types/member_table.h"
 #include "storage/types/packed.h"
@@ -40,7 +41,8 @@ class Set {
   const char* encoding() const { return kind() == Kind::kIntegers ? "intset" : "hashtable"; }
 
   // Appends the complete state for a checkpoint. Decode returns null for malformed input.
-  void EncodeTo(std::string& out) const;
+  void EncodeTo(std::string& out) const { EncodeAllParts(*this, out); }
+  uint64_t EncodePart(uint64_t cursor, std::string& out) const;  // See encode_parts.h.
   static std::unique_ptr<Set> Decode(std::string_view bytes, uint64_t seed = 0);
 
  private:

@@ -257,18 +257,22 @@ size_t SortedSet::memory_bytes() const {
 
 // kind u8 | members varint | packed: the bytes; full, in order: score f64 | length varint | bytes
 // of each
-void SortedSet::EncodeTo(std::string& out) const {
-  out.push_back(packed() ? kPackedScores : kFullScores);
-  AppendVarint(out, size());
+uint64_t SortedSet::EncodePart(uint64_t cursor, std::string& out) const {
+  if (cursor == 0) {
+    out.push_back(packed() ? kPackedScores : kFullScores);
+    AppendVarint(out, size());
+  }
   if (packed()) {
     out.append(packed_.raw());
-    return;
+    return 0;
   }
-  full_->tree.ForRange(0, size(), false, [&out](const ScoreTree::Entry& entry) {
+  const size_t count = std::min<size_t>(kElementsPerPart, size() - cursor);
+  full_->tree.ForRange(cursor, count, false, [&out](const ScoreTree::Entry& entry) {
     out.append(reinterpret_cast<const char*>(&entry.score), kScoreSize);
     AppendString(out, entry.member());
     return true;
   });
+  return cursor + count < size() ? cursor + count : 0;
 }
 
 std::unique_ptr<SortedSet> SortedSet::Decode(std::string_view bytes, uint64_t seed) {

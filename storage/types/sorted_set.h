@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "base/function_ref.h"
+#include "storage/types/encode_parts.h"
 #include "storage/types/member_table.h"
 #include "storage/types/packed.h"
 #include "storage/types/score_tree.h"
@@ -52,7 +53,8 @@ class SortedSet {
   const char* encoding() const { return packed() ? "listpack" : "skiplist"; }  // As Redis names it.
 
   // Appends the complete state for a checkpoint. Decode returns null for malformed input.
-  void EncodeTo(std::string& out) const;
+  void EncodeTo(std::string& out) const { EncodeAllParts(*this, out); }
+  uint64_t EncodePart(uint64_t cursor, std::string& out) const;  // See encode_parts.h.
   static std::unique_ptr<SortedSet> Decode(std::string_view bytes, uint64_t seed = 0);
 
  private:

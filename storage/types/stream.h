@@ -13,6 +13,7 @@
 
 #include "base/function_ref.h"
 #include "storage/types/counted_memory.h"
+#include "storage/types/encode_parts.h"
 #include "storage/types/stream_block.h"
 #include "storage/types/stream_group.h"
 #include "storage/types/stream_id.h"
@@ -69,7 +70,8 @@ class Stream {
   std::vector<StreamId> BlockIds() const;
 
   // Appends the complete state for a checkpoint. Decode returns null for malformed input.
-  void EncodeTo(std::string& out) const;
+  void EncodeTo(std::string& out) const { EncodeAllParts(*this, out); }
+  uint64_t EncodePart(uint64_t cursor, std::string& out) const;  // See encode_parts.h.
   static std::unique_ptr<Stream> Decode(std::string_view bytes);
   bool DecodeFrom(std::string_view bytes);  // Decodes into this stream, which must be new.
 

@@ -76,16 +76,23 @@ bool DecodeGroup(std::string_view& bytes, StreamGroup& group) {
 
 }  // namespace
 
-void Stream::EncodeTo(std::string& out) const {
-  AppendFixed(out, last_id_.ms, last_id_.seq, max_deleted_id_.ms, max_deleted_id_.seq,
-              entries_added_);
-  AppendVarint(out, blocks_.size() - head_);
-  for (size_t at = head_; at < blocks_.size(); ++at) blocks_[at].EncodeTo(out);
+uint64_t Stream::EncodePart(uint64_t cursor, std::string& out) const {
+  const size_t count = blocks_.size() - head_;
+  if (cursor == 0) {
+    AppendFixed(out, last_id_.ms, last_id_.seq, max_deleted_id_.ms, max_deleted_id_.seq,
+                entries_added_);
+    AppendVarint(out, count);
+  }
+  if (cursor < count) {
+    blocks_[head_ + cursor].EncodeTo(out);
+    return cursor + 1;
+  }
   AppendVarint(out, groups_.size());
   for (const auto& [name, group] : groups_) {
     AppendString(out, name);
     EncodeGroup(group, out);
   }
+  return 0;
 }
 
 std::unique_ptr<Stream> Stream::Decode(std::string_view bytes) {

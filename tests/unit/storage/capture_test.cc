@@ -10,6 +10,7 @@
 #include "storage/keyspace/change_count.h"
 #include "storage/keyspace/value_codec.h"
 #include "storage/types/collections.h"
+#include "storage/types/stream.h"
 #include "tests/unit/storage/random_seed.h"
 
 namespace storage {
@@ -132,6 +133,59 @@ void ChangeSomething(Keyspace& keyspace, std::mt19937_64& random, uint64_t keys)
       item->hash().Delete(field);
     }
     database.EndChange(item, key);
+  }
+}
+
+void PutLargeValue(Database& database, const HashedKey& key, Type type) {
+  if (type == Type::kString) {
+    database.PutString(key, std::string(2 << 20, 'v'));
+    return;
+  }
+  Item* item = database.Create(key, type);
+  database.BeginChange(item, key);
+  for (uint64_t i = 1; i <= 20'000; ++i) {
+    const std::string text = std::to_string(i) + std::string(60, 'm');
+    const std::string_view pair[] = {"field", text};
+    if (type == Type::kList) item->list().PushBack(text);
+    if (type == Type::kSet) item->set().Add(text);
+    if (type == Type::kSortedSet) item->sorted_set().Set(text, static_cast<double>(i % 100));
+    if (type == Type::kHash) item->hash().Set(text, "value");
+    if (type == Type::kStream) item->stream().Append({i, 0}, pair);
+  }
+  database.EndChange(item, key);
+}
+
+TEST_CASE("capture: a large value takes many slices, and survives a change between two") {
+  enum class Meanwhile { kNothing, kExpire, kRename, kDelete, kClear };
+  for (const Type type :
+       {Type::kString, Type::kList, Type::kSet, Type::kSortedSet, Type::kHash, Type::kStream}) {
+    for (const Meanwhile meanwhile : {Meanwhile::kNothing, Meanwhile::kExpire, Meanwhile::kRename,
+                                      Meanwhile::kDelete, Meanwhile::kClear}) {
+      CAPTURE(static_cast<int>(type));
+      CAPTURE(static_cast<int>(meanwhile));
+      Keyspace keyspace(1);
+      Database& database = keyspace.database(0);
+      const HashedKey key = keyspace.Hash("large");
+      PutLargeValue(database, key, type);
+      for (int i = 0; i < 10; ++i) database.PutString(keyspace.Hash(std::to_string(i)), "small");
+      const Rows expected = Dump(keyspace);
+
+      Rows stored;
+      ShadowWriter writer(stored);
+      const std::unique_ptr<Capture> capture = Capture::Begin(keyspace, /*everything=*/false);
+      const RowId row{0, key.hash, "large"};
+      for (int i = 0; i < 10; ++i) REQUIRE(capture->Next(16 << 10).WriteTo(writer));
+      REQUIRE_FALSE(stored.contains(row));
+
+      if (meanwhile == Meanwhile::kExpire) database.SetExpiry(database.Find(key), key, 5);
+      if (meanwhile == Meanwhile::kRename) database.Rename(key, keyspace.Hash("other"));
+      if (meanwhile == Meanwhile::kDelete) database.Delete(key);
+      if (meanwhile == Meanwhile::kClear) keyspace.Clear(0);
+      keyspace.TakeGarbage();
+      while (!capture->done()) REQUIRE(capture->Next(16 << 10).WriteTo(writer));
+      REQUIRE((stored == expected));
+      CHECK(DecodeValue("large", stored[row], /*hash_seed=*/1));
+    }
   }
 }
 
