@@ -6,83 +6,78 @@
 #include "server/cluster/peer_frame.h"
 
 namespace server {
-namespace {
-
-constexpr size_t kSentPrefixBytesMax = 1 << 20;  // More sent bytes than this are freed soon.
-
-}  // namespace
 
 std::string& SendQueue::BeginBulk(const raft::FrameHeader& header) {
   header_ = header;
-  frame_begin_ = raft::BeginFrame(header, bulk_);
-  return bulk_;
+  frame_begin_ = raft::BeginFrame(header, open_);
+  return open_;
 }
 
 void SendQueue::EndBulk() {
-  if (bulk_.size() - frame_begin_ > 2 * kChunkBytes) return CutIntoParts();
-  raft::EndFrame(frame_begin_, bulk_);
-  bulk_ends_.push_back(bulk_.size());
-}
-
-// The frame's payload is replaced by its parts. Rare: most frames fit.
-void SendQueue::CutIntoParts() {
-  const size_t payload_begin = frame_begin_ + raft::kFramePrefixBytes + raft::kFrameHeaderBytes;
-  const std::string payload = bulk_.substr(payload_begin);
-  bulk_.resize(frame_begin_);
-  raft::FrameHeader header = header_;
-  header.kind = static_cast<uint8_t>(PeerFrame::kPart);
-  for (size_t at = 0; at < payload.size(); at += kChunkBytes) {
-    const size_t size = std::min(kChunkBytes, payload.size() - at);
-    const size_t begin = raft::BeginFrame(header, bulk_);
-    bulk_.push_back(static_cast<char>(header_.kind));
-    bulk_.push_back(at + size == payload.size() ? 1 : 0);
-    bulk_.append(payload, at, size);
-    raft::EndFrame(begin, bulk_);
-    bulk_ends_.push_back(bulk_.size());
+  const size_t size = open_.size() - frame_begin_;
+  const bool splits = frame_begin_ != 0 && open_.size() > kChunkBytes;
+  if (splits) runs_.push_back({open_.substr(0, frame_begin_)});
+  if (size <= 2 * kChunkBytes) {
+    raft::EndFrame(frame_begin_, open_);
+    if (splits) open_.erase(0, frame_begin_);
+    bulk_bytes_ += size;
+    return;
   }
+  runs_.push_back({.bytes = std::exchange(open_, {}),
+                   .large = header_,
+                   .begin = frame_begin_ + raft::kFramePrefixBytes + raft::kFrameHeaderBytes});
+  bulk_bytes_ += runs_.back().size();
+  excess_bytes_ += runs_.back().excess();
 }
 
 bool SendQueue::Take(std::string& out) {
   out.clear();
   std::swap(out, urgent_);
-  if (bulk_ends_.empty()) return !out.empty();
-
-  size_t end = bulk_ends_.front();
-  bulk_ends_.pop_front();
-  while (!bulk_ends_.empty() && bulk_ends_.front() - bulk_begin_ <= kChunkBytes) {
-    end = bulk_ends_.front();
-    bulk_ends_.pop_front();
+  if (runs_.empty()) {
+    out += open_;
+    open_.clear();
+    bulk_bytes_ = 0;
+    return !out.empty();
   }
-  out.append(bulk_, bulk_begin_, end - bulk_begin_);
-  bulk_begin_ = end;
-  DropSent();
+  Run& run = runs_.front();
+  bulk_bytes_ -= run.size();
+  if (run.large) {
+    excess_bytes_ -= run.excess();
+    TakePart(run, out);
+    excess_bytes_ += run.excess();
+    bulk_bytes_ += run.size();
+    if (run.size() != 0) return true;
+  } else {
+    out += run.bytes;
+  }
+  runs_.pop_front();
   return true;
 }
 
-// During a long catch-up the queue may never empty, so the unsent bytes are moved to the front when
-// they are fewer than the sent ones. That moves each byte once on average.
-void SendQueue::DropSent() {
-  if (bulk_ends_.empty()) {
-    bulk_.clear();
-    bulk_begin_ = 0;
-  } else if (bulk_begin_ > kSentPrefixBytesMax && bulk_begin_ > bulk_.size() / 2) {
-    bulk_.erase(0, bulk_begin_);
-    for (size_t& end : bulk_ends_) end -= bulk_begin_;
-    bulk_begin_ = 0;
-  } else {
-    return;
-  }
-  // One large entry must not keep its memory for ever.
-  if (bulk_.capacity() > kSentPrefixBytesMax && bulk_.size() < bulk_.capacity() / 4) {
-    bulk_.shrink_to_fit();
-  }
+void SendQueue::TakePart(Run& run, std::string& out) {
+  const size_t size = std::min(kChunkBytes, run.size());
+  raft::FrameHeader header = *run.large;
+  header.kind = static_cast<uint8_t>(PeerFrame::kPart);
+  const size_t begin = raft::BeginFrame(header, out);
+  out.push_back(static_cast<char>(run.large->kind));
+  out.push_back(size == run.size() ? 1 : 0);
+  out.append(run.bytes, run.begin, size);
+  raft::EndFrame(begin, out);
+  run.begin += size;
 }
 
 void SendQueue::Clear() {
   urgent_.clear();
-  bulk_ = {};
-  bulk_begin_ = 0;
-  bulk_ends_.clear();
+  runs_.clear();
+  open_.clear();
+  bulk_bytes_ = 0;
+  excess_bytes_ = 0;
+}
+
+size_t SendQueue::memory() const {
+  size_t bytes = urgent_.capacity() + open_.capacity();
+  for (const Run& run : runs_) bytes += run.bytes.capacity();
+  return bytes;
 }
 
 std::optional<raft::FrameReader::Frame> PartJoiner::Add(const raft::FrameReader::Frame& part) {

@@ -20,6 +20,7 @@ namespace server {
 class SendQueue {
  public:
   static constexpr size_t kChunkBytes = 64 << 10;
+  static constexpr size_t kHugeBytes = 8 << 20;
 
   // Whole frames are appended here.
   std::string& urgent() { return urgent_; }
@@ -32,20 +33,34 @@ class SendQueue {
   // about kChunkBytes. Returns false if the queue is empty.
   bool Take(std::string& out);
 
-  size_t bytes() const { return urgent_.size() + bulk_.size() - bulk_begin_; }
+  size_t bytes() const { return urgent_.size() + bulk_bytes_; }
+  size_t urgent_bytes() const { return urgent_.size(); }
+  // Like bytes(), but a frame counts as at most kHugeBytes. One huge value thus fills no queue.
+  size_t capped_bytes() const { return bytes() - excess_bytes_; }
+  bool has_huge() const { return excess_bytes_ != 0; }
   // The allocated bytes. They stay proportional to bytes() even if the queue never empties.
-  size_t memory() const { return urgent_.capacity() + bulk_.capacity(); }
+  size_t memory() const;
   void Clear();
 
  private:
-  void CutIntoParts();
-  void DropSent();
+  // Some whole frames, or one large frame that is cut into parts as it is sent.
+  struct Run {
+    std::string bytes;
+    std::optional<raft::FrameHeader> large = {};
+    size_t begin = 0;  // The unsent payload of a large frame starts here.
+
+    size_t size() const { return bytes.size() - begin; }
+    size_t excess() const { return size() > kHugeBytes ? size() - kHugeBytes : 0; }
+  };
+
+  static void TakePart(Run& run, std::string& out);
 
   std::string urgent_;
-  std::string bulk_;
-  size_t bulk_begin_ = 0;         // Earlier bytes have been sent.
-  std::deque<size_t> bulk_ends_;  // The end offset of each frame in bulk_.
-  raft::FrameHeader header_;      // Belongs to the frame being appended.
+  std::deque<Run> runs_;  // These precede open_.
+  std::string open_;      // The newest whole frames. A member, so that its memory is reused.
+  size_t bulk_bytes_ = 0;
+  size_t excess_bytes_ = 0;
+  raft::FrameHeader header_;  // Belongs to the frame being appended.
   size_t frame_begin_ = 0;
 };
 
@@ -58,6 +73,8 @@ class PartJoiner {
   // Returns the frame that this part completes, or nullopt. The frame is valid until the next call.
   // A malformed part sets bad().
   std::optional<raft::FrameReader::Frame> Add(const raft::FrameReader::Frame& part);
+  // Frees the frame that Add has returned.
+  void Release() { std::string().swap(joined_); }
   bool bad() const { return bad_; }
 
  private:

@@ -87,6 +87,22 @@ TEST_CASE("send queue: a heartbeat waits for one piece of a large entry, not for
   CHECK(receiver.partitions == std::vector<uint32_t>{0, 7, 8});
 }
 
+TEST_CASE("send queue: a huge frame counts as 8 MiB, and keeps its place among small ones") {
+  SendQueue queue;
+  PutBulk(queue, 1, "before");
+  PutBulk(queue, 2, std::string(3 * SendQueue::kHugeBytes, 'x'));
+  PutBulk(queue, 3, "after");
+  CHECK(queue.has_huge());
+  CHECK(queue.bytes() > 3 * SendQueue::kHugeBytes);
+  CHECK(queue.capped_bytes() < SendQueue::kHugeBytes + 100);
+  Receiver receiver;
+  for (std::string out; queue.Take(out);) receiver.Feed(out);
+  CHECK(receiver.partitions == std::vector<uint32_t>{1, 2, 3});
+  CHECK_FALSE(queue.has_huge());
+  CHECK(queue.capped_bytes() == 0);
+  CHECK(queue.memory() < 1 << 20);
+}
+
 TEST_CASE("send queue: a queue that never runs empty frees the sent bytes") {
   SendQueue queue;
   const std::string payload(60'000, 'x');
