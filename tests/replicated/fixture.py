@@ -33,13 +33,8 @@ class ThreeNodes(unittest.TestCase):
             client.call(*command)
 
     def eventually(self, read: Callable[[], Any], expected: object) -> None:
-        def holds() -> bool:
-            try:
-                return bool(read() == expected)
-            except ConnectionError:  # The last attempt below reports it.
-                return False
         try:
-            server.wait_until(holds, WAIT_SECONDS, "")
+            server.wait_until(lambda: read() == expected, WAIT_SECONDS, "")
         except TimeoutError:
             self.assertEqual(read(), expected)
 

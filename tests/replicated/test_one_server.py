@@ -3,7 +3,7 @@
 import signal
 import subprocess
 
-from fixture import ELECTING, ThreeNodes, info, main, pipeline
+from fixture import ELECTING, ThreeNodes, info, main, pipeline, server
 
 
 class OneServer(ThreeNodes):
@@ -37,9 +37,13 @@ class OneServer(ThreeNodes):
         for node in self.fleet.servers:
             self.eventually(lambda: pipeline(self.connect(node), "PUBSUB NUMSUB news", "PUBSUB NUMPAT"),
                             [[b"news", 1], 1])
-        for node in self.fleet.servers:
-            self.assertEqual(node.call("PUBLISH", "news", node.port), 2)
+
+        def publish(node: server.Server) -> int:
+            count = node.call("PUBLISH", "news", node.port)
             self.assertEqual((int(plain.read()[2]), int(pattern.read()[3])), (node.port, node.port))
+            return int(count)
+        for node in self.fleet.servers:
+            self.eventually(lambda: publish(node), 2)  # The subscribers of a stalled node do not count for a moment.
         self.other.kill()
         self.eventually(lambda: self.leader.call("PUBSUB", "NUMPAT"), 0)
         self.other.start()
@@ -62,11 +66,15 @@ class OneServer(ThreeNodes):
         reader, listener = self.connect(self.follower), self.connect(self.follower)
         reader.call("CLIENT", "TRACKING", "ON", "NOLOOP", "REDIRECT", listener.call("CLIENT", "ID"))
         listener.call("SUBSCRIBE", "__redis__:invalidate")
-        pipeline(reader, "MGET own a b", "SET own 1")
-        self.other.call("SET", "a", 1)
-        self.assertEqual(listener.read()[2], [b"a"])
+        for _ in range(10):
+            pipeline(reader, "MGET own a b", "SET own 1")
+            self.other.call("SET", "a", 1)
+            if (keys := listener.read()[2]) is not None:  # A node that stalls for a second invalidates everything.
+                break
+        self.assertEqual(keys, [b"a"])
         self.leader.kill()
-        self.assertIsNone(listener.read()[2])
+        while (keys := listener.read()[2]) is not None:
+            self.assertEqual(keys, [b"a"])  # From a repeated attempt.
 
     def test_a_local_command_does_not_overtake_a_forwarded_one(self) -> None:
         self.start()

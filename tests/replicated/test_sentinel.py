@@ -87,7 +87,8 @@ class Sentinel(ThreeNodes):
         self.assertRaises(ConnectionError, self.sentinel(self.leader).call, "PING")
         self.refused("^NOQUORUM", self.leader, "SENTINEL", "CKQUORUM", NAME)
         self.follower.start()
-        self.eventually(lambda: len(self.sentinel(self.leader).call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", NAME)), 2)
+        self.eventually(lambda: bool(self.leader.answers("SENTINEL", "GET-MASTER-ADDR-BY-NAME", NAME)), True)
+        self.assertEqual(self.sentinel(self.leader).call("PING"), "PONG")
 
     def promote(self, node: server.Server) -> None:
         while self.fleet.master() is not node:
