@@ -36,7 +36,7 @@ class UnderSentinel(Copying):
         self.spare = self.redis(f"--replicaof 127.0.0.1 {self.old.port} --replica-priority 50")
         fill(self.old)
         self.sentinels = [self.sentinel() for _ in range(sentinels)]
-        wait(lambda: watchers(self.spare) == sentinels and info(self.spare)["master_link_status"] == "up", "the replica")
+        wait(lambda: watchers(self.spare) == sentinels and info(self.spare)["master_link_status"] == "up", "a replica")
 
     def sentinel(self) -> Server:
         settings = self.folder() / "sentinel.conf"

@@ -13,7 +13,7 @@ class OneServer(ThreeNodes):
         for node in self.fleet.servers:
             shown = info(node)
             self.assertEqual((shown["redis_mode"], shown["cluster_enabled"]), ("standalone", "0"))
-            self.eventually(lambda: info(node).get("db3"), "keys=1,expires=0,avg_ttl=0")  # WAIT counts stored entries.
+            self.assertEqual(shown["db3"], "keys=1,expires=0,avg_ttl=0")
             self.assertEqual(shown["master_replid"], info(self.leader)["master_replid"])
             for probe in ("INFO", "NODES", "SLOTS", "SHARDS"):
                 self.refused("cluster support disabled", node, "CLUSTER", probe)

@@ -12,8 +12,8 @@ COPY_SCRIPT = "return redis.call('copy', KEYS[1], ARGV[1], 'replace')"
 
 class TwoPartitions(replicated.LoomCache):
     def __init__(self) -> None:
-        super().__init__(sys.argv[1], [*STEADY, *"--cluster-standalone no --sentinel-port 0 --cluster-enabled yes"
-                                                " --partitions 2 --cluster-forward yes".split()])
+        mode = "--cluster-standalone no --sentinel-port 0 --cluster-enabled yes --partitions 2 --cluster-forward yes"
+        super().__init__(sys.argv[1], [*STEADY, *mode.split()])
 
     def wait_complete(self) -> None:
         self.wait_healed()
