@@ -307,13 +307,15 @@ void Config::SettleCluster() {
 
 // Emits one warning per reason, which lists all affected settings.
 void Config::WarnOfIgnored(const std::vector<const Setting*>& settings) {
+  constexpr std::string_view kNoCluster = "this is a single server, see cluster-enabled";
   std::map<std::string_view, std::string> names_by_reason;
   for (const Setting* setting : settings) {
     const auto* const ignored = std::get_if<IgnoredKind>(&setting->kind);
-    if (ignored == nullptr || warned_of_.contains(setting)) continue;
+    const bool lacks_cluster = !settings_.cluster_enabled && IsClusterSetting(*setting);
+    if ((ignored == nullptr && !lacks_cluster) || warned_of_.contains(setting)) continue;
     if (IsDefault(*setting, settings_)) continue;  // A file may repeat defaults.
     warned_of_.insert(setting);
-    std::string& names = names_by_reason[ignored->why];
+    std::string& names = names_by_reason[ignored != nullptr ? ignored->why : kNoCluster];
     names.append(names.empty() ? "'" : ", '").append(setting->name).append("'");
   }
   for (const auto& [why, names] : names_by_reason) {

@@ -38,6 +38,17 @@ std::span<const Setting> AllSettings() {
   return kAll;
 }
 
+bool IsClusterSetting(const Setting& setting) {
+  const auto has_it = [&setting](const std::vector<Setting>& rows) {
+    return std::ranges::find(rows, setting.name, &Setting::name) != rows.end();
+  };
+  // Replication with Redis uses these two.
+  if (setting.name == "min-replicas-to-write" || setting.name == "discovery-dns-servers")
+    return false;
+  return has_it(setting_rows::ClusterRows()) || has_it(setting_rows::DiscoveryRows()) ||
+         has_it(setting_rows::FailoverRows());
+}
+
 bool IsSharedSetting(std::string_view name) {
   const Setting* setting = FindSetting(name);
   if (setting == nullptr) return false;

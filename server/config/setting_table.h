@@ -116,6 +116,9 @@ std::string FormatLine(const Setting& setting, const Settings& settings);
 inline constexpr std::string_view kNotMemory = "argument must be a memory value";
 std::optional<int64_t> ParseMemory(std::string_view text);
 
+// Whether a single server never reads the setting.
+bool IsClusterSetting(const Setting& setting);
+
 // Whether CONFIG SET reaches all nodes with cluster-standalone. These settings decide how commands
 // run, which happens on the leader whichever node the client has reached.
 bool IsSharedSetting(std::string_view name);

@@ -102,6 +102,15 @@ TEST_CASE("foreign files: the stock file of every version starts the server") {
   CHECK(FromText(text).settings().bind == std::vector<std::string>{"127.0.0.1", "-::1"});
 }
 
+TEST_CASE("foreign files: a single server names the settings that only a cluster reads") {
+  const std::string settings =
+      "replication-factor 5\ncluster-forward yes\nmin-replicas-to-write 1\n";
+  CHECK(AllWarnings(FromText(settings)) ==
+        "'replication-factor', 'cluster-forward' have no effect: this is a single server, see "
+        "cluster-enabled\n");
+  CHECK(AllWarnings(FromText(settings + "cluster-enabled yes\nseeds a:1,b:1,c:1\n")).empty());
+}
+
 TEST_CASE("foreign files: a setting without effect is named once, with the reason") {
   Config config = FromText(
       "shutdown-timeout 5\nshutdown-timeout 6\nslave-ignore-maxmemory no\nrepl-diskless-sync "
