@@ -17,8 +17,9 @@ bool ChangesWholeDatabases(std::string_view name) {
          base::EqualsIgnoreCase(name, "swapdb");
 }
 
+// These are never logged as received, so they are in lower case. Only 0.1.0 logs HSETEX.
 bool ChangesFieldDeadlines(std::string_view name) {
-  return name == "hpexpireat" || name == "hpersist" || name == "hsetex";  // Never logged as is.
+  return name == "hpexpireat" || name == "hpersist" || name == "hsetex";
 }
 
 // Encodes the effect again, because clients may end an argument with any two bytes.

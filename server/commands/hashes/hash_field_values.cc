@@ -101,23 +101,6 @@ bool ConditionHolds(const SetRequest& request, const storage::Hash* hash) {
   return true;
 }
 
-// Logs the command with an absolute deadline and without conditions. It logs HSET if no deadline is
-// involved, because Redis 7.0 knows only that.
-void LogSet(Call& call, const SetRequest& request, const storage::Hash& hash) {
-  const Decimal deadline(request.deadline_ms.value_or(0));
-  const Decimal count(static_cast<int64_t>(request.pairs.size() / 2));
-  std::vector<std::string_view> effect;
-  if (request.deadline_ms) {
-    effect = {"hsetex", call.args[1], "pxat", deadline.view(), "fields", count.view()};
-  } else if (request.keep && hash.deadlines() != nullptr) {
-    effect = {"hsetex", call.args[1], "keepttl", "fields", count.view()};
-  } else {
-    effect = {"hset", call.args[1]};
-  }
-  effect.insert(effect.end(), request.pairs.begin(), request.pairs.end());
-  call.LogEffect(effect);
-}
-
 }  // namespace
 
 void HGetDel(Call& call) {
@@ -155,6 +138,9 @@ void HSetEx(Call& call) {
   const auto found = call.FindHash(key);
   if (!found.ok) return;
   if (!ConditionHolds(*request, found.value)) return call.reply.Integer(0);
+  const bool has_deadlines = request->deadline_ms || request->keep;
+  if (has_deadlines && !FieldValuesFitLog(call, key.key, request->pairs))
+    return call.reply.Error(kTooMuchAtOnce);
 
   call.reply.Integer(1);
   // Fields whose deadline has already passed are never stored.
@@ -179,7 +165,7 @@ void HSetEx(Call& call) {
       if (request->deadline_ms) hash.SetDeadline(field, *request->deadline_ms);
     }
   }
-  LogSet(call, *request, item->hash());
+  LogFieldValues(call, key.key, item->hash(), request->pairs);
   call.Notify(KeyEvent::kHash, "hset", key.key);
   if (request->deadline_ms) call.Notify(KeyEvent::kHash, "hexpire", key.key);
 }

@@ -2,6 +2,7 @@
 #include "server/commands/hashes/hash_fields.h"
 
 #include <algorithm>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -126,6 +127,31 @@ void ClearDeadlines(Call& call, storage::Item* item, const storage::HashedKey& k
   }
   LogPersisted(call, key.key, cleared);
   call.Notify(KeyEvent::kHash, "hpersist", key.key);
+}
+
+void LogFieldValues(Call& call, std::string_view key, const storage::Hash& hash,
+                    std::span<const std::string_view> pairs) {
+  std::vector<std::string_view> effect = {"hset", key};
+  effect.insert(effect.end(), pairs.begin(), pairs.end());
+  call.LogEffect(effect);
+  if (hash.deadlines() == nullptr) return;
+  std::map<int64_t, std::vector<std::string_view>> by_deadline;
+  for (size_t i = 0; i < pairs.size(); i += 2) {
+    call.Progress();
+    if (const auto at_ms = hash.Deadline(pairs[i])) by_deadline[*at_ms].push_back(pairs[i]);
+  }
+  for (const auto& [at_ms, fields] : by_deadline)
+    LogWithFields(call, {"hpexpireat", key, Decimal(at_ms).view()}, fields);
+}
+
+bool FieldValuesFitLog(const Call& call, std::string_view key,
+                       std::span<const std::string_view> pairs) {
+  constexpr size_t kOtherWordsOfDeadlineBytes = 96;
+  const size_t command_bytes = LoggedBytes(key) + kOtherWordsOfDeadlineBytes;
+  size_t bytes = command_bytes;
+  for (size_t i = 0; i < pairs.size(); i += 2)
+    bytes += 2 * LoggedBytes(pairs[i]) + LoggedBytes(pairs[i + 1]) + command_bytes;
+  return bytes <= call.LogBytesLeft();
 }
 
 }  // namespace server::commands

@@ -54,6 +54,13 @@ void DeleteFields(Call& call, storage::Item* item, const storage::HashedKey& key
 // Ignores fields without a deadline.
 void ClearDeadlines(Call& call, storage::Item* item, const storage::HashedKey& key,
                     std::span<const std::string_view> fields);
+// Logs stored fields as HSET, followed by HPEXPIREAT for those that have a deadline in `hash`. A
+// Redis replica that knows no deadlines still gets the values. `pairs` is field, value, field ...
+void LogFieldValues(Call& call, std::string_view key, const storage::Hash& hash,
+                    std::span<const std::string_view> pairs);
+// Whether LogFieldValues fits into the log, even if each field has its own deadline.
+bool FieldValuesFitLog(const Call& call, std::string_view key,
+                       std::span<const std::string_view> pairs);
 
 // clang-format off
 inline constexpr Command kHashFieldCommands[] = {

@@ -5,6 +5,7 @@
 #include "server/call/call.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
+#include "server/commands/hashes/hash_fields.h"
 #include "server/commands/hashes/hashes.h"
 
 namespace server::commands {
@@ -57,13 +58,10 @@ void HIncrByFloat(Call& call) {
   if (std::isnan(sum) || std::isinf(sum)) return call.reply.Error(kNanOrInfinity);
 
   const std::string text = FormatLongDouble(sum);
-  const bool expires = found.value != nullptr && found.value->Deadline(call.args[2]);
+  const std::string_view pair[] = {call.args[2], text};
+  if (!FieldValuesFitLog(call, key.key, pair)) return call.reply.Error(kTooMuchAtOnce);
   SetField(call, key, found.item, text);
-  if (expires) {
-    call.LogEffect({"hsetex", key.key, "keepttl", "fields", "1", call.args[2], text});
-  } else {
-    call.LogEffect({"hset", key.key, call.args[2], text});
-  }
+  LogFieldValues(call, key.key, call.db().Find(key)->hash(), pair);
   call.Notify(KeyEvent::kHash, "hincrbyfloat", key.key);
   call.reply.Bulk(text);
 }

@@ -85,6 +85,9 @@ class Replica {
       const std::string reply =
           Run(effect.words, 2, effect.database, /*applying=*/true, /*may_expire=*/false);
       CHECK_MESSAGE(!reply.starts_with("-"), reply);  // A logged effect must succeed.
+      // A replica of Redis 7.0 skips what it does not know, which may cost it only field deadlines.
+      const Command& row = *FindCommand(effect.words[0]);
+      CHECK((row.since <= "7.0.0" || row.name == "hpexpireat" || row.name == "hpersist"));
     }
   }
 

@@ -43,6 +43,15 @@ TEST_CASE_FIXTURE(Relay, "portable effects: newer commands are logged as older o
   CHECK(Run("zunionstore z 2 z z aggregate count") == "del z; zadd z 2 m");
 }
 
+TEST_CASE_FIXTURE(Relay,
+                  "portable effects: values of hash fields are logged apart from deadlines") {
+  CHECK(Run("hsetex h pxat 9 fields 2 f 1 g 2") == "hset h f 1 g 2; hpexpireat h 9 fields 2 f g");
+  Run("hpexpireat h 8 fields 1 g");
+  CHECK(Run("hsetex h keepttl fields 3 f 3 g 4 n 5") ==
+        "hset h f 3 g 4 n 5; hpexpireat h 8 fields 1 g; hpexpireat h 9 fields 1 f");
+  CHECK(Run("hincrbyfloat h f 0.5") == "hset h f 3.5; hpexpireat h 9 fields 1 f");
+}
+
 TEST_CASE_FIXTURE(Relay, "portable effects: unspecified orders are logged as results") {
   Run("zadd z 1 b 2 a");
   CHECK(Run("sort z by none* alpha store l") == "rpush l b a");
