@@ -3,6 +3,7 @@
 #include <functional>
 #include <utility>
 
+#include "server/call/replies.h"
 #include "server/interop/encode_command.h"
 #include "server/logging/logging.h"
 
@@ -173,14 +174,27 @@ void MasterConnection::Acknowledge() {
   static constexpr Command kAcknowledge = {"replconf", 3, 0, {}, nullptr, nullptr, "", "", ""};
   Deferred ack;
   ack.command = &kAcknowledge;
-  ack.run = [offset = applier_->offset()](Partition& partition, std::string& reply) {
-    reply = EncodeCommand({"REPLCONF", "ACK", std::to_string(offset)});
+  ack.run = [](Partition& partition, std::string& reply) {
+    reply = commands::OkReply();
     return Gate{.index = partition.entry().last_write()};
   };
-  ack.answer = lifetime_.Guard([this](const std::string& reply) {
-    if (reply.starts_with('*')) Send(reply);
+  ack.answer = lifetime_.Guard([this, offset = applier_->offset()](const std::string& reply) {
+    if (reply == commands::OkReply()) SendAcknowledgement(offset);
   });
   home_.services().partitions.Submit(0, std::move(ack));
+}
+
+// The log has the stream up to `offset`. As in Redis, only a replica with a log reports how much of
+// it is synced, so that WAITAOF counts no other.
+void MasterConnection::SendAcknowledgement(int64_t offset) {
+  const std::string written = std::to_string(offset);
+  const storage::SharedLog* log = home_.log().get();
+  const PartitionHost* host = home_.hosts().FindStarted(0);
+  if (log == nullptr || host == nullptr || !host->logged())
+    return Send(EncodeCommand({"REPLCONF", "ACK", written}));
+  synced_.OnWritten(log->written_sequence(), offset);
+  const std::string synced = std::to_string(synced_.Advance(log->durable_sequence()));
+  Send(EncodeCommand({"REPLCONF", "ACK", written, "FACK", synced}));
 }
 
 // At most one message waits, because each supersedes the one before it.

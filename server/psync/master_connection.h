@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "server/interop/master_handshake.h"
+#include "server/interop/synced_offset.h"
 #include "server/io/dialler.h"
 #include "server/io/socket.h"
 #include "server/psync/data_loader.h"
@@ -53,6 +54,7 @@ class MasterConnection final : private Socket::User {
   void StartStream(const MasterPosition& position);
   void UpdateReading();
   void Acknowledge();
+  void SendAcknowledgement(int64_t offset);
   void Send(std::string_view bytes);
 
   RdbWorker& worker_;
@@ -63,6 +65,7 @@ class MasterConnection final : private Socket::User {
   MasterHandshake handshake_;
   std::unique_ptr<FileReceiver> receiver_;
   std::unique_ptr<StreamApplier> applier_;
+  SyncedOffset synced_;
   std::string early_stream_;  // It has arrived before the file was loaded.
   std::string unsent_;
   std::string end_reason_;  // Set once the master sends no more.
