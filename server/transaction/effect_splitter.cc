@@ -1,17 +1,28 @@
 #include "server/transaction/effect_splitter.h"
 
 #include <algorithm>
+#include <optional>
 #include <string>
 
 #include "server/call/key_positions.h"
 #include "server/commands/keys/dump.h"
 #include "server/transaction/rewrites.h"
+#include "storage/keyspace/access_clock.h"
 
 namespace server {
 namespace {
 
 bool IsMove(const Command& row) {
   return row.name == "lmove" || row.name == "rpoplpush" || row.name == "smove";
+}
+
+// Returns the item's LFU counter, unless a new key would get the same.
+std::optional<uint32_t> FrequencyToKeep(const storage::AccessClock* clock,
+                                        const storage::Item& item) {
+  if (clock == nullptr || !clock->counts) return std::nullopt;
+  const uint32_t frequency = clock->Frequency(item.access());
+  if (frequency == storage::AccessClock::kCounterOfNew) return std::nullopt;
+  return frequency;
 }
 
 }  // namespace
@@ -80,16 +91,25 @@ void EffectSplitter::AddValue(const KeyName& name) {
   const storage::Item* item = call.Find(key);
   if (item == nullptr) return call.LogEffect({"del", key});
   const std::string deadline = std::to_string(item->expires() ? item->expire_at_ms() : 0);
-  if (item->type() == storage::Type::kString) {
+  const std::optional<uint32_t> frequency = FrequencyToKeep(keyspace_.access_clock(), *item);
+  if (item->type() == storage::Type::kString && !frequency) {
     return item->expires() ? call.LogEffect({"set", key, item->string(), "pxat", deadline})
                            : call.LogEffect({"set", key, item->string()});
   }
-  if (!item->fields_expire()) return (void)commands::LogAsRestore(call, key, *item);
-  // RESTORE logs field deadlines separately, for the Redis replicas that do not know them.
-  const std::string payload = commands::PayloadOf(call, *item);
-  const std::string_view args[] = {"restore", key, deadline, payload, "replace", "absttl"};
-  Call restore(args, nowhere, environment, context);
-  commands::Restore(restore);
+  std::vector<StoredCommand>& effects = work_[env_.PartitionOf(key)].effects;
+  const size_t restore_at = effects.size();
+  if (item->fields_expire()) {
+    // RESTORE logs field deadlines separately, for the Redis replicas that do not know them.
+    const std::string payload = commands::PayloadOf(call, *item);
+    const std::string_view args[] = {"restore", key, deadline, payload, "replace", "absttl"};
+    Call restore(args, nowhere, environment, context);
+    commands::Restore(restore);
+  } else {
+    (void)commands::LogAsRestore(call, key, *item);
+  }
+  if (!frequency) return;
+  std::vector<std::string>& restore = effects.at(restore_at).args;
+  restore.insert(restore.end(), {"freq", std::to_string(*frequency)});
 }
 
 void EffectSplitter::Log(int database, std::span<const std::string_view> command) {

@@ -75,7 +75,7 @@ void PartialKeyspace::Insert(int database, const KeyCopy& copy) {
   if (copy.value.empty()) {
     storage::Item* item =
         copy.type == storage::Type::kString ? into.PutString(key, "") : into.Create(key, copy.type);
-    into.SetExpiry(item, key, copy.expire_at_ms);
+    into.SetExpiry(item, key, copy.expire_at_ms)->set_access(copy.access);
   } else if (auto item = storage::DecodeValue(copy.key, copy.value, keyspace_.hash_seed())) {
     into.Insert(key, item->release())->set_access(copy.access);
   } else {

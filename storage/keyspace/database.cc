@@ -138,9 +138,12 @@ Item* Database::Replace(const HashedKey& key, Type type) {
   if (!ref) return Create(key, type);
   Notify(key);
   MarkDirty(ref, key.hash);
+  const uint32_t access = ref.item()->access();  // As in Redis, the key keeps its history.
   // The tombstone stays: the new item's row takes precedence over it.
   Discard(Remove(ref, key.hash));
-  return Add(key, ItemFactory::NewCollection(key.key, type, state_.hash_seed));
+  Item* item = Add(key, ItemFactory::NewCollection(key.key, type, state_.hash_seed));
+  item->set_access(access);
+  return item;
 }
 
 Item* Database::Insert(const HashedKey& key, Item* item) {
@@ -170,13 +173,14 @@ void Database::Rename(const HashedKey& from, const HashedKey& to) {
 
   MarkDirty(source, from.hash);
   Item* item = ItemFactory::Rekey(Remove(source, from.hash), to.key);
+  const uint32_t access = item->access();
   item->set_flag(Item::kPersisted, false);  // The flag applied to the old key.
   if (const Table::SlotRef target = table_.Find(to.hash, to.key)) {
     MarkDirty(target, to.hash);
     // Its tombstone stays: the row that the moved value leaves takes precedence over it.
     Discard(Remove(target, to.hash));
   }
-  Add(to, item);
+  Add(to, item)->set_access(access);
 }
 
 void Database::MoveTo(Database& target, const HashedKey& key) {
@@ -187,7 +191,8 @@ void Database::MoveTo(Database& target, const HashedKey& key) {
   MarkDirty(ref, key.hash);
   Item* item = Remove(ref, key.hash);
   item->set_flag(Item::kPersisted, false);  // The flag applied to this database.
-  target.Add(key, item);
+  const uint32_t access = item->access();
+  target.Add(key, item)->set_access(access);
 }
 
 void Database::BeginChange(Item* item, const HashedKey& key) {
