@@ -5,14 +5,16 @@ set(python /usr/bin/python3)
 set(server $<TARGET_FILE:loomcache>)
 cmake_path(GET PROJECT_BINARY_DIR FILENAME preset)
 
-# Runs a command in the repository's root. The first part of the name is the label. Exit code 77 skips it.
+# Runs a command in the repository's root. The first part of the name is the label. It counts as skipped if it exits
+# with 77, or if Python's unittest ends without a failure but has skipped a case.
 function(loom_test name timeout)
   string(REGEX MATCH "^[a-z0-9]+" label ${name})
   if(label STREQUAL nightly)
     set(only CONFIGURATIONS Nightly)
   endif()
   add_test(NAME ${name} COMMAND ${ARGN} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} ${only})
-  set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT ${timeout} SKIP_RETURN_CODE 77)
+  set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT ${timeout} SKIP_RETURN_CODE 77
+                                          SKIP_REGULAR_EXPRESSION "\nOK \\(skipped=[0-9]+\\)\n$")
   # These mostly wait, so tools/test overlaps them with each other and with the fuzzers' build. The rest run alone.
   if(NOT name MATCHES "^(unit|interop|fuzz|upgrade|differential.(copying|as_))")
     set_tests_properties(${name} PROPERTIES PROCESSORS 3)
@@ -30,7 +32,7 @@ if(PROJECT_BINARY_DIR STREQUAL ${PROJECT_SOURCE_DIR}/build/release)  # Which too
 endif()
 
 foreach(area
-        acl blocking cluster disk forward handover health http instances listening malformed
+        acl blocking btrfs cluster disk forward handover health http instances listening malformed
         membership migrate observing password process repair saving scripts service sessions settings slots
         standalone tls transactions verify)
   loom_test(integration.${area} 300 integration_test "--test-case=${area}:*")

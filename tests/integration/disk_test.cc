@@ -1,5 +1,5 @@
 // Runs servers on a real file system of a few megabytes, which the tests fill and empty. Without
-// permission to mount one, the tests are skipped with a message.
+// permission to mount one, they report a skip.
 #include <doctest/doctest.h>
 
 #include <filesystem>
@@ -84,7 +84,7 @@ TEST_CASE("disk: on a full one reads go on and writes are refused, until there i
   CheckAll(later, acknowledged);
 }
 
-TEST_CASE("disk: on btrfs, too, a full one refuses writes instead of keeping clients waiting") {
+TEST_CASE("btrfs: a full disk refuses writes instead of keeping clients waiting") {
   TinyDisk disk(TinyDisk::Btrfs{"96m"});
   if (!disk.mounted()) return;
   std::filesystem::create_directory(disk.data());

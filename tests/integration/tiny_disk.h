@@ -12,17 +12,18 @@
 #include <string>
 
 #include "tests/integration/server_process.h"
+#include "tests/skip.h"
 
 namespace integration {
 
 class TinyDisk {
  public:
-  // Mounts on the existing `directory`, or on a temporary folder. Without permission, prints a
-  // message and leaves mounted() false.
+  // Mounts on the existing `directory`, or on a temporary folder. Without permission, reports a
+  // skip and leaves mounted() false.
   explicit TinyDisk(const std::string& size, const std::string& directory = "")
       : directory_(directory.empty() ? folder_.path() : directory) {
     mounted_ = mount("loom-tiny", directory_.c_str(), "tmpfs", 0, ("size=" + size).c_str()) == 0;
-    if (!mounted_) MESSAGE("skipped: no right to mount a small file system");
+    if (!mounted_) tests::ReportSkip("no right to mount a small file system");
   }
   // Selects a copy-on-write file system.
   struct Btrfs {
@@ -33,7 +34,7 @@ class TinyDisk {
     const std::string make = "truncate -s " + options.size + " " + image + " && mkfs.btrfs -q -M " +
                              image + " && mount -o loop " + image + " " + directory_;
     mounted_ = std::system((make + " >/dev/null 2>&1").c_str()) == 0;
-    if (!mounted_) MESSAGE("skipped: no btrfs, or no right to mount one");
+    if (!mounted_) tests::ReportSkip("no btrfs, or no right to mount one");
   }
   ~TinyDisk() {
     if (mounted_) umount2(directory_.c_str(), MNT_DETACH);

@@ -122,7 +122,7 @@ TEST_CASE("set: a scan sees all members that stay while others come and go") {
   for (int i = 0; i < 5000; ++i) REQUIRE(seen.contains("member:" + std::to_string(i)));
 }
 
-#if defined(__OPTIMIZE__) && !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
+#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)  // They change the sizes.
 TEST_CASE("set: a million members fit into less than 64 bytes each and pop one by one") {
   Set set(1);
   for (int i = 0; i < 1000000; ++i) REQUIRE(set.Add("element:" + std::to_string(i)));
