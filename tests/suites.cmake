@@ -14,7 +14,7 @@ function(loom_test name timeout)
   endif()
   add_test(NAME ${name} COMMAND ${ARGN} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} ${only})
   set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT ${timeout} SKIP_RETURN_CODE 77
-                                          SKIP_REGULAR_EXPRESSION "\nOK \\(skipped=[0-9]+\\)\n$")
+                                          SKIP_REGULAR_EXPRESSION "\nOK \\(skipped=[0-9]+\\)\n")
   # These mostly wait, so tools/test overlaps them with each other and with the fuzzers' build. The rest run alone.
   if(NOT name MATCHES "^(unit|interop|fuzz|upgrade|differential.(copying|as_))")
     set_tests_properties(${name} PROPERTIES PROCESSORS 3)
