@@ -44,10 +44,11 @@ std::string Show(const redisReply& reply) {
 // SIGPIPE must not end the test when the server closes a connection during a write.
 void Client::IgnoreBrokenPipes() { std::signal(SIGPIPE, SIG_IGN); }
 
-Client::Client(uint16_t port) : context_(redisConnectWithTimeout("127.0.0.1", port, kTimeout)) {
+Client::Client(uint16_t port, std::chrono::seconds limit)
+    : context_(redisConnectWithTimeout("127.0.0.1", port, kTimeout)) {
   IgnoreBrokenPipes();
   if (context_ != nullptr && context_->err != 0) context_.reset();
-  if (connected()) redisSetTimeout(context_.get(), kTimeout);
+  if (connected()) redisSetTimeout(context_.get(), {.tv_sec = limit.count(), .tv_usec = 0});
 }
 
 Client::Client(const std::string& unix_socket_path)

@@ -12,11 +12,15 @@
 
 namespace integration {
 
+// For replies that must come. Only a failing test waits so long, even on an overloaded machine.
+inline constexpr std::chrono::seconds kPatientLimit(60);
+
 // Shows replies as text, so that a test reads as a dialogue: OK, a bulk string as it is, 7, (nil),
 // "-ERR why" for an error, [a, b] for an array. A lost connection is "(closed)".
 class Client {
  public:
-  explicit Client(uint16_t port);
+  // A reply that takes longer than `limit` closes the connection.
+  explicit Client(uint16_t port, std::chrono::seconds limit = std::chrono::seconds(10));
   explicit Client(const std::string& unix_socket_path);
 
   bool connected() const { return context_ != nullptr; }
@@ -46,9 +50,9 @@ class RawClient {
   // False when the server closed the connection meanwhile.
   bool Send(std::string_view bytes);
   // Reads until `bytes` have arrived, the server closes the connection, or the limit expires.
-  std::string Read(size_t bytes, std::chrono::milliseconds limit = std::chrono::seconds(5));
+  std::string Read(size_t bytes, std::chrono::milliseconds limit = kPatientLimit);
   // Everything until the server closes; `closed()` tells whether it did.
-  std::string ReadToEnd(std::chrono::milliseconds limit = std::chrono::seconds(5));
+  std::string ReadToEnd(std::chrono::milliseconds limit = kPatientLimit);
   bool closed() const { return closed_; }
   void FinishSending();
 

@@ -8,7 +8,9 @@
 #include "tests/integration/living_cluster.h"
 
 using integration::Client;
+using integration::kPatientLimit;
 using integration::LivingCluster;
+using integration::Steady;
 using integration::WaitFor;
 
 namespace {
@@ -25,16 +27,16 @@ std::string Library(const std::string& result) {
 }  // namespace
 
 TEST_CASE("scripts: what was loaded through one node runs for every key, through every node") {
-  LivingCluster cluster({.arguments = {"--cluster-forward", "yes", "--threads", "2"}});
+  LivingCluster cluster({.arguments = Steady({"--cluster-forward", "yes", "--threads", "2"})});
   std::string sha;
   {
-    Client client(cluster.node(0).port());
+    Client client(cluster.node(0).port(), kPatientLimit);
     sha = client.Call({"SCRIPT", "LOAD", "return redis.call('incr', KEYS[1])"});
     REQUIRE(sha.size() == 40);
   }
   for (size_t node = 0; node < 3; ++node) {
     CAPTURE(node);
-    Client client(cluster.node(node).port());
+    Client client(cluster.node(node).port(), kPatientLimit);
     CHECK(client.Call({"SCRIPT", "EXISTS", sha}) == "[1]");
     const std::string count = std::to_string(2 * node + 1);
     const std::string next = std::to_string(2 * node + 2);
@@ -48,17 +50,17 @@ TEST_CASE("scripts: what was loaded through one node runs for every key, through
   // A restarted node has no scripts. Its peers send them as needed.
   cluster.node(2).Terminate();
   cluster.node(2).Start();
-  Client client(cluster.node(0).port());
+  Client client(cluster.node(0).port(), kPatientLimit);
   REQUIRE(WaitFor([&] { return cluster.Info(2, "cluster_slots_ok") == 16384; }));
   for (int i = 0; i < kScriptKeys; ++i) {
     CHECK(client.Call({"EVALSHA", sha, "1", ScriptKey(i)}) == "7");
   }
 
-  Client other(cluster.node(1).port());
+  Client other(cluster.node(1).port(), kPatientLimit);
   CHECK(other.Call({"SCRIPT", "FLUSH"}) == "OK");
   for (size_t node = 0; node < 3; ++node) {
     CAPTURE(node);
-    Client each(cluster.node(node).port());
+    Client each(cluster.node(node).port(), kPatientLimit);
     CHECK(each.Call({"SCRIPT", "EXISTS", sha}) == "[0]");
     CHECK(each.Call({"EVALSHA", sha, "1", ScriptKey(0)}).starts_with("-NOSCRIPT"));
   }
@@ -72,9 +74,10 @@ TEST_CASE("scripts: what was loaded through one node runs for every key, through
 }
 
 TEST_CASE("scripts: what changes functions may be sent to every node of a cluster") {
-  LivingCluster cluster;
+  LivingCluster cluster({.arguments = Steady({})});
   std::vector<Client> clients;
-  for (size_t node = 0; node < 3; ++node) clients.emplace_back(cluster.node(node).port());
+  for (size_t node = 0; node < 3; ++node)
+    clients.emplace_back(cluster.node(node).port(), kPatientLimit);
 
   for (Client& client : clients) CHECK(client.Call({"FUNCTION", "LOAD", Library("1")}) == "lib");
   for (Client& client : clients) {
@@ -103,7 +106,8 @@ TEST_CASE("scripts: what changes functions may be sent to every node of a cluste
 TEST_CASE("acl: what changes a user may be sent to every node of a cluster") {
   LivingCluster cluster;
   std::vector<Client> clients;
-  for (size_t node = 0; node < 3; ++node) clients.emplace_back(cluster.node(node).port());
+  for (size_t node = 0; node < 3; ++node)
+    clients.emplace_back(cluster.node(node).port(), kPatientLimit);
   CHECK(clients[0].Call({"ACL", "SETUSER", "app", "on", ">old", "~*", "+@all"}) == "OK");
   for (Client& client : clients) {
     CHECK(client.Call({"ACL", "SETUSER", "app", ">new", "<old"}) == "OK");

@@ -2,11 +2,14 @@
 #include <doctest/doctest.h>
 
 #include <atomic>
+#include <chrono>
+#include <cmath>
 #include <csignal>
 #include <cstdlib>
 #include <memory>
 #include <string>
 #include <thread>
+#include <utility>
 
 #include "tests/integration/client.h"
 #include "tests/integration/cluster.h"
@@ -20,8 +23,10 @@ using integration::FreePorts;
 using integration::Http;
 using integration::HttpGet;
 using integration::HttpReply;
+using integration::kPatientLimit;
 using integration::RawClient;
 using integration::ServerProcess;
+using integration::Steady;
 using integration::TemporaryFolder;
 using integration::WaitFor;
 
@@ -44,6 +49,20 @@ struct Served {
     return arguments;
   }
 };
+
+class Stopwatch {
+ public:
+  double seconds() const { return std::chrono::duration<double>(Clock::now() - began_).count(); }
+
+ private:
+  using Clock = std::chrono::steady_clock;
+  Clock::time_point began_ = Clock::now();
+};
+
+// Whether `left` is what remains of a TTL of `given` seconds that was set after `since` began.
+bool Remains(const std::string& left, int given, const Stopwatch& since) {
+  return std::stoi(left) <= given && std::stoi(left) >= given - std::lround(since.seconds() + 0.01);
+}
 
 bool Says(const HttpReply& reply, const std::string& part) {
   return reply.body.find(part) != std::string::npos;
@@ -136,33 +155,40 @@ TEST_CASE("http: who may only ask is not listened to any further when a body beg
 TEST_CASE("http: a loop that does not turn is named, and the others are asked all the same") {
   const Served served({"--threads", "4"});
   HttpReply livez;
-  for (int i = 0; i < 20 && livez.status != 503; ++i) {
+  // On a slow machine the probe may come before the sleep, or its timeout after it.
+  for (int seconds = 3; seconds <= 48 && livez.status != 503; seconds *= 2) {
     RawClient sleeper(served.port);
-    REQUIRE(sleeper.Send("DEBUG SLEEP 3\r\n"));
-    livez = HttpGet(served.http, "/livez");
+    REQUIRE(sleeper.Send("DEBUG SLEEP " + std::to_string(seconds) + "\r\n"));
+    WaitFor([&] { return (livez = HttpGet(served.http, "/livez")).status != 200; },
+            std::chrono::seconds(seconds));
     CHECK(sleeper.Read(5) == "+OK\r\n");
   }
   CHECK(livez.status == 503);
   CHECK(livez.body.starts_with("loops that do not answer: "));
-  CHECK(HttpGet(served.http, "/livez").status == 200);
+  CHECK(WaitFor([&] { return HttpGet(served.http, "/livez").status == 200; }));
 }
 
 TEST_CASE("http: a node that loads is alive, and not ready before it has loaded") {
-  const TemporaryFolder folder;
-  const uint16_t port = FreePorts(2);
-  const auto http = static_cast<uint16_t>(port + 1);
-  ::setenv("LOOMCACHE_FAILPOINTS", "checkpoint.load=sleep:3000", 1);
-  const ServerProcess server({.port = port,
-                              .directory = folder.path(),
-                              .arguments = {"--http-port", std::to_string(http)}});
-  ::unsetenv("LOOMCACHE_FAILPOINTS");
-  REQUIRE(WaitFor([&] { return HttpGet(http, "/livez").status == 200; }));
-  const HttpReply early = HttpGet(http, "/readyz");
+  HttpReply early;
+  // On a slow machine the load may end before the probe. The next attempt loads for longer.
+  for (int load_ms = 3000; load_ms <= 24'000 && early.status != 503; load_ms *= 2) {
+    const TemporaryFolder folder;
+    const uint16_t port = FreePorts(2);
+    const auto http = static_cast<uint16_t>(port + 1);
+    const std::string failpoint = "checkpoint.load=sleep:" + std::to_string(load_ms);
+    ::setenv("LOOMCACHE_FAILPOINTS", failpoint.c_str(), 1);
+    const ServerProcess server({.port = port,
+                                .directory = folder.path(),
+                                .arguments = {"--http-port", std::to_string(http)}});
+    ::unsetenv("LOOMCACHE_FAILPOINTS");
+    REQUIRE(WaitFor([&] { return HttpGet(http, "/livez").status == 200; }));
+    early = HttpGet(http, "/readyz");
+    CHECK(HttpGet(http, "/metrics").status == 200);
+    REQUIRE(WaitFor([&] { return HttpGet(http, "/readyz").status == 200; }, kPatientLimit));
+    CHECK(Client(port).Call({"PING"}) == "PONG");
+  }
   CHECK(early.status == 503);
   CHECK(Says(early, "[-] loaded: 1 of 1 partitions here are being loaded: 0"));
-  CHECK(HttpGet(http, "/metrics").status == 200);
-  REQUIRE(WaitFor([&] { return HttpGet(http, "/readyz").status == 200; }));
-  CHECK(Client(port).Call({"PING"}) == "PONG");
 }
 
 TEST_CASE(
@@ -172,23 +198,29 @@ TEST_CASE(
   const auto readyz = [](uint16_t port) { return HttpGet(Cluster::HttpPortOf(port), "/readyz"); };
   for (const uint16_t port : cluster.ports()) {
     REQUIRE(WaitFor([&] { return readyz(port).status == 200; }, std::chrono::seconds(60)));
-    CHECK(Says(readyz(port), "[+] member: a member of its cluster; 3 of 3 nodes are here"));
+    CHECK(WaitFor([&] {
+      return Says(readyz(port), "[+] member: a member of its cluster; 3 of 3 nodes are here");
+    }));
   }
 
   const uint16_t left = cluster.ports()[2];
   cluster.node(cluster.ports()[0]).Kill();
   cluster.node(cluster.ports()[1]).Kill();
-  REQUIRE(WaitFor([&] { return readyz(left).status == 503; }));
+  REQUIRE(WaitFor(
+      [&] {
+        const HttpReply reply = readyz(left);
+        return reply.status == 503 && Says(reply, "[-] leaders: ");
+      },
+      kPatientLimit));
   CHECK(HttpGet(Cluster::HttpPortOf(left), "/livez").status == 200);
-  CHECK(Says(readyz(left), "[-] leaders: "));
   CHECK(Says(HttpGet(Cluster::HttpPortOf(left), "/health"), R"("status":"unready")"));
 
   cluster.node(cluster.ports()[0]).Start();
-  CHECK(WaitFor([&] { return readyz(left).status == 200; }));
+  CHECK(WaitFor([&] { return readyz(left).status == 200; }, kPatientLimit));
 }
 
 TEST_CASE("http: a node that is asked to stop is alive and unready until it is gone") {
-  Cluster cluster({"--partitions", "4"}, {}, /*http=*/true);
+  Cluster cluster(Steady({"--partitions", "4"}), {}, /*http=*/true);
   const uint16_t port = cluster.ports()[1];
   const uint16_t http = Cluster::HttpPortOf(port);
   REQUIRE(
@@ -197,12 +229,17 @@ TEST_CASE("http: a node that is asked to stop is alive and unready until it is g
   CHECK(WaitFor([&] {
     return Says(HttpGet(http, "/metrics"), "\nloomcache_rebalance_partitions_moving 0");
   }));
-  cluster.node(port).Signal(SIGTERM);
   HttpReply last;
-  REQUIRE(WaitFor([&] {
-    last = HttpGet(http, "/readyz");
-    return last.status != 200;
-  }));
+  // A slow test may ask only when the port has closed. It then tries again.
+  for (int attempt = 0; attempt < 10 && last.status == 0; ++attempt) {
+    if (attempt > 0) {
+      REQUIRE(WaitFor([&] { return !cluster.node(port).IsRunning(); }, kPatientLimit));
+      cluster.node(port).Start();
+      REQUIRE(WaitFor([&] { return HttpGet(http, "/readyz").status == 200; }, kPatientLimit));
+    }
+    cluster.node(port).Signal(SIGTERM);
+    REQUIRE(WaitFor([&] { return (last = HttpGet(http, "/readyz")).status != 200; }));
+  }
   CHECK(last.status == 503);
   CHECK(Says(last, "[-] running: the node is shutting down"));
 }
@@ -247,11 +284,12 @@ TEST_CASE("http: values are put, read and deleted, and are the same to Redis cli
   Client client(served.port);
   CHECK(client.Call({"GET", std::string("one\0two", 7)}) == value);
 
+  const Stopwatch since;
   CHECK(client.Call({"SET", "theirs", "v", "EX", "100"}) == "OK");
   const HttpReply theirs = GetKey(served.http, "theirs");
   CHECK(theirs.body == "v");
   CHECK(theirs.headers.at("content-type") == "application/octet-stream");
-  CHECK(theirs.headers.at("x-ttl") == "100");
+  CHECK(Remains(theirs.headers.at("x-ttl"), 100, since));
   CHECK(client.Call({"RPUSH", "list", "x"}) == "1");
   CHECK(GetKey(served.http, "list").status == 409);
 
@@ -284,11 +322,13 @@ TEST_CASE("http: who listens to keyspace events hears of values that are put and
 TEST_CASE("http: a time to live is given in seconds, and over when it is over") {
   const Served served(kData);
   Client client(served.port);
+  Stopwatch since;
   CHECK(Put(served.http, "k?ttl=100", "v").status == 201);
-  CHECK(client.Call({"TTL", "k"}) == "100");
-  CHECK(GetKey(served.http, "k").headers.at("x-ttl") == "100");
+  CHECK(Remains(client.Call({"TTL", "k"}), 100, since));
+  CHECK(Remains(GetKey(served.http, "k").headers.at("x-ttl"), 100, since));
+  since = {};
   CHECK(Put(served.http, "k", "v", {"X-TTL: 50"}).status == 204);
-  CHECK(client.Call({"TTL", "k"}) == "50");
+  CHECK(Remains(client.Call({"TTL", "k"}), 50, since));
   CHECK(Put(served.http, "k", "v").status == 204);
   CHECK(client.Call({"TTL", "k"}) == "-1");
   CHECK(Put(served.http, "k?ttl=0", "v").status == 400);
@@ -424,21 +464,27 @@ namespace {
 
 // Sends PUTs until the server refuses. Uses one connection per request, or with `keeps_alive` one
 // connection until the server announces its close. Returns the number of unanswered requests.
+// A server that stops may close a connection that has been idle for 150 ms, so a request does not
+// count if a slow machine may have held it back for that long.
 int PutUntilRefused(uint16_t http, bool keeps_alive, std::atomic<int>& answered) {
   const std::string put =
       std::string("PUT /v1/keys/k HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 1\r\n") +
       (keeps_alive ? "" : "Connection: close\r\n") + "\r\nv";
   int lost = 0;
   while (true) {
+    Stopwatch idle;
     RawClient client(http);
     if (client.closed()) return lost;
     bool closes = false;
     while (!closes) {
       std::string head;
+      const Stopwatch next_idle;
       client.Send(put);
+      const bool in_time =
+          std::exchange(idle, next_idle).seconds() < 0.148;  // Less the server's rounding.
       while (!client.closed() && !head.ends_with("\r\n\r\n")) head += client.Read(1);
       if (!head.ends_with("\r\n\r\n")) {
-        ++lost;
+        lost += in_time ? 1 : 0;
         break;
       }
       ++answered;
@@ -503,7 +549,7 @@ TEST_CASE("http: keys are given to nobody unless it is on, and with a password t
 
 TEST_CASE(
     "http: every node of a cluster answers for every key, though commands are not forwarded") {
-  Cluster cluster({"--partitions", "4", "--http-data", "yes"}, {}, /*http=*/true);
+  Cluster cluster(Steady({"--partitions", "4", "--http-data", "yes"}), {}, /*http=*/true);
   for (const uint16_t port : cluster.ports()) {
     REQUIRE(WaitFor([&] { return HttpGet(Cluster::HttpPortOf(port), "/readyz").status == 200; },
                     std::chrono::seconds(60)));

@@ -9,6 +9,7 @@
 #include "tests/integration/server_process.h"
 
 using integration::Client;
+using integration::kPatientLimit;
 using integration::RawClient;
 using integration::ServerProcess;
 using integration::TemporaryFolder;
@@ -29,7 +30,7 @@ TEST_CASE("scripts: while one takes long, all clients are told so until it is en
   REQUIRE(server.WaitReady());
   std::vector<std::unique_ptr<Client>> clients;
   for (int i = 0; i < kScriptClients; ++i) {
-    clients.push_back(std::make_unique<Client>(server.port()));
+    clients.push_back(std::make_unique<Client>(server.port(), kPatientLimit));
     REQUIRE(clients.back()->Call({"SET", "key", "x"}) == "OK");
   }
   RawClient runner(server.port());
@@ -56,7 +57,7 @@ TEST_CASE("scripts: commandstats has their run time although they run on another
   const TemporaryFolder folder;
   ServerProcess server({.port = 0, .directory = folder.path(), .arguments = {"--threads", "2"}});
   REQUIRE(server.WaitReady());
-  Client client(server.port());
+  Client client(server.port(), kPatientLimit);
   REQUIRE(client.Call({"EVAL",
                        "local function now() local t = redis.call('time') return t[1] * 1e6 + t[2] "
                        "end local ends = now() + 100000 while now() < ends do end return 'done'",
@@ -73,7 +74,7 @@ TEST_CASE("scripts: what waited for CLIENT PAUSE is answered in order, also when
                         .directory = folder.path(),
                         .arguments = {"--busy-reply-threshold", "50", "--save", ""}});
   REQUIRE(server.WaitReady());
-  Client other(server.port());
+  Client other(server.port(), kPatientLimit);
   CHECK(other.Call({"CLIENT", "PAUSE", "100", "ALL"}) == "OK");
   RawClient client(server.port());
   client.Send(
@@ -92,7 +93,7 @@ TEST_CASE("scripts: functions, and what scripts wrote, outlive kill -9") {
                         .arguments = {"--appendonly", "yes", "--appendfsync", "always"}});
   REQUIRE(server.WaitReady());
   {
-    Client client(server.port());
+    Client client(server.port(), kPatientLimit);
     const std::string code =
         "#!lua name=lib\nredis.register_function('add', function(keys, args) "
         "return redis.call('incrby', keys[1], args[1]) end)";
@@ -106,7 +107,7 @@ TEST_CASE("scripts: functions, and what scripts wrote, outlive kill -9") {
   server.Kill();
   server.Start();
   REQUIRE(server.WaitReady());
-  Client client(server.port());
+  Client client(server.port(), kPatientLimit);
   CHECK(client.Call({"FCALL", "add", "1", "sum", "4"}) == "7");
   CHECK(client.Call({"LRANGE", "list", "0", "-1"}) == "[b, a]");
 }
@@ -115,7 +116,7 @@ TEST_CASE("scripts: holes of the Lua libraries are closed") {
   const TemporaryFolder folder;
   ServerProcess server({.port = 0, .directory = folder.path(), .arguments = {"--save", ""}});
   REQUIRE(server.WaitReady());
-  Client client(server.port());
+  Client client(server.port(), kPatientLimit);
   const auto eval = [&client](const std::string& code) { return client.Call({"EVAL", code, "0"}); };
   CHECK(eval("return bit.tohex(1, -2147483648)") == "00000001");
   CHECK(eval("return bit.tohex(255, 4) .. bit.tohex(255, -4) .. bit.tohex(-1)") ==
@@ -148,7 +149,7 @@ TEST_CASE("scripts: strings that differ in one byte do not collide, wherever tha
   const TemporaryFolder folder;
   ServerProcess server({.port = 0, .directory = folder.path(), .arguments = {"--save", ""}});
   REQUIRE(server.WaitReady());
-  Client client(server.port());
+  Client client(server.port(), kPatientLimit);
   // Keys with equal hashes take the same slots in the same order, so the order of `pairs` would be
   // the same for each position that is not hashed.
   const std::string count_orders = R"(
@@ -184,14 +185,14 @@ TEST_CASE("scripts: a string that is made again during its collection stays vali
       end
       for i = 1, 1000 do if kept[name(i)] ~= i then return i end end
       return 'valid')";
-  CHECK(Client(server.port()).Call({"EVAL", code, "0"}) == "valid");
+  CHECK(Client(server.port(), kPatientLimit).Call({"EVAL", code, "0"}) == "valid");
 }
 
 TEST_CASE("scripts: the globals of Valkey and Redis 8 exist, also while a library loads") {
   const TemporaryFolder folder;
   ServerProcess server({.port = 0, .directory = folder.path(), .arguments = {"--save", ""}});
   REQUIRE(server.WaitReady());
-  Client client(server.port());
+  Client client(server.port(), kPatientLimit);
   const std::string library = R"(#!lua name=shop
       local at_load = {server.SERVER_NAME, server.VALKEY_VERSION, redis.VALKEY_VERSION_NUM}
       server.log(server.LOG_DEBUG, 'loading')
@@ -217,7 +218,7 @@ TEST_CASE("scripts: a TTL that is pipelined behind a slow script counts from its
   ServerProcess server({.port = 0, .directory = folder.path(), .arguments = {"--threads", "2"}});
   REQUIRE(server.WaitReady());
   for (int i = 0; i < 8; ++i) {  // Some of them connect to the thread without the partition.
-    Client client(server.port());
+    Client client(server.port(), kPatientLimit);
     integration::RawClient raw(server.port());
     REQUIRE(
         raw.Send("EVAL \"for i = 1, 5e6 do end local t = redis.call('time') "

@@ -37,6 +37,14 @@ std::string ServerBinary();
 // Arguments that turn persistence off.
 inline const std::vector<std::string> kInMemory = {"--appendonly", "no", "--save", ""};
 
+// Adds timeouts with which a stall of an overloaded machine causes no election, and no command
+// gives up. For clusters in which no leader fails.
+inline std::vector<std::string> Steady(std::vector<std::string> arguments) {
+  arguments.insert(arguments.end(), {"--election-timeout-ms", "20000", "--phi-acceptable-pause-ms",
+                                     "20000", "--cluster-election-wait", "60000"});
+  return arguments;
+}
+
 class ServerProcess {
  public:
   struct Options {
