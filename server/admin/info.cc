@@ -17,6 +17,7 @@
 #include "server/commands/observing/info_selection.h"
 #include "server/commands/standalone/roles.h"
 #include "server/partition/partition_call.h"
+#include "server/shard/gather_reports.h"
 #include "server/shard/shard.h"
 
 namespace server {
@@ -115,7 +116,7 @@ void FinishInfo(const std::shared_ptr<InfoParts>& parts, const InfoRequest& requ
   Shard& caller = parts->caller;
   const bool asks_leader = caller.group().standalone() != nullptr &&
                            SelectsSection(request.sections, "keyspace", /*by_default=*/true) &&
-                           !caller.state().Leads(0) &&
+                           !caller.state().Leads(0) && !caller.scripts().runs_session_command() &&
                            commands::ReplicaSetFor(caller.services(), {}).master_is_up;
   if (!asks_leader) return request.done(InfoText(request.sections, *parts));
   AskLeaderForDatabases(caller, [parts, request](const std::optional<std::string>& lines) {
@@ -143,7 +144,7 @@ void GatherInfo(Shard& caller, const NodeStatus& node, const StatsSampler& sampl
   // Memory is measured first, so that it does not include the shards' reports.
   GatherMemory(caller, sampler, [parts, describe, finish](const MemoryReport& memory) {
     parts->memory = memory;
-    parts->caller.group().Gather<ShardInfo>(parts->caller.index(), describe, finish);
+    GatherReports<ShardInfo>(parts->caller, describe, finish);
   });
 }
 

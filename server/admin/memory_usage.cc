@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "server/io/process_memory.h"
+#include "server/shard/gather_reports.h"
 #include "server/shard/shard.h"
 
 namespace server {
@@ -62,8 +63,8 @@ MemoryReport TotalMemory(const std::vector<MemoryReport>& parts, const StatsSamp
 
 void GatherMemory(Shard& caller, const StatsSampler& sampler,
                   std::function<void(const MemoryReport&)> done) {
-  caller.group().Gather<MemoryReport>(
-      caller.index(), DescribeMemory,
+  GatherReports<MemoryReport>(
+      caller, DescribeMemory,
       [&sampler, done = std::move(done)](const std::vector<MemoryReport>& parts) {
         done(TotalMemory(parts, sampler));
       });

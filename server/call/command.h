@@ -45,6 +45,7 @@ enum Flag : uint32_t {
   kMayWrite = 1u << 26,         // Whether it writes is known only after it runs: scripts.
   kAsking = 1u << 27,           // "asking"
   kInternal = 1u << 28,         // Only the node itself sends it. Unknown to clients and scripts.
+  kNeedsLoop = 1u << 29,        // Replies after other events, which a script cannot wait for.
 };
 
 // Appends the argument indexes of all keys, for commands whose keys follow a keyword (GEORADIUS's

@@ -1,10 +1,13 @@
 // The session in which a script's SELECT, PING and similar commands run.
 #pragma once
 
+#include <cassert>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "server/call/ticks.h"
 #include "server/client/session_context.h"
@@ -16,29 +19,32 @@ class ScriptSession final : public Session {
  public:
   explicit ScriptSession(const SessionContext& context) : context_(context) {}
 
-  // Updates `selected`. Returns false for a command that would answer later: scripts cannot wait.
+  // Updates `selected`. Returns false, and does nothing, for a command that needs the event loop.
   bool Run(const Command& command, Args args, int& selected, resp::Writer& reply) {
+    if ((command.flags & kNeedsLoop) != 0) return false;
     database = selected;
     resp_version = reply.version();
-    deferred_ = false;
     SessionCall call{command, args, reply, *this, context_.services};
     const size_t begin = reply.out().size();
     const uint64_t began = ReadTicks();
     command.session(call);
-    if (deferred_) return false;
+    if (const std::shared_ptr<std::string> answer = std::exchange(answer_, nullptr))
+      answer->empty() ? reply.Error(kNoAnswerError) : reply.Raw(*answer);
     context_.stats.OnNested(command, ReadTicks() - began,
                             std::string_view(reply.out()).substr(begin));
     selected = database;
     return true;
   }
 
+  // The answer counts only if it comes before the handler returns; see GatherReports.
   std::function<void(std::string)> Defer() override {
-    deferred_ = true;
-    return [](const std::string&) {};
+    answer_ = std::make_shared<std::string>();
+    return [answer = answer_](std::string reply) { *answer = std::move(reply); };
   }
-  void Exec(SessionCall&) override { deferred_ = true; }
-  void Watch(SessionCall&) override { deferred_ = true; }
-  void Wait(SessionCall&, int64_t, int64_t) override { deferred_ = true; }
+  // Their rows have kNoScript.
+  void Exec(SessionCall&) override { assert(false); }
+  void Watch(SessionCall&) override { assert(false); }
+  void Wait(SessionCall&, int64_t, int64_t) override { assert(false); }
   // It has no connection.
   void Push(std::string_view) override {}
   void Close() override {}
@@ -46,8 +52,11 @@ class ScriptSession final : public Session {
   Activity activity() const override { return {}; }
 
  private:
+  static constexpr std::string_view kNoAnswerError =
+      "ERR The script cannot wait any longer for the other threads to answer this command";
+
   const SessionContext& context_;
-  bool deferred_ = false;
+  std::shared_ptr<std::string> answer_;  // Null unless the running command has deferred its reply.
 };
 
 }  // namespace server

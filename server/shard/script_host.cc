@@ -21,12 +21,22 @@ void ScriptHost::KillScript(scripting::Kind kind, std::function<void(std::string
 }
 
 void ScriptHost::OnCommand(const Command& command, Args args, int database) {
+  interrupts_.RunPending();
   if (context_.state.monitored()) [[unlikely]]
     context_.services.clients.ShowToMonitors(command, args, database, "lua");
 }
 
+bool ScriptHost::RunInSession(const Command& command, Args args, int& database,
+                              resp::Writer& reply) {
+  runs_session_command_ = true;
+  const bool ran = session_.Run(command, args, database, reply);
+  runs_session_command_ = false;
+  return ran;
+}
+
 bool ScriptHost::OnProgress(const scripting::Run& run) {
   constexpr uint64_t kServeEveryMs = 5;
+  interrupts_.RunPending();
   const uint64_t now_ms = ReadMonotonicNs() / 1'000'000;
   const auto threshold_ms = static_cast<uint64_t>(loop_.settings().busy_reply_threshold);
   if (began_ms_ == 0) {

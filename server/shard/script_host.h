@@ -13,6 +13,7 @@
 #include "server/scripting/engine.h"
 #include "server/scripting/host.h"
 #include "server/shard/forwarding.h"
+#include "server/shard/interrupts.h"
 
 namespace server {
 
@@ -25,7 +26,8 @@ class ScriptHost final : public ScriptsApi, private scripting::Host {
         context_(context),
         forwarding_(forwarding),
         serve_while_busy_(std::move(serve_while_busy)),
-        session_(context) {}
+        session_(context),
+        interrupts_(loop.mailbox()) {}
 
   scripting::Engine& engine() override;
   // Null until the first script or function is used.
@@ -36,6 +38,10 @@ class ScriptHost final : public ScriptsApi, private scripting::Host {
     forwarding_.ShareScript(source, std::move(done));
   }
 
+  Interrupts& interrupts() { return interrupts_; }
+  // Whether a script is waiting for a command such as INFO.
+  bool runs_session_command() const { return runs_session_command_; }
+
  private:
   const CommandNames& command_names() const override { return context_.state.command_names; }
   FeatureSet features() const override { return context_.state.features; }
@@ -43,10 +49,7 @@ class ScriptHost final : public ScriptsApi, private scripting::Host {
   void OnRejected(const Command* command, std::string_view error) override {
     context_.stats.OnNestedRejected(command, error);
   }
-  bool RunInSession(const Command& command, Args args, int& database,
-                    resp::Writer& reply) override {
-    return session_.Run(command, args, database, reply);
-  }
+  bool RunInSession(const Command& command, Args args, int& database, resp::Writer& reply) override;
   bool OnProgress(const scripting::Run& run) override;
   void OnEnded() override;
   void OnDenied(acl::Denial denial) override;
@@ -57,6 +60,8 @@ class ScriptHost final : public ScriptsApi, private scripting::Host {
   Forwarding& forwarding_;
   const std::function<void()> serve_while_busy_;
   ScriptSession session_;
+  Interrupts interrupts_;
+  bool runs_session_command_ = false;
   std::unique_ptr<scripting::Engine> engine_;
   uint64_t began_ms_ = 0;     // When the running script was first seen to take long, or 0.
   uint64_t serve_at_ms_ = 0;  // When the other clients are served next.

@@ -28,7 +28,7 @@ inline constexpr Command kDumpCommands[] = {
      "generic", "2.6.0", "Stores a value that DUMP has serialised"},
     {"restore-asking", -4, kWrite | kGrows | kDangerous | kAsking, {1, 1, 1}, Restore, nullptr,
      "server", "3.0.0", "Like RESTORE, as MIGRATE of a Redis Cluster sends it"},
-    {"migrate", -6, kWrite | kMovableKeys | kDangerous, {3, 3, 1, 0, FindMigrateKeys},
+    {"migrate", -6, kWrite | kMovableKeys | kDangerous | kNeedsLoop, {3, 3, 1, 0, FindMigrateKeys},
      nullptr, Migrate, "generic", "2.6.0", "Moves or copies keys to another server"},
 };
 // clang-format on
