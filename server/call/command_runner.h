@@ -35,9 +35,11 @@ class CommandRunner {
   virtual int64_t Publish(ChannelKind kind, std::string_view channel, std::string_view message) = 0;
   // Returns the error reply if such a command may not run here now, otherwise an empty string.
   virtual std::string_view RefusalOf(const Command& command) = 0;
-  // Returns the error reply if this write would exceed the outer command's size limit, otherwise an
-  // empty string.
-  virtual std::string_view WhyTooLarge(std::span<const std::string_view> args) const = 0;
+  // Returns the error reply if this write or message would exceed the outer command's size limit or
+  // the spare memory. Otherwise counts the write, and returns an empty string.
+  virtual std::string_view WhyTooLarge(std::span<const std::string_view> args) = 0;
+  // Whether the process can allocate that many more bytes. It is slow; see memory_steps.h.
+  virtual bool HasMemory(size_t bytes) = 0;
   // Reports that a long-running outer command makes progress. See ProgressWatch.
   virtual void OnProgress() = 0;
   // In a cluster, whether this partition holds the slot.

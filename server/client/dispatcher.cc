@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/ascii.h"
+#include "server/call/memory_steps.h"
 #include "server/client/pause_rules.h"
 #include "server/client/transaction_plan.h"
 #include "server/client/user_checks.h"
@@ -74,6 +75,12 @@ std::string_view ReplicationRefusal(const ShardState& state, const Session& sess
 // WATCH would read keys in the middle of the script.
 bool RunsWhileBusy(const Command& command) {
   return (command.flags & kAllowBusy) != 0 && command.name != "watch";
+}
+
+size_t QueuedBytes(Args args) {
+  size_t bytes = 0;
+  for (const std::string_view arg : args) bytes += arg.size() + sizeof(std::string);
+  return bytes;
 }
 
 }  // namespace
@@ -228,7 +235,7 @@ DispatchOutcome Dispatcher::Enqueue(const Command& command, Args args) {
   }
   MultiState& multi = session_.multi;
   multi.queued.push_back({&command, {args.begin(), args.end()}});
-  for (const std::string_view arg : args) multi.queued_bytes += arg.size() + sizeof(std::string);
+  multi.queued_bytes += QueuedBytes(args);
   replies_.writer().Simple("QUEUED");
   replies_.Finish();
   return DispatchOutcome::kQueued;
@@ -241,6 +248,11 @@ std::string_view Dispatcher::RefusalToQueue(const Command& command, Args args) {
     return "ERR A transaction runs in one partition, and this command needs all of them";
   // A queued command takes memory, whatever it does later.
   if (context_.hosts.OutOfMemory()) return kOutOfMemoryError;
+  const size_t queued_bytes = session_.multi.queued_bytes;
+  const size_t total_bytes = queued_bytes + QueuedBytes(args);
+  // EXEC may copy the queue, for example to forward it.
+  if (PassesMemoryStep(queued_bytes, total_bytes) && !context_.owner.HasMemory(total_bytes))
+    return kNoMemoryForTransactionError;
   if (command.handler == nullptr) return {};
   Destination to;
   if (const std::string_view error = keys_.Route(command, args, to); !error.empty()) return error;

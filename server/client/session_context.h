@@ -29,6 +29,7 @@ class SessionOwner {
   // Updates the time in ShardState after a slow command. Otherwise the next command would compute
   // deadlines from the past. Virtual time needs nothing.
   virtual void RefreshTime() {}
+  virtual bool HasMemory(size_t /*bytes*/) { return true; }  // See CommandRunner.
   // Reads the clock behind ShardState::monotonic_ns.
   virtual uint64_t ReadNs() = 0;
 };

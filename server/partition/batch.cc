@@ -1,5 +1,6 @@
 #include "server/partition/batch.h"
 
+#include <algorithm>
 #include <cassert>
 #include <charconv>
 #include <cstring>
@@ -14,6 +15,7 @@ namespace {
 constexpr char kVersion = 1;
 constexpr size_t kHeaderBytes = 1 + sizeof(int64_t);
 constexpr size_t kEffectHeaderBytes = 1 + sizeof(uint32_t);
+constexpr size_t kPieceBytes = 16 << 20;
 
 void AppendDecimal(std::string& out, char sigil, size_t value) {
   char digits[24];
@@ -38,12 +40,24 @@ size_t EffectBytesMax(std::span<const std::string_view> args) {
   return bytes;
 }
 
+void Batch::Reserve(size_t size) {
+  if (bytes_.size() + size <= bytes_.capacity()) return;
+  if (bytes_.size() > kPieceBytes / 2) {
+    pieces_bytes_ += bytes_.size();
+    pieces_.push_back(std::exchange(bytes_, {}));
+  }
+  // The margin lets a few small effects follow a large one without a copy in Take.
+  bytes_.reserve(std::max(kPieceBytes, bytes_.size() + size + (64 << 10)));
+}
+
 void Batch::BeginEffect(int database, size_t size, int64_t now_ms) {
-  if (bytes_.empty()) {
+  if (empty()) {
     bytes_.reserve(last_taken_bytes_ + last_taken_bytes_ / 4);
     bytes_.push_back(kVersion);
     bytes_.append(reinterpret_cast<const char*>(&now_ms), sizeof now_ms);
   }
+  if (bytes_.size() + size > kPieceBytes) [[unlikely]]
+    Reserve(kEffectHeaderBytes + size);
   assert(size <= std::numeric_limits<uint32_t>::max());
   const auto size32 = static_cast<uint32_t>(size);
   bytes_.push_back(static_cast<char>(database));
@@ -56,7 +70,7 @@ void Batch::AddRaw(int database, std::string_view resp_command, int64_t now_ms) 
 }
 
 void Batch::AddCommand(int database, std::span<const std::string_view> args, int64_t now_ms) {
-  BeginEffect(database, 0, now_ms);
+  BeginEffect(database, EffectBytesMax(args), now_ms);  // The size is corrected below.
   const size_t start = bytes_.size();
   AppendDecimal(bytes_, '*', args.size());
   for (const std::string_view arg : args) {
@@ -70,9 +84,25 @@ void Batch::AddCommand(int database, std::span<const std::string_view> args, int
   std::memcpy(bytes_.data() + start - sizeof size32, &size32, sizeof size32);
 }
 
+void Batch::Truncate(size_t bytes) {
+  while (bytes < pieces_bytes_) {
+    bytes_ = std::move(pieces_.back());
+    pieces_.pop_back();
+    pieces_bytes_ -= bytes_.size();
+  }
+  bytes_.resize(bytes - pieces_bytes_);
+}
+
 std::string Batch::Take() {
-  last_taken_bytes_ = bytes_.size() < (64 << 10) ? bytes_.size() : 0;
-  return std::exchange(bytes_, {});
+  last_taken_bytes_ = bytes() < (64 << 10) ? bytes() : 0;
+  if (pieces_.empty()) return std::exchange(bytes_, {});
+  std::string payload;
+  payload.reserve(bytes());
+  for (std::string& piece : pieces_) payload += std::exchange(piece, {});  // Frees each at once.
+  payload += std::exchange(bytes_, {});
+  pieces_.clear();
+  pieces_bytes_ = 0;
+  return payload;
 }
 
 BatchReader::BatchReader(std::string_view payload) : parser_(NoLimits()) {

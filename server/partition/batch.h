@@ -27,17 +27,21 @@ size_t EffectBytesMax(std::span<const std::string_view> args);
 
 class Batch {
  public:
-  bool empty() const { return bytes_.empty(); }
-  size_t bytes() const { return bytes_.size(); }
+  bool empty() const { return bytes() == 0; }
+  size_t bytes() const { return pieces_bytes_ + bytes_.size(); }
   void AddRaw(int database, std::string_view resp_command, int64_t now_ms);
   void AddCommand(int database, std::span<const std::string_view> args, int64_t now_ms);
-  void Truncate(size_t bytes) { bytes_.resize(bytes); }  // To an earlier result of bytes().
-  std::string Take();  // The payload; the batch is empty afterwards.
+  void Truncate(size_t bytes);  // To an earlier result of bytes().
+  std::string Take();           // The payload; the batch is empty afterwards.
 
  private:
   void BeginEffect(int database, size_t size, int64_t now_ms);
+  void Reserve(size_t size);
 
-  std::string bytes_;
+  // A large batch grows in pieces, because a string would double beside its old copy.
+  std::vector<std::string> pieces_;
+  size_t pieces_bytes_ = 0;
+  std::string bytes_;  // The last piece.
   size_t last_taken_bytes_ = 0;
 };
 

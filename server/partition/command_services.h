@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "server/call/call.h"
+#include "server/call/memory_steps.h"
 #include "server/partition/request.h"
 
 namespace server {
@@ -13,7 +14,8 @@ class CommandServices : public ProgressWatch {
  public:
   // Called from within a long command, so it must not change that command's partition.
   void OnProgress() override {}
-  // See CommandRunner for these two.
+  // See CommandRunner for these three.
+  virtual bool HasMemory(size_t /*bytes*/) { return true; }
   virtual int64_t Publish(ChannelKind /*kind*/, std::string_view /*channel*/,
                           std::string_view /*message*/) {
     return 0;
@@ -26,6 +28,15 @@ class CommandServices : public ProgressWatch {
   // A command of a transaction or script has run and returned `reply`.
   virtual void OnNested(const Command& /*command*/, uint64_t /*ticks*/,
                         std::string_view /*reply*/) {}
+
+  // Call it after a transaction's command has appended its reply at `begin`. Replaces that reply
+  // by an error if the replies are about to exhaust the memory.
+  void LimitReplies(resp::Writer& replies, size_t begin) {
+    const size_t end = replies.out().size();
+    if (!PassesMemoryStep(begin, end) || HasMemory(kBufferCopies * end)) return;
+    replies.out().resize(begin);
+    replies.Error(kNoMemoryToReplyError);
+  }
 };
 
 }  // namespace server

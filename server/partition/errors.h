@@ -36,6 +36,8 @@ inline constexpr std::string_view kLockedError =
     "TRYAGAIN The command was not executed: another transaction holds its keys";
 inline constexpr std::string_view kAttemptsFailedError =
     "TRYAGAIN The command was not executed: its locks were lost again and again";
+inline constexpr std::string_view kNoMemoryForTransactionError =
+    "OOM the server lacks the memory for so large a transaction";
 inline constexpr std::string_view kTooLargeToSpanError =
     "ERR The command would move more than 60 MiB from or to one partition: give its keys one hash "
     "tag";
@@ -49,8 +51,8 @@ inline constexpr std::string_view kUnknownUserError =
     "NOPERM The node that leads this key does not know the user";
 inline constexpr std::string_view kTooLargeToForwardError =
     "ERR The command is too large for cluster-forward: send it to the node that leads the key";
-inline constexpr std::string_view kTransactionTooLargeError =
-    "EXECABORT Transaction discarded because of: it cannot write so much at once";
+// The session adds EXECABORT.
+inline constexpr std::string_view kTransactionTooLargeError = "ERR it cannot write so much at once";
 // Between nodes only: the sender must look for the leader again.
 inline constexpr std::string_view kCallRefusedError = "MOVED 0 :0";
 // The same, but the sender must first read its queued replies.

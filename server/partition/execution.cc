@@ -1,5 +1,6 @@
 #include "server/partition/execution.h"
 
+#include <algorithm>
 #include <cassert>
 #include <string>
 
@@ -66,6 +67,9 @@ Gate Execution::Execute(const Request& request, resp::Writer& reply) {
   }
   running_ = &request;
   wrote_ = false;
+  script_bytes_ = 0;
+  // Only the commands of one transaction continue a large entry.
+  others_bytes_ = entry_.large() ? 0 : entry_.bytes();
   gates_.BeginCommand();
 
   Call call(request.args, reply, environment_, ContextFor(request, flags));
@@ -180,8 +184,15 @@ std::string_view Execution::RefusalOf(const Command& command) {
   return refusal.empty() ? kReadOnlyReplicaError : refusal;
 }
 
-std::string_view Execution::WhyTooLarge(std::span<const std::string_view> args) const {
-  return EffectBytesMax(args) <= entry_.BytesLeft() ? "" : commands::kTooMuchAtOnce;
+std::string_view Execution::WhyTooLarge(std::span<const std::string_view> args) {
+  const size_t bytes = EffectBytesMax(args);
+  if (bytes > entry_.BytesLeft()) return commands::kTooMuchAtOnce;
+  // Earlier effects may have been larger than their commands.
+  const size_t total = std::max(script_bytes_, entry_.bytes() - others_bytes_) + bytes;
+  if (PassesMemoryStep(script_bytes_, total) && !HasMemory(bytes + entry_.MemoryFor(total)))
+    return kNoMemoryToWriteError;
+  script_bytes_ = total;
+  return {};
 }
 
 bool Execution::HasSlot(uint16_t slot) const {

@@ -55,7 +55,8 @@ class Execution final : private CommandRunner, private EffectLog {
                  resp::Writer& reply) override;
   int64_t Publish(ChannelKind kind, std::string_view channel, std::string_view message) override;
   std::string_view RefusalOf(const Command& command) override;
-  std::string_view WhyTooLarge(std::span<const std::string_view> args) const override;
+  std::string_view WhyTooLarge(std::span<const std::string_view> args) override;
+  bool HasMemory(size_t bytes) override { return services_.HasMemory(bytes); }
   void OnProgress() override { services_.OnProgress(); }
   bool HasSlot(uint16_t slot) const override;
   void WantSlot(uint16_t slot) override { wanted_slot_ = slot; }
@@ -74,7 +75,9 @@ class Execution final : private CommandRunner, private EffectLog {
   Call::Environment environment_;
   std::array<KeyScope, 2> scopes_;  // Indexed by Request::any_slot.
   const Request* running_ = nullptr;
-  bool wrote_ = false;  // The running command has logged an effect.
+  bool wrote_ = false;       // The running command has logged an effect.
+  size_t others_bytes_ = 0;  // The effects of other clients in the open entry.
+  size_t script_bytes_ = 0;  // The writes and messages of the running script.
   std::optional<uint16_t> wanted_slot_;
   Savepoint* savepoint_ = nullptr;
   ScriptHistory script_history_;

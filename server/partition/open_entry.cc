@@ -6,6 +6,8 @@
 #include <string>
 #include <utility>
 
+#include "server/call/memory_steps.h"
+
 namespace server {
 namespace {
 
@@ -26,6 +28,11 @@ OpenEntry::OpenEntry(PartitionState& state)
     : state_(state),
       bytes_max_(EntryBytesMax(state.options())),
       logs_effects_(state.options().log_effects) {}
+
+size_t OpenEntry::MemoryFor(size_t bytes) const {
+  if (!logs_effects_) return 0;
+  return bytes * (state_.options().clustered ? kEffectCopiesInCluster : kEffectCopiesAlone);
+}
 
 void OpenEntry::SetMasterPosition(std::string_view position) {
   if (position == state_.keyspace().master_position()) return;

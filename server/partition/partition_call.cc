@@ -71,6 +71,7 @@ Gate RunStep(const PartitionCall& call, const PartitionCall::Step& step, Partiti
   if (call.transaction) {
     partition.execution().services().OnNested(*step.command, ticks,
                                               std::string_view(writer.out()).substr(begin));
+    partition.execution().services().LimitReplies(writer, begin);
   }
   return gate;
 }
@@ -105,6 +106,14 @@ size_t WrittenBytesMax(const PartitionCall& call) {
   return bytes;
 }
 
+std::string_view WhyTooLarge(const PartitionCall& call, Partition& partition) {
+  const size_t bytes = WrittenBytesMax(call);
+  if (bytes > partition.entry().BytesLeft()) return kTransactionTooLargeError;
+  const bool fits = !PassesMemoryStep(0, bytes) || partition.execution().services().HasMemory(
+                                                       bytes + partition.entry().MemoryFor(bytes));
+  return fits ? "" : kNoMemoryForTransactionError;
+}
+
 Gate RunTransaction(const PartitionCall& call, Partition& partition, std::string& out) {
   constexpr size_t kStepsPerReport = 64;
   Gate last;
@@ -122,8 +131,8 @@ Gate RunTransaction(const PartitionCall& call, Partition& partition, std::string
     writer.NullArray();
     return last;
   }
-  if (WrittenBytesMax(call) > partition.entry().BytesLeft()) {
-    writer.Error(kTransactionTooLargeError);
+  if (const std::string_view error = WhyTooLarge(call, partition); !error.empty()) {
+    writer.Error(error);
     return last;
   }
   writer.Array(call.steps.size() - conditions);

@@ -121,7 +121,7 @@ std::string_view Caller::WhyNot(Run& run, const Command& command,
   if (!run.may_write && (command.flags & (kWrite | kMayWrite)) != 0) {
     return "ERR Write commands are not allowed from read-only scripts.";
   }
-  if ((command.flags & kWrite) != 0) {
+  if ((command.flags & (kWrite | kPubSub)) != 0) {
     const std::string_view too_large = run.call.runner()->WhyTooLarge(args);
     if (!too_large.empty()) return too_large;
   }

@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <string_view>
 
+#include "server/scripting/lua_memory.h"
+
 namespace server::scripting {
 namespace {
 
@@ -67,9 +69,13 @@ bool FitsJson(lua_State* lua, int64_t& left, int depth) {
 
 // cjson counts its output bytes in an int without an overflow check (CVE-2022-24834).
 int GuardEncode(lua_State* lua) {
-  int64_t left = 1 << 30;
+  constexpr int64_t kJsonBytesMax = 1 << 30;
+  int64_t left = kJsonBytesMax;
   luaL_argcheck(lua, lua_gettop(lua) == 1, 1, "expected 1 argument");
   if (!FitsJson(lua, left, 0)) return luaL_error(lua, "Cannot serialise, too large");
+  // cjson ends the process if its buffer cannot grow.
+  if (!BufferLimit(lua).Allows(static_cast<size_t>(kJsonBytesMax - left)))
+    return luaL_error(lua, "not enough memory");
   lua_pushvalue(lua, lua_upvalueindex(1));
   lua_insert(lua, 1);
   lua_call(lua, 1, 1);

@@ -19,7 +19,6 @@ namespace {
 
 // About a millisecond of a script's work.
 constexpr int kInstructionsPerHook = 100'000;
-constexpr size_t kMemoryMax = 1 << 30;  // Bytes that a script may use, garbage included.
 
 char interpreter_key;  // In the registry.
 
@@ -46,7 +45,7 @@ Interpreter::Interpreter(Kind kind, Host* host) : kind_(kind), host_(host), call
 
 Interpreter::~Interpreter() = default;
 
-size_t Interpreter::memory_bytes() const { return state_->memory.used; }
+size_t Interpreter::memory_bytes() const { return state_->memory.used(); }
 
 void Interpreter::Open() {
   state_ = std::make_unique<State>();
@@ -89,6 +88,7 @@ void Interpreter::Run(scripting::Run& run, int function, std::span<const std::st
                       std::span<const std::string_view> args) {
   assert(run_ == nullptr && "a script cannot start another one");
   run_ = &run;
+  state_->memory.set_runner(run.call.runner());
   if (Repetition* repetition = run.call.runner()->repetition())
     state_->random.Seed(static_cast<int32_t>(base::NextRandom(repetition->random)));
   lua_State* lua = state_->lua.get();
@@ -110,9 +110,9 @@ void Interpreter::Run(scripting::Run& run, int function, std::span<const std::st
     arguments = 2;
   }
   lua_sethook(lua, OnHook, LUA_MASKCOUNT, kInstructionsPerHook);
-  state_->memory.max = kMemoryMax;
+  state_->memory.set_limited(true);
   const int failed = lua_pcall(lua, arguments, 1, 1);
-  state_->memory.max = SIZE_MAX;
+  state_->memory.set_limited(false);
   if (failed == 0) {
     TakeAsReply(lua, run.resp_version, run.call.reply);
   } else {
@@ -121,8 +121,9 @@ void Interpreter::Run(scripting::Run& run, int function, std::span<const std::st
   lua_sethook(lua, nullptr, 0, 0);
   lua_settop(lua, 0);
   run_ = nullptr;
+  state_->memory.set_runner(nullptr);
   if (std::exchange(takes_long_, false)) host_->OnEnded();
-  if (state_->memory.used > kMemoryMax / 4) lua_gc(lua, LUA_GCCOLLECT, 0);
+  if (state_->memory.TakeNeedsCollection()) lua_gc(lua, LUA_GCCOLLECT, 0);
   // Collect incrementally, to avoid one long pause.
   constexpr int kRunsPerStep = 50;
   if (++runs_ % kRunsPerStep == 0) lua_gc(lua, LUA_GCSTEP, kRunsPerStep);
@@ -174,9 +175,9 @@ tl::expected<std::vector<Interpreter::Registered>, std::string> Interpreter::Loa
     load_ends_.reset();
     load_ends_ = std::chrono::steady_clock::now() + limit;
     lua_sethook(lua, OnHook, LUA_MASKCOUNT, kInstructionsPerHook);
-    state_->memory.max = kMemoryMax;
+    state_->memory.set_limited(true);
     const int failed = lua_pcall(lua, 0, 0, 0);
-    state_->memory.max = SIZE_MAX;
+    state_->memory.set_limited(false);
     if (failed != 0) {
       error = "ERR Error registering functions: " + TextOfError(lua);
     }

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "server/scripting/libraries.h"
+#include "server/scripting/lua_memory.h"
 #include "server/scripting/number_conversion.h"
 
 namespace server::scripting {
@@ -15,14 +16,27 @@ namespace {
 // Deeper tables become nil, because tables may be cyclic.
 constexpr int kTablesDeepMax = 16;
 
-// Serialises values from the stack. It raises no Lua errors, so it may own memory.
+// Serialises values from the stack. It owns memory, so it runs in a protected call.
 class Packer {
  public:
   explicit Packer(lua_State* lua) : lua_(lua) {}
-  const std::string& bytes() const { return bytes_; }
 
+  // A lua_CFunction that gets the values and then the Packer. Returns the bytes.
+  static int PackAll(lua_State* lua) {
+    auto& self = *static_cast<Packer*>(lua_touserdata(lua, -1));
+    for (int i = 1; i < lua_gettop(lua); ++i) {
+      lua_pushvalue(lua, i);
+      self.Take();
+    }
+    if (self.limit_.exceeded()) return luaL_error(lua, "not enough memory");
+    PushString(lua, self.bytes_);
+    return 1;
+  }
+
+ private:
   // Pops and packs the value on top of the stack.
   void Take(int tables_deep = 0) {
+    if (!limit_.AllowsValue(bytes_.size(), -1)) return lua_pop(lua_, 1);
     switch (lua_type(lua_, -1)) {
       case LUA_TSTRING:
         PackString(ToString(lua_, -1));
@@ -45,7 +59,6 @@ class Packer {
     lua_pop(lua_, 1);
   }
 
- private:
   // Appends the type byte, then the low `size` bytes of `number`, big-endian.
   void Put(int type, uint64_t number, int size) {
     bytes_.push_back(static_cast<char>(type));
@@ -131,6 +144,7 @@ class Packer {
 
   lua_State* const lua_;
   std::string bytes_;
+  BufferLimit limit_{lua_};
 };
 
 int Pack(lua_State* lua) {
@@ -139,13 +153,14 @@ int Pack(lua_State* lua) {
   if (lua_checkstack(lua, count) == 0) {
     return luaL_argerror(lua, 0, "Too many arguments for MessagePack pack.");
   }
-  Packer packer(lua);
-  for (int i = 1; i <= count; ++i) {
-    lua_pushvalue(lua, i);
-    packer.Take();
+  lua_pushcfunction(lua, Packer::PackAll);
+  lua_insert(lua, 1);
+  {
+    Packer packer(lua);
+    lua_pushlightuserdata(lua, &packer);
+    if (lua_pcall(lua, count + 1, 1, 0) == 0) return 1;
   }
-  PushString(lua, packer.bytes());
-  return 1;
+  return lua_error(lua);
 }
 
 // Raises Lua errors, so it must not own memory.

@@ -169,6 +169,7 @@ int AclCheckCommand(lua_State* lua) {
 }
 
 int Log(lua_State* lua) {
+  constexpr size_t kLogBytesMax = 1 << 20;  // The rest is dropped.
   const int count = lua_gettop(lua);
   if (count < 2) return Raise(lua, "ERR redis.log() requires two arguments or more.");
   if (lua_isnumber(lua, 1) == 0) {
@@ -181,10 +182,10 @@ int Log(lua_State* lua) {
   Interpreter& interpreter = InterpreterOf(lua);
   std::string& text = interpreter.reply();  // The buffer is unused now.
   text.clear();
-  for (int i = 2; i <= count; ++i) {
+  for (int i = 2; i <= count && text.size() < kLogBytesMax; ++i) {
     if (lua_isstring(lua, i) == 0) continue;
     if (i != 2) text += ' ';
-    text += ToString(lua, i);
+    text += ToString(lua, i).substr(0, kLogBytesMax - text.size());
   }
   if (interpreter.host() != nullptr) interpreter.host()->Log(static_cast<LogLevel>(level), text);
   return 0;

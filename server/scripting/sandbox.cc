@@ -1,7 +1,6 @@
 #include "server/scripting/sandbox.h"
 
 #include <cassert>
-#include <cstdlib>
 #include <ctime>
 
 #include "server/scripting/compile.h"
@@ -70,25 +69,10 @@ int GlobalIsMissing(lua_State* lua) {
   return luaL_error(lua, "Script attempted to access nonexistent global variable '%s'", name);
 }
 
-// Aborts if the system is out of memory, like every other allocation in this process.
-void* Allocate(void* data, void* bytes, size_t old_size, size_t size) {
-  auto& memory = *static_cast<LuaMemory*>(data);
-  const size_t used = memory.used - old_size + size;
-  if (size > old_size && used > memory.max) return nullptr;
-  memory.used = used;
-  if (size == 0) {
-    std::free(bytes);
-    return nullptr;
-  }
-  void* moved = std::realloc(bytes, size);
-  if (moved == nullptr) std::abort();
-  return moved;
-}
-
 }  // namespace
 
 LuaState NewState(Random& random, LuaMemory& memory) {
-  LuaState state(lua_newstate(Allocate, &memory));
+  LuaState state(lua_newstate(LuaMemory::Allocate, &memory));
   lua_State* lua = state.get();
   assert(lua != nullptr);
   CheckStringTable(lua);

@@ -2,20 +2,11 @@
 // globals are read-only, so that scripts cannot affect each other.
 #pragma once
 
-#include <cstddef>
-#include <cstdint>
-
 #include "server/scripting/lua_api.h"
+#include "server/scripting/lua_memory.h"
 #include "server/scripting/random.h"
 
 namespace server::scripting {
-
-// A state's memory in bytes. Exceeding `max` raises a Lua error. The limit is set only while a
-// script runs, because other users of the state do not expect errors.
-struct LuaMemory {
-  size_t used = 0;
-  size_t max = SIZE_MAX;
-};
 
 // Opens the standard libraries, bit, cjson, cmsgpack and struct. Both arguments must outlive the
 // state.

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <string>
 
+#include "server/call/memory_steps.h"
+#include "server/scripting/lua_memory.h"
 #include "server/scripting/number_conversion.h"
 
 namespace server::scripting {
@@ -23,19 +25,27 @@ std::string OneLine(std::string_view text) {
 class ReplyWriter {
  public:
   ReplyWriter(lua_State* lua, int script_version, resp::Writer& reply)
-      : lua_(lua), script_version_(script_version), reply_(reply) {}
+      : lua_(lua), script_version_(script_version), reply_(reply), begin_(reply.out().size()) {}
 
+  void TakeWhole() {
+    Take();
+    if (!limit_.exceeded()) return;
+    reply_.out().resize(begin_);
+    reply_.out().shrink_to_fit();
+    reply_.Error(kNoMemoryToReplyError);
+  }
+
+ private:
   void Take() {
     // This limit stops the recursion on a cyclic table.
     if (lua_checkstack(lua_, kReplyStackPerLevel) == 0) {
       reply_.Error("ERR reached lua stack limit");
-    } else {
+    } else if (limit_.AllowsValue(reply_.out().size() - begin_, -1)) {
       Write();
     }
     lua_pop(lua_, 1);
   }
 
- private:
   void Write() {
     switch (lua_type(lua_, -1)) {
       case LUA_TSTRING:
@@ -161,12 +171,14 @@ class ReplyWriter {
   lua_State* const lua_;
   const int script_version_;
   resp::Writer& reply_;
+  const size_t begin_;
+  BufferLimit limit_{lua_};
 };
 
 }  // namespace
 
 void TakeAsReply(lua_State* lua, int script_version, resp::Writer& reply) {
-  ReplyWriter(lua, script_version, reply).Take();
+  ReplyWriter(lua, script_version, reply).TakeWhole();
 }
 
 void ReplyError(resp::Writer& reply, std::string_view text) {

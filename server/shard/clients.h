@@ -9,6 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include "server/call/memory_steps.h"
+#include "server/io/spare_memory.h"
 #include "server/shard/connection.h"
 #include "server/shard/slot_table.h"
 
@@ -60,6 +62,7 @@ class Clients final : public SessionOwner, public ClientsApi {
   void OnYielded(uint64_t connection) override { yielded_.push_back(connection); }
   void OnClosed(uint64_t connection) override;
   void OnProgress() override { events_.on_progress(); }
+  bool HasMemory(size_t bytes) override { return HasSpareMemory(bytes + kMemoryReserveBytes); }
   void RefreshTime() override { loop_.UpdateTime(); }
   uint64_t ReadNs() override { return ReadMonotonicNs(); }
 

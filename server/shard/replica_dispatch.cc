@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "server/call/replies.h"
+#include "server/io/spare_memory.h"
 #include "server/logging/logging.h"
 #include "server/partition/errors.h"
 #include "server/shard/memory_limit.h"
@@ -70,6 +71,10 @@ void ReplicaDispatch::OnReady(const std::vector<uint64_t>& waiters) {
 }
 
 void ReplicaDispatch::OnProgress() { shard_.OnProgress(); }
+
+bool ReplicaDispatch::HasMemory(size_t bytes) {
+  return HasSpareMemory(bytes + kMemoryReserveBytes);
+}
 
 int64_t ReplicaDispatch::Publish(ChannelKind kind, std::string_view channel,
                                  std::string_view message) {

@@ -27,6 +27,7 @@ class ReplicaDispatch final : public Replicas::Owner {
   void OnGatesFailed(PartitionHost& host, raft::Index above, GateFailure failure) override;
   void OnReady(const std::vector<uint64_t>& waiters) override;
   void OnProgress() override;
+  bool HasMemory(size_t bytes) override;
   int64_t Publish(ChannelKind kind, std::string_view channel, std::string_view message) override;
   int64_t CountReceivers(ChannelKind kind, std::string_view channel) override;
   void OnOverdue(PartitionHost& host, const Overdue& transaction) override;

@@ -7,7 +7,6 @@
 #include <utility>
 #include <vector>
 
-#include "server/call/errors.h"
 #include "server/call/key_positions.h"
 #include "server/transaction/workspace.h"
 
@@ -46,8 +45,7 @@ class CopyPlan final : public Plan {
     if (++runs_ > kRunsMax) return {.error = kTooManyRunsError};
     if (runs_ == 1) conditions_.now_ms = env_.time.wall_ms;
     reply_ = workspace_.emplace(call_, env_, copies_, conditions_).Run();
-    if (workspace_->killed()) return {.error = commands::kScriptKilled};
-    if (workspace_->too_large()) return {.error = kTooLargeToSpanError};
+    if (!workspace_->error().empty()) return {.error = workspace_->error()};
     const CopyNeeds& missing = workspace_->missing();
     if (missing.size() == 0) return {.work = workspace_->TakeWork()};
     for (const auto& [name, whole] : missing.keys) needs_.keys[name] = whole;

@@ -117,7 +117,12 @@ void EffectSplitter::Log(int database, std::span<const std::string_view> command
 }
 
 void EffectSplitter::AddTo(uint32_t partition, StoredCommand effect) {
-  for (const std::string& arg : effect.args) bytes_ += LoggedBytes(arg);
+  size_t& share_bytes = share_bytes_[partition];
+  for (const std::string& arg : effect.args) {
+    bytes_ += LoggedBytes(arg);
+    share_bytes += arg.size();
+  }
+  largest_share_bytes_ = std::max(largest_share_bytes_, share_bytes);
   work_[partition].effects.push_back(std::move(effect));
 }
 

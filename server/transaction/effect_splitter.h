@@ -26,6 +26,8 @@ class EffectSplitter final : private EffectLog {
            std::string_view reply);
   void Add(StoredEvent event);
   size_t bytes() const { return bytes_; }
+  // A lower bound for the size of the largest partition's work.
+  size_t largest_share_bytes() const { return largest_share_bytes_; }
   ByPartition<Work> Take() { return std::move(work_); }
 
  private:
@@ -41,6 +43,8 @@ class EffectSplitter final : private EffectLog {
   const CoordinatorEnvironment& env_;
   storage::Keyspace& keyspace_;
   ByPartition<Work> work_;
+  ByPartition<size_t> share_bytes_;
+  size_t largest_share_bytes_ = 0;
   size_t bytes_ = 0;
 };
 

@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "server/call/ticks.h"
+#include "server/partition/batch.h"
+#include "server/partition/errors.h"
 
 namespace server {
 namespace {
@@ -55,7 +57,9 @@ std::string Workspace::Run() {
     if (step.command == nullptr) {
       out += step.reply;
     } else if (has_reply(step) && !IsAbandoned()) {
+      const size_t begin = out.size();
       RunNested(*step.command, step.views(), step.database, reply);
+      env_.services.LimitReplies(reply, begin);
     }
   }
   return out;
@@ -91,6 +95,8 @@ void Workspace::RunCommand(const Command& command, std::span<const std::string_v
   command_ = nullptr;
   if (missing().size() == 0)
     splitter_.Add(std::move(effects_), changed_, std::string_view(reply.out()).substr(begin));
+  if (splitter_.bytes() > kEffectBytesMax || splitter_.largest_share_bytes() > kTransactionBytesMax)
+    error_ = kTooLargeToSpanError;
   effects_.clear();
   changed_.clear();
 }
@@ -116,10 +122,16 @@ void Workspace::OnProgress() {
   env_.services.OnProgress();
 }
 
-bool Workspace::too_large() const { return splitter_.bytes() > kEffectBytesMax; }
+std::string_view Workspace::WhyTooLarge(std::span<const std::string_view> args) {
+  const size_t before = script_bytes_;
+  script_bytes_ = std::max(before, splitter_.bytes()) + EffectBytesMax(args);
+  if (PassesMemoryStep(before, script_bytes_) && !HasMemory(kEffectCopiesInCluster * script_bytes_))
+    error_ = kNoMemoryToWriteError;
+  return error_;
+}
 
 bool Workspace::IsAbandoned() {
-  return killed_ || too_large() || missing().size() > missing_max_ ||
+  return !error_.empty() || missing().size() > missing_max_ ||
          reports_since_miss_ > kReportsAfterMissMax;
 }
 

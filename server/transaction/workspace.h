@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "server/call/errors.h"
 #include "server/partition/held_messages.h"
 #include "server/transaction/effect_splitter.h"
 
@@ -31,11 +32,10 @@ class Workspace final : private CommandRunner,
   Workspace(const PartitionCall& call, const CoordinatorEnvironment& env, const Copies& copies,
             RunConditions& conditions);
 
-  // Returns the reply. It and the work are valid only if nothing is missing, too large or killed.
+  // Returns the reply. It and the work are valid only if nothing is missing or in error.
   std::string Run();
   const CopyNeeds& missing() const { return keys_.missing(); }
-  bool too_large() const;
-  bool killed() const { return killed_; }
+  std::string_view error() const { return error_; }  // Empty unless the call must fail.
   ByPartition<Work> TakeWork() { return splitter_.Take(); }
   // Sends the messages, and counts the commands.
   void Publish();
@@ -57,13 +57,14 @@ class Workspace final : private CommandRunner,
     return messages_.Add(kind, channel, message);
   }
   std::string_view RefusalOf(const Command& command) override;
-  std::string_view WhyTooLarge(std::span<const std::string_view>) const override { return {}; }
+  std::string_view WhyTooLarge(std::span<const std::string_view> args) override;
+  bool HasMemory(size_t bytes) override { return env_.services.HasMemory(bytes); }
   void OnProgress() override;
   bool HasSlot(uint16_t /*slot*/) const override { return true; }
   void WantSlot(uint16_t /*slot*/) override {}
   bool MayRun(const Command&, std::span<const std::string_view>) override { return !IsAbandoned(); }
   bool IsAbandoned() override;
-  void OnKilled() override { killed_ = true; }
+  void OnKilled() override { error_ = commands::kScriptKilled; }
   Repetition* repetition() override { return &conditions_.repetition; }
   scripting::Engine* scripts() override { return env_.services.scripts(); }
 
@@ -92,7 +93,8 @@ class Workspace final : private CommandRunner,
   std::vector<Ran> ran_;
   uint64_t ticks_ = 0;
   size_t reports_since_miss_ = 0;
-  bool killed_ = false;
+  size_t script_bytes_ = 0;  // The writes and messages of scripts.
+  std::string_view error_;
   // The running command, or the last one of the running script.
   const Command* command_ = nullptr;
   std::span<const std::string_view> args_;

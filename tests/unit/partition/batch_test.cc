@@ -55,3 +55,30 @@ TEST_CASE("batch: an effect that is more or less than one command is not underst
     CHECK_FALSE(reader.Next(database, command));
   }
 }
+
+TEST_CASE("batch: a large one keeps its effects, also after it was cut back") {
+  const std::string value(5 << 20, 'x');
+  Batch batch;
+  std::vector<size_t> sizes;
+  const auto add = [&](int database) {
+    const std::string_view args[] = {"set", "key", value};
+    batch.AddCommand(database, args, /*now_ms=*/77);
+    sizes.push_back(batch.bytes());
+  };
+  for (int i = 0; i < 8; ++i) add(i);
+  batch.Truncate(sizes[1]);
+  for (int i = 2; i < 8; ++i) add(i);
+  const std::string payload = batch.Take();
+  CHECK(payload.size() == sizes[7]);
+  CHECK(batch.empty());
+
+  BatchReader reader(payload);
+  int count = 0;
+  resp::Parser::Command command;
+  for (int database = -1; reader.Next(database, command); ++count) {
+    CHECK(database == count);
+    CHECK((command.args.back() == value));
+  }
+  CHECK(reader.valid());
+  CHECK(count == 8);
+}

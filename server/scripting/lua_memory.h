@@ -1,0 +1,61 @@
+// The allocator of a Lua state. It bounds the memory that a script takes.
+#pragma once
+
+#include <cstddef>
+
+struct lua_State;
+
+namespace server {
+class CommandRunner;
+}
+
+namespace server::scripting {
+
+class LuaMemory {
+ public:
+  static constexpr size_t kBytesMax = 1 << 30;  // Garbage included.
+
+  // A lua_Alloc, whose `self` is a LuaMemory.
+  static void* Allocate(void* self, void* block, size_t old_size, size_t size);
+  static LuaMemory& Of(lua_State* lua);
+
+  // While limited, an allocation raises a Lua error if it exceeds kBytesMax or the spare memory.
+  // Only protected calls expect such errors.
+  void set_limited(bool limited) { limited_ = limited; }
+  // The runner knows the spare memory. It is null while no script runs.
+  void set_runner(CommandRunner* runner) { runner_ = runner; }
+
+  bool HasSpare(size_t bytes) const;
+
+  size_t used() const { return used_; }
+  // Whether the last script has left so much garbage that the next one could fail.
+  bool TakeNeedsCollection();
+
+ private:
+  bool MayGrowBy(size_t bytes) const;
+
+  CommandRunner* runner_ = nullptr;
+  size_t used_ = 0;
+  bool limited_ = false;
+  bool has_refused_ = false;
+};
+
+// Bounds a buffer that a script fills outside Lua, such as its reply. A table may hold one value
+// many times, so that buffer can be far larger than the script's memory.
+class BufferLimit {
+ public:
+  explicit BufferLimit(lua_State* lua) : lua_(lua) {}
+
+  // Whether the buffer may grow to that size. After one refusal it refuses all sizes.
+  bool Allows(size_t bytes);
+  // The same for a buffer of `bytes` that is about to get the value at `index` of the stack.
+  bool AllowsValue(size_t bytes, int index);
+  bool exceeded() const { return exceeded_; }
+
+ private:
+  lua_State* const lua_;
+  size_t allowed_bytes_ = 0;
+  bool exceeded_ = false;
+};
+
+}  // namespace server::scripting
