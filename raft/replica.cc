@@ -88,7 +88,11 @@ void Replica::Flush() {
   }
   Execute();
   Notify();
-  core_.TrimWindowTo(std::min(executed_, window_kept_above_));
+  core_.TrimWindowTo(executed_);
+  // These buffers would keep released entries alive.
+  output_.entries.clear();
+  output_.messages.clear();
+  read_.clear();
 }
 
 void Replica::CarryOut() {
@@ -239,7 +243,10 @@ void Replica::SendKeepAlive() {
 void Replica::TransferLeadership(NodeId to) { core_.TransferLeadership(to); }
 void Replica::Suspect(NodeId node) { core_.Suspect(node); }
 void Replica::SnapshotSent(NodeId follower, bool ok) { core_.SnapshotSent(follower, ok); }
-void Replica::TrimWindow(Index up_to) { core_.TrimWindow(std::min(up_to, executed_)); }
+
+void Replica::TrimWindow(Index up_to, size_t bytes_max) {
+  core_.TrimWindow(rebuilding_ ? up_to : std::min(up_to, executed_), bytes_max);
+}
 
 bool Replica::WantsSnapshot(const SnapshotInfo& info) const {
   return info.last.index > core_.commit();

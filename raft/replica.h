@@ -136,9 +136,9 @@ class Replica {
   // After OnTruncated: the state machine reflects entries up to here, and only committed ones.
   void Rebuilt(Index executed);
   void CommitAll() { core_.CommitAll(); }  // See Core. Flush applies the remaining entries.
-  void TrimWindow(Index up_to);            // Entries up to here need not stay in memory.
-  // Keeps all entries above `index` in memory, without a size limit. kIndexMax turns this off.
-  void KeepWindowAbove(Index index) { window_kept_above_ = index; }
+  // Releases entries up to `up_to` from memory, until at most `bytes_max` are left. Entries stay
+  // until they are stored, committed and applied; during a rebuild they need not be applied.
+  void TrimWindow(Index up_to, size_t bytes_max = 0);
 
   const Core& core() const { return core_; }
   Index executed() const { return executed_; }
@@ -175,7 +175,6 @@ class Replica {
   Index notified_commit_ = 0;
   bool rebuilding_ = false;
   bool more_to_apply_ = false;
-  Index window_kept_above_ = kIndexMax;
 
   uint64_t last_ticket_ = 0;
   std::optional<uint64_t> replaced_by_;  // The ticket that triggers OnReplacedStored.

@@ -163,7 +163,12 @@ void Core::TakeOutput(Output& output) {
   if (rounds_.pending()) SendHeartbeats();
   if (appends_due_) {
     appends_due_ = false;
-    for (Progress& follower : followers_) SendAppends(follower);
+    const size_t bytes_max =
+        std::min(options_.inflight_bytes_max, options_.catch_up_bytes_max + 2 * uncommitted_bytes_);
+    for (Progress& follower : followers_) {
+      follower.inflights.set_bytes_max(bytes_max);
+      SendAppends(follower);
+    }
   }
   std::swap(output, pending_);
 }

@@ -46,6 +46,10 @@ class Core {
     uint64_t lease_ms = 0;
     size_t append_bytes_max = 1 << 20;
     size_t inflight_bytes_max = 4 << 20;  // For each follower.
+    // A lower limit, which twice the uncommitted bytes are added to. A follower that is far behind
+    // thus still gains on the leader, but cannot make many groups fill `inflight_bytes_max` at
+    // once.
+    size_t catch_up_bytes_max = 4 << 20;
     size_t inflight_messages_max = 256;
     size_t uncommitted_bytes_max = 64 << 20;  // Proposals are refused beyond it.
     size_t window_bytes_max = 32 << 20;       // Entries kept in memory for followers.
@@ -143,7 +147,10 @@ class Core {
   void CommitAll();
   // A replica that is rebuilding its state does not campaign.
   void SetMayLead(bool may_lead) { may_lead_ = may_lead; }
-  void TrimWindow(Index up_to) { log_.Release(std::min(up_to, commit_)); }
+  // Releases committed entries up to `up_to`, until the window is within `bytes_max`.
+  void TrimWindow(Index up_to, size_t bytes_max = 0) {
+    log_.ReleaseAbove(bytes_max, std::min(up_to, commit_));
+  }
   // Releases entries that followers are unlikely to need. The owner needs none up to `executed`.
   void TrimWindowTo(Index executed);
 

@@ -7,9 +7,13 @@ namespace raft {
 namespace {
 
 // An entry's memory besides its payload. Counting it also bounds the number of empty entries.
-constexpr size_t kEntryOverheadBytes = 64;
+constexpr size_t kEntryOverheadBytes = 128;
+constexpr size_t kRingSizeMin = 16;
+constexpr size_t kRingSizeKept = 256;  // A larger ring shrinks when it is mostly empty.
 
-size_t CostOf(const Entry& entry) { return entry.payload_bytes() + kEntryOverheadBytes; }
+size_t CostOf(const Entry& entry) {
+  return (entry.payload ? entry.payload->capacity() : 0) + kEntryOverheadBytes;
+}
 
 }  // namespace
 
@@ -68,12 +72,7 @@ void Log::Append(Entry entry) {
   assert(entry.index == last().index + 1);  // The log has no holes.
   assert(entry.term >= last().term);        // Terms never go back. Raft paper §5.3.
 
-  if (count_ == ring_.size()) {
-    std::vector<Entry> larger(std::max<size_t>(16, 2 * ring_.size()));
-    for (size_t i = 0; i < count_; ++i) larger[i] = std::move(ring_[(head_ + i) % ring_.size()]);
-    ring_ = std::move(larger);
-    head_ = 0;
-  }
+  if (count_ == ring_.size()) ResizeRing(std::max(kRingSizeMin, 2 * ring_.size()));
   window_bytes_ += CostOf(entry);
   ring_[(head_ + count_) & (ring_.size() - 1)] = std::move(entry);
   ++count_;
@@ -129,6 +128,14 @@ void Log::PopFront() {
   oldest.payload.reset();
   head_ = (head_ + 1) & (ring_.size() - 1);
   --count_;
+  if (ring_.size() > kRingSizeKept && count_ < ring_.size() / 4) ResizeRing(ring_.size() / 2);
+}
+
+void Log::ResizeRing(size_t size) {
+  std::vector<Entry> resized(size);
+  for (size_t i = 0; i < count_; ++i) resized[i] = std::move(ring_[(head_ + i) % ring_.size()]);
+  ring_ = std::move(resized);
+  head_ = 0;
 }
 
 void Log::ClearWindow(Position before) {

@@ -26,6 +26,7 @@ class Log {
   Position base() const { return base_; }
   Index stored() const { return stored_; }
   size_t window_bytes() const { return window_bytes_; }
+  Index window_start() const { return before_.index; }  // All later entries are in memory.
 
   // Returns nullopt if the entry was compacted away or does not exist yet.
   std::optional<Term> TermAt(Index index) const;
@@ -59,6 +60,7 @@ class Log {
  private:
   const Entry& At(size_t offset) const { return ring_[(head_ + offset) & (ring_.size() - 1)]; }
   void PopFront();
+  void ResizeRing(size_t size);
   void ClearWindow(Position before);
 
   const LogReader& reader_;

@@ -20,6 +20,7 @@ class Inflights {
   bool Full() const { return count_ >= limits_.messages_max || bytes_ >= limits_.bytes_max; }
   bool Empty() const { return count_ == 0; }
   size_t bytes() const { return bytes_; }
+  void set_bytes_max(size_t bytes) { limits_.bytes_max = bytes; }
   void Add(Index last, size_t bytes);
   void FreeUpTo(Index match);
   void Clear();

@@ -27,6 +27,8 @@ constexpr uint64_t kStalledMs = 5000;
 }  // namespace
 
 bool FlowControl::MayRunMore() const {
+  // A pipeline waits for its own replies, so nothing is refused and each client keeps advancing.
+  if (state_.log_memory_full && replies_.queue().waits()) return false;
   const bool forwarded_much =
       replies_.awaited() >= kForwardedCallsMax || replies_.forwarded_bytes() >= kForwardedBytesMax;
   if (forwarded_much && state_.clustered() && Forwards(state_, session_)) return false;

@@ -45,6 +45,9 @@ std::vector<Setting> StorageRows() {
       {"checkpoint-wal-size", When::kAnyTime, "256mb",
        MemoryKind{&Settings::checkpoint_wal_size, kMegabyte, INT64_MAX},
        "Log written since the last checkpoint, over all partitions, that triggers the next."},
+      {"wal-memory-size", When::kAnyTime, "0", MemoryKind{&Settings::wal_memory_size, 0, INT64_MAX},
+       "Memory for log entries, over all partitions and besides `maxmemory`. 0 means an eighth of "
+       "`maxmemory`, from 32mb to 1gb, or 256mb without `maxmemory`."},
       {"dbfilename", When::kAtStartHere, "dump.rdb", TextKind{&Settings::dbfilename},
        "The RDB file. Its name also separates servers that share a `dir`: with another than "
        "the default, data is in `<dir>/<name>.d`. With a new name, the server starts from that "

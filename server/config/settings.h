@@ -196,6 +196,7 @@ struct Settings {
   bool stop_writes_on_bgsave_error = false;
   int64_t wal_segment_size = 0;
   int64_t checkpoint_wal_size = 0;  // WAL bytes since the last checkpoint that make one due.
+  int64_t wal_memory_size = 0;      // 0: derived from maxmemory.
 
   // Redis's replication protocol. Times are in seconds.
   std::optional<MasterAddress> replicaof;

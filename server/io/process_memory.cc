@@ -12,6 +12,12 @@
 
 #include "server/logging/logging.h"
 
+#ifdef LOOM_JEMALLOC
+// Freed pages count against a container's limit, and by default stay for ten seconds. The
+// environment variable MALLOC_CONF overrides this.
+const char* malloc_conf = "dirty_decay_ms:1000";
+#endif
+
 namespace server {
 
 uint64_t ResidentBytes() {

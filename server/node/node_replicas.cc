@@ -113,14 +113,14 @@ PartitionHost::Options NodeReplicas::OptionsOf(storage::PartitionId id, raft::No
   options.election_wait_ms = live.election_wait_ms;
   options.checkpoint_log_bytes = live.checkpoint_log_bytes;
   options.kept_log_bytes = std::max<uint64_t>((64 << 20) / partitions, 4 << 20);
-  // Entries are held for followers that receive a snapshot. All logs share the disk budget, and all
-  // partitions share the memory budget. The cap keeps a partition from having to refuse writes.
-  constexpr uint64_t kHeldLogBytes = uint64_t{8} << 30;
-  constexpr uint64_t kHeldMemoryBytes = 256 << 20;
-  constexpr uint64_t kHeldMemoryBytesMax = 64 << 20;
-  options.held_log_bytes_max = settings_.appendonly
-                                   ? kHeldLogBytes / storage_.meta().logs
-                                   : std::min(kHeldMemoryBytes / partitions, kHeldMemoryBytesMax);
+  // Entries are held on disk for followers that receive a snapshot. All logs share this budget.
+  options.held_log_bytes_max = (uint64_t{8} << 30) / storage_.meta().logs;
+  // Appends to a follower that is catching up or has stopped reading wait in the link's queue.
+  raft::Core::Options& core = options.partition.raft;
+  core.catch_up_bytes_max = std::max<size_t>(LogMemoryOf(settings_) / 8 / partitions, 4 << 10);
+  core.append_bytes_max = std::min(core.append_bytes_max, core.catch_up_bytes_max);
+  // Without a log on disk, a partition may need all of wal-memory-size during a snapshot.
+  if (!settings_.appendonly && id != kControlGroup) core.window_bytes_max = SIZE_MAX / 2;
   if (const auto* recovered = storage_.FindRecovered(id)) options.recovered = *recovered;
   return options;
 }

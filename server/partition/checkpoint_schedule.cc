@@ -13,7 +13,8 @@ constexpr uint64_t kRetryFailedMs = 5000;
 CheckpointSchedule::CheckpointSchedule(HostStatus& status, Partition& partition,
                                        Checkpointer* checkpointer, LogRetention& retention,
                                        Snapshots& snapshots, const ReplicaRecovery& recovery,
-                                       GroupMembership& membership, uint64_t checkpoint_log_bytes)
+                                       GroupMembership& membership, NodeLimits* limits,
+                                       uint64_t checkpoint_log_bytes)
     : status_(status),
       partition_(partition),
       checkpointer_(checkpointer),
@@ -21,6 +22,7 @@ CheckpointSchedule::CheckpointSchedule(HostStatus& status, Partition& partition,
       snapshots_(snapshots),
       recovery_(recovery),
       membership_(membership),
+      ticket_(limits == nullptr ? nullptr : &limits->checkpoints),
       checkpoint_log_bytes_(checkpoint_log_bytes) {}
 
 void CheckpointSchedule::SetLive(const HostLiveOptions& live) {
@@ -31,6 +33,9 @@ void CheckpointSchedule::SetLive(const HostLiveOptions& live) {
 void CheckpointSchedule::Tick() {
   if (!checkpointer_) return;
   if (const auto result = checkpointer_->TakeResult()) OnEnded(*result);
+  // A deposed leader's checkpoint may wait indefinitely for its last entry to commit.
+  const bool undecided = !partition_.IsLeader() && partition_.executed() > partition_.commit();
+  if (failed_ || concluding_ || undecided) ticket_.Return();
   if (failed_) {
     if (partition_.monotonic_ms() >= retry_at_ms_ && !running()) Start();
     return;
@@ -39,11 +44,22 @@ void CheckpointSchedule::Tick() {
   // The checkpoint removes the last traces of a re-created replica's old group.
   if (!running() && membership_.recreating() && partition_.serving()) Start();
   if (!running() && snapshots_.TakeCheckpointWanted()) Start();
-  if (!running() && checkpoint_log_bytes_ != 0 &&
-      log_bytes_since() > checkpoint_log_bytes_ + retention_.retained_bytes()) {
-    Start();
+  if (!running()) StartIfLogIsLong();
+}
+
+bool CheckpointSchedule::LogIsLong() {
+  if (checkpoint_log_bytes_ != 0 && retention_.has_log()) {
+    if (log_bytes_since() > checkpoint_log_bytes_ + retention_.retained_bytes()) return true;
+    const raft::Index saved = std::min(newest().index, partition_.executed());
+    if (partition_.executed() - saved > retention_.entries_max()) return true;
   }
-  if (!running() && !retention_.FreeSegments(segment_bytes_max_)) Start();
+  return !retention_.FreeSegments(segment_bytes_max_);
+}
+
+// Under an even load, the logs of all partitions become too long at the same time.
+void CheckpointSchedule::StartIfLogIsLong() {
+  if (!LogIsLong()) return ticket_.Return();
+  if (ticket_.Admit() && !Start()) ticket_.Return();
 }
 
 bool CheckpointSchedule::CanStart() const {
@@ -64,6 +80,7 @@ bool CheckpointSchedule::Start() {
 
 void CheckpointSchedule::OnEnded(const Checkpointer::Result& result) {
   using Outcome = Checkpointer::Outcome;
+  ticket_.Return();
   if (result.outcome == Outcome::kFailed) {
     failed_ = true;
     // Back off in proportion to the cost, since the retry may fail too.

@@ -20,7 +20,8 @@ class CheckpointSchedule {
   // Pointers are null if the partition runs without the corresponding files.
   CheckpointSchedule(HostStatus& status, Partition& partition, Checkpointer* checkpointer,
                      LogRetention& retention, Snapshots& snapshots, const ReplicaRecovery& recovery,
-                     GroupMembership& membership, uint64_t checkpoint_log_bytes);
+                     GroupMembership& membership, NodeLimits* limits,
+                     uint64_t checkpoint_log_bytes);
 
   void SetLive(const HostLiveOptions& live);
   void Tick();
@@ -40,6 +41,8 @@ class CheckpointSchedule {
     return checkpointer_ ? checkpointer_->newest() : raft::Position();
   }
   bool running() const { return checkpointer_ && checkpointer_->running(); }
+  // Whether a checkpoint is due, and waits for those of other partitions.
+  bool waiting() const { return ticket_.taken() && !running(); }
   Checkpointer::Progress progress() const {
     return checkpointer_ ? checkpointer_->progress() : Checkpointer::Progress();
   }
@@ -51,6 +54,8 @@ class CheckpointSchedule {
   std::function<void(PartitionHost&, const Checkpointer::Result&)> on_ended;
 
  private:
+  bool LogIsLong();
+  void StartIfLogIsLong();
   void OnEnded(const Checkpointer::Result& result);
   void ContinueConcluding();
 
@@ -61,6 +66,7 @@ class CheckpointSchedule {
   Snapshots& snapshots_;
   const ReplicaRecovery& recovery_;
   GroupMembership& membership_;
+  JobLimit::Ticket ticket_;
   uint64_t checkpoint_log_bytes_;
   uint64_t segment_bytes_max_ = 0;
   uint64_t began_ms_ = 0;

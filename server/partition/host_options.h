@@ -5,6 +5,7 @@
 
 #include "server/partition/executor.h"
 #include "server/partition/host_owner.h"
+#include "server/partition/node_limits.h"
 #include "server/partition/partition_state.h"
 #include "storage/checkpoint/checkpoint_store.h"
 #include "storage/keyspace/eviction.h"
@@ -18,6 +19,7 @@ struct HostEnvironment {
   storage::CheckpointStore* store;  // Null: runs without files.
   storage::SharedLog* log;          // Null: runs without files.
   raft::Transport& transport;
+  NodeLimits* limits = nullptr;  // Null: only the bounds of one partition apply.
 };
 
 struct HostOptions {
@@ -30,8 +32,8 @@ struct HostOptions {
   // This much log growth triggers a checkpoint. 0: never.
   uint64_t checkpoint_log_bytes = 256 << 20;
   uint64_t kept_log_bytes = 16 << 20;  // Log kept below a checkpoint for slow followers.
-  // Limits the log that is held for followers receiving a snapshot. It counts all of the shard's
-  // segments from the hold on, or without a log this partition's entries in memory.
+  // Limits the log on disk that is held for followers receiving a snapshot. It counts all of the
+  // shard's segments from the hold on.
   uint64_t held_log_bytes_max = 1 << 30;
   size_t snapshot_chunk_bytes = 256 << 10;
   int64_t election_wait_ms = 1000;  // cluster-election-wait

@@ -2,16 +2,17 @@
 
 namespace server {
 
-LogRetention::LogRetention(HostStatus& status, Partition& partition, storage::SharedLog* log,
-                           const Checkpointer* checkpointer, const GroupMembership& membership,
-                           const HostOptions& options)
+LogRetention::LogRetention(HostStatus& status, Partition& partition,
+                           const HostEnvironment& environment, const Checkpointer* checkpointer,
+                           const GroupMembership& membership, const HostOptions& options)
     : status_(status),
       partition_(partition),
-      log_(log),
+      log_(environment.log),
       checkpointer_(checkpointer),
       membership_(membership),
       kept_log_bytes_(options.kept_log_bytes),
-      held_log_bytes_max_(options.held_log_bytes_max) {}
+      held_log_bytes_max_(options.held_log_bytes_max),
+      window_(environment.limits == nullptr ? nullptr : &environment.limits->log, has_log()) {}
 
 // The newest checkpoint may be ahead of the keyspace, if it is a received snapshot and the replica
 // caught up from the log instead.
@@ -24,7 +25,8 @@ void LogRetention::ReleaseLog() {
   // Keep a tail for followers and Redis replicas that are slightly behind.
   raft::Index index = ReleasableUpTo();
   if (!membership_.alone() || partition_.feed().active()) {
-    index = std::min(index, log_->IndexBefore(partition_.id(), index, kept_log_bytes_));
+    const raft::Index tail = log_->IndexBefore(partition_.id(), index, kept_log_bytes_);
+    index -= std::min(index - tail, entries_max());
   }
   const raft::Index held = log_holds_.lowest().value_or(index);
   log_->Release(partition_.id(), std::min(index, held));
@@ -45,9 +47,16 @@ bool LogRetention::FreeSegments(uint64_t segment_bytes_max) {
 }
 
 // The transfer may use a newer checkpoint. The hold then keeps slightly more than needed.
-void LogRetention::HoldLogFor(raft::NodeId follower) {
-  log_holds_.Begin(follower, checkpointer_->newest().index, partition_.monotonic_ms());
-  if (log_ == nullptr) partition_.replica().KeepWindowAbove(*log_holds_.lowest());
+void LogRetention::HoldLogFor(raft::NodeId follower, raft::Index index) {
+  log_holds_.Begin(follower, index, partition_.monotonic_ms());
+}
+
+void LogRetention::TrimWindow() {
+  raft::Replica& replica = partition_.replica();
+  if (has_log()) return window_.Trim(replica, std::nullopt, partition_.monotonic_ms());
+  window_.Trim(replica, log_holds_.lowest(), partition_.monotonic_ms());
+  // A hold that has lost an entry is useless, and its memory may let another transfer succeed.
+  log_holds_.DropBelow(replica.core().log().window_start());
 }
 
 void LogRetention::Tick(uint64_t monotonic_ms, raft::NodeId sending) {
@@ -55,20 +64,14 @@ void LogRetention::Tick(uint64_t monotonic_ms, raft::NodeId sending) {
   if (log_holds_.empty() || monotonic_ms - holds_watched_ms_ < kEveryMs) return;
   holds_watched_ms_ = monotonic_ms;
   log_holds_.Update(partition_.replica().core(), sending, monotonic_ms);
-  if (!log_holds_.empty() && !MayHoldLog()) {
+  if (has_log() && !log_holds_.empty() && !MayHoldLog()) {
     status_.Report("keeps no more log for a follower that is far behind");
     log_holds_.Clear();
-  }
-  if (log_ == nullptr) {
-    partition_.replica().KeepWindowAbove(log_holds_.lowest().value_or(raft::kIndexMax));
   }
   if (log_holds_.empty()) ReleaseLog();
 }
 
 bool LogRetention::MayHoldLog() const {
-  if (log_ == nullptr) {
-    return partition_.replica().core().log().window_bytes() <= held_log_bytes_max_;
-  }
   const uint64_t bytes = log_->SegmentBytesAbove(partition_.id(), *log_holds_.lowest());
   return bytes <= held_log_bytes_max_ && !status_.owner().DiskIsShort();
 }

@@ -32,13 +32,13 @@ PartitionHost::PartitionHost(const Options& options, const Environment& environm
                                                          environment.executor)),
       loader_(partition_, environment.store, environment.executor),
       membership_(status_, partition_, options),
-      retention_(status_, partition_, environment.log, checkpointer_.get(), membership_, options),
+      retention_(status_, partition_, environment, checkpointer_.get(), membership_, options),
       snapshots_(status_, partition_, checkpointer_.get(), loader_, retention_, environment,
                  options.snapshot_chunk_bytes),
       recovery_(status_, partition_, environment.log, log_.get(), checkpointer_.get(), loader_,
                 snapshots_, options),
       checkpoints_(status_, partition_, checkpointer_.get(), retention_, snapshots_, recovery_,
-                   membership_, options.checkpoint_log_bytes),
+                   membership_, environment.limits, options.checkpoint_log_bytes),
       leader_watch_(status_, partition_),
       replies_(status_, partition_),
       deferred_(status_, partition_, replies_, options) {}
@@ -109,8 +109,8 @@ void PartitionHost::Tick(uint64_t monotonic_ms) {
 bool PartitionHost::HasNothingToWaitFor() const {
   return HasStableLeader(partition_) && membership_.idle() && partition_.idle() &&
          deferred_.idle() && !snapshots_.transferring() && !snapshots_.checkpoint_wanted() &&
-         !checkpoints_.running() && !recovery_.rebuilding() && !verifier_.running() &&
-         !verifier_.digesting();
+         !checkpoints_.running() && !checkpoints_.waiting() && !recovery_.rebuilding() &&
+         !verifier_.running() && !verifier_.digesting();
 }
 
 bool PartitionHost::TickQuietly(uint64_t monotonic_ms) {
@@ -137,10 +137,6 @@ void PartitionHost::Flush() {
     deferred_.RunWaiting();
     partition_.Flush();
   }
-  // A long backlog is applied over several event loop iterations.
-  if (partition_.started() && partition_.replica().HasMoreToApply()) {
-    status_.RequestFlush();
-  }
   if (log_ == nullptr) {
     // Without a log, storing completes at once. Each completion may produce more to store.
     while (const std::optional<uint64_t> ticket = no_log_.TakeStored()) {
@@ -148,6 +144,21 @@ void PartitionHost::Flush() {
       partition_.Flush();
     }
   }
+  if (partition_.started()) TrimWindow();
+}
+
+// A long backlog is applied over several event loop iterations. But a follower acknowledges entries
+// before it applies them, so a backlog in memory would grow if it applied less than arrives.
+void PartitionHost::TrimWindow() {
+  constexpr int kExtraFlushesMax = 16;
+  retention_.TrimWindow();
+  const raft::Replica& replica = partition_.replica();
+  for (int i = 0; i < kExtraFlushesMax; ++i) {
+    if (!retention_.window_overdrawn() || !replica.HasMoreToApply()) break;
+    partition_.Flush();
+    retention_.TrimWindow();
+  }
+  if (replica.HasMoreToApply()) status_.RequestFlush();
 }
 
 void PartitionHost::OnLogSafe(uint64_t sequence) {

@@ -118,6 +118,7 @@ class PartitionHost final : private PartitionOwner {
   }
 
   bool HasNothingToWaitFor() const;
+  void TrimWindow();
 
   HostStatus status_;
   raft::Transport& transport_;

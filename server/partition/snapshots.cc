@@ -18,20 +18,36 @@ Snapshots::Snapshots(HostStatus& status, Partition& partition, Checkpointer* che
       executor_(environment.executor),
       transport_(environment.transport),
       logged_(environment.log != nullptr),
-      chunk_bytes_(chunk_bytes) {}
+      chunk_bytes_(chunk_bytes),
+      ticket_(environment.limits == nullptr ? nullptr : &environment.limits->snapshots) {}
 
 void Snapshots::Tick(uint64_t monotonic_ms) {
+  // The core repeats its request with each heartbeat that the follower answers.
+  constexpr uint64_t kRequestTimeoutMs = 1000;
   if (sender_) {
     sender_->Tick(monotonic_ms);
-    if (!partition_.IsLeader()) sender_.reset();
+    if (!MayNeedSnapshot(sender_->follower())) {
+      sender_.reset();
+      ticket_.Return();
+    }
   }
+  if (!sender_ && monotonic_ms - requested_ms_ > kRequestTimeoutMs) ticket_.Return();
   DropLateReceiver();
+}
+
+// A follower ignores a snapshot that it is loading already, and then continues from the log.
+bool Snapshots::MayNeedSnapshot(raft::NodeId follower) const {
+  const auto& followers = partition_.replica().core().followers();
+  const auto found = std::ranges::find(followers, follower, &raft::Progress::id);
+  return partition_.IsLeader() && found != followers.end() &&
+         found->state != raft::Progress::State::kReplicate;
 }
 
 // Without a log on disk, the entries after a checkpoint exist only in a bounded window in memory.
 bool Snapshots::LogReachesCheckpoint() const {
   const raft::Position newest = checkpointer_->newest();
-  return newest.index != 0 && partition_.replica().core().log().TermAt(newest.index) == newest.term;
+  const raft::Log& log = partition_.replica().core().log();
+  return newest.index != 0 && log.TermAt(newest.index) == newest.term;
 }
 
 // A move adds a replica on a node that had none. It is less urgent than restoring a replica.
@@ -48,17 +64,24 @@ void Snapshots::SendTo(raft::NodeId follower) {
   if (sender_ || store_ == nullptr) {
     return partition_.replica().SnapshotSent(follower, false);
   }
-  if (!logged_ && !LogReachesCheckpoint()) {
-    checkpoint_wanted_ = true;
+  // Moves have their own limits, and may be so slow that they would block the restores.
+  requested_ms_ = partition_.monotonic_ms();
+  if (!IsMove(follower) && !ticket_.Admit()) {
+    return partition_.replica().SnapshotSent(follower, false);
+  }
+  checkpoint_wanted_ = !logged_ && !LogReachesCheckpoint();
+  if (checkpoint_wanted_) {
+    retention_.HoldLogFor(follower, partition_.executed());
     return partition_.replica().SnapshotSent(follower, false);
   }
   if (!status_.owner().AdmitBulk(follower)) {
     return partition_.replica().SnapshotSent(follower, false);
   }
   status_.Report("sends a snapshot to=" + std::to_string(follower));
-  retention_.HoldLogFor(follower);
+  retention_.HoldLogFor(follower, checkpointer_->newest().index);
   SnapshotSender::Pace pace;
   if (IsMove(follower)) {
+    ticket_.Return();  // It was taken for another follower, which must wait for this transfer.
     pace = [this](size_t bytes) { return status_.owner().TakeMoveBytes(bytes); };
   }
   sender_ = std::make_unique<SnapshotSender>(
@@ -74,6 +97,7 @@ void Snapshots::SendTo(raft::NodeId follower) {
       },
       std::move(pace),
       [this, follower](bool ok) {
+        ticket_.Return();
         status_.owner().OnBulkEnded(follower, ok);
         partition_.replica().SnapshotSent(follower, ok);
         status_.RequestFlush();

@@ -46,6 +46,7 @@ class Snapshots {
 
  private:
   bool LogReachesCheckpoint() const;
+  bool MayNeedSnapshot(raft::NodeId follower) const;
   bool IsMove(raft::NodeId follower) const;
   void InstallReceived(const raft::SnapshotInfo& info);
   void DropLateReceiver();
@@ -60,6 +61,8 @@ class Snapshots {
   raft::Transport& transport_;
   const bool logged_;
   const size_t chunk_bytes_;
+  JobLimit::Ticket ticket_;    // Held from the first request until the transfer ends.
+  uint64_t requested_ms_ = 0;  // The time of the last request.
   std::unique_ptr<SnapshotSender> sender_;
   uint64_t last_transfer_ = 0;
   bool checkpoint_wanted_ = false;

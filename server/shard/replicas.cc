@@ -56,7 +56,9 @@ void Replicas::Add(const PartitionHost::Options& options, const Files& files, bo
       .executor = loop_.executor(),
       .store = files.store,
       .log = files.logged ? log_.Join(id) : nullptr,
-      .transport = peers_.TransportFor(id, options.partition.raft.id)};
+      .transport = peers_.TransportFor(id, options.partition.raft.id),
+      // The control group writes little, and must never wait for the partitions.
+      .limits = id == kControlGroup ? nullptr : &loop_.shared().limits};
   PartitionHost& host = hosts_.Add(std::make_unique<PartitionHost>(options, environment));
   host.partition().FollowTime(loop_.state().time);
   host.partition().keyspace().set_access_clock(&loop_.access_clock());
@@ -126,6 +128,7 @@ void Replicas::ApplySettings(PartitionHost& host) {
   PartitionHost::Live live = LiveOptionsOf(settings, loop_.state().partitions());
   live.reads_by_round = live.reads_by_round || !peers_.leases_hold();
   host.SetLive(live);
+  loop_.shared().limits.Resize(LogMemoryOf(settings));
 
   // Writes that could not be stored are refused before they run.
   Admission writes = Admission::kYes;
@@ -149,6 +152,7 @@ void Replicas::Flush() {
   do {
     hosts_.ForEachActive([this](PartitionHost& host) { FlushHost(host); });
   } while (log_.writer().Write() && hosts_.has_active());
+  loop_.state().log_memory_full = loop_.shared().limits.log.exhausted();
   hosts_.ServeWaiters();
 }
 

@@ -15,6 +15,7 @@
 #include "base/function_ref.h"
 #include "server/client/shard_stats.h"
 #include "server/partition/bandwidth.h"
+#include "server/partition/node_limits.h"
 #include "server/peer/peer_pulses.h"
 #include "server/shard/client_registry.h"
 #include "server/shard/lazy_free.h"
@@ -33,6 +34,7 @@ struct SharedState {
   SharedScripts scripts;
   PeerPulses pulses;
   Bandwidth move_bandwidth;  // rebalance-bandwidth
+  NodeLimits limits;
   std::atomic<bool> expires_actively = true;
   Worker checkpoint_worker{"checkpoints", /*background=*/true};
   Worker rdb_worker{"rdb", /*background=*/true};

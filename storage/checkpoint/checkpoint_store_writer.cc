@@ -102,6 +102,7 @@ Status SstCheckpointWriter::OpenFile(std::string begin) {
   paths_.push_back(stem_ + "-" + std::to_string(paths_.size()) + ".sst");
   rocksdb::EnvOptions file_options;
   file_options.bytes_per_sync = database_.options().bytes_per_sync;  // Keeps the last sync short.
+  file_options.writable_file_max_buffer_size = 256 << 10;  // Many writers may be open at once.
   file_ = std::make_unique<rocksdb::SstFileWriter>(file_options, database_.options());
   const rocksdb::Status status = file_->Open(paths_.back());
   return status.ok() ? Status() : Fail(status);

@@ -54,6 +54,7 @@ struct ShardState {
   PauseState pause = {};
   // cluster-require-full-coverage is on, and a partition has lacked a leader for too long.
   bool cluster_is_down = false;
+  bool log_memory_full = false;            // See LogBudget::exhausted.
   FeatureSet features = kDefaultFeatures;  // Those that the cluster has adopted.
   // Set while a script has occupied this thread for longer than busy-reply-threshold.
   std::optional<scripting::Kind> busy_with = {};

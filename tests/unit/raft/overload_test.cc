@@ -79,6 +79,28 @@ TEST_CASE("raft: a follower on a slow network is sent no more than its window, a
   }
 }
 
+TEST_CASE("raft: a follower that is far behind has little in flight, and gains on the writes") {
+  raft::Core::Options options;
+  options.append_bytes_max = options.catch_up_bytes_max = 2 * kKiB;
+  RaftCluster cluster({.seed = 1, .members = {{1, 2, 3}, {}, {}}, .core = options});
+  const NodeId leader = WaitForLeader(cluster);
+  const NodeId behind = leader % 3 + 1;
+  const raft::Core& core = cluster.node(leader).replica().core();
+  cluster.Crash(behind);
+  int written = 0;
+  for (; written < 300; ++written) {
+    cluster.Propose(Value(written));
+    cluster.Run(10);
+  }
+  cluster.Start(behind);
+  for (; written < 3'000 && !core.IsCaughtUp(behind, 16); ++written) {
+    cluster.Propose(Value(written));
+    cluster.Run(10);
+    REQUIRE(cluster.network().FlyingBytes(leader, behind) <= 16 * kKiB);
+  }
+  CHECK(core.IsCaughtUp(behind, 16));
+}
+
 TEST_CASE("raft: a follower that needs a snapshot gets one while writes go on") {
   for (const uint64_t seed : sim::Seeds(2)) {
     CAPTURE(seed);
