@@ -44,9 +44,11 @@ bool Snapshots::MayNeedSnapshot(raft::NodeId follower) const {
 }
 
 // Without a log on disk, the entries after a checkpoint exist only in a bounded window in memory.
+// TermAt alone does not tell: the log remembers the term of an installed snapshot for ever.
 bool Snapshots::LogReachesCheckpoint() const {
   const raft::Position newest = checkpointer_->newest();
   const raft::Log& log = partition_.replica().core().log();
+  if (newest.index < log.window_start()) return false;
   return newest.index != 0 && log.TermAt(newest.index) == newest.term;
 }
 

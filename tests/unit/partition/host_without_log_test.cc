@@ -48,4 +48,31 @@ TEST_CASE("host: a deposed leader without a log runs again what is in memory for
   CHECK(Dump(fixture.host->partition().keyspace()) == committed);
 }
 
+TEST_CASE("host: a restored leader without a log sends a snapshot that its entries continue") {
+  sim::MemoryStore store;
+  auto writer = store.NewWriter(0, storage::CheckpointStore::Kind::kFull);
+  // A sole voter starts from a checkpoint without a log, in the state of a restored replica.
+  REQUIRE((*writer)->Finish({.snapshot = {.last = {1, 5}, .configuration = {{1}, {}, {}}}}));
+  REQUIRE((*writer)->Ingest());
+  HostFixture fixture({1}, false, &store);
+  fixture.At(10);
+  fixture.Submit({"set", "key", "value"});
+  fixture.host->Flush();
+  const raft::Index released = fixture.last().index;
+  REQUIRE(fixture.host->partition().ProposeConfiguration({{1}, {}, {2}}));
+  const raft::Core& core = fixture.host->partition().replica().core();
+
+  for (int i = 0; i < 20 && fixture.transport.Of<raft::SnapshotChunk>().empty(); ++i) {
+    fixture.From(2, raft::HeartbeatReply{.term = fixture.term()});
+    const raft::Index prev = core.followers()[0].next - 1;
+    fixture.From(2, raft::AppendReply{.term = fixture.term(), .rejected = true, .prev = prev});
+    fixture.At(fixture.now_ms + 10);
+    fixture.host->checkpoints().Advance(1 << 20);
+    fixture.executor.RunAll();
+  }
+  const auto chunks = fixture.transport.Of<raft::SnapshotChunk>();
+  REQUIRE_FALSE(chunks.empty());
+  CHECK(chunks[0].info.last.index >= released);
+}
+
 }  // namespace server
