@@ -46,6 +46,7 @@ enum class Fault : uint8_t {
   kSetting,        // read-consistency is set while a node runs.
   kCrashAtStep,    // A coordinator or a leader fails at a step of a transaction.
   kLostSteps,      // Steps of transactions are lost, delayed and repeated.
+  kRolling,        // One node after another fails, each when all replicas have returned.
   kCount,
 };
 
@@ -58,7 +59,7 @@ inline constexpr std::array<std::string_view, kFaultKinds> kFaultNames = {
     "clock-jump",    "clock-drift",    "slow-disk",   "stuck-disk", "write-error", "sync-error",
     "read-error",    "no-space",       "store-error", "bit-flip",   "lost-sector", "lost-file",
     "replaced-disk", "forget",         "transfer",    "checkpoint", "setting",     "crash-at-step",
-    "lost-steps"};
+    "lost-steps",    "rolling"};
 
 constexpr std::string_view NameOf(Fault fault) { return kFaultNames[static_cast<size_t>(fault)]; }
 

@@ -80,6 +80,17 @@ std::string Invariants::CheckLeader(Group& group, SimNode& node, SimReplica& rep
   return "";
 }
 
+// Without a log on disk, a replica may release an entry in the flush that commits it.
+std::optional<raft::Term> Invariants::TermAt(const Group& group, const SimReplica& replica,
+                                             raft::Index index) {
+  const raft::Log& log = replica.host->partition().replica().core().log();
+  const std::optional<raft::Term> term = log.TermAt(index);
+  if (term || replica.host->logged()) return term;
+  if (index <= group.committed.size()) return group.committed[index - 1].term;
+  const raft::Index offset = index - replica.terms_after - 1;
+  return offset < replica.terms.size() ? std::optional(replica.terms[offset]) : std::nullopt;
+}
+
 // Log matching (§5.3): an index and a term identify one entry and its predecessor.
 std::string Invariants::CheckLog(Group& group, SimReplica& replica) {
   const raft::Core& core = replica.host->partition().replica().core();
@@ -93,11 +104,12 @@ std::string Invariants::CheckLog(Group& group, SimReplica& replica) {
   }
   // Find the prefix of the log that is unchanged since the last check.
   raft::Index same = std::min<raft::Index>(replica.terms_after + terms.size(), last);
-  while (same > base && log.TermAt(same) != terms[same - replica.terms_after - 1]) --same;
+  while (same > base && TermAt(group, replica, same) != terms[same - replica.terms_after - 1])
+    --same;
   if (same < replica.terms_after) same = replica.terms_after;
   terms.resize(same - replica.terms_after);
   for (raft::Index index = same + 1; index <= last; ++index) {
-    const std::optional<raft::Term> term = log.TermAt(index);
+    const std::optional<raft::Term> term = TermAt(group, replica, index);
     if (!term) return "its log has a hole at " + std::to_string(index);
     terms.push_back(*term);
     if (std::string fault = CheckEntry(group, core, index); !fault.empty()) return fault;
@@ -126,7 +138,7 @@ std::string Invariants::CheckCommit(Group& group, SimReplica& replica) {
   const raft::Index commit = core.commit();
   if (commit < replica.checked_commit) return "its commit index went back";
   for (raft::Index index = replica.checked_commit + 1; index <= commit; ++index) {
-    const std::optional<raft::Term> term = core.log().TermAt(index);
+    const std::optional<raft::Term> term = TermAt(group, replica, index);
     if (!term) continue;  // Below a snapshot.
     if (index > group.committed.size()) {
       if (index != group.committed.size() + 1) return "a commit left out an entry";

@@ -55,6 +55,8 @@ class Invariants {
     std::map<raft::Index, State> states;
   };
 
+  static std::optional<raft::Term> TermAt(const Group& group, const SimReplica& replica,
+                                          raft::Index index);
   std::string CheckMemory(Group& group, SimNode& node, SimReplica& replica);
   std::string CheckLeader(Group& group, SimNode& node, SimReplica& replica);
   std::string CheckLog(Group& group, SimReplica& replica);

@@ -23,6 +23,7 @@ Time Nemesis::Duration(Time max) {
 }
 
 void Nemesis::Start() {
+  if (environment_.plan.faults.Has(Fault::kRolling)) return AwaitReplicas(kReturnsWithin);
   if (environment_.plan.faults.Has(Fault::kClockDrift)) {
     for (const auto& node : environment_.nodes) {
       ++counts_[static_cast<size_t>(Fault::kClockDrift)];

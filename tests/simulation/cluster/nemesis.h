@@ -21,6 +21,9 @@ class Nemesis {
     const Plan& plan;
     Network& network;
     std::vector<std::unique_ptr<SimNode>>& nodes;
+    // Describes a replica that has not returned and caught up, or returns an empty string.
+    std::function<std::string()> missing_replica;
+    std::function<void(const std::string& what)> violation;
   };
 
   Nemesis(const Environment& environment, uint64_t seed)
@@ -52,6 +55,9 @@ class Nemesis {
   void Fell(SimNode& node, uint32_t partition);
   bool Disturb(SimNode& coordinator, uint32_t partition, server::Deferred& step);
   void PassLater(SimNode& node, std::function<void()> work, Time delay);
+  // nemesis_rolling.cc
+  void AwaitReplicas(Time deadline);
+  void StrikeOneNode();
   // nemesis_network.cc
   void CutPartition();
   void CutRing();
@@ -80,6 +86,8 @@ class Nemesis {
   void Later(Time delay, EventQueue::Work work);
   void Note(const std::string& what) { environment_.journal.Note(Journal::kWorld, what); }
   void Calm();
+
+  static constexpr Time kReturnsWithin = 30 * kSecond;  // From the end of a rolling fault.
 
   const Environment environment_;
   Random random_;

@@ -82,6 +82,22 @@ void DrawTransactions(Random& random, const PlanLimits& limits, Plan& plan) {
   plan.transaction_clients = random.Between(2, 8);
 }
 
+// Without a log, a replica is lost in every restart. Other faults would soon lose a majority, and
+// with it acknowledged writes.
+void DrawRolling(Random& random, const PlanLimits& limits, Plan& plan) {
+  const bool wanted = random.Percent(20) || plan.faults.empty();
+  if (!wanted || !limits.faults.Has(Fault::kRolling)) return;
+  plan.faults = {};
+  plan.faults.Add(Fault::kRolling);
+  plan.damaged.clear();
+  plan.sync_mode = storage::SyncMode::kAlways;
+  plan.logged = random.Percent(25);
+  if (plan.logged) return;
+  // A restore under load needs the entries that arrive during its snapshot.
+  plan.log_memory_bytes = random.Between(256, 4096) << 10;
+  plan.window_bytes = SIZE_MAX / 2;
+}
+
 }  // namespace
 
 Plan Draw(uint64_t seed, const PlanLimits& limits) {
@@ -106,7 +122,9 @@ Plan Draw(uint64_t seed, const PlanLimits& limits) {
     plan.duration = limits.duration == 0 ? 3600 * kSecond : limits.duration;
     return plan;
   }
-  plan.faults = DrawFaults(random, limits.faults);
+  FaultSet overlapping = limits.faults;
+  overlapping.Remove(Fault::kRolling);
+  plan.faults = DrawFaults(random, overlapping);
   DrawDisks(random, plan);
   plan.clients = random.Between(2, 10);
   plan.think_max = static_cast<Time>(random.Between(5, 200)) * kMillisecond;
@@ -126,6 +144,9 @@ Plan Draw(uint64_t seed, const PlanLimits& limits) {
   if (random.Percent(30)) DrawSnapshots(random, plan);
   plan.shards = static_cast<uint32_t>(random.Between(1, 3));
   DrawTransactions(random, limits, plan);
+  if (random.Percent(30)) plan.log_memory_bytes = random.Between(1, 100'000);
+  if (random.Percent(30)) plan.catch_up_bytes = random.Between(1, 4000);
+  DrawRolling(random, limits, plan);
   return plan;
 }
 
@@ -139,9 +160,10 @@ std::string Plan::Text() const {
                      (sync_mode == storage::SyncMode::kAlways        ? "always"
                       : sync_mode == storage::SyncMode::kEverySecond ? "everysec"
                                                                      : "no") +
-                     ", checkpoint at " + std::to_string(checkpoint_log_bytes) + " bytes, " +
-                     std::to_string(clients) + " clients, " + std::to_string(transaction_clients) +
-                     " with transactions, " + std::to_string(objects) + " objects a kind, " +
+                     (logged ? "" : ", appendonly no") + ", checkpoint at " +
+                     std::to_string(checkpoint_log_bytes) + " bytes, " + std::to_string(clients) +
+                     " clients, " + std::to_string(transaction_clients) + " with transactions, " +
+                     std::to_string(objects) + " objects a kind, " +
                      std::to_string(duration / kSecond) + " s; faults:";
   for (size_t kind = 0; kind < kFaultKinds; ++kind) {
     if (faults.Has(static_cast<Fault>(kind))) text += " " + std::string(kFaultNames[kind]);

@@ -35,15 +35,18 @@ struct Plan {
   uint64_t election_timeout_ms = 500;
   uint64_t heartbeat_interval_ms = 50;
   bool reads_by_round = false;
+  bool logged = true;  // appendonly
   storage::SyncMode sync_mode = storage::SyncMode::kAlways;
   uint64_t segment_bytes = 128 << 10;
   uint64_t checkpoint_log_bytes = 0;
   uint64_t kept_log_bytes = 0;
   uint64_t held_log_bytes = 1 << 30;  // For followers that take a snapshot.
   size_t snapshot_chunk_bytes = 256 << 10;
-  size_t window_bytes = 32 << 20;  // Entries kept in memory for lagging followers.
-  size_t append_bytes = 1 << 20;   // Limits the entries in one message.
-  Time disk_min = 100;             // The range of durations for one write and sync.
+  size_t window_bytes = 32 << 20;       // Entries kept in memory for lagging followers.
+  size_t log_memory_bytes = 256 << 20;  // wal-memory-size
+  size_t catch_up_bytes = 4 << 20;
+  size_t append_bytes = 1 << 20;  // Limits the entries in one message.
+  Time disk_min = 100;            // The range of durations for one write and sync.
   Time disk_max = 3000;
   Network::Quality network;
 

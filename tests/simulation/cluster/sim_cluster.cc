@@ -14,6 +14,7 @@ constexpr Time kAuditEvery = 250 * kMillisecond;
 // timeouts.
 constexpr Time kServesWithin = 15 * kSecond;
 constexpr Time kConvergesWithin = 60 * kSecond;
+constexpr raft::Index kEntriesBehindMax = 16;  // Of a replica that has caught up under load.
 
 // Seat, tenant and generation of a replica.
 std::string Short(raft::NodeId replica) {
@@ -39,7 +40,9 @@ SimCluster::SimCluster(const Plan& plan)
                 .journal = journal_,
                 .plan = plan_,
                 .network = network_,
-                .nodes = nodes_},
+                .nodes = nodes_,
+                .missing_replica = [this] { return WhatDiffers(/*under_load=*/true); },
+                .violation = [this](const std::string& what) { Violation(0, what); }},
                random_.Next()),
       liveness_(plan_, network_, nodes_) {
   network_.set_quality(plan.network);
@@ -250,7 +253,8 @@ void SimCluster::Converge() {
   if (!RunUntilTrue(read, kServesWithin) && violation_.empty()) {
     return Violation(0, "not everything can be read at the end");
   }
-  Await(kConvergesWithin, "does not converge", [this] { return WhatDiffers(); });
+  Await(kConvergesWithin, "does not converge",
+        [this] { return WhatDiffers(/*under_load=*/false); });
   if (violation_.empty()) Audit();
 }
 
@@ -278,13 +282,13 @@ const SimNode* SimCluster::LeaderOf(uint32_t partition) const {
   return leader;
 }
 
-std::string SimCluster::WhatDiffers() const {
+std::string SimCluster::WhatDiffers(bool under_load) const {
   const server::Registry* registry = NewestRegistry();
   if (registry == nullptr) return "no cluster has formed";
   for (const auto& node : nodes_) {
     const std::string name = "node " + std::to_string(node->seat());
     if (!node->running()) return name + " does not run: " + node->refuses();
-    if (node->owes_replies()) return name + " has a session that still waits";
+    if (!under_load && node->owes_replies()) return name + " has a session that still waits";
     const server::RegistryNode* member = registry->Find(node->self());
     const bool removed = member != nullptr && member->state != server::RegistryNode::State::kActive;
     if (removed) continue;
@@ -298,12 +302,14 @@ std::string SimCluster::WhatDiffers() const {
     if (!node->keeper().lost().empty()) return name + " waits for a new replica";
   }
   for (uint32_t partition = 0; partition < plan_.partitions; ++partition) {
-    if (std::string text = WhatDiffersIn(partition, *registry); !text.empty()) return text;
+    if (std::string text = WhatDiffersIn(partition, *registry, under_load); !text.empty())
+      return text;
   }
-  return WhatDiffersIn(server::kControlGroup, *registry);
+  return WhatDiffersIn(server::kControlGroup, *registry, under_load);
 }
 
-std::string SimCluster::WhatDiffersIn(uint32_t partition, const server::Registry& registry) const {
+std::string SimCluster::WhatDiffersIn(uint32_t partition, const server::Registry& registry,
+                                      bool under_load) const {
   const SimNode* leader = LeaderOf(partition);
   if (leader == nullptr) return "nobody leads " + StateOf(partition);
   const raft::Core& leading = leader->replica(partition)->host->partition().replica().core();
@@ -324,8 +330,13 @@ std::string SimCluster::WhatDiffersIn(uint32_t partition, const server::Registry
     }
     const raft::Replica& raft = replica->host->partition().replica();
     const raft::Index newest = leading.last().index;
-    if (raft.core().id() != voter || raft.rebuilding() || raft.core().last().index != newest ||
-        raft.core().commit() != newest || raft.executed() != newest) {
+    const bool is_current = under_load
+                                ? leading.IsCaughtUp(voter, kEntriesBehindMax) &&
+                                      raft.core().term() == leading.term() &&
+                                      raft.executed() >= leading.first_own()
+                                : raft.core().last().index == newest &&
+                                      raft.core().commit() == newest && raft.executed() == newest;
+    if (raft.core().id() != voter || raft.rebuilding() || replica->host->lost() || !is_current) {
       return "a member is not up to date: " + StateOf(partition);
     }
   }

@@ -75,9 +75,11 @@ class SimCluster final : private SimNode::World {
   void Await(Time limit, const std::string& title, const std::function<std::string()>& problem);
   void SettleTransactions();
   void Converge();
-  // Describes why the cluster has not converged, or returns an empty string.
-  std::string WhatDiffers() const;
-  std::string WhatDiffersIn(uint32_t partition, const server::Registry& registry) const;
+  // Describes why the cluster has not converged, or returns an empty string. `under_load` allows
+  // for the commands that are under way.
+  std::string WhatDiffers(bool under_load) const;
+  std::string WhatDiffersIn(uint32_t partition, const server::Registry& registry,
+                            bool under_load) const;
   const server::Registry* NewestRegistry() const;
   const SimNode* LeaderOf(uint32_t partition) const;
   std::string StateOf(uint32_t partition) const;  // Describes the partition's replicas.

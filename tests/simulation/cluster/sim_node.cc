@@ -182,6 +182,7 @@ void SimNode::EndIteration() {
   for (Log& log : logs_) {
     while (log.writer->Write() && server_->has_work()) FlushPartitions();
   }
+  for (SimShard& shard : server_->shards()) shard.state().log_memory_full = limits_.log.exhausted();
   server_->ServeWaiters();
   while (!deferred_tasks_.empty() && !dying_) {
     for (EventQueue::Work& task : std::exchange(deferred_tasks_, {})) task();

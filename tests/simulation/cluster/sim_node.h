@@ -214,6 +214,9 @@ class SimNode final : private server::PartitionHost::Owner {
   void RefuseWrites();
   raft::Position LastOnDisk(uint32_t partition);
   void OnDiskWorked();
+  bool IsLogged(uint32_t partition) const {
+    return world_.plan().logged || partition == server::kControlGroup;
+  }
   Log& LogOf(uint32_t partition) { return logs_[partition % logs_.size()]; }
 
   // sim_node_home.cc
@@ -280,6 +283,7 @@ class SimNode final : private server::PartitionHost::Owner {
   // State of the process.
   server::Settings settings_;
   std::vector<Log> logs_;
+  server::NodeLimits limits_;
   std::map<uint32_t, std::string> lost_at_start_;
   std::unique_ptr<SimExecutor> checkpoints_;
   std::unique_ptr<server::Cluster> cluster_;

@@ -30,12 +30,13 @@ void SimNode::Lose(uint32_t partition, const std::string& reason) {
   });
   if (!lives || !lost_at_start_.emplace(partition, reason).second) return;
   Note("partition " + std::to_string(partition) + " is not used: " + reason);
-  if (!disk_damaged) world_.Violation(seat_, "a sound disk lost a replica: " + reason);
+  if (!disk_damaged && IsLogged(partition))
+    world_.Violation(seat_, "a sound disk lost a replica: " + reason);
 }
 
 bool SimNode::OpenLogs() {
-  if (may_have_lost_) {
-    disk_damaged = true;
+  if (may_have_lost_ || !world_.plan().logged) {
+    disk_damaged = disk_damaged || may_have_lost_;
     for (const auto& record : records_) {
       if (record.partition != server::kControlGroup) Lose(record.partition, "may have forgotten");
     }
@@ -130,7 +131,7 @@ void SimNode::RefuseWrites() {
   for (auto& [id, replica] : replicas_) {
     server::Admission refused = server::Admission::kYes;
     if (replica.host->checkpoints().failed()) refused = server::Admission::kCheckpointFailed;
-    if (LogOf(id).full) refused = server::Admission::kDiskError;
+    if (LogOf(id).full && IsLogged(id)) refused = server::Admission::kDiskError;
     replica.host->partition().admission().RefuseWrites(refused);
   }
 }

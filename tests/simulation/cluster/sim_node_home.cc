@@ -219,6 +219,7 @@ void SimNode::AddPartition(uint32_t partition, raft::NodeId own,
                             .election_timeout_ms = plan.election_timeout_ms,
                             .heartbeat_interval_ms = plan.heartbeat_interval_ms,
                             .append_bytes_max = plan.append_bytes,
+                            .catch_up_bytes_max = plan.catch_up_bytes,
                             .window_bytes_max = plan.window_bytes};
   options.initial.voters = founders;
   options.partition.raft.campaigns_first = !founders.empty() && founders.front() == own;
@@ -241,12 +242,16 @@ void SimNode::AddPartition(uint32_t partition, raft::NodeId own,
   }
   Note("partition " + std::to_string(partition) + " opens, generation " +
        std::to_string(server::GenerationOf(own)) + ", its log: " + log);
+  server::NodeLimits* const limits = partition == server::kControlGroup ? nullptr : &limits_;
   added.host = &server_->AddHost(std::make_unique<server::PartitionHost>(
-      options, server::PartitionHost::Environment{.owner = *this,
-                                                  .executor = *checkpoints_,
-                                                  .store = store_.get(),
-                                                  .log = LogOf(partition).log.get(),
-                                                  .transport = *added.transport}));
+      options, server::PartitionHost::Environment{
+                   .owner = *this,
+                   .executor = *checkpoints_,
+                   .store = store_.get(),
+                   .log = IsLogged(partition) ? LogOf(partition).log.get() : nullptr,
+                   .transport = *added.transport,
+                   .limits = limits}));
+  limits_.Resize(plan.log_memory_bytes);
   added.host->checkpoints().on_ended = [this](auto&, const auto&) { RefuseWrites(); };
   by_partition_[IndexOf(partition)] = &added;
   host_ticks_.Add(*added.host);
@@ -335,7 +340,9 @@ void SimNode::OnSettled(server::PartitionHost& host) {
 
 void SimNode::OnLost(server::PartitionHost& host, const std::string& reason) {
   Note("partition " + std::to_string(host.id()) + " is lost: " + reason);
-  if (!disk_damaged) world_.Violation(seat_, "a sound disk lost a replica: " + reason);
+  // Without a log, a deposed leader cannot undo its writes.
+  if (!disk_damaged && host.logged())
+    world_.Violation(seat_, "a sound disk lost a replica: " + reason);
   Soon([this, partition = host.id(), reason] { keeper_->OnLost(partition, reason); });
   At(world_.queue().now() + 50 * kMillisecond, true, [this, partition = host.id()] {
     const SimReplica* own = replica(partition);
