@@ -138,6 +138,7 @@ void Saves::RestartSavePoints(uint64_t changes) {
 void Saves::Tick(uint64_t now_ms) {
   if (now_ms - checked_ms_ < 1000) return;
   checked_ms_ = now_ms;
+  if (settings_.cluster_enabled) worker_->MarkDisposable();  // CONFIG SET may have changed `save`.
   if (settings_.save.empty() || running_ || shards_[0].state().loading() || now_ms < retry_ms_)
     return;
 

@@ -23,12 +23,33 @@ bool RdbWorker::RemoveLeftovers() {
   for (const std::string& name : disk->List(directory_).value_or(std::vector<std::string>())) {
     if (name.starts_with(kTemporaryPrefix)) (void)disk->Remove(directory_ + "/" + name);
   }
-  if (!disk->Open(disposable_marker())) return true;
-  storage::Status status = store_.DropPartition(0);
-  if (status) status = store_.DropPartition(kControlGroup);
-  if (status) status = disk->Remove(disposable_marker());
+  std::vector<storage::PartitionId> partitions = store_.Partitions();
+  // A cluster's control group has a log that depends on its checkpoint.
+  if (home_.settings().cluster_enabled) std::erase(partitions, kControlGroup);
+  storage::Status status;
+  if (disk->Open(disposable_marker())) {
+    for (const storage::PartitionId partition : partitions) {
+      if (status) status = store_.DropPartition(partition);
+    }
+    if (status) status = disk->Remove(disposable_marker());
+  } else {
+    saved_ = !partitions.empty();
+  }
   if (!status) logging::Error("{}", status.error().what);
+  if (status && home_.settings().cluster_enabled) MarkDisposable();
   return status.has_value();
+}
+
+void RdbWorker::MarkDisposable() {
+  const Settings& settings = home_.settings();
+  if (saved_ || disposable_ || settings.appendonly || !settings.save.empty()) return;
+  disposable_ = true;
+  (void)storage::WriteSmallFile(disposable_marker(), "");  // Else checkpoints fail too.
+}
+
+// 0.1.0 would drop the control group's checkpoint if it found a single server's marker.
+std::string RdbWorker::disposable_marker() const {
+  return directory_ + (home_.settings().cluster_enabled ? "/unsaved" : "/disposable");
 }
 
 void RdbWorker::Checkpoint(const std::function<void(const std::string&)>& done) {
@@ -38,23 +59,18 @@ void RdbWorker::Checkpoint(const std::function<void(const std::string&)>& done) 
       return home_.loop().Defer([done, removed] { done(removed.error().what); });
     disposable_ = false;
   }
+  saved_ = true;
   CheckpointShards(done);
 }
 
 void RdbWorker::CheckpointForTransfer(const std::function<void(const std::string&)>& done) {
-  const Settings& settings = home_.settings();
   const PartitionHost* host = home_.hosts().Find(0);
-  const bool never_saved =
-      !checkpointed_ && host != nullptr && host->checkpoints().newest().index == 0;
-  if (never_saved && !settings.cluster_enabled && !settings.appendonly && settings.save.empty()) {
-    disposable_ = true;
-    (void)storage::WriteSmallFile(disposable_marker(), "");  // Else the checkpoint fails too.
-  }
+  // A single server that has loaded Redis's data may have a checkpoint that no save wrote.
+  if (host != nullptr && host->checkpoints().newest().index == 0) MarkDisposable();
   CheckpointShards(done);
 }
 
 void RdbWorker::CheckpointShards(const std::function<void(const std::string&)>& done) {
-  checkpointed_ = true;
   struct Progress {
     size_t missing;
     std::string error;

@@ -34,6 +34,9 @@ class RdbWorker {
   // Cleans up after an earlier process, before the partitions load. Logs the cause if it returns
   // false.
   bool RemoveLeftovers();
+  // If this node has no persistence and has never saved, makes the next start drop its checkpoints.
+  // Only replication writes them then, and they would bring back an old state.
+  void MarkDisposable();
 
   template <typename Work, typename Done>
   void Run(Work work, Done done) {
@@ -64,14 +67,14 @@ class RdbWorker {
 
  private:
   void CheckpointShards(const std::function<void(const std::string& error)>& done);
-  std::string disposable_marker() const { return directory_ + "/disposable"; }
+  std::string disposable_marker() const;
 
   Shard& home_;
   storage::CheckpointStore& store_;
   const std::string directory_;
   ShardExecutor executor_;
   uint64_t files_ = 0;
-  bool checkpointed_ = false;
+  bool saved_ = false;       // A save has begun, or the start found checkpoints.
   bool disposable_ = false;  // The marker exists.
 };
 
