@@ -21,8 +21,9 @@ function(loom_test name timeout)
   endif()
 endfunction()
 
-# The deliberate faults still fit the sources. Whether the tests find each is checked by hand: tools/mutate.
+# The deliberate faults still fit the sources, and the simulator finds each of them.
 loom_test(unit.mutations 60 tools/mutate --check)
+loom_test(nightly.mutations 14400 tools/mutate --seconds 600)
 loom_test(docs.checker 60 ${python} tests/docs/test_checker.py)
 loom_test(docs.settings 60 settings_page --check docs/configuration.md)
 if(PROJECT_BINARY_DIR STREQUAL ${PROJECT_SOURCE_DIR}/build/release)  # Which tools/run and tools/package use.
@@ -47,6 +48,13 @@ loom_test(integration.redis_py 300 tools/clients --preset ${preset})
 loom_test(integration.metrics 120 ${python} tests/integration/metrics_check.py --binary ${server})
 loom_test(integration.info 120 ${python} tests/integration/info_check.py --binary ${server})
 loom_test(integration.pods 300 tools/pods check --preset ${preset} --relaxed)
+loom_test(integration.without_log 600 ${python} tests/integration/test_without_log.py ${server})
+if(NOT LOOM_SANITIZE)  # A sanitizer's own memory would count.
+  set(memory_check ${python} tests/integration/memory_check.py ${server})
+  loom_test(integration.memory 600 ${memory_check} --maxmemory-mb 16 --write-mb 200 --value-bytes 16000
+            --partitions 16 --peer killed)
+  loom_test(nightly.memory 7200 ${memory_check})
+endif()
 
 foreach(area failover one_server partitions sentinel spanning)
   loom_test(replicated.${area} 300 ${python} tests/replicated/test_${area}.py ${server})
