@@ -10,4 +10,5 @@ list(FILTER LUA_MODULES_LINK_LIBRARIES EXCLUDE REGEX "/liblua5\\.1\\.so$")
 add_library(loom_lua INTERFACE)
 target_include_directories(loom_lua SYSTEM INTERFACE ${LUA_INCLUDE_DIRS} ${LUA_MODULES_INCLUDE_DIRS})
 target_link_libraries(loom_lua INTERFACE ${LUA_MODULES_LINK_LIBRARIES} ${LUA_ARCHIVE} m ${CMAKE_DL_LIBS})
-target_link_options(loom_lua INTERFACE LINKER:--wrap=luaS_newlstr,--undefined=__wrap_luaS_newlstr)
+# As a link option, it would not reach the programs that get Lua through the cycle with loom_call.
+target_link_libraries(loom_lua INTERFACE -Wl,--wrap=luaS_newlstr,--undefined=__wrap_luaS_newlstr)
