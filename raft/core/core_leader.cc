@@ -287,6 +287,10 @@ void Core::SendAppends(Progress& follower) {
     if (!prev_term || !log_.Read(follower.next, options_.append_bytes_max, append.entries)) {
       follower.BecomeSnapshot();
       pending_.snapshots_needed.push_back(follower.id);
+      // A heartbeat's commit index ends at the follower's log. This tells it how far behind it is.
+      append.prev = log_.last();
+      append.entries.clear();
+      Send(follower.id, std::move(append));
       return;
     }
     size_t bytes = 0;

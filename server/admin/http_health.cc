@@ -7,9 +7,6 @@
 namespace server {
 namespace {
 
-// A busy follower always lacks the entries that are in flight, so allow for that many.
-constexpr uint64_t kBehindEntries = 1000;
-
 void CheckJson(const http::ReadyCheck& check, http::JsonWriter& json) {
   json.Key(check.name).BeginObject();
   json.Key("ok").Bool(check.ok);
@@ -23,7 +20,7 @@ void CheckJson(const http::ReadyCheck& check, http::JsonWriter& json) {
 // The node is alive if every shard answers a message. Disks, peers and leaders do not count,
 // because a restart would not repair them.
 void HttpServer::Livez(const http::Request&, Answer answer) {
-  AskShards(ReportKind::kAlive, [answer = std::move(answer)](const Reports& reports) {
+  probes_.AskShards(ReportKind::kAlive, [answer = std::move(answer)](const Reports& reports) {
     std::string silent;
     for (size_t i = 0; i < reports.size(); ++i) {
       if (!reports[i]) silent += " " + std::to_string(i);
@@ -33,73 +30,52 @@ void HttpServer::Livez(const http::Request&, Answer answer) {
   });
 }
 
-http::ReadyFacts HttpServer::FactsOf(const Reports& reports) const {
-  http::ReadyFacts facts = node_.ReadyFacts();
-  for (size_t i = 0; i < reports.size(); ++i) {
-    if (!reports[i]) {
-      facts.silent_shards.push_back(static_cast<int>(i));
-      continue;
-    }
-    for (const PartitionReport& partition : reports[i]->partitions) {
-      if (partition.control) continue;
-      ++facts.partitions;
-      if (!partition.loaded) {
-        facts.loading.push_back(partition.id);
-      } else if (!partition.has_leader) {
-        facts.leaderless.push_back(partition.id);
-      } else if (!partition.voter || partition.entries_behind > kBehindEntries) {
-        facts.behind.push_back(partition.id);
-      }
-    }
-  }
-  return facts;
-}
-
 void HttpServer::Readyz(const http::Request&, Answer answer) {
-  AskShards(ReportKind::kPartitions, [this, answer = std::move(answer)](const Reports& reports) {
-    const http::ReadyVerdict verdict =
-        readiness_.Judge(FactsOf(reports), home_.loop().monotonic_ms());
-    http::Response response = http::TextResponse(verdict.ready ? 200 : 503, "");
-    response.body = ReadyText(verdict);
-    answer(std::move(response));
-  });
+  probes_.AskShards(ReportKind::kPartitions,
+                    [this, answer = std::move(answer)](const Reports& reports) {
+                      const http::ReadyVerdict verdict = probes_.Judge(probes_.FactsOf(reports));
+                      http::Response response = http::TextResponse(verdict.ready ? 200 : 503, "");
+                      response.body = ReadyText(verdict);
+                      answer(std::move(response));
+                    });
 }
 
 void HttpServer::Health(const http::Request&, Answer answer) {
-  AskShards(ReportKind::kPartitions, [this, answer = std::move(answer)](const Reports& reports) {
-    const http::ReadyFacts facts = FactsOf(reports);
-    const http::ReadyVerdict verdict = readiness_.Judge(facts, home_.loop().monotonic_ms());
-    size_t leading = 0;
-    for (const auto& report : reports) {
-      if (!report) continue;
-      for (const PartitionReport& partition : report->partitions) {
-        if (partition.serving && !partition.control) ++leading;
-      }
-    }
-    const NodeSummary node = node_.Summary();
-    http::JsonWriter json;
-    json.BeginObject();
-    json.Key("status").Text(verdict.ready ? "ready" : "unready");
-    json.Key("node").Text(node.id);
-    json.Key("version").Text(kVersion);
-    json.Key("uptime_seconds").Number(node.uptime_s);
-    json.Key("partitions").BeginObject();
-    json.Key("here").Number(static_cast<int64_t>(facts.partitions));
-    json.Key("leading").Number(static_cast<int64_t>(leading));
-    json.EndObject();
-    if (facts.clustered) {
-      json.Key("nodes").BeginObject();
-      json.Key("expected").Number(static_cast<int64_t>(facts.expected_count));
-      json.Key("connected").Number(static_cast<int64_t>(facts.connected.size()));
-      json.EndObject();
-    }
-    json.Key("checks").BeginObject();
-    for (const http::ReadyCheck& check : verdict.checks) CheckJson(check, json);
-    json.EndObject().EndObject();
-    answer({.status = verdict.ready ? 200 : 503,
-            .headers = {{"Content-Type", "application/json"}},
-            .body = json.text() + "\n"});
-  });
+  probes_.AskShards(ReportKind::kPartitions,
+                    [this, answer = std::move(answer)](const Reports& reports) {
+                      const http::ReadyFacts facts = probes_.FactsOf(reports);
+                      const http::ReadyVerdict verdict = probes_.Judge(facts);
+                      size_t leading = 0;
+                      for (const auto& report : reports) {
+                        if (!report) continue;
+                        for (const PartitionReport& partition : report->partitions) {
+                          if (partition.serving && !partition.control) ++leading;
+                        }
+                      }
+                      const NodeSummary node = node_.Summary();
+                      http::JsonWriter json;
+                      json.BeginObject();
+                      json.Key("status").Text(verdict.ready ? "ready" : "unready");
+                      json.Key("node").Text(node.id);
+                      json.Key("version").Text(kVersion);
+                      json.Key("uptime_seconds").Number(node.uptime_s);
+                      json.Key("partitions").BeginObject();
+                      json.Key("here").Number(static_cast<int64_t>(facts.partitions));
+                      json.Key("leading").Number(static_cast<int64_t>(leading));
+                      json.EndObject();
+                      if (facts.clustered) {
+                        json.Key("nodes").BeginObject();
+                        json.Key("expected").Number(static_cast<int64_t>(facts.expected_count));
+                        json.Key("connected").Number(static_cast<int64_t>(facts.connected.size()));
+                        json.EndObject();
+                      }
+                      json.Key("checks").BeginObject();
+                      for (const http::ReadyCheck& check : verdict.checks) CheckJson(check, json);
+                      json.EndObject().EndObject();
+                      answer({.status = verdict.ready ? 200 : 503,
+                              .headers = {{"Content-Type", "application/json"}},
+                              .body = json.text() + "\n"});
+                    });
 }
 
 }  // namespace server

@@ -14,7 +14,7 @@ namespace {
 
 using http::Exposition;
 using Type = Exposition::Type;
-using Reports = std::vector<std::optional<ShardReport>>;
+using Reports = Probes::Reports;
 
 double Seconds(const timeval& time) {
   return static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_usec) / 1e6;
@@ -250,14 +250,13 @@ std::string HttpServer::MetricsText(const Reports& reports) {
   const ShardGroup& shards = home_.group();
   const Settings& settings = home_.settings();
   const Topology& topology = *home_.services().topology();
-  const http::ReadyFacts facts = FactsOf(reports);
+  const http::ReadyFacts facts = probes_.FactsOf(reports);
   out.Begin(Type::kGauge, "info", "What this is; always 1.");
   out.Sample(uint64_t{1}, {{"version", kVersion},
                            {"node", node.id},
                            {"mode", settings.cluster_enabled ? "cluster" : "standalone"}});
   out.Gauge("uptime_seconds", "Since the process started.", static_cast<double>(node.uptime_s));
-  out.Gauge("ready", "1 while /readyz says so.",
-            readiness_.Judge(facts, home_.loop().monotonic_ms()).ready ? 1 : 0);
+  out.Gauge("ready", "1 while /readyz says so.", probes_.Judge(facts).ready ? 1 : 0);
   Process(out);
   out.Gauge("memory_dataset_bytes", "Memory of keys and values.",
             static_cast<double>(shards.Sum(&ShardStats::keyspace_bytes)));
@@ -317,7 +316,7 @@ std::string HttpServer::MetricsText(const Reports& reports) {
 }
 
 void HttpServer::Metrics(const http::Request&, Answer answer) {
-  AskShards(ReportKind::kAll, [this, answer = std::move(answer)](const Reports& reports) {
+  probes_.AskShards(ReportKind::kAll, [this, answer = std::move(answer)](const Reports& reports) {
     for (const auto& report : reports) {
       // Sums over fewer shards would look like counter resets.
       if (!report) return answer(http::TextResponse(503, "a shard does not answer"));

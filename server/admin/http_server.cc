@@ -10,7 +10,6 @@ namespace server {
 namespace {
 
 constexpr uint64_t kHttpTickMs = 200;
-constexpr uint64_t kShardTimeoutMs = 2000;
 constexpr uint64_t kIdleAtEndMs = 150;  // As for clients of the Redis protocol.
 
 http::Response Refusal(int status, const std::string& text) {
@@ -26,8 +25,8 @@ const HttpServer::Route HttpServer::kRoutes[] = {
     {"/metrics", &HttpServer::Metrics},
 };
 
-HttpServer::HttpServer(const NodeStatus& node, Shard& home)
-    : node_(node), home_(home), tick_(home.loop().events(), [this] { OnTick(); }) {
+HttpServer::HttpServer(const NodeStatus& node, Probes& probes, Shard& home)
+    : node_(node), probes_(probes), home_(home), tick_(home.loop().events(), [this] { OnTick(); }) {
   events_.refuse = [this](HttpConnection& client, const http::Request& head) {
     return IsForKeys(head) ? RefuseKeys(client, head) : Refuse(head);
   };
@@ -51,7 +50,6 @@ bool HttpServer::Bind() {
 }
 
 bool HttpServer::Listen() {
-  readiness_.Begin(home_.loop().monotonic_ms());
   tick_.Every(kHttpTickMs);
   std::string error;
   for (const auto& listener : listeners_) {
@@ -99,9 +97,6 @@ uint64_t HttpServer::now_ms() const { return home_.loop().events().now_ms(); }
 void HttpServer::OnTick() {
   for (const auto& connection : connections_) connection->Tick(now_ms());
   std::erase_if(connections_, [](const auto& connection) { return connection->closed(); });
-  for (const auto& [kind, poll] : polls_) {
-    if (!poll->finished && now_ms() >= poll->deadline_ms) Finish(poll);
-  }
 }
 
 // Runs before the body is read.
@@ -123,31 +118,6 @@ void HttpServer::OnRequest(http::Request request, Answer answer) {
   for (const Route& route : kRoutes) {
     if (route.path == request.path) return (this->*route.handler)(request, std::move(answer));
   }
-}
-
-// Takes a copy, because an answered client may start a new poll that replaces this one.
-void HttpServer::Finish(std::shared_ptr<Poll> poll) {
-  poll->finished = true;
-  for (const OnReports& done : std::exchange(poll->waiting, {})) done(poll->reports);
-}
-
-void HttpServer::AskShards(ReportKind kind, OnReports done) {
-  std::shared_ptr<Poll>& last = polls_[kind];
-  if (last && !last->finished) return last->waiting.push_back(std::move(done));
-  last = std::make_shared<Poll>();
-  last->reports.resize(home_.group().size());
-  last->missing = home_.group().size();
-  last->deadline_ms = now_ms() + kShardTimeoutMs;
-  last->waiting.push_back(std::move(done));
-  home_.group().OnAll([kind, poll = last, home = &home_](Shard& shard) {
-    auto report = std::make_shared<ShardReport>(ReportOf(shard, kind));
-    // The home shard posts too, so that the probe also tests its mailbox.
-    home->loop().mailbox().Post([poll, report, index = static_cast<size_t>(shard.index())] {
-      if (poll->finished) return;  // Too late.
-      poll->reports[index] = std::move(*report);
-      if (--poll->missing == 0) Finish(poll);
-    });
-  });
 }
 
 }  // namespace server

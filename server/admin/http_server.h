@@ -5,7 +5,6 @@
 
 #include <functional>
 #include <list>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -13,10 +12,9 @@
 
 #include "server/admin/http_connection.h"
 #include "server/admin/node_status.h"
-#include "server/admin/shard_report.h"
+#include "server/admin/probes.h"
 #include "server/http/exposition.h"
 #include "server/http/key_request.h"
-#include "server/http/readiness.h"
 #include "server/io/listener.h"
 #include "server/io/stream.h"
 #include "server/io/timer.h"
@@ -30,7 +28,7 @@ class HttpServer {
   // Beyond this limit, the client that has been stalled longest is closed.
   static constexpr size_t kConnectionsMax = 256;
 
-  HttpServer(const NodeStatus& node, Shard& home);
+  HttpServer(const NodeStatus& node, Probes& probes, Shard& home);
   ~HttpServer();
 
   // Both log the cause if they return false.
@@ -42,17 +40,7 @@ class HttpServer {
 
  private:
   using Answer = HttpConnection::Answer;
-  // By shard. Nullopt if the shard has not answered in time.
-  using Reports = std::vector<std::optional<ShardReport>>;
-  using OnReports = std::function<void(const Reports&)>;
-  // One query to all shards. Concurrent requests share it, so they add no load on the shards.
-  struct Poll {
-    Reports reports;
-    size_t missing = 0;
-    uint64_t deadline_ms = 0;
-    std::vector<OnReports> waiting;
-    bool finished = false;  // All have answered, or the time is up.
-  };
+  using Reports = Probes::Reports;
   struct Route {
     std::string_view path;
     void (HttpServer::*handler)(const http::Request&, Answer);
@@ -64,8 +52,6 @@ class HttpServer {
   uint64_t now_ms() const;  // The clock of the connections.
   std::optional<http::Response> Refuse(const http::Request& head) const;
   void OnRequest(http::Request request, Answer answer);
-  void AskShards(ReportKind kind, OnReports done);
-  static void Finish(std::shared_ptr<Poll> poll);
 
   // http_limits.cc
   bool EvictIfFull();
@@ -77,7 +63,6 @@ class HttpServer {
   void Livez(const http::Request& request, Answer answer);
   void Readyz(const http::Request& request, Answer answer);
   void Health(const http::Request& request, Answer answer);
-  http::ReadyFacts FactsOf(const Reports& reports) const;
 
   // http_metrics.cc
   void Metrics(const http::Request& request, Answer answer);
@@ -92,13 +77,12 @@ class HttpServer {
   void Run(HttpConnection& client, const http::KeyRequest& key, std::string value, Answer answer);
 
   const NodeStatus& node_;
+  Probes& probes_;
   Shard& home_;
   HttpConnection::Events events_;
-  http::Readiness readiness_;
   std::vector<std::unique_ptr<Listener>> listeners_;
   bool closing_ = false;
   std::list<std::unique_ptr<HttpConnection>> connections_;
-  std::map<ReportKind, std::shared_ptr<Poll>> polls_;  // The last of each kind.
   Timer tick_;
 };
 

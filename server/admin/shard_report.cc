@@ -8,20 +8,22 @@ namespace server {
 namespace {
 
 PartitionReport ReportOf(const PartitionHost& host, bool control) {
-  PartitionReport report{.id = host.id(), .control = control};
+  PartitionReport report{.id = host.id(), .replica = host.replica_id(), .control = control};
   const Partition& partition = host.partition();
   report.loaded = partition.started() && !host.lost();
   if (!report.loaded) return report;
   const raft::Replica& replica = partition.replica();
   const raft::Core& core = replica.core();
-  const auto& voters = core.configuration().voters;
+  const raft::Configuration& members = core.configuration();
   report.serving = partition.serving();
   // A leader that is still applying its log does not count.
   report.has_leader = report.serving || (core.leader() != raft::kNobody && !partition.IsLeader());
-  report.voter = std::find(voters.begin(), voters.end(), core.id()) != voters.end();
+  report.voter = std::ranges::count(members.voters, core.id()) != 0 &&
+                 (!members.joint() || std::ranges::count(members.outgoing, core.id()) != 0);
   report.term = core.term();
   report.last = core.last().index;
   report.commit = core.commit();
+  report.known_commit = core.known_commit();
   report.executed = replica.executed();
   const raft::Index end = std::max(core.known_commit(), report.last);
   report.entries_behind = end - std::min(end, report.executed);

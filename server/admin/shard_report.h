@@ -17,16 +17,18 @@ namespace server {
 
 struct PartitionReport {
   uint32_t id = 0;
+  raft::NodeId replica = raft::kNobody;
   bool control = false;  // The control group: it has no slots.
   bool loaded = false;   // The following fields are valid only if this is true.
   bool serving = false;  // This replica leads and serves.
   bool has_leader = false;
-  bool voter = false;
+  bool voter = false;  // It counts in every majority that the group needs.
   // The known entries that this replica has yet to receive or apply.
   uint64_t entries_behind = 0;
   raft::Term term = 0;
   raft::Index last = 0;
   raft::Index commit = 0;
+  raft::Index known_commit = 0;  // See Core::known_commit.
   raft::Index executed = 0;
 };
 

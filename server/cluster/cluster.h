@@ -73,6 +73,8 @@ class Cluster {
   // Makes the next tick send an announcement.
   void AnnounceSoon() { announce_soon_ = true; }
 
+  // Whether this node, which has no cluster yet, has found one to join.
+  bool SeesCluster() const { return bootstrap_.SeesCluster(); }
   // Whether the leader of every partition and its address are known, so clients can be redirected.
   bool KnowsLeaders() const;
   // Says why some keys are not served, for the log. Empty if all are.

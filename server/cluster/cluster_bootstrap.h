@@ -30,6 +30,7 @@ class ClusterBootstrap {
   std::optional<Registry> Tick(uint64_t now_ms);
   std::optional<Registry> OnPrepared(const std::string& from, std::string_view payload,
                                      uint64_t now_ms);
+  bool SeesCluster() const;  // Whether a connected peer belongs to a cluster.
 
  private:
   struct Proposal {
@@ -38,7 +39,6 @@ class ClusterBootstrap {
   };
 
   bool HasPromised(uint64_t now_ms) const;
-  bool SeesCluster() const;
   bool Propose(uint64_t now_ms);
   Registry Compose(const std::vector<std::string>& names) const;
   void SendProposal(uint64_t now_ms);

@@ -41,14 +41,22 @@ ReadyCheck MemberCheck(const ReadyFacts& facts) {
                                  : "not a member of a cluster yet; " + here};
 }
 
-ReadyCheck CaughtUpCheck(const ReadyFacts& facts) {
-  if (facts.lost_replicas == 0) {
-    return PartitionCheck("caught-up", facts.behind, facts.partitions, "are caught up",
-                          "are behind their leaders");
+ReadyCheck CaughtUpCheck(const ReadyFacts& facts, const std::vector<uint32_t>& behind,
+                         bool started) {
+  ReadyCheck check = PartitionCheck("caught-up", behind, facts.partitions, "are caught up",
+                                    "are behind their leaders");
+  const auto fails = [](const std::string& why) {
+    return ReadyCheck{.name = "caught-up", .reason = why};
+  };
+  if (!check.ok) return check;
+  if (const size_t absent = std::max(facts.lost_replicas, facts.missing_replicas); absent != 0) {
+    return fails(std::to_string(absent) + " replicas wait to be restored by their peers");
   }
-  return {.name = "caught-up",
-          .reason =
-              std::to_string(facts.lost_replicas) + " replicas wait to be restored by their peers"};
+  if (facts.control_joins) return fails("its replica of the control group does not vote yet");
+  if (!started && facts.short_partitions != 0) {
+    return fails(std::to_string(facts.short_partitions) + " partitions wait for more replicas");
+  }
+  return check;
 }
 
 ReadyCheck ShardsCheck(const ReadyFacts& facts) {
@@ -61,8 +69,6 @@ ReadyCheck ShardsCheck(const ReadyFacts& facts) {
 
 }  // namespace
 
-void Readiness::Begin(uint64_t now_ms) { began_ms_ = now_ms; }
-
 // Stays true once it is true: a peer that has been seen is not waiting for this node to be ready.
 bool Readiness::MetAll(const ReadyFacts& facts) {
   if (met_all_) return true;
@@ -74,6 +80,19 @@ bool Readiness::MetAll(const ReadyFacts& facts) {
         std::includes(met_.begin(), met_.end(), facts.expected.begin(), facts.expected.end());
   }
   return met_all_;
+}
+
+std::vector<uint32_t> Readiness::Behind(const ReadyFacts& facts, uint64_t now_ms) {
+  std::vector<uint32_t> behind = facts.behind;
+  if (started_) return behind;
+  for (const ReadyFacts::Follower& follower : facts.followers) {
+    Goal& goal = goals_.try_emplace(follower.partition, Goal{.led_since_ms = now_ms}).first->second;
+    if (now_ms - goal.led_since_ms >= kLearnCommitMs) {
+      goal.index = std::min(goal.index, follower.commit);
+    }
+    if (follower.executed < goal.index) behind.push_back(follower.partition);
+  }
+  return behind;
 }
 
 ReadyVerdict Readiness::Judge(const ReadyFacts& facts, uint64_t now_ms) {
@@ -90,20 +109,27 @@ ReadyVerdict Readiness::Judge(const ReadyFacts& facts, uint64_t now_ms) {
       {.name = "listening",
        .ok = facts.listening,
        .reason = facts.listening ? "clients are let in" : "clients are not let in yet"});
-  std::vector<ReadyCheck> by_others;
-  if (facts.clustered) {
-    by_others = {MemberCheck(facts), CaughtUpCheck(facts)};
-  }
-  by_others.push_back(PartitionCheck("leaders", facts.leaderless, facts.partitions, "have a leader",
-                                     "have no leader"));
-  const bool keeps_waiting = MetAll(facts) || now_ms - began_ms_ < kPatienceMs;
-  for (ReadyCheck& check : by_others) {
-    check.waived = !check.ok && facts.clustered && !keeps_waiting;
+  const bool patient = now_ms - began_ms_ < kPatienceMs;
+  const bool waives = !MetAll(facts) && facts.clustered && !patient;
+  const auto add_waivable = [&](ReadyCheck check) {
+    check.waived = !check.ok && waives;
     if (check.waived) check.reason += "; waived: nodes that it waits for were never here";
     checks.push_back(std::move(check));
+  };
+  const std::vector<uint32_t> behind = Behind(facts, now_ms);
+  if (facts.clustered) {
+    add_waivable(MemberCheck(facts));
+    // A replica that has a leader catches up without the absent nodes.
+    const ReadyCheck caught_up = CaughtUpCheck(facts, behind, started_);
+    if (behind.empty()) add_waivable(caught_up);
+    if (!behind.empty()) checks.push_back(caught_up);
   }
-  verdict.ready = std::all_of(checks.begin(), checks.end(),
-                              [](const ReadyCheck& check) { return check.ok || check.waived; });
+  add_waivable(PartitionCheck("leaders", facts.leaderless, facts.partitions, "have a leader",
+                              "have no leader"));
+  verdict.ready =
+      std::ranges::all_of(checks, [](const ReadyCheck& check) { return check.ok || check.waived; });
+  verdict.progressing = patient || !facts.listening || !facts.loading.empty() || !behind.empty();
+  started_ = started_ || std::ranges::all_of(checks, &ReadyCheck::ok);
   return verdict;
 }
 

@@ -1,7 +1,11 @@
-// Decides whether this node is ready to serve, with reasons, for /readyz and /health.
+// Decides whether this node is ready to serve, with reasons, for the probes and for systemd.
 //
-// A node is ready if it is a member of its cluster and is not shutting down. Each local replica
-// must also be loaded, have a leader, and lag no more than a healthy follower.
+// A node is ready if it is a member of its cluster and is not shutting down. Each replica that is
+// placed on it must also be loaded, have a leader, vote, and lag no more than a healthy follower.
+//
+// A rolling restart stops the next node as soon as this one is ready, so the first verdict is
+// stricter. Each follower must have applied all that was committed when it met its leader, and no
+// partition may be waiting for a replica that this node could take.
 //
 // A StatefulSet with OrderedReady starts a pod only after the previous one is ready. The first node
 // alone can neither form a cluster nor elect leaders, so waiting for peers would deadlock. Checks
@@ -12,6 +16,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -27,13 +32,24 @@ struct ReadyFacts {
   std::set<std::string> expected;   // The members' names. Empty before the cluster forms.
   size_t expected_count = 0;        // Includes this node.
   std::set<std::string> connected;  // The connected nodes' names, including this node.
-  size_t lost_replicas = 0;         // They wait to be restored by their peers.
+  // The ids of the replicas that the registry places here, by group.
+  std::map<uint32_t, uint64_t> placed = {};
+  size_t lost_replicas = 0;     // They wait to be restored by their peers.
+  size_t missing_replicas = 0;  // Placed here, but not open.
+  size_t short_partitions = 0;  // They have too few replicas, and none here.
+  bool control_joins = false;   // Its replica of the control group does not vote yet.
 
   // Partitions with a replica here.
   size_t partitions = 0;
   std::vector<uint32_t> loading;
   std::vector<uint32_t> leaderless;
   std::vector<uint32_t> behind;
+  struct Follower {
+    uint32_t partition = 0;
+    uint64_t executed = 0;
+    uint64_t commit = 0;  // The leader's, as far as it is known here.
+  };
+  std::vector<Follower> followers = {};  // The voters that are in none of the lists above.
 };
 
 struct ReadyCheck {
@@ -45,23 +61,33 @@ struct ReadyCheck {
 
 struct ReadyVerdict {
   bool ready = false;
+  bool progressing = false;  // It loads, catches up, or has waited for less than kPatienceMs.
   std::vector<ReadyCheck> checks;
 };
 
 class Readiness {
  public:
   static constexpr uint64_t kPatienceMs = 30'000;
+  // A follower hears its leader's heartbeat a round trip before it learns how far behind it is.
+  static constexpr uint64_t kLearnCommitMs = 250;
 
-  // `now_ms` is monotonic. Begin, or else the first Judge, sets the node's start time.
-  void Begin(uint64_t now_ms);
+  // `now_ms` is monotonic. The first call sets the node's start time.
   ReadyVerdict Judge(const ReadyFacts& facts, uint64_t now_ms);
 
  private:
+  struct Goal {
+    uint64_t led_since_ms = 0;
+    uint64_t index = UINT64_MAX;  // Unknown until kLearnCommitMs have passed.
+  };
+
   bool MetAll(const ReadyFacts& facts);
+  std::vector<uint32_t> Behind(const ReadyFacts& facts, uint64_t now_ms);
 
   uint64_t began_ms_ = 0;
   bool met_all_ = false;
   std::set<std::string> met_;
+  bool started_ = false;            // It has passed all checks once.
+  std::map<uint32_t, Goal> goals_;  // By partition, until it has started.
 };
 
 // "ok" or "unready", then a line for each check, as Kubernetes's own components write it.

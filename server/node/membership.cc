@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <utility>
 
 #include "server/cluster/control_access.h"
+#include "server/cluster/control_ring.h"
 #include "server/io/system_random.h"
 #include "server/logging/logging.h"
 #include "server/node/control_replica.h"
@@ -45,6 +47,26 @@ void WarnOfIgnoredSettings(const Settings& settings, const Registry& registry) {
   };
   compare("partitions", settings.partitions, registry.placements.size());
   compare("replication-factor", settings.replication_factor, registry.replication_factor);
+}
+
+void AddPlacement(const Registry& registry, raft::NodeId self, http::ReadyFacts& facts) {
+  const RegistryNode* node = registry.Find(self);
+  const bool takes_replicas = node != nullptr && node->state == RegistryNode::State::kActive;
+  const size_t wanted = std::min<size_t>(registry.replication_factor, RingOf(registry).size());
+  const std::set<raft::NodeId> removed = registry.RemovedNodes();
+  const auto add = [&](uint32_t group) {
+    const raft::NodeId replica = registry.PlacementOf(group)->ReplicaOn(self);
+    if (replica != raft::kNobody) facts.placed[group] = replica;
+    return replica != raft::kNobody;
+  };
+  add(kControlGroup);
+  for (uint32_t id = 0; id < registry.placements.size(); ++id) {
+    if (add(id) || !takes_replicas) continue;
+    const auto kept =
+        std::ranges::count_if(registry.placements[id].replicas,
+                              [&](raft::NodeId other) { return !removed.contains(NodeOf(other)); });
+    facts.short_partitions += static_cast<size_t>(kept) < wanted;
+  }
 }
 
 bool AllGroupsLed(const Topology& topology) {
@@ -158,6 +180,8 @@ http::ReadyFacts Membership::ReadyFacts() const {
     if (registry->IsMember(node.name)) facts.expected.insert(node.name);
   }
   facts.expected_count = facts.expected.size();
+  AddPlacement(*registry, storage_.self(), facts);
+  if (settings_.rebalance_max_moves == 0) facts.short_partitions = 0;  // They get no replicas.
   return facts;
 }
 

@@ -49,6 +49,7 @@ class Membership {
     return cluster_ && cluster_->formed() ? &*cluster_->registry() : nullptr;
   }
   bool IsMember(std::string_view node) const { return registry() && registry()->IsMember(node); }
+  bool TriedAllSeeds() const { return addresses_.AllTried(); }
   std::vector<PeerStatus> PeerHealth() const { return liveness_.Describe(); }
   http::ReadyFacts ReadyFacts() const;  // Fills in only the facts about the cluster.
 

@@ -14,11 +14,6 @@
 #include "server/shard/standalone.h"
 
 namespace server {
-namespace {
-
-constexpr uint64_t kListenAfterMs = 1000;
-
-}  // namespace
 
 Node::Node(Config config)
     : config_(std::move(config)),
@@ -94,7 +89,7 @@ bool Node::BindPorts() {
   }
   if (settings_.http_port == 0) return true;
   const NodeStatus& status = *this;
-  http_ = std::make_unique<HttpServer>(status, shards_[0]);
+  http_ = std::make_unique<HttpServer>(status, probes_, shards_[0]);
   return http_->Bind();
 }
 
@@ -137,7 +132,10 @@ void Node::OnTick(uint64_t monotonic_ms) {
   takeover_.Tick(shards_[0], replication_->loader());
   if (shutdown_.irrevocable()) replication_->StopFollowing();
   replication_->Tick(monotonic_ms);
-  if (!told_to_listen_) MaybeListen(monotonic_ms);
+  if (!listen_gate_.open() && !stopping() && listen_gate_.Opens(StartStage(), monotonic_ms))
+    shards_.On(shards_.first_with_tcp_clients(), std::bind_front(&Node::ListenFirst, this));
+  probes_.Tick();
+  if (!stopping()) start_watch_.Tick(monotonic_ms);
   sampler_.Tick(monotonic_ms);
   certificates_.Tick(monotonic_ms);
   if (!stopping()) saves_.Tick(monotonic_ms);
@@ -149,16 +147,15 @@ bool Node::idle() const {
          rebalancing_.idle() && replication_->idle();
 }
 
-// Accepts clients once the node can serve and redirect them. A refused client tries another node at
-// once, whereas an incomplete slot map or LOADING would fail its commands. A slow start listens
-// after kListenAfterMs anyway, so that operators can watch its progress.
-void Node::MaybeListen(uint64_t now_ms) {
-  if (first_tick_ms_ == 0) first_tick_ms_ = now_ms;
-  const bool ready = !loading() && (!formed() || membership_.cluster()->KnowsLeaders());
-  if (stopping() || (formed() && !documents_.known())) return;
-  if (!ready && now_ms - first_tick_ms_ < kListenAfterMs) return;
-  told_to_listen_ = true;
-  shards_.On(shards_.first_with_tcp_clients(), std::bind_front(&Node::ListenFirst, this));
+ListenGate::Stage Node::StartStage() const {
+  using Stage = ListenGate::Stage;
+  const Cluster* cluster = membership_.cluster();
+  if (cluster != nullptr && !formed()) {
+    if (cluster->SeesCluster()) return Stage::kJoining;
+    return membership_.TriedAllSeeds() ? Stage::kDone : Stage::kSearching;
+  }
+  if (formed() && !documents_.known()) return Stage::kNoUsers;
+  return loading() || (formed() && !cluster->KnowsLeaders()) ? Stage::kLoading : Stage::kDone;
 }
 
 // One shard goes first, and detects another process on the ports. The others get their message
@@ -177,7 +174,6 @@ void Node::OnListening() {
   logging::Info("Ready to accept connections{} port={} tls-port={} threads={} dir={}",
                 settings_.cluster_enabled && !formed() ? ", but in no cluster yet:" : "",
                 settings_.port, settings_.tls_port, settings_.threads, storage_.path());
-  TellServiceManager(settings_, "READY=1\nSTATUS=Ready to accept connections");
 }
 
 bool Node::loading() const { return shards_[0].state().loading(); }

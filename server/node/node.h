@@ -15,6 +15,7 @@
 #include "server/node/peer_reports.h"
 #include "server/node/replica_reports.h"
 #include "server/node/shard_services.h"
+#include "server/node/startup.h"
 #include "server/node/takeover.h"
 
 namespace server {
@@ -52,7 +53,7 @@ class Node final : ShardOwner, NodeStatus {
   NodeUsers::Events UserEvents();
   bool BindPorts();
   void Serve();
-  void MaybeListen(uint64_t now_ms);
+  ListenGate::Stage StartStage() const;
   void ListenFirst(Shard& first);
   void OnListening();
   void StopParts();
@@ -76,6 +77,8 @@ class Node final : ShardOwner, NodeStatus {
   StatsSampler sampler_;
   ReplicaReports replica_reports_;
   PeerReports peer_reports_;
+  Probes probes_{*this, shards_};
+  StartWatch start_watch_{settings_, probes_};
   std::vector<std::unique_ptr<ShardServices>> services_;  // By shard.
   // The shards use the parts above, so they are destroyed first. The parts do not use the shards
   // before Open.
@@ -83,8 +86,7 @@ class Node final : ShardOwner, NodeStatus {
   std::unique_ptr<HttpServer> http_;  // Null without http-port.
   std::unique_ptr<RdbWorker> rdb_worker_;
   std::unique_ptr<RedisReplication> replication_;
-  uint64_t first_tick_ms_ = 0;
-  bool told_to_listen_ = false;
+  ListenGate listen_gate_;
   bool listening_ = false;  // The client ports accept connections.
 };
 

@@ -48,6 +48,9 @@ TEST_CASE("membership: a node that joined later comes back with an empty disk") 
   cluster.node(fourth).Kill();
   cluster.EmptyDisk(fourth);
   cluster.node(fourth).Start();
+  // It waits 5 s to be admitted, and lets no client in before it can redirect them.
+  REQUIRE(cluster.node(fourth).WaitReady());
+  CHECK_FALSE(Client(cluster.node(fourth).port()).Call({"GET", "key"}).starts_with("-CLUSTERDOWN"));
   const auto replaced = [&] {
     const std::string nodes = Client(cluster.node(0).port()).Call({"CLUSTER", "NODES"});
     return nodes.find(was) == std::string::npos &&

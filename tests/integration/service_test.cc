@@ -13,6 +13,8 @@
 #include <string>
 
 #include "tests/integration/client.h"
+#include "tests/integration/cluster.h"
+#include "tests/integration/http_client.h"
 #include "tests/integration/server_process.h"
 
 using integration::Client;
@@ -45,8 +47,15 @@ class Listener {
     return recv(fd_, text, sizeof text, MSG_DONTWAIT | MSG_PEEK) > 0;
   }
 
+  // Skips the reports of a slow start.
   std::string Next() const {
-    char text[200];
+    std::string message = NextOfAll();
+    while (message.starts_with("STATUS=")) message = NextOfAll();
+    return message;
+  }
+
+  std::string NextOfAll() const {
+    char text[300];
     ssize_t size = 0;
     const bool came = WaitFor([&] {
       size = recv(fd_, text, sizeof text, MSG_DONTWAIT);
@@ -78,6 +87,51 @@ TEST_CASE("service: systemd hears that the server is ready, and that it stops") 
   CHECK(server.WaitReady());
   CHECK(server.Terminate());
   CHECK(systemd.Next() == "STOPPING=1");
+}
+
+TEST_CASE("service: systemd waits for a node of a cluster until it is ready, and hears why") {
+  using integration::Cluster;
+  Cluster cluster({"--partitions", "4", "--supervised", "auto"}, {}, /*http=*/true);
+  REQUIRE(cluster.WaitOk());
+  const std::vector<uint16_t> ports = cluster.ports();
+  for (const uint16_t port : ports) cluster.node(port).Kill();
+  const TemporaryFolder folder;
+  {
+    const Listener systemd(folder.path() + "/notify");
+    cluster.node(ports[0]).Start();
+    unsetenv("NOTIFY_SOCKET");
+    REQUIRE(cluster.node(ports[0]).WaitReady());
+    const std::string status = systemd.NextOfAll();
+    CHECK(status.starts_with("STATUS=Not ready: "));
+    CHECK(status.ends_with("\nEXTEND_TIMEOUT_USEC=30000000"));
+
+    cluster.node(ports[1]).Start();
+    CHECK(systemd.Next().starts_with("READY=1"));
+    CHECK(Client(ports[0]).Call({"CLUSTER", "INFO"}).find("state:ok") != std::string::npos);
+  }
+}
+
+// A rollout stops the next node as soon as this one is ready.
+TEST_CASE("service: a node without a log is not ready before it has its data again") {
+  using integration::Cluster;
+  Cluster cluster(
+      {"--partitions", "32", "--appendonly", "no", "--save", "", "--cluster-forward", "yes"}, {},
+      /*http=*/true);
+  REQUIRE(cluster.WaitOk());
+  for (int i = 0; i < 64; ++i) REQUIRE(cluster.Call({"SET", std::to_string(i), "v"}) == "OK");
+  const uint16_t port = cluster.ports()[0];
+  cluster.node(port).Kill();
+  cluster.node(port).Start();
+  std::string verdict;
+  REQUIRE(WaitFor(
+      [&] {
+        verdict = integration::HttpGet(Cluster::HttpPortOf(port), "/readyz").body;
+        return verdict.starts_with("ok");
+      },
+      std::chrono::seconds(60)));
+  CHECK(verdict.find("all 32 partitions here are caught up") != std::string::npos);
+  const std::string metrics = integration::HttpGet(Cluster::HttpPortOf(port), "/metrics").body;
+  CHECK(metrics.find("keys{db=\"0\"} 64\n") != std::string::npos);
 }
 
 TEST_CASE("service: systemd does not hear of a shutdown that is refused") {

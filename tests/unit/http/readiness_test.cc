@@ -33,7 +33,7 @@ TEST_CASE("ready: each thing that is missing is named, and alone makes the node 
     std::string name;
     ReadyFacts facts;
   };
-  std::vector<Case> cases(8, {"", Sound()});
+  std::vector<Case> cases(11, {"", Sound()});
   cases[0].name = "running";
   cases[0].facts.stopping = true;
   cases[1].name = "shards";
@@ -50,6 +50,10 @@ TEST_CASE("ready: each thing that is missing is named, and alone makes the node 
   cases[6].facts.lost_replicas = 1;
   cases[7].name = "leaders";
   cases[7].facts.leaderless = {0, 1, 2, 3, 4, 5, 6, 7, 8, 9};
+  cases[8].name = cases[9].name = cases[10].name = "caught-up";
+  cases[8].facts.missing_replicas = 1;
+  cases[9].facts.control_joins = true;
+  cases[10].facts.short_partitions = 1;
   for (const Case& wrong : cases) {
     CAPTURE(wrong.name);
     const ReadyVerdict verdict = Readiness().Judge(wrong.facts, 1);
@@ -86,7 +90,7 @@ TEST_CASE("ready: pods that are started one after another do not wait for each o
   alone.expected = {};
   alone.connected = {"a"};
   Readiness first;
-  first.Begin(1000);
+  CHECK_FALSE(first.Judge(alone, 1000).ready);
   CHECK_FALSE(first.Judge(alone, 1000 + Readiness::kPatienceMs - 1).ready);
   const ReadyVerdict verdict = first.Judge(alone, 1000 + Readiness::kPatienceMs);
   CHECK(verdict.ready);
@@ -98,14 +102,13 @@ TEST_CASE("ready: pods that are started one after another do not wait for each o
   restarted.leaderless = {1};
   restarted.lost_replicas = 2;
   Readiness second;
-  second.Begin(1000);
+  CHECK_FALSE(second.Judge(restarted, 1000).ready);
   CHECK_FALSE(second.Judge(restarted, 2000).ready);
   CHECK(second.Judge(restarted, 1000 + Readiness::kPatienceMs).ready);
 }
 
 TEST_CASE("ready: who has met all others is held to everything from then on") {
   Readiness readiness;
-  readiness.Begin(1);
   ReadyFacts facts = Sound();
   facts.connected = {"a", "b"};
   (void)readiness.Judge(facts, 2);
@@ -122,12 +125,45 @@ TEST_CASE("ready: what a node can see to by itself is never waived") {
   ReadyFacts stopping = facts;
   stopping.stopping = true;
   Readiness told;
-  told.Begin(1);
+  (void)told.Judge(stopping, 1);
   CHECK_FALSE(told.Judge(stopping, 1'000'000'000).ready);
   facts.loading = {1};
   Readiness readiness;
-  readiness.Begin(1);
+  (void)readiness.Judge(facts, 1);
   CHECK_FALSE(readiness.Judge(facts, 1'000'000'000).ready);
+}
+
+TEST_CASE("ready: a replica that has a leader must catch up, even if a peer never came") {
+  ReadyFacts facts = Sound();
+  facts.connected = {"a", "b"};
+  facts.behind = {1};
+  Readiness readiness;
+  (void)readiness.Judge(facts, 1);
+  const ReadyVerdict verdict = readiness.Judge(facts, 1'000'000);
+  CHECK_FALSE(verdict.ready);
+  CHECK(verdict.progressing);
+}
+
+TEST_CASE("ready: a long wait for leaders is no progress") {
+  ReadyFacts facts = Sound();
+  facts.leaderless = {1};
+  Readiness readiness;
+  CHECK(readiness.Judge(facts, 1).progressing);
+  CHECK_FALSE(readiness.Judge(facts, 1 + Readiness::kPatienceMs).progressing);
+}
+
+TEST_CASE("ready: a starting follower applies all that it has missed, and may lag afterwards") {
+  Readiness readiness;
+  const auto ready = [&](uint64_t now_ms, uint64_t executed, uint64_t commit) {
+    ReadyFacts facts = Sound();
+    facts.followers = {{.partition = 2, .executed = executed, .commit = commit}};
+    return readiness.Judge(facts, now_ms).ready;
+  };
+  CHECK_FALSE(ready(1, 10, 10));  // Only a heartbeat has arrived.
+  CHECK_FALSE(ready(1000, 10, 50));
+  CHECK_FALSE(ready(2000, 49, 60));
+  CHECK(ready(3000, 50, 70));
+  CHECK(ready(4000, 50, 90));
 }
 
 TEST_CASE("http: JSON has its commas and escapes") {
