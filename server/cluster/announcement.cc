@@ -14,7 +14,7 @@ namespace {
 
 constexpr size_t kNameDigits = 40;
 constexpr size_t kListMax = kControlGroup + 1;  // All partitions and the control group.
-constexpr size_t kForgetMax = 64;
+constexpr size_t kNamesMax = 1000;
 constexpr size_t kKnowsMax = 64;
 
 bool IsName(std::string_view text) {
@@ -100,9 +100,9 @@ std::string VotersText(const std::vector<raft::NodeId>& voters) {
   return text;
 }
 
-void DecodeNames(std::string_view text, std::vector<std::string>& forget) {
+void DecodeNames(std::string_view text, std::vector<std::string>& names) {
   ForEachPart(text, ',', [&](std::string_view name) {
-    if (IsName(name) && forget.size() < kForgetMax) forget.emplace_back(name);
+    if (IsName(name) && names.size() < kNamesMax) names.emplace_back(name);
   });
 }
 
@@ -151,6 +151,8 @@ std::string Encode(const Announcement& announcement) {
   names("forget", announcement.forget);
   names("drain", announcement.drain);
   names("undrain", announcement.undrain);
+  names("give-up", announcement.give_up);
+  if (announcement.absent) names("absent", *announcement.absent);
   text += "replicas=" + std::to_string(announcement.replicas) +
           "\nprotocol-min=" + std::to_string(announcement.protocol_min) +
           "\nsentinel-port=" + std::to_string(announcement.sentinel_port) +
@@ -195,6 +197,8 @@ std::optional<Announcement> DecodeAnnouncement(std::string_view text) {
     if (key == "forget") DecodeNames(value, announcement.forget);
     if (key == "drain") DecodeNames(value, announcement.drain);
     if (key == "undrain") DecodeNames(value, announcement.undrain);
+    if (key == "give-up") DecodeNames(value, announcement.give_up);
+    if (key == "absent") DecodeNames(value, announcement.absent.emplace());
     if (key == "replicas") announcement.replicas = base::ParseNumber<uint64_t>(value).value_or(0);
     if (key == "protocol-min")
       announcement.protocol_min = base::ParseNumber<int>(value).value_or(0);

@@ -10,6 +10,7 @@
 //   lost=<partition>:<generation>:<last term>:<last index>,...
 //   stranded=<partition>:<generation>:<last term>:<last index>:<voter>+...:<outgoing voter>+...,...
 //   forget=<name>,...  drain=<name>,...  undrain=<name>,...  knows=<name>@<host>:<bus port>,...
+//   give-up=<name>,...  absent=<name>,...
 #pragma once
 
 #include <cstdint>
@@ -92,6 +93,9 @@ struct Announcement {
   std::vector<std::string> forget;  // Pending operator requests, by node name.
   std::vector<std::string> drain;
   std::vector<std::string> undrain;
+  std::vector<std::string> give_up;  // CLUSTER FORGET ... FORCE
+  // The members that it has not reached for kGoneAfterMs, sorted. Version 0.1.0 does not say.
+  std::optional<std::vector<std::string>> absent;
   uint64_t replicas = 0;   // The number of replicas on its disk, including lost ones.
   uint64_t documents = 0;  // The newest documents revision that it has seen.
   // The peers that it reaches, sent only while it has no cluster. Discovery may give each node a

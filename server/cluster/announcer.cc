@@ -21,6 +21,8 @@ void Announcer::Announce(const std::optional<Registry>& registry) {
   announcement_.forget = requests_.Names(OperatorRequests::Kind::kForget);
   announcement_.drain = requests_.Names(OperatorRequests::Kind::kDrain);
   announcement_.undrain = requests_.Names(OperatorRequests::Kind::kUndrain);
+  announcement_.give_up = requests_.Names(OperatorRequests::Kind::kGiveUp);
+  announcement_.absent = nodes_.AbsentMembers();
   ListLeaderships();
   events_.announce(announcement_);
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/cluster/absent_members.h"
 #include "server/logging/logging.h"
 
 namespace server {
@@ -16,7 +17,7 @@ Cluster::Cluster(const Settings& settings, const std::string& name, std::string 
       outages_(settings, sync_.registry(), nodes_, leaders_),
       facts_(settings, nodes_, leaders_, requests_, outages_, events_),
       bootstrap_(settings, std::move(new_cluster_id), nodes_, events_),
-      control_(sync_, facts_, events_),
+      control_(nodes_.self().id, sync_, facts_, events_),
       balancer_(settings, nodes_, leaders_, events_),
       announcer_(settings, nodes_, leaders_, requests_, events_) {
   if (formed()) OnRegistryChanged();
@@ -30,7 +31,7 @@ void Cluster::OnAnnouncement(const Announcement& announcement, int64_t wall_ms,
   if (!formed() || !registry()->IsMember(announcement.node)) return;
   const raft::NodeId node = *NodeIdOf(announcement.node);
   for (const Leadership& lead : announcement.leads) {
-    OnLeader(lead.partition, node, lead.term);
+    RecordLeader(lead.partition, node, lead.term);
     // Ignore a deposed leader. Its successor may have added back a replica that it removed.
     const PartitionPlacement* group = leaders_.Find(lead.partition);
     if (group == nullptr || group->term != lead.term || group->leader != node) continue;
@@ -52,6 +53,17 @@ void Cluster::OnFrame(const std::string& from, PeerFrame kind, std::string_view 
 }
 
 void Cluster::OnLeader(uint32_t partition, raft::NodeId leader, raft::Term term) {
+  // A replica from before a group's recovery may have a higher term, which would hide the leader.
+  const GroupPlacement* placement = formed() ? registry()->PlacementOf(partition) : nullptr;
+  if (placement != nullptr && placement->recreated != raft::kNobody) {
+    const bool left_behind = leader == raft::kNobody && !leaders_.LeadsHere(partition) &&
+                             placement->ReplicaOn(self()) == raft::kNobody;
+    if (left_behind || registry()->IsRemoved(self())) return;
+  }
+  RecordLeader(partition, leader, term);
+}
+
+void Cluster::RecordLeader(uint32_t partition, raft::NodeId leader, raft::Term term) {
   const LeaderTable::Update update = leaders_.OnLeader(partition, NodeOf(leader), term);
   if (update == LeaderTable::Update::kNone) return;
   topology_changed_ = true;
@@ -81,6 +93,10 @@ void Cluster::RunRound() {
   outages_.Tick(now_ms_);
   if (!formed()) return;
   requests_.DropFinished(*registry(), now_ms_);
+  for (const std::string& name : requests_.Names(RequestKind::kGiveUp)) {
+    const ClusterNode* node = nodes_.Find(*NodeIdOf(name));
+    if (node != nullptr && node->connected) requests_.Cancel(RequestKind::kGiveUp, name);
+  }
   control_.Tick(now_ms_);
   sync_.SendToOutdated(nodes_);
 }
@@ -97,7 +113,7 @@ void Cluster::OnRegistryChanged() {
   logging::Info("cluster {} revision={} nodes={} partitions={}", adopted.cluster_id,
                 adopted.revision, adopted.nodes.size(), adopted.placements.size());
   if (const std::string& name = nodes_.self().name; !adopted.IsMember(name)) {
-    logging::Warn("node {} is no member of its cluster any more; its data may be removed", name);
+    logging::Warn("node {} is no member of its cluster any more, and drops its replicas", name);
   }
   events_.adopted(adopted);
 }
@@ -128,6 +144,7 @@ void Cluster::PublishTopology() {
 }
 
 std::optional<std::string> Cluster::AddRequest(RequestKind kind, std::string_view name) {
+  if (!registry()->IsMember(nodes_.self().name)) return "This node is no member";
   if (auto why = requests_.Add(kind, name, now_ms_)) return why;
   announce_soon_ = true;
   return std::nullopt;
@@ -137,6 +154,17 @@ std::optional<std::string> Cluster::Forget(std::string_view name) {
   if (!formed()) return "The cluster is not formed";
   if (auto why = WhyNotForget(*registry(), Facts(), name)) return why;
   return AddRequest(RequestKind::kForget, name);
+}
+
+tl::expected<std::string, std::string> Cluster::GiveUp(const std::vector<std::string>& names) {
+  if (!formed()) return tl::unexpected<std::string>("The cluster is not formed");
+  if (!registry()->IsMember(nodes_.self().name))
+    return tl::unexpected<std::string>("This node is no member");
+  if (auto why = WhyNotGiveUp(*registry(), Facts(), names)) return tl::unexpected(*why);
+  const std::string loss = DescribeLoss(*registry(), Facts(), names);
+  for (const std::string& name : names) AddRequest(RequestKind::kGiveUp, name);
+  logging::Warn("an operator gives up {} nodes: {}", names.size(), loss);
+  return loss;
 }
 
 std::optional<std::string> Cluster::Drain(std::string_view name) {
@@ -157,6 +185,8 @@ std::optional<std::string> Cluster::Undrain(std::string_view name) {
     if (asked) return std::nullopt;
     return "The node is not being drained";
   }
+  // A drained node has no replicas to move, so only the control group matters.
+  if (auto why = WhyReplicasCannotMove(*registry(), Facts(), raft::kNobody)) return why;
   return AddRequest(RequestKind::kUndrain, name);
 }
 

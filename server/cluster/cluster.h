@@ -7,6 +7,8 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <tl/expected.hpp>
+#include <vector>
 
 #include "server/cluster/announcer.h"
 #include "server/cluster/cluster_bootstrap.h"
@@ -61,6 +63,12 @@ class Cluster {
   std::optional<std::string> Forget(std::string_view name);
   std::optional<std::string> Drain(std::string_view name);
   std::optional<std::string> Undrain(std::string_view name);
+  // Removes members that are gone for good, with whatever only they have. Returns what is lost, or
+  // the reason for a refusal. The members stay until IsGivingUp turns false.
+  tl::expected<std::string, std::string> GiveUp(const std::vector<std::string>& names);
+  bool IsGivingUp(std::string_view name) const {
+    return requests_.Contains(RequestKind::kGiveUp, name);
+  }
   // A node is drained once it holds no replica or, if disconnected, once no group depends on it.
   enum class Drained { kYes, kNotYet, kCancelled };
   Drained IsDrained(std::string_view name) const;
@@ -86,6 +94,7 @@ class Cluster {
   using RequestKind = OperatorRequests::Kind;
   static constexpr uint64_t kAnnounceEveryMs = 250;
 
+  void RecordLeader(uint32_t partition, raft::NodeId leader, raft::Term term);
   void RunRound();
   void FormIfAgreed(const std::optional<Registry>& agreed);
   void OnRegistryChanged();

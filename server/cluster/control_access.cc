@@ -51,7 +51,9 @@ Deferred EditRegistry(uint64_t expected, std::string text, std::function<void(bo
     std::string stored;
     const Gate gate = Run(partition, get, /*stale=*/false, stored);
     const std::string present = TextOf(stored).value_or("");
-    if ((present.empty() ? 1 : RevisionOf(present)) != expected) {
+    const uint64_t revision = present.empty() ? 1 : RevisionOf(present);
+    // The first revision of an epoch was decided without this group.
+    if (revision != expected && EpochOf(revision) >= EpochOf(expected)) {
       reply = "-ERR another revision is in force\r\n";
       return gate;
     }

@@ -12,7 +12,8 @@ constexpr size_t kLoggedMax = 1000;
 }  // namespace
 
 void ControlLoop::Tick(uint64_t now_ms) {
-  if (!events_.control_leader() || now_ms < edit_deadline_ms_) return;
+  if (!events_.control_leader()) return RecoverControlGroup(now_ms);
+  if (now_ms < edit_deadline_ms_) return;
   const Registry& registry = *sync_.registry();
   const FactCollector::Collected& collected = facts_.Collect(registry, now_ms);
   if (collected.version == idle_facts_version_) return;
@@ -22,6 +23,16 @@ void ControlLoop::Tick(uint64_t now_ms) {
   Log(decision);
   if (decision.next) return Commit(*decision.next, now_ms);
   idle_facts_version_ = collected.version;
+}
+
+void ControlLoop::RecoverControlGroup(uint64_t now_ms) {
+  const Registry& registry = *sync_.registry();
+  const Decision decision =
+      DecideWithoutLeader(registry, facts_.Collect(registry, now_ms).facts, self_);
+  if (!decision.next || !sync_.Adopt(*decision.next)) return;
+  for (const std::string& event : decision.why) {
+    logging::Warn("cluster {} has no control group: {}", decision.next->cluster_id, event);
+  }
 }
 
 void ControlLoop::Log(const Decision& decision) {

@@ -1,4 +1,5 @@
 // Runs the controller while this node leads the control group, and commits its edits one at a time.
+// While the group has no leader, it checks whether this node has to recover it.
 // All functions need a registry.
 #pragma once
 
@@ -16,8 +17,9 @@ namespace server {
 
 class ControlLoop {
  public:
-  ControlLoop(RegistrySync& sync, FactCollector& facts, const ClusterEvents& events)
-      : sync_(sync), facts_(facts), events_(events) {}
+  ControlLoop(raft::NodeId self, RegistrySync& sync, FactCollector& facts,
+              const ClusterEvents& events)
+      : self_(self), sync_(sync), facts_(facts), events_(events) {}
   ControlLoop(const ControlLoop&) = delete;
   ~ControlLoop() { *alive_ = false; }
 
@@ -25,9 +27,11 @@ class ControlLoop {
   RebalanceProgress Progress(uint64_t now_ms) const;
 
  private:
+  void RecoverControlGroup(uint64_t now_ms);
   void Log(const Decision& decision);
   void Commit(const Registry& next, uint64_t now_ms);
 
+  const raft::NodeId self_;
   RegistrySync& sync_;
   FactCollector& facts_;
   const ClusterEvents& events_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "server/cluster/absent_members.h"
 #include "server/cluster/control_ring.h"
 #include "server/cluster/quorum_recovery.h"
 
@@ -13,29 +14,49 @@ using State = RegistryNode::State;
 // One round of decisions, each a small edit of `next_`.
 class Round {
  public:
-  Round(const Registry& registry, const ControlFacts& facts, TargetCache& cache)
-      : registry_(registry), facts_(facts), cache_(cache), next_(registry) {
+  Round(const Registry& registry, const ControlFacts& facts)
+      : registry_(registry), facts_(facts), next_(registry) {
     for (const NodeFacts& node : facts.nodes) by_name_[node.name] = &node;
   }
 
-  Decision Run() {
+  Decision Run(TargetCache& cache) {
     AdoptFeatures();
     Repair();
-    RecoverFromQuorumLoss();
-    AdmitNodes();
+    for (uint32_t id = 0; id < next_.placements.size(); ++id) RecoverFromQuorumLoss(id);
+    AdmitNodes(/*replacements_only=*/false);
+    GiveUpNodes();
     UpdateAddressesAndZones();
     StartLeaving();
     StartDraining();
-    Move();
+    Move(cache.Of(next_));
     MoveControl();
     FinishLeaving();
+    return Finish(registry_.revision + 1);
+  }
+
+  Decision RunWithoutLeader() {
+    AdmitNodes(/*replacements_only=*/true);
+    GiveUpNodes();
+    // Any absent member may have a newer registry, or be another deputy.
+    const bool all_here = std::ranges::all_of(next_.nodes, [this](const RegistryNode& node) {
+      return node.state == State::kRemoved || IsConnected(node.id());
+    });
+    if (!all_here || !FindRecoverySource(next_, facts_, kControlGroup)) return {};
+    if (next_ == registry_) RecoverFromQuorumLoss(kControlGroup);
+    // A deputy that is removed here may have saved an edit that nobody has seen. Skipping an epoch
+    // for each removal supersedes that edit too.
+    const size_t removals = next_.RemovedNodes().size() - registry_.RemovedNodes().size();
+    return Finish((EpochOf(registry_.revision) + 1 + removals) * kRevisionsPerEpoch);
+  }
+
+ private:
+  Decision Finish(uint64_t revision) {
     if (next_ == registry_) return {std::nullopt, std::move(why_)};
-    next_.revision = registry_.revision + 1;
+    next_.revision = revision;
     for (const uint32_t partition : touched_) next_.PlacementOf(partition)->since = next_.revision;
     return {std::move(next_), std::move(why_)};
   }
 
- private:
   const NodeFacts* FactsOf(const RegistryNode& node) const {
     const auto found = by_name_.find(node.name);
     return found == by_name_.end() ? nullptr : found->second;
@@ -84,26 +105,23 @@ class Round {
 
   // After a majority of replicas is lost, data may be missing. The most complete replica restarts
   // the group as its only member. The others then join as for any under-replicated partition, and
-  // only then discard their data. If all disks are gone, the partition restarts empty on a
-  // replacement node.
-  void RecoverFromQuorumLoss() {
-    for (uint32_t id = 0; id < next_.placements.size(); ++id) {
-      GroupPlacement& placement = next_.placements[id];
-      if (HasLeader(id) || touched_.contains(id)) continue;
-      const std::optional<RecoverySource> source = FindRecoverySource(next_, facts_, id);
-      if (!source) continue;
-      const std::optional<raft::NodeId> fresh = placement.NextReplicaOn(source->node);
-      if (!fresh) continue;
-      Change(id, raft::kNobody, *fresh);
-      for (const raft::NodeId replica : std::vector(placement.replicas)) {
-        if (replica != *fresh) Change(id, replica, raft::kNobody);
-      }
-      placement.recreated = *fresh;
-      why_.push_back("partition " + std::to_string(id) +
-                     " lost a majority of its replicas: it goes on from " +
-                     std::to_string(source->last.term) + "/" + std::to_string(source->last.index) +
-                     " on " + next_.Find(source->node)->name);
+  // only then discard their data. If all disks are gone, the group restarts empty.
+  void RecoverFromQuorumLoss(uint32_t id) {
+    if (HasLeader(id) || touched_.contains(id)) return;
+    GroupPlacement& placement = *next_.PlacementOf(id);
+    const std::optional<RecoverySource> source = FindRecoverySource(next_, facts_, id);
+    if (!source) return;
+    const std::optional<raft::NodeId> fresh = placement.NextReplicaOn(source->node);
+    if (!fresh) return;
+    Change(id, raft::kNobody, *fresh);
+    for (const raft::NodeId replica : std::vector(placement.replicas)) {
+      if (replica != *fresh) Change(id, replica, raft::kNobody);
     }
+    placement.recreated = *fresh;
+    why_.push_back((id == kControlGroup ? "the control group" : "partition " + std::to_string(id)) +
+                   " lost a majority of its replicas: it goes on from " +
+                   std::to_string(source->last.term) + "/" + std::to_string(source->last.index) +
+                   " on " + next_.Find(source->node)->name);
   }
 
   // Adopts a feature once all members support it. A disconnected member blocks this, because it may
@@ -121,7 +139,7 @@ class Round {
     why_.push_back("all members have these features, which are now in use: " + added.Names());
   }
 
-  void AdmitNodes() {
+  void AdmitNodes(bool replacements_only) {
     for (const NodeFacts& node : facts_.nodes) {
       if (!node.connected || !node.cluster.empty() || next_.Find(std::string_view(node.name)))
         continue;
@@ -155,6 +173,7 @@ class Round {
         });
         Forget(gone);
       } else {
+        if (replacements_only) continue;
         why_.push_back("node " + node.name + " joins");
       }
       next_.nodes.push_back(std::move(fresh));
@@ -167,6 +186,19 @@ class Round {
       if (node.state != State::kRemoved && node.stable_name == newcomer.stable_name) return &node;
     }
     return nullptr;
+  }
+
+  // Removes members at once, as if they had been replaced. Groups with a leader then move the
+  // replicas, and the others recover from quorum loss.
+  void GiveUpNodes() {
+    for (const std::string& name : facts_.give_up) {
+      if (!next_.IsMember(name) || WhyNotGone(registry_, facts_, name)) continue;
+      RegistryNode& node = *next_.Find(*NodeIdOf(name));
+      if (RingOf(next_, node.id()).empty()) continue;
+      node.state = State::kRemoved;
+      Forget(node.id());
+      why_.push_back("node " + name + " is given up" + UnderReplicationWarning());
+    }
   }
 
   void UpdateAddressesAndZones() {
@@ -210,13 +242,12 @@ class Round {
            std::to_string(next_.replication_factor);
   }
 
-  void Move() {
+  void Move(const discovery::Placement& target) {
     // A partition that may never have a leader again must not block other moves.
     size_t unsettled = 0;
     for (uint32_t id = 0; id < next_.placements.size(); ++id) {
       unsettled += IsSettled(id) || facts_.leaderless.contains(id) ? 0 : 1;
     }
-    const discovery::Placement& target = cache_.Of(next_);
     // Replicas on leaving nodes move first, because an operator is waiting.
     for (const bool leaving : {true, false}) {
       for (uint32_t id = 0; id < next_.placements.size(); ++id) {
@@ -248,14 +279,11 @@ class Round {
     if (out == raft::kNobody && in == raft::kNobody) return Order(placement, target);
     const bool too_few = placement.replicas.size() < target.size();
     const bool too_many = placement.replicas.size() > target.size();
-    if (too_few) out = raft::kNobody;  // Add before removing.
+    if (too_few && !IsDead(out)) out = raft::kNobody;  // Add before removing.
     if (in == raft::kNobody && !too_many) return;
     if (too_many) in = raft::kNobody;
 
-    // A replica whose node died before it became a voter keeps its group unsettled. Removing it
-    // does not count as another move.
-    const bool stuck = HasLeader(id) && !IsSettled(id) && out != raft::kNobody && IsLeaving(out) &&
-                       !IsConnected(out) && !touched_.contains(id);
+    const bool stuck = IsStuckOn(id, out);  // Removing it does not count as another move.
     if (!stuck && (!IsSettled(id) || unsettled >= facts_.moves_max)) return;
     if (!stuck) ++unsettled;
     std::optional<raft::NodeId> fresh = raft::kNobody;
@@ -278,14 +306,14 @@ class Round {
   }
 
   void MoveControl() {
-    if (!IsSettled(kControlGroup)) return;
     const std::vector<discovery::RingNode> ring = RingOf(next_);
     const uint32_t wanted = ControlVoters(ring.size());
     GroupPlacement& placement = next_.control;
     raft::NodeId out = raft::kNobody;
     for (const raft::NodeId replica : placement.replicas) {
-      if (IsLeaving(replica)) out = replica;
+      if (IsLeaving(replica) && !IsDead(out)) out = replica;
     }
+    if (!IsSettled(kControlGroup) && !IsStuckOn(kControlGroup, out)) return;
     if (out == raft::kNobody && placement.replicas.size() > wanted) out = LeastUseful(placement);
     raft::NodeId in = raft::kNobody;
     const bool has_vacancy = placement.replicas.size() - (out != raft::kNobody ? 1 : 0) < wanted;
@@ -341,13 +369,19 @@ class Round {
     const RegistryNode* node = next_.Find(replica);
     return node == nullptr || node->state != State::kActive;
   }
+  bool IsDead(raft::NodeId replica) const {
+    return replica != raft::kNobody && IsLeaving(replica) && !IsConnected(replica);
+  }
+  // A replica whose node died before it became a voter keeps its group unsettled.
+  bool IsStuckOn(uint32_t group, raft::NodeId replica) const {
+    return HasLeader(group) && !IsSettled(group) && !touched_.contains(group) && IsDead(replica);
+  }
   static bool Has(const std::vector<raft::NodeId>& ids, raft::NodeId id) {
     return std::find(ids.begin(), ids.end(), id) != ids.end();
   }
 
   const Registry& registry_;
   const ControlFacts& facts_;
-  TargetCache& cache_;
   Registry next_;
   std::map<std::string, const NodeFacts*> by_name_;
   std::set<uint32_t> touched_;
@@ -357,7 +391,13 @@ class Round {
 }  // namespace
 
 Decision Decide(const Registry& registry, const ControlFacts& facts, TargetCache& cache) {
-  return Round(registry, facts, cache).Run();
+  return Round(registry, facts).Run(cache);
+}
+
+Decision DecideWithoutLeader(const Registry& registry, const ControlFacts& facts,
+                             raft::NodeId self) {
+  if (facts.settled.contains(kControlGroup) || DeputyOf(registry, facts) != self) return {};
+  return Round(registry, facts).RunWithoutLeader();
 }
 
 }  // namespace server

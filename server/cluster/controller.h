@@ -31,11 +31,12 @@ struct NodeFacts {
   uint64_t registry = 0;
   std::vector<LostReplica> lost;
   std::vector<StrandedReplica> stranded;
+  std::optional<std::vector<std::string>> absent = {};  // See Announcement.
   bool operator==(const NodeFacts&) const = default;
 };
 
 struct ControlFacts {
-  std::vector<NodeFacts> nodes;  // All known nodes, including this one.
+  std::vector<NodeFacts> nodes;  // All known nodes that are not removed.
   // Leadership::settled of each group's current leader. A group without a known leader is absent.
   std::map<uint32_t, uint64_t> settled;
   // Partitions that have had no leader for longer than an election takes. They do not count towards
@@ -44,6 +45,7 @@ struct ControlFacts {
   std::set<std::string> forget;  // Pending operator requests, by node name.
   std::set<std::string> drain;
   std::set<std::string> undrain;
+  std::set<std::string> give_up;
   // The most partitions that may change members at once, for balance or for a leaving node. Repairs
   // are exempt.
   size_t moves_max = 2;
@@ -67,6 +69,13 @@ struct TargetCache {
 
 // `registry` is the newest committed one.
 Decision Decide(const Registry& registry, const ControlFacts& facts, TargetCache& cache);
+
+// Recovers a control group that can never elect a leader, in up to two edits. The first removes the
+// absent members, all of which must be replaced or given up. Once all others have that revision and
+// ignore those nodes, the second restarts the group. Every node may call this; only the deputy
+// (DeputyOf) gets an edit, which takes effect when it is on that node's disk.
+Decision DecideWithoutLeader(const Registry& registry, const ControlFacts& facts,
+                             raft::NodeId self);
 
 // Returns the reason why the node cannot be forgotten now, or nullopt if it can. Its replicas then
 // move to other nodes first.

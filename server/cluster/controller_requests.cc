@@ -1,6 +1,7 @@
 // The controller's checks of operator requests, its progress report, and the first registry.
 #include <algorithm>
 
+#include "server/cluster/absent_members.h"
 #include "server/cluster/control_ring.h"
 #include "server/cluster/controller.h"
 
@@ -51,6 +52,9 @@ std::optional<std::string> WhyNotForget(const Registry& registry, const ControlF
                                         std::string_view name) {
   const RegistryNode* node = registry.Find(name);
   if (node == nullptr) return "Unknown node " + std::string(name);
+  if (node->state != State::kRemoved) {
+    if (auto why = WhyReplicasCannotMove(registry, facts, node->id())) return why;
+  }
   if (node->state != State::kActive && node->state != State::kDraining) {
     return "The node is leaving or has left";
   }
@@ -86,7 +90,7 @@ std::optional<std::string> WhyNotDrain(const Registry& registry, const ControlFa
       return partition + " would be left without a majority";
     }
   }
-  return std::nullopt;
+  return WhyReplicasCannotMove(registry, facts, node->id());
 }
 
 bool IsDrained(const Registry& registry, const ControlFacts& facts, std::string_view name) {

@@ -99,13 +99,18 @@ void Documents::OnAnnounced(uint64_t revision) {
   if (announced_ > all_->revision && known_) Read();
 }
 
+void Documents::OnRecovery(uint64_t announced) {
+  announced_ = announced;
+  confirmed_ = false;
+}
+
 void Documents::Tick(uint64_t monotonic_ms, bool leads, raft::Index control_index) {
   control_index_ = control_index;
   now_ms_ = monotonic_ms;
   if (began_ms_ == 0) began_ms_ = now_ms_;
   if (!known_ && has_copy_ && now_ms_ - began_ms_ >= kCopyAfterMs) MarkKnown();
   const bool polls = leads && (control_index == 0 || control_index != current_at_index_);
-  const bool wants = !known_ || polls || announced_ > all_->revision;
+  const bool wants = !known_ || !confirmed_ || polls || announced_ > all_->revision;
   if (reading_ && now_ms_ - asked_ms_ >= read_timeout_ms_) {
     reading_ = false;
     read_timeout_ms_ *= 2;
@@ -166,10 +171,24 @@ void Documents::OnRead(const std::string& reply) {
       return;
     }
     Take(std::move(*next));
+  } else if (reply.starts_with(':')) {
+    return Restore();
   } else if (reply != kNothingNewer && !IsOlder(reply)) {
     return;  // The control group is unavailable.
   }
+  confirmed_ = true;
+  // After a recovery, the group may still lack the users that another node is about to restore.
+  if (announced_ > all_->revision) return;
   MarkKnown();
+  RunNext();
+}
+
+// Every copy was committed once, so the newest one includes all others.
+void Documents::Restore() {
+  confirmed_ = false;
+  const std::string copy = commands::EncodeDocuments(RowsOf(*all_));
+  const std::array<std::string_view, 3> args = {"documents.restore", kKey, copy};
+  events_.run(CallFor(args), [](const std::string&) {});  // The next read shows the outcome.
 }
 
 void Documents::MarkKnown() {
@@ -199,6 +218,8 @@ void Documents::Change(DocumentEdit edit, Done done) {
 
 void Documents::RunNext() {
   if (changing_ || !known_ || waiting_.empty()) return;
+  // After a recovery, a change could take a revision that another node has yet to restore.
+  if (announced_ > all_->revision) return;
   changing_ = true;
   RunFirst(/*is_newest=*/false);
 }

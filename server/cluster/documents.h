@@ -72,6 +72,9 @@ class Documents {
   void EndLateChanges(uint64_t monotonic_ms);
   // Another node has seen this revision.
   void OnAnnounced(uint64_t revision);
+  // The control group may have lost changes. This node offers it its copy if that is newer.
+  // `announced` is the newest revision among the remaining members.
+  void OnRecovery(uint64_t announced);
   // `leads` means that this node leads the control group and polls it for changes by other nodes.
   // Polling pauses while `control_index` (see ClusterEvents) is nonzero and stays the same.
   void Tick(uint64_t monotonic_ms, bool leads, raft::Index control_index = 0);
@@ -92,6 +95,7 @@ class Documents {
 
   void Read();
   void OnRead(const std::string& reply);
+  void Restore();
   void RunFirst(bool is_newest);
   void ReadAndRunFirst();
   void ReadForFirst();
@@ -107,6 +111,7 @@ class Documents {
   DocumentsPtr all_;
   bool has_copy_ = false;
   bool known_ = false;
+  bool confirmed_ = false;  // The control group is known to have all that this node has.
   std::vector<Listener> listeners_;
   std::deque<Waiting> waiting_;
   bool changing_ = false;  // The first queued change is in progress.

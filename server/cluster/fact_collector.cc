@@ -30,13 +30,15 @@ const FactCollector::Collected& FactCollector::Collect(const Registry& registry,
   sources_ = std::move(sources);
   timeout_pending_ = false;
 
+  const NodeIds removed = registry.RemovedNodes();
   ControlFacts facts;
   facts.moves_max = sources_.moves_max;
   for (const auto& [name, entry] : nodes_.entries()) {
-    facts.nodes.push_back(FactsOf(entry, registry, now_ms));
+    // A removed node that returns describes groups that have continued without it.
+    if (!removed.contains(entry.node.id)) facts.nodes.push_back(FactsOf(entry, registry, now_ms));
   }
-  AddLeaders(facts, now_ms);
-  AddRequests(facts);
+  AddLeaders(facts, removed, now_ms);
+  AddRequests(facts, removed);
   if (facts != collected_.facts) ++collected_.version;
   collected_.unsettled_partitions = CountUnsettled(registry, facts);
   collected_.facts = std::move(facts);
@@ -61,10 +63,11 @@ NodeFacts FactCollector::FactsOf(const NodeTable::Entry& entry, const Registry& 
           .gone_ms = gone_ms,
           .registry = own ? registry.revision : announced.registry,
           .lost = own ? sources_.lost : announced.lost,
-          .stranded = own ? sources_.stranded : announced.stranded};
+          .stranded = own ? sources_.stranded : announced.stranded,
+          .absent = own ? nodes_.AbsentMembers() : announced.absent};
 }
 
-void FactCollector::AddLeaders(ControlFacts& facts, uint64_t now_ms) {
+void FactCollector::AddLeaders(ControlFacts& facts, const NodeIds& removed, uint64_t now_ms) {
   std::map<uint32_t, Leadership> newest;
   const auto merge = [&newest](const std::vector<Leadership>& leads) {
     for (const Leadership& lead : leads) {
@@ -73,7 +76,7 @@ void FactCollector::AddLeaders(ControlFacts& facts, uint64_t now_ms) {
     }
   };
   for (const auto& [name, entry] : nodes_.entries()) {
-    if (entry.node.connected) merge(entry.announced.leads);
+    if (entry.node.connected && !removed.contains(entry.node.id)) merge(entry.announced.leads);
   }
   merge(leaders_.OwnLeaderships());
   for (const auto& [partition, lead] : newest) facts.settled[partition] = lead.settled;
@@ -87,19 +90,21 @@ void FactCollector::AddLeaders(ControlFacts& facts, uint64_t now_ms) {
   }
 }
 
-void FactCollector::AddRequests(ControlFacts& facts) const {
+void FactCollector::AddRequests(ControlFacts& facts, const NodeIds& removed) const {
   const auto add = [](std::set<std::string>& all, const std::vector<std::string>& names) {
     all.insert(names.begin(), names.end());
   };
   for (const auto& [name, entry] : nodes_.entries()) {
-    if (!entry.node.connected) continue;
+    if (!entry.node.connected || removed.contains(entry.node.id)) continue;
     add(facts.forget, entry.announced.forget);
     add(facts.drain, entry.announced.drain);
     add(facts.undrain, entry.announced.undrain);
+    add(facts.give_up, entry.announced.give_up);
   }
   add(facts.forget, requests_.Names(OperatorRequests::Kind::kForget));
   add(facts.drain, requests_.Names(OperatorRequests::Kind::kDrain));
   add(facts.undrain, requests_.Names(OperatorRequests::Kind::kUndrain));
+  add(facts.give_up, requests_.Names(OperatorRequests::Kind::kGiveUp));
 }
 
 }  // namespace server

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <vector>
 
 #include "server/cluster/cluster_events.h"
@@ -37,6 +38,7 @@ class FactCollector {
   const Collected& Collect(const Registry& registry, uint64_t now_ms);
 
  private:
+  using NodeIds = std::set<raft::NodeId>;
   struct Sources {
     uint64_t version = 0;  // The sum of their versions, which only increase.
     size_t moves_max = 0;
@@ -47,8 +49,8 @@ class FactCollector {
   };
 
   NodeFacts FactsOf(const NodeTable::Entry& entry, const Registry& registry, uint64_t now_ms);
-  void AddLeaders(ControlFacts& facts, uint64_t now_ms);
-  void AddRequests(ControlFacts& facts) const;
+  void AddLeaders(ControlFacts& facts, const NodeIds& removed, uint64_t now_ms);
+  void AddRequests(ControlFacts& facts, const NodeIds& removed) const;
 
   const Settings& settings_;
   const NodeTable& nodes_;

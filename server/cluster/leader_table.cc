@@ -33,18 +33,19 @@ std::vector<Leadership> LeaderTable::OwnLeaderships() const {
 void LeaderTable::SetRegistry(const Registry& registry) {
   ++version_;
   partitions_.resize(registry.placements.size());
-  recreated_.resize(registry.placements.size(), raft::kNobody);
-  for (uint32_t id = 0; id < partitions_.size(); ++id) {
-    partitions_[id].replicas = registry.NodesOf(id);
+  const std::set<raft::NodeId> removed = registry.RemovedNodes();
+  const auto update = [&](uint32_t id, PartitionPlacement& group) {
+    group.replicas = registry.NodesOf(id);
+    if (removed.contains(group.leader)) group.leader = raft::kNobody;
     // After quorum loss recovery, a group may reuse terms of its previous incarnation.
-    const raft::NodeId recreated = registry.placements[id].recreated;
-    const raft::NodeId before = std::exchange(recreated_[id], recreated);
-    if (recreated == raft::kNobody || recreated == before) continue;
-    partitions_[id].leader = raft::kNobody;
-    partitions_[id].term = 0;
+    const raft::NodeId recreated = registry.PlacementOf(id)->recreated;
+    if (recreated == raft::kNobody || std::exchange(recreated_[id], recreated) == recreated) return;
+    group.leader = raft::kNobody;
+    group.term = 0;
     own_settled_.erase(id);
-  }
-  control_.replicas = registry.NodesOf(kControlGroup);
+  };
+  for (uint32_t id = 0; id < partitions_.size(); ++id) update(id, partitions_[id]);
+  update(kControlGroup, control_);
 }
 
 LeaderTable::Update LeaderTable::OnLeader(uint32_t partition, raft::NodeId leader,

@@ -37,7 +37,8 @@ class LeaderTable {
   const raft::NodeId self_;
   std::vector<PartitionPlacement> partitions_;
   PartitionPlacement control_;
-  std::vector<raft::NodeId> recreated_;  // Per partition, the replica that it was recovered from.
+  std::map<uint32_t, raft::NodeId>
+      recreated_;  // Per group, the replica that it was recovered from.
   std::map<uint32_t, Leadership> own_settled_;
   std::vector<LostReplica> lost_;  // As last announced.
   uint64_t version_ = 1;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/cluster/controller.h"
 #include "server/logging/logging.h"
 
 namespace server {
@@ -52,6 +53,15 @@ const ClusterNode* NodeTable::Find(raft::NodeId id) const {
     if (entry.node.id == id) return &entry.node;
   }
   return nullptr;
+}
+
+std::vector<std::string> NodeTable::AbsentMembers() const {
+  std::vector<std::string> absent;
+  for (const auto& [name, entry] : entries_) {
+    if (entry.node.connected || now_ms_ - entry.disconnected_since_ms < kGoneAfterMs) continue;
+    if (registry_ && registry_->IsMember(name)) absent.push_back(name);
+  }
+  return absent;
 }
 
 bool NodeTable::Rejects(const Announcement& announcement) const {

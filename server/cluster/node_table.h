@@ -31,6 +31,8 @@ class NodeTable {
   const ClusterNode& self() const { return self_; }
   const std::map<std::string, Entry>& entries() const { return entries_; }  // By name.
   const ClusterNode* Find(raft::NodeId id) const;  // Null if the node is unknown.
+  // The names of the members that have been disconnected for kGoneAfterMs, sorted.
+  std::vector<std::string> AbsentMembers() const;
   // Increases whenever a node or its announcement changes. Callers use it to cache results.
   uint64_t version() const { return version_; }
 

@@ -7,6 +7,7 @@ constexpr uint64_t kRequestMs = 60'000;
 constexpr size_t kRequestsPerKindMax = 16;
 
 bool StillApplies(OperatorRequests::Kind kind, RegistryNode::State state) {
+  if (kind == OperatorRequests::Kind::kGiveUp) return state != RegistryNode::State::kRemoved;
   if (state == RegistryNode::State::kActive) return kind != OperatorRequests::Kind::kUndrain;
   return state == RegistryNode::State::kDraining && kind != OperatorRequests::Kind::kDrain;
 }
@@ -15,7 +16,10 @@ bool StillApplies(OperatorRequests::Kind kind, RegistryNode::State state) {
 
 std::optional<std::string> OperatorRequests::Add(Kind kind, std::string_view name,
                                                  uint64_t now_ms) {
-  if (Names(kind).size() >= kRequestsPerKindMax) return "Too much of that is under way";
+  // All nodes of a lost majority must be given up together.
+  if (kind != Kind::kGiveUp && Names(kind).size() >= kRequestsPerKindMax) {
+    return "Too much of that is under way";
+  }
   deadlines_ms_[{kind, std::string(name)}] = now_ms + kRequestMs;
   ++version_;
   return std::nullopt;

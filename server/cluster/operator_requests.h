@@ -16,7 +16,7 @@ namespace server {
 
 class OperatorRequests {
  public:
-  enum class Kind { kForget, kDrain, kUndrain };
+  enum class Kind { kForget, kDrain, kUndrain, kGiveUp };
 
   // Returns the reason if the request is refused.
   std::optional<std::string> Add(Kind kind, std::string_view name, uint64_t now_ms);

@@ -39,6 +39,7 @@ class Group {
     if (furthest.any_intact && AnyBlocksRecovery(furthest.source.last)) return std::nullopt;
     RecoverySource source = furthest.source;
     if (source.node == raft::kNobody) source.node = replacement;
+    if (source.node == raft::kNobody) source.node = AnyHome();
     if (source.node == raft::kNobody) return std::nullopt;
     return source;
   }
@@ -66,9 +67,15 @@ class Group {
     return LostReport(replica) != nullptr || IntactReport(replica) != nullptr;
   }
 
-  bool IsRemoved(raft::NodeId replica) const {
-    const RegistryNode* node = registry_.Find(replica);
-    return node != nullptr && node->state == RegistryNode::State::kRemoved;
+  bool IsRemoved(raft::NodeId replica) const { return registry_.IsRemoved(replica); }
+  // Spreads the groups that restart empty over the nodes. Rebalancing moves them later.
+  raft::NodeId AnyHome() const {
+    std::vector<raft::NodeId> homes;
+    for (const RegistryNode& node : registry_.nodes) {
+      const bool active = node.state == RegistryNode::State::kActive;
+      if (active && FactsOf(node.id()) != nullptr) homes.push_back(node.id());
+    }
+    return homes.empty() ? raft::kNobody : homes[partition_ % homes.size()];
   }
   // Returns the facts of the replica's node, or null if it is not connected.
   const NodeFacts* FactsOf(raft::NodeId replica) const {
@@ -110,18 +117,19 @@ class Group {
              std::any_of(node.stranded.begin(), node.stranded.end(),
                          [&](const StrandedReplica& intact) {
                            return intact.partition == partition_ &&
-                                  (intact.what.last > furthest || MayReachQuorum(intact));
+                                  (intact.what.last > furthest || MayReachQuorum(node, intact));
                          });
     });
   }
-  bool MayReachQuorum(const StrandedReplica& intact) const {
-    return raft::IsQuorum(intact.what.members,
-                          [this](raft::NodeId voter) { return !IsGone(voter); });
+  // A node ignores a removed voter only once it has the registry that says so.
+  bool MayReachQuorum(const NodeFacts& node, const StrandedReplica& intact) const {
+    return raft::IsQuorum(intact.what.members, [&](raft::NodeId voter) {
+      return IsRemoved(voter) ? node.registry < registry_.revision : !IsGone(voter);
+    });
   }
-  // Whether the voter can never vote again: its node was removed, reports it as lost, or knows of a
-  // newer generation and wipes it.
+  // Whether the voter can never vote again: its node reports it as lost, or knows of a newer
+  // generation and wipes it.
   bool IsGone(raft::NodeId voter) const {
-    if (IsRemoved(voter)) return true;
     const NodeFacts* facts = FactsOf(voter);
     if (facts == nullptr) return false;
     if (Find(facts->lost, voter) != nullptr) return true;

@@ -10,7 +10,7 @@ namespace server {
 
 struct RecoverySource {
   // The node with the most complete replica. If all replicas' nodes were removed, the replacement
-  // of one of them.
+  // of one of them, or else any connected node.
   raft::NodeId node = raft::kNobody;
   raft::Position last;
 };

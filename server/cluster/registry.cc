@@ -250,6 +250,19 @@ bool Registry::IsMember(std::string_view name) const {
   return node != nullptr && node->state != RegistryNode::State::kRemoved;
 }
 
+bool Registry::IsRemoved(raft::NodeId node) const {
+  const RegistryNode* listed = Find(node);
+  return listed != nullptr && listed->state == RegistryNode::State::kRemoved;
+}
+
+std::set<raft::NodeId> Registry::RemovedNodes() const {
+  std::set<raft::NodeId> removed;
+  for (const RegistryNode& node : nodes) {
+    if (node.state == RegistryNode::State::kRemoved) removed.insert(node.id());
+  }
+  return removed;
+}
+
 const GroupPlacement* Registry::PlacementOf(uint32_t partition) const {
   if (partition == kControlGroup) return &control;
   return partition < placements.size() ? &placements[partition] : nullptr;

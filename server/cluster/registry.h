@@ -1,11 +1,13 @@
 // The registry lists the members of the cluster and the placement of all replicas.
 //
-// The founders agree on revision 1. Each later revision is an edit that the control group commits.
+// The founders agree on revision 1. Each later revision is an edit that the control group commits,
+// or one that recovers the control group.
 // Every node saves the newest committed revision that it has seen, and acts only on that one.
 #pragma once
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -24,6 +26,11 @@ constexpr FeatureSet WantedFeatures(bool forwards, size_t partitions) {
   return forwards && partitions > 1 ? kDefaultFeatures | FeatureSet{Feature::kTransactions}
                                     : kDefaultFeatures;
 }
+
+// An edit without the control group starts a new epoch: its revision is a later multiple of this
+// number. It thus supersedes whatever the old control group has committed, or may still commit.
+inline constexpr uint64_t kRevisionsPerEpoch = 1'000'000'000;
+constexpr uint64_t EpochOf(uint64_t revision) { return revision / kRevisionsPerEpoch; }
 
 struct RegistryNode {
   // A node that left or was replaced stays listed as removed, so that its id is never reused. A
@@ -82,6 +89,8 @@ struct Registry {
   RegistryNode* Find(raft::NodeId node);
   // Whether the node is listed and not removed.
   bool IsMember(std::string_view name) const;
+  bool IsRemoved(raft::NodeId node) const;  // Accepts a replica id too.
+  std::set<raft::NodeId> RemovedNodes() const;
   // Accepts kControlGroup too. Returns null if there is no such group.
   const GroupPlacement* PlacementOf(uint32_t partition) const;
   GroupPlacement* PlacementOf(uint32_t partition);

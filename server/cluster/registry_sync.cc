@@ -1,5 +1,6 @@
 #include "server/cluster/registry_sync.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace server {
@@ -7,6 +8,11 @@ namespace {
 
 // Nodes outside the control group wait this long, so that its members can send first.
 constexpr uint64_t kFallbackSendDelayMs = 2000;
+
+// A removal is for good. Such a registry comes from removed nodes that went on by themselves.
+bool RevivesRemoved(const Registry& present, const Registry& next) {
+  return !std::ranges::includes(next.RemovedNodes(), present.RemovedNodes());
+}
 
 }  // namespace
 
@@ -34,6 +40,7 @@ void RegistrySync::OnCommitted(std::string_view text) {
     return;
   }
   if (!registry_ && !registry->IsMember(name_)) return;
+  if (registry_ && RevivesRemoved(*registry_, *registry)) return;
   Adopt(*registry);
 }
 

@@ -30,6 +30,7 @@ void ReplicaKeeper::Start() {
 void ReplicaKeeper::SetRegistry(const Registry& registry) {
   if (registry_ && registry_->revision >= registry.revision) return;
   registry_ = registry;
+  removed_ = registry.IsRemoved(node_);
   if (started_) Reconcile();
 }
 
@@ -133,9 +134,10 @@ void ReplicaKeeper::Reconcile() {
   for (const uint32_t partition : open) {
     const auto found = replicas_.find(partition);
     if (found == replicas_.end()) continue;
-    if (found->second.record.state == State::kWiping) Wipe(partition);
+    if (removed_ || found->second.record.state == State::kWiping) Wipe(partition);
     // A group can run from its members' logs even without a registry.
-    if (found->second.record.state == State::kLive && !found->second.open) Open(found->second);
+    if (!removed_ && found->second.record.state == State::kLive && !found->second.open)
+      Open(found->second);
   }
   if (!registry_) return;
   // Copy the registry, because a callback may set a newer one.
@@ -150,11 +152,11 @@ void ReplicaKeeper::Reconcile(uint32_t partition, const GroupPlacement& placemen
   const raft::NodeId wanted = placement.ReplicaOn(node_);
   const auto found = replicas_.find(partition);
   if (found == replicas_.end()) {
-    if (wanted != raft::kNobody) Create(partition, wanted, placement);
+    if (wanted != raft::kNobody && !removed_) Create(partition, wanted, placement);
     return;
   }
   Replica& replica = found->second;
-  if (replica.record.state == State::kWiping) return Wipe(partition);
+  if (removed_ || replica.record.state == State::kWiping) return Wipe(partition);
   if (wanted == raft::kNobody) {
     if (replica.open) Want(partition, placement);
     // Until the group runs without this replica, it may be needed for a majority or for recovery.
@@ -290,7 +292,8 @@ void ReplicaKeeper::OnWiped(uint32_t partition, bool ok) {
   assert(replica.wiping);
   replica.wiping = false;
   const GroupPlacement* placement = registry_ ? registry_->PlacementOf(partition) : nullptr;
-  const raft::NodeId wanted = placement == nullptr ? raft::kNobody : placement->ReplicaOn(node_);
+  const raft::NodeId wanted =
+      placement == nullptr || removed_ ? raft::kNobody : placement->ReplicaOn(node_);
   const Record wiped = replica.record;
   if (!ok || placement == nullptr) {
     RetryLater(replica);

@@ -8,7 +8,8 @@
 // at the start is wiped again.
 //
 // A replica that the registry no longer places here stays until its partition's leader says that
-// the group runs without it, since until then it may be needed for a majority.
+// the group runs without it, since until then it may be needed for a majority. A removed node
+// wipes all its replicas at once: the members ignore them, so they could only serve stale data.
 //
 // In quorum loss recovery, the registry names the most complete replica
 // (GroupPlacement::recreated). That replica is re-created from its data as the group's only member,
@@ -130,6 +131,7 @@ class ReplicaKeeper {
   std::set<uint32_t> unhealthy_;
   std::map<uint32_t, uint64_t> settled_;  // The newest OnSettled revision per partition.
   std::optional<Registry> registry_;
+  bool removed_ = false;  // The registry lists this node as removed.
   bool started_ = false;
   bool unsaved_ = false;  // Saving the records failed. Tick retries.
   uint64_t save_again_ms_ = 0;

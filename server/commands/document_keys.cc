@@ -1,5 +1,8 @@
 #include "server/commands/document_keys.h"
 
+#include <algorithm>
+#include <set>
+
 #include "base/little_endian.h"
 #include "server/call/call.h"
 #include "server/call/errors.h"
@@ -44,7 +47,10 @@ void DocumentsRead(Call& call) {
   const auto found = call.FindHash(call.Hash(call.args[1]));
   if (!found.ok) return;
   DocumentRows documents{.revision = NewestRevision(found.value), .rows = {}};
-  if (documents.revision <= static_cast<uint64_t>(*since)) return call.reply.Null();
+  if (documents.revision == static_cast<uint64_t>(*since)) return call.reply.Null();
+  if (documents.revision < static_cast<uint64_t>(*since)) {
+    return call.reply.Integer(static_cast<int64_t>(documents.revision));
+  }
   found.value->ForEach([&](std::string_view name, std::string_view value) {
     call.Progress();
     if (name == kNewest) return;
@@ -83,6 +89,36 @@ void DocumentsChange(Call& call) {
   }
   set(kNewest, revision.view());
   call.reply.Integer(*expected + 1);
+}
+
+void DocumentsRestore(Call& call) {
+  const std::optional<DocumentRows> copy = DecodeDocuments(call.args[2]);
+  const auto is_whole = [](const DocumentRow& row) { return row.bytes && !row.name.empty(); };
+  if (!copy || !std::ranges::all_of(copy->rows, is_whole)) return call.reply.Error(kSyntaxError);
+  const storage::HashedKey key = call.Hash(call.args[1]);
+  const auto found = call.FindHash(key);
+  if (!found.ok) return;
+  if (NewestRevision(found.value) >= copy->revision) return call.reply.Integer(0);
+
+  storage::Item* item =
+      found.item != nullptr ? found.item : call.db().Create(key, storage::Type::kHash);
+  const Change change(call, item, key);
+  std::set<std::string> deleted;
+  item->hash().ForEach([&](std::string_view name, std::string_view) { deleted.emplace(name); });
+  const auto set = [&](const std::string& name, const std::string& value) {
+    item->hash().Set(name, value, call.thresholds());
+    call.LogEffect({"hset", key.key, name, value});
+    deleted.erase(name);
+  };
+  set(std::string(kNewest), std::to_string(copy->revision));
+  for (const DocumentRow& row : copy->rows) {
+    set(row.name, std::to_string(row.revision) + " " + *row.bytes);
+  }
+  for (const std::string& name : deleted) {
+    item->hash().Delete(name);
+    call.LogEffect({"hdel", key.key, name});
+  }
+  call.reply.Integer(1);
 }
 
 // Little-endian: newest revision u64 | count u32 | documents

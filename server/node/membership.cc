@@ -144,7 +144,8 @@ bool Membership::idle() const {
 void Membership::OnAnnouncement(const Announcement& announcement, const std::string& from) {
   addresses_.OnAnnouncement(announcement, from);
   if (cluster_) cluster_->OnAnnouncement(announcement, shards_[0].state().time.wall_ms, from);
-  if (formed_) documents_.OnAnnounced(*NodeIdOf(announcement.node), announcement.documents);
+  if (IsMember(announcement.node))
+    documents_.OnAnnounced(*NodeIdOf(announcement.node), announcement.documents);
 }
 
 void Membership::OnMemory(size_t shard, std::vector<PartitionMemory> partitions) {
@@ -247,9 +248,10 @@ void Membership::Adopt(const Registry& registry) {
     shard.peers().RequireFeatures(features);
     shard.log().SetClusterId(id);
   });
-  for (const RegistryNode& node : registry.nodes) {
-    if (node.state != RegistryNode::State::kRemoved) continue;
-    if (addresses_.Forget(node.id())) liveness_.Forget(node.id());
+  const std::set<raft::NodeId> removed = registry.RemovedNodes();
+  shards_.OnAll([removed](Shard& shard) { shard.peers().SetRemoved(removed); });
+  for (const raft::NodeId node : removed) {
+    if (addresses_.Forget(node)) liveness_.Forget(node);
   }
   addresses_.AddStableNames(registry);
   replicas_.SetRegistry(registry);

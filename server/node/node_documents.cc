@@ -1,5 +1,6 @@
 #include "server/node/node_documents.h"
 
+#include <algorithm>
 #include <string_view>
 #include <vector>
 
@@ -51,12 +52,21 @@ void NodeDocuments::Start() {
 void NodeDocuments::Tick(uint64_t now_ms, const Registry* registry) {
   documents_->EndLateChanges(now_ms);
   if (settings_.cluster_enabled && registry == nullptr) return;
+  if (registry != nullptr && EpochOf(registry->revision) != epoch_) OnNewEpoch(*registry);
   HostTable& hosts = shards_[0].hosts();
   documents_->Tick(now_ms, settings_.cluster_enabled && LeadsControlGroup(hosts),
                    ControlIndex(hosts));
   confirmations_.Tick(now_ms);
   if (registry != nullptr && known())
     users_.SharePassword(storage_.node_id(), registry->revision, events_.is_member);
+}
+
+void NodeDocuments::OnNewEpoch(const Registry& registry) {
+  epoch_ = EpochOf(registry.revision);
+  std::erase_if(announced_, [&](const auto& node) { return registry.IsRemoved(node.first); });
+  uint64_t newest = 0;
+  for (const auto& [node, revision] : announced_) newest = std::max(newest, revision);
+  documents_->OnRecovery(newest);
 }
 
 void NodeDocuments::Change(DocumentEdit edit, Documents::Done done) {
@@ -82,6 +92,7 @@ void NodeDocuments::AwaitPeers(std::function<void()> done) {
 }
 
 void NodeDocuments::OnAnnounced(raft::NodeId node, uint64_t revision) {
+  announced_[node] = revision;
   documents_->OnAnnounced(revision);
   confirmations_.OnConfirmed(node, revision);
 }

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -45,6 +46,7 @@ class NodeDocuments {
 
  private:
   void AwaitPeers(std::function<void()> done);
+  void OnNewEpoch(const Registry& registry);
   void LoadFunctions(const DocumentsPtr& all);
   std::string ReadCopy() const;
   void SaveCopy(const std::string& copy);
@@ -55,7 +57,9 @@ class NodeDocuments {
   NodeUsers& users_;
   const Events events_;
   std::unique_ptr<Documents> documents_;
-  Confirmations confirmations_;  // The revisions that other nodes have announced.
+  Confirmations confirmations_;
+  std::map<raft::NodeId, uint64_t> announced_;  // The latest, by member.
+  uint64_t epoch_ = 0;                          // Of the registry.
   size_t changes_pending_ = 0;
 };
 

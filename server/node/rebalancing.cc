@@ -15,7 +15,30 @@ void Rebalancing::Drain(const std::string& name, MembershipApi::Done done) {
   if (waiters_.size() >= kDrainWaitersMax) {
     return done("Too many clients wait for a node to be drained: it goes on all the same");
   }
-  waiters_.push_back({name, std::move(done)});
+  const auto outcome = [this, name]() -> std::optional<std::string> {
+    const Cluster::Drained state = membership_.cluster()->IsDrained(name);
+    if (state == Cluster::Drained::kNotYet) return std::nullopt;
+    return state == Cluster::Drained::kYes ? "" : "The node is not being drained any more";
+  };
+  waiters_.push_back({outcome, std::move(done)});
+}
+
+void Rebalancing::GiveUp(const std::vector<std::string>& names,
+                         std::function<void(MembershipApi::GivenUp)> done) {
+  if (waiters_.size() >= kDrainWaitersMax) return done({"Too much of that is under way", {}});
+  const auto loss = membership_.cluster()->GiveUp(names);
+  if (!loss) return done({loss.error(), {}});
+  const auto outcome = [this, names]() -> std::optional<std::string> {
+    for (const std::string& name : names) {
+      if (!membership_.IsMember(name)) continue;
+      if (membership_.cluster()->IsGivingUp(name)) return std::nullopt;
+      return "Node " + name + " stays a member: it is back, or the others did not agree in time";
+    }
+    return "";
+  };
+  waiters_.push_back({outcome, [done = std::move(done), loss = *loss](const std::string& error) {
+                        done({error, loss});
+                      }});
 }
 
 void Rebalancing::Tick(uint64_t now_ms, bool stopping) {
@@ -23,14 +46,12 @@ void Rebalancing::Tick(uint64_t now_ms, bool stopping) {
   polled_ms_ = now_ms;
   std::vector<std::pair<MembershipApi::Done, std::string>> ended;
   for (Waiter& waiter : std::exchange(waiters_, {})) {
-    const Cluster::Drained state = membership_.cluster()->IsDrained(waiter.node);
-    std::string error;
-    if (state == Cluster::Drained::kCancelled) error = "The node is not being drained any more";
-    if (stopping) error = "This node stops; the draining goes on";
-    if (state == Cluster::Drained::kNotYet && error.empty()) {
-      waiters_.push_back(std::move(waiter));
+    const std::optional<std::string> error =
+        stopping ? "This node stops; the request may still take effect" : waiter.outcome();
+    if (error) {
+      ended.emplace_back(std::move(waiter.done), *error);
     } else {
-      ended.emplace_back(std::move(waiter.done), std::move(error));
+      waiters_.push_back(std::move(waiter));
     }
   }
   // Answer last, because a client's next command may call Drain from within `done`.

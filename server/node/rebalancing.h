@@ -1,7 +1,9 @@
-// Reports the progress of replica moves, and answers CLUSTER DRAIN when the node is empty.
+// Reports the progress of replica moves, and answers CLUSTER DRAIN and CLUSTER FORGET ... FORCE
+// when they have taken effect.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -17,6 +19,8 @@ class Rebalancing {
       : settings_(settings), shards_(shards), membership_(membership) {}
 
   void Drain(const std::string& name, MembershipApi::Done done);
+  void GiveUp(const std::vector<std::string>& names,
+              std::function<void(MembershipApi::GivenUp)> done);
   void Tick(uint64_t now_ms, bool stopping);
   bool idle() const { return waiters_.empty(); }
 
@@ -27,7 +31,8 @@ class Rebalancing {
 
  private:
   struct Waiter {
-    std::string node;
+    // Returns nullopt while the request is pending, and then its error or nothing.
+    std::function<std::optional<std::string>()> outcome;
     MembershipApi::Done done;
   };
 

@@ -98,6 +98,12 @@ void ShardServices::Forget(std::string name, Done answer) {
              std::move(answer));
 }
 
+void ShardServices::GiveUp(std::vector<std::string> names, std::function<void(GivenUp)> answer) {
+  home_.Run([this, names, reply = home_.ReplyTo(std::move(answer))] {
+    node_.rebalancing.GiveUp(names, reply);
+  });
+}
+
 void ShardServices::Drain(std::string name, Done answer) {
   home_.Run([this, name, reply = home_.ReplyTo(std::move(answer))] {
     node_.rebalancing.Drain(name, reply);

@@ -78,6 +78,7 @@ void FrameRouter::OnHeartbeat(raft::NodeId from_node, const HeartbeatRow& row, b
 }
 
 void FrameRouter::Deliver(const Envelope& envelope, raft::Message&& message) {
+  if (identity_.IsRemoved(envelope.from)) return;
   if (out_of_elections_ && IsElectionMessage(message)) return;
   if (deferring_ && env_.inbox.HasReplica(envelope.partition)) {
     return Defer(0, [this, envelope, message = std::move(message)]() mutable {

@@ -2,7 +2,9 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
+#include <utility>
 
 #include "raft/frame.h"
 #include "server/cluster/announcement.h"
@@ -17,6 +19,7 @@ class LocalIdentity {
 
   void SetCluster(const std::string& cluster_id);
   void set_features(FeatureSet features) { features_ = features; }
+  void set_removed(std::set<raft::NodeId> nodes) { removed_ = std::move(nodes); }
   void SetAnnouncement(const Announcement& announcement);
 
   const std::string& name() const { return announcement_.node; }
@@ -32,6 +35,7 @@ class LocalIdentity {
   bool IsFromOwnCluster(const raft::FrameHeader& header) const {
     return has_cluster() && header.incarnation == incarnation_;
   }
+  bool IsRemoved(raft::NodeId node) const { return removed_.contains(NodeOf(node)); }
   // Logs an incompatible version, and reports a node of another cluster to `observer`.
   bool Accepts(const Announcement& announcement, const std::string& host,
                PeerObserver& observer) const;
@@ -40,6 +44,7 @@ class LocalIdentity {
   std::string cluster_id_;
   uint64_t incarnation_ = 0;
   FeatureSet features_;  // The cluster's.
+  std::set<raft::NodeId> removed_;
   Announcement announcement_;
   std::string frame_;
   uint64_t version_ = 0;

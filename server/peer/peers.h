@@ -11,6 +11,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -52,6 +53,9 @@ class Peers {
   void SetCluster(const std::string& cluster_id) { identity_.SetCluster(cluster_id); }
   // Nodes that lack one of these are refused. See Registry::features.
   void RequireFeatures(FeatureSet features) { identity_.set_features(features); }
+  // Raft messages from these nodes are dropped, because groups may have restarted without them.
+  void SetRemoved(const std::set<raft::NodeId>& nodes) { identity_.set_removed(nodes); }
+  bool IsRemoved(raft::NodeId node) const { return identity_.IsRemoved(node); }
   // Sends this node's announcement on all links. An unchanged one is not copied or encoded.
   void Announce(const Announcement& announcement);
 

@@ -63,6 +63,11 @@ void PeerCalls::OnCall(raft::NodeId from, uint32_t partition, std::string_view p
   call->receipt = {header.sender, header.id};
   if (call->origin) AdoptOrigin(from, *call);
   Deferred command = DeferredOf(std::move(*call), /*slot=*/0);
+  // A removed node may hold documents that the cluster has continued without.
+  if (partition == kControlGroup && (command.command->flags & kWrite) != 0 &&
+      peers_.IsRemoved(from)) {
+    return answer(ErrorReply("ERR This node is no member of its cluster any more"));
+  }
   command.forwarded = true;
   command.answer = answer;
   if ((command.command->flags & kBlocking) != 0) {

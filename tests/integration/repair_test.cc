@@ -191,3 +191,67 @@ TEST_CASE("repair: without an append-only file a node comes back empty and catch
   REQUIRE(cluster.WaitWhole(revision + 1));
   CheckServesWithout(cluster, writer, 0);
 }
+
+TEST_CASE("repair: when two of three nodes return with empty disks, the third restores all") {
+  LivingCluster cluster({.arguments = {"--appendonly", "no", "--save", ""}});
+  Writer writer(cluster);
+  WaitForWrites(writer, 200);
+  writer.Stop();
+  REQUIRE(cluster.Call({"ACL", "SETUSER", "shop", "on", ">secret"}) == "OK");
+  for (const uint16_t port : cluster.ports()) {
+    REQUIRE(Client(port).Call({"WAIT", "2", "10000"}) == "2");
+  }
+  for (const size_t i : {1, 2}) cluster.node(i).Kill();
+  for (const size_t i : {1, 2}) cluster.EmptyDisk(i);
+  for (const size_t i : {1, 2}) cluster.node(i).Start();
+  REQUIRE(WaitFor([&] { return cluster.ReplicasOn(1, 0) + cluster.ReplicasOn(2, 0) == 12; },
+                  std::chrono::seconds(120)));
+  REQUIRE(cluster.WaitWhole(2));
+  CHECK(Client(cluster.node(1).port()).Call({"AUTH", "shop", "secret"}) == "OK");
+  CHECK(cluster.Call({"ACL", "DELUSER", "shop"}) == "1");
+  CHECK(writer.Missing() == 0);
+}
+
+TEST_CASE("repair: an operator continues without a majority, which does no harm by returning") {
+  LivingCluster cluster({.arguments = {"--cluster-forward", "yes"}});
+  REQUIRE(cluster.Call({"SET", "key", "old"}) == "OK");
+  REQUIRE(cluster.Call({"ACL", "SETUSER", "shop", "on", ">secret"}) == "OK");
+  const auto call = [&](size_t i, const std::vector<std::string>& command) {
+    return Client(cluster.node(i).port()).Call(command);
+  };
+  const std::string one = cluster.NameOf(1);
+  const std::string two = cluster.NameOf(2);
+  CHECK(call(0, {"CLUSTER", "FORGET", one, two}).starts_with("-ERR syntax error"));
+  CHECK(call(0, {"CLUSTER", "FORGET", one, "FORCE"}).find("is connected") != std::string::npos);
+  REQUIRE(WaitFor([&] { return call(0, {"AUTH", "shop", "secret"}) == "OK"; }));
+
+  // The other two get further than the node that survives.
+  cluster.node(0).Kill();
+  REQUIRE(cluster.Call({"SET", "key", "lost"}) == "OK");
+  REQUIRE(cluster.Call({"ACL", "SETUSER", "lost", "on", ">secret"}) == "OK");
+  for (const size_t i : {1, 2}) cluster.node(i).Kill();
+  cluster.node(0).Start();
+  REQUIRE(cluster.node(0).WaitReady());
+  CHECK(call(0, {"CLUSTER", "FORGET", one}).find(" FORCE continues") != std::string::npos);
+  std::string reply;
+  REQUIRE(WaitFor(
+      [&] {
+        reply = call(0, {"CLUSTER", "FORGET", one, two, "FORCE"});
+        return reply.find("has not been out of reach") == std::string::npos;
+      },
+      std::chrono::seconds(60)));
+  CHECK(reply.starts_with("OK 6 of 6 partitions (0 1 2 3 4 5) may lose their latest writes; "));
+  REQUIRE(cluster.WaitWhole(2));
+  CHECK(cluster.Call({"SET", "key", "new"}) == "OK");
+
+  for (const size_t i : {1, 2}) cluster.node(i).Start();
+  for (const size_t i : {1, 2}) {
+    REQUIRE(WaitFor([&] { return cluster.LogOf(i).find("is no member") != std::string::npos; }));
+    CHECK(WaitFor([&] { return call(i, {"GET", "key"}) == "new"; }));
+  }
+  CHECK(cluster.Info(0, "cluster_known_nodes") == 1);
+  CHECK(call(0, {"GET", "key"}) == "new");
+  CHECK(call(0, {"ACL", "SETUSER", "later"}) == "OK");
+  CHECK(call(0, {"AUTH", "shop", "secret"}) == "OK");
+  CHECK(call(0, {"AUTH", "lost", "secret"}).starts_with("-WRONGPASS"));
+}

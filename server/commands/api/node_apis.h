@@ -65,6 +65,12 @@ class MembershipApi {
   virtual ~MembershipApi() = default;
   // Removes the node once its replicas have moved. `done` does not wait for that.
   virtual void Forget(std::string name, Done done) = 0;
+  // Removes nodes that are gone for good. `done` waits until they are no members.
+  struct GivenUp {
+    std::string error;
+    std::string loss;  // What the cluster has lost with them.
+  };
+  virtual void GiveUp(std::vector<std::string> names, std::function<void(GivenUp)> done) = 0;
   // `done` waits until the node holds no replica.
   virtual void Drain(std::string name, Done done) = 0;
   virtual void Undrain(std::string name, Done done) = 0;

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "base/ascii.h"
 #include "discovery/slots.h"
 #include "server/call/replies.h"
 #include "server/commands/api/services.h"
@@ -162,9 +163,20 @@ void ClusterFailover(SessionCall& call) {
 }
 
 // The node's replicas move to other nodes first. Unlike in Redis, the command therefore takes a
-// while. It needs to be sent to one node only.
+// while. It needs to be sent to one node only. With FORCE, nothing moves first.
 void ClusterForget(SessionCall& call) {
   if (!RequireCluster(call)) return;
+  if (call.args.size() > 3) {
+    if (!base::EqualsIgnoreCase(call.args.back(), "force")) {
+      return call.reply.Error("ERR syntax error, try CLUSTER FORGET node-id [node-id ...] FORCE");
+    }
+    return call.node.membership.GiveUp(
+        {call.args.begin() + 2, call.args.end() - 1},
+        [answer = call.session.Defer()](const MembershipApi::GivenUp& result) {
+          answer(result.error.empty() ? "+OK " + result.loss + "\r\n"
+                                      : OkOrErrorReply(result.error));
+        });
+  }
   call.node.membership.Forget(
       std::string(call.args[2]),
       [answer = call.session.Defer()](const std::string& error) { answer(OkOrErrorReply(error)); });

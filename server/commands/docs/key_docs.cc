@@ -44,6 +44,7 @@ constexpr CommandDoc kKeyDocs[] = {
      .keys = {OneKey(1, "RO access")}},
     {.name = "documents.change", .complexity = "O(documents)"},
     {.name = "documents.read", .complexity = "O(documents)"},
+    {.name = "documents.restore", .complexity = "O(documents)"},
     {.name = "dump", .complexity = "O(size of the value)", .arguments = "key",
      .keys = {OneKey(1, "RO access")}, .tips = "nondeterministic_output"},
     {.name = "exists", .complexity = "O(keys)", .arguments = "key...", .keys = {KeysFrom(1, "RO")},

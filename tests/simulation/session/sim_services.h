@@ -68,6 +68,9 @@ class SimServices final : public server::MaintenanceApi,
   void Shutdown(bool, Done done) override { Refuse(done); }
 
   void Forget(std::string, Done done) override { Refuse(done); }
+  void GiveUp(std::vector<std::string>, std::function<void(GivenUp)> done) override {
+    Refuse([done](const std::string& error) { done({.error = error, .loss = {}}); });
+  }
   void Drain(std::string, Done done) override { Refuse(done); }
   void Undrain(std::string, Done done) override { Refuse(done); }
 

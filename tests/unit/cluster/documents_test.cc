@@ -117,6 +117,49 @@ TEST_CASE("documents: two nodes that change the same one lose neither change") {
   CHECK(Bytes(one, "word") == Bytes(two, "word"));
 }
 
+TEST_CASE("documents: a control group that has lost changes gets them back from the newest copy") {
+  Group old;
+  Group recovered;
+  Group* group = &old;
+  Documents::Events events = old.Events();
+  events.run = [&](PartitionCall call, std::function<void(std::string)> answer) {
+    group->Events().run(std::move(call), std::move(answer));
+  };
+  Documents ahead(events, "");
+  Documents behind(events, "");
+  ahead.Tick(1, false);
+  ahead.Change(Put("acl/gone", "on"), [](const std::string&) {});
+  behind.Tick(1, false);
+  ahead.Change(
+      [](const DocumentSet&) -> DocumentChanges {
+        return std::vector<DocumentChange>{{"acl/gone", std::nullopt}, {"acl/new", "on"}};
+      },
+      [](const std::string&) {});
+
+  group = &recovered;
+  Documents joining(events, "");
+  for (Documents* node : {&ahead, &behind, &joining}) node->OnRecovery(ahead.revision());
+  std::string error = "none";
+  behind.Change(Put("function/f", "code"), [&](const std::string& why) { error = why; });
+  for (const uint64_t now_ms : {1000u, 2000u}) {
+    behind.Tick(now_ms, false);
+    joining.Tick(now_ms, false);
+  }
+  CHECK(error == "none");  // It would take the revision that is yet to be restored.
+  CHECK_FALSE(joining.known());
+
+  for (const uint64_t now_ms : {3000u, 4000u}) {
+    for (Documents* node : {&ahead, &behind, &joining}) node->Tick(now_ms, /*leads=*/true);
+  }
+  CHECK(error == "");
+  CHECK(joining.known());
+  for (const Documents* node : {&ahead, &behind, &joining}) {
+    CHECK(Bytes(*node, "acl/gone") == "none");
+    CHECK(Bytes(*node, "acl/new") == "on");
+    CHECK(Bytes(*node, "function/f") == "code");
+  }
+}
+
 TEST_CASE("documents: listeners hear first what there is, then of their own") {
   Group group;
   Documents documents(group.Events(), "");

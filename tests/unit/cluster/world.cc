@@ -104,6 +104,10 @@ Cluster::Events World::EventsOf(int i) {
     REQUIRE(own.saved.has_value());
     CHECK(*own.saved == registry);
     ++own.saves;
+    const auto [known, first] =
+        revisions_.try_emplace({registry.cluster_id, registry.revision}, Encode(registry));
+    if (!first) CHECK(known->second == Encode(registry));  // There is one control group.
+    if (EpochOf(registry.revision) > (newest_ ? EpochOf(newest_->revision) : 0)) newest_ = registry;
     return Step(i);
   };
   events.adopted = [this, i](const Registry& registry) { at(i).keeper->SetRegistry(registry); };
@@ -172,10 +176,10 @@ ReplicaKeeper::Events World::KeeperEventsOf(int i) {
     }
     if (!own.data.contains(partition) && founders.empty()) ++copies;
     own.data[partition] = replica;
-    lived_[partition].insert(replica);
+    const bool is_new = lived_[partition].insert(replica).second;
     own.hosts[partition] = {.replica = replica, .founders = founders, .wanted = {}, .revision = 0};
-    const bool founds = !voters.contains(partition) || founders.size() == 1;
-    if (!founders.empty() && founds) voters[partition] = founders;
+    const bool founds = !voters.contains(partition) || (founders.size() == 1 && is_new);
+    if (!founders.empty() && founds) Found(partition, founders);
   };
   events.wipe = [this, i](uint32_t partition, const std::function<void(bool)>& done) {
     at(i).hosts.erase(partition);
@@ -184,7 +188,8 @@ ReplicaKeeper::Events World::KeeperEventsOf(int i) {
       if (own.disk_fails) return done(false);
       if (!Step(i)) return;
       const auto data = own.data.find(partition);
-      if (data != own.data.end() && !damaged_.contains({partition, data->second})) {
+      const bool removed = own.saved && own.saved->IsRemoved(own.id);
+      if (data != own.data.end() && !damaged_.contains({partition, data->second}) && !removed) {
         // While it votes, its group may need what it holds.
         CHECK_FALSE(Has(voters[partition], data->second));
       }
@@ -200,7 +205,7 @@ ReplicaKeeper::Events World::KeeperEventsOf(int i) {
     own.data[partition] = replica;
     lived_[partition].insert(replica);
     own.hosts[partition] = {.replica = replica, .founders = {replica}, .wanted = {}, .revision = 0};
-    voters[partition] = {replica};
+    Found(partition, {replica});
     later_.emplace_back(i, [this, i, partition] { at(i).keeper->OnRecreated(partition); });
   };
   events.conclude = [this, i](uint32_t partition) {
@@ -278,7 +283,7 @@ bool World::CanLead(uint32_t partition, int i) const {
   const std::vector<raft::NodeId>& members = voters.at(partition);
   const auto reached = std::count_if(members.begin(), members.end(), [&](raft::NodeId id) {
     const int other = IndexOf(id);
-    return IsOpen(partition, id) && (other == i || Linked(i, other));
+    return IsOpen(partition, id) && (other == i || Replicates(i, other));
   });
   return Has(members, at(i).hosts.at(partition).replica) &&
          static_cast<size_t>(reached) > members.size() / 2;
@@ -314,6 +319,9 @@ void World::StepGroup(uint32_t partition) {
     }
     group.leader = 0;
     for (const raft::NodeId id : members) {
+      // A replica that handed over just before knows at least that it does not lead.
+      if (IsOpen(partition, id))
+        at(IndexOf(id)).cluster->OnLeader(partition, raft::kNobody, group.term);
       if (CanLead(partition, IndexOf(id))) group.leader = IndexOf(id);
     }
     if (group.leader == 0) return TellStranded(partition);
@@ -354,7 +362,9 @@ void World::TellStranded(uint32_t partition) {
     if (!led) stranded.emplace().last = at(i).reach;
     // A joining replica does not know the members yet.
     const std::vector<raft::NodeId>& members = voters[partition];
-    if (!led && Has(members, host->second.replica)) stranded->members.voters = members;
+    if (!led)
+      stranded->members.voters =
+          Has(members, host->second.replica) ? members : host->second.founders;
     at(i).keeper->OnStranded(partition, std::move(stranded));
   }
 }
@@ -365,6 +375,24 @@ int World::IndexOf(raft::NodeId id) const {
 }
 
 bool World::Linked(int a, int b) const { return IsUp(a) && IsUp(b) && !at(a).cut && !at(b).cut; }
+
+bool World::Replicates(int a, int b) const {
+  const auto ignores = [this](int i, int other) {
+    return at(i).saved && at(i).saved->IsRemoved(IdOf(other));
+  };
+  return Linked(a, b) && !ignores(a, b) && !ignores(b, a);
+}
+
+void World::Found(uint32_t partition, const std::vector<raft::NodeId>& founders) {
+  if (voters.contains(partition) && voters[partition] != founders) {
+    if (Newest().IsRemoved(founders.front())) return;  // The members ignore its group.
+    for (int i = 1; i <= size(); ++i) {
+      // Otherwise there would be two groups.
+      if (Newest().IsMember(NameOf(at(i).number))) CHECK_FALSE(CanLead(partition, i));
+    }
+  }
+  voters[partition] = founders;
+}
 
 void World::Post(int from, int to, PeerFrame kind, std::string_view payload) {
   if (to == 0 || at(from).dead) return;
@@ -412,7 +440,14 @@ std::string World::WhyNotQuiet() const {
   for (const auto& [id, members] : voters) {
     const GroupPlacement* place = newest.PlacementOf(id);
     const std::string group = "group " + std::to_string(id);
-    if (!SameSet(members, place->replicas)) return group + " has other members";
+    if (!SameSet(members, place->replicas)) {
+      std::string text =
+          group + ", led by " + std::to_string(LeaderOf(id)) + ", has other members:";
+      for (const raft::NodeId voter : members) {
+        text += " " + std::to_string(IndexOf(voter)) + "/" + std::to_string(GenerationOf(voter));
+      }
+      return text;
+    }
     for (const raft::NodeId replica : place->replicas) {
       if (!IsOpen(id, replica)) return group + " lacks one on " + std::to_string(IndexOf(replica));
     }

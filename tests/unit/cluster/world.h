@@ -126,6 +126,8 @@ class World {
   int IndexOf(raft::NodeId id) const;
   bool IsUp(int i) const { return i != 0 && at(i).cluster != nullptr; }
   bool Linked(int a, int b) const;
+  bool Replicates(int a, int b) const;  // Linked, and neither has removed the other.
+  void Found(uint32_t partition, const std::vector<raft::NodeId>& founders);
   void Post(int from, int to, PeerFrame kind, std::string_view payload);
   bool Step(int i);  // False if the node is dead, or dies here.
   Cluster::Events EventsOf(int i);
@@ -148,7 +150,8 @@ class World {
   std::map<uint32_t, std::set<raft::NodeId>> lived_;  // Every replica that ever held data.
   std::set<std::pair<uint32_t, raft::NodeId>> damaged_;
   std::optional<std::string> committed_;
-  std::optional<Registry> newest_;  // The decoded committed_.
+  std::optional<Registry> newest_;  // The decoded committed_, or a later epoch.
+  std::map<std::pair<std::string, uint64_t>, std::string> revisions_;  // All that were saved.
   std::map<raft::NodeId, int> index_of_;
   uint64_t now_ = 1000;
   int starts_ = 0;

@@ -223,6 +223,9 @@ class FakeNode final : ConfigApi,
   void OnReplicaClosed(ClientAddress) override {}
   void DescribeReplication(std::function<void(ReplicationStatus)> done) override { done({}); }
   std::string DescribeAllocator() override { return {}; }
+  void GiveUp(std::vector<std::string>, std::function<void(GivenUp)> done) override {
+    done({.error = "This server is in no cluster", .loss = {}});
+  }
   void Drain(std::string, Done done) override { done("This server is in no cluster"); }
   void Undrain(std::string, Done done) override { done("This server is in no cluster"); }
   RegistryStatus registry_status() const override { return {}; }
