@@ -36,18 +36,19 @@ class CopyPlan final : public Plan {
     copies_ = {};
     conditions_ = {};
     conditions_.seed = seed_;
-    runs_ = 0;
+    is_first_run_ = true;
     return Request(needs_);
   }
 
   Next OnLocked(ByPartition<StepReply> granted) override {
     for (auto& [partition, reply] : granted) Accept(std::move(reply));
-    if (++runs_ > kRunsMax) return {.error = kTooManyRunsError};
-    if (runs_ == 1) conditions_.now_ms = env_.time.wall_ms;
+    if (incomplete_runs_ == kRunsMax) return {.error = kTooManyRunsError};
+    if (std::exchange(is_first_run_, false)) conditions_.now_ms = env_.time.wall_ms;
     reply_ = workspace_.emplace(call_, env_, copies_, conditions_).Run();
     if (!workspace_->error().empty()) return {.error = workspace_->error()};
     const CopyNeeds& missing = workspace_->missing();
     if (missing.size() == 0) return {.work = workspace_->TakeWork()};
+    ++incomplete_runs_;
     for (const auto& [name, whole] : missing.keys) needs_.keys[name] = whole;
     needs_.listed.insert(missing.listed.begin(), missing.listed.end());
     needs_.locks_all = needs_.locks_all || missing.locks_all;
@@ -95,7 +96,9 @@ class CopyPlan final : public Plan {
   CopyNeeds needs_;
   Copies copies_;
   RunConditions conditions_;
-  int runs_ = 0;
+  bool is_first_run_ = true;  // Of this attempt.
+  // Runs that missed keys. All attempts count, or the limit would depend on the machine's speed.
+  int incomplete_runs_ = 0;
   std::optional<Workspace> workspace_;
   std::string reply_;
 };

@@ -56,6 +56,7 @@ FAMILIES = [
 # It writes before it finds out that it needs the key that KEYS[1] names.
 FOLLOW = ("redis.call('incr', KEYS[1] .. ':runs') redis.call('rpush', ARGV[1], 'x') redis.call('publish', 'news', 'x')"
           " return redis.call('incr', redis.call('get', KEYS[1]))")
+NOW = "local function now() local t = redis.call('time') return t[1] * 1000 + t[2] / 1000 end"
 TRANSFER = "redis.call('decrby', KEYS[1], ARGV[1]) return redis.call('incrby', KEYS[2], ARGV[1])"
 
 
@@ -300,8 +301,7 @@ class Commands(Spanning):
         self.assertEqual(self.client.call("DEL", A, B, C, D), 2)
 
     def test_a_key_does_not_expire_in_the_middle_of_a_script(self) -> None:
-        slow = ("local function now() local t = redis.call('time') return t[1] * 1000 + t[2] / 1000 end"
-                " local before, began = redis.call('incr', KEYS[1]), now() while now() < began + 150 do end"
+        slow = (f"{NOW} local before, began = redis.call('incr', KEYS[1]), now() while now() < began + 150 do end"
                 " redis.call('incr', KEYS[2]) return {before, redis.call('incr', KEYS[1])}")
         for client in self.clients:
             client.call("SET", A, 10, "PX", 100)
@@ -327,8 +327,13 @@ class Commands(Spanning):
 
     def test_a_script_that_never_stops_finding_keys_is_refused(self) -> None:
         self.client.call("MSET", *(word for n in range(600) for word in (f"link{n}", f"link{n + 1}")))
-        chain = "local key = 'link0' while key do key = redis.call('getdel', key) end"
-        self.refused("undeclared keys .* declare them", self.client, "EVAL", chain, 0)
+        # It pauses once for longer than the lease of its locks, so the limit must hold across attempts.
+        chain = (f"{NOW} local key, last = 'link0' while key do key, last = redis.call('getdel', key), key end"
+                 " if last == 'link300' then local began = now() while now() < began + 700 do end end")
+        for _ in range(20):  # On a slow machine it may lose its locks too often to reach the limit.
+            if not (error := str(refusal(self.cluster.servers[0], "EVAL", chain, 0))).startswith("TRYAGAIN"):
+                break
+        self.assertRegex(error, "^ERR .* undeclared keys .* declare them")
         self.assertEqual(self.client.call("DBSIZE"), 600)
 
     def test_a_subscriber_gets_the_notifications_of_all_partitions(self) -> None:
@@ -433,7 +438,7 @@ def metrics(node: server.Server) -> str:
 
 
 def refusal(node: server.Server, *command: object) -> Any:
-    with resp.Connection(node.port) as client:
+    with resp.Connection(node.port, timeout=WAIT_SECONDS) as client:
         client.send(*command)
         return client.read_or_error()
 
