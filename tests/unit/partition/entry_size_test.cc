@@ -102,7 +102,7 @@ TEST_CASE("entry size: a transaction that is too large runs none of its commands
   SmallEntries node;
   const std::string value(kMax / 3, 'x');
   const std::vector<Line> three = {{"SET", "a", value}, {"SET", "b", value}, {"SET", "c", value}};
-  CHECK(node.RunTransaction(three).starts_with("-EXECABORT "));
+  CHECK(node.RunTransaction(three) == "-ERR it cannot write so much at once\r\n");
   CHECK(node.Run({"EXISTS", "a", "b", "c"}) == ":0\r\n");
   CHECK(node.RunTransaction({{"SET", "a", value}, {"GET", "a"}, {"SET", "b", value}})
             .starts_with("*3\r\n+OK\r\n"));
