@@ -110,6 +110,8 @@ def run_case(options: argparse.Namespace, partitions: int, appendonly: str, peer
         server.wait_until(lambda: all(is_ready(node) and abs(data_mb(node) - data_mb(nodes[0])) <= 1 for node in nodes),
                           600, "all nodes have the data")
         final_peaks = [node.peak_rss_bytes() // MB for node in nodes]
+        for node in nodes:
+            node.kill()  # SIGTERM would first save every partition.
     columns = [" / ".join(map(str, figures)) for figures in (resident, peaks, final_peaks)]
     print(f"| {partitions} | {appendonly} | {peer} | {data} | {' | '.join(columns)} | {writer.errors} |", flush=True)
     return max(final_peaks)
