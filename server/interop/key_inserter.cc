@@ -93,10 +93,10 @@ storage::Status KeyInserter::InsertOldest() {
 storage::Status KeyInserter::Insert(Entry& entry, std::string_view bytes) {
   const RdbKeyInfo& info = entry.info;
   if (!entry.item) {
-    return DamagedRdb(info.offset,
-                      "the value of " +
-                          DescribeKey(bytes.substr(entry.key_at, entry.key_size), info.database) +
-                          " is damaged");
+    return DamagedValue(info.offset,
+                        "the value of " +
+                            DescribeKey(bytes.substr(entry.key_at, entry.key_size), info.database) +
+                            " is damaged");
   }
   const storage::HashedKey key{.key = entry.item->key(), .hash = entry.hash};
   storage::Database& database = data_.keyspace->database(info.database);

@@ -24,6 +24,13 @@ tl::unexpected<storage::Error> DamagedRdb(uint64_t offset, const std::string& wh
                      what + "; restore the file from a backup, or save it again");
 }
 
+tl::unexpected<storage::Error> DamagedValue(uint64_t offset, const std::string& what) {
+  return LoadErrorAt(storage::Code::kCorrupt, offset,
+                     what +
+                         "; restore the file from a backup. If Redis loads it, delete or rebuild "
+                         "that key there before saving, because Redis copies such faults");
+}
+
 std::string DescribeKey(std::string_view key, int database) {
   return "key " + QuotedExcerpt(key) + " in database " + std::to_string(database);
 }

@@ -14,8 +14,9 @@ std::string QuotedExcerpt(std::string_view bytes, size_t bytes_max = 80);
 
 tl::unexpected<storage::Error> LoadErrorAt(storage::Code code, uint64_t offset,
                                            const std::string& what);
-// Adds the way out.
+// Both add the way out.
 tl::unexpected<storage::Error> DamagedRdb(uint64_t offset, const std::string& what);
+tl::unexpected<storage::Error> DamagedValue(uint64_t offset, const std::string& what);
 
 std::string DescribeKey(std::string_view key, int database);
 

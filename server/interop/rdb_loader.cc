@@ -260,7 +260,9 @@ storage::Status RdbLoader::RefuseKey(uint8_t type) {
   std::string unknown =
       storage::rdb::UnknownType(std::string(1, static_cast<char>(type)), decoding_.version);
   if (unknown.empty() || storage::rdb::HashTemplates::AreUsedBy(type, decoding_.version)) {
-    return Damaged("the value of " + key);
+    if (input_.error() || input_.truncated()) return Damaged("the value of " + key);
+    return DamagedValue(record_offset_,
+                        "the value of " + key + " is damaged, or has a string of more than 512 MB");
   }
   const bool is_module = type == 6 || type == 7;
   if (is_module) unknown += " named " + ModuleName(in_.TakeLength());

@@ -212,10 +212,11 @@ void EncodeStream(const Stream& stream, Progress progress, std::string& out,
 }
 
 bool DecodeStream(ValueType type, Reader& in, Progress progress, Stream& stream) {
-  if (!TakeNodes(in, progress, stream) || in.TakeLength() != stream.size()) return false;
-  const StreamId last_id = TakeId(in);
-  if (last_id < stream.last_id()) return false;
-  stream.set_last_id(last_id);
+  if (!TakeNodes(in, progress, stream)) return false;
+  // The entries overrule the counters that follow them. Redis has written wrong lengths, and loads
+  // and saves them unchecked.
+  (void)in.TakeLength();
+  stream.set_last_id(std::max(TakeId(in), stream.last_id()));
   stream.set_entries_added(stream.size());
   if (HasCounters(type)) {
     (void)TakeId(in);  // The first id, which the entries imply.

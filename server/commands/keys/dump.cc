@@ -7,6 +7,7 @@
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/commands/hashes/hash_fields.h"
+#include "server/commands/own_log.h"
 #include "storage/rdb/decode.h"
 #include "storage/rdb/encode.h"
 #include "storage/rdb/payload.h"
@@ -175,9 +176,11 @@ void Restore(Call& call) {
   storage::ItemPtr item = TakePayload(call, *payload, key.key, expire_at_ms);
   if (item == nullptr) return;
   const std::vector<FieldDeadline> deadlines = DetachDeadlines(call, *item);
-  // Re-encode payloads that Redis 7.0 cannot read, because replicas may be that old.
-  std::string own;
-  if (payload->version > storage::rdb::kVersion || !deadlines.empty()) own = PayloadOf(call, *item);
+  // Re-encode payloads that Redis 7.0 cannot read, because replicas may be that old. A stream may
+  // have had wrong counters, which 0.1.0 refuses.
+  const bool is_portable = payload->version <= storage::rdb::kVersion && deadlines.empty() &&
+                           item->type() != storage::Type::kStream;
+  const std::string own = is_portable || FromOwnLog(call) ? "" : PayloadOf(call, *item);
   if (!RestoreFitsLog(call, key.key, own, deadlines)) return call.reply.Error(kTooMuchAtOnce);
   if (exists) call.db().Delete(key);
   if (call.IsExpired(*item)) {

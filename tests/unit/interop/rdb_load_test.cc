@@ -122,6 +122,17 @@ TEST_CASE("rdb file: listpacks are sorted, checked for duplicates and held to th
   }
 }
 
+TEST_CASE("rdb file: a stream's entries overrule its stored length and last id") {
+  const std::string node = "\20\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0\1"s +
+                           ListpackString({"1", "0", "1", "f", "0", "2", "0", "0", "v", "4"});
+  for (const std::string& counters : {"\1\1\1"s, "\3\1\1"s, "\0\1\1"s, "\1\1\0"s}) {
+    CHECK(DigestOf(Loaded(LoadBytes(Rdb("\17\1s\1" + node + counters + '\0')))) ==
+          DigestAfter({"xadd s 1-1 f v"}));
+  }
+  const std::string ownerless = "\1\1g\0\0\1"s + std::string(24, '\1') + "\1\0"s;
+  CheckRefused(LoadBytes(Rdb("\17\1s\1" + node + "\1\1\1" + ownerless)), "rebuild that key");
+}
+
 TEST_CASE("rdb file: an error names the offset, the key and the way out") {
   CheckRefused(LoadBytes(Rdb("\0\1\n\1x\0\1\n\1y"s)),
                R"(offset 14: key "\n" in database 0 occurs twice; restore)");
