@@ -37,6 +37,7 @@ class EffectLog {
   virtual void Log(int database, std::span<const std::string_view> command) = 0;
   // Returns the remaining capacity of the running command's log entry.
   virtual size_t BytesLeft() const { return SIZE_MAX; }
+  virtual void KeepWatches() {}  // See Call::KeepWatches.
 };
 
 // Remembers the log index of each key's last write, so that no read reveals an uncommitted one.
@@ -188,6 +189,11 @@ class Call {
   }
   void LogEffect(std::initializer_list<std::string_view> command);
   void LogEffect(std::span<const std::string_view> command);
+
+  // Gives the rest of this call the flag kKeepsWatches, where that depends on the data.
+  void KeepWatches() {
+    if (environment_.log != nullptr) environment_.log->KeepWatches();
+  }
 
   // Emits a keyspace event with Redis's name ("lpush", "del"). Call it after the change, as Redis
   // does.

@@ -46,6 +46,10 @@ enum Flag : uint32_t {
   kAsking = 1u << 27,           // "asking"
   kInternal = 1u << 28,         // Only the node itself sends it. Unknown to clients and scripts.
   kNeedsLoop = 1u << 29,        // Replies after other events, which a script cannot wait for.
+  // Changes a stream's groups or counters, but none of its entries. As in Redis, that triggers
+  // neither WATCH nor CLIENT TRACKING and wakes no blocked client, unless it creates the key.
+  kKeepsWatches = 1u << 30,
+  kEndsWaits = 1u << 31,  // Wakes blocked clients in spite of kKeepsWatches.
 };
 
 // Appends the argument indexes of all keys, for commands whose keys follow a keyword (GEORADIUS's

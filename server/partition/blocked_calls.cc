@@ -26,9 +26,10 @@ bool AwaitsElement(const Deferred& command) {
   return OnlyAwaits(*command.command) && command.call->steps.front().args[1] != "stream";
 }
 
-// Only XREADGROUP, or a wait on its behalf, wakes up when its key is deleted or changes type.
+// A reader of a consumer group, or a wait on its behalf, wakes up when its key is deleted or
+// changes type. No other blocking command changes only groups.
 bool WakesOnDeletion(const Command& command) {
-  return command.name == "xreadgroup" || OnlyAwaits(command);
+  return (command.flags & kKeepsWatches) != 0 || OnlyAwaits(command);
 }
 
 bool Concerns(const Command& command, const storage::Item* item) {

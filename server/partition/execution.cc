@@ -76,6 +76,7 @@ Gate Execution::Execute(const Request& request, resp::Writer& reply) {
   if (request.first_key) call.set_first_key(*request.first_key);
   const size_t queued = notifier_.size();
   request.command->handler(call);
+  added_flags_ = 0;
   // Without a write the open entry may never be proposed. Events such as a key miss then wait for
   // the data that the command has read.
   if (!wrote_ && notifier_.size() > queued) [[unlikely]]
@@ -157,6 +158,7 @@ void Execution::RunNested(const Command& command, std::span<const std::string_vi
   const uint64_t began = ReadTicks();
   Call call(args, reply, environment_, ContextFor(request, command.flags));
   command.handler(call);
+  added_flags_ = 0;
   running_ = outer;
   services_.OnNested(command, ReadTicks() - began, std::string_view(reply.out()).substr(begin));
   if (request.tracker != nullptr) notifier_.TrackReads(request);

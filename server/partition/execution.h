@@ -37,6 +37,10 @@ class Execution final : private CommandRunner, private EffectLog {
   bool ExpireIfDue(int database, std::string_view key);
 
   const Request* running() const { return running_; }  // Null between commands.
+  uint32_t running_flags() const {
+    const bool has_row = running_ != nullptr && running_->command != nullptr;
+    return has_row ? running_->command->flags | added_flags_ : 0;
+  }
   CommandServices& services() { return services_; }
   Savepoint* savepoint() const { return savepoint_; }  // Null unless the commands may be undone.
   void set_savepoint(Savepoint* savepoint);
@@ -50,6 +54,7 @@ class Execution final : private CommandRunner, private EffectLog {
   void LogAsIs(int database) override;
   void Log(int database, std::span<const std::string_view> command) override;
   size_t BytesLeft() const override { return entry_.BytesLeft(); }
+  void KeepWatches() override { added_flags_ = kKeepsWatches; }
   // CommandRunner
   void RunNested(const Command& command, std::span<const std::string_view> args, int database,
                  resp::Writer& reply) override;
@@ -75,9 +80,10 @@ class Execution final : private CommandRunner, private EffectLog {
   Call::Environment environment_;
   std::array<KeyScope, 2> scopes_;  // Indexed by Request::any_slot.
   const Request* running_ = nullptr;
-  bool wrote_ = false;       // The running command has logged an effect.
-  size_t others_bytes_ = 0;  // The effects of other clients in the open entry.
-  size_t script_bytes_ = 0;  // The writes and messages of the running script.
+  uint32_t added_flags_ = 0;  // Until the running handler returns.
+  bool wrote_ = false;        // The running command has logged an effect.
+  size_t others_bytes_ = 0;   // The effects of other clients in the open entry.
+  size_t script_bytes_ = 0;   // The writes and messages of the running script.
   std::optional<uint16_t> wanted_slot_;
   Savepoint* savepoint_ = nullptr;
   ScriptHistory script_history_;

@@ -7,17 +7,6 @@
 #include "server/partition/savepoint.h"
 
 namespace server {
-namespace {
-
-// Consumer group state is not part of a stream's contents. As in Redis, changing it triggers
-// neither WATCH nor CLIENT TRACKING.
-bool ChangesOnlyGroups(const Command* command) {
-  return command != nullptr && command->group == "stream" &&
-         (command->name.starts_with("xgroup|") || command->name == "xreadgroup" ||
-          command->name == "xack" || command->name == "xclaim" || command->name == "xautoclaim");
-}
-
-}  // namespace
 
 Partition::Partition(const Options& options, PartitionOwner& owner, CommandServices& services)
     : PartitionState(options),
@@ -166,11 +155,9 @@ void Partition::OnChange(int database, const storage::HashedKey& key) {
   if (index != 0) gates_.hazards().Wrote(key.hash, index);
   if (notifier_.tracking() || !watches_.list().empty() || !key_waits_.empty()) [[unlikely]] {
     const Request* running = execution_.running();
-    const bool is_quiet = running != nullptr && ChangesOnlyGroups(running->command) && exists();
-    // A client blocked in XREADGROUP must learn that its group was destroyed.
-    if (!is_quiet || running->command->name == "xgroup|destroy") {
-      key_waits_.KeyChanged(database, key.key);
-    }
+    const uint32_t flags = execution_.running_flags();
+    const bool is_quiet = (flags & kKeepsWatches) != 0 && exists();
+    if (!is_quiet || (flags & kEndsWaits) != 0) key_waits_.KeyChanged(database, key.key);
     if (!is_quiet && savepoint != nullptr) savepoint->OnWatchedChange(database, key.key);
     if (!is_quiet && savepoint == nullptr) watches_.list().KeyChanged(database, key.key);
     if (!is_quiet && notifier_.tracking()) {

@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import re
 import shutil
 import sys
 from typing import Any
@@ -63,7 +64,10 @@ class NewerMasters(fixture.Case):
         mark = repr(commands).encode()
         master.call("SET", "mark", mark)
         self.eventually(lambda: replica.call("GET", "mark"), mark)
-        self.assertNotRegex(replica.log(), "== CRITICAL ==|cannot apply")
+        errors = re.findall(".*(?:== CRITICAL ==|cannot apply).*", replica.log())
+        if not has_deadlines(replica):
+            errors = [error for error in errors if not re.search("unknown command '(hpexpireat|hpersist)'", error)]
+        self.assertEqual(errors, [])
         self.assertEqual(master.info()["sync_full"], "1")
 
     def test_clients_get_the_same_replies_and_data(self) -> None:
@@ -75,6 +79,31 @@ class NewerMasters(fixture.Case):
                     with self.subTest(peer=program, command=command):
                         self.assertEqual(reply(ours, command), reply(peer, command))
                         self.assert_same(ours, peer)
+
+    def test_the_same_commands_fail_a_watch(self) -> None:
+        ours = self.loomcache()
+        for program in fixture.PEERS:
+            peer = self.redis(peer=program)
+            watchers = [self.connect(ours), self.connect(peer)]
+            for tags, commands in known_to(peer):
+                for command in [] if "master" in tags else ["flushall", *commands]:
+                    keys, outcomes = peer.call("KEYS", "*"), []
+                    for node, watcher in zip((ours, peer), watchers):
+                        watcher.call("WATCH", "none", *keys)
+                        reply(node, command)
+                        outcomes.append(dataset.pipeline(watcher, [["MULTI"], ["PING"], ["EXEC"]])[-1])
+                    with self.subTest(peer=program, command=command):
+                        self.assertEqual(*outcomes)
+
+    def test_waitaof_on_a_master_counts_a_replica_with_a_log(self) -> None:
+        capable = [peer for peer in (self.redis(peer=program) for program in fixture.PEERS)
+                   if peer.call("COMMAND", "INFO", "waitaof")[0]]
+        if not capable:
+            self.skipTest("no peer has WAITAOF")
+        for peer in capable:
+            for settings in (["appendfsync always"], ["appendfsync everysec"], ["appendonly no"]):
+                self.follow(peer, self.loomcache(*settings))
+            self.assertEqual(peer.run("SET a 1", "WAIT 3 0", "WAITAOF 0 2 0", "WAITAOF 0 3 1")[1:], [3, [0, 2], [0, 2]])
 
     def test_the_stream_of_a_master_applies(self) -> None:
         for program in fixture.PEERS:
@@ -104,11 +133,10 @@ class NewerMasters(fixture.Case):
             ours, peer = self.loomcache(), self.redis("stream-node-max-entries 2", peer=program)
             self.follow(ours, peer)
             below_deleted = ["xadd s 5 f v", "xdel s 5", "xsetid s 1", "xadd s 2 f v"]
-            for tags, commands in [*paragraphs(), ({"any"}, below_deleted)]:
-                if "any" in tags or has_deadlines(peer) or not tags & {"deadlines", "master"}:
-                    with self.subTest(peer=program, first=commands[0]):
-                        self.replicate(ours, peer, ["flushall", *commands])
-                        self.assert_same(ours, peer)
+            for _, commands in [*paragraphs(), ({"any"}, below_deleted)]:
+                with self.subTest(peer=program, first=commands[0]):
+                    self.replicate(ours, peer, ["flushall", *commands])
+                    self.assert_same(ours, peer)
 
     def test_replicas_restore_the_payloads_of_all_peers(self) -> None:
         sources = [self.redis(peer=program) for program in fixture.PEERS]

@@ -73,6 +73,7 @@ void DeleteEntries(Call& call, std::optional<std::string_view> group) {
     outcomes.push_back(group ? AcknowledgeAndDelete(removal, *group, id) : removal.Delete(id));
   }
   if (!removal.FitsLog()) return call.reply.Error(kTooMuchAtOnce);
+  if (!removal.deletes_entries()) call.KeepWatches();
   if (removal.Apply() > 0) call.Notify(KeyEvent::kStream, "xdel", key.key);
   ReplyOutcomes(call, outcomes);
 }

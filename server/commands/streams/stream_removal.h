@@ -36,6 +36,7 @@ class StreamRemoval {
   // Stops early when the log entry is full.
   void Trim(const storage::Stream::Trim& trim);
 
+  bool deletes_entries() const { return trimmed_ > 0 || !deleted_.empty(); }
   bool FitsLog() const { return logged_bytes_ <= call_.LogBytesLeft(); }
   // Makes and logs the collected changes. Returns the number of entries removed.
   size_t Apply();
