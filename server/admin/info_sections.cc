@@ -183,6 +183,7 @@ std::string ClientsSection(const InfoParts& parts) {
   section.Add("blocked_clients", parts.Sum(&ShardInfo::blocked_clients));
   section.Add("tracking_clients", parts.Sum(&ShardInfo::tracking_clients));
   section.Add("clients_in_timeout_table", parts.Sum(&ShardInfo::blocked_with_timeout));
+  section.Add("forwarded_watches", parts.Sum(&ShardInfo::forwarded_watches));
   return section.text();
 }
 

@@ -65,6 +65,7 @@ void CountKeys(const storage::Keyspace& keyspace, int64_t wall_ms, ShardInfo& in
 void CountPartition(PartitionHost& host, const ShardState& state, ShardInfo& info) {
   info.blocked_clients += host.deferred().blocked_clients();
   info.blocked_with_timeout += host.deferred().blocked_with_timeout();
+  info.forwarded_watches += host.partition().watches().remote().size();
   if (!HasSlots(host)) return;
   const Partition& partition = host.partition();
   ++info.hosted;

@@ -51,6 +51,7 @@ struct ShardInfo {
 
   // Clients.
   uint64_t blocked_clients = 0;
+  uint64_t forwarded_watches = 0;
   uint64_t blocked_with_timeout = 0;
   uint64_t largest_input_bytes = 0;
   uint64_t largest_output_bytes = 0;

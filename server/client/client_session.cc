@@ -217,7 +217,7 @@ void ClientSession::Exec(SessionCall& call) {
   RunTransaction(context_, status_, dispatcher_, call);
 }
 
-void ClientSession::Watch(SessionCall& call) { WatchKeys(call); }
+void ClientSession::Watch(SessionCall& call) { WatchKeys(call, context_.coordinator); }
 
 void ClientSession::Wait(SessionCall& call, int64_t replicas, int64_t timeout_ms) {
   std::vector<ClientWrites::Write> writes = dispatcher_.keys().writes().all();

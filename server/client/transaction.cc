@@ -53,6 +53,7 @@ class Transaction final : public TransactionSession,
 
  private:
   bool WatchedChanged(Partition& partition) const;
+  void EndWatches();
   void OnKeysWatched();
   void CheckAdmission(std::function<void()> proceed);
   void RunInSession(size_t next, size_t end, const std::function<void()>& done);
@@ -103,15 +104,18 @@ Transaction::Transaction(const SessionContext& context, SessionStatus& status,
 void Transaction::Begin(resp::Writer& reply) {
   const std::string_view error =
       plan_.Route(dispatcher_.keys(), ScopeOf(context_.state, session_), watched_);
-  if (!error.empty()) return reply.Error(error);
-  if (watch_ && watch_->dirty.load(std::memory_order_acquire)) return reply.NullArray();
+  const bool has_changed = watch_ && watch_->dirty.load(std::memory_order_acquire);
+  if (!error.empty() || has_changed) {
+    EndWatches();
+    return error.empty() ? reply.NullArray() : reply.Error(error);
+  }
 
   answer_ = session_.Defer();
   for (const WatchedKey& key : watched_) {
     if (!key.state || !key.state->reply.empty()) continue;
     ++missing_;
     key.state->on_reply = [self = shared_from_this()] {
-      if (--self->missing_ > 0 || !*self->alive_) return;
+      if (--self->missing_ > 0) return;
       // The reply may come while the forwarder resubmits the pipeline. EXEC must stay behind it.
       self->context_.services.scheduler.Defer([self] { self->OnKeysWatched(); });
     };
@@ -121,11 +125,19 @@ void Transaction::Begin(resp::Writer& reply) {
   if (missing_ == 0) OnKeysWatched();
 }
 
-void Transaction::OnKeysWatched() {
-  if (!*alive_) return;
+// A transaction that runs ends its watches at the leaders. Every other outcome must call this.
+void Transaction::EndWatches() {
   for (const WatchedKey& key : watched_) {
-    if (key.state && key.state->reply.starts_with('-'))
-      return End(commands::ErrorReply(commands::kExecAbortError));
+    if (key.state) key.state->End();
+  }
+}
+
+void Transaction::OnKeysWatched() {
+  if (!*alive_) return EndWatches();
+  for (const WatchedKey& key : watched_) {
+    if (!key.state || !key.state->reply.starts_with('-')) continue;
+    EndWatches();
+    return End(commands::ErrorReply(commands::kExecAbortError));
   }
   const size_t preparing = plan_.CountPreparing();
   if (preparing == 0) return RunOnPartition();
@@ -167,7 +179,7 @@ void Transaction::CheckAdmission(std::function<void()> proceed) {
 // Runs one command at a time, because each may depend on the one before.
 void Transaction::RunInSession(size_t next, size_t end, const std::function<void()>& done) {
   while (next < end) {
-    if (!*alive_) return;
+    if (!*alive_) return EndWatches();
     const size_t i = next++;
     if (!plan_.IsInSession(i) || replies_[i]) continue;
     dispatcher_.session_commands().RunQueued(
@@ -216,7 +228,7 @@ PartitionCall Transaction::MakeCall() {
 }
 
 void Transaction::RunOnPartition() {
-  if (!*alive_) return;
+  if (!*alive_) return EndWatches();
   if (!plan_.has_keys() && watched_.empty()) {
     return RunInSession(0, plan_.size(), [self = shared_from_this()] {
       std::string reply;
@@ -285,9 +297,11 @@ void Transaction::Complete(Request& request) const {
 }
 
 void Transaction::OnReply(std::string reply) {
-  if (!*alive_) return;
   const bool refused = reply.starts_with('-');
-  if (refused || reply == "*-1\r\n" || reply == "_\r\n") {
+  const bool has_run = !refused && reply != "*-1\r\n" && reply != "_\r\n";
+  if (!has_run) EndWatches();
+  if (!*alive_) return;
+  if (!has_run) {
     // Without session commands the session was not held, and a later SELECT may have run.
     if (!plan_.interleaved() && plan_.uses_session()) session_.database = database_before_;
     return End(refused ? AbortReply(reply) : std::move(reply));

@@ -1,33 +1,16 @@
 #include "server/client/wait.h"
 
 #include <algorithm>
-#include <charconv>
 #include <string_view>
 #include <utility>
 
 #include "server/call/replies.h"
 #include "server/partition/errors.h"
 #include "server/partition/partition_call.h"
+#include "server/partition/replica_count.h"
 
 namespace server {
 namespace {
-
-struct ReplicaCount {
-  int64_t replicas = 0;
-  raft::Index index = 0;
-};
-
-// "*2", ":replicas", ":index"
-ReplicaCount ParseReplicaCount(std::string_view reply) {
-  ReplicaCount count;
-  const size_t first = reply.find(':');
-  const size_t second = reply.find(':', first + 1);
-  if (!reply.starts_with('*') || second == std::string::npos) return count;
-  const char* const end = reply.data() + reply.size();
-  std::from_chars(reply.data() + first + 1, end, count.replicas);
-  std::from_chars(reply.data() + second + 1, end, count.index);
-  return count;
-}
 
 class ReplicaWait : public std::enable_shared_from_this<ReplicaWait> {
  public:

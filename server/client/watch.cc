@@ -42,10 +42,14 @@ Deferred WatchLocally(const SessionCall& call, const WatchedKey& key,
 }
 
 Deferred WatchOnLeader(const SessionCall& call, const WatchedKey& key,
-                       const std::shared_ptr<WatchReply>& result) {
+                       const std::shared_ptr<WatchReply>& result, Coordinator& coordinator) {
+  const uint32_t partition = call.node.state.partition_map.PartitionOf(discovery::SlotOf(key.key));
+  key.state->end_at_leader = [&coordinator, partition](std::string_view reply) {
+    if (const uint64_t token = WatchTokenIn(reply)) coordinator.EndWatch(partition, token);
+  };
   PartitionCall question;
   question.client = call.session.id;
-  question.steps.push_back(WatchStep(key.database, key.key, {}));
+  question.steps.push_back(WatchStep(key.database, key.key, std::string(kOwnedWatch)));
   Deferred deferred = DeferredOf(std::move(question), /*slot=*/0);
   deferred.answer = [result, state = key.state](std::string reply) {
     result->OnReply(reply);
@@ -57,7 +61,7 @@ Deferred WatchOnLeader(const SessionCall& call, const WatchedKey& key,
 
 }  // namespace
 
-void WatchKeys(SessionCall& call) {
+void WatchKeys(SessionCall& call, Coordinator& coordinator) {
   const ShardState& state = call.node.state;
   Session& session = call.session;
   const bool on_leader = state.clustered() && Forwards(state, session);
@@ -71,7 +75,7 @@ void WatchKeys(SessionCall& call) {
                          on_leader ? std::make_shared<WatchedState>() : nullptr};
     session.multi.watched.push_back(key);
     Deferred deferred =
-        on_leader ? WatchOnLeader(call, key, result) : WatchLocally(call, key, result);
+        on_leader ? WatchOnLeader(call, key, result, coordinator) : WatchLocally(call, key, result);
     deferred.forwards = session.origin.http;
     deferred.encrypted = session.origin.encrypted;
     deferred.slot = state.clustered() ? discovery::SlotOf(arg) : uint16_t{0};

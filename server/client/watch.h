@@ -3,9 +3,10 @@
 #pragma once
 
 #include "server/commands/session/session_call.h"
+#include "server/transaction/coordinator.h"
 
 namespace server {
 
-void WatchKeys(SessionCall& call);
+void WatchKeys(SessionCall& call, Coordinator& coordinator);
 
 }  // namespace server

@@ -11,6 +11,7 @@
 #include "server/call/peer_commands.h"
 #include "server/call/ticks.h"
 #include "server/partition/errors.h"
+#include "server/partition/replica_count.h"
 #include "server/partition/savepoint.h"
 
 namespace server {
@@ -76,21 +77,13 @@ Gate RunStep(const PartitionCall& call, const PartitionCall::Step& step, Partiti
   return gate;
 }
 
-// Parses the reply to WATCH. Returns the invalid token 0 for any other reply.
-uint64_t TokenOf(std::string_view reply) {
-  uint64_t token = 0;
-  if (reply.starts_with(':')) std::from_chars(reply.data() + 1, reply.data() + reply.size(), token);
-  return token;
-}
-
-Gate CountReplicas(const PartitionCall::Step& step, Partition& partition, resp::Writer& writer) {
+Gate CountReplicas(const PartitionCall::Step& step, Partition& partition, std::string& out) {
   raft::Index index = 0;
   const std::string& digits = step.args[1];
   std::from_chars(digits.data(), digits.data() + digits.size(), index);
   if (index == 0) index = partition.entry().last_write();
-  writer.Array(2);
-  writer.Integer(partition.ReplicasWith(index) + partition.feed().ReplicasWith(index));
-  writer.Integer(static_cast<int64_t>(index));
+  const int64_t replicas = partition.ReplicasWith(index) + partition.feed().ReplicasWith(index);
+  WriteReplicaCount({.replicas = replicas, .index = index}, out);
   return {};
 }
 
@@ -124,8 +117,9 @@ Gate RunTransaction(const PartitionCall& call, Partition& partition, std::string
   for (const PartitionCall::Step& step : call.steps) {
     if (step.command != &kWatch) continue;
     ++conditions;
-    changed = !partition.watches().IsUnchanged(step.database, step.args[1], TokenOf(step.reply)) ||
-              changed;
+    changed =
+        !partition.watches().IsUnchanged(step.database, step.args[1], WatchTokenIn(step.reply)) ||
+        changed;
   }
   if (changed) {
     writer.NullArray();
@@ -163,10 +157,10 @@ Gate RunDirectly(const PartitionCall& call, Partition& partition, std::string& o
   if (call.transaction) return RunTransaction(call, partition, out);
   resp::Writer writer(out, call.resp_version);
   const PartitionCall::Step& step = call.steps.front();
-  if (step.command == &kReplicas) return CountReplicas(step, partition, writer);
+  if (step.command == &kReplicas) return CountReplicas(step, partition, out);
   if (step.command != &kWatch) return RunStep(call, step, partition, writer, block);
-  writer.Integer(
-      static_cast<int64_t>(partition.watches().WatchRemotely(step.database, step.args[1])));
+  writer.Integer(static_cast<int64_t>(
+      partition.watches().WatchRemotely(step.database, step.args[1], step.reply == kOwnedWatch)));
   return {};
 }
 
@@ -192,7 +186,8 @@ Gate RunSteps(const PartitionCall& call, Partition& partition, std::string& out,
       call.may_span ? RunUndoably(call, partition, out) : RunDirectly(call, partition, out, block);
   if (!gate) return {};
   for (const PartitionCall::Step& step : call.steps) {
-    if (call.transaction && step.command == &kWatch) partition.watches().End(TokenOf(step.reply));
+    if (call.transaction && step.command == &kWatch)
+      partition.watches().End(WatchTokenIn(step.reply));
   }
   return *gate;
 }
@@ -313,9 +308,15 @@ PartitionCall::Step WatchStep(int database, std::string key, std::string reply) 
   return {&kWatch, {std::string(kWatch.name), std::move(key)}, database, std::move(reply)};
 }
 
+uint64_t WatchTokenIn(std::string_view reply) {
+  uint64_t token = 0;
+  if (reply.starts_with(':')) std::from_chars(reply.data() + 1, reply.data() + reply.size(), token);
+  return token;
+}
+
 std::optional<uint64_t> WatchTokenOf(const PartitionCall::Step& step) {
   if (step.command != &kWatch) return std::nullopt;
-  return TokenOf(step.reply);
+  return WatchTokenIn(step.reply);
 }
 
 PartitionCall ReplicasCall(raft::Index index) {

@@ -91,12 +91,17 @@ PartitionCall CallOf(const Command& command, std::span<const std::string_view> a
 // and `reply` is the result of the original WATCH step. If the key has changed since, the
 // transaction does not run and returns a null array.
 PartitionCall::Step WatchStep(int database, std::string key, std::string reply);
+// Outside of a transaction, this `reply` promises that the sender will end the watch. 0.1.0 ignores
+// it.
+inline constexpr std::string_view kOwnedWatch = "+";
 
+// Parses the result of a WatchStep. Returns the invalid token 0 for any other reply.
+uint64_t WatchTokenIn(std::string_view reply);
 // Returns nullopt unless the step is a WatchStep.
 std::optional<uint64_t> WatchTokenOf(const PartitionCall::Step& step);
 
 // Counts the followers that hold the log up to `index`, for WAIT. Index 0 means the last write. The
-// reply is an array of the count and the index.
+// reply is a ReplicaCount.
 PartitionCall ReplicasCall(raft::Index index);
 
 // Makes the leader refuse all earlier calls of the sender in this term, and gets a receipt.

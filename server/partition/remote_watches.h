@@ -1,6 +1,8 @@
-// WATCH for clients of other nodes. A token identifies a watch until EXEC returns it. Abandoned
-// watches are not reported, so the oldest tokens are dropped at a limit. Their EXEC then fails, as
-// it does after a leader change.
+// WATCH for clients of any node. A token identifies a watch until EXEC or the client's node ends
+// it.
+//
+// Nobody may ever end the watches of 0.1.0, of MIGRATE, or of a node whose link has broken. Only
+// these are limited: the oldest are dropped, and their EXEC fails as it does after a leader change.
 #pragma once
 
 #include <cstddef>
@@ -15,39 +17,51 @@ namespace server {
 
 class RemoteWatches {
  public:
-  static constexpr size_t kMax = 20'000;
+  static constexpr size_t kUnownedMax = 20'000;
 
   // `seed` must be random, so that tokens of other nodes or incarnations do not match.
   explicit RemoteWatches(uint64_t seed) : last_(seed >> 2) {}
 
-  uint64_t Add(std::shared_ptr<WatchState> state) {
-    if (states_.size() == kMax) End(states_.begin());
-    states_.emplace(++last_, std::move(state));
+  // `owned` means that the caller promises to end the watch.
+  uint64_t Add(std::shared_ptr<WatchState> state, bool owned) {
+    if (owned_.size() >= sweep_at_) Sweep();
+    (owned ? owned_ : unowned_).emplace(++last_, std::move(state));
+    LimitUnowned();
     return last_;
   }
+  // False for an unknown token.
   bool IsUnchanged(uint64_t token) const {
-    const auto found = states_.find(token);
-    return found != states_.end() && !found->second->dirty.load();
+    const States& states = owned_.contains(token) ? owned_ : unowned_;
+    const auto found = states.find(token);
+    return found != states.end() && !found->second->dirty.load();
   }
-
-  // Consumes the token. Returns false if it is unknown or a watched key has changed.
-  bool Take(uint64_t token) {
-    const auto found = states_.find(token);
-    if (found == states_.end()) return false;
-    const bool changed = found->second->dirty.load();
-    End(found);
-    return !changed;
+  void End(uint64_t token) {
+    auto entry = (owned_.contains(token) ? owned_ : unowned_).extract(token);
+    if (entry) entry.mapped()->abandoned.store(true);
   }
+  // A node may be gone, or its requests to end watches may be lost.
+  void Disown() {
+    unowned_.merge(owned_);
+    LimitUnowned();
+  }
+  size_t size() const { return owned_.size() + unowned_.size(); }
 
  private:
   using States = std::map<uint64_t, std::shared_ptr<WatchState>>;
-  void End(States::iterator entry) {
-    entry->second->abandoned.store(true);
-    states_.erase(entry);
+
+  void LimitUnowned() {
+    while (unowned_.size() > kUnownedMax) End(unowned_.begin()->first);
+  }
+  // A leader change marks all watches as changed, and their owners then call the new leader.
+  void Sweep() {
+    std::erase_if(owned_, [](const auto& entry) { return entry.second->dirty.load(); });
+    sweep_at_ = 2 * owned_.size() + 64;
   }
 
   uint64_t last_;
-  States states_;
+  States owned_;
+  States unowned_;
+  size_t sweep_at_ = 0;
 };
 
 }  // namespace server

@@ -18,10 +18,12 @@ class Watches {
   ~Watches() { list_.AllChanged(); }
 
   void Watch(int database, std::string_view key, std::shared_ptr<WatchState> watcher);
-  // Watches a key for a client of any node. Returns the token for the next two.
-  uint64_t WatchRemotely(int database, std::string_view key);
+  // Watches a key for a client of any node. Returns the token for the next two. See RemoteWatches
+  // for `owned`.
+  uint64_t WatchRemotely(int database, std::string_view key, bool owned = false);
   bool IsUnchanged(int database, std::string_view key, uint64_t token);
-  void End(uint64_t token) { remote_.Take(token); }
+  void End(uint64_t token) { remote_.End(token); }
+  RemoteWatches& remote() { return remote_; }
   WatchList& list() { return list_; }
 
  private:

@@ -19,7 +19,10 @@ class PeerCalls {
   void OnCall(raft::NodeId from, uint32_t partition, std::string_view payload);
   // The caller ends a blocking command.
   void OnCallEnd(std::string_view payload);
-  void OnLinkBroken(raft::NodeId node) { waits_.OnLinkBroken(node); }
+  void OnLinkBroken(raft::NodeId node) {
+    waits_.OnLinkBroken(node);
+    for (const auto& host : hosts_.all()) host->partition().watches().remote().Disown();
+  }
 
  private:
   bool IsCongested(raft::NodeId to, uint32_t partition) const;

@@ -24,6 +24,9 @@ class Coordinator {
   void Run(SpanningCall call);
   void Recover(uint32_t partition, const Overdue& transaction);
 
+  // Ends the watch that `token` names at the partition's leader, soon and together with others.
+  void EndWatch(uint32_t partition, uint64_t token) { context_.sender.EndWatch(partition, token); }
+
   // Call it in each event loop iteration while has_work(), when no partition is running.
   void Flush() { context_.sender.Flush(); }
   bool has_work() const { return context_.sender.has_work(); }

@@ -99,6 +99,35 @@ class Commands(Spanning):
                     self.assertEqual(transaction(client, *commands) is None, change is not None)
                     self.assertTrue(change is None or not client.call("EXISTS", C))
 
+    def test_watches_of_other_clients_never_fail_a_transaction(self) -> None:
+        self.client.call("WATCH", A)
+        self.second.call("WATCH", *(f"{{{A}}}{n}" for n in range(20_001)))
+        self.assertEqual(transaction(self.client, f"SET {A} 1"), ["OK"])
+        self.assertEqual(transaction(self.second, f"SET {A} 2"), ["OK"])
+
+    def test_the_leader_forgets_watches_however_they_end(self) -> None:
+        for node, ending in itertools.product(self.cluster.servers, (
+                ["UNWATCH"], ["MULTI", "DISCARD"], ["RESET"], ["QUIT"], ["MULTI", f"GET {B}", "EXEC"],
+                [f"SET {B} 1", "MULTI", f"INCR {C}", "EXEC"])):
+            client = self.connect(node)
+            client.call("WATCH", A, B)
+            self.assertGreaterEqual(self.cluster.total("forwarded_watches"), 2)
+            pipeline(client, *ending)
+            self.eventually(lambda: self.cluster.total("forwarded_watches"), 0)
+
+    def test_a_key_keeps_its_lfu_counter_when_it_is_moved_or_replaced(self) -> None:
+        for name, value in (("maxmemory-policy", "allkeys-lfu"), ("lfu-log-factor", 0), ("lfu-decay-time", 0)):
+            self.configure(name, value)
+        for create, (command, key, database) in itertools.product(
+                (f"SET {A} 1", f"HSETEX {A} EX 1000 FIELDS 1 f v", f"RPUSH {A} 1"),
+                ((f"RENAME {A} {NEAR_A}", NEAR_A, 0), (f"RENAME {A} {B}", B, 0), (f"RENAMENX {A} {B}", B, 0),
+                 (f"MOVE {A} 1", A, 1), ("SWAPDB 0 1", A, 1), (f"SUNIONSTORE {A} {NEAR_A}", A, 0),
+                 (f"SUNIONSTORE {A} {C}", A, 0))):
+            with self.subTest(create=create, command=command):
+                pipeline(self.client, "SELECT 0", "FLUSHALL", create, f"SADD {NEAR_A} m", f"SADD {C} m",
+                         *[f"TOUCH {A}"] * 30)
+                self.assertGreaterEqual(pipeline(self.client, command, f"SELECT {database}", f"OBJECT FREQ {key}")[2], 35)
+
     def test_a_watched_key_that_expires_fails_the_transaction(self) -> None:
         pipeline(self.client, f"SET {A} 1 PX 100000", f"WATCH {A} {B}")
         self.second.call("PEXPIRE", A, 1)

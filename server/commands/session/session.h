@@ -53,6 +53,16 @@ struct QueuedCommand {
 struct WatchedState {
   std::string reply;  // Empty until it arrives. An error means that the key is not watched.
   std::function<void()> on_reply;
+  std::function<void(std::string_view reply)> end_at_leader;
+
+  // Ends the watch without EXEC, as soon as the reply has named it.
+  void End() {
+    if (reply.empty()) {
+      on_reply = [this] { End(); };
+    } else if (end_at_leader) {
+      std::exchange(end_at_leader, nullptr)(reply);
+    }
+  }
 };
 
 struct WatchedKey {
@@ -80,6 +90,9 @@ struct MultiState {
   void Unwatch() {
     if (watch) watch->abandoned.store(true);
     watch.reset();
+    for (const WatchedKey& key : watched) {
+      if (key.state) key.state->End();
+    }
     watched.clear();
   }
 };
