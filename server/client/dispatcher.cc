@@ -180,18 +180,20 @@ inline bool Dispatcher::MustWait(const Command& command, Args args) {
 }
 
 // For example, SCRIPT FLUSH must not overtake the EVALSHA before it, and neither WAIT nor PUBLISH a
-// write that waits for a lock.
+// write that waits for a lock or for another thread.
 bool Dispatcher::MustDrainBefore(const Command& command) const {
   if (command.session == nullptr) return false;
   const bool spans = MaySpan(state_, ScopeOf(state_, session_));
+  const auto may_overtake = [&](const Command& each) {
+    return each.handler != nullptr && (each.flags & kPubSub) != 0 && (spans || state_.shards > 1);
+  };
   const auto needs_order = [&](const Command* each) {
     return each->session != nullptr &&
-           (IsStandalone(state_, session_) || each->group == "scripting" ||
+           (IsStandalone(state_, session_) || each->group == "scripting" || may_overtake(*each) ||
             (spans && MayAskAllShards(*each)));
   };
   const MultiState& multi = session_.multi;
-  if (spans && !multi.open && command.handler != nullptr && (command.flags & kPubSub) != 0)
-    return true;
+  if (!multi.open && may_overtake(command)) return true;
   if (command.name != "exec")
     return !multi.open && MayAskAllShards(command) && needs_order(&command);
   // The client may have written a watched key in another partition than the transaction's.

@@ -23,6 +23,7 @@ class ChangeStream::Sink final : public FeedSink {
   void OnStarted(raft::Index index) {
     Post([partition = partition_, index](ChangeStream& stream) {
       stream.streamed_[partition] = index;
+      stream.AddMessages();
     });
   }
   void OnEntries(std::vector<raft::Entry> entries) override {
@@ -62,7 +63,8 @@ ChangeStream::ChangeStream(Shard& home, std::vector<uint32_t> partitions,
       id_(fmt::format("{:016x}{:016x}{:08x}", RandomBits(), RandomBits(), RandomBits() >> 32)),
       previous_(std::move(previous)),
       events_(std::move(events)),
-      backlog_(previous_ ? previous_->offset : 0, *this, home.state().command_names) {
+      backlog_(previous_ ? previous_->offset : 0, *this, home.state().command_names),
+      messages_(home, partitions_, [this] { AddMessages(); }) {
   if (previous_) backlog_.AddText(EncodeCommand({"SELECT", "0"}));
   for (const uint32_t partition : partitions_) StartFeed(partition);
 }
@@ -101,7 +103,22 @@ void ChangeStream::OnEntries(uint32_t partition, const std::vector<raft::Entry>&
     if (cut_) cut_->Add({partition, entry.index, begin, backlog_.end()});
   }
   streamed_[partition] = entries.back().index;
+  AddMessages();
   events_.on_changed();
+}
+
+void ChangeStream::AddMessages() {
+  const std::string commands = messages_.TakeReady(streamed_);
+  if (commands.empty() || !broken_.empty()) return;
+  backlog_.AddText(commands);
+  events_.on_changed();
+}
+
+void ChangeStream::OnSecond(int64_t waiting_bytes_max) {
+  if (std::cmp_greater(messages_.waiting_bytes(), waiting_bytes_max))
+    return Break("published messages exceed client-output-buffer-limit");
+  messages_.AskAgain();
+  backlog_.ForgetReleased();
 }
 
 void ChangeStream::Break(std::string_view reason) {

@@ -1,5 +1,5 @@
 // One replication id's stream: the committed entries of a fixed set of partitions, merged in the
-// order in which they reach the home shard.
+// order in which they reach the home shard, and the published messages.
 #pragma once
 
 #include <cstdint>
@@ -13,6 +13,7 @@
 #include "server/interop/master_position.h"
 #include "server/interop/stream_cut.h"
 #include "server/psync/lifetime.h"
+#include "server/psync/message_feed.h"
 #include "server/shard/shard.h"
 
 namespace server {
@@ -43,6 +44,9 @@ class ChangeStream final : private RetainedLogs {
     AddCommand(args);
   }
 
+  // Call it every second. The stream breaks if more messages than `waiting_bytes_max` are held up.
+  void OnSecond(int64_t waiting_bytes_max);
+
   bool CanResume(std::string_view id, int64_t offset);
   // Whether a single server's keyspace equals the end of the stream.
   bool IsComplete();
@@ -62,6 +66,7 @@ class ChangeStream final : private RetainedLogs {
 
   void StartFeed(uint32_t partition);
   void OnEntries(uint32_t partition, const std::vector<raft::Entry>& entries);
+  void AddMessages();
   void Break(std::string_view reason);
   int64_t ReplicasWith(raft::Index index);
 
@@ -81,6 +86,7 @@ class ChangeStream final : private RetainedLogs {
   int64_t resumable_offset_ = 0;  // Below it, some replica has received other bytes.
   std::deque<Probe> probes_;
   std::string_view broken_;
+  MessageFeed messages_;
   Lifetime lifetime_;
 };
 

@@ -157,7 +157,7 @@ void SyncServer::OnSecond(uint64_t now_ms) {
     link->OnSecond();
     if (!link->request().options.rdb_only) followed_ms_ = now_ms;
   }
-  stream_->backlog().ForgetReleased();
+  stream_->OnSecond(UnsentBytesMax(settings));
   Schedule();
 
   if (links_.empty()) {

@@ -32,6 +32,12 @@ std::string PublishFrame(ChannelKind kind, std::string_view channel, std::string
 int64_t Channels::Publish(ChannelKind kind, std::string_view channel, std::string_view message) {
   if (channel == kSentinelHelloChannel) [[unlikely]]
     loop_.group().On(0, [](Shard& home) { home.channels().OnSentinelHello(); });
+  if (reader_) reader_(kind, channel, message);
+  return PublishOnAllNodes(kind, channel, message);
+}
+
+int64_t Channels::PublishOnAllNodes(ChannelKind kind, std::string_view channel,
+                                    std::string_view message) {
   const Topology& topology = *loop_.state().topology;
   if (topology.cluster_enabled) {
     const std::string frame = PublishFrame(kind, channel, message);
@@ -60,7 +66,11 @@ void Channels::OnFrame(std::string_view frame) {
   const auto kind = in.Take<uint8_t>();
   const std::string_view channel = in.TakeBytes(in.Take<uint32_t>());
   if (!in.ok() || kind > static_cast<uint8_t>(ChannelKind::kSharded)) return;
-  PublishOnNode(static_cast<ChannelKind>(kind), channel, frame.substr(frame.size() - in.rest()));
+  const std::string_view message = frame.substr(frame.size() - in.rest());
+  const bool is_notification =
+      channel.starts_with("__keyspace@") || channel.starts_with("__keyevent@");
+  if (reader_ && !is_notification) reader_(static_cast<ChannelKind>(kind), channel, message);
+  PublishOnNode(static_cast<ChannelKind>(kind), channel, message);
 }
 
 int64_t Channels::PublishOnNode(ChannelKind kind, std::string_view channel,
@@ -91,7 +101,7 @@ void Channels::Notify(const KeyNotification& notification) {
   const Settings& settings = loop_.settings();
   // Cluster-aware clients subscribe on every node, and would get each event several times.
   const bool shares = settings.cluster_standalone || settings.cluster_share_notifications;
-  const auto publish = shares ? &Channels::Publish : &Channels::PublishOnNode;
+  const auto publish = shares ? &Channels::PublishOnAllNodes : &Channels::PublishOnNode;
   const std::string database = "@" + std::to_string(notification.database) + "__:";
   if ((settings.notify_keyspace_events & kNotifyKeyspace) != 0) {
     (this->*publish)(ChannelKind::kPlain, "__keyspace" + database + notification.key,

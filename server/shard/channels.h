@@ -2,7 +2,9 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "server/peer/peers.h"
@@ -20,6 +22,11 @@ class Channels final : public ChannelsApi {
 
   Subscribers& subscribers() override { return loop_.shared().subscribers; }
   int64_t Publish(ChannelKind kind, std::string_view channel, std::string_view message) override;
+  // The reader gets every message that reaches this shard, except for keyspace notifications. Redis
+  // replicas produce their own.
+  using Reader =
+      std::function<void(ChannelKind, std::string_view channel, std::string_view message)>;
+  void set_reader(Reader reader) { reader_ = std::move(reader); }
   void OnFrame(std::string_view frame);  // Another node has published.
   void Notify(const KeyNotification& notification);
   // Tells the clients of a node with cluster-standalone what has changed.
@@ -28,6 +35,7 @@ class Channels final : public ChannelsApi {
  private:
   using Receivers = std::vector<Subscribers::Receiver>;
 
+  int64_t PublishOnAllNodes(ChannelKind kind, std::string_view channel, std::string_view message);
   int64_t PublishOnNode(ChannelKind kind, std::string_view channel, std::string_view message);
   void Deliver(ChannelKind kind, const Receivers& receivers, std::string_view channel,
                std::string_view message);
@@ -37,6 +45,7 @@ class Channels final : public ChannelsApi {
   ShardLoop& loop_;
   Clients& clients_;
   Peers& peers_;
+  Reader reader_;
   uint64_t sentinel_gone_ms_ = 0;  // A hello after this time is logged.
 };
 

@@ -123,6 +123,22 @@ class Cluster(Case):
         samples.change(survivor)
         self.wait_equal(survivor, *replicas.values())
 
+    def test_each_nodes_replica_gets_a_message_once_and_after_its_write(self) -> None:
+        for settings in (["cluster-standalone yes"], ["cluster-forward yes", "cluster-share-notifications yes"]):
+            nodes = self.start(*settings, "partitions 1", "notify-keyspace-events KEA")
+            self.eventually(lambda: nodes[0].call("SET", "a", 0), "OK")
+            replicas = {node: self.redis(replicaof(node)) for node in nodes}
+            subscribers = {node: self.connect(replica) for node, replica in replicas.items()}
+            for node, replica in replicas.items():
+                self.wait_info(replica, master_link_status="up")
+                subscribers[node].call("PSUBSCRIBE", "*")
+            for n, sender in enumerate(nodes * 3, 1):
+                sender.call("EVAL", "redis.call('PUBLISH', 'news', redis.call('INCR', KEYS[1]))", 1, "a")
+                for node, replica in replicas.items():
+                    self.assertEqual(subscribers[node].read()[2:], [b"news", b"%d" % n])
+                    if replica.call("EXISTS", "a"):  # Without cluster-standalone, only the leader serves it.
+                        self.assertEqual(replica.call("GET", "a"), b"%d" % n)
+
     def test_uncommitted_writes_are_not_streamed(self) -> None:
         nodes = self.start("cluster-standalone yes", "cluster-election-wait 100")
         self.eventually(lambda: nodes[0].call("SET", "a", 1), "OK")

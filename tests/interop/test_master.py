@@ -4,6 +4,7 @@ import signal
 
 import samples
 from fixture import REDIS, Case, Node, main, replicaof, targets
+from loomtools import dataset
 from loomtools.ports import free_ports
 from samples import Ledger
 
@@ -39,18 +40,38 @@ class Master(Case):
     def test_each_peer_gets_field_deadlines_in_its_own_format(self) -> None:
         ours = self.loomcache()
         ours.run("HSET h a 1 b 2", "HPEXPIREAT h 4000000000000 FIELDS 1 a")
-        for peer in (self.program, *targets()):
-            replica = self.redis(peer=peer)
-            if replica.call("COMMAND", "INFO", "hpexpiretime") == [None]:
-                continue
+        replicas = [self.redis(peer=peer) for peer in (self.program, *targets())]
+        capable = [replica for replica in replicas if replica.call("COMMAND", "INFO", "hpexpiretime") != [None]]
+        for replica in capable:
             replica.run(replicaof(ours))
             self.wait_info(replica, master_link_status="up")
-            self.assertEqual(replica.run("HPEXPIRETIME h FIELDS 2 a b"), [[4000000000000, -1]], peer)
+            self.assertEqual(replica.run("HPEXPIRETIME h FIELDS 2 a b"), [[4000000000000, -1]], replica.name)
+        if len(capable) == 1:
+            self.skipTest("no peer has deadlines of hash fields")
 
     def test_a_command_that_the_replica_lacks_costs_no_other_write(self) -> None:
         self.start()
         self.ours.run("MULTI", "SET p 1", "HSET g a b", "HEXPIRE g 1000 FIELDS 1 a", "SET q 1", "EXEC", "WAIT 1 0")
         self.assertEqual(self.replica.call("EXISTS", "p", "g", "q"), 3)
+
+    def test_a_replica_without_field_deadlines_gets_the_values(self) -> None:
+        self.start()
+        self.ours.run("HSETEX g EX 1000 FIELDS 3 a 1 b 1 c 1", "HSETEX g KEEPTTL FIELDS 2 a 2 d 2",
+                      "HINCRBYFLOAT g b 0.5", "WAIT 1 0")
+        self.assertEqual(self.replica.call("HMGET", "g", *"abcd"), [b"2", b"1.5", b"1", b"2"])
+
+    def test_subscribers_of_a_replica_get_all_messages_in_order(self) -> None:
+        for settings in (["appendfsync always"], ["appendonly no", "io-threads 2"]):
+            self.start(*settings)
+            for subscribe, publish in (("SUBSCRIBE", "PUBLISH"), ("SSUBSCRIBE", "SPUBLISH")):
+                subscriber = self.connect(self.replica)
+                subscriber.call(subscribe, "news")
+                script = f"redis.call('INCR', 'a'); redis.call('{publish}', 'news', ARGV[1])"
+                for n in range(0, 30, 3):
+                    dataset.pipeline(self.connect(self.ours), [
+                        [publish, "news", n], ["EVAL", script, 0, n + 1], ["MULTI"], [publish, "news", n + 2], ["EXEC"]])
+                self.assertEqual([int(subscriber.read()[2]) for _ in range(30)], list(range(30)))
+            self.caught_up(1, 0)
 
     def test_renamed_commands_pass_in_both_directions(self) -> None:
         rename = "rename-command INCR bump"

@@ -62,6 +62,15 @@ class Stream(Case):
                          "^(select 0; )?multi; rpush a 1; rpush b 2; exec; rpush c 3;"
                          f" pexpireat c {samples.FAR_MS}000; (srem set x|del set)$")
 
+    def test_a_message_follows_the_writes_before_it_and_notifications_stay_out(self) -> None:
+        ours = self.loomcache("repl-ping-replica-period 3600", "appendfsync always", "notify-keyspace-events KEA",
+                              "rename-command PUBLISH tell")
+        self.connect(ours).call("PSUBSCRIBE", "*")
+        client, _ = self.psync(ours)
+        ours.run("MULTI", "RPUSH a 1", "tell news 1", "EXEC", "tell news 2")
+        self.assertRegex("; ".join(iter(lambda: read_command(client), "tell news 2")),
+                         "^(select 0; )?rpush a 1; tell news 1$")
+
     def test_psync_resumes_at_any_byte_and_only_within_the_stream(self) -> None:
         ours = self.loomcache("repl-ping-replica-period 3600")
         client, (_, replication_id, start) = self.psync(ours)

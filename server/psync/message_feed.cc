@@ -1,0 +1,115 @@
+#include "server/psync/message_feed.h"
+
+#include <algorithm>
+#include <mutex>
+#include <string_view>
+#include <utility>
+
+#include "discovery/partition_map.h"
+#include "server/interop/encode_command.h"
+#include "server/partition/partition_call.h"
+#include "server/partition/replica_count.h"
+
+namespace server {
+
+// A client's messages come from its own shard, or from a partition's if a script publishes them.
+// One queue for all shards keeps their order.
+struct MessageFeed::Inbox {
+  // Returns true if the inbox was empty.
+  bool Add(std::string_view command) {
+    const std::lock_guard lock(mutex);
+    commands += command;
+    return commands.size() == command.size();
+  }
+
+  std::mutex mutex;
+  std::string commands;
+};
+
+MessageFeed::MessageFeed(Shard& home, std::vector<uint32_t> partitions,
+                         std::function<void()> on_changed)
+    : home_(home),
+      partitions_(std::move(partitions)),
+      on_changed_(std::move(on_changed)),
+      inbox_(std::make_shared<Inbox>()) {
+  // A transaction that publishes may be running, so the batch starts after it.
+  const auto wake = [start = lifetime_.Guard([this] { StartBatch(); })](Shard& shard) {
+    shard.loop().Defer(start);
+  };
+  home_.group().OnAll([inbox = inbox_, served = partitions_, wake](Shard& shard) {
+    shard.channels().set_reader([inbox, served, wake, &shard](ChannelKind kind,
+                                                              std::string_view channel,
+                                                              std::string_view message) {
+      const ShardState& state = shard.state();
+      const bool sharded = kind == ChannelKind::kSharded;
+      const uint32_t partition = state.partition_map.PartitionOf(discovery::SlotOf(channel));
+      if (sharded && std::ranges::find(served, partition) == served.end()) return;
+      const std::string_view name = sharded ? "spublish" : "publish";
+      const std::string_view renamed = state.command_names.NewNameOf(name);
+      if (inbox->Add(EncodeCommand({renamed.empty() ? name : renamed, channel, message})))
+        shard.group().On(0, wake);
+    });
+  });
+}
+
+MessageFeed::~MessageFeed() {
+  home_.group().OnAll([](Shard& shard) { shard.channels().set_reader(nullptr); });
+}
+
+void MessageFeed::StartBatch() {
+  if (!batch_.empty()) return;
+  {
+    const std::lock_guard lock(inbox_->mutex);
+    batch_.swap(inbox_->commands);
+  }
+  if (batch_.empty()) return;
+  needed_.clear();
+  AskLeaders();
+}
+
+void MessageFeed::AskLeaders() {
+  missing_ = partitions_.size();
+  if (missing_ == 0) return on_changed_();
+  for (const uint32_t partition : partitions_) {
+    Deferred question =
+        DeferredOf(ReplicasCall(0), home_.state().partition_map.FirstSlot(partition));
+    question.forwards = true;
+    // A leader on this node need not count, which would ask the Redis replicas for their offsets.
+    question.run = [](Partition& leader, std::string& reply) {
+      WriteReplicaCount({.replicas = 0, .index = leader.entry().last_write()}, reply);
+      return Gate{};
+    };
+    // Without a leader the index is 0, and the messages wait no longer.
+    question.answer = lifetime_.Guard([this, partition](const std::string& reply) {
+      OnLastWrite(partition, ParseReplicaCount(reply).index);
+    });
+    home_.services().partitions.Submit(partition, std::move(question));
+  }
+}
+
+void MessageFeed::OnLastWrite(uint32_t partition, raft::Index index) {
+  raft::Index& needed = needed_.try_emplace(partition, index).first->second;
+  needed = std::min(needed, index);
+  if (--missing_ == 0) on_changed_();
+}
+
+void MessageFeed::AskAgain() {
+  if (!batch_.empty() && missing_ == 0) AskLeaders();
+}
+
+std::string MessageFeed::TakeReady(const PartitionIndexes& streamed) {
+  if (batch_.empty() || missing_ > 0) return {};
+  for (const auto& [partition, index] : needed_) {
+    const auto reached = streamed.find(partition);
+    if (reached == streamed.end() || reached->second < index) return {};
+  }
+  home_.loop().Defer(lifetime_.Guard([this] { StartBatch(); }));
+  return std::exchange(batch_, {});
+}
+
+size_t MessageFeed::waiting_bytes() const {
+  const std::lock_guard lock(inbox_->mutex);
+  return batch_.size() + inbox_->commands.size();
+}
+
+}  // namespace server

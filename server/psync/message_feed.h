@@ -1,0 +1,49 @@
+// Collects the messages that are published on any shard, for the stream that Redis replicas read.
+//
+// Messages are in no log. Each waits until the stream has the writes that ran before it, so that a
+// subscriber of a replica finds the data that a message announces. The partitions' leaders are
+// asked for the index of their last write, once for all messages that have arrived meanwhile.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "server/interop/stream_cut.h"
+#include "server/psync/lifetime.h"
+#include "server/shard/shard.h"
+
+namespace server {
+
+class MessageFeed {
+ public:
+  // `on_changed` asks for a call of TakeReady. Shard channels count only in `partitions`.
+  MessageFeed(Shard& home, std::vector<uint32_t> partitions, std::function<void()> on_changed);
+  ~MessageFeed();
+
+  // Returns the commands that may follow the entries up to `streamed`, in their order.
+  std::string TakeReady(const PartitionIndexes& streamed);
+  // Call it every second. A leader may have been deposed before it committed its last write.
+  void AskAgain();
+  size_t waiting_bytes() const;
+
+ private:
+  struct Inbox;
+
+  void StartBatch();
+  void AskLeaders();
+  void OnLastWrite(uint32_t partition, raft::Index index);
+
+  Shard& home_;
+  const std::vector<uint32_t> partitions_;
+  const std::function<void()> on_changed_;
+  const std::shared_ptr<Inbox> inbox_;
+  std::string batch_;        // Older than the inbox's commands.
+  PartitionIndexes needed_;  // The entries that precede the batch.
+  size_t missing_ = 0;       // Leaders that have yet to answer.
+  Lifetime lifetime_;
+};
+
+}  // namespace server
