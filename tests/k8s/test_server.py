@@ -214,7 +214,7 @@ class Started(unittest.TestCase):
 
     def test_a_pod_of_a_cluster_is_told_its_name(self):
         with self.pod("ha") as pod:
-            pod.await_status("/livez", 200)
+            wait_until(lambda: "Ready to accept connections" in pod.text(), PATIENCE_SECONDS, "the pod lets clients in")
             with pod.connect() as connection:
                 told = connection.call("CONFIG", "GET", "cluster-announce-hostname")[1].decode()
             self.assertRegex(told, r"^loomcache-0\.loomcache-headless\.test\.svc")
