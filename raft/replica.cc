@@ -69,6 +69,7 @@ void Replica::OnStored(uint64_t ticket) {
     Stored stored = std::move(in_flight_.front());
     in_flight_.pop_front();
     if (stored.hard_state) --hard_states_in_flight_;
+    keep_alives_changed_ = keep_alives_changed_ || stored.hard_state;
     if (stored.last != 0) core_.StoredUpTo(stored.last);
     for (Core::Envelope& promise : stored.promises) {
       // Drop promises from earlier terms.
@@ -86,6 +87,8 @@ void Replica::Flush() {
     core_.TakeOutput(output_);
     CarryOut();
   }
+  // The term has been handed to the log by now, and Execute may take long.
+  if (std::exchange(keep_alives_changed_, false)) PublishKeepAlives();
   Execute();
   Notify();
   core_.TrimWindowTo(executed_);
@@ -98,6 +101,11 @@ void Replica::Flush() {
 void Replica::CarryOut() {
   if (output_.truncation) Truncated(*output_.truncation);
   Store();
+  const auto changes_members = [](const Entry& entry) {
+    return entry.kind == EntryKind::kConfiguration;
+  };
+  if (output_.role_changed || std::ranges::any_of(output_.entries, changes_members))
+    keep_alives_changed_ = true;
   if (output_.role_changed) machine_.OnRoleChanged();
   if (output_.forgot) machine_.OnForgot();
   for (const NodeId follower : output_.snapshots_needed) machine_.OnSnapshotNeeded(follower);
@@ -233,11 +241,11 @@ bool Replica::IsServing() const {
 bool Replica::HasLease(uint64_t now_ms) const { return core_.HasLease(now_ms); }
 uint64_t Replica::StartRead() { return core_.StartRead(); }
 uint64_t Replica::ReadConfirmed() const { return core_.ReadConfirmed(); }
-void Replica::SendKeepAlive() {
-  if (hard_states_in_flight_ > 0) return;  // The term must be durable first.
-  alive_.clear();
-  core_.SendKeepAlive(alive_);
-  for (Core::Envelope& envelope : alive_) transport_.Send(envelope.to, std::move(envelope.message));
+
+void Replica::PublishKeepAlives() {
+  // The term must be durable first.
+  transport_.SetKeepAlives(hard_states_in_flight_ > 0 ? std::vector<Core::Envelope>()
+                                                      : core_.KeepAlives());
 }
 
 void Replica::TransferLeadership(NodeId to) { core_.TransferLeadership(to); }

@@ -25,6 +25,9 @@ class Transport {
  public:
   virtual ~Transport() = default;
   virtual void Send(NodeId to, Message message) = 0;
+  // Replaces the messages that the transport may repeat while this member's thread is busy. See
+  // Core::KeepAlives.
+  virtual void SetKeepAlives(std::span<const Core::Envelope> /*messages*/) {}
 };
 
 // The durable log of this group. Store is asynchronous. When a write and all earlier ones are
@@ -121,9 +124,9 @@ class Replica {
   uint64_t StartRead();
   uint64_t ReadConfirmed() const;
 
-  // Sends keep-alives immediately (see Core::SendKeepAlive). It calls only Transport::Send, so the
-  // state machine may call it.
-  void SendKeepAlive();
+  // See Core.
+  void SetDeaf(bool deaf) { core_.SetDeaf(deaf); }
+  void ClearStall(NodeId follower) { core_.ClearStall(follower); }
 
   void TransferLeadership(NodeId to);
   // The owner suspects that `node` is dead. If it leads, campaign as soon as its lease has expired.
@@ -158,6 +161,7 @@ class Replica {
   void CarryOut();
   void Store();
   void SendMessages();
+  void PublishKeepAlives();
   static void Promise(std::vector<Core::Envelope>& promises, Core::Envelope envelope);
   void HandOver();
   void Truncated(const Core::Truncation& truncation);
@@ -175,6 +179,7 @@ class Replica {
   Index notified_commit_ = 0;
   bool rebuilding_ = false;
   bool more_to_apply_ = false;
+  bool keep_alives_changed_ = false;
 
   uint64_t last_ticket_ = 0;
   std::optional<uint64_t> replaced_by_;  // The ticket that triggers OnReplacedStored.

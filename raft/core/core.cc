@@ -68,7 +68,7 @@ void Core::Tick(uint64_t now_ms) {
 
 void Core::PassTime(uint64_t now_ms) {
   assert(now_ms >= now_ms_);
-  attentive_ms_ += std::min(now_ms - now_ms_, AttentiveStepMaxMs());
+  if (!deaf_) attentive_ms_ += std::min(now_ms - now_ms_, AttentiveStepMaxMs());
   now_ms_ = now_ms;
 }
 

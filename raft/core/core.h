@@ -154,10 +154,14 @@ class Core {
   // Releases entries that followers are unlikely to need. The owner needs none up to `executed`.
   void TrimWindowTo(Index executed);
 
-  // Appends keep-alive messages to `out`, for an owner that is too busy to read its sockets. A
-  // leader repeats its last round, and a follower its last reply. They confirm nothing new, so they
-  // extend no lease.
-  void SendKeepAlive(std::vector<Envelope>& out) const;
+  // Returns messages that may be repeated for a member that is too busy to run. They belong to no
+  // round, so they confirm nothing and extend no lease. They change only with the role, the term,
+  // the leader or the members.
+  std::vector<Envelope> KeepAlives() const;
+  // Stops the attentive clock while the owner cannot receive all of this group's messages.
+  void SetDeaf(bool deaf) { deaf_ = deaf; }
+  // The path to `follower` has carried large packets, so its entries are only queued behind them.
+  void ClearStall(NodeId follower);
 
   uint64_t StartRead();
   uint64_t ReadConfirmed() const;
@@ -177,6 +181,7 @@ class Core {
   // `index` must not precede the last committed change, so call this when capturing a checkpoint.
   const Configuration& ConfigurationAt(Index index) const { return history_.At(index); }
   bool ConfigurationChanging() const;
+  size_t uncommitted_bytes() const { return uncommitted_bytes_; }  // On a leader.
   bool transferring() const { return transfer_to_ != kNobody; }
   // The leader's first entry of its term. Until it commits, the commit index may be stale. Raft
   // paper §8.
@@ -283,13 +288,13 @@ class Core {
 
   uint64_t random_;
   bool started_ = false;
+  bool deaf_ = false;
   uint64_t now_ms_ = 0;
   uint64_t attentive_ms_ = 0;          // Like now_ms_, but excludes process pauses.
   uint64_t election_deadline_ms_ = 0;  // By the attentive clock.
   // Until this time, a leader may hold a lease that depends on us.
   uint64_t no_vote_until_ms_ = 0;
   uint64_t heard_ms_ = 0;
-  uint64_t answered_round_ = 0;  // The last round that we answered.
   bool heard_ = false;
   bool suspected_ = false;       // The leader was suspected since we last heard it.
   NodeId yielded_to_ = kNobody;  // The candidate that we let campaign first.

@@ -36,10 +36,7 @@ void Core::SetElectionTimer() {
 }
 
 void Core::HeardFrom(NodeId leader) {
-  if (leader_ != leader) {
-    pending_.role_changed = true;
-    answered_round_ = 0;  // The round belonged to another leader or term.
-  }
+  if (leader_ != leader) pending_.role_changed = true;
   leader_ = leader;
   heard_ = true;
   suspected_ = false;

@@ -118,7 +118,6 @@ bool Core::On(NodeId from, const Heartbeat& heartbeat) {
   } else {
     pending_.forgot = true;
   }
-  answered_round_ = heartbeat.round;
   Send(from, HeartbeatReply{.term = term_, .round = heartbeat.round, .last = log_.last().index});
   return true;
 }

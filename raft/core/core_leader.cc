@@ -249,19 +249,17 @@ bool Core::IsStalled(const Progress& follower) const {
   return follower.stalled_ms >= least_ms + 1000 * (bytes >> 20);
 }
 
-void Core::SendKeepAlive(std::vector<Envelope>& out) const {
-  if (role_ == Role::kLeader) {
-    for (const Progress& follower : followers_) {
-      out.push_back({follower.id,
-                     Heartbeat{.term = term_,
-                               .commit = std::min(follower.match, commit_),
-                               .round = rounds_.last_sent()},
-                     false});
-    }
-  } else if (role_ == Role::kFollower && leader_ != kNobody) {
-    const HeartbeatReply again{.term = term_, .round = answered_round_, .last = log_.last().index};
-    out.push_back({leader_, again, false});
-  }
+void Core::ClearStall(NodeId follower) {
+  if (Progress* progress = Find(follower)) progress->stalled_ms = 0;
+}
+
+std::vector<Core::Envelope> Core::KeepAlives() const {
+  std::vector<Envelope> all;
+  for (const Progress& follower : followers_)
+    all.push_back({follower.id, Heartbeat{.term = term_}, false});
+  if (role_ == Role::kFollower && leader_ != kNobody)
+    all.push_back({leader_, HeartbeatReply{.term = term_}, false});
+  return all;
 }
 
 void Core::SendHeartbeats() {
@@ -353,6 +351,7 @@ bool Core::On(NodeId from, const HeartbeatReply& reply) {
   if (follower == nullptr || reply.term != term_) return false;
   const bool new_round = reply.round > follower->confirmed_round;
   if (!Confirm(*follower, reply.round)) return false;
+  if (reply.round == 0) return true;  // A keep-alive says nothing about the log.
   if (reply.last != follower->received) follower->stalled_ms = 0;
   follower->received = reply.last;
   if (new_round) WatchStall(*follower);

@@ -20,7 +20,6 @@ std::optional<HeartbeatReply> Core::AnswerQuietly(uint64_t now_ms, NodeId from,
   PassTime(now_ms);
   if (attentive_ms_ >= election_deadline_ms_) return std::nullopt;
   HeardFrom(from);
-  answered_round_ = heartbeat.round;
   return HeartbeatReply{.term = term_, .round = heartbeat.round, .last = log_.last().index};
 }
 

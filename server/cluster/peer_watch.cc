@@ -38,8 +38,8 @@ void PeerWatch::OnHeard(raft::NodeId node, uint64_t monotonic_ms) {
   events_.trusted(node);
 }
 
-void PeerWatch::Tick(uint64_t monotonic_ms) {
-  if (ticked_at_ms_ != 0) {
+void PeerWatch::Tick(uint64_t monotonic_ms, bool deaf) {
+  if (ticked_at_ms_ != 0 && !deaf) {
     attentive_ms_ += std::min(monotonic_ms - ticked_at_ms_, options_.step_max_ms);
   }
   ticked_at_ms_ = monotonic_ms;

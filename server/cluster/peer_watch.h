@@ -36,7 +36,8 @@ class PeerWatch {
   void OnHeard(raft::NodeId node, uint64_t monotonic_ms);
   // Stops watching a node that is no longer a member.
   void Forget(raft::NodeId node) { peers_.erase(node); }
-  void Tick(uint64_t monotonic_ms);
+  // While the node is `deaf` (BusyMarks), the time since the last call does not count.
+  void Tick(uint64_t monotonic_ms, bool deaf = false);
 
   bool Suspects(raft::NodeId node) const;
   // Fills in the detector's figures for the peer `status.id`.

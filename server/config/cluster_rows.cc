@@ -139,6 +139,11 @@ std::vector<Setting> FailoverRows() {
       {"heartbeat-interval-ms", When::kAtStart, "50",
        IntegerKind{&Settings::heartbeat_interval_ms, 5, 10000},
        "Time between a leader's heartbeats: at most half of `election-timeout-ms`."},
+      {"cluster-busy-timeout", When::kAtStart, "60000",
+       IntegerKind{&Settings::cluster_busy_timeout, 1000, 86'400'000},
+       "Milliseconds that a thread may compute without a break, as in one command or script, "
+       "before "
+       "its partitions get other leaders."},
       {"phi-threshold", When::kAtStart, "8", IntegerKind{&Settings::phi_threshold, 1, 100},
        "A peer is suspected once the probability of so late a heartbeat is below 10 to the power "
        "of minus this."},

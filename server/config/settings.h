@@ -243,6 +243,7 @@ struct Settings {
   ReadConsistency read_consistency = {};
   int64_t election_timeout_ms = 0;
   int64_t heartbeat_interval_ms = 0;
+  int64_t cluster_busy_timeout = 0;  // Milliseconds.
   int64_t phi_threshold = 0;
   int64_t phi_window = 0;  // Intervals.
   int64_t phi_min_std_deviation_ms = 0;

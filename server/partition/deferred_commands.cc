@@ -49,11 +49,11 @@ void DeferredCommands::Submit(Deferred command) {
   if (waiting_.empty() && admission != Admission::kNoLeader) return Run(std::move(command));
   // Queue behind waiting commands to keep the arrival order.
   if (waiting_.size() >= waiting_commands_max_ ||
-      waiting_bytes_ + command.bytes > waiting_bytes_max_) {
+      waiting_bytes_ + command.capped_bytes() > waiting_bytes_max_) {
     return command.answer(commands::ErrorReply(kClusterDownError));
   }
-  waiting_bytes_ += command.bytes;
-  command.deadline_ms = partition_.monotonic_ms() + static_cast<uint64_t>(election_wait_ms_);
+  waiting_bytes_ += command.capped_bytes();
+  command.deadline_ms = partition_.slow_ms() + static_cast<uint64_t>(election_wait_ms_);
   waiting_.push_back(std::move(command));
 }
 
@@ -76,7 +76,7 @@ void DeferredCommands::Run(Deferred command, bool has_waited) {
       return command.answer(commands::ErrorReply(RefusalText(admission)));
   }
   if (commands::IsTransactionStep(*command.command)) return RunStep(std::move(command), has_waited);
-  if (!has_waited && lock_queue_.Delay(command, partition_.monotonic_ms())) return;
+  if (!has_waited && lock_queue_.Delay(command, partition_.slow_ms())) return;
   // DEBUG OBJECT in a transaction nests this call. Blocked clients are served after the
   // transaction.
   const bool is_nested = std::exchange(running_, true);
@@ -100,7 +100,7 @@ void DeferredCommands::RunStep(Deferred command, bool has_waited) {
   using Kind = StepRequest::Kind;
   const Kind kind = request->kind;
   const bool may_wait = kind == Kind::kLock && !has_waited;
-  if (may_wait && lock_queue_.Delay(command, *request, partition_.monotonic_ms())) return;
+  if (may_wait && lock_queue_.Delay(command, *request, partition_.slow_ms())) return;
   std::string reply;
   const Gate gate = participant_.Run(std::move(*request), *command.call, reply);
   replies_.AnswerWhenOpen(gate, std::move(reply), std::move(command));
@@ -119,8 +119,8 @@ void DeferredCommands::ServeUnlocked() {
 void DeferredCommands::RequeueLockWaiters() {
   std::vector<Deferred> waiters = lock_queue_.TakeAll();
   for (Deferred& command : waiters) {
-    waiting_bytes_ += command.bytes;
-    command.deadline_ms = partition_.monotonic_ms() + static_cast<uint64_t>(election_wait_ms_);
+    waiting_bytes_ += command.capped_bytes();
+    command.deadline_ms = partition_.slow_ms() + static_cast<uint64_t>(election_wait_ms_);
   }
   waiting_.insert(waiting_.begin(), std::move_iterator(waiters.begin()),
                   std::move_iterator(waiters.end()));
@@ -130,16 +130,16 @@ void DeferredCommands::RunWaiting() {
   while (!waiting_.empty()) {
     Deferred& first = waiting_.front();
     if (Admit(first) == Admission::kNoLeader) return;
-    waiting_bytes_ -= first.bytes;
+    waiting_bytes_ -= first.capped_bytes();
     Deferred command = std::move(first);
     waiting_.pop_front();
     Run(std::move(command));
   }
 }
 
-void DeferredCommands::ExpireWaiting(uint64_t monotonic_ms) {
-  while (!waiting_.empty() && waiting_.front().deadline_ms <= monotonic_ms) {
-    waiting_bytes_ -= waiting_.front().bytes;
+void DeferredCommands::ExpireWaiting() {
+  while (!waiting_.empty() && waiting_.front().deadline_ms <= partition_.slow_ms()) {
+    waiting_bytes_ -= waiting_.front().capped_bytes();
     const auto answer = std::move(waiting_.front().answer);
     waiting_.pop_front();
     answer(commands::ErrorReply(kClusterDownError));
@@ -148,10 +148,10 @@ void DeferredCommands::ExpireWaiting(uint64_t monotonic_ms) {
 
 void DeferredCommands::Tick(uint64_t monotonic_ms) {
   RunWaiting();
-  ExpireWaiting(monotonic_ms);
+  ExpireWaiting();
   for (const Overdue& overdue : participant_.Tick())
     status_.owner().OnOverdue(status_.host(), overdue);
-  lock_queue_.Tick(monotonic_ms);
+  lock_queue_.Tick(partition_.slow_ms());
   blocked_.Tick(monotonic_ms);
 }
 

@@ -57,7 +57,7 @@ class DeferredCommands {
   void Run(Deferred command, bool has_waited = false);
   void RunStep(Deferred command, bool has_waited);
   void RequeueLockWaiters();
-  void ExpireWaiting(uint64_t monotonic_ms);
+  void ExpireWaiting();
 
   HostStatus& status_;
   Partition& partition_;

@@ -55,7 +55,7 @@ Forwarder::Forwarder(uint64_t sender, uint16_t shard, Events events)
 // Returns false after answering the command with an error.
 bool Forwarder::Admit(const Deferred& command) {
   const bool too_large = command.bytes > kCallBytesMax;
-  if (!too_large && calls_ < kCallsMax && bytes_ + command.bytes <= kBytesMax) return true;
+  if (!too_large && calls_ < kCallsMax && bytes_ + command.capped_bytes() <= kBytesMax) return true;
   command.answer(ErrorReply(too_large ? kTooLargeToForwardError : kClusterDownError));
   return false;
 }
@@ -67,7 +67,7 @@ void Forwarder::Forward(uint32_t partition, raft::NodeId leader, Deferred comman
   now_ms_ = now_ms;
   timeout_ms_ = timeout_ms;
   ++calls_;
-  bytes_ += command.bytes;
+  bytes_ += command.capped_bytes();
 
   Queue& queue = queues_[partition];
   if (queue.calls.empty()) {
@@ -98,7 +98,7 @@ void Forwarder::Forward(uint32_t partition, raft::NodeId leader, Deferred comman
 
 void Forwarder::Release(const Call& call) {
   --calls_;
-  bytes_ -= call.command.bytes;
+  bytes_ -= call.command.capped_bytes();
 }
 
 // Null unless a reply or a receipt is expected.
@@ -306,6 +306,20 @@ std::vector<Forwarder::Call> Forwarder::TakeRetries() {
     blocked_.erase(call);
   }
   return retries;
+}
+
+void Forwarder::PinSlowScripts(uint64_t monotonic_ms, uint64_t busy_ms_max) {
+  constexpr uint64_t kPinEveryMs = 100;
+  if (monotonic_ms < next_pin_ms_) return;
+  next_pin_ms_ = monotonic_ms + kPinEveryMs;
+  for (auto& [partition, queue] : queues_) {
+    for (Call& call : queue.calls) {
+      if (call.state != State::kSent || !call.command.call->has_script()) continue;
+      if (call.seen_ms == 0) call.seen_ms = monotonic_ms;
+      // Both checks may be late, and the leader counts from the tick before the script.
+      if (monotonic_ms - call.seen_ms + 3 * kPinEveryMs >= busy_ms_max) call.repeatable = false;
+    }
+  }
 }
 
 void Forwarder::Tick(uint64_t now_ms) {

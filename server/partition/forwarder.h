@@ -53,7 +53,7 @@ class Forwarder {
 
   static constexpr size_t kCallsMax = 100'000;
   static constexpr size_t kBytesMax = 1 << 30;
-  static constexpr size_t kCallBytesMax = 64 << 20;
+  static constexpr size_t kCallBytesMax = 960 << 20;  // Its frame must stay below 1 GiB.
   static constexpr uint64_t kReplyTimeoutMs = 10'000;
 
   Forwarder(uint64_t sender, uint16_t shard, Events events);
@@ -73,7 +73,11 @@ class Forwarder {
   void OnClientGone(const KeyWait& wait);
   // Whether a reply from `node` is outstanding. Blocking calls do not count.
   bool Awaits(raft::NodeId node) const;
+  // `now_ms` is the time of the slow clock, here and in Forward.
   void Tick(uint64_t now_ms);
+  // A script that has been unanswered for `busy_ms_max` is not repeated any more. It may have cost
+  // its leader the partition, and would do the same to the next.
+  void PinSlowScripts(uint64_t monotonic_ms, uint64_t busy_ms_max);
 
   uint64_t sender() const { return sender_; }
   size_t calls() const { return calls_; }
@@ -93,6 +97,7 @@ class Forwarder {
     raft::Term term = 0;
     State state = State::kIdle;
     uint64_t since_ms = 0;   // When it entered this state.
+    uint64_t seen_ms = 0;    // Monotonic: when PinSlowScripts first saw it sent.
     bool repeatable = true;  // False: it may have run, or a later call of its client has.
     bool ended = false;      // Events::end was called.
     Deferred command;
@@ -134,6 +139,7 @@ class Forwarder {
   // By partition. No open call that expects a receipt has an earlier term.
   std::map<uint32_t, raft::Term> oldest_terms_;
   uint64_t next_fence_ms_ = 0;
+  uint64_t next_pin_ms_ = 0;
   uint64_t now_ms_ = 0;
   uint64_t timeout_ms_ = 0;
   uint64_t last_attempt_ = 0;

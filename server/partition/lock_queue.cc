@@ -74,7 +74,7 @@ void LockQueue::Add(const Rank& rank, Waiter waiter) {
   if (waiters_.size() >= waiters_max_ || bytes_ > bytes_max_)
     return waiter.command.answer(commands::ErrorReply(kLockedError));
   const Position position{rank, waiter.kind != Kind::kLock, ++arrivals_};
-  bytes_ += waiter.command.bytes;
+  bytes_ += waiter.command.capped_bytes();
   claimed_.Add(position.arrival, waiter.claim);
   if (position.is_command) ++clients_[waiter.command.client];
   if (waiter.kind != Kind::kCommand) blocked_at_.reset();
@@ -83,7 +83,7 @@ void LockQueue::Add(const Rank& rank, Waiter waiter) {
 
 Deferred LockQueue::Take(Waiters::iterator entry) {
   Deferred command = std::move(entry->second.command);
-  bytes_ -= command.bytes;
+  bytes_ -= command.capped_bytes();
   claimed_.Remove(entry->first.arrival, entry->second.claim);
   if (entry->first.is_command && --clients_[command.client] == 0) clients_.erase(command.client);
   waiters_.erase(entry);

@@ -21,8 +21,8 @@ struct LockHolder {
   // Set once it is prepared. Until then its locks may be revoked at any time.
   std::optional<uint32_t> decider = {};
   int64_t locked_ms = 0;  // Unix time. Its commands run as of this time.
-  uint64_t since_ms = 0;  // Monotonic, like the next.
-  uint64_t due_ms = 0;
+  uint64_t since_ms = 0;  // Monotonic.
+  uint64_t due_ms = 0;    // By the slow clock.
   uint32_t lease_ms = 0;
   std::vector<WatchToken> watches = {};
   // See Request.

@@ -70,7 +70,7 @@ StepReply Participant::Lock(const StepRequest& request, const PartitionCall& cal
         RefusalText(partition_.Admit(kGrowingWrite, /*stale=*/false, partition_.monotonic_ms()));
   LockHolder* holder = Grant(request, call);
   if (holder == nullptr) return AbortedStep();
-  holder->due_ms = partition_.monotonic_ms() + holder->lease_ms;
+  holder->due_ms = partition_.slow_ms() + holder->lease_ms;
   reply.ticket = holder->ticket;
   for (const WatchToken& watch : wanted.watches) {
     if (!partition_.watches().IsUnchanged(watch.database, watch.key, watch.token))
@@ -122,7 +122,7 @@ StepReply Participant::Prepare(StepRequest request) {
   LockHolder* holder = locks_.Find(request.id, request.ticket);
   if (holder == nullptr) return AbortedStep();
   holder->decider = request.decider;
-  holder->due_ms = partition_.monotonic_ms() + holder->lease_ms;
+  holder->due_ms = partition_.slow_ms() + holder->lease_ms;
   ledger_.Put(request.id, {.decider = request.decider,
                            .locked_ms = holder->locked_ms,
                            .claim = holder->claim,
@@ -182,7 +182,7 @@ void Participant::KeepOutcome(const TransactionId& id, std::vector<uint32_t> pre
   for (const std::string& each : reply.replies) bytes += each.size();
   if (bytes <= kKeptReplyBytesMax) record.replies = reply.replies;
   ledger_.Put(id, record);
-  outcomes_[id] = partition_.monotonic_ms() + kOutcomeKeptMs;
+  outcomes_[id] = partition_.slow_ms() + kOutcomeKeptMs;
 }
 
 // The reply waits for a new entry. That proves, without a lease, that the ledger is current.
@@ -201,7 +201,7 @@ void Participant::OnRoleChanged() {
   const uint64_t now_ms = partition_.monotonic_ms();
   ledger_.ForEach([&](const TransactionId& id, LedgerRecord record) {
     if (record.kind == LedgerRecord::Kind::kCommitted) {
-      outcomes_[id] = now_ms + kOutcomeKeptMs;
+      outcomes_[id] = partition_.slow_ms() + kOutcomeKeptMs;
       return;
     }
     locks_.Add({.id = id,
@@ -209,13 +209,13 @@ void Participant::OnRoleChanged() {
                 .decider = record.decider,
                 .locked_ms = record.locked_ms,
                 .since_ms = now_ms,
-                .due_ms = now_ms},
+                .due_ms = partition_.slow_ms()},
                term);
   });
 }
 
 std::vector<Overdue> Participant::Tick() {
-  const uint64_t now_ms = partition_.monotonic_ms();
+  const uint64_t now_ms = partition_.slow_ms();
   std::vector<Overdue> overdue;
   for (auto next = locks_.holders().begin(); next != locks_.holders().end();) {
     LockHolder& holder = next++->second;

@@ -31,7 +31,7 @@ void PartitionState::SetTime(int64_t wall_ms, uint64_t monotonic_ms) {
 }
 
 void PartitionState::RunAsOf(int64_t wall_ms, base::FunctionRef<void()> work) {
-  const IterationTime then{wall_ms, monotonic_ms()};
+  const IterationTime then{wall_ms, monotonic_ms(), time_->excused_ms};
   const IterationTime* now = std::exchange(time_, &then);
   work();
   time_ = now;

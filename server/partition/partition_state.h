@@ -18,6 +18,10 @@ namespace server {
 struct IterationTime {
   int64_t wall_ms = 0;        // Unix.
   uint64_t monotonic_ms = 0;  // Never goes back.
+  uint64_t excused_ms = 0;    // How far the slow clock lags.
+
+  // For timeouts that fail commands. It runs slowly while a node is busy (peer/busy_marks.h).
+  uint64_t slow_ms() const { return monotonic_ms - excused_ms; }
 };
 
 struct PartitionOptions {
@@ -88,6 +92,7 @@ class PartitionState {
   void RunAsOf(int64_t wall_ms, base::FunctionRef<void()> work);
   int64_t wall_ms() const { return time_->wall_ms; }
   uint64_t monotonic_ms() const { return time_->monotonic_ms; }
+  uint64_t slow_ms() const { return time_->slow_ms(); }
 
  protected:
   explicit PartitionState(const PartitionOptions& options);

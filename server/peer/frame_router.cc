@@ -8,8 +8,6 @@
 namespace server {
 namespace {
 
-constexpr size_t kDeferredOverheadBytes = 128;
-
 bool IsElectionMessage(const raft::Message& message) {
   return std::holds_alternative<raft::PreVoteRequest>(message) ||
          std::holds_alternative<raft::PreVoteReply>(message) ||
@@ -22,13 +20,6 @@ bool IsElectionMessage(const raft::Message& message) {
 
 void FrameRouter::OnFrame(const std::string& from, raft::NodeId from_id,
                           const raft::FrameReader::Frame& frame) {
-  const bool is_raft = frame.header.kind == static_cast<uint8_t>(PeerFrame::kRaft);
-  if (deferring_ && (!is_raft || env_.inbox.HasReplica(frame.header.partition))) {
-    return Defer(frame.payload.size(),
-                 [this, from, from_id, header = frame.header, own = std::string(frame.payload)] {
-                   OnFrame(from, from_id, {header, own});
-                 });
-  }
   switch (static_cast<PeerFrame>(frame.header.kind)) {
     case PeerFrame::kPrepare:
     case PeerFrame::kPrepared:
@@ -56,6 +47,9 @@ void FrameRouter::OnFrame(const std::string& from, raft::NodeId from_id,
     case PeerFrame::kRelay:
       return env_.inbox.OnClientFrame(from_id, static_cast<PeerFrame>(frame.header.kind),
                                       frame.header.partition, frame.payload);
+    case PeerFrame::kBusy:
+      if (frame.payload.starts_with('\1')) env_.busy.MarkBusy(env_.state.time.monotonic_ms);
+      return;
     case PeerFrame::kDigest:
       return env_.inbox.OnDigest({.partition = frame.header.partition,
                                   .from = ReplicaIdOf(from_id, frame.header.from_generation),
@@ -80,26 +74,7 @@ void FrameRouter::OnHeartbeat(raft::NodeId from_node, const HeartbeatRow& row, b
 void FrameRouter::Deliver(const Envelope& envelope, raft::Message&& message) {
   if (identity_.IsRemoved(envelope.from)) return;
   if (out_of_elections_ && IsElectionMessage(message)) return;
-  if (deferring_ && env_.inbox.HasReplica(envelope.partition)) {
-    return Defer(0, [this, envelope, message = std::move(message)]() mutable {
-      Deliver(envelope, std::move(message));
-    });
-  }
   env_.inbox.OnRaftMessage(envelope, std::move(message));
-}
-
-void FrameRouter::Defer(size_t bytes, std::function<void()> work) {
-  deferred_bytes_ += bytes + kDeferredOverheadBytes;
-  deferred_.push_back(std::move(work));
-}
-
-void FrameRouter::RunDeferred() {
-  while (!deferred_.empty()) {
-    const std::function<void()> work = std::move(deferred_.front());
-    deferred_.pop_front();
-    work();
-  }
-  deferred_bytes_ = 0;
 }
 
 }  // namespace server

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "raft/codec.h"
+#include "server/peer/stand_in.h"
 
 namespace server {
 namespace {
@@ -13,6 +14,20 @@ constexpr std::string_view kReplyTooLarge =
     "the key\r\n";
 
 bool IsWritable(const PeerLink* link) { return link != nullptr && link->writable(); }
+bool TakesBulk(const PeerLink* link) { return link != nullptr && link->takes_bulk(); }
+
+// Returns nullopt unless the message is a heartbeat or its reply.
+std::optional<HeartbeatRow> HeartbeatRowOf(uint32_t partition, raft::NodeId from, raft::NodeId to,
+                                           const raft::Message& message) {
+  const auto row = [&](raft::Term term, uint64_t value, uint64_t round) {
+    return HeartbeatRow{partition, GenerationOf(from), GenerationOf(to), term, value, round};
+  };
+  if (const auto* heartbeat = std::get_if<raft::Heartbeat>(&message))
+    return row(heartbeat->term, heartbeat->commit, heartbeat->round);
+  if (const auto* reply = std::get_if<raft::HeartbeatReply>(&message))
+    return row(reply->term, reply->last, reply->round);
+  return std::nullopt;
+}
 
 // `encode` appends the payload to its argument.
 template <typename Encoder>
@@ -33,6 +48,9 @@ class FrameSender::PartitionTransport final : public raft::Transport {
   void Send(raft::NodeId to, raft::Message message) override {
     sender_.SendRaft(partition_, self_, to, message);
   }
+  void SetKeepAlives(std::span<const raft::Core::Envelope> messages) override {
+    sender_.SetKeepAlives(partition_, self_, messages);
+  }
 
  private:
   FrameSender& sender_;
@@ -40,9 +58,13 @@ class FrameSender::PartitionTransport final : public raft::Transport {
   raft::NodeId self_ = raft::kNobody;
 };
 
-FrameSender::FrameSender(const ShardState& state, const LocalIdentity& identity,
+FrameSender::FrameSender(const PeerEnvironment& env, const LocalIdentity& identity,
                          OutgoingLinks& links, PeerHealth& health)
-    : state_(state), identity_(identity), links_(links), health_(health) {}
+    : state_(env.state),
+      stand_in_(env.stand_in),
+      identity_(identity),
+      links_(links),
+      health_(health) {}
 
 FrameSender::~FrameSender() = default;
 
@@ -56,7 +78,23 @@ raft::Transport& FrameSender::TransportFor(uint32_t partition, raft::NodeId self
 void FrameSender::Send(raft::NodeId to, PeerFrame kind, std::string_view payload) {
   PeerLink* const link = links_.LinkTo(to);
   if (!IsWritable(link)) return;
-  raft::AppendFrame(identity_.HeaderFor(kind), payload, link->Queue().urgent());
+  const raft::FrameHeader header = identity_.HeaderFor(kind);
+  link->messages_in_bulk = payload.size() > SendQueue::kChunkBytes ||
+                           (link->messages_in_bulk && link->queued_bytes() != 0);
+  if (!link->messages_in_bulk) return raft::AppendFrame(header, payload, link->Queue().urgent());
+  if (link->takes_bulk()) QueueBulk(*link, header, [&](std::string& out) { out += payload; });
+}
+
+void FrameSender::SetKeepAlives(uint32_t partition, raft::NodeId from,
+                                std::span<const raft::Core::Envelope> messages) {
+  if (stand_in_ == nullptr) return;
+  std::vector<StandIn::KeepAlive> keep_alives;
+  for (const raft::Core::Envelope& each : messages) {
+    keep_alives.push_back({.to = NodeOf(each.to),
+                           .row = *HeartbeatRowOf(partition, from, each.to, each.message),
+                           .is_reply = raft::IsReply(each.message)});
+  }
+  stand_in_->SetKeepAlives(state_.index, partition, std::move(keep_alives));
 }
 
 raft::FrameHeader FrameSender::ReplicaHeader(PeerFrame kind, uint32_t partition, raft::NodeId from,
@@ -82,27 +120,19 @@ void FrameSender::SendRaft(uint32_t partition, raft::NodeId from, raft::NodeId t
   const bool is_snapshot = is_chunk || std::holds_alternative<raft::SnapshotReply>(message);
   PeerLink* const link = is_chunk ? links_.OrderedLinkTo(NodeOf(to)) : links_.LinkTo(NodeOf(to));
   const raft::FrameHeader header = ReplicaHeader(PeerFrame::kRaft, partition, from, to);
-  if (!IsWritable(link) || (is_snapshot && unsent_.HasFor(NodeOf(to)))) {
+  if (!(is_chunk ? TakesBulk(link) : IsWritable(link)) ||
+      (is_snapshot && unsent_.HasFor(NodeOf(to)))) {
     if (!is_snapshot) return;  // Raft resends all other messages.
     std::string payload;
     raft::Encode(message, payload);
-    return unsent_.Keep(NodeOf(to), header, std::move(payload), state_.time.monotonic_ms);
+    return unsent_.Keep(NodeOf(to), header, std::move(payload), state_.time.slow_ms());
   }
-  HeartbeatRow row{.partition = partition, .from = GenerationOf(from), .to = GenerationOf(to)};
-  if (const auto* heartbeat = std::get_if<raft::Heartbeat>(&message)) {
-    row.term = heartbeat->term;
-    row.value = heartbeat->commit;
-    row.round = heartbeat->round;
-    return link->AddHeartbeat(row, /*is_reply=*/false);
-  }
-  if (const auto* reply = std::get_if<raft::HeartbeatReply>(&message)) {
-    row.term = reply->term;
-    row.value = reply->last;
-    row.round = reply->round;
-    return link->AddHeartbeat(row, /*is_reply=*/true);
-  }
+  if (const std::optional<HeartbeatRow> row = HeartbeatRowOf(partition, from, to, message))
+    return link->AddHeartbeat(*row, raft::IsReply(message));
+  const bool is_append = std::holds_alternative<raft::Append>(message);
+  if (is_append && !link->takes_appends()) return;
   if (is_chunk) link->carries_ordered = true;
-  if (is_chunk || std::holds_alternative<raft::Append>(message)) {
+  if (is_chunk || is_append) {
     return QueueBulk(*link, header, [&](std::string& out) { raft::Encode(message, out); });
   }
   std::string& out = link->Queue().urgent();
@@ -115,7 +145,7 @@ void FrameSender::SendRaft(uint32_t partition, raft::NodeId from, raft::NodeId t
 bool FrameSender::SendCall(raft::NodeId to, uint32_t partition, const CallHeader& header,
                            const PartitionCall& call, const std::optional<CallOrigin>& origin) {
   PeerLink* const link = links_.OrderedLinkTo(to);
-  if (!IsWritable(link) || !link->features().Has(Feature::kCalls) || !health_.Admit(to))
+  if (!TakesBulk(link) || !link->features().Has(Feature::kCalls) || !health_.Admit(to))
     return false;
   // Small calls are bulk frames too, so that all calls arrive in order.
   QueueBulk(*link, identity_.HeaderFor(PeerFrame::kCall, partition), [&](std::string& out) {
@@ -134,10 +164,10 @@ void FrameSender::SendCallReply(raft::NodeId to, uint32_t partition, const CallH
     out += reply.size() > kReplyBytesMax ? kReplyTooLarge : reply;
   };
   PeerLink* const link = links_.LinkTo(to);
-  if (IsWritable(link)) return QueueBulk(*link, frame, encode);
+  if (TakesBulk(link)) return QueueBulk(*link, frame, encode);
   std::string payload;
   encode(payload);
-  unsent_.Keep(to, frame, std::move(payload), state_.time.monotonic_ms);
+  unsent_.Keep(to, frame, std::move(payload), state_.time.slow_ms());
 }
 
 void FrameSender::SendCallEnd(raft::NodeId to, uint32_t partition, const CallHeader& header,
@@ -154,11 +184,11 @@ void FrameSender::RetryUnsent() {
   const auto send = [this](raft::NodeId to, const raft::FrameHeader& header,
                            const std::string& payload) {
     PeerLink* const link = links_.OrderedLinkTo(to);
-    if (!IsWritable(link)) return false;
+    if (!TakesBulk(link)) return false;
     QueueBulk(*link, header, [&](std::string& out) { out += payload; });
     return true;
   };
-  unsent_.SendAll(send, state_.time.monotonic_ms);
+  unsent_.SendAll(send, state_.time.slow_ms());
 }
 
 }  // namespace server

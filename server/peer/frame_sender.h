@@ -18,7 +18,7 @@ namespace server {
 
 class FrameSender {
  public:
-  FrameSender(const ShardState& state, const LocalIdentity& identity, OutgoingLinks& links,
+  FrameSender(const PeerEnvironment& env, const LocalIdentity& identity, OutgoingLinks& links,
               PeerHealth& health);
   ~FrameSender();
 
@@ -39,10 +39,13 @@ class FrameSender {
 
   void SendRaft(uint32_t partition, raft::NodeId from, raft::NodeId to,
                 const raft::Message& message);
+  void SetKeepAlives(uint32_t partition, raft::NodeId from,
+                     std::span<const raft::Core::Envelope> messages);
   raft::FrameHeader ReplicaHeader(PeerFrame kind, uint32_t partition, raft::NodeId from,
                                   raft::NodeId to) const;
 
   const ShardState& state_;
+  StandIn* const stand_in_;
   const LocalIdentity& identity_;
   OutgoingLinks& links_;
   PeerHealth& health_;

@@ -29,10 +29,6 @@ void InboundLink::Close() {
   context_.on_closed(*this);
 }
 
-void InboundLink::ReceiveNow(std::span<char> buffer) {
-  if (socket_ && !receiving_ && identified()) socket_->ReceiveNow(buffer);
-}
-
 LinkStatus InboundLink::Status() const {
   return {.peer = node_,
           .outgoing = false,
@@ -47,13 +43,6 @@ void InboundLink::OnTlsFailed(const std::string& why) {
 }
 
 void InboundLink::OnReceived(std::string_view bytes) {
-  if (!context_.router.deferring()) context_.router.RunDeferred();  // Older frames go first.
-  receiving_ = true;
-  ReadFrames(bytes);
-  receiving_ = false;
-}
-
-void InboundLink::ReadFrames(std::string_view bytes) {
   timeout_.OnReceived(context_.clock.now_ms());
   bytes_received_ += bytes.size();
   context_.env.events.OnBytesReceived(bytes.size());
@@ -88,6 +77,7 @@ bool InboundLink::OnFrame(const Frame& frame) {
     case PeerFrame::kPart:
       if (const std::optional<Frame> whole = parts_.Add(frame)) {
         context_.router.OnFrame(announcement_->node, node_, *whole);
+        parts_.Release();
       }
       return !parts_.bad();
     default:
@@ -108,13 +98,6 @@ bool InboundLink::OnHeartbeats(const Frame& frame, bool are_replies) {
 
 bool InboundLink::OnAnnouncement(std::string_view text) {
   if (identified() && text == announcement_text_) return ReportAnnouncement();
-  if (context_.router.deferring()) {
-    Beat();
-    context_.router.Defer(text.size(), [this, own = std::string(text)] {
-      if (socket_ && !OnAnnouncement(own)) Close();
-    });
-    return true;
-  }
   std::optional<Announcement> decoded = DecodeAnnouncement(text);
   if (!decoded) return false;
   node_ = *NodeIdOf(decoded->node);
@@ -124,10 +107,6 @@ bool InboundLink::OnAnnouncement(std::string_view text) {
 }
 
 bool InboundLink::ReportAnnouncement() {
-  if (context_.router.deferring()) {  // The peer repeats it soon, so it need not be kept.
-    Beat();
-    return true;
-  }
   if (!context_.identity.Accepts(*announcement_, host_, context_.env.observer)) return false;
   if (pulse_ == nullptr) OnIdentified();
   Beat();

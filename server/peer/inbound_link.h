@@ -5,7 +5,6 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <span>
 #include <string>
 
 #include "server/commands/cluster/peer_status.h"
@@ -27,7 +26,7 @@ class InboundLink final : public Socket::User {
     const RunningClock& clock;
     std::map<raft::NodeId, PeerTraffic>& traffic;
     std::function<void(raft::NodeId)> on_beat;  // A heartbeat frame or an announcement arrived.
-    // The closed link must stay alive until the router has run its deferred tasks.
+    // The closed link must stay alive until the end of the event loop iteration.
     std::function<void(InboundLink&)> on_closed;
   };
 
@@ -35,8 +34,6 @@ class InboundLink final : public Socket::User {
   InboundLink(const Context& context, Stream stream, std::unique_ptr<TlsSession> session);
 
   void Close();
-  // Reads without the event loop, if the peer has identified itself.
-  void ReceiveNow(std::span<char> buffer);
 
   raft::NodeId node() const { return node_; }
   bool identified() const { return node_ != raft::kNobody; }
@@ -49,7 +46,6 @@ class InboundLink final : public Socket::User {
   void OnReceived(std::string_view bytes) override;
   void OnEnded(Socket::End) override { Close(); }
   void OnTlsFailed(const std::string& why) override;
-  void ReadFrames(std::string_view bytes);
   // These four return false if the link must be closed.
   bool OnFrame(const Frame& frame);
   bool OnHeartbeats(const Frame& frame, bool are_replies);
@@ -63,7 +59,6 @@ class InboundLink final : public Socket::User {
   const int64_t created_ms_;
   std::unique_ptr<Socket> socket_;  // Null once closed.
   InboundTimeout timeout_;
-  bool receiving_ = false;
   raft::FrameReader reader_;
   PartJoiner parts_{kPeerPayloadBytesMax};
   HeartbeatReader heartbeats_;

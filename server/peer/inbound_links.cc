@@ -17,7 +17,6 @@ InboundLinks::InboundLinks(const PeerEnvironment& env, const LocalIdentity& iden
                            FrameRouter& router, std::map<raft::NodeId, PeerTraffic>& traffic,
                            std::function<void(raft::NodeId)> on_beat)
     : env_(env),
-      router_(router),
       context_{.env = env,
                .identity = identity,
                .router = router,
@@ -44,27 +43,13 @@ bool InboundLinks::Start(const std::vector<std::string>& hosts, int bus_port) {
   return listens;
 }
 
-void InboundLinks::ReceiveNow() {
-  if (router_.deferring() || !router_.can_defer()) return;
-  buffer_.resize(env_.loop.read_buffer().size());
-  router_.set_deferring(true);
-  // Iterate backwards, because a link that closes is removed.
-  for (size_t i = links_.size(); i > 0; --i) links_[i - 1]->ReceiveNow(buffer_);
-  router_.set_deferring(false);
-}
-
-void InboundLinks::Tick(uint64_t monotonic_ms) {
-  clock_.Tick(monotonic_ms);
+void InboundLinks::Tick(uint64_t slow_ms) {
+  clock_.Tick(slow_ms);
   if (clock_.now_ms() - checked_ms_ < kTimeoutCheckEveryMs) return;
   checked_ms_ = clock_.now_ms();
   for (size_t i = links_.size(); i > 0; --i) {
     if (links_[i - 1]->timed_out()) links_[i - 1]->Close();
   }
-}
-
-void InboundLinks::Flush() {
-  router_.RunDeferred();
-  closed_.clear();
 }
 
 void InboundLinks::AppendStatus(std::vector<LinkStatus>& status) const {

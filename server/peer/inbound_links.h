@@ -18,14 +18,13 @@ class InboundLinks {
                std::map<raft::NodeId, PeerTraffic>& traffic,
                std::function<void(raft::NodeId)> on_beat);
 
-  // Peers documents these two.
+  // Peers documents this.
   bool Start(const std::vector<std::string>& hosts, int bus_port);
-  void ReceiveNow();
 
-  void Tick(uint64_t monotonic_ms);
-  bool flush_needed() const { return router_.has_deferred() || !closed_.empty(); }
-  // Handles the deferred frames and frees the closed links.
-  void Flush();
+  // A busy peer may be silent on its shards' links for long, so this takes the slow clock.
+  void Tick(uint64_t slow_ms);
+  bool flush_needed() const { return !closed_.empty(); }
+  void Flush() { closed_.clear(); }
   void AppendStatus(std::vector<LinkStatus>& status) const;
 
  private:
@@ -33,13 +32,11 @@ class InboundLinks {
   void OnClosed(InboundLink& link);
 
   const PeerEnvironment& env_;
-  FrameRouter& router_;
   RunningClock clock_;
   uint64_t checked_ms_ = 0;  // On clock_.
   const InboundLink::Context context_;
   std::vector<std::unique_ptr<InboundLink>> links_;  // Oldest first.
   std::vector<std::unique_ptr<InboundLink>> closed_;
-  std::vector<char> buffer_;  // For ReceiveNow. The running command may be in the loop's buffer.
   std::vector<std::unique_ptr<Listener>> listeners_;
 };
 

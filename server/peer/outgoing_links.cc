@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "server/io/address.h"
+#include "server/peer/stand_in.h"
 
 namespace server {
 namespace {
@@ -106,10 +107,13 @@ void OutgoingLinks::FlushAndCount(PeerLink& link) {
   env_.events.OnBytesSent(bytes);
 }
 
-void OutgoingLinks::SendHeartbeatsNow() {
-  for (const auto& link : links_) {
-    link->QueueHeartbeats();
-    link->TryFlush();
+void OutgoingLinks::ReportBusy() {
+  const uint64_t now_ms = env_.state.time.monotonic_ms;
+  if (now_ms - reported_busy_ms_ < BusyMarks::kReportEveryMs) return;
+  reported_busy_ms_ = now_ms;
+  env_.busy.MarkBusy(now_ms);
+  for (const auto& [node, link] : by_node_) {
+    if (link->writable()) link->QueueBusy(true);
   }
 }
 
@@ -118,6 +122,7 @@ void OutgoingLinks::Tick(uint64_t monotonic_ms) {
   if (monotonic_ms - checked_ms_ < kLinkCheckEveryMs) return;
   checked_ms_ = monotonic_ms;
   DropUnneeded();
+  WatchAcks(monotonic_ms);
   ReplaceSilent(monotonic_ms);
   spares_.Tick(monotonic_ms, [this](raft::NodeId node) { return connected(node); });
   DialUnreached(monotonic_ms);
@@ -158,6 +163,7 @@ PeerLink::Verdict OutgoingLinks::OnLinkUp(PeerLink& link, const Announcement& an
   link.messages_sent = 0;
   if (other != nullptr) other->Close();
   health_.OnLinkUp(id);
+  TellStandIn(id, &link);
   return Verdict::kAccept;
 }
 
@@ -194,8 +200,16 @@ void OutgoingLinks::OnLinkDown(PeerLink& link) {
     for (const auto& other : links_) {
       if (other.get() != &link && other->node() == node) by_node_[node] = other.get();
     }
+    TellStandIn(node, LinkTo(node));
   }
   env_.events.OnLinkBroken(node);
+}
+
+// The stand-in dials the addresses at which the home shard reaches the nodes.
+void OutgoingLinks::TellStandIn(raft::NodeId node, const PeerLink* link) {
+  if (env_.state.index != 0) return;
+  if (link == nullptr) return env_.stand_in->SetPeer(node, std::nullopt);
+  env_.stand_in->SetPeer(node, discovery::Endpoint{link->host(), link->endpoint().port});
 }
 
 void OutgoingLinks::OnLinkFailed(PeerLink& link, bool port_closed) {
@@ -231,9 +245,21 @@ void OutgoingLinks::DropUnneeded() {
   });
 }
 
+void OutgoingLinks::WatchAcks(uint64_t monotonic_ms) {
+  constexpr uint64_t kMovedBytesMin = 32
+                                      << 10;  // More than small packets bring between two checks.
+  const auto watch = [&](const std::unique_ptr<PeerLink>& link) {
+    link->WatchAcks(monotonic_ms, env_.state.time.slow_ms());
+    if (link->queued_bytes() == 0 || link->acks().moved_bytes() < kMovedBytesMin) return;
+    env_.events.OnBacklogMoves(link->node());
+    if (link->has_huge_frame()) ReportBusy();
+  };
+  std::ranges::for_each(links_, watch);
+  std::ranges::for_each(spares_.retired(), watch);
+}
+
 void OutgoingLinks::ReplaceSilent(uint64_t monotonic_ms) {
   for (auto& [node, link] : by_node_) {
-    link->WatchSilence(monotonic_ms);
     std::unique_ptr<PeerLink> spare = spares_.TakeReplacement(*link, monotonic_ms);
     if (spare == nullptr) continue;
     PeerLink* const silent = std::exchange(link, spare.get());

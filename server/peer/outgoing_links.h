@@ -37,7 +37,7 @@ class OutgoingLinks final : private PeerLink::Owner {
   void QueueAnnouncement();
   bool flush_needed() const { return flush_needed_; }
   void Flush();
-  void SendHeartbeatsNow();
+  void ReportBusy();  // See Peers.
   void Tick(uint64_t monotonic_ms);
   bool idle() const;
 
@@ -58,6 +58,8 @@ class OutgoingLinks final : private PeerLink::Owner {
   bool TakesOver(PeerLink& link, PeerLink& other, const Announcement& announcement) const;
   void FlushAndCount(PeerLink& link);
   void DropUnneeded();
+  void WatchAcks(uint64_t monotonic_ms);
+  void TellStandIn(raft::NodeId node, const PeerLink* link);
   void ReplaceSilent(uint64_t monotonic_ms);
   void DialUnreached(uint64_t monotonic_ms);
 
@@ -74,6 +76,7 @@ class OutgoingLinks final : private PeerLink::Owner {
   std::map<PeerLink*, raft::NodeId> fallback_links_;  // The node that each is meant to reach.
   SpareLinks spares_;
   uint64_t checked_ms_ = 0;
+  uint64_t reported_busy_ms_ = 0;
   bool fallback_pending_ = false;  // An unreached node is about to get a fallback link.
 };
 

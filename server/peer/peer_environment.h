@@ -7,10 +7,13 @@
 #include "server/commands/api/shard_state.h"
 #include "server/io/event_loop.h"
 #include "server/io/tls_context.h"
+#include "server/peer/busy_marks.h"
 #include "server/peer/peer_events.h"
 #include "server/peer/peer_pulses.h"
 
 namespace server {
+
+class StandIn;
 
 struct PeerEnvironment {
   EventLoop& loop;
@@ -18,6 +21,8 @@ struct PeerEnvironment {
   const ShardState& state;
   const std::shared_ptr<const TlsContext>& tls;
   PeerPulses& pulses;
+  BusyMarks& busy;
+  StandIn* stand_in;  // Null on a single server.
   LinkEvents& events;
   PeerInbox& inbox;
   PeerObserver& observer;

@@ -26,6 +26,8 @@ class LinkEvents {
   virtual void OnGreeted(const std::string& name, uint64_t election_timeout_ms) = 0;
   virtual void OnInboundClosed(raft::NodeId node) = 0;
   virtual void OnLinkBroken(raft::NodeId node) = 0;
+  // The link to the node has a backlog, and is delivering it.
+  virtual void OnBacklogMoves(raft::NodeId node) = 0;
   virtual void OnRefused(raft::NodeId node) = 0;  // Its port is closed, so its process has ended.
   // The node has been silent for too long to wait for its replies to forwarded calls.
   virtual void AbandonCalls(raft::NodeId node) = 0;
@@ -43,7 +45,6 @@ struct Envelope {
 class PeerInbox {
  public:
   virtual ~PeerInbox() = default;
-  virtual bool HasReplica(uint32_t partition) const = 0;  // On the receiving shard.
   virtual void OnRaftMessage(const Envelope& envelope, raft::Message message) = 0;
   virtual void OnDigest(const Envelope& envelope, std::string_view report) = 0;
   // Forwarded calls with their replies and ends, published messages, and the relay.

@@ -42,8 +42,6 @@ void PeerLink::OnDialled(Dialler::Outcome outcome, Stream stream) {
   if (outcome == Dialler::Outcome::kUnknownHost) return Break(Retry::kRarely);
   if (!stream) return Break(Retry::kBackoff, outcome == Dialler::Outcome::kRefused);
   SetPeerOptions(FileDescriptorOf(stream));
-  ack_watch_ = {};
-  silent_ms_ = 0;
   reader_ = std::make_unique<raft::FrameReader>(kAnswerBytesMax);
   queue_.urgent() = context_.identity.announcement_frame();
   announced_version_ = context_.identity.announcement_version();
@@ -72,8 +70,10 @@ void PeerLink::OnReceived(std::string_view bytes) {
   }
 }
 
-void PeerLink::WatchSilence(uint64_t now_ms) {
-  silent_ms_ = up() ? ack_watch_.SilentMs(socket_->file_descriptor(), now_ms) : 0;
+void PeerLink::WatchAcks(uint64_t now_ms, uint64_t slow_ms) {
+  if (!up()) return;
+  ack_watch_.Update(socket_->file_descriptor(), now_ms, slow_ms);
+  if (ack_watch_.stuck()) Close();
 }
 
 bool PeerLink::IsDrained() const {
@@ -91,18 +91,22 @@ void PeerLink::QueueAnnouncement() {
   }
 }
 
-void PeerLink::QueueHeartbeats() {
+void PeerLink::QueueBusy(bool busy) {
+  const char flag = busy ? 1 : 0;
+  raft::AppendFrame(context_.identity.HeaderFor(PeerFrame::kBusy), {&flag, 1}, Queue().urgent());
+}
+
+void PeerLink::QueueHeartbeats(bool even_none) {
   if (!writable()) return;
   const auto append = [this](PeerFrame kind, Heartbeats& heartbeats) {
-    if (heartbeats.rows.empty()) return;
     std::string& out = queue_.urgent();
     const size_t begin = raft::BeginFrame(context_.identity.HeaderFor(kind), out);
     heartbeats.writer.Write(heartbeats.rows, out);
     raft::EndFrame(begin, out);
     ++messages_sent;
   };
-  append(PeerFrame::kHeartbeats, heartbeats_);
-  append(PeerFrame::kHeartbeatReplies, heartbeat_replies_);
+  if (even_none || !heartbeats_.rows.empty()) append(PeerFrame::kHeartbeats, heartbeats_);
+  if (!heartbeat_replies_.rows.empty()) append(PeerFrame::kHeartbeatReplies, heartbeat_replies_);
 }
 
 void PeerLink::Flush() {
@@ -125,15 +129,6 @@ void PeerLink::SendLater(std::string_view bytes) {
   if (!begun) Close();
 }
 
-void PeerLink::TryFlush() {
-  std::string& urgent = queue_.urgent();
-  if (socket_ == nullptr || urgent.empty() || sending_bytes_ != 0) return;
-  const size_t sent = socket_->TryWrite(urgent).value_or(0);
-  bytes_sent_ += sent;
-  urgent.erase(0, sent);
-  context_.flush_needed = true;
-}
-
 void PeerLink::Break(Retry retry, bool port_closed) {
   // An established link redials at once, because a closed port distinguishes a dead process from a
   // slow network.
@@ -143,6 +138,7 @@ void PeerLink::Break(Retry retry, bool port_closed) {
   socket_.reset();
   reader_.reset();
   node_ = raft::kNobody;
+  ack_watch_ = {};
   queue_.Clear();
   heartbeats_ = {};
   heartbeat_replies_ = {};

@@ -58,23 +58,28 @@ class PeerLink final : public Socket::User {
   bool tried() const { return schedule_.tried(); }  // A dial has failed or the link has broken.
   // See Peers::idle.
   bool idle() const {
-    return up() ? silent_ms_ == 0 : !socket_ && !dialler_.busy() && schedule_.waits_long();
+    return up() ? silent_ms() == 0 : !socket_ && !dialler_.busy() && schedule_.waits_long();
   }
 
   void Tick(uint64_t monotonic_ms);
   void Close() { Break(DialSchedule::Retry::kBackoff); }  // The link dials again.
   void DialSoon() { schedule_.DialSoon(); }               // At the next tick, if it is down.
 
-  // Updates silent_ms(): how long bytes have been in flight without any acknowledgement.
-  void WatchSilence(uint64_t now_ms);
-  uint64_t silent_ms() const { return silent_ms_; }
+  // Updates acks(), and closes a link that is stuck.
+  void WatchAcks(uint64_t now_ms, uint64_t slow_ms);
+  const AckWatch& acks() const { return ack_watch_; }
+  uint64_t silent_ms() const { return ack_watch_.silent_ms(); }
   bool IsDrained() const;  // The peer's kernel has acknowledged every byte.
 
-  // False while the link is down or its backlog is at the limit, which bounds the memory spent on
-  // a dead peer. The caller then drops the frame, and Raft resends it.
-  bool writable() const { return up() && queued_bytes() <= kQueuedBytesMax; }
+  // Each is false while the link is down or that kind of backlog is at the limit, which bounds the
+  // memory spent on a dead peer. The caller then drops or keeps the frame.
+  bool writable() const { return up() && queue_.urgent_bytes() <= kQueuedBytesMax; }
+  bool takes_bulk() const { return up() && queue_.capped_bytes() <= kQueuedBytesMax; }
+  // Raft repeats an unanswered append in each interval, so a huge one counts in full.
+  bool takes_appends() const { return up() && queued_bytes() <= kQueuedBytesMax; }
+  bool has_huge_frame() const { return queue_.has_huge(); }
   size_t queued_bytes() const { return queue_.bytes() + sending_bytes_; }
-  // These three require writable().
+  // These four require writable().
   SendQueue& Queue() {
     context_.flush_needed = true;
     return queue_;
@@ -84,17 +89,18 @@ class PeerLink final : public Socket::User {
     (is_reply ? heartbeat_replies_ : heartbeats_).rows.push_back(row);
   }
   void QueueAnnouncement();
-  // Queues the added heartbeats as one frame, and the replies as another.
-  void QueueHeartbeats();
+  void QueueBusy(bool busy);
+  // Queues the added heartbeats as one frame, and the replies as another. With `even_none`, the
+  // first frame is sent without rows too.
+  void QueueHeartbeats(bool even_none = false);
 
   void Flush();
-  // Sends the urgent bytes that the socket accepts at once. It leaves errors to Flush and calls no
-  // callback, so it is safe during a command.
-  void TryFlush();
   uint64_t TakeBytesSent() { return std::exchange(bytes_sent_, 0); }
 
   // This connection has carried frames that must not be overtaken. See spare_links.h.
   bool carries_ordered = false;
+  // A large message is in the bulk queue, and later ones must not overtake it.
+  bool messages_in_bulk = false;
   // For CLUSTER LINKS.
   int64_t created_ms = 0;  // The Unix time at which it came up.
   uint64_t messages_sent = 0;
@@ -125,7 +131,6 @@ class PeerLink final : public Socket::User {
   raft::NodeId last_node_ = raft::kNobody;
   FeatureSet features_;
   AckWatch ack_watch_;
-  uint64_t silent_ms_ = 0;
 
   uint64_t announced_version_ = 0;  // The last one sent on this connection.
   Heartbeats heartbeats_;

@@ -7,13 +7,18 @@
 #include <sys/socket.h>
 
 #include <cstddef>
+#include <utility>
+
+#include "server/peer/busy_marks.h"
 
 namespace server {
 namespace {
 
 // Close a connection whose bytes stay unacknowledged this long. Otherwise writes to a vanished peer
 // would succeed for minutes.
-constexpr int kUserTimeoutMs = 5000;
+constexpr uint64_t kStuckMs = 5000;
+// Only a backstop. The kernel would also close a connection whose peer is too busy to read.
+constexpr int kUserTimeoutMs = kStuckMs * SlowClock::kSlowdown;
 constexpr int kUnsentBytesMax = 128 << 10;
 // TCP's own minimum of 200 ms is most of an election timeout. Delayed acknowledgements take 40 ms.
 constexpr int kRetransmitMinUs = 50'000;
@@ -22,12 +27,16 @@ constexpr int kRetransmitMaxMs = 1000;
 constexpr int kTcpRtoMaxMs = 44;
 constexpr int kTcpRtoMinUs = 45;
 
-// The C library's tcp_info lacks these fields of Linux 4.1.
+// The C library's tcp_info lacks these fields of Linux 4.6.
 struct LongTcpInfo {
   tcp_info usual;
   uint64_t pacing_rate;
   uint64_t pacing_rate_max;
   uint64_t acked_bytes;
+  uint64_t received_bytes;
+  uint32_t segments_out;
+  uint32_t segments_in;
+  uint32_t unsent_bytes;
 };
 static_assert(offsetof(LongTcpInfo, acked_bytes) == 120);
 
@@ -47,23 +56,25 @@ void SetPeerOptions(int file) {
   SetTcpOption(file, kTcpRtoMaxMs, kRetransmitMaxMs);
 }
 
-uint64_t AckWatch::SilentMs(int file, uint64_t now_ms) {
+void AckWatch::Update(int file, uint64_t now_ms, uint64_t slow_ms) {
   LongTcpInfo info{};
   socklen_t size = sizeof info;
-  if (getsockopt(file, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return 0;
-  const bool waits = info.usual.tcpi_unacked > 0;
-  const bool moves = info.acked_bytes != acked_bytes_;
-  acked_bytes_ = info.acked_bytes;
-  if (!waits) {
-    since_ms_ = 0;
-  } else if (moves || since_ms_ == 0) {
-    since_ms_ = now_ms;
+  if (getsockopt(file, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) {
+    *this = {};
+    return;
   }
-  if (since_ms_ == 0) return 0;
-  const uint64_t silent_ms = now_ms - since_ms_;
+  moved_bytes_ = info.acked_bytes - std::exchange(acked_bytes_, info.acked_bytes);
+  // Returns how long `waits` has held without an acknowledgement.
+  const auto measure = [this](bool waits, uint64_t& since_ms, uint64_t clock_ms) -> uint64_t {
+    if (!waits || moved_bytes_ != 0 || since_ms == 0) since_ms = waits ? clock_ms : 0;
+    return waits ? clock_ms - since_ms : 0;
+  };
+  const bool in_flight = info.usual.tcpi_unacked > 0;
+  stuck_ = measure(in_flight || info.unsent_bytes > 0, blocked_since_slow_ms_, slow_ms) >= kStuckMs;
+  const uint64_t silent_ms = measure(in_flight, since_ms_, now_ms);
   // Two round trips are a normal wait.
   const uint64_t normal_ms = 2 * uint64_t{info.usual.tcpi_rtt} / 1000;
-  return silent_ms > normal_ms ? silent_ms - normal_ms : 0;
+  silent_ms_ = silent_ms > normal_ms ? silent_ms - normal_ms : 0;
 }
 
 size_t UnacknowledgedBytes(int file) {

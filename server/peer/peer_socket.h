@@ -13,13 +13,24 @@ void SetPeerOptions(int file);
 // seconds between retransmissions, even if the network has long recovered.
 class AckWatch {
  public:
-  // Returns how long bytes have been in flight without any acknowledgement, or 0. The result is
-  // only as precise as the interval between calls.
-  uint64_t SilentMs(int file, uint64_t now_ms);
+  // `slow_ms` is the time of a SlowClock. The results are only as precise as the interval between
+  // calls.
+  void Update(int file, uint64_t now_ms, uint64_t slow_ms);
+
+  // How long bytes have been in flight without any acknowledgement, or 0.
+  uint64_t silent_ms() const { return silent_ms_; }
+  // The peer has taken no byte for 5 s of the slow clock. It has vanished, or does not read.
+  bool stuck() const { return stuck_; }
+  // The bytes that were acknowledged between the last two calls.
+  uint64_t moved_bytes() const { return moved_bytes_; }
 
  private:
   uint64_t acked_bytes_ = 0;
+  uint64_t moved_bytes_ = 0;
   uint64_t since_ms_ = 0;  // 0 if no bytes were in flight.
+  uint64_t silent_ms_ = 0;
+  uint64_t blocked_since_slow_ms_ = 0;  // 0 if no bytes were in flight or unsent.
+  bool stuck_ = false;
 };
 
 // Bytes that the peer's kernel has not acknowledged, sent or not.

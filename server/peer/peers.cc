@@ -1,5 +1,7 @@
 #include "server/peer/peers.h"
 
+#include "server/peer/stand_in.h"
+
 namespace server {
 
 Peers::Peers(const PeerEnvironment& environment)
@@ -7,15 +9,20 @@ Peers::Peers(const PeerEnvironment& environment)
       leases_(env_),
       health_(env_),
       outgoing_(env_, identity_, health_, traffic_),
-      sender_(env_.state, identity_, outgoing_, health_),
+      sender_(env_, identity_, outgoing_, health_),
       router_(env_, identity_),
       inbound_(env_, identity_, router_, traffic_, [this](raft::NodeId node) {
         if (connected(node)) health_.OnBeat(node);
       }) {}
 
 void Peers::Announce(const Announcement& announcement) {
+  const uint64_t version = identity_.announcement_version();
   identity_.SetAnnouncement(announcement);
   outgoing_.QueueAnnouncement();
+  if (env_.state.index != 0) return;
+  if (version == identity_.announcement_version() && stand_in_tls_ == env_.tls) return;
+  stand_in_tls_ = env_.tls;
+  env_.stand_in->SetIdentity(identity_, env_.state.settings->tls_cluster ? env_.tls : nullptr);
 }
 
 void Peers::HearElectionTimeout(const std::string& name, uint64_t timeout_ms) {
@@ -25,7 +32,7 @@ void Peers::HearElectionTimeout(const std::string& name, uint64_t timeout_ms) {
 void Peers::DoubtLeases(uint64_t monotonic_ms) {
   // No state may change during a command. The shard's time stands still then, so the pause is
   // detected again afterwards.
-  if (!identity_.has_cluster() || router_.deferring() || env_.state.busy_with) return;
+  if (!identity_.has_cluster() || env_.state.busy_with) return;
   leases_.DoubtLeases(monotonic_ms);
 }
 
@@ -33,12 +40,11 @@ void Peers::Tick(uint64_t monotonic_ms) {
   outgoing_.Tick(monotonic_ms);
   health_.Tick(monotonic_ms);
   leases_.Tick(monotonic_ms);
-  inbound_.Tick(monotonic_ms);
+  inbound_.Tick(env_.state.time.slow_ms());
 }
 
 bool Peers::idle() const {
-  return !leases_.in_doubt() && !sender_.has_unsent() && !router_.has_deferred() &&
-         health_.idle() && outgoing_.idle();
+  return !leases_.in_doubt() && !sender_.has_unsent() && health_.idle() && outgoing_.idle();
 }
 
 size_t Peers::QueuedBytes(raft::NodeId to) const {

@@ -99,11 +99,8 @@ class Peers {
     if (sender_.has_unsent()) sender_.RetryUnsent();
     if (outgoing_.flush_needed()) outgoing_.Flush();
   }
-  // For use during a long command. Sends as much as the sockets accept at once, without callbacks.
-  void SendHeartbeatsNow() { outgoing_.SendHeartbeatsNow(); }
-  // For use during a long command. Reads the inbound links and passes on Raft messages for other
-  // shards. The other frames wait for Flush.
-  void ReceiveNow() { inbound_.ReceiveNow(); }
+  // Slows down the timeouts of all nodes for a moment; see BusyMarks. Any rate of calls is fine.
+  void ReportBusy() { outgoing_.ReportBusy(); }
   void Tick(uint64_t monotonic_ms);
   // Whether one Tick per kPeerTickIntervalMaxMs is enough. Any event may change the result: a link
   // that breaks, for example, redials at the next tick.
@@ -130,6 +127,7 @@ class Peers {
  private:
   const PeerEnvironment env_;
   LocalIdentity identity_;
+  std::shared_ptr<const TlsContext> stand_in_tls_;  // The last one that the stand-in got.
   std::map<raft::NodeId, PeerTraffic> traffic_;
   LeaseGuard leases_;
   PeerHealth health_;

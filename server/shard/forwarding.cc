@@ -48,7 +48,7 @@ bool Forwarding::Forward(uint32_t partition, raft::NodeId leader, Deferred& comm
   // Only a node with a replica sees receipts.
   const PartitionHost* host = hosts_.FindStarted(partition);
   const bool gets_receipts = host != nullptr && SendsOrigin(leader, partition, *command.call);
-  forwarder_.Forward(partition, leader, std::move(command), loop_.monotonic_ms(),
+  forwarder_.Forward(partition, leader, std::move(command), loop_.state().time.slow_ms(),
                      static_cast<uint64_t>(settings.cluster_election_wait),
                      gets_receipts ? host->partition().replica().core().term() : 0);
   return true;
@@ -118,7 +118,9 @@ void Forwarding::Tick() {
     for (const auto& host : hosts_.all())
       forwarder_.OnReceipts(host->id(), host->partition().applier().TakeReceipts());
   }
-  forwarder_.Tick(loop_.monotonic_ms());
+  forwarder_.PinSlowScripts(loop_.monotonic_ms(),
+                            static_cast<uint64_t>(loop_.settings().cluster_busy_timeout));
+  forwarder_.Tick(loop_.state().time.slow_ms());
   shared_scripts_.Tick(loop_.monotonic_ms());
 }
 

@@ -42,7 +42,6 @@ void GatherReports(Shard& caller, const std::function<Part(Shard&)>& report,
   while (all->missing > 0) {
     if (std::chrono::steady_clock::now() > deadline) return;
     own.RunWithin(std::chrono::milliseconds(1));
-    caller.OnProgress();
   }
   done(std::move(all->parts));
 }

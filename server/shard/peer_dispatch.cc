@@ -61,16 +61,22 @@ void PeerDispatch::OnLinkBroken(raft::NodeId node) {
   shard_.forwarding().ForgetScriptsOf(node);
 }
 
+void PeerDispatch::OnBacklogMoves(raft::NodeId node) {
+  for (const auto& host : shard_.hosts().all()) {
+    if (!host->partition().started()) continue;
+    raft::Replica& replica = host->partition().replica();
+    for (const raft::Progress& follower : replica.core().followers()) {
+      if (NodeOf(follower.id) == node) replica.ClearStall(follower.id);
+    }
+  }
+}
+
 void PeerDispatch::OnRefused(raft::NodeId node) { SuspectLeader(shard_.hosts(), node); }
 
 void PeerDispatch::AbandonCalls(raft::NodeId node) { AbandonCallsOn(shard_, node); }
 
 bool PeerDispatch::AwaitsAnswers(raft::NodeId node) const {
   return shard_.forwarding().forwarder().Awaits(node);
-}
-
-bool PeerDispatch::HasReplica(uint32_t partition) const {
-  return shard_.hosts().Find(partition) != nullptr;
 }
 
 void PeerDispatch::OnRaftMessage(const Envelope& envelope, raft::Message message) {

@@ -21,11 +21,11 @@ class PeerDispatch final : public LinkEvents, public PeerInbox {
   void OnGreeted(const std::string& name, uint64_t election_timeout_ms) override;
   void OnInboundClosed(raft::NodeId node) override;
   void OnLinkBroken(raft::NodeId node) override;
+  void OnBacklogMoves(raft::NodeId node) override;
   void OnRefused(raft::NodeId node) override;
   void AbandonCalls(raft::NodeId node) override;
   bool AwaitsAnswers(raft::NodeId node) const override;
 
-  bool HasReplica(uint32_t partition) const override;
   void OnRaftMessage(const Envelope& envelope, raft::Message message) override;
   void OnDigest(const Envelope& envelope, std::string_view report) override;
   void OnClientFrame(raft::NodeId from, PeerFrame kind, uint32_t partition,

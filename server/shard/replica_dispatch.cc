@@ -11,6 +11,16 @@
 #include "server/shard/shard.h"
 
 namespace server {
+namespace {
+
+// Such entries may take seconds to replicate, and the partition's other commands wait for them.
+bool HasLargeBacklog(const Partition& partition) {
+  if (!partition.serving()) return false;
+  const raft::Core& core = partition.replica().core();
+  return core.uncommitted_bytes() >= SendQueue::kHugeBytes;
+}
+
+}  // namespace
 
 void ReplicaDispatch::OnOpened(PartitionHost& host) {
   host.checkpoints().on_ended = [this](PartitionHost& ended, const Checkpointer::Result& result) {
@@ -28,6 +38,7 @@ void ReplicaDispatch::OnOpened(PartitionHost& host) {
 void ReplicaDispatch::OnFlushed(PartitionHost& host) {
   if (host.checkpoints().running() || host.verifier().digesting())
     shard_.maintenance().StartPacing();
+  if (HasLargeBacklog(host.partition())) shard_.peers().ReportBusy();
 }
 
 void ReplicaDispatch::OnClosing(PartitionHost& host) {
@@ -69,8 +80,6 @@ void ReplicaDispatch::OnReady(const std::vector<uint64_t>& waiters) {
     }
   }
 }
-
-void ReplicaDispatch::OnProgress() { shard_.OnProgress(); }
 
 bool ReplicaDispatch::HasMemory(size_t bytes) {
   return HasSpareMemory(bytes + kMemoryReserveBytes);

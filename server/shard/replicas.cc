@@ -83,6 +83,7 @@ void Replicas::Remove(uint32_t partition) {
   std::erase_if(retiring_, [&](const Retiring& each) { return each.partition == partition; });
   std::erase(awaiting_log_, host);
   ticks_.Remove(*host);
+  peers_.TransportFor(partition, host->replica_id()).SetKeepAlives({});
   hosts_.Remove(*host);
   logging::Info("partition {} closed", partition);
   owner_.OnClosed(partition, std::move(waiting));
@@ -173,6 +174,12 @@ void Replicas::FlushHost(PartitionHost& host) {
 }
 
 void Replicas::Tick() {
+  const bool deaf = loop_.shared().busy.deaf(loop_.monotonic_ms());
+  if (std::exchange(deaf_, deaf) || deaf) {
+    for (const auto& host : hosts_.all()) {
+      if (host->partition().started()) host->partition().replica().SetDeaf(deaf);
+    }
+  }
   ticks_.Tick(loop_.monotonic_ms(), static_cast<uint64_t>(loop_.settings().heartbeat_interval_ms));
   std::erase_if(retiring_, [this](const Retiring& each) { return FinishRetiring(each); });
 }

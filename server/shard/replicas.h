@@ -70,6 +70,7 @@ class Replicas {
   Owner& owner_;
   ReplicaEvents& node_;
   HostTicks ticks_;
+  bool deaf_ = false;
   std::vector<PartitionHost*> awaiting_log_;
   std::vector<Retiring> retiring_;
 };

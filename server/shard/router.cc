@@ -75,17 +75,17 @@ raft::NodeId Router::RemoteLeader(uint32_t partition) const {
 void Router::Keep(Waiting waiting) {
   constexpr size_t kCommandsMax = 10'000;
   constexpr size_t kBytesMax = 64 << 20;
-  const bool full =
-      waiting_.size() >= kCommandsMax || waiting_bytes_ + waiting.command.bytes > kBytesMax;
+  const bool full = waiting_.size() >= kCommandsMax ||
+                    waiting_bytes_ + waiting.command.capped_bytes() > kBytesMax;
   if (full || loop_.monotonic_ms() >= waiting.deadline_ms)
     return waiting.command.answer(commands::ErrorReply(kClusterDownError));
-  waiting_bytes_ += waiting.command.bytes;
+  waiting_bytes_ += waiting.command.capped_bytes();
   waiting_.push_back(std::move(waiting));
 }
 
 void Router::Tick() {
   for (Waiting& waiting : std::exchange(waiting_, {})) {
-    waiting_bytes_ -= waiting.command.bytes;
+    waiting_bytes_ -= waiting.command.capped_bytes();
     if (!TryRun(waiting.partition, waiting.command)) Keep(std::move(waiting));
   }
 }

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "server/io/system_random.h"
+#include "server/peer/stand_in.h"
 #include "server/shard/client_memory.h"
 #include "server/shard/partition_settings.h"
 #include "server/shard/standalone.h"
@@ -23,6 +24,8 @@ Shard::Shard(ShardGroup& group, ShardState state, const NodeEvents& node)
               .state = loop_.state(),
               .tls = loop_.tls(),
               .pulses = group.shared().pulses,
+              .busy = group.shared().busy,
+              .stand_in = group.stand_in(),
               .events = peer_dispatch_,
               .inbox = peer_dispatch_,
               .observer = node.peers}),
@@ -41,7 +44,7 @@ Shard::Shard(ShardGroup& group, ShardState state, const NodeEvents& node)
                     .workspace = WorkspaceOptionsOf(loop_.state(), loop_.access_clock())}),
       clients_(loop_, session_context_,
                {.on_closed = [this](const Session& session) { OnClientClosed(session); },
-                .on_progress = [this] { OnProgress(); }}),
+                .on_progress = [this] { requests_.Flush(); }}),
       ports_(loop_, clients_),
       requests_(loop_, session_context_, clients_),
       channels_(loop_, clients_, peers_),
@@ -70,7 +73,10 @@ void Shard::Run() {
   KeepAwake();
   const auto end_iteration = [this] { return EndIteration(); };
   if (index() == 0 && group().lends_home()) return loop_.events().RunLending(end_iteration);
+  StandIn* const stand_in = group().stand_in();
+  if (stand_in != nullptr) stand_in->OnShardStarted(index());
   loop_.events().Run(end_iteration);
+  if (stand_in != nullptr) stand_in->OnShardStopped(index());
 }
 
 // A borrower must not start a script. It therefore leaves the clients to this shard's thread, and
@@ -104,7 +110,6 @@ bool Shard::EndIteration() {
   if (standalone != nullptr) standalone->Flush();
   peers_.Flush();
   requests_.Exchange();
-  heartbeats_sent_ms_ = loop_.monotonic_ms();
   if (schedule_.resting() && !IsIdle()) KeepAwake();
   return hosts_.has_work() || clients_.has_work() || loop_.has_deferred() ||
          coordinator_.has_work();
@@ -113,6 +118,7 @@ bool Shard::EndIteration() {
 void Shard::OnTick() {
   loop_.UpdateTime();
   const uint64_t now_ms = loop_.monotonic_ms();
+  if (StandIn* stand_in = group().stand_in()) stand_in->OnTick(index(), now_ms);
   if (hosts_.has_active() || !IsIdle()) schedule_.OnActivity(now_ms);
   schedule_.BeginTick(now_ms);
   // Nothing changes during a rest, so the walks over all partitions are rarely needed.
@@ -178,19 +184,6 @@ uint64_t Shard::RestMs() {
     while (settings().heartbeat_interval_ms % rest_ms != 0) --rest_ms;
   }
   return static_cast<uint64_t>(rest_ms);
-}
-
-void Shard::OnProgress() {
-  requests_.Flush();
-  const uint64_t now_ms = ReadMonotonicNs() / 1'000'000;
-  if (now_ms - heartbeats_sent_ms_ < static_cast<uint64_t>(settings().heartbeat_interval_ms))
-    return;
-  heartbeats_sent_ms_ = now_ms;
-  for (const auto& host : hosts_.all()) {
-    if (host->partition().started()) host->partition().replica().SendKeepAlive();
-  }
-  peers_.SendHeartbeatsNow();
-  loop_.KeepingTime([this] { peers_.ReceiveNow(); });
 }
 
 // Clients get BUSY, and may stop the script. No key is touched.

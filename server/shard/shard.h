@@ -35,9 +35,6 @@ class Shard {
   void SetSettings(std::shared_ptr<const Settings> settings);
   void SetTopology(TopologyPtr topology);
   void ResetStats();
-  // Keeps heartbeats flowing during a long command, which would otherwise cause elections. A stuck
-  // command never calls it, so its shard loses its leaderships, as it should.
-  void OnProgress();
   // Runs the commands that other shards have sent, and logs them. Returns true if work is left for
   // this shard's own thread.
   bool RunForBorrower();
@@ -103,7 +100,6 @@ class Shard {
   const SessionContext session_context_;
   Timer tick_;
   TickSchedule schedule_;
-  uint64_t heartbeats_sent_ms_ = 0;
 };
 
 }  // namespace server

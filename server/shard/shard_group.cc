@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "server/io/process_scheduling.h"
+#include "server/peer/stand_in.h"
 #include "server/shard/shard.h"
 #include "server/shard/standalone.h"
 
@@ -21,6 +22,8 @@ void ShardGroup::Create(const Options& options, const NodeEvents& node) {
                    .topology = options.topology,
                    .users = options.users,
                    .shards = static_cast<size_t>(settings.threads) + first_with_tcp_clients()};
+  if (settings.cluster_enabled)
+    stand_in_ = std::make_unique<StandIn>(settings, state.shards, shared_.busy);
   for (; state.index < state.shards; ++state.index)
     shards_.push_back(std::make_unique<Shard>(*this, state, node));
   if (settings.cluster_standalone)
@@ -58,6 +61,7 @@ bool ShardGroup::Destroy() {
   bool synced = true;
   for (const auto& shard : shards_) synced = shard->log().Stop() && synced;
   shards_.clear();
+  stand_in_.reset();
   return synced;
 }
 

@@ -16,6 +16,7 @@
 #include "server/client/shard_stats.h"
 #include "server/partition/bandwidth.h"
 #include "server/partition/node_limits.h"
+#include "server/peer/busy_marks.h"
 #include "server/peer/peer_pulses.h"
 #include "server/shard/client_registry.h"
 #include "server/shard/lazy_free.h"
@@ -24,6 +25,7 @@
 namespace server {
 
 class Standalone;
+class StandIn;
 
 // Every member is thread-safe, or is constant once the shards exist.
 struct SharedState {
@@ -33,6 +35,7 @@ struct SharedState {
   Subscribers subscribers;
   SharedScripts scripts;
   PeerPulses pulses;
+  BusyMarks busy;
   Bandwidth move_bandwidth;  // rebalance-bandwidth
   NodeLimits limits;
   std::atomic<bool> expires_actively = true;
@@ -64,6 +67,7 @@ class ShardGroup {
   SharedState& shared() { return shared_; }
   const SharedState& shared() const { return shared_; }
   Standalone* standalone() const { return standalone_.get(); }  // Null without cluster-standalone.
+  StandIn* stand_in() const { return stand_in_.get(); }         // Null on a single server.
   bool running() const { return running_.load(); }
   size_t size() const { return shards_.size(); }
   // Other threads may use only its mailbox and its counters.
@@ -97,6 +101,7 @@ class ShardGroup {
   uint32_t logs_ = 1;
   bool lends_home_ = false;
   std::atomic<bool> running_ = false;
+  std::unique_ptr<StandIn> stand_in_;
   std::unique_ptr<Standalone> standalone_;
   std::vector<std::unique_ptr<Shard>> shards_;
   std::vector<std::thread::id> threads_;  // By shard, while they run.

@@ -28,6 +28,8 @@ void ShardLoop::UpdateTime() {
   state_.time.wall_ms = ReadUnixMicros() / 1000;
   state_.monotonic_ns = ReadMonotonicNs();
   state_.time.monotonic_ms = state_.monotonic_ns / 1'000'000;
+  const bool busy = shared().busy.busy(monotonic_ms());
+  state_.time.excused_ms = monotonic_ms() - slow_clock_.Advance(state_.monotonic_ns, busy);
   access_clock_.SetTime(state_.time.wall_ms);
   const auto stall_ms = static_cast<uint64_t>(settings().election_timeout_ms) / 2;
   if (before_ms != 0 && monotonic_ms() - before_ms > stall_ms) [[unlikely]]

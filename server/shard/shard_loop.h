@@ -57,6 +57,7 @@ class ShardLoop final : public Scheduler {
 
   ShardGroup& group_;
   ShardState state_;
+  SlowClock slow_clock_;
   ShardStats stats_;
   storage::AccessClock access_clock_;
   const std::function<void()> on_stalled_;

@@ -40,7 +40,7 @@ void Standalone::OnHome(std::function<void()> work) {
 
 void Standalone::OnFrame(raft::NodeId from, std::string_view frame) {
   OnHome([this, from, own = std::string(frame)] {
-    relay_.OnFrame(from, own, home_.loop().monotonic_ms());
+    relay_.OnFrame(from, own, home_.state().time.slow_ms());
   });
 }
 
@@ -62,7 +62,7 @@ void Standalone::Tick() {
   if (now_ms < hand_over_until_ms_) TryHandOver();
   if (now_ms < next_offset_ms_) return;
   next_offset_ms_ = now_ms + kOffsetEveryMs;
-  relay_.Tick(now_ms);
+  relay_.Tick(home_.state().time.slow_ms());
   relay_.Broadcast(OffsetMessage());
   CheckLeader();
 }

@@ -54,7 +54,7 @@ SpanningTransaction::SpanningTransaction(TransactionContext& context, SpanningCa
       client_(std::move(call)),
       plan_(std::move(plan)),
       rank_{context.env.time.wall_ms, context.NextId()},
-      began_ms_(now_ms()),
+      began_slow_ms_(slow_ms()),
       lease_ms_(FirstLeaseMs(*client_.call, context.usual_ms)) {}
 
 void SpanningTransaction::Attempt() {
@@ -221,7 +221,7 @@ PartitionCall SpanningTransaction::CallTo(uint32_t partition, StepRequest reques
 void SpanningTransaction::Send(ByPartition<PartitionCall> calls, uint64_t repeat_ms,
                                void (SpanningTransaction::*next)(Replies)) {
   for (const auto& [partition, call] : calls) effort_ms_ += call.bytes() / kBytesPerEffortMs;
-  context_.sender.Send(std::move(calls), now_ms() + repeat_ms,
+  context_.sender.Send(std::move(calls), slow_ms() + repeat_ms,
                        std::bind_front(next, shared_from_this()));
 }
 
@@ -256,7 +256,7 @@ void SpanningTransaction::Abort() {
 
 void SpanningTransaction::Retry() {
   constexpr int kAttemptsAtOnce = 16;
-  if (attempts_ >= kAttemptsMin && now_ms() - began_ms_ >= kPersistMs)
+  if (attempts_ >= kAttemptsMin && slow_ms() - began_slow_ms_ >= kPersistMs)
     return Fail(kAttemptsFailedError);
   Abort();
   ++context_.counts.retried;

@@ -73,12 +73,13 @@ class SpanningTransaction : public std::enable_shared_from_this<SpanningTransact
   void Fail(std::string_view error);
   void AnswerCommitted();
   uint64_t now_ms() const { return context_.env.time.monotonic_ms; }
+  uint64_t slow_ms() const { return context_.env.time.slow_ms(); }
 
   TransactionContext& context_;
   const SpanningCall client_;
   const std::shared_ptr<Plan> plan_;
   const Rank rank_;
-  const uint64_t began_ms_;
+  const uint64_t began_slow_ms_;
   int attempts_ = 0;
   uint64_t lease_ms_;
 

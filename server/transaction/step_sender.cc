@@ -47,7 +47,7 @@ void StepSender::SendUntil(uint32_t partition, const Deferred& step, uint64_t un
                            const std::function<void(StepReply)>& done) {
   Submit(partition, step, [=, this](const std::string& bytes) {
     StepReply reply = DecodeStepReply(bytes);
-    if (reply.status != StepReply::Status::kFailed || env_.time.monotonic_ms >= until_ms)
+    if (reply.status != StepReply::Status::kFailed || env_.time.slow_ms() >= until_ms)
       return done(std::move(reply));
     After(kResendAfterMs, [=, this] { SendUntil(partition, step, until_ms, done); });
   });

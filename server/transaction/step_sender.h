@@ -21,7 +21,7 @@ class StepSender {
   explicit StepSender(const CoordinatorEnvironment& env) : env_(env) {}
 
   void Submit(uint32_t partition, Deferred command, std::function<void(std::string)> done);
-  // Sends the calls in parallel. One that fails is repeated until the monotonic time `until_ms`.
+  // Sends the calls in parallel. One that fails is repeated until `until_ms` on the slow clock.
   void Send(ByPartition<PartitionCall> calls, uint64_t until_ms, std::function<void(Replies)> done);
   void Send(
       uint32_t partition, const StepRequest& request,

@@ -50,6 +50,9 @@ class RaftNode : public raft::StateMachine, public raft::Transport {
   size_t installed_under_log() const { return installed_under_log_; }
   // Whether such a snapshot dropped the entries after it, which may have been acknowledged.
   bool tail_dropped() const { return tail_dropped_; }
+  void SendKeepAlives() {
+    for (const raft::Core::Envelope& each : keep_alives_) Send(each.to, each.message);
+  }
 
  private:
   struct Arrived {
@@ -65,6 +68,9 @@ class RaftNode : public raft::StateMachine, public raft::Transport {
   void OnSnapshotChunk(raft::NodeId from, const raft::SnapshotChunk& chunk) override;
   void OnSnapshotReply(raft::NodeId from, const raft::SnapshotReply& reply) override;
   void Send(raft::NodeId to, raft::Message message) override;
+  void SetKeepAlives(std::span<const raft::Core::Envelope> messages) override {
+    keep_alives_.assign(messages.begin(), messages.end());
+  }
 
   void Rebuild();
   void Install(const Arrived& arrived);
@@ -78,6 +84,7 @@ class RaftNode : public raft::StateMachine, public raft::Transport {
   State checkpoint_state_;
 
   // In memory.
+  std::vector<raft::Core::Envelope> keep_alives_;
   std::unique_ptr<raft::Replica> replica_;
   State state_;
   raft::Index committed_ = 0;

@@ -31,6 +31,15 @@ class Fixture {
 
 }  // namespace
 
+TEST_CASE("peer watch: silence does not count while this node is deaf") {
+  Fixture f;
+  f.Beat(2000, {1});
+  for (int i = 0; i < 1000; ++i) f.watch.Tick(f.now_ms += 10, /*deaf=*/true);
+  CHECK(f.suspected.empty());
+  f.Beat(1000, {});
+  CHECK(f.suspected.size() == 1);
+}
+
 TEST_CASE("peer watch: who falls silent is suspected once, and trusted with the first beat") {
   Fixture f;
   f.Beat(2000, {1, 2});

@@ -339,6 +339,21 @@ TEST_CASE("forwarder: calls behind a throttled one do not time out") {
   CHECK(stage.Keys() == "abab");
 }
 
+TEST_CASE("forwarder: a script that has blocked its leader for too long is not repeated") {
+  for (const uint64_t ran_ms : {uint64_t{1000}, uint64_t{60'000}}) {
+    Stage stage;
+    stage.term = 1;
+    stage.Ask("eval", "s");
+    stage.forwarder.PinSlowScripts(1000, 60'000);
+    stage.forwarder.PinSlowScripts(1000 + ran_ms, 60'000);
+    stage.forwarder.OnLinkBroken(2);
+    stage.Elect();
+    stage.forwarder.Tick(stage.now_ms + kPatienceMs);
+    CHECK(stage.Keys() == (ran_ms == 1000 ? "ss" : "s"));
+    CHECK(stage.told == (ran_ms == 1000 ? Told{} : Told{"s -UNCERTAIN"}));
+  }
+}
+
 TEST_CASE("forwarder: only so much is under way") {
   Stage stage;
   for (size_t i = 0; i <= Forwarder::kCallsMax; ++i) stage.Ask("get", "a");

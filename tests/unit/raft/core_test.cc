@@ -70,15 +70,26 @@ TEST_CASE("core: a member that is told of more than it has says that it forgot")
   CHECK(f.core.commit() == 3);
 }
 
-TEST_CASE("core: a round that another leader began is not answered to this one") {
+TEST_CASE("core: a keep-alive goes to the current leader, and confirms no round") {
   Follower f;
   f.core.Step(2, Heartbeat{.term = 1, .commit = 1, .round = 9});
   f.core.Step(3, Append{.term = 2, .prev = {1, 1}, .commit = 1});
-  std::vector<Core::Envelope> said;
-  f.core.SendKeepAlive(said);
+  const std::vector<Core::Envelope> said = f.core.KeepAlives();
   REQUIRE(said.size() == 1);
   CHECK(said[0].to == 3);
   CHECK(std::get<HeartbeatReply>(said[0].message).round == 0);
+}
+
+TEST_CASE("core: a deaf follower does not campaign until it could have heard its leader") {
+  Follower f;
+  f.core.Step(2, Heartbeat{.term = 1, .commit = 1, .round = 1});
+  f.core.SetDeaf(true);
+  uint64_t now_ms = 100'000;
+  while (now_ms < 110'000) f.core.Tick(now_ms += 10);
+  CHECK(f.core.leader() == 2);
+  f.core.SetDeaf(false);
+  while (now_ms < 111'000) f.core.Tick(now_ms += 10);
+  CHECK(f.core.role() == Role::kPreCandidate);
 }
 
 TEST_CASE("core: a conflict replaces the entry and all that follow") {

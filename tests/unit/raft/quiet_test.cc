@@ -37,9 +37,7 @@ std::string Describe(const Core& core, uint64_t now_ms) {
        << core.commit() << ' ' << core.last().index << ' ' << core.HasOutput() << ' '
        << core.ReadConfirmed();
   for (NodeId id = 1; id <= 3; ++id) text << core.IsActive(id) << core.IsCaughtUp(id, 0);
-  std::vector<Core::Envelope> alive;
-  core.SendKeepAlive(alive);
-  text << Text(alive);
+  text << Text(core.KeepAlives());
   for (uint64_t later = 0; later < 2 * kElectionMs; later += 30) {
     text << core.WantsTick(now_ms + later) << core.HasLease(now_ms + later);
     // Probe whether it would grant a vote, and how it reacts when all peers fall silent.

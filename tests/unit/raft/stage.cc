@@ -75,7 +75,7 @@ std::string Stage::Play(const std::string& line) {
     else if (command == "suspect")
       node.replica().Suspect(std::stoull(rest));
     else if (command == "alive")
-      node.replica().SendKeepAlive();
+      node.SendKeepAlives();
     else if (command == "checkpoint")
       node.Checkpoint();
     else if (command == "lease")
