@@ -56,9 +56,10 @@ if(NOT LOOM_SANITIZE)  # A sanitizer's own memory would count.
   loom_test(nightly.memory 7200 ${memory_check})
 endif()
 
-foreach(area failover one_server partitions sentinel spanning)
+foreach(area busy failover one_server partitions sentinel spanning)
   loom_test(replicated.${area} 300 ${python} tests/replicated/test_${area}.py ${server})
 endforeach()
+loom_test(nightly.busy 3600 ${python} tests/replicated/test_busy.py ${server} --full)
 loom_test(replicated.redis_py 120 tools/sentinel-clients --preset ${preset} --failovers 3 redis-py)
 
 loom_test(differential.coverage 60 tools/diff-test --binary ${server} --coverage --check)
