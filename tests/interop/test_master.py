@@ -68,8 +68,8 @@ class Master(Case):
                 subscriber.call(subscribe, "news")
                 script = f"redis.call('INCR', 'a'); redis.call('{publish}', 'news', ARGV[1])"
                 for n in range(0, 30, 3):
-                    dataset.pipeline(self.connect(self.ours), [
-                        [publish, "news", n], ["EVAL", script, 0, n + 1], ["MULTI"], [publish, "news", n + 2], ["EXEC"]])
+                    dataset.pipeline(self.connect(self.ours), [[publish, "news", n], ["EVAL", script, 0, n + 1],
+                                                               ["MULTI"], [publish, "news", n + 2], ["EXEC"]])
                 self.assertEqual([int(subscriber.read()[2]) for _ in range(30)], list(range(30)))
             self.caught_up(1, 0)
 

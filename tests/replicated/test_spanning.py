@@ -126,7 +126,8 @@ class Commands(Spanning):
             with self.subTest(create=create, command=command):
                 pipeline(self.client, "SELECT 0", "FLUSHALL", create, f"SADD {NEAR_A} m", f"SADD {C} m",
                          *[f"TOUCH {A}"] * 30)
-                self.assertGreaterEqual(pipeline(self.client, command, f"SELECT {database}", f"OBJECT FREQ {key}")[2], 35)
+                pipeline(self.client, command, f"SELECT {database}")
+                self.assertGreaterEqual(self.client.call("OBJECT", "FREQ", key), 35)
 
     def test_a_watched_key_that_expires_fails_the_transaction(self) -> None:
         pipeline(self.client, f"SET {A} 1 PX 100000", f"WATCH {A} {B}")
