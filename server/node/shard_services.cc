@@ -9,6 +9,7 @@
 #include "server/commands/scripts.h"
 #include "server/io/process_memory.h"
 #include "server/logging/logging.h"
+#include "server/shard/gather_reports.h"
 #include "server/shard/shard.h"
 #include "server/shard/standalone.h"
 
@@ -54,8 +55,8 @@ void ShardServices::Observe(std::function<void(size_t, Observations&)> work,
     work(shard.index(), shard.command_stats().observations());
     return std::monostate();
   };
-  node_.shards.Gather<std::monostate>(shard_, visit,
-                                      [done = std::move(done)](const auto&) { done(); });
+  GatherReports<std::monostate>(node_.shards[shard_], visit,
+                                [done = std::move(done)](const auto&) { done(); });
 }
 
 void ShardServices::ResetStats() {

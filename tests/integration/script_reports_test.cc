@@ -50,6 +50,9 @@ TEST_CASE("scripts: INFO, SLOWLOG and MEMORY answer for all threads of a server"
           "txt");
     CHECK(client.Call({"EVAL", kCallArguments, "0", "MEMORY", "STATS"})
               .starts_with("[peak.allocated"));
+    CHECK(client.Call({"EVAL", "return redis.call('slowlog', 'len') > 8", "0"}) == "1");
+    CHECK(client.Call({"EVAL", "redis.call('slowlog', 'reset') return redis.call('slowlog', 'get')",
+                       "0"}) == "[]");
   }
 }
 
@@ -84,5 +87,11 @@ TEST_CASE("scripts: INFO works through every node, while other threads run scrip
     for (int i = 0; i < kKeys; ++i) CHECK(client.Receive() == "1");
     CHECK(client.Call({"EVAL", code, "0"}) == "1");
     CHECK(client.Call({"EVAL", code, "4", "a", "b", "c", "d"}) == "1");
+  }
+
+  Client client(cluster.node(0).port(), kPatientLimit);
+  for (const char* subcommand : {"FORGET", "DRAIN", "UNDRAIN", "COUNTKEYSINSLOT"}) {
+    CHECK(client.Call({"EVAL", kCallArguments, "0", "CLUSTER", subcommand, "0"})
+              .starts_with("-ERR This Redis command is not allowed from script"));
   }
 }
