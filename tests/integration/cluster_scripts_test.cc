@@ -51,7 +51,7 @@ TEST_CASE("scripts: what was loaded through one node runs for every key, through
   cluster.node(2).Terminate();
   cluster.node(2).Start();
   Client client(cluster.node(0).port(), kPatientLimit);
-  REQUIRE(WaitFor([&] { return cluster.Info(2, "cluster_slots_ok") == 16384; }));
+  REQUIRE(WaitFor([&] { return cluster.Info(2, "cluster_slots_ok") == 16384; }, kPatientLimit));
   for (int i = 0; i < kScriptKeys; ++i) {
     CHECK(client.Call({"EVALSHA", sha, "1", ScriptKey(i)}) == "7");
   }
