@@ -55,6 +55,12 @@ std::vector<Setting> StorageRows() {
       {"aof-load-truncated", When::kAnyTime, "yes", BoolKind{&Settings::aof_load_truncated},
        "Load Redis's append-only file even if its last command is incomplete. The torn end of "
        "LoomCache's own log is always cut."},
+      {"aof-load-corrupt-tail-max-size", When::kAnyTime, "0",
+       MemoryKind{&Settings::aof_load_corrupt_tail_max_size, 0, INT64_MAX},
+       "Load Redis's append-only file even if up to this much at its end is damaged. That part is "
+       "left out, and the file is not changed."},
+      {"rdbchecksum", When::kAtStart, "yes", BoolKind{&Settings::rdbchecksum},
+       "Refuse an RDB file whose checksum is wrong. Saved files always have a checksum."},
       {"appenddirname", When::kAtStart, "appendonlydir", TextKind{&Settings::appenddirname},
        "Where the first start looks for Redis's append-only files. It separates servers like "
        "`dbfilename`."},

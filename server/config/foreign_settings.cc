@@ -110,7 +110,6 @@ std::span<const Setting> ForeignSettings() {  // NOLINT(readability-function-siz
       {"propagation-error-behavior", When::kAnyTime, "ignore", Text(kReplication)},
       {"rdb-del-sync-files", When::kAnyTime, "no", Bool(kRdbFiles)},
       {"rdb-save-incremental-fsync", When::kAnyTime, "yes", Bool(kRdbFiles)},
-      {"rdbchecksum", When::kAtStart, "yes", Bool(kRdbFiles)},
       {"repl-disable-tcp-nodelay", When::kAnyTime, "no", Bool(kReplication)},
       {"repl-diskless-load", When::kAnyTime, "disabled", Text(kReplication)},
       {"repl-diskless-sync", When::kAnyTime, "yes", Bool(kReplication)},
@@ -130,7 +129,6 @@ std::span<const Setting> ForeignSettings() {  // NOLINT(readability-function-siz
 
       // Without effect, and not in Redis 7.0.
       Other("active-defrag-cycle-us", "500", Integer(kAllocation)),
-      Other("aof-load-corrupt-tail-max-size", "0", Integer(kLog)),
       Other("array-slice-size", "4096", Integer(kEncodings)),
       Other("array-sparse-kmax", "10", Integer(kEncodings)),
       Other("array-sparse-kmin", "5", Integer(kEncodings)),

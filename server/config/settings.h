@@ -192,6 +192,8 @@ struct Settings {
   RdbSave rdb_save = {};
   bool rdbcompression = false;
   bool aof_load_truncated = false;
+  int64_t aof_load_corrupt_tail_max_size = 0;
+  bool rdbchecksum = false;
   std::string import_file;  // Absolute; empty: none.
   bool stop_writes_on_bgsave_error = false;
   int64_t wal_segment_size = 0;

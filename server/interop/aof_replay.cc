@@ -32,10 +32,8 @@ storage::Status AofReplay::Replay(FileInput& input, bool is_last) {
     progress_.keys.store(data_.keyspace->size(), std::memory_order_relaxed);
   }
   if (input.error()) return tl::unexpected(*input.error());
-  if (!input.reader().ok() && !input.truncated()) {
-    return DamagedAof(command.offset,
-                      "the file is damaged: expected a RESP command with CRLF line ends");
-  }
+  if (!input.reader().ok() && !input.truncated())
+    return DropCorruptTail(command.offset, input.size() - command.offset, is_last);
   const uint64_t end = multi_offset_.value_or(command.offset);
   if (end == input.size()) return {};
   const std::string part = multi_offset_ ? "a transaction" : "a command";
@@ -46,6 +44,18 @@ storage::Status AofReplay::Replay(FileInput& input, bool is_last) {
   data_.warnings.push_back("the append-only file is truncated in " + part + " at offset " +
                            std::to_string(end) + "; its last " +
                            std::to_string(input.size() - end) + " bytes were dropped");
+  return {};
+}
+
+storage::Status AofReplay::DropCorruptTail(uint64_t offset, uint64_t tail_bytes, bool is_last) {
+  const std::string what = "the file is damaged: expected a RESP command with CRLF line ends";
+  if (!is_last) return DamagedAof(offset, what);
+  const std::string tail = "its last " + std::to_string(tail_bytes) + " bytes";
+  if (tail_bytes > options_.corrupt_tail_bytes_max)
+    return DamagedAof(offset, what + ", and " + tail + " exceed aof-load-corrupt-tail-max-size");
+  data_.warnings.push_back("the append-only file is damaged at offset " + std::to_string(offset) +
+                           "; " + tail + " were dropped" +
+                           (multi_offset_ ? ", with the transaction that they interrupt" : ""));
   return {};
 }
 

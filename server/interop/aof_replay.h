@@ -20,10 +20,11 @@ class AofReplay {
   AofReplay(const LoadOptions& options, LoadProgress& progress, RedisData& data);
 
   // A crash can leave an incomplete command or transaction only at the end of the last file. There
-  // it is dropped with a warning.
+  // it is dropped with a warning, like damage within aof-load-corrupt-tail-max-size.
   storage::Status Replay(FileInput& input, bool is_last);
 
  private:
+  storage::Status DropCorruptTail(uint64_t offset, uint64_t tail_bytes, bool is_last);
   storage::Status Dispatch(const AofCommand& command);
   storage::Status Run(const AofCommand& command);
   storage::Status Select(uint64_t offset);

@@ -220,7 +220,10 @@ storage::Status RdbLoader::ReadChecksum() {
   const auto stored = in_.Take<uint64_t>();
   if (!in_.ok()) return Damaged("the checksum");
   if (stored == computed || stored == 0) return {};  // Redis writes 0 with `rdbchecksum no`.
-  return DamagedRdb(record_offset_, "the checksum does not match, so the file is damaged");
+  if (options_.checks_checksum)
+    return DamagedRdb(record_offset_, "the checksum does not match, so the file is damaged");
+  Warn("the checksum does not match; the file was loaded because rdbchecksum is no");
+  return {};
 }
 
 void RdbLoader::ReadAux() {

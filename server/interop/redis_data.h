@@ -33,8 +33,10 @@ struct LoadOptions {
   storage::AccessClock access_clock = {};
   int databases = storage::kDatabases;
   int64_t now_ms = 0;
-  bool keeps_expired = false;     // A replica waits for its master to delete expired keys.
-  bool accepts_truncated = true;  // aof-load-truncated
+  bool keeps_expired = false;           // A replica waits for its master to delete expired keys.
+  bool accepts_truncated = true;        // aof-load-truncated
+  uint64_t corrupt_tail_bytes_max = 0;  // aof-load-corrupt-tail-max-size
+  bool checks_checksum = true;          // rdbchecksum
   CommandNames names = {};
 };
 

@@ -44,6 +44,9 @@ void DataLoader::Load() {
                             .now_ms = partition.wall_ms(),
                             .keeps_expired = partition.follows_master(),
                             .accepts_truncated = home_.settings().aof_load_truncated,
+                            .corrupt_tail_bytes_max = static_cast<uint64_t>(
+                                home_.settings().aof_load_corrupt_tail_max_size),
+                            .checks_checksum = home_.settings().rdbchecksum,
                             .names = home_.state().command_names};
   const auto old = std::make_shared<std::unique_ptr<storage::Keyspace>>(
       partition.ReplaceKeyspace(std::make_unique<storage::Keyspace>(options.hash_seed)));

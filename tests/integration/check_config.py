@@ -37,10 +37,10 @@ class CheckConfig(unittest.TestCase):
 
     def test_a_valid_file_passes_and_nothing_is_created(self) -> None:
         (self.folder / "users.acl").write_text("user alice on >secret\n")
-        code, output = self.call("logfile logs/log\npidfile pid\naclfile ../users.acl\nrdbchecksum no",
+        code, output = self.call("logfile logs/log\npidfile pid\naclfile ../users.acl\nrdb-del-sync-files yes",
                                  "--check-config")
         self.assertEqual(code, 0, output)
-        self.assertIn("warning: 'rdbchecksum'", output)
+        self.assertIn("warning: 'rdb-del-sync-files'", output)
         self.assertEqual({path.name for path in self.folder.iterdir()}, {"test.conf", "users.acl"})
 
     def test_it_names_the_fault_that_a_start_names(self) -> None:

@@ -213,6 +213,21 @@ class Damage(FileCase):
         self.assert_data(self.loomcache("appendonly yes", folder=folder), data)
         self.assertEqual(redis_files(folder), before)
 
+    def test_a_damaged_end_of_the_aof_follows_aof_load_corrupt_tail_max_size(self) -> None:
+        folder, data = self.left_by_redis("appendonly yes")
+        with open(next(folder.glob("appendonlydir/*.incr.aof")), "ab") as file:
+            file.write(bytes(100))
+        before = redis_files(folder)
+        strict = self.node(self.program, "appendonly yes", "aof-load-corrupt-tail-max-size 99", folder=folder)
+        self.assert_does_not_start(strict, "100 bytes exceed aof-load-corrupt-tail-max-size")
+        self.assert_data(self.loomcache("appendonly yes", "aof-load-corrupt-tail-max-size 100", folder=folder), data)
+        self.assertEqual(redis_files(folder), before)
+
+    def test_a_wrong_checksum_follows_rdbchecksum(self) -> None:
+        folder = self.folder_with(rdb(b"\x00\x01k\x01v")[:-8] + b"12345678")
+        self.assert_does_not_start(self.node(self.program, folder=folder), "checksum")
+        self.assertEqual(self.loomcache("rdbchecksum no", folder=folder).call("GET", "k"), b"v")
+
     def test_a_damaged_or_missing_part_of_the_aof_is_refused(self) -> None:
         folder, _ = self.left_by_redis("appendonly yes")
         file = next(folder.glob("appendonlydir/*.incr.aof"))

@@ -22,6 +22,14 @@ TEST_CASE("aof: a file cut at any byte loads its complete commands and transacti
   CHECK(Loaded(LoadAof("")).keyspace->size() == 0);
 }
 
+TEST_CASE("aof: a damaged end is dropped up to a size, with the transaction that it interrupts") {
+  const std::string bytes = Aof({"incr a", "multi", "incr a"}) + "garbage";
+  CheckRefused(LoadAof(bytes, {.corrupt_tail_bytes_max = 6}), "aof-load-corrupt-tail-max-size");
+  const RedisData data = Loaded(LoadAof(bytes, {.corrupt_tail_bytes_max = 7}));
+  CHECK(ItemOf(data, "a").string() == "1");
+  CHECK(data.warnings.size() == 1);
+}
+
 TEST_CASE("aof: keys expire only after the last command") {
   const std::string key = "\374\5\0\0\0\0\0\0\0\0\1a\1x"s;
   for (const std::string& base :
