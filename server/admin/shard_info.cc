@@ -95,7 +95,7 @@ ShardInfo InfoOf(Shard& shard) {
   info.stale_keys = static_cast<uint64_t>(shard.maintenance().expiry().stale_share() *
                                           static_cast<double>(info.expiring_keys));
   info.transactions = TransactionStatusOf(shard);
-  for (const auto& wait : shard.coordinator().waits()) {
+  for (const auto& [id, wait] : shard.coordinator().waits()) {
     info.blocked_clients += wait->blocked() ? 1 : 0;
     info.blocked_with_timeout += wait->blocked() && wait->has_timeout() ? 1 : 0;
   }

@@ -236,7 +236,7 @@ DispatchOutcome KeyCommands::RunBlocking(const Command& command, Args args, cons
   Deferred deferred = OptionsFor(command).Apply(std::move(call), to.slot);
   session_.key_wait = deferred.wait = std::make_shared<KeyWait>();
   // A client that may have left gets one attempt. An element that it waited for would be lost.
-  if (status_.input_ended()) deferred.wait->end.store(KeyWait::End::kError);
+  if (status_.input_ended()) deferred.wait->Stop(KeyWait::End::kError);
   status_.Add(Hold::kBlocked);
   SubmitBlocking(to, deferred);
   return DispatchOutcome::kSubmitted;

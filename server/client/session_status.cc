@@ -9,7 +9,7 @@ void SessionStatus::Close(const CloseReason& reason) {
   ended_ = true;
   *alive_ = false;
   reason_ = reason;
-  if (session_.key_wait) session_.key_wait->end.store(KeyWait::End::kGone);
+  if (session_.key_wait) session_.key_wait->Stop(KeyWait::End::kGone);
   if (session_.tracking.client) session_.tracking.client->gone.store(true);
   if (session_.is_replica()) context_.services.replication.OnReplicaClosed(session_.address);
   session_.SetMonitors(false, context_.state.counters.monitors);

@@ -73,11 +73,6 @@ size_t BlockedCalls::size() const {
       blocked_, [](const auto& entry) { return !OnlyAwaits(*entry.second.command.command); }));
 }
 
-size_t BlockedCalls::with_timeout() const {
-  return static_cast<size_t>(std::ranges::count_if(
-      blocked_, [](const auto& entry) { return entry.second.deadline_ms != 0; }));
-}
-
 void BlockedCalls::Run(Deferred command) {
   // The client may have left during the wait for a leader. An element popped now would be lost.
   const KeyWait::End end = EndOf(command);
@@ -105,6 +100,7 @@ void BlockedCalls::Park(Deferred command, BlockRequest request) {
   const uint64_t id = ++last_;
   partition_.key_waits().Add(id, DatabaseOf(command), request.keys);
   if (WakesOnDeletion(*command.command)) ++waking_on_deletion_;
+  alarms_.Add(id, command.wait.get(), deadline_ms);
   blocked_.emplace(id, Blocked{std::move(command), std::move(request.keys), deadline_ms});
 }
 
@@ -113,6 +109,7 @@ Deferred BlockedCalls::Take(Entry entry) {
   partition_.key_waits().Remove(entry->first, DatabaseOf(command), entry->second.keys);
   if (command.wait) command.wait->waits.store(false, std::memory_order_relaxed);
   if (WakesOnDeletion(*command.command)) --waking_on_deletion_;
+  alarms_.RemoveDeadline(entry->first, entry->second.deadline_ms);
   blocked_.erase(entry);
   return command;
 }
@@ -184,12 +181,11 @@ void BlockedCalls::Serve(const KeyWaits::Key& key) {
 
 void BlockedCalls::Tick(uint64_t monotonic_ms) {
   OnUnlocked(/*ran_work=*/false);
-  for (auto entry = blocked_.begin(); entry != blocked_.end();) {
-    const auto here = entry++;
-    const Blocked& blocked = here->second;
-    const KeyWait::End end = EndOf(blocked.command);
-    const bool late = blocked.deadline_ms != 0 && monotonic_ms >= blocked.deadline_ms;
-    if (end != KeyWait::End::kNone || late) Unblock(Take(here), end);
+  for (const uint64_t id : alarms_.TakeDue(monotonic_ms)) {
+    const auto entry = blocked_.find(id);
+    if (entry == blocked_.end()) continue;
+    const KeyWait::End end = EndOf(entry->second.command);
+    Unblock(Take(entry), end);
   }
 }
 

@@ -14,6 +14,7 @@
 #include "server/partition/deferred.h"
 #include "server/partition/gated_replies.h"
 #include "server/partition/partition.h"
+#include "server/partition/wait_alarms.h"
 
 namespace server {
 
@@ -24,7 +25,7 @@ class BlockedCalls {
 
   bool empty() const { return blocked_.empty(); }
   size_t size() const;  // Clients that wait on several partitions count at their coordinator.
-  size_t with_timeout() const;
+  size_t with_timeout() const { return alarms_.deadline_count(); }
 
   // Runs an admitted kBlocking command. Its call must have one step.
   void Run(Deferred command);
@@ -35,6 +36,9 @@ class BlockedCalls {
   void OnUnlocked(bool ran_work);
   // Ends commands that have timed out, or whose client has disconnected or was unblocked.
   void Tick(uint64_t monotonic_ms);
+  bool WantsTick(uint64_t monotonic_ms) const {
+    return alarms_.HasDue(monotonic_ms) || !offered_.empty() || !locked_out_.empty();
+  }
   // Ends all commands with `error`. READONLY reads stay blocked unless `stale_too` is set.
   void EndAll(std::string_view error, bool stale_too);
 
@@ -60,6 +64,7 @@ class BlockedCalls {
   GatedReplies& replies_;
   std::map<uint64_t, Blocked> blocked_;  // By order of arrival.
   size_t waking_on_deletion_ = 0;        // Counts the commands for which WakesOnDeletion holds.
+  WaitAlarms alarms_;
   std::set<KeyWaits::Key> locked_out_;
   std::map<KeyWaits::Key, Offer> offered_;
   uint64_t last_ = 0;

@@ -28,6 +28,11 @@ class DeferredCommands {
   bool idle() const {
     return waiting_.empty() && blocked_.empty() && lock_queue_.empty() && participant_.idle();
   }
+  // Blocked clients keep the host from being idle, but need no tick until one of them ends.
+  bool WantsTick(uint64_t monotonic_ms) const {
+    return !waiting_.empty() || !lock_queue_.empty() || !participant_.idle() ||
+           blocked_.WantsTick(monotonic_ms);
+  }
   // False if the command may bypass Submit.
   bool MayDelay(const Command& command, std::span<const std::string_view> args,
                 uint64_t client) const {

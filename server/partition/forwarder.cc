@@ -92,6 +92,7 @@ void Forwarder::Forward(uint32_t partition, raft::NodeId leader, Deferred comman
   // Only the leader knows whether it blocks. CLIENT UNBLOCK assumes that it does.
   call.command.wait->waits.store(true, std::memory_order_relaxed);
   call.command.wait->call_id = header.id;
+  alarms_.Add(header.id, call.command.wait.get(), /*deadline_ms=*/0);
   blocked_.emplace(header.id, std::move(call));
   if (queue.calls.empty()) queues_.erase(partition);
 }
@@ -118,10 +119,22 @@ void Forwarder::ForEachCall(const std::function<void(Call&)>& visit) {
   for (auto& [id, call] : blocked_) visit(call);
 }
 
+void Forwarder::ForEachUnsettledCall(const std::function<void(Call&)>& visit) {
+  for (auto& [partition, queue] : queues_) std::ranges::for_each(queue.calls, visit);
+  for (const uint64_t id : unsettled_) {
+    if (const auto found = blocked_.find(id); found != blocked_.end()) visit(found->second);
+  }
+}
+
 void Forwarder::SetState(Call& call, State state) {
   call.state = state;
   call.since_ms = now_ms_;
-  if (state != State::kSent && !call.command.wait) queues_.at(call.partition).held = true;
+  if (state == State::kSent) return;
+  if (call.command.wait) {
+    unsettled_.insert(call.id);
+  } else {
+    queues_.at(call.partition).held = true;
+  }
 }
 
 void Forwarder::NoteTerm(const Call& call) {
@@ -236,6 +249,7 @@ void Forwarder::OnClientGone(const KeyWait& wait) {
   const auto found = blocked_.find(wait.call_id);
   if (found == blocked_.end() || found->second.command.wait.get() != &wait) return;
   SendEnd(found->second, KeyWait::End::kGone);
+  unsettled_.insert(found->first);
 }
 
 void Forwarder::CheckTimeouts(Call& call) {
@@ -258,7 +272,7 @@ void Forwarder::CheckTimeouts(Call& call) {
 void Forwarder::SendFence() {
   constexpr uint64_t kFenceEveryMs = 100;
   const Call* doubtful = nullptr;
-  ForEachCall([&](const Call& call) {
+  ForEachUnsettledCall([&](const Call& call) {
     if (call.state == State::kInDoubt) doubtful = &call;
   });
   if (doubtful == nullptr) return fences_.clear();
@@ -272,9 +286,17 @@ void Forwarder::SendFence() {
 // With receipts a client loses its connection here, so the rest of its pipeline is not run either.
 std::vector<Forwarder::Answer> Forwarder::TakeFailed() {
   std::set<uint64_t> disconnected;
-  ForEachCall([&](const Call& call) {
-    if (call.failed() && call.term != 0 && call.client != 0) disconnected.insert(call.client);
+  bool may_have_blocked = false;  // A blocking call is always the last of its client.
+  ForEachUnsettledCall([&](const Call& call) {
+    if (!call.failed() || call.term == 0 || call.client == 0) return;
+    disconnected.insert(call.client);
+    may_have_blocked = may_have_blocked || !call.command.wait;
   });
+  if (may_have_blocked) {
+    for (const auto& [id, call] : blocked_) {
+      if (disconnected.contains(call.client)) unsettled_.insert(id);
+    }
+  }
   std::vector<Answer> failed;
   const auto take = [&](Call& call) {
     if (!call.failed() && !disconnected.contains(call.client)) return false;
@@ -285,8 +307,9 @@ std::vector<Forwarder::Answer> Forwarder::TakeFailed() {
   };
   for (auto& [partition, queue] : queues_) std::erase_if(queue.calls, take);
   std::erase_if(queues_, [](const auto& each) { return each.second.calls.empty(); });
-  for (auto each = blocked_.begin(); each != blocked_.end();) {
-    each = take(each->second) ? blocked_.erase(each) : std::next(each);
+  for (const uint64_t id : unsettled_) {
+    const auto found = blocked_.find(id);
+    if (found != blocked_.end() && take(found->second)) blocked_.erase(found);
   }
   return failed;
 }
@@ -299,8 +322,10 @@ std::vector<Forwarder::Call> Forwarder::TakeRetries() {
     std::ranges::move(queue->second.calls, std::back_inserter(retries));
     queues_.erase(queue);
   }
-  for (auto each = blocked_.begin(); each != blocked_.end();) {
-    const auto call = each++;
+  for (const uint64_t id : std::exchange(unsettled_, {})) {
+    const auto call = blocked_.find(id);
+    if (call == blocked_.end()) continue;
+    if (call->second.state == State::kInDoubt) unsettled_.insert(id);
     if (call->second.state != State::kIdle) continue;
     retries.push_back(std::move(call->second));
     blocked_.erase(call);
@@ -324,8 +349,10 @@ void Forwarder::PinSlowScripts(uint64_t monotonic_ms, uint64_t busy_ms_max) {
 
 void Forwarder::Tick(uint64_t now_ms) {
   now_ms_ = now_ms;
+  const std::vector<uint64_t> ended = alarms_.TakeDue(now_ms);
   if (calls_ == 0) return;
-  ForEachCall([this](Call& call) { CheckTimeouts(call); });
+  unsettled_.insert(ended.begin(), ended.end());
+  ForEachUnsettledCall([this](Call& call) { CheckTimeouts(call); });
   SendFence();
   const std::vector<Answer> failed = TakeFailed();
   for (Call& call : TakeRetries()) {
@@ -352,7 +379,7 @@ void CalledWaits::Add(raft::NodeId from, const CallHeader& header,
 void CalledWaits::OnLinkBroken(raft::NodeId node) {
   std::erase_if(waits_, [node](const auto& each) {
     if (each.second.from != node) return false;
-    if (const auto wait = each.second.state.lock()) wait->end.store(KeyWait::End::kLinkLost);
+    if (const auto wait = each.second.state.lock()) wait->Stop(KeyWait::End::kLinkLost);
     return true;
   });
 }
@@ -360,7 +387,7 @@ void CalledWaits::OnLinkBroken(raft::NodeId node) {
 void CalledWaits::End(const CallHeader& header, KeyWait::End end) {
   const auto found = waits_.find({header.sender, header.id});
   if (found == waits_.end()) return;
-  if (const auto wait = found->second.state.lock()) wait->end.store(end);
+  if (const auto wait = found->second.state.lock()) wait->Stop(end);
   waits_.erase(found);
 }
 

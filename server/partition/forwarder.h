@@ -13,11 +13,13 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "server/partition/deferred.h"
+#include "server/partition/wait_alarms.h"
 
 namespace server {
 
@@ -117,6 +119,8 @@ class Forwarder {
   void Release(const Call& call);
   Call* Find(uint32_t partition, uint64_t id);
   void ForEachCall(const std::function<void(Call&)>& visit);
+  // Leaves out the blocking calls that only wait for their reply.
+  void ForEachUnsettledCall(const std::function<void(Call&)>& visit);
   void SetState(Call& call, State state);
   void NoteTerm(const Call& call);
   void Complete(Call& call, std::string reply);
@@ -135,6 +139,8 @@ class Forwarder {
   std::map<uint32_t, Queue> queues_;  // By partition; none is empty.
   // Blocking calls that were sent, by id. They may never be answered, so no queue waits for them.
   std::map<uint64_t, Call> blocked_;
+  std::set<uint64_t> unsettled_;  // The part of blocked_ that was ended, or has lost its reply.
+  WaitAlarms alarms_;
   std::map<uint64_t, raft::Term> fences_;  // Sent fences, by id.
   // By partition. No open call that expects a receipt has an earlier term.
   std::map<uint32_t, raft::Term> oldest_terms_;

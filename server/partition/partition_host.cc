@@ -122,7 +122,8 @@ bool PartitionHost::TickQuietly(uint64_t monotonic_ms) {
 }
 
 bool PartitionHost::WantsTick(uint64_t monotonic_ms) const {
-  if (!partition_.started() || !deferred_.idle() || snapshots_.transferring()) return true;
+  if (!partition_.started() || deferred_.WantsTick(monotonic_ms) || snapshots_.transferring())
+    return true;
   return partition_.replica().core().WantsTick(monotonic_ms);
 }
 

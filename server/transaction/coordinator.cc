@@ -19,8 +19,9 @@ void Coordinator::Start(SpanningCall call) {
   if (!call.wait)
     return std::make_shared<SpanningTransaction>(context_, std::move(call), std::move(plan))
         ->Attempt();
-  waits_.emplace_back(std::make_shared<SpanningWait>(context_, std::move(call), std::move(plan)))
-      ->Run();
+  const auto wait = waits_[seed.number] = std::make_shared<SpanningWait>(
+      context_, alarms_, seed.number, std::move(call), std::move(plan));
+  wait->Run();
 }
 
 void Coordinator::Recover(uint32_t partition, const Overdue& transaction) {
@@ -57,8 +58,12 @@ void Coordinator::CleanUp(uint32_t partition, const Overdue& transaction) {
 
 void Coordinator::Tick() {
   context_.sender.Tick();
-  for (const auto& wait : waits_) wait->Tick();
-  std::erase_if(waits_, [](const auto& wait) { return wait->answered(); });
+  for (const uint64_t id : alarms_.TakeDue(context_.env.time.monotonic_ms)) {
+    const auto found = waits_.find(id);
+    if (found == waits_.end()) continue;
+    found->second->Tick();
+    if (found->second->answered()) waits_.erase(found);
+  }
 }
 
 }  // namespace server

@@ -4,9 +4,9 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <utility>
-#include <vector>
 
 #include "server/partition/script_history.h"
 #include "server/transaction/spanning_wait.h"
@@ -38,7 +38,7 @@ class Coordinator {
   // Which scripts of this shard's clients have needed a coordinator.
   ScriptHistory& script_history() { return script_history_; }
   const TransactionCounts& counts() const { return context_.counts; }
-  const std::vector<std::shared_ptr<SpanningWait>>& waits() const { return waits_; }
+  const std::map<uint64_t, std::shared_ptr<SpanningWait>>& waits() const { return waits_; }
 
  private:
   void Start(SpanningCall call);
@@ -46,7 +46,8 @@ class Coordinator {
   void CleanUp(uint32_t partition, const Overdue& transaction);
 
   TransactionContext context_;
-  std::vector<std::shared_ptr<SpanningWait>> waits_;
+  WaitAlarms alarms_;
+  std::map<uint64_t, std::shared_ptr<SpanningWait>> waits_;  // By their ids in alarms_.
   ScriptHistory script_history_;
 };
 

@@ -11,9 +11,11 @@
 
 namespace server {
 
-SpanningWait::SpanningWait(TransactionContext& context, SpanningCall call,
-                           std::shared_ptr<Plan> plan)
+SpanningWait::SpanningWait(TransactionContext& context, WaitAlarms& alarms, uint64_t id,
+                           SpanningCall call, std::shared_ptr<Plan> plan)
     : context_(context),
+      alarms_(alarms),
+      id_(id),
       client_(std::move(call)),
       plan_(std::move(plan)),
       began_ms_(context.env.time.monotonic_ms) {}
@@ -39,6 +41,7 @@ void SpanningWait::Await(const Awaited& awaited) {
     args.insert(args.end(), {key, detail});
   }
   client_.wait->waits.store(true);
+  alarms_.Add(id_, client_.wait.get(), deadline_ms());
   for (const auto& [partition, args] : calls) {
     Deferred command = DeferredOf(
         CallOf(commands::kAwaitKeys, args, client_.call->steps[0].database, 2), /*slot=*/0);
@@ -66,7 +69,7 @@ void SpanningWait::Tick() {
 
 bool SpanningWait::EndIfDue() {
   const KeyWait::End end = client_.wait->end.load();
-  const bool late = has_timeout() && context_.env.time.monotonic_ms - began_ms_ >= timeout_ms_;
+  const bool late = has_timeout() && context_.env.time.monotonic_ms >= deadline_ms();
   if (end == KeyWait::End::kNone && !late) return false;
   Answer(end == KeyWait::End::kError ? commands::ErrorReply(kClientUnblockedError)
                                      : commands::NullArrayReply(client_.call->resp_version));
@@ -74,12 +77,14 @@ bool SpanningWait::EndIfDue() {
 }
 
 void SpanningWait::CancelWaits() {
-  for (const auto& wait : std::exchange(waits_, {})) wait->end.store(KeyWait::End::kGone);
+  alarms_.RemoveDeadline(id_, deadline_ms());
+  for (const auto& wait : std::exchange(waits_, {})) wait->Stop(KeyWait::End::kGone);
 }
 
 void SpanningWait::Answer(std::string reply) {
   CancelWaits();
   answered_ = true;
+  alarms_.Raise(id_);
   client_.answer(std::move(reply));
 }
 

@@ -7,13 +7,16 @@
 #include <string>
 #include <vector>
 
+#include "server/partition/wait_alarms.h"
 #include "server/transaction/spanning_transaction.h"
 
 namespace server {
 
 class SpanningWait : public std::enable_shared_from_this<SpanningWait> {
  public:
-  SpanningWait(TransactionContext& context, SpanningCall call, std::shared_ptr<Plan> plan);
+  // `alarms` reports `id` when Tick has work, and once the wait is answered.
+  SpanningWait(TransactionContext& context, WaitAlarms& alarms, uint64_t id, SpanningCall call,
+               std::shared_ptr<Plan> plan);
 
   void Run();
   // Ends the wait if it has timed out, or if its client has left or was unblocked.
@@ -29,8 +32,11 @@ class SpanningWait : public std::enable_shared_from_this<SpanningWait> {
   bool EndIfDue();
   void CancelWaits();
   void Answer(std::string reply);
+  uint64_t deadline_ms() const { return has_timeout() ? began_ms_ + timeout_ms_ : 0; }
 
   TransactionContext& context_;
+  WaitAlarms& alarms_;
+  const uint64_t id_;
   const SpanningCall client_;
   const std::shared_ptr<Plan> plan_;
   const uint64_t began_ms_;

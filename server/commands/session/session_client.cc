@@ -103,8 +103,7 @@ void ClientUnblock(SessionCall& call) {
   call.node.clients.ForEachSession(
       [id = static_cast<uint64_t>(*id), end](Session& session, std::string& out) {
         if (session.id != id || !session.key_wait || !session.key_wait->waits.load()) return;
-        KeyWait::End none = KeyWait::End::kNone;
-        if (session.key_wait->end.compare_exchange_strong(none, end)) out += '.';
+        if (session.key_wait->Stop(end)) out += '.';
       },
       [answer = call.session.Defer()](const std::string& ended) {
         answer(":" + std::to_string(ended.size()) + "\r\n");

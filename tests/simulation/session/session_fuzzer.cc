@@ -219,7 +219,7 @@ void SessionFuzzer::Drain() {
       SimConnection& connection = client.connection();
       const bool saw_end = connection.input_ended() && connection.unread_bytes() == 0;
       if (connection.closed() || saw_end || !connection.session().key_wait) continue;
-      connection.session().key_wait->end.store(server::KeyWait::End::kTimeout);
+      connection.session().key_wait->Stop(server::KeyWait::End::kTimeout);
     }
     rig_.Run(100);
   }
