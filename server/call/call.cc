@@ -58,7 +58,6 @@ storage::Item* Call::ExpireFieldsIfDue(int database, storage::Item* item,
   db(database).BeginChange(item, key);
   std::vector<std::string_view> effect = {"hdel", key.key};
   for (const std::string& field : due) {
-    Progress();
     item->hash().Delete(field);
     effect.push_back(field);
   }

@@ -48,14 +48,6 @@ class ReadGate {
   virtual void OnReadAll() = 0;  // DBSIZE, KEYS, SCAN: gate on the newest write.
 };
 
-// Receives progress reports from long commands, so that the node can tell its peers that it is
-// alive.
-class ProgressWatch {
- public:
-  virtual ~ProgressWatch() = default;
-  virtual void OnProgress() = 0;
-};
-
 // Counters for INFO: expired_keys, evicted_keys, keyspace_hits and keyspace_misses.
 struct KeyCounts {
   uint64_t expired = 0;
@@ -68,13 +60,12 @@ class Call {
  public:
   // The part that is the same for all commands of a partition. It must outlive the call.
   struct Environment {
-    bool applying = false;              // Commands come from the log, not from clients.
-    EffectLog* log = nullptr;           // Null while applying.
-    ReadGate* gate = nullptr;           // Null while applying.
-    uint64_t* random = nullptr;         // The generator's state; see Random().
-    KeyCounts* counts = nullptr;        // Null while applying.
-    ProgressWatch* progress = nullptr;  // May be null; see Progress().
-    CommandRunner* runner = nullptr;    // For scripts; null while applying.
+    bool applying = false;            // Commands come from the log, not from clients.
+    EffectLog* log = nullptr;         // Null while applying.
+    ReadGate* gate = nullptr;         // Null while applying.
+    uint64_t* random = nullptr;       // The generator's state; see Random().
+    KeyCounts* counts = nullptr;      // Null while applying.
+    CommandRunner* runner = nullptr;  // For scripts; null while applying.
     // Thresholds are local to a node and select encodings. Commands whose result depends on the
     // encoding (XTRIM ~) must log that result.
     const storage::Thresholds* thresholds = &storage::kDefaultThresholds;
@@ -227,15 +218,6 @@ class Call {
 
   void ReadsWholeKeyspace();  // Gates the reply on the newest write.
 
-  // Unbounded loops call this once per element. Otherwise peers would consider the node dead during
-  // a long command.
-  void Progress() {
-    constexpr uint32_t kStepsPerReport = 1024;  // About 0.1 to 1 ms.
-    if (++steps_ % kStepsPerReport == 0 && environment_.progress != nullptr) [[unlikely]] {
-      environment_.progress->OnProgress();
-    }
-  }
-
  private:
   // Returns the item, or null if it has expired. It may delete expired fields of a hash.
   storage::Item* ExpireIfDue(int database, storage::Item* item, const storage::HashedKey& key);
@@ -247,7 +229,6 @@ class Call {
   const Environment& environment_;
   Context context_;
   storage::HashedKey first_key_;
-  uint32_t steps_ = 0;
   bool reads_ = false;
   bool wrong_type_ = false;
 };

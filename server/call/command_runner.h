@@ -40,8 +40,8 @@ class CommandRunner {
   virtual std::string_view WhyTooLarge(std::span<const std::string_view> args) = 0;
   // Whether the process can allocate that many more bytes. It is slow; see memory_steps.h.
   virtual bool HasMemory(size_t bytes) = 0;
-  // Reports that a long-running outer command makes progress. See ProgressWatch.
-  virtual void OnProgress() = 0;
+  // A script calls this regularly, so that IsAbandoned can limit its work.
+  virtual void OnProgress() {}
   // In a cluster, whether this partition holds the slot.
   virtual bool HasSlot(uint16_t slot) const = 0;
   // Asks to rerun the outer command on the slot's partition. Used by scripts that declare no keys.

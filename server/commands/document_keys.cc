@@ -52,7 +52,6 @@ void DocumentsRead(Call& call) {
     return call.reply.Integer(static_cast<int64_t>(documents.revision));
   }
   found.value->ForEach([&](std::string_view name, std::string_view value) {
-    call.Progress();
     if (name == kNewest) return;
     const size_t space = value.find(' ');
     const auto revision = static_cast<uint64_t>(ParseInteger(value.substr(0, space)).value_or(0));

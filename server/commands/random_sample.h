@@ -36,7 +36,6 @@ void TakeSample(Call& call, const SampleRequest& request, size_t size, const One
                 const All& all, const Emit& emit) {
   if (!request.distinct || request.count == 1) {
     for (size_t i = 0; i < request.count; ++i) {
-      call.Progress();
       one(call.Random(), emit);
     }
     return;
@@ -44,7 +43,6 @@ void TakeSample(Call& call, const SampleRequest& request, size_t size, const One
   if (request.count < size / 3) {  // Duplicate draws are rare.
     std::unordered_set<std::string, SecretHash> chosen(0, SecretHash{&call});
     while (chosen.size() < request.count) {
-      call.Progress();
       one(call.Random(), [&](std::string_view name, const auto& value) {
         if (chosen.emplace(name).second) emit(name, value);
       });
@@ -55,7 +53,6 @@ void TakeSample(Call& call, const SampleRequest& request, size_t size, const One
   size_t wanted = std::min(request.count, size);
   size_t left = size;
   all([&](std::string_view name, const auto& value) {
-    call.Progress();
     if (call.Random() % left-- >= wanted) return;
     --wanted;
     emit(name, value);

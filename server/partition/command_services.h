@@ -10,10 +10,9 @@
 
 namespace server {
 
-class CommandServices : public ProgressWatch {
+class CommandServices {
  public:
-  // Called from within a long command, so it must not change that command's partition.
-  void OnProgress() override {}
+  virtual ~CommandServices() = default;
   // See CommandRunner for these three.
   virtual bool HasMemory(size_t /*bytes*/) { return true; }
   virtual int64_t Publish(ChannelKind /*kind*/, std::string_view /*channel*/,

@@ -13,12 +13,12 @@
 namespace server {
 
 EntryApplier::EntryApplier(PartitionState& state, const Gates& gates, Digests& digests,
-                           PartitionOwner& owner, ProgressWatch& progress)
+                           PartitionOwner& owner)
     : state_(state),
       gates_(gates),
       digests_(digests),
       owner_(owner),
-      environment_{.applying = true, .progress = &progress, .thresholds = &state.thresholds()} {}
+      environment_{.applying = true, .thresholds = &state.thresholds()} {}
 
 void EntryApplier::Apply(const raft::Entry& entry) {
   if (entry.kind != raft::EntryKind::kCommands || !entry.payload) return;
@@ -28,9 +28,7 @@ void EntryApplier::Apply(const raft::Entry& entry) {
   BatchReader reader(*entry.payload);
   int database = 0;
   resp::Parser::Command parsed;
-  constexpr size_t kEffectsPerReport = 256;
-  for (size_t effects = 1; reader.Next(database, parsed); ++effects) {
-    if (effects % kEffectsPerReport == 0) environment_.progress->OnProgress();
+  while (reader.Next(database, parsed)) {
     if (database == kMarkerDatabase && parsed.args[0] == kPositionMarker) {
       state_.keyspace().set_master_position(parsed.args.back());
       continue;

@@ -16,8 +16,7 @@ namespace server {
 
 class EntryApplier {
  public:
-  EntryApplier(PartitionState& state, const Gates& gates, Digests& digests, PartitionOwner& owner,
-               ProgressWatch& progress);
+  EntryApplier(PartitionState& state, const Gates& gates, Digests& digests, PartitionOwner& owner);
 
   void Apply(const raft::Entry& entry);
   bool applying() const { return applying_; }

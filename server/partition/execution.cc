@@ -32,7 +32,6 @@ Execution::Execution(PartitionState& state, OpenEntry& entry, Gates& gates, KeyN
                    .gate = &gates,
                    .random = &state.random_state(),
                    .counts = &state.key_counts(),
-                   .progress = &services,
                    .runner = this,
                    .thresholds = &state.thresholds(),
                    .databases = state.options().databases},
@@ -94,8 +93,7 @@ void Execution::ExecuteForMaster(const Request& request, resp::Writer& reply) {
 }
 
 void Execution::ApplyEffect(const Request& effect) {
-  const Call::Environment applying{
-      .applying = true, .progress = &services_, .thresholds = &state_.thresholds()};
+  const Call::Environment applying{.applying = true, .thresholds = &state_.thresholds()};
   const uint16_t event_classes = notifier_.event_classes();
   notifier_.set_event_classes(0);
   running_ = &effect;

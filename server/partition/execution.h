@@ -62,7 +62,6 @@ class Execution final : private CommandRunner, private EffectLog {
   std::string_view RefusalOf(const Command& command) override;
   std::string_view WhyTooLarge(std::span<const std::string_view> args) override;
   bool HasMemory(size_t bytes) override { return services_.HasMemory(bytes); }
-  void OnProgress() override { services_.OnProgress(); }
   bool HasSlot(uint16_t slot) const override;
   void WantSlot(uint16_t slot) override { wanted_slot_ = slot; }
   bool MayRun(const Command& command, std::span<const std::string_view> args) override;

@@ -22,7 +22,6 @@ class Copier {
   void Add(int database, const storage::Item& item, bool with_value) {
     // No value takes this many times more space in memory than encoded, but for tiny elements.
     constexpr size_t kMemoryRatioMax = 8;
-    call_.Progress();
     if (with_value && item.memory_bytes() / kMemoryRatioMax > kTransactionBytesMax)
       bytes_ += item.memory_bytes();
     if (!fits()) return;
@@ -80,7 +79,7 @@ bool ReadLocked(Partition& partition, const LockHolder& holder, const LockReques
   for (const StoredCommand& probe : request.probes)
     reply.replies.push_back(RunProbe(partition, probe, holder.locked_ms));
 
-  const Call::Environment environment{.progress = &partition.execution().services()};
+  const Call::Environment environment{};
   std::string unused;
   resp::Writer nowhere(unused, 2);
   Call call({}, nowhere, environment,
@@ -101,23 +100,16 @@ bool ReadLocked(Partition& partition, const LockHolder& holder, const LockReques
 }
 
 std::vector<std::string> RunWork(Partition& partition, const LockHolder& holder, const Work& work) {
-  constexpr size_t kCommandsPerReport = 64;
-  size_t count = 0;
-  const auto report = [&] {
-    if (++count % kCommandsPerReport == 0) partition.execution().services().OnProgress();
-  };
   std::vector<std::string> replies;
   // A key that was live when it was locked stays live for the whole transaction.
   partition.RunAsOf(holder.locked_ms, [&] {
     for (const StoredCommand& command : work.commands) {
       resp::Writer writer(replies.emplace_back(), work.resp_version);
       partition.Execute(RequestFor(holder, command, command.views()), writer);
-      report();
     }
   });
   for (const StoredCommand& effect : work.effects) {
     partition.execution().ApplyEffect(RequestFor(holder, effect, effect.views()));
-    report();
   }
   for (const StoredEvent& each : work.events)
     partition.notifier().OnKeyEvent(each.kind, each.event, each.database, each.key);

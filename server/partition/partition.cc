@@ -18,7 +18,7 @@ Partition::Partition(const Options& options, PartitionOwner& owner, CommandServi
       admission_(*this, entry_, gates_, eviction_),
       execution_(*this, entry_, gates_, notifier_, admission_, services),
       digests_(*this, entry_),
-      applier_(*this, gates_, digests_, owner, services),
+      applier_(*this, gates_, digests_, owner),
       watches_(execution_, options.random_seed),
       key_waits_(options.random_seed),
       expiry_(*this, entry_, notifier_, execution_) {}

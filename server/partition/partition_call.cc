@@ -108,7 +108,6 @@ std::string_view WhyTooLarge(const PartitionCall& call, Partition& partition) {
 }
 
 Gate RunTransaction(const PartitionCall& call, Partition& partition, std::string& out) {
-  constexpr size_t kStepsPerReport = 64;
   Gate last;
   bool wrote = false;
   resp::Writer writer(out, call.resp_version);
@@ -130,7 +129,6 @@ Gate RunTransaction(const PartitionCall& call, Partition& partition, std::string
     return last;
   }
   writer.Array(call.steps.size() - conditions);
-  size_t commands = 0;
   for (size_t i = 0; i < call.steps.size(); ++i) {
     const PartitionCall::Step& step = call.steps[i];
     if (step.command == &kWatch) continue;
@@ -140,7 +138,6 @@ Gate RunTransaction(const PartitionCall& call, Partition& partition, std::string
       out += step.reply;
       continue;
     }
-    if (commands++ % kStepsPerReport == 0) partition.execution().services().OnProgress();
     const Gate gate = RunStep(call, step, partition, writer);
     wrote = wrote || gate.index == partition.entry().index();
     last.index = std::max(last.index, gate.index);

@@ -79,10 +79,8 @@ void EffectSplitter::AddMove(const StoredCommand& effect, std::string_view reply
 
 void EffectSplitter::AddValue(const KeyName& name) {
   const auto& [database, key] = name;
-  const Call::Environment environment{.applying = true,
-                                      .log = this,
-                                      .progress = &env_.services,
-                                      .thresholds = &env_.workspace.thresholds};
+  const Call::Environment environment{
+      .applying = true, .log = this, .thresholds = &env_.workspace.thresholds};
   const Call::Context context{
       .keyspace = keyspace_, .now_ms = env_.time.wall_ms, .database = database};
   std::string unused;
@@ -100,7 +98,7 @@ void EffectSplitter::AddValue(const KeyName& name) {
   const size_t restore_at = effects.size();
   if (item->fields_expire()) {
     // RESTORE logs field deadlines separately, for the Redis replicas that do not know them.
-    const std::string payload = commands::PayloadOf(call, *item);
+    const std::string payload = commands::PayloadOf(*item);
     const std::string_view args[] = {"restore", key, deadline, payload, "replace", "absttl"};
     Call restore(args, nowhere, environment, context);
     commands::Restore(restore);

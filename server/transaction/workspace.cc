@@ -30,7 +30,6 @@ Workspace::Workspace(const PartitionCall& call, const CoordinatorEnvironment& en
                    .gate = this,
                    .random = &conditions.repetition.random,
                    .counts = &counts_,
-                   .progress = &env.services,
                    .runner = this,
                    .thresholds = &env.workspace.thresholds,
                    .databases = env.workspace.databases},
@@ -119,7 +118,6 @@ std::string_view Workspace::RefusalOf(const Command& command) {
 
 void Workspace::OnProgress() {
   if (missing().size() != 0) ++reports_since_miss_;
-  env_.services.OnProgress();
 }
 
 std::string_view Workspace::WhyTooLarge(std::span<const std::string_view> args) {

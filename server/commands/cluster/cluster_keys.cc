@@ -28,7 +28,6 @@ void ForEachKeyInSlot(Call& call, int64_t slot, Visit visit) {
   bool more = true;
   do {
     cursor = call.db().Scan(cursor, kStep, [&](const storage::Item& item) {
-      call.Progress();
       if (!more || discovery::SlotOf(item.key()) != slot || call.IsExpired(item)) return;
       more = visit(item.key());
     });

@@ -65,7 +65,6 @@ void SetDeadlines(Call& call, const TimeUnit& unit, std::string_view command) {
   std::unordered_set<std::string_view, SecretHash> deleted(0, SecretHash{&call});
   call.reply.Array(fields->size());
   for (const std::string_view field : *fields) {
-    call.Progress();
     if (found.value == nullptr || !found.value->Contains(field) || deleted.contains(field)) {
       call.reply.Integer(kNoField);
     } else if (!conditions.Hold(found.value->Deadline(field), *deadline_ms)) {
@@ -88,7 +87,6 @@ void ReplyDeadlines(Call& call, Convert convert) {
   if (!fields) return;
   call.reply.Array(fields->size());
   for (const std::string_view field : *fields) {
-    call.Progress();
     if (found.value == nullptr || !found.value->Contains(field)) {
       call.reply.Integer(kNoField);
     } else if (const std::optional<int64_t> at_ms = found.value->Deadline(field)) {
@@ -133,7 +131,6 @@ void HPersist(Call& call) {
   if (!fields) return;
   call.reply.Array(fields->size());
   for (const std::string_view field : *fields) {
-    call.Progress();
     if (found.value == nullptr || !found.value->Contains(field)) {
       call.reply.Integer(kNoField);
     } else {

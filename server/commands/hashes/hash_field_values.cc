@@ -26,7 +26,6 @@ std::vector<std::string_view> ReplyValues(Call& call, const storage::Hash* hash,
   call.reply.Array(fields.size());
   storage::IntegerBuffer digits;
   for (const std::string_view field : fields) {
-    call.Progress();
     const auto value = hash != nullptr ? hash->Get(field, digits) : std::nullopt;
     value ? call.reply.Bulk(*value) : call.reply.Null();
     if (value) present.push_back(field);

@@ -88,7 +88,6 @@ void ExpireFieldsAt(Call& call, storage::Item* item, const storage::HashedKey& k
   {
     const Change change(call, item, key);
     for (const std::string_view field : fields) {
-      call.Progress();
       item->hash().SetDeadline(field, deadline_ms);
     }
   }
@@ -103,7 +102,6 @@ void DeleteFields(Call& call, storage::Item* item, const storage::HashedKey& key
   {
     const Change change(call, item, key);
     for (const std::string_view field : fields) {
-      call.Progress();
       item->hash().Delete(field);
     }
     emptied = item->hash().size() == 0;
@@ -137,7 +135,6 @@ void LogFieldValues(Call& call, std::string_view key, const storage::Hash& hash,
   if (hash.deadlines() == nullptr) return;
   std::map<int64_t, std::vector<std::string_view>> by_deadline;
   for (size_t i = 0; i < pairs.size(); i += 2) {
-    call.Progress();
     if (const auto at_ms = hash.Deadline(pairs[i])) by_deadline[*at_ms].push_back(pairs[i]);
   }
   for (const auto& [at_ms, fields] : by_deadline)

@@ -21,7 +21,6 @@ void HScan(Call& call) {
 
   const uint64_t next = found.value->Scan(*cursor, options->count,
                                           [&](std::string_view field, std::string_view value) {
-                                            call.Progress();
                                             if (!options->Matches(field)) return;
                                             bulks.Add(field);
                                             bulks.Add(value);

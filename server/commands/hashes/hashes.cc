@@ -84,7 +84,6 @@ void HGetAll(Call& call) {
   if (found.value == nullptr) return call.reply.Map(0);
   call.reply.Map(found.value->size());
   found.value->ForEach([&call](std::string_view field, std::string_view value) {
-    call.Progress();
     call.reply.Bulk(field);
     call.reply.Bulk(value);
   });
@@ -95,10 +94,8 @@ void HKeys(Call& call) {
   if (!found.ok) return;
   if (found.value == nullptr) return call.reply.Array(0);
   call.reply.Array(found.value->size());
-  found.value->ForEach([&call](std::string_view field, std::string_view) {
-    call.Progress();
-    call.reply.Bulk(field);
-  });
+  found.value->ForEach(
+      [&call](std::string_view field, std::string_view) { call.reply.Bulk(field); });
 }
 
 void HVals(Call& call) {
@@ -106,10 +103,8 @@ void HVals(Call& call) {
   if (!found.ok) return;
   if (found.value == nullptr) return call.reply.Array(0);
   call.reply.Array(found.value->size());
-  found.value->ForEach([&call](std::string_view, std::string_view value) {
-    call.Progress();
-    call.reply.Bulk(value);
-  });
+  found.value->ForEach(
+      [&call](std::string_view, std::string_view value) { call.reply.Bulk(value); });
 }
 
 void HLen(Call& call) {

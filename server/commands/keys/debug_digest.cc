@@ -89,7 +89,6 @@ void DigestKeys(Call& call) {
     if (call.db(index).size() == 0) continue;
     Sha1Digest sum = {};
     call.db(index).Scan(0, SIZE_MAX, [&](const storage::Item& item) {
-      call.Progress();
       Sha1Digest digest = {};
       MixIn(digest, item.key());
       AddValue(digest, item);

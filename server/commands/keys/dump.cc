@@ -70,7 +70,7 @@ void SetAccess(Call& call, storage::Item& item, const RestoreOptions& options) {
 // Decodes the value. Returns null after an error reply.
 storage::ItemPtr TakePayload(Call& call, const storage::rdb::Payload& payload, std::string_view key,
                              int64_t expire_at_ms) {
-  const auto progress = [&call] { call.Progress(); };
+  const auto progress = [] {};
   storage::rdb::Reader in(payload.value);
   storage::ItemPtr item = storage::rdb::DecodeItem(key, in,
                                                    {.hash_seed = call.keyspace().hash_seed(),
@@ -97,11 +97,9 @@ std::vector<FieldDeadline> DetachDeadlines(Call& call, storage::Item& item) {
   std::vector<FieldDeadline> deadlines;
   if (item.type() != storage::Type::kHash || item.hash().deadlines() == nullptr) return deadlines;
   item.hash().deadlines()->ForEach([&](std::string_view field, int64_t at_ms) {
-    call.Progress();
     deadlines.push_back({std::string(field), CapFieldDeadline(call, at_ms)});
   });
   for (const FieldDeadline& deadline : deadlines) {
-    call.Progress();
     item.hash().ClearDeadline(deadline.field);
   }
   return deadlines;
@@ -112,7 +110,6 @@ void AttachDeadlines(Call& call, storage::Item* item, const storage::HashedKey& 
   if (deadlines.empty()) return;
   const Change change(call, item, key);
   for (const auto& [field, at_ms] : deadlines) {
-    call.Progress();
     item->hash().SetDeadline(field, at_ms);
     call.LogEffect({"hpexpireat", key.key, Decimal(at_ms).view(), "fields", "1", field});
   }
@@ -133,16 +130,16 @@ void LogRestore(Call& call, std::string_view key, int64_t expire_at_ms, std::str
 
 }  // namespace
 
-std::string PayloadOf(Call& call, const storage::Item& item) {
+std::string PayloadOf(const storage::Item& item) {
   std::string payload;
   storage::rdb::EncodeItem(
-      item, [&call] { call.Progress(); }, payload);
+      item, [] {}, payload);
   storage::rdb::SealPayload(payload);
   return payload;
 }
 
 bool LogAsRestore(Call& call, std::string_view key, const storage::Item& item) {
-  const std::string payload = PayloadOf(call, item);
+  const std::string payload = PayloadOf(item);
   if (!RestoreFitsLog(call, key, payload)) return false;
   LogRestore(call, key, item.expire_at_ms(), payload);
   return true;
@@ -151,7 +148,7 @@ bool LogAsRestore(Call& call, std::string_view key, const storage::Item& item) {
 void Dump(Call& call) {
   const storage::Item* item = call.Find(call.args[1]);
   if (item == nullptr) return call.reply.Null();
-  call.reply.Bulk(PayloadOf(call, *item));
+  call.reply.Bulk(PayloadOf(*item));
 }
 
 void Restore(Call& call) {
@@ -180,7 +177,7 @@ void Restore(Call& call) {
   // have had wrong counters, which 0.1.0 refuses.
   const bool is_portable = payload->version <= storage::rdb::kVersion && deadlines.empty() &&
                            item->type() != storage::Type::kStream;
-  const std::string own = is_portable || FromOwnLog(call) ? "" : PayloadOf(call, *item);
+  const std::string own = is_portable || FromOwnLog(call) ? "" : PayloadOf(*item);
   if (!RestoreFitsLog(call, key.key, own, deadlines)) return call.reply.Error(kTooMuchAtOnce);
   if (exists) call.db().Delete(key);
   if (call.IsExpired(*item)) {

@@ -18,7 +18,7 @@ void Migrate(SessionCall& call);  // migrate.cc
 bool FindMigrateKeys(std::span<const std::string_view> args, std::vector<size_t>& indexes);
 
 // Serialises a value for DUMP and RESTORE.
-std::string PayloadOf(Call& call, const storage::Item& item);
+std::string PayloadOf(const storage::Item& item);
 
 // clang-format off
 inline constexpr Command kDumpCommands[] = {

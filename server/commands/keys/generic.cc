@@ -44,22 +44,16 @@ struct Contents {
         list = from.list().Clone();
         break;
       case storage::Type::kSet:
-        from.set().ForEach([&](std::string_view member) {
-          call.Progress();
-          first.emplace_back(member);
-        });
+        from.set().ForEach([&](std::string_view member) { first.emplace_back(member); });
         break;
       case storage::Type::kHash:
         from.hash().ForEach([&](std::string_view field, std::string_view value) {
-          call.Progress();
           first.emplace_back(field);
           second.emplace_back(value);
         });
         if (const storage::FieldDeadlines* of_fields = from.hash().deadlines()) {
-          of_fields->ForEach([&](std::string_view field, int64_t at_ms) {
-            call.Progress();
-            deadlines.emplace_back(field, at_ms);
-          });
+          of_fields->ForEach(
+              [&](std::string_view field, int64_t at_ms) { deadlines.emplace_back(field, at_ms); });
         }
         break;
       case storage::Type::kStream:
@@ -68,7 +62,6 @@ struct Contents {
       case storage::Type::kSortedSet:
         from.sorted_set().ForRange(0, from.sorted_set().size() - 1, /*reverse=*/false,
                                    [&](std::string_view member, double score) {
-                                     call.Progress();
                                      first.emplace_back(member);
                                      scores.push_back(score);
                                      return true;
@@ -88,7 +81,7 @@ struct Contents {
   std::vector<std::pair<std::string, int64_t>> deadlines;  // For hash fields.
 };
 
-void Fill(Call& call, storage::Item& item, Contents contents) {
+void Fill(storage::Item& item, Contents contents) {
   const storage::Thresholds& limits = contents.limits;
   if (contents.type == storage::Type::kStream) {
     const bool copied = item.stream().DecodeFrom(contents.first[0]);
@@ -97,7 +90,6 @@ void Fill(Call& call, storage::Item& item, Contents contents) {
   }
   if (contents.type == storage::Type::kList) item.list() = std::move(contents.list);
   for (size_t i = 0; i < contents.first.size(); ++i) {
-    call.Progress();
     const std::string& element = contents.first[i];
     if (contents.type == storage::Type::kSet) item.set().Add(element, limits);
     if (contents.type == storage::Type::kHash) item.hash().Set(element, contents.second[i], limits);
@@ -108,8 +100,7 @@ void Fill(Call& call, storage::Item& item, Contents contents) {
   for (const auto& [field, at_ms] : contents.deadlines) item.hash().SetDeadline(field, at_ms);
 }
 
-void Put(Call& call, storage::Database& database, const storage::HashedKey& key,
-         Contents contents) {
+void Put(storage::Database& database, const storage::HashedKey& key, Contents contents) {
   const int64_t expire_at_ms = contents.expire_at_ms;
   storage::Item* item = nullptr;
   if (contents.type == storage::Type::kString) {
@@ -118,7 +109,7 @@ void Put(Call& call, storage::Database& database, const storage::HashedKey& key,
   } else {
     item = database.Create(key, contents.type);
     database.BeginChange(item, key);
-    Fill(call, *item, std::move(contents));
+    Fill(*item, std::move(contents));
     database.EndChange(item, key);
   }
   if (expire_at_ms != storage::kNoExpiry) database.SetExpiry(item, key, expire_at_ms);
@@ -137,7 +128,6 @@ void Del(Call& call) {
   int64_t deleted = 0;
   for (const std::string_view name : call.args.subspan(1)) {
     const storage::HashedKey key = call.Hash(name);
-    call.Progress();
     if (call.Find(key) == nullptr) continue;
     call.db().Delete(key);
     call.Notify(KeyEvent::kGeneric, "del", name);
@@ -212,7 +202,7 @@ void Copy(Call& call) {
     if (!replace) return call.reply.Integer(0);
     call.db(target).Delete(to);
   }
-  Put(call, call.db(target), to, std::move(contents));
+  Put(call.db(target), to, std::move(contents));
   call.LogAsIs();
   call.Notify(KeyEvent::kGeneric, "copy_to", to.key, target);
   call.reply.Integer(1);

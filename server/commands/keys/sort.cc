@@ -146,11 +146,10 @@ Range Limit(const SortQuery& query, size_t available) {
 
 // Returns a non-empty range of elements in collection order. With keeps_order, DESC counts and
 // reads from the end.
-std::vector<Entry> Elements(Call& call, storage::Item& item, const SortQuery& query, Range range) {
+std::vector<Entry> Elements(storage::Item& item, const SortQuery& query, Range range) {
   std::vector<Entry> entries;
   entries.reserve(range.count);
   const auto add = [&](std::string_view element) {
-    call.Progress();
     entries.push_back({.element = std::string(element), .text = {}});
     return true;
   };
@@ -174,7 +173,6 @@ bool Weigh(Call& call, const SortQuery& query, std::vector<Entry>& entries) {
   bool all_numbers = true;
   storage::IntegerBuffer digits;
   for (Entry& entry : entries) {
-    call.Progress();
     if (!query.by && query.by_text) continue;
     const std::optional<std::string_view> weight =
         query.by ? LookUp(call, *query.by, entry.element, digits) : entry.element;
@@ -191,14 +189,13 @@ bool Weigh(Call& call, const SortQuery& query, std::vector<Entry>& entries) {
 }
 
 // Ties keep the collection's order, except in sets, whose order differs between replicas.
-void OrderEntries(Call& call, const SortQuery& query, bool is_set, std::vector<Entry>& entries) {
+void OrderEntries(const SortQuery& query, bool is_set, std::vector<Entry>& entries) {
   const auto is_before = [&query, is_set](const Entry& a, const Entry& b) {
     if (query.by_text && !query.by) return a.element < b.element;
     if (query.by_text) return a.text != b.text ? a.text < b.text : is_set && a.element < b.element;
     return a.number != b.number ? a.number < b.number : a.element < b.element;
   };
   std::stable_sort(entries.begin(), entries.end(), [&](const Entry& a, const Entry& b) {
-    call.Progress();
     return query.descending ? is_before(b, a) : is_before(a, b);
   });
 }
@@ -207,7 +204,6 @@ void Reply(Call& call, const SortQuery& query, std::span<const Entry> entries) {
   call.reply.Array(entries.size() * std::max<size_t>(query.get.size(), 1));
   storage::IntegerBuffer digits;
   for (const Entry& entry : entries) {
-    call.Progress();
     if (query.get.empty()) call.reply.Bulk(entry.element);
     for (const std::string_view pattern : query.get) {
       const std::optional<std::string_view> value = LookUp(call, pattern, entry.element, digits);
@@ -220,7 +216,6 @@ void Store(Call& call, const SortQuery& query, std::span<const Entry> entries) {
   std::vector<std::string> values;
   storage::IntegerBuffer digits;
   for (const Entry& entry : entries) {
-    call.Progress();
     if (query.get.empty()) values.push_back(entry.element);
     for (const std::string_view pattern : query.get) {
       values.emplace_back(LookUp(call, pattern, entry.element, digits).value_or(""));
@@ -238,7 +233,6 @@ void Store(Call& call, const SortQuery& query, std::span<const Entry> entries) {
       .type = storage::Type::kList, .event_class = KeyEvent::kList, .event = "sortstore"};
   const auto fill = [&](storage::Item& item) {
     for (const std::string& value : values) {
-      call.Progress();
       item.list().PushBack(value, call.thresholds());
     }
   };
@@ -266,13 +260,13 @@ void RunSort(Call& call, bool may_store) {
   const Range limit = Limit(*query, size);
   const Range read = query->keeps_order ? limit : Range{0, size};
   std::vector<Entry> entries;
-  if (read.count > 0) entries = Elements(call, *item, *query, read);
+  if (read.count > 0) entries = Elements(*item, *query, read);
   std::span<const Entry> wanted = entries;
   if (!query->keeps_order) {
     if (!Weigh(call, *query, entries)) {
       return call.reply.Error("ERR One or more scores can't be converted into double");
     }
-    OrderEntries(call, *query, is_set, entries);
+    OrderEntries(*query, is_set, entries);
     wanted = wanted.subspan(limit.first, limit.count);
   }
   query->store ? Store(call, *query, wanted) : Reply(call, *query, wanted);

@@ -34,7 +34,6 @@ void Keys(Call& call) {
   uint64_t cursor = 0;
   do {
     cursor = call.db().Scan(cursor, call.db().size(), [&](const storage::Item& item) {
-      call.Progress();
       if (options.Matches(item.key()) && !call.IsExpired(item)) found.Add(item.key());
     });
   } while (cursor != 0);
@@ -50,7 +49,6 @@ void Scan(Call& call) {
 
   CountedBulks found(call.reply.version());
   const auto visit = [&](const storage::Item& item) {
-    call.Progress();
     if (!options->type.empty() && !EqualsIgnoreCase(options->type, TypeName(item.type()))) return;
     if (options->Matches(item.key()) && !call.IsExpired(item)) found.Add(item.key());
   };

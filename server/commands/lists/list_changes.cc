@@ -16,8 +16,8 @@ namespace {
 
 // Returns the element's indexes, searching from the front or the back. Finds at most `matches_max`,
 // and compares at most `compared_max` elements.
-std::vector<size_t> FindAll(Call& call, const storage::List& list, std::string_view element,
-                            bool from_back, size_t matches_max, size_t compared_max) {
+std::vector<size_t> FindAll(const storage::List& list, std::string_view element, bool from_back,
+                            size_t matches_max, size_t compared_max) {
   const size_t size = list.size();
   const size_t looked_at = std::min(size, compared_max);
   std::vector<size_t> indexes;
@@ -25,7 +25,6 @@ std::vector<size_t> FindAll(Call& call, const storage::List& list, std::string_v
   const size_t first = from_back ? size - looked_at : 0;
   size_t at = first;
   list.ForRange(first, first + looked_at - 1, [&](std::string_view candidate) {
-    call.Progress();
     if (candidate == element && (from_back || indexes.size() < matches_max)) indexes.push_back(at);
     ++at;
   });
@@ -102,7 +101,7 @@ void LInsert(Call& call) {
   if (!found.ok) return;
   if (found.item == nullptr) return call.reply.Integer(0);
   const std::vector<size_t> indexes =
-      FindAll(call, *found.value, call.args[3], /*from_back=*/false, 1, kAll);
+      FindAll(*found.value, call.args[3], /*from_back=*/false, 1, kAll);
   if (indexes.empty()) return call.reply.Integer(-1);
   size_t size = 0;
   {
@@ -127,7 +126,7 @@ void LRem(Call& call) {
   // -2^63 cannot be negated, and no list is that long.
   const bool all = *count == 0 || *count == std::numeric_limits<int64_t>::min();
   const size_t wanted = all ? kAll : static_cast<size_t>(from_back ? -*count : *count);
-  std::vector<size_t> indexes = FindAll(call, *found.value, call.args[3], from_back, wanted, kAll);
+  std::vector<size_t> indexes = FindAll(*found.value, call.args[3], from_back, wanted, kAll);
   if (!indexes.empty()) {
     // Erase the highest index first, so that the others stay valid.
     if (!from_back) std::reverse(indexes.begin(), indexes.end());
@@ -135,7 +134,6 @@ void LRem(Call& call) {
     {
       const Change change(call, found.item, key);
       for (const size_t index : indexes) {
-        call.Progress();
         found.value->Erase(index, 1);
       }
     }
@@ -192,7 +190,7 @@ void LPos(Call& call) {
     const size_t matches_max = wanted == 0 || wanted > kAll - skipped ? kAll : wanted + skipped;
     const size_t compared_max =
         options->compared_max == 0 ? kAll : static_cast<size_t>(options->compared_max);
-    indexes = FindAll(call, *found.value, call.args[2], from_back, matches_max, compared_max);
+    indexes = FindAll(*found.value, call.args[2], from_back, matches_max, compared_max);
   }
   const size_t matches = indexes.size() > skipped ? indexes.size() - skipped : 0;
   if (!options->count) {

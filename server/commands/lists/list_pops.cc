@@ -24,7 +24,6 @@ void TakeOff(Call& call, storage::Item* item, const storage::HashedKey& key, End
   {
     const Change change(call, item, key);
     for (size_t i = 0; i < count; ++i) {
-      call.Progress();
       call.reply.Bulk(PopOne(list, end));
     }
   }

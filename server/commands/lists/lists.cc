@@ -57,10 +57,8 @@ void LRange(Call& call) {
       found.value != nullptr ? ResolveRange(*first, *last, found.value->size()) : std::nullopt;
   if (!range) return call.reply.Array(0);
   call.reply.Array(range->last - range->first + 1);
-  found.value->ForRange(range->first, range->last, [&call](std::string_view element) {
-    call.Progress();
-    call.reply.Bulk(element);
-  });
+  found.value->ForRange(range->first, range->last,
+                        [&call](std::string_view element) { call.reply.Bulk(element); });
 }
 
 void LIndex(Call& call) {

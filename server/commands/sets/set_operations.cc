@@ -38,7 +38,7 @@ std::optional<std::vector<const storage::Set*>> FindSets(Call& call,
 
 // Visits the members of the intersection while `visit` returns true.
 template <typename Visit>
-void ForEachCommon(Call& call, std::vector<const storage::Set*> sets, const Visit& visit) {
+void ForEachCommon(std::vector<const storage::Set*> sets, const Visit& visit) {
   if (std::find(sets.begin(), sets.end(), nullptr) != sets.end()) return;
   // Iterate over the smallest set, which bounds the work.
   std::sort(sets.begin(), sets.end(),
@@ -49,7 +49,6 @@ void ForEachCommon(Call& call, std::vector<const storage::Set*> sets, const Visi
   uint64_t cursor = 0;
   do {
     cursor = sets[0]->Scan(cursor, kMembersAtOnce, [&](std::string_view member) {
-      call.Progress();
       const bool common = std::all_of(others.begin(), others.end(), [&](const storage::Set* set) {
         return set->Contains(member);
       });
@@ -58,9 +57,9 @@ void ForEachCommon(Call& call, std::vector<const storage::Set*> sets, const Visi
   } while (more && cursor != 0);
 }
 
-Members Intersect(Call& call, const std::vector<const storage::Set*>& sets) {
+Members Intersect(const std::vector<const storage::Set*>& sets) {
   Members members;
-  ForEachCommon(call, sets, [&](std::string_view member) {
+  ForEachCommon(sets, [&](std::string_view member) {
     members.emplace_back(member);
     return true;
   });
@@ -74,25 +73,20 @@ Members Unite(Call& call, const std::vector<const storage::Set*>& sets) {
   std::unordered_set<std::string, SecretHash> members(size_max, SecretHash{&call});
   for (const storage::Set* set : sets) {
     if (set == nullptr) continue;
-    set->ForEach([&](std::string_view member) {
-      call.Progress();
-      members.emplace(member);
-    });
+    set->ForEach([&](std::string_view member) { members.emplace(member); });
   }
   Members united;
   united.reserve(members.size());
-  while (!members.empty()) {  // Free incrementally, to avoid a long pause in the destructor.
-    call.Progress();
+  while (!members.empty()) {
     united.push_back(std::move(members.extract(members.begin()).value()));
   }
   return united;
 }
 
-Members Subtract(Call& call, const std::vector<const storage::Set*>& sets) {
+Members Subtract(const std::vector<const storage::Set*>& sets) {
   Members members;
   if (sets[0] == nullptr) return members;
   sets[0]->ForEach([&](std::string_view member) {
-    call.Progress();
     const bool elsewhere = std::any_of(sets.begin() + 1, sets.end(), [&](const storage::Set* set) {
       return set != nullptr && set->Contains(member);
     });
@@ -104,11 +98,11 @@ Members Subtract(Call& call, const std::vector<const storage::Set*>& sets) {
 Members Combine(Call& call, Operation operation, const std::vector<const storage::Set*>& sets) {
   switch (operation) {
     case Operation::kInter:
-      return Intersect(call, sets);
+      return Intersect(sets);
     case Operation::kUnion:
       return Unite(call, sets);
     case Operation::kDiff:
-      return Subtract(call, sets);
+      return Subtract(sets);
   }
   return {};
 }
@@ -119,7 +113,6 @@ void ReplyCombined(Call& call, Operation operation) {
   const Members members = Combine(call, operation, *sets);
   call.reply.Set(members.size());
   for (const std::string& member : members) {
-    call.Progress();
     call.reply.Bulk(member);
   }
 }
@@ -138,7 +131,6 @@ void StoreCombined(Call& call, Operation operation) {
       .type = storage::Type::kSet, .event_class = KeyEvent::kSet, .event = StoreEvent(operation)};
   StoreResult(call, call.args[1], kind, members.size(), [&](storage::Item& item) {
     for (const std::string& member : members) {
-      call.Progress();
       item.set().Add(member, call.thresholds());
     }
   });
@@ -175,7 +167,7 @@ void SInterCard(Call& call) {
   const auto sets = FindSets(call, call.args.subspan(2, keys_end - 2));
   if (!sets) return;
   int64_t count = 0;
-  ForEachCommon(call, *sets, [&](std::string_view) { return ++count != limit; });
+  ForEachCommon(*sets, [&](std::string_view) { return ++count != limit; });
   call.reply.Integer(count);
 }
 

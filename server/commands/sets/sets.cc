@@ -31,7 +31,6 @@ void PopMany(Call& call, const storage::HashedKey& key, storage::Item* item, siz
     const Change change(call, item, key);
     set.Remove(members.back());
     while (members.size() < count) {
-      call.Progress();
       const std::string_view member = set.Random(call.Random(), digits);
       bytes += LoggedBytes(member);
       if (bytes > bytes_max) break;
@@ -51,10 +50,7 @@ void PopMany(Call& call, const storage::HashedKey& key, storage::Item* item, siz
 void PopAll(Call& call, const storage::HashedKey& key, const storage::Set& set) {
   CountAs(call, set.size());
   call.reply.Set(set.size());
-  set.ForEach([&call](std::string_view member) {
-    call.Progress();
-    call.reply.Bulk(member);
-  });
+  set.ForEach([&call](std::string_view member) { call.reply.Bulk(member); });
   call.db().Delete(key);
   call.LogEffect({"del", key.key});
   NotifyRemoved(call, KeyEvent::kSet, "spop", key.key, /*emptied=*/true);
@@ -124,10 +120,7 @@ void SMembers(Call& call) {
   if (!found.ok) return;
   if (found.value == nullptr) return call.reply.Set(0);
   call.reply.Set(found.value->size());
-  found.value->ForEach([&call](std::string_view member) {
-    call.Progress();
-    call.reply.Bulk(member);
-  });
+  found.value->ForEach([&call](std::string_view member) { call.reply.Bulk(member); });
 }
 
 void SPop(Call& call) {
@@ -200,7 +193,6 @@ void SScan(Call& call) {
   const std::optional<ScanOptions> options = ParseScanOptions(call, 3, /*type_allowed=*/false);
   if (!options) return;
   const uint64_t next = found.value->Scan(*cursor, options->count, [&](std::string_view member) {
-    call.Progress();
     if (options->Matches(member)) bulks.Add(member);
   });
   ReplyScan(call, next, bulks);

@@ -212,7 +212,7 @@ struct GeoMatch {
 };
 
 // Returns the members in the area, in cell order. Stops at `enough` members, unless that is 0.
-std::vector<GeoMatch> FindGeoMatches(Call& call, const storage::SortedSet& set, const GeoArea& area,
+std::vector<GeoMatch> FindGeoMatches(const storage::SortedSet& set, const GeoArea& area,
                                      size_t enough) {
   std::vector<GeoMatch> matches;
   for (const GeoCell& cell : CellsOf(area)) {
@@ -225,7 +225,6 @@ std::vector<GeoMatch> FindGeoMatches(Call& call, const storage::SortedSet& set, 
     set.ForRange(rank, set.size() - 1, /*reverse=*/false,
                  [&](std::string_view member, double score) {
                    if (score >= end) return false;
-                   call.Progress();
                    const std::optional<double> distance = area.DistanceTo(PointOf(score));
                    if (distance) matches.push_back({std::string(member), score, *distance});
                    return enough == 0 || matches.size() < enough;
@@ -234,20 +233,16 @@ std::vector<GeoMatch> FindGeoMatches(Call& call, const storage::SortedSet& set, 
   return matches;
 }
 
-void SortGeoMatches(Call& call, std::vector<GeoMatch>& matches, const SearchQuery& query) {
+void SortGeoMatches(std::vector<GeoMatch>& matches, const SearchQuery& query) {
   // COUNT without ANY selects the nearest members.
   const bool nearest = query.order == Order::kNearest ||
                        (query.order == Order::kNone && query.count > 0 && !query.any);
   if (nearest) {
-    std::ranges::stable_sort(matches, [&call](const GeoMatch& a, const GeoMatch& b) {
-      call.Progress();
-      return a.distance < b.distance;
-    });
+    std::ranges::stable_sort(
+        matches, [](const GeoMatch& a, const GeoMatch& b) { return a.distance < b.distance; });
   } else if (query.order == Order::kFarthest) {
-    std::ranges::stable_sort(matches, [&call](const GeoMatch& a, const GeoMatch& b) {
-      call.Progress();
-      return a.distance > b.distance;
-    });
+    std::ranges::stable_sort(
+        matches, [](const GeoMatch& a, const GeoMatch& b) { return a.distance > b.distance; });
   }
   if (query.count > 0 && static_cast<size_t>(query.count) < matches.size()) {
     matches.resize(static_cast<size_t>(query.count));
@@ -319,8 +314,8 @@ void Search(Call& call, size_t source_at, size_t options_at, SearchQuery query) 
   std::vector<GeoMatch> matches;
   if (found.value != nullptr) {
     const size_t enough = query.any ? static_cast<size_t>(query.count) : 0;
-    matches = FindGeoMatches(call, *found.value, query.area, enough);
-    SortGeoMatches(call, matches, query);
+    matches = FindGeoMatches(*found.value, query.area, enough);
+    SortGeoMatches(matches, query);
   }
   query.store_to ? StoreGeoMatches(call, matches, query) : ReplyGeoMatches(call, matches, query);
 }

@@ -166,7 +166,6 @@ std::vector<Scored> Unite(Call& call, const std::vector<Source>& sources, Aggreg
   std::unordered_map<std::string, double, SecretHash> united(size_max, SecretHash{&call});
   for (const Source& source : sources) {
     source.ForEach([&](std::string_view member, double score) {
-      call.Progress();
       const double weighed = NumberOrZero(source.Weigh(score, aggregate));
       const auto [entry, is_new] = united.try_emplace(std::string(member), weighed);
       if (!is_new) entry->second = Join(aggregate, entry->second, weighed);
@@ -175,8 +174,7 @@ std::vector<Scored> Unite(Call& call, const std::vector<Source>& sources, Aggreg
   }
   std::vector<Scored> members;
   members.reserve(united.size());
-  while (!united.empty()) {  // Free incrementally, to avoid a long pause in the destructor.
-    call.Progress();
+  while (!united.empty()) {
     auto node = united.extract(united.begin());
     members.emplace_back(std::move(node.key()), node.mapped());
   }
@@ -184,10 +182,9 @@ std::vector<Scored> Unite(Call& call, const std::vector<Source>& sources, Aggreg
 }
 
 // At most `count_max` members, if that is not 0.
-std::vector<Scored> Intersect(Call& call, const std::vector<Source>& sources, const Query& query) {
+std::vector<Scored> Intersect(const std::vector<Source>& sources, const Query& query) {
   std::vector<Scored> members;
   sources[0].ForEach([&](std::string_view member, double score) {
-    call.Progress();
     double joined = NumberOrZero(sources[0].Weigh(score, query.aggregate));
     for (size_t i = 1; i < sources.size(); ++i) {
       const std::optional<double> other = sources[i].Score(member);
@@ -200,10 +197,9 @@ std::vector<Scored> Intersect(Call& call, const std::vector<Source>& sources, co
   return members;
 }
 
-std::vector<Scored> Subtract(Call& call, const std::vector<Source>& sources) {
+std::vector<Scored> Subtract(const std::vector<Source>& sources) {
   std::vector<Scored> members;
   sources[0].ForEach([&](std::string_view member, double score) {
-    call.Progress();
     const bool elsewhere =
         std::any_of(sources.begin() + 1, sources.end(),
                     [&](const Source& other) { return other.Score(member).has_value(); });
@@ -214,24 +210,22 @@ std::vector<Scored> Subtract(Call& call, const std::vector<Source>& sources) {
 }
 
 std::vector<Scored> Combine(Call& call, std::vector<Source> sources, const Query& query) {
-  if (query.operation == ScoredOperation::kDiff) return Subtract(call, sources);
+  if (query.operation == ScoredOperation::kDiff) return Subtract(sources);
   // Starting with the smallest set bounds the work. Redis sums in this order too, and another order
   // would round differently.
   std::stable_sort(sources.begin(), sources.end(),
                    [](const Source& a, const Source& b) { return a.size() < b.size(); });
   return query.operation == ScoredOperation::kUnion ? Unite(call, sources, query.aggregate)
-                                                    : Intersect(call, sources, query);
+                                                    : Intersect(sources, query);
 }
 
 void ReplyMembers(Call& call, std::vector<Scored>& members, bool with_scores) {
-  std::sort(members.begin(), members.end(), [&call](const Scored& a, const Scored& b) {
-    call.Progress();
+  std::sort(members.begin(), members.end(), [](const Scored& a, const Scored& b) {
     return a.second != b.second ? a.second < b.second : a.first < b.first;
   });
   const bool pairs = with_scores && call.reply.version() >= 3;
   call.reply.Array(with_scores && !pairs ? members.size() * 2 : members.size());
   for (const auto& [member, score] : members) {
-    call.Progress();
     if (pairs) call.reply.Array(2);
     call.reply.Bulk(member);
     if (with_scores) call.reply.Double(score);

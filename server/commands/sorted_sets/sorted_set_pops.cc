@@ -29,7 +29,6 @@ void TakeOff(Call& call, storage::Item* item, const storage::HashedKey& key, Sco
     const Change change(call, item, key);
     std::string member;
     for (size_t i = 0; i < count; ++i) {
-      call.Progress();
       double score = 0;
       set.ForRange(0, 0, which == Score::kHighest, [&](std::string_view name, double value) {
         member.assign(name);

@@ -133,7 +133,6 @@ void ReplyRange(Call& call, const RangeQuery& query, const storage::SortedSet& s
   call.reply.Array(query.with_scores && !pairs ? count * 2 : count);
   set.ForRange(range->first, range->last, query.direction == Direction::kReverse,
                [&](std::string_view member, double score) {
-                 call.Progress();
                  if (pairs) call.reply.Array(2);
                  call.reply.Bulk(member);
                  if (query.with_scores) call.reply.Double(score);
@@ -156,7 +155,6 @@ void StoreRange(Call& call, const RangeQuery& query, const storage::SortedSet* s
   if (range) {
     set->ForRange(range->first, range->last, query.direction == Direction::kReverse,
                   [&](std::string_view member, double score) {
-                    call.Progress();
                     found.emplace_back(member, score);
                     return true;
                   });

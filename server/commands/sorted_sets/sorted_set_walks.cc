@@ -51,7 +51,6 @@ void Remove(Call& call, std::string_view event, RanksIn ranks_in) {
   members.reserve(ranks.size());
   found.value->ForRange(ranks.begin, ranks.end - 1, /*reverse=*/false,
                         [&](std::string_view member, double) {
-                          call.Progress();
                           members.emplace_back(member);
                           return true;
                         });
@@ -59,7 +58,6 @@ void Remove(Call& call, std::string_view event, RanksIn ranks_in) {
   {
     const Change change(call, found.item, key);
     for (const std::string& member : members) {
-      call.Progress();
       found.value->Remove(member);
     }
   }
@@ -123,7 +121,6 @@ void ZScan(Call& call) {
   if (!options) return;
   const uint64_t next =
       found.value->Scan(*cursor, options->count, [&](std::string_view member, double score) {
-        call.Progress();
         if (!options->Matches(member)) return;
         bulks.Add(member);
         bulks.Add(ScannedScore(*found.value, score));

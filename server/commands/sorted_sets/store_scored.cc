@@ -15,7 +15,6 @@ void StoreScored(Call& call, std::span<const Scored> members, const ScoredStoreO
     scores.reserve(members.size());  // `effect` holds views into it.
     effect = {"zadd", call.args[1]};
     for (const auto& [member, score] : members) {
-      call.Progress();
       effect.insert(effect.end(), {scores.emplace_back(FormatScore(score)), member});
     }
     if (!EffectFitsLog(call, effect)) return call.reply.Error(kTooMuchAtOnce);
@@ -26,7 +25,6 @@ void StoreScored(Call& call, std::span<const Scored> members, const ScoredStoreO
   const auto fill = [&](storage::Item& item) {
     item.sorted_set().Expect(members.size(), options.longest, call.thresholds());
     for (const auto& [member, score] : members) {
-      call.Progress();
       item.sorted_set().Set(member, score, call.thresholds());
     }
   };

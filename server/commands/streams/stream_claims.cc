@@ -126,7 +126,6 @@ std::optional<ClaimRequest> ParseClaim(Call& call) {
   request.idle_min_ms = std::max<int64_t>(*idle_ms, 0);
   size_t at = 5;
   for (; at < call.args.size(); ++at) {
-    call.Progress();
     const std::optional<StreamId> id = ParseStreamId(call.args[at]);
     if (!id) break;  // Perhaps an option.
     request.ids.push_back(*id);
@@ -215,7 +214,6 @@ Finds FindClaims(Call& call, const FoundGroup& found, const AutoClaimRequest& re
   Finds finds;
   size_t attempts = request.count * 10;
   found.group->pending().ForEachFrom(request.first, [&](const PendingEntry& pending) {
-    call.Progress();
     if (attempts == 0 || finds.claimed.size() + finds.deleted.size() == request.count) {
       finds.next = pending.id;
       return false;
@@ -257,7 +255,6 @@ void XClaim(Call& call) {
   const Change change(call, found.item, found.key);
   Claims claims(call, found);
   for (const StreamId id : request->ids) {
-    call.Progress();
     const ClaimOutcome outcome = outcome_of(id);
     if (outcome.is_forgotten) claims.Forget(id);
     if (outcome.claimed) claims.Claim(*outcome.claimed);

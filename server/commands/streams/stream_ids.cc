@@ -88,7 +88,6 @@ std::optional<std::vector<StreamId>> ParseStreamIds(Call& call,
   std::vector<StreamId> ids;
   ids.reserve(texts.size());
   for (const std::string_view text : texts) {
-    call.Progress();
     const std::optional<StreamId> id = ParseStreamId(text);
     if (!id) {
       call.reply.Error(kInvalidStreamId);

@@ -115,7 +115,6 @@ void ReplyPendingOfGroup(Call& call, const StreamGroup& group, size_t count) {
   size_t left = std::min(count, group.pending().size());
   call.reply.Array(left);
   group.pending().ForEachFrom(storage::kStreamIdMin, [&](const storage::PendingEntry& entry) {
-    call.Progress();
     call.reply.Array(4);
     ReplyId(call, entry.id);
     call.reply.Bulk(entry.consumer->first);
@@ -130,7 +129,6 @@ void ReplyPendingOfConsumer(Call& call, StreamGroup& group, const storage::Strea
   size_t left = std::min(count, consumer.pending.size());
   call.reply.Array(left);
   consumer.pending.ForEachFrom(storage::kStreamIdMin, [&](const storage::PendingId& pending) {
-    call.Progress();
     const storage::PendingEntry& entry = *group.FindPending(pending.id);
     call.reply.Array(3);
     ReplyId(call, entry.id);
@@ -211,7 +209,6 @@ void XInfoConsumers(Call& call) {
   if (found.group == nullptr) return call.reply.Error(NoSuchGroup(found.name(call)));
   call.reply.Array(found.group->consumers().size());
   for (const auto& [name, consumer] : found.group->consumers()) {
-    call.Progress();
     call.reply.Map(3);
     call.reply.Bulk("name");
     call.reply.Bulk(name);

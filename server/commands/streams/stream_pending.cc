@@ -82,7 +82,6 @@ std::vector<PendingEntry> FindPending(Call& call, StreamGroup& group,
   std::vector<PendingEntry> found;
   if (request.count == 0) return found;
   const auto take = [&](const PendingEntry& entry) {
-    call.Progress();
     if (entry.id > request.last) return false;
     const bool is_idle =
         request.idle_min_ms == 0 || call.now_ms - entry.delivered_ms >= request.idle_min_ms;
@@ -114,7 +113,6 @@ void XAck(Call& call) {
   const Change change(call, found.item, found.key);
   int64_t acknowledged = 0;
   for (const StreamId id : *ids) {
-    call.Progress();
     if (found.group->Acknowledge(id)) ++acknowledged;
   }
   call.LogAsIs();

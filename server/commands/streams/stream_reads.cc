@@ -100,7 +100,6 @@ class Reader {
 
   bool ParseIds() {
     for (const std::string_view key : request_.keys) {
-      call_.Progress();
       if (!call_.may_serve(key)) {
         request_.after.emplace_back();  // An unused placeholder.
         continue;
@@ -170,7 +169,6 @@ class Reader {
     const size_t begin = out.size();
     size_t streams = 0;
     for (size_t i = 0; i < request_.keys.size(); ++i) {
-      call_.Progress();
       if (!call_.may_serve(request_.keys[i])) continue;
       const storage::HashedKey key = call_.Hash(request_.keys[i]);
       storage::Item* item = call_.Find(key);

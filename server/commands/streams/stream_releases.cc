@@ -87,7 +87,6 @@ void XNack(Call& call) {
   std::vector<storage::PendingEntry> released;
   size_t deleted = 0;
   for (const storage::StreamId id : *ids) {
-    call.Progress();
     const storage::PendingEntry* pending = found.group->FindPending(id);
     if (!found.stream->Contains(id)) {
       // A deleted entry keeps its owner, because the logged XCLAIM would drop it.

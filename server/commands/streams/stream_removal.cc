@@ -60,7 +60,6 @@ size_t StreamRemoval::Apply() {
   for (const auto& [name, ids] : acknowledged_) {
     storage::StreamGroup& group = *stream_.FindGroup(name);
     for (const StreamId id : ids) {
-      call_.Progress();
       group.Acknowledge(id);
     }
     LogAcknowledged(call_, {key_.key, name}, std::vector<StreamId>(ids.begin(), ids.end()));
@@ -79,14 +78,12 @@ bool StreamRemoval::IsUnread(StreamId id) const {
 }
 
 bool StreamRemoval::IsPending(std::string_view group, StreamId id) const {
-  call_.Progress();
   if (stream_.FindGroup(group)->FindPending(id) == nullptr) return false;
   const auto found = acknowledged_.find(group);
   return found == acknowledged_.end() || !found->second.contains(id);
 }
 
 bool StreamRemoval::Release(StreamId id) {
-  call_.Progress();
   if (references_ == References::kRespect) {
     const auto holds = [&](const auto& named) { return IsPending(named.first, id); };
     return !IsUnread(id) && std::ranges::none_of(stream_.groups(), holds);
@@ -99,7 +96,6 @@ bool StreamRemoval::Release(StreamId id) {
 
 void StreamRemoval::ApplyDeletions() {
   for (const StreamId id : deleted_) {
-    call_.Progress();
     stream_.Erase(id);
   }
   const std::vector<StreamIdText> texts(deleted_.begin(), deleted_.end());

@@ -6,7 +6,6 @@
 namespace server::commands {
 
 void ReplyEntry(Call& call, const storage::StreamEntry& entry) {
-  call.Progress();
   call.reply.Array(2);
   ReplyId(call, entry.id);
   call.reply.Array(entry.pairs * 2);

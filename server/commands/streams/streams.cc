@@ -187,7 +187,6 @@ void XDel(Call& call) {
   const Change change(call, found.item, key);
   int64_t deleted = 0;
   for (const StreamId id : *ids) {
-    call.Progress();
     if (stream.Erase(id)) ++deleted;
   }
   call.LogAsIs();

@@ -67,10 +67,9 @@ void CombineWords(char* to, const char* from, size_t size, Combine combine) {
 
 // Combines `from` into the beginning of `to`, which is at least as long.
 template <typename Combine>
-void CombineInto(Call& call, std::string& to, std::string_view from, Combine combine) {
+void CombineInto(std::string& to, std::string_view from, Combine combine) {
   constexpr size_t kPart = 16 << 10;
   for (size_t at = 0; at < from.size(); at += kPart) {
-    call.Progress();
     CombineWords(to.data() + at, from.data() + at, std::min(kPart, from.size() - at), combine);
   }
 }
@@ -81,58 +80,58 @@ using BitSources = std::span<const std::string_view>;
 
 // Combines the first `size` bytes of the sources from left to right.
 template <typename Combine>
-std::string FoldBits(Call& call, BitSources sources, size_t size, Combine combine) {
+std::string FoldBits(BitSources sources, size_t size, Combine combine) {
   std::string result(sources[0]);
   result.resize(size);
   for (const std::string_view source : sources.subspan(1)) {
-    CombineInto(call, result, source.substr(0, size), combine);
+    CombineInto(result, source.substr(0, size), combine);
   }
   return result;
 }
 
-std::string BitsSetOnce(Call& call, BitSources sources, size_t size) {
+std::string BitsSetOnce(BitSources sources, size_t size) {
   std::string seen(size, '\0');
   std::string once(size, '\0');
   std::string unseen;
   for (const std::string_view source : sources) {
     unseen = source;
-    CombineInto(call, unseen, std::string_view(seen).substr(0, source.size()), kAndNot);
-    CombineInto(call, once, source, kAndNot);
-    CombineInto(call, once, unseen, std::bit_or());
-    CombineInto(call, seen, source, std::bit_or());
+    CombineInto(unseen, std::string_view(seen).substr(0, source.size()), kAndNot);
+    CombineInto(once, source, kAndNot);
+    CombineInto(once, unseen, std::bit_or());
+    CombineInto(seen, source, std::bit_or());
   }
   return once;
 }
 
 // `size` is that of the longest source. Shorter sources are padded with zeros.
-std::string CombineBits(Call& call, BitOperation operation, BitSources sources, size_t size) {
+std::string CombineBits(BitOperation operation, BitSources sources, size_t size) {
   std::string result;
   switch (operation) {
     case BitOperation::kOr:
-      return FoldBits(call, sources, size, std::bit_or());
+      return FoldBits(sources, size, std::bit_or());
     case BitOperation::kXor:
-      return FoldBits(call, sources, size, std::bit_xor());
+      return FoldBits(sources, size, std::bit_xor());
     case BitOperation::kDiff:
-      return FoldBits(call, sources, size, kAndNot);
+      return FoldBits(sources, size, kAndNot);
     case BitOperation::kOne:
-      return BitsSetOnce(call, sources, size);
+      return BitsSetOnce(sources, size);
     case BitOperation::kAnd: {
       size_t shortest = size;
       for (const std::string_view source : sources) shortest = std::min(shortest, source.size());
-      result = FoldBits(call, sources, shortest, std::bit_and());
+      result = FoldBits(sources, shortest, std::bit_and());
       break;
     }
     case BitOperation::kNot:
       result.assign(size, '\xff');
-      CombineInto(call, result, sources[0], kAndNot);
+      CombineInto(result, sources[0], kAndNot);
       break;
     case BitOperation::kDiff1:
-      result = FoldBits(call, sources.subspan(1), size, std::bit_or());
-      CombineInto(call, result, sources[0], kAndNot);
+      result = FoldBits(sources.subspan(1), size, std::bit_or());
+      CombineInto(result, sources[0], kAndNot);
       break;
     case BitOperation::kAndOr:
-      result = FoldBits(call, sources.subspan(1), sources[0].size(), std::bit_or());
-      CombineInto(call, result, sources[0], std::bit_and());
+      result = FoldBits(sources.subspan(1), sources[0].size(), std::bit_or());
+      CombineInto(result, sources[0], std::bit_and());
       break;
   }
   result.resize(size);
@@ -178,7 +177,7 @@ void BitOp(Call& call) {
   for (const std::string_view name : call.args.subspan(3)) {
     sources.push_back(call.FindString(call.Hash(name)).value);
   }
-  const std::string result = CombineBits(call, given->operation, sources, size);
+  const std::string result = CombineBits(given->operation, sources, size);
   (void)call.Find(to);  // Expire the destination first, so that subscribers are notified.
   call.db().PutString(to, result);
   given->is_newer ? call.LogEffect({"set", to.key, result}) : call.LogAsIs();

@@ -92,7 +92,6 @@ bool MergeKeys(Call& call, HllRegisters& registers, bool& any_dense) {
       call.reply.Error(kCorrupt);
       return false;
     }
-    call.Progress();
   }
   return true;
 }

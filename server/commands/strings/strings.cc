@@ -147,14 +147,12 @@ void PutAllWithOptions(Call& call, std::span<const std::string_view> pairs,
   constexpr size_t kOtherBytes = 3 * LoggedBytes("keepttl");
   size_t bytes = 0;
   for (size_t i = 0; i < pairs.size(); i += 2) {
-    call.Progress();
     const bool exists = call.Find(pairs[i]) != nullptr;
     if (exists ? options.nx : options.xx) return call.reply.Integer(0);
     bytes += LoggedBytes(pairs[i]) + LoggedBytes(pairs[i + 1]) + kOtherBytes;
   }
   if (bytes > call.LogBytesLeft()) return call.reply.Error(kTooMuchAtOnce);
   for (size_t i = 0; i < pairs.size(); i += 2) {
-    call.Progress();
     const storage::HashedKey key = call.Hash(pairs[i]);
     const KeyLookup old = call.db().LookUp(key);
     options.expire.given() ? PutUntil(call, old, key, pairs[i + 1], deadline_ms)

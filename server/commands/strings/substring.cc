@@ -48,16 +48,14 @@ std::optional<LcsOptions> ParseLcsOptions(Call& call) {
 // table[i][j] is the length for the first i bytes of `a` and the first j of `b`.
 class LengthTable {
  public:
-  LengthTable(Call& call, std::string_view a, std::string_view b)
+  LengthTable(std::string_view a, std::string_view b)
       : width_(b.size() + 1), cells_((a.size() + 1) * width_) {
     for (size_t i = 1; i <= a.size(); ++i) {
       const uint32_t* above = &cells_[(i - 1) * width_];
       uint32_t* row = &cells_[i * width_];
       for (size_t j = 1; j <= b.size(); ++j) {
-        if (j % 1024 == 0) call.Progress();
         row[j] = a[i - 1] == b[j - 1] ? above[j - 1] + 1 : std::max(above[j], row[j - 1]);
       }
-      call.Progress();
     }
   }
   uint32_t At(size_t i, size_t j) const { return cells_[i * width_ + j]; }
@@ -151,7 +149,7 @@ void Lcs(Call& call) {
         "ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len");
   }
 
-  const LengthTable table(call, a, b);
+  const LengthTable table(a, b);
   const uint32_t length = table.At(a.size(), b.size());
   if (options->length_only) return call.reply.Integer(length);
   const std::vector<Match> matches = FindMatches(table, a, b);
