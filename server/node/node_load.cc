@@ -5,12 +5,12 @@
 namespace server {
 
 Unfit NodeLoad::UpdateFitness(uint64_t now_ms, bool stopping) {
-  // A long command or a huge entry would take as long on any other node.
+  // A long command would take as long on any other node.
   const uint64_t excuse = shards_.shared().busy.busy(now_ms) ? SlowClock::kSlowdown : 1;
   return fitness_.Update(now_ms, {.stopping = stopping,
                                   .to_apply = shards_.Max(&ShardStats::entries_to_apply),
                                   .log_full = shards_.Max(&ShardStats::log_is_full) != 0,
-                                  .write_ms = shards_.Max(&ShardStats::log_write_ms) / excuse,
+                                  .write_ms = shards_.Max(&ShardStats::log_write_ms),
                                   .iteration_ms = shards_.Max(&ShardStats::iteration_ms) / excuse});
 }
 

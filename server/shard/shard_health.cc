@@ -18,7 +18,20 @@ void ShardHealth::MeasureFitness(uint64_t tick_ms) {
   ShardStats& stats = loop_.stats();
   stats.iteration_ms.Set(static_cast<uint64_t>(mean_tick_ms_));
   stats.log_is_full.Set(log_.full() ? 1 : 0);
-  stats.log_write_ms.Set(log_.writer().write_ms());
+  const uint64_t excuse = loop_.monotonic_ms() < disk_busy_until_ms_ ? SlowClock::kSlowdown : 1;
+  stats.log_write_ms.Set(log_.writer().write_ms() / excuse);
+}
+
+// A huge entry, and then its checkpoint, slow down the disks of all replicas alike. Moving
+// leaderships away would gain nothing.
+void ShardHealth::WatchLogGrowth(uint64_t log_bytes) {
+  constexpr uint64_t kHugeGrowthBytes = 32 << 20;
+  constexpr uint64_t kBytesPerMs = 4 << 10;
+  constexpr uint64_t kDiskBusyMsMax = 120'000;
+  const uint64_t grown = log_bytes - std::min(log_bytes, std::exchange(log_bytes_, log_bytes));
+  if (grown < kHugeGrowthBytes) return;
+  disk_busy_until_ms_ = std::max(
+      disk_busy_until_ms_, loop_.monotonic_ms() + std::min(grown / kBytesPerMs, kDiskBusyMsMax));
 }
 
 void ShardHealth::PublishStats() {
@@ -26,9 +39,11 @@ void ShardHealth::PublishStats() {
   uint64_t bytes = 0;
   uint64_t changes = 0;
   uint64_t to_apply = 0;
+  uint64_t log_bytes = 0;
   for (const auto& host : hosts_.all()) {
     to_apply = std::max(to_apply, host->entries_to_apply());
     bytes += host->partition().keyspace().memory_bytes();
+    if (host->logged() && !log_.failed()) log_bytes += host->checkpoints().log_bytes_since();
     if (!HasSlots(*host)) continue;
     changes += host->partition().keyspace().changes();
     const KeyCounts counts = std::exchange(host->partition().key_counts(), {});
@@ -37,6 +52,7 @@ void ShardHealth::PublishStats() {
     stats.keyspace_hits.Add(counts.hits);
     stats.keyspace_misses.Add(counts.misses);
   }
+  WatchLogGrowth(log_bytes);
   stats.keyspace_bytes.Set(bytes);
   stats.entries_to_apply.Set(to_apply);
   stats.keys_changed.Set(changes);

@@ -22,10 +22,14 @@ class ShardHealth {
   void LogLoading();
 
  private:
+  void WatchLogGrowth(uint64_t log_bytes);
+
   ShardLoop& loop_;
   HostTable& hosts_;
   ShardLog& log_;
   double mean_tick_ms_ = 0;
+  uint64_t log_bytes_ = 0;
+  uint64_t disk_busy_until_ms_ = 0;
   std::vector<uint64_t> leaderless_since_ms_;  // By partition; 0 if it has a leader.
 };
 

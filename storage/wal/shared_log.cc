@@ -206,6 +206,9 @@ raft::Index SharedLog::IndexBefore(PartitionId partition, raft::Index index, uin
   while (passed < bytes) {
     const EntryAddress* address = found->second.Find(index);
     if (address == nullptr) break;
+    // A huge entry in the kept tail would make a checkpoint due again and again.
+    constexpr uint64_t kOvershootBytesMax = 1 << 20;
+    if (address->payload_bytes > bytes - passed + kOvershootBytesMax) break;
     passed += address->payload_bytes + kRecordHeaderBytes;
     --index;
   }
