@@ -11,6 +11,7 @@
 #include "server/config/version.h"
 #include "server/interop/rdb_format.h"
 #include "server/interop/rdb_output.h"
+#include "storage/keyspace/keyspace_state.h"
 #include "storage/keyspace/value_codec.h"
 #include "storage/rdb/encode.h"
 #include "storage/rdb/format.h"
@@ -158,15 +159,13 @@ class RdbExport {
   void AppendValue(const storage::Item& item) {
     constexpr uint32_t kFailuresMax = 64;
     constexpr uint32_t kSampleInterval = 16;
-    const auto no_progress = [] {};
     if (item.type() != storage::Type::kString) {
-      return storage::rdb::EncodeItem(item, no_progress, out_, compression_);
+      return storage::rdb::EncodeItem(item, out_, compression_);
     }
     uint32_t& failures = uncompressed_in_a_row_[std::bit_width(item.string().size())];
     const bool tries = failures < kFailuresMax || failures % kSampleInterval == 0;
     const size_t uncompressed_end = out_.size() + item.string().size();
-    storage::rdb::EncodeItem(item, no_progress, out_,
-                             tries ? compression_ : storage::rdb::Compression::kNone);
+    storage::rdb::EncodeItem(item, out_, tries ? compression_ : storage::rdb::Compression::kNone);
     failures = out_.size() < uncompressed_end ? 0 : failures + 1;
   }
 

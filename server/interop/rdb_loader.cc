@@ -11,8 +11,6 @@
 namespace server {
 namespace {
 
-constexpr auto kIgnoreElements = [] {};
-
 // The upper 54 bits of a module id are nine characters.
 std::string ModuleName(uint64_t id) {
   constexpr std::string_view kAlphabet =
@@ -56,9 +54,7 @@ RdbLoader::RdbLoader(FileInput& input, const LoadOptions& options, LoadProgress&
       options_(options),
       data_(data),
 
-      decoding_{.hash_seed = options.hash_seed,
-                .thresholds = options.thresholds,
-                .progress = kIgnoreElements},
+      decoding_{.hash_seed = options.hash_seed, .thresholds = options.thresholds},
       access_(options.access_clock.OfNew()),
       inserter_(decoding_, progress, data) {}
 

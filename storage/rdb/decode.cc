@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "base/function_ref.h"
 #include "storage/rdb/blobs.h"
 #include "storage/rdb/format.h"
 #include "storage/rdb/stream.h"
@@ -115,7 +116,6 @@ bool ForEachElement(ValueType type, Reader& in, Visitor visit) {
 
 bool FillList(List& list, Elements elements, const DecodeOptions& options) {
   return elements([&](std::string_view element) {
-    options.progress();
     list.PushBack(element, options.thresholds);
     return true;
   });
@@ -123,7 +123,6 @@ bool FillList(List& list, Elements elements, const DecodeOptions& options) {
 
 bool FillSet(Set& set, Elements elements, const DecodeOptions& options) {
   return elements([&](std::string_view member) {
-    options.progress();
     return set.Add(member, options.thresholds);  // False for a duplicate.
   });
 }
@@ -146,14 +145,12 @@ bool ForEachPair(Elements elements,
 
 bool FillHash(Hash& hash, Elements elements, const DecodeOptions& options) {
   return ForEachPair(elements, [&](std::string_view field, std::string_view value) {
-    options.progress();
     return hash.Set(field, value, options.thresholds);
   });
 }
 
 bool AddWithDeadline(Hash& hash, std::string_view field, std::string_view value, uint64_t at_ms,
                      const DecodeOptions& options) {
-  options.progress();
   if (at_ms > FieldDeadlines::kMaxMs || !hash.Set(field, value, options.thresholds)) return false;
   if (at_ms > 0) hash.SetDeadline(field, static_cast<int64_t>(at_ms));
   return true;
@@ -208,7 +205,6 @@ bool FillHashListpackEx(Hash& hash, Reader& in, const DecodeOptions& options) {
 }
 
 bool AddScore(SortedSet& set, std::string_view member, double score, const DecodeOptions& options) {
-  options.progress();
   return !std::isnan(score) && set.Set(member, score, options.thresholds);
 }
 
@@ -248,7 +244,7 @@ bool Fill(Item& item, ValueType type, Reader& in, const DecodeOptions& options) 
     case Type::kSortedSet:
       return FillSortedSet(item.sorted_set(), type, in, options);
     case Type::kStream:
-      return DecodeStream(type, in, options.progress, item.stream());
+      return DecodeStream(type, in, item.stream());
     default:
       return false;
   }

@@ -9,7 +9,6 @@
 #include <string>
 #include <string_view>
 
-#include "base/function_ref.h"
 #include "storage/keyspace/value_codec.h"
 #include "storage/rdb/format.h"
 #include "storage/rdb/reader.h"
@@ -21,8 +20,7 @@ struct DecodeOptions {
   uint64_t hash_seed = 0;  // For a collection's own hash table.
   Thresholds thresholds;
   int64_t expire_at_ms = kNoExpiry;
-  uint16_t version = kVersion;         // The payload's version. Some types differ in Valkey.
-  base::FunctionRef<void()> progress;  // Called for each element.
+  uint16_t version = kVersion;  // The payload's version. Some types differ in Valkey.
 };
 
 // Takes a type and its value off `in`.

@@ -16,8 +16,6 @@
 namespace storage::rdb {
 namespace {
 
-using Progress = base::FunctionRef<void()>;
-
 void AppendType(std::string& out, ValueType type) { out.push_back(static_cast<char>(type)); }
 
 void AppendDouble(std::string& out, double value) {
@@ -36,12 +34,11 @@ std::string ScoreText(double score) {
   return {text, static_cast<size_t>(size)};
 }
 
-void EncodeList(const List& list, Progress progress, std::string& out, Compression compression) {
+void EncodeList(const List& list, std::string& out, Compression compression) {
   std::string nodes;
   uint64_t count = 0;
   ListpackWriter node;
   list.ForEachBlock([&](const Packed& block) {
-    for (size_t i = 0; i < block.count(); ++i) progress();
     node.AppendAll(block);
     AppendLength(nodes, static_cast<uint64_t>(NodeContainer::kPacked));
     AppendString(nodes, node.Finish(), compression);
@@ -52,12 +49,11 @@ void EncodeList(const List& list, Progress progress, std::string& out, Compressi
   out += nodes;
 }
 
-void AppendIntset(const Set& set, Progress progress, std::string& out, Compression compression) {
+void AppendIntset(const Set& set, std::string& out, Compression compression) {
   int64_t min = 0;
   int64_t max = 0;
   std::string values;  // Eight bytes each, narrowed below.
   set.ForEach([&](std::string_view member) {
-    progress();
     const int64_t value = ParseInteger(member).value_or(0);
     min = std::min(min, value);
     max = std::max(max, value);
@@ -74,29 +70,24 @@ void AppendIntset(const Set& set, Progress progress, std::string& out, Compressi
   AppendString(out, blob, compression);
 }
 
-void EncodeSet(const Set& set, Progress progress, std::string& out, Compression compression) {
+void EncodeSet(const Set& set, std::string& out, Compression compression) {
   if (std::strcmp(set.encoding(), "intset") == 0) {
     AppendType(out, ValueType::kSetIntset);
-    return AppendIntset(set, progress, out, compression);
+    return AppendIntset(set, out, compression);
   }
   AppendType(out, ValueType::kSet);
   AppendLength(out, set.size());
-  set.ForEach([&](std::string_view member) {
-    progress();
-    AppendString(out, member, compression);
-  });
+  set.ForEach([&](std::string_view member) { AppendString(out, member, compression); });
 }
 
 // The earliest deadline comes first, in eight bytes. Each field is preceded by 0 for no deadline,
 // or by its deadline - earliest + 1.
-void EncodeHashWithDeadlines(const Hash& hash, Progress progress, std::string& out,
-                             Compression compression) {
+void EncodeHashWithDeadlines(const Hash& hash, std::string& out, Compression compression) {
   const int64_t first_ms = hash.deadlines()->first();
   AppendType(out, ValueType::kHashMetadata);
   out.append(reinterpret_cast<const char*>(&first_ms), sizeof(first_ms));
   AppendLength(out, hash.size());
   hash.ForEach([&](std::string_view field, std::string_view value) {
-    progress();
     const std::optional<int64_t> at_ms = hash.Deadline(field);
     AppendLength(out, at_ms ? static_cast<uint64_t>(*at_ms - first_ms) + 1 : 0);
     AppendString(out, field, compression);
@@ -104,15 +95,14 @@ void EncodeHashWithDeadlines(const Hash& hash, Progress progress, std::string& o
   });
 }
 
-void EncodeHash(const Hash& hash, Progress progress, std::string& out, Compression compression) {
-  if (hash.deadlines() != nullptr) return EncodeHashWithDeadlines(hash, progress, out, compression);
+void EncodeHash(const Hash& hash, std::string& out, Compression compression) {
+  if (hash.deadlines() != nullptr) return EncodeHashWithDeadlines(hash, out, compression);
   ListpackWriter packed;
   if (!hash.packed()) {
     AppendType(out, ValueType::kHash);
     AppendLength(out, hash.size());
   }
   hash.ForEach([&](std::string_view field, std::string_view value) {
-    progress();
     if (hash.packed()) {
       packed.Append(field);
       packed.Append(value);
@@ -126,12 +116,10 @@ void EncodeHash(const Hash& hash, Progress progress, std::string& out, Compressi
   AppendString(out, packed.Finish(), compression);
 }
 
-void EncodeSortedSet(const SortedSet& set, Progress progress, std::string& out,
-                     Compression compression) {
+void EncodeSortedSet(const SortedSet& set, std::string& out, Compression compression) {
   if (set.packed()) {
     ListpackWriter packed;
     set.ForRange(0, set.size() - 1, /*reverse=*/false, [&](std::string_view member, double score) {
-      progress();
       packed.Append(member);
       packed.Append(ScoreText(score));
       return true;
@@ -143,7 +131,6 @@ void EncodeSortedSet(const SortedSet& set, Progress progress, std::string& out,
   AppendLength(out, set.size());
   // Write in descending order, so that Redis inserts each member at the head of its skip list.
   set.ForRange(0, set.size() - 1, /*reverse=*/true, [&](std::string_view member, double score) {
-    progress();
     AppendString(out, member, compression);
     AppendDouble(out, score);
     return true;
@@ -152,22 +139,22 @@ void EncodeSortedSet(const SortedSet& set, Progress progress, std::string& out,
 
 }  // namespace
 
-void EncodeItem(const Item& item, Progress progress, std::string& out, Compression compression) {
+void EncodeItem(const Item& item, std::string& out, Compression compression) {
   switch (item.type()) {
     case Type::kString:
       AppendType(out, ValueType::kString);
       return AppendString(out, item.string(), compression);
     case Type::kList:
-      return EncodeList(item.list(), progress, out, compression);
+      return EncodeList(item.list(), out, compression);
     case Type::kSet:
-      return EncodeSet(item.set(), progress, out, compression);
+      return EncodeSet(item.set(), out, compression);
     case Type::kSortedSet:
-      return EncodeSortedSet(item.sorted_set(), progress, out, compression);
+      return EncodeSortedSet(item.sorted_set(), out, compression);
     case Type::kHash:
-      return EncodeHash(item.hash(), progress, out, compression);
+      return EncodeHash(item.hash(), out, compression);
     case Type::kStream:
       AppendType(out, ValueType::kStreamListpacks2);
-      return EncodeStream(item.stream(), progress, out, compression);
+      return EncodeStream(item.stream(), out, compression);
   }
 }
 

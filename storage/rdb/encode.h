@@ -4,15 +4,13 @@
 
 #include <string>
 
-#include "base/function_ref.h"
 #include "storage/keyspace/item.h"
 #include "storage/rdb/writer.h"
 
 namespace storage::rdb {
 
-// Appends the type and the value; neither key nor expiry. `progress` is called for each element.
-void EncodeItem(const Item& item, base::FunctionRef<void()> progress, std::string& out,
-                Compression compression = Compression::kLzf);
+// Appends the type and the value; neither key nor expiry.
+void EncodeItem(const Item& item, std::string& out, Compression compression = Compression::kLzf);
 
 // The same for a hash with field deadlines, in the format of Valkey 9.
 void EncodeHashForValkey(const Hash& hash, std::string& out, Compression compression);

@@ -9,8 +9,6 @@
 namespace storage::rdb {
 namespace {
 
-using Progress = base::FunctionRef<void()>;
-
 std::string KeyOf(StreamId id) {
   std::string key;
   AppendFixed(key, __builtin_bswap64(id.ms));
@@ -35,14 +33,13 @@ StreamId TakeId(Reader& in) {
   return {ms, in.TakeLength()};
 }
 
-void EncodeGroup(std::string_view name, const StreamGroup& group, Progress progress,
-                 std::string& out, Compression compression) {
+void EncodeGroup(std::string_view name, const StreamGroup& group, std::string& out,
+                 Compression compression) {
   AppendString(out, name, compression);
   AppendId(out, group.last_id);
   AppendLength(out, static_cast<uint64_t>(group.entries_read));
   AppendLength(out, group.pending().size());
   group.pending().ForEachFrom(kStreamIdMin, [&](const PendingEntry& entry) {
-    progress();
     out += KeyOf(entry.id);
     AppendFixed(out, entry.delivered_ms);
     AppendLength(out, entry.deliveries);
@@ -54,7 +51,6 @@ void EncodeGroup(std::string_view name, const StreamGroup& group, Progress progr
     AppendFixed(out, consumer.seen_ms);
     AppendLength(out, consumer.pending.size());
     consumer.pending.ForEachFrom(kStreamIdMin, [&](const PendingId& entry) {
-      progress();
       out += KeyOf(entry.id);
       return true;
     });
@@ -62,11 +58,10 @@ void EncodeGroup(std::string_view name, const StreamGroup& group, Progress progr
 }
 
 // Reads the group's pending entries in id order, without their consumers.
-std::vector<PendingEntry> TakePending(Reader& in, Progress progress) {
+std::vector<PendingEntry> TakePending(Reader& in) {
   std::vector<PendingEntry> pending;
   const uint64_t count = in.TakeLength();
   for (uint64_t i = 0; i < count && in.ok(); ++i) {
-    progress();
     PendingEntry entry{.id = TakeKey(in)};
     entry.delivered_ms = in.Take<int64_t>();
     entry.deliveries = in.TakeLength();
@@ -86,7 +81,7 @@ bool GiveTo(NamedConsumer& consumer, StreamId id, std::vector<PendingEntry>& pen
   return true;
 }
 
-bool TakeConsumer(ValueType type, Reader& in, std::vector<PendingEntry>& pending, Progress progress,
+bool TakeConsumer(ValueType type, Reader& in, std::vector<PendingEntry>& pending,
                   StreamGroup& group) {
   const std::string name = in.TakeString();
   if (!in.ok() || group.FindConsumer(name) != nullptr) return false;
@@ -96,7 +91,6 @@ bool TakeConsumer(ValueType type, Reader& in, std::vector<PendingEntry>& pending
   if (has_active_time) (void)in.Take<int64_t>();
   const uint64_t count = in.TakeLength();
   for (uint64_t i = 0; i < count && in.ok(); ++i) {
-    progress();
     if (!GiveTo(consumer, TakeKey(in), pending, group)) return false;
   }
   return in.ok();
@@ -113,21 +107,19 @@ int64_t EntriesUpTo(const Stream& stream, StreamId id) {
 
 // Reads entries that consumers released (XNACK of Redis 8.8). Every pending entry needs an owner
 // here, so the first consumer gets them. Their old delivery time lets any consumer claim them.
-bool TakeReleased(Reader& in, std::vector<PendingEntry>& pending, Progress progress,
-                  StreamGroup& group) {
+bool TakeReleased(Reader& in, std::vector<PendingEntry>& pending, StreamGroup& group) {
   const uint64_t count = in.TakeLength();
   if (count == 0 || !in.ok()) return in.ok();
   const auto& consumers = group.consumers();
   const std::string name = consumers.empty() ? "" : std::string(consumers.begin()->first);
   NamedConsumer& consumer = group.FindOrAddConsumer(name);
   for (uint64_t i = 0; i < count && in.ok(); ++i) {
-    progress();
     if (!GiveTo(consumer, TakeKey(in), pending, group)) return false;
   }
   return in.ok();
 }
 
-bool TakeGroup(ValueType type, Reader& in, Progress progress, Stream& stream) {
+bool TakeGroup(ValueType type, Reader& in, Stream& stream) {
   const std::string name = in.TakeString();
   StreamGroup* group = in.ok() ? stream.AddGroup(name) : nullptr;
   if (group == nullptr) return false;
@@ -135,12 +127,12 @@ bool TakeGroup(ValueType type, Reader& in, Progress progress, Stream& stream) {
   group->entries_read = HasCounters(type) ? static_cast<int64_t>(in.TakeLength())
                                           : EntriesUpTo(stream, group->last_id);
   if (group->entries_read < 0) group->entries_read = StreamGroup::kUnknown;
-  std::vector<PendingEntry> pending = TakePending(in, progress);
+  std::vector<PendingEntry> pending = TakePending(in);
   const uint64_t consumers = in.TakeLength();
   for (uint64_t i = 0; i < consumers && in.ok(); ++i) {
-    if (!TakeConsumer(type, in, pending, progress, *group)) return false;
+    if (!TakeConsumer(type, in, pending, *group)) return false;
   }
-  if (type == ValueType::kStreamListpacks5 && !TakeReleased(in, pending, progress, *group)) {
+  if (type == ValueType::kStreamListpacks5 && !TakeReleased(in, pending, *group)) {
     return false;
   }
   return in.ok() && std::ranges::all_of(pending, [](const PendingEntry& entry) {
@@ -149,7 +141,7 @@ bool TakeGroup(ValueType type, Reader& in, Progress progress, Stream& stream) {
 }
 
 // Skips the producers' deduplication state, which LoomCache does not use.
-void SkipProducers(Reader& in, Progress progress) {
+void SkipProducers(Reader& in) {
   (void)in.TakeLength();  // Retention time.
   (void)in.TakeLength();  // Size limit.
   const uint64_t producers = in.TakeLength();
@@ -157,7 +149,6 @@ void SkipProducers(Reader& in, Progress progress) {
     (void)in.TakeString();
     const uint64_t messages = in.TakeLength();
     for (uint64_t j = 0; j < messages && in.ok(); ++j) {
-      progress();
       (void)in.TakeString();
       (void)TakeId(in);
     }
@@ -166,10 +157,9 @@ void SkipProducers(Reader& in, Progress progress) {
   (void)in.TakeLength();  // Duplicates.
 }
 
-bool TakeNodes(Reader& in, Progress progress, Stream& stream) {
+bool TakeNodes(Reader& in, Stream& stream) {
   const uint64_t nodes = in.TakeLength();
   for (uint64_t i = 0; i < nodes && in.ok(); ++i) {
-    progress();
     const std::string key = in.TakeString();
     Reader id(key);
     const StreamId node = TakeKey(id);
@@ -181,8 +171,7 @@ bool TakeNodes(Reader& in, Progress progress, Stream& stream) {
 
 }  // namespace
 
-void EncodeStream(const Stream& stream, Progress progress, std::string& out,
-                  Compression compression) {
+void EncodeStream(const Stream& stream, std::string& out, Compression compression) {
   std::string nodes;
   uint64_t count = 0;
   StreamNodeWriter node;
@@ -193,7 +182,6 @@ void EncodeStream(const Stream& stream, Progress progress, std::string& out,
     ++count;
   };
   stream.ForEach([&](const StreamEntry& entry) {
-    progress();
     if (!node.HasCapacity()) finish();
     node.Append(entry);
     return true;
@@ -207,12 +195,11 @@ void EncodeStream(const Stream& stream, Progress progress, std::string& out,
   AppendId(out, stream.max_deleted_id());
   AppendLength(out, stream.entries_added());
   AppendLength(out, stream.groups().size());
-  for (const auto& [name, group] : stream.groups())
-    EncodeGroup(name, group, progress, out, compression);
+  for (const auto& [name, group] : stream.groups()) EncodeGroup(name, group, out, compression);
 }
 
-bool DecodeStream(ValueType type, Reader& in, Progress progress, Stream& stream) {
-  if (!TakeNodes(in, progress, stream)) return false;
+bool DecodeStream(ValueType type, Reader& in, Stream& stream) {
+  if (!TakeNodes(in, stream)) return false;
   // The entries overrule the counters that follow them. Redis has written wrong lengths, and loads
   // and saves them unchecked.
   (void)in.TakeLength();
@@ -225,9 +212,9 @@ bool DecodeStream(ValueType type, Reader& in, Progress progress, Stream& stream)
   }
   const uint64_t groups = in.TakeLength();
   for (uint64_t i = 0; i < groups && in.ok(); ++i) {
-    if (!TakeGroup(type, in, progress, stream)) return false;
+    if (!TakeGroup(type, in, stream)) return false;
   }
-  if (type >= ValueType::kStreamListpacks4) SkipProducers(in, progress);
+  if (type >= ValueType::kStreamListpacks4) SkipProducers(in);
   return in.ok();
 }
 

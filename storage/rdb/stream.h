@@ -12,7 +12,6 @@
 
 #include <string>
 
-#include "base/function_ref.h"
 #include "storage/rdb/format.h"
 #include "storage/rdb/reader.h"
 #include "storage/rdb/writer.h"
@@ -21,9 +20,8 @@
 namespace storage::rdb {
 
 // As kStreamListpacks2, without the type.
-void EncodeStream(const Stream& stream, base::FunctionRef<void()> progress, std::string& out,
-                  Compression compression);
+void EncodeStream(const Stream& stream, std::string& out, Compression compression);
 // Fills an empty stream; false if the data is malformed.
-bool DecodeStream(ValueType type, Reader& in, base::FunctionRef<void()> progress, Stream& stream);
+bool DecodeStream(ValueType type, Reader& in, Stream& stream);
 
 }  // namespace storage::rdb

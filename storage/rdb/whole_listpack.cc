@@ -78,7 +78,6 @@ ItemPtr AdoptListpack(Type type, std::string_view key, std::string_view listpack
     collection = SortedSetOfListpack(listpack, count / 2, options).release();
   }
   if (collection == nullptr) return nullptr;
-  for (size_t i = 0; i < count / 2; ++i) options.progress();
   return ItemPtr(ItemFactory::AdoptCollection(key, type, collection, options.expire_at_ms));
 }
 

@@ -129,9 +129,7 @@ class Rows : public storage::CheckpointReader {
  public:
   explicit Rows(const std::string& rdb) {
     storage::rdb::Reader in(rdb);
-    const auto progress = [] {};
-    const auto item = storage::rdb::DecodeItem(
-        "key", in, {.hash_seed = 1, .thresholds = {}, .progress = progress});
+    const auto item = storage::rdb::DecodeItem("key", in, {.hash_seed = 1, .thresholds = {}});
     if (item) storage::EncodeValue(*item, value_);
   }
   const storage::CheckpointInfo& info() const override { return info_; }

@@ -12,16 +12,13 @@
 namespace {
 
 storage::ItemPtr Decode(std::string_view value) {
-  const auto progress = [] {};
   storage::rdb::Reader in(value);
-  return storage::rdb::DecodeItem("key", in,
-                                  {.hash_seed = 1, .thresholds = {}, .progress = progress});
+  return storage::rdb::DecodeItem("key", in, {.hash_seed = 1, .thresholds = {}});
 }
 
 std::string Encode(const storage::Item& item) {
   std::string value;
-  storage::rdb::EncodeItem(
-      item, [] {}, value);
+  storage::rdb::EncodeItem(item, value);
   return value;
 }
 

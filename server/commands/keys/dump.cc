@@ -70,14 +70,12 @@ void SetAccess(Call& call, storage::Item& item, const RestoreOptions& options) {
 // Decodes the value. Returns null after an error reply.
 storage::ItemPtr TakePayload(Call& call, const storage::rdb::Payload& payload, std::string_view key,
                              int64_t expire_at_ms) {
-  const auto progress = [] {};
   storage::rdb::Reader in(payload.value);
   storage::ItemPtr item = storage::rdb::DecodeItem(key, in,
                                                    {.hash_seed = call.keyspace().hash_seed(),
                                                     .thresholds = call.thresholds(),
                                                     .expire_at_ms = expire_at_ms,
-                                                    .version = payload.version,
-                                                    .progress = progress});
+                                                    .version = payload.version});
   if (item != nullptr) return item;
   const std::string type = storage::rdb::UnknownType(payload.value, payload.version);
   call.reply.Error(type.empty()
@@ -132,8 +130,7 @@ void LogRestore(Call& call, std::string_view key, int64_t expire_at_ms, std::str
 
 std::string PayloadOf(const storage::Item& item) {
   std::string payload;
-  storage::rdb::EncodeItem(
-      item, [] {}, payload);
+  storage::rdb::EncodeItem(item, payload);
   storage::rdb::SealPayload(payload);
   return payload;
 }

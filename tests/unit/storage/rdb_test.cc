@@ -23,16 +23,13 @@ namespace {
 using namespace std::string_literals;
 
 ItemPtr Decode(std::string_view value, uint16_t version = kVersion) {
-  const auto progress = [] {};
   Reader in(value);
-  return DecodeItem("key", in,
-                    {.hash_seed = 7, .thresholds = {}, .version = version, .progress = progress});
+  return DecodeItem("key", in, {.hash_seed = 7, .thresholds = {}, .version = version});
 }
 
 std::string Encode(const Item& item) {
   std::string value;
-  EncodeItem(
-      item, [] {}, value);
+  EncodeItem(item, value);
   return value;
 }
 
