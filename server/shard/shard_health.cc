@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "server/logging/logging.h"
+#include "server/shard/shard.h"
 
 namespace server {
 
@@ -30,8 +31,11 @@ void ShardHealth::WatchLogGrowth(uint64_t log_bytes) {
   constexpr uint64_t kDiskBusyMsMax = 120'000;
   const uint64_t grown = log_bytes - std::min(log_bytes, std::exchange(log_bytes_, log_bytes));
   if (grown < kHugeGrowthBytes) return;
-  disk_busy_until_ms_ = std::max(
-      disk_busy_until_ms_, loop_.monotonic_ms() + std::min(grown / kBytesPerMs, kDiskBusyMsMax));
+  const uint64_t until_ms = loop_.monotonic_ms() + std::min(grown / kBytesPerMs, kDiskBusyMsMax);
+  loop_.group().OnAll([until_ms](Shard& shard) {  // All logs are on one disk.
+    uint64_t& own_ms = shard.health().disk_busy_until_ms_;
+    own_ms = std::max(own_ms, until_ms);
+  });
 }
 
 void ShardHealth::PublishStats() {
