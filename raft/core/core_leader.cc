@@ -351,7 +351,6 @@ bool Core::On(NodeId from, const HeartbeatReply& reply) {
   if (follower == nullptr || reply.term != term_) return false;
   const bool new_round = reply.round > follower->confirmed_round;
   if (!Confirm(*follower, reply.round)) return false;
-  if (reply.round == 0) return true;  // A keep-alive says nothing about the log.
   if (reply.last != follower->received) follower->stalled_ms = 0;
   follower->received = reply.last;
   if (new_round) WatchStall(*follower);
