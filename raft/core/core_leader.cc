@@ -351,8 +351,9 @@ bool Core::On(NodeId from, const HeartbeatReply& reply) {
   if (follower == nullptr || reply.term != term_) return false;
   const bool new_round = reply.round > follower->confirmed_round;
   if (!Confirm(*follower, reply.round)) return false;
-  if (reply.last != follower->received) follower->stalled_ms = 0;
-  follower->received = reply.last;
+  // A keep-alive has no round, and says nothing about the log.
+  if (reply.round != 0 && std::exchange(follower->received, reply.last) != reply.last)
+    follower->stalled_ms = 0;
   if (new_round) WatchStall(*follower);
 
   if (follower->state == Progress::State::kProbe) {

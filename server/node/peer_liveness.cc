@@ -23,7 +23,7 @@ void PeerLiveness::Tick(uint64_t now_ms) {
     }
     watch_.OnHeard(node, at_ms);
   });
-  watch_.Tick(now_ms, shards_.shared().busy.deaf(now_ms));
+  watch_.Tick(now_ms, shards_.shared().busy.IsDeaf(now_ms, deafness_seen_));
 }
 
 void PeerLiveness::Forget(raft::NodeId node) {

@@ -27,6 +27,7 @@ class PeerLiveness {
 
   ShardGroup& shards_;
   PeerWatch watch_;
+  uint64_t deafness_seen_ = 0;  // See BusyMarks::IsDeaf.
 };
 
 }  // namespace server

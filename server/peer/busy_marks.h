@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <utility>
 
 namespace server {
 
@@ -18,12 +19,22 @@ class BusyMarks {
   bool busy(uint64_t now_ms) const { return now_ms < busy_until_ms_; }
 
   // A shard of this node is too busy to read its links, which carry messages for all shards.
-  void SetDeafUntil(uint64_t until_ms) { deaf_until_ms_ = until_ms; }
-  bool deaf(uint64_t now_ms) const { return now_ms < deaf_until_ms_; }
+  void SetDeafUntil(uint64_t until_ms, uint64_t now_ms) {
+    if (now_ms >= deaf_until_ms_) ++deafness_;
+    deaf_until_ms_ = until_ms;
+  }
+  // Each caller keeps its own `seen`. The node counts as hearing if it has heard at any time since
+  // that caller last asked, because a shard that runs one long command after another never ticks
+  // during a pause.
+  bool IsDeaf(uint64_t now_ms, uint64_t& seen) const {
+    const uint64_t deafness = deafness_;
+    return std::exchange(seen, deafness) == deafness && now_ms < deaf_until_ms_;
+  }
 
  private:
   std::atomic<uint64_t> busy_until_ms_ = 0;
   std::atomic<uint64_t> deaf_until_ms_ = 0;
+  std::atomic<uint64_t> deafness_ = 0;  // Numbers the periods of deafness.
 };
 
 // The clock for timeouts that fail commands or close links. It runs slowly while the cluster is

@@ -133,7 +133,7 @@ void StandIn::OnLate() {
   if (now_ms - judged_ms_ < options_.period_ms * 3 / 4) return;  // Several shards are late.
   judged_ms_ = now_ms;
   const StallWatch::Verdict verdict = stalls_.Judge(SampleShards(now_ms), now_ms);
-  marks_.SetDeafUntil(verdict.deaf ? now_ms + stalls_.valid_ms() : 0);
+  marks_.SetDeafUntil(verdict.deaf ? now_ms + stalls_.valid_ms() : 0, now_ms);
   for (size_t i = 0; i < shards_.size(); ++i) {
     const bool overdue = verdict.shards[i] == State::kOverdue;
     if (!std::exchange(shards_[i].overdue, overdue) && overdue)

@@ -174,7 +174,7 @@ void Replicas::FlushHost(PartitionHost& host) {
 }
 
 void Replicas::Tick() {
-  const bool deaf = loop_.shared().busy.deaf(loop_.monotonic_ms());
+  const bool deaf = loop_.shared().busy.IsDeaf(loop_.monotonic_ms(), deafness_seen_);
   if (std::exchange(deaf_, deaf) || deaf) {
     for (const auto& host : hosts_.all()) {
       if (host->partition().started()) host->partition().replica().SetDeaf(deaf);

@@ -71,6 +71,7 @@ class Replicas {
   ReplicaEvents& node_;
   HostTicks ticks_;
   bool deaf_ = false;
+  uint64_t deafness_seen_ = 0;  // See BusyMarks::IsDeaf.
   std::vector<PartitionHost*> awaiting_log_;
   std::vector<Retiring> retiring_;
 };

@@ -60,6 +60,24 @@ TEST_CASE("stall watch: a node is deaf throughout one long command, but not thro
   CHECK(hearing >= 15);
 }
 
+TEST_CASE("stall watch: a shard that runs one long command after another hears between them") {
+  for (const uint64_t command_ms : {150, 300, 330, 500, 2000}) {
+    CAPTURE(command_ms);
+    StallWatch watch(kStallOptions);
+    server::BusyMarks marks;
+    uint64_t seen = 0;
+    int hearing = 0;
+    for (uint64_t began_ms = 1000; began_ms < 1000 + 20 * command_ms; began_ms += command_ms) {
+      for (uint64_t ms = began_ms + 100; ms < began_ms + command_ms; ms += 50) {
+        const std::vector<StallWatch::Sample> samples = {{began_ms, 0, true}};
+        marks.SetDeafUntil(watch.Judge(samples, ms).deaf ? ms + watch.valid_ms() : 0, ms);
+      }
+      hearing += marks.IsDeaf(began_ms + command_ms, seen) ? 0 : 1;
+    }
+    CHECK(hearing == 20);
+  }
+}
+
 TEST_CASE("slow clock: it slows down while the cluster is busy, and never stops") {
   constexpr uint64_t kMs = 1'000'000;
   server::SlowClock clock;
