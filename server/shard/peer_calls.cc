@@ -54,7 +54,8 @@ void PeerCalls::OnCall(raft::NodeId from, uint32_t partition, std::string_view p
     call->client = RemoteClientId(from, call->origin->client);
     call->origin.reset();
   }
-  if (call->origin && IsCongested(from, partition)) return answer(ErrorReply(kCallThrottledError));
+  if ((call->origin || !call->may_write()) && IsCongested(from, partition))
+    return answer(ErrorReply(kCallThrottledError));
   // It must not overtake the refused calls before it.
   if (fence_.IsOver(header, partition)) return answer(ErrorReply(kCallRefusedError));
 

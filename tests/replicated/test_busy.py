@@ -153,6 +153,15 @@ class Partitions(BusyNodes):
     def test_huge_collection(self) -> None:
         self.check_huge_collection()
 
+    def test_many_large_replies_at_once(self) -> None:
+        value = b"x" * (8 << 20)
+        self.call(self.leader, "SET", self.key, value)
+        port = self.entrances()[0].port
+        clients = [self.enterContext(resp.Connection(port, timeout=PATIENCE_SECONDS)) for _ in range(24)]
+        for client in clients:
+            client.send("GET", self.key)
+        self.assertTrue(all(client.read() == value for client in clients))
+
     def test_rename_to_another_partition(self) -> None:
         self.fill(RENAMED_MEMBERS)
         source, target = self.key, forwarding.key_in(7, "renamed")
