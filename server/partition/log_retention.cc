@@ -56,7 +56,9 @@ void LogRetention::TrimWindow() {
   if (has_log()) return window_.Trim(replica, std::nullopt, partition_.monotonic_ms());
   window_.Trim(replica, log_holds_.lowest(), partition_.monotonic_ms());
   // A hold that has lost an entry is useless, and its memory may let another transfer succeed.
-  log_holds_.DropBelow(replica.core().log().window_start());
+  if (log_holds_.DropBelow(replica.core().log().window_start()))
+    status_.Report(
+        "keeps no more log for a follower that is far behind: wal-memory-size is used up");
 }
 
 void LogRetention::Tick(uint64_t monotonic_ms, raft::NodeId sending) {

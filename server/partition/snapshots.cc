@@ -61,9 +61,13 @@ bool Snapshots::IsMove(raft::NodeId follower) const {
 }
 
 void Snapshots::SendTo(raft::NodeId follower) {
+  constexpr uint64_t kLoadWaitMs = 500;
   // Only one transfer runs at a time. The core asks again for other followers.
   if (sender_ && sender_->term() != partition_.replica().core().term()) sender_.reset();
-  if (sender_ || store_ == nullptr) {
+  // A follower that has just received a snapshot rejects appends until it has loaded it.
+  const bool loads =
+      follower == delivered_to_ && partition_.monotonic_ms() < delivered_ms_ + kLoadWaitMs;
+  if (sender_ || store_ == nullptr || loads) {
     return partition_.replica().SnapshotSent(follower, false);
   }
   // Moves have their own limits, and may be so slow that they would block the restores.
@@ -100,6 +104,8 @@ void Snapshots::SendTo(raft::NodeId follower) {
       std::move(pace),
       [this, follower](bool ok) {
         ticket_.Return();
+        delivered_to_ = ok ? follower : raft::kNobody;
+        delivered_ms_ = partition_.monotonic_ms();
         status_.owner().OnBulkEnded(follower, ok);
         partition_.replica().SnapshotSent(follower, ok);
         status_.RequestFlush();

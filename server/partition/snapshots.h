@@ -63,6 +63,8 @@ class Snapshots {
   const size_t chunk_bytes_;
   JobLimit::Ticket ticket_;    // Held from the first request until the transfer ends.
   uint64_t requested_ms_ = 0;  // The time of the last request.
+  raft::NodeId delivered_to_ = raft::kNobody;  // The follower of the last complete transfer.
+  uint64_t delivered_ms_ = 0;
   std::unique_ptr<SnapshotSender> sender_;
   uint64_t last_transfer_ = 0;
   bool checkpoint_wanted_ = false;
