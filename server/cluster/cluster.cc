@@ -113,7 +113,9 @@ void Cluster::OnRegistryChanged() {
   logging::Info("cluster {} revision={} nodes={} partitions={}", adopted.cluster_id,
                 adopted.revision, adopted.nodes.size(), adopted.placements.size());
   if (const std::string& name = nodes_.self().name; !adopted.IsMember(name)) {
-    logging::Warn("node {} is no member of its cluster any more, and drops its replicas", name);
+    logging::Warn(
+        "node {} is no member of its cluster any more: to use it again, start it with an empty dir",
+        name);
   }
   events_.adopted(adopted);
 }

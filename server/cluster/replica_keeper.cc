@@ -134,7 +134,7 @@ void ReplicaKeeper::Reconcile() {
   for (const uint32_t partition : open) {
     const auto found = replicas_.find(partition);
     if (found == replicas_.end()) continue;
-    if (removed_ || found->second.record.state == State::kWiping) Wipe(partition);
+    if (found->second.record.state == State::kWiping) Wipe(partition);
     // A group can run from its members' logs even without a registry.
     if (!removed_ && found->second.record.state == State::kLive && !found->second.open)
       Open(found->second);
@@ -156,7 +156,8 @@ void ReplicaKeeper::Reconcile(uint32_t partition, const GroupPlacement& placemen
     return;
   }
   Replica& replica = found->second;
-  if (removed_ || replica.record.state == State::kWiping) return Wipe(partition);
+  if (replica.record.state == State::kWiping) return Wipe(partition);
+  if (removed_) return Abandon(replica, placement);
   if (wanted == raft::kNobody) {
     if (replica.open) Want(partition, placement);
     // Until the group runs without this replica, it may be needed for a majority or for recovery.
@@ -167,6 +168,22 @@ void ReplicaKeeper::Reconcile(uint32_t partition, const GroupPlacement& placemen
   }
   if (GenerationOf(wanted) > replica.record.generation) return Replace(partition, placement);
   if (replica.open) Want(partition, placement);
+}
+
+// This node was removed. If the group has continued without a majority, or is about to, the replica
+// may hold the only copy of acknowledged writes. Its files are then left to the operator.
+void ReplicaKeeper::Abandon(Replica& replica, const GroupPlacement& placement) {
+  const uint32_t partition = replica.record.partition;
+  if (placement.recreated == raft::kNobody && placement.ReplicaOn(node_) == raft::kNobody)
+    return Wipe(partition);
+  if (replica.record.state == State::kLost) return;
+  logging::Warn(
+      "partition {} has continued without this node: its files are kept, and may hold writes that "
+      "the cluster lacks",
+      partition);
+  if (replica.open && events_.close) events_.close(partition);
+  MarkLost(replica, "");
+  Save();  // If saving fails, the next start finds the node removed again.
 }
 
 // Replaces the replica with one of a higher generation.

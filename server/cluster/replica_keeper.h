@@ -57,6 +57,8 @@ class ReplicaKeeper {
     // Runs CheckpointSchedule::Conclude, closes the host, and calls OnConcluded. Optional; without
     // it the replica stays unchanged.
     std::function<void(uint32_t partition)> conclude = nullptr;
+    // Closes the host and keeps its files. Optional; without it the host stays open.
+    std::function<void(uint32_t partition)> close = nullptr;
   };
 
   // `node` is this node's id, and `records` come from disk. A replica already known to be lost
@@ -115,6 +117,7 @@ class ReplicaKeeper {
   void Create(uint32_t partition, raft::NodeId replica, const GroupPlacement& placement);
   void Open(Replica& replica);
   void Conclude(Replica& replica);
+  void Abandon(Replica& replica, const GroupPlacement& placement);
   void Replace(uint32_t partition, const GroupPlacement& placement);
   void Want(uint32_t partition, const GroupPlacement& placement);
   void Wipe(uint32_t partition);

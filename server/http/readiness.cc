@@ -38,7 +38,10 @@ ReadyCheck MemberCheck(const ReadyFacts& facts) {
   return {.name = "member",
           .ok = facts.member,
           .reason = facts.member ? "a member of its cluster; " + here
-                                 : "not a member of a cluster yet; " + here};
+                                 : (facts.expected.empty()
+                                        ? "not a member of a cluster yet; "
+                                        : "removed from its cluster, or not admitted yet; ") +
+                                       here};
 }
 
 ReadyCheck CaughtUpCheck(const ReadyFacts& facts, const std::vector<uint32_t>& behind,

@@ -49,10 +49,12 @@ ReplicaKeeper::Events NodeReplicas::KeeperEvents() {
                  owner.replicas().SetWanted(partition, voters, revision);
                });
   };
-  events.recreate = [this](uint32_t partition, raft::NodeId replica) {
-    // The lost replica may still be handing over its leadership.
+  events.close = [this](uint32_t partition) {
     shards_.On(shards_.IndexOf(partition),
                [partition](Shard& owner) { owner.replicas().Close(partition); });
+  };
+  events.recreate = [this, close = events.close](uint32_t partition, raft::NodeId replica) {
+    close(partition);  // The lost replica may still be handing over its leadership.
     Open(partition, replica, {replica}, /*recreated=*/true);
   };
   events.conclude = [this](uint32_t partition) {

@@ -106,7 +106,8 @@ TEST_CASE("majority: an operator continues from the survivor, and the others ret
   for (const int i : {1, 2}) world.Start(i);
   RunUntilWhole(world, 1);
   CHECK(world.Newest() == registry);
-  CHECK(world.at(1).data.empty());
+  CHECK(world.at(1).hosts.empty());
+  CHECK(world.at(1).data.size() == 5);  // They may hold writes that the survivor lacks.
   world.Run(1000);
   world.at(1).cluster->OnLeader(0, raft::kNobody, 1000);  // Its old replica closes.
   CHECK(world.at(1).cluster->KnowsLeaders());

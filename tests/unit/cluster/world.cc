@@ -214,6 +214,7 @@ ReplicaKeeper::Events World::KeeperEventsOf(int i) {
       at(i).keeper->OnConcluded(partition, at(i).reach);
     });
   };
+  events.close = [this, i](uint32_t partition) { at(i).hosts.erase(partition); };
   events.want = [this, i](uint32_t partition, std::vector<raft::NodeId> wanted, uint64_t revision) {
     const auto host = at(i).hosts.find(partition);
     if (host == at(i).hosts.end()) return;
@@ -458,7 +459,11 @@ std::string World::WhyNotQuiet() const {
     const auto& registry = at(i).cluster->registry();
     if (!registry || registry->revision != newest.revision) return node + " is behind";
     for (const auto& [partition, data] : at(i).data) {
-      if (newest.PlacementOf(partition)->ReplicaOn(data) != data) {
+      const GroupPlacement& placement = *newest.PlacementOf(partition);
+      // A removed node keeps the files of a group that has lost its majority.
+      const bool kept = newest.IsRemoved(data) && placement.recreated != raft::kNobody &&
+                        !at(i).hosts.contains(partition);
+      if (placement.ReplicaOn(data) != data && !kept) {
         return node + " still holds " + std::to_string(partition);
       }
     }
