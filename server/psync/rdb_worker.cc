@@ -21,7 +21,8 @@ RdbWorker::RdbWorker(Shard& home, storage::CheckpointStore& store, std::string d
 bool RdbWorker::RemoveLeftovers() {
   const auto disk = storage::MakePosixDisk();
   for (const std::string& name : disk->List(directory_).value_or(std::vector<std::string>())) {
-    if (name.starts_with(kTemporaryPrefix)) (void)disk->Remove(directory_ + "/" + name);
+    const std::string path = directory_ + "/" + name;
+    if (name.starts_with(kTemporaryPrefix) && path != disposable_marker()) (void)disk->Remove(path);
   }
   std::vector<storage::PartitionId> partitions = store_.Partitions();
   // A cluster's control group has a log that depends on its checkpoint.
@@ -47,9 +48,11 @@ void RdbWorker::MarkDisposable() {
   (void)storage::WriteSmallFile(disposable_marker(), "");  // Else checkpoints fail too.
 }
 
-// 0.1.0 would drop the control group's checkpoint if it found a single server's marker.
+// 0.1.0 would drop the control group's checkpoint if it found a single server's marker. A cluster
+// node's marker has the name of a temporary file, so that 0.1.0 removes it before it can save.
 std::string RdbWorker::disposable_marker() const {
-  return directory_ + (home_.settings().cluster_enabled ? "/unsaved" : "/disposable");
+  return directory_ +
+         (home_.settings().cluster_enabled ? "/unfinished-rdb-unsaved" : "/disposable");
 }
 
 void RdbWorker::Checkpoint(const std::function<void(const std::string&)>& done) {
