@@ -76,7 +76,8 @@ def verdict(name, theirs, ours):
     if sentences(theirs[1]) & sentences(ours[1]):
         return "**described in the words of Redis**"
     if differing:
-        return f"**other {', '.join(differing)}**"
+        other = f"other {', '.join(differing)}"
+        return f"{other}. {reason}" if reason else f"**{other}**"
     return f"another answer. {reason}" if reason else "equal"
 
 
