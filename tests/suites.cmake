@@ -16,7 +16,10 @@ function(loom_test name timeout)
   set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT ${timeout} SKIP_RETURN_CODE 77
                                           SKIP_REGULAR_EXPRESSION "\nOK \\(skipped=[0-9]+\\)\n")
   # These mostly wait, so tools/test overlaps them with each other and with the fuzzers' build. The rest run alone.
-  if(NOT name MATCHES "^(unit|interop|fuzz|upgrade|differential.(copying|as_))")
+  set(overlapping unit interop fuzz upgrade "differential.(copying|as_)" "integration.(http|repair|scripts|without_log)"
+      "replicated.(failover|one_server|partitions|sentinel|spanning)")
+  list(JOIN overlapping | overlapping)
+  if(NOT name MATCHES "^(${overlapping})")
     set_tests_properties(${name} PROPERTIES PROCESSORS 3)
   endif()
 endfunction()
