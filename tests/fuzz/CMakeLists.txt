@@ -35,7 +35,8 @@ fuzz_library(wal storage/wal/shared_log*.cc storage/wal/partition_log.cc storage
              storage/disk/failpoints_off.cc server/partition/batch.cc tests/simulation/simulated_disk*.cc)
 fuzz_library(peer raft/codec.cc raft/frame.cc raft/core/configuration.cc discovery/static_seeds.cc
              server/commands/cluster/topology.cc server/cluster/announcement.cc server/cluster/registry.cc
-             server/peer/heartbeat_rows.cc server/peer/send_queue.cc server/partition/snapshot_rows.cc)
+             server/peer/heartbeat_rows.cc server/peer/send_queue.cc server/partition/snapshot_rows.cc
+             server/call/features.cc)
 
 fuzz_target(resp_parser resp)
 fuzz_target(restore rdb values)
