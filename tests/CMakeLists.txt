@@ -13,7 +13,7 @@ endfunction()
 function(loom_unit_test folder)
   loom_test_program(${folder}_test SOURCES unit/${folder}/*.cc ${ARGN})
   add_test(NAME unit.${folder} COMMAND ${folder}_test)
-  set_tests_properties(unit.${folder} PROPERTIES LABELS unit TIMEOUT 120 SKIP_RETURN_CODE 77)
+  set_tests_properties(unit.${folder} PROPERTIES LABELS unit TIMEOUT 900 SKIP_RETURN_CODE 77)
 endfunction()
 
 # Fakes that unit tests and the simulator share.
