@@ -119,7 +119,7 @@ TEST_CASE("large cluster: a node is lost, and many are added") {
     world.SettingsOf(fresh).rebalance_max_moves = moves;
     world.Start(fresh);
   }
-  const auto members = static_cast<size_t>(nodes - 1 + added);
+  const auto members = static_cast<size_t>(nodes) - 1 + static_cast<size_t>(added);
   const Outcome with = UntilBalanced(world, [&] {
     size_t active = 0;
     for (const RegistryNode& node : world.Newest().nodes) {

@@ -21,7 +21,8 @@ bool MayCreateHugeString(const std::string& bytes) {
   const size_t at = std::min(
       {lower.find("setbit"), lower.find("setrange"), lower.find("bitfield"), lower.size()});
   const auto is_digit = [](char c, int) { return c >= '0' && c <= '9'; };
-  return std::search_n(lower.begin() + at, lower.end(), 7, 0, is_digit) != lower.end();
+  return std::search_n(lower.begin() + static_cast<ptrdiff_t>(at), lower.end(), 7, 0, is_digit) !=
+         lower.end();
 }
 
 void Replay(const std::string& bytes, server::RedisData& loaded) {

@@ -7,13 +7,13 @@ namespace {
 
 // These two take longer to build than a short run takes.
 const server::Config& DefaultConfig() {
-  static const server::Config config = server::Config::Load({}).value();
-  return config;
+  static const server::Config kConfig = server::Config::Load({}).value();
+  return kConfig;
 }
 
 server::acl::UsersPtr DefaultUsers() {
-  static const auto users = std::make_shared<server::acl::Users>(server::MakeCatalogue(), false);
-  return users;
+  static const auto kUsers = std::make_shared<server::acl::Users>(server::MakeCatalogue(), false);
+  return kUsers;
 }
 
 }  // namespace

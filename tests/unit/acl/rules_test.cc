@@ -40,7 +40,7 @@ CataloguePtr Commands() {
 
 class Subject {
  public:
-  explicit Subject(std::initializer_list<std::string_view> rules)
+  Subject(std::initializer_list<std::string_view> rules)
       : commands_(Commands()), user_("somebody", commands_, /*all_channels=*/false) {
     for (const std::string_view rule : rules) {
       CAPTURE(rule);

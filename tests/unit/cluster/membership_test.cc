@@ -204,7 +204,7 @@ TEST_CASE("membership: three nodes become one and three again") {
   world.Start(world.Add());
   REQUIRE(world.RunUntil(
       [&] {
-        const Registry now = world.Newest();
+        const Registry& now = world.Newest();
         return now.control.replicas.size() == 3 && world.Quiet() &&
                std::all_of(now.placements.begin(), now.placements.end(),
                            [](const GroupPlacement& place) { return place.replicas.size() == 3; });

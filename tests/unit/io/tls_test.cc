@@ -146,7 +146,9 @@ TEST_CASE("tls: noise ends the session and nothing else") {
       REQUIRE(ShakeHands(*client, *server, random));
     } else if (random.Percent(50)) {
       noise = client->TakeOutput();
-      noise[random.Below(noise.size())] ^= static_cast<char>(random.Between(1, 255));
+      const auto bits = static_cast<char>(random.Between(1, 255));
+      char& byte = noise[random.Below(noise.size())];
+      byte = static_cast<char>(byte ^ bits);
     }
     server->Feed(noise);
     std::array<char, 100> buffer;

@@ -461,7 +461,9 @@ TEST_CASE("partition call: what is malformed is refused") {
     CAPTURE(seed);
     sim::Random random(seed);
     std::string damaged = bytes;
-    damaged[random.Below(damaged.size())] ^= static_cast<char>(1u << random.Below(8));
+    const int bit = 1 << random.Below(8);
+    char& byte = damaged[random.Below(damaged.size())];
+    byte = static_cast<char>(byte ^ bit);
     const std::optional<PartitionCall> call = DecodePartitionCall(damaged);
     if (call) CHECK(call->strictest() != nullptr);
   }

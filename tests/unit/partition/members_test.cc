@@ -269,7 +269,7 @@ TEST_CASE(
   group.cluster().node(1).Crash();
   for (int crash = 0; crash < 3; ++crash) {  // Re-creation is requested until it completes.
     group.cluster().node(1).Start(/*recreated=*/true);
-    group.Run(static_cast<uint64_t>(10 + 40 * crash));
+    group.Run(10 + 40 * static_cast<uint64_t>(crash));
     group.cluster().node(1).Crash();
   }
   group.cluster().node(1).Start(/*recreated=*/true);

@@ -56,9 +56,10 @@ void MutateAndDecode(const std::string& encoded, uint64_t seed, const Decode& de
   for (int i = 0; i < 300; ++i) {
     std::string mutated = encoded;
     for (uint64_t flips = 1 + chance.Below(3); flips > 0 && !mutated.empty(); --flips) {
-      mutated[chance.Below(chance.OneIn(2) ? mutated.size()
-                                           : std::min<size_t>(mutated.size(), 16))] ^=
-          static_cast<char>(1 << chance.Below(8));
+      const int bit = 1 << chance.Below(8);
+      char& byte = mutated[chance.Below(chance.OneIn(2) ? mutated.size()
+                                                        : std::min<size_t>(mutated.size(), 16))];
+      byte = static_cast<char>(byte ^ bit);
     }
     decode(mutated);
   }

@@ -72,7 +72,7 @@ TEST_CASE("number: a double is what strtod takes in whole, less blanks, NaN and 
               {"1e-310", 1e-310},
               {"inf", INFINITY},
               {"+inf", INFINITY},
-              {"-inf", -INFINITY},
+              {"-inf", -HUGE_VAL},
               {"INF", INFINITY},
               {"Infinity", INFINITY},
               {"9223372036854775807", 9223372036854775808.0},

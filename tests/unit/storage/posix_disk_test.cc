@@ -24,6 +24,7 @@ Calls* calls = nullptr;
 
 }  // namespace
 
+// NOLINTBEGIN(bugprone-reserved-identifier): the linker chooses these names.
 extern "C" {
 ssize_t __real_pwrite(int descriptor, const void* bytes, size_t count, off_t offset);
 ssize_t __real_pread(int descriptor, void* bytes, size_t count, off_t offset);
@@ -54,6 +55,7 @@ int __wrap_fdatasync(int descriptor) {
   return __real_fdatasync(descriptor);
 }
 }
+// NOLINTEND(bugprone-reserved-identifier)
 
 namespace {
 
