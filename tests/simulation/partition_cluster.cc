@@ -24,7 +24,7 @@ server::Gate Execute(server::Partition& partition, const Words& words, bool stal
 
 }  // namespace
 
-void PartitionNode::Start(bool recreated) {
+void PartitionNode::Start(bool recreate) {
   assert(!running());
   auto opened = storage::SharedLog::Open(disk_,
                                          {.directory = "wal",
@@ -52,8 +52,8 @@ void PartitionNode::Start(bool recreated) {
   if (id_ <= founders) {
     for (raft::NodeId id = 1; id <= founders; ++id) options.initial.voters.push_back(id);
   }
-  options.recreated = recreated;
-  if (recreated) options.initial = {{id_}, {}, {}};
+  options.recreated = recreate;
+  if (recreate) options.initial = {{id_}, {}, {}};
   auto recovered = log_->TakeRecovered();
   if (const auto found = recovered.find(kPartition); found != recovered.end()) {
     if (found->second.corrupt) throw std::runtime_error("the log is corrupt");

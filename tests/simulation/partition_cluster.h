@@ -29,7 +29,7 @@ class PartitionNode final : private server::PartitionHost::Owner, private raft::
  public:
   PartitionNode(PartitionCluster& cluster, raft::NodeId id) : cluster_(cluster), id_(id) {}
 
-  void Start(bool recreated = false);
+  void Start(bool recreate = false);
   void Crash();
   bool running() const { return host_ != nullptr; }
   raft::NodeId id() const { return id_; }

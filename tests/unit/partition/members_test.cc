@@ -268,11 +268,11 @@ TEST_CASE(
   for (raft::NodeId id = 2; id <= 5; ++id) group.cluster().node(id).Crash();
   group.cluster().node(1).Crash();
   for (int crash = 0; crash < 3; ++crash) {  // Re-creation is requested until it completes.
-    group.cluster().node(1).Start(/*recreated=*/true);
+    group.cluster().node(1).Start(/*recreate=*/true);
     group.Run(10 + 40 * static_cast<uint64_t>(crash));
     group.cluster().node(1).Crash();
   }
-  group.cluster().node(1).Start(/*recreated=*/true);
+  group.cluster().node(1).Start(/*recreate=*/true);
   REQUIRE(group.cluster().RunUntil([&] { return group.cluster().node(1).recreated; }));
   CHECK(group.cluster().WaitForLeader().id() == 1);
   group.Run(300);
@@ -292,7 +292,7 @@ TEST_CASE("members: a replica that is born again takes nobody in before that is 
   REQUIRE(cluster.Ask(cluster.WaitForLeader(), {"SET", "x", "1"}) == "+OK\r\n");
   cluster.Run(300);
   for (raft::NodeId id = 1; id <= 5; ++id) cluster.node(id).Crash();
-  cluster.node(1).Start(/*recreated=*/true);
+  cluster.node(1).Start(/*recreate=*/true);
   REQUIRE(cluster.RunUntil([&] { return cluster.node(1).serving(); }));
   cluster.node(1).executor_stalls = true;  // Its checkpoint is not made.
   for (const raft::NodeId id : {4, 5}) cluster.node(id).Start();
@@ -304,7 +304,7 @@ TEST_CASE("members: a replica that is born again takes nobody in before that is 
   // A restart repeats the re-creation, and no other member could lead at the same time.
   cluster.node(1).Crash();
   cluster.node(1).executor_stalls = false;
-  cluster.node(1).Start(/*recreated=*/true);
+  cluster.node(1).Start(/*recreate=*/true);
   cluster.node(1).host().membership().SetWanted({1, 4, 5}, 2);
   CHECK(cluster.RunUntil(
       [&] { return cluster.node(1).host().membership().settled_revision() == 2; }));
