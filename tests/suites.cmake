@@ -112,7 +112,7 @@ set(replicas ${python} tests/differential/replicas.py --binary ${server})
 loom_test(differential.replicas 300 ${replicas} --rounds 12)
 loom_test(nightly.replicas 3600 ${replicas} --seconds 600)
 
-loom_test(fuzz 900 tools/fuzz --runs 5000 --seed 1)
+loom_test(fuzz 3600 tools/fuzz --runs 5000 --seed 1)
 loom_test(nightly.fuzz 3600 tools/fuzz --seconds 150)
 
 loom_test(simulation.large_cluster 300 large_cluster)
