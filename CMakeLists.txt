@@ -34,15 +34,16 @@ include(tools/cmake/targets.cmake)
 # Each library links only what it may include. Ninja compiles in this order, so the largest come
 # first: otherwise one core finishes them while the others are idle.
 loom_library(loom_commands SOURCES server/commands/*.cc server/commands/*/*.cc
-             PRECOMPILE server/call/call.h LINK loom_partition loom_scripting loom_http)
+             PRECOMPILE server/call/call.h LINK loom_replica loom_scripting loom_http)
 loom_library(loom_shard SOURCES server/shard/*.cc PRECOMPILE server/client/session_context.h
              LINK loom_client loom_peer)
 loom_library(loom_node SOURCES server/node/*.cc LINK loom_admin loom_psync)
 loom_library(loom_psync SOURCES server/psync/*.cc LINK loom_shard loom_interop)
 loom_library(loom_admin SOURCES server/admin/*.cc LINK loom_shard)
 loom_library(loom_partition SOURCES server/partition/*.cc PRECOMPILE server/call/call.h
-             LINK loom_call loom_raft)
-loom_library(loom_client SOURCES server/client/*.cc LINK loom_transaction)
+             LINK loom_notification)
+loom_library(loom_replica SOURCES server/replica/*.cc LINK loom_partition)
+loom_library(loom_client SOURCES server/client/*.cc LINK loom_transaction loom_host loom_forwarding)
 loom_library(loom_transaction SOURCES server/transaction/*.cc LINK loom_commands)
 loom_library(loom_storage SOURCES storage/*/*.cc EXCLUDE "/failpoints_o(n|ff).cc$"
              PRECOMPILE storage/keyspace/keyspace.h
@@ -50,7 +51,11 @@ loom_library(loom_storage SOURCES storage/*/*.cc EXCLUDE "/failpoints_o(n|ff).cc
                   ${LZF_LIBRARY} tl::expected)
 loom_library(loom_cluster SOURCES server/cluster/*.cc LINK loom_commands loom_logging)
 loom_library(loom_interop SOURCES server/interop/*.cc LINK loom_commands)
-loom_library(loom_peer SOURCES server/peer/*.cc LINK loom_cluster loom_io)
+loom_library(loom_peer SOURCES server/peer/*.cc LINK loom_cluster loom_forwarding loom_io)
+loom_library(loom_host SOURCES server/host/*.cc LINK loom_replica loom_participant)
+loom_library(loom_participant SOURCES server/participant/*.cc LINK loom_partition)
+loom_library(loom_forwarding SOURCES server/forwarding/*.cc LINK loom_partition)
+loom_library(loom_notification SOURCES server/notification/*.cc LINK loom_call loom_raft)
 loom_library(loom_scripting SOURCES server/scripting/*.cc LINK loom_call)
 target_link_libraries(loom_scripting PRIVATE loom_lua)
 loom_library(loom_io SOURCES server/io/*.cc

@@ -1,7 +1,7 @@
 // The figures about transactions across partitions, for INFO and /metrics.
 #pragma once
 
-#include "server/partition/participant.h"
+#include "server/participant/participant.h"
 #include "server/transaction/spanning_transaction.h"
 
 namespace server {

@@ -8,8 +8,8 @@
 
 #include "server/commands/api/shard_state.h"
 #include "server/commands/session/session.h"
-#include "server/partition/forwarder.h"
-#include "server/partition/host_table.h"
+#include "server/forwarding/forwarder.h"
+#include "server/host/host_table.h"
 
 namespace server {
 

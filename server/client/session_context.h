@@ -8,7 +8,7 @@
 #include "server/client/command_request.h"
 #include "server/client/command_stats.h"
 #include "server/commands/api/services.h"
-#include "server/partition/host_table.h"
+#include "server/host/host_table.h"
 
 namespace server {
 

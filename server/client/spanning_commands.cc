@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/parse_number.h"
-#include "server/partition/lock_queue.h"
+#include "server/participant/lock_queue.h"
 #include "server/transaction/coordinator.h"
 
 namespace server {

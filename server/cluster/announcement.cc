@@ -7,7 +7,7 @@
 #include "discovery/static_seeds.h"
 #include "raft/core/configuration.h"
 #include "server/cluster/text_lines.h"
-#include "server/partition/replica_id.h"
+#include "server/replica/replica_id.h"
 
 namespace server {
 namespace {

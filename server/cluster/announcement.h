@@ -22,8 +22,8 @@
 #include "discovery/endpoint.h"
 #include "server/call/features.h"
 #include "server/commands/cluster/topology.h"
-#include "server/partition/replica_id.h"
-#include "server/partition/stranded.h"
+#include "server/replica/replica_id.h"
+#include "server/replica/stranded.h"
 
 namespace server {
 

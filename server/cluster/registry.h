@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "server/call/features.h"
-#include "server/partition/replica_id.h"
+#include "server/replica/replica_id.h"
 
 namespace server {
 

@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
-#include "server/partition/host_table.h"
-#include "server/partition/replica_id.h"
+#include "server/host/host_table.h"
+#include "server/replica/replica_id.h"
 
 namespace server {
 

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "server/cluster/replica_keeper.h"
+#include "server/host/partition_host.h"
 #include "server/node/node_storage.h"
-#include "server/partition/partition_host.h"
 
 namespace server {
 

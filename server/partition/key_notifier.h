@@ -5,11 +5,11 @@
 #include <deque>
 #include <string_view>
 
-#include "server/partition/key_notification.h"
+#include "server/notification/key_notification.h"
+#include "server/notification/tracked_keys.h"
 #include "server/partition/open_entry.h"
 #include "server/partition/partition_owner.h"
 #include "server/partition/request.h"
-#include "server/partition/tracked_keys.h"
 
 namespace server {
 

@@ -11,6 +11,7 @@
 #include <memory>
 
 #include "raft/replica.h"
+#include "server/notification/key_waits.h"
 #include "server/partition/active_expiry.h"
 #include "server/partition/admission_control.h"
 #include "server/partition/digests.h"
@@ -20,7 +21,6 @@
 #include "server/partition/execution.h"
 #include "server/partition/gates.h"
 #include "server/partition/key_notifier.h"
-#include "server/partition/key_waits.h"
 #include "server/partition/open_entry.h"
 #include "server/partition/partition_state.h"
 #include "server/partition/receipts.h"

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "raft/core/message.h"
+#include "server/notification/key_notification.h"
 #include "server/partition/gate.h"
-#include "server/partition/key_notification.h"
 
 namespace server {
 

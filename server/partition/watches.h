@@ -6,9 +6,9 @@
 #include <memory>
 #include <string_view>
 
+#include "server/notification/remote_watches.h"
+#include "server/notification/watch_list.h"
 #include "server/partition/execution.h"
-#include "server/partition/remote_watches.h"
-#include "server/partition/watch_list.h"
 
 namespace server {
 

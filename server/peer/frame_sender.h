@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "raft/replica.h"
-#include "server/partition/forwarder.h"
+#include "server/forwarding/forwarder.h"
 #include "server/partition/partition_call.h"
 #include "server/peer/outgoing_links.h"
 #include "server/peer/unsent_frames.h"

@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "base/function_ref.h"
-#include "server/partition/replica_id.h"
+#include "server/replica/replica_id.h"
 
 namespace server {
 

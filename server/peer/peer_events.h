@@ -10,7 +10,7 @@
 #include "raft/core/message.h"
 #include "server/cluster/announcement.h"
 #include "server/cluster/peer_frame.h"
-#include "server/partition/replica_id.h"
+#include "server/replica/replica_id.h"
 
 namespace server {
 

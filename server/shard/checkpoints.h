@@ -7,7 +7,7 @@
 #include <string>
 
 #include "server/client/shard_stats.h"
-#include "server/partition/host_table.h"
+#include "server/host/host_table.h"
 
 namespace server {
 

@@ -8,8 +8,8 @@
 #include <optional>
 #include <string_view>
 
-#include "server/partition/forwarder.h"
-#include "server/partition/host_table.h"
+#include "server/forwarding/forwarder.h"
+#include "server/host/host_table.h"
 #include "server/peer/peers.h"
 #include "server/shard/confirmations.h"
 #include "server/shard/sent_scripts.h"

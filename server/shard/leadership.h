@@ -4,7 +4,7 @@
 #include <cstdint>
 
 #include "server/commands/cluster/topology.h"
-#include "server/partition/host_table.h"
+#include "server/host/host_table.h"
 
 namespace server {
 

@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-#include "server/partition/host_table.h"
+#include "server/host/host_table.h"
 #include "server/shard/shard_loop.h"
 
 namespace server {

@@ -9,8 +9,8 @@
 
 #include "server/cluster/memory_level.h"
 #include "server/commands/api/services.h"
-#include "server/partition/stranded.h"
 #include "server/peer/peer_events.h"
+#include "server/replica/stranded.h"
 
 namespace server {
 

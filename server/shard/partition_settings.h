@@ -5,7 +5,7 @@
 
 #include "server/commands/api/shard_state.h"
 #include "server/config/settings.h"
-#include "server/partition/partition_host.h"
+#include "server/host/partition_host.h"
 #include "server/transaction/environment.h"
 
 namespace server {

@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <string_view>
 
-#include "server/partition/forwarder.h"
-#include "server/partition/host_table.h"
+#include "server/forwarding/forwarder.h"
+#include "server/host/host_table.h"
 #include "server/peer/peers.h"
 #include "server/shard/shard_loop.h"
 

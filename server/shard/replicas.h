@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "server/partition/host_ticks.h"
+#include "server/host/host_ticks.h"
 #include "server/peer/peers.h"
 #include "server/shard/shard_log.h"
 

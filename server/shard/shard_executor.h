@@ -8,7 +8,7 @@
 #include "server/io/clock.h"
 #include "server/io/mailbox.h"
 #include "server/io/worker.h"
-#include "server/partition/executor.h"
+#include "server/replica/executor.h"
 
 namespace server {
 

@@ -14,10 +14,10 @@
 
 #include "base/function_ref.h"
 #include "server/client/shard_stats.h"
-#include "server/partition/bandwidth.h"
-#include "server/partition/node_limits.h"
 #include "server/peer/busy_marks.h"
 #include "server/peer/peer_pulses.h"
+#include "server/replica/bandwidth.h"
+#include "server/replica/node_limits.h"
 #include "server/shard/client_registry.h"
 #include "server/shard/lazy_free.h"
 #include "server/shard/node_events.h"

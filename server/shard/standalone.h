@@ -11,7 +11,7 @@
 #include "server/call/subscriptions.h"
 #include "server/cluster/relay.h"
 #include "server/commands/api/standalone_api.h"
-#include "server/partition/remote_trackers.h"
+#include "server/forwarding/remote_trackers.h"
 
 namespace server {
 

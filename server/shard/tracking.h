@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "server/io/system_random.h"
-#include "server/partition/tracked_keys.h"
+#include "server/notification/tracked_keys.h"
 #include "server/shard/clients.h"
 
 namespace server {

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <functional>
 
-#include "server/partition/host_table.h"
+#include "server/host/host_table.h"
 #include "server/shard/shard_loop.h"
 
 namespace server {

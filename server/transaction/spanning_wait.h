@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "server/partition/wait_alarms.h"
+#include "server/notification/wait_alarms.h"
 #include "server/transaction/spanning_transaction.h"
 
 namespace server {

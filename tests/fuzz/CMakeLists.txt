@@ -35,7 +35,7 @@ fuzz_library(wal storage/wal/shared_log*.cc storage/wal/partition_log.cc storage
              storage/disk/failpoints_off.cc server/partition/batch.cc tests/simulation/simulated_disk*.cc)
 fuzz_library(peer raft/codec.cc raft/frame.cc raft/core/configuration.cc discovery/static_seeds.cc
              server/commands/cluster/topology.cc server/cluster/announcement.cc server/cluster/registry.cc
-             server/peer/heartbeat_rows.cc server/peer/send_queue.cc server/partition/snapshot_rows.cc
+             server/peer/heartbeat_rows.cc server/peer/send_queue.cc server/replica/snapshot_rows.cc
              server/call/features.cc)
 
 fuzz_target(resp_parser resp)
@@ -54,6 +54,7 @@ target_compile_options(sessions PRIVATE -O0)
 target_compile_options(harness PRIVATE -O0 -fno-sanitize=fuzzer-no-link,undefined)
 set(plain_libraries)
 foreach(folder server/commands server/partition server/scripting server/call server/config server/acl
+               server/notification server/participant server/forwarding server/replica server/host
                server/transaction server/http storage raft resp discovery)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE ${root} ${root}/${folder}/*.cc)
   list(FILTER sources EXCLUDE REGEX "/(session|rdb)/|/(unwritable_store|failpoints_on|checkpoint_store(_database|_writer)?).cc$")

@@ -14,10 +14,10 @@
 #include "server/cluster/peer_frame.h"
 #include "server/cluster/registry.h"
 #include "server/partition/field_codec.h"
-#include "server/partition/snapshot_rows.h"
 #include "server/partition/transaction_messages.h"
 #include "server/peer/heartbeat_rows.h"
 #include "server/peer/send_queue.h"
+#include "server/replica/snapshot_rows.h"
 #include "storage/keyspace/value_codec.h"
 #include "tests/fuzz/require.h"
 

@@ -5,7 +5,7 @@
 #include <functional>
 #include <utility>
 
-#include "server/partition/executor.h"
+#include "server/replica/executor.h"
 
 namespace sim {
 

@@ -14,7 +14,7 @@
 #include "server/commands/session/session.h"
 #include "server/commands/session/subscribers.h"
 #include "server/partition/deferred.h"
-#include "server/partition/verifier.h"
+#include "server/replica/verifier.h"
 #include "server/scripting/function_store.h"
 #include "server/scripting/library.h"
 #include "server/scripting/long_scripts.h"

@@ -1,6 +1,6 @@
 #include "server/commands/api/shard_state.h"
 
-#include "server/partition/replica_id.h"
+#include "server/replica/replica_id.h"
 
 namespace server {
 

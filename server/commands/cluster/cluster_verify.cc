@@ -10,7 +10,7 @@
 #include "server/commands/api/services.h"
 #include "server/commands/cluster/cluster_commands.h"
 #include "server/commands/cluster/cluster_enabled.h"
-#include "server/partition/replica_id.h"
+#include "server/replica/replica_id.h"
 
 namespace server::commands {
 namespace {

@@ -7,7 +7,7 @@
 #include <memory>
 #include <utility>
 
-#include "server/partition/executor.h"
+#include "server/replica/executor.h"
 #include "tests/simulation/cluster/event_queue.h"
 
 namespace sim {

@@ -6,10 +6,10 @@
 #include "server/call/peer_commands.h"
 #include "server/call/replies.h"
 #include "server/client/routing.h"
+#include "server/forwarding/remote_trackers.h"
 #include "server/partition/errors.h"
 #include "server/partition/partition_call.h"
-#include "server/partition/remote_trackers.h"
-#include "server/partition/replica_id.h"
+#include "server/replica/replica_id.h"
 
 namespace sim {
 namespace {

@@ -8,8 +8,8 @@
 #include <string>
 
 #include "server/commands/api/shard_state.h"
-#include "server/partition/forwarder.h"
-#include "server/partition/host_table.h"
+#include "server/forwarding/forwarder.h"
+#include "server/host/host_table.h"
 
 namespace sim {
 

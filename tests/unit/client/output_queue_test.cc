@@ -4,7 +4,7 @@
 
 #include <vector>
 
-#include "server/partition/partition_log.h"
+#include "server/replica/partition_log.h"
 
 namespace server {
 namespace {

@@ -6,8 +6,8 @@
 #include "server/interop/stream_cut.h"
 #include "server/partition/batch.h"
 #include "server/partition/entry_feed.h"
-#include "server/partition/partition_log.h"
 #include "server/partition/receipts.h"
+#include "server/replica/partition_log.h"
 
 namespace server {
 namespace {

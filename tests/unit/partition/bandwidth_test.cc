@@ -1,4 +1,4 @@
-#include "server/partition/bandwidth.h"
+#include "server/replica/bandwidth.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "server/partition/forwarder.h"
+#include "server/forwarding/forwarder.h"
 
 #include <doctest/doctest.h>
 

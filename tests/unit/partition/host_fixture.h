@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "server/call/command_of.h"
-#include "server/partition/partition_host.h"
+#include "server/host/partition_host.h"
 
 namespace server {
 

@@ -1,4 +1,4 @@
-#include "server/partition/host_ticks.h"
+#include "server/host/host_ticks.h"
 
 #include <doctest/doctest.h>
 

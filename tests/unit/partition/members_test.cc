@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <set>
 
-#include "server/partition/reconfigure.h"
+#include "server/replica/reconfigure.h"
 #include "tests/simulation/partition_cluster.h"
 
 namespace {

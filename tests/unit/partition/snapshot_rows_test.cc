@@ -1,4 +1,4 @@
-#include "server/partition/snapshot_rows.h"
+#include "server/replica/snapshot_rows.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "server/partition/snapshot_transfer.h"
+#include "server/replica/snapshot_transfer.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "server/partition/verifier.h"
+#include "server/replica/verifier.h"
 
 #include <doctest/doctest.h>
 

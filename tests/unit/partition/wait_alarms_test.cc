@@ -1,4 +1,4 @@
-#include "server/partition/wait_alarms.h"
+#include "server/notification/wait_alarms.h"
 
 #include <doctest/doctest.h>
 

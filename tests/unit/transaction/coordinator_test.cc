@@ -6,7 +6,7 @@
 #include <deque>
 
 #include "server/call/replies.h"
-#include "server/partition/lock_queue.h"
+#include "server/participant/lock_queue.h"
 #include "tests/unit/transaction/calls.h"
 
 namespace server {

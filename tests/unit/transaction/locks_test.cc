@@ -1,7 +1,7 @@
 // Claims, LockTable and LockQueue.
 #include <doctest/doctest.h>
 
-#include "server/partition/lock_queue.h"
+#include "server/participant/lock_queue.h"
 #include "tests/simulation/random.h"
 #include "tests/unit/transaction/calls.h"
 
@@ -25,7 +25,7 @@ bool Overlap(const Claim& one, const Claim& other) {
 
 // Transaction n has the id {1, n}, and is older than n + 1.
 struct Locks {
-  explicit Locks(HostOptions options = {}) : queue(table, options) {}
+  explicit Locks(LockQueue::Options options = {}) : queue(table, options) {}
 
   static Rank RankOf(uint64_t n) { return {static_cast<int64_t>(n), {1, n}}; }
   LockHolder& Hold(uint64_t n, Claim claim) {
@@ -204,9 +204,7 @@ TEST_CASE("lock queue: a transaction that begins with a scan still waits for its
 }
 
 TEST_CASE("lock queue: waiting is bounded in number and time") {
-  HostOptions options;
-  options.waiting_commands_max = 2;
-  Locks locks(options);
+  Locks locks({.waiters_max = 2});
   locks.Lock(1, Writing({"a"}));
   locks.Lock(2, Writing({"a"}));
   locks.Submit(7, {"get a"});

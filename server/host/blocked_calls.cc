@@ -1,0 +1,202 @@
+#include "server/host/blocked_calls.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "resp/writer.h"
+#include "server/call/peer_commands.h"
+#include "server/call/replies.h"
+#include "server/participant/lock_queue.h"
+#include "server/partition/errors.h"
+#include "server/partition/partition_call.h"
+
+namespace server {
+namespace {
+
+int DatabaseOf(const Deferred& command) { return command.call->steps.front().database; }
+
+// Long enough for a coordinator to take an element.
+constexpr uint64_t kOfferMs = 100;
+constexpr uint64_t kRetryMs = 30;
+
+bool OnlyAwaits(const Command& command) { return &command == &commands::kAwaitKeys; }
+
+// XREAD takes nothing away from the clients behind it.
+bool AwaitsElement(const Deferred& command) {
+  return OnlyAwaits(*command.command) && command.call->steps.front().args[1] != "stream";
+}
+
+// A reader of a consumer group, or a wait on its behalf, wakes up when its key is deleted or
+// changes type. No other blocking command changes only groups.
+bool WakesOnDeletion(const Command& command) {
+  return (command.flags & kKeepsWatches) != 0 || OnlyAwaits(command);
+}
+
+bool Concerns(const Command& command, const storage::Item* item) {
+  if (WakesOnDeletion(command)) return true;
+  if (item == nullptr) return false;
+  switch (item->type()) {
+    case storage::Type::kList:
+      return command.group == "list";
+    case storage::Type::kSortedSet:
+      return command.group == "sorted-set";
+    case storage::Type::kStream:
+      return command.group == "stream";
+    default:
+      return false;
+  }
+}
+
+KeyWait::End EndOf(const Deferred& command) {
+  return command.wait ? command.wait->end.load() : KeyWait::End::kNone;
+}
+
+void Unblock(const Deferred& command, KeyWait::End end) {
+  if (end == KeyWait::End::kGone) return;
+  if (end == KeyWait::End::kError)
+    return command.answer(commands::ErrorReply(kClientUnblockedError));
+  if (end == KeyWait::End::kLinkLost) return command.answer(commands::ErrorReply(kUnblockedError));
+  command.answer(commands::NullArrayReply(command.call->resp_version));
+}
+
+// Returns 0 if there is no deadline.
+uint64_t DeadlineOf(const PartitionCall& call, int64_t timeout_ms, uint64_t now_ms) {
+  if (timeout_ms == 0) return 0;
+  const int64_t waited_ms = call.began_ms ? static_cast<int64_t>(now_ms) - *call.began_ms : 0;
+  return now_ms + static_cast<uint64_t>(timeout_ms - std::clamp<int64_t>(waited_ms, 0, timeout_ms));
+}
+
+}  // namespace
+
+size_t BlockedCalls::size() const {
+  return static_cast<size_t>(std::ranges::count_if(
+      blocked_, [](const auto& entry) { return !OnlyAwaits(*entry.second.command.command); }));
+}
+
+void BlockedCalls::Run(Deferred command) {
+  // The client may have left during the wait for a leader. An element popped now would be lost.
+  const KeyWait::End end = EndOf(command);
+  if (end == KeyWait::End::kGone || end == KeyWait::End::kLinkLost) return Unblock(command, end);
+  UseResolvedArguments(command);
+  BlockRequest request;
+  std::string reply;
+  const Gate gate = server::Run(*command.call, partition_, reply, &request);
+  if (request.keys.empty())
+    return replies_.AnswerWhenOpen(gate, std::move(reply), std::move(command));
+  Park(std::move(command), std::move(request));
+}
+
+void BlockedCalls::Park(Deferred command, BlockRequest request) {
+  if (!request.args.empty() && request.args != command.call->steps.front().args) {
+    if (command.wait) command.wait->resolved = request.args;
+    if (command.wait && command.wait->on_resolved) command.wait->on_resolved(request.args);
+    PartitionCall call = *command.call;
+    call.steps.front().args = std::move(request.args);
+    command.call = std::make_shared<const PartitionCall>(std::move(call));
+  }
+  if (command.wait) command.wait->waits.store(true, std::memory_order_relaxed);
+  const uint64_t deadline_ms =
+      DeadlineOf(*command.call, request.timeout_ms, partition_.monotonic_ms());
+  const uint64_t id = ++last_;
+  partition_.key_waits().Add(id, DatabaseOf(command), request.keys);
+  if (WakesOnDeletion(*command.command)) ++waking_on_deletion_;
+  alarms_.Add(id, command.wait.get(), deadline_ms);
+  blocked_.emplace(id, Blocked{std::move(command), std::move(request.keys), deadline_ms});
+}
+
+Deferred BlockedCalls::Take(Entry entry) {
+  Deferred command = std::move(entry->second.command);
+  partition_.key_waits().Remove(entry->first, DatabaseOf(command), entry->second.keys);
+  if (command.wait) command.wait->waits.store(false, std::memory_order_relaxed);
+  if (WakesOnDeletion(*command.command)) --waking_on_deletion_;
+  alarms_.RemoveDeadline(entry->first, entry->second.deadline_ms);
+  blocked_.erase(entry);
+  return command;
+}
+
+// As in Redis, the memory limit does not apply, because the command was admitted before it blocked.
+bool BlockedCalls::MayRun(const Deferred& command) const {
+  const Admission admission =
+      partition_.Admit(*command.command, command.stale, partition_.monotonic_ms());
+  return admission == Admission::kYes || admission == Admission::kOutOfMemory;
+}
+
+void BlockedCalls::OnUnlocked(bool ran_work) {
+  for (const KeyWaits::Key& key : std::exchange(locked_out_, {}))
+    partition_.key_waits().KeyChanged(key.database, key.name);
+  for (auto next = offered_.begin(); next != offered_.end();) {
+    const auto entry = next++;
+    auto& [key, offer] = *entry;
+    const bool was_locked =
+        std::exchange(offer.locked, partition_.locked().Conflicts(key.name, /*writes=*/false));
+    if (offer.locked) continue;
+    // A coordinator that has lost its locks tries again at once.
+    const uint64_t now_ms = partition_.monotonic_ms();
+    if (was_locked) offer.until_ms = ran_work ? now_ms : now_ms + kRetryMs;
+    if (now_ms < offer.until_ms) continue;
+    partition_.key_waits().KeyChanged(key.database, key.name);
+    offered_.erase(entry);
+  }
+}
+
+void BlockedCalls::ServeChanged() {
+  if (std::exchange(serving_, true)) return;
+  // A served command may change keys that others wait for (BLMOVE).
+  while (partition_.key_waits().has_changed()) {
+    for (const KeyWaits::Key& key : partition_.key_waits().TakeChanged()) Serve(key);
+  }
+  serving_ = false;
+}
+
+void BlockedCalls::Serve(const KeyWaits::Key& key) {
+  const storage::Keyspace& keyspace = partition_.keyspace();
+  const storage::HashedKey hashed = keyspace.Hash(key.name);
+  if (offered_.contains(key)) return;
+  for (const uint64_t id : partition_.key_waits().On(key)) {
+    // Once the key is drained, the remaining clients stay blocked without being checked.
+    const storage::Item* item = keyspace.database(key.database).Find(hashed);
+    if (item == nullptr && waking_on_deletion_ == 0) return;
+    const auto entry = blocked_.find(id);
+    if (entry == blocked_.end()) continue;
+    const Deferred& command = entry->second.command;
+    if (EndOf(command) != KeyWait::End::kNone) continue;
+    if (!Concerns(*command.command, item)) continue;
+    if (!MayRun(command)) continue;  // Leadership is moving. EndAll or Tick follows.
+    const bool only_awaits = OnlyAwaits(*command.command);
+    if (!only_awaits && !partition_.locked().empty() &&
+        partition_.locked().Conflicts(ClaimOf(command))) {
+      locked_out_.insert(key);
+      continue;
+    }
+    BlockRequest request{.keys = {}, .timeout_ms = 0, .args = {}, .changed = &key.name};
+    std::string reply;
+    const Gate gate = server::Run(*command.call, partition_, reply, &request);
+    if (!request.keys.empty()) continue;
+    const bool offers = item != nullptr && AwaitsElement(command);
+    if (offers) offered_[key] = {.until_ms = partition_.monotonic_ms() + kOfferMs};
+    replies_.AnswerWhenOpen(gate, std::move(reply), Take(entry));
+    if (offers) return;
+  }
+}
+
+void BlockedCalls::Tick(uint64_t monotonic_ms) {
+  OnUnlocked(/*ran_work=*/false);
+  for (const uint64_t id : alarms_.TakeDue(monotonic_ms)) {
+    const auto entry = blocked_.find(id);
+    if (entry == blocked_.end()) continue;
+    const KeyWait::End end = EndOf(entry->second.command);
+    Unblock(Take(entry), end);
+  }
+}
+
+void BlockedCalls::EndAll(std::string_view error, bool stale_too) {
+  for (auto entry = blocked_.begin(); entry != blocked_.end();) {
+    const auto here = entry++;
+    const Deferred& blocked = here->second.command;
+    if (!stale_too && blocked.stale && (blocked.command->flags & kWrite) == 0) continue;
+    const Deferred command = Take(here);
+    command.answer(commands::ErrorReply(error));
+  }
+}
+
+}  // namespace server

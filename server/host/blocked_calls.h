@@ -1,0 +1,74 @@
+// Holds commands that are blocked on keys (BLPOP, XREAD BLOCK) and serves them in arrival order. A
+// change to a key reruns the command, which either replies or keeps its position in the queue.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "server/call/block_request.h"
+#include "server/host/gated_replies.h"
+#include "server/notification/wait_alarms.h"
+#include "server/partition/deferred.h"
+#include "server/partition/partition.h"
+
+namespace server {
+
+class BlockedCalls {
+ public:
+  BlockedCalls(Partition& partition, GatedReplies& replies)
+      : partition_(partition), replies_(replies) {}
+
+  bool empty() const { return blocked_.empty(); }
+  size_t size() const;  // Clients that wait on several partitions count at their coordinator.
+  size_t with_timeout() const { return alarms_.deadline_count(); }
+
+  // Runs an admitted kBlocking command. Its call must have one step.
+  void Run(Deferred command);
+  // Call it after keys may have changed and before the next client's command.
+  void ServeChanged();
+  // Call it after each step of a transaction. Marks the keys as changed whose clients were skipped
+  // because of a lock or an offer. `ran_work` means that the step has ended its holder's attempt.
+  void OnUnlocked(bool ran_work);
+  // Ends commands that have timed out, or whose client has disconnected or was unblocked.
+  void Tick(uint64_t monotonic_ms);
+  bool WantsTick(uint64_t monotonic_ms) const {
+    return alarms_.HasDue(monotonic_ms) || !offered_.empty() || !locked_out_.empty();
+  }
+  // Ends all commands with `error`. READONLY reads stay blocked unless `stale_too` is set.
+  void EndAll(std::string_view error, bool stale_too);
+
+ private:
+  struct Blocked {
+    Deferred command;
+    std::vector<std::string> keys;
+    uint64_t deadline_ms = 0;  // Monotonic; 0: none.
+  };
+  // A coordinator was woken for the key. The later clients wait until its command has run.
+  struct Offer {
+    uint64_t until_ms = 0;  // In case it never comes.
+    bool locked = false;
+  };
+  using Entry = std::map<uint64_t, Blocked>::iterator;
+
+  void Park(Deferred command, BlockRequest request);
+  bool MayRun(const Deferred& command) const;
+  void Serve(const KeyWaits::Key& key);
+  Deferred Take(Entry entry);
+
+  Partition& partition_;
+  GatedReplies& replies_;
+  std::map<uint64_t, Blocked> blocked_;  // By order of arrival.
+  size_t waking_on_deletion_ = 0;        // Counts the commands for which WakesOnDeletion holds.
+  WaitAlarms alarms_;
+  std::set<KeyWaits::Key> locked_out_;
+  std::map<KeyWaits::Key, Offer> offered_;
+  uint64_t last_ = 0;
+  bool serving_ = false;
+};
+
+}  // namespace server

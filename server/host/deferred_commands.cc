@@ -1,0 +1,175 @@
+#include "server/host/deferred_commands.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "server/call/peer_commands.h"
+#include "server/call/replies.h"
+#include "server/partition/errors.h"
+#include "server/partition/partition_call.h"
+#include "server/partition/refusals.h"
+
+namespace server {
+namespace {
+
+// Recovery sends steps to these partitions, and the ledger would keep a wrong one forever.
+bool NamesOnlyPartitionsBelow(uint32_t count, const StepRequest& request) {
+  return request.decider < count &&
+         std::ranges::all_of(request.prepared, [count](uint32_t each) { return each < count; });
+}
+
+}  // namespace
+
+DeferredCommands::DeferredCommands(HostStatus& status, Partition& partition, GatedReplies& replies,
+                                   const HostOptions& options)
+    : status_(status),
+      partition_(partition),
+      replies_(replies),
+      waiting_commands_max_(options.waiting_commands_max),
+      waiting_bytes_max_(options.waiting_bytes_max),
+      election_wait_ms_(options.election_wait_ms),
+      blocked_(partition, replies),
+      participant_(partition),
+      lock_queue_(participant_.locks(), {.hash_seed = options.partition.random_seed,
+                                         .waiters_max = waiting_commands_max_,
+                                         .bytes_max = waiting_bytes_max_}) {}
+
+// A leader whose address is unknown counts as no leader.
+Admission DeferredCommands::Admit(const Deferred& command) {
+  const Admission admission =
+      partition_.Admit(*command.command, command.stale, partition_.monotonic_ms());
+  const bool nowhere =
+      admission == Admission::kMoved &&
+      status_.owner().MovedError(command.slot, partition_.leader(), command.encrypted).empty();
+  return nowhere ? Admission::kNoLeader : admission;
+}
+
+void DeferredCommands::Submit(Deferred command) {
+  status_.set_quiet(false);
+  const Admission admission = Admit(command);
+  if (waiting_.empty() && admission != Admission::kNoLeader) return Run(std::move(command));
+  // Queue behind waiting commands to keep the arrival order.
+  if (waiting_.size() >= waiting_commands_max_ ||
+      waiting_bytes_ + command.capped_bytes() > waiting_bytes_max_) {
+    return command.answer(commands::ErrorReply(kClusterDownError));
+  }
+  waiting_bytes_ += command.capped_bytes();
+  command.deadline_ms = partition_.slow_ms() + static_cast<uint64_t>(election_wait_ms_);
+  waiting_.push_back(std::move(command));
+}
+
+// `has_waited` means that the lock queue has released the command.
+void DeferredCommands::Run(Deferred command, bool has_waited) {
+  status_.RequestFlush();
+  const Admission admission = Admit(command);
+  switch (admission) {
+    case Admission::kYes:
+      break;
+    case Admission::kMoved:
+      if (status_.owner().TakeElsewhere(status_.host(), partition_.leader(), command)) return;
+      return command.answer(commands::ErrorReply(
+          status_.owner().MovedError(command.slot, partition_.leader(), command.encrypted)));
+    case Admission::kNoLeader:
+      return command.answer(commands::ErrorReply(kClusterDownError));
+    case Admission::kLoading:
+      return command.answer(commands::ErrorReply(kLoadingError));
+    default:
+      return command.answer(commands::ErrorReply(RefusalText(admission)));
+  }
+  if (commands::IsTransactionStep(*command.command)) return RunStep(std::move(command), has_waited);
+  if (!has_waited && lock_queue_.Delay(command, partition_.slow_ms())) return;
+  // DEBUG OBJECT in a transaction nests this call. Blocked clients are served after the
+  // transaction.
+  const bool is_nested = std::exchange(running_, true);
+  const bool may_block =
+      command.call && !command.call->transaction && (command.command->flags & kBlocking) != 0;
+  if (may_block) {
+    blocked_.Run(std::move(command));
+  } else {
+    std::string reply;
+    const Gate gate = command.run(partition_, reply);
+    replies_.AnswerWhenOpen(gate, std::move(reply), std::move(command));
+  }
+  running_ = is_nested;
+  if (!is_nested) ServeBlocked();
+}
+
+void DeferredCommands::RunStep(Deferred command, bool has_waited) {
+  std::optional<StepRequest> request = StepRequestOf(*command.call);
+  if (!request || !NamesOnlyPartitionsBelow(partition_.options().partitions, *request))
+    return command.answer(commands::ErrorReply(kUnknownCallError));
+  using Kind = StepRequest::Kind;
+  const Kind kind = request->kind;
+  const bool may_wait = kind == Kind::kLock && !has_waited;
+  if (may_wait && lock_queue_.Delay(command, *request, partition_.slow_ms())) return;
+  std::string reply;
+  const Gate gate = participant_.Run(std::move(*request), *command.call, reply);
+  replies_.AnswerWhenOpen(gate, std::move(reply), std::move(command));
+  blocked_.OnUnlocked(kind == Kind::kRead || kind == Kind::kCommit || kind == Kind::kFinish);
+  ServeBlocked();
+}
+
+void DeferredCommands::ServeUnlocked() {
+  if (lock_queue_.empty()) return;
+  lock_queue_.Serve(
+      [this](const Deferred& command) { return Admit(command) != Admission::kNoLeader; },
+      [this](Deferred command) { Run(std::move(command), /*has_waited=*/true); });
+}
+
+// They arrived before the commands that wait for a leader.
+void DeferredCommands::RequeueLockWaiters() {
+  std::vector<Deferred> waiters = lock_queue_.TakeAll();
+  for (Deferred& command : waiters) {
+    waiting_bytes_ += command.capped_bytes();
+    command.deadline_ms = partition_.slow_ms() + static_cast<uint64_t>(election_wait_ms_);
+  }
+  waiting_.insert(waiting_.begin(), std::move_iterator(waiters.begin()),
+                  std::move_iterator(waiters.end()));
+}
+
+void DeferredCommands::RunWaiting() {
+  while (!waiting_.empty()) {
+    Deferred& first = waiting_.front();
+    if (Admit(first) == Admission::kNoLeader) return;
+    waiting_bytes_ -= first.capped_bytes();
+    Deferred command = std::move(first);
+    waiting_.pop_front();
+    Run(std::move(command));
+  }
+}
+
+void DeferredCommands::ExpireWaiting() {
+  while (!waiting_.empty() && waiting_.front().deadline_ms <= partition_.slow_ms()) {
+    waiting_bytes_ -= waiting_.front().capped_bytes();
+    const auto answer = std::move(waiting_.front().answer);
+    waiting_.pop_front();
+    answer(commands::ErrorReply(kClusterDownError));
+  }
+}
+
+void DeferredCommands::Tick(uint64_t monotonic_ms) {
+  RunWaiting();
+  ExpireWaiting();
+  for (const Overdue& overdue : participant_.Tick())
+    status_.owner().OnOverdue(status_.host(), overdue);
+  lock_queue_.Tick(partition_.slow_ms());
+  blocked_.Tick(monotonic_ms);
+}
+
+void DeferredCommands::OnRoleChanged() {
+  participant_.OnRoleChanged();
+  if (!partition_.serving()) RequeueLockWaiters();
+  if (!partition_.serving() || partition_.follows_master())
+    blocked_.EndAll(kUnblockedError, /*stale_too=*/false);
+}
+
+std::vector<Deferred> DeferredCommands::Close() {
+  blocked_.EndAll(kUnblockedError, /*stale_too=*/true);
+  RequeueLockWaiters();
+  waiting_bytes_ = 0;
+  const auto waiting = std::exchange(waiting_, {});
+  return {waiting.begin(), waiting.end()};
+}
+
+}  // namespace server

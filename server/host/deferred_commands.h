@@ -1,0 +1,81 @@
+// Runs a partition's deferred commands in arrival order, and queues them while it has no reachable
+// leader or their keys are locked.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <vector>
+
+#include "server/host/blocked_calls.h"
+#include "server/host/gated_replies.h"
+#include "server/participant/lock_queue.h"
+#include "server/participant/participant.h"
+#include "server/partition/deferred.h"
+#include "server/partition/partition.h"
+#include "server/replica/host_options.h"
+#include "server/replica/host_status.h"
+
+namespace server {
+
+class DeferredCommands {
+ public:
+  DeferredCommands(HostStatus& status, Partition& partition, GatedReplies& replies,
+                   const HostOptions& options);
+
+  void set_election_wait_ms(int64_t wait_ms) { election_wait_ms_ = wait_ms; }
+  void Submit(Deferred command);
+  bool has_waiting() const { return !waiting_.empty(); }  // Some commands wait for a leader.
+  bool idle() const {
+    return waiting_.empty() && blocked_.empty() && lock_queue_.empty() && participant_.idle();
+  }
+  // Blocked clients keep the host from being idle, but need no tick until one of them ends.
+  bool WantsTick(uint64_t monotonic_ms) const {
+    return !waiting_.empty() || !lock_queue_.empty() || !participant_.idle() ||
+           blocked_.WantsTick(monotonic_ms);
+  }
+  // False if the command may bypass Submit.
+  bool MayDelay(const Command& command, std::span<const std::string_view> args,
+                uint64_t client) const {
+    if (lock_queue_.empty() && partition_.locked().empty()) [[likely]]
+      return has_waiting();
+    return has_waiting() || lock_queue_.MayDelay(command, args, client);
+  }
+  // Runs the commands whose keys are no longer locked. Call it once per event loop iteration.
+  void ServeUnlocked();
+  const Participant& participant() const { return participant_; }
+  void RunWaiting();
+  // Serves blocked clients whose keys have changed. Call it after a command that bypassed Submit.
+  void ServeBlocked() {
+    if (partition_.key_waits().has_changed()) [[unlikely]]
+      blocked_.ServeChanged();
+  }
+  size_t blocked_clients() const { return blocked_.size(); }
+  size_t blocked_with_timeout() const { return blocked_.with_timeout(); }
+
+  void Tick(uint64_t monotonic_ms);
+  void OnRoleChanged();
+  // Unblocks all blocked clients and returns the commands that have not run.
+  std::vector<Deferred> Close();
+
+ private:
+  Admission Admit(const Deferred& command);
+  void Run(Deferred command, bool has_waited = false);
+  void RunStep(Deferred command, bool has_waited);
+  void RequeueLockWaiters();
+  void ExpireWaiting();
+
+  HostStatus& status_;
+  Partition& partition_;
+  GatedReplies& replies_;
+  const size_t waiting_commands_max_;
+  const size_t waiting_bytes_max_;
+  int64_t election_wait_ms_;
+  BlockedCalls blocked_;
+  Participant participant_;
+  LockQueue lock_queue_;
+  std::deque<Deferred> waiting_;
+  size_t waiting_bytes_ = 0;
+  bool running_ = false;
+};
+
+}  // namespace server

@@ -1,0 +1,65 @@
+// The partitions of one shard, and which of them need attention in this event loop iteration.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "server/host/partition_host.h"
+#include "server/replica/replica_id.h"
+
+namespace server {
+
+// False for the control group, whose keys belong to no client.
+inline bool HasSlots(const PartitionHost& host) { return host.id() != kControlGroup; }
+
+class HostTable {
+ public:
+  PartitionHost& Add(std::unique_ptr<PartitionHost> host);
+  void Remove(PartitionHost& host);  // Destroys it.
+
+  PartitionHost* Find(uint32_t partition) const {
+    return partition < by_partition_.size() ? by_partition_[partition] : nullptr;
+  }
+  // Also null while the replica loads.
+  PartitionHost* FindStarted(uint32_t partition) const {
+    PartitionHost* host = Find(partition);
+    return host != nullptr && host->partition().started() ? host : nullptr;
+  }
+  const std::vector<std::unique_ptr<PartitionHost>>& all() const { return hosts_; }
+
+  // Lists the host for the next ForEachActive.
+  void Activate(PartitionHost& host) {
+    if (!std::exchange(host.active_mark, true)) active_.push_back(&host);
+  }
+  // `flush` may activate hosts for the next call, but must not remove any.
+  template <typename Flush>
+  void ForEachActive(const Flush& flush) {
+    std::swap(active_, flushing_);
+    for (PartitionHost* host : flushing_) {
+      host->active_mark = false;
+      flush(*host);
+    }
+    flushing_.clear();
+  }
+
+  // Lists the host for the next ServeWaiters.
+  void OnGatesOpened(PartitionHost& host);
+  void ServeWaiters();
+
+  bool has_active() const { return !active_.empty(); }
+  bool has_work() const { return has_active() || !gates_opened_.empty(); }
+
+  // Evicts keys where necessary. True if a partition is over its limit and can evict nothing.
+  bool OutOfMemory();
+
+ private:
+  std::vector<std::unique_ptr<PartitionHost>> hosts_;
+  std::vector<PartitionHost*> by_partition_;
+  std::vector<PartitionHost*> active_;
+  std::vector<PartitionHost*> flushing_;
+  std::vector<PartitionHost*> gates_opened_;
+};
+
+}  // namespace server

@@ -1,0 +1,119 @@
+#include "server/participant/locked_access.h"
+
+#include <cstdint>
+#include <span>
+#include <string_view>
+#include <utility>
+
+#include "storage/keyspace/value_codec.h"
+
+namespace server {
+namespace {
+
+// Sending a value up to this size costs less than another round trip.
+constexpr size_t kEagerCopyBytesMax = 32 << 10;
+
+class Copier {
+ public:
+  Copier(Call& call, std::vector<KeyCopy>& copies) : call_(call), copies_(copies) {}
+
+  bool fits() const { return bytes_ <= kTransactionBytesMax; }
+
+  void Add(int database, const storage::Item& item, bool with_value) {
+    // No value takes this many times more space in memory than encoded, but for tiny elements.
+    constexpr size_t kMemoryRatioMax = 8;
+    if (with_value && item.memory_bytes() / kMemoryRatioMax > kTransactionBytesMax)
+      bytes_ += item.memory_bytes();
+    if (!fits()) return;
+    KeyCopy copy{database, std::string(item.key()), item.type(), item.expire_at_ms(),
+                 item.access()};
+    if (with_value) storage::EncodeValue(item, copy.value);
+    bytes_ += LoggedBytes(copy.key) + copy.value.size();
+    copies_.push_back(std::move(copy));
+  }
+
+  void AddNames(int database) {
+    constexpr size_t kKeysAtOnce = 1024;
+    uint64_t cursor = 0;
+    do {
+      cursor = call_.db(database).Scan(cursor, kKeysAtOnce, [&](const storage::Item& item) {
+        if (!call_.IsExpired(item)) Add(database, item, /*with_value=*/false);
+      });
+    } while (cursor != 0 && fits());
+  }
+
+ private:
+  Call& call_;
+  std::vector<KeyCopy>& copies_;
+  size_t bytes_ = 0;
+};
+
+std::string RunProbe(Partition& partition, const StoredCommand& probe, int64_t now_ms) {
+  const Call::Environment environment{.random = &partition.random_state()};
+  const std::vector<std::string_view> args = probe.views();
+  std::string reply;
+  resp::Writer writer(reply, 2);
+  Call call(args, writer, environment,
+            {.keyspace = partition.keyspace(), .now_ms = now_ms, .database = probe.database});
+  probe.row()->handler(call);
+  return reply;
+}
+
+Request RequestFor(const LockHolder& holder, const StoredCommand& command,
+                   std::span<const std::string_view> args) {
+  Request request;
+  request.command = command.row();
+  request.args = args;
+  request.database = command.database;
+  request.touches = holder.touches;
+  request.client = holder.client;
+  request.tracker = holder.tracker;
+  request.any_slot = true;
+  return request;
+}
+
+}  // namespace
+
+bool ReadLocked(Partition& partition, const LockHolder& holder, const LockRequest& request,
+                StepReply& reply) {
+  for (const StoredCommand& probe : request.probes)
+    reply.replies.push_back(RunProbe(partition, probe, holder.locked_ms));
+
+  const Call::Environment environment{};
+  std::string unused;
+  resp::Writer nowhere(unused, 2);
+  Call call({}, nowhere, environment,
+            {.keyspace = partition.keyspace(), .now_ms = partition.wall_ms(), .database = 0});
+  Copier copier(call, reply.copies);
+  for (const int database : request.listed) copier.AddNames(database);
+  for (const WantedCopy& wanted : request.copies) {
+    // Effects must not find a key that the run on copies took for absent. If it cannot be deleted
+    // now, it is copied, and the run deletes it.
+    partition.execution().ExpireIfDue(wanted.database, wanted.key);
+    if (holder.tracker) partition.notifier().Track(wanted.key, holder.tracker);
+    storage::Item* item = call.db(wanted.database).Find(call.Hash(wanted.key));
+    if (item == nullptr) continue;
+    copier.Add(wanted.database, *item, wanted.whole || item->memory_bytes() <= kEagerCopyBytesMax);
+    if (holder.touches) partition.keyspace().Touch(*item);
+  }
+  return copier.fits();
+}
+
+std::vector<std::string> RunWork(Partition& partition, const LockHolder& holder, const Work& work) {
+  std::vector<std::string> replies;
+  // A key that was live when it was locked stays live for the whole transaction.
+  partition.RunAsOf(holder.locked_ms, [&] {
+    for (const StoredCommand& command : work.commands) {
+      resp::Writer writer(replies.emplace_back(), work.resp_version);
+      partition.Execute(RequestFor(holder, command, command.views()), writer);
+    }
+  });
+  for (const StoredCommand& effect : work.effects) {
+    partition.execution().ApplyEffect(RequestFor(holder, effect, effect.views()));
+  }
+  for (const StoredEvent& each : work.events)
+    partition.notifier().OnKeyEvent(each.kind, each.event, each.database, each.key);
+  return replies;
+}
+
+}  // namespace server

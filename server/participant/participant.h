@@ -1,0 +1,63 @@
+// A leader's side of transactions across partitions (docs/internals/transactions.md). Every step
+// may be lost, delayed or repeated.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "server/participant/lock_table.h"
+#include "server/partition/ledger.h"
+#include "server/partition/partition.h"
+
+namespace server {
+
+struct LockCounts {
+  uint64_t holders = 0;
+  uint64_t prepared = 0;
+  uint64_t oldest_ms = 0;
+};
+
+class Participant {
+ public:
+  explicit Participant(Partition& partition)
+      : partition_(partition), ledger_(partition, partition.entry()), locks_(partition.locked()) {}
+
+  // Runs an admitted step that came in `call`. For kLock, no other holder may conflict with it.
+  Gate Run(StepRequest request, const PartitionCall& call, std::string& out);
+
+  // Call it when the role changes. A new leader takes its locks from the ledger.
+  void OnRoleChanged();
+  // Revokes the locks whose lease has ended, and returns the transactions that need recovery.
+  std::vector<Overdue> Tick();
+  bool idle() const { return locks_.holders().empty() && outcomes_.empty(); }
+
+  LockTable& locks() { return locks_; }
+  const LockTable& locks() const { return locks_; }
+  void AddCountsTo(LockCounts& counts) const;
+
+ private:
+  StepReply Lock(const StepRequest& request, const PartitionCall& call);
+  LockHolder* Grant(const StepRequest& request, const PartitionCall& call);
+  StepReply Read(const StepRequest& request, Gate& gate);
+  StepReply Prepare(StepRequest request);
+  StepReply Commit(const StepRequest& request);
+  StepReply Finish(const TransactionId& id);
+  StepReply Resolve(const TransactionId& id);
+  void Abort(const TransactionId& id);
+  void Forget(const TransactionId& id);
+  void EndWatches(const std::vector<WatchToken>& watches);
+  StepReply RunAndRelease(const LockHolder& holder, const Work& work);
+  void KeepOutcome(const TransactionId& id, std::vector<uint32_t> prepared, const StepReply& reply);
+  StepReply RepeatOutcome(const TransactionId& id);
+
+  Partition& partition_;
+  Ledger ledger_;
+  LockTable locks_;
+  raft::Term term_ = 0;  // 0 unless this replica serves.
+  // The committed records of the ledger, with the monotonic time at which each is overdue.
+  std::map<TransactionId, uint64_t> outcomes_;
+};
+
+}  // namespace server

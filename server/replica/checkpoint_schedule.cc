@@ -1,0 +1,118 @@
+#include "server/replica/checkpoint_schedule.h"
+
+#include <algorithm>
+
+namespace server {
+namespace {
+
+// Redis's CONFIG_BGSAVE_RETRY_DELAY. After a failure, writes are refused until a retry succeeds.
+constexpr uint64_t kRetryFailedMs = 5000;
+
+}  // namespace
+
+CheckpointSchedule::CheckpointSchedule(HostStatus& status, Partition& partition,
+                                       Checkpointer* checkpointer, LogRetention& retention,
+                                       Snapshots& snapshots, const ReplicaRecovery& recovery,
+                                       GroupMembership& membership, NodeLimits* limits,
+                                       uint64_t checkpoint_log_bytes)
+    : status_(status),
+      partition_(partition),
+      checkpointer_(checkpointer),
+      retention_(retention),
+      snapshots_(snapshots),
+      recovery_(recovery),
+      membership_(membership),
+      ticket_(limits == nullptr ? nullptr : &limits->checkpoints),
+      checkpoint_log_bytes_(checkpoint_log_bytes) {}
+
+void CheckpointSchedule::SetLive(const HostLiveOptions& live) {
+  checkpoint_log_bytes_ = live.checkpoint_log_bytes;
+  segment_bytes_max_ = live.segment_bytes_max;
+}
+
+void CheckpointSchedule::Tick() {
+  if (!checkpointer_) return;
+  if (const auto result = checkpointer_->TakeResult()) OnEnded(*result);
+  // A deposed leader's checkpoint may wait indefinitely for its last entry to commit.
+  const bool undecided = !partition_.IsLeader() && partition_.executed() > partition_.commit();
+  if (failed_ || concluding_ || undecided) ticket_.Return();
+  if (failed_) {
+    if (partition_.monotonic_ms() >= retry_at_ms_ && !running()) Start();
+    return;
+  }
+  if (concluding_) return ContinueConcluding();
+  // The checkpoint removes the last traces of a re-created replica's old group.
+  if (!running() && membership_.recreating() && partition_.serving()) Start();
+  if (!running() && snapshots_.TakeCheckpointWanted()) Start();
+  if (!running()) StartIfLogIsLong();
+}
+
+bool CheckpointSchedule::LogIsLong() {
+  if (checkpoint_log_bytes_ != 0 && retention_.has_log()) {
+    if (log_bytes_since() > checkpoint_log_bytes_ + retention_.retained_bytes()) return true;
+    const raft::Index saved = std::min(newest().index, partition_.executed());
+    if (partition_.executed() - saved > retention_.entries_max()) return true;
+  }
+  return !retention_.FreeSegments(segment_bytes_max_);
+}
+
+// Under an even load, the logs of all partitions become too long at the same time.
+void CheckpointSchedule::StartIfLogIsLong() {
+  if (!LogIsLong()) return ticket_.Return();
+  if (ticket_.Admit() && !Start()) ticket_.Return();
+}
+
+bool CheckpointSchedule::CanStart() const {
+  return checkpointer_ && partition_.started() && !suspended_ && !snapshots_.receiving() &&
+         !recovery_.rebuilding();
+}
+
+bool CheckpointSchedule::Start() {
+  if (!CanStart()) return false;
+  status_.set_quiet(false);
+  partition_.Seal();
+  const bool nothing_new = partition_.executed() <= checkpointer_->newest().index;
+  // After a failure, even a checkpoint without changes shows whether the disk has recovered.
+  if (nothing_new && retention_.has_log() && !failed_) return false;
+  began_ms_ = partition_.monotonic_ms();
+  return checkpointer_->Start();
+}
+
+void CheckpointSchedule::OnEnded(const Checkpointer::Result& result) {
+  using Outcome = Checkpointer::Outcome;
+  ticket_.Return();
+  if (result.outcome == Outcome::kFailed) {
+    failed_ = true;
+    // Back off in proportion to the cost, since the retry may fail too.
+    const uint64_t now_ms = partition_.monotonic_ms();
+    retry_at_ms_ = now_ms + std::max(kRetryFailedMs, 4 * (now_ms - began_ms_));
+  }
+  if (result.outcome == Outcome::kDone) {
+    failed_ = false;
+    retention_.ReleaseLog();
+    membership_.OnCheckpointDone();
+  }
+  if (on_ended) on_ended(status_.host(), result);
+}
+
+void CheckpointSchedule::Conclude() {
+  concluding_ = true;
+  status_.set_quiet(false);
+}
+
+// Applies the whole log and saves the result in a checkpoint.
+void CheckpointSchedule::ContinueConcluding() {
+  if (recovery_.rebuilding() || snapshots_.loading()) return;
+  snapshots_.StopReceiving();  // No leader will send the remaining chunks.
+  partition_.replica().CommitAll();
+  const raft::Position last = partition_.replica().core().last();
+  if (partition_.executed() != last.index || running()) return;
+  if (last.index != 0 && checkpointer_->newest() != last) {
+    Start();
+    return;
+  }
+  concluding_ = false;
+  status_.owner().OnConcluded(status_.host(), last);
+}
+
+}  // namespace server

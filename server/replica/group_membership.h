@@ -1,0 +1,46 @@
+// Moves a partition's Raft group towards the voters that the registry wants.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "server/partition/partition.h"
+#include "server/replica/host_options.h"
+#include "server/replica/host_status.h"
+
+namespace server {
+
+class GroupMembership {
+ public:
+  GroupMembership(HostStatus& status, Partition& partition, const HostOptions& options);
+
+  // Whether the group has no other member, not even a learner.
+  bool alone() const;
+  bool IsOnlyVoter() const;  // Requires a started partition.
+
+  // Sets the replica ids that should vote as of registry revision `revision`. While this replica
+  // leads, it reconfigures the group step by step.
+  void SetWanted(std::vector<raft::NodeId> voters, uint64_t revision);
+  // Returns the last wanted revision whose voters were exactly the committed configuration. Returns
+  // 0 unless this replica leads and has found one in its current term.
+  uint64_t settled_revision() const;
+  void Reconfigure(uint64_t monotonic_ms);
+  bool idle() const;
+
+  // True from a start with HostOptions::recreated until the next checkpoint is on disk.
+  bool recreating() const { return recreating_; }
+  void OnCheckpointDone();
+
+ private:
+  HostStatus& status_;
+  Partition& partition_;
+  const raft::Configuration initial_;
+  bool recreating_;
+  std::vector<raft::NodeId> wanted_;  // Empty: keep the current members.
+  uint64_t wanted_revision_ = 0;
+  uint64_t settled_revision_ = 0;
+  raft::Term settled_term_ = 0;
+  uint64_t reconfigure_at_ms_ = 0;
+};
+
+}  // namespace server

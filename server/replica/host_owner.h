@@ -1,0 +1,68 @@
+// The interface through which a PartitionHost calls its shard.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "server/partition/command_services.h"
+#include "server/partition/deferred.h"
+#include "server/partition/transaction_messages.h"
+#include "server/replica/stranded.h"
+
+namespace server {
+
+class PartitionHost;
+
+class HostOwner : public CommandServices {
+ public:
+  // The host needs a Flush at the end of this event loop iteration.
+  virtual void OnActive(PartitionHost& host) = 0;
+  virtual void OnGatesOpened(PartitionHost& host) = 0;
+  virtual void OnGatesFailed(PartitionHost& host, raft::Index above, GateFailure failure) = 0;
+  virtual void OnRoleChanged(PartitionHost& host) = 0;
+  // The first gate of each of these connections has opened.
+  virtual void OnReady(const std::vector<uint64_t>& connections) = 0;
+  virtual void OnNotifications(PartitionHost& /*host*/,
+                               const std::vector<KeyNotification>& /*notifications*/) {}
+  // Returns an empty string while the leader's address is unknown, which makes the command wait.
+  // `encrypted` means that the client uses TLS.
+  virtual std::string MovedError(uint16_t slot, raft::NodeId leader, bool encrypted) const = 0;
+  // May forward `command`, which has a call, to a remote leader. On false the client gets MOVED.
+  virtual bool TakeElsewhere(PartitionHost& /*host*/, raft::NodeId /*leader*/,
+                             Deferred& /*command*/) {
+    return false;
+  }
+  // See Coordinator::Recover. It is repeated until the transaction is settled.
+  virtual void OnOverdue(PartitionHost& /*host*/, const Overdue& /*transaction*/) {}
+  // GroupMembership::settled_revision has changed.
+  virtual void OnSettled(PartitionHost& /*host*/) {}
+  // The re-created replica's checkpoint is on disk. See HostOptions::recreated.
+  virtual void OnRecreated(PartitionHost& /*host*/) {}
+  // The group has had no leader for seconds, or has one (nullopt). Called when the state is first
+  // known and at each change.
+  virtual void OnStranded(PartitionHost& /*host*/, const std::optional<Stranded>& /*stranded*/) {}
+  // CheckpointSchedule::Conclude has checkpointed the whole log, up to `last`. The owner must close
+  // the host.
+  virtual void OnConcluded(PartitionHost& /*host*/, const raft::Position& /*last*/) {}
+  // Logs an event of this partition. `error` means that an operator must act.
+  virtual void Report(PartitionHost& host, bool error, const std::string& event) = 0;
+  // The log or checkpoint is unusable, so the replica may have lost votes or acknowledged entries.
+  // The owner must close, wipe and re-create it. Called once, from within any host function.
+  virtual void OnLost(PartitionHost& host, const std::string& reason) {
+    Report(host, true, reason);
+  }
+  // Whether a snapshot should be sent to this node now. OnBulkEnded reports the result.
+  virtual bool AdmitBulk(raft::NodeId /*node*/) { return true; }
+  virtual void OnBulkEnded(raft::NodeId /*node*/, bool /*ok*/) {}
+  // Rate-limits the snapshots that move replicas. Returns true if the bytes may be sent now.
+  virtual bool TakeMoveBytes(size_t /*bytes*/) { return true; }
+  // Whether disk space is too low to retain entries that only followers need.
+  virtual bool DiskIsShort() const { return false; }
+  // Sends a report to this partition's verifier on another node. It may be lost.
+  virtual void SendDigest(PartitionHost& /*host*/, raft::NodeId /*to*/,
+                          const std::string& /*report*/) {}
+};
+
+}  // namespace server

@@ -1,0 +1,38 @@
+#include "server/replica/leader_watch.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace server {
+namespace {
+
+constexpr uint64_t kStrandedAfterMs = 5000;  // Longer than an election.
+
+}  // namespace
+
+LeaderWatch::LeaderWatch(HostStatus& status, Partition& partition)
+    : status_(status), partition_(partition) {}
+
+void LeaderWatch::Tick(uint64_t monotonic_ms, bool loading_snapshot) {
+  const raft::Core& core = partition_.replica().core();
+  // A non-voter never campaigns, so it would keep naming a dead leader.
+  const bool is_led = core.leader() != raft::kNobody && (core.configuration().IsVoter(core.id()) ||
+                                                         core.HearsItsLeader(monotonic_ms));
+  if (is_led) {
+    leaderless_since_ms_ = 0;
+  } else if (leaderless_since_ms_ == 0) {
+    leaderless_since_ms_ = std::max<uint64_t>(monotonic_ms, 1);
+  }
+  const bool for_long = !is_led && monotonic_ms - leaderless_since_ms_ >= kStrandedAfterMs;
+  if (!is_led && !for_long) return;  // An election may be in progress.
+  std::optional<Stranded> stranded;
+  if (for_long) stranded = {core.last(), core.configuration()};
+  // A snapshot that is being loaded reaches further than the log.
+  if (for_long && loading_snapshot) stranded = {kUnknownPosition, {}};
+  if (reported_ && stranded == stranded_) return;
+  reported_ = true;
+  stranded_ = std::move(stranded);
+  status_.owner().OnStranded(status_.host(), stranded_);
+}
+
+}  // namespace server

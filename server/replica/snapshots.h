@@ -1,0 +1,77 @@
+// Starts and ends a partition's snapshot transfers, at most one in each direction, and installs
+// received snapshots.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <utility>
+
+#include "server/partition/partition.h"
+#include "server/replica/checkpoint_loader.h"
+#include "server/replica/checkpointer.h"
+#include "server/replica/host_options.h"
+#include "server/replica/host_status.h"
+#include "server/replica/log_retention.h"
+#include "server/replica/snapshot_transfer.h"
+
+namespace server {
+
+class Snapshots {
+ public:
+  // Pointers are null if the partition runs without the corresponding files.
+  Snapshots(HostStatus& status, Partition& partition, Checkpointer* checkpointer,
+            CheckpointLoader& loader, LogRetention& retention, const HostEnvironment& environment,
+            size_t chunk_bytes);
+  ~Snapshots() { *alive_ = false; }
+
+  void Tick(uint64_t monotonic_ms);
+  bool transferring() const { return sender_ || receiver_; }
+
+  // The leader's side.
+  void SendTo(raft::NodeId follower);
+  void OnReply(raft::NodeId from, const raft::SnapshotReply& reply);
+  void OnLinkBroken(raft::NodeId node);
+  raft::NodeId sending_to() const { return sender_ ? sender_->follower() : raft::kNobody; }
+  // Whether a follower needs a newer checkpoint than the newest one.
+  bool checkpoint_wanted() const { return checkpoint_wanted_; }
+  bool TakeCheckpointWanted() { return std::exchange(checkpoint_wanted_, false); }
+
+  // The follower's side.
+  void OnChunk(raft::NodeId from, const raft::SnapshotChunk& chunk);
+  bool receiving() const { return receiver_ != nullptr; }
+  void StopReceiving() { receiver_.reset(); }
+  // Whether a received snapshot is on disk but not yet in memory.
+  bool loading() const { return loading_index_ != 0; }
+  void Install(std::unique_ptr<storage::Keyspace> keyspace, const raft::SnapshotInfo& info);
+
+ private:
+  bool LogReachesCheckpoint() const;
+  bool MayNeedSnapshot(raft::NodeId follower) const;
+  bool IsMove(raft::NodeId follower) const;
+  void InstallReceived(const raft::SnapshotInfo& info);
+  void DropLateReceiver();
+
+  HostStatus& status_;
+  Partition& partition_;
+  Checkpointer* const checkpointer_;
+  CheckpointLoader& loader_;
+  LogRetention& retention_;
+  storage::CheckpointStore* const store_;
+  Executor& executor_;
+  raft::Transport& transport_;
+  const bool logged_;
+  const size_t chunk_bytes_;
+  JobLimit::Ticket ticket_;    // Held from the first request until the transfer ends.
+  uint64_t requested_ms_ = 0;  // The time of the last request.
+  raft::NodeId delivered_to_ = raft::kNobody;  // The follower of the last complete transfer.
+  uint64_t delivered_ms_ = 0;
+  std::unique_ptr<SnapshotSender> sender_;
+  uint64_t last_transfer_ = 0;
+  bool checkpoint_wanted_ = false;
+  std::unique_ptr<SnapshotReceiver> receiver_;
+  raft::Index loading_index_ = 0;
+  // Executor callbacks check it, because they may outlive this object.
+  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace server
