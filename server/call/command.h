@@ -2,6 +2,7 @@
 // read it.
 #pragma once
 
+#include <cassert>
 #include <cstdint>
 #include <span>
 #include <string_view>
@@ -14,8 +15,12 @@ namespace server {
 class Call;
 struct SessionCall;
 
-// Flags for dispatch. COMMAND INFO derives its flag names from them (command_info.cc).
-enum Flag : uint32_t {
+// Any number of Flags, and at most one Verb.
+using Flags = uint64_t;
+
+// What the engine knows about a command. COMMAND INFO derives its flag names from some of these
+// (command_categories.cc).
+enum Flag : Flags {
   kWrite = 1u << 0,         // May change data: runs on the leader only, never on a follower.
   kRead = 1u << 1,          // "readonly": reads keys. Neither kWrite nor kRead: touches no keys.
   kGrows = 1u << 2,         // "denyoom"
@@ -50,7 +55,78 @@ enum Flag : uint32_t {
   // neither WATCH nor CLIENT TRACKING and wakes no blocked client, unless it creates the key.
   kKeepsWatches = 1u << 30,
   kEndsWaits = 1u << 31,  // Wakes blocked clients in spite of kKeepsWatches.
+
+  kNeverQueued = 1ull << 32,      // Runs at once after MULTI.
+  kAllowSubscribed = 1ull << 33,  // A RESP2 subscriber can tell its reply from a message.
+  kAllowReplica = 1ull << 34,     // A Redis replica may send it on its link.
+  kAllowSentinel = 1ull << 35,    // Runs on the Sentinel port.
+  kAllowStandalone = 1ull << 36,  // A cluster command that cluster-standalone does not hide.
+  kScripting = 1ull << 37,        // Runs or manages scripts or functions.
+  kKeepsCaching = 1ull << 38,     // CLIENT CACHING applies to the command after this one.
+  kPrepares = 1ull << 39,         // A session command on which later commands on keys may depend.
+  kMayReplicate = 1ull << 40,     // Not kWrite, but Redis may log it, and pauses it with writes.
+  kFastIfShort = 1ull << 41,      // Not kFast, but takes long only with large arguments.
+  kNeedsNoValue = 1ull << 42,     // Uses only the existence, type and deadline of its keys.
+  kBlindWrite = 1ull << 43,       // Replies OK whatever its keys hold, if it is well-formed.
+  kKeyPatterns = 1ull << 44,      // Its options BY and GET name further keys.
+  kReadsIfGet = 1ull << 45,       // Needs the right to read only with the option GET.
+  kWritesByOption = 1ull << 46,   // Needs the right to write only with the option SET or INCRBY.
+  kFieldDeadlines = 1ull << 47,   // An effect on deadlines of hash fields, unknown to Redis 7.0.
+  kReadsClock = 1ull << 48,       // A script that is run again must get the same reply.
 };
+
+// What a command does, where the engine must treat that in a way of its own.
+enum class Verb : uint8_t {
+  kPlain,
+
+  // They steer a connection or a replication stream.
+  kMulti,
+  kExec,
+  kWatch,
+  kSelect,
+  kPing,
+  kConfigureReplica,
+
+  // The first argument is a script, its digest or a function's name.
+  kRunSource,
+  kRunDigest,
+  kRunFunction,
+
+  kLoadScript,
+  kFlushScripts,
+  kManageFunctions,
+
+  // The arguments are channels: the first one, all of them, or patterns.
+  kPublish,
+  kSubscribe,
+  kSubscribePatterns,
+
+  // With kAllKeys. The verb says how the parts of several partitions combine.
+  kCountKeys,
+  kListKeys,
+  kScanKeys,
+  kPickKey,
+  kFlushDatabase,
+  kFlushAll,
+  kSwapDatabases,
+
+  // They choose among several keys or move between them, and can be rewritten to commands on one
+  // key each. With kBlocking, the verb says which type they wait for.
+  kListPop,
+  kListMove,
+  kSortedSetPop,
+  kSetMove,
+  kSetIfAllAbsent,
+  kStreamRead,
+  kGroupRead,
+};
+
+// The verb takes the highest byte, so that a row can say `kWrite | kFast | Verb::kSetMove`.
+inline constexpr int kVerbShift = 56;
+constexpr Flags operator|(Flags flags, Verb verb) {
+  assert(flags >> kVerbShift == 0);  // A command has one verb.
+  return flags | static_cast<Flags>(verb) << kVerbShift;
+}
 
 // Appends the argument indexes of all keys, for commands whose keys follow a keyword (GEORADIUS's
 // STORE, MIGRATE's KEYS). Returns false if the arguments are invalid.
@@ -79,7 +155,7 @@ using SessionHandler = void (*)(SessionCall& call);
 struct Command {
   std::string_view name;  // Lower case; a subcommand is "config|get".
   int arity = 0;          // Counts the name itself; -N means "N or more".
-  uint32_t flags = 0;
+  Flags flags = 0;
   KeySpec keys;
   Handler handler = nullptr;
   SessionHandler session = nullptr;
@@ -90,9 +166,18 @@ struct Command {
   // Refused until the cluster has adopted this. A new command needs a feature if older versions
   // could not apply its effects.
   Feature needs = Feature::kNone;
+  std::string_view granted_as = {};  // An internal command needs the ACL right to this command.
+
+  // Whether it has any of these flags.
+  constexpr bool Has(Flags any) const { return (flags & any) != 0; }
+  constexpr Verb verb() const { return static_cast<Verb>(flags >> kVerbShift); }
 };
 
 constexpr bool IsInternal(const Command& command) { return (command.flags & kInternal) != 0; }
+// A sharded channel takes the place of a key, because it determines the slot.
+constexpr bool UsesShardedChannels(const Command& command) {
+  return command.Has(kPubSub) && command.keys.first > 0;
+}
 
 // Case-insensitive lookups that return null for an unknown name. Subcommands are found through
 // their container. Internal commands are found too, so look up a client's words in CommandNames.

@@ -4,7 +4,7 @@ namespace server::commands {
 namespace {
 
 struct FlagName {
-  uint32_t flag;
+  Flags flag;
   std::string_view name;
 };
 
@@ -60,7 +60,7 @@ std::vector<std::string_view> FlagNames(const Command& row) {
 }
 
 std::vector<std::string_view> CategoryNames(const Command& row) {
-  const auto has = [&row](uint32_t flag) { return (row.flags & flag) != 0; };
+  const auto has = [&row](Flags flag) { return (row.flags & flag) != 0; };
   std::vector<std::string_view> names;
   // A container touches no key itself, its subcommands do.
   const bool sorts = row.name == "sort" || row.name == "sort_ro";

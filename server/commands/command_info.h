@@ -17,26 +17,29 @@ void CommandAll(SessionCall& call);
 
 // clang-format off
 inline constexpr Command kCommandSubcommands[] = {
-    {"command|count", 2, kLoading | kStale | kConnection, {}, nullptr, CommandCount,
+    {"command|count", 2,
+     kLoading | kStale | kConnection | kAllowSentinel, {}, nullptr, CommandCount,
      "server", "2.8.13", "Counts the commands"},
-    {"command|docs", -2, kLoading | kStale | kConnection, {}, nullptr, CommandDocs,
+    {"command|docs", -2, kLoading | kStale | kConnection | kAllowSentinel, {}, nullptr, CommandDocs,
      "server", "7.0.0", "Shows the summaries and arguments of commands"},
-    {"command|getkeys", -4, kLoading | kStale | kConnection, {}, nullptr, CommandGetKeys,
+    {"command|getkeys", -4,
+     kLoading | kStale | kConnection | kAllowSentinel, {}, nullptr, CommandGetKeys,
      "server", "2.8.13", "Finds the keys in the command line that follows"},
-    {"command|getkeysandflags", -4, kLoading | kStale | kConnection, {}, nullptr, CommandGetKeysAndFlags,
+    {"command|getkeysandflags", -4,
+     kLoading | kStale | kConnection | kAllowSentinel, {}, nullptr, CommandGetKeysAndFlags,
      "server", "7.0.0", "Finds the keys in the command line that follows, and their use"},
-    {"command|help", 2, kLoading | kStale | kConnection, {}, nullptr, Help,
+    {"command|help", 2, kLoading | kStale | kConnection | kAllowSentinel, {}, nullptr, Help,
      "server", "5.0.0", "Lists the subcommands"},
-    {"command|info", -2, kLoading | kStale | kConnection, {}, nullptr, CommandInfo,
+    {"command|info", -2, kLoading | kStale | kConnection | kAllowSentinel, {}, nullptr, CommandInfo,
      "server", "2.8.13", "Shows the arity, flags and key positions of commands"},
-    {"command|list", -2, kLoading | kStale | kConnection, {}, nullptr, CommandList,
+    {"command|list", -2, kLoading | kStale | kConnection | kAllowSentinel, {}, nullptr, CommandList,
      "server", "7.0.0", "Names the commands"},
 };
 // clang-format on
 
 // clang-format off
 inline constexpr Command kCommandCommands[] = {
-    {"command", -1, kLoading | kStale | kConnection, {}, nullptr, CommandAll,
+    {"command", -1, kLoading | kStale | kConnection | kAllowSentinel, {}, nullptr, CommandAll,
      "server", "2.8.13", "Describes every command, like COMMAND INFO", kCommandSubcommands},
 };
 // clang-format on

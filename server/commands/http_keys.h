@@ -35,13 +35,13 @@ inline constexpr Command kHttpCommands[] = {
     // length, and the value or nil. Statuses 0 (no such key) and -1 (precondition failed) come
     // alone in the array.
     {"http.get", 6, kRead | kInternal, {1, 2, 1}, HttpGet, nullptr,
-     "generic", "7.0.0", "Internal: reads a key for an HTTP request"},
+     "generic", "7.0.0", "Internal: reads a key for an HTTP request", {}, Feature::kNone, "get"},
     // Replies with a status (1 created, 0 replaced, -1 precondition failed) and the tag.
     {"http.put", 8, kWrite | kGrows | kInternal, {1, 2, 1}, HttpPut, nullptr,
-     "generic", "7.0.0", "Internal: stores a key for an HTTP request"},
+     "generic", "7.0.0", "Internal: stores a key for an HTTP request", {}, Feature::kNone, "set"},
     // Replies 1 (deleted), 0 (no such key) or -1 (precondition failed).
     {"http.delete", 5, kWrite | kInternal, {1, 2, 1}, HttpDelete, nullptr,
-     "generic", "7.0.0", "Internal: deletes a key for an HTTP request"},
+     "generic", "7.0.0", "Internal: deletes a key for an HTTP request", {}, Feature::kNone, "del"},
 };
 // clang-format on
 

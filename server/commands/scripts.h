@@ -29,35 +29,39 @@ std::optional<scripting::Kind> LongScriptOf(const Services& node);
 void KillLongScript(SessionCall& call, scripting::Kind kind);
 
 // The flags of all commands that run a script or function.
-inline constexpr uint32_t kRunsScript =
-    kNoScript | kStale | kSkipMonitor | kNoMandatoryKeys | kMovableKeys;
+inline constexpr Flags kRunsScript =
+    kNoScript | kStale | kSkipMonitor | kNoMandatoryKeys | kMovableKeys | kScripting;
 
 // clang-format off
 inline constexpr Command kScriptSubcommands[] = {
-    {"script|debug", 3, kNoScript, {}, nullptr, ScriptDebug,
+    {"script|debug", 3, kNoScript | kScripting, {}, nullptr, ScriptDebug,
      "scripting", "3.2.0", "Accepts only NO: there is no script debugger"},
-    {"script|exists", -3, kNoScript, {}, nullptr, ScriptExists,
+    {"script|exists", -3, kNoScript | kScripting, {}, nullptr, ScriptExists,
      "scripting", "2.6.0", "Tells which of the scripts are cached"},
-    {"script|flush", -2, kNoScript, {}, nullptr, ScriptFlush,
+    {"script|flush", -2,
+     kNoScript | kScripting | kPrepares | Verb::kFlushScripts, {}, nullptr, ScriptFlush,
      "scripting", "2.6.0", "Forgets all cached scripts"},
-    {"script|help", 2, kLoading | kStale, {}, nullptr, Help,
+    {"script|help", 2, kLoading | kStale | kScripting, {}, nullptr, Help,
      "scripting", "5.0.0", "Lists the subcommands"},
-    {"script|kill", 2, kNoScript | kAllowBusy, {}, nullptr, ScriptKill,
+    {"script|kill", 2, kNoScript | kAllowBusy | kScripting, {}, nullptr, ScriptKill,
      "scripting", "2.6.0", "Stops the running script unless it has written"},
-    {"script|load", 3, kNoScript | kStale, {}, nullptr, ScriptLoad,
+    {"script|load", 3,
+     kNoScript | kStale | kScripting | kPrepares | Verb::kLoadScript, {}, nullptr, ScriptLoad,
      "scripting", "2.6.0", "Caches a script and returns its SHA-1"},
 };
 
 inline constexpr Command kScriptCommands[] = {
-    {"eval", -3, kRunsScript | kMayWrite, {0, 0, 0, 2}, Eval, nullptr,
+    {"eval", -3,
+     kRunsScript | kMayWrite | kMayReplicate | Verb::kRunSource, {0, 0, 0, 2}, Eval, nullptr,
      "scripting", "2.6.0", "Runs a Lua script atomically"},
-    {"eval_ro", -3, kRunsScript | kRead, {0, 0, 0, 2}, EvalRo, nullptr,
+    {"eval_ro", -3, kRunsScript | kRead | Verb::kRunSource, {0, 0, 0, 2}, EvalRo, nullptr,
      "scripting", "7.0.0", "Runs a Lua script that may not write"},
-    {"evalsha", -3, kRunsScript | kMayWrite, {0, 0, 0, 2}, EvalSha, nullptr,
+    {"evalsha", -3,
+     kRunsScript | kMayWrite | kMayReplicate | Verb::kRunDigest, {0, 0, 0, 2}, EvalSha, nullptr,
      "scripting", "2.6.0", "Runs a cached script, named by its SHA-1"},
-    {"evalsha_ro", -3, kRunsScript | kRead, {0, 0, 0, 2}, EvalShaRo, nullptr,
+    {"evalsha_ro", -3, kRunsScript | kRead | Verb::kRunDigest, {0, 0, 0, 2}, EvalShaRo, nullptr,
      "scripting", "7.0.0", "Runs a cached script that may not write"},
-    {"script", -2, 0, {}, nullptr, nullptr,
+    {"script", -2, kScripting, {}, nullptr, nullptr,
      "scripting", "2.6.0", "Manages cached Lua scripts", kScriptSubcommands},
 };
 // clang-format on

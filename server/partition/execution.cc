@@ -37,7 +37,7 @@ Execution::Execution(PartitionState& state, OpenEntry& entry, Gates& gates, KeyN
                    .databases = state.options().databases},
       scopes_{KeyScopeOf(state.options(), false), KeyScopeOf(state.options(), true)} {}
 
-inline Call::Context Execution::ContextFor(const Request& request, uint32_t flags) {
+inline Call::Context Execution::ContextFor(const Request& request, Flags flags) {
   // A forwarded write runs even during a pause. It must delete an expired key, or it would act on
   // the old value.
   const bool may_expire =
@@ -56,7 +56,7 @@ inline Call::Context Execution::ContextFor(const Request& request, uint32_t flag
 }
 
 Gate Execution::Execute(const Request& request, resp::Writer& reply) {
-  const uint32_t flags = request.command->flags;
+  const Flags flags = request.command->flags;
   if ((flags & kWrite) != 0) {
     const size_t bytes = request.raw.empty() ? EffectBytesMax(request.args) : request.raw.size();
     if (bytes > entry_.BytesLeft()) [[unlikely]] {

@@ -37,7 +37,7 @@ class Execution final : private CommandRunner, private EffectLog {
   bool ExpireIfDue(int database, std::string_view key);
 
   const Request* running() const { return running_; }  // Null between commands.
-  uint32_t running_flags() const {
+  Flags running_flags() const {
     const bool has_row = running_ != nullptr && running_->command != nullptr;
     return has_row ? running_->command->flags | added_flags_ : 0;
   }
@@ -68,7 +68,7 @@ class Execution final : private CommandRunner, private EffectLog {
   bool IsAbandoned() override;
   scripting::Engine* scripts() override { return services_.scripts(); }
 
-  Call::Context ContextFor(const Request& request, uint32_t flags);
+  Call::Context ContextFor(const Request& request, Flags flags);
 
   PartitionState& state_;
   OpenEntry& entry_;
@@ -79,10 +79,10 @@ class Execution final : private CommandRunner, private EffectLog {
   Call::Environment environment_;
   std::array<KeyScope, 2> scopes_;  // Indexed by Request::any_slot.
   const Request* running_ = nullptr;
-  uint32_t added_flags_ = 0;  // Until the running handler returns.
-  bool wrote_ = false;        // The running command has logged an effect.
-  size_t others_bytes_ = 0;   // The effects of other clients in the open entry.
-  size_t script_bytes_ = 0;   // The writes and messages of the running script.
+  Flags added_flags_ = 0;    // Until the running handler returns.
+  bool wrote_ = false;       // The running command has logged an effect.
+  size_t others_bytes_ = 0;  // The effects of other clients in the open entry.
+  size_t script_bytes_ = 0;  // The writes and messages of the running script.
   std::optional<uint16_t> wanted_slot_;
   Savepoint* savepoint_ = nullptr;
   ScriptHistory script_history_;

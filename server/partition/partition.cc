@@ -155,7 +155,7 @@ void Partition::OnChange(int database, const storage::HashedKey& key) {
   if (index != 0) gates_.hazards().Wrote(key.hash, index);
   if (notifier_.tracking() || !watches_.list().empty() || !key_waits_.empty()) [[unlikely]] {
     const Request* running = execution_.running();
-    const uint32_t flags = execution_.running_flags();
+    const Flags flags = execution_.running_flags();
     const bool is_quiet = (flags & kKeepsWatches) != 0 && exists();
     if (!is_quiet || (flags & kEndsWaits) != 0) key_waits_.KeyChanged(database, key.key);
     if (!is_quiet && savepoint != nullptr) savepoint->OnWatchedChange(database, key.key);

@@ -128,7 +128,7 @@ std::string_view Caller::WhyNot(Run& run, const Command& command,
   // A script that has begun to change data is not stopped half way for any other reason.
   if ((command.flags & kWrite) != 0 && !run.has_written) {
     Command judged = command;
-    if (run.may_exceed_memory) judged.flags &= ~static_cast<uint32_t>(kGrows);
+    if (run.may_exceed_memory) judged.flags &= ~Flags{kGrows};
     const std::string_view refusal = run.call.runner()->RefusalOf(judged);
     if (!refusal.empty()) return refusal;
   }

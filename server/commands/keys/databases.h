@@ -18,7 +18,8 @@ void SwapDb(Call& call);
 inline constexpr Command kDatabaseCommands[] = {
     {"move", 3, kWrite | kFast, {1, 1, 1}, Move, nullptr,
      "generic", "1.0.0", "Transfers a key to another database"},
-    {"swapdb", 3, kWrite | kFast | kDangerous | kAllKeys, {}, SwapDb, nullptr,
+    {"swapdb", 3,
+     kWrite | kFast | kDangerous | kAllKeys | Verb::kSwapDatabases, {}, SwapDb, nullptr,
      "server", "4.0.0", "Exchanges the contents of two databases"},
 };
 // clang-format on

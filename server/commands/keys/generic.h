@@ -38,15 +38,15 @@ inline constexpr Command kObjectSubcommands[] = {
 
 // clang-format off
 inline constexpr Command kGenericCommands[] = {
-    {"del", -2, kWrite | kEachKey, {1, -1, 1}, Del, nullptr,
+    {"del", -2, kWrite | kEachKey | kNeedsNoValue, {1, -1, 1}, Del, nullptr,
      "generic", "1.0.0", "Deletes keys, and frees large values in the background"},
-    {"unlink", -2, kWrite | kFast | kEachKey, {1, -1, 1}, Unlink, nullptr,
+    {"unlink", -2, kWrite | kFast | kEachKey | kNeedsNoValue, {1, -1, 1}, Unlink, nullptr,
      "generic", "4.0.0", "Deletes keys, and frees large values in the background"},
-    {"exists", -2, kRead | kFast | kEachKey | kNoTouch, {1, -1, 1}, Exists, nullptr,
+    {"exists", -2, kRead | kFast | kEachKey | kNoTouch | kNeedsNoValue, {1, -1, 1}, Exists, nullptr,
      "generic", "1.0.0", "Counts how many of the keys exist"},
-    {"type", 2, kRead | kFast | kNoTouch, {1, 1, 1}, Type, nullptr,
+    {"type", 2, kRead | kFast | kNoTouch | kNeedsNoValue, {1, 1, 1}, Type, nullptr,
      "generic", "1.0.0", "Names the type of a key's value"},
-    {"touch", -2, kRead | kFast | kEachKey, {1, -1, 1}, Touch, nullptr,
+    {"touch", -2, kRead | kFast | kEachKey | kNeedsNoValue, {1, -1, 1}, Touch, nullptr,
      "generic", "3.2.1", "Marks keys as recently used"},
     {"rename", 3, kWrite, {1, 2, 1}, Rename, nullptr,
      "generic", "1.0.0", "Gives a key another name, replacing any key of that name"},

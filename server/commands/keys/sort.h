@@ -17,11 +17,11 @@ bool FindSortKeys(std::span<const std::string_view> args, std::vector<size_t>& i
 
 // clang-format off
 inline constexpr Command kSortCommands[] = {
-    {"sort", -2, kWrite | kGrows | kDangerous | kMovableKeys,
+    {"sort", -2, kWrite | kGrows | kDangerous | kMovableKeys | kKeyPatterns,
      {.first = 1, .last = 1, .step = 1, .find = FindSortKeys},
      Sort, nullptr,
      "generic", "1.0.0", "Orders the elements of a collection, and can store them"},
-    {"sort_ro", -2, kRead | kDangerous | kMovableKeys, {1, 1, 1}, SortRo, nullptr,
+    {"sort_ro", -2, kRead | kDangerous | kMovableKeys | kKeyPatterns, {1, 1, 1}, SortRo, nullptr,
      "generic", "7.0.0", "Orders the elements of a collection"},
 };
 // clang-format on

@@ -15,17 +15,17 @@ void FlushAll(Call& call);
 
 // clang-format off
 inline constexpr Command kWholeKeyspaceCommands[] = {
-    {"dbsize", 1, kRead | kFast | kAllKeys, {}, DbSize, nullptr,
+    {"dbsize", 1, kRead | kFast | kAllKeys | Verb::kCountKeys, {}, DbSize, nullptr,
      "server", "1.0.0", "Counts the keys of the current database"},
-    {"keys", 2, kRead | kAllKeys | kDangerous, {}, Keys, nullptr,
+    {"keys", 2, kRead | kAllKeys | kDangerous | Verb::kListKeys, {}, Keys, nullptr,
      "generic", "1.0.0", "Lists the keys whose names match a pattern"},
-    {"scan", -2, kRead | kAllKeys, {}, Scan, nullptr,
+    {"scan", -2, kRead | kAllKeys | Verb::kScanKeys, {}, Scan, nullptr,
      "generic", "2.8.0", "Lists keys a batch at a time"},
-    {"randomkey", 1, kRead | kAllKeys, {}, RandomKey, nullptr,
+    {"randomkey", 1, kRead | kAllKeys | Verb::kPickKey, {}, RandomKey, nullptr,
      "generic", "1.0.0", "Picks a key at random"},
-    {"flushdb", -1, kWrite | kAllKeys | kDangerous, {}, FlushDb, nullptr,
+    {"flushdb", -1, kWrite | kAllKeys | kDangerous | Verb::kFlushDatabase, {}, FlushDb, nullptr,
      "server", "1.0.0", "Empties the current database"},
-    {"flushall", -1, kWrite | kAllKeys | kDangerous, {}, FlushAll, nullptr,
+    {"flushall", -1, kWrite | kAllKeys | kDangerous | Verb::kFlushAll, {}, FlushAll, nullptr,
      "server", "1.0.0", "Empties every database"},
 };
 // clang-format on

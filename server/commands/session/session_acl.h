@@ -20,13 +20,13 @@ void AclSetUser(SessionCall& call);
 void AclUsers(SessionCall& call);
 void AclWhoAmI(SessionCall& call);
 
-inline constexpr uint32_t kAclFlags = kNoScript | kLoading | kStale;
+inline constexpr Flags kAclFlags = kNoScript | kLoading | kStale;
 
 // clang-format off
 inline constexpr Command kAclSubcommands[] = {
     {"acl|cat", -2, kAclFlags, {}, nullptr, AclCat,
      "server", "6.0.0", "Names the command categories, or the commands of one"},
-    {"acl|deluser", -3, kAdmin | kAclFlags, {}, nullptr, AclDelUser,
+    {"acl|deluser", -3, kAdmin | kAclFlags | kPrepares, {}, nullptr, AclDelUser,
      "server", "6.0.0", "Deletes users and closes their connections"},
     {"acl|dryrun", -4, kAdmin | kAclFlags, {}, nullptr, AclDryRun,
      "server", "7.0.0", "Tells whether a user may run a command"},
@@ -38,13 +38,13 @@ inline constexpr Command kAclSubcommands[] = {
      "server", "6.0.0", "Lists the subcommands"},
     {"acl|list", 2, kAdmin | kAclFlags, {}, nullptr, AclList,
      "server", "6.0.0", "Shows every user as a line of an ACL file"},
-    {"acl|load", 2, kAdmin | kAclFlags, {}, nullptr, AclLoad,
+    {"acl|load", 2, kAdmin | kAclFlags | kPrepares, {}, nullptr, AclLoad,
      "server", "6.0.0", "Replaces all users by those in aclfile"},
     {"acl|log", -2, kAdmin | kAclFlags, {}, nullptr, AclLog,
      "server", "6.0.0", "Shows or clears the record of denied commands and logins"},
     {"acl|save", 2, kAdmin | kAclFlags, {}, nullptr, AclSave,
      "server", "6.0.0", "Writes all users to aclfile"},
-    {"acl|setuser", -3, kAdmin | kAclFlags, {}, nullptr, AclSetUser,
+    {"acl|setuser", -3, kAdmin | kAclFlags | kPrepares, {}, nullptr, AclSetUser,
      "server", "6.0.0", "Applies rules to a user, which is created if need be"},
     {"acl|users", 2, kAdmin | kAclFlags, {}, nullptr, AclUsers,
      "server", "6.0.0", "Names the users"},

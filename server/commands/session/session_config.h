@@ -22,7 +22,7 @@ inline constexpr Command kConfigSubcommands[] = {
      "server", "2.0.0", "Sets the counters of INFO back to zero"},
     {"config|rewrite", 2, kAdmin | kNoScript | kLoading | kStale, {}, nullptr, ConfigRewrite,
      "server", "2.8.0", "Saves changed settings in the configuration file"},
-    {"config|set", -4, kAdmin | kNoScript | kLoading | kStale, {}, nullptr, ConfigSet,
+    {"config|set", -4, kAdmin | kNoScript | kLoading | kStale | kPrepares, {}, nullptr, ConfigSet,
      "server", "2.0.0", "Changes settings: all of them, or none"},
 };
 // clang-format on

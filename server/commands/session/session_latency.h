@@ -14,7 +14,7 @@ void LatencyHistory(SessionCall& call);
 void LatencyLatest(SessionCall& call);
 void LatencyReset(SessionCall& call);
 
-inline constexpr uint32_t kLatencyFlags = kAdmin | kNoScript | kLoading | kStale;
+inline constexpr Flags kLatencyFlags = kAdmin | kNoScript | kLoading | kStale;
 
 // clang-format off
 inline constexpr Command kLatencySubcommands[] = {

@@ -27,8 +27,9 @@ void PubSubShardNumSub(SessionCall& call);
 // Removes all subscriptions without notifying the client.
 void ForgetSubscriptions(SessionCall& call);
 
-inline constexpr uint32_t kListens = kPubSub | kNoScript | kLoading | kStale;
-inline constexpr uint32_t kPublishes = kPubSub | kLoading | kStale | kFast | kMayWrite;
+inline constexpr Flags kListens = kPubSub | kNoScript | kLoading | kStale | kAllowSubscribed;
+inline constexpr Flags kPublishes =
+    kPubSub | kLoading | kStale | kFast | kMayWrite | kMayReplicate | Verb::kPublish;
 
 // clang-format off
 inline constexpr Command kPubSubSubcommands[] = {
@@ -47,15 +48,16 @@ inline constexpr Command kPubSubSubcommands[] = {
 };
 
 inline constexpr Command kPubSubCommands[] = {
-    {"subscribe", -2, kListens, {}, nullptr, Subscribe,
+    {"subscribe", -2, kListens | kAllowSentinel | Verb::kSubscribe, {}, nullptr, Subscribe,
      "pubsub", "2.0.0", "Starts receiving the messages of channels"},
-    {"unsubscribe", -1, kListens, {}, nullptr, Unsubscribe,
+    {"unsubscribe", -1, kListens | kAllowSentinel, {}, nullptr, Unsubscribe,
      "pubsub", "2.0.0", "Cancels SUBSCRIBE, for all channels if none is named"},
-    {"psubscribe", -2, kListens, {}, nullptr, PSubscribe,
+    {"psubscribe", -2,
+     kListens | kAllowSentinel | Verb::kSubscribePatterns, {}, nullptr, PSubscribe,
      "pubsub", "2.0.0", "Starts receiving the messages of channels that match patterns"},
-    {"punsubscribe", -1, kListens, {}, nullptr, PUnsubscribe,
+    {"punsubscribe", -1, kListens | kAllowSentinel, {}, nullptr, PUnsubscribe,
      "pubsub", "2.0.0", "Cancels PSUBSCRIBE, for all patterns if none is named"},
-    {"ssubscribe", -2, kListens, {1, -1, 1}, nullptr, SSubscribe,
+    {"ssubscribe", -2, kListens | Verb::kSubscribe, {1, -1, 1}, nullptr, SSubscribe,
      "pubsub", "7.0.0", "Starts receiving the messages of shard channels"},
     {"sunsubscribe", -1, kListens, {1, -1, 1}, nullptr, SUnsubscribe,
      "pubsub", "7.0.0", "Cancels SSUBSCRIBE, for all channels if none is named"},

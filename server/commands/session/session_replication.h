@@ -14,11 +14,13 @@ void Sync(SessionCall& call);
 inline constexpr Command kReplicationCommands[] = {
     {"psync", -3, kAdmin | kNoScript | kNoAsyncLoading | kNoMulti, {}, nullptr, Sync,
      "server", "2.8.0", "Streams the changes from an offset on, or all data first"},
-    {"replconf", -1, kAdmin | kNoScript | kLoading | kStale | kAllowBusy, {}, nullptr, ReplConf,
+    {"replconf", -1, kAdmin | kNoScript | kLoading | kStale | kAllowBusy | kAllowReplica |
+     Verb::kConfigureReplica, {}, nullptr, ReplConf,
      "server", "3.0.0", "Declares a replica's options, or acknowledges its offset"},
     {"replicaof", 3, kAdmin | kNoScript | kStale | kNoAsyncLoading, {}, nullptr, ReplicaOf,
      "server", "5.0.0", "Makes a single server follow a Redis, or promotes it"},
-    {"role", 1, kNoScript | kLoading | kStale | kFast | kAdminCategory, {}, nullptr, Role,
+    {"role", 1,
+     kNoScript | kLoading | kStale | kFast | kAdminCategory | kAllowSentinel, {}, nullptr, Role,
      "server", "2.8.12", "Names this node's role in replication"},
     {"slaveof", 3, kAdmin | kNoScript | kStale | kNoAsyncLoading, {}, nullptr, ReplicaOf,
      "server", "1.0.0", "Makes a single server follow a Redis, or promotes it"},

@@ -20,7 +20,7 @@ void Wait(SessionCall& call);
 
 // clang-format off
 inline constexpr Command kServerCommands[] = {
-    {"time", 1, kLoading | kStale | kFast, {}, nullptr, Time,
+    {"time", 1, kLoading | kStale | kFast | kReadsClock, {}, nullptr, Time,
      "server", "2.6.0", "Reads the server's clock"},
     {"wait", 3, kNoScript | kConnection, {}, nullptr, Wait,
      "generic", "3.0.0", "Waits until enough followers have this connection's writes"},
@@ -35,9 +35,9 @@ inline constexpr Command kServerCommands[] = {
     {"shutdown", -1,
      kAdmin | kNoScript | kLoading | kStale | kNoMulti | kAllowBusy, {}, nullptr, Shutdown,
      "server", "1.0.0", "Hands over leadership and stops the server"},
-    {"info", -1, kLoading | kStale | kDangerous, {}, nullptr, Info,
+    {"info", -1, kLoading | kStale | kDangerous | kAllowSentinel, {}, nullptr, Info,
      "server", "1.0.0", "Reports the server's state and counters by section"},
-    {"debug", -2, kAdmin | kNoScript | kLoading | kStale, {}, nullptr, Debug,
+    {"debug", -2, kAdmin | kNoScript | kLoading | kStale | kPrepares, {}, nullptr, Debug,
      "server", "1.0.0", "Offers functions for tests"},
     {"monitor", 1, kAdmin | kNoScript | kLoading | kStale, {}, nullptr, Monitor,
      "server", "1.0.0", "Streams the commands that this node receives"},

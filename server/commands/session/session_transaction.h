@@ -17,18 +17,18 @@ void Multi(SessionCall& call);
 void Unwatch(SessionCall& call);
 void Watch(SessionCall& call);
 
+inline constexpr Flags kTransactionFlags =
+    kNoScript | kLoading | kStale | kTransaction | kNeverQueued;
+
 // clang-format off
 inline constexpr Command kTransactionCommands[] = {
-    {"multi", 1,
-     kNoScript | kLoading | kStale | kFast | kAllowBusy | kTransaction, {}, nullptr, Multi,
+    {"multi", 1, kTransactionFlags | kFast | kAllowBusy | Verb::kMulti, {}, nullptr, Multi,
      "transactions", "1.2.0", "Starts queueing commands for a transaction"},
-    {"exec", 1, kNoScript | kLoading | kStale | kSkipSlowlog | kTransaction, {}, nullptr, Exec,
+    {"exec", 1, kTransactionFlags | kSkipSlowlog | Verb::kExec, {}, nullptr, Exec,
      "transactions", "1.2.0", "Runs the queued commands atomically"},
-    {"discard", 1,
-     kNoScript | kLoading | kStale | kFast | kAllowBusy | kTransaction, {}, nullptr, Discard,
+    {"discard", 1, kTransactionFlags | kFast | kAllowBusy, {}, nullptr, Discard,
      "transactions", "2.0.0", "Drops the queued commands"},
-    {"watch", -2,
-     kNoScript | kLoading | kStale | kFast | kAllowBusy | kTransaction, {1, -1, 1}, nullptr, Watch,
+    {"watch", -2, kTransactionFlags | kFast | kAllowBusy | Verb::kWatch, {1, -1, 1}, nullptr, Watch,
      "transactions", "2.2.0", "Makes the next EXEC fail if any of the keys changes"},
     {"unwatch", 1,
      kNoScript | kLoading | kStale | kFast | kAllowBusy | kTransaction, {}, nullptr, Unwatch,

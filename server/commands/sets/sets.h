@@ -43,7 +43,7 @@ inline constexpr Command kSetCommands[] = {
      "set", "1.0.0", "Picks members of a set at random"},
     {"sscan", -3, kRead, {1, 1, 1}, SScan, nullptr,
      "set", "2.8.0", "Reads a set a batch at a time"},
-    {"smove", 4, kWrite | kFast, {1, 2, 1}, SMove, nullptr,
+    {"smove", 4, kWrite | kFast | Verb::kSetMove, {1, 2, 1}, SMove, nullptr,
      "set", "1.0.0", "Transfers a member between two sets"},
     {"sinter", -2, kRead, {1, -1, 1}, SInter, nullptr,
      "set", "1.0.0", "Lists the members that all the sets have"},

@@ -21,7 +21,8 @@ void SentinelSentinels(SessionCall& call);
 
 bool RunsOnSentinelPort(const Command& command);
 
-inline constexpr uint32_t kSentinelFlags = kAdmin | kNoScript | kNoMulti | kLoading | kStale;
+inline constexpr Flags kSentinelFlags =
+    kAdmin | kNoScript | kNoMulti | kLoading | kStale | kAllowSentinel;
 
 // clang-format off
 inline constexpr Command kSentinelSubcommands[] = {
@@ -72,7 +73,7 @@ inline constexpr Command kSentinelSubcommands[] = {
 };
 
 inline constexpr Command kSentinelCommands[] = {
-    {"sentinel", -2, 0, {}, nullptr, nullptr,
+    {"sentinel", -2, kAllowSentinel, {}, nullptr, nullptr,
      "sentinel", "2.8.4", "Tells clients of Redis Sentinel which node leads", kSentinelSubcommands},
 };
 // clang-format on

@@ -32,7 +32,7 @@ inline constexpr Command kBitmapCommands[] = {
      "bitmap", "2.8.7", "Finds the first 0 or 1 bit of a string"},
     {"bitop", -4, kWrite | kGrows, {2, -1, 1}, BitOp, nullptr,
      "bitmap", "2.6.0", "Stores the AND, OR, XOR or NOT of strings"},
-    {"bitfield", -2, kWrite | kGrows, {1, 1, 1}, BitField, nullptr,
+    {"bitfield", -2, kWrite | kGrows | kWritesByOption, {1, 1, 1}, BitField, nullptr,
      "bitmap", "3.2.0", "Reads, writes and adds to integers packed into a string"},
     {"bitfield_ro", -2, kRead | kFast, {1, 1, 1}, BitFieldRo, nullptr,
      "bitmap", "6.0.0", "Reads integers packed into a string"},

@@ -16,7 +16,7 @@ void PfSelfTest(SessionCall& call);
 inline constexpr Command kHyperLogLogCommands[] = {
     {"pfadd", -2, kWrite | kGrows | kFast, {1, 1, 1}, PfAdd, nullptr,
      "hyperloglog", "2.8.9", "Records elements in a HyperLogLog"},
-    {"pfcount", -2, kRead, {1, -1, 1}, PfCount, nullptr,
+    {"pfcount", -2, kRead | kMayReplicate, {1, -1, 1}, PfCount, nullptr,
      "hyperloglog", "2.8.9", "Estimates how many distinct elements HyperLogLogs have seen"},
     {"pfmerge", -2, kWrite | kGrows, {1, -1, 1}, PfMerge, nullptr,
      "hyperloglog", "2.8.9", "Stores the union of HyperLogLogs"},

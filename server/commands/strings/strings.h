@@ -36,7 +36,7 @@ void Lcs(Call& call);
 
 // clang-format off
 inline constexpr Command kStringCommands[] = {
-    {"set", -3, kWrite | kGrows, {1, 1, 1}, Set, nullptr,
+    {"set", -3, kWrite | kGrows | kFastIfShort | kReadsIfGet, {1, 1, 1}, Set, nullptr,
      "string", "1.0.0", "Stores a string, optionally with a condition or an expiry"},
     {"get", 2, kRead | kFast, {1, 1, 1}, Get, nullptr,
      "string", "1.0.0", "Reads a string"},
@@ -52,9 +52,9 @@ inline constexpr Command kStringCommands[] = {
      "string", "2.0.0", "Stores a string that expires after some seconds"},
     {"psetex", 4, kWrite | kGrows, {1, 1, 1}, PSetEx, nullptr,
      "string", "2.6.0", "Stores a string that expires after some milliseconds"},
-    {"mset", -3, kWrite | kGrows | kEachKey, {1, -1, 2}, MSet, nullptr,
+    {"mset", -3, kWrite | kGrows | kEachKey | kBlindWrite, {1, -1, 2}, MSet, nullptr,
      "string", "1.0.1", "Stores several strings"},
-    {"msetnx", -3, kWrite | kGrows, {1, -1, 2}, MSetNx, nullptr,
+    {"msetnx", -3, kWrite | kGrows | Verb::kSetIfAllAbsent, {1, -1, 2}, MSetNx, nullptr,
      "string", "1.0.1", "Stores several strings unless any of the keys exists"},
     {"msetex", -4, kWrite | kGrows | kMovableKeys, {.find = FindMSetExKeys}, MSetEx, nullptr,
      "string", "8.4.0", "Stores several strings, optionally with a condition or an expiry"},

@@ -9,6 +9,7 @@
 
 #include "base/ascii.h"
 #include "base/function_ref.h"
+#include "base/lifetime.h"
 #include "base/little_endian.h"
 #include "base/parse_number.h"
 #include "base/random.h"
@@ -110,6 +111,25 @@ TEST_CASE("function ref: a call reaches the original callable and moves its argu
   CHECK(reference(std::make_unique<int>(1)) == 1);
   discarding(std::make_unique<int>(2));
   CHECK(add(std::make_unique<int>(4)) == 7);
+}
+
+TEST_CASE("lifetime: tokens turn false when their owner ends or is destroyed") {
+  CHECK(!Lifetime::Token());
+  auto owner = std::make_unique<Lifetime>();
+  const Lifetime::Token token = owner->token();
+  int sum = 0;
+  const auto add = owner->Guard([&sum](int amount) { sum += amount; });
+  add(1);
+  CHECK(token);
+
+  SUBCASE("ended") {
+    owner->End();
+    CHECK(!owner->token());
+  }
+  SUBCASE("destroyed") { owner.reset(); }
+  add(2);
+  CHECK(!token);
+  CHECK(sum == 1);
 }
 
 }  // namespace

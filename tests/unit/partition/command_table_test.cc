@@ -37,6 +37,29 @@ TEST_CASE("command table: every row is found by its name in any case") {
   }
 }
 
+void CheckTraits(const Command& row) {
+  CAPTURE(row.name);
+  const auto is_one_of = [&row](const std::set<Verb>& verbs) { return verbs.contains(row.verb()); };
+  CHECK(row.Has(kScripting) == (row.group == "scripting"));
+  CHECK(row.Has(kKeepsCaching) == row.name.starts_with("client|"));
+  CHECK((row.verb() == Verb::kManageFunctions) == row.name.starts_with("function|"));
+  CHECK(row.Has(kAllowSentinel) >= (row.group == "sentinel"));
+  CHECK(row.Has(kAllowSubscribed) >= row.name.ends_with("subscribe"));
+  CHECK(IsScript(row) == is_one_of({Verb::kRunSource, Verb::kRunDigest, Verb::kRunFunction}));
+  CHECK(row.Has(kAllKeys) ==
+        is_one_of({Verb::kCountKeys, Verb::kListKeys, Verb::kScanKeys, Verb::kPickKey,
+                   Verb::kFlushDatabase, Verb::kFlushAll, Verb::kSwapDatabases}));
+  if (row.Has(kBlocking)) {
+    CHECK(is_one_of({Verb::kListPop, Verb::kListMove, Verb::kSortedSetPop, Verb::kStreamRead,
+                     Verb::kGroupRead}));
+  }
+  for (const Command& subcommand : row.subcommands) CheckTraits(subcommand);
+}
+
+TEST_CASE("command table: every member of a family has the family's traits") {
+  for (const Command* row : AllCommands()) CheckTraits(*row);
+}
+
 void CheckHandlers(const Command& row) {
   CAPTURE(row.name);
   const bool on_partition = row.handler != nullptr;
