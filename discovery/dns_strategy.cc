@@ -26,15 +26,12 @@ DnsStrategy::DnsStrategy(Options options, Resolver& resolver)
     : options_(std::move(options)),
       srv_name_(std::string(kPrefix) + options_.service),
       resolver_(resolver),
-      random_(options_.seed),
-      alive_(std::make_shared<bool>(true)) {}
-
-DnsStrategy::~DnsStrategy() { *alive_ = false; }
+      random_(options_.seed) {}
 
 template <typename Done>
 auto DnsStrategy::ForThisQuery(Done done) {
-  return [this, done, alive = alive_, query = query_](const auto& answer) {
-    if (*alive && query == query_) (this->*done)(answer);
+  return [this, done, alive = lifetime_.token(), query = query_](const auto& answer) {
+    if (alive && query == query_) (this->*done)(answer);
   };
 }
 

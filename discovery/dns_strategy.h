@@ -8,12 +8,12 @@
 #pragma once
 
 #include <cstdint>
-#include <memory>
 #include <optional>
 #include <random>
 #include <string>
 #include <vector>
 
+#include "base/lifetime.h"
 #include "discovery/resolver.h"
 #include "discovery/strategy.h"
 
@@ -38,7 +38,6 @@ class DnsStrategy final : public Strategy {
   static constexpr size_t kEndpointsMax = 1024;
 
   DnsStrategy(Options options, Resolver& resolver);
-  ~DnsStrategy() override;
 
   void Tick(uint64_t now_ms, bool hurry) override;
   const std::vector<Endpoint>& endpoints() const override { return endpoints_; }
@@ -64,7 +63,6 @@ class DnsStrategy final : public Strategy {
   const std::string srv_name_;
   Resolver& resolver_;
   std::mt19937_64 random_;
-  std::shared_ptr<bool> alive_;  // Late callbacks check this. The destructor clears it.
 
   struct Known {
     Endpoint endpoint;
@@ -85,6 +83,7 @@ class DnsStrategy final : public Strategy {
   bool asking_ = false;
   uint64_t query_ = 0;  // The number of finished queries.
   std::vector<Notice> notices_;
+  base::Lifetime lifetime_;
 };
 
 }  // namespace discovery

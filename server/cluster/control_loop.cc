@@ -46,12 +46,13 @@ void ControlLoop::Log(const Decision& decision) {
 void ControlLoop::Commit(const Registry& next, uint64_t now_ms) {
   edit_deadline_ms_ = now_ms + kEditTimeoutMs;
   std::string text = Encode(next);
-  events_.edit_registry(sync_.registry()->revision, text, [this, alive = alive_, text](bool ok) {
-    if (!*alive) return;
-    edit_deadline_ms_ = 0;
-    if (ok) return sync_.OnCommitted(text);
-    target_revision_ = 0;  // Another leader's edit may have taken that revision.
-  });
+  events_.edit_registry(
+      sync_.registry()->revision, text, [this, alive = lifetime_.token(), text](bool ok) {
+        if (!alive) return;
+        edit_deadline_ms_ = 0;
+        if (ok) return sync_.OnCommitted(text);
+        target_revision_ = 0;  // Another leader's edit may have taken that revision.
+      });
 }
 
 RebalanceProgress ControlLoop::Progress(uint64_t now_ms) const {

@@ -4,10 +4,10 @@
 #pragma once
 
 #include <cstdint>
-#include <memory>
 #include <set>
 #include <string>
 
+#include "base/lifetime.h"
 #include "server/cluster/cluster_events.h"
 #include "server/cluster/controller.h"
 #include "server/cluster/fact_collector.h"
@@ -20,8 +20,6 @@ class ControlLoop {
   ControlLoop(raft::NodeId self, RegistrySync& sync, FactCollector& facts,
               const ClusterEvents& events)
       : self_(self), sync_(sync), facts_(facts), events_(events) {}
-  ControlLoop(const ControlLoop&) = delete;
-  ~ControlLoop() { *alive_ = false; }
 
   void Tick(uint64_t now_ms);
   RebalanceProgress Progress(uint64_t now_ms) const;
@@ -35,7 +33,6 @@ class ControlLoop {
   RegistrySync& sync_;
   FactCollector& facts_;
   const ClusterEvents& events_;
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // Guards late callbacks.
   // The placement that this node works towards as the leader. It is valid for target_revision_
   // only, because another leader's edits may have had a different target.
   mutable TargetCache target_;
@@ -46,6 +43,7 @@ class ControlLoop {
   uint64_t idle_facts_version_ = 0;  // These facts called for no edit.
   uint64_t edit_deadline_ms_ = 0;    // Set while an edit is in flight.
   std::set<std::string> logged_;     // Each refusal is logged once.
+  base::Lifetime lifetime_;
 };
 
 }  // namespace server

@@ -77,7 +77,6 @@ bool IsSame(const DocumentSet& before, const DocumentSet& after, std::string_vie
 
 Documents::Documents(Events events, std::string_view copy)
     : events_(std::move(events)),
-      alive_(std::make_shared<bool>(true)),
       all_(std::make_shared<const DocumentSet>()),
       read_timeout_ms_(kReadTimeoutMs) {
   auto rows = copy.empty() ? std::nullopt : commands::DecodeDocuments(copy);
@@ -86,8 +85,6 @@ Documents::Documents(Events events, std::string_view copy)
   has_copy_ = true;
   all_ = std::make_shared<const DocumentSet>(std::move(*saved));
 }
-
-Documents::~Documents() { *alive_ = false; }
 
 void Documents::Listen(std::string prefix, OnChange on_change) {
   if (known_) on_change(all_);
@@ -150,8 +147,8 @@ void Documents::Read() {
   const std::string since = std::to_string(all_->revision);
   const std::array<std::string_view, 3> args = {"documents.read", kKey, since};
   events_.run(CallFor(args),
-              [this, alive = alive_, index = control_index_](const std::string& reply) {
-                if (!*alive) return;
+              [this, alive = lifetime_.token(), index = control_index_](const std::string& reply) {
+                if (!alive) return;
                 reading_ = false;
                 read_timeout_ms_ = kReadTimeoutMs;
                 if (reply == kNothingNewer) current_at_index_ = index;
@@ -238,9 +235,9 @@ void Documents::RunFirst(bool is_newest) {
   }
   PartitionCall call = CallFor(args);
   awaits_ = Awaits::kChange;
-  events_.run(std::move(call), [this, alive = alive_, changes = std::move(*edited), expected,
-                                request_id = ++request_id_](const std::string& reply) {
-    if (*alive && request_id == request_id_) OnChanged(changes, expected, reply);
+  events_.run(std::move(call), [this, alive = lifetime_.token(), changes = std::move(*edited),
+                                expected, request_id = ++request_id_](const std::string& reply) {
+    if (alive && request_id == request_id_) OnChanged(changes, expected, reply);
   });
 }
 
@@ -254,12 +251,12 @@ void Documents::ReadForFirst() {
   first_asked_ms_ = now_ms_;
   const std::string since = std::to_string(all_->revision);
   const std::array<std::string_view, 3> args = {"documents.read", kKey, since};
-  events_.run(CallFor(args),
-              [this, alive = alive_, request_id = ++request_id_](const std::string& newer) {
-                if (!*alive || request_id != request_id_) return;
-                OnRead(newer);
-                RunFirst(/*is_newest=*/true);
-              });
+  events_.run(CallFor(args), [this, alive = lifetime_.token(),
+                              request_id = ++request_id_](const std::string& newer) {
+    if (!alive || request_id != request_id_) return;
+    OnRead(newer);
+    RunFirst(/*is_newest=*/true);
+  });
 }
 
 void Documents::OnChanged(const std::vector<DocumentChange>& changes, uint64_t expected,

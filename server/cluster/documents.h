@@ -31,11 +31,11 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
-#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "base/lifetime.h"
 #include "raft/core/types.h"
 #include "server/commands/document_set.h"
 #include "server/partition/partition_call.h"
@@ -58,7 +58,6 @@ class Documents {
 
   // `copy` is the last saved copy, or empty.
   Documents(Events events, std::string_view copy);
-  ~Documents();
 
   void Listen(std::string prefix, OnChange on_change);
   void Change(DocumentEdit edit, Done done);
@@ -107,7 +106,6 @@ class Documents {
   void MarkKnown();
 
   const Events events_;
-  std::shared_ptr<bool> alive_;  // Guards callbacks that outlive this object.
   DocumentsPtr all_;
   bool has_copy_ = false;
   bool known_ = false;
@@ -128,6 +126,7 @@ class Documents {
   uint64_t next_read_ms_ = 0;
   uint64_t asked_ms_ = 0;
   uint64_t read_timeout_ms_;
+  base::Lifetime lifetime_;
 };
 
 }  // namespace server

@@ -48,9 +48,10 @@ void RegistrySync::ReadControlGroup() {
   if (!HasControlReplica()) return;
   const raft::Index index = events_.control_index ? events_.control_index() : 0;
   if (index != 0 && index == read_at_index_) return;
-  events_.read_registry([this, alive = alive_, index](const std::optional<std::string>& text) {
-    if (*alive && text && OnRead(*text)) read_at_index_ = index;
-  });
+  events_.read_registry(
+      [this, alive = lifetime_.token(), index](const std::optional<std::string>& text) {
+        if (alive && text && OnRead(*text)) read_at_index_ = index;
+      });
 }
 
 // Returns false if a newer registry could not be adopted and must be read again.

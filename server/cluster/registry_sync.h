@@ -3,11 +3,11 @@
 #pragma once
 
 #include <functional>
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 
+#include "base/lifetime.h"
 #include "server/cluster/cluster_events.h"
 #include "server/cluster/node_table.h"
 #include "server/cluster/registry.h"
@@ -19,8 +19,6 @@ class RegistrySync {
   // `saved` comes from disk. `changed` is called after each later registry has been adopted.
   RegistrySync(std::string name, std::optional<Registry> saved, const ClusterEvents& events,
                std::function<void()> changed);
-  RegistrySync(const RegistrySync&) = delete;
-  ~RegistrySync() { *alive_ = false; }
 
   const std::optional<Registry>& registry() const { return registry_; }
 
@@ -40,10 +38,10 @@ class RegistrySync {
   const raft::NodeId self_;
   const ClusterEvents& events_;
   const std::function<void()> changed_;
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // Guards late callbacks.
   std::optional<Registry> registry_;
   std::string last_read_;          // Avoids decoding the same text again.
   raft::Index read_at_index_ = 0;  // ClusterEvents::control_index before the last complete read.
+  base::Lifetime lifetime_;
 };
 
 }  // namespace server

@@ -10,9 +10,9 @@
 #include <string_view>
 #include <vector>
 
+#include "base/lifetime.h"
 #include "server/interop/master_position.h"
 #include "server/interop/stream_cut.h"
-#include "server/psync/lifetime.h"
 #include "server/psync/message_feed.h"
 #include "server/shard/shard.h"
 
@@ -87,7 +87,7 @@ class ChangeStream final : private RetainedLogs {
   std::deque<Probe> probes_;
   std::string_view broken_;
   MessageFeed messages_;
-  Lifetime lifetime_;
+  base::Lifetime lifetime_;
 };
 
 }  // namespace server

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <utility>
 
-#include "server/psync/lifetime.h"
+#include "base/lifetime.h"
 #include "server/psync/rdb_worker.h"
 
 namespace server {
@@ -37,7 +37,7 @@ class FileReceiver {
   uint64_t written_bytes_ = 0;
   bool writing_ = false;
   std::string error_;
-  Lifetime lifetime_;
+  base::Lifetime lifetime_;
 };
 
 }  // namespace server

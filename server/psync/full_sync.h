@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "base/lifetime.h"
 #include "server/psync/change_stream.h"
 #include "server/psync/rdb_worker.h"
 
@@ -46,7 +47,7 @@ class FullSync {
   Done done_;
   SyncFile result_;
   const std::shared_ptr<ExportProgress> progress_ = std::make_shared<ExportProgress>();
-  Lifetime lifetime_;
+  base::Lifetime lifetime_;
 };
 
 }  // namespace server

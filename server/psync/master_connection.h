@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/lifetime.h"
 #include "server/interop/master_handshake.h"
 #include "server/interop/synced_offset.h"
 #include "server/io/dialler.h"
@@ -77,7 +78,7 @@ class MasterConnection final : private Socket::User {
   bool scheduled_ = false;
   uint64_t received_ms_ = home_.loop().monotonic_ms();
   uint64_t keep_alive_ms_ = received_ms_;
-  Lifetime lifetime_;
+  base::Lifetime lifetime_;
 };
 
 }  // namespace server

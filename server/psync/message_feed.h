@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
+#include "base/lifetime.h"
 #include "server/interop/stream_cut.h"
-#include "server/psync/lifetime.h"
 #include "server/shard/shard.h"
 
 namespace server {
@@ -43,7 +43,7 @@ class MessageFeed {
   std::string batch_;        // Older than the inbox's commands.
   PartitionIndexes needed_;  // The entries that precede the batch.
   size_t missing_ = 0;       // Leaders that have yet to answer.
-  Lifetime lifetime_;
+  base::Lifetime lifetime_;
 };
 
 }  // namespace server

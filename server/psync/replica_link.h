@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/lifetime.h"
 #include "server/psync/full_sync.h"
 
 namespace server {
@@ -59,7 +60,7 @@ class ReplicaLink {
   int64_t acknowledged_ = -1;
   uint64_t alive_ms_ = now_ms();
   uint64_t below_soft_limit_ms_ = now_ms();
-  Lifetime lifetime_;
+  base::Lifetime lifetime_;
 };
 
 // As in Redis, the hard limit of replicas is at least repl-backlog-size.

@@ -8,8 +8,8 @@
 #include <string_view>
 #include <utility>
 
+#include "base/lifetime.h"
 #include "server/interop/master_stream.h"
-#include "server/psync/lifetime.h"
 #include "server/shard/shard.h"
 
 namespace server {
@@ -49,7 +49,7 @@ class StreamApplier {
   std::string reply_;  // Reused between commands.
   bool ack_requested_ = false;
   Timer retry_;
-  Lifetime lifetime_;
+  base::Lifetime lifetime_;
 };
 
 }  // namespace server

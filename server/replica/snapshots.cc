@@ -112,8 +112,8 @@ void Snapshots::SendTo(raft::NodeId follower) {
         // The sender cannot be destroyed inside its own callback. Another one may have replaced it
         // by the time this runs.
         executor_.Run([] {},
-                      [this, ended = sender_.get(), alive = alive_] {
-                        if (*alive && sender_.get() == ended) sender_.reset();
+                      [this, ended = sender_.get(), alive = lifetime_.token()] {
+                        if (alive && sender_.get() == ended) sender_.reset();
                       });
       });
 }

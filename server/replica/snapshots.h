@@ -6,6 +6,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/lifetime.h"
 #include "server/partition/partition.h"
 #include "server/replica/checkpoint_loader.h"
 #include "server/replica/checkpointer.h"
@@ -22,7 +23,6 @@ class Snapshots {
   Snapshots(HostStatus& status, Partition& partition, Checkpointer* checkpointer,
             CheckpointLoader& loader, LogRetention& retention, const HostEnvironment& environment,
             size_t chunk_bytes);
-  ~Snapshots() { *alive_ = false; }
 
   void Tick(uint64_t monotonic_ms);
   bool transferring() const { return sender_ || receiver_; }
@@ -70,8 +70,7 @@ class Snapshots {
   bool checkpoint_wanted_ = false;
   std::unique_ptr<SnapshotReceiver> receiver_;
   raft::Index loading_index_ = 0;
-  // Executor callbacks check it, because they may outlive this object.
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  base::Lifetime lifetime_;
 };
 
 }  // namespace server
