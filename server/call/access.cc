@@ -16,13 +16,13 @@ using acl::kReadsAndWrites;
 uint8_t AccessOf(const CommandEntry& entry, const Command& command,
                  std::span<const std::string_view> args, size_t key) {
   const uint8_t access = entry.key_access[std::min(key, entry.key_access.size() - 1)];
-  const size_t options_at = command.name == "set" ? 3 : 2;
+  const size_t options_at = command.Has(kReadsIfGet) ? 3 : 2;
   const auto has = [options = args.subspan(std::min(options_at, args.size()))](auto option) {
     return std::ranges::any_of(
         options, [option](auto arg) { return commands::EqualsIgnoreCase(arg, option); });
   };
-  if (command.name == "set") return has("get") ? kReadsAndWrites : acl::kWrites;
-  if (command.name == "bitfield") {
+  if (command.Has(kReadsIfGet)) return has("get") ? kReadsAndWrites : acl::kWrites;
+  if (command.Has(kWritesByOption)) {
     return has("set") || has("incrby") ? kReadsAndWrites : acl::kReads;
   }
   return access;
@@ -46,12 +46,6 @@ std::vector<acl::KeyUse> KeysOf(const acl::Catalogue& catalogue, const Command& 
 
 }  // namespace
 
-std::string_view CounterpartOf(std::string_view name) {
-  if (name == "http.get") return "get";
-  if (name == "http.put") return "set";
-  return name == "http.delete" ? "del" : "";
-}
-
 acl::Verdict CheckAccess(const acl::User& user, const Command& command,
                          std::span<const std::string_view> args) {
   const acl::Catalogue& catalogue = user.commands();
@@ -69,8 +63,7 @@ bool MayReadAllKeys(const acl::User& user, const Command& command,
 }
 
 std::string_view GrantedName(const Command& command) {
-  const std::string_view counterpart = CounterpartOf(command.name);
-  return counterpart.empty() ? command.name : counterpart;
+  return command.granted_as.empty() ? command.name : command.granted_as;
 }
 
 std::string AccessError(const acl::Verdict& verdict, const Command& command) {

@@ -44,8 +44,4 @@ inline bool NeedsPassword(const acl::Users& users) {
   return !users.default_user()->no_password() || !users.default_user()->enabled();
 }
 
-// ACL rules do not name internal commands. Returns the command whose rules apply to an HTTP
-// command, or an empty name.
-std::string_view CounterpartOf(std::string_view name);
-
 }  // namespace server

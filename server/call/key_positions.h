@@ -51,7 +51,7 @@ constexpr bool IsScript(const Command& row) { return (row.flags & kNoMandatoryKe
 // Whether a command other than a script may use keys that are not among its arguments.
 inline bool UsesUnnamedKeys(const Command& row, std::span<const std::string_view> args) {
   if ((row.flags & kAllKeys) != 0) return true;
-  if ((row.flags & kMovableKeys) == 0 || !row.name.starts_with("sort")) return false;
+  if (!row.Has(kKeyPatterns)) return false;
   for (size_t i = 2; i + 1 < args.size(); ++i) {
     const bool has_pattern = args[i + 1].find('*') != std::string_view::npos;
     if (base::EqualsIgnoreCase(args[i], "get") ||

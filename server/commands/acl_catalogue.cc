@@ -2,7 +2,6 @@
 
 #include <map>
 
-#include "server/call/access.h"
 #include "server/commands/command_categories.h"
 #include "server/commands/docs/command_doc.h"
 
@@ -19,10 +18,10 @@ uint32_t CategoriesOf(const Command& row) {
   return bits;
 }
 
-acl::Channels ChannelsOf(std::string_view name) {
-  if (name == "publish" || name == "spublish") return acl::Channels::kFirst;
-  if (name == "subscribe" || name == "ssubscribe") return acl::Channels::kAll;
-  return name == "psubscribe" ? acl::Channels::kPatterns : acl::Channels::kNone;
+acl::Channels ChannelsOf(Verb verb) {
+  if (verb == Verb::kPublish) return acl::Channels::kFirst;
+  if (verb == Verb::kSubscribe) return acl::Channels::kAll;
+  return verb == Verb::kSubscribePatterns ? acl::Channels::kPatterns : acl::Channels::kNone;
 }
 
 // Derives the access mode of each key specification from its flags in COMMAND INFO.
@@ -46,7 +45,7 @@ CommandEntry EntryOf(const Command& row) {
   return {.name = std::string(row.name),
           .categories = CategoriesOf(row),
           .always_allowed = (row.flags & kNoAuth) != 0,
-          .channels = ChannelsOf(row.name),
+          .channels = ChannelsOf(row.verb()),
           .key_access = KeyAccessOf(row),
           .rows = {&row}};
 }
@@ -57,10 +56,10 @@ acl::CataloguePtr MakeCatalogue() {
   std::vector<CommandEntry> entries;
   std::map<std::string_view, const Command*> counterparts;
   for (const Command* row : AllCommands()) {
-    if (!CounterpartOf(row->name).empty()) counterparts[CounterpartOf(row->name)] = row;
+    if (!row->granted_as.empty()) counterparts[row->granted_as] = row;
   }
   for (const Command* row : AllCommands()) {
-    if (!CounterpartOf(row->name).empty()) continue;
+    if (!row->granted_as.empty()) continue;
     const auto container = static_cast<acl::CommandId>(entries.size());
     entries.push_back(EntryOf(*row));
     if (IsInternal(*row)) entries.back().categories = 0;

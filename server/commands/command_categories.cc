@@ -63,13 +63,13 @@ std::vector<std::string_view> CategoryNames(const Command& row) {
   const auto has = [&row](Flags flag) { return (row.flags & flag) != 0; };
   std::vector<std::string_view> names;
   // A container touches no key itself, its subcommands do.
-  const bool sorts = row.name == "sort" || row.name == "sort_ro";
+  const bool sorts = has(kKeyPatterns);
   const bool on_keys = has(kAsking) || (row.group == "generic" && row.subcommands.empty() &&
                                         !has(kConnection | kTransaction) && !sorts);
   if (on_keys || has(kAllKeys)) names.push_back("keyspace");
   const bool is_container = !row.subcommands.empty();
   // It is unknown whether a script reads.
-  if (has(kRead) && row.group != "scripting") names.push_back("read");
+  if (has(kRead) && !has(kScripting)) names.push_back("read");
   if (has(kWrite)) names.push_back("write");
   for (const GroupCategory& entry : kGroupCategories) {
     const bool sortable =
@@ -84,7 +84,7 @@ std::vector<std::string_view> CategoryNames(const Command& row) {
   if (has(kDangerous | kAdmin | kAdminCategory)) names.push_back("dangerous");
   if (has(kConnection)) names.push_back("connection");
   if (has(kTransaction)) names.push_back("transaction");
-  if (row.group == "scripting" && !is_container) names.push_back("scripting");
+  if (has(kScripting) && !is_container) names.push_back("scripting");
   return names;
 }
 

@@ -163,10 +163,10 @@ std::string_view FlagsByUse(const Command& row, std::span<const std::string_view
   constexpr std::string_view kReads = "RO access";
   constexpr std::string_view kOverwrites = "OW update";
   constexpr std::string_view kChanges = "RW access update";
-  if (row.name == "set") return HasWord(given.subspan(3), "get") ? kChanges : kOverwrites;
-  if (row.name == "sort" && key > 0) return kOverwrites;
+  if (row.Has(kReadsIfGet)) return HasWord(given.subspan(3), "get") ? kChanges : kOverwrites;
+  if (row.Has(kKeyPatterns) && row.Has(kWrite) && key > 0) return kOverwrites;
   if (row.name == "migrate") return "RW access delete";
-  if (row.name == "bitfield") {
+  if (row.Has(kWritesByOption)) {
     return HasWord(given.subspan(2), "set") || HasWord(given.subspan(2), "incrby") ? kChanges
                                                                                    : kReads;
   }

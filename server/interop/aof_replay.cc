@@ -2,12 +2,16 @@
 
 #include <utility>
 
-#include "base/ascii.h"
 #include "base/parse_number.h"
 #include "server/interop/load_errors.h"
 
 namespace server {
 namespace {
+
+Verb VerbOf(std::string_view name) {
+  const Command* row = FindCommand(name);
+  return row != nullptr ? row->verb() : Verb::kPlain;
+}
 
 storage::Status DamagedAof(uint64_t offset, const std::string& what) {
   return LoadErrorAt(storage::Code::kCorrupt, offset,
@@ -60,11 +64,12 @@ storage::Status AofReplay::DropCorruptTail(uint64_t offset, uint64_t tail_bytes,
 }
 
 storage::Status AofReplay::Dispatch(const AofCommand& command) {
-  if (base::EqualsIgnoreCase(command.name(), "multi")) {
+  const Verb verb = VerbOf(command.name());
+  if (verb == Verb::kMulti) {
     // Old versions nested MULTI for scripts in transactions. Redis ignores the inner MULTI, and the
     // surplus EXEC.
     if (!multi_offset_) multi_offset_ = command.offset;
-  } else if (base::EqualsIgnoreCase(command.name(), "exec")) {
+  } else if (verb == Verb::kExec) {
     for (const AofCommand& queued : queued_) {
       if (storage::Status status = Run(queued); !status) return status;
     }
@@ -83,7 +88,7 @@ storage::Status AofReplay::Run(const AofCommand& command) {
   const char* next = command.bytes.data();
   for (const size_t size : command.sizes)
     args_.emplace_back(std::exchange(next, next + size), size);
-  if (base::EqualsIgnoreCase(args_[0], "select")) return Select(command.offset);
+  if (VerbOf(args_[0]) == Verb::kSelect) return Select(command.offset);
   const std::string failure = Execute();
   if (failure.empty()) return {};
   const std::string key = args_.size() > 1 ? " " + QuotedExcerpt(args_[1]) : "";
@@ -108,16 +113,18 @@ std::string AofReplay::Execute() {
   const Command* command = options_.names.ResolveReplicated(args_);
   if (command == nullptr) return "is unknown";
   if (!ArityFits(*command, args_.size())) return "has the wrong number of arguments";
-  const std::string_view name = command->name;
+  const Verb verb = command->verb();
   // Redis logs PFCOUNT because it updates the cached cardinality.
-  const bool writes = (command->flags & kWrite) != 0 || name == "pfcount";
+  const bool writes = command->Has(kWrite) || (command->Has(kRead) && command->Has(kMayReplicate));
   if (writes && command->handler != nullptr) return CallHandler(*command);
-  if (name.starts_with("function|")) return FailsWith(ApplyFunctionCommand(args_, data_.libraries));
-  if (name == "eval" || name == "evalsha") {
+  if (verb == Verb::kManageFunctions)
+    return FailsWith(ApplyFunctionCommand(args_, data_.libraries));
+  if ((verb == Verb::kRunSource || verb == Verb::kRunDigest) && command->Has(kMayWrite)) {
     return "is a script instead of its effects, as Redis 4 and older log it";
   }
+  const bool manages_scripts = command->Has(kScripting) && command->handler == nullptr;
   const bool changes_no_key =
-      (command->flags & (kRead | kPubSub)) != 0 || name == "ping" || name.starts_with("script|");
+      command->Has(kRead | kPubSub) || verb == Verb::kPing || manages_scripts;
   return changes_no_key ? "" : "cannot be replayed";
 }
 

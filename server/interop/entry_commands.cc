@@ -4,23 +4,12 @@
 #include <string_view>
 #include <utility>
 
-#include "base/ascii.h"
 #include "server/interop/encode_command.h"
 #include "server/partition/batch.h"
 #include "server/partition/receipts.h"
 
 namespace server {
 namespace {
-
-bool ChangesWholeDatabases(std::string_view name) {
-  return base::EqualsIgnoreCase(name, "flushall") || base::EqualsIgnoreCase(name, "flushdb") ||
-         base::EqualsIgnoreCase(name, "swapdb");
-}
-
-// These are never logged as received, so they are in lower case. Only 0.1.0 logs HSETEX.
-bool ChangesFieldDeadlines(std::string_view name) {
-  return name == "hpexpireat" || name == "hpersist" || name == "hsetex";
-}
 
 // Encodes the effect again, because clients may end an argument with any two bytes.
 void AppendEffect(std::span<std::string_view> args, const CommandNames& names, std::string& out) {
@@ -52,8 +41,10 @@ EntryScope AppendEntryCommands(const raft::Entry& entry, const CommandNames& nam
   resp::Parser::Command effect;
   for (int database = 0; reader.Next(database, effect);) {
     if (database == kMarkerDatabase || IsReceipt(effect.args)) continue;
-    if (ChangesWholeDatabases(effect.args[0])) scope = EntryScope::kDatabases;
-    if (ChangesFieldDeadlines(effect.args[0])) {
+    const Command* row = FindCommand(effect.args[0]);
+    const Flags flags = row != nullptr ? row->flags : 0;
+    if ((flags & kAllKeys) != 0) scope = EntryScope::kDatabases;
+    if ((flags & kFieldDeadlines) != 0) {
       end_group();
     } else if (++grouped == 1) {
       group_at = out.size();

@@ -59,9 +59,9 @@ void MasterStream::AddCommand() {
   } else if (command == nullptr || !ArityFits(*command, parsed_.args.size())) {
     error_ = command == nullptr ? "unknown command " : "wrong number of arguments for ";
     resp::AppendQuoted(parsed_.args[0].substr(0, 64), error_);
-  } else if (command->name == "multi" || command->name == "exec") {
-    in_transaction_ = command->name == "multi";
-  } else if (command->name == "select") {
+  } else if (command->verb() == Verb::kMulti || command->verb() == Verb::kExec) {
+    in_transaction_ = command->verb() == Verb::kMulti;
+  } else if (command->verb() == Verb::kSelect) {
     database_ = base::ParseNumber<int>(parsed_.args[1]).value_or(-1);
     if (database_ < 0 || database_ >= databases_)
       error_ = "database " + std::to_string(database_) + " is beyond the setting 'databases'";

@@ -14,7 +14,7 @@ namespace {
 constexpr uint64_t kRetryApplyMs = 10;
 
 bool ChangesLibraries(const MasterStream::Step& step) {
-  return step.command->name.starts_with("function|");
+  return step.command->verb() == Verb::kManageFunctions;
 }
 
 }  // namespace
@@ -93,13 +93,13 @@ std::string StreamApplier::Run(const MasterStream::Step& step, Partition& partit
     home_.clients().ShowToMonitors(command, step.args, step.database, "master");
 
   if (command.handler == nullptr) {
-    if (command.name == "replconf") {
+    if (command.verb() == Verb::kConfigureReplica) {
       ack_requested_ = true;  // GETACK is the only form that masters send.
-    } else if (command.name == "script|load") {
+    } else if (command.verb() == Verb::kLoadScript) {
       (void)home_.scripts().engine().Load(step.args[2]);
-    } else if (command.name == "script|flush") {
+    } else if (command.verb() == Verb::kFlushScripts) {
       home_.group().shared().scripts.library.Forget();
-    } else if (command.name != "ping" && !ChangesLibraries(step)) {
+    } else if (command.verb() != Verb::kPing && !ChangesLibraries(step)) {
       return "unexpected command " + std::string(command.name);
     }
     return {};

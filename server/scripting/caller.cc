@@ -93,7 +93,7 @@ std::string_view Caller::Execute(Run& run, const Command& command, std::span<std
     return {};
   }
   const bool ran = host_ != nullptr && host_->RunInSession(command, args, run.database, writer);
-  if (command.name == "time") RepeatTime(run.call.runner()->repetition(), reply);
+  if (command.Has(kReadsClock)) RepeatTime(run.call.runner()->repetition(), reply);
   return ran ? std::string_view() : kNotFromScripts;
 }
 
@@ -105,10 +105,10 @@ std::string_view Caller::WhyNot(Run& run, const Command& command,
   }
   if ((command.flags & kNoScript) != 0) return kNotFromScripts;
   if (host_ != nullptr && !host_->features().Has(command.needs)) return kNotUpgradedError;
-  if (command.name == "xread" && AsksToBlock(args)) {
+  if (command.verb() == Verb::kStreamRead && AsksToBlock(args)) {
     return "ERR xread command is not allowed with BLOCK option from scripts";
   }
-  if (command.name == "xreadgroup" && AsksToBlock(args)) {
+  if (command.verb() == Verb::kGroupRead && AsksToBlock(args)) {
     return "ERR xreadgroup command is not allowed with BLOCK option from scripts";
   }
   if (const acl::User* user = run.call.user()) {

@@ -5,7 +5,6 @@
 #include <memory>
 #include <utility>
 
-#include "server/commands/scripts.h"
 #include "server/scripting/digest.h"
 
 namespace server {
@@ -18,9 +17,7 @@ constexpr size_t kKeptMax = 10'000;
 bool SentScripts::Concern(const PartitionCall& call) {
   return std::ranges::any_of(call.steps, [](const PartitionCall::Step& step) {
     if (step.command == nullptr) return false;
-    const auto runs = step.command->handler;
-    return runs == commands::Eval || runs == commands::EvalRo || runs == commands::EvalSha ||
-           runs == commands::EvalShaRo;
+    return step.command->verb() == Verb::kRunSource || step.command->verb() == Verb::kRunDigest;
   });
 }
 
@@ -30,10 +27,9 @@ std::optional<PartitionCall> SentScripts::Complete(const PartitionCall& call,
   std::optional<PartitionCall> completed;
   for (size_t i = 0; i < call.steps.size(); ++i) {
     const PartitionCall::Step& step = call.steps[i];
-    if (step.command == nullptr || step.command->handler == nullptr) continue;
-    const auto runs = step.command->handler;
-    if (runs == commands::Eval || runs == commands::EvalRo) Learn(step.args[1], library);
-    if (runs != commands::EvalSha && runs != commands::EvalShaRo) continue;
+    if (step.command == nullptr) continue;
+    if (step.command->verb() == Verb::kRunSource) Learn(step.args[1], library);
+    if (step.command->verb() != Verb::kRunDigest) continue;
 
     if (digests_.size() >= kKeptMax) Forget();
     std::string digest = base::ToLower(step.args[1]);
@@ -43,7 +39,7 @@ std::optional<PartitionCall> SentScripts::Complete(const PartitionCall& call,
     if (source == nullptr) continue;
     if (!completed) completed = call;
     PartitionCall::Step& whole = completed->steps[i];
-    whole.command = FindCommand(runs == commands::EvalSha ? "eval" : "eval_ro");
+    whole.command = FindCommand(step.command->Has(kMayWrite) ? "eval" : "eval_ro");
     whole.args[0] = whole.command->name;
     whole.args[1] = *source;
     digests_.insert(std::move(digest));

@@ -39,13 +39,8 @@ bool IsUp(const Topology& topology, const SlotCounts& counts, bool full_coverage
 
 bool RequireCluster(SessionCall& call) {
   // Clients switch to their cluster mode if CLUSTER INFO, NODES or SLOTS succeeds.
-  constexpr std::string_view kAlsoStandalone[] = {
-      "cluster|drain",   "cluster|forget", "cluster|health",    "cluster|help",   "cluster|links",
-      "cluster|members", "cluster|myid",   "cluster|rebalance", "cluster|status", "cluster|undrain",
-      "cluster|verify",  "readonly",       "readwrite"};
   const Settings& settings = call.node.settings();
-  const bool hidden =
-      settings.cluster_standalone && std::ranges::count(kAlsoStandalone, call.command.name) == 0;
+  const bool hidden = settings.cluster_standalone && !call.command.Has(kAllowStandalone);
   if (settings.cluster_enabled && !hidden) return true;
   call.reply.Error("ERR This instance has cluster support disabled");
   return false;

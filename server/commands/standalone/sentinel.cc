@@ -147,15 +147,6 @@ bool ProbesForSentinel(const Session& session) {
 
 }  // namespace
 
-bool RunsOnSentinelPort(const Command& command) {
-  constexpr std::string_view kNames[] = {
-      "auth",  "client|getname", "client|id", "client|setinfo", "client|setname",
-      "hello", "info",           "ping",      "psubscribe",     "punsubscribe",
-      "quit",  "role",           "subscribe", "unsubscribe"};
-  return command.group == "sentinel" || command.name.starts_with("command") ||
-         std::ranges::find(kNames, command.name) != std::end(kNames);
-}
-
 // Like Sentinel, a node that is cut off names the last master that it knows. Clients take null or
 // an error as final, and ask the next node only if the connection fails.
 void SentinelMasterAddress(SessionCall& call) {
