@@ -1,9 +1,10 @@
-"""The structure of the C++ sources: which folder includes which, and how large the classes are."""
+"""The structure of the C++ sources: which folder includes which, how large the classes are, and
+who may ask for a command's name."""
 
 import functools
 import re
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 # From the bottom up. A folder may include itself, base/, and the folders in its row.
 DEPENDENCIES = {
@@ -46,6 +47,8 @@ DEPENDENCIES = {
 }
 MEMBERS_MAX = 27
 FUNCTIONS_MAX = 44
+# The handlers may ask for a command's name, and settings have names too. The rest of server/ is the engine.
+NOT_ENGINE = ("server/commands/", "server/config/")
 
 
 def folder_of(path: str) -> str | None:
@@ -64,10 +67,12 @@ def may_include() -> dict[str, set[str]]:
 
 
 @dataclass
-class ClassSize:
+class Class:
+    path: str
     name: str
+    bases: list[str]
     members: int = 0
-    functions: int = 0
+    functions: list[str] = field(default_factory=list)
 
 
 def declarations(body: str) -> Iterator[str]:
@@ -89,16 +94,54 @@ def is_function(declaration: str) -> bool:
     return "operator" in declaration or "(" in re.sub(r"<[^=]*>", "", declaration).split("=")[0]
 
 
-def class_sizes(source: str) -> Iterator[ClassSize]:
-    """Counts data members and member functions. Structs are plain data and are left out."""
+def classes_in(path: str, source: str) -> Iterator[Class]:
+    """Structs are plain data and are left out."""
     source = re.sub(r"""//.*|/\*.*?\*/|"(\\.|[^"\\])*"|'(\\.|[^'\\])'""", "", source)
-    for head in re.finditer(r"(?m)^ *class ([\w:]+)[^;{]*\{", source):
-        size = ClassSize(head[1])
+    for head in re.finditer(r"(?m)^ *class ([\w:]+)([^;{]*)\{", source):
+        bases = re.findall(r"(\w+)\s*(?:,|$)", head[2].partition(":")[2].strip())
+        found = Class(path, head[1], bases)
         for text in declarations(source[head.end():]):
             if re.match(r"(using|friend|struct|class|enum|static_assert)\b|[;,{]", text) or "= delete" in text:
                 continue
             if is_function(text):
-                size.functions += 1
+                found.functions.append(re.sub(r"<[^=]*>", "", text).partition("(")[0].split()[-1].lstrip("*&"))
             elif not text.startswith("static"):
-                size.members += 1
-        yield size
+                found.members += 1
+        yield found
+
+
+def with_inherited(own: Class, classes: list[Class]) -> Class:
+    """Adds the data members of all base classes, and the functions that `own` does not override."""
+    total = Class(own.path, own.name, own.bases, own.members, list(own.functions))
+    for name in own.bases:
+        # Nested interfaces share names such as Owner. All their functions are overridden.
+        named = [each for each in classes if each.name == name and each is not own]
+        if len(named) != 1:
+            continue
+        base = with_inherited(named[0], classes)
+        total.members += base.members
+        total.functions += [each for each in base.functions if each not in (*total.functions, name, "~" + name)]
+    return total
+
+
+def oversized_classes(sources: dict[str, str]) -> Iterator[Class]:
+    """The classes of server/ that exceed a limit. `sources` maps paths to texts."""
+    classes = [each for path, source in sources.items() for each in classes_in(path, source)]
+    for total in (with_inherited(each, classes) for each in classes if each.path.startswith("server/")):
+        if total.members > MEMBERS_MAX or len(total.functions) > FUNCTIONS_MAX:
+            yield total
+
+
+def command_words(sources: dict[str, str]) -> set[str]:
+    """The names and groups in the rows of the command table."""
+    rows = "".join(source for path, source in sources.items() if path.startswith("server/commands/"))
+    return {*re.findall(r'\{"([a-z_.|-]+)", -?\d+,', rows), *re.findall(r'(?m)^ +"([a-z-]+)", "[\d.]*",', rows)}
+
+
+def decides_by_name(line: str, words: set[str]) -> bool:
+    """Whether the line compares a command's name or group with a literal, or looks for it in a list."""
+    code = line.partition("//")[0]
+    compared = re.findall(r'(?:(?:name|group)(?:\(\))? [!=]= |EqualsIgnoreCase\([\w.>-]*name(?:\(\))?, )"([^"]*)"', code)
+    of_row = r"(command|row)(\(\))?(\.|->)(name|group)"
+    return (not words.isdisjoint(compared) or
+            re.search(rf'{of_row}\.(starts|ends)_with\("|(find|count)\(\w+, {of_row}\)', code) is not None)
