@@ -86,7 +86,7 @@ http::ReadyFacts Probes::FactsOf(const Reports& reports) const {
 }
 
 http::ReadyVerdict Probes::Judge(const http::ReadyFacts& facts) {
-  return readiness_.Judge(facts, shards_[0].loop().monotonic_ms());
+  return readiness_.Judge(facts, shards_[0].monotonic_ms());
 }
 
 }  // namespace server

@@ -8,7 +8,7 @@ namespace {
 constexpr uint64_t kQuietTickMs = 1000;
 
 bool HasStableLeader(const Partition& partition) {
-  const raft::Core& core = partition.replica().core();
+  const raft::Core& core = partition.core();
   if (core.role() == raft::Role::kLeader) return !core.transferring();
   return core.HearsItsLeader(partition.monotonic_ms());
 }
@@ -102,7 +102,7 @@ void PartitionHost::Tick(uint64_t monotonic_ms) {
   leader_watch_.Tick(monotonic_ms, snapshots_.loading());
   membership_.Reconfigure(monotonic_ms);
   status_.set_quiet(HasNothingToWaitFor());
-  quiet_last_ = partition_.replica().core().last().index;
+  quiet_last_ = partition_.core().last().index;
   full_tick_at_ms_ = monotonic_ms + kQuietTickMs;
 }
 
@@ -115,7 +115,7 @@ bool PartitionHost::HasNothingToWaitFor() const {
 
 bool PartitionHost::TickQuietly(uint64_t monotonic_ms) {
   if (!quiet() || active_mark || monotonic_ms >= full_tick_at_ms_) return false;
-  const raft::Core& core = partition_.replica().core();
+  const raft::Core& core = partition_.core();
   if (core.last().index != quiet_last_) return false;
   if (core.role() == raft::Role::kFollower) return core.HearsItsLeader(monotonic_ms);
   return partition_.BeatQuietly();
@@ -124,7 +124,7 @@ bool PartitionHost::TickQuietly(uint64_t monotonic_ms) {
 bool PartitionHost::WantsTick(uint64_t monotonic_ms) const {
   if (!partition_.started() || deferred_.WantsTick(monotonic_ms) || snapshots_.transferring())
     return true;
-  return partition_.replica().core().WantsTick(monotonic_ms);
+  return partition_.core().WantsTick(monotonic_ms);
 }
 
 void PartitionHost::Flush() {

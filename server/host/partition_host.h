@@ -54,7 +54,7 @@ class PartitionHost final : private PartitionOwner {
   std::optional<uint64_t> verified_ms;  // Approximate monotonic time of the last automatic pass.
 
   Verifier& verifier() { return verifier_; }
-  const Verifier& verifier() const { return verifier_; }
+  const raft::Core& core() const { return partition_.core(); }  // Once the partition has started.
   Partition& partition() { return partition_; }
   const Partition& partition() const { return partition_; }
   CheckpointSchedule& checkpoints() { return checkpoints_; }
@@ -68,7 +68,7 @@ class PartitionHost final : private PartitionOwner {
   const CheckpointLoader& loader() const { return loader_; }
 
   storage::PartitionId id() const { return partition_.id(); }
-  raft::NodeId replica_id() const { return partition_.replica_id(); }
+  raft::NodeId replica_id() const { return partition_.options().raft.id; }
   bool logged() const { return log_ != nullptr; }
   bool lost() const { return status_.lost(); }
   // Counts the log entries that have not run yet. Returns UINT64_MAX while loading.

@@ -28,7 +28,7 @@ class HomeCaller {
   }
 
   // Never runs `work` at once, even on the home shard.
-  void Post(std::function<void()> work) const { shards_[0].loop().mailbox().Post(std::move(work)); }
+  void Post(std::function<void()> work) const { shards_[0].Post(std::move(work)); }
 
   // `done` gets the return value of `work`.
   template <typename Work, typename Result>

@@ -87,7 +87,7 @@ void NodeDocuments::AwaitPeers(std::function<void()> done) {
   for (const ClusterNode& node : home.state().topology->nodes) {
     if (node.id != storage_.self() && node.connected && !node.suspected) peers.push_back(node.id);
   }
-  confirmations_.Await(revision(), std::move(peers), home.loop().monotonic_ms() + kConfirmTimeoutMs,
+  confirmations_.Await(revision(), std::move(peers), home.monotonic_ms() + kConfirmTimeoutMs,
                        std::move(done));
 }
 

@@ -52,7 +52,7 @@ void PeerReports::OnCallerFailed(const std::string& caller, const std::string& w
 
 void PeerReports::LogTlsFailure(RepeatFilter& filter, const std::string& text) {
   shards_.On(0, [&filter, text](Shard& home) {
-    if (filter.IsNew(text, home.loop().monotonic_ms())) logging::Warn("tls-cluster: {}", text);
+    if (filter.IsNew(text, home.monotonic_ms())) logging::Warn("tls-cluster: {}", text);
   });
 }
 

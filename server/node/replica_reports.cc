@@ -43,8 +43,6 @@ void ReplicaReports::OnConcluded(uint32_t partition, const raft::Position& last)
 }
 
 // The home shard uses its mailbox too, because the reporting replica is still on the call stack.
-void ReplicaReports::Post(std::function<void()> task) {
-  shards_[0].loop().mailbox().Post(std::move(task));
-}
+void ReplicaReports::Post(std::function<void()> task) { shards_[0].Post(std::move(task)); }
 
 }  // namespace server

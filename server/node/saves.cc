@@ -112,7 +112,7 @@ void Saves::WriteFile(const std::vector<Contents>& contents, const Done& done) {
 
 void Saves::OnEnded(bool ok, bool counts) {
   const int64_t now_s = std::time(nullptr);
-  const uint64_t now_ms = shards_[0].loop().monotonic_ms();
+  const uint64_t now_ms = shards_[0].monotonic_ms();
   const int64_t took_s = std::max<int64_t>(now_s - began_s_.exchange(0), 0);
   if (counts) last_took_s_ = took_s;
   if (ok && counts) {
@@ -131,7 +131,7 @@ void Saves::OnEnded(bool ok, bool counts) {
 }
 
 void Saves::RestartSavePoints(uint64_t changes) {
-  saved_ms_ = shards_[0].loop().monotonic_ms();
+  saved_ms_ = shards_[0].monotonic_ms();
   saved_changes_ = changes;
 }
 

@@ -1,10 +1,22 @@
 #include "server/partition/admission_control.h"
 
+#include <algorithm>
+
 namespace server {
+namespace {
+
+// Counts the voting followers that answer this leader.
+int64_t ActiveReplicas(const raft::Core& core) {
+  return std::ranges::count_if(core.followers(), [&core](const raft::Progress& follower) {
+    return core.configuration().IsVoter(follower.id) && core.IsActive(follower.id);
+  });
+}
+
+}  // namespace
 
 Admission AdmissionControl::Admit(const Command& command, bool stale, uint64_t monotonic_ms,
                                   bool nested) {
-  if (!state_.started() || state_.replacing()) return Admission::kLoading;
+  if (!state_.started() || replacing_) return Admission::kLoading;
   if (entry_.large() && !nested) [[unlikely]]
     entry_.Seal();
   const raft::Replica& replica = state_.replica();
@@ -14,18 +26,18 @@ Admission AdmissionControl::Admit(const Command& command, bool stale, uint64_t m
     // A follower holds only committed state, unless it is a former leader that awaits a rebuild. A
     // learner's data may be arbitrarily old.
     if (stale && (command.flags & kWrite) == 0 && !state_.IsLeader() && !replica.rebuilding() &&
-        replica.core().configuration().IsVoter(state_.replica_id())) {
+        replica.core().configuration().IsVoter(state_.options().raft.id)) {
       return Admission::kYes;
     }
     const raft::NodeId leader = replica.core().leader();
-    const bool elsewhere = leader != raft::kNobody && leader != state_.replica_id();
+    const bool elsewhere = leader != raft::kNobody && leader != state_.options().raft.id;
     return elsewhere ? Admission::kMoved : Admission::kNoLeader;
   }
   if ((command.flags & kWrite) != 0) {
     if (!replica.CanPropose()) return Admission::kNoLeader;
     if (writes_refused_ != Admission::kYes) [[unlikely]]
       return writes_refused_;
-    if (replicas_min_ > 0 && state_.ActiveReplicas() + redis_replicas_ < replicas_min_)
+    if (replicas_min_ > 0 && ActiveReplicas(replica.core()) + redis_replicas_ < replicas_min_)
       return Admission::kFewReplicas;
   }
   if ((command.flags & kMayWrite) != 0 && !replica.CanPropose()) return Admission::kNoLeader;

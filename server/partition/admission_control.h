@@ -38,6 +38,8 @@ class AdmissionControl {
   void set_redis_replicas(int64_t replicas) { redis_replicas_ = replicas; }
   // Sets the result for writes that would otherwise run. kYes allows them again.
   void RefuseWrites(Admission refused) { writes_refused_ = refused; }
+  // Commands get LOADING while Redis's data replaces the keyspace.
+  void set_replacing(bool replacing) { replacing_ = replacing; }
   bool disk_full() const { return writes_refused_ == Admission::kDiskError; }
 
  private:
@@ -48,6 +50,7 @@ class AdmissionControl {
   int64_t replicas_min_ = 0;
   int64_t redis_replicas_ = 0;
   Admission writes_refused_ = Admission::kYes;
+  bool replacing_ = false;
   bool could_evict_ = true;  // The last result of EvictSome.
 };
 

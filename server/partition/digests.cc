@@ -8,7 +8,7 @@ namespace server {
 
 std::optional<raft::Position> Digests::Mark(const DigestMarker& marker) {
   if (!state_.CanPropose()) return std::nullopt;
-  const raft::Position at = {.term = state_.replica().core().term(), .index = entry_.index()};
+  const raft::Position at = {.term = state_.term(), .index = entry_.index()};
   if (state_.options().log_effects) {
     const std::vector<std::string> effect = marker.Encode();
     const std::vector<std::string_view> views(effect.begin(), effect.end());

@@ -24,7 +24,7 @@ void EntryApplier::Apply(const raft::Entry& entry) {
   if (entry.kind != raft::EntryKind::kCommands || !entry.payload) return;
   applying_ = true;
   // A new leader applies uncommitted entries. It must not reveal them if it is deposed.
-  uncommitted_index_ = entry.index > state_.replica().core().commit() ? entry.index : 0;
+  uncommitted_index_ = entry.index > state_.core().commit() ? entry.index : 0;
   BatchReader reader(*entry.payload);
   int database = 0;
   resp::Parser::Command parsed;
@@ -77,8 +77,7 @@ void EntryApplier::RunEffect(std::span<const std::string_view> effect, int datab
 CommittedReceipts EntryApplier::TakeReceipts() {
   if (!state_.started() || state_.replica().rebuilding()) return {};
   const raft::Index index = std::min(gates_.commit(), state_.executed());
-  return receipts_.Take(
-      {.term = state_.replica().core().log().TermAt(index).value_or(0), .index = index});
+  return receipts_.Take({.term = state_.core().log().TermAt(index).value_or(0), .index = index});
 }
 
 }  // namespace server

@@ -57,7 +57,7 @@ void OpenEntry::Seal() {
 
 void OpenEntry::FollowLog() {
   assert(empty());  // Otherwise gates would already refer to the old index.
-  index_ = state_.replica().core().last().index + 1;
+  index_ = state_.core().last().index + 1;
 }
 
 }  // namespace server

@@ -29,7 +29,7 @@ void Partition::Start(const raft::Replica::Restored& restored, raft::Transport& 
   keyspace().set_observer(this);
   raft::StateMachine& machine = *this;
   set_replica(std::make_unique<raft::Replica>(options().raft, restored, transport, log, machine));
-  gates_.OnCommitted(replica().core().commit());
+  gates_.OnCommitted(core().commit());
   entry_.FollowLog();
 }
 
@@ -55,8 +55,8 @@ void Partition::InstallSnapshot(std::unique_ptr<storage::Keyspace> loaded,
                                 const raft::SnapshotInfo& info) {
   Seal();  // If the log is kept, these commands are applied again on top of the snapshot.
   // A log that lacks the snapshot's position is dropped, and its indexes become meaningless.
-  const bool keeps_log = replica().core().log().TermAt(info.last.index) == info.last.term;
-  if (!keeps_log && info.last.index > replica().core().commit()) {
+  const bool keeps_log = core().log().TermAt(info.last.index) == info.last.term;
+  if (!keeps_log && info.last.index > core().commit()) {
     gates_.OnLogDropped();
   }
   ReplaceKeyspace(std::move(loaded));
@@ -118,7 +118,7 @@ void Partition::Flush() {
 
 void Partition::OnCommitted(raft::Index commit) {
   gates_.OnCommitted(commit);
-  if (feed_.active()) feed_.OnCommitted(replica().core().log(), commit);
+  if (feed_.active()) feed_.OnCommitted(core().log(), commit);
   notifier_.SendUpTo(gates_.commit());
   if (gates_.has_waiters()) owner_.OnGatesOpened();
 }
@@ -133,7 +133,7 @@ void Partition::OnTruncated(const raft::Core::Truncation& truncation) {
 }
 
 void Partition::OnReplacedStored() {
-  if (gates_.FailReplaced()) OnCommitted(replica().core().commit());
+  if (gates_.FailReplaced()) OnCommitted(core().commit());
 }
 
 void Partition::OnRoleChanged() {

@@ -12,16 +12,8 @@ PartitionState::PartitionState(const PartitionOptions& options)
       thresholds_(options.thresholds) {}
 
 int64_t PartitionState::ReplicasWith(raft::Index index) const {
-  const raft::Core& core = replica_->core();
-  return std::ranges::count_if(core.followers(), [&](const raft::Progress& follower) {
-    return core.configuration().IsVoter(follower.id) && follower.match >= index;
-  });
-}
-
-int64_t PartitionState::ActiveReplicas() const {
-  const raft::Core& core = replica_->core();
-  return std::ranges::count_if(core.followers(), [&core](const raft::Progress& follower) {
-    return core.configuration().IsVoter(follower.id) && core.IsActive(follower.id);
+  return std::ranges::count_if(core().followers(), [&](const raft::Progress& follower) {
+    return core().configuration().IsVoter(follower.id) && follower.match >= index;
   });
 }
 

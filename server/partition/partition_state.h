@@ -47,7 +47,6 @@ class PartitionState {
 
   const PartitionOptions& options() const { return options_; }
   storage::PartitionId id() const { return options_.id; }
-  raft::NodeId replica_id() const { return options_.raft.id; }
 
   storage::Keyspace& keyspace() { return *keyspace_; }
   const storage::Keyspace& keyspace() const { return *keyspace_; }
@@ -65,24 +64,21 @@ class PartitionState {
   void set_follows_master(bool follows) { follows_master_ = follows; }
   bool follows_master() const { return follows_master_; }
   bool expires_keys() const { return !paused_ && !follows_master_; }
-  // Commands get LOADING while Redis's data replaces the keyspace.
-  void set_replacing(bool replacing) { replacing_ = replacing; }
-  bool replacing() const { return replacing_; }
 
   bool started() const { return replica_ != nullptr; }
   bool serving() const { return serving_; }
   bool CanPropose() const { return serving_ && replica_->CanPropose(); }
-  raft::NodeId leader() const { return started() ? replica_->core().leader() : raft::kNobody; }
+  raft::NodeId leader() const { return started() ? core().leader() : raft::kNobody; }
 
   // These require started().
   raft::Replica& replica() { return *replica_; }
   const raft::Replica& replica() const { return *replica_; }
-  bool IsLeader() const { return replica_->core().role() == raft::Role::kLeader; }
+  const raft::Core& core() const { return replica_->core(); }
+  raft::Term term() const { return core().term(); }
+  bool IsLeader() const { return core().role() == raft::Role::kLeader; }
   raft::Index executed() const { return replica_->executed(); }
   // Counts the voting followers whose logs reach `index`.
   int64_t ReplicasWith(raft::Index index) const;
-  // Counts the voting followers that answer this leader.
-  int64_t ActiveReplicas() const;
 
   // Call it once per event loop iteration.
   void SetTime(int64_t wall_ms, uint64_t monotonic_ms);
@@ -113,7 +109,6 @@ class PartitionState {
   bool serving_ = false;
   bool paused_ = false;
   bool follows_master_ = false;
-  bool replacing_ = false;
   KeyCounts key_counts_;
   uint64_t random_state_;
   storage::Thresholds thresholds_;

@@ -177,7 +177,7 @@ std::vector<raft::Entry> ChangeStream::Read(uint32_t partition, raft::Index firs
                                             size_t bytes_max) const {
   std::vector<raft::Entry> entries;
   if (const PartitionHost* host = home_.hosts().FindStarted(partition))
-    host->partition().replica().core().log().Read(first, bytes_max, entries);
+    host->core().log().Read(first, bytes_max, entries);
   return entries;
 }
 

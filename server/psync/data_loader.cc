@@ -16,9 +16,9 @@ void DataLoader::Start(Job job) {
   logging::Info("loading {}", job_.name);
   progress_ = std::make_shared<LoadProgress>();
   status_ = {.began_s = home_.state().time.wall_ms / 1000};
-  began_ms_ = logged_ms_ = home_.loop().monotonic_ms();
+  began_ms_ = logged_ms_ = home_.monotonic_ms();
   ++home_.state().counters.partitions_loading;
-  host().partition().set_replacing(true);
+  host().partition().admission().set_replacing(true);
   events_.on_started();
   job_.durable ? SaveOldData() : Load();
 }
@@ -36,7 +36,7 @@ void DataLoader::Load() {
   Partition& partition = host().partition();
   host().checkpoints().set_suspended(true);
   snapshot_.last = host().checkpoints().newest();
-  snapshot_.configuration = partition.replica().core().configuration();
+  snapshot_.configuration = partition.core().configuration();
   const LoadOptions options{.hash_seed = RandomBits(),
                             .thresholds = partition.thresholds(),
                             .access_clock = home_.loop().access_clock(),
@@ -105,8 +105,7 @@ void DataLoader::Install() {
   status_.expired_keys = data_->expired_keys;
   if (job_.unsaved) keyspace.CountChanges(std::max<size_t>(keyspace.size(), 1));
   logging::Info("loaded {} keys={} expired={} libraries={} ms={}", job_.name, keyspace.size(),
-                data_->expired_keys, data_->libraries.size(),
-                home_.loop().monotonic_ms() - began_ms_);
+                data_->expired_keys, data_->libraries.size(), home_.monotonic_ms() - began_ms_);
 
   Partition& partition = host().partition();
   partition.ReplaceKeyspace(std::move(data_->keyspace));
@@ -129,7 +128,7 @@ void DataLoader::RestoreOldData(const std::string& error) {
 
 void DataLoader::Finish(const std::string& error) {
   host().checkpoints().set_suspended(false);
-  host().partition().set_replacing(false);
+  host().partition().admission().set_replacing(false);
   home_.hosts().Activate(host());
   std::exchange(job_, {}).done(error);
   --home_.state().counters.partitions_loading;

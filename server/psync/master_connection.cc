@@ -61,7 +61,7 @@ void MasterConnection::OnDialled(Dialler::Outcome outcome, Stream stream) {
 
 void MasterConnection::OnReceived(std::string_view bytes) {
   home_.loop().UpdateTime();
-  received_ms_ = home_.loop().monotonic_ms();
+  received_ms_ = home_.monotonic_ms();
   home_.stats().input_bytes.Add(bytes.size());
   if (applier_) {
     applier_->Append(bytes);
@@ -232,7 +232,7 @@ void MasterConnection::Fail(std::string reason, bool after_transfer) {
 void MasterConnection::Describe(MasterLinkStatus& status) const {
   using State = MasterLinkStatus::State;
   if (failure_) return;
-  status.silent_s = static_cast<int64_t>(home_.loop().monotonic_ms() - received_ms_) / 1000;
+  status.silent_s = static_cast<int64_t>(home_.monotonic_ms() - received_ms_) / 1000;
   status.state = socket_ ? State::kHandshake : State::kConnecting;
   if (applier_) status.state = State::kConnected;
   if (!receiver_) return;

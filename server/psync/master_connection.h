@@ -76,7 +76,7 @@ class MasterConnection final : private Socket::User {
   bool reading_ = false;
   bool writing_ = false;
   bool scheduled_ = false;
-  uint64_t received_ms_ = home_.loop().monotonic_ms();
+  uint64_t received_ms_ = home_.monotonic_ms();
   uint64_t keep_alive_ms_ = received_ms_;
   base::Lifetime lifetime_;
 };

@@ -64,7 +64,7 @@ MasterLinkStatus MasterLink::Describe() const {
     status.offset = reached->offset;
   }
   if (up_ms_ != 0)
-    status.down_s = static_cast<int64_t>(worker_.home().loop().monotonic_ms() - up_ms_) / 1000;
+    status.down_s = static_cast<int64_t>(worker_.home().monotonic_ms() - up_ms_) / 1000;
   if (connection_) connection_->Describe(status);
   return status;
 }

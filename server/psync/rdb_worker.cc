@@ -81,7 +81,7 @@ void RdbWorker::CheckpointShards(const std::function<void(const std::string&)>& 
   ShardGroup& shards = home_.group();
   const auto progress = std::make_shared<Progress>(Progress{shards.size(), ""});
   const auto on_shard_done = [this, progress, done](const std::string& error) {
-    home_.loop().mailbox().Post([progress, done, error] {
+    home_.Post([progress, done, error] {
       if (progress->error.empty()) progress->error = error;
       if (--progress->missing == 0) done(progress->error);
     });

@@ -140,7 +140,7 @@ void ReplicaLink::OnSecond() {
   if (!request_.psync) return;
   const auto close = lifetime_.Guard([this](Shard&) { Close("it was silent for repl-timeout"); });
   OnSession([close, timeout_ms](Shard& shard, ClientSession& session) {
-    if (shard.loop().monotonic_ms() - session.replica->received_ms > timeout_ms)
+    if (shard.monotonic_ms() - session.replica->received_ms > timeout_ms)
       shard.group().On(0, close);
   });
 }

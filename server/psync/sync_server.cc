@@ -20,7 +20,7 @@ void SyncServer::Add(SyncRequest request) {
       stream_->backlog().end() - request.offset <= UnsentBytesMax(home_.settings());
   ++(resumes ? syncs_.partial : syncs_.full);
   if (asks_to_resume && !resumes) ++syncs_.partial_refused;
-  if (!request.options.rdb_only) followed_ms_ = home_.loop().monotonic_ms();
+  if (!request.options.rdb_only) followed_ms_ = home_.monotonic_ms();
 
   ReplicaLink& link = *links_.emplace_back(
       std::make_unique<ReplicaLink>(worker_, std::move(request), [this] { Schedule(); }));
@@ -71,13 +71,13 @@ void SyncServer::StartStream(std::optional<MasterPosition> previous) {
       home_, PartitionsToServe(), std::move(previous),
       ChangeStream::Events{[this] { Schedule(); }, count_acknowledged});
   checked_topology_ = home_.state().topology;
-  pinged_ms_ = home_.loop().monotonic_ms();
+  pinged_ms_ = home_.monotonic_ms();
 }
 
 void SyncServer::ContinueStream(const MasterPosition& previous) {
   EndStream("this server was promoted");
   StartStream(previous);
-  followed_ms_ = home_.loop().monotonic_ms();
+  followed_ms_ = home_.monotonic_ms();
 }
 
 void SyncServer::EndStream(std::string_view reason) {

@@ -105,7 +105,7 @@ void CheckpointSchedule::ContinueConcluding() {
   if (recovery_.rebuilding() || snapshots_.loading()) return;
   snapshots_.StopReceiving();  // No leader will send the remaining chunks.
   partition_.replica().CommitAll();
-  const raft::Position last = partition_.replica().core().last();
+  const raft::Position last = partition_.core().last();
   if (partition_.executed() != last.index || running()) return;
   if (last.index != 0 && checkpointer_->newest() != last) {
     Start();

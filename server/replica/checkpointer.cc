@@ -39,12 +39,12 @@ Checkpointer::~Checkpointer() { Abort(); }
 bool Checkpointer::Start() {
   if (running_ != nullptr || !partition_.started()) return false;
   const raft::Index index = partition_.executed();
-  const std::optional<raft::Term> term = partition_.replica().core().log().TermAt(index);
+  const std::optional<raft::Term> term = partition_.core().log().TermAt(index);
   if (!term || index == 0) return false;
 
   running_ = std::make_shared<Running>();
   running_->info.snapshot.last = {*term, index};
-  running_->info.snapshot.configuration = partition_.replica().core().ConfigurationAt(index);
+  running_->info.snapshot.configuration = partition_.core().ConfigurationAt(index);
   running_->info.hash_seed = partition_.keyspace().hash_seed();
   running_->info.keys = partition_.keyspace().size();
   running_->info.master_position = partition_.keyspace().master_position();
@@ -95,7 +95,7 @@ bool Checkpointer::Advance(size_t bytes_max) {
   // Wait for the captured entry to commit: until then another leader may replace it.
   const raft::Position captured = running_->info.snapshot.last;
   if (partition_.commit() < captured.index) return false;
-  const std::optional<raft::Term> term = partition_.replica().core().log().TermAt(captured.index);
+  const std::optional<raft::Term> term = partition_.core().log().TermAt(captured.index);
   if (term && *term != captured.term) {
     Abort();  // Another leader replaced the entry. Only this checkpoint is affected.
     return false;

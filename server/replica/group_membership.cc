@@ -22,13 +22,14 @@ GroupMembership::GroupMembership(HostStatus& status, Partition& partition,
 
 bool GroupMembership::alone() const {
   const raft::Configuration& members =
-      partition_.started() ? partition_.replica().core().configuration() : initial_;
+      partition_.started() ? partition_.core().configuration() : initial_;
   return members.voters.size() == 1 && !members.joint() && members.learners.empty();
 }
 
 bool GroupMembership::IsOnlyVoter() const {
-  const raft::Configuration& members = partition_.replica().core().configuration();
-  return !members.joint() && members.voters.size() == 1 && members.IsVoter(partition_.replica_id());
+  const raft::Configuration& members = partition_.core().configuration();
+  return !members.joint() && members.voters.size() == 1 &&
+         members.IsVoter(partition_.options().raft.id);
 }
 
 void GroupMembership::SetWanted(std::vector<raft::NodeId> voters, uint64_t revision) {
@@ -42,7 +43,7 @@ void GroupMembership::SetWanted(std::vector<raft::NodeId> voters, uint64_t revis
 // the group since.
 uint64_t GroupMembership::settled_revision() const {
   if (!partition_.started() || !partition_.IsLeader()) return 0;
-  return partition_.replica().core().term() == settled_term_ ? settled_revision_ : 0;
+  return partition_.term() == settled_term_ ? settled_revision_ : 0;
 }
 
 void GroupMembership::Reconfigure(uint64_t monotonic_ms) {
@@ -50,7 +51,7 @@ void GroupMembership::Reconfigure(uint64_t monotonic_ms) {
   // the sole voter again, in conflict with those members.
   if (recreating_ || wanted_.empty() || monotonic_ms < reconfigure_at_ms_) return;
   reconfigure_at_ms_ = monotonic_ms + kReconfigureEveryMs;
-  const raft::Core& core = partition_.replica().core();
+  const raft::Core& core = partition_.core();
   if (!core.OwnTermCommitted()) return;
   if (IsSettled(core, wanted_)) {
     if (settled_revision() == wanted_revision_) return;

@@ -14,7 +14,7 @@ LeaderWatch::LeaderWatch(HostStatus& status, Partition& partition)
     : status_(status), partition_(partition) {}
 
 void LeaderWatch::Tick(uint64_t monotonic_ms, bool loading_snapshot) {
-  const raft::Core& core = partition_.replica().core();
+  const raft::Core& core = partition_.core();
   // A non-voter never campaigns, so it would keep naming a dead leader.
   const bool is_led = core.leader() != raft::kNobody && (core.configuration().IsVoter(core.id()) ||
                                                          core.HearsItsLeader(monotonic_ms));

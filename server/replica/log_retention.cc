@@ -65,7 +65,7 @@ void LogRetention::Tick(uint64_t monotonic_ms, raft::NodeId sending) {
   constexpr uint64_t kEveryMs = 1000;
   if (log_holds_.empty() || monotonic_ms - holds_watched_ms_ < kEveryMs) return;
   holds_watched_ms_ = monotonic_ms;
-  log_holds_.Update(partition_.replica().core(), sending, monotonic_ms);
+  log_holds_.Update(partition_.core(), sending, monotonic_ms);
   if (has_log() && !log_holds_.empty() && !MayHoldLog()) {
     status_.Report("keeps no more log for a follower that is far behind");
     log_holds_.Clear();

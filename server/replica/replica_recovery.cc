@@ -101,7 +101,7 @@ void ReplicaRecovery::Rebuild() {
       loaded.keyspace = std::make_unique<storage::Keyspace>(partition_.keyspace().hash_seed());
     }
     // The loaded checkpoint may be a received snapshot that is not installed yet.
-    if (loaded.snapshot.last.index > partition_.replica().core().commit()) {
+    if (loaded.snapshot.last.index > partition_.core().commit()) {
       snapshots_.Install(std::move(loaded.keyspace), loaded.snapshot);
     } else {
       partition_.Rebuilt(std::move(loaded.keyspace), loaded.snapshot.last.index);

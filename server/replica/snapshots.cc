@@ -37,7 +37,7 @@ void Snapshots::Tick(uint64_t monotonic_ms) {
 
 // A follower ignores a snapshot that it is loading already, and then continues from the log.
 bool Snapshots::MayNeedSnapshot(raft::NodeId follower) const {
-  const auto& followers = partition_.replica().core().followers();
+  const auto& followers = partition_.core().followers();
   const auto found = std::ranges::find(followers, follower, &raft::Progress::id);
   return partition_.IsLeader() && found != followers.end() &&
          found->state != raft::Progress::State::kReplicate;
@@ -47,14 +47,14 @@ bool Snapshots::MayNeedSnapshot(raft::NodeId follower) const {
 // TermAt alone does not tell: the log remembers the term of an installed snapshot for ever.
 bool Snapshots::LogReachesCheckpoint() const {
   const raft::Position newest = checkpointer_->newest();
-  const raft::Log& log = partition_.replica().core().log();
+  const raft::Log& log = partition_.core().log();
   if (newest.index < log.window_start()) return false;
   return newest.index != 0 && log.TermAt(newest.index) == newest.term;
 }
 
 // A move adds a replica on a node that had none. It is less urgent than restoring a replica.
 bool Snapshots::IsMove(raft::NodeId follower) const {
-  const raft::Configuration& members = partition_.replica().core().configuration();
+  const raft::Configuration& members = partition_.core().configuration();
   if (members.IsVoter(follower)) return false;
   return std::none_of(members.voters.begin(), members.voters.end(),
                       [&](raft::NodeId voter) { return NodeOf(voter) == NodeOf(follower); });
@@ -63,7 +63,7 @@ bool Snapshots::IsMove(raft::NodeId follower) const {
 void Snapshots::SendTo(raft::NodeId follower) {
   constexpr uint64_t kLoadWaitMs = 500;
   // Only one transfer runs at a time. The core asks again for other followers.
-  if (sender_ && sender_->term() != partition_.replica().core().term()) sender_.reset();
+  if (sender_ && sender_->term() != partition_.term()) sender_.reset();
   // A follower that has just received a snapshot rejects appends until it has loaded it.
   const bool loads =
       follower == delivered_to_ && partition_.monotonic_ms() < delivered_ms_ + kLoadWaitMs;
@@ -93,7 +93,7 @@ void Snapshots::SendTo(raft::NodeId follower) {
   sender_ = std::make_unique<SnapshotSender>(
       SnapshotSender::Options{.partition = partition_.id(),
                               .follower = follower,
-                              .term = partition_.replica().core().term(),
+                              .term = partition_.term(),
                               .transfer = ++last_transfer_,
                               .chunk_bytes = chunk_bytes_},
       *store_, executor_,

@@ -37,11 +37,11 @@ void Verifier::Start(const DigestMarker& marker, Done done) {
   }
   Pass& pass = pass_.emplace(Pass());
   pass.done = std::move(done);
-  pass.term = partition_.replica().core().term();
+  pass.term = partition_.term();
   pass.began_ms = partition_.monotonic_ms();
   pass.outcome.marker = marker;
   pass.outcome.at = *at;
-  const raft::Configuration& members = partition_.replica().core().configuration();
+  const raft::Configuration& members = partition_.core().configuration();
   for (const auto* list : {&members.voters, &members.outgoing, &members.learners}) {
     for (const raft::NodeId node : *list) {
       const bool known =
@@ -120,7 +120,7 @@ void Verifier::Compare() {
 void Verifier::Tick(uint64_t monotonic_ms) {
   if (!pass_) return;
   // A later leader may replace the marker by an entry of its own.
-  if (!partition_.IsLeader() || partition_.replica().core().term() != pass_->term) {
+  if (!partition_.IsLeader() || partition_.term() != pass_->term) {
     return Fail("leadership moved meanwhile");
   }
   if (!pass_->own) {
@@ -139,7 +139,7 @@ void Verifier::Tick(uint64_t monotonic_ms) {
 
 // Whether a follower has the marker in its log and has not reported yet.
 bool Verifier::MayStillAnswer() const {
-  const std::vector<raft::Progress>& followers = partition_.replica().core().followers();
+  const std::vector<raft::Progress>& followers = partition_.core().followers();
   return std::any_of(followers.begin(), followers.end(), [&](const raft::Progress& follower) {
     if (follower.match < pass_->outcome.at.index) return false;
     for (size_t i = 0; i < pass_->reports.size(); ++i) {

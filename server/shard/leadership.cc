@@ -35,7 +35,7 @@ const raft::Progress* BestSuccessor(const raft::Core& core, const Topology& topo
 bool TransferLeadership(HostTable& hosts, uint32_t partition, raft::NodeId to) {
   PartitionHost* host = hosts.Find(partition);
   if (host == nullptr || !host->partition().serving()) return false;
-  const raft::Core& core = host->partition().replica().core();
+  const raft::Core& core = host->core();
   if (core.transferring()) return false;
   host->partition().Seal();
   // Writes wait during a transfer, so it must not include a long catch-up.
@@ -50,8 +50,7 @@ bool TransferLeadership(HostTable& hosts, uint32_t partition, raft::NodeId to) {
 
 bool HandOver(HostTable& hosts, PartitionHost& host, const Topology& topology, bool prefer_fit) {
   if (!host.partition().started() || !host.partition().IsLeader()) return false;
-  const raft::Progress* best =
-      BestSuccessor(host.partition().replica().core(), topology, prefer_fit);
+  const raft::Progress* best = BestSuccessor(host.core(), topology, prefer_fit);
   if (best != nullptr) TransferLeadership(hosts, host.id(), best->id);
   return best != nullptr;
 }
@@ -68,7 +67,7 @@ void SuspectLeader(HostTable& hosts, raft::NodeId node) {
     Partition& partition = host->partition();
     if (!partition.started()) continue;
     partition.Seal();
-    const raft::NodeId leader = partition.replica().core().leader();
+    const raft::NodeId leader = partition.core().leader();
     if (NodeOf(leader) != node) continue;
     partition.replica().Suspect(leader);
     hosts.Activate(*host);

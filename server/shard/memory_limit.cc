@@ -31,7 +31,7 @@ uint64_t MemoryMaxOf(const ShardState& state, const PartitionHost& host) {
   if (!state.clustered()) return maxmemory == 0 ? UINT64_MAX : maxmemory;
   uint64_t least = UINT64_MAX;
   if (!host.partition().started()) return least;
-  const raft::Configuration& members = host.partition().replica().core().configuration();
+  const raft::Configuration& members = host.core().configuration();
   for (const auto* ids : {&members.voters, &members.outgoing, &members.learners}) {
     for (const raft::NodeId id : *ids) {
       const ClusterNode* node = state.topology->Find(NodeOf(id));

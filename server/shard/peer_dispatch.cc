@@ -50,7 +50,7 @@ void PeerDispatch::OnGreeted(const std::string& name, uint64_t election_timeout_
 void PeerDispatch::OnInboundClosed(raft::NodeId node) {
   if (!shard_.settings().cluster_standalone) return;
   Shard& home = shard_.group()[0];
-  home.loop().mailbox().Post([&home, node] {
+  home.Post([&home, node] {
     if (home.hosts().FindStarted(0) != nullptr) AbandonCallsOn(home, node);
   });
 }

@@ -16,7 +16,7 @@ namespace {
 // Such entries may take seconds to replicate, and the partition's other commands wait for them.
 bool HasLargeBacklog(const Partition& partition) {
   if (!partition.serving()) return false;
-  const raft::Core& core = partition.replica().core();
+  const raft::Core& core = partition.core();
   return core.uncommitted_bytes() >= SendQueue::kHugeBytes;
 }
 
@@ -136,7 +136,7 @@ void ReplicaDispatch::OnRoleChanged(PartitionHost& host) {
     host.ready_mark = true;
     --shard_.state().counters.partitions_loading;
   }
-  const raft::Core& core = partition.replica().core();
+  const raft::Core& core = partition.core();
   const raft::NodeId leader = serves || !partition.IsLeader() ? core.leader() : raft::kNobody;
   node_.OnLeader(host.id(), NodeOf(leader), core.term());
 
@@ -152,8 +152,7 @@ void ReplicaDispatch::OnRoleChanged(PartitionHost& host) {
 }
 
 void ReplicaDispatch::OnSettled(PartitionHost& host) {
-  node_.OnSettled(host.id(), host.partition().replica().core().term(),
-                  host.membership().settled_revision());
+  node_.OnSettled(host.id(), host.partition().term(), host.membership().settled_revision());
 }
 
 void ReplicaDispatch::OnConcluded(PartitionHost& host, const raft::Position& last) {
@@ -177,8 +176,7 @@ void ReplicaDispatch::OnBulkEnded(raft::NodeId node, bool ok) {
 }
 
 bool ReplicaDispatch::TakeMoveBytes(size_t bytes) {
-  if (!shard_.loop().shared().move_bandwidth.Take(bytes, shard_.loop().monotonic_ms()))
-    return false;
+  if (!shard_.loop().shared().move_bandwidth.Take(bytes, shard_.monotonic_ms())) return false;
   shard_.stats().move_bytes.Add(bytes);
   return true;
 }

@@ -75,7 +75,7 @@ void Replicas::Remove(uint32_t partition) {
   if (host == nullptr) return;
   if (host->partition().started() && host->partition().IsLeader()) {
     // The next leader has a later term.
-    node_.OnLeader(partition, raft::kNobody, host->partition().replica().core().term() + 1);
+    node_.OnLeader(partition, raft::kNobody, host->partition().term() + 1);
   }
   std::vector<Deferred> waiting = host->Close();
   owner_.OnClosing(*host);

@@ -6,7 +6,9 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <utility>
 
 #include "server/shard/channels.h"
 #include "server/shard/client_ports.h"
@@ -32,6 +34,9 @@ class Shard {
   void Run();  // Returns after Stop.
   void Stop() { loop_.events().Stop(); }
 
+  // Runs `task` on this shard. Any thread may call it.
+  void Post(std::function<void()> task) { loop_.mailbox().Post(std::move(task)); }
+
   void SetSettings(std::shared_ptr<const Settings> settings);
   void SetTopology(TopologyPtr topology);
   void ResetStats();
@@ -44,6 +49,7 @@ class Shard {
   uint32_t index() const { return loop_.index(); }
   ShardState& state() { return loop_.state(); }
   const Settings& settings() const { return loop_.settings(); }
+  uint64_t monotonic_ms() const { return loop_.monotonic_ms(); }
   ShardStats& stats() { return loop_.stats(); }
   CommandStats& command_stats() { return command_stats_; }
   Services& services() { return services_; }

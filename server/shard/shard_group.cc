@@ -98,7 +98,7 @@ bool ShardGroup::IsCurrent(size_t index) const {
 void ShardGroup::On(size_t index, Task task) const {
   Shard& shard = *shards_[index];
   if (IsCurrent(index)) return task(shard);
-  shard.loop().mailbox().Post([&shard, task = std::move(task)] { task(shard); });
+  shard.Post([&shard, task = std::move(task)] { task(shard); });
 }
 
 void ShardGroup::OnAll(const Task& task) const {

@@ -57,7 +57,7 @@ void Standalone::OnTopology() {
 }
 
 void Standalone::Tick() {
-  const uint64_t now_ms = home_.loop().monotonic_ms();
+  const uint64_t now_ms = home_.monotonic_ms();
   UpdateOffsets();
   if (now_ms < hand_over_until_ms_) TryHandOver();
   if (now_ms < next_offset_ms_) return;
@@ -74,7 +74,7 @@ void Standalone::CheckLeader() {
     leader_deadline_ms_ = 0;
     return;
   }
-  const uint64_t now_ms = home_.loop().monotonic_ms();
+  const uint64_t now_ms = home_.monotonic_ms();
   const auto wait_ms = static_cast<uint64_t>(home_.settings().cluster_election_wait);
   if (leader_deadline_ms_ == 0) leader_deadline_ms_ = now_ms + wait_ms + Relay::kSilenceMsMax;
   if (now_ms < leader_deadline_ms_) return;
@@ -125,7 +125,7 @@ void Standalone::OnMessage(raft::NodeId from, const RelayMessage& message) {
       return ApplySetting(message.name, message.value);
     case RelayKind::kHandOver:
       hand_over_term_ = message.number;
-      hand_over_until_ms_ = home_.loop().monotonic_ms() + kHandOverMs;
+      hand_over_until_ms_ = home_.monotonic_ms() + kHandOverMs;
       return;
   }
 }
@@ -156,7 +156,7 @@ void Standalone::UpdateOffsets() {
   if (host == nullptr) return;
   SetOffset(set_.self, host->partition().executed());
   if (!host->partition().IsLeader()) return;
-  for (const raft::Progress& follower : host->partition().replica().core().followers()) {
+  for (const raft::Progress& follower : host->core().followers()) {
     SetOffset(NodeOf(follower.id), follower.match);
   }
 }

@@ -105,8 +105,8 @@ class HostFixture {
     host->OnMessage(node, message);
     host->Flush();
   }
-  raft::Term term() { return host->partition().replica().core().term(); }
-  raft::Position last() { return host->partition().replica().core().last(); }
+  raft::Term term() { return host->partition().term(); }
+  raft::Position last() { return host->partition().core().last(); }
 
   // Member 2 votes for us, and takes our first entry.
   void Lead() {

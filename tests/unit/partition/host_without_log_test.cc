@@ -60,7 +60,7 @@ TEST_CASE("host: a restored leader without a log sends a snapshot that its entri
   fixture.host->Flush();
   const raft::Index released = fixture.last().index;
   REQUIRE(fixture.host->partition().ProposeConfiguration({{1}, {}, {2}}));
-  const raft::Core& core = fixture.host->partition().replica().core();
+  const raft::Core& core = fixture.host->partition().core();
 
   for (int i = 0; i < 20 && fixture.transport.Of<raft::SnapshotChunk>().empty(); ++i) {
     fixture.From(2, raft::HeartbeatReply{.term = fixture.term()});
