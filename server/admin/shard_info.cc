@@ -74,7 +74,7 @@ void CountPartition(PartitionHost& host, const ShardState& state, ShardInfo& inf
   info.keys_changed += partition.keyspace().changes();
   info.loaded_keys += host.loader().loaded_keys();
   info.keys_to_load += host.loader().keys_to_load();
-  const Checkpointer::Progress progress = host.checkpoints().progress();
+  const CheckpointSaver::Progress progress = host.checkpoints().progress();
   info.saved_keys += progress.keys;
   info.keys_to_save += progress.total;
   // As with DBSIZE, the sum over the nodes of a cluster counts each key once.

@@ -26,18 +26,18 @@ PartitionHost::PartitionHost(const Options& options, const Environment& environm
                 [this](raft::NodeId to, const std::string& report) {
                   status_.owner().SendDigest(*this, to, report);
                 }),
-      checkpointer_(environment.store == nullptr
-                        ? nullptr
-                        : std::make_unique<Checkpointer>(partition_, *environment.store,
-                                                         environment.executor)),
+      saver_(environment.store == nullptr
+                 ? nullptr
+                 : std::make_unique<CheckpointSaver>(partition_, *environment.store,
+                                                     environment.executor)),
       loader_(partition_, environment.store, environment.executor),
       membership_(status_, partition_, options),
-      retention_(status_, partition_, environment, checkpointer_.get(), membership_, options),
-      snapshots_(status_, partition_, checkpointer_.get(), loader_, retention_, environment,
+      retention_(status_, partition_, environment, saver_.get(), membership_, options),
+      snapshots_(status_, partition_, saver_.get(), loader_, retention_, environment,
                  options.snapshot_chunk_bytes),
-      recovery_(status_, partition_, environment.log, log_.get(), checkpointer_.get(), loader_,
-                snapshots_, options),
-      checkpoints_(status_, partition_, checkpointer_.get(), retention_, snapshots_, recovery_,
+      recovery_(status_, partition_, environment.log, log_.get(), saver_.get(), loader_, snapshots_,
+                options),
+      checkpoints_(status_, partition_, saver_.get(), retention_, snapshots_, recovery_,
                    membership_, environment.limits, options.checkpoint_log_bytes),
       leader_watch_(status_, partition_),
       replies_(status_, partition_),
@@ -174,7 +174,7 @@ void PartitionHost::OnLogSafe(uint64_t sequence) {
 void PartitionHost::OnStateLost(raft::Index last_kept) {
   status_.Report("rebuilds its keyspace: entries above " + std::to_string(last_kept) +
                  " were replaced by a new leader's");
-  if (checkpointer_) checkpointer_->Abort();
+  if (saver_) saver_->Abort();
   recovery_.Rebuild();
 }
 

@@ -128,7 +128,7 @@ class PartitionHost final : private PartitionOwner {
   uint64_t full_tick_at_ms_ = 0;
   Partition partition_;
   Verifier verifier_;
-  const std::unique_ptr<Checkpointer> checkpointer_;  // Null without a checkpoint store.
+  const std::unique_ptr<CheckpointSaver> saver_;  // Null without a checkpoint store.
   CheckpointLoader loader_;
   GroupMembership membership_;
   LogRetention retention_;

@@ -6,8 +6,7 @@
 #include <memory>
 #include <string_view>
 
-#include "server/notification/remote_watches.h"
-#include "server/notification/watch_list.h"
+#include "server/notification/watchers.h"
 #include "server/partition/execution.h"
 
 namespace server {
@@ -18,18 +17,18 @@ class Watches {
   ~Watches() { list_.AllChanged(); }
 
   void Watch(int database, std::string_view key, std::shared_ptr<WatchState> watcher);
-  // Watches a key for a client of any node. Returns the token for the next two. See RemoteWatches
+  // Watches a key for a client of any node. Returns the token for the next two. See WatchersByToken
   // for `owned`.
   uint64_t WatchRemotely(int database, std::string_view key, bool owned = false);
   bool IsUnchanged(int database, std::string_view key, uint64_t token);
   void End(uint64_t token) { remote_.End(token); }
-  RemoteWatches& remote() { return remote_; }
-  WatchList& list() { return list_; }
+  WatchersByToken& remote() { return remote_; }
+  WatchersByKey& list() { return list_; }
 
  private:
   Execution& execution_;
-  WatchList list_;
-  RemoteWatches remote_;
+  WatchersByKey list_;
+  WatchersByToken remote_;
 };
 
 }  // namespace server

@@ -86,7 +86,7 @@ void RdbWorker::CheckpointShards(const std::function<void(const std::string&)>& 
       if (--progress->missing == 0) done(progress->error);
     });
   };
-  shards.OnAll([on_shard_done](Shard& shard) { shard.checkpoints().RunAll(on_shard_done); });
+  shards.OnAll([on_shard_done](Shard& shard) { shard.maintenance().CheckpointAll(on_shard_done); });
 }
 
 void RdbWorker::OpenCheckpoints(std::vector<uint32_t> partitions,

@@ -11,13 +11,13 @@ constexpr uint64_t kRetryFailedMs = 5000;
 }  // namespace
 
 CheckpointSchedule::CheckpointSchedule(HostStatus& status, Partition& partition,
-                                       Checkpointer* checkpointer, LogRetention& retention,
+                                       CheckpointSaver* saver, LogRetention& retention,
                                        Snapshots& snapshots, const ReplicaRecovery& recovery,
                                        GroupMembership& membership, NodeLimits* limits,
                                        uint64_t checkpoint_log_bytes)
     : status_(status),
       partition_(partition),
-      checkpointer_(checkpointer),
+      saver_(saver),
       retention_(retention),
       snapshots_(snapshots),
       recovery_(recovery),
@@ -31,8 +31,8 @@ void CheckpointSchedule::SetLive(const HostLiveOptions& live) {
 }
 
 void CheckpointSchedule::Tick() {
-  if (!checkpointer_) return;
-  if (const auto result = checkpointer_->TakeResult()) OnEnded(*result);
+  if (!saver_) return;
+  if (const auto result = saver_->TakeResult()) OnEnded(*result);
   // A deposed leader's checkpoint may wait indefinitely for its last entry to commit.
   const bool undecided = !partition_.IsLeader() && partition_.executed() > partition_.commit();
   if (failed_ || concluding_ || undecided) ticket_.Return();
@@ -63,7 +63,7 @@ void CheckpointSchedule::StartIfLogIsLong() {
 }
 
 bool CheckpointSchedule::CanStart() const {
-  return checkpointer_ && partition_.started() && !suspended_ && !snapshots_.receiving() &&
+  return saver_ && partition_.started() && !suspended_ && !snapshots_.receiving() &&
          !recovery_.rebuilding();
 }
 
@@ -71,15 +71,15 @@ bool CheckpointSchedule::Start() {
   if (!CanStart()) return false;
   status_.set_quiet(false);
   partition_.Seal();
-  const bool nothing_new = partition_.executed() <= checkpointer_->newest().index;
+  const bool nothing_new = partition_.executed() <= saver_->newest().index;
   // After a failure, even a checkpoint without changes shows whether the disk has recovered.
   if (nothing_new && retention_.has_log() && !failed_) return false;
   began_ms_ = partition_.monotonic_ms();
-  return checkpointer_->Start();
+  return saver_->Start();
 }
 
-void CheckpointSchedule::OnEnded(const Checkpointer::Result& result) {
-  using Outcome = Checkpointer::Outcome;
+void CheckpointSchedule::OnEnded(const CheckpointSaver::Result& result) {
+  using Outcome = CheckpointSaver::Outcome;
   ticket_.Return();
   if (result.outcome == Outcome::kFailed) {
     failed_ = true;
@@ -107,7 +107,7 @@ void CheckpointSchedule::ContinueConcluding() {
   partition_.replica().CommitAll();
   const raft::Position last = partition_.core().last();
   if (partition_.executed() != last.index || running()) return;
-  if (last.index != 0 && checkpointer_->newest() != last) {
+  if (last.index != 0 && saver_->newest() != last) {
     Start();
     return;
   }

@@ -5,7 +5,7 @@
 #include <functional>
 
 #include "server/partition/partition.h"
-#include "server/replica/checkpointer.h"
+#include "server/replica/checkpoint_saver.h"
 #include "server/replica/group_membership.h"
 #include "server/replica/host_options.h"
 #include "server/replica/host_status.h"
@@ -18,7 +18,7 @@ namespace server {
 class CheckpointSchedule {
  public:
   // Pointers are null if the partition runs without the corresponding files.
-  CheckpointSchedule(HostStatus& status, Partition& partition, Checkpointer* checkpointer,
+  CheckpointSchedule(HostStatus& status, Partition& partition, CheckpointSaver* saver,
                      LogRetention& retention, Snapshots& snapshots, const ReplicaRecovery& recovery,
                      GroupMembership& membership, NodeLimits* limits,
                      uint64_t checkpoint_log_bytes);
@@ -30,38 +30,36 @@ class CheckpointSchedule {
   bool CanStart() const;
   // Prevents new checkpoints while the keyspace does not match the log.
   void set_suspended(bool suspended) { suspended_ = suspended; }
-  // See Checkpointer::Advance.
-  bool Advance(size_t bytes_max) { return checkpointer_ && checkpointer_->Advance(bytes_max); }
+  // See CheckpointSaver::Advance.
+  bool Advance(size_t bytes_max) { return saver_ && saver_->Advance(bytes_max); }
   // Prepares quorum loss recovery, in which a new group continues from this replica's data. Commits
   // the whole log, takes a checkpoint and calls HostOwner::OnConcluded.
   void Conclude();
 
   // Returns the log position of the newest checkpoint known to be on disk, or {0, 0}.
-  raft::Position newest() const {
-    return checkpointer_ ? checkpointer_->newest() : raft::Position();
-  }
-  bool running() const { return checkpointer_ && checkpointer_->running(); }
+  raft::Position newest() const { return saver_ ? saver_->newest() : raft::Position(); }
+  bool running() const { return saver_ && saver_->running(); }
   // Whether a checkpoint is due, and waits for those of other partitions.
   bool waiting() const { return ticket_.taken() && !running(); }
-  Checkpointer::Progress progress() const {
-    return checkpointer_ ? checkpointer_->progress() : Checkpointer::Progress();
+  CheckpointSaver::Progress progress() const {
+    return saver_ ? saver_->progress() : CheckpointSaver::Progress();
   }
   // Whether the last checkpoint failed, ignoring aborted ones. It is retried until it succeeds.
   bool failed() const { return failed_; }
   uint64_t log_bytes_since() const { return retention_.log_bytes(); }
 
   // Called on the shard's thread for each checkpoint that ends.
-  std::function<void(PartitionHost&, const Checkpointer::Result&)> on_ended;
+  std::function<void(PartitionHost&, const CheckpointSaver::Result&)> on_ended;
 
  private:
   bool LogIsLong();
   void StartIfLogIsLong();
-  void OnEnded(const Checkpointer::Result& result);
+  void OnEnded(const CheckpointSaver::Result& result);
   void ContinueConcluding();
 
   HostStatus& status_;
   Partition& partition_;
-  Checkpointer* const checkpointer_;
+  CheckpointSaver* const saver_;
   LogRetention& retention_;
   Snapshots& snapshots_;
   const ReplicaRecovery& recovery_;

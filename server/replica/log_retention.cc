@@ -3,12 +3,12 @@
 namespace server {
 
 LogRetention::LogRetention(HostStatus& status, Partition& partition,
-                           const HostEnvironment& environment, const Checkpointer* checkpointer,
+                           const HostEnvironment& environment, const CheckpointSaver* saver,
                            const GroupMembership& membership, const HostOptions& options)
     : status_(status),
       partition_(partition),
       log_(environment.log),
-      checkpointer_(checkpointer),
+      saver_(saver),
       membership_(membership),
       kept_log_bytes_(options.kept_log_bytes),
       held_log_bytes_max_(options.held_log_bytes_max),
@@ -17,7 +17,7 @@ LogRetention::LogRetention(HostStatus& status, Partition& partition,
 // The newest checkpoint may be ahead of the keyspace, if it is a received snapshot and the replica
 // caught up from the log instead.
 raft::Index LogRetention::ReleasableUpTo() const {
-  return std::min(checkpointer_->newest().index, partition_.executed());
+  return std::min(saver_->newest().index, partition_.executed());
 }
 
 void LogRetention::ReleaseLog() {
@@ -38,7 +38,7 @@ void LogRetention::ReleaseLog() {
 bool LogRetention::FreeSegments(uint64_t segment_bytes_max) {
   if (log_ == nullptr || segment_bytes_max == 0) return true;
   const storage::PartitionId id = partition_.id();
-  const raft::Index checkpoint = checkpointer_->newest().index;
+  const raft::Index checkpoint = saver_->newest().index;
   if (log_->SegmentBytesAbove(id, checkpoint) > segment_bytes_max) return false;
   const raft::Index needless = std::min(ReleasableUpTo(), log_holds_.lowest().value_or(checkpoint));
   const bool keeps_old = log_->SegmentBytesAbove(id, 0) > segment_bytes_max;

@@ -5,7 +5,7 @@
 #include <cstdint>
 
 #include "server/partition/partition.h"
-#include "server/replica/checkpointer.h"
+#include "server/replica/checkpoint_saver.h"
 #include "server/replica/group_membership.h"
 #include "server/replica/host_options.h"
 #include "server/replica/host_status.h"
@@ -18,7 +18,7 @@ class LogRetention {
  public:
   // Pointers are null if the partition runs without the corresponding files.
   LogRetention(HostStatus& status, Partition& partition, const HostEnvironment& environment,
-               const Checkpointer* checkpointer, const GroupMembership& membership,
+               const CheckpointSaver* saver, const GroupMembership& membership,
                const HostOptions& options);
 
   // Releases the entries that neither this replica nor a follower needs.
@@ -48,7 +48,7 @@ class LogRetention {
   HostStatus& status_;
   Partition& partition_;
   storage::SharedLog* const log_;
-  const Checkpointer* const checkpointer_;
+  const CheckpointSaver* const saver_;
   const GroupMembership& membership_;
   const uint64_t kept_log_bytes_;
   const uint64_t held_log_bytes_max_;

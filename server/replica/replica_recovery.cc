@@ -7,14 +7,14 @@
 namespace server {
 
 ReplicaRecovery::ReplicaRecovery(HostStatus& status, Partition& partition, storage::SharedLog* log,
-                                 PartitionLog* partition_log, Checkpointer* checkpointer,
+                                 PartitionLog* partition_log, CheckpointSaver* saver,
                                  CheckpointLoader& loader, Snapshots& snapshots,
                                  const HostOptions& options)
     : status_(status),
       partition_(partition),
       log_(log),
       partition_log_(partition_log),
-      checkpointer_(checkpointer),
+      saver_(saver),
       loader_(loader),
       snapshots_(snapshots),
       initial_(options.initial),
@@ -22,13 +22,13 @@ ReplicaRecovery::ReplicaRecovery(HostStatus& status, Partition& partition, stora
       recovered_(options.recovered) {}
 
 void ReplicaRecovery::Load(const Start& start) {
-  if (checkpointer_ == nullptr) return Restore({.last = {}, .configuration = initial_}, start);
+  if (saver_ == nullptr) return Restore({.last = {}, .configuration = initial_}, start);
   loader_.Load([this, start](LoadedCheckpoint& loaded) {
     // Starting without the checkpoint would lose acknowledged writes.
     if (!loaded.error.empty()) return status_.Lose("cannot load its checkpoint: " + loaded.error);
     if (loaded.keyspace) partition_.ReplaceKeyspace(std::move(loaded.keyspace));
     if (loaded.snapshot.last.index == 0 || recreated_) loaded.snapshot.configuration = initial_;
-    checkpointer_->set_newest(loaded.snapshot.last);
+    saver_->set_newest(loaded.snapshot.last);
     Restore(loaded.snapshot, start);
   });
 }

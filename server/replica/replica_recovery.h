@@ -5,7 +5,7 @@
 
 #include "server/partition/partition.h"
 #include "server/replica/checkpoint_loader.h"
-#include "server/replica/checkpointer.h"
+#include "server/replica/checkpoint_saver.h"
 #include "server/replica/host_options.h"
 #include "server/replica/host_status.h"
 #include "server/replica/partition_log.h"
@@ -17,7 +17,7 @@ class ReplicaRecovery {
  public:
   // Pointers are null if the partition runs without the corresponding files.
   ReplicaRecovery(HostStatus& status, Partition& partition, storage::SharedLog* log,
-                  PartitionLog* partition_log, Checkpointer* checkpointer, CheckpointLoader& loader,
+                  PartitionLog* partition_log, CheckpointSaver* saver, CheckpointLoader& loader,
                   Snapshots& snapshots, const HostOptions& options);
 
   using Start = std::function<void(const raft::Replica::Restored& restored)>;
@@ -37,7 +37,7 @@ class ReplicaRecovery {
   Partition& partition_;
   storage::SharedLog* const log_;
   PartitionLog* const partition_log_;
-  Checkpointer* const checkpointer_;
+  CheckpointSaver* const saver_;
   CheckpointLoader& loader_;
   Snapshots& snapshots_;
   const raft::Configuration initial_;

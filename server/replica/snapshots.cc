@@ -6,12 +6,12 @@
 
 namespace server {
 
-Snapshots::Snapshots(HostStatus& status, Partition& partition, Checkpointer* checkpointer,
+Snapshots::Snapshots(HostStatus& status, Partition& partition, CheckpointSaver* saver,
                      CheckpointLoader& loader, LogRetention& retention,
                      const HostEnvironment& environment, size_t chunk_bytes)
     : status_(status),
       partition_(partition),
-      checkpointer_(checkpointer),
+      saver_(saver),
       loader_(loader),
       retention_(retention),
       store_(environment.store),
@@ -46,7 +46,7 @@ bool Snapshots::MayNeedSnapshot(raft::NodeId follower) const {
 // Without a log on disk, the entries after a checkpoint exist only in a bounded window in memory.
 // TermAt alone does not tell: the log remembers the term of an installed snapshot for ever.
 bool Snapshots::LogReachesCheckpoint() const {
-  const raft::Position newest = checkpointer_->newest();
+  const raft::Position newest = saver_->newest();
   const raft::Log& log = partition_.core().log();
   if (newest.index < log.window_start()) return false;
   return newest.index != 0 && log.TermAt(newest.index) == newest.term;
@@ -84,7 +84,7 @@ void Snapshots::SendTo(raft::NodeId follower) {
     return partition_.replica().SnapshotSent(follower, false);
   }
   status_.Report("sends a snapshot to=" + std::to_string(follower));
-  retention_.HoldLogFor(follower, checkpointer_->newest().index);
+  retention_.HoldLogFor(follower, saver_->newest().index);
   SnapshotSender::Pace pace;
   if (IsMove(follower)) {
     ticket_.Return();  // It was taken for another follower, which must wait for this transfer.
@@ -145,10 +145,10 @@ void Snapshots::OnChunk(raft::NodeId from, const raft::SnapshotChunk& chunk) {
     return reply(0, false);
   }
   status_.Report("receives a snapshot index=" + std::to_string(chunk.info.last.index));
-  checkpointer_->Abort();
+  saver_->Abort();
   // The snapshot may replace our checkpoint on disk, so an incremental checkpoint would have the
   // wrong base.
-  checkpointer_->set_full_next(true);
+  saver_->set_full_next(true);
   receiver_ = std::make_unique<SnapshotReceiver>(
       partition_.id(), *store_, executor_, chunk, reply,
       [this](const raft::SnapshotInfo& info) { InstallReceived(info); });
@@ -168,7 +168,7 @@ void Snapshots::InstallReceived(const raft::SnapshotInfo& info) {
     if (partition_.replica().WantsSnapshot(loaded.snapshot)) {
       Install(std::move(loaded.keyspace), loaded.snapshot);
     } else {
-      checkpointer_->set_newest(loaded.snapshot.last);
+      saver_->set_newest(loaded.snapshot.last);
     }
     status_.RequestFlush();
   });
@@ -183,10 +183,10 @@ void Snapshots::DropLateReceiver() {
 
 void Snapshots::Install(std::unique_ptr<storage::Keyspace> keyspace,
                         const raft::SnapshotInfo& info) {
-  if (checkpointer_) {
-    checkpointer_->Abort();
-    checkpointer_->set_newest(info.last);
-    checkpointer_->set_full_next(receiver_ != nullptr);
+  if (saver_) {
+    saver_->Abort();
+    saver_->set_newest(info.last);
+    saver_->set_full_next(receiver_ != nullptr);
   }
   partition_.InstallSnapshot(std::move(keyspace), info);
 }

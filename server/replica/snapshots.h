@@ -9,7 +9,7 @@
 #include "base/lifetime.h"
 #include "server/partition/partition.h"
 #include "server/replica/checkpoint_loader.h"
-#include "server/replica/checkpointer.h"
+#include "server/replica/checkpoint_saver.h"
 #include "server/replica/host_options.h"
 #include "server/replica/host_status.h"
 #include "server/replica/log_retention.h"
@@ -20,7 +20,7 @@ namespace server {
 class Snapshots {
  public:
   // Pointers are null if the partition runs without the corresponding files.
-  Snapshots(HostStatus& status, Partition& partition, Checkpointer* checkpointer,
+  Snapshots(HostStatus& status, Partition& partition, CheckpointSaver* saver,
             CheckpointLoader& loader, LogRetention& retention, const HostEnvironment& environment,
             size_t chunk_bytes);
 
@@ -53,7 +53,7 @@ class Snapshots {
 
   HostStatus& status_;
   Partition& partition_;
-  Checkpointer* const checkpointer_;
+  CheckpointSaver* const saver_;
   CheckpointLoader& loader_;
   LogRetention& retention_;
   storage::CheckpointStore* const store_;

@@ -1,27 +1,43 @@
 #include "server/shard/maintenance.h"
 
+#include <algorithm>
+#include <string>
 #include <utility>
+#include <vector>
 
+#include "server/io/system_random.h"
+#include "server/logging/logging.h"
 #include "server/shard/shard.h"
 
 namespace server {
+namespace {
+
+std::string SlotsOf(const DigestMarker& marker, const std::vector<uint32_t>& ranges) {
+  constexpr size_t kRangesShown = 8;
+  std::string text;
+  for (size_t i = 0; i < ranges.size() && i < kRangesShown; ++i) {
+    text += (i == 0 ? "" : ",") + marker.SlotsText(ranges[i]);
+  }
+  return ranges.size() > kRangesShown ? text + ",..." : text;
+}
+
+}  // namespace
 
 Maintenance::Maintenance(ShardLoop& loop, HostTable& hosts, ShardOwner& node)
     : loop_(loop),
+      hosts_(hosts),
       expiry_(loop, hosts),
       memory_(loop, hosts, node),
-      checkpoints_(hosts, loop.stats()),
-      verification_(loop, hosts),
       pace_(loop.events(), [this] { Advance(); }) {}
 
-void Maintenance::Verify(uint32_t partition, Verification::Done done) {
+void Maintenance::Verify(uint32_t partition, OnVerified done) {
   ShardGroup& group = loop_.group();
   const auto answer = [&group, caller = loop_.index(),
                        done = std::move(done)](const Verifier::Outcome& outcome) {
     group.On(caller, [done, outcome](Shard&) { done(outcome); });
   };
   group.On(group.IndexOf(partition), [partition, answer](Shard& owner) {
-    owner.maintenance().verification_.Start(partition, answer);
+    owner.maintenance().VerifyHere(partition, answer);
   });
 }
 
@@ -41,9 +57,149 @@ void Maintenance::StartPacing() {
 }
 
 void Maintenance::Advance() {
-  const bool checkpoints_run = checkpoints_.Advance();
-  pacing_ = verification_.Advance() || checkpoints_run;
+  const bool checkpoints_run = AdvanceCheckpoints();
+  pacing_ = AdvanceDigests() || checkpoints_run;
   if (!pacing_) pace_.Stop();
+}
+
+void Maintenance::CheckpointAll(std::function<void(std::string error)> done) {
+  round_.queued.push_back(std::move(done));
+  if (round_.waiters.empty()) StartCheckpointRound();
+}
+
+void Maintenance::StartCheckpointRound() {
+  round_.waiters.swap(round_.queued);
+  for (const auto& host : hosts_.all()) round_.remaining.push_back(host->id());
+  StartNextCheckpoint();
+}
+
+void Maintenance::StartNextCheckpoint() {
+  for (; !round_.remaining.empty(); round_.remaining.pop_front()) {
+    PartitionHost* host = hosts_.Find(round_.remaining.front());
+    if (host == nullptr) continue;
+    round_.repeat_first = host->checkpoints().running();
+    if (round_.repeat_first || host->checkpoints().Start()) return hosts_.Activate(*host);
+  }
+  const std::string error = std::exchange(round_.error, {});
+  for (const auto& done : std::exchange(round_.waiters, {})) done(error);
+  if (round_.waiters.empty() && !round_.queued.empty()) StartCheckpointRound();
+}
+
+bool Maintenance::AdvanceCheckpoints() {
+  // A slice takes a small part of a millisecond, and the slices add up to about 100 MB a second.
+  constexpr size_t kSliceBytes = 128 << 10;
+  size_t running = 0;
+  for (const auto& host : hosts_.all()) running += host->checkpoints().running() ? 1 : 0;
+  if (running == 0) return false;
+  for (const auto& host : hosts_.all()) {
+    if (host->checkpoints().running()) host->checkpoints().Advance(kSliceBytes / running);
+  }
+  return true;
+}
+
+void Maintenance::OnCheckpointEnded(PartitionHost& host, const CheckpointSaver::Result& result) {
+  switch (result.outcome) {
+    case CheckpointSaver::Outcome::kDone:
+      loop_.stats().checkpoints.Add();
+      logging::Info("partition {} checkpoint done log={}/{} keys={} bytes={} ms={}", host.id(),
+                    result.last.term, result.last.index, result.keys, result.bytes,
+                    result.duration_ms);
+      break;
+    case CheckpointSaver::Outcome::kFailed:
+      loop_.stats().checkpoint_failures.Add();
+      logging::Error("partition {} checkpoint failed: {}", host.id(), result.error);
+      break;
+    case CheckpointSaver::Outcome::kAborted:
+      logging::Info("partition {} checkpoint aborted: {}", host.id(), result.error);
+      break;
+  }
+  if (round_.remaining.empty() || round_.remaining.front() != host.id()) return;
+  if (!round_.repeat_first) {
+    if (round_.error.empty()) round_.error = result.error;
+    round_.remaining.pop_front();
+  }
+  StartNextCheckpoint();
+}
+
+void Maintenance::OnClosed(uint32_t partition) {
+  if (!round_.remaining.empty() && round_.remaining.front() == partition) StartNextCheckpoint();
+}
+
+void Maintenance::VerifyHere(uint32_t partition, const OnVerified& done) {
+  constexpr int kTries = 3;  // FLUSHALL aborts a pass, and leaves little for the next one to read.
+  if (PartitionHost* host = hosts_.Find(partition)) return StartPass(*host, kTries, done);
+  Verifier::Outcome none;
+  none.error = "this node has no replica of the partition";
+  done(none);
+}
+
+void Maintenance::StartPass(PartitionHost& host, int tries, const OnVerified& done) {
+  DigestMarker marker = {.id = RandomBits(), .asker = host.replica_id()};
+  marker.first_slot = loop_.state().partition_map.FirstSlot(host.id());
+  marker.last_slot = loop_.state().partition_map.LastSlot(host.id());
+  marker.ranges = std::min(kDigestRangesMax, uint32_t{marker.last_slot} - marker.first_slot + 1);
+  hosts_.Activate(host);
+  host.verifier().Start(marker, [this, &host, tries, done](const Verifier::Outcome& outcome) {
+    if (outcome.lost && tries > 1) return StartPass(host, tries - 1, done);
+    RecordPass(host, outcome);
+    done(outcome);
+  });
+}
+
+bool Maintenance::AdvanceDigests() {
+  constexpr size_t kSliceCost = 16 << 10;  // About 250 small keys, a few percent of a millisecond.
+  size_t running = 0;
+  for (const auto& host : hosts_.all()) running += host->verifier().digesting() ? 1 : 0;
+  if (running == 0) return false;
+  for (const auto& host : hosts_.all()) {
+    if (host->verifier().digesting()) host->verifier().Advance(kSliceCost / running);
+  }
+  return true;
+}
+
+void Maintenance::RecordPass(PartitionHost& host, const Verifier::Outcome& outcome) {
+  if (!outcome.error.empty())
+    return logging::Info("partition {} was not verified: {}", host.id(), outcome.error);
+  ShardStats& stats = loop_.stats();
+  stats.verify_passes.Add();
+  stats.verify_ranges.Add(outcome.ranges_checked());
+  stats.verify_mismatches.Add(outcome.mismatches());
+  const Topology& topology = *loop_.state().topology;
+  for (const Verifier::Replica& replica : outcome.replicas) {
+    const std::string name = NameOf(topology, NodeOf(replica.node));
+    if (replica.state == Verifier::Replica::State::kSilent) {
+      stats.verify_silent.Add();
+      logging::Warn("partition {} verified without replica={}: it gave no answer log={}/{}",
+                    host.id(), name, outcome.at.term, outcome.at.index);
+    } else if (replica.state == Verifier::Replica::State::kDiffers) {
+      logging::Error("partition {} replica={} differs from leader={} log={}/{} ranges={} slots={}",
+                     host.id(), name, NameOf(topology, topology.self), outcome.at.term,
+                     outcome.at.index, replica.differing.size(),
+                     SlotsOf(outcome.marker, replica.differing));
+    }
+  }
+  logging::Info("partition {} verified log={}/{} keys={} ranges={} mismatches={} ms={}", host.id(),
+                outcome.at.term, outcome.at.index, outcome.keys, outcome.ranges_checked(),
+                outcome.mismatches(), outcome.duration_ms);
+}
+
+void Maintenance::VerifyIfDue() {
+  const auto interval_ms = static_cast<uint64_t>(loop_.settings().verify_interval) * 1000;
+  if (interval_ms == 0 || loop_.state().loading()) return;
+  const uint64_t now_ms = loop_.monotonic_ms();
+  const size_t count = hosts_.all().size();
+  PartitionHost* due = nullptr;
+  for (size_t i = 0; i < count; ++i) {
+    PartitionHost& host = *hosts_.all()[i];
+    if (host.verifier().running()) return;
+    if (!HasSlots(host) || !host.partition().serving() || host.membership().alone()) continue;
+    // Soon after a boot this wraps around, and so does the difference below.
+    if (!host.verified_ms) host.verified_ms = now_ms - interval_ms + interval_ms * i / count;
+    if (now_ms - *host.verified_ms >= interval_ms && due == nullptr) due = &host;
+  }
+  if (due == nullptr) return;
+  due->verified_ms = now_ms;
+  VerifyHere(due->id(), [](const Verifier::Outcome&) {});
 }
 
 }  // namespace server

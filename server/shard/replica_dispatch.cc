@@ -23,10 +23,11 @@ bool HasLargeBacklog(const Partition& partition) {
 }  // namespace
 
 void ReplicaDispatch::OnOpened(PartitionHost& host) {
-  host.checkpoints().on_ended = [this](PartitionHost& ended, const Checkpointer::Result& result) {
-    if (result.outcome == Checkpointer::Outcome::kDone) shard_.log().OnCheckpoint();
+  host.checkpoints().on_ended = [this](PartitionHost& ended,
+                                       const CheckpointSaver::Result& result) {
+    if (result.outcome == CheckpointSaver::Outcome::kDone) shard_.log().OnCheckpoint();
     shard_.replicas().ApplySettings(ended);
-    shard_.checkpoints().OnEnded(ended, result);
+    shard_.maintenance().OnCheckpointEnded(ended, result);
   };
   if (!HasSlots(host)) return;
   host.partition().notifier().set_tracked_keys(&shard_.tracking().keys());
@@ -47,7 +48,7 @@ void ReplicaDispatch::OnClosing(PartitionHost& host) {
 }
 
 void ReplicaDispatch::OnClosed(uint32_t partition, std::vector<Deferred> waiting) {
-  shard_.checkpoints().OnClosed(partition);
+  shard_.maintenance().OnClosed(partition);
   for (Deferred& command : waiting)
     shard_.services().partitions.Submit(partition, std::move(command));
 }

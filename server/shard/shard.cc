@@ -145,7 +145,7 @@ void Shard::OnTick() {
   if (schedule_.Every(1000)) {
     clients_.OnSecond();
     health_.LogLoading();
-    maintenance_.verification().StartDue();
+    maintenance_.VerifyIfDue();
     tracking_.keys().Sweep();
   }
   if (index() == 0) node_.OnTick(now_ms);

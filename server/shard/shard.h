@@ -57,7 +57,6 @@ class Shard {
   ShardLog& log() { return log_; }
   Replicas& replicas() { return replicas_; }
   Maintenance& maintenance() { return maintenance_; }
-  Checkpoints& checkpoints() { return maintenance_.checkpoints(); }
   ShardHealth& health() { return health_; }
   Peers& peers() { return peers_; }
   Forwarding& forwarding() { return forwarding_; }

@@ -6,13 +6,13 @@
 namespace server {
 namespace {
 
-using Outcome = Checkpointer::Outcome;
+using Outcome = CheckpointSaver::Outcome;
 
 // A leader that notes how its checkpoints end.
 struct Checkpoints {
   Checkpoints() : fixture({1, 2, 3}, false, &store) {
     fixture.host->checkpoints().on_ended = [this](PartitionHost&,
-                                                  const Checkpointer::Result& result) {
+                                                  const CheckpointSaver::Result& result) {
       outcomes.push_back(result.outcome);
     };
     fixture.Lead();

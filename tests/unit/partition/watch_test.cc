@@ -31,17 +31,17 @@ TEST_CASE("watch: what a group has read of a stream is no change of it") {
 }
 
 TEST_CASE("watch: only watches that nobody has promised to end are dropped at the limit") {
-  RemoteWatches watches(1);
+  WatchersByToken watches(1);
   const auto add = [&](bool owned) { return watches.Add(std::make_shared<WatchState>(), owned); };
   const uint64_t owned = add(true);
   const uint64_t unowned = add(false);
-  for (size_t i = 0; i < 2 * RemoteWatches::kUnownedMax; ++i) add(i % 2 == 0);
+  for (size_t i = 0; i < 2 * WatchersByToken::kUnownedMax; ++i) add(i % 2 == 0);
   CHECK(watches.IsUnchanged(owned));
   CHECK_FALSE(watches.IsUnchanged(unowned));
 
   const uint64_t recent = add(true);
   watches.Disown();
-  CHECK(watches.size() == RemoteWatches::kUnownedMax);
+  CHECK(watches.size() == WatchersByToken::kUnownedMax);
   CHECK(watches.IsUnchanged(recent));
   watches.End(recent);
   CHECK_FALSE(watches.IsUnchanged(recent));

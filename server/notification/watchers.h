@@ -1,26 +1,51 @@
-// WATCH for clients of any node. A token identifies a watch until EXEC or the client's node ends
-// it.
-//
-// Nobody may ever end the watches of 0.1.0, of MIGRATE, or of a node whose link has broken. Only
-// these are limited: the oldest are dropped, and their EXEC fails as it does after a leader change.
+// The two indexes of the connections that WATCH keys of a partition. A change finds its watchers by
+// key, and an EXEC from another node by token.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
+#include <string>
+#include <string_view>
+#include <unordered_map>
 #include <utility>
+#include <vector>
 
 #include "server/call/watch_state.h"
 
 namespace server {
 
-class RemoteWatches {
+class WatchersByKey {
+ public:
+  bool empty() const { return watchers_.empty(); }
+  void Add(int database, std::string_view key, std::shared_ptr<WatchState> watcher);
+  void KeyChanged(int database, std::string_view key);
+  // Call it before a database is cleared. Only keys for which `exists` is true count as changed.
+  void DatabaseCleared(int database, const std::function<bool(std::string_view key)>& exists);
+  void AllChanged();
+
+ private:
+  using Watchers = std::vector<std::shared_ptr<WatchState>>;
+  static std::string NameOf(int database, std::string_view key);
+  static void MarkDirty(const Watchers& watchers);
+  void Sweep();  // Removes abandoned watches.
+
+  std::unordered_map<std::string, Watchers> watchers_;
+  size_t swept_size_ = 0;
+};
+
+// A token identifies a watch until EXEC or the client's node ends it.
+//
+// Nobody may ever end the watches of 0.1.0, of MIGRATE, or of a node whose link has broken. Only
+// these are limited: the oldest are dropped, and their EXEC fails as it does after a leader change.
+class WatchersByToken {
  public:
   static constexpr size_t kUnownedMax = 20'000;
 
   // `seed` must be random, so that tokens of other nodes or incarnations do not match.
-  explicit RemoteWatches(uint64_t seed) : last_(seed >> 2) {}
+  explicit WatchersByToken(uint64_t seed) : last_(seed >> 2) {}
 
   // `owned` means that the caller promises to end the watch.
   uint64_t Add(std::shared_ptr<WatchState> state, bool owned) {

@@ -1,4 +1,4 @@
-#include "server/notification/watch_list.h"
+#include "server/notification/watchers.h"
 
 #include <algorithm>
 #include <iterator>
@@ -13,17 +13,17 @@ bool Gone(const std::shared_ptr<WatchState>& watcher) {
 
 }  // namespace
 
-std::string WatchList::NameOf(int database, std::string_view key) {
+std::string WatchersByKey::NameOf(int database, std::string_view key) {
   std::string name(1, static_cast<char>(database));
   name.append(key);
   return name;
 }
 
-void WatchList::MarkDirty(const Watchers& watchers) {
+void WatchersByKey::MarkDirty(const Watchers& watchers) {
   for (const auto& watcher : watchers) watcher->dirty.store(true, std::memory_order_release);
 }
 
-void WatchList::Add(int database, std::string_view key, std::shared_ptr<WatchState> watcher) {
+void WatchersByKey::Add(int database, std::string_view key, std::shared_ptr<WatchState> watcher) {
   Watchers& watchers = watchers_[NameOf(database, key)];
   // Drop abandoned watches whenever the key is watched again, so that its list does not keep
   // growing.
@@ -34,7 +34,7 @@ void WatchList::Add(int database, std::string_view key, std::shared_ptr<WatchSta
   if (watchers_.size() >= 2 * swept_size_ + 64) Sweep();
 }
 
-void WatchList::Sweep() {
+void WatchersByKey::Sweep() {
   for (auto entry = watchers_.begin(); entry != watchers_.end();) {
     std::erase_if(entry->second, Gone);
     entry = entry->second.empty() ? watchers_.erase(entry) : std::next(entry);
@@ -42,15 +42,15 @@ void WatchList::Sweep() {
   swept_size_ = watchers_.size();
 }
 
-void WatchList::KeyChanged(int database, std::string_view key) {
+void WatchersByKey::KeyChanged(int database, std::string_view key) {
   const auto found = watchers_.find(NameOf(database, key));
   if (found == watchers_.end()) return;
   MarkDirty(found->second);
   watchers_.erase(found);
 }
 
-void WatchList::DatabaseCleared(int database,
-                                const std::function<bool(std::string_view key)>& exists) {
+void WatchersByKey::DatabaseCleared(int database,
+                                    const std::function<bool(std::string_view key)>& exists) {
   std::erase_if(watchers_, [database, &exists](const auto& entry) {
     if (entry.first[0] != static_cast<char>(database)) return false;
     if (!exists(std::string_view(entry.first).substr(1))) return false;
@@ -59,7 +59,7 @@ void WatchList::DatabaseCleared(int database,
   });
 }
 
-void WatchList::AllChanged() {
+void WatchersByKey::AllChanged() {
   for (const auto& [name, watchers] : watchers_) MarkDirty(watchers);
   watchers_.clear();
 }

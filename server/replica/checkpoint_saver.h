@@ -18,10 +18,10 @@ namespace server {
 
 class Partition;
 
-class Checkpointer {
+class CheckpointSaver {
  public:
-  Checkpointer(Partition& partition, storage::CheckpointStore& store, Executor& executor);
-  ~Checkpointer();
+  CheckpointSaver(Partition& partition, storage::CheckpointStore& store, Executor& executor);
+  ~CheckpointSaver();
 
   // Starts a checkpoint unless one is running. The partition must be sealed.
   bool Start();

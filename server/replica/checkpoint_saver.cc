@@ -1,4 +1,4 @@
-#include "server/replica/checkpointer.h"
+#include "server/replica/checkpoint_saver.h"
 
 #include <algorithm>
 #include <cassert>
@@ -14,7 +14,7 @@ constexpr int kSlicesInFlightMax = 4;
 
 }  // namespace
 
-struct Checkpointer::Running {
+struct CheckpointSaver::Running {
   std::unique_ptr<storage::Capture>
       capture;  // Owner's thread only; null once the keyspace is gone.
   std::unique_ptr<storage::CheckpointWriter> writer;  // The worker owns it during a step.
@@ -30,13 +30,13 @@ struct Checkpointer::Running {
   std::chrono::steady_clock::time_point started = std::chrono::steady_clock::now();
 };
 
-Checkpointer::Checkpointer(Partition& partition, storage::CheckpointStore& store,
-                           Executor& executor)
+CheckpointSaver::CheckpointSaver(Partition& partition, storage::CheckpointStore& store,
+                                 Executor& executor)
     : partition_(partition), store_(store), executor_(executor) {}
 
-Checkpointer::~Checkpointer() { Abort(); }
+CheckpointSaver::~CheckpointSaver() { Abort(); }
 
-bool Checkpointer::Start() {
+bool CheckpointSaver::Start() {
   if (running_ != nullptr || !partition_.started()) return false;
   const raft::Index index = partition_.executed();
   const std::optional<raft::Term> term = partition_.core().log().TermAt(index);
@@ -65,12 +65,12 @@ bool Checkpointer::Start() {
   return true;
 }
 
-Checkpointer::Progress Checkpointer::progress() const {
+CheckpointSaver::Progress CheckpointSaver::progress() const {
   if (running_ == nullptr) return {};
   return {.keys = std::min(running_->rows, running_->info.keys), .total = running_->info.keys};
 }
 
-void Checkpointer::WriteSlice(storage::CaptureSlice slice) {
+void CheckpointSaver::WriteSlice(storage::CaptureSlice slice) {
   running_->rows += slice.rows();
   ++running_->slices_in_flight;
   auto shared = std::make_shared<storage::CaptureSlice>(std::move(slice));
@@ -84,7 +84,7 @@ void Checkpointer::WriteSlice(storage::CaptureSlice slice) {
       });
 }
 
-bool Checkpointer::Advance(size_t bytes_max) {
+bool CheckpointSaver::Advance(size_t bytes_max) {
   if (running_ == nullptr || running_->finishing) return false;
   if (!running_->capture->done()) {
     if (running_->slices_in_flight >= kSlicesInFlightMax) return false;
@@ -104,7 +104,7 @@ bool Checkpointer::Advance(size_t bytes_max) {
   return false;
 }
 
-void Checkpointer::FinishAndIngest() {
+void CheckpointSaver::FinishAndIngest() {
   running_->finishing = true;
   executor_.Run(
       [run = running_] {
@@ -130,7 +130,7 @@ void Checkpointer::FinishAndIngest() {
       });
 }
 
-void Checkpointer::End(Result result) {
+void CheckpointSaver::End(Result result) {
   if (result.outcome == Outcome::kDone) {
     running_->capture->Succeed();
     newest_ = result.last;
@@ -140,7 +140,7 @@ void Checkpointer::End(Result result) {
   result_ = std::move(result);
 }
 
-void Checkpointer::Abort() {
+void CheckpointSaver::Abort() {
   if (running_ == nullptr) return;
   running_->aborted = true;
   running_->capture.reset();
@@ -151,7 +151,7 @@ void Checkpointer::Abort() {
       .outcome = Outcome::kAborted, .error = "the state it was taken of was replaced", .last = {}};
 }
 
-std::optional<Checkpointer::Result> Checkpointer::TakeResult() {
+std::optional<CheckpointSaver::Result> CheckpointSaver::TakeResult() {
   return std::exchange(result_, std::nullopt);
 }
 
