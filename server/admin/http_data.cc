@@ -2,7 +2,7 @@
 // http/key_request.h parses.
 #include "server/admin/http_server.h"
 #include "server/call/access.h"
-#include "server/commands/api/users_api.h"
+#include "server/commands/api/node_apis.h"
 #include "server/http/key_request.h"
 #include "server/http/target.h"
 #include "server/shard/shard.h"

@@ -53,7 +53,6 @@ class HttpServer {
   std::optional<http::Response> Refuse(const http::Request& head) const;
   void OnRequest(http::Request request, Answer answer);
 
-  // http_limits.cc
   bool EvictIfFull();
   void LimitRequests();
   bool CanBufferAnswer(uint64_t bytes) const;
@@ -67,7 +66,7 @@ class HttpServer {
   // http_metrics.cc
   void Metrics(const http::Request& request, Answer answer);
   std::string MetricsText(const Reports& reports);
-  void WriteCluster(http::Exposition& out) const;  // http_metrics_cluster.cc
+  void WriteCluster(http::Exposition& out) const;
 
   // http_data.cc
   static bool IsForKeys(const http::Request& request);

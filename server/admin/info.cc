@@ -10,10 +10,10 @@
 
 #include "base/parse_number.h"
 #include "server/admin/info_parts.h"
-#include "server/admin/memory_usage.h"
+#include "server/admin/shard_info.h"
 #include "server/call/peer_commands.h"
 #include "server/cluster/text_lines.h"
-#include "server/commands/keys/databases.h"
+#include "server/commands/keys/whole_keyspace.h"
 #include "server/commands/observing/info_selection.h"
 #include "server/commands/standalone/roles.h"
 #include "server/partition/partition_call.h"

@@ -3,7 +3,6 @@
 #include <map>
 
 #include "server/admin/info_parts.h"
-#include "server/admin/info_section.h"
 #include "server/shard/shard.h"
 
 namespace server {

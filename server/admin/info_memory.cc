@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "server/admin/info_parts.h"
-#include "server/admin/info_section.h"
 #include "server/config/setting_table.h"
 #include "server/shard/shard.h"
 

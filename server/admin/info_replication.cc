@@ -5,7 +5,6 @@
 #include <string_view>
 
 #include "server/admin/info_parts.h"
-#include "server/admin/info_section.h"
 #include "server/commands/standalone/roles.h"
 #include "server/shard/shard.h"
 

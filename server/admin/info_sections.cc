@@ -13,7 +13,6 @@
 #include <span>
 
 #include "server/admin/info_parts.h"
-#include "server/admin/info_section.h"
 #include "server/call/replies.h"
 #include "server/config/version.h"
 #include "server/io/service_manager.h"

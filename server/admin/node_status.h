@@ -3,15 +3,28 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
-#include "server/admin/rebalance_status.h"
+#include "server/cluster/controller.h"
 #include "server/commands/api/node_apis.h"
 #include "server/commands/api/replication_api.h"
 #include "server/http/readiness.h"
 
 namespace server {
+
+// The progress of replica moves, for INFO, /metrics and CLUSTER REBALANCE STATUS.
+struct RebalanceStatus {
+  RebalanceProgress progress;
+  int64_t max_moves = 0;
+  int64_t bandwidth = 0;
+  uint64_t bytes_sent = 0;
+  std::vector<std::string> draining_nodes;
+};
+
+// Returns the "rebalance_name:value" lines.
+std::string RebalanceLines(const RebalanceStatus& status);
 
 // SAVE, BGSAVE and save points. Points in time are Unix seconds.
 struct SaveStatus {

@@ -9,11 +9,62 @@
 #include <optional>
 #include <vector>
 
+#include "raft/core/types.h"
 #include "server/admin/node_status.h"
-#include "server/admin/shard_report.h"
+#include "server/admin/shard_info.h"
+#include "server/client/shard_stats.h"
+#include "server/commands/api/services.h"
+#include "server/commands/observing/command_times.h"
+#include "server/commands/observing/histogram.h"
 #include "server/http/readiness.h"
+#include "storage/wal/shared_log.h"
 
 namespace server {
+
+struct PartitionReport {
+  uint32_t id = 0;
+  raft::NodeId replica = raft::kNobody;
+  bool control = false;  // The control group: it has no slots.
+  bool loaded = false;   // The following fields are valid only if this is true.
+  bool serving = false;  // This replica leads and serves.
+  bool has_leader = false;
+  bool voter = false;  // It counts in every majority that the group needs.
+  // The known entries that this replica has yet to receive or apply.
+  uint64_t entries_behind = 0;
+  raft::Term term = 0;
+  raft::Index last = 0;
+  raft::Index commit = 0;
+  raft::Index known_commit = 0;  // See Core::known_commit.
+  raft::Index executed = 0;
+};
+
+enum class ReportKind {
+  kAlive,       // An empty report, which shows that the shard reads its mailbox.
+  kPartitions,  // The state of its partitions.
+  kAll,
+};
+
+// One shard's report for probes and metrics, as plain values that can leave its thread.
+struct ShardReport {
+  std::vector<PartitionReport> partitions;
+
+  // Only kAll fills in the rest.
+  struct DatabaseReport {
+    uint64_t keys = 0;
+    uint64_t expiring = 0;
+  };
+  std::map<int, DatabaseReport> databases;
+  std::vector<CommandStat> commands;  // A command may appear twice after CONFIG RESETSTAT.
+  Histogram sync_times;
+  Histogram gate_times;
+  TransactionStatus transactions;
+  std::vector<LinkStatus> links;
+  std::map<raft::NodeId, PeerTraffic> traffic;
+  uint64_t checkpoint_failed = 0;  // Partitions whose last checkpoint failed.
+};
+
+class Shard;
+ShardReport ReportOf(Shard& shard, ReportKind kind);
 
 class ShardGroup;
 

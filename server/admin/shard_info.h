@@ -2,17 +2,31 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
 #include <vector>
 
-#include "server/admin/transaction_status.h"
+#include "server/admin/stats_sampler.h"
+#include "server/commands/observing/memory_report.h"
 #include "server/commands/observing/observations.h"
+#include "server/participant/participant.h"
+#include "server/transaction/spanning_transaction.h"
 
 namespace server {
 
 class Shard;
+
+// The figures about transactions across partitions, for INFO and /metrics.
+struct TransactionStatus {
+  TransactionCounts counts;
+  LockCounts locks;
+
+  void Add(const TransactionStatus& other);
+};
+
+TransactionStatus TransactionStatusOf(Shard& shard);  // Call it on the shard's thread.
 
 struct DatabaseInfo {
   uint64_t keys = 0;
@@ -91,5 +105,10 @@ struct ShardInfo {
 };
 
 ShardInfo InfoOf(Shard& shard);  // Call it on the shard's thread.
+
+// The memory use of the process, for INFO and MEMORY. Asks every shard. `done` runs on the thread
+// of `caller`.
+void GatherMemory(Shard& caller, const StatsSampler& sampler,
+                  std::function<void(const MemoryReport&)> done);
 
 }  // namespace server

@@ -19,7 +19,7 @@ struct SessionCall;
 using Flags = uint64_t;
 
 // What the engine knows about a command. COMMAND INFO derives its flag names from some of these
-// (command_categories.cc).
+// (command_info.cc).
 enum Flag : Flags {
   kWrite = 1u << 0,         // May change data: runs on the leader only, never on a follower.
   kRead = 1u << 1,          // "readonly": reads keys. Neither kWrite nor kRead: touches no keys.

@@ -2,7 +2,7 @@
 
 #include <map>
 
-#include "server/commands/command_categories.h"
+#include "server/commands/command_info.h"
 #include "server/commands/docs/command_doc.h"
 
 namespace server {

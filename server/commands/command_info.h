@@ -1,11 +1,19 @@
 // COMMAND and its subcommands. Replies come from the command table and the documentation table.
 #pragma once
 
+#include <string_view>
+#include <vector>
+
 #include "server/call/command.h"
 #include "server/commands/docs/help.h"
 #include "server/commands/session/session_call.h"
 
 namespace server::commands {
+
+// Flags and ACL categories of a row, as COMMAND INFO and COMMAND LIST name them.
+std::vector<std::string_view> FlagNames(const Command& row);  // "write", "denyoom" ...
+std::vector<std::string_view> CategoryNames(
+    const Command& row);  // "write", "string", "slow" ... without '@'.
 
 void CommandCount(SessionCall& call);
 void CommandDocs(SessionCall& call);

@@ -11,7 +11,6 @@
 #include "server/commands/hashes/hash_fields.h"
 #include "server/commands/hashes/hashes.h"
 #include "server/commands/http_keys.h"
-#include "server/commands/keys/databases.h"
 #include "server/commands/keys/dump.h"
 #include "server/commands/keys/expiry.h"
 #include "server/commands/keys/generic.h"

@@ -1,8 +1,8 @@
 #include "server/commands/denial.h"
 
 #include "server/call/access.h"
+#include "server/commands/api/node_apis.h"
 #include "server/commands/api/services.h"
-#include "server/commands/api/users_api.h"
 #include "server/commands/session/session_client_filter.h"
 
 namespace server::commands {

@@ -11,7 +11,7 @@
 #include "server/commands/scripts.h"
 #include "server/config/glob.h"
 #include "server/scripting/engine.h"
-#include "server/scripting/function_payload.h"
+#include "server/scripting/function_set.h"
 #include "server/scripting/long_scripts.h"
 #include "server/scripting/shebang.h"
 

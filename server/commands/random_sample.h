@@ -9,7 +9,7 @@
 #include <unordered_set>
 
 #include "server/call/call.h"
-#include "server/commands/secret_hash.h"
+#include "server/commands/collections.h"
 
 namespace server::commands {
 

@@ -1,5 +1,5 @@
 // http-parser splits the head, and this file adds the checks that it omits. Bodies go to
-// body_reader.h instead, which is stricter about chunks.
+// BodyReader instead, which is stricter about chunks.
 #include "server/http/head_parser.h"
 
 #include <http_parser.h>

@@ -10,10 +10,25 @@
 
 #include "server/call/call.h"
 #include "server/call/command.h"
-#include "server/interop/aof_reader.h"
+#include "server/interop/file_input.h"
 #include "server/interop/redis_data.h"
 
 namespace server {
+
+// Reads the commands of an append-only file: RESP arrays of bulk strings, with annotation lines
+// ("#TS:1700000000") between them. Unlike the parser for clients it checks every separator, because
+// the file has no checksum.
+struct AofCommand {
+  uint64_t offset = 0;
+  std::string bytes;          // All arguments, without separators.
+  std::vector<size_t> sizes;  // At least one.
+
+  std::string_view name() const { return {bytes.data(), sizes.front()}; }
+};
+
+// Returns false at the end of the file, or when the input's reader has failed. It sets the offset
+// in either case.
+bool ReadAofCommand(FileInput& input, AofCommand& command);
 
 class AofReplay {
  public:

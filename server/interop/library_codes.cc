@@ -1,7 +1,6 @@
 #include "server/interop/library_codes.h"
 
 #include "base/ascii.h"
-#include "server/scripting/function_payload.h"
 #include "server/scripting/function_set.h"
 
 namespace server {

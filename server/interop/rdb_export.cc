@@ -3,16 +3,20 @@
 #include <algorithm>
 #include <array>
 #include <bit>
+#include <cassert>
 #include <chrono>
+#include <cstdint>
 #include <map>
+#include <string>
+#include <string_view>
 #include <thread>
 
 #include "server/call/replies.h"
 #include "server/config/version.h"
 #include "server/interop/rdb_format.h"
-#include "server/interop/rdb_output.h"
 #include "storage/keyspace/keyspace_state.h"
 #include "storage/keyspace/value_codec.h"
+#include "storage/rdb/crc64.h"
 #include "storage/rdb/encode.h"
 #include "storage/rdb/format.h"
 #include "storage/rdb/reader.h"
@@ -21,6 +25,60 @@
 
 namespace server {
 namespace {
+
+// Writes a file through a buffer, and ends it with the CRC-64 of its contents.
+class RdbOutput {
+ public:
+  RdbOutput(storage::File& file, bool syncs) : file_(file), syncs_(syncs) {}
+
+  std::string& buffer() { return buffer_; }  // Append to it, and flush when it is full.
+  bool full() const { return buffer_.size() >= kBufferBytes; }
+  uint64_t size() const { return written_ + buffer_.size(); }
+  storage::Status Flush();
+
+  // Overwrites flushed zero bytes, for values that are known only at the end.
+  storage::Status FillIn(uint64_t offset, std::string_view bytes);
+  storage::Status Finish();  // Call it after Flush.
+
+ private:
+  static constexpr size_t kBufferBytes = 256 << 10;
+  static constexpr size_t kSyncBytes = 2 << 20;
+
+  storage::File& file_;
+  const bool syncs_;
+  std::string buffer_;
+  uint64_t written_ = 0;
+  uint64_t checksum_ = 0;  // Covers the written bytes.
+};
+
+storage::Status RdbOutput::Flush() {
+  checksum_ = storage::rdb::Crc64(buffer_, checksum_);
+  for (std::string_view rest = buffer_; !rest.empty();) {
+    const std::string_view piece = rest.substr(0, kSyncBytes - written_ % kSyncBytes);
+    if (storage::Status status = file_.WriteAt(written_, piece); !status) return status;
+    written_ += piece.size();
+    rest.remove_prefix(piece.size());
+    if (!syncs_ || written_ % kSyncBytes != 0) continue;
+    if (storage::Status status = file_.SyncData(); !status) return status;
+  }
+  buffer_.clear();
+  return {};
+}
+
+// The CRC is linear: it changes by the CRC of a file that has these bytes and otherwise zeros.
+storage::Status RdbOutput::FillIn(uint64_t offset, std::string_view bytes) {
+  assert(offset + bytes.size() <= written_);
+  checksum_ ^=
+      storage::rdb::Crc64OfZeros(written_ - offset - bytes.size(), storage::rdb::Crc64(bytes));
+  return file_.WriteAt(offset, bytes);
+}
+
+storage::Status RdbOutput::Finish() {
+  assert(buffer_.empty());
+  storage::rdb::AppendFixed(buffer_, checksum_);
+  if (storage::Status status = Flush(); !status) return status;
+  return syncs_ ? file_.SyncData() : storage::Status();
+}
 
 constexpr std::string_view kOwnAuxField = "loomcache-ver";
 

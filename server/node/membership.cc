@@ -77,6 +77,54 @@ bool AllGroupsLed(const Topology& topology) {
 
 }  // namespace
 
+bool ElectionHold::Start() {
+  const uint64_t before_ms = storage_.meta().election_timeout_ms;
+  const auto own_ms = static_cast<uint64_t>(settings_.election_timeout_ms);
+  if (before_ms > own_ms) {
+    logging::Info("election-timeout-ms was {} and is {}: for the first {} ms no replica here votes",
+                  before_ms, own_ms, before_ms);
+    hold_ms_ = before_ms;
+    for (const auto& shard : shards_) shard->peers().set_out_of_elections(true);
+  }
+  return before_ms >= own_ms || SaveTimeout();
+}
+
+void ElectionHold::Tick(uint64_t now_ms) {
+  if (!active()) return;
+  if (end_ms_ == 0) end_ms_ = now_ms + hold_ms_;
+  if (now_ms < end_ms_) return;
+  hold_ms_ = 0;
+  shards_.OnAll([](Shard& shard) { shard.peers().set_out_of_elections(false); });
+  SaveTimeout();  // If this fails, the next start waits again.
+}
+
+bool ElectionHold::SaveTimeout() {
+  storage::NodeMeta changed = storage_.meta();
+  changed.election_timeout_ms = static_cast<uint64_t>(settings_.election_timeout_ms);
+  return storage_.SaveMeta(changed);
+}
+
+Unfit NodeLoad::UpdateFitness(uint64_t now_ms, bool stopping) {
+  // A long command would take as long on any other node.
+  const uint64_t excuse = shards_.shared().busy.busy(now_ms) ? SlowClock::kSlowdown : 1;
+  return fitness_.Update(now_ms, {.stopping = stopping,
+                                  .to_apply = shards_.Max(&ShardStats::entries_to_apply),
+                                  .log_full = shards_.Max(&ShardStats::log_is_full) != 0,
+                                  .write_ms = shards_.Max(&ShardStats::log_write_ms),
+                                  .iteration_ms = shards_.Max(&ShardStats::iteration_ms) / excuse});
+}
+
+void NodeLoad::OnMemory(size_t shard, std::vector<PartitionMemory> partitions) {
+  memory_.resize(shards_.size());
+  memory_[shard] = std::move(partitions);
+  if (shard != 0) return;  // One update for each round of reports is enough.
+  std::vector<PartitionMemory> all;
+  for (const auto& own : memory_) all.insert(all.end(), own.begin(), own.end());
+  const auto maxmemory = static_cast<uint64_t>(settings_.maxmemory);
+  memory_level_ =
+      maxmemory == 0 ? 0 : RoundedMemoryLevel(MemoryLevel(all, maxmemory), memory_level_);
+}
+
 bool Membership::Start() {
   if (!addresses_.Start(storage_.self())) return false;
   const storage::NodeMeta& meta = storage_.meta();

@@ -9,16 +9,58 @@
 #include <vector>
 
 #include "server/cluster/cluster.h"
+#include "server/cluster/fitness.h"
+#include "server/cluster/memory_level.h"
 #include "server/http/readiness.h"
-#include "server/node/election_hold.h"
 #include "server/node/node_documents.h"
-#include "server/node/node_load.h"
 #include "server/node/node_replicas.h"
+#include "server/node/node_storage.h"
 #include "server/node/orderly_shutdown.h"
 #include "server/node/peer_addresses.h"
 #include "server/node/peer_liveness.h"
+#include "server/shard/shard_group.h"
 
 namespace server {
+
+// Keeps the node out of elections after a restart with a lower election-timeout-ms.
+//
+// Its voters made promises for the old timeout, and an isolated leader's lease may still rely on
+// them.
+class ElectionHold {
+ public:
+  ElectionHold(const Settings& settings, ShardGroup& shards, NodeStorage& storage)
+      : settings_(settings), shards_(shards), storage_(storage) {}
+
+  bool Start();  // Returns false if a higher timeout cannot be saved.
+  void Tick(uint64_t now_ms);
+  bool active() const { return hold_ms_ != 0; }
+
+ private:
+  bool SaveTimeout();
+
+  const Settings& settings_;
+  ShardGroup& shards_;
+  NodeStorage& storage_;
+  uint64_t hold_ms_ = 0;  // Counts from the first tick.
+  uint64_t end_ms_ = 0;
+};
+
+// Combines the shards' measurements into the fitness and the memory level that the node announces.
+class NodeLoad {
+ public:
+  NodeLoad(const Settings& settings, ShardGroup& shards) : settings_(settings), shards_(shards) {}
+
+  Unfit UpdateFitness(uint64_t now_ms, bool stopping);
+  void OnMemory(size_t shard, std::vector<PartitionMemory> partitions);
+  uint64_t memory_level() const { return memory_level_; }
+
+ private:
+  const Settings& settings_;
+  ShardGroup& shards_;
+  Fitness fitness_;
+  std::vector<std::vector<PartitionMemory>> memory_;  // The last report of each shard.
+  uint64_t memory_level_ = 0;
+};
 
 class Membership {
  public:

@@ -15,7 +15,7 @@
 
 #include "server/acl/denials.h"
 #include "server/acl/users.h"
-#include "server/commands/api/users_api.h"
+#include "server/commands/api/node_apis.h"
 #include "server/commands/document_set.h"
 #include "server/config/settings.h"
 

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "server/admin/rebalance_status.h"
+#include "server/admin/node_status.h"
 #include "server/node/membership.h"
 
 namespace server {

@@ -4,7 +4,7 @@
 #include <utility>
 #include <variant>
 
-#include "server/admin/memory_usage.h"
+#include "server/admin/shard_info.h"
 #include "server/call/replies.h"
 #include "server/commands/scripts.h"
 #include "server/io/process_memory.h"
@@ -14,6 +14,32 @@
 #include "server/shard/standalone.h"
 
 namespace server {
+
+void ShardUsers::Change(Edit edit, Answer answer) {
+  home_.Run([this, edit = std::move(edit), reply = home_.ReplyTo(std::move(answer))] {
+    users_.Change(edit, reply);
+  });
+}
+
+void ShardUsers::Load(Answer answer) {
+  home_.Run([this, reply = home_.ReplyTo(std::move(answer))] { users_.Load(reply); });
+}
+
+void ShardUsers::Save(Answer answer) {
+  home_.Call([this] { return users_.Save(); }, std::move(answer));
+}
+
+void ShardUsers::Note(acl::Denial denial) {
+  home_.Run([this, denial = std::move(denial)] { users_.AddDenial(denial); });
+}
+
+void ShardUsers::Denials(std::function<void(const std::deque<acl::Denial>& all)> answer) {
+  home_.Call([this] { return users_.denials().all(); }, std::move(answer));
+}
+
+void ShardUsers::ForgetDenials() {
+  home_.Run([this] { users_.denials().Clear(); });
+}
 
 void ShardServices::ConfigGet(std::vector<std::string> patterns, int resp_version, Answer answer) {
   home_.Call([=, this] { return node_.config.Get(patterns, resp_version); }, std::move(answer));

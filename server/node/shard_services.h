@@ -3,17 +3,106 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
+#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "server/admin/info.h"
+#include "server/commands/api/node_apis.h"
 #include "server/commands/api/services.h"
 #include "server/node/live_config.h"
+#include "server/node/node_users.h"
 #include "server/node/rebalancing.h"
-#include "server/node/shard_replication.h"
-#include "server/node/shard_users.h"
+#include "server/node/redis_replication.h"
+#include "server/shard/shard.h"
+#include "server/shard/shard_group.h"
 
 namespace server {
+
+// Runs the requests of one shard on the home shard, and brings the results back.
+class HomeCaller {
+ public:
+  HomeCaller(ShardGroup& shards, size_t caller) : shards_(shards), caller_(caller) {}
+
+  // Returns a callback for the home shard that runs `done` on the calling shard. The result arrives
+  // after everything that the home shard has published before.
+  template <typename Result>
+  std::function<void(Result)> ReplyTo(std::function<void(Result)> done) const {
+    return [this, done = std::move(done)](Result result) {
+      shards_.On(caller_, [done, result](Shard&) { done(result); });
+    };
+  }
+
+  template <typename Work>
+  void Run(Work work) const {
+    shards_.On(0, [work = std::move(work)](Shard&) { work(); });
+  }
+
+  // Never runs `work` at once, even on the home shard.
+  void Post(std::function<void()> work) const { shards_[0].Post(std::move(work)); }
+
+  // `done` gets the return value of `work`.
+  template <typename Work, typename Result>
+  void Call(Work work, std::function<void(Result)> done) const {
+    Run([work = std::move(work), reply = ReplyTo(std::move(done))] { reply(work()); });
+  }
+
+ private:
+  ShardGroup& shards_;
+  const size_t caller_;
+};
+
+// Takes one shard's replication commands to the home shard.
+class ShardReplication final : public ReplicationApi {
+ public:
+  // `node` is set before the shards run.
+  ShardReplication(const HomeCaller& home, const std::unique_ptr<RedisReplication>& node)
+      : home_(home), node_(node) {}
+
+  void ReplicaOf(std::optional<MasterAddress> master, RedisReplication::Answer answer) override {
+    home_.Run([this, master, reply = home_.ReplyTo(std::move(answer))] {
+      node_->ReplicaOf(master, reply);
+    });
+  }
+  void DisconnectMaster(std::function<void(bool)> done) override {
+    home_.Call([this] { return node_->DisconnectMaster(); }, std::move(done));
+  }
+  void AddReplica(SyncRequest request) override {
+    home_.Post([this, request = std::move(request)] { node_->server().Add(request); });
+  }
+  void OnReplicaAcknowledged(ClientAddress client, int64_t offset) override {
+    home_.Run([this, client, offset] { node_->server().OnAcknowledged(client, offset); });
+  }
+  void OnReplicaClosed(ClientAddress client) override {
+    home_.Post([this, client] { node_->server().OnClosed(client); });
+  }
+  void DescribeReplication(std::function<void(ReplicationStatus)> done) override {
+    home_.Call([this] { return node_->Describe(); }, std::move(done));
+  }
+
+ private:
+  const HomeCaller& home_;
+  const std::unique_ptr<RedisReplication>& node_;
+};
+
+// Runs the ACL commands of one shard on the home shard.
+class ShardUsers final : public UsersApi {
+ public:
+  ShardUsers(const HomeCaller& home, NodeUsers& users) : home_(home), users_(users) {}
+
+  void Change(Edit edit, Answer answer) override;
+  void Load(Answer answer) override;
+  void Save(Answer answer) override;
+  void Note(acl::Denial denial) override;
+  void Denials(std::function<void(const std::deque<acl::Denial>& all)> answer) override;
+  void ForgetDenials() override;
+
+ private:
+  const HomeCaller& home_;
+  NodeUsers& users_;
+};
 
 class ShardServices final : ConfigApi, ReportsApi, PersistenceApi, MembershipApi, ClusterStatusApi {
  public:

@@ -2,6 +2,9 @@
 
 #include <algorithm>
 #include <cassert>
+#include <string>
+#include <string_view>
+#include <vector>
 
 #include "base/little_endian.h"
 #include "base/parse_number.h"
@@ -126,6 +129,22 @@ DigestReport DigestTask::Report() const {
   DigestReport report{.id = marker_.id, .at = at_, .lost = walk_.lost(), .ranges = {}};
   if (!report.lost) report.ranges = walk_.digests();
   return report;
+}
+
+std::optional<raft::Position> Digests::Mark(const DigestMarker& marker) {
+  if (!state_.CanPropose()) return std::nullopt;
+  const raft::Position at = {.term = state_.term(), .index = entry_.index()};
+  if (state_.options().log_effects) {
+    const std::vector<std::string> effect = marker.Encode();
+    const std::vector<std::string_view> views(effect.begin(), effect.end());
+    entry_.Add(kMarkerDatabase, views);
+  }
+  Start(marker, at);
+  return at;
+}
+
+void Digests::Start(const DigestMarker& marker, const raft::Position& at) {
+  task_ = std::make_unique<DigestTask>(state_.keyspace(), marker, at);
 }
 
 }  // namespace server

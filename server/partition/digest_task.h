@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -15,6 +16,8 @@
 #include <vector>
 
 #include "raft/core/types.h"
+#include "server/partition/open_entry.h"
+#include "server/partition/partition_state.h"
 #include "storage/keyspace/digest_walk.h"
 
 namespace server {
@@ -68,6 +71,26 @@ class DigestTask {
   const DigestMarker marker_;
   const raft::Position at_;
   storage::DigestWalk walk_;
+};
+
+// Starts this replica's DigestTask when it writes or applies a marker.
+class Digests {
+ public:
+  Digests(const PartitionState& state, OpenEntry& entry) : state_(state), entry_(entry) {}
+
+  // Adds a marker to the open entry and starts the task. Returns the entry's log position, or
+  // nullopt if this replica cannot propose.
+  std::optional<raft::Position> Mark(const DigestMarker& marker);
+  void Start(const DigestMarker& marker, const raft::Position& at);
+  // Returns the running task, which belongs to the newest marker, or null.
+  DigestTask* task() { return task_.get(); }
+  // Must be called before the keyspace is replaced.
+  void DropTask() { task_.reset(); }
+
+ private:
+  const PartitionState& state_;
+  OpenEntry& entry_;
+  std::unique_ptr<DigestTask> task_;
 };
 
 }  // namespace server

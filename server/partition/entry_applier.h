@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "server/partition/digests.h"
+#include "server/partition/digest_task.h"
 #include "server/partition/gates.h"
 #include "server/partition/partition_owner.h"
 #include "server/partition/partition_state.h"

@@ -14,7 +14,7 @@
 #include "server/notification/key_waits.h"
 #include "server/partition/active_expiry.h"
 #include "server/partition/admission_control.h"
-#include "server/partition/digests.h"
+#include "server/partition/digest_task.h"
 #include "server/partition/entry_applier.h"
 #include "server/partition/entry_feed.h"
 #include "server/partition/eviction.h"

@@ -6,7 +6,7 @@
 #include "raft/frame.h"
 #include "server/peer/heartbeat_rows.h"
 #include "server/peer/local_identity.h"
-#include "server/peer/peer_environment.h"
+#include "server/peer/peer_events.h"
 
 namespace server {
 

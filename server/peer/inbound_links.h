@@ -7,10 +7,75 @@
 #include <string>
 #include <vector>
 
+#include "server/commands/cluster/peer_status.h"
 #include "server/io/listener.h"
-#include "server/peer/inbound_link.h"
+#include "server/io/socket.h"
+#include "server/peer/frame_router.h"
+#include "server/peer/inbound_timeout.h"
+#include "server/peer/peer_events.h"
+#include "server/peer/running_clock.h"
+#include "server/peer/send_queue.h"
 
 namespace server {
+
+// A connection that a peer has dialled. The peer sends its announcement first and then other
+// frames. This node sends only its own announcement, once.
+class InboundLink final : public Socket::User {
+ public:
+  struct Context {
+    const PeerEnvironment& env;
+    const LocalIdentity& identity;
+    FrameRouter& router;
+    const RunningClock& clock;
+    std::map<raft::NodeId, PeerTraffic>& traffic;
+    std::function<void(raft::NodeId)> on_beat;  // A heartbeat frame or an announcement arrived.
+    // The closed link must stay alive until the end of the event loop iteration.
+    std::function<void(InboundLink&)> on_closed;
+  };
+
+  // `context` must outlive the link. `session` is null for a plain connection.
+  InboundLink(const Context& context, Stream stream, std::unique_ptr<TlsSession> session);
+
+  void Close();
+
+  raft::NodeId node() const { return node_; }
+  bool identified() const { return node_ != raft::kNobody; }
+  bool timed_out() const { return timeout_.IsOver(context_.clock.now_ms()); }
+  LinkStatus Status() const;
+
+ private:
+  using Frame = raft::FrameReader::Frame;
+
+  void OnReceived(std::string_view bytes) override;
+  void OnEnded(Socket::End) override { Close(); }
+  void OnTlsFailed(const std::string& why) override;
+  // These four return false if the link must be closed.
+  bool OnFrame(const Frame& frame);
+  bool OnHeartbeats(const Frame& frame, bool are_replies);
+  bool OnAnnouncement(std::string_view text);
+  bool ReportAnnouncement();
+  void OnIdentified();
+  void Beat();
+
+  const Context& context_;
+  const std::string host_;  // The peer's address.
+  const int64_t created_ms_;
+  std::unique_ptr<Socket> socket_;  // Null once closed.
+  InboundTimeout timeout_;
+  raft::FrameReader reader_;
+  PartJoiner parts_{kPeerPayloadBytesMax};
+  HeartbeatReader heartbeats_;
+  HeartbeatReader heartbeat_replies_;
+  uint64_t messages_received_ = 0;
+  uint64_t bytes_received_ = 0;
+
+  // These are set once the peer has identified itself.
+  raft::NodeId node_ = raft::kNobody;
+  std::shared_ptr<const Announcement> announcement_;
+  std::string announcement_text_;
+  std::shared_ptr<PeerPulses::Pulse> pulse_;
+  PeerTraffic* traffic_ = nullptr;
+};
 
 class InboundLinks {
  public:

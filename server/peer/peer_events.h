@@ -7,9 +7,15 @@
 #include <string_view>
 
 #include "discovery/endpoint.h"
+#include "discovery/resolver.h"
 #include "raft/core/message.h"
 #include "server/cluster/announcement.h"
 #include "server/cluster/peer_frame.h"
+#include "server/commands/api/shard_state.h"
+#include "server/io/event_loop.h"
+#include "server/io/tls_context.h"
+#include "server/peer/busy_marks.h"
+#include "server/peer/peer_pulses.h"
 #include "server/replica/replica_id.h"
 
 namespace server {
@@ -68,6 +74,22 @@ class PeerObserver {
   virtual void OnCallerFailed(const std::string& caller, const std::string& why) = 0;
   virtual void OnFormingFrame(const std::string& from, PeerFrame kind,
                               std::string_view payload) = 0;
+};
+
+class StandIn;
+
+// The parts of the shard and the node that the classes of this folder use. All outlive Peers.
+struct PeerEnvironment {
+  EventLoop& loop;
+  discovery::Resolver& resolver;
+  const ShardState& state;
+  const std::shared_ptr<const TlsContext>& tls;
+  PeerPulses& pulses;
+  BusyMarks& busy;
+  StandIn* stand_in;  // Null on a single server.
+  LinkEvents& events;
+  PeerInbox& inbox;
+  PeerObserver& observer;
 };
 
 }  // namespace server

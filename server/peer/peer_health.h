@@ -7,7 +7,7 @@
 
 #include "discovery/circuit_breaker.h"
 #include "server/commands/cluster/peer_status.h"
-#include "server/peer/peer_environment.h"
+#include "server/peer/peer_events.h"
 
 namespace server {
 

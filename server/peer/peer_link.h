@@ -97,7 +97,7 @@ class PeerLink final : public Socket::User {
   void Flush();
   uint64_t TakeBytesSent() { return std::exchange(bytes_sent_, 0); }
 
-  // This connection has carried frames that must not be overtaken. See spare_links.h.
+  // This connection has carried frames that must not be overtaken. See SpareLinks.
   bool carries_ordered = false;
   // A large message is in the bulk queue, and later ones must not overtake it.
   bool messages_in_bulk = false;

@@ -9,22 +9,44 @@
 // for the frame format.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
+#include "server/cluster/election_timeouts.h"
 #include "server/peer/frame_router.h"
 #include "server/peer/frame_sender.h"
 #include "server/peer/inbound_links.h"
-#include "server/peer/lease_guard.h"
 #include "server/peer/local_identity.h"
 #include "server/peer/outgoing_links.h"
-#include "server/peer/peer_environment.h"
+#include "server/peer/peer_events.h"
 #include "server/peer/peer_health.h"
 
 namespace server {
+
+// Decides whether the shard's leaders may serve reads from their leases, and reports changes to
+// LinkEvents::OnLeasesChanged.
+class LeaseGuard {
+ public:
+  explicit LeaseGuard(const PeerEnvironment& env);
+
+  void HearElectionTimeout(const std::string& name, uint64_t timeout_ms);
+  void ForgetElectionTimeout(raft::NodeId node);
+  // Suspends leases after a pause of this thread.
+  void DoubtLeases(uint64_t monotonic_ms);
+  void Tick(uint64_t monotonic_ms);
+
+  bool in_doubt() const { return doubt_end_ms_ != 0; }
+  bool leases_hold() const { return !in_doubt() && election_timeouts_.leases_hold(); }
+
+ private:
+  const PeerEnvironment& env_;
+  ElectionTimeouts election_timeouts_;
+  uint64_t doubt_end_ms_ = 0;
+};
 
 class Peers {
  public:

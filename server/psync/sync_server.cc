@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "server/logging/logging.h"
-#include "server/scripting/function_payload.h"
+#include "server/scripting/function_set.h"
 
 namespace server {
 

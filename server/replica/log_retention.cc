@@ -1,6 +1,89 @@
 #include "server/replica/log_retention.h"
 
+#include <algorithm>
+
 namespace server {
+
+void LogHolds::Begin(raft::NodeId follower, raft::Index index, uint64_t now_ms) {
+  const auto held = std::find_if(holds_.begin(), holds_.end(),
+                                 [&](const Hold& hold) { return hold.follower == follower; });
+  if (held == holds_.end()) return holds_.push_back({follower, index, now_ms});
+  // Keep the old index: the follower may still be loading the previous snapshot and continue from
+  // it.
+  held->progress_ms = now_ms;
+}
+
+void LogHolds::Update(const raft::Core& core, raft::NodeId sending, uint64_t now_ms) {
+  if (core.role() != raft::Role::kLeader) return Clear();
+  std::erase_if(holds_, [&](Hold& hold) {
+    const auto& followers = core.followers();
+    const auto follower =
+        std::find_if(followers.begin(), followers.end(),
+                     [&](const raft::Progress& one) { return one.id == hold.follower; });
+    if (follower == followers.end() || follower->match >= hold.goal) return true;
+    if (follower->match > hold.index || sending == hold.follower) hold.progress_ms = now_ms;
+    hold.index = std::max(hold.index, follower->match);
+    hold.goal = core.commit();
+    return now_ms - hold.progress_ms > kIdleTimeoutMs;
+  });
+}
+
+std::optional<raft::Index> LogHolds::lowest() const {
+  std::optional<raft::Index> lowest;
+  for (const Hold& hold : holds_) lowest = std::min(lowest.value_or(hold.index), hold.index);
+  return lowest;
+}
+
+void LogWindow::Trim(raft::Replica& replica, std::optional<raft::Index> held,
+                     uint64_t monotonic_ms) {
+  using Use = LogBudget::Use;
+  const raft::Core& core = replica.core();
+  const raft::Log& log = core.log();
+  Needs needs = NeedsOfFollowers(core);
+  needs.follower = std::min(needs.follower, held.value_or(raft::kIndexMax));
+  if (logged_ || core.role() == raft::Role::kLeader) {
+    replica.TrimWindow(std::min(needs.follower, needs.reserve));
+  } else if (!replica.rebuilding()) {  // A rebuild applies the entries in memory again.
+    ReleaseOld(replica, monotonic_ms);
+  }
+  overdrawn_ = false;
+  if (log.window_bytes() == 0) return account_.Set(Use::kUnfinished, 0);
+
+  replica.TrimWindow(needs.follower, account_.Allowance(Use::kReserve));
+  replica.TrimWindow(raft::kIndexMax, account_.Allowance(Use::kFollower));
+  Use use = log.window_start() < needs.follower ? Use::kReserve : Use::kFollower;
+  if (log.window_start() >= std::min({replica.executed(), core.commit(), log.stored()})) {
+    use = Use::kUnfinished;
+    overdrawn_ = log.window_bytes() > account_.Allowance(use);
+  }
+  account_.Set(use, log.window_bytes());
+}
+
+LogWindow::Needs LogWindow::NeedsOfFollowers(const raft::Core& core) const {
+  Needs needs;
+  if (core.role() != raft::Role::kLeader) return needs;
+  for (const raft::Progress& follower : core.followers()) {
+    // A follower that is behind the window is served from disk or by a snapshot.
+    if (follower.next <= core.log().window_start()) continue;
+    if (core.IsActive(follower.id)) {
+      needs.follower = std::min(needs.follower, follower.match);
+    } else if (!logged_) {
+      needs.reserve = std::min(needs.reserve, follower.match);
+    }
+  }
+  return needs;
+}
+
+// A follower without a log may become leader, and must then send a snapshot to each member that
+// lacks a released entry. Members are rarely more than a moment or a few entries behind.
+void LogWindow::ReleaseOld(raft::Replica& replica, uint64_t monotonic_ms) {
+  constexpr uint64_t kKeptMs = 2000;
+  constexpr size_t kTailBytes = 64 << 10;
+  if (monotonic_ms - sampled_ms_ < kKeptMs) return;
+  replica.TrimWindow(sampled_, kTailBytes);
+  sampled_ms_ = monotonic_ms;
+  sampled_ = replica.core().commit();
+}
 
 LogRetention::LogRetention(HostStatus& status, Partition& partition,
                            const HostEnvironment& environment, const CheckpointSaver* saver,

@@ -3,16 +3,89 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
+#include <vector>
 
+#include "raft/core/core.h"
+#include "raft/replica.h"
 #include "server/partition/partition.h"
 #include "server/replica/checkpoint_saver.h"
 #include "server/replica/group_membership.h"
 #include "server/replica/host_options.h"
 #include "server/replica/host_status.h"
-#include "server/replica/log_holds.h"
-#include "server/replica/log_window.h"
+#include "server/replica/node_limits.h"
 
 namespace server {
+
+// Tracks the followers for which a leader retains its log. A hold lasts from the start of a
+// snapshot until the follower has caught up. Otherwise, under constant writes, each snapshot would
+// be too old by the time it arrived.
+//
+// It does no I/O and reads no clock.
+class LogHolds {
+ public:
+  // It must cover loading a snapshot, which is a follower's longest time without visible progress.
+  static constexpr uint64_t kIdleTimeoutMs = 60000;
+
+  // The follower is being sent a snapshot that includes at least `index`.
+  void Begin(raft::NodeId follower, raft::Index index, uint64_t now_ms);
+  // Drops the holds of followers that have caught up, were removed or make no progress. `sending`
+  // is the follower that is being sent a snapshot, or kNobody.
+  void Update(const raft::Core& core, raft::NodeId sending, uint64_t now_ms);
+  // Drops the holds that need entries up to `index`, which are gone. Returns false if there is
+  // none.
+  bool DropBelow(raft::Index index) {
+    return std::erase_if(holds_, [index](const Hold& hold) { return hold.index < index; }) != 0;
+  }
+  void Clear() { holds_.clear(); }
+
+  bool empty() const { return holds_.empty(); }
+  // Returns the index above which entries must be kept, or nullopt if there is no hold.
+  std::optional<raft::Index> lowest() const;
+
+ private:
+  struct Hold {
+    raft::NodeId follower;
+    raft::Index index;
+    uint64_t progress_ms;
+    // The commit index at the last Update. A follower that reaches it lags by less than one
+    // interval.
+    raft::Index goal = raft::kIndexMax;
+  };
+  std::vector<Hold> holds_;
+};
+
+// Decides which of a replica's log entries stay in memory, and charges them to the node's budget
+// (docs/internals/memory.md).
+class LogWindow {
+ public:
+  // `logged` means that released entries can be read back from disk. See LogBudget::Account for
+  // `budget`.
+  LogWindow(LogBudget* budget, bool logged) : account_(budget), logged_(logged) {}
+
+  // Releases the entries that nobody needs, then the oldest ones that exceed the allowance. Entries
+  // above `held` will be needed after a snapshot. Call it after each flush.
+  void Trim(raft::Replica& replica, std::optional<raft::Index> held, uint64_t monotonic_ms);
+  // Whether the last Trim had to leave more than the replica's allowance.
+  bool overdrawn() const { return overdrawn_; }
+  size_t share() const { return account_.share(); }
+
+ private:
+  // Entries above these indexes have that use.
+  struct Needs {
+    raft::Index follower = raft::kIndexMax;
+    raft::Index reserve = raft::kIndexMax;
+  };
+
+  Needs NeedsOfFollowers(const raft::Core& core) const;
+  void ReleaseOld(raft::Replica& replica, uint64_t monotonic_ms);
+
+  LogBudget::Account account_;
+  const bool logged_;
+  bool overdrawn_ = false;
+  uint64_t sampled_ms_ = 0;
+  raft::Index sampled_ = 0;  // The commit index at that time.
+};
 
 class LogRetention {
  public:

@@ -3,12 +3,114 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
+#include <atomic>
 #include <cstddef>
-
-#include "server/replica/job_limit.h"
-#include "server/replica/log_budget.h"
+#include <cstdint>
+#include <mutex>
+#include <utility>
+#include <vector>
 
 namespace server {
+
+// The memory that all replicas of a node may use for log entries (docs/internals/memory.md).
+//
+// A quarter of it is divided evenly, so that no replica can starve another. The rest is a pool that
+// replicas borrow from. A more urgent use may borrow what a less urgent one holds; the other
+// replica then finds its allowance reduced, and releases entries.
+//
+// It is thread-safe. A replica within its share writes to no shared memory.
+class LogBudget {
+ public:
+  // Why entries are in memory. The most urgent comes first.
+  enum class Use : uint8_t {
+    kUnfinished,  // They are not committed, stored and applied yet, so they cannot be released.
+    kFollower,    // A follower that answers is waiting for them.
+    kReserve,     // A follower may ask for them later.
+  };
+
+  // One replica's part of the budget. Only that replica's thread uses it.
+  class Account {
+   public:
+    explicit Account(LogBudget* budget);  // Null: there is no limit.
+    ~Account();
+    Account(const Account&) = delete;
+    Account& operator=(const Account&) = delete;
+
+    // The bytes that the replica may hold whatever the others do.
+    size_t share() const { return budget_ == nullptr ? SIZE_MAX : budget_->share(); }
+    // The bytes that the replica may hold now, for `use` and more urgent uses together.
+    size_t Allowance(Use use) const;
+    // Records what the replica holds. `use` is that of its oldest entry.
+    void Set(Use use, size_t bytes);
+
+   private:
+    LogBudget* const budget_;
+    Use use_ = Use::kUnfinished;
+    size_t borrowed_ = 0;
+  };
+
+  explicit LogBudget(size_t bytes) : bytes_(bytes) {}
+
+  void set_bytes(size_t bytes) { bytes_ = bytes; }
+  size_t bytes() const { return bytes_; }
+  size_t replicas() const { return replicas_; }
+  // Whether entries that cannot be released fill the pool. Clients must then slow down.
+  bool exhausted() const { return borrowed_[0] > pool(); }
+
+ private:
+  size_t share() const { return bytes_ / 4 / replicas_; }
+  size_t pool() const { return bytes_ - bytes_ / 4; }
+
+  std::atomic<size_t> bytes_;
+  std::atomic<size_t> replicas_ = 0;
+  std::array<std::atomic<size_t>, 3> borrowed_{};  // By Use.
+};
+
+// Limits how many of a node's replicas run one kind of job at once. The others wait in order of
+// arrival. It is thread-safe.
+class JobLimit {
+ public:
+  // One replica's position in the queue. Only that replica's thread uses it.
+  class Ticket {
+   public:
+    explicit Ticket(JobLimit* limit) : limit_(limit) {}  // Null: there is no limit.
+    ~Ticket() { Return(); }
+    Ticket(const Ticket&) = delete;
+    Ticket& operator=(const Ticket&) = delete;
+
+    // Joins the queue, and returns true if the job may run. Call it until it does, or call Return.
+    bool Admit() {
+      if (limit_ == nullptr) return true;
+      const std::lock_guard lock(limit_->mutex_);
+      std::vector<const Ticket*>& queue = limit_->queue_;
+      if (!std::exchange(taken_, true)) queue.push_back(this);
+      const auto admitted = static_cast<ptrdiff_t>(std::min(limit_->jobs_max_, queue.size()));
+      return std::count(queue.begin(), queue.begin() + admitted, this) != 0;
+    }
+    // The job has ended, or is no longer wanted.
+    void Return() {
+      if (!std::exchange(taken_, false)) return;
+      const std::lock_guard lock(limit_->mutex_);
+      std::erase(limit_->queue_, this);
+    }
+    bool taken() const { return taken_; }
+
+   private:
+    JobLimit* const limit_;
+    bool taken_ = false;
+  };
+
+  void set_jobs_max(size_t jobs) {
+    const std::lock_guard lock(mutex_);
+    jobs_max_ = jobs;
+  }
+
+ private:
+  std::mutex mutex_;
+  size_t jobs_max_ = 1;
+  std::vector<const Ticket*> queue_;  // The running jobs come first.
+};
 
 struct NodeLimits {
   LogBudget log{0};

@@ -6,11 +6,16 @@
 #include "base/ascii.h"
 #include "resp/split_args.h"
 #include "server/call/numbers.h"
+#include "storage/rdb/payload.h"
+#include "storage/rdb/reader.h"
+#include "storage/rdb/writer.h"
 
 namespace server::scripting {
 namespace {
 
 tl::unexpected<std::string> Fault(std::string what) { return tl::unexpected(std::move(what)); }
+
+constexpr uint8_t kLibrary = 245;
 
 }  // namespace
 
@@ -79,6 +84,33 @@ tl::expected<LibraryHeader, std::string> ReadLibraryHeader(std::string_view code
     return Fault("ERR Engine '" + engine + "' not found");
   }
   return LibraryHeader{.name = *name, .size = end};
+}
+
+std::string EncodeFunctions(const FunctionSet& functions) {
+  std::string payload;
+  for (const auto& [name, library] : functions.libraries) {
+    payload.push_back(static_cast<char>(kLibrary));
+    storage::rdb::AppendString(payload, library->code);
+  }
+  storage::rdb::SealPayload(payload);
+  return payload;
+}
+
+tl::expected<std::vector<std::string>, std::string> DecodeFunctions(std::string_view payload) {
+  const auto opened = storage::rdb::OpenPayload(payload);
+  if (!opened) {
+    return tl::unexpected(std::string("ERR DUMP payload version or checksum are wrong"));
+  }
+  std::vector<std::string> codes;
+  storage::rdb::Reader reader(opened->value);
+  while (!reader.rest().empty()) {
+    if (reader.Take<uint8_t>() != kLibrary) {
+      return tl::unexpected(std::string("ERR given type is not a function"));
+    }
+    codes.push_back(reader.TakeString());
+    if (!reader.ok()) return tl::unexpected(std::string("ERR Failed loading library payload"));
+  }
+  return codes;
 }
 
 }  // namespace server::scripting

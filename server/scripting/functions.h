@@ -9,7 +9,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "server/scripting/function_store.h"
+#include "server/scripting/function_set.h"
 #include "server/scripting/interpreter.h"
 
 namespace server {

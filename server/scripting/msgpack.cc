@@ -7,8 +7,8 @@
 #include <string>
 
 #include "server/scripting/libraries.h"
+#include "server/scripting/lua_api.h"
 #include "server/scripting/lua_memory.h"
-#include "server/scripting/number_conversion.h"
 
 namespace server::scripting {
 namespace {

@@ -9,7 +9,7 @@
 #include <cstring>
 
 #include "server/scripting/libraries.h"
-#include "server/scripting/number_conversion.h"
+#include "server/scripting/lua_api.h"
 
 namespace server::scripting {
 namespace {

@@ -4,8 +4,8 @@
 #include <string>
 
 #include "server/call/memory_steps.h"
+#include "server/scripting/lua_api.h"
 #include "server/scripting/lua_memory.h"
-#include "server/scripting/number_conversion.h"
 
 namespace server::scripting {
 namespace {

@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "server/host/host_table.h"
+#include "server/shard/clients.h"
 #include "server/shard/shard_loop.h"
 
 namespace server {
@@ -27,5 +28,10 @@ class MemoryLimit {
   ShardOwner& node_;
   bool limited_ = true;  // False if no node had a limit at the last Share.
 };
+
+// maxmemory-clients
+//
+// Closes the largest clients until the others fit. If another shard has the largest, it goes first.
+void LimitClientMemory(ShardLoop& loop, Clients& clients);
 
 }  // namespace server

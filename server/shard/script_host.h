@@ -1,21 +1,51 @@
 // The scripting engine of a shard, and the services that running scripts use.
 #pragma once
 
+#include <atomic>
+#include <chrono>
+#include <condition_variable>
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "server/client/script_session.h"
+#include "server/io/mailbox.h"
 #include "server/scripting/engine.h"
 #include "server/scripting/host.h"
 #include "server/shard/forwarding.h"
-#include "server/shard/interrupts.h"
 
 namespace server {
+
+// Tasks that a shard runs even in the middle of a script, because a script on another shard waits
+// for them. A task must not change keys, sessions or replicas.
+class Interrupts {
+ public:
+  explicit Interrupts(Mailbox& mailbox) : mailbox_(mailbox) {}
+
+  // Any thread may call it. A shard without a script runs the task from its mailbox.
+  void Post(std::function<void()> task);
+
+  // For the shard's own thread.
+  void RunPending() {
+    if (has_tasks_.load(std::memory_order_relaxed)) [[unlikely]]
+      RunWithin({});
+  }
+  // Waits up to `limit` for a task, and runs all that are there.
+  void RunWithin(std::chrono::milliseconds limit);
+
+ private:
+  Mailbox& mailbox_;
+  std::mutex mutex_;
+  std::condition_variable posted_;
+  std::vector<std::function<void()>> tasks_;
+  std::atomic<bool> has_tasks_ = false;  // Spares scripts the mutex.
+};
 
 class ScriptHost final : public ScriptsApi, private scripting::Host {
  public:

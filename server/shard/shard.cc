@@ -4,7 +4,7 @@
 
 #include "server/io/system_random.h"
 #include "server/peer/stand_in.h"
-#include "server/shard/client_memory.h"
+#include "server/shard/memory_limit.h"
 #include "server/shard/partition_settings.h"
 #include "server/shard/standalone.h"
 

@@ -8,21 +8,88 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <mutex>
+#include <optional>
 #include <thread>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
 #include "base/function_ref.h"
+#include "server/call/client_address.h"
 #include "server/client/shard_stats.h"
+#include "server/io/worker.h"
 #include "server/peer/busy_marks.h"
 #include "server/peer/peer_pulses.h"
 #include "server/replica/bandwidth.h"
 #include "server/replica/node_limits.h"
-#include "server/shard/client_registry.h"
-#include "server/shard/lazy_free.h"
 #include "server/shard/node_events.h"
+#include "storage/keyspace/keyspace.h"
 
 namespace server {
+
+// The clients of all shards: their number, ids and addresses. It is thread-safe, and ordinary
+// commands do not use it.
+class ClientRegistry {
+ public:
+  // Applies maxclients. Call Add after it has returned true.
+  bool Admit() {
+    if (count_.fetch_add(1) < count_max_.load()) return true;
+    --count_;
+    return false;
+  }
+  // Returns the new client's id.
+  uint64_t Add(const ClientAddress& address) {
+    const std::lock_guard lock(mutex_);
+    addresses_.emplace(++last_id_, address);
+    return last_id_;
+  }
+  void Remove(uint64_t client) {
+    const std::lock_guard lock(mutex_);
+    addresses_.erase(client);
+    --count_;
+  }
+  std::optional<ClientAddress> Find(uint64_t client) const {
+    const std::lock_guard lock(mutex_);
+    const auto found = addresses_.find(client);
+    return found == addresses_.end() ? std::nullopt : std::optional(found->second);
+  }
+
+  int64_t count() const { return count_.load(); }
+  int64_t count_max() const { return count_max_.load(); }
+  void set_count_max(int64_t count) { count_max_ = count; }
+
+ private:
+  std::atomic<int64_t> count_ = 0;
+  std::atomic<int64_t> count_max_ = 0;
+  mutable std::mutex mutex_;
+  uint64_t last_id_ = 0;
+  std::unordered_map<uint64_t, ClientAddress> addresses_;
+};
+
+// Frees cleared databases and large values on a background thread, so that no event loop pauses.
+class LazyFree {
+ public:
+  // Any thread.
+  void Free(std::shared_ptr<storage::Garbage> garbage) {
+    ++pending_;
+    worker_.Submit([this, garbage = std::move(garbage)]() mutable {
+      garbage.reset();
+      --pending_;
+      ++freed_;
+    });
+  }
+
+  uint64_t pending() const { return pending_.load(); }
+  uint64_t freed() const { return freed_.load(); }
+  void ResetStats() { freed_ = 0; }
+  Worker& worker() { return worker_; }
+
+ private:
+  std::atomic<uint64_t> pending_ = 0;
+  std::atomic<uint64_t> freed_ = 0;
+  Worker worker_{"free", /*background=*/true};
+};
 
 class Standalone;
 class StandIn;

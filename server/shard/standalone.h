@@ -10,7 +10,7 @@
 
 #include "server/call/subscriptions.h"
 #include "server/cluster/relay.h"
-#include "server/commands/api/standalone_api.h"
+#include "server/commands/api/node_apis.h"
 #include "server/forwarding/remote_trackers.h"
 
 namespace server {

@@ -2,11 +2,14 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "server/acl/denials.h"
+#include "server/acl/users.h"
 #include "server/commands/cluster/peer_status.h"
 #include "server/commands/document_set.h"
 #include "server/commands/observing/memory_report.h"
@@ -92,6 +95,37 @@ class ClusterStatusApi {
   virtual void PeerHealth(std::function<void(std::vector<PeerStatus>)> done) = 0;
   // `text` consists of "name:value" lines.
   virtual void RebalanceStatus(std::function<void(std::string text)> done) = 0;
+};
+
+// Changes to the node's users, and the ACL log.
+class UsersApi {
+ public:
+  using Edit = std::function<std::string(acl::Users& users)>;
+  using Answer = std::function<void(std::string error)>;
+
+  virtual ~UsersApi() = default;
+  // `edit` changes a copy of the newest users, or returns an error. It runs again if another node
+  // changed them first. After a successful `answer`, ShardState::users contains the change.
+  virtual void Change(Edit edit, Answer answer) = 0;
+  // ACL LOAD and ACL SAVE.
+  virtual void Load(Answer answer) = 0;
+  virtual void Save(Answer answer) = 0;
+
+  // ACL LOG.
+  virtual void Note(acl::Denial denial) = 0;
+  virtual void Denials(std::function<void(const std::deque<acl::Denial>& all)> answer) = 0;
+  virtual void ForgetDenials() = 0;
+};
+
+// What commands ask of a node with cluster-standalone. Any thread may call it.
+class StandaloneApi {
+ public:
+  virtual ~StandaloneApi() = default;
+  virtual ReplicaOffsets Offsets() = 0;
+  // Asks the leader of `term` to hand over to a follower. It tries for kHandOverMs.
+  virtual void RequestHandOver(raft::NodeId leader, raft::Term term) = 0;
+
+  static constexpr int64_t kHandOverMs = 3000;
 };
 
 }  // namespace server

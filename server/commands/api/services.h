@@ -10,8 +10,6 @@
 #include "server/commands/api/replication_api.h"
 #include "server/commands/api/shard_apis.h"
 #include "server/commands/api/shard_state.h"
-#include "server/commands/api/standalone_api.h"
-#include "server/commands/api/users_api.h"
 
 namespace server {
 

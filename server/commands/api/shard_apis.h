@@ -15,7 +15,7 @@
 #include "server/commands/session/subscribers.h"
 #include "server/partition/deferred.h"
 #include "server/replica/verifier.h"
-#include "server/scripting/function_store.h"
+#include "server/scripting/function_set.h"
 #include "server/scripting/library.h"
 #include "server/scripting/long_scripts.h"
 

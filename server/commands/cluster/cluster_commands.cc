@@ -8,7 +8,6 @@
 #include "discovery/slots.h"
 #include "server/call/replies.h"
 #include "server/commands/api/services.h"
-#include "server/commands/cluster/cluster_enabled.h"
 #include "server/commands/cluster/cluster_view.h"
 #include "server/commands/docs/help.h"
 
@@ -33,6 +32,11 @@ bool NamesNode(SessionCall& call, std::string_view name) {
 bool IsUp(const Topology& topology, const SlotCounts& counts, bool full_coverage) {
   if (!topology.formed || counts.leaderless == counts.assigned) return false;
   return counts.leaderless == 0 || !full_coverage;
+}
+
+std::function<void(std::string error)> OkOrError(SessionCall& call) {
+  return
+      [answer = call.session.Defer()](const std::string& error) { answer(OkOrErrorReply(error)); };
 }
 
 }  // namespace
@@ -179,6 +183,31 @@ void ClusterForget(SessionCall& call) {
 
 void ClusterHelp(SessionCall& call) {
   if (RequireCluster(call)) Help(call);
+}
+
+// Replies once the node holds no replica. It stays a member until CLUSTER FORGET removes it.
+void ClusterDrain(SessionCall& call) {
+  if (!RequireCluster(call)) return;
+  call.node.membership.Drain(std::string(call.args[2]), OkOrError(call));
+}
+
+void ClusterUndrain(SessionCall& call) {
+  if (!RequireCluster(call)) return;
+  call.node.membership.Undrain(std::string(call.args[2]), OkOrError(call));
+}
+
+void ClusterRebalance(SessionCall& call) {
+  if (!RequireCluster(call)) return;
+  if (!base::EqualsIgnoreCase(call.args[2], "status")) {
+    return call.reply.Error("ERR syntax error, try CLUSTER REBALANCE STATUS");
+  }
+  call.node.cluster_status.RebalanceStatus(
+      [version = call.session.resp_version,
+       answer = call.session.Defer()](const std::string& text) {
+        std::string reply;
+        resp::Writer(reply, version).Verbatim(text, "txt");
+        answer(std::move(reply));
+      });
 }
 
 }  // namespace server::commands

@@ -7,6 +7,9 @@
 
 namespace server::commands {
 
+// Rejects cluster commands on a server that does not present itself as a cluster.
+bool RequireCluster(SessionCall& call);  // False after an error reply.
+
 void ClusterCountFailureReports(SessionCall& call);
 void ClusterCountKeysInSlot(SessionCall& call);
 void ClusterDrain(SessionCall& call);

@@ -12,7 +12,6 @@
 #include "server/call/numbers.h"
 #include "server/commands/api/services.h"
 #include "server/commands/cluster/cluster_commands.h"
-#include "server/commands/cluster/cluster_enabled.h"
 
 namespace server::commands {
 namespace {

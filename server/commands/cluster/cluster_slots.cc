@@ -5,7 +5,6 @@
 
 #include "server/commands/api/services.h"
 #include "server/commands/cluster/cluster_commands.h"
-#include "server/commands/cluster/cluster_enabled.h"
 #include "server/commands/cluster/cluster_view.h"
 #include "server/commands/session/session.h"
 

@@ -9,7 +9,6 @@
 #include "server/call/numbers.h"
 #include "server/commands/api/services.h"
 #include "server/commands/cluster/cluster_commands.h"
-#include "server/commands/cluster/cluster_enabled.h"
 #include "server/replica/replica_id.h"
 
 namespace server::commands {

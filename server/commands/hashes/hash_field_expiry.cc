@@ -4,8 +4,8 @@
 
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
+#include "server/commands/collections.h"
 #include "server/commands/hashes/hash_fields.h"
-#include "server/commands/secret_hash.h"
 
 namespace server::commands {
 namespace {

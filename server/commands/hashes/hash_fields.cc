@@ -8,8 +8,8 @@
 
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
+#include "server/commands/collections.h"
 #include "server/commands/expire_time.h"
-#include "server/commands/notify.h"
 #include "server/commands/own_log.h"
 #include "storage/types/field_deadlines.h"
 

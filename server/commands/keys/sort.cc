@@ -14,9 +14,8 @@
 #include "server/call/command.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
+#include "server/commands/collections.h"
 #include "server/commands/count_as.h"
-#include "server/commands/index_range.h"
-#include "server/commands/store_result.h"
 
 namespace server::commands {
 namespace {

@@ -6,10 +6,9 @@
 #include "server/call/call.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
+#include "server/commands/collections.h"
 #include "server/commands/count_as.h"
-#include "server/commands/index_range.h"
 #include "server/commands/lists/lists.h"
-#include "server/commands/notify.h"
 
 namespace server::commands {
 namespace {

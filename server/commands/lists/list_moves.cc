@@ -3,10 +3,10 @@
 
 #include "server/call/call.h"
 #include "server/call/errors.h"
+#include "server/commands/collections.h"
 #include "server/commands/first_key.h"
 #include "server/commands/lists/list_ends.h"
 #include "server/commands/lists/lists.h"
-#include "server/commands/notify.h"
 
 namespace server::commands {
 namespace {

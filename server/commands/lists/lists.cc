@@ -4,8 +4,8 @@
 #include "server/call/call.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
+#include "server/commands/collections.h"
 #include "server/commands/count_as.h"
-#include "server/commands/index_range.h"
 #include "server/commands/lists/list_ends.h"
 
 namespace server::commands {

@@ -9,8 +9,8 @@
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
+#include "server/commands/api/node_apis.h"
 #include "server/commands/api/services.h"
-#include "server/commands/api/users_api.h"
 #include "server/commands/session/session_client.h"
 #include "server/commands/session/session_client_filter.h"
 

@@ -15,7 +15,7 @@
 #include "server/commands/api/services.h"
 #include "server/commands/session/session.h"
 #include "server/commands/session/session_call.h"
-#include "server/commands/session/session_replaced.h"
+#include "server/commands/session/session_server.h"
 #include "server/commands/standalone/roles.h"
 #include "server/config/special_values.h"
 #include "server/partition/errors.h"

@@ -155,4 +155,49 @@ void Lolwut(SessionCall& call) {
   call.reply.Verbatim("Redis ver. " + std::string(kCompatibleRedisVersion) + "\n", "txt");
 }
 
+void ConfigGet(SessionCall& call) {
+  const auto patterns = call.args.subspan(2);
+  auto answer = call.session.Defer();
+  call.node.config.ConfigGet({patterns.begin(), patterns.end()}, call.reply.version(),
+                             std::move(answer));
+}
+
+void ConfigSet(SessionCall& call) {
+  const auto given = call.args.subspan(2);
+  if (given.size() % 2 != 0) return call.reply.Error(kSyntaxError);
+  std::vector<std::pair<std::string, std::string>> pairs;
+  for (size_t i = 0; i < given.size(); i += 2) pairs.emplace_back(given[i], given[i + 1]);
+  auto answer = call.session.Defer();
+  call.node.config.ConfigSet(std::move(pairs), std::move(answer));
+}
+
+void ConfigRewrite(SessionCall& call) {
+  auto answer = call.session.Defer();
+  call.node.config.ConfigRewrite(std::move(answer));
+}
+
+void ConfigResetStat(SessionCall& call) {
+  call.node.reports.ResetStats();
+  call.reply.Ok();
+}
+
+void NoFailover(SessionCall& call) {
+  if (call.node.standalone != nullptr) {
+    return call.reply.Error("ERR Raft elects the master; to change it, use SENTINEL FAILOVER " +
+                            call.node.settings().sentinel_master_name);
+  }
+  if (!call.node.state.clustered()) {
+    return call.reply.Error(
+        "ERR FAILOVER is not supported: use CLIENT PAUSE here, and REPLICAOF NO ONE on the "
+        "replica");
+  }
+  call.reply.Error(
+      "ERR FAILOVER is not supported: Raft elects the leader of every partition by itself, and "
+      "SHUTDOWN hands leadership over first");
+}
+
+void NoModules(SessionCall& call) { call.reply.Error("ERR Modules are not supported"); }
+
+void ModuleList(SessionCall& call) { call.reply.Array(0); }
+
 }  // namespace server::commands

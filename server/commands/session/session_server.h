@@ -2,6 +2,7 @@
 #pragma once
 
 #include "server/call/command.h"
+#include "server/commands/docs/help.h"
 #include "server/commands/session/session_call.h"
 
 namespace server::commands {
@@ -43,6 +44,63 @@ inline constexpr Command kServerCommands[] = {
      "server", "1.0.0", "Streams the commands that this node receives"},
     {"lolwut", -1, kRead | kFast, {}, nullptr, Lolwut,
      "server", "5.0.0", "Prints the Redis version that this server matches"},
+};
+// clang-format on
+
+// CONFIG. The home shard owns the configuration, so these commands may answer later.
+void ConfigGet(SessionCall& call);
+void ConfigResetStat(SessionCall& call);
+void ConfigRewrite(SessionCall& call);
+void ConfigSet(SessionCall& call);
+
+// clang-format off
+inline constexpr Command kConfigSubcommands[] = {
+    {"config|get", -3, kAdmin | kNoScript | kLoading | kStale, {}, nullptr, ConfigGet,
+     "server", "2.0.0", "Shows the settings whose names match the patterns"},
+    {"config|help", 2, kLoading | kStale, {}, nullptr, Help,
+     "server", "5.0.0", "Lists the subcommands"},
+    {"config|resetstat", 2, kAdmin | kNoScript | kLoading | kStale, {}, nullptr, ConfigResetStat,
+     "server", "2.0.0", "Sets the counters of INFO back to zero"},
+    {"config|rewrite", 2, kAdmin | kNoScript | kLoading | kStale, {}, nullptr, ConfigRewrite,
+     "server", "2.8.0", "Saves changed settings in the configuration file"},
+    {"config|set", -4, kAdmin | kNoScript | kLoading | kStale | kPrepares, {}, nullptr, ConfigSet,
+     "server", "2.0.0", "Changes settings: all of them, or none"},
+};
+// clang-format on
+
+// clang-format off
+inline constexpr Command kConfigCommands[] = {
+    {"config", -2, 0, {}, nullptr, nullptr,
+     "server", "2.0.0", "Reads and changes settings", kConfigSubcommands},
+};
+// clang-format on
+
+// Redis commands that do not apply here. Their errors name the alternative.
+void ModuleList(SessionCall& call);
+void NoFailover(SessionCall& call);
+void NoModules(SessionCall& call);
+
+// clang-format off
+inline constexpr Command kModuleSubcommands[] = {
+    {"module|help", 2, kLoading | kStale, {}, nullptr, Help,
+     "server", "5.0.0", "Lists the subcommands"},
+    {"module|list", 2, kAdmin | kNoScript, {}, nullptr, ModuleList,
+     "server", "4.0.0", "Returns an empty list"},
+    {"module|load", -3, kAdmin | kNoScript | kNoAsyncLoading, {}, nullptr, NoModules,
+     "server", "4.0.0", "Refused: there are no modules"},
+    {"module|loadex", -3, kAdmin | kNoScript | kNoAsyncLoading, {}, nullptr, NoModules,
+     "server", "7.0.0", "Refused: there are no modules"},
+    {"module|unload", 3, kAdmin | kNoScript | kNoAsyncLoading, {}, nullptr, NoModules,
+     "server", "4.0.0", "Refused: there are no modules"},
+};
+// clang-format on
+
+// clang-format off
+inline constexpr Command kReplacedCommands[] = {
+    {"failover", -1, kAdmin | kNoScript | kStale, {}, nullptr, NoFailover,
+     "server", "6.2.0", "Refused: Raft elects leaders"},
+    {"module", -2, 0, {}, nullptr, nullptr,
+     "server", "4.0.0", "Exists for compatibility: there are no modules", kModuleSubcommands},
 };
 // clang-format on
 

@@ -7,11 +7,9 @@
 #include "server/call/call.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
+#include "server/commands/collections.h"
 #include "server/commands/count_as.h"
-#include "server/commands/notify.h"
-#include "server/commands/secret_hash.h"
 #include "server/commands/sets/sets.h"
-#include "server/commands/store_result.h"
 
 namespace server::commands {
 namespace {

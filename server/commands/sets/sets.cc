@@ -8,10 +8,9 @@
 #include "server/call/call.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
+#include "server/commands/collections.h"
 #include "server/commands/count_as.h"
-#include "server/commands/notify.h"
 #include "server/commands/random_sample.h"
-#include "server/commands/remove_members.h"
 #include "server/commands/scan_options.h"
 
 namespace server::commands {

@@ -11,7 +11,7 @@
 #include "server/call/call.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
-#include "server/commands/secret_hash.h"
+#include "server/commands/collections.h"
 #include "server/commands/sorted_sets/sorted_sets.h"
 #include "server/commands/sorted_sets/store_scored.h"
 

@@ -5,9 +5,9 @@
 #include "server/call/call.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
+#include "server/commands/collections.h"
 #include "server/commands/count_as.h"
 #include "server/commands/first_key.h"
-#include "server/commands/notify.h"
 #include "server/commands/sorted_sets/sorted_sets.h"
 
 namespace server::commands {

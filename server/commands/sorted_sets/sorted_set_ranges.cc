@@ -8,7 +8,7 @@
 #include "server/call/call.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
-#include "server/commands/index_range.h"
+#include "server/commands/collections.h"
 #include "server/commands/sorted_sets/score_range.h"
 #include "server/commands/sorted_sets/sorted_sets.h"
 #include "server/commands/sorted_sets/store_scored.h"

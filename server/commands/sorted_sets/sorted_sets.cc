@@ -11,8 +11,8 @@
 #include "server/call/call.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
+#include "server/commands/collections.h"
 #include "server/commands/count_as.h"
-#include "server/commands/remove_members.h"
 
 namespace server::commands {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
-#include "server/commands/store_result.h"
+#include "server/commands/collections.h"
 
 namespace server::commands {
 

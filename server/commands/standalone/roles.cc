@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "server/call/replies.h"
+#include "server/commands/api/node_apis.h"
 #include "server/commands/api/services.h"
-#include "server/commands/api/standalone_api.h"
 #include "server/commands/observing/info_selection.h"
 
 namespace server::commands {

@@ -10,9 +10,8 @@
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
+#include "server/commands/api/node_apis.h"
 #include "server/commands/api/services.h"
-#include "server/commands/api/standalone_api.h"
-#include "server/commands/api/users_api.h"
 #include "server/commands/docs/help.h"
 #include "server/commands/standalone/roles.h"
 

@@ -18,6 +18,15 @@
 namespace server::commands {
 namespace {
 
+bool FindKeys(std::span<const std::string_view> args, size_t from, std::vector<size_t>& indexes) {
+  while (from < args.size() && !EqualsIgnoreCase(args[from], "streams")) ++from;
+  if (from >= args.size()) return false;
+  const size_t first = from + 1;
+  const size_t count = (args.size() - first) / 2;
+  for (size_t i = 0; i < count; ++i) indexes.push_back(first + i);
+  return true;
+}
+
 using storage::StreamId;
 
 constexpr size_t kEntryBytesMax = size_t{1} << 30;  // Redis, t_stream.c: STREAM_LISTPACK_MAX_SIZE.
@@ -105,6 +114,15 @@ void ReplyRange(Call& call, bool reverse) {
 }
 
 }  // namespace
+
+bool XReadKeys(std::span<const std::string_view> args, std::vector<size_t>& indexes) {
+  return FindKeys(args, 1, indexes);
+}
+
+// Groups and consumers may be called "streams".
+bool XReadGroupKeys(std::span<const std::string_view> args, std::vector<size_t>& indexes) {
+  return FindKeys(args, 4, indexes);
+}
 
 void XAdd(Call& call) {
   const std::optional<StreamOptions> options = ParseAddOptions(call);

@@ -1,12 +1,20 @@
 // Commands on streams.
 #pragma once
 
+#include <cstddef>
+#include <span>
+#include <string_view>
+#include <vector>
+
 #include "server/call/command.h"
 #include "server/commands/docs/help.h"
 #include "server/commands/session/session_call.h"
-#include "server/commands/streams/stream_keys.h"
 
 namespace server::commands {
+
+// The keys of XREAD and XREADGROUP are the first half of the arguments after STREAMS.
+bool XReadKeys(std::span<const std::string_view> args, std::vector<size_t>& indexes);
+bool XReadGroupKeys(std::span<const std::string_view> args, std::vector<size_t>& indexes);
 
 // streams.cc
 void XAdd(Call& call);

@@ -4,7 +4,7 @@
 #include <limits>
 
 #include "server/call/numbers.h"
-#include "server/commands/index_range.h"
+#include "server/commands/collections.h"
 #include "server/commands/sorted_sets/score_range.h"
 
 namespace server::commands {

@@ -7,7 +7,7 @@
 
 #include "server/partition/partition_call.h"
 #include "server/scripting/engine.h"
-#include "server/scripting/function_store.h"
+#include "server/scripting/function_set.h"
 #include "tests/unit/partition/host_fixture.h"
 
 namespace server {

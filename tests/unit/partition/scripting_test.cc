@@ -3,7 +3,6 @@
 #include <memory>
 #include <string>
 
-#include "server/scripting/function_payload.h"
 #include "server/scripting/function_set.h"
 #include "server/scripting/shebang.h"
 

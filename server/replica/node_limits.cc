@@ -1,4 +1,4 @@
-#include "server/replica/log_budget.h"
+#include "server/replica/node_limits.h"
 
 #include <algorithm>
 

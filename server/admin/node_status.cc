@@ -1,4 +1,4 @@
-#include "server/admin/rebalance_status.h"
+#include "server/admin/node_status.h"
 
 #include <string_view>
 

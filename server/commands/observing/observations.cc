@@ -1,4 +1,4 @@
-#include "server/commands/observing/slow_log.h"
+#include "server/commands/observing/observations.h"
 
 #include <algorithm>
 #include <utility>
