@@ -141,7 +141,8 @@ def command_words(sources: dict[str, str]) -> set[str]:
 def decides_by_name(line: str, words: set[str]) -> bool:
     """Whether the line compares a command's name or group with a literal, or looks for it in a list."""
     code = line.partition("//")[0]
-    compared = re.findall(r'(?:(?:name|group)(?:\(\))? [!=]= |EqualsIgnoreCase\([\w.>-]*name(?:\(\))?, )"([^"]*)"', code)
+    comparison = r"(?:name|group)(?:\(\))? [!=]= |EqualsIgnoreCase\([\w.>-]*name(?:\(\))?, "
+    compared = re.findall(rf'(?:{comparison})"([^"]*)"', code)
     of_row = r"(command|row)(\(\))?(\.|->)(name|group)"
     return (not words.isdisjoint(compared) or
             re.search(rf'{of_row}\.(starts|ends)_with\("|(find|count)\(\w+, {of_row}\)', code) is not None)
