@@ -76,7 +76,9 @@ const char* const kUsage =
     "usage: simulator [--seed S | --minutes N | --seconds N] [--seeds COUNT]\n"
     "  [--first S] [--jobs J] [--nodes N | MIN-MAX] [--fault KIND,... | none] [--quiet]\n"
     "  [--duration SECONDS] [--transactions PERCENT] [--twice] [--verbose] [--leaders]\n"
-    "--leaders also reports a majority that hears each other and elects no leader\n";
+    "  [--pipeline-order]\n"
+    "--leaders also reports a majority that hears each other and elects no leader\n"
+    "--pipeline-order adds pipelines across partitions to the runs with transactions\n";
 
 std::optional<Options> ParseOptions(const std::vector<std::string_view>& words,
                                     const char* environment_seed, std::string& error) {
@@ -90,6 +92,8 @@ std::optional<Options> ParseOptions(const std::vector<std::string_view>& words,
       options.limits.quiet = true;
     } else if (word == "--leaders") {
       options.limits.checks_leaders = true;
+    } else if (word == "--pipeline-order") {
+      options.limits.checks_order = true;
     } else if (word == "--verbose") {
       options.verbose = true;
     } else if (word == "--twice") {

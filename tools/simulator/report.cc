@@ -12,6 +12,9 @@ void PrintTransactions(const sim::TransactionCounts& counts, const sim::Orphaned
   std::printf("transactions         %" PRIu64 ": done %" PRIu64 " (%" PRIu64
               " across partitions), not executed %" PRIu64 ", unknown %" PRIu64 "\n",
               counts.asked, counts.done, counts.across, counts.not_executed, counts.unknown);
+  std::printf("beside them          %" PRIu64 " operations on chains, %" PRIu64
+              " elements popped\n",
+              counts.on_chains, counts.popped);
   std::printf("anomalies            %" PRIu64 "\n", counts.anomalies);
   std::printf("locks without owner  %" PRIu64 ", for %" PRId64 " ms at most; %" PRId64
               " ms while their partitions had connected leaders\n",

@@ -34,10 +34,10 @@ void ClientLink::Flush() {
   }
 }
 
-void ClientLink::Close() {
+void ClientLink::CloseWith(void (SimConnection::*event)()) {
   if (!std::exchange(usable_, false)) return;
   Flush();
-  ToNode(environment_.random.Percent(50) ? &SimConnection::EndInput : &SimConnection::Reset);
+  ToNode(event);
 }
 
 Time ClientLink::NextArrival(Direction& direction) {

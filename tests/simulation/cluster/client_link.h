@@ -31,7 +31,9 @@ class ClientLink : public std::enable_shared_from_this<ClientLink> {
   void Connect();
   void Send(const std::vector<Words>& commands, Done done);
   // Half-closes or resets the connection. Bytes in flight still arrive.
-  void Close();
+  void Close() { environment_.random.Percent(50) ? EndInput() : Reset(); }
+  void EndInput() { CloseWith(&SimConnection::EndInput); }
+  void Reset() { CloseWith(&SimConnection::Reset); }
   bool usable() const { return usable_; }
 
  private:
@@ -48,6 +50,7 @@ class ClientLink : public std::enable_shared_from_this<ClientLink> {
   Time NextArrival(Direction& direction);
   bool Loses(Direction& direction);
   void Flush();
+  void CloseWith(void (SimConnection::*event)());
   void ToNode(std::function<void(SimConnection&)> event);
   void ToClient(std::string bytes, bool closed);
   void Receive(const std::string& bytes, bool closed);

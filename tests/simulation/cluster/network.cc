@@ -34,6 +34,7 @@ void Network::Transmit(Seat from, Seat to, Time delay) {
   queue_.At(queue_.now() + delay, [this, from, to, connection = links_[{from, to}].connection] {
     Link& link = links_[{from, to}];
     if (link.connection != connection) return;
+    if (link.held_until > queue_.now()) return Transmit(from, to, link.held_until - queue_.now());
     if (IsCut(from, to) || Happens(quality_.drop_ppm) || Happens(quality_.late_ppm))
       return Transmit(from, to, kRetransmitAfter);
     for (const auto& arrive : std::exchange(link.stream, {})) arrive();

@@ -42,6 +42,10 @@ class Network {
   // For frames that rely on TCP. Whatever the quality, `arrive` runs once and in order, unless the
   // connection breaks.
   void SendInOrder(Seat from, Seat to, std::function<void()> arrive);
+  // Delays those frames for a while, as a full socket buffer would.
+  void HoldCalls(Seat from, Seat to, Time duration) {
+    links_[{from, to}].held_until = queue_.now() + duration;
+  }
 
   // Nothing passes from `from` to `to` until Heal.
   void Cut(Seat from, Seat to) { cut_.insert({from, to}); }
@@ -64,6 +68,7 @@ class Network {
   struct Link {
     uint64_t connection = 0;
     Time last_arrival = 0;
+    Time held_until = 0;
     std::deque<std::function<void()>> stream;  // See SendInOrder.
   };
 

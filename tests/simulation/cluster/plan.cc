@@ -79,6 +79,7 @@ void DrawTransactions(Random& random, const PlanLimits& limits, Plan& plan) {
   if (!wanted) return;
   plan.partitions = std::max(plan.partitions, static_cast<uint32_t>(random.Between(2, 4)));
   plan.clients = 2;
+  plan.checks_order = limits.checks_order;
   plan.transaction_clients = random.Between(2, 8);
 }
 

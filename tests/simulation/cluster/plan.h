@@ -21,6 +21,7 @@ struct PlanLimits {
   bool quiet = false;                  // No client and no fault: for measuring.
   Time duration = 0;                   // How long clients and faults run. 0: random.
   bool checks_leaders = false;         // Liveness is checked as well.
+  bool checks_order = false;           // See Plan.
   uint64_t transactions_percent = 25;  // Of the runs; see Plan::transaction_clients.
 };
 
@@ -53,6 +54,8 @@ struct Plan {
   size_t clients = 4;
   // More clients, for transactions across partitions. If there are any, all nodes forward.
   size_t transaction_clients = 0;
+  // With transactions: clients also send pipelines across partitions, whose order is checked.
+  bool checks_order = false;
   Time think_max = 100 * kMillisecond;
   Time burst_every = 0;  // The period of synchronized client bursts. 0: continuous load.
   Time timeout_min = 200 * kMillisecond;

@@ -36,6 +36,8 @@ SimCluster::SimCluster(const Plan& plan)
                }),
       clients_(ClientEnvironment(), random_.Next()),
       transactions_(ClientEnvironment(), random_.Next()),
+      chains_(ClientEnvironment(), network_, random_.Next()),
+      queues_(ClientEnvironment(), random_.Next()),
       nemesis_({.queue = queue_,
                 .journal = journal_,
                 .plan = plan_,
@@ -140,7 +142,11 @@ RunResult SimCluster::Run() {
   if (plan_.clients > 0) {
     clients_.Start();
     transactions_.Start();
-    if (plan_.transaction_clients > 0) WatchLocks();
+    if (plan_.transaction_clients > 0) {
+      chains_.Start();
+      queues_.Start();
+      WatchLocks();
+    }
     Audit();
     if (plan_.checks_leaders) WatchLeaders();
   }
@@ -152,6 +158,8 @@ RunResult SimCluster::Run() {
     if (violation_.empty()) Recover();
     clients_.Stop();
     transactions_.Stop();
+    chains_.Stop();
+    queues_.Stop();
     RunUntil(queue_.now() + plan_.timeout_max + kSecond);
     if (violation_.empty() && plan_.transaction_clients > 0) SettleTransactions();
     if (violation_.empty()) Converge();
@@ -159,6 +167,11 @@ RunResult SimCluster::Run() {
   }
   result.transactions = transactions_.counts();
   result.transactions.anomalies = anomalies_;
+  result.transactions.on_chains = static_cast<uint64_t>(
+      std::ranges::count(chains_.history(), linearizability::ChainOperation::End::kDone,
+                         &linearizability::ChainOperation::end));
+  for (const auto& pop : queues_.history().pops)
+    result.transactions.popped += pop.taken.has_value();
   result.orphaned_locks = locks_.orphaned();
   result.seed = plan_.seed;
   result.violation = violation_;
@@ -235,15 +248,27 @@ void SimCluster::Await(Time limit, const std::string& title,
 // The final reads come after the locks have gone, because they could push revocable ones aside.
 void SimCluster::SettleTransactions() {
   Await(kServesWithin, "left behind", [this] { return locks_.AnyLock(); });
-  const auto read = std::make_shared<bool>(false);
-  transactions_.ReadAll([read] { *read = true; });
-  Await(kServesWithin, "at the end", [read] { return *read ? "" : "a transaction cannot read"; });
-  const auto anomalies = linearizability::CheckTransactions(transactions_.history());
-  anomalies_ = anomalies.size();
-  if (!anomalies.empty()) return Violation(0, "not strictly serializable: " + anomalies[0].report);
+  const auto missing = std::make_shared<int>(3);
+  const auto on_read = [missing] { --*missing; };
+  transactions_.ReadAll(on_read);
+  chains_.ReadAll(on_read);
+  queues_.ReadAll(on_read);
+  Await(kServesWithin, "at the end",
+        [missing] { return *missing == 0 ? "" : "a transaction cannot read"; });
+  if (violation_.empty()) CheckTransactionHistories();
   // Each new leader keeps an outcome for the whole time again.
   constexpr auto kKept = static_cast<Time>(server::kOutcomeKeptMs) * kMillisecond;
   Await(kConvergesWithin + 2 * kKept, "left behind", [this] { return locks_.AnyRecord(); });
+}
+
+void SimCluster::CheckTransactionHistories() {
+  const auto anomalies = linearizability::CheckTransactions(transactions_.history());
+  if (!anomalies.empty()) Violation(0, "not strictly serializable: " + anomalies[0].report);
+  const std::vector<std::string> disorders = linearizability::CheckChains(chains_.history());
+  if (!disorders.empty()) Violation(0, "out of order: " + disorders[0]);
+  const std::string on_queues = CheckQueues(queues_.history());
+  if (!on_queues.empty()) Violation(0, "blocking pops: " + on_queues);
+  anomalies_ = anomalies.size() + disorders.size() + (on_queues.empty() ? 0 : 1);
 }
 
 // Waits until all replicas hold the same data.

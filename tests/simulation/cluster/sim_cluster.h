@@ -7,12 +7,14 @@
 #include <string>
 #include <vector>
 
+#include "tests/simulation/cluster/chain_clients.h"
 #include "tests/simulation/cluster/clients.h"
 #include "tests/simulation/cluster/invariants.h"
 #include "tests/simulation/cluster/liveness.h"
 #include "tests/simulation/cluster/lock_watch.h"
 #include "tests/simulation/cluster/nemesis.h"
 #include "tests/simulation/cluster/network.h"
+#include "tests/simulation/cluster/queue_clients.h"
 #include "tests/simulation/cluster/sim_node.h"
 #include "tests/simulation/cluster/transaction_clients.h"
 
@@ -74,6 +76,7 @@ class SimCluster final : private SimNode::World {
   // Runs until `problem` returns an empty string, and reports it otherwise.
   void Await(Time limit, const std::string& title, const std::function<std::string()>& problem);
   void SettleTransactions();
+  void CheckTransactionHistories();
   void Converge();
   // Describes why the cluster has not converged, or returns an empty string. `under_load` allows
   // for the commands that are under way.
@@ -93,6 +96,8 @@ class SimCluster final : private SimNode::World {
   std::vector<std::unique_ptr<SimNode>> nodes_;
   Clients clients_;
   TransactionClients transactions_;
+  ChainClients chains_;
+  QueueClients queues_;
   Nemesis nemesis_;
   Invariants invariants_;
   Liveness liveness_;

@@ -386,7 +386,7 @@ void SimNode::AbandonCalls(raft::NodeId peer) {
 }
 
 void SimNode::BreakCalls(raft::NodeId peer) {
-  for (SimShard& shard : server_->shards()) shard.router().forwarder().OnLinkBroken(peer);
+  for (SimShard& shard : server_->shards()) shard.router().OnLinkBroken(peer);
 }
 
 void SimNode::OnLinkBroken(Seat peer) {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "tests/linearizability/transaction_workload.h"
-#include "tests/simulation/cluster/clients.h"
+#include "tests/simulation/cluster/connector.h"
 
 namespace sim {
 
@@ -18,6 +18,8 @@ struct TransactionCounts {
   uint64_t not_executed = 0;
   uint64_t unknown = 0;
   uint64_t anomalies = 0;
+  uint64_t on_chains = 0;  // The operations of ChainClients that were done.
+  uint64_t popped = 0;     // The elements that QueueClients have taken.
 
   TransactionCounts& operator+=(const TransactionCounts& other);
 };
@@ -43,17 +45,16 @@ class TransactionClients {
   };
   using CallPtr = std::shared_ptr<Call>;
 
-  std::shared_ptr<ClientLink> Connect(bool lossy);
   void Next(std::shared_ptr<ClientLink> link);
   void ReadUntilDone(const linearizability::Exchange& read, const std::function<void()>& done);
   void Begin(Call call, Time timeout);
   void Send(const CallPtr& call);
   void Finish(Call& call);
   bool Spans(const linearizability::Exchange& exchange) const;
-  void After(Time delay_max, EventQueue::Work work);
 
   const Clients::Environment environment_;
-  Random random_;
+  Connector connector_;
+  Random& random_ = connector_.random();
   linearizability::TransactionWorkload workload_;
   linearizability::TransactionHistory history_;
   TransactionCounts counts_;

@@ -1,6 +1,8 @@
 #include "tests/simulation/session/sim_router.h"
 
+#include <algorithm>
 #include <cassert>
+#include <memory>
 #include <utility>
 
 #include "server/call/peer_commands.h"
@@ -17,7 +19,10 @@ namespace {
 using server::commands::ErrorReply;
 
 bool HasFullOrigin(const server::PartitionCall& call) {
-  return call.transaction || call.may_span || call.strictest() == &server::commands::kFence;
+  if (call.transaction || call.may_span) return true;
+  const server::Command* command = call.steps.front().command;
+  return command == &server::commands::kFence ||
+         (command != nullptr && (command->flags & server::kBlocking) != 0);
 }
 
 }  // namespace
@@ -29,6 +34,7 @@ SimRouter::SimRouter(const server::ShardState& state, server::HostTable& hosts, 
       send_(std::move(send)),
       forwarder_(id, static_cast<uint16_t>(state.index),
                  {.send = std::bind_front(&SimRouter::SendCall, this),
+                  .end = std::bind_front(&SimRouter::SendEnd, this),
                   .again = std::bind_front(&SimRouter::Submit, this)}) {}
 
 void SimRouter::Submit(uint32_t partition, server::Deferred command) {
@@ -76,10 +82,26 @@ bool SimRouter::SendCall(raft::NodeId to, uint32_t partition, const server::Call
                          const server::PartitionCall& call, raft::Term term) {
   std::string payload;
   Encode(header, payload);
-  const server::CallOrigin origin{
-      .term = term, .client = call.client, .only_client = !HasFullOrigin(call)};
+  const auto now_ms = static_cast<int64_t>(state_.time.monotonic_ms);
+  const int64_t waited_ms = std::max<int64_t>(now_ms - call.began_ms.value_or(now_ms), 0);
+  const server::CallOrigin origin{.term = term,
+                                  .client = call.client,
+                                  .waited_ms = static_cast<uint64_t>(waited_ms),
+                                  .only_client = !HasFullOrigin(call)};
   Encode(call, origin, payload);
   return send_(to, {.partition = partition, .payload = std::move(payload)});
+}
+
+void SimRouter::SendEnd(raft::NodeId to, uint32_t partition, const server::CallHeader& header,
+                        server::KeyWait::End end) {
+  std::string payload;
+  Encode(header, payload);
+  send_(to, {CallFrame::Kind::kEnd, partition, std::move(payload), end});
+}
+
+void SimRouter::OnLinkBroken(raft::NodeId peer) {
+  forwarder_.OnLinkBroken(peer);
+  waits_.OnLinkBroken(peer);
 }
 
 void SimRouter::OnFrame(raft::NodeId from, const CallFrame& frame) {
@@ -88,13 +110,16 @@ void SimRouter::OnFrame(raft::NodeId from, const CallFrame& frame) {
   server::CallHeader header;
   const bool has_header = TakeCallHeader(payload, header);
   assert(has_header);
-  if (frame.is_reply) return forwarder_.OnReply(partition, header, std::string(payload));
+  if (frame.kind == CallFrame::Kind::kEnd) return waits_.End(header, frame.end);
+  if (frame.kind == CallFrame::Kind::kReply)
+    return forwarder_.OnReply(partition, header, std::string(payload));
 
   const auto answer = [this, from, partition, header](const std::string& reply) {
     if (reply.starts_with("-MOVED ")) fence_.Refused(header, partition);
     std::string bytes;
     Encode(header, bytes);
-    send_(from, {.is_reply = true, .partition = partition, .payload = bytes + reply});
+    send_(from,
+          {.kind = CallFrame::Kind::kReply, .partition = partition, .payload = bytes + reply});
   };
   if (fence_.IsOver(header, partition)) return answer(ErrorReply(server::kCallRefusedError));
   std::optional<server::PartitionCall> call = server::DecodePartitionCall(payload);
@@ -103,9 +128,15 @@ void SimRouter::OnFrame(raft::NodeId from, const CallFrame& frame) {
   call->receipt = {header.sender, header.id};
   call->client = server::RemoteClientId(from, call->origin->client);
   if (call->origin->only_client) call->origin.reset();
+  if (call->origin)
+    call->began_ms = static_cast<int64_t>(state_.time.monotonic_ms - call->origin->waited_ms);
   server::Deferred command = DeferredOf(std::move(*call), /*slot=*/0);
   command.forwarded = true;
   command.answer = answer;
+  if ((command.command->flags & server::kBlocking) != 0) {
+    command.wait = std::make_shared<server::KeyWait>();
+    waits_.Add(from, header, command.wait);
+  }
   Submit(partition, std::move(command));
 }
 

@@ -1,6 +1,6 @@
 // Takes a shard's commands to leaders on other nodes, and runs theirs. It stands in for the Router,
-// Forwarding and PeerCalls of server/shard, around the real Forwarder. Blocking calls, tracking and
-// EVALSHA are not simulated.
+// Forwarding and PeerCalls of server/shard, around the real Forwarder. Tracking, EVALSHA and
+// XREAD's "$" are not simulated.
 #pragma once
 
 #include <cstdint>
@@ -14,9 +14,12 @@
 namespace sim {
 
 struct CallFrame {
-  bool is_reply = false;
+  enum class Kind { kCall, kReply, kEnd };
+
+  Kind kind = Kind::kCall;
   uint32_t partition = 0;
   std::string payload;
+  server::KeyWait::End end = server::KeyWait::End::kNone;  // With kEnd.
 };
 
 class SimRouter {
@@ -32,6 +35,7 @@ class SimRouter {
   // Returns false unless it takes the command.
   bool Forward(uint32_t partition, raft::NodeId leader, server::Deferred& command);
   void OnFrame(raft::NodeId from, const CallFrame& frame);
+  void OnLinkBroken(raft::NodeId peer);
   void Tick();
 
   server::Forwarder& forwarder() { return forwarder_; }
@@ -41,12 +45,15 @@ class SimRouter {
   raft::NodeId RemoteLeader(uint32_t partition) const;
   bool SendCall(raft::NodeId to, uint32_t partition, const server::CallHeader& header,
                 const server::PartitionCall& call, raft::Term term);
+  void SendEnd(raft::NodeId to, uint32_t partition, const server::CallHeader& header,
+               server::KeyWait::End end);
 
   const server::ShardState& state_;
   server::HostTable& hosts_;
   const Send send_;
   server::Forwarder forwarder_;
   server::CallFence fence_;
+  server::CalledWaits waits_;
 };
 
 }  // namespace sim

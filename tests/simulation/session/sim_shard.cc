@@ -82,6 +82,7 @@ void SimShard::OnYielded(uint64_t connection) {
 void SimShard::OnClosed(uint64_t connection) {
   SimConnection& closed = *closed_.emplace_back(connections_.at(connection));
   closed.Flush();
+  if (const auto& wait = closed.session().key_wait) router_.forwarder().OnClientGone(*wait);
   connections_.erase(connection);
   if (closed.reason().kind == server::CloseReason::Kind::kBug)
     server_.ReportBug(connection, closed.reason().text);

@@ -74,6 +74,8 @@ TEST_CASE("simulation: without faults transactions across partitions succeed") {
     counts += result.transactions;
   }
   CHECK(counts.across > 100);
+  CHECK(counts.on_chains > 100);
+  CHECK(counts.popped > 10);
   CHECK(counts.done * 10 > counts.asked * 8);
 }
 

@@ -58,7 +58,7 @@ TEST_CASE("simulator options: numbers are taken whole, and a campaign of nothing
 TEST_CASE("simulator options: what is asked for is what runs") {
   const auto options =
       Parse({"--minutes", "0.5", "--jobs", "2", "--nodes", "3-5", "--fault", "none", "--first", "7",
-             "--duration", "9", "--quiet", "--twice", "--leaders"});
+             "--duration", "9", "--quiet", "--twice", "--leaders", "--pipeline-order"});
   REQUIRE(options);
   CHECK(options->seconds == 30);
   CHECK(options->jobs == 2);
@@ -69,6 +69,7 @@ TEST_CASE("simulator options: what is asked for is what runs") {
   CHECK(options->limits.quiet);
   CHECK(options->twice);
   CHECK(options->limits.checks_leaders);
+  CHECK(options->limits.checks_order);
   CHECK_FALSE(options->seed);
   CHECK(Parse({"--seed", "18446744073709551615"})->seed == UINT64_MAX);
   CHECK(Parse({"--seed", "1"}, "2")->seed == 2);
