@@ -1,7 +1,7 @@
 // crash_client: the load and the checks behind tools/crash-test and the failover benchmarks.
 //
 //   crash_client --nodes host:port,... [--partitions 16] [--patient 6] [--impatient 6]
-//                [--watchers 0] [--transactors 0]
+//                [--watchers 0] [--transactors 0] [--pipeline-order 0]
 //                [--seed 1] [--patient-ms 8000] [--probe-ms 3000] [--pace-ms 0] [--attempts 1]
 //
 // Reads commands from standard input and answers each with one line of JSON:
@@ -92,8 +92,9 @@ void PrintFailures(const crash::Tally& tally) {
 
 void PrintTransactions(const crash::TransactionLoad::Counts& counts) {
   std::printf("\"transactions\": {\"done\": %" PRIu64 ", \"across\": %" PRIu64
-              ", \"not_executed\": %" PRIu64 ", \"unknown\": %" PRIu64 "}, ",
-              counts.done, counts.across, counts.not_executed, counts.unknown);
+              ", \"not_executed\": %" PRIu64 ", \"unknown\": %" PRIu64 ", \"on_chains\": %" PRIu64
+              "}, ",
+              counts.done, counts.across, counts.not_executed, counts.unknown, counts.on_chains);
 }
 
 void PrintLoad(const Round& round) {
@@ -160,6 +161,7 @@ crash::LoadOptions ParseArguments(int argc, char** argv) {
     if (name == "--impatient") options.impatient = static_cast<uint32_t>(number);
     if (name == "--watchers") options.watchers = static_cast<uint32_t>(number);
     if (name == "--transactors") options.transactors = static_cast<uint32_t>(number);
+    if (name == "--pipeline-order") options.checks_order = number != 0;
     if (name == "--attempts") options.attempts = static_cast<int>(number);
     if (name == "--patient-ms") options.patient_ms = static_cast<int>(number);
     if (name == "--probe-ms") options.probe_ms = static_cast<int>(number);

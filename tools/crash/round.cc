@@ -82,6 +82,7 @@ Round::Round(uint32_t number, const LoadOptions& options)
       transactions_({.nodes = options.nodes,
                      .partitions = options.partitions,
                      .clients = options.transactors,
+                     .checks_order = options.checks_order,
                      .pace_ms = options.pace_ms,
                      .seed = options.seed * 1000 + number,
                      .prefix = Name("across", 0) + ":"}) {

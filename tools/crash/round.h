@@ -33,6 +33,7 @@ struct LoadOptions {
   uint32_t impatient = 6;
   uint32_t watchers = 0;     // Each reads through one node, leader or not.
   uint32_t transactors = 0;  // See TransactionLoad.
+  bool checks_order = false;
   int patient_ms =
       8000;  // Reply timeout. Impatient clients wait up to a fifth of the probes' timeout.
   int probe_ms = 3000;

@@ -1,4 +1,5 @@
-// Clients that run transactions across partitions through any node, and the check of their history.
+// Clients that run transactions and pipelines across partitions through any node, and the checks of
+// their histories.
 #pragma once
 
 #include <atomic>
@@ -9,18 +10,22 @@
 #include <thread>
 #include <vector>
 
+#include "tests/linearizability/chain_workload.h"
 #include "tests/linearizability/transaction_workload.h"
 #include "tools/crash/checker.h"
 
 namespace crash {
+
+class NodeConnection;
 
 class TransactionLoad {
  public:
   struct Options {
     std::vector<std::string> nodes;  // "host:port"
     uint32_t partitions = 16;
-    uint32_t clients = 0;
-    uint32_t pace_ms = 0;  // The mean delay between a reply and the next transaction.
+    uint32_t clients = 0;       // For transactions. If there are any, four more use chains.
+    bool checks_order = false;  // Those send pipelines instead of single operations.
+    uint32_t pace_ms = 0;       // The mean delay between a reply and the next transaction.
     uint64_t seed = 1;
     std::string prefix;  // Of all keys.
   };
@@ -29,6 +34,7 @@ class TransactionLoad {
     uint64_t across = 0;  // Done, and with keys in several partitions.
     uint64_t not_executed = 0;
     uint64_t unknown = 0;
+    uint64_t on_chains = 0;  // The operations on chains that were done.
   };
 
   explicit TransactionLoad(Options options);
@@ -41,6 +47,10 @@ class TransactionLoad {
 
  private:
   void Work(uint32_t client);
+  void WorkOnChains(uint32_t client);
+  // Returns true if the last step has succeeded. A client that `leaves` closes after sending.
+  bool Run(linearizability::ChainWorkload::Pipeline& pipeline, NodeConnection& connection,
+           bool leaves);
   void Record(linearizability::Exchange& exchange);
 
   const Options options_;
@@ -49,6 +59,7 @@ class TransactionLoad {
   std::mutex mutex_;  // Guards the members below.
   linearizability::TransactionWorkload workload_;
   linearizability::TransactionHistory history_;
+  linearizability::ChainWorkload chains_;
   Counts counts_;
 };
 

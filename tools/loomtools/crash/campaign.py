@@ -192,6 +192,7 @@ def run(options, chosen, directory, has_network):
             raise TimeoutError(problem)
         # Behind a slow forwarding node, impatient clients leave more unknown outcomes than the search can decide.
         mix = {"transactors": 8, "impatient": 0} if options.transactions else {}
+        mix["pipeline_order"] = int(options.pipeline_order)
         client = stack.enter_context(CrashClient(
             fleet.nodes(), options.preset, partitions=options.partitions, seed=options.seed,
             watchers=options.nodes, pace_ms=options.pace_ms, probe_ms=400, patient_ms=8000, **mix))

@@ -69,8 +69,8 @@ def transactions(rows: dict[str, Row]) -> str:
     anomalies = sum(row.wrong["anomalies"] for row in rows.values())
     oldest = max((row.oldest_lock for row in rows.values()), default=0.0)
     return (f"transactions: done {counts['done']} ({counts['across']} across partitions), "
-            f"not executed {counts['not_executed']}, unknown {counts['unknown']}; anomalies {anomalies}; "
-            f"oldest lock {oldest:.2f} s")
+            f"not executed {counts['not_executed']}, unknown {counts['unknown']}; "
+            f"operations on chains {counts['on_chains']}; anomalies {anomalies}; oldest lock {oldest:.2f} s")
 
 
 def table(rows):
