@@ -75,7 +75,7 @@ class ChainChecker {
   }
 
   Proof ProofOf(const ChainOperation& operation) {
-    Proof proof{operation.written.empty() ? 0 : operation.number, &operation};
+    Proof proof{operation.number, &operation};
     for (const Seen& seen : operation.seen) {
       if (const ChainOperation* source = SourceOf(seen))
         proof.number = std::max(proof.number, source->number);
@@ -99,16 +99,18 @@ class ChainChecker {
   }
 
   std::string Check(const ChainOperation& operation, const Proof& in_pipeline) {
-    const Proof own = ProofOf(operation);
-    if (operation.by_writer && own.number > operation.number)
-      return "a later write of the pipeline has overtaken a command" + Line("that is", operation);
     const std::pair<Proof, const char*> proofs[] = {
-        {own, "a write is seen without an earlier or simultaneous one"},
+        {ProofOf(operation), "a write is seen without an earlier or simultaneous one"},
         {in_pipeline, "a pipeline goes back in time"},
         {ProofBefore(operation.invoked), "a read is stale"}};
     for (const Seen& seen : operation.seen) {
-      if (seen.value != 0 && SourceOf(seen) == nullptr)
+      const ChainOperation* source = SourceOf(seen);
+      if (seen.value != 0 && source == nullptr)
         return "a refused or repeated write is seen" + Line("by", operation);
+      if (source != nullptr && source->pipeline == operation.pipeline && source > &operation) {
+        return "a later write of the pipeline has overtaken a command" +
+               Line("the command", operation) + Line("the write", *source);
+      }
       const ChainOperation* missing = FirstMissing(seen);
       for (const auto& [proof, title] : proofs) {
         if (missing == nullptr || missing->number > proof.number) continue;

@@ -37,9 +37,7 @@ struct ChainOperation {
   int64_t invoked = 0;
   int64_t returned = 0;
   End end = End::kCutOff;
-  // For the writer's operations: the number of its last write, this one included. Otherwise 0.
-  uint64_t number = 0;
-  bool by_writer = false;
+  uint64_t number = 0;  // 0: it only reads.
   std::vector<size_t> written = {};
   std::vector<Seen> seen = {};  // After its own writes.
   std::string unexpected = {};  // A reply that no correct server gives.

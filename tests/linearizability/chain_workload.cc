@@ -126,8 +126,8 @@ void ChainWorkload::AddAnyRead(Draft& draft) {
 
 void ChainWorkload::AddWrite(Draft& draft, const Indexes& keys, bool as_mset) {
   ++draft.writer->unsettled;
-  const std::string number = std::to_string(++draft.writer->number);
-  ChainOperation operation{.written = keys};
+  ChainOperation operation{.number = ++draft.writer->number, .written = keys};
+  const std::string number = std::to_string(operation.number);
   Commands body;
   if (as_mset) body.push_back({"MSET"});
   for (const size_t key : keys) {
@@ -169,8 +169,6 @@ void ChainWorkload::Add(Draft& draft, const Indexes& keys, Commands body,
   operation.chain = draft.chain;
   operation.pipeline = last_pipeline_;
   operation.invoked = draft.now;
-  operation.by_writer = draft.writer != nullptr;
-  operation.number = operation.by_writer ? draft.writer->number : 0;
   operation.text = std::move(step.exchange.transaction().text);
   history_.push_back(std::move(operation));
 }

@@ -22,7 +22,7 @@ APPEND_TO_BOTH = "redis.call('append', KEYS[1] or ARGV[1], 's') redis.call('appe
 WRITES = [f"SET {A} 1", f"RPUSH {B} x y", f"INCR {C}", f"HSET {D} f v"]
 READS = [f"GET {A}", f"LRANGE {B} 0 -1", f"GET {C}", f"HGETALL {D}", f"GET {NEAR_A}", f"MGET {C} {B} {A}"]
 # Each is sent between runs of writes and of reads.
-INTERRUPTIONS = {
+INTERRUPTIONS: dict[str, list[str]] = {
     "nothing": [],
     "errors of commands": [f"INCR {B}", f"SET {A} text", f"INCR {A}", f"LPUSH {C} x", f"SET {C} 1 EX 0", f"GET {D}"],
     "errors of syntax": [f"SET {A}", f"INCR {C}", "NOSUCH x", f"INCR {A}", f"MSET {A} 1 {B}", f"GET {A} {B}"],

@@ -23,7 +23,6 @@ ChainOperation ChainWrite(uint64_t number, std::vector<size_t> keys, End end = E
           .returned = 20,
           .end = end,
           .number = number,
-          .by_writer = true,
           .written = std::move(keys)};
 }
 
@@ -83,14 +82,14 @@ TEST_CASE("chain checker: a read keeps up with its pipeline and with all that ha
 
 TEST_CASE("chain checker: a pipeline reads its earlier writes and not its later ones") {
   const auto fault_with = [](uint64_t seen) {
-    ChainOperation read = ChainRead({{0, seen}}, 10, /*pipeline=*/1);
-    read.by_writer = true;
-    read.number = 1;
+    const ChainOperation read = ChainRead({{0, seen}}, 10, /*pipeline=*/1);
     return FaultOf({ChainWrite(1, {0}), read, ChainWrite(2, {0})});
   };
   CHECK(fault_with(0) == "a pipeline goes back in time");
   CHECK(fault_with(1) == "");
   CHECK(fault_with(2) == "a later write of the pipeline has overtaken a command");
+  // The writer has tired of waiting for a read, and continues on another connection.
+  CHECK(FaultOf({ChainRead({{0, 1}}, 9), ChainWrite(1, {0})}) == "");
 }
 
 TEST_CASE("queue checker: each element comes once, unless a pop of unknown outcome took it") {
