@@ -107,7 +107,7 @@ void AskLeaderForDatabases(Shard& shard, std::function<void(std::optional<std::s
   };
   const std::string_view args[] = {commands::kDatabasesInfo.name};
   Deferred question = DeferredOf(CallOf(commands::kDatabasesInfo, args, 0, 2), /*slot=*/0);
-  question.answer = on_reply;
+  question.answer = ReplyTo(on_reply);
   shard.services().partitions.Submit(0, std::move(question));
   shard.loop().After(kTimeoutMs, [on_reply] { on_reply(""); });
 }

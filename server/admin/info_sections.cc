@@ -345,6 +345,10 @@ std::string TransactionsSection(const InfoParts& parts) {
   section.Add("transactions_retried", status.counts.retried);
   section.Add("transactions_uncertain", status.counts.uncertain);
   section.Add("transactions_recovered", status.counts.recovered);
+  section.Add("transactions_combined_runs", status.counts.combined_runs);
+  section.Add("transactions_unlocked_reads", status.counts.unlocked_reads);
+  section.Add("transactions_rechecked_reads", status.counts.rechecked_reads);
+  section.Add("transactions_locking_reads", status.counts.locking_reads);
   section.Add("transactions_locking", status.locks.holders);
   section.Add("transactions_prepared", status.locks.prepared);
   section.Add("transactions_oldest_lock_ms", status.locks.oldest_ms);

@@ -141,6 +141,10 @@ void TransactionStatus::Add(const TransactionStatus& other) {
   counts.retried += other.counts.retried;
   counts.uncertain += other.counts.uncertain;
   counts.recovered += other.counts.recovered;
+  counts.combined_runs += other.counts.combined_runs;
+  counts.unlocked_reads += other.counts.unlocked_reads;
+  counts.rechecked_reads += other.counts.rechecked_reads;
+  counts.locking_reads += other.counts.locking_reads;
   locks.holders += other.locks.holders;
   locks.prepared += other.locks.prepared;
   locks.oldest_ms = std::max(locks.oldest_ms, other.locks.oldest_ms);

@@ -173,6 +173,7 @@ struct Command {
   constexpr Verb verb() const { return static_cast<Verb>(flags >> kVerbShift); }
 };
 
+constexpr bool MayChangeKeys(const Command& command) { return command.Has(kWrite | kMayWrite); }
 constexpr bool IsInternal(const Command& command) { return (command.flags & kInternal) != 0; }
 // A sharded channel takes the place of a key, because it determines the slot.
 constexpr bool UsesShardedChannels(const Command& command) {

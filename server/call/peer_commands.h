@@ -11,6 +11,7 @@ void DatabasesInfo(Call& call);
 void DescribeObject(Call& call);
 void DigestValue(Call& call);
 void AwaitKeys(Call& call);
+void KeySizes(Call& call);
 inline void RefuseStep(Call& call) { call.reply.Error("ERR A transaction step cannot be nested"); }
 inline void ConfirmFence(Call& call) { call.reply.Ok(); }
 
@@ -36,6 +37,17 @@ inline constexpr Command kFence = {
 inline constexpr Command kAwaitKeys = {
     "keys.await", -4, kBlocking | kNoTouch | kInternal, {2, -1, 2}, AwaitKeys, nullptr, "", "", ""};
 
+// keys.size (key kind)...  replies the memory that the values take. With the kind "string", values
+// of other types do not count. Needs call format 3.
+inline constexpr Command kKeySizes = {
+    "keys.size", -3, kRead | kNoTouch | kInternal, {1, -1, 2}, KeySizes, nullptr, "", "", ""};
+
+// Each carries a batch (command_batch.h). Needs call format 3.
+inline constexpr Command kBatchRead = {
+    "batch.read", 2, kRead | kInternal, {}, RefuseStep, nullptr, "", "", ""};
+inline constexpr Command kBatchWrite = {
+    "batch.write", 2, kMayWrite | kInternal, {}, RefuseStep, nullptr, "", "", ""};
+
 // Each carries a StepRequest, which Participant runs.
 inline constexpr Command kTransactionRead = {
     "transaction.read", 2, kRead | kInternal, {}, RefuseStep, nullptr, "", "", ""};
@@ -46,9 +58,22 @@ inline bool IsTransactionStep(const Command& command) {
   return &command == &kTransactionRead || &command == &kTransactionWrite;
 }
 
+inline bool IsBatch(const Command& command) {
+  return &command == &kBatchRead || &command == &kBatchWrite;
+}
+
+// Those that a participant runs under its locks.
+inline const Command* FindProbeCommand(std::string_view name) {
+  for (const Command* command : {&kAwaitKeys, &kKeySizes}) {
+    if (command->name == name) return command;
+  }
+  return nullptr;
+}
+
 inline const Command* FindPeerCommand(std::string_view name) {
-  for (const Command* command : {&kDatabasesInfo, &kDescribeObject, &kDigestValue, &kFence,
-                                 &kAwaitKeys, &kTransactionRead, &kTransactionWrite}) {
+  for (const Command* command :
+       {&kBatchRead, &kBatchWrite, &kDatabasesInfo, &kDescribeObject, &kDigestValue, &kFence,
+        &kAwaitKeys, &kTransactionRead, &kTransactionWrite}) {
     if (command->name == name) return command;
   }
   return nullptr;

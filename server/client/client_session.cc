@@ -66,6 +66,7 @@ void ClientSession::RunCommands() {
     }
   }
   running_ = false;
+  ContinueSequencer();
   status_.Activate();
   if (status_.ended()) {
     backlog_ = false;
@@ -82,11 +83,26 @@ void ClientSession::RunCommands() {
   flow_.CheckInput(pipeline_.bytes());
 }
 
+// During a long script the partitions take no commands. Every session is flushed after it.
+void ClientSession::ContinueSequencer() {
+  Sequencer& sequencer = dispatcher_.keys().sequencer();
+  if (!sequencer.idle() && !context_.state.busy_with) sequencer.Continue(flow_.OutputIsFull());
+}
+
 void ClientSession::OnInputEnded() {
   const bool owed = backlog_ || flow_.sending_bytes() > 0 || !replies_.queue().empty();
-  if (!owed || key_wait) return Close();
+  const bool has_more = pipeline_.bytes() > 0 || pipeline_.has_postponed();
+  if (!owed || (key_wait && !(has_more && status_.Has(Hold::kBlocked)))) return Close();
+  // The later commands run if this one does not have to wait; see Replies::OnUnblocked.
+  if (key_wait) key_wait->Stop(KeyWait::End::kError);
   status_.OnInputEnded();
   backlog_ ? status_.Activate() : CloseAfterReply();
+}
+
+void ClientSession::OnOutputFailed() {
+  output_failed_ = true;
+  flow_.set_sending_bytes(0);
+  status_.Activate();
 }
 
 void ClientSession::OnGateOpened(uint64_t now_ns) {
@@ -101,6 +117,7 @@ void ClientSession::OnGatesFailed(const GateError& error) {
 }
 
 ClientSession::Output ClientSession::Take() {
+  if (output_failed_) replies_.queue().Consume(replies_.queue().Ready().size());
   const bool dropped =
       status_.closed() && status_.reason().kind != CloseReason::Kind::kOutcomeUnknown;
   if (dropped || flow_.sending_bytes() > 0) return {{}, status_.closed()};
@@ -131,6 +148,7 @@ void ClientSession::CountSent(size_t size) {
 }
 
 void ClientSession::Continue() {
+  ContinueSequencer();
   if (status_.ended()) {
     pipeline_.DropInput();
     if (flow_.sending_bytes() == 0 && replies_.queue().empty()) Close();
@@ -162,6 +180,7 @@ bool ClientSession::wants_input() const {
 void ClientSession::OnSecond(size_t unacknowledged) {
   // WAIT may never end, and a disconnect can no longer be noticed.
   if (status_.input_ended() && key_wait && !status_.Has(Hold::kBlocked)) return Close();
+  if (output_failed_ && !backlog_ && replies_.queue().empty()) return Close();
   const std::string_view broken = BrokenInvariant();
   if (status_.Require(broken.empty(), broken)) flow_.OnSecond(unacknowledged, backlog_);
 }
@@ -230,8 +249,8 @@ void ClientSession::Wait(SessionCall& call, int64_t replicas, int64_t timeout_ms
                    .replicas = multi.executing ? 0 : replicas,  // A transaction never blocks.
                    .timeout_ms = timeout_ms,
                    .client = key_wait},
-                  [this, alive = status_.alive(), answer = Defer()](std::string reply) {
-                    if (*alive) key_wait.reset();
+                  [this, alive = status_.lifetime().token(), answer = Defer()](std::string reply) {
+                    if (alive) key_wait.reset();
                     answer(std::move(reply));
                   });
 }

@@ -35,6 +35,8 @@ class ClientSession final : public Session {
   // The client sends no more. It still gets the replies to what it has sent, unless a command
   // blocks.
   void OnInputEnded();
+  // The client gets no more replies. The commands that it has sent still run.
+  void OnOutputFailed();
   // Replies from another shard. Those from partitions and timers arrive through Defer's result.
   void OnReplies(CommandRequest& request) { replies_.OnReplies(request); }
   void OnGateOpened(uint64_t now_ns);
@@ -81,6 +83,7 @@ class ClientSession final : public Session {
  private:
   bool MayRun() const { return !status_.ended() && !yielded_ && flow_.MayRunMore(); }
   void RunCommands();
+  void ContinueSequencer();
   void CountSent(size_t size);
 
   const SessionContext& context_;
@@ -93,6 +96,7 @@ class ClientSession final : public Session {
   bool running_ = false;
   bool backlog_ = false;  // The input may hold complete commands.
   bool yielded_ = false;
+  bool output_failed_ = false;
   bool close_when_answered_ = false;
 };
 

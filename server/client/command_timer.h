@@ -23,7 +23,7 @@ class CommandTimer {
   bool Times(const Command* command, size_t size) const {
     constexpr size_t kShortSetBytes = 64 << 10;  // Redis does not flag SET as fast.
     if (each_ || command == nullptr) return true;
-    return (command->flags & kFast) == 0 && !(command->name == "set" && size <= kShortSetBytes);
+    return (command->flags & kFast) == 0 && !(command->Has(kFastIfShort) && size <= kShortSetBytes);
   }
   bool IsSlow(uint64_t ns) const { return ns >= least_ns_; }
 

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/ascii.h"
+#include "server/call/key_positions.h"
 #include "server/call/memory_steps.h"
 #include "server/client/pause_rules.h"
 #include "server/client/transaction_plan.h"
@@ -44,37 +45,29 @@ bool LooksLikeHttp(std::string_view name) {
   return base::EqualsIgnoreCase(name, "post") || base::EqualsIgnoreCase(name, "host:");
 }
 
-bool IsNeverQueued(const Command& command) {
-  const std::string_view name = command.name;
-  return name == "exec" || name == "discard" || name == "multi" || name == "watch" ||
-         name == "quit" || name == "reset";
-}
-
-// A RESP2 subscriber could not tell other replies from messages.
-bool RunsWhileSubscribed(const Command& command) {
-  const std::string_view name = command.name;
-  return name == "ping" || name == "quit" || name == "reset" ||
-         ((command.flags & kPubSub) != 0 && name.ends_with("subscribe"));
-}
-
 // The partition checks the writes of scripts, and of transactions that were queued earlier.
 std::string_view ReplicationRefusal(const ShardState& state, const Session& session,
                                     const Command& command) {
-  if (session.is_replica() && command.name != "replconf" && command.name != "ping" &&
-      command.name != "quit")
+  if (session.is_replica() && !command.Has(kAllowReplica))
     return "ERR Replica can't interact with the keyspace";
   const Settings& settings = *state.settings;
   if (!settings.replicaof) return {};
   if (settings.replica_read_only && (command.flags & kWrite) != 0) return kReadOnlyReplicaError;
-  const bool is_script = command.handler != nullptr && command.group == "scripting";
   const bool needs_master =
-      !settings.replica_serve_stale_data && ((command.flags & kStale) == 0 || is_script);
+      !settings.replica_serve_stale_data && ((command.flags & kStale) == 0 || IsScript(command));
   return needs_master && !state.counters.master_link_up ? kMasterDownError : "";
 }
 
 // WATCH would read keys in the middle of the script.
 bool RunsWhileBusy(const Command& command) {
-  return (command.flags & kAllowBusy) != 0 && command.name != "watch";
+  return (command.flags & kAllowBusy) != 0 && command.verb() != Verb::kWatch;
+}
+
+// Whether the command could overtake those that wait in the sequencer. A blocking command would
+// not, but its client's disconnect would drop them.
+bool BypassesSequencer(const Command& command) {
+  if (command.session == nullptr) return command.Has(kBlocking | kAllKeys);
+  return command.keys.first != 0 || command.Has(kPubSub) || MayAskAllShards(command);
 }
 
 size_t QueuedBytes(Args args) {
@@ -102,7 +95,7 @@ DispatchOutcome Dispatcher::Dispatch(PreparedCommand& prepared) {
   const bool monitored = state_.monitored();
   const bool shown_first = (command.flags & kSkipMonitor) != 0;
   if (monitored && shown_first) ShowToMonitors(prepared);
-  const bool queues = session_.multi.open && !IsNeverQueued(command);
+  const bool queues = session_.multi.open && !command.Has(kNeverQueued);
   const DispatchOutcome outcome = queues ? Enqueue(command, prepared.parsed.args) : Run(prepared);
   if (monitored && !shown_first && outcome != DispatchOutcome::kRejected) ShowToMonitors(prepared);
   return outcome;
@@ -130,7 +123,7 @@ inline bool Dispatcher::Admit(PreparedCommand& prepared) {
   }
   if (!state_.features.Has(command.needs)) [[unlikely]]
     return Reject(&command, kNotUpgradedError);
-  if (session_.subscriptions.any() && session_.resp_version == 2 && !RunsWhileSubscribed(command))
+  if (session_.subscriptions.any() && session_.resp_version == 2 && !command.Has(kAllowSubscribed))
       [[unlikely]]
     return Reject(&command, NotWhileSubscribed(command));
   // Redis treats a monitor as a replica.
@@ -155,7 +148,7 @@ inline bool Dispatcher::Admit(PreparedCommand& prepared) {
 
 // Always returns false.
 bool Dispatcher::Reject(const Command* command, std::string_view error) {
-  if (command != nullptr && command->name == "exec") {
+  if (command != nullptr && command->verb() == Verb::kExec) {
     session_.multi.Discard();
     replies_.Reject(ExecAbortError(error));
   } else {
@@ -171,8 +164,8 @@ inline bool Dispatcher::MustWait(const Command& command, Args args) {
     status_.Add(Hold::kPause);
     return true;
   }
-  if (replies_.forwarded_bytes() != 0 &&
-      (MustDrainBefore(command) || keys_.FollowsSpanning(command, args))) {
+  if ((replies_.forwarded_bytes() != 0 && MustDrainBefore(command)) ||
+      (!keys_.sequencer().idle() && !session_.multi.open && BypassesSequencer(command))) {
     status_.Add(Hold::kDrain);
     return true;
   }
@@ -188,13 +181,12 @@ bool Dispatcher::MustDrainBefore(const Command& command) const {
     return each.handler != nullptr && (each.flags & kPubSub) != 0 && (spans || state_.shards > 1);
   };
   const auto needs_order = [&](const Command* each) {
-    return each->session != nullptr &&
-           (IsStandalone(state_, session_) || each->group == "scripting" || may_overtake(*each) ||
-            (spans && MayAskAllShards(*each)));
+    return each->session != nullptr && (IsStandalone(state_, session_) || each->Has(kScripting) ||
+                                        may_overtake(*each) || (spans && MayAskAllShards(*each)));
   };
   const MultiState& multi = session_.multi;
   if (!multi.open && may_overtake(command)) return true;
-  if (command.name != "exec")
+  if (command.verb() != Verb::kExec)
     return !multi.open && MayAskAllShards(command) && needs_order(&command);
   // The client may have written a watched key in another partition than the transaction's.
   if (multi.watch && state_.partitions() > 1) return true;
@@ -221,8 +213,7 @@ inline DispatchOutcome Dispatcher::Run(const PreparedCommand& prepared) {
   }
 
   // CLIENT CACHING applies to the next command, or to a whole transaction.
-  if (session_.tracking.caching && !session_.multi.open && !command.name.starts_with("client|"))
-      [[unlikely]]
+  if (session_.tracking.caching && !session_.multi.open && !command.Has(kKeepsCaching)) [[unlikely]]
     session_.tracking.caching.reset();
   // Replies counts the failures that arrive later.
   if (outcome == DispatchOutcome::kRan && out.size() > begin && out[begin] == '-') [[unlikely]]

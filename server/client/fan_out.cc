@@ -72,8 +72,8 @@ void Scan(Services& services, PartitionCall call, Answer answer) {
   if (cursor) args[1] = std::to_string(partition == at.partition ? at.inner : 0);
   if (partition == partitions) partition = 0;  // Any partition can refuse the malformed cursor.
   Deferred deferred = DeferredOf(std::move(call), /*slot=*/0);
-  deferred.answer = [partition, asked, partitions, answer](const std::string& reply) {
-    answer(RewriteScanReply(reply, partition, asked, partitions));
+  deferred.answer = [partition, asked, partitions, answer](const Outcome& outcome) {
+    answer(RewriteScanReply(outcome.reply, partition, asked, partitions));
   };
   services.partitions.Submit(partition, std::move(deferred));
 }
@@ -129,8 +129,8 @@ void RunParts(Services& services, std::vector<CommandPart> parts,
   auto gathering = std::make_shared<Gathering>(
       Gathering{std::vector<std::string>(parts.size()), parts.size(), std::move(done)});
   for (size_t i = 0; i < parts.size(); ++i) {
-    parts[i].command.answer = [gathering, i](std::string reply) {
-      gathering->replies[i] = std::move(reply);
+    parts[i].command.answer = [gathering, i](Outcome outcome) {
+      gathering->replies[i] = std::move(outcome.reply);
       if (--gathering->missing == 0) gathering->done(std::move(gathering->replies));
     };
     services.partitions.Submit(parts[i].partition, std::move(parts[i].command));
@@ -139,14 +139,15 @@ void RunParts(Services& services, std::vector<CommandPart> parts,
 
 void FanOut(Services& services, PartitionCall call, Answer answer) {
   const Command& command = *call.steps.front().command;
-  if (command.name == "scan") return Scan(services, std::move(call), std::move(answer));
-  if (command.name == "swapdb") return SwapDatabases(services, call, answer);
+  if (command.verb() == Verb::kScanKeys) return Scan(services, std::move(call), std::move(answer));
+  if (command.verb() == Verb::kSwapDatabases) return SwapDatabases(services, call, answer);
   const std::vector<uint32_t> asked = AskedPartitions(services);
   if (asked.empty()) {
     // A node without keys answers as an empty one.
-    if (command.name == "dbsize") return answer(":0\r\n");
-    if (command.name == "keys") return answer("*0\r\n");
-    if (command.name == "randomkey") return answer(call.resp_version == 3 ? "_\r\n" : "$-1\r\n");
+    if (command.verb() == Verb::kCountKeys) return answer(":0\r\n");
+    if (command.verb() == Verb::kListKeys) return answer("*0\r\n");
+    if (command.verb() == Verb::kPickKey)
+      return answer(call.resp_version == 3 ? "_\r\n" : "$-1\r\n");
     return answer("+OK\r\n");
   }
   std::vector<CommandPart> parts;
@@ -157,7 +158,8 @@ void FanOut(Services& services, PartitionCall call, Answer answer) {
            [&command, answer,
             seed = services.state.monotonic_ns ^ ReadTicks()](std::vector<std::string> replies) {
              // The first reply with a key wins, so RANDOMKEY shuffles them.
-             if (command.name == "randomkey") std::ranges::shuffle(replies, std::mt19937_64(seed));
+             if (command.verb() == Verb::kPickKey)
+               std::ranges::shuffle(replies, std::mt19937_64(seed));
              answer(MergeReplies(command, replies));
            });
 }

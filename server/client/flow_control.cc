@@ -32,9 +32,12 @@ bool FlowControl::MayRunMore() const {
   const bool forwarded_much =
       replies_.awaited() >= kForwardedCallsMax || replies_.forwarded_bytes() >= kForwardedBytesMax;
   if (forwarded_much && state_.clustered() && Forwards(state_, session_)) return false;
-  const size_t limit =
-      IsTrusted(state_, session_) ? kOutputPauseBytes : kOutputPauseBytesUnauthenticated;
-  return !status_.held() && output_bytes() < limit && replies_.awaited() < kAwaitedMax;
+  return !status_.held() && !OutputIsFull() && replies_.awaited() < kAwaitedMax;
+}
+
+bool FlowControl::OutputIsFull() const {
+  return output_bytes() >=
+         (IsTrusted(state_, session_) ? kOutputPauseBytes : kOutputPauseBytesUnauthenticated);
 }
 
 size_t FlowControl::InputMax() const {

@@ -17,6 +17,7 @@ class FlowControl {
       : state_(state), session_(session), status_(status), replies_(replies) {}
 
   bool MayRunMore() const;
+  bool OutputIsFull() const;
   // How much input is buffered while no commands run.
   size_t InputMax() const;
   void CheckInput(size_t input_bytes);

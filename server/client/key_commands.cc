@@ -7,6 +7,7 @@
 #include "server/call/key_positions.h"
 #include "server/client/fan_out.h"
 #include "server/client/keyless_script.h"
+#include "server/partition/command_batch.h"
 #include "server/partition/refusals.h"
 #include "server/partition/savepoint.h"
 #include "server/transaction/key_split.h"
@@ -27,11 +28,11 @@ DispatchOutcome KeyCommands::Run(const PreparedCommand& prepared) {
   if (!state_.clustered()) return RunAt(prepared, {});
   const std::string_view refusal = ClusterRefusal(state_, session_, command);
   if (prepared.first.has_keys && UsesOneKey(command))
-    return refusal.empty() ? RunAt(prepared, prepared.first) : Fail(refusal);
+    return refusal.empty() ? RunInOrder(prepared, prepared.first) : Fail(refusal);
 
   const KeyScope scope = ScopeOf(state_, session_);
   if ((command.flags & kAllKeys) != 0 && scope != KeyScope::kAll) {
-    const bool atomic = command.name == "swapdb"
+    const bool atomic = command.verb() == Verb::kSwapDatabases
                             ? state_.transactions()
                             : MaySpan(state_, scope) && (command.flags & kWrite) != 0;
     return atomic ? RunLater(prepared, {.spans = true}) : RunOnAllPartitions(command, args);
@@ -45,7 +46,45 @@ DispatchOutcome KeyCommands::Run(const PreparedCommand& prepared) {
   if (IsScript(command) && MaySpan(state_, scope)) return RunScript(prepared, *to);
   if (IsScript(command) && !to->has_keys && scope != KeyScope::kAll)
     return RunWithoutKeys(command, args, *to);
-  return RunAt(prepared, *to);
+  return RunInOrder(prepared, *to);
+}
+
+inline DispatchOutcome KeyCommands::RunInOrder(const PreparedCommand& prepared,
+                                               const Destination& to) {
+  const bool may_span = MaySpan(state_, ScopeOf(state_, session_));
+  if (!may_span && sequencer_.idle()) return RunAt(prepared, to);
+  const Command& command = *prepared.command;
+  const bool stale = !MayChangeKeys(command) && MayReadStale(command);
+  const bool may_join = may_span && !stale;
+  if (may_join && IsWorthRun(to.partition) && AddToRun(prepared))
+    return DispatchOutcome::kSubmitted;
+  if (sequencer_.Pass(to.partition, stale)) return RunAt(prepared, to);
+  if (may_join && AddToRun(prepared)) return DispatchOutcome::kSubmitted;
+  return command.Has(kBlocking) ? RunBlocking(command, prepared.parsed.args, to)
+                                : RunLater(prepared, to);
+}
+
+// A single command is cheapest on its own, and so is a pipeline for a partition of this node.
+bool KeyCommands::IsWorthRun(uint32_t partition) const {
+  return spread_ == Spread::kSeveralPartitions ||
+         (spread_ == Spread::kOnePartition && !state_.Leads(partition));
+}
+
+// Returns false if a run cannot hold the command.
+bool KeyCommands::AddToRun(const PreparedCommand& prepared) {
+  const Command& command = *prepared.command;
+  const resp::Parser::Command& parsed = prepared.parsed;
+  const size_t bytes = parsed.raw.empty() ? EffectBytesMax(parsed.args) : parsed.raw.size();
+  if (bytes > CommandRun::kCommandBytesMax) return false;
+  const std::optional<uint16_t> slot =
+      prepared.first.has_keys && UsesOneKey(command) && MayBatch(command)
+          ? prepared.first.slot
+          : CommandRun::SlotFor(command, parsed.args, state_.partition_map);
+  if (!slot) return false;
+  Flush();
+  used_leader_ = true;
+  sequencer_.AddToRun(command, parsed, *slot);
+  return true;
 }
 
 std::string_view KeyCommands::Route(const Command& command, Args args, Destination& to) const {
@@ -92,7 +131,8 @@ DispatchOutcome KeyCommands::RunScript(const PreparedCommand& prepared, const De
   const Args args = prepared.parsed.args;
   const bool stale = MayReadStale(command);
   PartitionHost* host = to.has_keys ? context_.hosts.Find(to.partition) : nullptr;
-  if (host == nullptr || host->deferred().MayDelay(command, args, session_.id) ||
+  if (host == nullptr || !sequencer_.Pass(to.partition, stale && !MayChangeKeys(command)) ||
+      host->deferred().MayDelay(command, args, session_.id) ||
       FollowsForwarded(state_, context_.forwarder, to.partition, stale) ||
       host->partition().Admit(command, stale, state_.time.monotonic_ms) != Admission::kYes)
     return RunLater(prepared, to);
@@ -110,7 +150,7 @@ DispatchOutcome KeyCommands::RunScript(const PreparedCommand& prepared, const De
     return DispatchOutcome::kRan;
   }
   out.resize(begin);
-  (void)savepoint.Undo();
+  savepoint.Undo();
   return RunLater(prepared, {.spans = true});
 }
 
@@ -176,13 +216,13 @@ bool KeyCommands::AddToRequest(const PreparedCommand& prepared, const Destinatio
     request_->reservation = replies_.Reserve();
     request_->options = CallOptionsOf(state_, session_, stale);
   }
-  const size_t bytes_before = request_->bytes();
-  request_->Add(*prepared.command, prepared.parsed, to.slot);
+  const size_t bytes_before = request_->commands.bytes();
+  request_->commands.Add({prepared.command, to.slot, session_.database}, prepared.parsed);
   replies_.Await();
   NoteSubmitted(*prepared.command, to.partition);
   if (!stale) {
     used_leader_ = true;
-    replies_.CountForwarded(request_->bytes() - bytes_before);
+    replies_.CountForwarded(request_->commands.bytes() - bytes_before);
   }
   return true;
 }
@@ -200,20 +240,8 @@ DispatchOutcome KeyCommands::RunAcross(const PreparedCommand& prepared, const De
   if ((command.flags & kBlocking) != 0) return RunBlocking(command, prepared.parsed.args, to);
   // Followers take no locks.
   if ((command.flags & (kEachKey | kWrite)) == kEachKey && MayReadStale(command))
-    return RunByKey(command, prepared.parsed.args);
-  return RunLater(prepared, to);
-}
-
-bool KeyCommands::FollowsSpanning(const Command& command, Args args) const {
-  if (!spanning_ || spanning_->empty()) return false;
-  Destination to;
-  return !spanning_->MayOverlap(command) || !Route(command, args, to).empty() || !to.spans;
-}
-
-SpanningCommands& KeyCommands::spanning() {
-  if (!spanning_)
-    spanning_ = std::make_unique<SpanningCommands>(context_, status_, replies_, writes_);
-  return *spanning_;
+    return sequencer_.idle() ? RunByKey(command, prepared.parsed.args) : RunLater(prepared, to);
+  return AddToRun(prepared) ? DispatchOutcome::kSubmitted : RunLater(prepared, to);
 }
 
 void KeyCommands::Submit(const Destination& to, Deferred command) {
@@ -223,10 +251,8 @@ void KeyCommands::Submit(const Destination& to, Deferred command) {
     used_leader_ = true;
     if (!command.wait) replies_.CountForwarded(command.bytes);  // A blocked session is held anyway.
   }
-  if (to.spans) return spanning().Add(std::move(command));
-  NoteSubmitted(*command.command, to.partition);
-  if (may_span) return spanning().TryOn(to.partition, std::move(command), to.has_keys);
-  context_.services.partitions.Submit(to.partition, std::move(command));
+  if (!to.spans) NoteSubmitted(*command.command, to.partition);
+  sequencer_.Add(to, std::move(command));
 }
 
 DispatchOutcome KeyCommands::RunBlocking(const Command& command, Args args, const Destination& to) {
@@ -244,15 +270,13 @@ DispatchOutcome KeyCommands::RunBlocking(const Command& command, Args args, cons
 
 void KeyCommands::SubmitBlocking(const Destination& to, const Deferred& command) {
   Deferred attempt = command;
-  attempt.answer = [this, alive = status_.alive(), to, command](std::string reply) {
-    if (!*alive) return;
-    if (!command.call->began_ms || !IsErrorReply(reply, kUnblockedError))
-      return replies_.OnUnblocked(*command.command, std::move(reply));
+  attempt.answer = status_.lifetime().Guard([this, to, command](Outcome outcome) {
+    if (!command.call->began_ms || outcome.status != Outcome::Status::kRoleChanged)
+      return replies_.OnUnblocked(*command.command, std::move(outcome));
     // The command waits at the next leader, once the partition has finished changing its role.
-    context_.services.scheduler.Defer([this, alive, to, command] {
-      if (*alive) SubmitBlocking(to, command);
-    });
-  };
+    context_.services.scheduler.Defer(
+        status_.lifetime().Guard([this, to, command] { SubmitBlocking(to, command); }));
+  });
   Submit(to, std::move(attempt));
 }
 
@@ -281,7 +305,7 @@ DispatchOutcome KeyCommands::RunByKey(const Command& command, Args args) {
   RunParts(context_.services, std::move(parts),
            [&command, positions = std::move(positions),
             answer = replies_.Defer(command)](const std::vector<std::string>& replies) {
-             answer(JoinReplies(command, positions, replies));
+             answer(Outcome::Recognize(JoinReplies(command, positions, replies)));
            });
   return DispatchOutcome::kSubmitted;
 }
@@ -294,7 +318,9 @@ DispatchOutcome KeyCommands::RunOnAllPartitions(const Command& command, Args arg
   }
   PartitionCall call = CallOf(command, args, session_.database, session_.resp_version);
   call.client = session_.id;
-  FanOut(context_.services, std::move(call), replies_.Defer(command));
+  FanOut(context_.services, std::move(call), [answer = replies_.Defer(command)](std::string reply) {
+    answer(Outcome::Recognize(std::move(reply)));
+  });
   return DispatchOutcome::kSubmitted;
 }
 

@@ -1,5 +1,5 @@
 // Runs a session's commands on keys: directly if their partition is on this shard and ready,
-// otherwise by submitting them.
+// otherwise in a run or by submitting them.
 #pragma once
 
 #include <cstdint>
@@ -10,7 +10,7 @@
 #include "server/client/client_writes.h"
 #include "server/client/prepared_command.h"
 #include "server/client/replies.h"
-#include "server/client/spanning_commands.h"
+#include "server/client/sequencer.h"
 
 namespace server {
 
@@ -22,9 +22,12 @@ class KeyCommands {
         state_(context.state),
         session_(session),
         status_(status),
-        replies_(replies) {}
+        replies_(replies),
+        sequencer_(context, session, status, replies, writes_) {}
 
   DispatchOutcome Run(const PreparedCommand& prepared);
+  void set_spread(Spread spread) { spread_ = spread; }  // Of the commands that come next.
+  Sequencer& sequencer() { return sequencer_; }
   // Sends the commands collected for another shard. Call it before a command of another kind runs,
   // and at the end of a pipeline.
   void Flush() {
@@ -36,14 +39,15 @@ class KeyCommands {
   bool MayReadStale(const Command& command) const;
   // Submits a command of this client whose answer is set.
   void Submit(const Destination& to, Deferred command);
-  // Whether the command has to wait for an earlier one across partitions.
-  bool FollowsSpanning(const Command& command, Args args) const;
   // The client has all its replies, so a stale read can no longer overtake one of its commands.
   void OnIdle() { used_leader_ = false; }
   bool used_leader() const { return used_leader_; }
   const ClientWrites& writes() const { return writes_; }
 
  private:
+  DispatchOutcome RunInOrder(const PreparedCommand& prepared, const Destination& to);
+  bool IsWorthRun(uint32_t partition) const;
+  bool AddToRun(const PreparedCommand& prepared);
   DispatchOutcome RunAt(const PreparedCommand& prepared, const Destination& to);
   DispatchOutcome RunScript(const PreparedCommand& prepared, const Destination& to);
   Gate Execute(const PreparedCommand& prepared, PartitionHost& host, bool stale);
@@ -58,7 +62,6 @@ class KeyCommands {
   DispatchOutcome RunByKey(const Command& command, Args args);
   DispatchOutcome RunOnAllPartitions(const Command& command, Args args);
   DispatchOutcome RunAcross(const PreparedCommand& prepared, const Destination& to);
-  SpanningCommands& spanning();
   CallOptions OptionsFor(const Command& command) const;
   void NoteSubmitted(const Command& command, uint32_t partition);
 
@@ -68,8 +71,9 @@ class KeyCommands {
   SessionStatus& status_;
   Replies& replies_;
   ClientWrites writes_;
-  std::unique_ptr<CommandRequest> request_;     // Not sent yet.
-  std::unique_ptr<SpanningCommands> spanning_;  // Most sessions never need it.
+  std::unique_ptr<CommandRequest> request_;  // Not sent yet.
+  Sequencer sequencer_;
+  Spread spread_ = Spread::kOneCommand;
   bool used_leader_ = false;
 };
 

@@ -15,15 +15,15 @@ void RunKeylessScript(Services& services, const Deferred& script, uint32_t parti
   Deferred attempt = script;
   attempt.run = [call = script.call, wanted](Partition& on, std::string& reply) {
     (void)on.execution().TakeWantedSlot();  // A script in a transaction may have left one.
-    const Gate gate = Run(*call, on, reply);
+    const Gate gate = RunPlainly(*call, on, reply);
     *wanted = on.execution().TakeWantedSlot();
     return gate;
   };
-  attempt.answer = [&services, script, wanted, moves_left](std::string reply) {
-    if (!*wanted || moves_left == 0) return script.answer(std::move(reply));
+  attempt.answer = [&services, script, wanted, moves_left](Outcome outcome) {
+    if (!*wanted || moves_left == 0) return script.answer(std::move(outcome));
     const uint32_t next = services.state.partition_map.PartitionOf(**wanted);
     if (!services.state.Leads(next) && !script.forwards && !services.settings().forwards()) {
-      return script.answer(std::move(reply));
+      return script.answer(std::move(outcome));
     }
     Deferred again = script;
     again.slot = **wanted;

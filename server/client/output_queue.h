@@ -63,6 +63,10 @@ class OutputQueue {
   bool empty() const { return !waits() && size() == 0; }
   size_t size() const { return bytes_.size() - head_ + filled_bytes_; }
   bool waits() const { return !marks_.empty(); }
+  // False if nothing waits, or the first reply that does is an unfilled reservation.
+  bool may_be_gated() const {
+    return waits() && (marks_[first_].reservation == 0 || marks_[first_].filled);
+  }
 
  private:
   struct Mark {

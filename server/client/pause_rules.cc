@@ -14,8 +14,7 @@ namespace {
 // The flags that a script or function declares; nullopt if it declares none or is unknown.
 std::optional<uint32_t> ScriptFlagsOf(SharedScripts& scripts, const Command& command,
                                       std::string_view script) {
-  const std::string_view name = command.name;
-  if (name == "fcall" || name == "fcall_ro") {
+  if (command.verb() == Verb::kRunFunction) {
     const scripting::FunctionSetPtr functions = scripts.functions.Get();
     for (const auto& [library_name, library] : functions->libraries) {
       const auto found = std::ranges::find(library->functions, script, &scripting::Function::name);
@@ -24,11 +23,11 @@ std::optional<uint32_t> ScriptFlagsOf(SharedScripts& scripts, const Command& com
     return std::nullopt;
   }
   scripting::Library::Source source;
-  if (name == "evalsha" || name == "evalsha_ro") {
+  if (command.verb() == Verb::kRunDigest) {
     source = scripts.library.Find(base::ToLower(script));
     if (!source) return std::nullopt;
     script = *source;
-  } else if (name != "eval" && name != "eval_ro") {
+  } else if (command.verb() != Verb::kRunSource) {
     return std::nullopt;
   }
   const auto shebang = scripting::ReadShebang(script);
@@ -43,10 +42,7 @@ bool MayWrite(SharedScripts& scripts, const Command& command, const Arguments& a
           ScriptFlagsOf(scripts, command, args.size() < 2 ? std::string_view() : args[1])) {
     return (*flags & scripting::kNoWrites) == 0;
   }
-  constexpr std::string_view kOthers[] = {"publish", "spublish", "pfcount",
-                                          "eval",    "evalsha",  "fcall"};
-  return (command.flags & kWrite) != 0 ||
-         std::ranges::find(kOthers, command.name) != std::end(kOthers);
+  return command.Has(kWrite | kMayReplicate);
 }
 
 }  // namespace
@@ -56,7 +52,7 @@ bool IsPaused(Services& services, const Session& session, const Command& command
   if (!pause.active() || session.origin.sentinel || session.is_replica()) return false;
   if (!pause.writes_only) return true;
   SharedScripts& scripts = services.scripts.shared();
-  if (command.name != "exec") return MayWrite(scripts, command, args);
+  if (command.verb() != Verb::kExec) return MayWrite(scripts, command, args);
   return std::ranges::any_of(session.multi.queued, [&](const QueuedCommand& queued) {
     return MayWrite(scripts, *queued.command, queued.args);
   });

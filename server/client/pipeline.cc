@@ -14,7 +14,8 @@ constexpr size_t kBatchMax = 64;
 bool MayHold(const Command* command) {
   if (command == nullptr) return false;
   if ((command->flags & kBlocking) != 0 || !command->subcommands.empty()) return true;
-  return command->session != nullptr && (MayAskAllShards(*command) || command->name == "exec");
+  return command->session != nullptr &&
+         (MayAskAllShards(*command) || command->verb() == Verb::kExec);
 }
 
 }  // namespace
@@ -30,6 +31,7 @@ bool Pipeline::RunBatch(uint64_t& now_ns) {
     more = ReadBatch();
   }
   if (size_ > 1) Prefetch();
+  if (context_.state.partitions() > 1) dispatcher_.keys().set_spread(FindSpread());
   const size_t done = DispatchBatch();
   dispatcher_.keys().Flush();
   Count(std::span(batch_).first(done), now_ns);
@@ -118,6 +120,19 @@ void Pipeline::Prefetch() {
         .database(session_.database)
         .PrefetchItem(prepared.first_key.hash);
   }
+}
+
+Spread Pipeline::FindSpread() const {
+  const Destination* first = nullptr;
+  Spread spread = Spread::kOneCommand;
+  for (const PreparedCommand& prepared : std::span(batch_).first(size_)) {
+    if (!prepared.first.has_keys) continue;
+    if (first != nullptr && prepared.first.partition != first->partition)
+      return Spread::kSeveralPartitions;
+    if (first != nullptr) spread = Spread::kOnePartition;
+    first = &prepared.first;
+  }
+  return spread;
 }
 
 // Returns how many commands are done. It stops if one has to wait, or if the session ends.

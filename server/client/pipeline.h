@@ -42,6 +42,7 @@ class Pipeline {
   void ReadPostponed();
   void Prepare(PreparedCommand& prepared);
   void Prefetch();
+  Spread FindSpread() const;
   size_t DispatchBatch();
   void Count(std::span<const PreparedCommand> done, uint64_t& now_ns);
   void NoteTime(const PreparedCommand& prepared, uint64_t ns);

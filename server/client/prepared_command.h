@@ -16,6 +16,9 @@ enum class DispatchOutcome : uint8_t {
   kPostponed,  // It must be dispatched again when the session is no longer held.
 };
 
+// Where the commands on keys go that have arrived together.
+enum class Spread : uint8_t { kOneCommand, kOnePartition, kSeveralPartitions };
+
 struct PreparedCommand {
   resp::Parser::Command parsed;
   const Command* command = nullptr;  // Null if unknown.

@@ -27,24 +27,22 @@ uint64_t Replies::Reserve() {
   return queue_.Reserve();
 }
 
-Replies::Answer Replies::Defer(const Command& command) {
+OnOutcome Replies::Defer(const Command& command) {
   const RequestId id{Reserve(), &command, TakeDiscard()};
   Await();
   if (MayAskAllShards(command)) status_.Add(Hold::kAnswer);
-  return [this, alive = status_.alive(), id](std::string reply) {
-    if (*alive) OnReply(id, std::move(reply));
-  };
+  return status_.lifetime().Guard([this, id](Outcome outcome) { OnReply(id, std::move(outcome)); });
 }
 
-void Replies::OnReply(const RequestId& id, std::string reply) {
-  if (!Inspect(*id.command, reply)) return Abandon();
+void Replies::OnReply(const RequestId& id, Outcome outcome) {
+  if (!Inspect(*id.command, outcome)) return Abandon();
   if (MayAskAllShards(*id.command)) status_.Release(Hold::kAnswer);
-  OnFilled(queue_.Fill(id.reservation, id.discarded ? std::string() : std::move(reply)), 1);
+  OnFilled(queue_.Fill(id.reservation, id.discarded ? std::string() : std::move(outcome.reply)), 1);
 }
 
 void Replies::OnReplies(CommandRequest& request) {
   std::string_view rest = request.replies.Ready();
-  const size_t count = request.items().size();
+  const size_t count = request.commands.size();
   if (!request.may_have_errors) {
     // Small replies are copied, so that the request keeps its buffer.
     constexpr size_t kCopiedBytesMax = 64 << 10;
@@ -57,25 +55,26 @@ void Replies::OnReplies(CommandRequest& request) {
   std::string inspected;
   bool known = true;
   for (size_t i = 0; i < count && known; ++i) {
-    std::string reply(i + 1 == count ? rest : rest.substr(0, resp::ReplySize(rest)));
-    rest.remove_prefix(reply.size());
-    known = Inspect(*request.items()[i].command, reply);
-    if (known) inspected += reply;
+    const size_t size = i + 1 == count ? rest.size() : resp::ReplySize(rest);
+    Outcome outcome = Outcome::Recognize(std::string(rest.substr(0, size)));
+    rest.remove_prefix(size);
+    known = Inspect(*request.commands[i].command, outcome);
+    if (known) inspected += outcome.reply;
   }
   if (known) return OnFilled(queue_.Fill(request.reservation, std::move(inspected)), count);
   queue_.EndAt(request.reservation, inspected);
   Abandon();
 }
 
-void Replies::OnUnblocked(const Command& command, std::string reply) {
+void Replies::OnUnblocked(const Command& command, Outcome outcome) {
   if (!status_.Require(status_.Has(Hold::kBlocked), "a blocking command was answered twice"))
     return;
   status_.Release(Hold::kBlocked);
   session_.key_wait.reset();
-  if (status_.input_ended() && IsErrorReply(reply, kClientUnblockedError))
+  if (status_.input_ended() && outcome.status == Outcome::Status::kUnblocked)
     return status_.CloseAfterReply();  // See KeyCommands::RunBlocking.
-  if (!Inspect(command, reply)) return Abandon();
-  queue_.buffer() += reply;
+  if (!Inspect(command, outcome)) return Abandon();
+  queue_.buffer() += outcome.reply;
   Finish();
   status_.Activate();
 }
@@ -83,7 +82,6 @@ void Replies::OnUnblocked(const Command& command, std::string reply) {
 void Replies::OnFilled(bool was_awaited, size_t count) {
   if (!status_.Require(was_awaited, "a command was answered twice")) return;
   awaited_ -= count;
-  if (on_filled) on_filled();
   if (awaited_ == 0) {
     forwarded_bytes_ = 0;
     status_.Release(Hold::kDrain);
@@ -102,17 +100,18 @@ void Replies::OnGatesFailed(const GateError& error) {
 //
 // Libraries for a single Redis do not know the errors of a cluster, and some workers exit on one.
 // They all handle a closed connection, and they treat LOADING as temporary.
-bool Replies::Inspect(const Command& command, std::string& reply) {
-  if (!reply.starts_with('-')) return true;
+bool Replies::Inspect(const Command& command, Outcome& outcome) {
+  if (!outcome.is_error()) return true;
   if (IsStandalone(context_.state, session_)) {
-    if (IsErrorReply(reply, kUncertainError) || IsErrorReply(reply, kNotExecutedError))
+    if (outcome.status == Outcome::Status::kUnknown ||
+        outcome.status == Outcome::Status::kNotExecuted)
       return false;
-    if (IsErrorReply(reply, kClusterDownError)) {
-      reply = commands::ErrorReply(kNoLeaderError);
+    if (outcome.status == Outcome::Status::kNoLeader) {
+      outcome.reply = commands::ErrorReply(kNoLeaderError);
       status_.CloseAfterReply();  // The next connection may reach a node that has a leader.
     }
   }
-  context_.stats.CountFailure(command, reply);
+  context_.stats.CountFailure(command, outcome.reply);
   return true;
 }
 

@@ -35,22 +35,31 @@ class Replies {
   void Finish(Partition* partition = nullptr, const Gate& gate = {}) {
     TakeDiscard() ? queue_.Discard() : queue_.Close(partition, gate);
   }
+  // Whether CLIENT REPLY discards the next reply. Call it once for each.
+  bool TakeDiscard() {
+    if (session_.reply_mode == ReplyMode::kOn) [[likely]]
+      return false;
+    if (session_.reply_mode == ReplyMode::kSkipNext) session_.reply_mode = ReplyMode::kOn;
+    return true;
+  }
   // The whole reply to a command that did not run.
   void Reject(std::string_view error);
   void Push(std::string_view message);
 
   // Reserves the position of the command's reply. The result calls OnReply if the session is open.
-  Answer Defer(const Command& command);
-  void OnReply(const RequestId& id, std::string reply);
-  // The same for a CommandRequest. Call Await for each of its commands.
+  OnOutcome Defer(const Command& command);
+  void OnReply(const RequestId& id, Outcome outcome);
+  // The same for several commands. Call Await for each command of a request, and once for a run.
   uint64_t Reserve();
   void Await() { ++awaited_; }
   void OnReplies(CommandRequest& request);
+  void OnRunComplete(uint64_t reservation, std::string replies) {
+    OnFilled(queue_.Fill(reservation, std::move(replies)), 1);
+  }
   // The reply to a blocking command has no reserved position, because messages may overtake it.
-  void OnUnblocked(const Command& command, std::string reply);
+  void OnUnblocked(const Command& command, Outcome outcome);
   void OnGatesFailed(const GateError& error);
 
-  std::function<void()> on_filled;  // Optional. awaited() has decreased.
   size_t awaited() const { return awaited_; }
   // The size of the commands that were sent to a leader since no reply was awaited.
   size_t forwarded_bytes() const { return forwarded_bytes_; }
@@ -59,13 +68,7 @@ class Replies {
   const OutputQueue& queue() const { return queue_; }
 
  private:
-  bool TakeDiscard() {
-    if (session_.reply_mode == ReplyMode::kOn) [[likely]]
-      return false;
-    if (session_.reply_mode == ReplyMode::kSkipNext) session_.reply_mode = ReplyMode::kOn;
-    return true;
-  }
-  bool Inspect(const Command& command, std::string& reply);
+  bool Inspect(const Command& command, Outcome& outcome);
   void OnFilled(bool was_awaited, size_t count);
   void Abandon();
 

@@ -19,7 +19,7 @@ void RequestRunner::Run(std::unique_ptr<CommandRequest> request) {
 
   PartitionHost* host = context_.hosts.Find(running_->partition);
   Prepare(*running_, host);
-  for (size_t i = 0; i < running_->items().size(); ++i) {
+  for (size_t i = 0; i < running_->commands.size(); ++i) {
     if (host == nullptr || !RunDirectly(*running_, i, *host)) Submit(*running_, i, waiter);
   }
   running_ = nullptr;
@@ -28,7 +28,7 @@ void RequestRunner::Run(std::unique_ptr<CommandRequest> request) {
 
 void RequestRunner::Refuse(std::unique_ptr<CommandRequest> request, std::string_view error) const {
   resp::Writer reply(request->replies.buffer(), 2);
-  for (size_t i = 0; i < request->items().size(); ++i) reply.Error(error);
+  for (size_t i = 0; i < request->commands.size(); ++i) reply.Error(error);
   request->replies.Close(nullptr, {});
   request->may_have_errors = true;
   events_.on_done(std::move(request));
@@ -36,17 +36,17 @@ void RequestRunner::Refuse(std::unique_ptr<CommandRequest> request, std::string_
 
 // Prefetches the keys in two passes, like Pipeline.
 void RequestRunner::Prepare(const CommandRequest& request, PartitionHost* host) {
-  const size_t count = request.items().size();
+  const size_t count = request.commands.size();
   if (prepared_.size() < count) prepared_.resize(count);
   for (size_t i = 0; i < count; ++i) {
-    request.Read(i, prepared_[i].parsed);
+    request.commands.Read(i, prepared_[i].parsed);
     prepared_[i].first_key.reset();
   }
   if (host == nullptr || count < 2) return;
   storage::Keyspace& keyspace = host->partition().keyspace();
   storage::Database& database = keyspace.database(request.options.database);
   for (size_t i = 0; i < count; ++i) {
-    if (request.items()[i].command->keys.first != 1) continue;
+    if (request.commands[i].command->keys.first != 1) continue;
     prepared_[i].first_key = keyspace.Hash(prepared_[i].parsed.args[1]);
     database.Prefetch(prepared_[i].first_key->hash);
   }
@@ -58,7 +58,7 @@ void RequestRunner::Prepare(const CommandRequest& request, PartitionHost* host) 
 // Returns false if the command has to wait, to be forwarded or to be refused.
 bool RequestRunner::RunDirectly(CommandRequest& request, size_t index, PartitionHost& host) {
   const CallOptions& options = request.options;
-  const Command& command = *request.items()[index].command;
+  const Command& command = *request.commands[index].command;
   if (host.deferred().MayDelay(command, prepared_[index].parsed.args, options.client) ||
       FollowsForwarded(context_.state, context_.forwarder, request.partition, options.stale))
     return false;
@@ -80,7 +80,7 @@ bool RequestRunner::RunDirectly(CommandRequest& request, size_t index, Partition
   call.user = options.rights.get();
   call.any_slot = options.any_slot;
   const CommandTimer& timer = context_.stats.timer();
-  const bool timed = request.items().size() == 1 || timer.Times(&command, call.raw.size());
+  const bool timed = request.commands.size() == 1 || timer.Times(&command, call.raw.size());
   std::string& out = request.replies.buffer();
   const size_t begin = out.size();
   resp::Writer reply(out, options.resp_version);
@@ -99,13 +99,13 @@ bool RequestRunner::RunDirectly(CommandRequest& request, size_t index, Partition
 }
 
 void RequestRunner::Submit(CommandRequest& request, size_t index, size_t waiter) {
-  const CommandRequest::Item& item = request.items()[index];
+  const CommandList::Item& item = request.commands[index];
   Deferred command = request.options.Apply(*item.command, prepared_[index].parsed.args, item.slot);
   request.may_have_errors = true;
-  command.answer = [this, waiter, reservation = request.replies.Reserve()](std::string reply) {
+  command.answer = [this, waiter, reservation = request.replies.Reserve()](Outcome outcome) {
     CommandRequest* waiting = requests_[waiter].get();
     assert(waiting != nullptr);  // A request stays until all its reservations are filled.
-    if (waiting->replies.Fill(reservation, std::move(reply))) Continue(waiter);
+    if (waiting->replies.Fill(reservation, std::move(outcome.reply))) Continue(waiter);
   };
   context_.services.partitions.Submit(request.partition, std::move(command));
 }

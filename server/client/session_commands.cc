@@ -41,7 +41,10 @@ Replies::Answer SessionCommands::Defer() {
   if (queued_answer_) return std::exchange(queued_answer_, nullptr);
   if (!status_.Require(unanswered_ != nullptr, "a command deferred its reply twice"))
     return [](const std::string&) {};
-  return replies_.Defer(*std::exchange(unanswered_, nullptr));
+  // The handler may pass on the error of a partition that it has asked.
+  return [answer = replies_.Defer(*std::exchange(unanswered_, nullptr))](std::string reply) {
+    answer(Outcome::Recognize(std::move(reply)));
+  };
 }
 
 }  // namespace server

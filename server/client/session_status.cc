@@ -7,7 +7,7 @@ namespace server {
 void SessionStatus::Close(const CloseReason& reason) {
   if (std::exchange(closed_, true)) return;
   ended_ = true;
-  *alive_ = false;
+  lifetime_.End();
   reason_ = reason;
   if (session_.key_wait) session_.key_wait->Stop(KeyWait::End::kGone);
   if (session_.tracking.client) session_.tracking.client->gone.store(true);

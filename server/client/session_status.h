@@ -2,10 +2,10 @@
 #pragma once
 
 #include <cstdint>
-#include <memory>
 #include <string_view>
 #include <utility>
 
+#include "base/lifetime.h"
 #include "server/client/session_context.h"
 
 namespace server {
@@ -34,7 +34,6 @@ class SessionStatus {
  public:
   SessionStatus(const SessionContext& context, Session& session)
       : context_(context), session_(session) {}
-  ~SessionStatus() { *alive_ = false; }
   SessionStatus(const SessionStatus&) = delete;
   SessionStatus& operator=(const SessionStatus&) = delete;
 
@@ -63,9 +62,8 @@ class SessionStatus {
   bool ended() const { return ended_; }              // No further command runs.
   bool closed() const { return closed_; }
   const CloseReason& reason() const { return reason_; }
-  // False once the session is closed or destroyed. Callbacks check it before they touch the
-  // session.
-  std::shared_ptr<const bool> alive() const { return alive_; }
+  // Ends when the session is closed. Callbacks check it before they touch the session.
+  const base::Lifetime& lifetime() const { return lifetime_; }
 
  private:
   const SessionContext& context_;
@@ -75,7 +73,7 @@ class SessionStatus {
   bool ended_ = false;
   bool closed_ = false;
   CloseReason reason_;
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  base::Lifetime lifetime_;
 };
 
 }  // namespace server

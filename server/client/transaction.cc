@@ -22,16 +22,18 @@ constexpr std::string_view kPlaceholder = ":0\r\n";
 
 // Redis answers EXEC with these errors unchanged (clusterRedirectClient in cluster.c), so that
 // cluster clients retry. UNCERTAIN must not become EXECABORT, which says that nothing has run.
-bool IsForClusterClients(std::string_view error) {
-  constexpr std::string_view kCodes[] = {"MOVED", "ASK", "CLUSTERDOWN", "TRYAGAIN", "UNCERTAIN"};
-  return std::ranges::find(kCodes, error.substr(0, error.find(' '))) != std::end(kCodes);
+bool IsForClusterClients(Outcome::Status status) {
+  using enum Outcome::Status;
+  return status == kNotLeader || status == kNoLeader || status == kNotExecuted ||
+         status == kLocked || status == kUnknown;
 }
 
-// The reply to EXEC if the partition has refused the whole transaction with `reply`.
-std::string AbortReply(std::string_view reply) {
-  const std::string_view error = reply.substr(1, reply.size() - 3);
-  return IsForClusterClients(error) ? std::string(reply)
-                                    : commands::ErrorReply(ExecAbortError(error));
+// The reply to EXEC if the whole transaction has failed.
+std::string AbortReply(const Outcome& failure) {
+  if (IsForClusterClients(failure.status)) return failure.reply;
+  const std::string_view error =
+      std::string_view(failure.reply).substr(1, failure.reply.size() - 3);
+  return commands::ErrorReply(ExecAbortError(error));
 }
 
 // It may outlive its session, so it checks `alive_` before it uses a reference to that.
@@ -59,12 +61,12 @@ class Transaction final : public TransactionSession,
   void RunInSession(size_t next, size_t end, const std::function<void()>& done);
   PartitionCall MakeCall();
   void RunOnPartition();
-  void OnReply(std::string reply);
+  void OnReply(Outcome outcome);
   void EndWith(std::string_view array);
   void End(std::string reply);
 
   const SessionContext& context_;
-  const std::shared_ptr<const bool> alive_;
+  const base::Lifetime::Token alive_;
   Session& session_;
   SessionStatus& status_;
   Dispatcher& dispatcher_;
@@ -87,7 +89,7 @@ class Transaction final : public TransactionSession,
 Transaction::Transaction(const SessionContext& context, SessionStatus& status,
                          Dispatcher& dispatcher, SessionCall& call)
     : context_(context),
-      alive_(status.alive()),
+      alive_(status.lifetime().token()),
       session_(call.session),
       status_(status),
       dispatcher_(dispatcher),
@@ -133,7 +135,7 @@ void Transaction::EndWatches() {
 }
 
 void Transaction::OnKeysWatched() {
-  if (!*alive_) return EndWatches();
+  if (!alive_) return EndWatches();
   for (const WatchedKey& key : watched_) {
     if (!key.state || !key.state->reply.starts_with('-')) continue;
     EndWatches();
@@ -169,9 +171,8 @@ void Transaction::CheckAdmission(std::function<void()> proceed) {
     self->WatchedChanged(on) ? reply.NullArray() : reply.Ok();
     return Gate{};
   };
-  check.answer = [self = shared_from_this(),
-                  proceed = std::move(proceed)](const std::string& reply) {
-    reply == "+OK\r\n" ? proceed() : self->OnReply(reply);
+  check.answer = [self = shared_from_this(), proceed = std::move(proceed)](Outcome outcome) {
+    outcome.reply == commands::OkReply() ? proceed() : self->OnReply(std::move(outcome));
   };
   context_.services.partitions.Submit(plan_.destination().partition, std::move(check));
 }
@@ -179,7 +180,7 @@ void Transaction::CheckAdmission(std::function<void()> proceed) {
 // Runs one command at a time, because each may depend on the one before.
 void Transaction::RunInSession(size_t next, size_t end, const std::function<void()>& done) {
   while (next < end) {
-    if (!*alive_) return EndWatches();
+    if (!alive_) return EndWatches();
     const size_t i = next++;
     if (!plan_.IsInSession(i) || replies_[i]) continue;
     dispatcher_.session_commands().RunQueued(
@@ -206,7 +207,7 @@ PartitionCall Transaction::MakeCall() {
     if (plan_.IsInSession(i)) {
       call.steps[i].reply = kPlaceholder;
       // Later steps need the database now. The session gets it once the transaction has run.
-      if (!plan_.interleaved() && queued.command->name == "select") {
+      if (!plan_.interleaved() && queued.command->verb() == Verb::kSelect) {
         dispatcher_.session_commands().RunQueued(
             queued, [&](std::string reply) { replies_[i] = std::move(reply); });
       }
@@ -228,7 +229,7 @@ PartitionCall Transaction::MakeCall() {
 }
 
 void Transaction::RunOnPartition() {
-  if (!*alive_) return EndWatches();
+  if (!alive_) return EndWatches();
   if (!plan_.has_keys() && watched_.empty()) {
     return RunInSession(0, plan_.size(), [self = shared_from_this()] {
       std::string reply;
@@ -256,13 +257,13 @@ void Transaction::RunOnPartition() {
     // The keys are watched on this node, so the call must not be forwarded.
     deferred.run = [self = shared_from_this(), own = std::exchange(deferred.call, nullptr)](
                        Partition& on, std::string& out) {
-      if (!self->WatchedChanged(on)) return Run(*own, on, out);
+      if (!self->WatchedChanged(on)) return RunPlainly(*own, on, out);
       resp::Writer(out, own->resp_version).NullArray();
       return Gate{};
     };
   }
-  deferred.answer = [self = shared_from_this()](std::string reply) {
-    self->OnReply(std::move(reply));
+  deferred.answer = [self = shared_from_this()](Outcome outcome) {
+    self->OnReply(std::move(outcome));
   };
   dispatcher_.keys().Submit(to, std::move(deferred));
 }
@@ -270,13 +271,13 @@ void Transaction::RunOnPartition() {
 // If the client closes its own connection, the commands on keys still run to the end.
 bool Transaction::Take(size_t step, const std::vector<std::string>& args, resp::Writer& reply) {
   if (!plan_.IsInSession(step)) {
-    if (!*alive_) return false;
+    if (!alive_) return false;
     const std::string error = RefusalInExec(context_, session_, *plan_[step].command, args);
     if (!error.empty()) reply.Error(error);
     return !error.empty();
   }
   reply.Raw(kPlaceholder);
-  if (!*alive_) return true;
+  if (!alive_) return true;
   ++missing_;
   dispatcher_.session_commands().RunQueued(plan_[step],
                                            [self = shared_from_this(), step](std::string own) {
@@ -289,22 +290,23 @@ bool Transaction::Take(size_t step, const std::vector<std::string>& args, resp::
 }
 
 void Transaction::Complete(Request& request) const {
-  if (!*alive_) return;
+  if (!alive_) return;
   request.database = session_.database;
   request.touches = !session_.no_touch;
   request.tracker = session_.tracking.ForReads(session_.tracking.caching);
   request.user = session_.rights.get();
 }
 
-void Transaction::OnReply(std::string reply) {
-  const bool refused = reply.starts_with('-');
+void Transaction::OnReply(Outcome outcome) {
+  std::string& reply = outcome.reply;
+  const bool refused = outcome.is_error();
   const bool has_run = !refused && reply != "*-1\r\n" && reply != "_\r\n";
   if (!has_run) EndWatches();
-  if (!*alive_) return;
+  if (!alive_) return;
   if (!has_run) {
     // Without session commands the session was not held, and a later SELECT may have run.
     if (!plan_.interleaved() && plan_.uses_session()) session_.database = database_before_;
-    return End(refused ? AbortReply(reply) : std::move(reply));
+    return End(refused ? AbortReply(outcome) : std::move(reply));
   }
   if (!plan_.uses_session()) return End(std::move(reply));
   array_ = std::move(reply);
@@ -329,7 +331,7 @@ void Transaction::EndWith(std::string_view array) {
 }
 
 void Transaction::End(std::string reply) {
-  if (*alive_ && holds_) status_.Release(Hold::kTransaction);
+  if (alive_ && holds_) status_.Release(Hold::kTransaction);
   answer_(std::move(reply));
 }
 

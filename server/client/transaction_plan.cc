@@ -22,15 +22,6 @@ bool IsMigrate(const QueuedCommand& queued) {
   return queued.command->handler == nullptr && (queued.command->flags & kMovableKeys) != 0;
 }
 
-// True if later commands on keys may depend on this session command.
-bool Prepares(const Command& command) {
-  constexpr std::string_view kNames[] = {
-      "acl|deluser",     "acl|load",   "acl|setuser", "auth",  "client|caching", "client|no-touch",
-      "client|tracking", "config|set", "debug",       "hello", "script|flush",   "script|load"};
-  return (command.flags & kWrite) != 0 ||
-         std::ranges::find(kNames, command.name) != std::end(kNames);
-}
-
 }  // namespace
 
 TransactionPlan::TransactionPlan(const ShardState& state, std::vector<QueuedCommand> commands)
@@ -83,7 +74,7 @@ size_t TransactionPlan::CountPreparing() const {
   if (interleaved_ || !has_keys_) return 0;
   size_t count = 0;
   for (size_t i = 0; i < size() && IsInSession(i); ++i) {
-    if (Prepares(*commands_[i].command)) count = i + 1;
+    if (commands_[i].command->Has(kWrite | kPrepares)) count = i + 1;
   }
   return count;
 }

@@ -4,7 +4,6 @@
 #include <string_view>
 
 #include "server/commands/denial.h"
-#include "server/commands/standalone/sentinel.h"
 
 namespace server {
 namespace {
@@ -39,7 +38,7 @@ bool KeepsPasswords(const acl::User& before, const acl::User& now) {
 
 std::string AccessRefusal(Services& services, const Session& session, const Command& command,
                           Args args) {
-  if (session.origin.sentinel && !commands::RunsOnSentinelPort(command)) {
+  if (session.origin.sentinel && !command.Has(kAllowSentinel)) {
     return "ERR unknown command '" + std::string(command.name) + "' on the Sentinel port";
   }
   if (!session.authenticated && (command.flags & kNoAuth) == 0)

@@ -42,19 +42,19 @@ class ReplicaWait : public std::enable_shared_from_this<ReplicaWait> {
       Deferred question = DeferredOf(ReplicasCall(write.index),
                                      services_.state.partition_map.FirstSlot(write.partition));
       question.forwards = true;  // The leader may have changed since the write.
-      question.answer = [self = shared_from_this(), i](const std::string& reply) {
-        self->OnReply(i, reply);
+      question.answer = [self = shared_from_this(), i](const Outcome& outcome) {
+        self->OnReply(i, outcome);
       };
       services_.partitions.Submit(write.partition, std::move(question));
     }
   }
 
-  void OnReply(size_t i, std::string_view reply) {
+  void OnReply(size_t i, const Outcome& outcome) {
     ClientWrites::Write& write = request_.writes[i];
-    ReplicaCount found = ParseReplicaCount(reply);
+    ReplicaCount found = ParseReplicaCount(outcome.reply);
     // An older node cannot count, but a write that it has acknowledged is on a majority.
     const PartitionPlacement* placement = services_.state.PlacementOf(write.partition);
-    if (reply.starts_with("-ERR ") && placement != nullptr)
+    if (outcome.status == Outcome::Status::kUnsupported && placement != nullptr)
       found.replicas = static_cast<int64_t>(placement->replicas.size() / 2);
     // A fixed index keeps the later writes of other clients from prolonging the wait.
     if (found.index != 0) write.index = found.index;

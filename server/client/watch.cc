@@ -20,8 +20,8 @@ struct WatchReply {
   std::string error;
   std::function<void(std::string)> answer;
 
-  void OnReply(std::string_view reply) {
-    if (error.empty() && reply.starts_with('-')) error = reply;
+  void OnReply(const Outcome& outcome) {
+    if (error.empty() && outcome.is_error()) error = outcome.reply;
     if (--missing == 0) answer(error.empty() ? "+OK\r\n" : std::move(error));
   }
 };
@@ -37,7 +37,7 @@ Deferred WatchLocally(const SessionCall& call, const WatchedKey& key,
     resp::Writer(out, 2).Ok();
     return Gate{};
   };
-  deferred.answer = [result](const std::string& reply) { result->OnReply(reply); };
+  deferred.answer = [result](const Outcome& outcome) { result->OnReply(outcome); };
   return deferred;
 }
 
@@ -51,9 +51,9 @@ Deferred WatchOnLeader(const SessionCall& call, const WatchedKey& key,
   question.client = call.session.id;
   question.steps.push_back(WatchStep(key.database, key.key, std::string(kOwnedWatch)));
   Deferred deferred = DeferredOf(std::move(question), /*slot=*/0);
-  deferred.answer = [result, state = key.state](std::string reply) {
-    result->OnReply(reply);
-    state->reply = std::move(reply);
+  deferred.answer = [result, state = key.state](Outcome outcome) {
+    result->OnReply(outcome);
+    state->reply = std::move(outcome.reply);
     if (state->on_reply) std::exchange(state->on_reply, nullptr)();
   };
   return deferred;

@@ -32,8 +32,9 @@ namespace server {
 inline constexpr int kPeerProtocol = 3;
 inline constexpr int kPeerProtocolMin = 3;
 // The newest format of forwarded calls that this program accepts. Format 2 adds SWAPDB, MOVE and
-// CallOrigin. Unlike a Feature it is agreed per peer, so it does not prevent a downgrade.
-inline constexpr uint32_t kCallFormat = 2;
+// CallOrigin, and format 3 batches and kLockAndPrepare. Unlike a Feature it is agreed per peer, so
+// it does not prevent a downgrade.
+inline constexpr uint32_t kCallFormat = 3;
 
 // A group that a node leads. Its committed members match the placement of registry revision
 // `settled`.

@@ -38,7 +38,7 @@ Deferred ReadRegistry(std::function<void(std::optional<std::string> text)> done)
     const std::array<std::string_view, 2> words = {"get", kRegistryKey};
     return Run(partition, words, /*stale=*/true, reply);
   };
-  read.answer = [done = std::move(done)](const std::string& reply) { done(TextOf(reply)); };
+  read.answer = [done = std::move(done)](const Outcome& outcome) { done(TextOf(outcome.reply)); };
   return read;
 }
 
@@ -60,7 +60,7 @@ Deferred EditRegistry(uint64_t expected, std::string text, std::function<void(bo
     const std::array<std::string_view, 3> set = {"set", kRegistryKey, text};
     return Run(partition, set, /*stale=*/false, reply);
   };
-  edit.answer = [done = std::move(done)](const std::string& reply) { done(reply == "+OK\r\n"); };
+  edit.answer = [done = std::move(done)](const Outcome& outcome) { done(!outcome.is_error()); };
   return edit;
 }
 

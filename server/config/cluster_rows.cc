@@ -8,6 +8,7 @@ namespace {
 // In the order of the enumerators in settings.h.
 constexpr std::string_view kDiscoveryKinds[] = {"static", "env", "dns"};
 constexpr std::string_view kEndpointTypes[] = {"ip", "hostname", "unknown-endpoint"};
+constexpr std::string_view kPipelineOrders[] = {"connection", "partition"};
 constexpr std::string_view kReadConsistencies[] = {"lease", "readindex"};
 
 }  // namespace
@@ -30,6 +31,10 @@ std::vector<Setting> ClusterRows() {
       {"cluster-forward", When::kAnyTime, "no", BoolKind{&Settings::cluster_forward},
        "Forward commands to their leader instead of answering `MOVED`, so that clients need no "
        "cluster support and no hash tags."},
+      {"pipeline-order", When::kAnyTime, "connection",
+       Enum<&Settings::pipeline_order>(kPipelineOrders),
+       "With `cluster-forward`: all commands of a connection take effect in order, or only those "
+       "within each partition, which is cheaper for writes."},
       {"cluster-share-notifications", When::kAnyTime, "no",
        BoolKind{&Settings::cluster_share_notifications},
        "Send keyspace notifications to the subscribers of all nodes, for clients that subscribe on "

@@ -20,6 +20,7 @@ enum class DiscoveryKind { kStatic, kEnv, kDns };
 enum class EndpointType { kIp, kHostname, kUnknown };
 enum class LogLevel { kDebug, kVerbose, kNotice, kWarning };
 enum class TlsAuthClients { kNo, kYes, kOptional };
+enum class PipelineOrder { kConnection, kPartition };
 enum class ReadConsistency { kLease, kReadIndex };
 enum class MaxmemoryPolicy {
   kVolatileLru,
@@ -243,6 +244,7 @@ struct Settings {
   bool cluster_forward = false;
   bool cluster_share_notifications = false;
   ReadConsistency read_consistency = {};
+  PipelineOrder pipeline_order = {};
   int64_t election_timeout_ms = 0;
   int64_t heartbeat_interval_ms = 0;
   int64_t cluster_busy_timeout = 0;  // Milliseconds.

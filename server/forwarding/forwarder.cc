@@ -1,27 +1,17 @@
 #include "server/forwarding/forwarder.h"
 
 #include <algorithm>
+#include <cassert>
 #include <set>
 #include <vector>
 
 #include "base/little_endian.h"
 #include "server/call/command.h"
-#include "server/call/replies.h"
 #include "server/partition/errors.h"
 #include "server/partition/partition_call.h"
 
 namespace server {
 namespace {
-
-using commands::ErrorReply;
-
-bool SaysMoved(std::string_view reply) { return reply.starts_with("-MOVED "); }
-bool SaysDeposed(std::string_view reply) {
-  return IsErrorReply(reply, kUncertainError) || IsErrorReply(reply, kNotExecutedError);
-}
-bool Writes(const Deferred& command) {
-  return (command.command->flags & (kWrite | kMayWrite)) != 0;
-}
 
 void KeepResolved(std::string_view encoded, const Deferred& command) {
   const std::optional<PartitionCall> call = DecodePartitionCall(encoded);
@@ -56,12 +46,14 @@ Forwarder::Forwarder(uint64_t sender, uint16_t shard, Events events)
 bool Forwarder::Admit(const Deferred& command) {
   const bool too_large = command.bytes > kCallBytesMax;
   if (!too_large && calls_ < kCallsMax && bytes_ + command.capped_bytes() <= kBytesMax) return true;
-  command.answer(ErrorReply(too_large ? kTooLargeToForwardError : kClusterDownError));
+  command.answer(too_large ? Outcome::Of(Outcome::Status::kRefused, kTooLargeToForwardError)
+                           : Outcome::Of(Outcome::Status::kNoLeader));
   return false;
 }
 
 void Forwarder::Forward(uint32_t partition, raft::NodeId leader, Deferred command, uint64_t now_ms,
                         uint64_t timeout_ms, raft::Term term) {
+  assert(command.call && !command.forwarded);  // A call crosses one link at most.
   if (!Admit(command)) return;
   UseResolvedArguments(command);
   now_ms_ = now_ms;
@@ -98,6 +90,8 @@ void Forwarder::Forward(uint32_t partition, raft::NodeId leader, Deferred comman
 }
 
 void Forwarder::Release(const Call& call) {
+  assert(calls_ > 0);
+  assert(bytes_ >= call.command.capped_bytes());
   --calls_;
   bytes_ -= call.command.capped_bytes();
 }
@@ -142,24 +136,33 @@ void Forwarder::NoteTerm(const Call& call) {
   oldest = std::min(oldest, call.term);
 }
 
-void Forwarder::OnReply(uint32_t partition, const CallHeader& header, std::string reply) {
+void Forwarder::OnReply(uint32_t partition, const CallHeader& header, Outcome outcome) {
   Call* call = header.sender == sender_ ? Find(partition, header.id) : nullptr;
   if (call == nullptr) return;
-  if (reply.starts_with(kOwnErrorMark)) return Complete(*call, reply.substr(1));
-  if (reply.starts_with(kResolvedMark)) return KeepResolved(reply.substr(1), call->command);
-  if (IsErrorReply(reply, kCallThrottledError) && call->command.forward_deadline_ms != 0) {
-    // The leader is alive. It refuses the later calls too, and they must not time out.
-    ForEachCall([](Call& each) { each.command.forward_deadline_ms = 0; });
+  switch (outcome.status) {
+    case Outcome::Status::kResolved:
+      return KeepResolved(outcome.reply, call->command);
+    case Outcome::Status::kThrottled:
+      // The leader is alive. It refuses the later calls too, and they must not time out.
+      if (call->command.forward_deadline_ms != 0)
+        ForEachCall([](Call& each) { each.command.forward_deadline_ms = 0; });
+      [[fallthrough]];
+    case Outcome::Status::kNotLeader:
+      return SetState(*call, State::kIdle);
+    case Outcome::Status::kUnknown:
+    case Outcome::Status::kNotExecuted:
+      if (call->term != 0) return LoseReply(*call);
+      [[fallthrough]];
+    default:
+      return Complete(*call, std::move(outcome));
   }
-  if (SaysMoved(reply)) return SetState(*call, State::kIdle);
-  if (call->term != 0 && SaysDeposed(reply)) return LoseReply(*call);
-  Complete(*call, std::move(reply));
 }
 
-void Forwarder::Complete(Call& call, std::string reply) {
+void Forwarder::Complete(Call& call, Outcome outcome) {
+  assert(call.state != State::kIdle);  // Only a call that was sent has an outcome.
   PinEarlierCalls(call);
   Release(call);
-  const Answer answer = std::move(call.command.answer);
+  const OnOutcome answer = std::move(call.command.answer);
   const uint64_t id = call.id;
   const auto queue = queues_.find(call.partition);
   if (blocked_.erase(id) == 0) {
@@ -167,7 +170,7 @@ void Forwarder::Complete(Call& call, std::string reply) {
     calls.erase(std::ranges::lower_bound(calls, id, {}, &Call::id));
     if (calls.empty()) queues_.erase(queue);
   }
-  answer(std::move(reply));  // This comes last, because the callback may forward more commands.
+  answer(std::move(outcome));  // This comes last, because the callback may forward more commands.
 }
 
 // `call` has run, or may have. Repeating an earlier call of its client would reorder the pipeline.
@@ -188,7 +191,8 @@ void Forwarder::OnReceipts(uint32_t partition, CommittedReceipts committed) {
     Call* call = Find(partition, receipt.id);
     if (call == nullptr) continue;  // Usually the reply has come first.
     call->repeatable = false;
-    receipt.reply.empty() ? PinEarlierCalls(*call) : Complete(*call, std::move(receipt.reply));
+    receipt.reply.empty() ? PinEarlierCalls(*call)
+                          : Complete(*call, Outcome::Replied(std::move(receipt.reply)));
   }
   // Each partition reports in each tick, so visiting all calls must be the exception.
   const auto oldest = oldest_terms_.find(partition);
@@ -213,7 +217,7 @@ void Forwarder::LoseReply(Call& call) {
   if (call.state != State::kSent) return;
   // The time for which it has run or blocked was not spent looking for a leader.
   if (call.command.wait || call.term != 0) call.command.forward_deadline_ms = 0;
-  if (!Writes(call.command)) return SetState(call, State::kIdle);
+  if (!MayChangeKeys(*call.command.command)) return SetState(call, State::kIdle);
   if (call.term == 0) call.repeatable = false;
   // Their queue does not wait for its outcome.
   if (call.command.wait || call.term == 0) PinEarlierCalls(call);
@@ -224,7 +228,7 @@ void Forwarder::OnLinkBroken(raft::NodeId node) {
   ForEachCall([&](Call& call) {
     if (call.to == node) LoseReply(call);
   });
-  for (const Answer& answer : TakeFailed()) answer(ErrorReply(kUncertainError));
+  for (const OnOutcome& answer : TakeFailed()) answer(Outcome::Of(Outcome::Status::kUnknown));
 }
 
 bool Forwarder::Awaits(raft::NodeId node) const {
@@ -263,7 +267,7 @@ void Forwarder::CheckTimeouts(Call& call) {
     SendEnd(call, end);
   } else if (!call.command.wait && now_ms_ >= call.since_ms + kReplyTimeoutMs) {
     // A retry of the read would time out too.
-    if (call.term != 0 && !Writes(call.command)) call.repeatable = false;
+    if (call.term != 0 && !MayChangeKeys(*call.command.command)) call.repeatable = false;
     LoseReply(call);
   }
 }
@@ -284,7 +288,7 @@ void Forwarder::SendFence() {
 }
 
 // With receipts a client loses its connection here, so the rest of its pipeline is not run either.
-std::vector<Forwarder::Answer> Forwarder::TakeFailed() {
+std::vector<OnOutcome> Forwarder::TakeFailed() {
   std::set<uint64_t> disconnected;
   bool may_have_blocked = false;  // A blocking call is always the last of its client.
   ForEachUnsettledCall([&](const Call& call) {
@@ -297,7 +301,7 @@ std::vector<Forwarder::Answer> Forwarder::TakeFailed() {
       if (disconnected.contains(call.client)) unsettled_.insert(id);
     }
   }
-  std::vector<Answer> failed;
+  std::vector<OnOutcome> failed;
   const auto take = [&](Call& call) {
     if (!call.failed() && !disconnected.contains(call.client)) return false;
     if (call.command.wait) SendEnd(call, KeyWait::End::kGone);
@@ -350,20 +354,22 @@ void Forwarder::PinSlowScripts(uint64_t monotonic_ms, uint64_t busy_ms_max) {
 void Forwarder::Tick(uint64_t now_ms) {
   now_ms_ = now_ms;
   const std::vector<uint64_t> ended = alarms_.TakeDue(now_ms);
+  assert((calls_ == 0) == (queues_.empty() && blocked_.empty()));
   if (calls_ == 0) return;
   unsettled_.insert(ended.begin(), ended.end());
   ForEachUnsettledCall([this](Call& call) { CheckTimeouts(call); });
   SendFence();
-  const std::vector<Answer> failed = TakeFailed();
+  const std::vector<OnOutcome> failed = TakeFailed();
   for (Call& call : TakeRetries()) {
+    assert(call.repeatable);  // TakeFailed has removed every call that may have run.
     Release(call);
     if (call.command.forward_deadline_ms != 0 && now_ms >= call.command.forward_deadline_ms) {
-      call.command.answer(ErrorReply(kClusterDownError));
+      call.command.answer(Outcome::Of(Outcome::Status::kNoLeader));
     } else {
       events_.again(call.partition, std::move(call.command));
     }
   }
-  for (const Answer& answer : failed) answer(ErrorReply(kUncertainError));
+  for (const OnOutcome& answer : failed) answer(Outcome::Of(Outcome::Status::kUnknown));
 }
 
 void CalledWaits::Add(raft::NodeId from, const CallHeader& header,

@@ -68,7 +68,7 @@ class Forwarder {
   // there will be no receipts.
   void Forward(uint32_t partition, raft::NodeId leader, Deferred command, uint64_t now_ms,
                uint64_t timeout_ms, raft::Term term = 0);
-  void OnReply(uint32_t partition, const CallHeader& header, std::string reply);
+  void OnReply(uint32_t partition, const CallHeader& header, Outcome outcome);
   void OnReceipts(uint32_t partition, CommittedReceipts committed);
   void OnLinkBroken(raft::NodeId node);
   // Tells the leader ahead of the next Tick, so that it gives this client no element meanwhile.
@@ -113,8 +113,6 @@ class Forwarder {
     std::deque<Call> calls;  // By id.
   };
 
-  using Answer = std::function<void(std::string reply)>;
-
   bool Admit(const Deferred& command);
   void Release(const Call& call);
   Call* Find(uint32_t partition, uint64_t id);
@@ -123,13 +121,13 @@ class Forwarder {
   void ForEachUnsettledCall(const std::function<void(Call&)>& visit);
   void SetState(Call& call, State state);
   void NoteTerm(const Call& call);
-  void Complete(Call& call, std::string reply);
+  void Complete(Call& call, Outcome outcome);
   void PinEarlierCalls(const Call& call);
   void LoseReply(Call& call);
   void CheckTimeouts(Call& call);
   void SendFence();
   void SendEnd(Call& call, KeyWait::End end);
-  std::vector<Answer> TakeFailed();
+  std::vector<OnOutcome> TakeFailed();
   std::vector<Call> TakeRetries();
   static bool CanStartAgain(const Queue& queue);
 

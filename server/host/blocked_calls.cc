@@ -35,13 +35,14 @@ bool WakesOnDeletion(const Command& command) {
 bool Concerns(const Command& command, const storage::Item* item) {
   if (WakesOnDeletion(command)) return true;
   if (item == nullptr) return false;
+  const Verb verb = command.verb();
   switch (item->type()) {
     case storage::Type::kList:
-      return command.group == "list";
+      return verb == Verb::kListPop || verb == Verb::kListMove;
     case storage::Type::kSortedSet:
-      return command.group == "sorted-set";
+      return verb == Verb::kSortedSetPop;
     case storage::Type::kStream:
-      return command.group == "stream";
+      return verb == Verb::kStreamRead || verb == Verb::kGroupRead;
     default:
       return false;
   }
@@ -53,10 +54,10 @@ KeyWait::End EndOf(const Deferred& command) {
 
 void Unblock(const Deferred& command, KeyWait::End end) {
   if (end == KeyWait::End::kGone) return;
-  if (end == KeyWait::End::kError)
-    return command.answer(commands::ErrorReply(kClientUnblockedError));
-  if (end == KeyWait::End::kLinkLost) return command.answer(commands::ErrorReply(kUnblockedError));
-  command.answer(commands::NullArrayReply(command.call->resp_version));
+  if (end == KeyWait::End::kError) return command.answer(Outcome::Of(Outcome::Status::kUnblocked));
+  if (end == KeyWait::End::kLinkLost)
+    return command.answer(Outcome::Of(Outcome::Status::kRoleChanged));
+  command.answer(Outcome::Replied(commands::NullArrayReply(command.call->resp_version)));
 }
 
 // Returns 0 if there is no deadline.
@@ -79,10 +80,10 @@ void BlockedCalls::Run(Deferred command) {
   if (end == KeyWait::End::kGone || end == KeyWait::End::kLinkLost) return Unblock(command, end);
   UseResolvedArguments(command);
   BlockRequest request;
-  std::string reply;
-  const Gate gate = server::Run(*command.call, partition_, reply, &request);
+  Outcome outcome;
+  const Gate gate = server::Run(*command.call, partition_, outcome, &request);
   if (request.keys.empty())
-    return replies_.AnswerWhenOpen(gate, std::move(reply), std::move(command));
+    return replies_.AnswerWhenOpen(gate, std::move(outcome), std::move(command));
   Park(std::move(command), std::move(request));
 }
 
@@ -169,12 +170,12 @@ void BlockedCalls::Serve(const KeyWaits::Key& key) {
       continue;
     }
     BlockRequest request{.keys = {}, .timeout_ms = 0, .args = {}, .changed = &key.name};
-    std::string reply;
-    const Gate gate = server::Run(*command.call, partition_, reply, &request);
+    Outcome outcome;
+    const Gate gate = server::Run(*command.call, partition_, outcome, &request);
     if (!request.keys.empty()) continue;
     const bool offers = item != nullptr && AwaitsElement(command);
     if (offers) offered_[key] = {.until_ms = partition_.monotonic_ms() + kOfferMs};
-    replies_.AnswerWhenOpen(gate, std::move(reply), Take(entry));
+    replies_.AnswerWhenOpen(gate, std::move(outcome), Take(entry));
     if (offers) return;
   }
 }
@@ -189,13 +190,13 @@ void BlockedCalls::Tick(uint64_t monotonic_ms) {
   }
 }
 
-void BlockedCalls::EndAll(std::string_view error, bool stale_too) {
+void BlockedCalls::EndAll(bool stale_too) {
   for (auto entry = blocked_.begin(); entry != blocked_.end();) {
     const auto here = entry++;
     const Deferred& blocked = here->second.command;
     if (!stale_too && blocked.stale && (blocked.command->flags & kWrite) == 0) continue;
     const Deferred command = Take(here);
-    command.answer(commands::ErrorReply(error));
+    command.answer(Outcome::Of(Outcome::Status::kRoleChanged));
   }
 }
 

@@ -40,7 +40,7 @@ class BlockedCalls {
     return alarms_.HasDue(monotonic_ms) || !offered_.empty() || !locked_out_.empty();
   }
   // Ends all commands with `error`. READONLY reads stay blocked unless `stale_too` is set.
-  void EndAll(std::string_view error, bool stale_too);
+  void EndAll(bool stale_too);
 
  private:
   struct Blocked {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "server/call/peer_commands.h"
-#include "server/call/replies.h"
+#include "server/participant/batch_runner.h"
 #include "server/partition/errors.h"
 #include "server/partition/partition_call.h"
 #include "server/partition/refusals.h"
@@ -52,7 +52,7 @@ void DeferredCommands::Submit(Deferred command) {
   // Queue behind waiting commands to keep the arrival order.
   if (waiting_.size() >= waiting_commands_max_ ||
       waiting_bytes_ + command.capped_bytes() > waiting_bytes_max_) {
-    return command.answer(commands::ErrorReply(kClusterDownError));
+    return command.answer(Outcome::Of(Outcome::Status::kNoLeader));
   }
   waiting_bytes_ += command.capped_bytes();
   command.deadline_ms = partition_.slow_ms() + static_cast<uint64_t>(election_wait_ms_);
@@ -68,16 +68,18 @@ void DeferredCommands::Run(Deferred command, bool has_waited) {
       break;
     case Admission::kMoved:
       if (status_.owner().TakeElsewhere(status_.host(), partition_.leader(), command)) return;
-      return command.answer(commands::ErrorReply(
+      return command.answer(Outcome::Of(
+          Outcome::Status::kNotLeader,
           status_.owner().MovedError(command.slot, partition_.leader(), command.encrypted)));
     case Admission::kNoLeader:
-      return command.answer(commands::ErrorReply(kClusterDownError));
+      return command.answer(Outcome::Of(Outcome::Status::kNoLeader));
     case Admission::kLoading:
-      return command.answer(commands::ErrorReply(kLoadingError));
+      return command.answer(Outcome::Of(Outcome::Status::kRefused, kLoadingError));
     default:
-      return command.answer(commands::ErrorReply(RefusalText(admission)));
+      return command.answer(RefusalOutcome(admission));
   }
   if (commands::IsTransactionStep(*command.command)) return RunStep(std::move(command), has_waited);
+  if (commands::IsBatch(*command.command)) return RunBatchCall(std::move(command));
   if (!has_waited && lock_queue_.Delay(command, partition_.slow_ms())) return;
   // DEBUG OBJECT in a transaction nests this call. Blocked clients are served after the
   // transaction.
@@ -87,9 +89,10 @@ void DeferredCommands::Run(Deferred command, bool has_waited) {
   if (may_block) {
     blocked_.Run(std::move(command));
   } else {
-    std::string reply;
-    const Gate gate = command.run(partition_, reply);
-    replies_.AnswerWhenOpen(gate, std::move(reply), std::move(command));
+    Outcome outcome;
+    const Gate gate = command.run ? command.run(partition_, outcome.reply)
+                                  : server::Run(*command.call, partition_, outcome);
+    replies_.AnswerWhenOpen(gate, std::move(outcome), std::move(command));
   }
   running_ = is_nested;
   if (!is_nested) ServeBlocked();
@@ -98,15 +101,33 @@ void DeferredCommands::Run(Deferred command, bool has_waited) {
 void DeferredCommands::RunStep(Deferred command, bool has_waited) {
   std::optional<StepRequest> request = StepRequestOf(*command.call);
   if (!request || !NamesOnlyPartitionsBelow(partition_.options().partitions, *request))
-    return command.answer(commands::ErrorReply(kUnknownCallError));
+    return command.answer(Outcome::Of(Outcome::Status::kUnsupported));
   using Kind = StepRequest::Kind;
   const Kind kind = request->kind;
   const bool may_wait = kind == Kind::kLock && !has_waited;
   if (may_wait && lock_queue_.Delay(command, *request, partition_.slow_ms())) return;
-  std::string reply;
-  const Gate gate = participant_.Run(std::move(*request), *command.call, reply);
-  replies_.AnswerWhenOpen(gate, std::move(reply), std::move(command));
+  if (kind == Kind::kLockAndPrepare && !lock_queue_.IsFreeFor(*request))
+    return command.answer(Outcome::Replied(EncodeStepReply({StepReply::Status::kAborted})));
+
+  Outcome outcome;
+  const Gate gate = participant_.Run(std::move(*request), *command.call, outcome.reply);
+  replies_.AnswerWhenOpen(gate, std::move(outcome), std::move(command));
   blocked_.OnUnlocked(kind == Kind::kRead || kind == Kind::kCommit || kind == Kind::kFinish);
+  ServeBlocked();
+}
+
+void DeferredCommands::RunBatchCall(Deferred command) {
+  const PartitionCall& call = *command.call;
+  Outcome outcome;
+  std::optional<Gate> gate;
+  if (!call.transaction && !call.stale) {
+    const AdmittedBatch batch{call.steps.front().args[1], MayChangeKeys(*command.command),
+                              command.forwarded};
+    gate = RunBatch(batch, partition_, outcome.reply, [this] { ServeBlocked(); });
+  }
+  if (!gate) return command.answer(Outcome::Of(Outcome::Status::kUnsupported));
+  if (command.forwarded && !gate->open()) partition_.gates().CountHeldReply(outcome.reply.size());
+  replies_.AnswerWhenOpen(*gate, std::move(outcome), std::move(command));
   ServeBlocked();
 }
 
@@ -144,7 +165,7 @@ void DeferredCommands::ExpireWaiting() {
     waiting_bytes_ -= waiting_.front().capped_bytes();
     const auto answer = std::move(waiting_.front().answer);
     waiting_.pop_front();
-    answer(commands::ErrorReply(kClusterDownError));
+    answer(Outcome::Of(Outcome::Status::kNoLeader));
   }
 }
 
@@ -160,12 +181,11 @@ void DeferredCommands::Tick(uint64_t monotonic_ms) {
 void DeferredCommands::OnRoleChanged() {
   participant_.OnRoleChanged();
   if (!partition_.serving()) RequeueLockWaiters();
-  if (!partition_.serving() || partition_.follows_master())
-    blocked_.EndAll(kUnblockedError, /*stale_too=*/false);
+  if (!partition_.serving() || partition_.follows_master()) blocked_.EndAll(/*stale_too=*/false);
 }
 
 std::vector<Deferred> DeferredCommands::Close() {
-  blocked_.EndAll(kUnblockedError, /*stale_too=*/true);
+  blocked_.EndAll(/*stale_too=*/true);
   RequeueLockWaiters();
   waiting_bytes_ = 0;
   const auto waiting = std::exchange(waiting_, {});

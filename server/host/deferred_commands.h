@@ -61,6 +61,7 @@ class DeferredCommands {
   Admission Admit(const Deferred& command);
   void Run(Deferred command, bool has_waited = false);
   void RunStep(Deferred command, bool has_waited);
+  void RunBatchCall(Deferred command);
   void RequeueLockWaiters();
   void ExpireWaiting();
 

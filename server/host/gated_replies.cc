@@ -4,9 +4,6 @@
 #include <string_view>
 #include <utility>
 
-#include "server/call/replies.h"
-#include "server/partition/errors.h"
-
 namespace server {
 namespace {
 
@@ -18,11 +15,11 @@ constexpr uint64_t kHeldBit = uint64_t{1} << 63;
 GatedReplies::GatedReplies(HostStatus& status, Partition& partition)
     : status_(status), partition_(partition) {}
 
-void GatedReplies::AnswerWhenOpen(const Gate& gate, std::string reply, Deferred command) {
-  if (partition_.IsOpen(gate)) return command.answer(std::move(reply));
+void GatedReplies::AnswerWhenOpen(const Gate& gate, Outcome outcome, Deferred command) {
+  if (partition_.IsOpen(gate)) return command.answer(std::move(outcome));
   const uint64_t token = kHeldBit | ++last_held_;
   partition_.gates().AddWaiter(gate, token);
-  held_.emplace(token, Held{gate, std::move(reply), std::move(command.answer)});
+  held_.emplace(token, Held{gate, std::move(outcome), std::move(command.answer)});
 }
 
 void GatedReplies::AddConnectionWaiter(const Gate& gate, uint64_t connection) {
@@ -43,7 +40,7 @@ void GatedReplies::ServeWaiters() {
     } else if (const auto found = held_.find(token); found != held_.end()) {
       Held held = std::move(found->second);
       held_.erase(found);
-      held.answer(std::move(held.reply));
+      held.answer(std::move(held.outcome));
     }
   }
   if (!connections.empty()) status_.owner().OnReady(connections);
@@ -51,21 +48,21 @@ void GatedReplies::ServeWaiters() {
 }
 
 void GatedReplies::OnGatesFailed(raft::Index above, GateFailure failure) {
-  const std::string_view error =
-      failure == GateFailure::kUnknown ? kUncertainError : kNotExecutedError;
-  std::vector<std::function<void(std::string)>> failed;
+  const Outcome outcome = Outcome::Of(
+      failure == GateFailure::kUnknown ? Outcome::Status::kUnknown : Outcome::Status::kNotExecuted);
+  std::vector<OnOutcome> failed;
   std::erase_if(held_, [&](auto& entry) {
     if (!entry.second.gate.FailsAbove(above)) return false;  // Its waiter stays as well.
     failed.push_back(std::move(entry.second.answer));
     return true;
   });
-  for (const auto& answer : failed) answer(commands::ErrorReply(error));
+  for (const auto& answer : failed) answer(outcome);
   status_.owner().OnGatesFailed(status_.host(), above, failure);
 }
 
 void GatedReplies::FailAll() {
   for (const auto& [token, held] : std::exchange(held_, {})) {
-    held.answer(commands::ErrorReply(kUncertainError));
+    held.answer(Outcome::Of(Outcome::Status::kUnknown));
   }
 }
 

@@ -18,7 +18,7 @@ class GatedReplies {
  public:
   GatedReplies(HostStatus& status, Partition& partition);
 
-  void AnswerWhenOpen(const Gate& gate, std::string reply, Deferred command);
+  void AnswerWhenOpen(const Gate& gate, Outcome outcome, Deferred command);
   // HostOwner::OnReady gets `connection` once the gate is open. Its top bit must be clear.
   void AddConnectionWaiter(const Gate& gate, uint64_t connection);
   // Call it at the end of the event loop iteration after HostOwner::OnGatesOpened.
@@ -30,8 +30,8 @@ class GatedReplies {
  private:
   struct Held {  // A reply whose gate is not open yet.
     Gate gate;
-    std::string reply;
-    std::function<void(std::string)> answer;
+    Outcome outcome;
+    OnOutcome answer;
   };
 
   HostStatus& status_;

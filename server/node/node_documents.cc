@@ -26,7 +26,7 @@ void NodeDocuments::Start() {
   events.run = [&home](PartitionCall call, std::function<void(std::string reply)> answer) {
     Deferred deferred = DeferredOf(std::move(call), /*slot=*/0);
     deferred.forwards = true;
-    deferred.answer = std::move(answer);
+    deferred.answer = ReplyTo(std::move(answer));
     home.services().partitions.Submit(kControlGroup, std::move(deferred));
   };
   // Clients get LOADING until the documents are known, unless the node has yet to join a cluster.

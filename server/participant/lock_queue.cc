@@ -1,21 +1,15 @@
 #include "server/participant/lock_queue.h"
 
 #include <algorithm>
+#include <cassert>
 #include <set>
 #include <utility>
 
 #include "server/call/errors.h"
 #include "server/call/key_positions.h"
-#include "server/call/replies.h"
-#include "server/partition/errors.h"
 #include "server/partition/partition_call.h"
 
 namespace server {
-namespace {
-
-bool MayChangeKeys(const Command& command) { return (command.flags & (kWrite | kMayWrite)) != 0; }
-
-}  // namespace
 
 Claim ClaimOf(const Deferred& command) {
   Claim claim{.all = !command.call, .writes = MayChangeKeys(*command.command)};
@@ -64,15 +58,24 @@ bool LockQueue::Delay(Deferred& command, uint64_t now_ms) {
 
 bool LockQueue::Delay(Deferred& command, const StepRequest& lock, uint64_t now_ms) {
   const Claim& claim = lock.lock.claim;
-  highest_ = empty() && locks_.claims().empty() ? lock.rank : std::max(highest_, lock.rank);
+  NoteRank(lock.rank);
   if (!claimed_.Conflicts(claim) && locks_.MakeWayFor(claim, lock.rank, lock.id)) return false;
   Add(lock.rank, {Kind::kLock, std::move(command), claim, lock.id, now_ms + kWaitMsMax});
   return true;
 }
 
+bool LockQueue::IsFreeFor(const StepRequest& lock) {
+  NoteRank(lock.rank);
+  return !claimed_.Conflicts(lock.lock.claim) && !locks_.claims().Conflicts(lock.lock.claim);
+}
+
+void LockQueue::NoteRank(const Rank& rank) {
+  highest_ = empty() && locks_.claims().empty() ? rank : std::max(highest_, rank);
+}
+
 void LockQueue::Add(const Rank& rank, Waiter waiter) {
   if (waiters_.size() >= waiters_max_ || bytes_ > bytes_max_)
-    return waiter.command.answer(commands::ErrorReply(kLockedError));
+    return waiter.command.answer(Outcome::Of(Outcome::Status::kLocked));
   const Position position{rank, waiter.kind != Kind::kLock, ++arrivals_};
   bytes_ += waiter.command.capped_bytes();
   claimed_.Add(position.arrival, waiter.claim);
@@ -87,6 +90,7 @@ Deferred LockQueue::Take(Waiters::iterator entry) {
   claimed_.Remove(entry->first.arrival, entry->second.claim);
   if (entry->first.is_command && --clients_[command.client] == 0) clients_.erase(command.client);
   waiters_.erase(entry);
+  assert(!waiters_.empty() || (bytes_ == 0 && clients_.empty() && claimed_.empty()));
   return command;
 }
 
@@ -125,7 +129,7 @@ void LockQueue::Tick(uint64_t now_ms) {
     if (now_ms >= entry->second.deadline_ms) late.push_back(Take(entry));
   }
   if (!late.empty()) blocked_at_.reset();
-  for (const Deferred& command : late) command.answer(commands::ErrorReply(kLockedError));
+  for (const Deferred& command : late) command.answer(Outcome::Of(Outcome::Status::kLocked));
 }
 
 std::vector<Deferred> LockQueue::TakeAll() {

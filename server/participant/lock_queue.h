@@ -38,6 +38,9 @@ class LockQueue {
   bool Delay(Deferred& command, uint64_t now_ms);
   bool Delay(Deferred& command, const StepRequest& lock, uint64_t now_ms);
 
+  // For a step that must not wait: no transaction holds its keys, and nothing waits for them.
+  bool IsFreeFor(const StepRequest& lock);
+
   // Runs the waiters whose keys are free. It pauses at one for which `may_run` is false.
   void Serve(base::FunctionRef<bool(const Deferred&)> may_run,
              base::FunctionRef<void(Deferred)> run);
@@ -66,6 +69,7 @@ class LockQueue {
   };
   using Waiters = std::map<Position, Waiter>;
 
+  void NoteRank(const Rank& rank);
   void Add(const Rank& rank, Waiter waiter);
   Deferred Take(Waiters::iterator entry);
   bool MakeWayFor(const Waiter& waiter, const Rank& rank);

@@ -18,6 +18,8 @@ LockHolder* LockTable::Find(const TransactionId& id, uint64_t ticket) {
 }
 
 LockHolder& LockTable::Add(LockHolder holder, uint64_t term) {
+  assert(!holders_.contains(holder.id));
+  assert(!claims_.Conflicts(holder.claim));  // The lock queue has made way.
   holder.ticket = term << 32 | ++grants_;
   const TransactionId id = holder.id;
   LockHolder& added = holders_.emplace(id, std::move(holder)).first->second;
@@ -28,6 +30,7 @@ LockHolder& LockTable::Add(LockHolder holder, uint64_t term) {
 
 void LockTable::Extend(LockHolder& holder, const Claim& claim) {
   assert(claim.writes == holder.claim.writes);
+  assert(!holder.decider);  // A prepared holder waits for no further lock.
   claims_.Add(holder.ticket, claim);
   holder.claim.all = holder.claim.all || claim.all;
   holder.claim.keys.insert(holder.claim.keys.end(), claim.keys.begin(), claim.keys.end());
@@ -40,6 +43,7 @@ void LockTable::Release(TransactionId id) {
   by_ticket_.erase(holder->ticket);
   holders_.erase(id);
   ++releases_;
+  assert(holders_.empty() == claims_.empty());
 }
 
 void LockTable::Clear() {

@@ -5,6 +5,8 @@
 #include <string_view>
 #include <utility>
 
+#include "server/call/replies.h"
+#include "server/call/ticks.h"
 #include "storage/keyspace/value_codec.h"
 
 namespace server {
@@ -100,12 +102,25 @@ bool ReadLocked(Partition& partition, const LockHolder& holder, const LockReques
 }
 
 std::vector<std::string> RunWork(Partition& partition, const LockHolder& holder, const Work& work) {
+  CommandServices& services = partition.execution().services();
   std::vector<std::string> replies;
+  replies.reserve(work.commands.size());
+  std::vector<std::string_view> args;
+  size_t reply_bytes = 0;
   // A key that was live when it was locked stays live for the whole transaction.
   partition.RunAsOf(holder.locked_ms, [&] {
     for (const StoredCommand& command : work.commands) {
-      resp::Writer writer(replies.emplace_back(), work.resp_version);
-      partition.Execute(RequestFor(holder, command, command.views()), writer);
+      args.assign(command.args.begin(), command.args.end());
+      const Request request = RequestFor(holder, command, args);
+      std::string& reply = replies.emplace_back();
+      resp::Writer writer(reply, work.resp_version);
+      const uint64_t began = ReadTicks();
+      partition.Execute(request, writer);
+      services.OnRan(request, ReadTicks() - began);
+      const size_t total = reply_bytes + reply.size();
+      if (PassesMemoryStep(reply_bytes, total) && !services.HasMemory(kBufferCopies * total))
+        reply = commands::ErrorReply(kNoMemoryToReplyError);
+      reply_bytes += reply.size();
     }
   });
   for (const StoredCommand& effect : work.effects) {

@@ -39,6 +39,9 @@ Gate Participant::Run(StepRequest request, const PartitionCall& call, std::strin
     case Kind::kPrepare:
       reply = Prepare(std::move(request));
       break;
+    case Kind::kLockAndPrepare:
+      reply = LockAndPrepare(std::move(request), call);
+      break;
     case Kind::kCommit:
       reply = Commit(request);
       break;
@@ -66,8 +69,7 @@ StepReply Participant::Lock(const StepRequest& request, const PartitionCall& cal
   StepReply reply{.event_classes = partition_.notifier().event_classes()};
   // Admission may evict, so it precedes the check of the watched keys.
   if (wanted.claim.writes && partition_.CanPropose())
-    reply.error =
-        RefusalText(partition_.Admit(kGrowingWrite, /*stale=*/false, partition_.monotonic_ms()));
+    reply.error = MakeRoom(wanted.claim.keys.size());
   LockHolder* holder = Grant(request, call);
   if (holder == nullptr) return AbortedStep();
   holder->due_ms = partition_.slow_ms() + holder->lease_ms;
@@ -78,6 +80,15 @@ StepReply Participant::Lock(const StepRequest& request, const PartitionCall& cal
   }
   if (ReadLocked(partition_, *holder, wanted, reply)) return reply;
   return {.status = StepReply::Status::kFailed, .error = std::string(kTooLargeToSpanError)};
+}
+
+// Evicts as much as that many single writes would. Returns the refusal of a write, if any.
+std::string_view Participant::MakeRoom(size_t writes) {
+  Admission admission = Admission::kYes;
+  do {
+    admission = partition_.Admit(kGrowingWrite, /*stale=*/false, partition_.monotonic_ms());
+  } while (admission == Admission::kYes && writes-- > 1 && partition_.eviction().over_memory());
+  return RefusalText(admission);
 }
 
 // Returns null if the request adds to locks that are gone, or comes after the commit.
@@ -130,6 +141,17 @@ StepReply Participant::Prepare(StepRequest request) {
   return {};
 }
 
+// After a refusal the coordinator takes the separate steps, which tell it the reason.
+StepReply Participant::LockAndPrepare(StepRequest request, const PartitionCall& call) {
+  const StepReply locked = Lock(request, call);
+  if (!locked.ok() || !locked.error.empty()) {
+    if (locked.ticket != 0) locks_.Release(request.id);
+    return AbortedStep();
+  }
+  request.ticket = locked.ticket;
+  return Prepare(std::move(request));
+}
+
 StepReply Participant::Commit(const StepRequest& request) {
   const LockHolder* holder = locks_.Find(request.id, request.ticket);
   if (holder == nullptr) return RepeatOutcome(request.id);
@@ -141,7 +163,9 @@ StepReply Participant::Commit(const StepRequest& request) {
 StepReply Participant::Finish(const TransactionId& id) {
   const LockHolder* holder = locks_.Find(id);
   if (holder == nullptr || !holder->decider) return {.replies = RepeatOutcome(id).replies};
-  StepReply reply = RunAndRelease(*holder, ledger_.Find(id)->work);
+  const std::optional<LedgerRecord> record = ledger_.Find(id);
+  assert(record && record->kind == LedgerRecord::Kind::kPrepared);
+  StepReply reply = RunAndRelease(*holder, record->work);
   reply.replies.empty() ? ledger_.Erase(id) : KeepOutcome(id, {}, reply);
   return reply;
 }
@@ -177,6 +201,7 @@ StepReply Participant::RunAndRelease(const LockHolder& holder, const Work& work)
 
 void Participant::KeepOutcome(const TransactionId& id, std::vector<uint32_t> prepared,
                               const StepReply& reply) {
+  assert(!outcomes_.contains(id));  // The work has run once.
   LedgerRecord record{.kind = LedgerRecord::Kind::kCommitted, .prepared = std::move(prepared)};
   size_t bytes = 0;
   for (const std::string& each : reply.replies) bytes += each.size();

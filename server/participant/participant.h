@@ -24,7 +24,7 @@ class Participant {
   explicit Participant(Partition& partition)
       : partition_(partition), ledger_(partition, partition.entry()), locks_(partition.locked()) {}
 
-  // Runs an admitted step that came in `call`. For kLock, no other holder may conflict with it.
+  // Runs an admitted step that came in `call`. If it locks, no other holder may conflict with it.
   Gate Run(StepRequest request, const PartitionCall& call, std::string& out);
 
   // Call it when the role changes. A new leader takes its locks from the ledger.
@@ -39,9 +39,11 @@ class Participant {
 
  private:
   StepReply Lock(const StepRequest& request, const PartitionCall& call);
+  std::string_view MakeRoom(size_t writes);
   LockHolder* Grant(const StepRequest& request, const PartitionCall& call);
   StepReply Read(const StepRequest& request, Gate& gate);
   StepReply Prepare(StepRequest request);
+  StepReply LockAndPrepare(StepRequest request, const PartitionCall& call);
   StepReply Commit(const StepRequest& request);
   StepReply Finish(const TransactionId& id);
   StepReply Resolve(const TransactionId& id);

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "server/call/key_wait.h"
+#include "server/partition/outcome.h"
 #include "server/partition/partition.h"
 
 namespace server {
@@ -21,10 +22,11 @@ struct Deferred {
   uint16_t slot = 0;       // For MOVED.
   bool encrypted = false;  // For MOVED: the client uses TLS.
   size_t bytes = 0;        // The memory that it holds while it waits.
+  // Null: `call` runs.
   std::function<Gate(Partition& partition, std::string& reply)> run;
-  std::function<void(std::string reply)> answer;  // Called once, when the reply may leave.
-  uint64_t deadline_ms = 0;                       // Slow clock; set when it begins to wait.
-  // Describes `run` if the command can be forwarded to another node; see Forwarder.
+  OnOutcome answer;          // Called once, when the reply may leave.
+  uint64_t deadline_ms = 0;  // Slow clock; set when it begins to wait.
+  // Set if the command can be forwarded to another node; see Forwarder.
   std::shared_ptr<const PartitionCall> call;
   // When the search for a remote leader ends, by the slow clock. 0: it has not begun.
   uint64_t forward_deadline_ms = 0;

@@ -66,8 +66,4 @@ inline constexpr std::string_view kReplyLostError =
 inline constexpr std::string_view kPartlyExecutedError =
     "UNCERTAIN The command was executed for a part of the keys only";
 
-constexpr bool IsErrorReply(std::string_view reply, std::string_view error) {
-  return reply.starts_with('-') && reply.substr(1).starts_with(error);
-}
-
 }  // namespace server

@@ -42,6 +42,12 @@ bool Gates::HasConfirmedRead() const {
 void Gates::OnCommitted(raft::Index commit) {
   assert(commit >= commit_);
   commit_ = std::min(commit, replaced_above_);
+  if (state_.options().partitions > 1) NoteTime();
+}
+
+void Gates::NoteTime() {
+  if (!state_.serving() || !state_.replica().IsServing()) return;
+  write_times_.Observe(state_.replica().core().term(), commit_, state_.monotonic_ms());
 }
 
 // A write is reported as not executed only once a restart cannot restore its entry. Until then its

@@ -10,6 +10,7 @@
 #include "server/partition/hazard_table.h"
 #include "server/partition/partition_owner.h"
 #include "server/partition/partition_state.h"
+#include "server/partition/write_times.h"
 
 namespace server {
 
@@ -26,6 +27,13 @@ class Gates final : public ReadGate {
   void set_reads_by_round(bool by_round) { reads_by_round_ = by_round; }
   bool reads_by_round() const { return reads_by_round_; }
   HazardTable& hazards() { return hazards_; }
+
+  // Advances the record of when entries were executed. Call it before AgeMs.
+  void NoteTime();
+  // For how long, at least, keys whose last write is this entry have been unchanged under a lease.
+  uint32_t AgeMs(raft::Index written) const {
+    return reads_by_round_ ? 0 : write_times_.AgeMs(written, state_.monotonic_ms());
+  }
 
   void BeginCommand() { newest_read_ = 0; }
   void OnRead(int database, const storage::HashedKey& key) override;
@@ -85,6 +93,7 @@ class Gates final : public ReadGate {
   std::deque<Waiter> waiters_;
   size_t held_reply_bytes_ = 0;
   HazardTable hazards_;
+  WriteTimes write_times_;
 };
 
 }  // namespace server

@@ -1,6 +1,7 @@
 #include "server/partition/partition_call.h"
 
 #include <algorithm>
+#include <cassert>
 #include <charconv>
 #include <numeric>
 #include <set>
@@ -161,26 +162,27 @@ Gate RunDirectly(const PartitionCall& call, Partition& partition, std::string& o
   return {};
 }
 
-// Returns nullopt, and the reply of Savepoint::Undo, if the call has to run across partitions.
-std::optional<Gate> RunUndoably(const PartitionCall& call, Partition& partition, std::string& out) {
+// Returns nullopt if the call has to run across partitions.
+std::optional<Gate> RunUndoably(const PartitionCall& call, Partition& partition, Outcome& outcome) {
   Savepoint savepoint(partition, call.script_id());
   for (const PartitionCall::Step& step : call.steps) {
     if (step.command != nullptr) savepoint.Declare(*step.command, step.views());
   }
-  const size_t begin = out.size();
-  const Gate gate = RunDirectly(call, partition, out, /*block=*/nullptr);
+  const Gate gate = RunDirectly(call, partition, outcome.reply, /*block=*/nullptr);
   if (savepoint.abandoned()) {
-    out.replace(begin, std::string::npos, savepoint.Undo());
+    savepoint.Undo();
+    outcome = {.status = Outcome::Status::kSpans, .slot = savepoint.wanted_slot()};
     return std::nullopt;
   }
   savepoint.Keep();
   return gate;
 }
 
-Gate RunSteps(const PartitionCall& call, Partition& partition, std::string& out,
+Gate RunSteps(const PartitionCall& call, Partition& partition, Outcome& outcome,
               BlockRequest* block) {
-  const std::optional<Gate> gate =
-      call.may_span ? RunUndoably(call, partition, out) : RunDirectly(call, partition, out, block);
+  const std::optional<Gate> gate = call.may_span
+                                       ? RunUndoably(call, partition, outcome)
+                                       : RunDirectly(call, partition, outcome.reply, block);
   if (!gate) return {};
   for (const PartitionCall::Step& step : call.steps) {
     if (call.transaction && step.command == &kWatch)
@@ -301,6 +303,16 @@ PartitionCall CallOf(const Command& command, std::span<const std::string_view> a
   return call;
 }
 
+PartitionCall PeerCallOf(const Command& command, std::string message) {
+  PartitionCall call;
+  PartitionCall::Step& step = call.steps.emplace_back();
+  step.command = &command;
+  step.args.reserve(2);
+  step.args.emplace_back(command.name);
+  step.args.push_back(std::move(message));
+  return call;
+}
+
 PartitionCall::Step WatchStep(int database, std::string key, std::string reply) {
   return {&kWatch, {std::string(kWatch.name), std::move(key)}, database, std::move(reply)};
 }
@@ -331,18 +343,17 @@ PartitionCall ScriptCall(std::optional<std::string_view> source) {
 
 bool IsScriptCall(const PartitionCall& call) { return call.steps.front().command == &kScript; }
 
-Gate Run(const PartitionCall& call, Partition& partition, std::string& out, BlockRequest* block) {
-  if (!call.origin) return RunSteps(call, partition, out, block);
+Gate Run(const PartitionCall& call, Partition& partition, Outcome& outcome, BlockRequest* block) {
+  if (!call.origin) return RunSteps(call, partition, outcome, block);
   // The sender repeats the call once its term has ended, or its fence is logged, without a receipt.
   const raft::Term term = call.origin->term;
   if (term != 0 && (term != partition.replica().core().term() ||
                     partition.fences().Refuses(term, call.receipt))) {
-    resp::Writer(out, 2).Error(kCallRefusedError);
+    outcome = Outcome::Of(Outcome::Status::kNotLeader);
     return {};
   }
-  const size_t begin = out.size();
-  const Gate gate = RunSteps(call, partition, out, block);
-  const std::string_view reply = std::string_view(out).substr(begin);
+  const Gate gate = RunSteps(call, partition, outcome, block);
+  const std::string_view reply = outcome.reply;
   if (term != 0 && partition.serving() && !reply.empty()) {
     const Command* command = call.strictest();
     if (command == &commands::kFence) partition.fences().Add(term, call.receipt);
@@ -351,7 +362,15 @@ Gate Run(const PartitionCall& call, Partition& partition, std::string& out, Bloc
     if (writes || command == &commands::kFence) partition.entry().LogReceipt(call.receipt, reply);
   }
   if (!gate.open()) partition.gates().CountHeldReply(reply.size());
-  if (reply.starts_with('-')) out.insert(begin, 1, kOwnErrorMark);  // A script may return MOVED.
+  return gate;
+}
+
+Gate RunPlainly(const PartitionCall& call, Partition& partition, std::string& reply) {
+  assert(!call.origin);
+  assert(!call.may_span);
+  Outcome outcome;
+  const Gate gate = Run(call, partition, outcome);
+  reply = std::move(outcome.reply);
   return gate;
 }
 
@@ -372,9 +391,6 @@ Deferred DeferredOf(PartitionCall call, uint16_t slot) {
   deferred.client = call.client;
   deferred.bytes = call.bytes();
   deferred.call = std::make_shared<const PartitionCall>(std::move(call));
-  deferred.run = [call = deferred.call](Partition& partition, std::string& reply) {
-    return Run(*call, partition, reply);
-  };
   return deferred;
 }
 

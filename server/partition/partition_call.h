@@ -37,14 +37,6 @@ struct CallOrigin {
   bool operator==(const CallOrigin&) const = default;
 };
 
-// Replies to a call with an origin may start with one of these bytes, as no RESP reply does.
-inline constexpr char kOwnErrorMark = 1;  // The command ran and returned the error that follows.
-inline constexpr char kResolvedMark = 2;  // It has blocked; the encoded call to repeat follows.
-
-// The reply to a call with `may_span` that has done nothing, and has to run across partitions. If
-// the digits of a slot follow, its first key is there, and that partition may be enough.
-inline constexpr char kSpansMark = 3;
-
 struct PartitionCall {
   struct Step {
     const Command* command = nullptr;  // Null: the step's result is already in `reply`.
@@ -87,6 +79,9 @@ struct PartitionCall {
 PartitionCall CallOf(const Command& command, std::span<const std::string_view> args, int database,
                      int resp_version);
 
+// A call of a peer command whose one argument is a message.
+PartitionCall PeerCallOf(const Command& command, std::string message);
+
 // Watches a key for a client of any node. In a transaction the step is a condition without a reply,
 // and `reply` is the result of the original WATCH step. If the key has changed since, the
 // transaction does not run and returns a null array.
@@ -115,10 +110,12 @@ void UseResolvedArguments(Deferred& command);
 PartitionCall ScriptCall(std::optional<std::string_view> source);
 bool IsScriptCall(const PartitionCall& call);
 
-// Runs an admitted call on the partition's thread and appends the reply to `out`. Pass `block` if a
+// Runs an admitted call on the partition's thread and fills the empty `outcome`. Pass `block` if a
 // single-step call may block; see Call::Block.
-Gate Run(const PartitionCall& call, Partition& partition, std::string& out,
+Gate Run(const PartitionCall& call, Partition& partition, Outcome& outcome,
          BlockRequest* block = nullptr);
+// The same for a Deferred::run, if the call has neither an origin nor `may_span`.
+Gate RunPlainly(const PartitionCall& call, Partition& partition, std::string& reply);
 
 // Wraps a call for submission to the partition's leader. The caller sets `answer`. `slot` is for
 // MOVED.

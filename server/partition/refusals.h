@@ -5,6 +5,7 @@
 
 #include "server/partition/admission_control.h"
 #include "server/partition/errors.h"
+#include "server/partition/outcome.h"
 
 namespace server {
 
@@ -28,6 +29,11 @@ constexpr std::string_view RefusalText(Admission admission) {
       break;
   }
   return {};
+}
+
+// For an admission that has a RefusalText.
+inline Outcome RefusalOutcome(Admission admission) {
+  return Outcome::Of(Outcome::Status::kRefused, RefusalText(admission));
 }
 
 }  // namespace server

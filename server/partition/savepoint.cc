@@ -8,7 +8,7 @@
 #include "server/call/key_positions.h"
 #include "server/partition/ledger.h"
 #include "server/partition/partition.h"
-#include "server/partition/partition_call.h"
+#include "server/partition/transaction_messages.h"
 #include "storage/keyspace/value_codec.h"
 
 namespace server {
@@ -95,7 +95,7 @@ void Savepoint::Keep() {
   messages_.Publish();
 }
 
-std::string Savepoint::Undo() {
+void Savepoint::Undo() {
   assert(can_undo_);
   storage::Keyspace& keyspace = partition_.keyspace();
   for (const auto& [name, range] : before_) {
@@ -111,7 +111,6 @@ std::string Savepoint::Undo() {
   partition_.entry().Truncate(entry_bytes_);
   // Reads of the restored keys wait for the open entry, so it has to be proposed.
   if (!before_.empty()) Ledger(partition_, partition_.entry()).LogNothing();
-  return kSpansMark + (wanted_slot_ ? std::to_string(*wanted_slot_) : "");
 }
 
 void Savepoint::End() {

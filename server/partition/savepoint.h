@@ -42,8 +42,8 @@ class Savepoint {
   bool abandoned() const { return abandoned_; }
 
   void Keep();
-  // Returns the reply for the client's node; see kSpansMark.
-  std::string Undo();
+  void Undo();
+  std::optional<uint16_t> wanted_slot() const { return wanted_slot_; }  // See Outcome::slot.
 
  private:
   using Key = std::pair<int, std::string_view>;

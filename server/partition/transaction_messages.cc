@@ -25,7 +25,7 @@ bool IsValid(const StepRequest& request) {
   const Work& work = request.work;
   // The ledger reserves the zero id.
   const bool named = request.id != TransactionId() || request.kind == StepRequest::Kind::kForget;
-  return request.kind <= StepRequest::Kind::kForget && named &&
+  return request.kind <= StepRequest::Kind::kLockAndPrepare && named &&
          all_of(work.events, IsDatabase, &StoredEvent::database) &&
          all_of(lock.listed, IsDatabase) &&
          all_of(lock.watches, IsDatabase, &WatchToken::database) &&
@@ -44,8 +44,8 @@ const Command& RowOfStep(const StepRequest& request) {
 
 const Command* StoredCommand::row() const {
   if (args.empty() || !IsDatabase(database)) return nullptr;
-  const Command* command =
-      args[0] == commands::kAwaitKeys.name ? &commands::kAwaitKeys : FindCommand(args[0]);
+  const Command* command = FindCommand(args[0]);
+  if (command == nullptr) command = commands::FindProbeCommand(args[0]);
   if (command != nullptr && !command->subcommands.empty() && args.size() >= 2)
     command = FindSubcommand(*command, args[1]);
   if (command == nullptr || command->handler == nullptr) return nullptr;
@@ -56,12 +56,7 @@ const Command* StoredCommand::row() const {
 bool Work::writes() const { return !effects.empty() || std::ranges::any_of(commands, IsWrite); }
 
 PartitionCall CallOf(const StepRequest& request) {
-  PartitionCall call;
-  PartitionCall::Step& step = call.steps.emplace_back();
-  step.command = &RowOfStep(request);
-  step.args.emplace_back(step.command->name);
-  step.args.push_back(EncodeFields(request));
-  return call;
+  return PeerCallOf(RowOfStep(request), EncodeFields(request));
 }
 
 std::optional<StepRequest> StepRequestOf(const PartitionCall& call) {
@@ -79,14 +74,17 @@ std::string EncodeStepReply(const StepReply& reply) {
   return out;
 }
 
-StepReply DecodeStepReply(std::string_view reply) {
+StepReply DecodeStepReply(const Outcome& outcome) {
+  const std::string_view reply = outcome.reply;
   if (reply.starts_with('+')) {
     std::optional<StepReply> decoded = DecodeFields<StepReply>(reply.substr(1));
     if (decoded && decoded->status <= StepReply::Status::kFailed) return std::move(*decoded);
   }
   const std::string_view error =
-      reply.starts_with('-') ? reply.substr(1, reply.find('\r') - 1) : kUnknownCallError;
-  return {.status = StepReply::Status::kFailed, .error = std::string(error)};
+      outcome.is_error() ? reply.substr(1, reply.find('\r') - 1) : kUnknownCallError;
+  return {.status = StepReply::Status::kFailed,
+          .error = std::string(error),
+          .failure = outcome.is_error() ? outcome.status : Outcome::Status::kUnsupported};
 }
 
 }  // namespace server

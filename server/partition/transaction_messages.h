@@ -13,6 +13,7 @@
 #include "server/call/command.h"
 #include "server/call/key_event.h"
 #include "server/partition/claims.h"
+#include "server/partition/outcome.h"
 #include "storage/keyspace/item.h"
 
 namespace server {
@@ -128,6 +129,8 @@ struct StepRequest {
     kAbort,
     kResolve,  // Asks the deciding partition for its decision, and rules out a later one.
     kForget,   // Drops outcomes, and ends the watches in `lock`.
+    // Both at once if the keys are free, and otherwise neither. Needs call format 3.
+    kLockAndPrepare,
   };
 
   Kind kind = Kind::kLock;
@@ -163,6 +166,8 @@ struct StepReply {
   std::vector<KeyCopy> copies = {};       // Absent keys have none.
   std::vector<std::string> replies = {};  // To the probes or commands. Empty if they are lost.
 
+  Outcome::Status failure = Outcome::Status::kRefused;  // With kFailed. It is not encoded.
+
   bool ok() const { return status == Status::kOk; }
   static auto Fields(auto& self) {
     return std::tie(self.status, self.error, self.ticket, self.event_classes, self.copies,
@@ -182,7 +187,7 @@ PartitionCall CallOf(const StepRequest& request);
 std::optional<StepRequest> StepRequestOf(const PartitionCall& call);
 
 std::string EncodeStepReply(const StepReply& reply);
-// An error reply becomes kFailed.
-StepReply DecodeStepReply(std::string_view reply);
+// A step that has not replied becomes kFailed.
+StepReply DecodeStepReply(const Outcome& outcome);
 
 }  // namespace server

@@ -198,8 +198,8 @@ void MasterConnection::Acknowledge() {
     reply = commands::OkReply();
     return Gate{.index = partition.entry().last_write()};
   };
-  ack.answer = lifetime_.Guard([this, offset = applier_->offset()](const std::string& reply) {
-    if (reply == commands::OkReply()) SendAcknowledgement(offset);
+  ack.answer = lifetime_.Guard([this, offset = applier_->offset()](const Outcome& outcome) {
+    if (!outcome.is_error()) SendAcknowledgement(offset);
   });
   home_.services().partitions.Submit(0, std::move(ack));
 }

@@ -80,8 +80,8 @@ void MessageFeed::AskLeaders() {
       return Gate{};
     };
     // Without a leader the index is 0, and the messages wait no longer.
-    question.answer = lifetime_.Guard([this, partition](const std::string& reply) {
-      OnLastWrite(partition, ParseReplicaCount(reply).index);
+    question.answer = lifetime_.Guard([this, partition](const Outcome& outcome) {
+      OnLastWrite(partition, ParseReplicaCount(outcome.reply).index);
     });
     home_.services().partitions.Submit(partition, std::move(question));
   }

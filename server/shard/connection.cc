@@ -27,7 +27,8 @@ void Connection::OnReceived(std::string_view bytes) {
 
 void Connection::OnEnded(Socket::End end) {
   reading_ = false;
-  end == Socket::End::kEndOfInput ? session_.OnInputEnded() : session_.Close();
+  if (end != Socket::End::kEndOfInput) session_.OnOutputFailed();
+  session_.OnInputEnded();
 }
 
 void Connection::Flush() {
@@ -44,13 +45,15 @@ void Connection::Send() {
   const std::optional<size_t> sent = output.bytes.empty() ? 0 : socket_->TryWrite(output.bytes);
   if (sent && *sent > 0) session_.OnSent(*sent);
   if (output.close) return socket_.reset();
-  if (!sent) return session_.Close();
+  if (!sent) return session_.OnOutputFailed();
   if (*sent == output.bytes.size()) return;
 
   size_t begin = 0;
   std::string rest = session_.TakeRest(begin);
-  const auto on_written = [this](bool ok) { ok ? session_.OnRestSent() : session_.Close(); };
-  if (!socket_->Write(std::move(rest), begin, on_written)) session_.Close();
+  const auto on_written = [this](bool ok) {
+    ok ? session_.OnRestSent() : session_.OnOutputFailed();
+  };
+  if (!socket_->Write(std::move(rest), begin, on_written)) session_.OnOutputFailed();
 }
 
 void Connection::UpdateReading() {

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "server/call/peer_commands.h"
+#include "server/forwarding/outcome_codec.h"
 #include "server/io/system_random.h"
 
 namespace server {
@@ -103,9 +104,11 @@ void Forwarding::OnReply(uint32_t partition, std::string_view payload) {
   if (header.attempt == kScriptAttempt)
     return shared_scripts_.OnConfirmed(header.sender, header.id);
   // The leader has flushed its scripts, or refused a call that may have carried a source.
-  const std::string_view reply = payload.substr(payload.starts_with(kOwnErrorMark) ? 1 : 0);
-  if (reply.starts_with("-NOSCRIPT ") || reply.starts_with("-MOVED ")) sent_scripts_.clear();
-  forwarder_.OnReply(partition, header, std::string(payload));
+  Outcome outcome = DecodeOutcome(payload);
+  if (outcome.status == Outcome::Status::kNotLeader ||
+      outcome.status == Outcome::Status::kThrottled || outcome.reply.starts_with("-NOSCRIPT "))
+    sent_scripts_.clear();
+  forwarder_.OnReply(partition, header, std::move(outcome));
 }
 
 void Forwarding::ForgetScriptsOf(raft::NodeId node) {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "server/call/replies.h"
+#include "server/forwarding/outcome_codec.h"
 #include "server/partition/errors.h"
 #include "server/scripting/digest.h"
 #include "server/shard/standalone.h"
@@ -23,41 +24,44 @@ void ApplyScriptCall(const PartitionCall& call, scripting::Library& library) {
   }
 }
 
-std::string ResolvedNotice(const Command& command, const std::vector<std::string>& args) {
-  std::string notice(1, kResolvedMark);
-  Encode(CallOf(command, std::vector<std::string_view>(args.begin(), args.end()), 0, 2), notice);
+Outcome ResolvedNotice(const Command& command, const std::vector<std::string>& args) {
+  Outcome notice{Outcome::Status::kResolved};
+  Encode(CallOf(command, std::vector<std::string_view>(args.begin(), args.end()), 0, 2),
+         notice.reply);
   return notice;
 }
 
 }  // namespace
 
 void PeerCalls::OnCall(raft::NodeId from, uint32_t partition, std::string_view payload) {
-  using commands::ErrorReply;
   CallHeader header;
   if (!TakeCallHeader(payload, header)) return;
-  const auto answer = [this, from, partition, header](const std::string& reply) {
-    if (reply.starts_with("-MOVED ")) fence_.Refused(header, partition);
-    peers_.SendCallReply(from, partition, header, reply);
-  };
-
   std::optional<PartitionCall> call = DecodePartitionCall(payload);
-  if (!call) return answer(ErrorReply(kUnknownCallError));
+  const bool has_origin = call && call->origin && !call->origin->only_client;
+  const auto answer = [this, from, partition, header, has_origin](Outcome outcome) {
+    if (outcome.status == Outcome::Status::kNotLeader ||
+        outcome.status == Outcome::Status::kThrottled)
+      fence_.Refused(header, partition);
+    peers_.SendCallReply(from, partition, header, EncodeOutcome(std::move(outcome), has_origin));
+  };
+  if (!call) return answer(Outcome::Of(Outcome::Status::kUnsupported));
   if (IsScriptCall(*call)) {
     ApplyScriptCall(*call, loop_.shared().scripts.library);
-    return answer(commands::OkReply());
+    return answer(Outcome::Replied(commands::OkReply()));
   }
   if (!call->user.empty()) {
     call->rights = loop_.state().users->Find(call->user);
-    if (call->rights == nullptr) return answer(ErrorReply(kUnknownUserError));
+    if (call->rights == nullptr)
+      return answer(Outcome::Of(Outcome::Status::kRefused, kUnknownUserError));
   }
   if (call->origin && call->origin->only_client) {
     call->client = RemoteClientId(from, call->origin->client);
     call->origin.reset();
   }
   if ((call->origin || !call->may_write()) && IsCongested(from, partition))
-    return answer(ErrorReply(kCallThrottledError));
+    return answer(Outcome::Of(Outcome::Status::kThrottled));
   // It must not overtake the refused calls before it.
-  if (fence_.IsOver(header, partition)) return answer(ErrorReply(kCallRefusedError));
+  if (fence_.IsOver(header, partition)) return answer(Outcome::Of(Outcome::Status::kNotLeader));
 
   loop_.UpdateTime();
   call->any_slot = true;
@@ -67,7 +71,8 @@ void PeerCalls::OnCall(raft::NodeId from, uint32_t partition, std::string_view p
   // A removed node may hold documents that the cluster has continued without.
   if (partition == kControlGroup && (command.command->flags & kWrite) != 0 &&
       peers_.IsRemoved(from)) {
-    return answer(ErrorReply("ERR This node is no member of its cluster any more"));
+    return answer(Outcome::Of(Outcome::Status::kRefused,
+                              "ERR This node is no member of its cluster any more"));
   }
   command.forwarded = true;
   command.answer = answer;

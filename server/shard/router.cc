@@ -4,8 +4,6 @@
 #include <string>
 #include <utility>
 
-#include "server/call/replies.h"
-#include "server/partition/errors.h"
 #include "server/shard/shard.h"
 
 namespace server {
@@ -25,14 +23,14 @@ void Router::Submit(uint32_t partition, Deferred command) {
 void Router::PostTo(Shard& owner, uint32_t partition, Deferred command) {
   const bool may_run_script = !command.call || command.call->has_script();
   command.answer = [&home = loop_.mailbox(),
-                    answer = std::move(command.answer)](std::string reply) mutable {
-    home.Post([answer = std::move(answer), reply = std::move(reply)]() mutable {
-      answer(std::move(reply));
+                    answer = std::move(command.answer)](Outcome outcome) mutable {
+    home.Post([answer = std::move(answer), outcome = std::move(outcome)]() mutable {
+      answer(std::move(outcome));
     });
   };
   auto run = [&owner, partition, command = std::move(command)]() mutable {
     if (const std::optional<scripting::Kind> script = owner.state().busy_with)
-      return command.answer(commands::ErrorReply(scripting::BusyError(*script)));
+      return command.answer(Outcome::Of(Outcome::Status::kRefused, scripting::BusyError(*script)));
     owner.loop().UpdateTime();
     owner.services().partitions.Submit(partition, std::move(command));
   };
@@ -49,7 +47,7 @@ bool Router::TryRun(uint32_t partition, Deferred& command) {
     return true;
   }
   if (state.PlacementOf(partition) == nullptr) {
-    command.answer(commands::ErrorReply(kClusterDownError));
+    command.answer(Outcome::Of(Outcome::Status::kNoLeader));
     return true;
   }
   // The forwarder takes it even without a leader, which keeps it ahead of later commands.
@@ -57,7 +55,7 @@ bool Router::TryRun(uint32_t partition, Deferred& command) {
   if (forwarding_.Forward(partition, leader, command)) return true;
   const std::string moved = state.MovedError(command.slot, leader, command.encrypted);
   if (moved.empty()) return false;
-  command.answer(commands::ErrorReply(moved));
+  command.answer(Outcome::Of(Outcome::Status::kNotLeader, moved));
   return true;
 }
 
@@ -78,7 +76,7 @@ void Router::Keep(Waiting waiting) {
   const bool full = waiting_.size() >= kCommandsMax ||
                     waiting_bytes_ + waiting.command.capped_bytes() > kBytesMax;
   if (full || loop_.monotonic_ms() >= waiting.deadline_ms)
-    return waiting.command.answer(commands::ErrorReply(kClusterDownError));
+    return waiting.command.answer(Outcome::Of(Outcome::Status::kNoLeader));
   waiting_bytes_ += waiting.command.capped_bytes();
   waiting_.push_back(std::move(waiting));
 }

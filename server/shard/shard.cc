@@ -36,12 +36,14 @@ Shard::Shard(ShardGroup& group, ShardState state, const NodeEvents& node)
       router_(loop_, hosts_, forwarding_),
       forwarding_(loop_, hosts_, peers_, router_),
       peer_calls_(loop_, hosts_, peers_, router_),
-      coordinator_(RandomBits(),
-                   {.time = loop_.state().time,
-                    .map = loop_.state().partition_map,
-                    .services = replica_dispatch_,
-                    .submit = std::bind_front(&Shard::SubmitStep, this),
-                    .workspace = WorkspaceOptionsOf(loop_.state(), loop_.access_clock())}),
+      coordinator_(
+          RandomBits(),
+          {.time = loop_.state().time,
+           .map = loop_.state().partition_map,
+           .services = replica_dispatch_,
+           .submit = std::bind_front(&Shard::SubmitStep, this),
+           .workspace = WorkspaceOptionsOf(loop_.state(), loop_.access_clock()),
+           .leads = [this](uint32_t partition) { return loop_.state().Leads(partition); }}),
       clients_(loop_, session_context_,
                {.on_closed = [this](const Session& session) { OnClientClosed(session); },
                 .on_progress = [this] { requests_.Flush(); }}),
@@ -214,6 +216,9 @@ void Shard::SetSettings(std::shared_ptr<const Settings> settings) {
 
 void Shard::SetTopology(TopologyPtr topology) {
   channels_.OnTopology(*std::exchange(state().topology, std::move(topology)));
+  coordinator_.set_peers_are_current(std::ranges::none_of(
+      state().topology->nodes,
+      [](const ClusterNode& node) { return node.connected && node.call_format < 3; }));
   coordinator_.workspace_options() = WorkspaceOptionsOf(state(), loop_.access_clock());
 }
 

@@ -64,9 +64,9 @@ void ShardRequests::Post(std::unique_ptr<CommandRequest> request, ShardRequests&
   const bool is_reply = &to == &carrier->sender;
   carrier->receiver = &to;
   carrier->urgent = !is_reply;  // A busy shard must still refuse it.
-  carrier->portable = is_reply || std::ranges::none_of(carrier->items(), [](const auto& item) {
-                        return IsScript(*item.command);
-                      });
+  carrier->portable =
+      is_reply || std::ranges::none_of(carrier->commands.items(),
+                                       [](const auto& item) { return IsScript(*item.command); });
   Post(std::move(carrier), to.loop_.mailbox());
 }
 

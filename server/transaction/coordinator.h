@@ -1,14 +1,18 @@
-// Runs the calls of a shard's clients whose keys lie in several partitions, and settles the
-// transactions that other coordinators have left behind. It keeps nothing on disk
+// Serves the runs and calls of a shard's clients whose keys lie in several partitions, and settles
+// the transactions that other coordinators have left behind. It keeps nothing on disk
 // (docs/internals/transactions.md).
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "server/partition/script_history.h"
+#include "server/transaction/batcher.h"
+#include "server/transaction/combiner.h"
 #include "server/transaction/spanning_wait.h"
 
 namespace server {
@@ -20,7 +24,13 @@ class Coordinator {
   Coordinator(const Coordinator&) = delete;
   Coordinator& operator=(const Coordinator&) = delete;
 
-  // These two only queue work for Flush, so they may be called from anywhere.
+  // Returns an empty run. Pass it to Reuse when it is complete.
+  RunPtr NewRun();
+  void Reuse(RunPtr run);
+
+  // These three only queue work for Flush, so they may be called from anywhere.
+  // Serve takes the run through one round, which answers some of its commands, or usually all.
+  void Serve(const RunPtr& run, std::function<void()> done);
   void Run(SpanningCall call);
   void Recover(uint32_t partition, const Overdue& transaction);
 
@@ -34,6 +44,7 @@ class Coordinator {
   void Tick();
   bool idle() const { return context_.sender.idle() && waits_.empty(); }
 
+  void set_peers_are_current(bool current) { context_.env.peers_are_current = current; }
   WorkspaceOptions& workspace_options() { return context_.env.workspace; }
   // Which scripts of this shard's clients have needed a coordinator.
   ScriptHistory& script_history() { return script_history_; }
@@ -42,10 +53,15 @@ class Coordinator {
 
  private:
   void Start(SpanningCall call);
+  RunPtr RunOf(const PartitionCall& call);
+  void ServeCall(const RunPtr& run, const SpanningCall& call);
   void Resolve(uint32_t partition, const Overdue& transaction);
   void CleanUp(uint32_t partition, const Overdue& transaction);
 
   TransactionContext context_;
+  Batcher batcher_{context_};
+  Combiner combiner_{context_};
+  std::vector<RunPtr> spare_runs_;
   WaitAlarms alarms_;
   std::map<uint64_t, std::shared_ptr<SpanningWait>> waits_;  // By their ids in alarms_.
   ScriptHistory script_history_;

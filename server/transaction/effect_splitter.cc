@@ -13,7 +13,7 @@ namespace server {
 namespace {
 
 bool IsMove(const Command& row) {
-  return row.name == "lmove" || row.name == "rpoplpush" || row.name == "smove";
+  return row.verb() == Verb::kListMove || row.verb() == Verb::kSetMove;
 }
 
 // Returns the item's LFU counter, unless a new key would get the same.
@@ -68,7 +68,7 @@ std::optional<uint32_t> EffectSplitter::PartitionOf(const StoredCommand& effect)
 void EffectSplitter::AddMove(const StoredCommand& effect, std::string_view reply) {
   using Words = std::vector<std::string_view>;
   const std::vector<std::string>& args = effect.args;
-  if (effect.row()->name == "smove") {
+  if (effect.row()->verb() == Verb::kSetMove) {
     Log(effect.database, Words{"srem", args[1], args[3]});
     return Log(effect.database, Words{"sadd", args[2], args[3]});
   }

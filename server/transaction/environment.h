@@ -29,6 +29,10 @@ struct CoordinatorEnvironment {
   // Takes a command to the partition's leader. It must be answered once, unless it blocks.
   std::function<void(uint32_t partition, Deferred command)> submit;
   WorkspaceOptions workspace = {};
+  // No node is known to lack call format 3. One that does refuses it, which only costs time.
+  bool peers_are_current = true;
+  // Optional. Whether this node leads the partition, so that a step there needs no message.
+  std::function<bool(uint32_t partition)> leads = nullptr;
 
   uint32_t PartitionOf(std::string_view key) const {
     return map.PartitionOf(discovery::SlotOf(key));

@@ -8,16 +8,7 @@
 #include "storage/keyspace/value_codec.h"
 
 namespace server {
-namespace {
-
-bool NeedsValues(const Command& command) {
-  constexpr std::string_view kWithoutValues[] = {
-      "del",      "unlink",    "exists", "type", "touch",      "expire",      "pexpire",
-      "expireat", "pexpireat", "ttl",    "pttl", "expiretime", "pexpiretime", "persist"};
-  return std::ranges::find(kWithoutValues, command.name) == std::end(kWithoutValues);
-}
-
-}  // namespace
+namespace {}  // namespace
 
 PartialKeyspace::PartialKeyspace(const Copies& copies, const WorkspaceOptions& options,
                                  storage::ChangeObserver& observer)
@@ -37,7 +28,7 @@ void PartialKeyspace::Provide(const Command& command, std::span<const std::strin
 }
 
 void PartialKeyspace::Provide(const Command& command, int database, std::string_view key) {
-  Load(database, key, NeedsValues(command));
+  Load(database, key, !command.Has(kNeedsNoValue));
 }
 
 void PartialKeyspace::Load(int database, std::string_view key, bool needs_value) {
@@ -84,10 +75,10 @@ void PartialKeyspace::Insert(int database, const KeyCopy& copy) {
 }
 
 void PartialKeyspace::OnDatabasesChanged(const StoredCommand& effect) {
-  const std::string_view name = effect.row()->name;
-  if (name == "flushall") origins_.fill(kFlushed);
-  if (name == "flushdb") OriginOf(effect.database) = kFlushed;
-  if (name == "swapdb")
+  const Verb verb = effect.row()->verb();
+  if (verb == Verb::kFlushAll) origins_.fill(kFlushed);
+  if (verb == Verb::kFlushDatabase) OriginOf(effect.database) = kFlushed;
+  if (verb == Verb::kSwapDatabases)
     std::swap(OriginOf(*base::ParseNumber<int>(effect.args[1])),
               OriginOf(*base::ParseNumber<int>(effect.args[2])));
 }

@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -41,6 +42,15 @@ class Plan {
   // Starts an attempt. The caller sets Claim::writes.
   virtual ByPartition<LockRequest> Begin() = 0;
   virtual Next OnLocked(ByPartition<StepReply> granted) = 0;
+  // True if the work writes in every partition and is known without the other partitions' locks.
+  // OnLocked then gets the decider's alone.
+  virtual bool only_writes() const { return false; }
+  // These partitions, in ascending order, are slow to answer before the decision. Returns true if
+  // the plan has passed its work to other transactions. This one then ends without a reply.
+  virtual bool Regroup(std::span<const uint32_t> /*silent*/) { return false; }
+  virtual bool may_regroup() const { return false; }
+  // The transaction ends without having run, perhaps because of one partition.
+  virtual void OnFailed(std::optional<uint32_t> /*partition*/) {}
   virtual void OnCommitted() {}
   // False if the reply is known without those of the work.
   virtual bool needs_replies() const = 0;

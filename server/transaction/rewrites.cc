@@ -40,7 +40,7 @@ OneKeyCommand UpToKey(const Original& command, size_t key) {
 }
 
 std::string_view PoppedType(const Original& command) {
-  return command.row.group == "list" ? "list" : "zset";
+  return command.row.verb() == Verb::kListPop ? "list" : "zset";
 }
 
 Rewritten RewritePop(Original& command, Found types) {
@@ -178,31 +178,21 @@ Rewritten RewriteGroups(Original& command, Found found) {
 }
 
 constexpr RewriteRule kPop = {ProbeTypes, RewritePop, AwaitPop};
-constexpr RewriteRule kListMove = {ProbeListMove, RewriteListMove, AwaitListMove};
-constexpr std::pair<std::string_view, RewriteRule> kRewriteRules[] = {
-    {"blpop", kPop},
-    {"brpop", kPop},
-    {"lmpop", kPop},
-    {"blmpop", kPop},
-    {"zmpop", kPop},
-    {"bzmpop", kPop},
-    {"bzpopmin", kPop},
-    {"bzpopmax", kPop},
-    {"lmove", kListMove},
-    {"blmove", kListMove},
-    {"rpoplpush", kListMove},
-    {"brpoplpush", kListMove},
-    {"smove", {ProbeSetMove, RewriteSetMove, nullptr}},
-    {"msetnx", {ProbeTypes, RewriteMSetNx, nullptr}},
-    {"xread", {ProbeStreams, RewriteStreams, AwaitStreams}},
-    {"xreadgroup", {ProbeGroups, RewriteGroups, AwaitStreams}},
+constexpr std::pair<Verb, RewriteRule> kRewriteRules[] = {
+    {Verb::kListPop, kPop},
+    {Verb::kSortedSetPop, kPop},
+    {Verb::kListMove, {ProbeListMove, RewriteListMove, AwaitListMove}},
+    {Verb::kSetMove, {ProbeSetMove, RewriteSetMove, nullptr}},
+    {Verb::kSetIfAllAbsent, {ProbeTypes, RewriteMSetNx, nullptr}},
+    {Verb::kStreamRead, {ProbeStreams, RewriteStreams, AwaitStreams}},
+    {Verb::kGroupRead, {ProbeGroups, RewriteGroups, AwaitStreams}},
 };
 
 }  // namespace
 
 const RewriteRule* RewriteRuleOf(const Command& row) {
-  for (const auto& [name, rule] : kRewriteRules) {
-    if (name == row.name) return &rule;
+  for (const auto& [verb, rule] : kRewriteRules) {
+    if (verb == row.verb()) return &rule;
   }
   return nullptr;
 }

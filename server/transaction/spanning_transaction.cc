@@ -23,10 +23,16 @@ constexpr size_t kBytesPerEffortMs = 1000;
 constexpr uint64_t kPersistMs = 5000;
 constexpr int kAttemptsMin = 3;
 
-bool IsWorthRetrying(std::string_view error) {
-  return error == kNotExecutedError || error.starts_with("UNCERTAIN ") ||
-         error.starts_with("MOVED ");
+constexpr uint64_t kCarefulMs = 1000;
+// A partition that is silent for this long may be down, or held by a stuck transaction.
+constexpr uint64_t kRegroupAfterMs = 100;
+
+bool IsWorthRetrying(Outcome::Status failure) {
+  return failure == Outcome::Status::kNotExecuted || failure == Outcome::Status::kUnknown ||
+         failure == Outcome::Status::kNotLeader;
 }
+
+Outcome Refusal(std::string_view error) { return Outcome::Of(Outcome::Status::kRefused, error); }
 
 uint64_t FirstLeaseMs(const PartitionCall& call, double usual_ms) {
   constexpr size_t kLoggedBytesPerMs = 20'000;
@@ -58,6 +64,7 @@ SpanningTransaction::SpanningTransaction(TransactionContext& context, SpanningCa
       lease_ms_(FirstLeaseMs(*client_.call, context.usual_ms)) {}
 
 void SpanningTransaction::Attempt() {
+  assert(!ended_);
   ++attempts_;
   id_ = context_.NextId();
   attempt_began_ms_ = now_ms();
@@ -71,22 +78,44 @@ void SpanningTransaction::Attempt() {
     lock.claim.keys.push_back(step.args[1]);
     lock.watches.push_back({step.database, step.args[1], *token});
   }
+  KeepLocksForPrepare(locks);
+  if (attempts_ == 1 && plan_->may_regroup()) WatchProgress();
   Lock(std::move(locks));
 }
 
+// Leaves only the decider in `locks`. Its lock must exist before anything is prepared, or a late
+// commit could follow its answer that there was none.
+void SpanningTransaction::KeepLocksForPrepare(ByPartition<LockRequest>& locks) {
+  const CoordinatorEnvironment& env = context_.env;
+  unlocked_.clear();
+  if (attempts_ > 1 || !env.peers_are_current || now_ms() < context_.careful_until_ms ||
+      locks.size() < 2 || !plan_->only_writes())
+    return;
+  const auto led = std::ranges::find_if(
+      locks, [&env](const auto& each) { return env.leads && env.leads(each.first); });
+  auto decider = locks.extract(led != locks.end() ? led : locks.begin());
+  unlocked_ = std::exchange(locks, {});
+  locks.insert(std::move(decider));
+}
+
+void SpanningTransaction::WatchProgress() {
+  context_.sender.After(kRegroupAfterMs, [weak = weak_from_this()] {
+    const auto self = weak.lock();
+    if (!self || self->ended_) return;
+    if (const auto round = self->undecided_round_.lock(); round && round->done) {
+      std::vector<uint32_t> silent = round->asked;
+      std::erase_if(silent, [&](uint32_t each) { return round->replies.contains(each); });
+      self->ended_ = self->plan_->Regroup(silent);
+    }
+    self->ended_ ? self->Abort() : self->WatchProgress();
+  });
+}
+
 void SpanningTransaction::Lock(ByPartition<LockRequest> locks) {
-  const bool writes = client_.call->may_write();
   ByPartition<PartitionCall> calls;
-  for (auto& [partition, lock] : locks) {
-    lock.claim.writes = writes;
-    PartitionCall& call = calls[partition] = CallTo(
-        partition,
-        {.rank = rank_, .lease_ms = static_cast<uint32_t>(lease_ms_), .lock = std::move(lock)});
-    call.client = client_.call->client;
-    call.touches = client_.call->touches;
-    call.tracker = client_.call->tracker;
-  }
-  if (ExceedsLimit(calls)) return Fail(kTooLargeToSpanError);
+  for (auto& [partition, lock] : locks)
+    calls[partition] = LockCall(partition, {.lock = std::move(lock)});
+  if (ExceedsLimit(calls)) return Fail(Refusal(kTooLargeToSpanError));
   Send(std::move(calls), /*repeat_ms=*/0, &SpanningTransaction::OnLocked);
 }
 
@@ -95,14 +124,14 @@ void SpanningTransaction::OnLocked(Replies replies) {
   (void)storage::Failpoint("transaction.locked");
   const Command& strictest = *client_.call->strictest();
   for (const auto& [partition, reply] : replies) {
-    if (RefusalApplies(reply.error, strictest)) return Fail(reply.error);
+    if (RefusalApplies(reply.error, strictest)) return Fail(Refusal(reply.error), partition);
     shares_[partition].ticket = reply.ticket;
     for (const KeyCopy& copy : reply.copies)
       effort_ms_ += (copy.key.size() + copy.value.size()) / kBytesPerEffortMs;
   }
   const uint64_t before_ms = now_ms();
   Plan::Next next = plan_->OnLocked(std::move(replies));
-  if (!next.error.empty()) return Fail(next.error);
+  if (!next.error.empty()) return Fail(Refusal(next.error));
   next.locks.empty() ? Prepare(std::move(next.work)) : Lock(std::move(next.locks));
   effort_ms_ += now_ms() - before_ms;  // Sending a step reads the clock.
 }
@@ -112,18 +141,24 @@ void SpanningTransaction::Prepare(ByPartition<Work> work) {
   decider_.reset();
   prepared_.clear();
   commit_.clear();
+  if (!unlocked_.empty()) {
+    decider_ = shares_.begin()->first;
+    for (const auto& [partition, lock] : unlocked_) shares_.try_emplace(partition);
+    // The decider has refused some commands, and left a partition without a write.
+    if (!std::ranges::all_of(shares_, [&](const auto& each) { return work[each.first].writes(); }))
+      return Retry();
+  }
   ByPartition<PartitionCall> calls;
   for (auto& [partition, share] : shares_) {
     Work& its = work[partition];
     share.commands = its.commands.size();
     if (!its.writes()) {
       calls[partition] = CallTo(partition, {.kind = Kind::kRead, .work = std::move(its)});
-    } else if (decider_) {
-      prepared_.push_back(partition);
-      calls[partition] =
-          CallTo(partition, {.kind = Kind::kPrepare, .work = std::move(its), .decider = *decider_});
-    } else {
+    } else if (!decider_) {
       decider_ = partition;
+    } else if (partition != *decider_) {
+      prepared_.push_back(partition);
+      calls[partition] = PrepareCall(partition, std::move(its));
     }
   }
   assert(work.size() == shares_.size() && "work for a partition without locks");
@@ -131,8 +166,16 @@ void SpanningTransaction::Prepare(ByPartition<Work> work) {
     commit_[*decider_] =
         CallTo(*decider_,
                {.kind = Kind::kCommit, .work = std::move(work[*decider_]), .prepared = prepared_});
-  if (ExceedsLimit(calls) || ExceedsLimit(commit_)) return Fail(kTooLargeToSpanError);
+  if (ExceedsLimit(calls) || ExceedsLimit(commit_)) return Fail(Refusal(kTooLargeToSpanError));
   Send(std::move(calls), /*repeat_ms=*/0, &SpanningTransaction::OnPrepared);
+}
+
+PartitionCall SpanningTransaction::PrepareCall(uint32_t partition, Work work) {
+  StepRequest request{.kind = Kind::kPrepare, .work = std::move(work), .decider = *decider_};
+  if (unlocked_.empty()) return CallTo(partition, std::move(request));
+  request.kind = Kind::kLockAndPrepare;
+  request.lock = std::move(unlocked_.at(partition));
+  return LockCall(partition, std::move(request));
 }
 
 void SpanningTransaction::OnPrepared(Replies replies) {
@@ -141,9 +184,11 @@ void SpanningTransaction::OnPrepared(Replies replies) {
   if (!decider_) return OnCommitted();
   (void)storage::Failpoint("transaction.prepared");
   // An element that is popped for a client that has left would be lost.
-  if (client_.wait && client_.wait->end.load() == KeyWait::End::kGone) return Fail(kUnblockedError);
+  if (client_.wait && client_.wait->end.load() == KeyWait::End::kGone)
+    return Fail(Outcome::Of(Outcome::Status::kRoleChanged));
   commit_sent_ = context_.env.time;
   Send(std::move(commit_), kPersistMs, &SpanningTransaction::OnDecided);
+  undecided_round_.reset();
 }
 
 void SpanningTransaction::OnDecided(Replies replies) {
@@ -152,7 +197,7 @@ void SpanningTransaction::OnDecided(Replies replies) {
     return Retry();
   if (status != Status::kOk) {  // The participants ask the deciding partition themselves.
     ++context_.counts.uncertain;
-    return client_.answer(commands::ErrorReply(kUncertainError));
+    return Answer(Outcome::Of(Outcome::Status::kUnknown));
   }
   (void)storage::Failpoint("transaction.committed");
   KeepReplies(std::move(replies));
@@ -175,7 +220,8 @@ void SpanningTransaction::OnCommitted() {
   for (const uint32_t partition : prepared_)
     calls[partition] = CallTo(partition, {.kind = Kind::kFinish});
   Send(std::move(calls), kPersistMs, &SpanningTransaction::OnFinished);
-  if (!plan_->needs_replies()) client_.answer(plan_->Reply({}));
+  undecided_round_.reset();
+  if (!ended_ && !plan_->needs_replies()) Answer(Outcome::Replied(plan_->Reply({})));
 }
 
 void SpanningTransaction::EndWatchesOfReaders() {
@@ -191,13 +237,20 @@ void SpanningTransaction::EndWatchesOfReaders() {
 void SpanningTransaction::OnFinished(Replies replies) {
   if (decider_ && std::ranges::all_of(replies, [](const auto& each) { return each.second.ok(); })) {
     (void)storage::Failpoint("transaction.finished");
-    context_.sender.Forget(*decider_, id_);
-    for (const uint32_t partition : prepared_) {
-      if (shares_[partition].commands > 0) context_.sender.Forget(partition, id_);
-    }
+    Forget();
   }
   KeepReplies(std::move(replies));
-  if (plan_->needs_replies()) AnswerCommitted();
+  if (!ended_ && plan_->needs_replies()) AnswerCommitted();
+}
+
+void SpanningTransaction::Forget() {
+  // A step that locks and prepares has no ticket. Only its outcome keeps a repetition from running
+  // again, so that must outlast the decision.
+  if (!unlocked_.empty()) return context_.sender.Forget(*decider_, id_, prepared_);
+  context_.sender.Forget(*decider_, id_);
+  for (const uint32_t partition : prepared_) {
+    if (shares_[partition].commands > 0) context_.sender.Forget(partition, id_);
+  }
 }
 
 void SpanningTransaction::AnswerCommitted() {
@@ -205,11 +258,11 @@ void SpanningTransaction::AnswerCommitted() {
   for (auto& [partition, share] : shares_) {
     if (share.replies.size() != share.commands) {
       ++context_.counts.uncertain;
-      return client_.answer(commands::ErrorReply(kReplyLostError));
+      return Answer(Outcome::Of(Outcome::Status::kUnknown, kReplyLostError));
     }
     replies[partition] = std::move(share.replies);
   }
-  client_.answer(plan_->Reply(std::move(replies)));
+  Answer(Outcome::Replied(plan_->Reply(std::move(replies))));
 }
 
 PartitionCall SpanningTransaction::CallTo(uint32_t partition, StepRequest request) {
@@ -218,25 +271,42 @@ PartitionCall SpanningTransaction::CallTo(uint32_t partition, StepRequest reques
   return CallOf(request);
 }
 
+PartitionCall SpanningTransaction::LockCall(uint32_t partition, StepRequest request) {
+  request.rank = rank_;
+  request.lease_ms = static_cast<uint32_t>(lease_ms_);
+  request.lock.claim.writes = client_.call->may_write();
+  PartitionCall call = CallTo(partition, std::move(request));
+  call.client = client_.call->client;
+  call.touches = client_.call->touches;
+  call.tracker = client_.call->tracker;
+  return call;
+}
+
 void SpanningTransaction::Send(ByPartition<PartitionCall> calls, uint64_t repeat_ms,
                                void (SpanningTransaction::*next)(Replies)) {
   for (const auto& [partition, call] : calls) effort_ms_ += call.bytes() / kBytesPerEffortMs;
-  context_.sender.Send(std::move(calls), slow_ms() + repeat_ms,
-                       std::bind_front(next, shared_from_this()));
+  if (calls.empty()) return (this->*next)({});
+  undecided_round_ = context_.sender.Send(std::move(calls), slow_ms() + repeat_ms,
+                                          std::bind_front(next, shared_from_this()));
 }
 
 // For the steps before the decision. Returns false after ending the attempt.
 bool SpanningTransaction::Succeeded(const Replies& replies) {
+  if (ended_) {  // Steps that were slow have taken locks since its plan regrouped.
+    Abort();
+    return false;
+  }
   bool all_ok = true;
   for (const auto& [partition, reply] : replies) {
     all_ok = all_ok && reply.ok();
-    if (reply.status == Status::kFailed && !IsWorthRetrying(reply.error)) {
-      Fail(reply.error);
+    const bool is_too_new = reply.failure == Outcome::Status::kUnsupported && !unlocked_.empty();
+    if (reply.status == Status::kFailed && !IsWorthRetrying(reply.failure) && !is_too_new) {
+      Fail(Outcome::Of(reply.failure, reply.error), partition);
       return false;
     }
     if (reply.status == Status::kWatchedChanged) {
       Abort();
-      client_.answer(commands::NullArrayReply(client_.call->resp_version));
+      Answer(Outcome::Replied(commands::NullArrayReply(client_.call->resp_version)));
       return false;
     }
   }
@@ -257,9 +327,10 @@ void SpanningTransaction::Abort() {
 void SpanningTransaction::Retry() {
   constexpr int kAttemptsAtOnce = 16;
   if (attempts_ >= kAttemptsMin && slow_ms() - began_slow_ms_ >= kPersistMs)
-    return Fail(kAttemptsFailedError);
+    return Fail(Outcome::Of(Outcome::Status::kNotExecuted, kAttemptsFailedError));
   Abort();
   ++context_.counts.retried;
+  if (!unlocked_.empty()) context_.careful_until_ms = now_ms() + kCarefulMs;
   // An attempt that was slow without effort has waited, mostly for an election. A long lease would
   // not help the next one, and would hold up others if this node died.
   lease_ms_ = std::max(lease_ms_,
@@ -268,9 +339,16 @@ void SpanningTransaction::Retry() {
   context_.sender.After(1, [self = shared_from_this()] { self->Attempt(); });
 }
 
-void SpanningTransaction::Fail(std::string_view error) {
+void SpanningTransaction::Fail(Outcome outcome, std::optional<uint32_t> partition) {
   Abort();
-  client_.answer(commands::ErrorReply(error));
+  plan_->OnFailed(partition);
+  Answer(std::move(outcome));
+}
+
+void SpanningTransaction::Answer(Outcome outcome) {
+  assert(!ended_);
+  ended_ = true;
+  client_.answer(std::move(outcome));
 }
 
 }  // namespace server

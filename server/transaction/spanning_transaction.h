@@ -19,6 +19,11 @@ struct TransactionCounts {
   uint64_t retried = 0;
   uint64_t uncertain = 0;
   uint64_t recovered = 0;  // Finished or aborted for a silent coordinator.
+  uint64_t combined_runs = 0;
+  // Reads of several partitions. The second count is a part of the other two.
+  uint64_t unlocked_reads = 0;
+  uint64_t rechecked_reads = 0;
+  uint64_t locking_reads = 0;
 };
 
 // What the transactions of a coordinator share.
@@ -27,6 +32,8 @@ struct TransactionContext {
   TransactionId last_id;
   StepSender sender{env};
   TransactionCounts counts = {};
+  // After a conflict, transactions lock and prepare in separate steps until this time.
+  uint64_t careful_until_ms = 0;
   double usual_ms = 0;  // A moving average of the time until a decision.
 
   TransactionId NextId() { return {last_id.coordinator, ++last_id.number}; }
@@ -34,9 +41,10 @@ struct TransactionContext {
 
 struct SpanningCall {
   std::shared_ptr<const PartitionCall> call;
-  std::function<void(std::string reply)> answer;
+  OnOutcome answer;
   std::shared_ptr<KeyWait> wait = nullptr;                     // For a blocking command.
   std::function<void(uint32_t partition)> on_write = nullptr;  // Optional, for WAIT.
+  bool may_combine = false;  // The partitions need not know its client.
 };
 
 class SpanningTransaction : public std::enable_shared_from_this<SpanningTransaction> {
@@ -54,23 +62,29 @@ class SpanningTransaction : public std::enable_shared_from_this<SpanningTransact
     std::vector<std::string> replies;
   };
 
+  void KeepLocksForPrepare(ByPartition<LockRequest>& locks);
+  void WatchProgress();
   void Lock(ByPartition<LockRequest> locks);
   void OnLocked(Replies replies);
   void Prepare(ByPartition<Work> work);
+  PartitionCall PrepareCall(uint32_t partition, Work work);
   void OnPrepared(Replies replies);
   void OnDecided(Replies replies);
   void OnCommitted();
   void OnFinished(Replies replies);
 
   PartitionCall CallTo(uint32_t partition, StepRequest request);
+  PartitionCall LockCall(uint32_t partition, StepRequest request);
   void Send(ByPartition<PartitionCall> calls, uint64_t repeat_ms,
             void (SpanningTransaction::*next)(Replies));
   bool Succeeded(const Replies& replies);
   void KeepReplies(Replies replies);
   void EndWatchesOfReaders();
+  void Forget();
   void Abort();
   void Retry();
-  void Fail(std::string_view error);
+  void Fail(Outcome outcome, std::optional<uint32_t> partition = std::nullopt);
+  void Answer(Outcome outcome);
   void AnswerCommitted();
   uint64_t now_ms() const { return context_.env.time.monotonic_ms; }
   uint64_t slow_ms() const { return context_.env.time.slow_ms(); }
@@ -82,12 +96,15 @@ class SpanningTransaction : public std::enable_shared_from_this<SpanningTransact
   const uint64_t began_slow_ms_;
   int attempts_ = 0;
   uint64_t lease_ms_;
+  bool ended_ = false;  // It has answered, or its plan has regrouped.
 
   // The current attempt.
   TransactionId id_;
   uint64_t attempt_began_ms_ = 0;
   uint64_t effort_ms_ = 0;  // The time of its scripts, and an estimate for the bytes it moves.
   ByPartition<Share> shares_;
+  ByPartition<LockRequest> unlocked_;  // These lock and prepare in one step.
+  std::weak_ptr<const StepSender::Round> undecided_round_;
   std::optional<uint32_t> decider_;  // Empty if nothing is written.
   std::vector<uint32_t> prepared_;
   ByPartition<PartitionCall> commit_;

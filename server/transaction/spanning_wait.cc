@@ -26,9 +26,9 @@ void SpanningWait::Run() {
   std::make_shared<SpanningTransaction>(context_, std::move(attempt), plan_)->Attempt();
 }
 
-void SpanningWait::OnReply(std::string reply) {
-  const std::optional<Awaited> awaited = reply.starts_with('-') ? std::nullopt : plan_->Block();
-  if (!awaited) return Answer(std::move(reply));
+void SpanningWait::OnReply(Outcome outcome) {
+  const std::optional<Awaited> awaited = outcome.is_error() ? std::nullopt : plan_->Block();
+  if (!awaited) return Answer(std::move(outcome));
   timeout_ms_ = static_cast<uint64_t>(awaited->timeout_ms);
   if (!EndIfDue()) Await(*awaited);
 }
@@ -47,10 +47,10 @@ void SpanningWait::Await(const Awaited& awaited) {
         CallOf(commands::kAwaitKeys, args, client_.call->steps[0].database, 2), /*slot=*/0);
     const auto wait = command.wait = waits_.emplace_back(std::make_shared<KeyWait>());
     context_.sender.Submit(partition, std::move(command),
-                           [weak = weak_from_this(), wait](const std::string& reply) {
+                           [weak = weak_from_this(), wait](const Outcome& outcome) {
                              const auto self = weak.lock();
                              if (self && wait->end.load() == KeyWait::End::kNone)
-                               self->OnWoken(reply.starts_with('-'));
+                               self->OnWoken(outcome.is_error());
                            });
   }
 }
@@ -71,8 +71,9 @@ bool SpanningWait::EndIfDue() {
   const KeyWait::End end = client_.wait->end.load();
   const bool late = has_timeout() && context_.env.time.monotonic_ms >= deadline_ms();
   if (end == KeyWait::End::kNone && !late) return false;
-  Answer(end == KeyWait::End::kError ? commands::ErrorReply(kClientUnblockedError)
-                                     : commands::NullArrayReply(client_.call->resp_version));
+  Answer(end == KeyWait::End::kError
+             ? Outcome::Of(Outcome::Status::kUnblocked)
+             : Outcome::Replied(commands::NullArrayReply(client_.call->resp_version)));
   return true;
 }
 
@@ -81,11 +82,11 @@ void SpanningWait::CancelWaits() {
   for (const auto& wait : std::exchange(waits_, {})) wait->Stop(KeyWait::End::kGone);
 }
 
-void SpanningWait::Answer(std::string reply) {
+void SpanningWait::Answer(Outcome outcome) {
   CancelWaits();
   answered_ = true;
   alarms_.Raise(id_);
-  client_.answer(std::move(reply));
+  client_.answer(std::move(outcome));
 }
 
 }  // namespace server

@@ -26,12 +26,12 @@ class SpanningWait : public std::enable_shared_from_this<SpanningWait> {
   bool has_timeout() const { return timeout_ms_ != 0; }
 
  private:
-  void OnReply(std::string reply);
+  void OnReply(Outcome outcome);
   void Await(const Awaited& awaited);
   void OnWoken(bool failed);
   bool EndIfDue();
   void CancelWaits();
-  void Answer(std::string reply);
+  void Answer(Outcome outcome);
   uint64_t deadline_ms() const { return has_timeout() ? began_ms_ + timeout_ms_ : 0; }
 
   TransactionContext& context_;

@@ -40,7 +40,7 @@ class SplitPlan final : public Plan {
       const Command* command = each.step->command;
       if (command == nullptr || (command->flags & kPubSub) == 0) continue;
       const ChannelKind kind =
-          command->name == "spublish" ? ChannelKind::kSharded : ChannelKind::kPlain;
+          UsesShardedChannels(*command) ? ChannelKind::kSharded : ChannelKind::kPlain;
       resp::Writer(each.reply, 2)
           .Integer(env_.services.Publish(kind, each.step->args[1], each.step->args[2]));
     }
@@ -48,7 +48,7 @@ class SplitPlan final : public Plan {
 
   // An MSET that was split is well-formed, and cannot fail.
   bool needs_replies() const override {
-    return call_.transaction || call_.steps[0].command->name != "mset" || work_.size() == 1;
+    return call_.transaction || !call_.steps[0].command->Has(kBlindWrite) || work_.size() == 1;
   }
 
   std::string Reply(ByPartition<std::vector<std::string>> replies) override {
@@ -77,7 +77,7 @@ class SplitPlan final : public Plan {
     const Command* command = split.step->command;
     if (command == nullptr || (command->flags & kPubSub) != 0) return true;
     const std::vector<std::string_view> args = split.step->views();
-    if ((command->flags & kAllKeys) != 0 && command->name != "scan") {
+    if ((command->flags & kAllKeys) != 0 && command->verb() != Verb::kScanKeys) {
       for (uint32_t partition = 0; partition < env_.map.partitions(); ++partition)
         AddPart(split, partition, args);
       return true;
@@ -119,7 +119,7 @@ class SplitPlan final : public Plan {
     const Command& command = *split.step->command;
     if (!split.positions.empty()) return JoinReplies(command, split.positions, parts);
     // The first reply with a key wins.
-    if (command.name == "randomkey")
+    if (command.verb() == Verb::kPickKey)
       std::swap(parts[0], parts[base::NextRandom(random_) % parts.size()]);
     return MergeReplies(command, parts);
   }

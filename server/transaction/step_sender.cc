@@ -1,5 +1,7 @@
 #include "server/transaction/step_sender.h"
 
+#include <cassert>
+
 namespace server {
 namespace {
 
@@ -8,53 +10,55 @@ constexpr uint64_t kForgetAfterMs = 100;
 
 }  // namespace
 
-void StepSender::Submit(uint32_t partition, Deferred command,
-                        std::function<void(std::string)> done) {
+void StepSender::Submit(uint32_t partition, Deferred command, OnOutcome done) {
   command.forwards = true;
   command.slot = env_.map.FirstSlot(partition);
-  command.answer = [weak = std::weak_ptr(tasks_), done = std::move(done)](std::string reply) {
-    if (const auto tasks = weak.lock())
-      tasks->emplace_back([done, reply = std::move(reply)]() mutable { done(std::move(reply)); });
+  command.answer = [this, alive = lifetime_.token(), done = std::move(done)](Outcome outcome) {
+    if (alive) Post([done, outcome = std::move(outcome)]() mutable { done(std::move(outcome)); });
   };
   env_.submit(partition, std::move(command));
 }
 
-void StepSender::Send(ByPartition<PartitionCall> calls, uint64_t until_ms,
-                      std::function<void(Replies)> done) {
-  if (calls.empty()) return done({});
-  struct Round {
-    size_t size;
-    std::function<void(Replies)> done;
-    Replies replies = {};
-  };
-  const auto round = std::make_shared<Round>(Round{calls.size(), std::move(done)});
-  for (auto& [partition, call] : calls) {
-    SendUntil(partition, DeferredOf(std::move(call), /*slot=*/0), until_ms,
-              [round, from = partition](StepReply reply) {
-                round->replies[from] = std::move(reply);
-                if (round->replies.size() == round->size) round->done(std::move(round->replies));
-              });
+std::weak_ptr<const StepSender::Round> StepSender::Send(ByPartition<PartitionCall> calls,
+                                                        uint64_t until_ms,
+                                                        std::function<void(Replies)> done) {
+  if (calls.empty()) {
+    done({});
+    return {};
   }
+  const auto round = std::make_shared<Round>(Round{{}, std::move(done)});
+  for (const auto& [partition, call] : calls) round->asked.push_back(partition);
+  for (auto& [partition, call] : calls)
+    SendUntil(partition, DeferredOf(std::move(call), /*slot=*/0), until_ms, round);
+  return round;
 }
 
 void StepSender::Send(uint32_t partition, const StepRequest& request,
                       std::function<void(StepReply)> done) {
   Submit(partition, DeferredOf(CallOf(request), /*slot=*/0),
-         [done = std::move(done)](const std::string& reply) { done(DecodeStepReply(reply)); });
+         [done = std::move(done)](const Outcome& outcome) { done(DecodeStepReply(outcome)); });
 }
 
 void StepSender::SendUntil(uint32_t partition, const Deferred& step, uint64_t until_ms,
-                           const std::function<void(StepReply)>& done) {
-  Submit(partition, step, [=, this](const std::string& bytes) {
-    StepReply reply = DecodeStepReply(bytes);
-    if (reply.status != StepReply::Status::kFailed || env_.time.slow_ms() >= until_ms)
-      return done(std::move(reply));
-    After(kResendAfterMs, [=, this] { SendUntil(partition, step, until_ms, done); });
+                           const std::shared_ptr<Round>& round) {
+  Submit(partition, step, [=, this, call = step.call](const Outcome& outcome) {
+    StepReply reply = DecodeStepReply(outcome);
+    if (reply.status == StepReply::Status::kFailed && env_.time.slow_ms() < until_ms) {
+      return After(kResendAfterMs, [=, this] {
+        SendUntil(partition, DeferredOf(*call, /*slot=*/0), until_ms, round);
+      });
+    }
+    const bool is_first = round->replies.emplace(partition, std::move(reply)).second;
+    assert(is_first);
+    if (round->replies.size() == round->asked.size())
+      std::exchange(round->done, nullptr)(std::move(round->replies));
   });
 }
 
-void StepSender::Forget(uint32_t partition, const TransactionId& id) {
+void StepSender::Forget(uint32_t partition, const TransactionId& id,
+                        std::span<const uint32_t> then) {
   BatchFor(partition).forgotten.push_back(id);
+  for (const uint32_t each : then) forgotten_next_[partition].emplace_back(each, id);
 }
 
 void StepSender::EndWatch(uint32_t partition, uint64_t token) {
@@ -68,7 +72,14 @@ StepRequest& StepSender::BatchFor(uint32_t partition) {
 
 // If this fails, the partition reports the outcomes as overdue.
 void StepSender::SendForgotten() {
-  for (const auto& [partition, batch] : std::exchange(forgotten_, {})) Send(partition, batch);
+  for (const auto& [partition, batch] : std::exchange(forgotten_, {})) {
+    Send(partition, batch,
+         [this, next = std::move(forgotten_next_[partition])](const StepReply& reply) {
+           if (!reply.ok()) return;
+           for (const auto& [each, id] : next) Forget(each, id);
+         });
+  }
+  forgotten_next_.clear();
 }
 
 void StepSender::After(uint64_t delay_ms, Task task) {
@@ -79,7 +90,7 @@ void StepSender::After(uint64_t delay_ms, Task task) {
 void StepSender::Flush() {
   constexpr int kPassesMax = 4;
   for (int pass = 0; pass < kPassesMax && has_work(); ++pass) {
-    for (const Task& task : std::exchange(*tasks_, {})) task();
+    for (const Task& task : std::exchange(tasks_, {})) task();
   }
 }
 

@@ -5,10 +5,12 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "base/lifetime.h"
 #include "server/transaction/plan.h"
 
 namespace server {
@@ -18,37 +20,48 @@ class StepSender {
   using Task = std::function<void()>;
   using Replies = ByPartition<StepReply>;
 
+  // Calls that were sent in parallel, and the replies so far.
+  struct Round {
+    std::vector<uint32_t> asked;
+    std::function<void(Replies)> done;
+    Replies replies = {};
+  };
+
   explicit StepSender(const CoordinatorEnvironment& env) : env_(env) {}
 
-  void Submit(uint32_t partition, Deferred command, std::function<void(std::string)> done);
+  void Submit(uint32_t partition, Deferred command, OnOutcome done);
   // Sends the calls in parallel. One that fails is repeated until `until_ms` on the slow clock.
-  void Send(ByPartition<PartitionCall> calls, uint64_t until_ms, std::function<void(Replies)> done);
+  // The result expires after `done` was called.
+  std::weak_ptr<const Round> Send(ByPartition<PartitionCall> calls, uint64_t until_ms,
+                                  std::function<void(Replies)> done);
   void Send(
       uint32_t partition, const StepRequest& request,
       std::function<void(StepReply)> done = [](const StepReply&) {});
   // Both are sent in batches, so that forgetting adds few log entries.
-  void Forget(uint32_t partition, const TransactionId& id);
+  // The partitions in `then` forget only after `partition` has.
+  void Forget(uint32_t partition, const TransactionId& id, std::span<const uint32_t> then = {});
   void EndWatch(uint32_t partition, uint64_t token);
 
-  void Post(Task task) { tasks_->push_back(std::move(task)); }
+  void Post(Task task) { tasks_.push_back(std::move(task)); }
   void After(uint64_t delay_ms, Task task);
 
   void Flush();
   void Tick();
-  bool has_work() const { return !tasks_->empty(); }
-  bool idle() const { return tasks_->empty() && timers_.empty(); }
+  bool has_work() const { return !tasks_.empty(); }
+  bool idle() const { return tasks_.empty() && timers_.empty(); }
 
  private:
   void SendUntil(uint32_t partition, const Deferred& step, uint64_t until_ms,
-                 const std::function<void(StepReply)>& done);
+                 const std::shared_ptr<Round>& round);
   StepRequest& BatchFor(uint32_t partition);
   void SendForgotten();
 
   const CoordinatorEnvironment& env_;
-  const std::shared_ptr<std::vector<Task>> tasks_ =
-      std::make_shared<std::vector<Task>>();  // Replies may outlive this.
+  std::vector<Task> tasks_;
   std::multimap<uint64_t, Task> timers_;
   ByPartition<StepRequest> forgotten_;
+  ByPartition<std::vector<std::pair<uint32_t, TransactionId>>> forgotten_next_;
+  base::Lifetime lifetime_;  // Replies may outlive this.
 };
 
 }  // namespace server

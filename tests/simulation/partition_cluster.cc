@@ -91,7 +91,7 @@ void PartitionNode::Submit(const Words& words, Answer answer, bool stale, int da
   deferred.run = [words, stale, database](server::Partition& partition, std::string& reply) {
     return Execute(partition, words, stale, database, reply);
   };
-  deferred.answer = std::move(answer);
+  deferred.answer = server::ReplyTo(std::move(answer));
   host_->Submit(std::move(deferred));
 }
 
@@ -107,7 +107,7 @@ void PartitionNode::SubmitTransaction(const std::vector<Words>& commands, Answer
     }
     return last;
   };
-  deferred.answer = std::move(answer);
+  deferred.answer = server::ReplyTo(std::move(answer));
   host_->Submit(std::move(deferred));
 }
 

@@ -94,7 +94,7 @@ bool RunOnPartition(SessionCall& call, const Command& row, uint16_t slot) {
                        .first_key = {}},
                       writer);
   };
-  deferred.answer = call.session.Defer();
+  deferred.answer = ReplyTo(call.session.Defer());
   call.node.partitions.Submit(partition, std::move(deferred));
   return true;
 }

@@ -51,6 +51,7 @@ constexpr CommandDoc kServerDocs[] = {
                 "ssub"},
     {.name = "client|no-evict", .arguments = "enabled(ON|OFF)"},
     {.name = "client|no-touch", .arguments = "enabled(ON|OFF)"},
+    {.name = "client|pipeline-order", .arguments = "order(CONNECTION|PARTITION)"},
     {.name = "client|pause", .arguments = "timeout:integer [mode(WRITE|ALL)@6.2.0]",
      .history = "6.2.0 WRITE, ALL"},
     {.name = "client|reply", .arguments = "on_off_skip(ON|OFF|SKIP)"},

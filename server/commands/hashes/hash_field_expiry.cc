@@ -11,7 +11,7 @@ namespace server::commands {
 namespace {
 
 // The reply for one field.
-enum Outcome : int64_t { kNoField = -2, kNoDeadline = -1, kNotMet = 0, kDone = 1, kDeleted = 2 };
+enum FieldReply : int64_t { kNoField = -2, kNoDeadline = -1, kNotMet = 0, kDone = 1, kDeleted = 2 };
 
 struct FieldConditions {
   bool nx = false;

@@ -198,7 +198,7 @@ void DebugDigest(SessionCall& call) {
   for (size_t i = 0; i < partitions.size(); ++i) {
     Deferred deferred = OnPartition(kDigestKeys, {"debug"}, 0);
     deferred.stale = call.node.settings().cluster_standalone;  // As on a replica of Redis.
-    deferred.answer = Expect(gathering, i);
+    deferred.answer = ReplyTo(Expect(gathering, i));
     call.node.partitions.Submit(partitions[i], std::move(deferred));
   }
 }
@@ -231,7 +231,7 @@ void AskKey(SessionCall& call, const Command& command, std::string_view key,
     const std::string_view args[] = {command.name, key};
     deferred = DeferredOf(CallOf(command, args, call.session.database, 2), /*slot=*/0);
   }
-  deferred.answer = std::move(answer);
+  deferred.answer = ReplyTo(std::move(answer));
   uint32_t partition = 0;
   if (topology.cluster_enabled) {
     const discovery::PartitionMap map(static_cast<uint32_t>(topology.partitions.size()));

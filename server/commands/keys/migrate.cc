@@ -137,7 +137,7 @@ class Migration : public std::enable_shared_from_this<Migration> {
     const uint16_t slot = discovery::SlotOf(call.steps.front().args[1]);
     Deferred deferred = DeferredOf(std::move(call), slot);
     deferred.encrypted = encrypted_;
-    deferred.answer = std::move(answer);
+    deferred.answer = ReplyTo(std::move(answer));
     node_.partitions.Submit(node_.state.partition_map.PartitionOf(slot), std::move(deferred));
   }
 

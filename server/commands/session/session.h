@@ -19,6 +19,7 @@
 #include "server/call/tracker.h"
 #include "server/call/watch_state.h"
 #include "server/commands/api/replication_api.h"
+#include "server/config/settings.h"
 
 namespace server {
 
@@ -175,6 +176,7 @@ class Session {
   ReplyMode reply_mode = ReplyMode::kOn;
   bool no_evict = false;
   bool no_touch = false;
+  std::optional<PipelineOrder> pipeline_order;  // Overrides the setting.
   bool monitors = false;
   bool readonly = false;  // READONLY: followers may answer.
 

@@ -89,6 +89,14 @@ void ClientNoTouch(SessionCall& call) {
   if (ParseSwitch(call, call.session.no_touch)) call.reply.Ok();
 }
 
+void ClientPipelineOrder(SessionCall& call) {
+  const bool relaxed = EqualsIgnoreCase(call.args[2], "partition");
+  if (!relaxed && !EqualsIgnoreCase(call.args[2], "connection"))
+    return call.reply.Error(kSyntaxError);
+  call.session.pipeline_order = relaxed ? PipelineOrder::kPartition : PipelineOrder::kConnection;
+  call.reply.Ok();
+}
+
 // Only the partition knows whether the client is still blocked. It checks in its next tick.
 void ClientUnblock(SessionCall& call) {
   const bool with_error = call.args.size() == 4 && EqualsIgnoreCase(call.args[3], "error");

@@ -23,6 +23,7 @@ void ClientList(SessionCall& call);
 void ClientNoEvict(SessionCall& call);
 void ClientNoTouch(SessionCall& call);
 void ClientPause(SessionCall& call);
+void ClientPipelineOrder(SessionCall& call);
 void ClientReply(SessionCall& call);
 void ClientSetInfo(SessionCall& call);
 void ClientSetName(SessionCall& call);
@@ -55,6 +56,8 @@ inline constexpr Command kClientSubcommands[] = {
      "connection", "7.2.0", "Keeps this connection's commands from marking keys as used"},
     {"client|pause", -3, kAdmin | kClientFlags, {}, nullptr, ClientPause,
      "connection", "2.9.50", "Holds back all commands, or writes, for some milliseconds"},
+    {"client|pipeline-order", 3, kClientFlags, {}, nullptr, ClientPipelineOrder,
+     "connection", "7.0.0", "Overrides the setting pipeline-order for this connection"},
     {"client|reply", 3, kClientFlags, {}, nullptr, ClientReply,
      "connection", "3.2.0", "Turns this connection's replies off or on, or skips the next"},
     {"client|setinfo", 4, kClientFlags | kAllowSentinel, {}, nullptr, ClientSetInfo,

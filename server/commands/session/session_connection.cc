@@ -180,6 +180,7 @@ void Reset(SessionCall& call) {
   session.name.clear();
   session.readonly = false;
   session.no_touch = false;
+  session.pipeline_order.reset();
   // CLIENT REPLY SKIP still concerns this command's own reply, as in Redis.
   if (session.reply_mode == ReplyMode::kOff) session.reply_mode = ReplyMode::kOn;
   call.reply.Simple("RESET");

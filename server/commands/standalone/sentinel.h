@@ -19,8 +19,6 @@ void SentinelRefused(SessionCall& call);  // With the advice in the row's summar
 void SentinelReplicas(SessionCall& call);
 void SentinelSentinels(SessionCall& call);
 
-inline bool RunsOnSentinelPort(const Command& command) { return command.Has(kAllowSentinel); }
-
 inline constexpr Flags kSentinelFlags =
     kAdmin | kNoScript | kNoMulti | kLoading | kStale | kAllowSentinel;
 

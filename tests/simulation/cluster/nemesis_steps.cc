@@ -13,10 +13,11 @@ namespace {
 using StepKind = server::StepRequest::Kind;
 
 // The steps around the decision come up more often.
-constexpr StepKind kAmbushedSteps[] = {StepKind::kLock,    StepKind::kRead,    StepKind::kPrepare,
-                                       StepKind::kPrepare, StepKind::kCommit,  StepKind::kCommit,
-                                       StepKind::kCommit,  StepKind::kFinish,  StepKind::kFinish,
-                                       StepKind::kAbort,   StepKind::kResolve, StepKind::kForget};
+constexpr StepKind kAmbushedSteps[] = {
+    StepKind::kLock,          StepKind::kRead,   StepKind::kPrepare, StepKind::kPrepare,
+    StepKind::kCommit,        StepKind::kCommit, StepKind::kCommit,  StepKind::kFinish,
+    StepKind::kFinish,        StepKind::kAbort,  StepKind::kResolve, StepKind::kForget,
+    StepKind::kLockAndPrepare};
 
 }  // namespace
 
@@ -68,10 +69,10 @@ bool Nemesis::Ambush(SimNode& coordinator, uint32_t partition, server::Deferred&
     Later(static_cast<Time>(random_.Below(static_cast<uint64_t>(round_trip))), strike);
     return true;
   }
-  step.answer = [this, &coordinator, strike, answer = step.answer](const std::string& reply) {
+  step.answer = [this, &coordinator, strike, answer = step.answer](const server::Outcome& outcome) {
     Later(0, strike);
     PassLater(
-        coordinator, [answer, reply] { answer(reply); }, /*delay=*/1);
+        coordinator, [answer, outcome] { answer(outcome); }, /*delay=*/1);
   };
   return true;
 }
@@ -103,21 +104,21 @@ void Nemesis::Fell(SimNode& node, uint32_t partition) {
 // from any node, so it may outlive its coordinator.
 bool Nemesis::Disturb(SimNode& coordinator, uint32_t partition, server::Deferred& step) {
   ++counts_[static_cast<size_t>(Fault::kLostSteps)];
-  const auto time_out = [this, &coordinator, answer = step.answer](const std::string&) {
+  const auto time_out = [this, &coordinator, answer = step.answer](const server::Outcome&) {
     PassLater(
-        coordinator, [answer] { answer(server::commands::ErrorReply(server::kUncertainError)); },
+        coordinator, [answer] { answer(server::Outcome::Of(server::Outcome::Status::kUnknown)); },
         Duration(random_.Percent(80) ? 10 * kMillisecond : 2 * kSecond));
   };
   if (random_.Percent(60)) {
     server::Deferred copy = step;
-    copy.answer = [](const std::string&) {};
+    copy.answer = [](const server::Outcome&) {};
     SimNode& sender = AnyNode();
     PassLater(
         sender, [&sender, partition, copy] { sender.Submit(partition, copy); },
         Duration(random_.Percent(60) ? 30 * kMillisecond : 3 * kSecond));
   }
   const uint64_t fate = random_.Below(3);
-  if (fate == 0) time_out("");
+  if (fate == 0) time_out({});
   if (fate == 1) step.answer = time_out;
   return fate != 0;
 }

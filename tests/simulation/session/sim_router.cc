@@ -8,6 +8,7 @@
 #include "server/call/peer_commands.h"
 #include "server/call/replies.h"
 #include "server/client/routing.h"
+#include "server/forwarding/outcome_codec.h"
 #include "server/forwarding/remote_trackers.h"
 #include "server/partition/errors.h"
 #include "server/partition/partition_call.h"
@@ -16,7 +17,7 @@
 namespace sim {
 namespace {
 
-using server::commands::ErrorReply;
+using server::Outcome;
 
 bool HasFullOrigin(const server::PartitionCall& call) {
   if (call.transaction || call.may_span) return true;
@@ -47,7 +48,8 @@ void SimRouter::Submit(uint32_t partition, server::Deferred command) {
   std::string error;
   if (placement != nullptr && !state_.Leads(partition))
     error = state_.MovedError(command.slot, placement->leader, command.encrypted);
-  command.answer(ErrorReply(error.empty() ? server::kClusterDownError : error));
+  command.answer(error.empty() ? Outcome::Of(Outcome::Status::kNoLeader)
+                               : Outcome::Of(Outcome::Status::kNotLeader, error));
 }
 
 bool SimRouter::Forward(uint32_t partition, raft::NodeId leader, server::Deferred& command) {
@@ -112,18 +114,19 @@ void SimRouter::OnFrame(raft::NodeId from, const CallFrame& frame) {
   assert(has_header);
   if (frame.kind == CallFrame::Kind::kEnd) return waits_.End(header, frame.end);
   if (frame.kind == CallFrame::Kind::kReply)
-    return forwarder_.OnReply(partition, header, std::string(payload));
+    return forwarder_.OnReply(partition, header, server::DecodeOutcome(payload));
 
-  const auto answer = [this, from, partition, header](const std::string& reply) {
-    if (reply.starts_with("-MOVED ")) fence_.Refused(header, partition);
-    std::string bytes;
-    Encode(header, bytes);
-    send_(from,
-          {.kind = CallFrame::Kind::kReply, .partition = partition, .payload = bytes + reply});
-  };
-  if (fence_.IsOver(header, partition)) return answer(ErrorReply(server::kCallRefusedError));
   std::optional<server::PartitionCall> call = server::DecodePartitionCall(payload);
   assert(call);
+  const auto answer = [this, from, partition, header,
+                       has_origin = !call->origin->only_client](Outcome outcome) {
+    if (outcome.status == Outcome::Status::kNotLeader) fence_.Refused(header, partition);
+    std::string bytes;
+    Encode(header, bytes);
+    bytes += server::EncodeOutcome(std::move(outcome), has_origin);
+    send_(from, {.kind = CallFrame::Kind::kReply, .partition = partition, .payload = bytes});
+  };
+  if (fence_.IsOver(header, partition)) return answer(Outcome::Of(Outcome::Status::kNotLeader));
   call->any_slot = true;
   call->receipt = {header.sender, header.id};
   call->client = server::RemoteClientId(from, call->origin->client);

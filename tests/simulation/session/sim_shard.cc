@@ -160,8 +160,8 @@ void SimShard::OnAll(const std::function<void(SimShard&)>& work, const Task& don
 
 void SimShard::Submit(uint32_t partition, server::Deferred command) {
   if (SimShard& owner = server_.ShardOf(partition); &owner != this) {
-    command.answer = [this, answer = command.answer](const std::string& reply) {
-      Post([answer, reply] { answer(reply); });
+    command.answer = [this, answer = command.answer](const server::Outcome& outcome) {
+      Post([answer, outcome] { answer(outcome); });
     };
     return owner.Post([&owner, partition, command] { owner.Submit(partition, command); });
   }

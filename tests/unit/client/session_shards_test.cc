@@ -96,10 +96,28 @@ TEST_CASE("session: EXEC does not overtake a read while forwarded commands are r
                       .send_call = [](raft::NodeId, const sim::CallFrame&) { return false; }});
   // While this waits for a link, later commands queue behind it.
   server::Deferred earlier = server::DeferredOf(server::ReplicasCall(0), /*slot=*/0);
-  earlier.answer = [](const std::string&) {};
+  earlier.answer = [](const server::Outcome&) {};
   REQUIRE(rig.server().ShardOf(0).router().Forward(0, raft::kNobody, earlier));
   auto& client = rig.Connect();
   CHECK(rig.Ask(client, "WATCH a;GET a;MULTI;INCR a;EXEC") == "");
   rig.Run(100);
   CHECK(rig.Output(client) == "+OK|$-1|+OK|+QUEUED|*1|:1|");
+}
+
+TEST_CASE("session: a write does not start before an earlier one elsewhere has committed") {
+  for (const char* order : {"connection", "partition"}) {
+    SessionFixture rig({.mode = sim::ServerMode::kForwarding, .shards = 2, .partitions = 2});
+    auto& client = rig.Connect();
+    auto& observer = rig.Connect(1);
+    CHECK(rig.Ask(client, std::string("CLIENT PIPELINE-ORDER ") + order) == "+OK|");
+    rig.link_cut = true;
+    CHECK(rig.Ask(client, "INCR b") == "");
+    CHECK(rig.Ask(client, "INCR a") == "");
+    // A write that has run holds up the read until it commits.
+    const std::string expected = std::string_view(order) == "partition" ? "" : "$-1|";
+    CHECK(rig.Ask(observer, "GET a") == expected);
+    rig.link_cut = false;
+    rig.Run(200);
+    CHECK(rig.Output(client) == ":1|:1|");
+  }
 }

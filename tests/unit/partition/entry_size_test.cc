@@ -40,7 +40,7 @@ struct SmallEntries : HostFixture {
     }
     Deferred deferred = DeferredOf(std::move(call), /*slot=*/0);
     std::string answer;
-    deferred.answer = [&answer](std::string reply) { answer = std::move(reply); };
+    deferred.answer = [&answer](Outcome outcome) { answer = std::move(outcome.reply); };
     host->Submit(std::move(deferred));
     host->Flush();
     Acknowledge();

@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "server/call/command.h"
+#include "server/forwarding/outcome_codec.h"
 #include "server/partition/partition_call.h"
 #include "tests/simulation/random.h"
 
@@ -50,13 +51,14 @@ struct Stage {
     call.client = client;
     Deferred command = DeferredOf(std::move(call), 0);
     if (name == "blpop") command.wait = wait = std::make_shared<KeyWait>();
-    command.answer = [this, key](const std::string& reply) {
+    command.answer = [this, key](const Outcome& outcome) {
+      const std::string& reply = outcome.reply;
       told.push_back(key + " " + reply.substr(0, reply.find_first_of(" \r")));
     };
     Forward(std::move(command));
   }
   void Reply(size_t at, const std::string& reply) {
-    forwarder.OnReply(kPartition, sent[at].header, reply);
+    forwarder.OnReply(kPartition, sent[at].header, DecodeOutcome(reply));
   }
   // Node 3 has been elected, and the local replica has applied an entry of its term.
   void Elect(std::vector<Receipt> receipts = {}, bool incomplete = false) {

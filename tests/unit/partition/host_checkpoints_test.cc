@@ -6,7 +6,7 @@
 namespace server {
 namespace {
 
-using Outcome = CheckpointSaver::Outcome;
+using Saved = CheckpointSaver::Outcome;
 
 // A leader that notes how its checkpoints end.
 struct Checkpoints {
@@ -46,7 +46,7 @@ struct Checkpoints {
 
   sim::MemoryStore store;
   HostFixture fixture;
-  std::vector<Outcome> outcomes;
+  std::vector<Saved> outcomes;
 };
 
 storage::Status Refuse(std::string_view operation) {
@@ -60,7 +60,7 @@ TEST_CASE("host: a checkpoint whose state was replaced has not failed") {
   Checkpoints checkpoints;
   REQUIRE(checkpoints.fixture.host->checkpoints().Start());
   checkpoints.ReplaceState();
-  CHECK(checkpoints.outcomes == std::vector{Outcome::kAborted});
+  CHECK(checkpoints.outcomes == std::vector{Saved::kAborted});
   CHECK_FALSE(checkpoints.fixture.host->checkpoints().failed());
 }
 
@@ -71,7 +71,7 @@ TEST_CASE("host: a checkpoint whose state was replaced does not make up for one 
   REQUIRE(checkpoints.fixture.host->checkpoints().failed());
   REQUIRE(checkpoints.fixture.host->checkpoints().Start());
   checkpoints.ReplaceState();
-  CHECK(checkpoints.outcomes == std::vector{Outcome::kFailed, Outcome::kAborted});
+  CHECK(checkpoints.outcomes == std::vector{Saved::kFailed, Saved::kAborted});
   CHECK(checkpoints.fixture.host->checkpoints().failed());
 }
 
@@ -79,15 +79,15 @@ TEST_CASE("host: a checkpoint that failed is taken again until the disk is well"
   Checkpoints checkpoints;
   checkpoints.store.fault = Refuse;
   checkpoints.Take();
-  CHECK(checkpoints.outcomes == std::vector{Outcome::kFailed});
+  CHECK(checkpoints.outcomes == std::vector{Saved::kFailed});
 
   checkpoints.RunTo(checkpoints.fixture.now_ms + 12'000);  // Retries are delayed and repeated.
-  CHECK(checkpoints.outcomes == std::vector(3, Outcome::kFailed));
+  CHECK(checkpoints.outcomes == std::vector(3, Saved::kFailed));
   CHECK(checkpoints.fixture.host->checkpoints().failed());
 
   checkpoints.store.fault = nullptr;
   checkpoints.RunTo(checkpoints.fixture.now_ms + 6'000);
-  CHECK(checkpoints.outcomes.back() == Outcome::kDone);
+  CHECK(checkpoints.outcomes.back() == Saved::kDone);
   CHECK_FALSE(checkpoints.fixture.host->checkpoints().failed());
 }
 

@@ -12,7 +12,7 @@ TEST_CASE("host: when it closes, what has run is of unknown fate and what has no
     std::vector<Deferred> waiting = fixture.host->Close();
     REQUIRE(waiting.size() == 1);
     CHECK(early->empty());
-    waiting[0].answer("elsewhere");
+    waiting[0].answer(Outcome::Replied("elsewhere"));
     CHECK(*early == "elsewhere");
   }
   SUBCASE("while it leads") {

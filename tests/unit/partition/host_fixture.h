@@ -151,7 +151,7 @@ class HostFixture {
       request.args = views;
       return on.Execute(request, writer);
     };
-    deferred.answer = [answer](std::string reply) { *answer = std::move(reply); };
+    deferred.answer = [answer](Outcome outcome) { *answer = std::move(outcome.reply); };
     host->Submit(std::move(deferred));
     return answer;
   }

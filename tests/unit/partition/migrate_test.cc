@@ -28,7 +28,7 @@ class MigrateStage {
     node_.on_partitions.clear();
     std::vector<Words> asked;
     for (const PartitionCall::Step& step : deferred.call->steps) asked.push_back(step.args);
-    deferred.answer(reply);
+    deferred.answer(Outcome::Recognize(reply));
     return asked;
   }
   // The same for the other server.

@@ -34,7 +34,7 @@ TEST_CASE("wait alarms: a blocked client needs no tick until it ends") {
   const std::string_view args[] = {"blpop", "queue", "10"};
   Deferred command = DeferredOf(CallOf(*FindCommand("blpop"), args, 0, 2), 0);
   const auto wait = command.wait = std::make_shared<KeyWait>();
-  command.answer = [](const std::string&) {};
+  command.answer = [](const Outcome&) {};
   node.host->Submit(std::move(command));
   const DeferredCommands& deferred = node.host->deferred();
   REQUIRE(deferred.blocked_clients() == 1);

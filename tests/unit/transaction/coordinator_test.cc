@@ -18,8 +18,9 @@ using Sent = StepRequest::Kind;
 struct Coordinated {
   explicit Coordinated(const std::string& command) : Coordinated(CallWith({command})) {}
   explicit Coordinated(const PartitionCall& call) {
-    coordinator.Run({.call = std::make_shared<PartitionCall>(call),
-                     .answer = [this](const std::string& reply) { answers.push_back(reply); }});
+    coordinator.Run(
+        {.call = std::make_shared<PartitionCall>(call),
+         .answer = [this](const Outcome& outcome) { answers.push_back(outcome.reply); }});
     Pass(0);
   }
 
@@ -35,7 +36,7 @@ struct Coordinated {
     steps.pop_front();
     const StepRequest request = StepRequestOf(*step.call).value();
     REQUIRE(request.kind == kind);
-    step.answer(reply);
+    step.answer(Outcome::Recognize(reply));
     Pass(0);
     return request;
   }

@@ -40,9 +40,9 @@ struct Locks {
       holder != nullptr ? table.Extend(*holder, claim) : void(Hold(n, claim));
     };
     Deferred step;
-    step.answer = [this, n, grant](const std::string& error) {
-      served.push_back(std::to_string(n) + error.substr(0, 9));
-      if (error.empty()) grant();
+    step.answer = [this, n, grant](const Outcome& outcome) {
+      served.push_back(std::to_string(n) + outcome.reply.substr(0, 9));
+      if (!outcome.is_error()) grant();
     };
     const bool waits = queue.Delay(step, {.id = {1, n}, .rank = RankOf(n), .lock = {claim}}, 0);
     if (!waits) grant();
@@ -52,15 +52,15 @@ struct Locks {
     PartitionCall call = CallWith(commands);
     call.client = client;
     Deferred command = DeferredOf(std::move(call), 0);
-    command.answer = [this, name = commands[0]](const std::string& error) {
-      served.push_back(name + error.substr(0, 9));
+    command.answer = [this, name = commands[0]](const Outcome& outcome) {
+      served.push_back(name + outcome.reply.substr(0, 9));
     };
     return queue.Delay(command, 0);
   }
 
   std::vector<std::string> Serve() {
     queue.Serve([](const Deferred&) { return true; },
-                [](const Deferred& command) { command.answer(""); });
+                [](const Deferred& command) { command.answer({}); });
     return std::exchange(served, {});
   }
   std::vector<std::string> Release(uint64_t n) {

@@ -95,12 +95,12 @@ TEST_CASE("steps: a request that a participant cannot run is refused") {
 
 TEST_CASE("steps: a reply that is an error or malformed has failed") {
   const std::string good = EncodeStepReply({.ticket = 7, .replies = {":1\r\n"}});
-  CHECK(DecodeStepReply(good).ok());
-  CHECK(DecodeStepReply(good).ticket == 7);
-  CHECK(DecodeStepReply("-TRYAGAIN later\r\n").error == "TRYAGAIN later");
+  CHECK(DecodeStepReply(Outcome::Replied(good)).ok());
+  CHECK(DecodeStepReply(Outcome::Replied(good)).ticket == 7);
+  CHECK(DecodeStepReply(Outcome::Replied("-TRYAGAIN later\r\n")).error == "TRYAGAIN later");
   const std::string odd = EncodeStepReply({.status = static_cast<StepReply::Status>(9)});
   for (const std::string& bad : {std::string(), std::string("-"), good.substr(0, 9), odd})
-    CHECK(DecodeStepReply(bad).status == StepReply::Status::kFailed);
+    CHECK(DecodeStepReply(Outcome::Replied(bad)).status == StepReply::Status::kFailed);
 }
 
 }  // namespace server

@@ -1,7 +1,10 @@
 // A leader's side of the protocol, and its ledger.
 #include <doctest/doctest.h>
 
+#include "server/call/peer_commands.h"
 #include "server/interop/rdb_export.h"
+#include "server/partition/command_batch.h"
+#include "server/partition/write_times.h"
 #include "storage/keyspace/digest_walk.h"
 #include "tests/simulation/memory_store.h"
 #include "tests/simulation/simulated_disk.h"
@@ -30,7 +33,7 @@ struct Leader : HostFixture {
   Answer Send(PartitionCall call) {
     auto answer = std::make_shared<std::string>();
     Deferred command = DeferredOf(std::move(call), 0);
-    command.answer = [answer](std::string reply) { *answer = std::move(reply); };
+    command.answer = [answer](Outcome outcome) { *answer = std::move(outcome.reply); };
     host->Submit(std::move(command));
     host->Flush();
     return answer;
@@ -48,7 +51,7 @@ struct Leader : HostFixture {
     const Answer answer = Send(CallOf(request));
     Replicate();
     REQUIRE(*answer != "");
-    return DecodeStepReply(*answer);
+    return DecodeStepReply(Outcome::Replied(*answer));
   }
   StepReply Lock() {
     return Ask({.id = kId, .lease_ms = kLeaseMs, .lock = {.claim = {{"a"}, false, true}}});
@@ -74,6 +77,27 @@ struct Leader : HostFixture {
   size_t records() { return keyspace().database(storage::kLedgerDatabase).size(); }
   bool locked() { return host->partition().locked().Covers("a"); }
 };
+
+// Each client is a list of commands.
+PartitionCall BatchOf(const Command& row, const std::vector<std::vector<std::string>>& clients) {
+  std::string batch;
+  for (const std::vector<std::string>& commands : clients) {
+    PutBatchCaller({.wants = BatchCaller::Wants::kRepliesAndAges}, batch);
+    for (const std::string& text : commands) {
+      std::string command;
+      resp::Writer writer(command, 2);
+      const StoredCommand stored = Stored(text);
+      writer.Array(stored.args.size());
+      for (const std::string& arg : stored.args) writer.Bulk(arg);
+      PutBatchCommand(0, command, batch);
+    }
+  }
+  return PeerCallOf(row, batch);
+}
+
+BatchResult FirstResultOf(const Answer& results) {
+  return BatchResultReader(*results).Next().value();
+}
 
 using Texts = std::vector<std::string>;
 constexpr auto kAborted = StepReply::Status::kAborted;
@@ -133,11 +157,11 @@ TEST_CASE("participant: replies wait for the commit of the entries that they rev
   Leader leader;
   leader.Send(CallWith({"set a uncommitted"}));
   const StepRequest lock = {.id = kId, .lock = {.claim = {{"a"}}, .copies = {{0, "a"}}}};
-  const uint64_t ticket = DecodeStepReply(*leader.Send(CallOf(lock))).ticket;
+  const uint64_t ticket = DecodeStepReply(Outcome::Replied(*leader.Send(CallOf(lock)))).ticket;
   const Answer read = leader.Send(CallOf({.kind = Step::kRead, .id = kId, .ticket = ticket}));
   CHECK(*read == "");
   leader.Replicate();
-  CHECK(DecodeStepReply(*read).ok());
+  CHECK(DecodeStepReply(Outcome::Replied(*read)).ok());
 }
 
 TEST_CASE("participant: a lease ends revocable locks but not prepared ones") {
@@ -278,6 +302,98 @@ TEST_CASE("ledger: clients and RDB files do not see it and FLUSHALL keeps it") {
   CHECK(leader.Ask("flushall") == "+OK\r\n");
   CHECK(leader.Ask("randomkey") == "$-1\r\n");
   CHECK(leader.Ask({.kind = Step::kResolve, .id = kId}).ok());
+}
+
+TEST_CASE("participant: a step that locks and prepares never waits, and runs once") {
+  Leader leader;
+  StepRequest both = Leader::Increment(Step::kLockAndPrepare, /*ticket=*/0);
+  both.lock.claim = {{"a"}, false, true};
+  both.lease_ms = kLeaseMs;
+  REQUIRE(leader.Ask(both).ok());
+  CHECK(leader.records() == 1);
+  StepRequest rival = both;
+  rival.id = {2, 2};
+  CHECK(leader.Ask(rival).status == kAborted);
+  CHECK(leader.Ask(both).status == kAborted);
+  CHECK(leader.Ask({.kind = Step::kFinish, .id = kId}).replies == Texts{":1\r\n"});
+  CHECK(leader.Ask(both).status == kAborted);
+  CHECK_FALSE(leader.locked());
+}
+
+TEST_CASE("batch: a locked key skips the rest of its client's commands, and no others") {
+  Leader leader;
+  leader.Prepare();
+  const Answer results =
+      leader.Send(BatchOf(commands::kBatchWrite, {{"incr b", "get a", "incr b"}, {"incr b"}}));
+  CHECK(*results == "");  // It waits for the commit.
+  leader.Replicate();
+  BatchResultReader reader(*results);
+  CHECK(reader.Next().value().reply == ":1\r\n");
+  CHECK(reader.Next().value().status == BatchResult::Status::kLocked);
+  CHECK(reader.Next().value().status == BatchResult::Status::kSkipped);
+  CHECK(reader.Next().value().reply == ":2\r\n");
+}
+
+TEST_CASE("batch: a key's age never exceeds the time since its last change") {
+  Leader leader;
+  const auto read = [&] {
+    const Answer results = leader.Send(BatchOf(commands::kBatchRead, {{"get a"}}));
+    leader.Replicate();
+    return FirstResultOf(results);
+  };
+  for (const char* write : {"set a 1", "flushall", "set a 1", "swapdb 0 1", "set a 1 px 600"}) {
+    CAPTURE(write);
+    leader.Ask(write);
+    CHECK(read().age_ms == 0);
+    leader.Pass(50);
+    (void)read();
+    leader.Pass(400);
+    CHECK(read().age_ms >= 399);
+    CHECK(read().age_ms <= 450);
+  }
+  leader.ReadClock(leader.now_ms + 200);  // The read itself deletes the expired key.
+  CHECK(read().age_ms == 0);
+}
+
+TEST_CASE("batch: a later write does not share the entry that a read has reported") {
+  Leader leader;
+  leader.host->Submit([] {
+    Deferred write = DeferredOf(CallWith({"set a 1"}), 0);
+    write.answer = [](const Outcome&) {};
+    return write;
+  }());
+  Deferred read = DeferredOf(BatchOf(commands::kBatchRead, {{"get a"}}), 0);
+  const auto before = std::make_shared<std::string>();
+  read.answer = [before](Outcome outcome) { *before = std::move(outcome.reply); };
+  leader.host->Submit(std::move(read));
+  leader.Ask("set a 2");
+  const Answer after = leader.Send(BatchOf(commands::kBatchRead, {{"get a"}}));
+  CHECK(FirstResultOf(before).written < FirstResultOf(after).written);
+}
+
+TEST_CASE("batch: nothing of a malformed one runs") {
+  Leader leader;
+  const std::string refusal = Outcome::Of(Outcome::Status::kUnsupported).reply;
+  for (const char* bad :
+       {"nosuch", "get", "blpop a 0", "flushall", "eval x 0", "ping", "sort a get *"})
+    CHECK(*leader.Send(BatchOf(commands::kBatchWrite, {{"incr b", bad}})) == refusal);
+  CHECK(*leader.Send(BatchOf(commands::kBatchRead, {{"incr b"}})) == refusal);
+  const std::string whole = BatchOf(commands::kBatchWrite, {{"incr b"}}).steps[0].args[1];
+  for (size_t size = 1; size < whole.size(); ++size)
+    CHECK(*leader.Send(PeerCallOf(commands::kBatchWrite, whole.substr(0, size))) == refusal);
+  CHECK(leader.Ask("exists b") == ":0\r\n");
+}
+
+TEST_CASE("write times: a clock reading from before a write does not date it") {
+  WriteTimes times;
+  times.Observe(/*term=*/1, /*index=*/5, /*now_ms=*/100);  // The write may have taken until 499.
+  times.Observe(1, 5, 100);
+  CHECK(times.AgeMs(5, 100) == 0);
+  times.Observe(1, 6, 500);
+  CHECK(times.AgeMs(5, 600) == 99);
+  CHECK(times.AgeMs(6, 600) == 0);
+  times.Observe(/*term=*/3, 9, 700);  // Another leader may have served in between.
+  CHECK(times.AgeMs(5, 700) == 0);
 }
 
 }  // namespace server

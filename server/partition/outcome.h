@@ -1,0 +1,59 @@
+// What became of a command that was submitted to a partition. Code decides by `status`; `reply` is
+// for the client.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace server {
+
+struct Outcome {
+  enum class Status : uint8_t {
+    kReplied,  // It ran. The reply may be its own error.
+    kUnknown,  // It may have run.
+
+    // It has done nothing, because:
+    kRefused,      // of the reason in its reply, such as a lack of memory;
+    kNotLeader,    // another node leads;
+    kThrottled,    // its node must first read the replies that it was sent;
+    kNoLeader,     // no leader was found in time;
+    kNotExecuted,  // leadership moved before it committed;
+    kLocked,       // a transaction held its keys for too long;
+    kUnsupported,  // the leader runs an older version;
+    kSpans,        // it is a script that needs other partitions. There is no reply.
+
+    // It has blocked,
+    kRoleChanged,  // until its leader stepped down or became unreachable;
+    kUnblocked,    // until CLIENT UNBLOCK ERROR;
+    kResolved,     // and waits on. `reply` is the encoded call to repeat; another outcome follows.
+  };
+
+  static Outcome Replied(std::string reply) { return {Status::kReplied, std::move(reply)}; }
+  static Outcome Of(Status status);  // With the usual error for it.
+  static Outcome Of(Status status, std::string_view error);
+  // Classifies a reply that has passed as bytes, by the errors that Of writes.
+  static Outcome Recognize(std::string reply);
+
+  bool is_error() const { return reply.starts_with('-'); }
+
+  Status status = Status::kReplied;
+  std::string reply = {};
+  // With kSpans: the slot of the script's first key. Its partition may be enough.
+  std::optional<uint16_t> slot = {};
+};
+
+using OnOutcome = std::function<void(Outcome)>;
+
+// For a receiver that needs only the reply.
+template <typename Receiver>
+OnOutcome ReplyTo(Receiver receiver) {
+  return [receiver = std::move(receiver)](Outcome outcome) mutable {
+    receiver(std::move(outcome.reply));
+  };
+}
+
+}  // namespace server

@@ -1,0 +1,90 @@
+#include "server/transaction/combiner.h"
+
+#include <algorithm>
+#include <memory>
+#include <tuple>
+#include <utility>
+
+#include "server/transaction/combined_plan.h"
+
+namespace server {
+namespace {
+
+// New writes are collected while this many runs are in transactions that started recently. Fewer
+// clients do not wait for each other, and nobody waits long for a transaction that is stuck.
+constexpr size_t kRunsToCollectBehind = 4;
+constexpr uint64_t kCollectMsMax = 20;
+constexpr size_t kCombinedBytesMax = 4 << 20;
+
+// A transaction has one of each.
+auto KindOf(const RunPtr& run) {
+  return std::tuple(run->writes(), run->options.resp_version, run->options.touches);
+}
+
+}  // namespace
+
+void Combiner::Add(RunPtr run) {
+  waiting_.push_back(std::move(run));
+  Schedule();
+}
+
+void Combiner::Schedule() {
+  if (waiting_.empty() || std::exchange(scheduled_, true)) return;
+  context_.sender.Post([this] { StartWaiting(); });
+}
+
+void Combiner::StartWaiting() {
+  scheduled_ = false;
+  const bool collects = ShouldCollect();
+  std::map<decltype(KindOf(nullptr)), std::pair<std::vector<RunPtr>, size_t>> groups;
+  for (RunPtr& run : std::exchange(waiting_, {})) {
+    if (run->way() == CommandRun::Way::kAlone) {
+      Start({std::move(run)}, /*holds_back=*/false);
+    } else if (collects && run->writes()) {
+      waiting_.push_back(std::move(run));
+    } else {
+      auto& [runs, bytes] = groups[KindOf(run)];
+      bytes += run->commands().bytes();
+      runs.push_back(std::move(run));
+      if (bytes < kCombinedBytesMax) continue;
+      Start(std::exchange(runs, {}), /*holds_back=*/true);
+      bytes = 0;
+    }
+  }
+  for (auto& [kind, group] : groups) {
+    if (!group.first.empty()) Start(std::move(group.first), /*holds_back=*/true);
+  }
+  if (waiting_.empty() || std::exchange(has_timer_, true)) return;
+  context_.sender.After(kCollectMsMax, [this] {
+    has_timer_ = false;
+    Schedule();
+  });
+}
+
+bool Combiner::ShouldCollect() {
+  const uint64_t now_ms = context_.env.time.monotonic_ms;
+  std::erase_if(unfinished_,
+                [now_ms](const auto& each) { return now_ms >= each.second.at_ms + kCollectMsMax; });
+  size_t runs = 0;
+  for (const auto& [number, started] : unfinished_) runs += started.runs;
+  return runs >= kRunsToCollectBehind;
+}
+
+void Combiner::Start(std::vector<RunPtr> runs, bool holds_back) {
+  const uint64_t number = ++last_started_;
+  if (holds_back && runs[0]->writes())
+    unfinished_[number] = {context_.env.time.monotonic_ms, runs.size()};
+  context_.counts.combined_runs += runs.size();
+  const auto plan = std::make_shared<CombinedPlan>(
+      std::move(runs), context_.env.peers_are_current,
+      [this](std::vector<RunPtr> part) { Start(std::move(part), /*holds_back=*/false); });
+  const auto answer = [this, plan, number](const Outcome& outcome) {
+    unfinished_.erase(number);
+    Schedule();
+    plan->End(outcome);
+  };
+  std::make_shared<SpanningTransaction>(context_, SpanningCall{plan->Describe(), answer}, plan)
+      ->Attempt();
+}
+
+}  // namespace server
