@@ -5,6 +5,7 @@
 //                [--requests N | --seconds S] [--rate R] [--operation set|get|incr] [--keys N]
 //                [--key-bytes 16] [--value-bytes 32] [--sequential 1] [--follow-up "WAIT 1 0"]
 //                [--follow-up-apart 1] [--operation transfer|transfer-script [--partitions N]]
+//                [--commands "MULTI; SET __key__ __value__; INCR count:__key__; EXEC"]
 #include <cstdio>
 #include <cstdlib>
 #include <sstream>
@@ -49,6 +50,8 @@ bool Parse(int argc, char** argv, load::GeneratorOptions& options) {
       options.rate = std::strtod(value, nullptr);
     } else if (name == "--operation") {
       options.workload.operation = value;
+    } else if (name == "--commands") {
+      options.workload.commands = value;
     } else if (name == "--keys") {
       options.workload.keys = number;
     } else if (name == "--partitions") {
@@ -71,7 +74,8 @@ bool Parse(int argc, char** argv, load::GeneratorOptions& options) {
     }
   }
   return !options.nodes.empty() && options.pipeline > 0 && options.workload.keys > 0 &&
-         options.workload.partitions > 0 && (options.requests > 0 || options.seconds > 0);
+         options.workload.partitions > 0 && load::Workload(options.workload).replies() > 0 &&
+         (options.requests > 0 || options.seconds > 0);
 }
 
 }  // namespace

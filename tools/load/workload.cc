@@ -22,6 +22,13 @@ std::string Encode(const std::string& line) {
   return count == 0 ? "" : "*" + std::to_string(count) + "\r\n" + encoded;
 }
 
+std::string CommandsOf(const WorkloadOptions& options) {
+  if (!options.commands.empty()) return options.commands;
+  std::string name = options.operation;
+  std::ranges::transform(name, name.begin(), [](unsigned char c) { return std::toupper(c); });
+  return name + (options.operation == "set" ? " __key__ __value__" : " __key__");
+}
+
 }  // namespace
 
 Workload::Workload(const WorkloadOptions& options)
@@ -29,14 +36,29 @@ Workload::Workload(const WorkloadOptions& options)
       random_(options.seed),
       key_(options.key_bytes, '0'),
       follow_up_(Encode(options.follow_up)) {
-  const bool has_value = options.operation == "set";
-  std::string name = options.operation;
-  std::ranges::transform(name, name.begin(), [](unsigned char c) { return std::toupper(c); });
-  head_ =
-      (has_value ? "*3\r\n" : "*2\r\n") + Bulk(name) + "$" + std::to_string(key_.size()) + "\r\n";
-  tail_ = "\r\n" + (has_value ? Bulk(std::string(options.value_bytes, 'x')) : "");
+  std::istringstream lines(CommandsOf(options));
+  for (std::string line; std::getline(lines, line, ';');) AddCommand(line);
   const std::string prefix = "key:";
   key_.replace(0, std::min(prefix.size(), key_.size()), prefix, 0, key_.size());
+}
+
+void Workload::AddCommand(const std::string& line) {
+  constexpr std::string_view kKey = "__key__";
+  std::istringstream stream(line);
+  std::vector<std::string> words;
+  for (std::string word; stream >> word;) words.push_back(word);
+  if (words.empty()) return;
+  ++command_count_;
+  pieces_.back() += "*" + std::to_string(words.size()) + "\r\n";
+  for (const std::string& word : words) {
+    if (word.ends_with(kKey)) {
+      const std::string prefix = word.substr(0, word.size() - kKey.size());
+      pieces_.back() += "$" + std::to_string(prefix.size() + key_.size()) + "\r\n" + prefix;
+      pieces_.emplace_back("\r\n");
+    } else {
+      pieces_.back() += Bulk(word == "__value__" ? std::string(options_.value_bytes, 'x') : word);
+    }
+  }
 }
 
 const std::string& Workload::NextKey() {
@@ -51,7 +73,10 @@ void Workload::AppendCommand(const std::string& key, std::string& out) {
   if (is_transfer_) {
     AppendTransfer(std::string(key), out);
   } else {
-    out.append(head_).append(key).append(tail_);
+    out.append(pieces_[0]);
+    for (size_t i = 1; i < pieces_.size(); ++i) {
+      out.append(i == 1 ? key : NextKey()).append(pieces_[i]);
+    }
   }
   if (!options_.follow_up_apart) out.append(follow_up_);
 }

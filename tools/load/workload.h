@@ -11,6 +11,9 @@ namespace load {
 
 struct WorkloadOptions {
   std::string operation = "set";  // set, get, incr, transfer (MULTI) or transfer-script.
+  // Replaces `operation`: commands separated by ';', which count as one operation. A word may end
+  // in __key__, for the next key, or be __value__.
+  std::string commands;
   // A transfer's second key is in another one of this many partitions. With 1, both have one tag.
   uint32_t partitions = 1;
   uint64_t keys = 1'000'000;
@@ -36,21 +39,24 @@ class Workload {
   std::string_view FollowUpApart() const {
     return options_.follow_up_apart ? std::string_view(follow_up_) : std::string_view();
   }
-  // Replies to one command.
-  uint32_t replies() const { return (is_transaction_ ? 4 : 1) + (follow_up_.empty() ? 0 : 1); }
+  // Replies to one operation.
+  uint32_t replies() const {
+    return (is_transaction_ ? 4 : command_count_) + (follow_up_.empty() ? 0 : 1);
+  }
 
  private:
+  void AddCommand(const std::string& line);
   void AppendTransfer(const std::string& from, std::string& out);
   std::string PayeeOf(const std::string& from);
 
   const WorkloadOptions options_;
-  const bool is_transfer_ = options_.operation.starts_with("transfer");
-  const bool is_transaction_ = options_.operation == "transfer";
+  const bool is_transfer_ = options_.commands.empty() && options_.operation.starts_with("transfer");
+  const bool is_transaction_ = is_transfer_ && options_.operation == "transfer";
   std::mt19937_64 random_;
   uint64_t next_ = 0;
   std::string key_;
-  std::string head_;  // What stands before the key, and after it.
-  std::string tail_;
+  std::vector<std::string> pieces_ = {""};  // The encoded commands. A key goes between two pieces.
+  uint32_t command_count_ = 0;
   std::string follow_up_;
 };
 

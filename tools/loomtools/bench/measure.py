@@ -7,6 +7,7 @@ import re
 import statistics
 import subprocess
 import time
+from typing import Any
 
 from ..server import ROOT, Fleet, Server
 
@@ -67,14 +68,20 @@ def parse_benchmark(output):
     return Sample(rps=float(throughput.group(1)), p50=p50, p99=p99, p999=p999)
 
 
-def bench_client(fleet_nodes, preset="release", **options):
+def bench_client(fleet_nodes, preset="release", tolerated=(), **options):
+    """Raises an error if a reply was one, unless the first such reply starts with one of `tolerated`."""
     command = [os.path.join(ROOT, "build", preset, "tools", "bench_client"), "--nodes", fleet_nodes]
     for name, value in options.items():
         command += ["--" + name.replace("_", "-"), str(value)]
     result = json.loads(subprocess.run(command, check=True, capture_output=True, text=True).stdout)
-    if result["errors"]:
+    if result["errors"] and not result["first_error"].startswith(tolerated):
         raise RuntimeError(f"bench_client: {result['errors']} errors: {result['first_error']}")
     return Sample({name: result[name] for name in ("operations", "rps", "p50", "p99", "p999", "max")})
+
+
+def for_seconds(fleet: Fleet, nodes: str, seconds: float, **options: Any) -> Sample:
+    """Runs bench_client against `nodes` for a fixed time, and adds the CPU of the whole fleet."""
+    return with_cpu(fleet, None, lambda: bench_client(nodes, seconds=seconds, **options))
 
 
 def fill(fleet_nodes, keys, key_bytes=16, value_bytes=32, cluster=0):

@@ -61,6 +61,11 @@ class Contestants(contextlib.ExitStack):
             for name in self.builds:
                 self.fleets[name + suffix].wait_settled(seconds=SETTLE_SECONDS)
 
+    def with_variants(self) -> dict[str, list[str]]:
+        """The program and the extra settings of each build, and of each --variant of this build."""
+        variants = {variant: [self.builds["LoomCache"], *variant.split()] for variant in self.options.variant}
+        return {name: [program] for name, program in self.builds.items()} | variants
+
     def medians(self, run: Callable[[server.Fleet], measure.Sample]) -> Samples:
         return measure.interleaved(self.options.rounds, self.fleets, lambda _, fleet: run(fleet))
 

@@ -1,5 +1,8 @@
 """The table of results: what was measured, the goal, both figures, and their ratio."""
 
+Figure = float | str | None
+Goal = tuple[str, float] | str | None
+
 GOALS = {
     # (scenario, operation or None for all, figure): goal for ours / Redis's, and whether it is a ceiling.
     ("memory-p1", "set", "rps"): (">=", 1.0), ("memory-p1", "get", "rps"): (">=", 1.0),
@@ -20,18 +23,23 @@ UNITS = {"rps": "ops/s", "p50": "p50 ms", "p99": "p99 ms", "p999": "p99.9 ms",
 
 
 class Table:
-    def __init__(self):
-        print("| what | goal | LoomCache | Redis | ratio |")
-        print("| --- | --- | --- | --- | --- |", flush=True)
+    def __init__(self) -> None:
+        self._columns: list[str] = []
+
+    def line(self, cells: dict[str, Figure]) -> None:
+        """Prints cells by the names of their columns. Other columns than the last line's start a new table."""
+        if list(cells) != self._columns:
+            print("\n" if self._columns else "", end="")
+            self._columns = list(cells)
+            print(f"| {' | '.join(cells)} |\n|{' --- |' * len(cells)}")
+        print(f"| {' | '.join(map(show, cells.values()))} |", flush=True)
 
     def row(self, what, goal, ours, theirs, ratio=None):
         """Figures may be numbers or text; without a ratio it is that of the numbers."""
         if ratio is None and isinstance(ours, (int, float)) and isinstance(theirs, (int, float)):
             ratio = ours / theirs if theirs else None
-        met = self._met(goal, ratio)
-        shown = f"{ratio:.2f}{met}" if isinstance(ratio, (int, float)) else ""
-        text = goal if isinstance(goal, str) else f"{goal[0]} {goal[1]:g} x" if goal else ""
-        print(f"| {what} | {text} | {show(ours)} | {show(theirs)} | {shown} |", flush=True)
+        self.line({"what": what, "goal": show_goal(goal), "LoomCache": ours, "Redis": theirs,
+                   "ratio": show_ratio(ratio, goal) if isinstance(ratio, (int, float)) else ""})
 
     def rows(self, scenario, operation, ours, theirs, label=None):
         """One row for each figure that both samples have."""
@@ -40,12 +48,14 @@ class Table:
                 goal = GOALS.get((scenario, operation, figure), GOALS.get((scenario, None, figure)))
                 self.row(f"{label or scenario}: {operation.upper()} {unit}", goal, ours[figure], theirs[figure])
 
-    @staticmethod
-    def _met(goal, ratio):
-        if not isinstance(goal, tuple) or ratio is None:
-            return ""
-        sign, bound = goal
-        return "" if (ratio >= bound if sign == ">=" else ratio <= bound) else " (missed)"
+
+def show_goal(goal: Goal) -> str:
+    return goal if isinstance(goal, str) else f"{goal[0]} {goal[1]:g} x" if goal else ""
+
+
+def show_ratio(ratio: float, goal: Goal = None) -> str:
+    is_met = not isinstance(goal, tuple) or (ratio >= goal[1] if goal[0] == ">=" else ratio <= goal[1])
+    return f"{ratio:.2f}" + ("" if is_met else " (missed)")
 
 
 def show(figure):
