@@ -250,11 +250,11 @@ def loomcache_cluster(directory, *arguments, nodes=3, preset="release"):
     return fleet
 
 
-def redis(directory, *arguments):
+def redis(directory, *arguments, program="redis-server"):
     """One redis-server; in memory unless the arguments say otherwise."""
     port = free_ports(1)
     settings = ["--save", "", "--appendonly", "no", *arguments]
-    server = Server("redis-server", "redis-server", port, directory, settings)
+    server = Server("redis-server", program, port, directory, settings)
     return Fleet([server.start().wait_ready()], directory)
 
 

@@ -41,7 +41,8 @@ def any_node(options: argparse.Namespace, table: Table) -> None:
         builds = systems.with_variants()
 
         def start(build: str, suffix: str) -> None:
-            systems.add(build + suffix, *builds[build], *SETTINGS, *CLUSTERS[suffix], nodes=forwarding.NODES)
+            program, *settings = builds[build]
+            systems.add(build + suffix, program, *SETTINGS, *CLUSTERS[suffix], *settings, nodes=forwarding.NODES)
 
         # All clusters start before the first one is waited for.
         for build in builds:

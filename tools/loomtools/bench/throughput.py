@@ -1,21 +1,40 @@
 """Throughput, latency and CPU per operation, against redis-server on one node and on three."""
 
 import argparse
+import contextlib
 import os
 import subprocess
+from collections.abc import Iterator
 
 from .. import resp, server
-from . import measure
+from . import measure, peers
 from .table import Table
 
 IN_MEMORY = ("--appendonly", "no", "--save", "")
 ALWAYS = ("--appendonly", "yes", "--appendfsync", "always", "--save", "")
 
 
-def _single(options, scenario, settings, redis_settings, table, pipeline, operations, requests, keys):
-    with server.loomcache(os.path.join(options.dir, "loom"), "--threads", "1", *settings) as ours, \
-            server.redis(os.path.join(options.dir, "redis"), *redis_settings) as theirs:
-        fleets = {"ours": ours, "theirs": theirs}
+@contextlib.contextmanager
+def _with_peers(options: argparse.Namespace, settings: tuple[str, ...]) -> Iterator[dict[str, server.Fleet]]:
+    """A single LoomCache ("ours"), redis-server ("theirs"), and further peers by their names."""
+    _, *further = peers.installed().items()
+    with contextlib.ExitStack() as stack:
+        fleets = {"ours": stack.enter_context(
+            server.loomcache(os.path.join(options.dir, "loom"), "--threads", "1", *settings))}
+        for name, program in (("theirs", "redis-server"), *further):
+            fleets[name] = stack.enter_context(
+                server.redis(os.path.join(options.dir, name.replace(" ", "-")), *settings, program=program))
+        yield fleets
+
+
+def _show_peers(table: Table, scenario: str, operation: str, found: dict[str, measure.Sample]) -> None:
+    ours = found.pop("ours")
+    for name, theirs in found.items():
+        table.rows(scenario, operation, ours, theirs, None if name == "theirs" else f"{scenario} (against {name})")
+
+
+def _single(options, scenario, settings, table, pipeline, operations, requests, keys):
+    with _with_peers(options, settings) as fleets:
         if keys:  # The same names that redis-benchmark -r makes.
             for fleet in fleets.values():
                 measure.bench_client(fleet.nodes(), requests=keys, keys=keys, sequential=1,
@@ -24,17 +43,16 @@ def _single(options, scenario, settings, redis_settings, table, pipeline, operat
             def run(_, fleet, operation=operation):
                 return measure.with_cpu(fleet, requests, lambda: measure.redis_benchmark(
                     fleet.servers[0].port, operation, requests, pipeline=pipeline, keys=keys))
-            found = measure.interleaved(options.rounds, fleets, run)
-            table.rows(scenario, operation, found["ours"], found["theirs"])
+            _show_peers(table, scenario, operation, measure.interleaved(options.rounds, fleets, run))
 
 
 def memory_p1(options, table):
-    _single(options, "memory-p1", IN_MEMORY, IN_MEMORY, table, 1, ("set", "get"),
+    _single(options, "memory-p1", IN_MEMORY, table, 1, ("set", "get"),
             options.scaled(200_000), 0)
 
 
 def memory_p16(options, table):
-    _single(options, "memory-p16", IN_MEMORY, IN_MEMORY, table, 16, ("set", "get"),
+    _single(options, "memory-p16", IN_MEMORY, table, 16, ("set", "get"),
             options.scaled(2_000_000), 1_000_000)
 
 
@@ -55,22 +73,21 @@ TYPES = {
 def types(options, table):
     """One call of each type of value, and a script."""
     requests = options.scaled(500_000)
-    with server.loomcache(os.path.join(options.dir, "loom"), "--threads", "1", *IN_MEMORY) as ours, \
-            server.redis(os.path.join(options.dir, "redis"), *IN_MEMORY) as theirs:
+    with _with_peers(options, IN_MEMORY) as fleets:
         for name, call in TYPES.items():
             found = measure.interleaved(
-                options.rounds, {"ours": ours, "theirs": theirs},
+                options.rounds, fleets,
                 lambda _, fleet, call=call: measure.with_cpu(fleet, requests, lambda: measure.redis_benchmark(
                     fleet.servers[0].port, call.split(" "), requests, pipeline=16, keys=100_000)))
-            table.rows("types", name, found["ours"], found["theirs"])
+            _show_peers(table, "types", name, found)
 
 
 def always_p1(options, table):
-    _single(options, "always-p1", ALWAYS, ALWAYS, table, 1, ("set",), options.scaled(200_000), 0)
+    _single(options, "always-p1", ALWAYS, table, 1, ("set",), options.scaled(200_000), 0)
 
 
 def always_p16(options, table):
-    _single(options, "always-p16", ALWAYS, ALWAYS, table, 16, ("set",),
+    _single(options, "always-p16", ALWAYS, table, 16, ("set",),
             options.scaled(1_000_000), 0)
 
 
