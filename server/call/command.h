@@ -78,6 +78,7 @@ enum Flag : Flags {
 // What a command does, where the engine must treat that in a way of its own.
 enum class Verb : uint8_t {
   kPlain,
+  kSetString,  // SET, whose options decide whether its reply is known in advance.
 
   // They steer a connection or a replication stream.
   kMulti,

@@ -248,7 +248,7 @@ std::string_view Dispatcher::RefusalToQueue(const Command& command, Args args) {
     return kNoMemoryForTransactionError;
   if (command.handler == nullptr) return {};
   Destination to;
-  if (const std::string_view error = keys_.Route(command, args, to); !error.empty()) return error;
+  if (const std::string_view error = keys_.Locate(command, args, to); !error.empty()) return error;
   // A leader on another shard or node is not asked until EXEC.
   PartitionHost* host = (command.flags & kWrite) != 0 ? context_.hosts.Find(to.partition) : nullptr;
   if (host == nullptr) return {};

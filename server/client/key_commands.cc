@@ -26,27 +26,29 @@ DispatchOutcome KeyCommands::Run(const PreparedCommand& prepared) {
   const Command& command = *prepared.command;
   const Args args = prepared.parsed.args;
   if (!state_.clustered()) return RunAt(prepared, {});
-  const std::string_view refusal = ClusterRefusal(state_, session_, command);
-  if (prepared.first.has_keys && UsesOneKey(command))
-    return refusal.empty() ? RunInOrder(prepared, prepared.first) : Fail(refusal);
+  // Nearly every command has one key, which the pipeline has located already.
+  if (prepared.first.has_keys && UsesOneKey(command) &&
+      ClusterRefusal(state_, session_, command).empty())
+    return RunInOrder(prepared, prepared.first);
 
-  const KeyScope scope = ScopeOf(state_, session_);
-  if ((command.flags & kAllKeys) != 0 && scope != KeyScope::kAll) {
-    const bool atomic = command.verb() == Verb::kSwapDatabases
-                            ? state_.transactions()
-                            : MaySpan(state_, scope) && (command.flags & kWrite) != 0;
-    return atomic ? RunLater(prepared, {.spans = true}) : RunOnAllPartitions(command, args);
+  const Route route = RouteOf(state_, context_.hosts, session_, command, args);
+  switch (route.kind) {
+    case Route::Kind::kPartition:
+      return RunInOrder(prepared, route.to);
+    case Route::Kind::kScript:
+      return RunScript(prepared, route.to);
+    case Route::Kind::kKeylessScript:
+      return RunWithoutKeys(command, args, route.to);
+    case Route::Kind::kAcross:
+      return RunAcross(prepared, route.to);
+    case Route::Kind::kByKey:
+      return RunByKey(command, args);
+    case Route::Kind::kAllPartitions:
+      return RunOnAllPartitions(command, args);
+    case Route::Kind::kRefused:
+      break;
   }
-  const std::optional<Destination> to = DestinationOf(state_, context_.hosts, scope, command, args);
-  const bool may_split = (command.flags & kEachKey) != 0 && state_.settings->forwards();
-  if (!to && !may_split) return Fail(kCrossSlotError);
-  if (!refusal.empty()) return Fail(refusal);
-  if (!to) return RunByKey(command, args);
-  if (to->spans) return RunAcross(prepared, *to);
-  if (IsScript(command) && MaySpan(state_, scope)) return RunScript(prepared, *to);
-  if (IsScript(command) && !to->has_keys && scope != KeyScope::kAll)
-    return RunWithoutKeys(command, args, *to);
-  return RunInOrder(prepared, *to);
+  return Fail(route.error);
 }
 
 inline DispatchOutcome KeyCommands::RunInOrder(const PreparedCommand& prepared,
@@ -87,7 +89,7 @@ bool KeyCommands::AddToRun(const PreparedCommand& prepared) {
   return true;
 }
 
-std::string_view KeyCommands::Route(const Command& command, Args args, Destination& to) const {
+std::string_view KeyCommands::Locate(const Command& command, Args args, Destination& to) const {
   const auto found =
       DestinationOf(state_, context_.hosts, ScopeOf(state_, session_), command, args);
   if (!found) return kCrossSlotError;

@@ -34,8 +34,8 @@ class KeyCommands {
     if (request_) context_.requests.Send(std::move(request_));
   }
 
-  // Sets `to`, or returns the error for the client.
-  std::string_view Route(const Command& command, Args args, Destination& to) const;
+  // For a command in a transaction: sets `to`, or returns the error for the client.
+  std::string_view Locate(const Command& command, Args args, Destination& to) const;
   bool MayReadStale(const Command& command) const;
   // Submits a command of this client whose answer is set.
   void Submit(const Destination& to, Deferred command);

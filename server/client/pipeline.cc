@@ -106,6 +106,10 @@ inline void Pipeline::Prepare(PreparedCommand& prepared) {
     prepared.first = {state.partition_map.PartitionOf(slot), slot, /*has_keys=*/true};
   }
   prepared.host = context_.hosts.Find(prepared.first.partition);
+  // A follower's copy of the key is rarely read.
+  if (prepared.host != nullptr && !prepared.host->partition().serving() && !session_.readonly &&
+      !state.settings->cluster_follower_reads)
+    prepared.host = nullptr;
   if (prepared.host == nullptr) return;
   storage::Keyspace& keyspace = prepared.host->partition().keyspace();
   prepared.first_key = keyspace.Hash(args[1]);

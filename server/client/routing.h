@@ -22,6 +22,22 @@ struct Destination {
   bool spans = false;     // It needs several partitions.
 };
 
+struct Route {
+  enum class Kind : uint8_t {
+    kRefused,
+    kPartition,
+    kScript,         // It starts in `to`, and may turn out to need other partitions.
+    kKeylessScript,  // It may move to the partition of its first key.
+    kAcross,         // Atomically, in several partitions.
+    kByKey,          // In several partitions, each on its own.
+    kAllPartitions,  // Likewise.
+  };
+
+  Kind kind = Kind::kPartition;
+  Destination to = {};
+  std::string_view error = {};  // With kRefused.
+};
+
 // True if the node forwards this client's commands instead of answering MOVED.
 inline bool Forwards(const ShardState& state, const Session& session) {
   return session.origin.http || state.settings->forwards();
@@ -55,6 +71,10 @@ uint32_t OwnPartition(const ShardState& state, const HostTable& hosts);
 // Returns nullopt if the keys may not be combined.
 std::optional<Destination> DestinationOf(const ShardState& state, const HostTable& hosts,
                                          KeyScope scope, const Command& command, Args args);
+
+// Decides where a command on keys runs, outside of a transaction.
+Route RouteOf(const ShardState& state, const HostTable& hosts, const Session& session,
+              const Command& command, Args args);
 
 // The error for a command while the cluster is unformed or down; empty if it may run.
 std::string_view ClusterRefusal(const ShardState& state, const Session& session,

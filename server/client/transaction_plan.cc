@@ -43,7 +43,7 @@ std::string_view TransactionPlan::Route(const KeyCommands& keys, KeyScope scope,
     if (!IsOnKeys(queued)) continue;
     args.assign(queued.args.begin(), queued.args.end());
     Destination its;
-    if (const std::string_view error = keys.Route(*queued.command, args, its); !error.empty())
+    if (const std::string_view error = keys.Locate(*queued.command, args, its); !error.empty())
       return error;
     spans = spans || its.spans ||
             (to_.has_keys && its.has_keys && !MayCombine(scope, map, its.slot, to_.slot));

@@ -94,6 +94,7 @@ class BatchRunner {
     if (command->keys.first != 1 || args.size() < 2) return true;
     item.first_key = partition_.keyspace().Hash(args[1]);
     DatabaseOf(item).Prefetch(item.first_key->hash);
+    partition_.gates().hazards().Prefetch(item.first_key->hash);
     return true;
   }
 

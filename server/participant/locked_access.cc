@@ -1,5 +1,6 @@
 #include "server/participant/locked_access.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <span>
 #include <string_view>
@@ -7,6 +8,7 @@
 
 #include "server/call/replies.h"
 #include "server/call/ticks.h"
+#include "server/partition/key_prefetcher.h"
 #include "storage/keyspace/value_codec.h"
 
 namespace server {
@@ -61,6 +63,13 @@ std::string RunProbe(Partition& partition, const StoredCommand& probe, int64_t n
   return reply;
 }
 
+void Prefetch(std::span<const StoredCommand> next, storage::Keyspace& keyspace) {
+  KeyPrefetcher prefetcher(keyspace);
+  for (const StoredCommand& command : next.first(std::min(next.size(), KeyPrefetcher::kKeysMax)))
+    prefetcher.Add(command.database, command.args);
+  prefetcher.Finish();
+}
+
 Request RequestFor(const LockHolder& holder, const StoredCommand& command,
                    std::span<const std::string_view> args) {
   Request request;
@@ -110,6 +119,8 @@ std::vector<std::string> RunWork(Partition& partition, const LockHolder& holder,
   // A key that was live when it was locked stays live for the whole transaction.
   partition.RunAsOf(holder.locked_ms, [&] {
     for (const StoredCommand& command : work.commands) {
+      if (replies.size() % KeyPrefetcher::kKeysMax == 0)
+        Prefetch(std::span(work.commands).subspan(replies.size()), partition.keyspace());
       args.assign(command.args.begin(), command.args.end());
       const Request request = RequestFor(holder, command, args);
       std::string& reply = replies.emplace_back();

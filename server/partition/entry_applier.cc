@@ -6,6 +6,7 @@
 
 #include "resp/split_args.h"
 #include "server/call/command_of.h"
+#include "server/partition/key_prefetcher.h"
 #include "server/partition/ledger.h"
 #include "storage/disk/failpoint.h"
 #include "storage/keyspace/change_count.h"
@@ -28,7 +29,15 @@ void EntryApplier::Apply(const raft::Entry& entry) {
   BatchReader reader(*entry.payload);
   int database = 0;
   resp::Parser::Command parsed;
-  while (reader.Next(database, parsed)) {
+  BatchReader ahead(*entry.payload);
+  KeyPrefetcher prefetcher(state_.keyspace());
+  for (size_t count = 0;; ++count) {
+    if (count % KeyPrefetcher::kKeysMax == 0) {
+      for (size_t i = 0; i < KeyPrefetcher::kKeysMax && ahead.Next(database, parsed); ++i)
+        prefetcher.Add(database, parsed.args);
+      prefetcher.Finish();
+    }
+    if (!reader.Next(database, parsed)) break;
     if (database == kMarkerDatabase && parsed.args[0] == kPositionMarker) {
       state_.keyspace().set_master_position(parsed.args.back());
       continue;

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "raft/core/types.h"
+#include "storage/keyspace/prefetch.h"
 
 namespace server {
 
@@ -23,6 +24,7 @@ class HazardTable {
   // them.
   void Forget() { WroteAll(0); }
   raft::Index LastWrite(uint64_t key_hash) const { return buckets_[key_hash % kBuckets]; }
+  void Prefetch(uint64_t key_hash) const { storage::PrefetchLine(&buckets_[key_hash % kBuckets]); }
   raft::Index newest() const { return newest_; }
 
  private:

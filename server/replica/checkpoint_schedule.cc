@@ -79,15 +79,14 @@ bool CheckpointSchedule::Start() {
 }
 
 void CheckpointSchedule::OnEnded(const CheckpointSaver::Result& result) {
-  using Outcome = CheckpointSaver::Outcome;
   ticket_.Return();
-  if (result.outcome == Outcome::kFailed) {
+  if (result.outcome == CheckpointSaver::Outcome::kFailed) {
     failed_ = true;
     // Back off in proportion to the cost, since the retry may fail too.
     const uint64_t now_ms = partition_.monotonic_ms();
     retry_at_ms_ = now_ms + std::max(kRetryFailedMs, 4 * (now_ms - began_ms_));
   }
-  if (result.outcome == Outcome::kDone) {
+  if (result.outcome == CheckpointSaver::Outcome::kDone) {
     failed_ = false;
     retention_.ReleaseLog();
     membership_.OnCheckpointDone();

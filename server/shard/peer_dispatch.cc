@@ -17,7 +17,7 @@ PartitionHost* ReceiverOf(Shard& shard, const Envelope& envelope) {
 }
 
 void AbandonCallsOn(Shard& shard, raft::NodeId node) {
-  shard.forwarding().forwarder().OnLinkBroken(node);
+  shard.call_sender().forwarder().OnLinkBroken(node);
   shard.peer_calls().OnLinkBroken(node);
 }
 
@@ -58,7 +58,7 @@ void PeerDispatch::OnInboundClosed(raft::NodeId node) {
 void PeerDispatch::OnLinkBroken(raft::NodeId node) {
   for (const auto& host : shard_.hosts().all()) host->OnLinkBroken(node);
   AbandonCalls(node);
-  shard_.forwarding().ForgetScriptsOf(node);
+  shard_.call_sender().ForgetScriptsOf(node);
 }
 
 void PeerDispatch::OnBacklogMoves(raft::NodeId node) {
@@ -76,7 +76,7 @@ void PeerDispatch::OnRefused(raft::NodeId node) { SuspectLeader(shard_.hosts(), 
 void PeerDispatch::AbandonCalls(raft::NodeId node) { AbandonCallsOn(shard_, node); }
 
 bool PeerDispatch::AwaitsAnswers(raft::NodeId node) const {
-  return shard_.forwarding().forwarder().Awaits(node);
+  return shard_.call_sender().forwarder().Awaits(node);
 }
 
 void PeerDispatch::OnRaftMessage(const Envelope& envelope, raft::Message message) {
@@ -119,7 +119,7 @@ void PeerDispatch::OnClientFrame(raft::NodeId from, PeerFrame kind, uint32_t par
     std::string_view rest = payload;
     if (!TakeCallHeader(rest, header) || header.shard >= group.size()) return;
     HandleOn(shard_, header.shard, payload, [partition](Shard& caller, std::string_view bytes) {
-      caller.forwarding().OnReply(partition, bytes);
+      caller.call_sender().OnReply(partition, bytes);
     });
   }
 }

@@ -31,7 +31,7 @@ void ReplicaDispatch::OnOpened(PartitionHost& host) {
   };
   if (!HasSlots(host)) return;
   host.partition().notifier().set_tracked_keys(&shard_.tracking().keys());
-  host.partition().applier().set_receipt_sender(shard_.forwarding().forwarder().sender());
+  host.partition().applier().set_receipt_sender(shard_.call_sender().forwarder().sender());
   host.partition().eviction().set_memory_max(MemoryMaxOf(shard_.state(), host));
 }
 
@@ -125,7 +125,7 @@ std::string ReplicaDispatch::MovedError(uint16_t slot, raft::NodeId leader, bool
 }
 
 bool ReplicaDispatch::TakeElsewhere(PartitionHost& host, raft::NodeId leader, Deferred& command) {
-  return shard_.forwarding().Forward(host.id(), NodeOf(leader), command);
+  return shard_.call_sender().Forward(host.id(), NodeOf(leader), command);
 }
 
 void ReplicaDispatch::OnRoleChanged(PartitionHost& host) {

@@ -11,8 +11,8 @@ namespace server {
 void Router::Submit(uint32_t partition, Deferred command) {
   const uint32_t owner = loop_.group().IndexOf(partition);
   if (owner != loop_.index()) return PostTo(loop_.group()[owner], partition, std::move(command));
-  if (FollowsForwarded(loop_.state(), forwarding_.forwarder(), partition, command.stale) &&
-      forwarding_.Forward(partition, RemoteLeader(partition), command))
+  if (FollowsForwarded(loop_.state(), call_sender_.forwarder(), partition, command.stale) &&
+      call_sender_.Forward(partition, RemoteLeader(partition), command))
     return;
   if (TryRun(partition, command)) return;
   // Commands wait during a failover instead of failing, even without a local replica.
@@ -52,7 +52,7 @@ bool Router::TryRun(uint32_t partition, Deferred& command) {
   }
   // The forwarder takes it even without a leader, which keeps it ahead of later commands.
   const raft::NodeId leader = RemoteLeader(partition);
-  if (forwarding_.Forward(partition, leader, command)) return true;
+  if (call_sender_.Forward(partition, leader, command)) return true;
   const std::string moved = state.MovedError(command.slot, leader, command.encrypted);
   if (moved.empty()) return false;
   command.answer(Outcome::Of(Outcome::Status::kNotLeader, moved));

@@ -4,14 +4,14 @@
 #include <cstdint>
 #include <vector>
 
-#include "server/shard/forwarding.h"
+#include "server/shard/call_sender.h"
 
 namespace server {
 
 class Router final : public PartitionsApi {
  public:
-  Router(ShardLoop& loop, HostTable& hosts, Forwarding& forwarding)
-      : loop_(loop), hosts_(hosts), forwarding_(forwarding) {}
+  Router(ShardLoop& loop, HostTable& hosts, CallSender& call_sender)
+      : loop_(loop), hosts_(hosts), call_sender_(call_sender) {}
 
   void Submit(uint32_t partition, Deferred command) override;
   // Retries the commands that wait for a leader.
@@ -32,7 +32,7 @@ class Router final : public PartitionsApi {
 
   ShardLoop& loop_;
   HostTable& hosts_;
-  Forwarding& forwarding_;
+  CallSender& call_sender_;
   std::vector<Waiting> waiting_;  // Their partitions have no running replica here.
   size_t waiting_bytes_ = 0;
 };

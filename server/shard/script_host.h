@@ -18,7 +18,7 @@
 #include "server/io/mailbox.h"
 #include "server/scripting/engine.h"
 #include "server/scripting/host.h"
-#include "server/shard/forwarding.h"
+#include "server/shard/call_sender.h"
 
 namespace server {
 
@@ -50,11 +50,11 @@ class Interrupts {
 class ScriptHost final : public ScriptsApi, private scripting::Host {
  public:
   // `serve_while_busy` is called regularly during a script that exceeds busy-reply-threshold.
-  ScriptHost(ShardLoop& loop, const SessionContext& context, Forwarding& forwarding,
+  ScriptHost(ShardLoop& loop, const SessionContext& context, CallSender& call_sender,
              std::function<void()> serve_while_busy)
       : loop_(loop),
         context_(context),
-        forwarding_(forwarding),
+        call_sender_(call_sender),
         serve_while_busy_(std::move(serve_while_busy)),
         session_(context),
         interrupts_(loop.mailbox()) {}
@@ -65,7 +65,7 @@ class ScriptHost final : public ScriptsApi, private scripting::Host {
   SharedScripts& shared() override { return loop_.shared().scripts; }
   void KillScript(scripting::Kind kind, std::function<void(std::string)> done) override;
   void ShareScript(std::optional<std::string_view> source, std::function<void()> done) override {
-    forwarding_.ShareScript(source, std::move(done));
+    call_sender_.ShareScript(source, std::move(done));
   }
 
   Interrupts& interrupts() { return interrupts_; }
@@ -87,7 +87,7 @@ class ScriptHost final : public ScriptsApi, private scripting::Host {
 
   ShardLoop& loop_;
   const SessionContext& context_;
-  Forwarding& forwarding_;
+  CallSender& call_sender_;
   const std::function<void()> serve_while_busy_;
   ScriptSession session_;
   Interrupts interrupts_;

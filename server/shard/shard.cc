@@ -33,17 +33,21 @@ Shard::Shard(ShardGroup& group, ShardState state, const NodeEvents& node)
       replicas_(loop_, hosts_, log_, peers_, replica_dispatch_, node.replicas),
       maintenance_(loop_, hosts_, node_),
       health_(loop_, hosts_, log_),
-      router_(loop_, hosts_, forwarding_),
-      forwarding_(loop_, hosts_, peers_, router_),
+      router_(loop_, hosts_, call_sender_),
+      call_sender_(loop_, hosts_, peers_, router_),
       peer_calls_(loop_, hosts_, peers_, router_),
-      coordinator_(
-          RandomBits(),
-          {.time = loop_.state().time,
-           .map = loop_.state().partition_map,
-           .services = replica_dispatch_,
-           .submit = std::bind_front(&Shard::SubmitStep, this),
-           .workspace = WorkspaceOptionsOf(loop_.state(), loop_.access_clock()),
-           .leads = [this](uint32_t partition) { return loop_.state().Leads(partition); }}),
+      coordinator_(RandomBits(),
+                   {.time = loop_.state().time,
+                    .map = loop_.state().partition_map,
+                    .services = replica_dispatch_,
+                    .submit = std::bind_front(&Shard::SubmitStep, this),
+                    .workspace = WorkspaceOptionsOf(loop_.state(), loop_.access_clock()),
+                    .leads = [this](uint32_t partition) { return loop_.state().Leads(partition); },
+                    .tick_after =
+                        [this](uint64_t delay_ms) {
+                          loop_.After(static_cast<int64_t>(delay_ms),
+                                      [this] { coordinator_.Tick(); });
+                        }}),
       clients_(loop_, session_context_,
                {.on_closed = [this](const Session& session) { OnClientClosed(session); },
                 .on_progress = [this] { requests_.Flush(); }}),
@@ -51,7 +55,7 @@ Shard::Shard(ShardGroup& group, ShardState state, const NodeEvents& node)
       requests_(loop_, session_context_, clients_),
       channels_(loop_, clients_, peers_),
       tracking_(loop_, clients_),
-      scripts_(loop_, session_context_, forwarding_, [this] { ServeWhileBusy(); }),
+      scripts_(loop_, session_context_, call_sender_, [this] { ServeWhileBusy(); }),
       services_{node_.ServicesFor(*this),
                 loop_.state(),
                 loop_,
@@ -61,7 +65,7 @@ Shard::Shard(ShardGroup& group, ShardState state, const NodeEvents& node)
                 channels_,
                 tracking_,
                 scripts_},
-      session_context_{services_,      loop_.state(), hosts_,    forwarding_.forwarder(),
+      session_context_{services_,      loop_.state(), hosts_,    call_sender_.forwarder(),
                        command_stats_, clients_,      requests_, coordinator_},
       tick_(loop_.events(), [this] { OnTick(); }) {}
 
@@ -133,7 +137,7 @@ void Shard::OnTick() {
     clients_.SetPause({});
   router_.Tick();
   coordinator_.Tick();
-  forwarding_.Tick();
+  call_sender_.Tick();
   if (walks || maintenance_.expiry().has_deadlines()) maintenance_.expiry().Tick();
   tracking_.EnforceLimit();
   health_.MeasureFitness(TickSchedule::kTickMs + schedule_.delay_ms());
@@ -165,7 +169,7 @@ void Shard::SubmitStep(uint32_t partition, Deferred step) {
 // False while something waits for a timeout, or continues in the next tick.
 bool Shard::IsIdle() {
   return replicas_.idle() && router_.idle() && coordinator_.idle() &&
-         forwarding_.forwarder().calls() == 0 && !log_.failed() && !state().pause.active() &&
+         call_sender_.forwarder().calls() == 0 && !log_.failed() && !state().pause.active() &&
          !maintenance_.expiry().behind() && stats().over_memory.get() == 0 && peers_.idle() &&
          (index() != 0 || node_.idle());
 }
@@ -199,7 +203,7 @@ void Shard::ServeWhileBusy() {
 }
 
 void Shard::OnClientClosed(const Session& session) {
-  if (session.key_wait) forwarding_.forwarder().OnClientGone(*session.key_wait);
+  if (session.key_wait) call_sender_.forwarder().OnClientGone(*session.key_wait);
   Standalone* standalone = group().standalone();
   if (session.tracking.client && standalone != nullptr)
     standalone->OnTrackingClientGone(session.id);

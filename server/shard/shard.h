@@ -59,7 +59,7 @@ class Shard {
   Maintenance& maintenance() { return maintenance_; }
   ShardHealth& health() { return health_; }
   Peers& peers() { return peers_; }
-  Forwarding& forwarding() { return forwarding_; }
+  CallSender& call_sender() { return call_sender_; }
   Coordinator& coordinator() { return coordinator_; }
   PeerCalls& peer_calls() { return peer_calls_; }
   Clients& clients() { return clients_; }
@@ -92,7 +92,7 @@ class Shard {
   Maintenance maintenance_;
   ShardHealth health_;
   Router router_;
-  Forwarding forwarding_;
+  CallSender call_sender_;
   PeerCalls peer_calls_;
   Coordinator coordinator_;
   Clients clients_;

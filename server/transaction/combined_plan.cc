@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/ascii.h"
 #include "base/parse_number.h"
 #include "server/call/key_positions.h"
 #include "server/call/peer_commands.h"
@@ -20,6 +21,18 @@ void AddToProbe(const Command& read, int database, std::string_view key, LockReq
   std::vector<std::string>& args = lock.probes.back().args;
   args.emplace_back(key);
   args.emplace_back((read.flags & kFast) != 0 ? "string" : "any");
+}
+
+// Whether the command replies OK whatever its keys hold. Its client then need not wait until the
+// transaction has finished everywhere.
+bool RepliesOk(const Command& command, std::span<const std::string_view> args) {
+  if (command.Has(kBlindWrite)) return args.size() % 2 == 1;
+  if (command.verb() != Verb::kSetString) return false;
+  if (args.size() != 5) return args.size() == 3;
+  const bool has_ttl =
+      base::EqualsIgnoreCase(args[3], "ex") || base::EqualsIgnoreCase(args[3], "px");
+  const std::optional<int64_t> ttl = commands::ParseInteger(args[4]);
+  return has_ttl && ttl && *ttl > 0 && *ttl <= INT32_MAX;
 }
 
 size_t MeasuredBytes(const ByPartition<StepReply>& granted) {
@@ -101,6 +114,7 @@ Plan::Next CombinedPlan::OnLocked(ByPartition<StepReply> granted) {
   ForEachOpenPiece([&](CommandRun& run, const CommandRun::Piece& piece) {
     Work& work = next.work[piece.partition];
     const std::vector<std::string_view>& args = run.Read(piece).args;
+    needs_replies_ = needs_replies_ || !RepliesOk(run.CommandOf(piece), args);
     work.resp_version = run.options.resp_version;
     work.commands.push_back({run.commands()[piece.command].database, {args.begin(), args.end()}});
   });
@@ -127,22 +141,14 @@ bool CombinedPlan::Regroup(std::span<const uint32_t> silent) {
   return true;
 }
 
-bool CombinedPlan::needs_replies() const {
-  bool needs = false;
-  ForEachOpenPiece([&](const CommandRun& run, const CommandRun::Piece& piece) {
-    needs = needs || piece.key == 0 || !run.CommandOf(piece).Has(kBlindWrite);
-  });
-  return needs;
-}
-
 std::string CombinedPlan::Reply(ByPartition<std::vector<std::string>> replies) {
   committed_ = true;
   const std::string ok = commands::OkReply();
   const std::string lost = commands::ErrorReply(kReplyLostError);
-  const bool known = !needs_replies();
   ByPartition<size_t> used;
   ForEachOpenPiece([&](CommandRun& run, CommandRun::Piece& piece) {
-    const std::string& reply = known ? ok : replies[piece.partition].at(used[piece.partition]++);
+    const std::string& reply =
+        needs_replies_ ? replies[piece.partition].at(used[piece.partition]++) : ok;
     run.SetReply(piece, CommandRun::Piece::State::kRan, reply.empty() ? lost : reply);
   });
   return ok;

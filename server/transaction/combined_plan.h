@@ -34,7 +34,7 @@ class CombinedPlan final : public Plan {
   void OnFailed(std::optional<uint32_t> partition) override;
   bool may_regroup() const override { return runs_.size() > 1; }
   bool Regroup(std::span<const uint32_t> silent) override;
-  bool needs_replies() const override;
+  bool needs_replies() const override { return needs_replies_; }
   std::string Reply(ByPartition<std::vector<std::string>> replies) override;
 
  private:
@@ -45,6 +45,7 @@ class CombinedPlan final : public Plan {
   std::vector<RunPtr> runs_;
   const bool measures_;
   const Restart restart_;
+  bool needs_replies_ = false;
   bool committed_ = false;
   bool failed_ = false;  // It has certainly not run.
   bool replies_too_large_ = false;

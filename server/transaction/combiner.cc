@@ -14,6 +14,9 @@ namespace {
 // clients do not wait for each other, and nobody waits long for a transaction that is stuck.
 constexpr size_t kRunsToCollectBehind = 4;
 constexpr uint64_t kCollectMsMax = 20;
+// The clients of a transaction often send their next commands at once. Waiting for them halves the
+// number of transactions, each of which takes several syncs.
+constexpr uint64_t kLingerMs = 2;
 constexpr size_t kCombinedBytesMax = 4 << 20;
 
 // A transaction has one of each.
@@ -65,22 +68,35 @@ bool Combiner::ShouldCollect() {
   const uint64_t now_ms = context_.env.time.monotonic_ms;
   std::erase_if(unfinished_,
                 [now_ms](const auto& each) { return now_ms >= each.second.at_ms + kCollectMsMax; });
+  if (now_ms < linger_until_ms_ && waiting_.size() < expected_runs_) return true;
   size_t runs = 0;
   for (const auto& [number, started] : unfinished_) runs += started.runs;
   return runs >= kRunsToCollectBehind;
 }
 
+void Combiner::OnAnswered(uint64_t number) {
+  const auto answered = unfinished_.extract(number);
+  if (answered && answered.mapped().runs >= kRunsToCollectBehind) {
+    expected_runs_ = waiting_.size() + answered.mapped().runs;
+    linger_until_ms_ = context_.env.time.monotonic_ms + kLingerMs;
+    context_.sender.After(kLingerMs, [this] { Schedule(); });
+    if (context_.env.tick_after) context_.env.tick_after(kLingerMs);
+  }
+  Schedule();
+}
+
 void Combiner::Start(std::vector<RunPtr> runs, bool holds_back) {
   const uint64_t number = ++last_started_;
-  if (holds_back && runs[0]->writes())
+  if (holds_back && runs[0]->writes()) {
     unfinished_[number] = {context_.env.time.monotonic_ms, runs.size()};
+    expected_runs_ = 0;
+  }
   context_.counts.combined_runs += runs.size();
   const auto plan = std::make_shared<CombinedPlan>(
       std::move(runs), context_.env.peers_are_current,
       [this](std::vector<RunPtr> part) { Start(std::move(part), /*holds_back=*/false); });
   const auto answer = [this, plan, number](const Outcome& outcome) {
-    unfinished_.erase(number);
-    Schedule();
+    OnAnswered(number);
     plan->End(outcome);
   };
   std::make_shared<SpanningTransaction>(context_, SpanningCall{plan->Describe(), answer}, plan)

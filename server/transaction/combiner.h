@@ -28,11 +28,14 @@ class Combiner {
   void StartWaiting();
   bool ShouldCollect();
   void Start(std::vector<RunPtr> runs, bool holds_back);
+  void OnAnswered(uint64_t number);
 
   TransactionContext& context_;
   std::vector<RunPtr> waiting_;
   std::map<uint64_t, Started> unfinished_;  // The transactions that later writes wait for, by age.
   uint64_t last_started_ = 0;
+  size_t expected_runs_ = 0;  // Writes wait for this many, until the next time.
+  uint64_t linger_until_ms_ = 0;
   bool scheduled_ = false;
   bool has_timer_ = false;
 };

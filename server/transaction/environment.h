@@ -33,6 +33,8 @@ struct CoordinatorEnvironment {
   bool peers_are_current = true;
   // Optional. Whether this node leads the partition, so that a step there needs no message.
   std::function<bool(uint32_t partition)> leads = nullptr;
+  // Optional. Calls Coordinator::Tick after a time that may be shorter than its usual interval.
+  std::function<void(uint64_t delay_ms)> tick_after = nullptr;
 
   uint32_t PartitionOf(std::string_view key) const {
     return map.PartitionOf(discovery::SlotOf(key));

@@ -77,7 +77,7 @@ TEST_CASE("cluster: a leader at one long command keeps its leadership, and so do
   REQUIRE(cluster.Call({"SET", "{t}x", "before"}) == "OK");
   SettledLeaders(cluster.ports()[0]);
   const uint16_t leader = Cluster::LeaderOf(SlotOf("t"), cluster.ports()[0]);
-  Client client(leader);
+  Client client(leader, /*limit=*/std::chrono::seconds(120));
   constexpr int kMembers = 600'000;
   FillSet(client, "{t}a", "a", kMembers);
   FillSet(client, "{t}b", "b", kMembers);

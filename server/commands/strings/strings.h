@@ -36,7 +36,7 @@ void Lcs(Call& call);
 
 // clang-format off
 inline constexpr Command kStringCommands[] = {
-    {"set", -3, kWrite | kGrows | kFastIfShort | kReadsIfGet, {1, 1, 1}, Set, nullptr,
+    {"set", -3, kWrite | kGrows | kFastIfShort | kReadsIfGet | Verb::kSetString, {1, 1, 1}, Set, nullptr,
      "string", "1.0.0", "Stores a string, optionally with a condition or an expiry"},
     {"get", 2, kRead | kFast, {1, 1, 1}, Get, nullptr,
      "string", "1.0.0", "Reads a string"},

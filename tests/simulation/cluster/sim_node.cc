@@ -11,7 +11,7 @@ namespace sim {
 namespace {
 
 constexpr Time kTick = 10 * kMillisecond;           // server/shard/shard.cc
-constexpr Time kCheckpointPace = 1 * kMillisecond;  // server/shard/checkpoints.cc
+constexpr Time kCheckpointPace = 1 * kMillisecond;  // server/shard/maintenance.cc
 constexpr size_t kCheckpointSliceBytes = 128 << 10;
 constexpr uint64_t kExpireEveryMs = 100;  // hz 10
 constexpr size_t kExpireSampleKeys = 20;

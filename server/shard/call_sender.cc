@@ -1,4 +1,4 @@
-#include "server/shard/forwarding.h"
+#include "server/shard/call_sender.h"
 
 #include <algorithm>
 #include <string>
@@ -32,17 +32,17 @@ bool IsWorthReceipt(const PartitionCall& call) {
 
 }  // namespace
 
-Forwarding::Forwarding(ShardLoop& loop, HostTable& hosts, Peers& peers, PartitionsApi& router)
+CallSender::CallSender(ShardLoop& loop, HostTable& hosts, Peers& peers, PartitionsApi& router)
     : loop_(loop),
       hosts_(hosts),
       peers_(peers),
       forwarder_(RandomBits(), static_cast<uint16_t>(loop.index()),
-                 {.send = std::bind_front(&Forwarding::Send, this),
+                 {.send = std::bind_front(&CallSender::Send, this),
                   .end = std::bind_front(&Peers::SendCallEnd, &peers),
                   .again = std::bind_front(&PartitionsApi::Submit, &router)}) {}
 
 // A call from another node is not passed on. That node looks for the leader itself.
-bool Forwarding::Forward(uint32_t partition, raft::NodeId leader, Deferred& command) {
+bool CallSender::Forward(uint32_t partition, raft::NodeId leader, Deferred& command) {
   const Settings& settings = loop_.settings();
   if (!(command.forwards || settings.forwards()) || !command.call || command.forwarded)
     return false;
@@ -55,7 +55,7 @@ bool Forwarding::Forward(uint32_t partition, raft::NodeId leader, Deferred& comm
   return true;
 }
 
-bool Forwarding::SendsOrigin(raft::NodeId to, uint32_t partition, const PartitionCall& call) const {
+bool CallSender::SendsOrigin(raft::NodeId to, uint32_t partition, const PartitionCall& call) const {
   const bool wanted =
       loop_.settings().cluster_standalone || (loop_.state().transactions() && IsWorthReceipt(call));
   if (!wanted || partition == kControlGroup) return false;
@@ -63,7 +63,7 @@ bool Forwarding::SendsOrigin(raft::NodeId to, uint32_t partition, const Partitio
   return node != nullptr && node->call_format >= 2;
 }
 
-bool Forwarding::Send(raft::NodeId to, uint32_t partition, const CallHeader& header,
+bool CallSender::Send(raft::NodeId to, uint32_t partition, const CallHeader& header,
                       const PartitionCall& call, raft::Term term) {
   std::optional<CallOrigin> origin;
   if (SendsOrigin(to, partition, call)) {
@@ -80,7 +80,7 @@ bool Forwarding::Send(raft::NodeId to, uint32_t partition, const CallHeader& hea
   return sent;
 }
 
-void Forwarding::ShareScript(std::optional<std::string_view> source, std::function<void()> done) {
+void CallSender::ShareScript(std::optional<std::string_view> source, std::function<void()> done) {
   constexpr uint64_t kTimeoutMs = 1000;
   const Topology& topology = *loop_.state().topology;
   if (!topology.cluster_enabled || !loop_.settings().forwards()) return done();
@@ -98,7 +98,7 @@ void Forwarding::ShareScript(std::optional<std::string_view> source, std::functi
                         std::move(done));
 }
 
-void Forwarding::OnReply(uint32_t partition, std::string_view payload) {
+void CallSender::OnReply(uint32_t partition, std::string_view payload) {
   CallHeader header;
   if (!TakeCallHeader(payload, header)) return;
   if (header.attempt == kScriptAttempt)
@@ -111,12 +111,12 @@ void Forwarding::OnReply(uint32_t partition, std::string_view payload) {
   forwarder_.OnReply(partition, header, std::move(outcome));
 }
 
-void Forwarding::ForgetScriptsOf(raft::NodeId node) {
+void CallSender::ForgetScriptsOf(raft::NodeId node) {
   shared_scripts_.OnGone(node);
   sent_scripts_.erase(node);
 }
 
-void Forwarding::Tick() {
+void CallSender::Tick() {
   if (loop_.settings().cluster_standalone || loop_.state().transactions()) {
     for (const auto& host : hosts_.all())
       forwarder_.OnReceipts(host->id(), host->partition().applier().TakeReceipts());

@@ -17,10 +17,10 @@
 
 namespace server {
 
-class Forwarding {
+class CallSender {
  public:
   // A command that did not run is submitted to `router` again.
-  Forwarding(ShardLoop& loop, HostTable& hosts, Peers& peers, PartitionsApi& router);
+  CallSender(ShardLoop& loop, HostTable& hosts, Peers& peers, PartitionsApi& router);
 
   // Takes the command and returns true, unless it must not be forwarded.
   bool Forward(uint32_t partition, raft::NodeId leader, Deferred& command);
