@@ -70,7 +70,7 @@ void QueueClients::Push(const Link& link, const std::function<void()>& next) {
 
 void QueueClients::Pop(const Link& link, const std::function<void()>& next) {
   Words lists = lists_;
-  std::ranges::rotate(lists, lists.begin() + static_cast<ptrdiff_t>(random_.Below(lists.size())));
+  for (size_t i = 1; i < lists.size(); ++i) std::swap(lists[i], lists[random_.Below(i + 1)]);
   lists.resize(random_.Percent(40) ? 1 : random_.Between(1, lists.size()));
   // Each client that leaves may excuse a lost element, so most wait for their reply.
   const bool leaves = random_.Percent(5);
