@@ -17,7 +17,7 @@ function(loom_test name timeout)
                                           SKIP_REGULAR_EXPRESSION "\nOK \\(skipped=[0-9]+\\)\n")
   # These mostly wait, so tools/test overlaps them with each other and with the fuzzers' build. The rest run alone.
   set(overlapping unit interop fuzz upgrade "differential.(copying|as_)" "integration.(http|repair|scripts|without_log)"
-      "replicated.(failover|one_server|partitions|sentinel|spanning)")
+      "replicated.(failover|one_server|order|partitions|sentinel|spanning)")
   list(JOIN overlapping | overlapping)
   if(NOT name MATCHES "^(${overlapping})")
     set_tests_properties(${name} PROPERTIES PROCESSORS 3)
@@ -59,7 +59,7 @@ if(NOT LOOM_SANITIZE)  # A sanitizer's own memory would count.
   loom_test(nightly.memory 7200 ${memory_check})
 endif()
 
-foreach(area busy failover one_server partitions sentinel spanning)
+foreach(area busy failover one_server order partitions sentinel spanning)
   loom_test(replicated.${area} 300 ${python} tests/replicated/test_${area}.py ${server})
 endforeach()
 loom_test(nightly.busy 3600 ${python} tests/replicated/test_busy.py ${server} --full)
@@ -87,9 +87,9 @@ loom_test(nightly.crash 3600 ${crash_test} --rounds 100)
 loom_test(replicated.crash 300 ${crash_test} --standalone --rounds 4 --in-order --faults
           kill-leader,deaf-leader,shuffling-links,kill-all)
 loom_test(nightly.crash_standalone 3600 ${crash_test} --standalone --rounds 100)
-loom_test(integration.crash_transactions 300 ${crash_test} --transactions --rounds 2 --in-order --faults
-          crash-at-step,halves)
-loom_test(nightly.crash_transactions 3600 ${crash_test} --transactions --rounds 100)
+loom_test(integration.crash_transactions 300 ${crash_test} --transactions --pipeline-order --rounds 2 --in-order
+          --faults crash-at-step,halves)
+loom_test(nightly.crash_transactions 3600 ${crash_test} --transactions --pipeline-order --rounds 100)
 
 foreach(kind single threads cluster standalone)
   set(random_clients tools/random-clients --preset ${preset} --server ${kind})
@@ -116,7 +116,7 @@ loom_test(fuzz 3600 tools/fuzz --runs 5000 --seed 1)
 loom_test(nightly.fuzz 3600 tools/fuzz --seconds 150)
 
 loom_test(simulation.large_cluster 300 large_cluster)
-loom_test(simulation.fresh_seeds 600 simulator --seeds $<IF:$<CONFIG:Debug>,30,300> --jobs 2)
-loom_test(nightly.simulation 3600 simulator --minutes 10 --jobs 2)
-loom_test(nightly.simulation_transactions 3600 simulator --transactions 100 --minutes 10 --jobs 2)
+loom_test(simulation.fresh_seeds 600 simulator --pipeline-order --seeds $<IF:$<CONFIG:Debug>,30,300> --jobs 2)
+loom_test(nightly.simulation 3600 simulator --pipeline-order --minutes 10 --jobs 2)
+loom_test(nightly.simulation_transactions 3600 simulator --transactions 100 --pipeline-order --minutes 10 --jobs 2)
 include(${CMAKE_CURRENT_LIST_DIR}/interop/suites.cmake)

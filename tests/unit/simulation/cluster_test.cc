@@ -63,9 +63,12 @@ TEST_CASE("simulation: a fault that is asked for comes") {
   }
 }
 
-TEST_CASE("simulation: without faults transactions across partitions succeed") {
-  const sim::PlanLimits limits{
-      .nodes_max = 4, .faults = {}, .duration = 5 * sim::kSecond, .transactions_percent = 100};
+TEST_CASE("simulation: without faults transactions succeed, and pipelines keep their order") {
+  const sim::PlanLimits limits{.nodes_max = 4,
+                               .faults = {},
+                               .duration = 5 * sim::kSecond,
+                               .checks_order = true,
+                               .transactions_percent = 100};
   sim::TransactionCounts counts;
   for (const uint64_t seed : sim::Seeds(3)) {
     CAPTURE(seed);
