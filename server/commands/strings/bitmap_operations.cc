@@ -1,7 +1,6 @@
 // BITOP: whole strings combined bit by bit.
 #include <algorithm>
-#include <cstring>
-#include <functional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -9,6 +8,7 @@
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/commands/strings/bitmaps.h"
+#include "server/commands/strings/kernels.h"
 
 namespace server::commands {
 namespace {
@@ -43,99 +43,94 @@ const BitOperator* FindBitOperator(std::string_view word) {
   return nullptr;
 }
 
-// Computes to[i] = combine(to[i], from[i]), eight bytes at a time and then the remainder.
-template <typename Combine>
-void CombineWords(char* to, const char* from, size_t size, Combine combine) {
-  size_t at = 0;
-  for (; at < size; at += 8) {
-    const size_t bytes = std::min<size_t>(size - at, 8);
-    uint64_t a = 0;
-    uint64_t b = 0;
-    if (bytes == 8) [[likely]] {
-      std::memcpy(&a, to + at, 8);
-      std::memcpy(&b, from + at, 8);
-      a = combine(a, b);
-      std::memcpy(to + at, &a, 8);
-    } else {
-      std::memcpy(&a, to + at, bytes);
-      std::memcpy(&b, from + at, bytes);
-      a = combine(a, b);
-      std::memcpy(to + at, &a, bytes);
-    }
-  }
-}
+// The functions below treat a string as if zeros followed it. They write into `to`, which has space
+// for the longest source, and return a result that may omit such zeros.
 
-// Combines `from` into the beginning of `to`, which is at least as long.
-template <typename Combine>
-void CombineInto(std::string& to, std::string_view from, Combine combine) {
-  constexpr size_t kPart = 16 << 10;
-  for (size_t at = 0; at < from.size(); at += kPart) {
-    CombineWords(to.data() + at, from.data() + at, std::min(kPart, from.size() - at), combine);
-  }
+std::string_view ApplyLogic(BitLogic logic, std::string_view a, std::string_view b, char* to) {
+  const size_t common = std::min(a.size(), b.size());
+  FastestKernels().combine(logic, a.data(), b.data(), {to, common});
+  if (logic == BitLogic::kAnd) return {to, common};
+  const std::string_view kept = logic == BitLogic::kAndNot || a.size() > common ? a : b;
+  if (kept.data() != to) std::ranges::copy(kept.substr(common), to + common);
+  return {to, kept.size()};
 }
-
-constexpr auto kAndNot = [](uint64_t a, uint64_t b) { return a & ~b; };
 
 using BitSources = std::span<const std::string_view>;
 
-// Combines the first `size` bytes of the sources from left to right.
-template <typename Combine>
-std::string FoldBits(BitSources sources, size_t size, Combine combine) {
-  std::string result(sources[0]);
-  result.resize(size);
+// Combines the sources from left to right. A single source is returned as it is.
+std::string_view FoldBits(BitLogic logic, BitSources sources, char* to) {
+  std::string_view result = sources[0];
   for (const std::string_view source : sources.subspan(1)) {
-    CombineInto(result, source.substr(0, size), combine);
+    result = ApplyLogic(logic, result, source, to);
   }
   return result;
 }
 
-std::string BitsSetOnce(BitSources sources, size_t size) {
-  std::string seen(size, '\0');
-  std::string once(size, '\0');
-  std::string unseen;
+std::string_view BitsSetOnce(BitSources sources, std::span<char> to) {
+  std::string seen_buffer(to.size(), '\0');
+  std::string_view seen;
+  std::string_view once;
   for (const std::string_view source : sources) {
-    unseen = source;
-    CombineInto(unseen, std::string_view(seen).substr(0, source.size()), kAndNot);
-    CombineInto(once, source, kAndNot);
-    CombineInto(once, unseen, std::bit_or());
-    CombineInto(seen, source, std::bit_or());
+    // The source clears the bits that it repeats, and sets those that are new.
+    once = ApplyLogic(BitLogic::kAndNot, once, source, to.data());
+    once = ApplyLogic(BitLogic::kXor, once, seen, to.data());
+    seen = ApplyLogic(BitLogic::kOr, seen, source, seen_buffer.data());
+    once = ApplyLogic(BitLogic::kXor, once, seen, to.data());
   }
   return once;
 }
 
-// `size` is that of the longest source. Shorter sources are padded with zeros.
-std::string CombineBits(BitOperation operation, BitSources sources, size_t size) {
-  std::string result;
+std::string_view CombineBits(BitOperation operation, BitSources sources, std::span<char> to) {
+  const auto others = [&] { return FoldBits(BitLogic::kOr, sources.subspan(1), to.data()); };
   switch (operation) {
+    case BitOperation::kAnd:
+      return FoldBits(BitLogic::kAnd, sources, to.data());
     case BitOperation::kOr:
-      return FoldBits(sources, size, std::bit_or());
+      return FoldBits(BitLogic::kOr, sources, to.data());
     case BitOperation::kXor:
-      return FoldBits(sources, size, std::bit_xor());
+      return FoldBits(BitLogic::kXor, sources, to.data());
     case BitOperation::kDiff:
-      return FoldBits(sources, size, kAndNot);
-    case BitOperation::kOne:
-      return BitsSetOnce(sources, size);
-    case BitOperation::kAnd: {
-      size_t shortest = size;
-      for (const std::string_view source : sources) shortest = std::min(shortest, source.size());
-      result = FoldBits(sources, shortest, std::bit_and());
-      break;
-    }
-    case BitOperation::kNot:
-      result.assign(size, '\xff');
-      CombineInto(result, sources[0], kAndNot);
-      break;
+      return FoldBits(BitLogic::kAndNot, sources, to.data());
     case BitOperation::kDiff1:
-      result = FoldBits(sources.subspan(1), size, std::bit_or());
-      CombineInto(result, sources[0], kAndNot);
-      break;
+      return ApplyLogic(BitLogic::kAndNot, others(), sources[0], to.data());
     case BitOperation::kAndOr:
-      result = FoldBits(sources.subspan(1), sources[0].size(), std::bit_or());
-      CombineInto(result, sources[0], std::bit_and());
+      return ApplyLogic(BitLogic::kAnd, others(), sources[0], to.data());
+    case BitOperation::kOne:
+      return BitsSetOnce(sources, to);
+    case BitOperation::kNot:
       break;
   }
-  result.resize(size);
-  return result;
+  std::ranges::fill(to, '\xff');
+  return ApplyLogic(BitLogic::kXor, {to.data(), to.size()}, sources[0], to.data());
+}
+
+// Computes the result in the destination's own memory, because a copy would cost as much again.
+// `size` is that of the longest source.
+std::string_view StoreBits(Call& call, BitOperation operation, const storage::HashedKey& key,
+                           size_t size) {
+  const storage::Item* old = call.Find(key);  // Expires it first, so that subscribers are notified.
+  const auto names = call.args.subspan(3);
+  std::string overwritten;
+  if (old != nullptr && std::ranges::find(names, key.key) != names.end()) {
+    overwritten = old->string();
+  }
+  std::vector<std::string_view> sources;
+  for (const std::string_view name : names) {
+    sources.push_back(name == key.key ? std::string_view(overwritten)
+                                      : call.FindString(call.Hash(name)).value);
+  }
+
+  // Any value of the right size prepares the key. Its own old value needs no copy.
+  const bool fits =
+      old != nullptr && old->type() == storage::Type::kString && old->string().size() == size;
+  const std::string_view filler =
+      fits ? old->string() : *std::ranges::find(sources, size, &std::string_view::size);
+  char* to = storage::ItemFactory::MutableString(call.db().PutString(key, filler));
+
+  const std::string_view result = CombineBits(operation, sources, {to, size});
+  if (result.data() != to) std::ranges::copy(result, to);
+  std::fill(to + result.size(), to + size, '\0');
+  return {to, size};
 }
 
 }  // namespace
@@ -173,13 +168,7 @@ void BitOp(Call& call) {
   if (given->is_newer && LoggedBytes(to.key) + size > call.LogBytesLeft()) {
     return call.reply.Error(kTooMuchAtOnce);
   }
-  std::vector<std::string_view> sources;
-  for (const std::string_view name : call.args.subspan(3)) {
-    sources.push_back(call.FindString(call.Hash(name)).value);
-  }
-  const std::string result = CombineBits(given->operation, sources, size);
-  (void)call.Find(to);  // Expire the destination first, so that subscribers are notified.
-  call.db().PutString(to, result);
+  const std::string_view result = StoreBits(call, given->operation, to, size);
   given->is_newer ? call.LogEffect({"set", to.key, result}) : call.LogAsIs();
   call.Notify(KeyEvent::kString, "set", to.key);
   call.reply.Integer(static_cast<int64_t>(size));

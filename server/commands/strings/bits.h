@@ -1,5 +1,4 @@
-// Counts and finds bits of a string, a word at a time. As in Redis, bit 0 is the highest bit of the
-// first byte.
+// Counts and finds bits of a string. As in Redis, bit 0 is the highest bit of the first byte.
 #pragma once
 
 #include <cstdint>

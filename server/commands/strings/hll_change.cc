@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "server/commands/strings/hll_value.h"
+#include "server/commands/strings/kernels.h"
 
 namespace server::commands {
 namespace {
@@ -129,19 +130,16 @@ void HllValue::JoinRuns(size_t from) {
 
 bool HllValue::MakeDense() {
   if (IsDenseHll(bytes_)) return true;
-  std::string dense = bytes_.substr(0, kHllHeaderBytes);
-  dense[kHllEncodingAt] = 0;
-  dense.resize(kHllDenseBytes);
-  size_t index = 0;
-  const bool whole = ForEachSparseRun(bytes_, [&](uint8_t count, size_t length) {
-    for (size_t i = index; count > 0 && i < index + length; ++i) {
-      const std::string changed = DenseBytesWith(dense, {i, count});
-      dense.replace(DenseOffset(i), changed.size(), changed);
-    }
-    index += length;
-  });
-  if (whole) bytes_ = std::move(dense);
-  return whole;
+  HllRegisters registers{};
+  if (!MergeHll(bytes_, registers)) return false;
+  SetDense(registers);
+  return true;
+}
+
+void HllValue::SetDense(const HllRegisters& registers) {
+  bytes_.resize(kHllDenseBytes);
+  bytes_[kHllEncodingAt] = 0;
+  FastestKernels().pack_dense(registers, bytes_.data() + kHllHeaderBytes);
 }
 
 void HllValue::ForgetCardinality() {

@@ -7,6 +7,8 @@
 #include <cstring>
 #include <limits>
 
+#include "server/commands/strings/kernels.h"
+
 namespace server::commands {
 namespace {
 
@@ -123,23 +125,14 @@ bool MergeHll(std::string_view value, HllRegisters& registers) {
       index += length;
     });
   }
-  // Four registers lie in three bytes.
-  const auto* bytes = reinterpret_cast<const uint8_t*>(value.data()) + kHllHeaderBytes;
-  for (size_t i = 0; i < kHllRegisters; i += 4, bytes += 3) {
-    const uint32_t bits = bytes[0] | uint32_t{bytes[1]} << 8 | uint32_t{bytes[2]} << 16;
-    for (size_t j = 0; j < 4; ++j) {
-      const auto count = static_cast<uint8_t>((bits >> (6 * j)) & 63);
-      registers[i + j] = std::max(registers[i + j], count);
-    }
-  }
+  FastestKernels().merge_dense(value.data() + kHllHeaderBytes, registers);
   return true;
 }
 
 uint64_t EstimateCardinality(const HllRegisters& registers) {
   constexpr double kSize = kHllRegisters;
   constexpr double kAlpha = 0.721347520444481703680;  // 1 / (2 ln 2)
-  std::array<int, 64> histogram{};
-  for (const uint8_t count : registers) ++histogram[count & 63u];
+  const HllHistogram histogram = FastestKernels().histogram(registers);
 
   double sum = kSize * Tau((kSize - histogram[kCountMax]) / kSize);
   for (size_t count = kCountMax - 1; count >= 1; --count) sum = (sum + histogram[count]) * 0.5;

@@ -88,6 +88,8 @@ class HllValue {
   // Raises one register. Empty if the value is malformed, false if it changes nothing.
   std::optional<bool> Raise(const HllMark& mark);
   bool MakeDense();  // False if the value is malformed.
+  // Replaces all registers, and keeps the cached cardinality.
+  void SetDense(const HllRegisters& registers);
   void ForgetCardinality();
 
   const std::string& bytes() const { return bytes_; }

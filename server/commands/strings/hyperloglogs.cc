@@ -156,9 +156,12 @@ void PfMerge(Call& call) {
   call.set_reads(false);
   const storage::HashedKey key = call.Hash(call.args[1]);
   HllValue value = ValueOf(call, call.FindString(key));
-  if (any_dense) value.MakeDense();
-  for (size_t i = 0; i < kHllRegisters; ++i) {
-    if (registers[i] > 0) value.Raise({i, registers[i]});
+  if (any_dense) {
+    value.SetDense(registers);  // The union includes the destination's own registers.
+  } else {
+    for (size_t i = 0; i < kHllRegisters; ++i) {
+      if (registers[i] > 0) value.Raise({i, registers[i]});
+    }
   }
   value.ForgetCardinality();
   Store(call, key, value);

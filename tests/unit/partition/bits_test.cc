@@ -3,11 +3,15 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <cstdlib>
+#include <map>
 #include <random>
 #include <string>
+#include <vector>
 
 #include "tests/unit/partition/commands_harness.h"
+#include "tests/unit/storage/collection_test.h"
 
 namespace server::commands {
 namespace {
@@ -40,6 +44,69 @@ TEST_CASE("bits: words and single bits agree, wherever a range begins and ends")
     CHECK(CountBits(bytes, {first, last}) == count);
     CHECK(FindBit(bytes, {first, last}, wanted) == found);
     CHECK(CountBits(bytes) == CountBits(bytes, {0, bits - 1}));
+  }
+}
+
+// The result of BITOP for one bit: `first` is that of the first source, `set` counts all sources.
+bool ExpectedBit(std::string_view operation, bool first, size_t set, size_t sources) {
+  if (operation == "and") return set == sources;
+  if (operation == "or") return set > 0;
+  if (operation == "xor") return set % 2 == 1;
+  if (operation == "not") return !first;
+  if (operation == "diff") return first && set == 1;
+  if (operation == "diff1") return !first && set > 0;
+  if (operation == "andor") return first && set > 1;
+  return set == 1;
+}
+
+std::string ExpectedBits(std::string_view operation, const std::vector<std::string>& sources) {
+  std::string result;
+  for (const std::string& source : sources) result.resize(std::max(result.size(), source.size()));
+  for (int64_t i = 0; i < std::ssize(result) * 8; ++i) {
+    size_t set = 0;
+    for (const std::string& source : sources) set += BitAt(source, i) ? 1 : 0;
+    char& byte = result[static_cast<size_t>(i / 8)];
+    if (ExpectedBit(operation, BitAt(sources[0], i), set, sources.size()))
+      byte = static_cast<char>(byte | 0x80 >> i % 8);
+  }
+  return result;
+}
+
+TEST_CASE("bits: BITOP is right for sources of any length, also if it overwrites one of them") {
+  const uint64_t seed = storage::TestSeed();
+  CAPTURE(seed);
+  storage::Chance chance(seed);
+  const Words operations = {"and", "or", "xor", "not", "diff", "diff1", "andor", "one"};
+  const size_t sizes[] = {0, 1, 33, 100, 600};  // Few, so that they often match. 600 is not inline.
+  Replica leader(1);
+  std::map<std::string, std::string> values;
+  const auto any_key = [&] { return std::to_string(chance.Below(5)); };
+  for (int round = 0; round < 600; ++round) {
+    const std::string changed = any_key();
+    values[changed].resize(sizes[chance.Below(std::size(sizes))]);
+    for (char& byte : values[changed]) byte = static_cast<char>(chance.Below(256));
+    leader.Lead({"set", changed, values[changed], "ex", "1000"});
+
+    const std::string& operation = operations[chance.Below(operations.size())];
+    const std::string to = chance.OneIn(5) ? "list" : any_key();
+    leader.Lead({"del", "list"});
+    leader.Lead({"rpush", "list", "element"});
+    const bool needs_two = operation.starts_with("diff") || operation == "andor";
+    Words command = {"bitop", operation, to};
+    std::vector<std::string> sources(operation == "not" ? 1
+                                                        : chance.Below(3) + (needs_two ? 2 : 1));
+    for (std::string& source : sources) source = values[command.emplace_back(any_key())];
+    CAPTURE(round);
+    CAPTURE(operation);
+
+    values[to] = ExpectedBits(operation, sources);
+    REQUIRE(leader.Lead(command) == ":" + std::to_string(values[to].size()) + "\r\n");
+    CHECK(leader.Lead({"ttl", to}) == (values[to].empty() ? ":-2\r\n" : ":-1\r\n"));
+    for (const auto& [key, value] : values) {
+      REQUIRE(leader.Lead({"getrange", key, "0", "-1"}) ==
+              "$" + std::to_string(value.size()) + "\r\n" + value + "\r\n");
+    }
+    values.erase("list");
   }
 }
 

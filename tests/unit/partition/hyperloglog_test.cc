@@ -39,4 +39,24 @@ TEST_CASE("hyperloglog: a damaged one is refused or counted, and does no harm") 
   }
 }
 
+TEST_CASE("hyperloglog: PFMERGE gives the bytes that adding all elements to one key gives") {
+  for (const int own : {0, 20, 5000}) {  // The destination is absent, sparse or dense.
+    CAPTURE(own);
+    Replica leader(1);
+    const auto add = [&leader](const std::string& key, int elements) {
+      for (int i = 0; i < elements; ++i) {
+        leader.Lead({"PFADD", key, key + std::to_string(i)});
+        leader.Lead({"PFADD", "all", key + std::to_string(i)});
+      }
+    };
+    add("to", own);
+    add("sparse", 30);
+    add("dense", 4000);
+    const std::string count = leader.Lead({"PFCOUNT", "to", "sparse", "dense"});
+    REQUIRE(leader.Lead({"PFMERGE", "to", "sparse", "dense"}) == "+OK\r\n");
+    CHECK(leader.Lead({"GET", "to"}) == leader.Lead({"GET", "all"}));
+    CHECK(leader.Lead({"PFCOUNT", "all"}) == count);
+  }
+}
+
 }  // namespace server
