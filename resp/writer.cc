@@ -12,6 +12,7 @@ constexpr size_t kIntegerCharsMax = 20;  // "-9223372036854775808"
 constexpr size_t kDoubleCharsMax = 32;   // "-1.7976931348623157e+308" and then some.
 
 constexpr size_t kSmallBulkBytes = 128;
+constexpr size_t kBorrowedBytesMin = 16'000;  // Copying less costs little beside the system call.
 
 size_t FormatInteger(int64_t value, char* out) {
   // Most lengths have one digit or two; to_chars would first count them.
@@ -89,6 +90,13 @@ void Writer::Bulk(std::string_view bytes) {
 void Writer::Bulk(int64_t value) {
   char digits[kIntegerCharsMax];
   Bulk(std::string_view(digits, FormatInteger(value, digits)));
+}
+
+void Writer::StoredBulk(std::string_view bytes) {
+  if (bytes.size() < kBorrowedBytesMin || borrowed_ == nullptr) return Bulk(bytes);
+  assert(borrowed_->empty());  // A reply has only one such value.
+  Header('$', static_cast<int64_t>(bytes.size()));
+  *borrowed_ = bytes;
 }
 
 void Writer::Null() {

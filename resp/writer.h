@@ -20,7 +20,9 @@ class Writer {
                                        // breaks in it become spaces, since it may quote a client.
   void Integer(int64_t value);
   void Bulk(std::string_view bytes);
-  void Bulk(int64_t value);   // As a bulk string of decimal digits.
+  void Bulk(int64_t value);  // As a bulk string of decimal digits.
+  // Bulk, for a whole reply whose bytes stay valid after the handler has returned. See Borrow.
+  void StoredBulk(std::string_view bytes);
   void Null();                // $-1, or _ in RESP3.
   void NullArray();           // *-1, or _ in RESP3.
   void Array(size_t count);   // The caller then writes `count` replies.
@@ -33,6 +35,10 @@ class Writer {
                 std::string_view format);  // Bulk in RESP2. format has 3 letters.
   void Raw(std::string_view reply) { out_->append(reply); }
 
+  // Lets StoredBulk leave a large value where it is. It then writes only the header and sets
+  // `value`, and the caller completes the reply before any key changes.
+  void Borrow(std::string_view& value) { borrowed_ = &value; }
+
   int version() const { return version_; }
   void set_version(int version) { version_ = version; }
   std::string& out() { return *out_; }
@@ -42,6 +48,7 @@ class Writer {
 
   std::string* out_;
   int version_;
+  std::string_view* borrowed_ = nullptr;
 };
 
 }  // namespace resp

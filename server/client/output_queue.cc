@@ -1,6 +1,7 @@
 #include "server/client/output_queue.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 namespace server {
@@ -36,6 +37,23 @@ void OutputQueue::Close(Partition* partition, const Gate& gate) {
   }
   marks_.push_back(
       {.size = size, .blocked = {gated ? partition : nullptr, gate}, .order = last_reservation_});
+}
+
+void OutputQueue::EndBulk(std::string_view value, const Gate& gate, Send send) {
+  const std::string_view buffered = std::string_view(bytes_).substr(head_);
+  std::array<std::string_view, 3> parts = {buffered, value, "\r\n"};
+  if (size_t sent = gate.open() && !waits() ? send(parts) : 0; sent > 0) {
+    ready_ = closed_ = bytes_.size();
+    Consume(sent);
+    for (std::string_view& part : parts) {
+      const size_t taken = std::min(sent, part.size());
+      part.remove_prefix(taken);
+      sent -= taken;
+    }
+  }
+  // Growing for the last two bytes would double the buffer and copy the value again.
+  bytes_.reserve(bytes_.size() + parts[1].size() + parts[2].size());
+  bytes_.append(parts[1]).append(parts[2]);
 }
 
 uint64_t OutputQueue::Reserve() {

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/function_ref.h"
 #include "server/partition/partition.h"
 
 namespace server {
@@ -35,6 +36,11 @@ class OutputQueue {
   // `partition` may be null if the gate is open.
   void Close(Partition* partition, const Gate& gate);
   void Discard() { bytes_.resize(closed_); }
+  // Completes a reply from Writer::StoredBulk, before Close or Discard. Unless this reply or an
+  // earlier one waits, `send` may write all unsent output to the socket. It returns how many bytes
+  // it took, which must be 0 before Discard. Only the rest of the value is copied.
+  using Send = base::FunctionRef<size_t(std::span<const std::string_view> parts)>;
+  void EndBulk(std::string_view value, const Gate& gate, Send send);
   bool has_partial_reply() const { return bytes_.size() != closed_; }
 
   // Reserves the position of a reply that arrives later.

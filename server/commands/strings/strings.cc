@@ -185,7 +185,7 @@ void Get(Call& call) {
   const Call::FoundString found = call.FindString(call.Hash(call.args[1]));
   if (!found.ok) return;
   if (found.item == nullptr) return call.reply.Null();
-  call.reply.Bulk(found.value);
+  call.reply.StoredBulk(found.value);
 }
 
 void GetSet(Call& call) {

@@ -40,6 +40,49 @@ struct QueueFixture {
 
 }  // namespace
 
+TEST_CASE_FIXTURE(QueueFixture, "output: of a stored value, what the socket leaves is copied") {
+  const std::string expected = "+OK\r\n$5\r\nvalue\r\n";
+  for (size_t taken = 0; taken <= expected.size(); ++taken) {
+    CAPTURE(taken);
+    Reply("sent+OK\r\n", 0);
+    queue.Consume(4);
+    std::string value = "value";
+    std::string offered;
+    queue.buffer() += "$5\r\n";
+    queue.EndBulk(value, {}, [&](std::span<const std::string_view> parts) {
+      for (const std::string_view part : parts) offered += part;
+      return taken;
+    });
+    queue.Close(nullptr, {});
+    value.assign("other");
+
+    CHECK(offered == expected);
+    CHECK(queue.size() == expected.size() - taken);
+    CHECK(queue.Ready() == expected.substr(taken));
+    queue.Consume(queue.size());
+    CHECK(queue.empty());
+  }
+}
+
+TEST_CASE_FIXTURE(QueueFixture, "output: a stored value does not pass a closed gate") {
+  const Gate gate = {.index = 5, .read = 0};
+  queue.buffer() += "$5\r\n";
+  queue.EndBulk("value", gate, [](std::span<const std::string_view>) { return size_t{11}; });
+  queue.Close(&partition, gate);
+  CHECK(queue.Ready().empty());
+  CHECK(queue.size() == 11);
+}
+
+TEST_CASE_FIXTURE(QueueFixture, "output: a stored value does not overtake a reply that waits") {
+  const uint64_t earlier = queue.Reserve();
+  queue.buffer() += "$5\r\n";
+  queue.EndBulk("value", {}, [](std::span<const std::string_view>) { return size_t{11}; });
+  queue.Close(nullptr, {});
+  CHECK(queue.Ready().empty());
+  CHECK(queue.Fill(earlier, "+OK\r\n"));
+  CHECK(queue.Ready() == "+OK\r\n$5\r\nvalue\r\n");
+}
+
 TEST_CASE_FIXTURE(QueueFixture,
                   "output: an ungated reply may leave at once, behind a gated one it waits") {
   Reply("a", 0);

@@ -22,6 +22,23 @@ std::string Written(int version, const std::function<void(Writer&)>& write) {
   return out;
 }
 
+TEST_CASE("resp: only a large stored value is borrowed, and only on request") {
+  const std::string large(16 << 10, 'x');
+  std::string_view borrowed;
+  const auto stored = [&borrowed](std::string_view value) {
+    return Written(2, [&](Writer& w) {
+      w.Borrow(borrowed);
+      w.StoredBulk(value);
+    });
+  };
+  CHECK(Written(2, [&](Writer& w) { w.StoredBulk(large); }) == "$16384\r\n" + large + "\r\n");
+  CHECK(stored("small") == "$5\r\nsmall\r\n");
+  CHECK(borrowed.empty());
+  CHECK(stored(large) == "$16384\r\n");
+  CHECK(static_cast<const void*>(borrowed.data()) == large.data());
+  CHECK(borrowed.size() == large.size());
+}
+
 TEST_CASE("resp: replies look as the protocol has them") {
   for (const int version : {2, 3}) {
     CAPTURE(version);
