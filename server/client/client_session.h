@@ -48,6 +48,7 @@ class ClientSession final : public Session {
   // bytes until OnRestSent.
   std::string TakeRest(size_t& begin);
   void OnRestSent();
+  void CountSent(size_t size);  // For SessionOwner::SendNow. OnSent and OnRestSent call it too.
   // Runs the commands that can stop waiting. If has_backlog(), read the clock first.
   void Continue();
   void Resume();  // After SessionOwner::OnYielded.
@@ -84,7 +85,6 @@ class ClientSession final : public Session {
   bool MayRun() const { return !status_.ended() && !yielded_ && flow_.MayRunMore(); }
   void RunCommands();
   void ContinueSequencer();
-  void CountSent(size_t size);
 
   const SessionContext& context_;
   SessionStatus status_;

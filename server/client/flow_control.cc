@@ -58,10 +58,7 @@ void FlowControl::CheckInput(size_t input_bytes) {
 
 void FlowControl::CheckOutput() {
   if (session_.is_replica()) return;  // Its unsent output is in the shared backlog.
-  // Redis has no default limit for MONITOR, so one that is not read would take all memory.
-  const bool listens = session_.subscriptions.any() || session_.monitors;
-  const OutputBufferLimit& limit =
-      state_.settings->client_output_buffer_limit[listens ? kPubSubClient : kNormalClient];
+  const OutputBufferLimit& limit = OutputLimitOf(state_, session_);
   const auto bytes = static_cast<int64_t>(output_bytes());
   bool exceeded = limit.hard_bytes != 0 && bytes > limit.hard_bytes;
   if (limit.soft_bytes == 0 || bytes <= limit.soft_bytes) {

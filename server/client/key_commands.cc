@@ -122,7 +122,13 @@ inline DispatchOutcome KeyCommands::RunAt(const PreparedCommand& prepared, const
   const Admission admission = host->partition().Admit(command, stale, state_.time.monotonic_ms);
   if (admission != Admission::kYes) [[unlikely]]
     return OnNotAdmitted(prepared, to, *host, admission);
-  replies_.Finish(&host->partition(), Execute(prepared, *host, stale));
+  std::string_view value;
+  resp::Writer reply = replies_.writer();
+  reply.Borrow(value);
+  const Gate gate = Execute(prepared, *host, stale, reply);
+  if (!value.empty()) [[unlikely]]
+    replies_.EndBulk(value, gate, prepared.is_last);
+  replies_.Finish(&host->partition(), gate);
   host->deferred().ServeBlocked();
   return DispatchOutcome::kRan;
 }
@@ -144,7 +150,7 @@ DispatchOutcome KeyCommands::RunScript(const PreparedCommand& prepared, const De
   const size_t begin = out.size();
   Savepoint savepoint(host->partition(), ScriptIdOf(args[1]));
   savepoint.Declare(command, args);
-  const Gate gate = Execute(prepared, *host, stale);
+  const Gate gate = Execute(prepared, *host, stale, replies_.writer());
   if (!savepoint.abandoned()) {
     replies_.Finish(&host->partition(), gate);
     savepoint.Keep();  // Its messages may go to this client, so the reply must be complete.
@@ -156,7 +162,8 @@ DispatchOutcome KeyCommands::RunScript(const PreparedCommand& prepared, const De
   return RunLater(prepared, {.spans = true});
 }
 
-inline Gate KeyCommands::Execute(const PreparedCommand& prepared, PartitionHost& host, bool stale) {
+inline Gate KeyCommands::Execute(const PreparedCommand& prepared, PartitionHost& host, bool stale,
+                                 resp::Writer reply) {
   context_.hosts.Activate(host);
   // With designated initializers, g++ would first clear it with a slow `rep stos`.
   Request request;
@@ -173,7 +180,6 @@ inline Gate KeyCommands::Execute(const PreparedCommand& prepared, PartitionHost&
   request.any_slot = state_.clustered() && Forwards(state_, session_);
   if (prepared.host == &host) request.first_key = prepared.first_key;
   Partition& partition = host.partition();
-  resp::Writer reply = replies_.writer();
   const Gate gate = partition.Execute(request, reply);
   if (gate.index != 0 && gate.index == partition.entry().index())
     writes_.Note(host.id(), gate.index);

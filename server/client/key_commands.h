@@ -50,7 +50,8 @@ class KeyCommands {
   bool AddToRun(const PreparedCommand& prepared);
   DispatchOutcome RunAt(const PreparedCommand& prepared, const Destination& to);
   DispatchOutcome RunScript(const PreparedCommand& prepared, const Destination& to);
-  Gate Execute(const PreparedCommand& prepared, PartitionHost& host, bool stale);
+  Gate Execute(const PreparedCommand& prepared, PartitionHost& host, bool stale,
+               resp::Writer reply);
   DispatchOutcome OnNotAdmitted(const PreparedCommand& prepared, const Destination& to,
                                 PartitionHost& host, Admission admission);
   DispatchOutcome Fail(std::string_view error);

@@ -16,6 +16,12 @@ inline bool MayAskAllShards(const Command& command) {
   return command.session != nullptr && (command.flags & (kFast | kTransaction)) == 0;
 }
 
+inline const OutputBufferLimit& OutputLimitOf(const ShardState& state, const Session& session) {
+  // Redis has no default limit for MONITOR, so one that is not read would take all memory.
+  const bool listens = session.subscriptions.any() || session.monitors;
+  return state.settings->client_output_buffer_limit[listens ? kPubSubClient : kNormalClient];
+}
+
 // Identifies a command whose reply arrives later.
 struct RequestId {
   uint64_t reservation = 0;
@@ -42,6 +48,8 @@ class Replies {
     if (session_.reply_mode == ReplyMode::kSkipNext) session_.reply_mode = ReplyMode::kOn;
     return true;
   }
+  // Before Finish, for a value that the writer has borrowed. Sends it without a copy where it can.
+  void EndBulk(std::string_view value, const Gate& gate, bool is_last_of_batch);
   // The whole reply to a command that did not run.
   void Reject(std::string_view error);
   void Push(std::string_view message);

@@ -4,6 +4,8 @@
 
 #include <cstdint>
 #include <memory>
+#include <span>
+#include <string_view>
 
 #include "server/client/command_request.h"
 #include "server/client/command_stats.h"
@@ -30,6 +32,10 @@ class SessionOwner {
   // deadlines from the past. Virtual time needs nothing.
   virtual void RefreshTime() {}
   virtual bool HasMemory(size_t /*bytes*/) { return true; }  // See CommandRunner.
+  // Sends output ahead of Take, and returns how many bytes the socket took at once.
+  virtual size_t SendNow(uint64_t /*connection*/, std::span<const std::string_view> /*parts*/) {
+    return 0;
+  }
   // Reads the clock behind ShardState::monotonic_ns.
   virtual uint64_t ReadNs() = 0;
 };

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cassert>
 #include <utility>
 
 #include "server/logging/logging.h"
@@ -146,6 +147,17 @@ std::optional<size_t> Socket::TryWriteRaw(std::string_view bytes) {
   if (sent >= 0) return static_cast<size_t>(sent);
   if (errno == EAGAIN || errno == ENOBUFS || errno == EINTR) return 0;
   return std::nullopt;
+}
+
+size_t Socket::TryWriteParts(std::span<const std::string_view> parts) {
+  if (session_ || stream_->write_queue_size != 0) return 0;
+  std::array<iovec, 3> vectors{};
+  assert(parts.size() <= vectors.size());
+  msghdr message{};
+  message.msg_iov = vectors.data();
+  for (const std::string_view part : parts)
+    vectors[message.msg_iovlen++] = {const_cast<char*>(part.data()), part.size()};
+  return static_cast<size_t>(std::max<ssize_t>(sendmsg(descriptor_, &message, MSG_NOSIGNAL), 0));
 }
 
 bool Socket::Write(std::string bytes, size_t begin, OnWritten done) {

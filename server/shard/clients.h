@@ -63,6 +63,10 @@ class Clients final : public SessionOwner, public ClientsApi {
   void OnClosed(uint64_t connection) override;
   void OnProgress() override { events_.on_progress(); }
   bool HasMemory(size_t bytes) override { return HasSpareMemory(bytes + kMemoryReserveBytes); }
+  size_t SendNow(uint64_t connection, std::span<const std::string_view> parts) override {
+    Connection* found = connections_.Find(connection);
+    return found != nullptr ? found->SendNow(parts) : 0;
+  }
   void RefreshTime() override { loop_.UpdateTime(); }
   uint64_t ReadNs() override { return ReadMonotonicNs(); }
 

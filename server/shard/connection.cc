@@ -56,6 +56,12 @@ void Connection::Send() {
   if (!socket_->Write(std::move(rest), begin, on_written)) session_.OnOutputFailed();
 }
 
+size_t Connection::SendNow(std::span<const std::string_view> parts) {
+  const size_t sent = socket_ && !session_.sending() ? socket_->TryWriteParts(parts) : 0;
+  if (sent > 0) session_.CountSent(sent);
+  return sent;
+}
+
 void Connection::UpdateReading() {
   if (!socket_ || session_.wants_input() == reading_) return;
   if (reading_) {

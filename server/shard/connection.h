@@ -27,6 +27,7 @@ class Connection final : public Socket::User {
   bool ScheduleFlush() { return !std::exchange(flush_scheduled_, true); }
   // Sends the session's output and lets it continue. Closes the socket if the session is closed.
   void Flush();
+  size_t SendNow(std::span<const std::string_view> parts);  // See SessionOwner.
   // Reads and writes without the event loop, while another client's script blocks it.
   void ServeNow(std::span<char> buffer);
   void OnSecond();
