@@ -15,7 +15,11 @@ void SimConnection::EndInput() {
 }
 
 void SimConnection::Reset() {
-  if (!closed()) session_->Close();
+  if (closed()) return;
+  input_.clear();
+  input_ended_ = true;
+  session_->OnOutputFailed();
+  session_->OnInputEnded();
 }
 
 void SimConnection::Read() {
