@@ -12,7 +12,8 @@ constexpr size_t kIntegerCharsMax = 20;  // "-9223372036854775808"
 constexpr size_t kDoubleCharsMax = 32;   // "-1.7976931348623157e+308" and then some.
 
 constexpr size_t kSmallBulkBytes = 128;
-constexpr size_t kBorrowedBytesMin = 16'000;  // Copying less costs little beside the system call.
+// A borrowed value takes a system call of its own. At 16 kB, that costs as much as the copy.
+constexpr size_t kBorrowedBytesMin = 64'000;
 
 size_t FormatInteger(int64_t value, char* out) {
   // Most lengths have one digit or two; to_chars would first count them.

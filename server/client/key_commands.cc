@@ -127,7 +127,7 @@ inline DispatchOutcome KeyCommands::RunAt(const PreparedCommand& prepared, const
   reply.Borrow(value);
   const Gate gate = Execute(prepared, *host, stale, reply);
   if (!value.empty()) [[unlikely]]
-    replies_.EndBulk(value, gate, prepared.is_last);
+    replies_.EndBulk(value, gate);
   replies_.Finish(&host->partition(), gate);
   host->deferred().ServeBlocked();
   return DispatchOutcome::kRan;

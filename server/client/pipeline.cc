@@ -147,7 +147,6 @@ inline size_t Pipeline::DispatchBatch() {
   for (size_t i = 0; i < size_; ++i) {
     if (status_.ended() || status_.held()) return i;
     PreparedCommand& prepared = batch_[i];
-    prepared.is_last = i + 1 == size_;
     prepared.outcome = dispatcher_.Dispatch(prepared);
     if (prepared.outcome == DispatchOutcome::kPostponed) return i;
     if (!timed || !timer.Times(prepared.command, prepared.parsed.raw.size())) continue;

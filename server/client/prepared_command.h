@@ -26,7 +26,6 @@ struct PreparedCommand {
   PartitionHost* host = nullptr;     // Set if the first key is on this shard,
   storage::HashedKey first_key;      // and then this is its hash.
   DispatchOutcome outcome = DispatchOutcome::kRan;
-  bool is_last = false;  // Of its batch.
 };
 
 }  // namespace server

@@ -8,12 +8,9 @@
 
 namespace server {
 
-void Replies::EndBulk(std::string_view value, const Gate& gate, bool is_last_of_batch) {
-  // Within a pipeline, sending at once takes an extra system call. Only a larger value repays it.
-  constexpr size_t kPipelinedBytesMin = 64'000;
+void Replies::EndBulk(std::string_view value, const Gate& gate) {
   queue_.EndBulk(value, gate, [&](std::span<const std::string_view> parts) -> size_t {
     if (session_.reply_mode != ReplyMode::kOn) return 0;
-    if (!is_last_of_batch && value.size() < kPipelinedBytesMin) return 0;
     // Output beyond the limit closes the client, even if its socket would take it.
     const auto limit = static_cast<size_t>(OutputLimitOf(context_.state, session_).hard_bytes);
     if (limit != 0 && queue_.size() + value.size() + parts.back().size() > limit) return 0;

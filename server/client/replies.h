@@ -49,7 +49,7 @@ class Replies {
     return true;
   }
   // Before Finish, for a value that the writer has borrowed. Sends it without a copy where it can.
-  void EndBulk(std::string_view value, const Gate& gate, bool is_last_of_batch);
+  void EndBulk(std::string_view value, const Gate& gate);
   // The whole reply to a command that did not run.
   void Reject(std::string_view error);
   void Push(std::string_view message);

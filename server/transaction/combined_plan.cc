@@ -108,6 +108,7 @@ Plan::Next CombinedPlan::OnLocked(ByPartition<StepReply> granted) {
         return piece.partition == each.first && RefusalApplies(refusal, run->CommandOf(piece));
       };
       run->FailWhere(is_refused, commands::ErrorReply(refusal));
+      run->PostponeBehindFailure();
     }
   }
   Next next;

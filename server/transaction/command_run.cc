@@ -73,7 +73,9 @@ void CommandRun::BeginRound(const discovery::PartitionMap& map, std::function<vo
   writes_ = false;
   bool splits = false;
   for (size_t i = taken_; i < commands_.size() && i - taken_ < window_; ++i) {
-    if (replies_[i].size != 0) continue;
+    const bool is_answered = replies_[i].size != 0;
+    if (is_answered && options.order == Options::Order::kConnection) break;  // It has failed.
+    if (is_answered) continue;
     const CommandList::Item& item = commands_[i];
     const auto command = static_cast<uint32_t>(i);
     ++round_commands_;
@@ -98,7 +100,9 @@ void CommandRun::EndRound(Way next) {
   for (std::span<Piece> rest = pieces_; !rest.empty();) {
     const std::span<Piece> its = TakeCommand(rest);
     const auto failed = std::ranges::find(its, PieceState::kFailed, &Piece::state);
-    if (failed == its.end() && std::ranges::count(its, PieceState::kOpen, &Piece::state) > 0)
+    if (failed == its.end() && !std::ranges::all_of(its, [](const Piece& piece) {
+          return piece.state == PieceState::kRan;
+        }))
       continue;
     if (failed != its.end() && options.order == Options::Order::kAtomic) error_ = ReplyOf(*failed);
     replies_[its[0].command] = Join(failed != its.end() ? std::span(failed, 1) : its);
@@ -182,8 +186,21 @@ void CommandRun::FailWhere(base::FunctionRef<bool(const Piece&)> fails, std::str
   for (std::span<Piece> rest = pieces_; !rest.empty();) {
     const std::span<Piece> unit =
         options.order == Options::Order::kAtomic ? std::exchange(rest, {}) : TakeCommand(rest);
-    if (unit[0].state == PieceState::kFailed || !std::ranges::any_of(unit, fails)) continue;
+    if (unit[0].state != PieceState::kOpen || !std::ranges::any_of(unit, fails)) continue;
     for (Piece& piece : unit) SetReply(piece, PieceState::kFailed, error);
+  }
+}
+
+void CommandRun::PostponeBehindFailure() {
+  if (options.order != Options::Order::kConnection) return;
+  const std::span behind(std::ranges::find(pieces_, PieceState::kFailed, &Piece::state),
+                         pieces_.end());
+  const auto is_open_write = [this](const Piece& piece) {
+    return piece.state == PieceState::kOpen && CommandOf(piece).Has(kWrite);
+  };
+  if (!std::ranges::any_of(behind, is_open_write)) return;
+  for (Piece& piece : behind) {
+    if (piece.state == PieceState::kOpen) piece.state = PieceState::kPostponed;
   }
 }
 

@@ -55,7 +55,7 @@ class CommandRun {
   };
 
   struct Piece {
-    enum class State : uint8_t { kOpen, kRan, kFailed };
+    enum class State : uint8_t { kOpen, kRan, kFailed, kPostponed };
 
     uint32_t command = 0;  // Its index in commands().
     uint32_t key = 0;      // The index of its one key among the arguments; 0 if it is the whole.
@@ -106,6 +106,10 @@ class CommandRun {
   void SetReply(Piece& piece, Piece::State state, std::string_view reply);
   // Gives `error`, a whole reply, to each unanswered command that has such a piece.
   void FailWhere(base::FunctionRef<bool(const Piece&)> fails, std::string_view error);
+
+  // Leaves the commands behind a failed one to the next round, if they write. With
+  // Order::kConnection, no write takes effect before the earlier errors have gone to the client.
+  void PostponeBehindFailure();
 
   Options options;
 

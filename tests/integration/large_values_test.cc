@@ -53,7 +53,7 @@ TEST_CASE_FIXTURE(LargeValues, "sessions: a large reply keeps its value while th
 }
 
 TEST_CASE_FIXTURE(LargeValues, "sessions: large replies keep their order among other replies") {
-  for (const size_t size : {size_t{16} << 10, size_t{256} << 10}) {
+  for (const size_t size : {size_t{64} << 10, size_t{256} << 10}) {
     CAPTURE(size);
     const std::string reply = Store(size);
     integration::RawClient client(server.port());
@@ -74,8 +74,8 @@ TEST_CASE_FIXTURE(LargeValues, "sessions: large replies keep their order among o
 }
 
 TEST_CASE_FIXTURE(LargeValues, "sessions: a large reply counts for the output buffer limit") {
-  (void)Store(32 << 10);
-  REQUIRE(Call({"CONFIG", "SET", "client-output-buffer-limit", "normal 20kb 0 0"}) == "OK");
+  (void)Store(64 << 10);
+  REQUIRE(Call({"CONFIG", "SET", "client-output-buffer-limit", "normal 50kb 0 0"}) == "OK");
   integration::RawClient client(server.port());
   REQUIRE(client.Send("GET large\r\n"));
   CHECK(client.ReadToEnd().empty());

@@ -23,7 +23,7 @@ std::string Written(int version, const std::function<void(Writer&)>& write) {
 }
 
 TEST_CASE("resp: only a large stored value is borrowed, and only on request") {
-  const std::string large(16 << 10, 'x');
+  const std::string large(64 << 10, 'x');
   std::string_view borrowed;
   const auto stored = [&borrowed](std::string_view value) {
     return Written(2, [&](Writer& w) {
@@ -31,10 +31,10 @@ TEST_CASE("resp: only a large stored value is borrowed, and only on request") {
       w.StoredBulk(value);
     });
   };
-  CHECK(Written(2, [&](Writer& w) { w.StoredBulk(large); }) == "$16384\r\n" + large + "\r\n");
+  CHECK(Written(2, [&](Writer& w) { w.StoredBulk(large); }) == "$65536\r\n" + large + "\r\n");
   CHECK(stored("small") == "$5\r\nsmall\r\n");
   CHECK(borrowed.empty());
-  CHECK(stored(large) == "$16384\r\n");
+  CHECK(stored(large) == "$65536\r\n");
   CHECK(static_cast<const void*>(borrowed.data()) == large.data());
   CHECK(borrowed.size() == large.size());
 }

@@ -211,14 +211,26 @@ TEST_CASE("runs: the writes of all clients are one transaction, which locks as i
 
 TEST_CASE("runs: a partition without memory refuses only the commands that would grow it") {
   Served served;
-  const auto& pipeline = served.Start({"incr a", "strlen d", "incr b"});
+  const auto& pipeline = served.Start({"incr b", "incr a", "strlen d"});
   const auto& transaction = served.Start({"incr c", "incr a"}, Order::kAtomic);
   served.Grant(0, Expected::kLock);
   served.Grant(1, Expected::kLock, {.error = std::string(kOutOfMemoryError)});
   served.Grant(1, Expected::kRead, {.replies = {":0\r\n"}});
   CHECK(served.Grant(0, Expected::kCommit, {.replies = {":1\r\n"}}).work.commands.size() == 1);
-  CHECK(pipeline.replies == "-OOM:0\r\n:1\r\n");
+  CHECK(pipeline.replies == ":1\r\n-OOM:0\r\n");
   CHECK(transaction.run->error().starts_with("-OOM "));
+}
+
+TEST_CASE("runs: a write does not take effect before an earlier refusal has been reported") {
+  Served served;
+  const auto& client = served.Start({"strlen b", "incr a", "incr b"});
+  served.Grant(0, Expected::kLock);
+  served.Grant(1, Expected::kLock, {.error = std::string(kOutOfMemoryError)});
+  served.Grant(0, Expected::kRead, {.replies = {":0\r\n"}});
+  served.Grant(1, Expected::kRead);
+  CHECK(client.replies == ":0\r\n-OOM");
+  served.Results(0, Wants::kReplies, {ValueOf(":1\r\n")});
+  CHECK(client.replies == ":0\r\n-OOM:1\r\n");
 }
 
 TEST_CASE("runs: a partition that is down fails only its own commands") {
@@ -227,7 +239,9 @@ TEST_CASE("runs: a partition that is down fails only its own commands") {
   served.Grant(0, Expected::kLock);
   served.Answer(1, Expected::kLock, Outcome::Of(Outcome::Status::kNoLeader));
   served.Grant(0, Expected::kAbort);
-  served.Results(0, Wants::kReplies, {ValueOf(":1\r\n"), ValueOf(":2\r\n")});
+  served.Results(0, Wants::kReplies, {ValueOf(":1\r\n")});
+  CHECK(client.replies == ":1\r\n-CLUSTERDOWN");
+  served.Results(0, Wants::kReplies, {ValueOf(":2\r\n")});
   CHECK(client.replies == ":1\r\n-CLUSTERDOWN:2\r\n");
 }
 
