@@ -18,6 +18,7 @@ find_package(spdlog REQUIRED)
 find_package(tl-expected REQUIRED)
 find_package(RocksDB REQUIRED)
 pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv>=1.44.2)  # See EventLoop::WaitLending.
+pkg_check_modules(URING REQUIRED IMPORTED_TARGET liburing>=2.3)
 pkg_check_modules(CARES REQUIRED IMPORTED_TARGET libcares)
 pkg_check_modules(OPENSSL REQUIRED IMPORTED_TARGET openssl)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
@@ -60,6 +61,7 @@ loom_library(loom_scripting SOURCES server/scripting/*.cc LINK loom_call)
 target_link_libraries(loom_scripting PRIVATE loom_lua)
 loom_library(loom_io SOURCES server/io/*.cc
              LINK loom_logging PkgConfig::UV PkgConfig::CARES PkgConfig::OPENSSL Threads::Threads)
+target_link_libraries(loom_io PRIVATE PkgConfig::URING)
 loom_library(loom_call SOURCES server/call/*.cc LINK loom_acl loom_storage)
 # Scripts and log entries name commands, so FindCommand is declared here and defined with the table.
 target_link_libraries(loom_call INTERFACE loom_commands)

@@ -163,6 +163,9 @@ std::vector<Setting> ProcessRows() {
   return {
       {"threads", When::kAtStart, "1", IntegerKind{&Settings::threads, 1, 128},
        "Number of event loops that serve clients and run their commands.", "io-threads"},
+      {"io-uring", When::kAtStart, "yes", BoolKind{&Settings::io_uring},
+       "Serve many clients with one system call, if the system allows io_uring. `INFO` shows the "
+       "outcome as `io_uring_active`."},
       {"daemonize", When::kAtStart, "no", BoolKind{&Settings::daemonize},
        "Run in the background, unless systemd supervises the server."},
       {"supervised", When::kAtStart, "no", Enum<&Settings::supervised>(kSupervised),

@@ -144,6 +144,7 @@ struct Settings {
   int64_t threads = 0;
   bool daemonize = false;
   Supervised supervised = {};
+  bool io_uring = false;
   std::string pidfile;  // Empty: none.
   LogLevel loglevel = {};
   std::string logfile;  // Empty: standard output.

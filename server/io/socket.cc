@@ -9,6 +9,7 @@
 #include <cassert>
 #include <utility>
 
+#include "server/io/socket_batch.h"
 #include "server/logging/logging.h"
 
 namespace server {
@@ -17,6 +18,7 @@ namespace {
 constexpr size_t kRecordBytes = 16 << 10;         // The most that one TLS record holds.
 constexpr size_t kEncryptAtOnceBytes = 64 << 10;  // Encrypted per write attempt.
 constexpr size_t kEncryptInOneGoBytes = 1 << 20;
+constexpr int kReadsInOneGo = 32;  // As in libuv.
 
 }  // namespace
 
@@ -40,40 +42,74 @@ Socket::Socket(Stream stream, std::unique_ptr<TlsSession> session, User& user)
 
 Socket::~Socket() {
   *self_ = nullptr;
+  if (batch_ != nullptr) batch_->Forget(*this);
   if (!session_ || !ready_ || encrypted_bytes_ != 0) return;
   session_->SendCloseNotify();
   (void)TryWriteRaw(session_->TakeOutput());
 }
 
-bool Socket::Read(std::span<char> buffer) {
+bool Socket::Read(std::span<char> buffer, SocketBatch* batch) {
+  batch_ = batch;
   buffer_ = BufferOf({buffer.data(), buffer.size()});
   if (session_ && !SendOutput()) return false;  // Sends the ClientHello.
   const auto allocate = [](uv_handle_t* handle, size_t, uv_buf_t* into) {
-    *into = static_cast<Socket*>(handle->data)->buffer_;
+    // Without a buffer, libuv reads nothing and reports the readable socket with UV_ENOBUFS.
+    const auto* socket = static_cast<Socket*>(handle->data);
+    *into = socket->batch_ != nullptr ? uv_buf_t{} : socket->buffer_;
   };
-  return uv_read_start(stream_.get(), allocate, OnRead) == 0;
+  reading_ = uv_read_start(stream_.get(), allocate, OnRead) == 0;
+  return reading_;
 }
 
-void Socket::StopReading() { uv_read_stop(stream_.get()); }
+void Socket::StopReading() {
+  reading_ = false;
+  uv_read_stop(stream_.get());
+}
 
 void Socket::ReceiveNow(std::span<char> buffer) {
+  // The batch may hold earlier bytes, if the caller runs during its delivery to another socket.
+  if (batch_ != nullptr && !batch_->Undelivered(*this).empty()) {
+    const std::string_view earlier = batch_->Undelivered(*this);
+    batch_->Forget(*this);
+    return Deliver(earlier);
+  }
   const ssize_t size = recv(file_descriptor(), buffer.data(), buffer.size(), MSG_DONTWAIT);
   if (size > 0) Deliver({buffer.data(), static_cast<size_t>(size)});
 }
 
 bool Socket::HasUnreadInput() const {
+  if (batch_ != nullptr && !batch_->Undelivered(*this).empty()) return true;
   char byte = 0;
   return recv(file_descriptor(), &byte, 1, MSG_PEEK | MSG_DONTWAIT) > 0;
 }
 
 void Socket::OnRead(uv_stream_t* stream, ssize_t size, const uv_buf_t* buffer) {
   auto* socket = static_cast<Socket*>(stream->data);
-  if (size == 0) return;
-  if (size < 0) {
-    uv_read_stop(stream);
-    return socket->user_.OnEnded(size == UV_EOF ? End::kEndOfInput : End::kBroken);
+  if (socket->batch_ != nullptr && size == UV_ENOBUFS) return socket->batch_->OnReadable(*socket);
+  if (size != 0) socket->OnResult(size == UV_EOF ? 0 : size, buffer->base);
+}
+
+void Socket::ReceiveAvailable() {
+  for (int reads = 0; reads < kReadsInOneGo && reading_; ++reads) {
+    const ssize_t size = recv(descriptor_, buffer_.base, buffer_.len, MSG_DONTWAIT);
+    if (size != static_cast<ssize_t>(buffer_.len))
+      return OnResult(size < 0 ? -errno : size, buffer_.base);
+    const auto self = self_;  // A callback may destroy this socket.
+    OnResult(size, buffer_.base);
+    if (*self == nullptr) return;
   }
-  socket->Deliver({buffer->base, static_cast<size_t>(size)});
+}
+
+// `result` is a size, 0 at the end of the input, or a negated errno value.
+void Socket::OnResult(ssize_t result, const char* bytes) {
+  if (result > 0) {
+    const auto size = static_cast<size_t>(result);
+    receives_much_ = size >= SocketBatch::kBufferBytes;
+    return Deliver({bytes, size});
+  }
+  if (result == -EAGAIN || result == -EINTR || !reading_) return;
+  StopReading();
+  user_.OnEnded(result == 0 ? End::kEndOfInput : End::kBroken);
 }
 
 void Socket::Deliver(std::string_view bytes) {
@@ -100,12 +136,12 @@ void Socket::Decrypt(std::string_view bytes) {
         if (!SendOutput()) user_.OnEnded(End::kBroken);
         return;
       case TlsSession::Outcome::kClosed:
-        uv_read_stop(stream_.get());
+        StopReading();
         return user_.OnEnded(End::kEndOfInput);
       case TlsSession::Outcome::kFailed:
         (void)SendOutput();  // Sends the TLS alert.
         user_.OnTlsFailed(session_->error());
-        uv_read_stop(stream_.get());
+        StopReading();
         return user_.OnEnded(End::kBroken);
     }
   }

@@ -13,6 +13,8 @@
 
 namespace server {
 
+class SocketBatch;
+
 class Socket {
  public:
   enum class End { kEndOfInput, kBroken };
@@ -28,6 +30,8 @@ class Socket {
     // Called before OnEnded, and must not destroy the socket. Port scanners cause most failures, so
     // the default logs at debug level.
     virtual void OnTlsFailed(const std::string& why);
+    // Only after SocketBatch::Send. It must not destroy any socket.
+    virtual void OnBatchSent(size_t /*size*/) {}
   };
 
   // `session` is null for a plain connection.
@@ -37,7 +41,8 @@ class Socket {
   Socket& operator=(const Socket&) = delete;
 
   // Starts reading into `buffer`, which the sockets of a loop may share. Returns false on failure.
-  bool Read(std::span<char> buffer);
+  // With a `batch`, which must always be the same, small inputs are received through it.
+  bool Read(std::span<char> buffer, SocketBatch* batch = nullptr);
   // Bytes that have already been read are still delivered.
   void StopReading();
   // Reads once without the event loop and delivers the bytes. Only the loop reports a disconnect.
@@ -62,9 +67,12 @@ class Socket {
   bool encrypted() const { return session_ != nullptr; }
 
  private:
+  friend class SocketBatch;
   struct Sending;
 
   static void OnRead(uv_stream_t* stream, ssize_t size, const uv_buf_t* buffer);
+  void ReceiveAvailable();
+  void OnResult(ssize_t result, const char* bytes);
   std::optional<size_t> TryWriteRaw(std::string_view bytes);
   std::optional<size_t> TryWriteEncrypted(std::string_view bytes);
   void Deliver(std::string_view bytes);
@@ -79,6 +87,9 @@ class Socket {
   std::unique_ptr<TlsSession> session_;
   User& user_;
   uv_buf_t buffer_{};
+  SocketBatch* batch_ = nullptr;
+  bool reading_ = false;
+  bool receives_much_ = false;     // The last input would have filled a buffer of the batch.
   std::shared_ptr<Socket*> self_;  // Holds null after destruction, for late callbacks.
 
   size_t encrypted_bytes_ = 0;  // Queued in libuv.

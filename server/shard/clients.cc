@@ -22,7 +22,18 @@ void LogClosing(const ClientSession& session) {
   }
 }
 
+std::unique_ptr<SocketBatch> OpenBatch(ShardLoop& loop) {
+  if (!loop.settings().io_uring) return nullptr;
+  auto batch = SocketBatch::Open(loop.events());
+  if (batch) return std::move(*batch);
+  if (loop.index() == 0) logging::Info("io_uring is not available: {}", batch.error());
+  return nullptr;
+}
+
 }  // namespace
+
+Clients::Clients(ShardLoop& loop, const SessionContext& context, Events events)
+    : loop_(loop), context_(context), events_(std::move(events)), batch_(OpenBatch(loop)) {}
 
 bool Clients::Add(Stream stream, ClientOrigin origin) {
   origin.file_descriptor = FileDescriptorOf(stream);
@@ -31,8 +42,8 @@ bool Clients::Add(Stream stream, ClientOrigin origin) {
     const ClientAddress address{loop_.index(), number};
     ClientSession::Identity identity{loop_.shared().clients.Add(address), address,
                                      std::move(origin)};
-    return std::make_unique<Connection>(loop_, context_, std::move(identity), std::move(stream),
-                                        std::move(tls));
+    return std::make_unique<Connection>(loop_, batch_.get(), context_, std::move(identity),
+                                        std::move(stream), std::move(tls));
   });
   loop_.stats().connections.Add();
   connection.Start();
@@ -69,6 +80,12 @@ void Clients::Flush() {
     for (const uint64_t connection : std::exchange(yielded_, {})) {
       if (ClientSession* session = Find(connection)) session->Resume();
     }
+  }
+  if (batch_ && active_.size() > 1) {
+    for (const uint64_t number : active_) {
+      if (Connection* connection = connections_.Find(number)) connection->SendInBatch();
+    }
+    batch_->FinishSending();
   }
   // A flush may run commands, which add to the list.
   for (size_t i = 0; i < active_.size(); ++i) {

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -23,8 +24,9 @@ class Clients final : public SessionOwner, public ClientsApi {
     std::function<void()> on_progress;
   };
 
-  Clients(ShardLoop& loop, const SessionContext& context, Events events)
-      : loop_(loop), context_(context), events_(std::move(events)) {}
+  Clients(ShardLoop& loop, const SessionContext& context, Events events);
+
+  bool uses_io_uring() const { return batch_ && batch_->active(); }
 
   // ClientRegistry has admitted the client. Returns false if the stream cannot be read.
   bool Add(Stream stream, ClientOrigin origin);
@@ -73,6 +75,7 @@ class Clients final : public SessionOwner, public ClientsApi {
   ShardLoop& loop_;
   const SessionContext& context_;
   const Events events_;
+  const std::unique_ptr<SocketBatch> batch_;  // Null without io_uring.
   SlotTable<Connection> connections_;
   std::vector<uint64_t> active_;
   std::vector<uint64_t> yielded_;

@@ -5,10 +5,11 @@
 
 namespace server {
 
-Connection::Connection(ShardLoop& loop, const SessionContext& context,
+Connection::Connection(ShardLoop& loop, SocketBatch* batch, const SessionContext& context,
                        ClientSession::Identity identity, Stream stream,
                        std::unique_ptr<TlsSession> tls)
     : loop_(loop),
+      batch_(batch),
       socket_(std::make_unique<Socket>(std::move(stream), std::move(tls), *this)),
       received_ms_(context.state.time.wall_ms),
       session_(context, std::move(identity)) {}
@@ -29,6 +30,12 @@ void Connection::OnEnded(Socket::End end) {
   reading_ = false;
   if (end != Socket::End::kEndOfInput) session_.OnOutputFailed();
   session_.OnInputEnded();
+}
+
+void Connection::SendInBatch() {
+  if (!socket_) return;
+  const ClientSession::Output output = session_.Take();
+  if (!output.bytes.empty()) batch_->Send(*socket_, output.bytes);
 }
 
 void Connection::Flush() {
@@ -68,7 +75,7 @@ void Connection::UpdateReading() {
     socket_->StopReading();
     reading_ = false;
   } else {
-    reading_ = socket_->Read(loop_.events().read_buffer());
+    reading_ = socket_->Read(loop_.events().read_buffer(), batch_);
   }
 }
 

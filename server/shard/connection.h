@@ -9,6 +9,7 @@
 
 #include "server/client/client_session.h"
 #include "server/io/socket.h"
+#include "server/io/socket_batch.h"
 #include "server/io/stream.h"
 #include "server/shard/shard_loop.h"
 
@@ -16,15 +17,17 @@ namespace server {
 
 class Connection final : public Socket::User {
  public:
-  // `tls` is null for a plain connection.
-  Connection(ShardLoop& loop, const SessionContext& context, ClientSession::Identity identity,
-             Stream stream, std::unique_ptr<TlsSession> tls);
+  // `batch` is null without io_uring, and `tls` for a plain connection.
+  Connection(ShardLoop& loop, SocketBatch* batch, const SessionContext& context,
+             ClientSession::Identity identity, Stream stream, std::unique_ptr<TlsSession> tls);
 
   ClientSession& session() { return session_; }
 
   void Start();
   // Returns false if a Flush is scheduled already.
   bool ScheduleFlush() { return !std::exchange(flush_scheduled_, true); }
+  // Adds the session's output to the batch. No command may run until the batch has been sent.
+  void SendInBatch();
   // Sends the session's output and lets it continue. Closes the socket if the session is closed.
   void Flush();
   size_t SendNow(std::span<const std::string_view> parts);  // See SessionOwner.
@@ -38,10 +41,12 @@ class Connection final : public Socket::User {
  private:
   void OnReceived(std::string_view bytes) override;
   void OnEnded(Socket::End end) override;
+  void OnBatchSent(size_t size) override { session_.OnSent(size); }
   void Send();
   void UpdateReading();
 
   ShardLoop& loop_;
+  SocketBatch* const batch_;
   std::unique_ptr<Socket> socket_;  // Null once closed.
   int64_t received_ms_;
   bool reading_ = false;
