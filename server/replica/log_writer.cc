@@ -168,8 +168,8 @@ void LogWriter::Tick(uint64_t monotonic_ms) {
   now_ms_ = monotonic_ms;
   if (log_ == nullptr || failed_) return;
   // Syncs follow whole seconds, as the ticks of a resting shard do, so that a rest never delays
-  // one.
-  if (mode_ == storage::SyncMode::kEverySecond &&
+  // one. A running job postpones the sync to a later tick.
+  if (mode_ == storage::SyncMode::kEverySecond && !syncing_ && !writing_ &&
       monotonic_ms / kSyncEveryMs != last_sync_ms_ / kSyncEveryMs) {
     last_sync_ms_ = monotonic_ms;
     SyncWritten();

@@ -88,6 +88,22 @@ TEST_CASE_FIXTURE(Fixture, "log writer: also what is just being written") {
   CHECK(BecomesDurable());
 }
 
+TEST_CASE_FIXTURE(Fixture, "log writer: a sync that meets a running job is not skipped") {
+  writer.SetMode(SyncMode::kEverySecond);
+  REQUIRE(BecomesDurable());
+  Append();
+  RunAll();
+  writer.Tick(1000);
+  Append();
+  writer.Write();
+  SUBCASE("a sync") { beside.RunAll(); }
+  SUBCASE("a write") { executor.RunAll(); }
+  writer.Tick(2000);
+  REQUIRE_FALSE(BecomesDurable());
+  writer.Tick(2010);
+  CHECK(BecomesDurable());
+}
+
 TEST_CASE_FIXTURE(Fixture, "log writer: a weaker one syncs nothing more") {
   writer.SetMode(SyncMode::kNever);
   CHECK_FALSE(BecomesDurable());
