@@ -109,6 +109,7 @@ void LogWriter::OnJobDone(const Job& job) {
   }
   events_.on_written();
   RemoveObsolete();
+  if (log_->ShouldSyncAhead()) SyncWritten();
   Announce();
   // SyncNow was called during an unsynced write, and there may be no further write to sync with.
   if (log_ != nullptr && !waiting_.empty() && !failed_ && !writing_ && !log_->HasPending()) {

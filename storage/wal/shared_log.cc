@@ -8,7 +8,8 @@
 namespace storage {
 namespace {
 
-constexpr size_t kSpareBytesMax = 8 << 20;  // A buffer that once held more is not kept.
+constexpr size_t kSpareBytesMax = 8 << 20;          // A buffer that once held more is not kept.
+constexpr uint64_t kSyncAheadBytesMin = 512 << 10;  // Less is synced quickly anyway.
 
 std::string_view PayloadOf(const raft::Entry& entry) {
   return entry.payload ? std::string_view(*entry.payload) : std::string_view();
@@ -368,7 +369,9 @@ Status SharedLog::Complete(std::unique_ptr<WriteJob> done) {
   if (!job.parts.empty()) marked_batch_ = job.durable_batch;
   durable_batch_ = std::max(durable_batch_, job.durable_batch);
   if (job.content_batch > 0) content_batch_ = job.content_batch;
+  for (const LogPart& part : job.parts) unsynced_bytes_ += part.bytes.size();
   if (job.sync) {
+    unsynced_bytes_ = 0;
     durable_sequence_ = job.sequence;
     durable_batch_ = job.last_batch;
   }
@@ -384,6 +387,7 @@ std::unique_ptr<SharedLog::WriteJob> SharedLog::TakeSyncJob() {
   if (error_ || sync_job_running_ || job_ != nullptr || written_sequence_ <= durable_sequence_)
     return nullptr;
   sync_job_running_ = true;
+  unsynced_bytes_ = 0;
   return std::make_unique<SyncJob>(file_, written_sequence_, next_batch_ - 1);
 }
 
@@ -395,6 +399,12 @@ Status SharedLog::CompleteSync(std::unique_ptr<WriteJob> done) {
   durable_sequence_ = std::max(durable_sequence_, job.sequence);
   durable_batch_ = std::max(durable_batch_, job.last_batch);
   return {};
+}
+
+// Each such sync halves the distance to the end, so a segment needs only a few.
+bool SharedLog::ShouldSyncAhead() const {
+  return unsynced_bytes_ >= kSyncAheadBytesMin &&
+         tail_offset_ + unsynced_bytes_ >= target_->segment_bytes;
 }
 
 std::unique_ptr<SharedLog::WriteJob> SharedLog::TakePrepareJob() {

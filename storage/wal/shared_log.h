@@ -126,6 +126,9 @@ class SharedLog {
   // Returns null if that data is durable or a job is outstanding. An error is final.
   std::unique_ptr<WriteJob> TakeSyncJob();
   Status CompleteSync(std::unique_ptr<WriteJob> job);
+  // True if a sync job should run now, because the segment will soon be full. The write that leaves
+  // a segment has to sync whatever is left of it, and all later writes wait for that.
+  bool ShouldSyncAhead() const;
 
   // The job creates the next segment in advance, so that no write waits for it. It may run
   // concurrently with a write job. Returns null if there is nothing to do. An error such as
@@ -207,6 +210,7 @@ class SharedLog {
   uint64_t sequence_ = 0;
   uint64_t written_sequence_ = 0;
   uint64_t durable_sequence_ = 0;
+  uint64_t unsynced_bytes_ = 0;  // Written since the last sync began.
   uint64_t next_batch_ = 1;
   uint64_t durable_batch_ = 0;
   uint64_t marked_batch_ = 0;   // A written batch header says that batches up to here are durable.

@@ -33,11 +33,11 @@ struct Fixture {
     REQUIRE(log->durable_sequence() < log->written_sequence());
   }
 
-  void Append() {
+  void Append(size_t bytes = 3) {
     const raft::Entry entry{.term = 1,
                             .index = ++index,
                             .kind = raft::EntryKind::kCommands,
-                            .payload = std::make_shared<const std::string>("SET")};
+                            .payload = std::make_shared<const std::string>(bytes, 'x')};
     log->AppendEntries(0, std::span(&entry, 1));
   }
   void RunAll() {
@@ -107,6 +107,18 @@ TEST_CASE_FIXTURE(Fixture, "log writer: a sync that meets a running job is not s
 TEST_CASE_FIXTURE(Fixture, "log writer: a weaker one syncs nothing more") {
   writer.SetMode(SyncMode::kNever);
   CHECK_FALSE(BecomesDurable());
+}
+
+TEST_CASE_FIXTURE(Fixture, "log writer: a few early syncs leave little for a segment's end") {
+  constexpr size_t kEntryBytes = 256 << 10;
+  int syncs = 0;
+  for (Append(kEntryBytes); !log->PendingMustSync(); Append(kEntryBytes)) {
+    const uint64_t durable = log->durable_sequence();
+    RunAll();
+    if (log->durable_sequence() != durable) ++syncs;
+  }
+  CHECK((log->written_sequence() - log->durable_sequence()) * kEntryBytes <= 1 << 20);
+  CHECK(syncs <= 8);
 }
 
 TEST_CASE_FIXTURE(Fixture, "log writer: the end writes and syncs what is left") {
