@@ -25,6 +25,7 @@ void LogWriter::Open(storage::SharedLog* log, storage::Disk* disk, storage::Sync
   log_ = log;
   disk_ = disk;
   mode_ = mode;
+  log_->SetSyncMode(mode);
   writer_ = &executors.writer;
   beside_ = &executors.beside;
   preparer_ = &executors.preparer;
@@ -34,6 +35,7 @@ void LogWriter::Open(storage::SharedLog* log, storage::Disk* disk, storage::Sync
 void LogWriter::SetMode(storage::SyncMode mode) {
   const bool stronger = mode < mode_;  // The strongest comes first.
   mode_ = mode;
+  if (log_ != nullptr) log_->SetSyncMode(mode);
   if (stronger) SyncNow([] {});
 }
 

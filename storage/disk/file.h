@@ -31,6 +31,11 @@ class Disk {
   // directory.
   virtual Result<std::unique_ptr<File>> CreatePreallocated(const std::string& path,
                                                            uint64_t size) = 0;
+  // The same, but the zeros need not be written. That is much cheaper, and makes the first sync of
+  // each block dearer.
+  virtual Result<std::unique_ptr<File>> CreateUnwritten(const std::string& path, uint64_t size) {
+    return CreatePreallocated(path, size);
+  }
   virtual Result<std::unique_ptr<File>> Open(const std::string& path) = 0;  // Read and write.
   virtual Status Remove(const std::string& path) = 0;  // And syncs the directory.
   virtual Status Rename(const std::string& from,

@@ -71,13 +71,22 @@ class PosixFile : public File {
     return static_cast<uint64_t>(status.st_size);
   }
 
-  // Writes real zeros. The first sync of a merely allocated block also updates metadata (measured:
-  // 143 us a sync against 116 us).
-  Status FillWithZeros(uint64_t size) {
+  Status Allocate(uint64_t size, bool writes_zeros) {
     if (size == 0) return {};
     if (const int error = posix_fallocate(descriptor_, 0, static_cast<off_t>(size)); error != 0) {
       return Failed("allocate", path_, error);
     }
+    if (Status status = writes_zeros ? WriteZeros(size) : Status(); !status) return status;
+    if (fsync(descriptor_) < 0) return Failed("fsync", path_, errno);
+    return {};
+  }
+
+ private:
+  static constexpr size_t kZeroBytes = 1 << 20;
+
+  // The first sync of a merely allocated block also updates metadata (measured: 143 us a sync
+  // against 116 us).
+  Status WriteZeros(uint64_t size) {
     const std::string zeros(std::min<uint64_t>(size, kZeroBytes), '\0');
     for (uint64_t offset = 0; offset < size; offset += zeros.size()) {
       const size_t piece = std::min<uint64_t>(zeros.size(), size - offset);
@@ -87,12 +96,8 @@ class PosixFile : public File {
       // Sync each piece, so that a concurrent log sync does not wait for the whole file.
       if (Status status = SyncData(); !status) return status;
     }
-    if (fsync(descriptor_) < 0) return Failed("fsync", path_, errno);
     return {};
   }
-
- private:
-  static constexpr size_t kZeroBytes = 1 << 20;
 
   int descriptor_;
   std::string path_;
@@ -126,23 +131,32 @@ Status SyncDirectory(const std::string& path) {
   return {};
 }
 
+Result<std::unique_ptr<File>> CreateAllocated(const std::string& path, uint64_t size,
+                                              bool writes_zeros) {
+  const int flags = O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC;
+  const int descriptor = Retry([&] { return open(path.c_str(), flags, 0644); });
+  if (descriptor < 0) return Failed("create", path, errno);
+  auto file = std::make_unique<PosixFile>(descriptor, path);
+  WriteInPlace(descriptor);
+  if (Status status = file->Allocate(size, writes_zeros); !status) {
+    unlink(path.c_str());  // Free the space, in case the disk is full.
+    return tl::unexpected(status.error());
+  }
+  if (Status status = SyncDirectory(ParentOf(path)); !status) {
+    return tl::unexpected(status.error());
+  }
+  return file;
+}
+
 class PosixDisk : public Disk {
  public:
   Result<std::unique_ptr<File>> CreatePreallocated(const std::string& path,
                                                    uint64_t size) override {
-    const int flags = O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC;
-    const int descriptor = Retry([&] { return open(path.c_str(), flags, 0644); });
-    if (descriptor < 0) return Failed("create", path, errno);
-    auto file = std::make_unique<PosixFile>(descriptor, path);
-    WriteInPlace(descriptor);
-    if (Status status = file->FillWithZeros(size); !status) {
-      unlink(path.c_str());  // Free the space, in case the disk is full.
-      return tl::unexpected(status.error());
-    }
-    if (Status status = SyncDirectory(ParentOf(path)); !status) {
-      return tl::unexpected(status.error());
-    }
-    return file;
+    return CreateAllocated(path, size, /*writes_zeros=*/true);
+  }
+
+  Result<std::unique_ptr<File>> CreateUnwritten(const std::string& path, uint64_t size) override {
+    return CreateAllocated(path, size, /*writes_zeros=*/false);
   }
 
   Result<std::unique_ptr<File>> Open(const std::string& path) override {

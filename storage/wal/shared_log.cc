@@ -96,6 +96,11 @@ void SharedLog::SetClusterId(std::string cluster_id) {
   target_->header.cluster_id = std::move(cluster_id);
 }
 
+void SharedLog::SetSyncMode(SyncMode mode) {
+  target_ = std::make_shared<LogTarget>(*target_);
+  target_->syncs_each_write = mode == SyncMode::kAlways;
+}
+
 uint64_t SharedLog::AppendEntries(PartitionId partition, std::span<const raft::Entry> entries) {
   ++sequence_;
   if (error_) return sequence_;

@@ -142,6 +142,8 @@ class SharedLog {
 
   // Sets the id for future segments, if the cluster was unknown when the log was opened.
   void SetClusterId(std::string cluster_id);
+  // Says how future segments will be used. It affects only their speed.
+  void SetSyncMode(SyncMode mode);
 
   uint64_t written_sequence() const { return written_sequence_; }  // Written up to here.
   uint64_t durable_sequence() const { return durable_sequence_; }  // Synced up to here.

@@ -26,10 +26,12 @@ std::optional<uint64_t> SegmentNumber(std::string_view name) {
 }
 
 Result<std::unique_ptr<File>> CreateSegment(Disk& disk, const std::string& directory,
-                                            uint64_t bytes, const SegmentHeader& header) {
+                                            uint64_t bytes, const SegmentHeader& header,
+                                            bool writes_zeros) {
   const std::string path = SegmentPath(directory, header.number);
   const std::string unfinished = path + ".tmp";
-  Result<std::unique_ptr<File>> file = disk.CreatePreallocated(unfinished, bytes);
+  Result<std::unique_ptr<File>> file = writes_zeros ? disk.CreatePreallocated(unfinished, bytes)
+                                                    : disk.CreateUnwritten(unfinished, bytes);
   if (!file) return file;
   if (Status status = (*file)->WriteAt(0, EncodeSegmentHeader(header)); !status) {
     return tl::unexpected(status.error());

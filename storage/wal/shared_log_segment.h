@@ -23,7 +23,8 @@ std::optional<uint64_t> SegmentNumber(std::string_view name);
 // Creates the segment under a temporary name and renames it, so that a segment always has its
 // header. This is slow and should run on a worker.
 Result<std::unique_ptr<File>> CreateSegment(Disk& disk, const std::string& directory,
-                                            uint64_t bytes, const SegmentHeader& header);
+                                            uint64_t bytes, const SegmentHeader& header,
+                                            bool writes_zeros);
 
 Result<SegmentHeader> ReadSegmentHeader(const File& file);
 

@@ -15,7 +15,8 @@ Status Failed(const char* failpoint) {
 Result<std::unique_ptr<File>> LogTarget::NewSegment(uint64_t number) const {
   SegmentHeader numbered = header;
   numbered.number = number;
-  return CreateSegment(*disk, directory, segment_bytes, numbered);
+  return CreateSegment(*disk, directory, segment_bytes, numbered,
+                       /*writes_zeros=*/syncs_each_write);
 }
 
 Status PartWriter::Run(const std::vector<LogPart>& parts, bool sync) {

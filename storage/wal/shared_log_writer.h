@@ -35,6 +35,7 @@ struct LogTarget {
   uint64_t segment_bytes = 0;
   SegmentHeader header;  // The template for new segments, without their number.
   std::shared_ptr<TailMark> tail;
+  bool syncs_each_write = true;  // Only then does it pay to write zeros to a new segment.
 
   Result<std::unique_ptr<File>> NewSegment(uint64_t number) const;
 };

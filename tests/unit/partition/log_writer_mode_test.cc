@@ -15,6 +15,16 @@ using server::LogWriter;
 using storage::SharedLog;
 using storage::SyncMode;
 
+struct CountingDisk : sim::SimulatedDisk {
+  using SimulatedDisk::SimulatedDisk;
+  storage::Result<std::unique_ptr<storage::File>> CreateUnwritten(const std::string& path,
+                                                                  uint64_t size) override {
+    ++unwritten_files;
+    return CreatePreallocated(path, size);
+  }
+  int unwritten_files = 0;
+};
+
 struct Fixture {
   Fixture()
       : log(std::move(*SharedLog::Open(
@@ -57,7 +67,7 @@ struct Fixture {
     return log->durable_sequence() == log->last_sequence();
   }
 
-  sim::SimulatedDisk disk{1};
+  CountingDisk disk{1};
   sim::QueuedExecutor executor;
   sim::QueuedExecutor beside;
   sim::QueuedExecutor preparer;
@@ -119,6 +129,19 @@ TEST_CASE_FIXTURE(Fixture, "log writer: a few early syncs leave little for a seg
   }
   CHECK((log->written_sequence() - log->durable_sequence()) * kEntryBytes <= 1 << 20);
   CHECK(syncs <= 8);
+}
+
+TEST_CASE_FIXTURE(Fixture, "log writer: only appendfsync always writes zeros to a new segment") {
+  int expected = 1;
+  SUBCASE("no") {}
+  SUBCASE("always") {
+    writer.SetMode(SyncMode::kAlways);
+    expected = 0;
+  }
+  Append(33 << 20);  // More than half a segment.
+  RunAll();
+  REQUIRE(disk.Open("wal/00000000000000000002.dat"));
+  CHECK(disk.unwritten_files == expected);
 }
 
 TEST_CASE_FIXTURE(Fixture, "log writer: the end writes and syncs what is left") {

@@ -1,6 +1,7 @@
 // Tests the real disk with short and failing system calls. The linker puts the functions below
 // between posix_disk.cc and the C library (--wrap).
 #include <doctest/doctest.h>
+#include <sys/stat.h>
 #include <sys/types.h>
 #include <unistd.h>
 
@@ -154,6 +155,25 @@ TEST_CASE_FIXTURE(DiskFixture,
     CHECK(status.error().code == Code::kIo);
     CHECK(turn == 1);
   }
+}
+
+TEST_CASE_FIXTURE(DiskFixture, "posix disk: an unwritten file has its space and reads as zeros") {
+  constexpr size_t kBytes = 1 << 16;
+  REQUIRE(file_->WriteAt(0, Pattern(kBytes)));
+  int writes = 0;
+  calls_.before_write = [&](size_t count) {
+    ++writes;
+    return static_cast<ssize_t>(count);
+  };
+  const std::string path = directory_ + "/file";
+  auto file = disk_->CreateUnwritten(path, kBytes);
+  REQUIRE(file);
+  file_ = std::move(*file);
+  CHECK(writes == 0);
+  CHECK(Content(kBytes + 1) == std::string(kBytes, '\0'));
+  struct stat status = {};
+  REQUIRE(stat(path.c_str(), &status) == 0);
+  CHECK(static_cast<size_t>(status.st_blocks) * 512 >= kBytes);
 }
 
 TEST_CASE_FIXTURE(DiskFixture, "posix disk: a file that finds no space is not left behind") {
