@@ -82,7 +82,11 @@ class PosixFile : public File {
   }
 
  private:
-  static constexpr size_t kZeroBytes = 1 << 20;
+  // Linux caches a file in units as large as the writes that filled it. Each later write and sync
+  // handles a whole unit, and counts it in /proc/PID/io.
+  static constexpr size_t kZeroBytes = 16 << 10;
+  // Zeros are synced in steps, so that a concurrent log sync does not wait for the whole file.
+  static constexpr size_t kZeroSyncBytes = 1 << 20;
 
   // The first sync of a merely allocated block also updates metadata (measured: 143 us a sync
   // against 116 us).
@@ -93,7 +97,7 @@ class PosixFile : public File {
       if (Status status = WriteAt(offset, std::string_view(zeros).substr(0, piece)); !status) {
         return status;
       }
-      // Sync each piece, so that a concurrent log sync does not wait for the whole file.
+      if ((offset + piece) % kZeroSyncBytes != 0 && offset + piece != size) continue;
       if (Status status = SyncData(); !status) return status;
     }
     return {};

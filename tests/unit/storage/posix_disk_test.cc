@@ -157,6 +157,26 @@ TEST_CASE_FIXTURE(DiskFixture,
   }
 }
 
+TEST_CASE_FIXTURE(DiskFixture, "posix disk: zeros are written in small pieces, with few syncs") {
+  constexpr size_t kBytes = (2 << 20) + 1;
+  size_t written = 0;
+  size_t largest = 0;
+  int syncs = 0;
+  calls_.before_write = [&](size_t count) {
+    written += count;
+    largest = std::max(largest, count);
+    return static_cast<ssize_t>(count);
+  };
+  calls_.before_sync = [&] {
+    ++syncs;
+    return 0;
+  };
+  REQUIRE(disk_->CreatePreallocated(directory_ + "/large", kBytes));
+  CHECK(written == kBytes);
+  CHECK(largest <= 16 << 10);
+  CHECK(syncs == 3);
+}
+
 TEST_CASE_FIXTURE(DiskFixture, "posix disk: an unwritten file has its space and reads as zeros") {
   constexpr size_t kBytes = 1 << 16;
   REQUIRE(file_->WriteAt(0, Pattern(kBytes)));
