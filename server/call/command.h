@@ -73,6 +73,7 @@ enum Flag : Flags {
   kWritesByOption = 1ull << 46,   // Needs the right to write only with the option SET or INCRBY.
   kFieldDeadlines = 1ull << 47,   // An effect on deadlines of hash fields, unknown to Redis 7.0.
   kReadsClock = 1ull << 48,       // A script that is run again must get the same reply.
+  kReturnsValues = 1ull << 49,    // A write whose reply may hold values or elements of its keys.
 };
 
 // What a command does, where the engine must treat that in a way of its own.

@@ -11,7 +11,6 @@ void DatabasesInfo(Call& call);
 void DescribeObject(Call& call);
 void DigestValue(Call& call);
 void AwaitKeys(Call& call);
-void KeySizes(Call& call);
 inline void RefuseStep(Call& call) { call.reply.Error("ERR A transaction step cannot be nested"); }
 inline void ConfirmFence(Call& call) { call.reply.Ok(); }
 
@@ -37,10 +36,13 @@ inline constexpr Command kFence = {
 inline constexpr Command kAwaitKeys = {
     "keys.await", -4, kBlocking | kNoTouch | kInternal, {2, -1, 2}, AwaitKeys, nullptr, "", "", ""};
 
-// keys.size (key kind)...  replies the memory that the values take. With the kind "string", values
-// of other types do not count. Needs call format 3.
-inline constexpr Command kKeySizes = {
-    "keys.size", -3, kRead | kNoTouch | kInternal, {1, -1, 2}, KeySizes, nullptr, "", "", ""};
+// Two probes that a participant answers itself. They need call format 3.
+// reply.size command...  replies how large the command's reply is, or may be if it writes.
+inline constexpr Command kReplySize = {
+    "reply.size", -2, kRead | kInternal, {}, RefuseStep, nullptr, "", "", ""};
+// keys.awaited key...  replies whether a blocked client waits for one of them, as +yes or +no.
+inline constexpr Command kAwaitedKeys = {
+    "keys.awaited", -2, kRead | kInternal, {}, RefuseStep, nullptr, "", "", ""};
 
 // Each carries a batch (command_batch.h). Needs call format 3.
 inline constexpr Command kBatchRead = {
@@ -64,7 +66,7 @@ inline bool IsBatch(const Command& command) {
 
 // Those that a participant runs under its locks.
 inline const Command* FindProbeCommand(std::string_view name) {
-  for (const Command* command : {&kAwaitKeys, &kKeySizes}) {
+  for (const Command* command : {&kAwaitKeys, &kReplySize, &kAwaitedKeys}) {
     if (command->name == name) return command;
   }
   return nullptr;

@@ -86,7 +86,9 @@ void ClientSession::RunCommands() {
 // During a long script the partitions take no commands. Every session is flushed after it.
 void ClientSession::ContinueSequencer() {
   Sequencer& sequencer = dispatcher_.keys().sequencer();
-  if (!sequencer.idle() && !context_.state.busy_with) sequencer.Continue(flow_.OutputIsFull());
+  if (sequencer.idle() || context_.state.busy_with) return;
+  // The replies behind a run do not count, because they cannot leave before it is complete.
+  sequencer.Continue(flow_.IsTooMuchOutput(replies_.queue().Ready().size()));
 }
 
 void ClientSession::OnInputEnded() {

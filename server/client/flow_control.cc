@@ -32,11 +32,12 @@ bool FlowControl::MayRunMore() const {
   const bool forwarded_much =
       replies_.awaited() >= kForwardedCallsMax || replies_.forwarded_bytes() >= kForwardedBytesMax;
   if (forwarded_much && state_.clustered() && Forwards(state_, session_)) return false;
-  return !status_.held() && !OutputIsFull() && replies_.awaited() < kAwaitedMax;
+  return !status_.held() && !IsTooMuchOutput(replies_.queue().size()) &&
+         replies_.awaited() < kAwaitedMax;
 }
 
-bool FlowControl::OutputIsFull() const {
-  return output_bytes() >=
+bool FlowControl::IsTooMuchOutput(size_t queued_bytes) const {
+  return queued_bytes + sending_bytes_ >=
          (IsTrusted(state_, session_) ? kOutputPauseBytes : kOutputPauseBytesUnauthenticated);
 }
 

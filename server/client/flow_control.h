@@ -17,7 +17,8 @@ class FlowControl {
       : state_(state), session_(session), status_(status), replies_(replies) {}
 
   bool MayRunMore() const;
-  bool OutputIsFull() const;
+  // Whether that much output in the queue, and what waits for the socket, should stop commands.
+  bool IsTooMuchOutput(size_t queued_bytes) const;
   // How much input is buffered while no commands run.
   size_t InputMax() const;
   void CheckInput(size_t input_bytes);

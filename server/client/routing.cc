@@ -37,24 +37,25 @@ std::optional<Destination> DestinationOf(const ShardState& state, const HostTabl
 
 Route RouteOf(const ShardState& state, const HostTable& hosts, const Session& session,
               const Command& command, Args args) {
-  using Kind = Route::Kind;
   const KeyScope scope = ScopeOf(state, session);
   const bool may_span = MaySpan(state, scope);
   if (command.Has(kAllKeys) && scope != KeyScope::kAll) {
     const bool atomic = command.verb() == Verb::kSwapDatabases ? state.transactions()
                                                                : may_span && command.Has(kWrite);
-    return {atomic ? Kind::kAcross : Kind::kAllPartitions, {.spans = true}};
+    return {atomic ? Route::Kind::kAcross : Route::Kind::kAllPartitions, {.spans = true}};
   }
   const std::optional<Destination> to = DestinationOf(state, hosts, scope, command, args);
   const bool may_split = command.Has(kEachKey) && state.settings->forwards();
   const std::string_view error =
       to || may_split ? ClusterRefusal(state, session, command) : kCrossSlotError;
-  if (!error.empty()) return {.kind = Kind::kRefused, .error = error};
-  if (!to) return {Kind::kByKey};
-  if (to->spans) return {Kind::kAcross, *to};
-  if (!IsScript(command)) return {Kind::kPartition, *to};
-  if (may_span) return {Kind::kScript, *to};
-  return {!to->has_keys && scope != KeyScope::kAll ? Kind::kKeylessScript : Kind::kPartition, *to};
+  if (!error.empty()) return {.kind = Route::Kind::kRefused, .error = error};
+  if (!to) return {Route::Kind::kByKey};
+  if (to->spans) return {Route::Kind::kAcross, *to};
+  if (!IsScript(command)) return {Route::Kind::kPartition, *to};
+  if (may_span) return {Route::Kind::kScript, *to};
+  return {!to->has_keys && scope != KeyScope::kAll ? Route::Kind::kKeylessScript
+                                                   : Route::Kind::kPartition,
+          *to};
 }
 
 std::string_view ClusterRefusal(const ShardState& state, const Session& session,

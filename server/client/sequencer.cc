@@ -75,6 +75,7 @@ void Sequencer::Add(const Destination& to, Deferred command) {
     return Start(to, std::move(command));
   waiting_.push_back({.to = to, .command = std::move(command)});
   if (waiting_.back().has_reservation()) ++reserved_;
+  status_.Activate();  // EXEC may come after the replies to WATCH, and then no other event follows.
 }
 
 void Sequencer::Continue(bool output_is_full) {

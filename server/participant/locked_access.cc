@@ -6,8 +6,12 @@
 #include <string_view>
 #include <utility>
 
+#include "server/call/command_of.h"
+#include "server/call/key_positions.h"
+#include "server/call/peer_commands.h"
 #include "server/call/replies.h"
 #include "server/call/ticks.h"
+#include "server/partition/command_batch.h"
 #include "server/partition/key_prefetcher.h"
 #include "storage/keyspace/value_codec.h"
 
@@ -52,16 +56,77 @@ class Copier {
   size_t bytes_ = 0;
 };
 
-std::string RunProbe(Partition& partition, const StoredCommand& probe, int64_t now_ms) {
-  const Call::Environment environment{.random = &partition.random_state()};
-  const std::vector<std::string_view> args = probe.views();
-  std::string reply;
-  resp::Writer writer(reply, 2);
-  Call call(args, writer, environment,
-            {.keyspace = partition.keyspace(), .now_ms = now_ms, .database = probe.database});
-  probe.row()->handler(call);
-  return reply;
-}
+class Prober {
+ public:
+  Prober(Partition& partition, int64_t now_ms) : partition_(partition), now_ms_(now_ms) {}
+
+  std::string Run(const StoredCommand& probe) {
+    args_.assign(probe.args.begin(), probe.args.end());
+    const Command* row = probe.row();
+    const std::span<const std::string_view> rest = std::span(args_).subspan(1);
+    std::string reply;
+    resp::Writer writer(reply, 2);
+    if (row == &commands::kReplySize) {
+      const size_t bytes =
+          reply_bytes_ > kCombinedReplyBytesMax ? 0 : ReplyBytes(rest, probe.database);
+      reply_bytes_ += bytes;
+      writer.Integer(static_cast<int64_t>(bytes));
+    } else if (row == &commands::kAwaitedKeys) {
+      writer.Simple(IsAwaited(rest, probe.database) ? "yes" : "no");
+    } else {
+      Read(*row, args_, probe.database, reply);
+    }
+    return reply;
+  }
+
+ private:
+  void Read(const Command& command, std::span<const std::string_view> args, int database,
+            std::string& reply) {
+    const Call::Environment environment{.random = &partition_.random_state()};
+    resp::Writer writer(reply, 2);
+    Call call(args, writer, environment,
+              {.keyspace = partition_.keyspace(), .now_ms = now_ms_, .database = database});
+    command.handler(call);
+  }
+
+  size_t ReplyBytes(std::span<const std::string_view> args, int database) {
+    const Command* command = CommandOf(args);
+    if (command == nullptr || !MayBatch(*command) || !ArityFits(*command, args.size()) ||
+        UsesUnnamedKeys(*command, args))
+      return 0;
+    if (!command->Has(kWrite)) {
+      discarded_.clear();
+      Read(*command, args, database, discarded_);
+      return discarded_.size();
+    }
+    // A write cannot be tried out. Without options it returns one element of a collection.
+    const bool takes_one =
+        command->arity > 0 || args.size() == static_cast<size_t>(-command->arity);
+    const storage::Keyspace& keyspace = partition_.keyspace();
+    size_t bytes = 0;
+    (void)ForEachKey(*command, args, [&](std::string_view key) {
+      const storage::Item* item = keyspace.database(database).Find(keyspace.Hash(key));
+      if (item == nullptr) return;
+      const bool is_string = item->type() == storage::Type::kString;
+      bytes += item->memory_bytes() /
+               (takes_one && !is_string ? std::max<size_t>(item->value_size(), 1) : 1);
+    });
+    return bytes;
+  }
+
+  bool IsAwaited(std::span<const std::string_view> keys, int database) const {
+    const KeyWaits& waits = partition_.key_waits();
+    return !waits.empty() && std::ranges::any_of(keys, [&](std::string_view key) {
+      return !waits.On({database, std::string(key)}).empty();
+    });
+  }
+
+  Partition& partition_;
+  const int64_t now_ms_;
+  std::vector<std::string_view> args_;
+  std::string discarded_;
+  size_t reply_bytes_ = 0;
+};
 
 void Prefetch(std::span<const StoredCommand> next, storage::Keyspace& keyspace) {
   KeyPrefetcher prefetcher(keyspace);
@@ -87,8 +152,8 @@ Request RequestFor(const LockHolder& holder, const StoredCommand& command,
 
 bool ReadLocked(Partition& partition, const LockHolder& holder, const LockRequest& request,
                 StepReply& reply) {
-  for (const StoredCommand& probe : request.probes)
-    reply.replies.push_back(RunProbe(partition, probe, holder.locked_ms));
+  Prober prober(partition, holder.locked_ms);
+  for (const StoredCommand& probe : request.probes) reply.replies.push_back(prober.Run(probe));
 
   const Call::Environment environment{};
   std::string unused;

@@ -22,6 +22,9 @@ struct PartitionCall;
 
 // Bounds the copies from one partition and the work for one, so that each fits a forwarded call.
 inline constexpr size_t kTransactionBytesMax = 60 << 20;
+// A transaction cannot stop halfway. One that combines commands takes fewer if they would return
+// more.
+inline constexpr size_t kCombinedReplyBytesMax = 16 << 20;
 // A participant keeps an outcome at least this long, unless its coordinator has finished.
 inline constexpr uint64_t kOutcomeKeptMs = 60'000;
 

@@ -57,8 +57,7 @@ std::span<RunPiece> KeepPrefix(CommandRun& run) {
   const std::span<RunPiece> pieces = run.pieces();
   auto end = std::ranges::find(pieces, RunPiece::State::kOpen, &RunPiece::state);
   if (end == pieces.end()) return pieces;
-  const bool atomic = run.options.order == CommandRun::Options::Order::kAtomic;
-  end = atomic ? pieces.begin() : std::ranges::find(pieces, end->command, &RunPiece::command);
+  end = run.atomic() ? pieces.begin() : std::ranges::find(pieces, end->command, &RunPiece::command);
   for (RunPiece& piece : std::span(end, pieces.end())) piece.state = RunPiece::State::kOpen;
   return {pieces.begin(), end};
 }

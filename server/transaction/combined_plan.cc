@@ -1,6 +1,7 @@
 #include "server/transaction/combined_plan.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "base/ascii.h"
@@ -12,15 +13,11 @@
 namespace server {
 namespace {
 
-// A transaction cannot stop halfway, so its reads are measured first.
-constexpr size_t kCombinedReplyBytesMax = 16 << 20;
+constexpr std::string_view kIsAwaited = "+yes\r\n";
 
-void AddToProbe(const Command& read, int database, std::string_view key, LockRequest& lock) {
-  if (lock.probes.empty() || lock.probes.back().database != database)
-    lock.probes.push_back({database, {std::string(commands::kKeySizes.name)}});
-  std::vector<std::string>& args = lock.probes.back().args;
-  args.emplace_back(key);
-  args.emplace_back((read.flags & kFast) != 0 ? "string" : "any");
+bool MayServeBlocked(const Command& command) { return command.Has(kGrows); }
+bool MayTakeAway(const Command& command) {
+  return command.Has(kWrite) && (!command.Has(kGrows) || command.verb() == Verb::kListMove);
 }
 
 // Whether the command replies OK whatever its keys hold. Its client then need not wait until the
@@ -39,7 +36,7 @@ size_t MeasuredBytes(const ByPartition<StepReply>& granted) {
   size_t bytes = 0;
   for (const auto& [partition, reply] : granted) {
     for (const std::string_view size : reply.replies) {
-      if (size.size() > 3)
+      if (size.starts_with(':') && size.size() > 3)
         bytes += base::ParseNumber<size_t>(size.substr(1, size.size() - 3)).value_or(0);
     }
   }
@@ -71,45 +68,98 @@ std::shared_ptr<const PartitionCall> CombinedPlan::Describe() const {
 }
 
 ByPartition<LockRequest> CombinedPlan::Begin() {
-  const CommandRun& first = *runs_[0];
-  const bool may_shrink =
-      runs_.size() > 1 ||
-      (first.round_commands() > 1 && first.options.order != CommandRun::Options::Order::kAtomic);
   ByPartition<LockRequest> locks;
+  only_writes_ = true;
   ForEachOpenPiece([&](CommandRun& run, const CommandRun::Piece& piece) {
     const Command& command = run.CommandOf(piece);
-    LockRequest& lock = locks[piece.partition];
-    (void)ForEachKey(command, run.Read(piece).args, [&](std::string_view key) {
-      if (measures_ && may_shrink && (command.flags & kWrite) == 0)
-        AddToProbe(command, run.commands()[piece.command].database, key, lock);
-      std::vector<std::string>& keys = lock.claim.keys;
+    only_writes_ = only_writes_ && command.Has(kWrite);
+    std::vector<std::string>& keys = locks[piece.partition].claim.keys;
+    (void)ForEachKey(command, run.Read(piece).args, [&keys](std::string_view key) {
       if (keys.empty() || keys.back() != key) keys.emplace_back(key);  // A hot key repeats.
     });
   });
+  const CommandRun& first = *runs_[0];
+  const bool is_one_unit = runs_.size() == 1 && (first.round_commands() == 1 || first.atomic());
+  if (context_.probes && !is_one_unit) AddProbes(locks);
+
+  granted_.clear();
+  later_locks_.clear();
+  ByPartition<LockRequest> doubtful;
+  for (const uint32_t partition : context_.down) doubtful.insert(locks.extract(partition));
+  if (!doubtful.empty()) later_locks_ = std::exchange(locks, std::move(doubtful));
+  const auto has_probes = [](const auto& each) { return !each.second.probes.empty(); };
+  only_writes_ = only_writes_ && later_locks_.empty() && std::ranges::none_of(locks, has_probes);
   return locks;
 }
 
-bool CombinedPlan::only_writes() const {
-  bool writes = true;
-  ForEachOpenPiece([&](const CommandRun& run, const CommandRun::Piece& piece) {
-    writes = writes && (run.CommandOf(piece).flags & kWrite) != 0;
+void CombinedPlan::AddProbes(ByPartition<LockRequest>& locks) const {
+  bool takes_away = false;
+  ForEachOpenPiece([&](CommandRun& run, const CommandRun::Piece& piece) {
+    const Command& command = run.CommandOf(piece);
+    takes_away = takes_away || MayTakeAway(command);
+    if (command.Has(kWrite) && !command.Has(kReturnsValues)) return;
+    const std::vector<std::string_view>& args = run.Read(piece).args;
+    if (RepliesOk(command, args)) return;
+    StoredCommand& probe = locks[piece.partition].probes.emplace_back(StoredCommand{
+        run.commands()[piece.command].database, {std::string(commands::kReplySize.name)}});
+    probe.args.insert(probe.args.end(), args.begin(), args.end());
   });
-  return writes;
+  if (!takes_away) return;
+  std::map<std::pair<uint32_t, int>, std::vector<std::string>> grown;  // By partition and database.
+  ForEachOpenPiece([&](CommandRun& run, const CommandRun::Piece& piece) {
+    const Command& command = run.CommandOf(piece);
+    if (!MayServeBlocked(command) || RepliesOk(command, run.Read(piece).args)) return;
+    std::vector<std::string>& args =
+        grown[{piece.partition, run.commands()[piece.command].database}];
+    if (args.empty()) args.emplace_back(commands::kAwaitedKeys.name);
+    (void)ForEachKey(command, run.Read(piece).args,
+                     [&args](std::string_view key) { args.emplace_back(key); });
+  });
+  for (auto& [where, args] : grown)
+    locks[where.first].probes.push_back({where.second, std::move(args)});
+}
+
+void CombinedPlan::Refuse(uint32_t partition, std::string_view refusal) {
+  for (const RunPtr& run : runs_) {
+    const auto is_refused = [&](const CommandRun::Piece& piece) {
+      return piece.partition == partition && RefusalApplies(refusal, run->CommandOf(piece));
+    };
+    run->FailWhere(is_refused, commands::ErrorReply(refusal));
+    run->PostponeBehindFailure();
+  }
+}
+
+// Blocked clients are served only after the transaction. So it must not hold both a push and a
+// later command that could take the element away, unless they belong to one EXEC.
+void CombinedPlan::LetBlockedClientsGoFirst(uint32_t partition) {
+  std::map<std::string, const CommandRun*, std::less<>> grown;  // With the first run that grew it.
+  ForEachOpenPiece([&](CommandRun& run, const CommandRun::Piece& piece) {
+    if (piece.partition != partition) return;
+    const Command& command = run.CommandOf(piece);
+    bool overtakes = false;
+    (void)ForEachKey(command, run.Read(piece).args, [&](std::string_view key) {
+      const auto found = grown.find(key);
+      overtakes = overtakes || (found != grown.end() && MayTakeAway(command) &&
+                                !(run.atomic() && found->second == &run));
+    });
+    if (overtakes) return run.PostponeFrom(piece.command);
+    if (MayServeBlocked(command))
+      (void)ForEachKey(command, run.Read(piece).args,
+                       [&](std::string_view key) { grown.emplace(key, &run); });
+  });
 }
 
 Plan::Next CombinedPlan::OnLocked(ByPartition<StepReply> granted) {
-  replies_too_large_ = MeasuredBytes(granted) > kCombinedReplyBytesMax;
+  for (const auto& [partition, reply] : granted) context_.down.erase(partition);
+  granted_.merge(granted);
+  if (!later_locks_.empty()) return {.locks = std::exchange(later_locks_, {})};
+  replies_too_large_ = MeasuredBytes(granted_) > kCombinedReplyBytesMax;
   if (replies_too_large_) return {.error = kTooLargeToSpanError};
-  for (const auto& each : granted) {
-    const std::string& refusal = each.second.error;
-    if (refusal.empty()) continue;
-    for (const RunPtr& run : runs_) {
-      const auto is_refused = [&](const CommandRun::Piece& piece) {
-        return piece.partition == each.first && RefusalApplies(refusal, run->CommandOf(piece));
-      };
-      run->FailWhere(is_refused, commands::ErrorReply(refusal));
-      run->PostponeBehindFailure();
-    }
+  for (const auto& [partition, reply] : granted_) {
+    if (!reply.error.empty()) Refuse(partition, reply.error);
+  }
+  for (const auto& [partition, reply] : granted_) {
+    if (std::ranges::count(reply.replies, kIsAwaited) > 0) LetBlockedClientsGoFirst(partition);
   }
   Next next;
   ForEachOpenPiece([&](CommandRun& run, const CommandRun::Piece& piece) {
@@ -122,9 +172,9 @@ Plan::Next CombinedPlan::OnLocked(ByPartition<StepReply> granted) {
   return next;
 }
 
-void CombinedPlan::OnFailed(std::optional<uint32_t> partition) {
+void CombinedPlan::OnFailed(std::span<const uint32_t> partitions) {
   failed_ = true;
-  failed_partition_ = partition;
+  failed_partitions_.assign(partitions.begin(), partitions.end());
 }
 
 bool CombinedPlan::Regroup(std::span<const uint32_t> silent) {
@@ -137,8 +187,8 @@ bool CombinedPlan::Regroup(std::span<const uint32_t> silent) {
     (std::ranges::any_of(run->pieces(), is_silent) ? stuck : free).push_back(run);
   if (stuck.empty() || free.empty()) return false;
   runs_.clear();
-  restart_(std::move(free));
-  restart_(std::move(stuck));
+  context_.restart(std::move(free));
+  context_.restart(std::move(stuck));
   return true;
 }
 
@@ -156,19 +206,24 @@ std::string CombinedPlan::Reply(ByPartition<std::vector<std::string>> replies) {
 }
 
 void CombinedPlan::End(const Outcome& outcome) {
+  if (outcome.status == Outcome::Status::kNoLeader)
+    context_.down.insert(failed_partitions_.begin(), failed_partitions_.end());
   for (const RunPtr& run : runs_) {
     if (failed_) {
       EndUnexecuted(*run, outcome);
       continue;
     }
     if (!committed_) run->FailWhere([](const CommandRun::Piece&) { return true; }, outcome.reply);
-    run->EndRound(CommandRun::Way::kBatches);
+    // A run that has given way to others entirely goes alone, so that it cannot starve.
+    const bool gave_way = run->pieces().front().state == CommandRun::Piece::State::kPostponed;
+    run->EndRound(gave_way ? CommandRun::Way::kAlone : CommandRun::Way::kBatches);
   }
 }
 
 void CombinedPlan::EndUnexecuted(CommandRun& run, const Outcome& error) const {
   const auto is_affected = [this](const CommandRun::Piece& piece) {
-    return !failed_partition_ || piece.partition == *failed_partition_;
+    return failed_partitions_.empty() ||
+           std::ranges::binary_search(failed_partitions_, piece.partition);
   };
   if (!std::ranges::any_of(run.pieces(), is_affected)) return run.EndRound(run.way());
   // Unless a partition is down, another client's commands may be the cause.

@@ -4,7 +4,7 @@
 
 #include <functional>
 #include <memory>
-#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -15,12 +15,17 @@ namespace server {
 
 class CombinedPlan final : public Plan {
  public:
-  using Restart = std::function<void(std::vector<RunPtr> runs)>;
+  struct Context {
+    bool probes = false;  // The participants know kReplySize and kAwaitedKeys.
+    // Partitions that last had no leader. They are locked first, so that the keys of the others
+    // stay free during the wait.
+    std::set<uint32_t>& down;
+    std::function<void(std::vector<RunPtr> runs)> restart;  // Starts another transaction.
+  };
 
-  // The runs agree in writes(), RESP version and `touches`. With `measures`, the participants can
-  // estimate the size of replies. `restart` starts another transaction for some of the runs.
-  CombinedPlan(std::vector<RunPtr> runs, bool measures, Restart restart)
-      : runs_(std::move(runs)), measures_(measures), restart_(std::move(restart)) {}
+  // The runs agree in writes(), RESP version and `touches`.
+  CombinedPlan(std::vector<RunPtr> runs, Context context)
+      : runs_(std::move(runs)), context_(std::move(context)) {}
 
   // Stands for the runs in SpanningCall.
   std::shared_ptr<const PartitionCall> Describe() const;
@@ -29,9 +34,9 @@ class CombinedPlan final : public Plan {
 
   // Plan
   ByPartition<LockRequest> Begin() override;
-  bool only_writes() const override;
+  bool only_writes() const override { return only_writes_; }
   Next OnLocked(ByPartition<StepReply> granted) override;
-  void OnFailed(std::optional<uint32_t> partition) override;
+  void OnFailed(std::span<const uint32_t> partitions) override;
   bool may_regroup() const override { return runs_.size() > 1; }
   bool Regroup(std::span<const uint32_t> silent) override;
   bool needs_replies() const override { return needs_replies_; }
@@ -40,16 +45,21 @@ class CombinedPlan final : public Plan {
  private:
   template <typename Visit>
   void ForEachOpenPiece(const Visit& visit) const;
+  void AddProbes(ByPartition<LockRequest>& locks) const;
+  void Refuse(uint32_t partition, std::string_view refusal);
+  void LetBlockedClientsGoFirst(uint32_t partition);
   void EndUnexecuted(CommandRun& run, const Outcome& error) const;
 
   std::vector<RunPtr> runs_;
-  const bool measures_;
-  const Restart restart_;
+  const Context context_;
+  ByPartition<LockRequest> later_locks_;
+  ByPartition<StepReply> granted_;
+  bool only_writes_ = false;
   bool needs_replies_ = false;
   bool committed_ = false;
   bool failed_ = false;  // It has certainly not run.
   bool replies_too_large_ = false;
-  std::optional<uint32_t> failed_partition_;
+  std::vector<uint32_t> failed_partitions_;  // Empty if none is to blame.
 };
 
 }  // namespace server

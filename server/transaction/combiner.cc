@@ -93,8 +93,10 @@ void Combiner::Start(std::vector<RunPtr> runs, bool holds_back) {
   }
   context_.counts.combined_runs += runs.size();
   const auto plan = std::make_shared<CombinedPlan>(
-      std::move(runs), context_.env.peers_are_current,
-      [this](std::vector<RunPtr> part) { Start(std::move(part), /*holds_back=*/false); });
+      std::move(runs), CombinedPlan::Context{context_.env.peers_are_current, down_,
+                                             [this](std::vector<RunPtr> part) {
+                                               Start(std::move(part), /*holds_back=*/false);
+                                             }});
   const auto answer = [this, plan, number](const Outcome& outcome) {
     OnAnswered(number);
     plan->End(outcome);

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <vector>
 
 #include "server/transaction/command_run.h"
@@ -33,6 +34,7 @@ class Combiner {
   TransactionContext& context_;
   std::vector<RunPtr> waiting_;
   std::map<uint64_t, Started> unfinished_;  // The transactions that later writes wait for, by age.
+  std::set<uint32_t> down_;                 // See CombinedPlan::Context.
   uint64_t last_started_ = 0;
   size_t expected_runs_ = 0;  // Writes wait for this many, until the next time.
   uint64_t linger_until_ms_ = 0;

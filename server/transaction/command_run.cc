@@ -91,8 +91,8 @@ void CommandRun::BeginRound(const discovery::PartitionMap& map, std::function<vo
   }
   const bool spreads = std::ranges::any_of(
       pieces_, [this](const Piece& piece) { return piece.partition != pieces_[0].partition; });
-  needs_one_instant_ = splits || options.order == Options::Order::kAtomic ||
-                       (spreads && options.order == Options::Order::kConnection);
+  needs_one_instant_ =
+      splits || atomic() || (spreads && options.order == Options::Order::kConnection);
 }
 
 void CommandRun::EndRound(Way next) {
@@ -104,7 +104,7 @@ void CommandRun::EndRound(Way next) {
           return piece.state == PieceState::kRan;
         }))
       continue;
-    if (failed != its.end() && options.order == Options::Order::kAtomic) error_ = ReplyOf(*failed);
+    if (failed != its.end() && atomic()) error_ = ReplyOf(*failed);
     replies_[its[0].command] = Join(failed != its.end() ? std::span(failed, 1) : its);
     ++answered;
   }
@@ -114,7 +114,7 @@ void CommandRun::EndRound(Way next) {
 }
 
 void CommandRun::Narrow(size_t commands) {
-  if (options.order != Options::Order::kAtomic) window_ = std::max<size_t>(commands, 1);
+  if (!atomic()) window_ = std::max<size_t>(commands, 1);
 }
 
 // Removes the pieces of the first command from `rest`.
@@ -184,8 +184,7 @@ void CommandRun::SetReply(Piece& piece, PieceState state, std::string_view reply
 
 void CommandRun::FailWhere(base::FunctionRef<bool(const Piece&)> fails, std::string_view error) {
   for (std::span<Piece> rest = pieces_; !rest.empty();) {
-    const std::span<Piece> unit =
-        options.order == Options::Order::kAtomic ? std::exchange(rest, {}) : TakeCommand(rest);
+    const std::span<Piece> unit = atomic() ? std::exchange(rest, {}) : TakeCommand(rest);
     if (unit[0].state != PieceState::kOpen || !std::ranges::any_of(unit, fails)) continue;
     for (Piece& piece : unit) SetReply(piece, PieceState::kFailed, error);
   }
@@ -198,9 +197,13 @@ void CommandRun::PostponeBehindFailure() {
   const auto is_open_write = [this](const Piece& piece) {
     return piece.state == PieceState::kOpen && CommandOf(piece).Has(kWrite);
   };
-  if (!std::ranges::any_of(behind, is_open_write)) return;
-  for (Piece& piece : behind) {
-    if (piece.state == PieceState::kOpen) piece.state = PieceState::kPostponed;
+  if (std::ranges::any_of(behind, is_open_write)) PostponeFrom(behind.front().command);
+}
+
+void CommandRun::PostponeFrom(uint32_t command) {
+  for (Piece& piece : pieces_) {
+    if (piece.state == PieceState::kOpen && (piece.command >= command || atomic()))
+      piece.state = PieceState::kPostponed;
   }
 }
 

@@ -97,6 +97,7 @@ class CommandRun {
   bool writes() const { return writes_; }
   // Whether its pieces are in several partitions and must still appear to run at one instant.
   bool needs_one_instant() const { return needs_one_instant_; }
+  bool atomic() const { return options.order == Options::Order::kAtomic; }
   Way way() const { return options.tracks ? Way::kAlone : way_; }
 
   const Command& CommandOf(const Piece& piece) const { return *commands_[piece.command].command; }
@@ -107,7 +108,9 @@ class CommandRun {
   // Gives `error`, a whole reply, to each unanswered command that has such a piece.
   void FailWhere(base::FunctionRef<bool(const Piece&)> fails, std::string_view error);
 
-  // Leaves the commands behind a failed one to the next round, if they write. With
+  // Leaves this command and the later ones to the next round, or all if the run is atomic.
+  void PostponeFrom(uint32_t command);
+  // The same behind a failed command, if a write follows. With
   // Order::kConnection, no write takes effect before the earlier errors have gone to the client.
   void PostponeBehindFailure();
 

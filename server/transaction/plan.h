@@ -49,8 +49,8 @@ class Plan {
   // the plan has passed its work to other transactions. This one then ends without a reply.
   virtual bool Regroup(std::span<const uint32_t> /*silent*/) { return false; }
   virtual bool may_regroup() const { return false; }
-  // The transaction ends without having run, perhaps because of one partition.
-  virtual void OnFailed(std::optional<uint32_t> /*partition*/) {}
+  // The transaction ends without having run, perhaps because of these partitions.
+  virtual void OnFailed(std::span<const uint32_t> /*partitions*/) {}
   virtual void OnCommitted() {}
   // False if the reply is known without those of the work.
   virtual bool needs_replies() const = 0;

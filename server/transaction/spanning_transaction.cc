@@ -32,6 +32,14 @@ bool IsWorthRetrying(Outcome::Status failure) {
          failure == Outcome::Status::kNotLeader;
 }
 
+std::vector<uint32_t> FailedAlike(const StepSender::Replies& replies, std::string_view error) {
+  std::vector<uint32_t> partitions;
+  for (const auto& [partition, reply] : replies) {
+    if (reply.status == Status::kFailed && reply.error == error) partitions.push_back(partition);
+  }
+  return partitions;
+}
+
 Outcome Refusal(std::string_view error) { return Outcome::Of(Outcome::Status::kRefused, error); }
 
 uint64_t FirstLeaseMs(const PartitionCall& call, double usual_ms) {
@@ -124,7 +132,7 @@ void SpanningTransaction::OnLocked(Replies replies) {
   (void)storage::Failpoint("transaction.locked");
   const Command& strictest = *client_.call->strictest();
   for (const auto& [partition, reply] : replies) {
-    if (RefusalApplies(reply.error, strictest)) return Fail(Refusal(reply.error), partition);
+    if (RefusalApplies(reply.error, strictest)) return Fail(Refusal(reply.error));
     shares_[partition].ticket = reply.ticket;
     for (const KeyCopy& copy : reply.copies)
       effort_ms_ += (copy.key.size() + copy.value.size()) / kBytesPerEffortMs;
@@ -301,7 +309,7 @@ bool SpanningTransaction::Succeeded(const Replies& replies) {
     all_ok = all_ok && reply.ok();
     const bool is_too_new = reply.failure == Outcome::Status::kUnsupported && !unlocked_.empty();
     if (reply.status == Status::kFailed && !IsWorthRetrying(reply.failure) && !is_too_new) {
-      Fail(Outcome::Of(reply.failure, reply.error), partition);
+      Fail(Outcome::Of(reply.failure, reply.error), FailedAlike(replies, reply.error));
       return false;
     }
     if (reply.status == Status::kWatchedChanged) {
@@ -339,9 +347,9 @@ void SpanningTransaction::Retry() {
   context_.sender.After(1, [self = shared_from_this()] { self->Attempt(); });
 }
 
-void SpanningTransaction::Fail(Outcome outcome, std::optional<uint32_t> partition) {
+void SpanningTransaction::Fail(Outcome outcome, std::span<const uint32_t> partitions) {
   Abort();
-  plan_->OnFailed(partition);
+  plan_->OnFailed(partitions);
   Answer(std::move(outcome));
 }
 

@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -83,7 +84,7 @@ class SpanningTransaction : public std::enable_shared_from_this<SpanningTransact
   void Forget();
   void Abort();
   void Retry();
-  void Fail(Outcome outcome, std::optional<uint32_t> partition = std::nullopt);
+  void Fail(Outcome outcome, std::span<const uint32_t> partitions = {});
   void Answer(Outcome outcome);
   void AnswerCommitted();
   uint64_t now_ms() const { return context_.env.time.monotonic_ms; }

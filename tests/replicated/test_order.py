@@ -190,6 +190,30 @@ class Order(Spanning):
         self.assertEqual(self.client.call("CLIENT", "PIPELINE-ORDER", "connection"), "OK")
         self.check_versions_across_partitions(self.client, by_mget)
 
+    def test_blocked_clients_are_served_between_the_commands_of_a_pipeline(self) -> None:
+        workers = []
+        for count, node in enumerate(self.cluster.servers, 1):
+            workers.append(self.connect(node))
+            workers[-1].send("BRPOP", A, 0)
+            self.wait_blocked(count)
+        pipeline(self.client, *(command for job in range(3)
+                                for command in (f"LPUSH {A} {job}", f"SET {B} {job}", f"DEL {A}")))
+        self.assertEqual([worker.read()[1] for worker in workers], [b"0", b"1", b"2"])
+
+    def test_large_replies_of_a_pipeline_come_in_parts(self) -> None:
+        value = b"v" * (1 << 20)
+        self.client.call("HSET", A, "f", value)
+        self.client.call("SET", C, value)
+        node = next(node for node in self.cluster.servers if node is not self.cluster.leader_of(A))
+        for command in f"HGET {A} f", f"GETEX {C} PERSIST":
+            client = self.connect(node)
+            send(client, [f"SET {B} 1", *[command] * 300, f"INCR {D}"])
+            self.assertEqual(client.read(), "OK")
+            # The server waits for the client, instead of holding 300 MB.
+            self.assertEqual(self.client.call("EXISTS", D), 0)
+            self.assertTrue(all(client.read() == value for _ in range(300)))
+            self.assertEqual([client.read(), self.client.call("DEL", D)], [1, 1])
+
     def test_many_clients_enqueue_as_sidekiq_does(self) -> None:
         self.assertNotEqual(forwarding.partition_of("queues"), forwarding.partition_of("queue:default"))
         lengths = []

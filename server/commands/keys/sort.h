@@ -17,7 +17,7 @@ bool FindSortKeys(std::span<const std::string_view> args, std::vector<size_t>& i
 
 // clang-format off
 inline constexpr Command kSortCommands[] = {
-    {"sort", -2, kWrite | kGrows | kDangerous | kMovableKeys | kKeyPatterns,
+    {"sort", -2, kWrite | kReturnsValues | kGrows | kDangerous | kMovableKeys | kKeyPatterns,
      {.first = 1, .last = 1, .step = 1, .find = FindSortKeys},
      Sort, nullptr,
      "generic", "1.0.0", "Orders the elements of a collection, and can store them"},

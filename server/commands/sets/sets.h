@@ -37,7 +37,7 @@ inline constexpr Command kSetCommands[] = {
      "set", "1.0.0", "Counts the members of a set"},
     {"smembers", 2, kRead, {1, 1, 1}, SMembers, nullptr,
      "set", "1.0.0", "Reads a whole set"},
-    {"spop", -2, kWrite | kFast, {1, 1, 1}, SPop, nullptr,
+    {"spop", -2, kWrite | kReturnsValues | kFast, {1, 1, 1}, SPop, nullptr,
      "set", "1.0.0", "Takes random members out of a set"},
     {"srandmember", -2, kRead, {1, 1, 1}, SRandMember, nullptr,
      "set", "1.0.0", "Picks members of a set at random"},

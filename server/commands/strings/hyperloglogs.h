@@ -20,7 +20,7 @@ inline constexpr Command kHyperLogLogCommands[] = {
      "hyperloglog", "2.8.9", "Estimates how many distinct elements HyperLogLogs have seen"},
     {"pfmerge", -2, kWrite | kGrows, {1, -1, 1}, PfMerge, nullptr,
      "hyperloglog", "2.8.9", "Stores the union of HyperLogLogs"},
-    {"pfdebug", 3, kWrite | kGrows | kAdmin, {2, 2, 1}, PfDebug, nullptr,
+    {"pfdebug", 3, kWrite | kReturnsValues | kGrows | kAdmin, {2, 2, 1}, PfDebug, nullptr,
      "hyperloglog", "2.8.9", "Shows or converts the encoding of a HyperLogLog"},
     {"pfselftest", 1, kAdmin, {}, nullptr, PfSelfTest,
      "hyperloglog", "2.8.9", "Checks the HyperLogLog implementation"},

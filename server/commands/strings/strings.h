@@ -36,15 +36,17 @@ void Lcs(Call& call);
 
 // clang-format off
 inline constexpr Command kStringCommands[] = {
-    {"set", -3, kWrite | kGrows | kFastIfShort | kReadsIfGet | Verb::kSetString, {1, 1, 1}, Set, nullptr,
+    {"set", -3,
+     kWrite | kReturnsValues | kGrows | kFastIfShort | kReadsIfGet | Verb::kSetString,
+     {1, 1, 1}, Set, nullptr,
      "string", "1.0.0", "Stores a string, optionally with a condition or an expiry"},
     {"get", 2, kRead | kFast, {1, 1, 1}, Get, nullptr,
      "string", "1.0.0", "Reads a string"},
-    {"getset", 3, kWrite | kGrows | kFast, {1, 1, 1}, GetSet, nullptr,
+    {"getset", 3, kWrite | kReturnsValues | kGrows | kFast, {1, 1, 1}, GetSet, nullptr,
      "string", "1.0.0", "Stores a string and returns the previous one"},
-    {"getdel", 2, kWrite | kFast, {1, 1, 1}, GetDel, nullptr,
+    {"getdel", 2, kWrite | kReturnsValues | kFast, {1, 1, 1}, GetDel, nullptr,
      "string", "6.2.0", "Reads a string and deletes its key"},
-    {"getex", -2, kWrite | kFast, {1, 1, 1}, GetEx, nullptr,
+    {"getex", -2, kWrite | kReturnsValues | kFast, {1, 1, 1}, GetEx, nullptr,
      "string", "6.2.0", "Reads a string and changes its expiry"},
     {"setnx", 3, kWrite | kGrows | kFast, {1, 1, 1}, SetNx, nullptr,
      "string", "1.0.0", "Stores a string unless the key exists"},

@@ -38,6 +38,7 @@ void SimNode::StartServer() {
   const bool forwards = world_.plan().transaction_clients > 0;
   if (forwards) {
     options.mode = ServerMode::kForwarding;
+    options.transactions = true;
     // A reply travels on the link of its call, which is up even if announcements are missing.
     options.send_call = [this](raft::NodeId to, CallFrame frame) {
       if (dying_ || (frame.kind != CallFrame::Kind::kReply && !IsConnected(to))) return false;
@@ -46,8 +47,6 @@ void SimNode::StartServer() {
     };
   }
   server_ = std::make_unique<SimServer>(std::move(options));
-  for (SimShard& shard : server_->shards())
-    shard.state().features = forwards ? server::FeatureSet::All() : server::kDefaultFeatures;
 }
 
 bool SimNode::IsConnected(raft::NodeId node) const {

@@ -75,6 +75,7 @@ SimServer::Options SessionFuzzer::DrawOptions() {
   SimServer::Options options{.mode = static_cast<ServerMode>(Below(4)), .shards = 1 + Below(3)};
   if (options.mode == ServerMode::kCluster || options.mode == ServerMode::kForwarding)
     options.partitions = 1 + Below(3);
+  options.transactions = options.mode == ServerMode::kForwarding && options.shards != 3;
   if (Below(4) == 3) options.batch_ns = 20'000'000;
   Note(std::string(kModes[static_cast<int>(options.mode)]) + " shards=" +
        std::to_string(options.shards) + " partitions=" + std::to_string(options.partitions));

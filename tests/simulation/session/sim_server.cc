@@ -27,6 +27,7 @@ SimServer::SimServer(Options options)
                            .users = services_.users(),
                            .shards = options_.shards,
                            .partition_map = discovery::PartitionMap(options_.partitions)};
+  if (options_.transactions) state.features = server::FeatureSet::All();
   for (; state.index < options_.shards; ++state.index) shards_.emplace_back(*this, state);
 }
 

@@ -24,7 +24,8 @@ class SimServer {
     ServerMode mode = ServerMode::kSingle;
     uint32_t shards = 1;
     uint32_t partitions = 1;
-    uint64_t batch_ns = 0;  // The time that commands appear to take. Long pipelines yield.
+    bool transactions = false;  // The cluster has adopted transactions across partitions.
+    uint64_t batch_ns = 0;      // The time that commands appear to take. Long pipelines yield.
     std::function<void(SimShard&)> on_posted = {};  // The shard needs one more Deliver.
     std::function<void(const std::string&)> on_bug = {};
     uint64_t id = 1;  // A shard's coordinator has the id `id * kShardsMax + index`.

@@ -106,7 +106,8 @@ TEST_CASE("session: EXEC does not overtake a read while forwarded commands are r
 
 TEST_CASE("session: a write does not start before an earlier one elsewhere has committed") {
   for (const char* order : {"connection", "partition"}) {
-    SessionFixture rig({.mode = sim::ServerMode::kForwarding, .shards = 2, .partitions = 2});
+    SessionFixture rig(
+        {.mode = sim::ServerMode::kForwarding, .shards = 2, .partitions = 2, .transactions = true});
     auto& client = rig.Connect();
     auto& observer = rig.Connect(1);
     CHECK(rig.Ask(client, std::string("CLIENT PIPELINE-ORDER ") + order) == "+OK|");
@@ -119,5 +120,14 @@ TEST_CASE("session: a write does not start before an earlier one elsewhere has c
     rig.link_cut = false;
     rig.Run(200);
     CHECK(rig.Output(client) == ":1|:1|");
+  }
+}
+
+TEST_CASE("session: a pipeline with WATCH, a write and EXEC needs no further event") {
+  for (const uint32_t shard : {0u, 1u}) {
+    SessionFixture rig(
+        {.mode = sim::ServerMode::kForwarding, .shards = 2, .partitions = 2, .transactions = true});
+    CHECK(rig.Ask(rig.Connect(shard), "WATCH a;SET b 1;MULTI;SET a 2;EXEC") ==
+          "+OK|+OK|+OK|+QUEUED|*1|+OK|");
   }
 }

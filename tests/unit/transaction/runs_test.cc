@@ -190,7 +190,7 @@ TEST_CASE("runs: a batch of writes with an unknown outcome is not repeated") {
 TEST_CASE("runs: the writes of all clients are one transaction, which locks as it prepares") {
   Served served;
   const auto& first = served.Start({"incr a", "incr b"});
-  const auto& second = served.Start({"del b d"});
+  const auto& second = served.Start({"sadd b x", "sadd d x"});
   served.Grant(0, Expected::kLock);
   SUBCASE("if the keys are free") {
     CHECK(served.Grant(1, Expected::kLockAndPrepare).work.commands.size() == 2);
@@ -206,7 +206,7 @@ TEST_CASE("runs: the writes of all clients are one transaction, which locks as i
   served.Grant(0, Expected::kCommit, {.replies = {":2\r\n", ":1\r\n"}});
   served.Grant(1, Expected::kFinish, {.replies = {":3\r\n", ":1\r\n"}});
   CHECK(first.replies == ":3\r\n:2\r\n");
-  CHECK(second.replies == ":2\r\n");
+  CHECK(second.replies == ":1\r\n:1\r\n");
 }
 
 TEST_CASE("runs: a partition without memory refuses only the commands that would grow it") {
@@ -245,6 +245,22 @@ TEST_CASE("runs: a partition that is down fails only its own commands") {
   CHECK(client.replies == ":1\r\n-CLUSTERDOWN:2\r\n");
 }
 
+TEST_CASE("runs: a partition that was down is locked before the others") {
+  Served served;
+  served.Start({"strlen b", "incr a"});
+  served.Grant(0, Expected::kLock);
+  served.Answer(1, Expected::kLock, Outcome::Of(Outcome::Status::kNoLeader));
+  served.Grant(0, Expected::kAbort);
+  served.Results(0, Wants::kReplies, {ValueOf(":0\r\n")});
+
+  served.Start({"incr b", "incr a"});
+  served.Pass(0);
+  CHECK(served.calls[0].empty());
+  served.Grant(1, Expected::kLock);
+  served.Grant(0, Expected::kLock);
+  served.Grant(1, Expected::kPrepare);
+}
+
 TEST_CASE("runs: a silent partition does not hold up the clients that do not use it") {
   Served served;
   served.coordinator.set_peers_are_current(false);
@@ -268,7 +284,7 @@ TEST_CASE("runs: a transaction takes fewer commands if their replies would be la
   Served served;
   served.Start({"incr b", "get a", "get a", "get a"});
   served.Grant(0, Expected::kLock);
-  CHECK(served.Grant(1, Expected::kLock, {.replies = {":300000000\r\n"}}).lock.probes.size() == 1);
+  CHECK(served.Grant(1, Expected::kLock, {.replies = {":300000000\r\n"}}).lock.probes.size() == 3);
   served.Grant(0, Expected::kAbort);
   served.Grant(1, Expected::kAbort);
   CHECK(served.clients[0].run->round_commands() == 2);

@@ -1,4 +1,4 @@
-// The probes with which a coordinator inspects keys without changing them. See peer_commands.h.
+// Waits until a blocking command could be served, without taking anything. See kAwaitKeys.
 #include <vector>
 
 #include "server/call/call.h"
@@ -38,16 +38,6 @@ void AwaitKeys(Call& call) {
       return call.reply.Integer(1);
   }
   call.may_block() ? call.Block(keys, /*timeout_ms=*/0) : call.reply.Integer(0);
-}
-
-void KeySizes(Call& call) {
-  size_t bytes = 0;
-  for (size_t i = 1; i + 1 < call.args.size(); i += 2) {
-    const storage::Item* item = call.db().Find(call.Hash(call.args[i]));
-    if (item != nullptr && (item->type() == storage::Type::kString || call.args[i + 1] != "string"))
-      bytes += item->memory_bytes();
-  }
-  call.reply.Integer(static_cast<int64_t>(bytes));
 }
 
 }  // namespace server::commands
