@@ -251,6 +251,7 @@ TEST_CASE("runs: a partition that was down is locked before the others") {
   served.Grant(0, Expected::kLock);
   served.Answer(1, Expected::kLock, Outcome::Of(Outcome::Status::kNoLeader));
   served.Grant(0, Expected::kAbort);
+  served.Grant(1, Expected::kAbort);
   served.Results(0, Wants::kReplies, {ValueOf(":0\r\n")});
 
   served.Start({"incr b", "incr a"});
