@@ -18,7 +18,7 @@ void Field(std::string& out, std::string_view name, int64_t value) {
   Field(out, name, Decimal(value).view());
 }
 
-std::string Flags(const Session& session) {
+std::string FlagLetters(const Session& session) {
   std::string flags;
   if (session.monitors) flags += 'O';
   if (session.is_replica()) flags += 'S';
@@ -81,7 +81,7 @@ void DescribeClient(const Session& session, int64_t now_ms, std::string& out) {
   Field(out, "name", session.name);
   Field(out, "age", SecondsSince(session.created_ms, now_ms));
   Field(out, "idle", SecondsSince(session.last_active_ms, now_ms));
-  Field(out, "flags", Flags(session));
+  Field(out, "flags", FlagLetters(session));
   Field(out, "db", session.database);
   const auto count = [&session](ChannelKind kind) {
     return static_cast<int64_t>(session.subscriptions.of(kind).size());
