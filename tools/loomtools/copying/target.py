@@ -47,7 +47,8 @@ class Target:
 
     def node(self, address: Address) -> TargetNode:
         if address not in self.nodes:
-            self.nodes[address] = TargetNode(self.url, address, self.run_id, self.is_cluster and not self.forwards)
+            self.nodes[address] = TargetNode(self.url, address, self.run_id, self.is_cluster and not self.forwards,
+                                             self.forwards)
         return self.nodes[address]
 
     def masters(self) -> list[TargetNode]:

@@ -14,10 +14,12 @@ MULTI, EXEC = encode([b"multi"]), encode([b"exec"])
 
 class TargetNode:
     """`run_id` is given if a restart may lose data. `is_replaceable` says that a node which others have replaced
-    refuses the commands that it reads afterwards, so that it is safe to stop waiting for it."""
+    refuses the commands that it reads afterwards, so that it is safe to stop waiting for it. `forwards` says that
+    it passes commands on to other partitions."""
 
-    def __init__(self, url: Url, address: Address, run_id: str | None, is_replaceable: bool) -> None:
+    def __init__(self, url: Url, address: Address, run_id: str | None, is_replaceable: bool, forwards: bool) -> None:
         self.url, self.address, self.run_id, self.is_replaceable = url, address, run_id, is_replaceable
+        self.forwards = forwards
         self.connection: Connection | None = None
         self.database = 0
         self.client: list[bytes] = []  # The filter of CLIENT KILL for the last connection.
@@ -30,6 +32,10 @@ class TargetNode:
             if self.run_id is not None and connection.info("server").get("run_id") != self.run_id:
                 raise Changed("the new server has restarted, and may have lost writes")
             self.fence(connection)
+            if self.forwards:
+                # No command that is sent uses two partitions, so their order is not worth a transaction.
+                with contextlib.suppress(ReplyError):
+                    connection.call("CLIENT", "PIPELINE-ORDER", "PARTITION")
             self.connection, self.database = connection, 0
         return self.connection
 
