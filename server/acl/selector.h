@@ -52,7 +52,7 @@ class Selector {
   // For SORT's BY and GET, whose keys are not known in advance.
   bool AllowsAllKeys(uint8_t access) const;
 
-  std::string CommandsText(const Catalogue& commands) const;  // "-@all +get"; selector_text.cc
+  std::string CommandsText(const Catalogue& commands) const;  // "-@all +get"
   std::string KeysText() const;                               // "~a %R~b"
   std::string ChannelsText() const;                           // "&a &b"
   std::string Text(const Catalogue& commands) const;          // All, as rules.

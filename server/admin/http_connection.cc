@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "resp/writer.h"
-#include "server/shard/shard.h"
+#include "server/shard/client_ports.h"
 
 namespace server {
 namespace {
@@ -16,10 +16,10 @@ constexpr size_t kWriteBytes = 256 << 10;
 
 }  // namespace
 
-std::unique_ptr<LocalClient> LocalClient::Connect(Shard& shard, const std::string& address) {
-  EventLoop& loop = shard.loop().events();
+std::unique_ptr<LocalClient> LocalClient::Connect(EventLoop& loop, ClientPorts& ports,
+                                                  const std::string& address) {
   auto ends = MakeStreamPair(loop);
-  if (!ends || !shard.ports().AcceptLocal(std::move(ends->second), address)) return nullptr;
+  if (!ends || !ports.AcceptLocal(std::move(ends->second), address)) return nullptr;
   std::unique_ptr<LocalClient> client(new LocalClient);
   client->socket_ = std::make_unique<Socket>(std::move(ends->first), nullptr, *client);
   return client->socket_->Read(loop.read_buffer()) ? std::move(client) : nullptr;

@@ -14,7 +14,7 @@
 
 namespace server {
 
-class Shard;
+class ClientPorts;
 
 // An in-process client that speaks RESP to the home shard over a socket pair. Its commands pass the
 // same checks, limits and waits as any other client's. It runs one command at a time.
@@ -25,7 +25,8 @@ class LocalClient final : public Socket::User {
 
   // Returns null at the limit of clients or open files. Call it on the shard's thread. The shard
   // must outlive the client. CLIENT LIST shows `address`.
-  static std::unique_ptr<LocalClient> Connect(Shard& shard, const std::string& address);
+  static std::unique_ptr<LocalClient> Connect(EventLoop& loop, ClientPorts& ports,
+                                              const std::string& address);
   LocalClient(const LocalClient&) = delete;
   LocalClient& operator=(const LocalClient&) = delete;
 

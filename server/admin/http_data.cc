@@ -5,7 +5,7 @@
 #include "server/commands/api/node_apis.h"
 #include "server/http/key_request.h"
 #include "server/http/target.h"
-#include "server/shard/shard.h"
+#include "server/shard/shard_loop.h"
 
 namespace server {
 namespace {
@@ -84,7 +84,7 @@ void HttpServer::OnKeys(HttpConnection& client, http::Request request, Answer an
   }
   std::unique_ptr<LocalClient>& commands = client.commands();
   if (!commands || !commands->connected()) {
-    commands = LocalClient::Connect(home_, client.address());
+    commands = LocalClient::Connect(home_.events(), ports_, client.address());
   }
   if (!commands) return answer(http::ErrorResponse("ERR max number of clients reached"));
 

@@ -276,7 +276,7 @@ std::string HttpServer::MetricsText(const Reports& reports) {
   const NodeSummary node = node_.Summary();
   const ShardGroup& shards = home_.group();
   const Settings& settings = home_.settings();
-  const Topology& topology = *home_.services().topology();
+  const Topology& topology = *home_.state().topology;
   const http::ReadyFacts facts = probes_.FactsOf(reports);
   out.Begin(Type::kGauge, "info", "What this is; always 1.");
   out.Sample(uint64_t{1}, {{"version", kVersion},

@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <ctime>
 
+#include "server/config/version.h"
+#include "server/http/json_writer.h"
 #include "server/logging/logging.h"
-#include "server/shard/shard.h"
+#include "server/shard/shard_loop.h"
 
 namespace server {
 namespace {
@@ -20,6 +22,14 @@ http::Response Refusal(int status, const std::string& text) {
 constexpr size_t kCommandsMax = 192;
 constexpr size_t kHeldBytesMax = 256 << 20;  // Requests and responses of all connections.
 
+void CheckJson(const http::ReadyCheck& check, http::JsonWriter& json) {
+  json.Key(check.name).BeginObject();
+  json.Key("ok").Bool(check.ok);
+  if (check.waived) json.Key("waived").Bool(true);
+  json.Key("reason").Text(check.reason);
+  json.EndObject();
+}
+
 }  // namespace
 
 const HttpServer::Route HttpServer::kRoutes[] = {
@@ -29,8 +39,10 @@ const HttpServer::Route HttpServer::kRoutes[] = {
     {"/metrics", &HttpServer::Metrics},
 };
 
-HttpServer::HttpServer(const NodeStatus& node, Probes& probes, Shard& home)
-    : node_(node), probes_(probes), home_(home), tick_(home.loop().events(), [this] { OnTick(); }) {
+HttpServer::HttpServer(const NodeStatus& node, Probes& probes, ShardLoop& home, ClientPorts& ports)
+    : node_(node), probes_(probes), home_(home), ports_(ports), tick_(home.events(), [this] {
+        OnTick();
+      }) {
   events_.refuse = [this](HttpConnection& client, const http::Request& head) {
     return IsForKeys(head) ? RefuseKeys(client, head) : Refuse(head);
   };
@@ -47,7 +59,7 @@ bool HttpServer::Bind() {
   const Settings& settings = home_.settings();
   std::string error;
   const bool bound = Listener::Bind(
-      home_.loop().events(), settings.http_bind, {.number = static_cast<int>(settings.http_port)},
+      home_.events(), settings.http_bind, {.number = static_cast<int>(settings.http_port)},
       [this](Stream stream) { Accept(std::move(stream)); }, listeners_, error);
   if (!bound) logging::Error("cannot listen on {} for HTTP", error);
   return bound;
@@ -81,7 +93,7 @@ bool HttpServer::Close() {
 }
 
 void HttpServer::Accept(Stream stream) {
-  auto session = home_.settings().http_tls ? home_.loop().tls()->AcceptClient() : nullptr;
+  auto session = home_.settings().http_tls ? home_.tls()->AcceptClient() : nullptr;
   if (!EvictIfFull()) {
     if (session) return;  // A TLS client cannot get a response before its handshake.
     const std::string text = http::FormatResponse(Refusal(503, "too many clients"),
@@ -91,12 +103,12 @@ void HttpServer::Accept(Stream stream) {
   SetNoDelay(stream);
   const HttpConnection::Client client{.from_here = IsFromLoopback(stream),
                                       .address = PeerAddressOf(stream)};
-  connections_.push_back(std::make_unique<HttpConnection>(home_.loop().events(), std::move(stream),
+  connections_.push_back(std::make_unique<HttpConnection>(home_.events(), std::move(stream),
                                                           std::move(session), client, events_));
   if (!connections_.back()->Start()) connections_.back()->Close();
 }
 
-uint64_t HttpServer::now_ms() const { return home_.loop().events().now_ms(); }
+uint64_t HttpServer::now_ms() const { return home_.events().now_ms(); }
 
 void HttpServer::OnTick() {
   for (const auto& connection : connections_) connection->Tick(now_ms());
@@ -176,6 +188,67 @@ bool HttpServer::CanRunCommand() const {
   return std::count_if(connections_.begin(), connections_.end(), [](const auto& connection) {
            return connection->runs_command();
          }) < static_cast<std::ptrdiff_t>(kCommandsMax);
+}
+
+// The node is alive if every shard answers a message. Disks, peers and leaders do not count,
+// because a restart would not repair them.
+void HttpServer::Livez(const http::Request&, Answer answer) {
+  probes_.AskShards(ReportKind::kAlive, [answer = std::move(answer)](const Reports& reports) {
+    std::string silent;
+    for (size_t i = 0; i < reports.size(); ++i) {
+      if (!reports[i]) silent += " " + std::to_string(i);
+    }
+    answer(silent.empty() ? http::TextResponse(200, "ok")
+                          : http::TextResponse(503, "loops that do not answer:" + silent));
+  });
+}
+
+void HttpServer::Readyz(const http::Request&, Answer answer) {
+  probes_.AskShards(ReportKind::kPartitions,
+                    [this, answer = std::move(answer)](const Reports& reports) {
+                      const http::ReadyVerdict verdict = probes_.Judge(probes_.FactsOf(reports));
+                      http::Response response = http::TextResponse(verdict.ready ? 200 : 503, "");
+                      response.body = ReadyText(verdict);
+                      answer(std::move(response));
+                    });
+}
+
+void HttpServer::Health(const http::Request&, Answer answer) {
+  probes_.AskShards(ReportKind::kPartitions,
+                    [this, answer = std::move(answer)](const Reports& reports) {
+                      const http::ReadyFacts facts = probes_.FactsOf(reports);
+                      const http::ReadyVerdict verdict = probes_.Judge(facts);
+                      size_t leading = 0;
+                      for (const auto& report : reports) {
+                        if (!report) continue;
+                        for (const PartitionReport& partition : report->partitions) {
+                          if (partition.serving && !partition.control) ++leading;
+                        }
+                      }
+                      const NodeSummary node = node_.Summary();
+                      http::JsonWriter json;
+                      json.BeginObject();
+                      json.Key("status").Text(verdict.ready ? "ready" : "unready");
+                      json.Key("node").Text(node.id);
+                      json.Key("version").Text(kVersion);
+                      json.Key("uptime_seconds").Number(node.uptime_s);
+                      json.Key("partitions").BeginObject();
+                      json.Key("here").Number(static_cast<int64_t>(facts.partitions));
+                      json.Key("leading").Number(static_cast<int64_t>(leading));
+                      json.EndObject();
+                      if (facts.clustered) {
+                        json.Key("nodes").BeginObject();
+                        json.Key("expected").Number(static_cast<int64_t>(facts.expected_count));
+                        json.Key("connected").Number(static_cast<int64_t>(facts.connected.size()));
+                        json.EndObject();
+                      }
+                      json.Key("checks").BeginObject();
+                      for (const http::ReadyCheck& check : verdict.checks) CheckJson(check, json);
+                      json.EndObject().EndObject();
+                      answer({.status = verdict.ready ? 200 : 503,
+                              .headers = {{"Content-Type", "application/json"}},
+                              .body = json.text() + "\n"});
+                    });
 }
 
 }  // namespace server

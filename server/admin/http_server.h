@@ -21,14 +21,15 @@
 
 namespace server {
 
-class Shard;
+class ClientPorts;
+class ShardLoop;
 
 class HttpServer {
  public:
   // Beyond this limit, the client that has been stalled longest is closed.
   static constexpr size_t kConnectionsMax = 256;
 
-  HttpServer(const NodeStatus& node, Probes& probes, Shard& home);
+  HttpServer(const NodeStatus& node, Probes& probes, ShardLoop& home, ClientPorts& ports);
   ~HttpServer();
 
   // Both log the cause if they return false.
@@ -58,7 +59,6 @@ class HttpServer {
   bool CanBufferAnswer(uint64_t bytes) const;
   bool CanRunCommand() const;
 
-  // http_health.cc
   void Livez(const http::Request& request, Answer answer);
   void Readyz(const http::Request& request, Answer answer);
   void Health(const http::Request& request, Answer answer);
@@ -77,7 +77,8 @@ class HttpServer {
 
   const NodeStatus& node_;
   Probes& probes_;
-  Shard& home_;
+  ShardLoop& home_;
+  ClientPorts& ports_;
   HttpConnection::Events events_;
   std::vector<std::unique_ptr<Listener>> listeners_;
   bool closing_ = false;

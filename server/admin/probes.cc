@@ -10,15 +10,15 @@ namespace {
 
 PartitionReport ReportOf(const PartitionHost& host, bool control) {
   PartitionReport report{.id = host.id(), .replica = host.replica_id(), .control = control};
-  const Partition& partition = host.partition();
-  report.loaded = partition.started() && !host.lost();
+  const PartitionState& state = host.state();
+  report.loaded = state.started() && !host.lost();
   if (!report.loaded) return report;
-  const raft::Replica& replica = partition.replica();
+  const raft::Replica& replica = state.replica();
   const raft::Core& core = replica.core();
   const raft::Configuration& members = core.configuration();
-  report.serving = partition.serving();
+  report.serving = state.serving();
   // A leader that is still applying its log does not count.
-  report.has_leader = report.serving || (core.leader() != raft::kNobody && !partition.IsLeader());
+  report.has_leader = report.serving || (core.leader() != raft::kNobody && !state.IsLeader());
   report.voter = std::ranges::count(members.voters, core.id()) != 0 &&
                  (!members.joint() || std::ranges::count(members.outgoing, core.id()) != 0);
   report.term = core.term();
@@ -64,7 +64,7 @@ ShardReport ReportOf(Shard& shard, ReportKind kind) {
   for (const auto& host : shard.hosts().all()) {
     if (!HasSlots(*host)) continue;
     report.checkpoint_failed += host->checkpoints().failed() ? 1 : 0;
-    const storage::Keyspace& keyspace = host->partition().keyspace();
+    const storage::Keyspace& keyspace = host->keyspace();
     for (int index = 0; index < keyspace.databases_in_use(); ++index) {
       const storage::Database& database = keyspace.database(index);
       if (database.size() == 0) continue;
@@ -96,7 +96,7 @@ void Probes::AskShards(ReportKind kind, OnReports done) {
   shards_.OnAll([kind, poll = last, home = &shards_[0]](Shard& shard) {
     auto report = std::make_shared<ShardReport>(ReportOf(shard, kind));
     // The home shard posts too, so that the probe also tests its mailbox.
-    home->loop().mailbox().Post([poll, report, index = static_cast<size_t>(shard.index())] {
+    home->Post([poll, report, index = static_cast<size_t>(shard.index())] {
       if (poll->finished) return;  // Too late.
       poll->reports[index] = std::move(*report);
       if (--poll->missing == 0) Finish(poll);

@@ -14,8 +14,8 @@
 #include "server/admin/shard_info.h"
 #include "server/client/shard_stats.h"
 #include "server/commands/api/services.h"
-#include "server/commands/observing/command_times.h"
 #include "server/commands/observing/histogram.h"
+#include "server/commands/observing/observations.h"
 #include "server/http/readiness.h"
 #include "storage/wal/shared_log.h"
 

@@ -50,7 +50,7 @@ void CountClient(const Session& session, ShardInfo& info) {
     const std::vector<std::string>& prefixes = session.tracking.tracker->prefixes;
     info.tracked_prefixes.insert(prefixes.begin(), prefixes.end());
   }
-  const bool waits = session.key_wait && session.last_command->session != nullptr;
+  const bool waits = session.key_wait && session.info.last_command->session != nullptr;
   if (waits || session.activity().postponed) ++info.blocked_clients;  // WAIT, CLIENT PAUSE
 }
 
@@ -90,7 +90,7 @@ void CountPartition(PartitionHost& host, const ShardState& state, ShardInfo& inf
 MemoryReport DescribeMemory(Shard& shard) {
   MemoryReport report;
   for (const auto& host : shard.hosts().all()) {
-    const storage::Keyspace& keyspace = host->partition().keyspace();
+    const storage::Keyspace& keyspace = host->keyspace();
     report.keyspace_bytes += keyspace.memory_bytes();
     for (int index = 0; index < keyspace.databases_in_use(); ++index) {
       const storage::Database& database = keyspace.database(index);
@@ -162,8 +162,9 @@ ShardInfo InfoOf(Shard& shard) {
   ShardInfo info;
   CopyCounters(shard.stats(), info);
   shard.clients().ForEach([&info](const Session& session) { CountClient(session, info); });
-  info.tracking_keys = shard.tracking().keys().keys();
-  info.tracking_items = shard.tracking().keys().items();
+  const TrackedKeys& tracked = shard.tracking().keys();
+  info.tracking_keys = tracked.keys();
+  info.tracking_items = tracked.items();
   for (const auto& host : shard.hosts().all()) CountPartition(*host, shard.state(), info);
   info.stale_keys = static_cast<uint64_t>(shard.maintenance().expiry().stale_share() *
                                           static_cast<double>(info.expiring_keys));

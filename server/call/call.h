@@ -10,17 +10,45 @@
 #include <cstdint>
 #include <initializer_list>
 #include <span>
+#include <string>
 #include <string_view>
+#include <vector>
 
+#include "discovery/partition_map.h"
 #include "resp/writer.h"
-#include "server/call/block_request.h"
 #include "server/call/command_runner.h"
 #include "server/call/key_event.h"
-#include "server/call/key_scope.h"
 #include "storage/keyspace/keyspace.h"
 #include "storage/types/collections.h"
 
 namespace server {
+
+// Which keys one command, transaction or script may combine.
+enum class KeyScope : uint8_t {
+  kSlot,       // The rule of Redis Cluster.
+  kPartition,  // The node forwards, so its clients need not know slots.
+  kAll,        // One partition holds every key, as on a single server.
+};
+
+constexpr KeyScope ScopeInCluster(bool forwards, uint32_t partitions) {
+  if (!forwards) return KeyScope::kSlot;
+  return partitions == 1 ? KeyScope::kAll : KeyScope::kPartition;
+}
+
+inline bool MayCombine(KeyScope scope, const discovery::PartitionMap& map, uint16_t slot,
+                       uint16_t other) {
+  if (slot == other) return true;
+  return scope != KeyScope::kSlot && map.PartitionOf(slot) == map.PartitionOf(other);
+}
+
+// The wait that a blocking command (BLPOP, XREAD BLOCK ...) requests when it finds no data.
+struct BlockRequest {
+  // Waits until one changes. Empty: does not block.
+  std::vector<std::string> keys = {};
+  int64_t timeout_ms = 0;                // 0: no timeout.
+  std::vector<std::string> args = {};    // For the retry. Empty: the original arguments.
+  const std::string* changed = nullptr;  // Set on a retry: the key that changed.
+};
 
 namespace acl {
 class User;

@@ -1,7 +1,7 @@
 #include "server/call/command_names.h"
 
 #include "base/ascii.h"
-#include "server/call/command_of.h"
+#include "server/call/command.h"
 
 namespace server {
 

@@ -25,10 +25,10 @@ CallOptions CallOptionsOf(const ShardState& state, const Session& session, bool 
           .resp_version = session.resp_version,
           .stale = stale,
           .any_slot = Forwards(state, session),
-          .touches = !session.no_touch,
+          .touches = !session.modes.no_touch,
           .client = session.id,
           .tracker = session.tracking.ForReads(session.tracking.caching),
-          .rights = session.rights,
+          .rights = session.login.rights,
           .encrypted = session.origin.encrypted,
           .forwards = session.origin.http,
           .may_span = MaySpan(state, ScopeOf(state, session))};

@@ -29,11 +29,11 @@ ClientSession::ClientSession(const SessionContext& context, Identity identity)
   id = identity.id;
   address = identity.address;
   origin = std::move(identity.origin);
-  created_ms = last_active_ms = state.time.wall_ms;
-  if (origin.http) name = "http";
-  authenticated = origin.sentinel && state.settings->sentinel_requirepass.empty();
+  info.created_ms = info.last_active_ms = state.time.wall_ms;
+  if (origin.http) info.name = "http";
+  login.authenticated = origin.sentinel && state.settings->sentinel_requirepass.empty();
   if (!origin.sentinel) SetUser(*state.users, state.users->default_user());
-  expects_master = state.settings->cluster_standalone && state.Leads(0);
+  expects.master = state.settings->cluster_standalone && state.Leads(0);
 }
 
 ClientSession::~ClientSession() { multi.Unwatch(); }
@@ -41,7 +41,7 @@ ClientSession::~ClientSession() { multi.Unwatch(); }
 void ClientSession::Receive(std::string_view bytes) {
   context_.stats.counters().input_bytes.Add(bytes.size());
   context_.stats.counters().reads.Add();
-  last_active_ms = context_.state.time.wall_ms;
+  info.last_active_ms = context_.state.time.wall_ms;
   if (replica) replica->received_ms = context_.state.time.monotonic_ms;
   if (status_.ended() || !status_.Require(!running_, "input arrived during a command")) return;
   KeyCommands& keys = dispatcher_.keys();
@@ -146,7 +146,7 @@ void ClientSession::OnRestSent() {
 void ClientSession::CountSent(size_t size) {
   context_.stats.counters().output_bytes.Add(size);
   context_.stats.counters().writes.Add();
-  last_active_ms = context_.state.time.wall_ms;
+  info.last_active_ms = context_.state.time.wall_ms;
 }
 
 void ClientSession::Continue() {
@@ -197,8 +197,8 @@ void ClientSession::OnUsersChanged(const acl::Users& before, bool reloaded) {
 // Sentinel closes all clients of a replica that it promotes, and libraries rely on that to read the
 // role again. Clients that never asked for the role keep their connections.
 void ClientSession::OnPromoted() {
-  expects_master = true;
-  if (expects_replica && !is_replica()) CloseAfterReply();
+  expects.master = true;
+  if (expects.replica && !is_replica()) CloseAfterReply();
 }
 
 void ClientSession::OnPauseEnded() {

@@ -56,7 +56,7 @@ void CommandStats::OnSlowCommand(const Command& command, Args args, uint64_t ns,
     slow.micros = micros;
     if (session != nullptr) {
       slow.address = session->origin.address;
-      slow.client_name = session->name;
+      slow.client_name = session->info.name;
     }
     observations_.slow_log.Add(std::move(slow), commands::HideSecrets(command, args),
                                static_cast<size_t>(settings.slowlog_max_len));

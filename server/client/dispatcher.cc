@@ -82,7 +82,7 @@ DispatchOutcome Dispatcher::Dispatch(PreparedCommand& prepared) {
   if (!Admit(prepared)) [[unlikely]]
     return DispatchOutcome::kRejected;
   const Command& command = *prepared.command;
-  session_.last_command = &command;
+  session_.info.last_command = &command;
   if (MustWait(command, prepared.parsed.args)) [[unlikely]]
     return DispatchOutcome::kPostponed;
   if (!state_.command_names.has_no_renames()) [[unlikely]] {
@@ -127,7 +127,7 @@ inline bool Dispatcher::Admit(PreparedCommand& prepared) {
       [[unlikely]]
     return Reject(&command, NotWhileSubscribed(command));
   // Redis treats a monitor as a replica.
-  if (session_.monitors && (command.flags & (kRead | kWrite | kMayWrite)) != 0) [[unlikely]]
+  if (session_.modes.monitors && (command.flags & (kRead | kWrite | kMayWrite)) != 0) [[unlikely]]
     return Reject(&command, "ERR Replica can't interact with the keyspace");
   if (session_.replica || state_.settings->replicaof) [[unlikely]] {
     const std::string_view error = ReplicationRefusal(state_, session_, command);
@@ -252,7 +252,8 @@ std::string_view Dispatcher::RefusalToQueue(const Command& command, Args args) {
   // A leader on another shard or node is not asked until EXEC.
   PartitionHost* host = (command.flags & kWrite) != 0 ? context_.hosts.Find(to.partition) : nullptr;
   if (host == nullptr) return {};
-  return RefusalText(host->partition().Admit(command, session_.readonly, state_.time.monotonic_ms));
+  return RefusalText(
+      host->partition().Admit(command, session_.modes.readonly, state_.time.monotonic_ms));
 }
 
 void Dispatcher::ShowToMonitors(const PreparedCommand& prepared) {

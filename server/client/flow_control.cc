@@ -78,7 +78,7 @@ void FlowControl::OnSecond(size_t unacknowledged, bool backlog) {
 
   const IterationTime& now = state_.time;
   const bool progressed = unacknowledged != std::exchange(unacknowledged_, unacknowledged);
-  if (progressed) session_.last_active_ms = now.wall_ms;
+  if (progressed) session_.info.last_active_ms = now.wall_ms;
   const bool stuck = backlog && (sending_bytes_ > 0 || session_.key_wait);
   if (progressed || !stuck) progressed_at_ms_ = now.monotonic_ms;
   stalled_ = now.monotonic_ms - progressed_at_ms_ >= kStalledMs;
@@ -87,9 +87,9 @@ void FlowControl::OnSecond(size_t unacknowledged, bool backlog) {
 
   // As in Redis, the idle timeout applies only to a client that could send commands.
   const int64_t timeout_ms = state_.settings->timeout * 1000;
-  const bool waits =
-      status_.held() || session_.monitors || session_.is_replica() || session_.subscriptions.any();
-  if (timeout_ms != 0 && !waits && now.wall_ms - session_.last_active_ms > timeout_ms)
+  const bool waits = status_.held() || session_.modes.monitors || session_.is_replica() ||
+                     session_.subscriptions.any();
+  if (timeout_ms != 0 && !waits && now.wall_ms - session_.info.last_active_ms > timeout_ms)
     status_.Close();
 }
 

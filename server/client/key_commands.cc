@@ -101,10 +101,10 @@ std::string_view KeyCommands::Locate(const Command& command, Args args, Destinat
 // EXEC overwrite a newer one. A script may write.
 bool KeyCommands::MayReadStale(const Command& command) const {
   const Settings& settings = *state_.settings;
-  if (session_.readonly && !settings.cluster_standalone) return true;
-  const bool by_default = settings.cluster_follower_reads && !session_.expects_master;
-  return (session_.readonly || by_default) && !used_leader_ && session_.multi.watched.empty() &&
-         (command.flags & (kWrite | kMayWrite)) == 0;
+  if (session_.modes.readonly && !settings.cluster_standalone) return true;
+  const bool by_default = settings.cluster_follower_reads && !session_.expects.master;
+  return (session_.modes.readonly || by_default) && !used_leader_ &&
+         session_.multi.watched.empty() && (command.flags & (kWrite | kMayWrite)) == 0;
 }
 
 inline DispatchOutcome KeyCommands::RunAt(const PreparedCommand& prepared, const Destination& to) {
@@ -172,11 +172,11 @@ inline Gate KeyCommands::Execute(const PreparedCommand& prepared, PartitionHost&
   request.raw = prepared.parsed.raw;
   request.database = session_.database;
   request.stale = stale;
-  request.touches = !session_.no_touch;
+  request.touches = !session_.modes.no_touch;
   request.client = session_.id;
   if (session_.tracking.tracker)
     request.tracker = session_.tracking.ForReads(session_.tracking.caching);
-  request.user = session_.rights.get();
+  request.user = session_.login.rights.get();
   request.any_slot = state_.clustered() && Forwards(state_, session_);
   if (prepared.host == &host) request.first_key = prepared.first_key;
   Partition& partition = host.partition();
@@ -209,7 +209,7 @@ DispatchOutcome KeyCommands::Fail(std::string_view error) {
 
 // Returns false if the command cannot travel in a CommandRequest.
 bool KeyCommands::AddToRequest(const PreparedCommand& prepared, const Destination& to, bool stale) {
-  if (session_.reply_mode != ReplyMode::kOn) return false;
+  if (session_.modes.reply != ReplyMode::kOn) return false;
   // The other options change only through session commands, which flush.
   const bool continues =
       request_ && request_->partition == to.partition && request_->options.stale == stale &&

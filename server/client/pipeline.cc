@@ -107,11 +107,11 @@ inline void Pipeline::Prepare(PreparedCommand& prepared) {
   }
   prepared.host = context_.hosts.Find(prepared.first.partition);
   // A follower's copy of the key is rarely read.
-  if (prepared.host != nullptr && !prepared.host->partition().serving() && !session_.readonly &&
-      !state.settings->cluster_follower_reads)
+  if (prepared.host != nullptr && !prepared.host->partition().serving() &&
+      !session_.modes.readonly && !state.settings->cluster_follower_reads)
     prepared.host = nullptr;
   if (prepared.host == nullptr) return;
-  storage::Keyspace& keyspace = prepared.host->partition().keyspace();
+  storage::Keyspace& keyspace = prepared.host->keyspace();
   prepared.first_key = keyspace.Hash(args[1]);
   keyspace.database(session_.database).Prefetch(prepared.first_key.hash);
 }

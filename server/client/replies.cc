@@ -10,7 +10,7 @@ namespace server {
 
 void Replies::EndBulk(std::string_view value, const Gate& gate) {
   queue_.EndBulk(value, gate, [&](std::span<const std::string_view> parts) -> size_t {
-    if (session_.reply_mode != ReplyMode::kOn) return 0;
+    if (session_.modes.reply != ReplyMode::kOn) return 0;
     // Output beyond the limit closes the client, even if its socket would take it.
     const auto limit = static_cast<size_t>(OutputLimitOf(context_.state, session_).hard_bytes);
     if (limit != 0 && queue_.size() + value.size() + parts.back().size() > limit) return 0;

@@ -18,7 +18,7 @@ inline bool MayAskAllShards(const Command& command) {
 
 inline const OutputBufferLimit& OutputLimitOf(const ShardState& state, const Session& session) {
   // Redis has no default limit for MONITOR, so one that is not read would take all memory.
-  const bool listens = session.subscriptions.any() || session.monitors;
+  const bool listens = session.subscriptions.any() || session.modes.monitors;
   return state.settings->client_output_buffer_limit[listens ? kPubSubClient : kNormalClient];
 }
 
@@ -43,9 +43,9 @@ class Replies {
   }
   // Whether CLIENT REPLY discards the next reply. Call it once for each.
   bool TakeDiscard() {
-    if (session_.reply_mode == ReplyMode::kOn) [[likely]]
+    if (session_.modes.reply == ReplyMode::kOn) [[likely]]
       return false;
-    if (session_.reply_mode == ReplyMode::kSkipNext) session_.reply_mode = ReplyMode::kOn;
+    if (session_.modes.reply == ReplyMode::kSkipNext) session_.modes.reply = ReplyMode::kOn;
     return true;
   }
   // Before Finish, for a value that the writer has borrowed. Sends it without a copy where it can.

@@ -43,7 +43,7 @@ void RequestRunner::Prepare(const CommandRequest& request, PartitionHost* host) 
     prepared_[i].first_key.reset();
   }
   if (host == nullptr || count < 2) return;
-  storage::Keyspace& keyspace = host->partition().keyspace();
+  storage::Keyspace& keyspace = host->keyspace();
   storage::Database& database = keyspace.database(request.options.database);
   for (size_t i = 0; i < count; ++i) {
     if (request.commands[i].command->keys.first != 1) continue;

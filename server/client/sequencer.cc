@@ -16,7 +16,7 @@ constexpr size_t kRunBytesMax = 512 << 10;
 
 bool Sequencer::orders_all() const {
   const ShardState& state = context_.state;
-  return session_.pipeline_order.value_or(state.settings->pipeline_order) ==
+  return session_.modes.pipeline_order.value_or(state.settings->pipeline_order) ==
              PipelineOrder::kConnection &&
          MaySpan(state, ScopeOf(state, session_));
 }
@@ -38,7 +38,7 @@ bool Sequencer::MayStart(const Destination& to, bool stale, size_t own_reservati
 
 bool Sequencer::Pass(uint32_t partition, bool stale) {
   // A discarded reply leaves no trace in the output, so its commit could not be awaited.
-  if (session_.reply_mode != ReplyMode::kOn && !stale && orders_all()) return false;
+  if (session_.modes.reply != ReplyMode::kOn && !stale && orders_all()) return false;
   return waiting_.empty() && MayStart({.partition = partition}, stale, /*own_reservations=*/0);
 }
 
@@ -47,7 +47,7 @@ void Sequencer::AddToRun(const Command& command, const resp::Parser::Command& pa
   using Order = CommandRun::Options::Order;
   CommandRun::Options options{.order = orders_all() ? Order::kConnection : Order::kPartition,
                               .resp_version = session_.resp_version,
-                              .touches = !session_.no_touch,
+                              .touches = !session_.modes.no_touch,
                               .client = session_.id,
                               .tracks = session_.tracking.tracker != nullptr};
   if (options.tracks) options.tracker = session_.tracking.ForReads(session_.tracking.caching);

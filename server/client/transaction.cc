@@ -198,7 +198,7 @@ void Transaction::RunInSession(size_t next, size_t end, const std::function<void
 PartitionCall Transaction::MakeCall() {
   PartitionCall call;
   call.transaction = true;
-  if (plan_.interleaved() && (plan_.uses_session() || session_.rights))
+  if (plan_.interleaved() && (plan_.uses_session() || session_.login.rights))
     call.session = shared_from_this();
   call.steps.resize(plan_.size());
   const int database = session_.database;
@@ -292,9 +292,9 @@ bool Transaction::Take(size_t step, const std::vector<std::string>& args, resp::
 void Transaction::Complete(Request& request) const {
   if (!alive_) return;
   request.database = session_.database;
-  request.touches = !session_.no_touch;
+  request.touches = !session_.modes.no_touch;
   request.tracker = session_.tracking.ForReads(session_.tracking.caching);
-  request.user = session_.rights.get();
+  request.user = session_.login.rights.get();
 }
 
 void Transaction::OnReply(Outcome outcome) {

@@ -41,12 +41,12 @@ std::string AccessRefusal(Services& services, const Session& session, const Comm
   if (session.origin.sentinel && !command.Has(kAllowSentinel)) {
     return "ERR unknown command '" + std::string(command.name) + "' on the Sentinel port";
   }
-  if (!session.authenticated && (command.flags & kNoAuth) == 0)
+  if (!session.login.authenticated && (command.flags & kNoAuth) == 0)
     return "NOAUTH Authentication required.";
   // As in Redis, a command that no transaction accepts is refused for that reason first.
-  if (session.rights == nullptr || (session.multi.open && (command.flags & kNoMulti) != 0))
+  if (session.login.rights == nullptr || (session.multi.open && (command.flags & kNoMulti) != 0))
     return {};
-  const acl::Verdict verdict = CheckAccess(*session.rights, command, args);
+  const acl::Verdict verdict = CheckAccess(*session.login.rights, command, args);
   if (verdict.denied == acl::Denied::kNo) return {};
   commands::NoteDenial(services, session, verdict, command, args,
                        session.multi.open ? "multi" : "toplevel");
@@ -55,9 +55,9 @@ std::string AccessRefusal(Services& services, const Session& session, const Comm
 
 std::string RefusalInExec(const SessionContext& context, const Session& session,
                           const Command& command, const std::vector<std::string>& args) {
-  if (session.rights == nullptr) return {};
+  if (session.login.rights == nullptr) return {};
   const std::vector<std::string_view> views(args.begin(), args.end());
-  const acl::Verdict verdict = CheckAccess(*session.rights, command, views);
+  const acl::Verdict verdict = CheckAccess(*session.login.rights, command, views);
   if (verdict.denied == acl::Denied::kNo) return {};
   commands::NoteDenial(context.services, session, verdict, command, views, "multi");
   context.stats.CountError("-NOPERM ");
@@ -69,18 +69,18 @@ std::string RefusalInExec(const SessionContext& context, const Session& session,
 bool ApplyUsers(const ShardState& state, Session& session, const acl::Users& before,
                 bool reloaded) {
   const acl::Users& users = *state.users;
-  const acl::UserPtr now = users.Find(session.user);
-  const bool is_default = session.user == acl::kDefaultUser;
+  const acl::UserPtr now = users.Find(session.login.user);
+  const bool is_default = session.login.user == acl::kDefaultUser;
   if (now == nullptr || (reloaded && !is_default) || !AllowsAll(*now, session.subscriptions)) {
     session.SetUser(users, users.default_user());
-    session.authenticated = false;
+    session.login.authenticated = false;
     return false;
   }
   // A node that joins a cluster asks its clients for the cluster's password. A client whose
   // password is still valid stays logged in, because pools never send it again.
   const bool joins = state.settings->cluster_enabled && !state.topology->formed;
   if (joins && is_default && !KeepsPasswords(*before.default_user(), *now))
-    session.authenticated = false;
+    session.login.authenticated = false;
   session.SetUser(users, now);
   return true;
 }

@@ -10,13 +10,13 @@ namespace server {
 
 // False while the client gets the small buffers of one that has not logged in.
 inline bool IsTrusted(const ShardState& state, const Session& session) {
-  return session.authenticated &&
+  return session.login.authenticated &&
          (session.is_acl_user() || !state.settings->sentinel_requirepass.empty());
 }
 
 // If false, AccessRefusal refuses nothing.
 inline bool IsRestricted(const Session& session) {
-  return !session.authenticated || session.rights != nullptr || session.origin.sentinel;
+  return !session.login.authenticated || session.login.rights != nullptr || session.origin.sentinel;
 }
 
 // Both return the error for the client, or an empty string, and record a denial in the ACL log.

@@ -30,7 +30,7 @@ Deferred WatchLocally(const SessionCall& call, const WatchedKey& key,
                       const std::shared_ptr<WatchReply>& result) {
   Deferred deferred;
   deferred.command = &call.command;
-  deferred.stale = call.session.readonly;
+  deferred.stale = call.session.modes.readonly;
   deferred.client = call.session.id;
   deferred.run = [watch = call.session.multi.watch, key](Partition& on, std::string& out) {
     on.watches().Watch(key.database, key.key, watch);
@@ -72,7 +72,7 @@ void WatchKeys(SessionCall& call, Coordinator& coordinator) {
 
   for (const std::string_view arg : call.args.subspan(1)) {
     const WatchedKey key{session.database, std::string(arg),
-                         on_leader ? std::make_shared<WatchedState>() : nullptr};
+                         on_leader ? std::make_shared<RemoteWatch>() : nullptr};
     session.multi.watched.push_back(key);
     Deferred deferred =
         on_leader ? WatchOnLeader(call, key, result, coordinator) : WatchLocally(call, key, result);

@@ -24,7 +24,7 @@ void NoteDenial(Services& node, const Session& session, const acl::Verdict& verd
        {.reason = verdict.denied,
         .context = context,
         .object = std::string(of_command ? GrantedName(command) : args[verdict.index]),
-        .user = session.user});
+        .user = session.login.user});
 }
 
 void NoteFailedLogin(Services& node, const Session& session, std::string_view command,

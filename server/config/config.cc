@@ -8,7 +8,6 @@
 #include <system_error>
 
 #include "server/config/adapted_values.h"
-#include "server/config/environment.h"
 #include "server/config/glob.h"
 #include "server/config/sources.h"
 #include "server/config/suggestion.h"

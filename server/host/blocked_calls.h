@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/call/block_request.h"
+#include "server/call/call.h"
 #include "server/host/gated_replies.h"
 #include "server/notification/wait_alarms.h"
 #include "server/partition/deferred.h"

@@ -181,7 +181,8 @@ void DeferredCommands::Tick(uint64_t monotonic_ms) {
 void DeferredCommands::OnRoleChanged() {
   participant_.OnRoleChanged();
   if (!partition_.serving()) RequeueLockWaiters();
-  if (!partition_.serving() || partition_.follows_master()) blocked_.EndAll(/*stale_too=*/false);
+  if (!partition_.serving() || partition_.state().follows_master())
+    blocked_.EndAll(/*stale_too=*/false);
 }
 
 std::vector<Deferred> DeferredCommands::Close() {

@@ -13,7 +13,7 @@
 #include "server/partition/deferred.h"
 #include "server/partition/partition.h"
 #include "server/replica/host_options.h"
-#include "server/replica/host_status.h"
+#include "server/replica/host_owner.h"
 
 namespace server {
 

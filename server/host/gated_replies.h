@@ -10,7 +10,7 @@
 
 #include "server/partition/deferred.h"
 #include "server/partition/partition.h"
-#include "server/replica/host_status.h"
+#include "server/replica/host_owner.h"
 
 namespace server {
 

@@ -1,6 +1,7 @@
-// The partitions of one shard, and which of them need attention in this event loop iteration.
+// The partitions of one shard, and which of them need a flush or a tick.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <utility>
@@ -60,6 +61,49 @@ class HostTable {
   std::vector<PartitionHost*> active_;
   std::vector<PartitionHost*> flushing_;
   std::vector<PartitionHost*> gates_opened_;
+};
+
+// The control group is on the home shard.
+inline bool LeadsControlGroup(HostTable& hosts) {
+  const PartitionHost* host = hosts.Find(kControlGroup);
+  return host != nullptr && host->partition().serving();
+}
+
+// The highest index that is both committed and applied, or 0 if the replica is absent or loading.
+inline raft::Index ControlIndex(HostTable& hosts) {
+  const PartitionHost* host = hosts.Find(kControlGroup);
+  if (host == nullptr || !host->partition().started()) return 0;
+  return std::min(host->core().commit(), host->state().executed());
+}
+
+// Schedules the ticks of a shard's partitions. The shard calls Tick every few milliseconds, so its
+// cost determines idle CPU use. Only busy hosts are checked each time. Quiet hosts are checked
+// together once per heartbeat interval, so that their heartbeats share a frame.
+class HostTicks {
+ public:
+  void Add(PartitionHost& host) {
+    hosts_.push_back(&host);
+    Watch(host);
+  }
+  // Call it before the host is destroyed.
+  void Remove(PartitionHost& host);
+
+  // `monotonic_ms` never goes back.
+  void Tick(uint64_t monotonic_ms, uint64_t heartbeat_interval_ms);
+  // Call it after each Flush, which may have made the host busy.
+  void OnFlushed(PartitionHost& host) {
+    if (!host.quiet()) Watch(host);
+  }
+
+  // Whether Tick has no work before the next heartbeat interval begins.
+  bool all_quiet() const { return busy_.empty(); }
+
+ private:
+  void Watch(PartitionHost& host);
+
+  std::vector<PartitionHost*> hosts_;
+  std::vector<PartitionHost*> busy_;
+  uint64_t last_beat_ = UINT64_MAX;
 };
 
 }  // namespace server

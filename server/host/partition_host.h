@@ -1,4 +1,4 @@
-// Owns one partition on its shard and drives the components around it: recovery, checkpoints,
+// Owns one partition on its shard and drives the components around it: Raft, recovery, checkpoints,
 // snapshots, log retention, membership and deferred commands. It does not use libuv, so the
 // simulator runs it unchanged.
 #pragma once
@@ -12,13 +12,13 @@
 
 #include "server/host/deferred_commands.h"
 #include "server/host/gated_replies.h"
+#include "server/host/raft_driver.h"
 #include "server/partition/partition.h"
 #include "server/replica/checkpoint_loader.h"
 #include "server/replica/checkpoint_schedule.h"
 #include "server/replica/group_membership.h"
 #include "server/replica/host_options.h"
 #include "server/replica/host_owner.h"
-#include "server/replica/host_status.h"
 #include "server/replica/leader_watch.h"
 #include "server/replica/log_retention.h"
 #include "server/replica/partition_log.h"
@@ -53,10 +53,17 @@ class PartitionHost final : private PartitionOwner {
   bool served_mark = false;             // The shard has announced it as leader.
   std::optional<uint64_t> verified_ms;  // Approximate monotonic time of the last automatic pass.
 
+  RaftDriver& driver() { return driver_; }
   Verifier& verifier() { return verifier_; }
-  const raft::Core& core() const { return partition_.core(); }  // Once the partition has started.
   Partition& partition() { return partition_; }
   const Partition& partition() const { return partition_; }
+  PartitionState& state() { return partition_.state(); }
+  const PartitionState& state() const { return partition_.state(); }
+  storage::Keyspace& keyspace() { return partition_.keyspace(); }
+  const storage::Keyspace& keyspace() const { return partition_.keyspace(); }
+  // These two require that the partition has started.
+  raft::Replica& replica() { return state().replica(); }
+  const raft::Core& core() const { return state().core(); }
   CheckpointSchedule& checkpoints() { return checkpoints_; }
   const CheckpointSchedule& checkpoints() const { return checkpoints_; }
   GroupMembership& membership() { return membership_; }
@@ -104,21 +111,12 @@ class PartitionHost final : private PartitionOwner {
   void OnGatesFailed(raft::Index above, GateFailure failure) override {
     replies_.OnGatesFailed(above, failure);
   }
-  void OnStateLost(raft::Index last_kept) override;
   void OnEffectFailed(const std::string& reply) override;
   void OnNotifications(const std::vector<KeyNotification>& notifications) override {
     status_.owner().OnNotifications(*this, notifications);
   }
-  void OnRoleChanged() override;
-  void OnForgot() override;
-  void OnEntryGone(raft::Index index) override;
-  void OnSnapshotNeeded(raft::NodeId follower) override { snapshots_.SendTo(follower); }
-  void OnSnapshotChunk(raft::NodeId from, const raft::SnapshotChunk& chunk) override {
-    snapshots_.OnChunk(from, chunk);
-  }
 
   bool HasNothingToWaitFor() const;
-  void TrimWindow();
 
   HostStatus status_;
   raft::Transport& transport_;
@@ -138,6 +136,7 @@ class PartitionHost final : private PartitionOwner {
   LeaderWatch leader_watch_;
   GatedReplies replies_;
   DeferredCommands deferred_;
+  RaftDriver driver_;
 };
 
 }  // namespace server

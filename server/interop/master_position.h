@@ -1,7 +1,9 @@
 // A position in the replication stream of a Redis master.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -21,5 +23,34 @@ struct MasterPosition {
 };
 
 bool IsReplicationId(std::string_view text);
+
+// Finds the offset in a master's stream up to which a replica's log is synced, for WAITAOF.
+class SyncedOffset {
+ public:
+  // The log up to `sequence` holds the stream up to `offset`. Neither may decrease.
+  void OnWritten(uint64_t sequence, int64_t offset) {
+    const bool replaces = !unsynced_.empty() &&
+                          (unsynced_.back().sequence == sequence || unsynced_.size() == kMarksMax);
+    if (replaces) unsynced_.pop_back();
+    unsynced_.push_back({sequence, offset});
+  }
+
+  // Returns the offset for a log that is synced up to `sequence`, or 0 if none is known yet.
+  int64_t Advance(uint64_t sequence) {
+    for (; !unsynced_.empty() && unsynced_.front().sequence <= sequence; unsynced_.pop_front())
+      offset_ = unsynced_.front().offset;
+    return offset_;
+  }
+
+ private:
+  static constexpr size_t kMarksMax = 4096;  // With fewer marks, the offset only advances later.
+  struct Mark {
+    uint64_t sequence;
+    int64_t offset;
+  };
+
+  std::deque<Mark> unsynced_;
+  int64_t offset_ = 0;
+};
 
 }  // namespace server

@@ -9,21 +9,22 @@ namespace server {
 
 struct Dialler::Request {
   Dialler& dialler;
-  std::weak_ptr<Attempt> attempt;
+  base::Lifetime::Token attempt_alive;
   uv_connect_t connect{};
 };
 
 void Dialler::Dial(Target target, Done done) {
   const std::string host = target.host;
-  attempt_ = std::make_shared<Attempt>(Attempt{std::move(target), std::move(done), nullptr});
+  attempt_ = std::make_unique<Attempt>();
+  attempt_->target = std::move(target);
+  attempt_->done = std::move(done);
   if (IsAddress(host)) return Connect(host);
-  const std::weak_ptr<Attempt> attempt = attempt_;
-  resolver_.AskAddresses(host, [this, attempt](const discovery::AddressAnswer& answer) {
-    if (attempt.expired()) return;
+  const auto on_answer = [this](const discovery::AddressAnswer& answer) {
     const std::vector<std::string>& found = answer.records;
     if (found.empty()) return Finish(Outcome::kUnknownHost);
     Connect(found[attempt_->target.attempt % found.size()]);
-  });
+  };
+  resolver_.AskAddresses(host, attempt_->lifetime.Guard(on_answer));
 }
 
 void Dialler::Connect(const std::string& host) {
@@ -45,11 +46,11 @@ void Dialler::Connect(const std::string& host) {
   // libuv reports a closed port to the callback, even if it knows at once.
   const auto on_connected = [](uv_connect_t* connect, int status) {
     const std::unique_ptr<Request> own(static_cast<Request*>(connect->data));
-    if (own->attempt.expired()) return;
+    if (!own->attempt_alive) return;
     if (status == 0) return own->dialler.Finish(Outcome::kConnected);
     own->dialler.Finish(status == UV_ECONNREFUSED ? Outcome::kRefused : Outcome::kFailed);
   };
-  auto request = std::make_unique<Request>(Request{*this, attempt_});
+  auto request = std::make_unique<Request>(Request{*this, attempt_->lifetime.token()});
   request->connect.data = request.get();
   const int result = uv_tcp_connect(&request->connect, tcp.get(), address, on_connected);
   attempt_->stream.reset(reinterpret_cast<uv_stream_t*>(tcp.release()));

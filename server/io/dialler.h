@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 
+#include "base/lifetime.h"
 #include "discovery/resolver.h"
 #include "server/io/event_loop.h"
 #include "server/io/stream.h"
@@ -50,6 +51,7 @@ class Dialler {
     Target target;
     Done done;
     Stream stream;
+    base::Lifetime lifetime;  // Its end cancels the callbacks.
   };
   struct Request;
 
@@ -58,7 +60,7 @@ class Dialler {
 
   EventLoop& loop_;
   discovery::Resolver& resolver_;
-  std::shared_ptr<Attempt> attempt_;  // Callbacks hold weak pointers to detect cancellation.
+  std::unique_ptr<Attempt> attempt_;
   std::string address_;
 };
 

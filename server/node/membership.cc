@@ -9,9 +9,9 @@
 
 #include "server/cluster/control_access.h"
 #include "server/cluster/control_ring.h"
+#include "server/host/host_table.h"
 #include "server/io/system_random.h"
 #include "server/logging/logging.h"
-#include "server/node/control_replica.h"
 #include "server/shard/leadership.h"
 #include "server/shard/shard.h"
 #include "server/shard/standalone.h"

@@ -76,7 +76,7 @@ bool Node::Open() {
   if (!rdb_worker_->RemoveLeftovers()) return false;
   replication_ = std::make_unique<RedisReplication>(*rdb_worker_, live_config_,
                                                     std::bind_front(&Node::OnFatal, this));
-  takeover_.Start(shards_[0]);
+  takeover_.Start(shards_.shared().counters);
   documents_.Start();
   if (settings_.cluster_enabled) return membership_.Start();
   replicas_.OpenSingleServer();
@@ -89,7 +89,7 @@ bool Node::BindPorts() {
   }
   if (settings_.http_port == 0) return true;
   const NodeStatus& status = *this;
-  http_ = std::make_unique<HttpServer>(status, probes_, shards_[0]);
+  http_ = std::make_unique<HttpServer>(status, probes_, shards_[0].loop(), shards_[0].ports());
   return http_->Bind();
 }
 
@@ -129,7 +129,7 @@ void Node::OnTick(uint64_t monotonic_ms) {
   rebalancing_.Tick(monotonic_ms, stopping());
   if (Standalone* standalone = shards_.standalone()) standalone->Tick();
   documents_.Tick(monotonic_ms, membership_.registry());
-  takeover_.Tick(shards_[0], replication_->loader());
+  takeover_.Tick(shards_.shared().counters, shards_[0].hosts(), replication_->loader());
   if (shutdown_.irrevocable()) replication_->StopFollowing();
   replication_->Tick(monotonic_ms);
   if (!listen_gate_.open() && !stopping() && listen_gate_.Opens(StartStage(), monotonic_ms))

@@ -12,8 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "server/node/peer_reports.h"
-#include "server/node/replica_reports.h"
+#include "server/node/shard_reports.h"
 #include "server/node/shard_services.h"
 #include "server/node/startup.h"
 #include "server/node/takeover.h"

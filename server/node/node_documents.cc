@@ -6,8 +6,8 @@
 
 #include "raft/frame.h"
 #include "server/commands/functions.h"
+#include "server/host/host_table.h"
 #include "server/logging/logging.h"
-#include "server/node/control_replica.h"
 #include "server/node/shared_passwords.h"
 #include "server/scripting/engine.h"
 #include "server/shard/shard.h"

@@ -11,20 +11,21 @@ namespace server {
 RedisReplication::RedisReplication(RdbWorker& worker, LiveConfig& config,
                                    std::function<void(const std::string&)> on_fatal)
     : worker_(worker),
-      home_(worker.home()),
+      loop_(worker.loop()),
+      hosts_(worker.hosts()),
       config_(config),
       server_(worker),
       loader_(worker, {.on_started = [this] { server_.EndStream("this server loads new data"); },
                        .on_fatal = std::move(on_fatal)}) {
-  if (const auto& master = home_.settings().replicaof)
+  if (const auto& master = loop_.settings().replicaof)
     link_ = std::make_unique<MasterLink>(worker_, loader_, *master, std::nullopt);
 }
 
 void RedisReplication::ReplicaOf(const std::optional<MasterAddress>& master, const Answer& answer) {
-  PartitionHost* host = home_.hosts().FindStarted(0);
-  if (host == nullptr || home_.state().loading())
+  PartitionHost* host = hosts_.FindStarted(0);
+  if (host == nullptr || loop_.state().loading())
     return answer(commands::ErrorReply(kLoadingError));
-  if (master == home_.settings().replicaof)
+  if (master == loop_.settings().replicaof)
     return answer(master ? "+OK Already connected to specified master\r\n" : commands::OkReply());
   if (!master) return Promote(answer);
   Follow(*master, *host);
@@ -34,7 +35,7 @@ void RedisReplication::ReplicaOf(const std::optional<MasterAddress>& master, con
 void RedisReplication::Follow(const MasterAddress& master, PartitionHost& host) {
   logging::Info("becoming a replica of {}:{}", master.host, master.port);
   std::optional<MasterPosition> own;
-  if (!home_.settings().replicaof) {
+  if (!loop_.settings().replicaof) {
     own = server_.Position();
     // The new master may continue this id, and two streams must never share one.
     server_.EndStream("this server becomes a replica");
@@ -48,37 +49,39 @@ void RedisReplication::Follow(const MasterAddress& master, PartitionHost& host) 
 
 void RedisReplication::Promote(const Answer& answer) {
   link_.reset();
-  const std::optional<MasterPosition> position = StoredMasterPosition(home_);
+  const std::optional<MasterPosition> position = StoredMasterPosition(hosts_);
   // Replicas of this server keep their stream. A writable replica may differ from its master.
-  if (position && home_.settings().replica_read_only && server_.Describe().replicas.empty())
+  if (position && loop_.settings().replica_read_only && server_.Describe().replicas.empty())
     server_.ContinueStream(*position);
   config_.SetMaster(std::nullopt);
   logging::Info("became a master; remove 'replicaof' from the configuration if it is there");
-  if (home_.channels().subscribers().CountHere(ChannelKind::kPlain, kSentinelHelloChannel) != 0) {
+  if (loop_.shared().subscribers.CountHere(ChannelKind::kPlain, kSentinelHelloChannel) != 0) {
     logging::Warn(
         "a Redis Sentinel still watches this server. Unless it has sent this promotion, it will "
         "undo it and erase all writes from now on: send SENTINEL REMOVE to every Sentinel");
   }
 
   // A running transaction ends first.
-  home_.loop().Defer([this, answer] {
-    if (!home_.settings().appendonly) {
+  loop_.Defer([this, answer] {
+    if (!loop_.settings().appendonly) {
       return worker_.Checkpoint([answer](const std::string& error) {
         answer(commands::OkOrErrorReply(error.empty() ? "" : "Promoted, but not saved: " + error));
       });
     }
-    home_.replicas().Flush();
-    home_.log().writer().SyncNow([answer] { answer(commands::OkReply()); });
+    Shard& home = worker_.home();
+    home.replicas().Flush();
+    home.log().writer().SyncNow([answer] { answer(commands::OkReply()); });
   });
 }
 
 void RedisReplication::OnFunctionsChanged() {
   server_.OnFunctionsChanged();
-  if (home_.settings().replicaof || home_.state().loading() || !StoredMasterPosition(home_)) return;
+  if (loop_.settings().replicaof || loop_.state().loading() || !StoredMasterPosition(hosts_))
+    return;
   // The data no longer equals that of the former master.
-  PartitionHost& host = *home_.hosts().Find(0);
+  PartitionHost& host = *hosts_.Find(0);
   if (host.partition().CanPropose()) host.partition().entry().SetMasterPosition("");
-  home_.hosts().Activate(host);
+  hosts_.Activate(host);
 }
 
 void RedisReplication::Tick(uint64_t now_ms) {
@@ -89,7 +92,7 @@ void RedisReplication::Tick(uint64_t now_ms) {
 
 ReplicationStatus RedisReplication::Describe() const {
   ReplicationStatus status = server_.Describe();
-  if (const auto& master = home_.settings().replicaof)
+  if (const auto& master = loop_.settings().replicaof)
     status.link = link_ ? link_->Describe() : MasterLinkStatus{.master = *master};
   status.load = loader_.status();
   return status;

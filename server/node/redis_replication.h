@@ -38,7 +38,8 @@ class RedisReplication {
   void Promote(const Answer& answer);
 
   RdbWorker& worker_;
-  Shard& home_;
+  ShardLoop& loop_;
+  HostTable& hosts_;
   LiveConfig& config_;
   SyncServer server_;
   DataLoader loader_;

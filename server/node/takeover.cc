@@ -7,8 +7,8 @@
 #include <optional>
 
 #include "server/logging/logging.h"
-#include "server/node/dump_file.h"
 #include "server/node/instance_directory.h"
+#include "server/node/saves.h"
 #include "server/node/start_check.h"
 #include "storage/disk/small_file.h"
 
@@ -114,20 +114,20 @@ void Takeover::WarnOfIgnoredFiles() const {
   }
 }
 
-void Takeover::Start(Shard& home) {
-  if (!path_.empty()) ++home.state().counters.partitions_loading;
+void Takeover::Start(NodeCounters& counters) {
+  if (!path_.empty()) ++counters.partitions_loading;
 }
 
-void Takeover::Tick(Shard& home, DataLoader& loader) {
-  if (path_.empty() || started_ || home.state().counters.partitions_loading != 1) return;
+void Takeover::Tick(NodeCounters& counters, const HostTable& hosts, DataLoader& loader) {
+  if (path_.empty() || started_ || counters.partitions_loading != 1) return;
   started_ = true;
-  const PartitionHost* host = home.hosts().FindStarted(0);
+  const PartitionHost* host = hosts.FindStarted(0);
   if (host == nullptr) return;  // The process is stopping.
-  const size_t keys = host->partition().keyspace().size();
+  const size_t keys = host->keyspace().size();
   // The marker may have outlived its load, or an older release may have served here since.
   if (keys != 0 && settings_.import_file.empty()) {
     logging::Warn("{} is not read, because this server has data of its own", path_);
-    return OnLoaded(home, "");
+    return OnLoaded(counters, "");
   }
   if (keys != 0) {
     return on_fatal_(fmt::format(
@@ -137,13 +137,13 @@ void Takeover::Tick(Shard& home, DataLoader& loader) {
   }
   loader.Start({.name = path_,
                 .load = std::bind_front(LoadRedisData, path_),
-                .done = [this, &home](const std::string& error) { OnLoaded(home, error); },
+                .done = [this, &counters](const std::string& error) { OnLoaded(counters, error); },
                 .durable = !MayOnlyRead(settings_),
                 .unsaved = !settings_.import_file.empty()});
 }
 
 // After a failure LOADING stays, so that no client and no save sees an empty server.
-void Takeover::OnLoaded(Shard& home, const std::string& error) {
+void Takeover::OnLoaded(NodeCounters& counters, const std::string& error) {
   if (!error.empty()) return on_fatal_("cannot load Redis's data: " + error);
   storage::Status status;
   if (!MayOnlyRead(settings_)) {
@@ -151,7 +151,7 @@ void Takeover::OnLoaded(Shard& home, const std::string& error) {
     if (status && first_start_) status = disk_->Remove(marker());
   }
   if (!status) return on_fatal_(status.error().what);
-  --home.state().counters.partitions_loading;
+  --counters.partitions_loading;
 }
 
 }  // namespace server

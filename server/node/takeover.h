@@ -1,9 +1,9 @@
 // Loads Redis's files at the first start of a single server, or the file that `import` names.
 //
 // Two files in the data directory keep the state:
-//   importing   exists from before node.meta until the data is durable, so a failed start is
-//   repeated imported    identifies the last file of `import`, so a restart with that option loads
-//   nothing
+// - `importing` exists from before node.meta until the data is durable, so a failed start is
+//   repeated.
+// - `imported` identifies the last file of `import`, so a restart with that option loads nothing.
 #pragma once
 
 #include <functional>
@@ -26,14 +26,14 @@ class Takeover {
   // Chooses the file, before the data directory is opened. Logs the cause if it returns false.
   bool Plan();
   // Makes clients wait for the data, before the shards run.
-  void Start(Shard& home);
-  void Tick(Shard& home, DataLoader& loader);
+  void Start(NodeCounters& counters);
+  void Tick(NodeCounters& counters, const HostTable& hosts, DataLoader& loader);
 
  private:
   bool PlanImport();
   std::string ChooseRedisFile() const;
   void WarnOfIgnoredFiles() const;
-  void OnLoaded(Shard& home, const std::string& error);
+  void OnLoaded(NodeCounters& counters, const std::string& error);
   std::string marker() const { return directory_ + "/importing"; }
 
   const Settings& settings_;

@@ -46,7 +46,7 @@ class BatchRunner {
   Gate Run(base::FunctionRef<void()> after_write) {
     constexpr size_t kUsualResultBytes = 64;
     out_.reserve(items_.size() * kUsualResultBytes);
-    BeginBatchResults(partition_.replica().core().term(), out_);
+    BeginBatchResults(partition_.term(), out_);
     Gates& gates = partition_.gates();
     gates.NoteTime();
     bool skips = false;
@@ -134,7 +134,7 @@ class BatchRunner {
     request.any_slot = true;
     const uint64_t began = ReadTicks();
     const Gate gate = partition_.Execute(request, reply);
-    partition_.execution().services().OnRan(request, ReadTicks() - began);
+    partition_.services().OnRan(request, ReadTicks() - began);
     wrote_ = wrote_ || gate.index == partition_.entry().index();
     gate_index_ = std::max(gate_index_, gate.index);
     return true;

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <utility>
 
-#include "server/call/command_of.h"
+#include "server/call/command.h"
 #include "server/call/key_positions.h"
 #include "server/call/peer_commands.h"
 #include "server/call/replies.h"
@@ -82,7 +82,7 @@ class Prober {
  private:
   void Read(const Command& command, std::span<const std::string_view> args, int database,
             std::string& reply) {
-    const Call::Environment environment{.random = &partition_.random_state()};
+    const Call::Environment environment{.random = &partition_.state().random_state()};
     resp::Writer writer(reply, 2);
     Call call(args, writer, environment,
               {.keyspace = partition_.keyspace(), .now_ms = now_ms_, .database = database});
@@ -176,13 +176,13 @@ bool ReadLocked(Partition& partition, const LockHolder& holder, const LockReques
 }
 
 std::vector<std::string> RunWork(Partition& partition, const LockHolder& holder, const Work& work) {
-  CommandServices& services = partition.execution().services();
+  CommandServices& services = partition.services();
   std::vector<std::string> replies;
   replies.reserve(work.commands.size());
   std::vector<std::string_view> args;
   size_t reply_bytes = 0;
   // A key that was live when it was locked stays live for the whole transaction.
-  partition.RunAsOf(holder.locked_ms, [&] {
+  partition.state().RunAsOf(holder.locked_ms, [&] {
     for (const StoredCommand& command : work.commands) {
       if (replies.size() % KeyPrefetcher::kKeysMax == 0)
         Prefetch(std::span(work.commands).subspan(replies.size()), partition.keyspace());

@@ -218,7 +218,7 @@ StepReply Participant::RepeatOutcome(const TransactionId& id) {
 }
 
 void Participant::OnRoleChanged() {
-  const raft::Term term = partition_.serving() ? partition_.replica().core().term() : 0;
+  const raft::Term term = partition_.serving() ? partition_.term() : 0;
   if (std::exchange(term_, term) == term) return;
   locks_.Clear();
   outcomes_.clear();

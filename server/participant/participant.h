@@ -22,7 +22,9 @@ struct LockCounts {
 class Participant {
  public:
   explicit Participant(Partition& partition)
-      : partition_(partition), ledger_(partition, partition.entry()), locks_(partition.locked()) {}
+      : partition_(partition),
+        ledger_(partition.state(), partition.entry()),
+        locks_(partition.locked()) {}
 
   // Runs an admitted step that came in `call`. If it locks, no other holder may conflict with it.
   Gate Run(StepRequest request, const PartitionCall& call, std::string& out);

@@ -5,7 +5,7 @@
 #include <optional>
 
 #include "resp/split_args.h"
-#include "server/call/command_of.h"
+#include "server/call/command.h"
 #include "server/partition/key_prefetcher.h"
 #include "server/partition/ledger.h"
 #include "storage/disk/failpoint.h"
@@ -86,7 +86,7 @@ void EntryApplier::RunEffect(std::span<const std::string_view> effect, int datab
 CommittedReceipts EntryApplier::TakeReceipts() {
   if (!state_.started() || state_.replica().rebuilding()) return {};
   const raft::Index index = std::min(gates_.commit(), state_.executed());
-  return receipts_.Take({.term = state_.core().log().TermAt(index).value_or(0), .index = index});
+  return receipts_.Take({.term = state_.TermAt(index).value_or(0), .index = index});
 }
 
 }  // namespace server

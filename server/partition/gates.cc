@@ -47,7 +47,7 @@ void Gates::OnCommitted(raft::Index commit) {
 
 void Gates::NoteTime() {
   if (!state_.serving() || !state_.replica().IsServing()) return;
-  write_times_.Observe(state_.replica().core().term(), commit_, state_.monotonic_ms());
+  write_times_.Observe(state_.term(), commit_, state_.monotonic_ms());
 }
 
 // A write is reported as not executed only once a restart cannot restore its entry. Until then its
@@ -68,7 +68,7 @@ void Gates::OnLogDropped() {
 
 // A round of an earlier term must not confirm a read: another leader may have written since.
 void Gates::OnRoleChanged() {
-  const raft::Term term = state_.IsLeader() ? state_.replica().core().term() : 0;
+  const raft::Term term = state_.IsLeader() ? state_.term() : 0;
   if (term != round_term_) {
     round_ = 0;
     if (std::exchange(has_round_gates_, false)) {

@@ -2,17 +2,87 @@
 // writes and ReadIndex rounds, and queues the waiters of closed gates.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
+#include <optional>
+#include <utility>
 #include <vector>
 
+#include "raft/core/types.h"
 #include "server/partition/gate.h"
-#include "server/partition/hazard_table.h"
 #include "server/partition/partition_owner.h"
 #include "server/partition/partition_state.h"
-#include "server/partition/write_times.h"
+#include "storage/keyspace/prefetch.h"
 
 namespace server {
+
+// Records which log index last wrote a key, so that a read never reveals an uncommitted write. The
+// size is fixed: keys that share a bucket only wait a little longer than necessary.
+class HazardTable {
+ public:
+  void Wrote(uint64_t key_hash, raft::Index index) {
+    buckets_[key_hash % kBuckets] = index;
+    newest_ = index;
+  }
+  void WroteAll(raft::Index index) {
+    buckets_.assign(kBuckets, index);
+    newest_ = index;
+  }
+  // Call it after a truncation. The recorded indexes may never commit, so no read may wait for
+  // them.
+  void Forget() { WroteAll(0); }
+  raft::Index LastWrite(uint64_t key_hash) const { return buckets_[key_hash % kBuckets]; }
+  void Prefetch(uint64_t key_hash) const { storage::PrefetchLine(&buckets_[key_hash % kBuckets]); }
+  raft::Index newest() const { return newest_; }
+
+ private:
+  static constexpr size_t kBuckets = 4096;
+  // On the heap, so that the fields that a heartbeat reads stay close together.
+  std::vector<raft::Index> buckets_ = std::vector<raft::Index>(kBuckets);
+  raft::Index newest_ = 0;
+};
+
+// Tells for how long, at least, a leader's keys have been unchanged. It maps recent log indexes to
+// times, and HazardTable maps keys to indexes (docs/internals/transactions.md).
+class WriteTimes {
+ public:
+  // The leader of `term` serves, and has executed all entries up to `index`.
+  //
+  // `now_ms` may have been read long before the last of those writes. So the index is dated by the
+  // next time that differs, which must have been read after this call.
+  void Observe(raft::Term term, raft::Index index, uint64_t now_ms) {
+    if (std::exchange(term_, term) != term) {
+      undated_.reset();
+      dated_.clear();
+    }
+    if (undated_ && now_ms != undated_->ms) {
+      if (dated_.size() == kDatedMax) dated_.erase(dated_.begin(), dated_.end() - kDatedMax / 2);
+      dated_.push_back({undated_->index, now_ms + 1});  // Milliseconds are rounded down.
+      undated_.reset();
+    }
+    if (dated_.empty() || dated_.back().index < index) undated_ = {index, now_ms};
+  }
+
+  // The time since the entry was executed, or since this leader began to serve if that is shorter.
+  uint32_t AgeMs(raft::Index index, uint64_t now_ms) const {
+    const auto sample = std::ranges::lower_bound(dated_, index, {}, &Sample::index);
+    if (sample == dated_.end() || sample->ms > now_ms) return 0;
+    return static_cast<uint32_t>(std::min<uint64_t>(now_ms - sample->ms, UINT32_MAX));
+  }
+
+ private:
+  struct Sample {
+    raft::Index index;
+    uint64_t ms;
+  };
+
+  static constexpr size_t kDatedMax = 64;
+
+  raft::Term term_ = 0;
+  std::optional<Sample> undated_;
+  std::vector<Sample> dated_;  // Both fields increase.
+};
 
 class Gates final : public ReadGate {
  public:

@@ -1,6 +1,7 @@
-// One partition of the keyspace on this node. It connects the Raft replica and the keyspace to the
-// components that make replies linearizable (docs/internals/replication.md). It runs on its shard's
-// thread and uses neither sockets nor libuv, so the simulator runs it unchanged.
+// One partition of the keyspace on this node, as commands see it. It joins the keyspace with the
+// components that make replies linearizable (docs/internals/replication.md). RaftDriver feeds it
+// the events of its Raft group. It uses neither sockets nor libuv, so the simulator runs it
+// unchanged.
 //
 // Admit decides whether a command may run. Execute runs it at once, adds its effects to the open
 // entry and returns the gate of its reply. Seal proposes the entry once per event loop iteration.
@@ -10,7 +11,6 @@
 #include <cstdint>
 #include <memory>
 
-#include "raft/replica.h"
 #include "server/notification/key_waits.h"
 #include "server/partition/active_expiry.h"
 #include "server/partition/admission_control.h"
@@ -28,24 +28,11 @@
 
 namespace server {
 
-class Partition final : public PartitionState,
-                        public raft::StateMachine,
-                        private storage::ChangeObserver {
+class Partition final : private storage::ChangeObserver {
  public:
   using Options = PartitionOptions;
 
   Partition(const Options& options, PartitionOwner& owner, CommandServices& services);
-
-  // Joins the Raft group. The keyspace must be loaded up to `restored.executed`. `transport` and
-  // `log` must outlive the partition.
-  void Start(const raft::Replica::Restored& restored, raft::Transport& transport,
-             raft::LogStorage& log);
-  // Use it before Start. Afterwards use Rebuilt or InstallSnapshot, unless the log position stays
-  // the same. Returns the old keyspace, which any thread may destroy.
-  std::unique_ptr<storage::Keyspace> ReplaceKeyspace(std::unique_ptr<storage::Keyspace> loaded);
-  // Answers PartitionOwner::OnStateLost with the committed state up to `index`.
-  void Rebuilt(std::unique_ptr<storage::Keyspace> loaded, raft::Index index);
-  void InstallSnapshot(std::unique_ptr<storage::Keyspace> loaded, const raft::SnapshotInfo& info);
 
   // Decides whether a command may run; once it has changed memory it can no longer be refused. Read
   // `monotonic_ms` after the command's bytes, or a pause in between could allow a stale read. May
@@ -64,16 +51,31 @@ class Partition final : public PartitionState,
   void Seal() { entry_.Seal(); }
   // See raft::Core::ProposeConfiguration.
   bool ProposeConfiguration(const raft::Configuration& target);
-  void OnMessage(raft::NodeId from, const raft::Message& message);
-  void Tick(uint64_t now_ms);  // The time is monotonic.
-  // Fast paths of OnMessage and Tick for an idle group, which need no Flush. They return false if
-  // the full path is needed. See raft::Replica.
-  bool TakeQuietly(raft::NodeId from, const raft::Message& message);
-  bool BeatQuietly();
   bool idle() const { return entry_.empty() && !gates_.has_waiters(); }
-  void OnStored(uint64_t ticket);
-  void Flush();  // Seals, then lets the replica store, send and apply.
 
+  // Once the replica has started, the caller must tell it if the log position changes. Returns the
+  // old keyspace, which any thread may destroy.
+  std::unique_ptr<storage::Keyspace> ReplaceKeyspace(std::unique_ptr<storage::Keyspace> loaded);
+  void InstallSnapshot(std::unique_ptr<storage::Keyspace> loaded, const raft::SnapshotInfo& info);
+
+  PartitionState& state() { return state_; }
+  const PartitionState& state() const { return state_; }
+  // The parts of the state that the path of a command reads.
+  const Options& options() const { return state_.options(); }
+  storage::PartitionId id() const { return state_.id(); }
+  storage::Keyspace& keyspace() { return state_.keyspace(); }
+  const storage::Keyspace& keyspace() const { return state_.keyspace(); }
+  Claims& locked() { return state_.locked(); }
+  bool started() const { return state_.started(); }
+  bool serving() const { return state_.serving(); }
+  bool CanPropose() const { return state_.CanPropose(); }
+  raft::NodeId leader() const { return state_.leader(); }
+  raft::Term term() const { return state_.term(); }
+  int64_t wall_ms() const { return state_.wall_ms(); }
+  uint64_t monotonic_ms() const { return state_.monotonic_ms(); }
+  uint64_t slow_ms() const { return state_.slow_ms(); }
+
+  CommandServices& services() { return execution_.services(); }
   OpenEntry& entry() { return entry_; }
   KeyNotifier& notifier() { return notifier_; }
   Gates& gates() { return gates_; }
@@ -90,18 +92,6 @@ class Partition final : public PartitionState,
   EntryFeed& feed() { return feed_; }
 
  private:
-  // raft::StateMachine
-  void Apply(const raft::Entry& entry) override { applier_.Apply(entry); }
-  void OnCommitted(raft::Index commit) override;
-  void OnTruncated(const raft::Core::Truncation& truncation) override;
-  void OnReplacedStored() override;
-  void OnRoleChanged() override;
-  void OnForgot() override { owner_.OnForgot(); }
-  void OnEntryGone(raft::Index index) override { owner_.OnEntryGone(index); }
-  void OnSnapshotNeeded(raft::NodeId follower) override { owner_.OnSnapshotNeeded(follower); }
-  void OnSnapshotChunk(raft::NodeId from, const raft::SnapshotChunk& chunk) override {
-    owner_.OnSnapshotChunk(from, chunk);
-  }
   // storage::ChangeObserver
   void OnChange(int database, const storage::HashedKey& key) override;
   void OnClear(int database) override;
@@ -111,7 +101,7 @@ class Partition final : public PartitionState,
     return applier_.applying() ? applier_.uncommitted_index() : entry_.index();
   }
 
-  PartitionOwner& owner_;
+  PartitionState state_;
   OpenEntry entry_;
   KeyNotifier notifier_;
   Gates gates_;

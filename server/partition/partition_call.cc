@@ -69,11 +69,11 @@ Gate RunStep(const PartitionCall& call, const PartitionCall::Step& step, Partiti
   const Gate gate = partition.Execute(request, writer);
   const uint64_t ticks = ReadTicks() - began;
   const bool waits = block != nullptr && !block->keys.empty();
-  if (!waits) partition.execution().services().OnRan(request, ticks);
+  if (!waits) partition.services().OnRan(request, ticks);
   if (call.transaction) {
-    partition.execution().services().OnNested(*step.command, ticks,
-                                              std::string_view(writer.out()).substr(begin));
-    partition.execution().services().LimitReplies(writer, begin);
+    partition.services().OnNested(*step.command, ticks,
+                                  std::string_view(writer.out()).substr(begin));
+    partition.services().LimitReplies(writer, begin);
   }
   return gate;
 }
@@ -83,7 +83,8 @@ Gate CountReplicas(const PartitionCall::Step& step, Partition& partition, std::s
   const std::string& digits = step.args[1];
   std::from_chars(digits.data(), digits.data() + digits.size(), index);
   if (index == 0) index = partition.entry().last_write();
-  const int64_t replicas = partition.ReplicasWith(index) + partition.feed().ReplicasWith(index);
+  const int64_t replicas =
+      partition.state().ReplicasWith(index) + partition.feed().ReplicasWith(index);
   WriteReplicaCount({.replicas = replicas, .index = index}, out);
   return {};
 }
@@ -103,8 +104,8 @@ size_t WrittenBytesMax(const PartitionCall& call) {
 std::string_view WhyTooLarge(const PartitionCall& call, Partition& partition) {
   const size_t bytes = WrittenBytesMax(call);
   if (bytes > partition.entry().BytesLeft()) return kTransactionTooLargeError;
-  const bool fits = !PassesMemoryStep(0, bytes) || partition.execution().services().HasMemory(
-                                                       bytes + partition.entry().MemoryFor(bytes));
+  const bool fits = !PassesMemoryStep(0, bytes) ||
+                    partition.services().HasMemory(bytes + partition.entry().MemoryFor(bytes));
   return fits ? "" : kNoMemoryForTransactionError;
 }
 
@@ -347,8 +348,7 @@ Gate Run(const PartitionCall& call, Partition& partition, Outcome& outcome, Bloc
   if (!call.origin) return RunSteps(call, partition, outcome, block);
   // The sender repeats the call once its term has ended, or its fence is logged, without a receipt.
   const raft::Term term = call.origin->term;
-  if (term != 0 && (term != partition.replica().core().term() ||
-                    partition.fences().Refuses(term, call.receipt))) {
+  if (term != 0 && (term != partition.term() || partition.fences().Refuses(term, call.receipt))) {
     outcome = Outcome::Of(Outcome::Status::kNotLeader);
     return {};
   }

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "raft/core/message.h"
+#include "raft/core/types.h"
 #include "server/notification/key_notification.h"
 #include "server/partition/gate.h"
 
@@ -17,19 +17,10 @@ class PartitionOwner {
   virtual void OnGatesOpened() = 0;  // Some waiters may be ready.
   // Only the closed gates for which Gate::FailsAbove holds have failed.
   virtual void OnGatesFailed(raft::Index above, GateFailure failure) = 0;
-  // The owner must rebuild the keyspace and call Partition::Rebuilt.
-  virtual void OnStateLost(raft::Index last_kept) = 0;
   // An effect from the log returned an error, so this replica has diverged from its leader.
   virtual void OnEffectFailed(const std::string& /*reply*/) {}
   // Delivers committed notifications in order.
   virtual void OnNotifications(const std::vector<KeyNotification>& /*notifications*/) {}
-
-  // See raft::StateMachine.
-  virtual void OnRoleChanged() = 0;
-  virtual void OnForgot() {}
-  virtual void OnEntryGone(raft::Index /*index*/) {}
-  virtual void OnSnapshotNeeded(raft::NodeId follower) = 0;
-  virtual void OnSnapshotChunk(raft::NodeId from, const raft::SnapshotChunk& chunk) = 0;
 };
 
 }  // namespace server

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cassert>
+#include <utility>
 
 namespace server {
 
@@ -10,6 +11,12 @@ PartitionState::PartitionState(const PartitionOptions& options)
       keyspace_(std::make_unique<storage::Keyspace>(options.hash_seed)),
       random_state_(options.random_seed),
       thresholds_(options.thresholds) {}
+
+void PartitionState::Start(const raft::Replica::Restored& restored, raft::Transport& transport,
+                           raft::LogStorage& log, raft::StateMachine& machine) {
+  assert(!started());
+  replica_ = std::make_unique<raft::Replica>(options_.raft, restored, transport, log, machine);
+}
 
 int64_t PartitionState::ReplicasWith(raft::Index index) const {
   return std::ranges::count_if(core().followers(), [&](const raft::Progress& follower) {

@@ -1,10 +1,10 @@
-// A partition's keyspace, Raft replica, role and clocks. The components of a partition depend on
-// this class instead of on Partition, which alone replaces the keyspace and changes the role.
+// A partition's keyspace, Raft replica, role and clocks, which all of its components share. Only
+// Partition replaces the keyspace, and only RaftDriver changes the role.
 #pragma once
 
 #include <cstdint>
 #include <memory>
-#include <utility>
+#include <optional>
 
 #include "raft/replica.h"
 #include "server/call/call.h"
@@ -42,6 +42,7 @@ struct PartitionOptions {
 
 class PartitionState {
  public:
+  explicit PartitionState(const PartitionOptions& options);
   PartitionState(const PartitionState&) = delete;
   PartitionState& operator=(const PartitionState&) = delete;
 
@@ -65,6 +66,9 @@ class PartitionState {
   bool follows_master() const { return follows_master_; }
   bool expires_keys() const { return !paused_ && !follows_master_; }
 
+  // Creates the replica. The three references must outlive its last use.
+  void Start(const raft::Replica::Restored& restored, raft::Transport& transport,
+             raft::LogStorage& log, raft::StateMachine& machine);
   bool started() const { return replica_ != nullptr; }
   bool serving() const { return serving_; }
   bool CanPropose() const { return serving_ && replica_->CanPropose(); }
@@ -75,6 +79,7 @@ class PartitionState {
   const raft::Replica& replica() const { return *replica_; }
   const raft::Core& core() const { return replica_->core(); }
   raft::Term term() const { return core().term(); }
+  std::optional<raft::Term> TermAt(raft::Index index) const { return core().log().TermAt(index); }
   bool IsLeader() const { return core().role() == raft::Role::kLeader; }
   raft::Index executed() const { return replica_->executed(); }
   // Counts the voting followers whose logs reach `index`.
@@ -90,17 +95,15 @@ class PartitionState {
   uint64_t monotonic_ms() const { return time_->monotonic_ms; }
   uint64_t slow_ms() const { return time_->slow_ms(); }
 
- protected:
-  explicit PartitionState(const PartitionOptions& options);
-  ~PartitionState() = default;
+ private:
+  friend class Partition;
+  friend class RaftDriver;
 
   void SwapKeyspace(std::unique_ptr<storage::Keyspace>& other) { keyspace_.swap(other); }
-  void set_replica(std::unique_ptr<raft::Replica> replica) { replica_ = std::move(replica); }
   void set_serving(bool serving) { serving_ = serving; }
   // Has no effect after FollowTime.
   void AdvanceTime(uint64_t monotonic_ms);
 
- private:
   const PartitionOptions options_;
   std::unique_ptr<storage::Keyspace> keyspace_;
   std::unique_ptr<raft::Replica> replica_;

@@ -18,7 +18,7 @@ Savepoint::Savepoint(Partition& partition, uint64_t script_id)
       script_id_(script_id),
       entry_bytes_(partition.entry().bytes()),
       notifications_(partition.notifier().size()),
-      messages_(partition.execution().services()) {
+      messages_(partition.services()) {
   partition.execution().set_savepoint(this);
 }
 
@@ -110,7 +110,7 @@ void Savepoint::Undo() {
   partition_.notifier().DropEventsFrom(notifications_);
   partition_.entry().Truncate(entry_bytes_);
   // Reads of the restored keys wait for the open entry, so it has to be proposed.
-  if (!before_.empty()) Ledger(partition_, partition_.entry()).LogNothing();
+  if (!before_.empty()) Ledger(partition_.state(), partition_.entry()).LogNothing();
 }
 
 void Savepoint::End() {

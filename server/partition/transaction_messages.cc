@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "resp/writer.h"
-#include "server/call/command_of.h"
+#include "server/call/command.h"
 #include "server/call/key_positions.h"
 #include "server/call/peer_commands.h"
 #include "server/partition/errors.h"

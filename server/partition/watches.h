@@ -22,6 +22,7 @@ class Watches {
   uint64_t WatchRemotely(int database, std::string_view key, bool owned = false);
   bool IsUnchanged(int database, std::string_view key, uint64_t token);
   void End(uint64_t token) { remote_.End(token); }
+  void Disown() { remote_.Disown(); }
   WatchersByToken& remote() { return remote_; }
   WatchersByKey& list() { return list_; }
 

@@ -11,9 +11,8 @@
 #include "server/io/listener.h"
 #include "server/io/socket.h"
 #include "server/peer/frame_router.h"
-#include "server/peer/inbound_timeout.h"
+#include "server/peer/link_timeouts.h"
 #include "server/peer/peer_events.h"
-#include "server/peer/running_clock.h"
 #include "server/peer/send_queue.h"
 
 namespace server {

@@ -15,9 +15,9 @@ namespace server {
 class ChangeStream::Sink final : public FeedSink {
  public:
   Sink(ChangeStream& stream, uint32_t partition)
-      : shards_(stream.home_.group()),
+      : shards_(stream.loop_.group()),
         partition_(partition),
-        clustered_(stream.home_.settings().cluster_enabled),
+        clustered_(stream.loop_.settings().cluster_enabled),
         run_(stream.lifetime_.Guard([&stream](const Task& task) { task(stream); })) {}
 
   void OnStarted(raft::Index index) {
@@ -56,24 +56,28 @@ class ChangeStream::Sink final : public FeedSink {
   const std::function<void(const Task&)> run_;
 };
 
-ChangeStream::ChangeStream(Shard& home, std::vector<uint32_t> partitions,
-                           std::optional<MasterPosition> previous, Events events)
-    : home_(home),
+ChangeStream::ChangeStream(ShardLoop& loop, HostTable& hosts, ShardLog& log, PartitionsApi& leaders,
+                           std::vector<uint32_t> partitions, std::optional<MasterPosition> previous,
+                           Events events)
+    : loop_(loop),
+      hosts_(hosts),
+      log_(log),
       partitions_(std::move(partitions)),
       id_(fmt::format("{:016x}{:016x}{:08x}", RandomBits(), RandomBits(), RandomBits() >> 32)),
       previous_(std::move(previous)),
       events_(std::move(events)),
-      backlog_(previous_ ? previous_->offset : 0, *this, home.state().command_names),
-      messages_(home, partitions_, [this] { AddMessages(); }) {
+      backlog_(previous_ ? previous_->offset : 0, *this, loop.state().command_names),
+      messages_(loop, leaders, partitions_, [this] { AddMessages(); }) {
   if (previous_) backlog_.AddText(EncodeCommand({"SELECT", "0"}));
   for (const uint32_t partition : partitions_) StartFeed(partition);
 }
 
 ChangeStream::~ChangeStream() {
-  home_.group().OnAll([](Shard& shard) {
+  loop_.group().OnAll([](Shard& shard) {
     for (const auto& host : shard.hosts().all()) {
-      host->partition().feed().Stop();
-      host->partition().entry().set_has_reader(false);
+      Partition& partition = host->partition();
+      partition.feed().Stop();
+      partition.entry().set_has_reader(false);
     }
   });
 }
@@ -85,12 +89,12 @@ void ChangeStream::StartFeed(uint32_t id) {
     Partition& partition = host->partition();
     // A single server's entries are never replaced, so the uncommitted ones count as past too.
     const raft::Index index =
-        partition.options().clustered ? partition.commit() : partition.executed();
+        partition.options().clustered ? partition.commit() : host->state().executed();
     partition.entry().set_has_reader(true);
     partition.feed().Start(index, sink);
     sink->OnStarted(index);
   };
-  home_.group().On(home_.group().IndexOf(id), start);
+  loop_.group().On(loop_.group().IndexOf(id), start);
 }
 
 void ChangeStream::OnEntries(uint32_t partition, const std::vector<raft::Entry>& entries) {
@@ -140,7 +144,7 @@ bool ChangeStream::CanResume(std::string_view id, int64_t offset) {
 }
 
 bool ChangeStream::IsComplete() {
-  PartitionHost* host = home_.hosts().FindStarted(0);
+  PartitionHost* host = hosts_.FindStarted(0);
   return host != nullptr && broken_.empty() &&
          streamed_[0] == host->partition().entry().last_write();
 }
@@ -168,15 +172,15 @@ int64_t ChangeStream::ReplicasWith(raft::Index index) {
 }
 
 bool ChangeStream::Has(uint32_t partition, raft::Index index) const {
-  const storage::SharedLog* log = home_.log().get();
-  const PartitionHost* host = home_.hosts().FindStarted(partition);
+  const storage::SharedLog* log = log_.get();
+  const PartitionHost* host = hosts_.FindStarted(partition);
   return log != nullptr && host != nullptr && host->logged() && log->FirstIndex(partition) <= index;
 }
 
 std::vector<raft::Entry> ChangeStream::Read(uint32_t partition, raft::Index first,
                                             size_t bytes_max) const {
   std::vector<raft::Entry> entries;
-  if (const PartitionHost* host = home_.hosts().FindStarted(partition))
+  if (const PartitionHost* host = hosts_.FindStarted(partition))
     host->core().log().Read(first, bytes_max, entries);
   return entries;
 }

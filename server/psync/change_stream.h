@@ -26,8 +26,9 @@ class ChangeStream final : private RetainedLogs {
   };
 
   // After a promotion, `previous` is the end of the old master's stream, which this one continues.
-  ChangeStream(Shard& home, std::vector<uint32_t> partitions,
-               std::optional<MasterPosition> previous, Events events);
+  ChangeStream(ShardLoop& loop, HostTable& hosts, ShardLog& log, PartitionsApi& leaders,
+               std::vector<uint32_t> partitions, std::optional<MasterPosition> previous,
+               Events events);
   ~ChangeStream() override;
 
   const std::string& id() const { return id_; }
@@ -75,7 +76,9 @@ class ChangeStream final : private RetainedLogs {
   std::vector<raft::Entry> Read(uint32_t partition, raft::Index first,
                                 size_t bytes_max) const override;
 
-  Shard& home_;
+  ShardLoop& loop_;
+  HostTable& hosts_;
+  ShardLog& log_;
   const std::vector<uint32_t> partitions_;
   const std::string id_;
   const std::optional<MasterPosition> previous_;

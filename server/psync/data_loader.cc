@@ -15,10 +15,10 @@ void DataLoader::Start(Job job) {
   job_ = std::move(job);
   logging::Info("loading {}", job_.name);
   progress_ = std::make_shared<LoadProgress>();
-  status_ = {.began_s = home_.state().time.wall_ms / 1000};
-  began_ms_ = logged_ms_ = home_.monotonic_ms();
-  ++home_.state().counters.partitions_loading;
-  host().partition().admission().set_replacing(true);
+  status_ = {.began_s = loop_.state().time.wall_ms / 1000};
+  began_ms_ = logged_ms_ = loop_.monotonic_ms();
+  ++loop_.state().counters.partitions_loading;
+  partition().admission().set_replacing(true);
   events_.on_started();
   job_.durable ? SaveOldData() : Load();
 }
@@ -26,30 +26,29 @@ void DataLoader::Start(Job job) {
 void DataLoader::SaveOldData() {
   worker_.Checkpoint([this](const std::string& error) {
     if (!error.empty()) return Finish("the checkpoint failed: " + error);
-    const CheckpointSchedule& checkpoints = host().checkpoints();
-    const bool complete = checkpoints.newest().index == host().partition().entry().last_write();
-    complete && !checkpoints.running() ? Load() : SaveOldData();
+    const bool complete = checkpoints().newest().index == partition().entry().last_write();
+    complete && !checkpoints().running() ? Load() : SaveOldData();
   });
 }
 
 void DataLoader::Load() {
-  Partition& partition = host().partition();
-  host().checkpoints().set_suspended(true);
-  snapshot_.last = host().checkpoints().newest();
-  snapshot_.configuration = partition.core().configuration();
+  const PartitionState& state = partition().state();
+  checkpoints().set_suspended(true);
+  snapshot_.last = checkpoints().newest();
+  snapshot_.configuration = state.core().configuration();
   const LoadOptions options{.hash_seed = RandomBits(),
-                            .thresholds = partition.thresholds(),
-                            .access_clock = home_.loop().access_clock(),
-                            .databases = partition.options().databases,
-                            .now_ms = partition.wall_ms(),
-                            .keeps_expired = partition.follows_master(),
-                            .accepts_truncated = home_.settings().aof_load_truncated,
+                            .thresholds = state.thresholds(),
+                            .access_clock = loop_.access_clock(),
+                            .databases = state.options().databases,
+                            .now_ms = state.wall_ms(),
+                            .keeps_expired = state.follows_master(),
+                            .accepts_truncated = loop_.settings().aof_load_truncated,
                             .corrupt_tail_bytes_max = static_cast<uint64_t>(
-                                home_.settings().aof_load_corrupt_tail_max_size),
-                            .checks_checksum = home_.settings().rdbchecksum,
-                            .names = home_.state().command_names};
+                                loop_.settings().aof_load_corrupt_tail_max_size),
+                            .checks_checksum = loop_.settings().rdbchecksum,
+                            .names = loop_.state().command_names};
   const auto old = std::make_shared<std::unique_ptr<storage::Keyspace>>(
-      partition.ReplaceKeyspace(std::make_unique<storage::Keyspace>(options.hash_seed)));
+      partition().ReplaceKeyspace(std::make_unique<storage::Keyspace>(options.hash_seed)));
   RunOn(
       executor_,
       [old, options, load = job_.load, progress = progress_] {
@@ -65,16 +64,16 @@ void DataLoader::OnLoaded(storage::Result<RedisData> data) {
   if (!data) return RestoreOldData(data.error().what);
   data_ = std::make_shared<RedisData>(std::move(*data));
   for (const std::string& warning : data_->warnings) logging::Warn("{}: {}", job_.name, warning);
-  for (const std::string& script : data_->scripts) (void)home_.scripts().engine().Load(script);
-  if (data_->position && host().partition().follows_master())
+  for (const std::string& script : data_->scripts) (void)services_.scripts.engine().Load(script);
+  if (data_->position && host().state().follows_master())
     data_->keyspace->set_master_position(data_->position->Encode());
 
   const auto replace = [data = data_](LibraryCodes& libraries) {
     libraries = data->libraries;
     return std::string();
   };
-  EditLibraries(home_.services(), replace, [this](const std::string& error) {
-    home_.loop().Defer([this, error] {
+  EditLibraries(services_, replace, [this](const std::string& error) {
+    loop_.Defer([this, error] {
       if (!error.empty()) return RestoreOldData(error);
       job_.durable ? WriteCheckpoint() : Install();
     });
@@ -105,33 +104,33 @@ void DataLoader::Install() {
   status_.expired_keys = data_->expired_keys;
   if (job_.unsaved) keyspace.CountChanges(std::max<size_t>(keyspace.size(), 1));
   logging::Info("loaded {} keys={} expired={} libraries={} ms={}", job_.name, keyspace.size(),
-                data_->expired_keys, data_->libraries.size(), home_.monotonic_ms() - began_ms_);
+                data_->expired_keys, data_->libraries.size(), loop_.monotonic_ms() - began_ms_);
 
-  Partition& partition = host().partition();
-  partition.ReplaceKeyspace(std::move(data_->keyspace));
-  if (partition.notifier().tracking()) partition.notifier().InvalidateAll(/*index=*/0, 0);
+  partition().ReplaceKeyspace(std::move(data_->keyspace));
+  KeyNotifier& notifier = partition().notifier();
+  if (notifier.tracking()) notifier.InvalidateAll(/*index=*/0, 0);
   data_.reset();
   Finish("");
 }
 
 void DataLoader::RestoreOldData(const std::string& error) {
   if (data_) {
-    home_.loop().executor().Run([data = std::move(data_)] { data->keyspace.reset(); }, [] {});
+    loop_.executor().Run([data = std::move(data_)] { data->keyspace.reset(); }, [] {});
   }
   if (!job_.durable) return Finish(error);
   host().loader().Load([this, error](LoadedCheckpoint& loaded) {
     if (!loaded.keyspace) return events_.on_fatal("cannot load its checkpoint: " + loaded.error);
-    host().partition().ReplaceKeyspace(std::move(loaded.keyspace));
+    partition().ReplaceKeyspace(std::move(loaded.keyspace));
     Finish(error);
   });
 }
 
 void DataLoader::Finish(const std::string& error) {
-  host().checkpoints().set_suspended(false);
-  host().partition().admission().set_replacing(false);
-  home_.hosts().Activate(host());
+  checkpoints().set_suspended(false);
+  partition().admission().set_replacing(false);
+  hosts_.Activate(host());
   std::exchange(job_, {}).done(error);
-  --home_.state().counters.partitions_loading;
+  --loop_.state().counters.partitions_loading;
 }
 
 void DataLoader::Tick(uint64_t now_ms) {

@@ -31,7 +31,11 @@ class DataLoader {
   };
 
   DataLoader(RdbWorker& worker, Events events)
-      : worker_(worker), home_(worker.home()), events_(std::move(events)) {}
+      : worker_(worker),
+        loop_(worker.loop()),
+        hosts_(worker.hosts()),
+        services_(worker.home().services()),
+        events_(std::move(events)) {}
   ~DataLoader() { progress_->cancelled = true; }
 
   // The partition must be serving, and no job may be running.
@@ -48,10 +52,14 @@ class DataLoader {
   void Install();
   void RestoreOldData(const std::string& error);
   void Finish(const std::string& error);
-  PartitionHost& host() { return *home_.hosts().Find(0); }
+  PartitionHost& host() { return *hosts_.Find(0); }
+  Partition& partition() { return host().partition(); }
+  CheckpointSchedule& checkpoints() { return host().checkpoints(); }
 
   RdbWorker& worker_;
-  Shard& home_;
+  ShardLoop& loop_;
+  HostTable& hosts_;
+  Services& services_;
   const Events events_;
   Job job_;
   std::shared_ptr<LoadProgress> progress_ = std::make_shared<LoadProgress>();
@@ -61,7 +69,7 @@ class DataLoader {
   uint64_t began_ms_ = 0;
   uint64_t logged_ms_ = 0;
   Worker thread_{"load"};  // Clients wait for it, so it has the normal priority.
-  ShardExecutor executor_{thread_, home_.loop().mailbox()};
+  ShardExecutor executor_{thread_, loop_.mailbox()};
 };
 
 }  // namespace server

@@ -48,41 +48,44 @@ void FileReceiver::Write() {
                   }));
 }
 
-std::optional<MasterPosition> StoredMasterPosition(Shard& home) {
-  const PartitionHost* host = home.hosts().FindStarted(0);
+std::optional<MasterPosition> StoredMasterPosition(const HostTable& hosts) {
+  const PartitionHost* host = hosts.FindStarted(0);
   if (host == nullptr) return std::nullopt;
-  return MasterPosition::Decode(host->partition().keyspace().master_position());
+  return MasterPosition::Decode(host->keyspace().master_position());
 }
 
 MasterConnection::MasterConnection(RdbWorker& worker, DataLoader& loader, Dialler::Target target,
                                    std::optional<MasterPosition> position)
     : worker_(worker),
-      home_(worker.home()),
+      loop_(worker.loop()),
+      hosts_(worker.hosts()),
+      log_(worker.home().log()),
+      partitions_(worker.home().services().partitions),
       loader_(loader),
-      dialler_(home_.loop().events(), home_.loop().resolver()),
-      handshake_(HandshakeOptions(home_.settings(), std::move(position))) {
+      dialler_(loop_.events(), loop_.resolver()),
+      handshake_(HandshakeOptions(loop_.settings(), std::move(position))) {
   dialler_.Dial(std::move(target), std::bind_front(&MasterConnection::OnDialled, this));
 }
 
-MasterConnection::~MasterConnection() { home_.state().counters.master_link_up = false; }
+MasterConnection::~MasterConnection() { loop_.state().counters.master_link_up = false; }
 
 void MasterConnection::OnDialled(Dialler::Outcome outcome, Stream stream) {
   if (outcome == Dialler::Outcome::kUnknownHost) return Fail("its name cannot be resolved");
   if (outcome == Dialler::Outcome::kRefused) return Fail("the connection was refused");
   if (!stream) return Fail("it cannot be reached");
-  const bool encrypts = home_.settings().tls_replication;
-  if (encrypts && !home_.loop().tls()) return Fail("tls-replication needs tls-cert-file");
+  const bool encrypts = loop_.settings().tls_replication;
+  if (encrypts && !loop_.tls()) return Fail("tls-replication needs tls-cert-file");
   Socket::User& user = *this;
   socket_ = std::make_unique<Socket>(std::move(stream),
-                                     encrypts ? home_.loop().tls()->DialPeer() : nullptr, user);
+                                     encrypts ? loop_.tls()->DialPeer() : nullptr, user);
   UpdateReading();
   ReadHandshake({});
 }
 
 void MasterConnection::OnReceived(std::string_view bytes) {
-  home_.loop().UpdateTime();
-  received_ms_ = home_.monotonic_ms();
-  home_.stats().input_bytes.Add(bytes.size());
+  loop_.UpdateTime();
+  received_ms_ = loop_.monotonic_ms();
+  loop_.stats().input_bytes.Add(bytes.size());
   if (applier_) {
     applier_->Append(bytes);
   } else if (file_complete_) {
@@ -131,7 +134,7 @@ void MasterConnection::ReadHandshake(std::string_view bytes) {
 }
 
 void MasterConnection::Schedule() {
-  if (!std::exchange(scheduled_, true)) home_.loop().Defer(lifetime_.Guard([this] { Advance(); }));
+  if (!std::exchange(scheduled_, true)) loop_.Defer(lifetime_.Guard([this] { Advance(); }));
 }
 
 void MasterConnection::Advance() {
@@ -163,7 +166,7 @@ void MasterConnection::LoadFile() {
   };
   const auto on_loaded = [this](const std::string& error) {
     receiver_.reset();
-    const std::optional<MasterPosition> position = StoredMasterPosition(home_);
+    const std::optional<MasterPosition> position = StoredMasterPosition(hosts_);
     if (!error.empty() || !position)
       return Fail("cannot load its RDB file: " + error, /*after_transfer=*/true);
     if (!failure_) StartStream(*position);
@@ -173,9 +176,9 @@ void MasterConnection::LoadFile() {
 
 void MasterConnection::StartStream(const MasterPosition& position) {
   logging::Info("master link is up id={} offset={}", position.id, position.offset);
-  applier_ = std::make_unique<StreamApplier>(home_, position, [this] { Schedule(); });
+  applier_ = std::make_unique<StreamApplier>(worker_.home(), position, [this] { Schedule(); });
   applier_->Append(std::exchange(early_stream_, {}));
-  home_.state().counters.master_link_up = true;
+  loop_.state().counters.master_link_up = true;
   Schedule();
 }
 
@@ -186,7 +189,7 @@ void MasterConnection::UpdateReading() {
                       (!receiver_ || receiver_->pending_bytes() < kUnwrittenBytesMax);
   if (wanted == std::exchange(reading_, wanted)) return;
   if (!wanted) return socket_->StopReading();
-  if (!socket_->Read(home_.loop().events().read_buffer())) OnEnded(Socket::End::kBroken);
+  if (!socket_->Read(loop_.events().read_buffer())) OnEnded(Socket::End::kBroken);
 }
 
 // The acknowledgement waits for the log as a client's reply would, because WAIT relies on it.
@@ -201,15 +204,15 @@ void MasterConnection::Acknowledge() {
   ack.answer = lifetime_.Guard([this, offset = applier_->offset()](const Outcome& outcome) {
     if (!outcome.is_error()) SendAcknowledgement(offset);
   });
-  home_.services().partitions.Submit(0, std::move(ack));
+  partitions_.Submit(0, std::move(ack));
 }
 
 // The log has the stream up to `offset`. As in Redis, only a replica with a log reports how much of
 // it is synced, so that WAITAOF counts no other.
 void MasterConnection::SendAcknowledgement(int64_t offset) {
   const std::string written = std::to_string(offset);
-  const storage::SharedLog* log = home_.log().get();
-  const PartitionHost* host = home_.hosts().FindStarted(0);
+  const storage::SharedLog* log = log_.get();
+  const PartitionHost* host = hosts_.FindStarted(0);
   if (log == nullptr || host == nullptr || !host->logged())
     return Send(EncodeCommand({"REPLCONF", "ACK", written}));
   synced_.OnWritten(log->written_sequence(), offset);
@@ -232,7 +235,7 @@ void MasterConnection::Send(std::string_view bytes) {
 void MasterConnection::Tick(uint64_t now_ms) {
   const bool loads = file_complete_ && !applier_;
   if (loads || (socket_ && !reading_)) received_ms_ = now_ms;
-  const auto timeout_ms = static_cast<uint64_t>(home_.settings().repl_timeout) * 1000;
+  const auto timeout_ms = static_cast<uint64_t>(loop_.settings().repl_timeout) * 1000;
   if (now_ms > received_ms_ + timeout_ms && !(socket_ && socket_->HasUnreadInput()))
     return Fail("it was silent for repl-timeout");
 
@@ -246,13 +249,13 @@ void MasterConnection::Tick(uint64_t now_ms) {
 
 void MasterConnection::Fail(std::string reason, bool after_transfer) {
   if (!failure_) failure_ = Failure{std::move(reason), after_transfer};
-  home_.state().counters.master_link_up = false;
+  loop_.state().counters.master_link_up = false;
 }
 
 void MasterConnection::Describe(MasterLinkStatus& status) const {
   using State = MasterLinkStatus::State;
   if (failure_) return;
-  status.silent_s = static_cast<int64_t>(home_.monotonic_ms() - received_ms_) / 1000;
+  status.silent_s = static_cast<int64_t>(loop_.monotonic_ms() - received_ms_) / 1000;
   status.state = socket_ ? State::kHandshake : State::kConnecting;
   if (applier_) status.state = State::kConnected;
   if (!receiver_) return;

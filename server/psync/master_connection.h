@@ -12,7 +12,7 @@
 
 #include "base/lifetime.h"
 #include "server/interop/master_handshake.h"
-#include "server/interop/synced_offset.h"
+#include "server/interop/master_position.h"
 #include "server/io/dialler.h"
 #include "server/io/socket.h"
 #include "server/psync/data_loader.h"
@@ -51,7 +51,7 @@ class FileReceiver {
 };
 
 // The position that a single server's data has reached in its master's stream.
-std::optional<MasterPosition> StoredMasterPosition(Shard& home);
+std::optional<MasterPosition> StoredMasterPosition(const HostTable& hosts);
 
 class MasterConnection final : private Socket::User {
  public:
@@ -90,7 +90,10 @@ class MasterConnection final : private Socket::User {
   void Send(std::string_view bytes);
 
   RdbWorker& worker_;
-  Shard& home_;
+  ShardLoop& loop_;
+  HostTable& hosts_;
+  ShardLog& log_;
+  PartitionsApi& partitions_;
   DataLoader& loader_;
   Dialler dialler_;
   std::unique_ptr<Socket> socket_;
@@ -107,7 +110,7 @@ class MasterConnection final : private Socket::User {
   bool reading_ = false;
   bool writing_ = false;
   bool scheduled_ = false;
-  uint64_t received_ms_ = home_.monotonic_ms();
+  uint64_t received_ms_ = loop_.monotonic_ms();
   uint64_t keep_alive_ms_ = received_ms_;
   base::Lifetime lifetime_;
 };

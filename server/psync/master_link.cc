@@ -24,7 +24,7 @@ void MasterLink::Tick(uint64_t now_ms) {
     OnFailed(*failure, now_ms);
     connection_.reset();
   }
-  Shard& home = worker_.home();
+  ShardLoop& home = worker_.loop();
   if (now_ms < next_attempt_ms_ || home.state().loading()) return;
   next_attempt_ms_ = now_ms + kReconnectMs;
   const Dialler::Target target{master_.host, master_.port, home.settings().bind_source_addr,
@@ -48,7 +48,7 @@ void MasterLink::OnFailed(const MasterConnection::Failure& failure, uint64_t now
 
 std::optional<MasterPosition> MasterLink::position() const {
   const bool is_own = own_ && !(connection_ && connection_->synchronised());
-  return is_own ? own_ : StoredMasterPosition(worker_.home());
+  return is_own ? own_ : StoredMasterPosition(worker_.hosts());
 }
 
 bool MasterLink::Disconnect() {
@@ -64,7 +64,7 @@ MasterLinkStatus MasterLink::Describe() const {
     status.offset = reached->offset;
   }
   if (up_ms_ != 0)
-    status.down_s = static_cast<int64_t>(worker_.home().monotonic_ms() - up_ms_) / 1000;
+    status.down_s = static_cast<int64_t>(worker_.loop().monotonic_ms() - up_ms_) / 1000;
   if (connection_) connection_->Describe(status);
   return status;
 }

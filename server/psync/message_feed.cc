@@ -26,9 +26,10 @@ struct MessageFeed::Inbox {
   std::string commands;
 };
 
-MessageFeed::MessageFeed(Shard& home, std::vector<uint32_t> partitions,
+MessageFeed::MessageFeed(ShardLoop& loop, PartitionsApi& leaders, std::vector<uint32_t> partitions,
                          std::function<void()> on_changed)
-    : home_(home),
+    : loop_(loop),
+      leaders_(leaders),
       partitions_(std::move(partitions)),
       on_changed_(std::move(on_changed)),
       inbox_(std::make_shared<Inbox>()) {
@@ -36,7 +37,7 @@ MessageFeed::MessageFeed(Shard& home, std::vector<uint32_t> partitions,
   const auto wake = [start = lifetime_.Guard([this] { StartBatch(); })](Shard& shard) {
     shard.loop().Defer(start);
   };
-  home_.group().OnAll([inbox = inbox_, served = partitions_, wake](Shard& shard) {
+  loop_.group().OnAll([inbox = inbox_, served = partitions_, wake](Shard& shard) {
     shard.channels().set_reader([inbox, served, wake, &shard](ChannelKind kind,
                                                               std::string_view channel,
                                                               std::string_view message) {
@@ -53,7 +54,7 @@ MessageFeed::MessageFeed(Shard& home, std::vector<uint32_t> partitions,
 }
 
 MessageFeed::~MessageFeed() {
-  home_.group().OnAll([](Shard& shard) { shard.channels().set_reader(nullptr); });
+  loop_.group().OnAll([](Shard& shard) { shard.channels().set_reader(nullptr); });
 }
 
 void MessageFeed::StartBatch() {
@@ -72,7 +73,7 @@ void MessageFeed::AskLeaders() {
   if (missing_ == 0) return on_changed_();
   for (const uint32_t partition : partitions_) {
     Deferred question =
-        DeferredOf(ReplicasCall(0), home_.state().partition_map.FirstSlot(partition));
+        DeferredOf(ReplicasCall(0), loop_.state().partition_map.FirstSlot(partition));
     question.forwards = true;
     // A leader on this node need not count, which would ask the Redis replicas for their offsets.
     question.run = [](Partition& leader, std::string& reply) {
@@ -83,7 +84,7 @@ void MessageFeed::AskLeaders() {
     question.answer = lifetime_.Guard([this, partition](const Outcome& outcome) {
       OnLastWrite(partition, ParseReplicaCount(outcome.reply).index);
     });
-    home_.services().partitions.Submit(partition, std::move(question));
+    leaders_.Submit(partition, std::move(question));
   }
 }
 
@@ -103,7 +104,7 @@ std::string MessageFeed::TakeReady(const PartitionIndexes& streamed) {
     const auto reached = streamed.find(partition);
     if (reached == streamed.end() || reached->second < index) return {};
   }
-  home_.loop().Defer(lifetime_.Guard([this] { StartBatch(); }));
+  loop_.Defer(lifetime_.Guard([this] { StartBatch(); }));
   return std::exchange(batch_, {});
 }
 

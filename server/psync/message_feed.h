@@ -20,7 +20,8 @@ namespace server {
 class MessageFeed {
  public:
   // `on_changed` asks for a call of TakeReady. Shard channels count only in `partitions`.
-  MessageFeed(Shard& home, std::vector<uint32_t> partitions, std::function<void()> on_changed);
+  MessageFeed(ShardLoop& loop, PartitionsApi& leaders, std::vector<uint32_t> partitions,
+              std::function<void()> on_changed);
   ~MessageFeed();
 
   // Returns the commands that may follow the entries up to `streamed`, in their order.
@@ -36,7 +37,8 @@ class MessageFeed {
   void AskLeaders();
   void OnLastWrite(uint32_t partition, raft::Index index);
 
-  Shard& home_;
+  ShardLoop& loop_;
+  PartitionsApi& leaders_;
   const std::vector<uint32_t> partitions_;
   const std::function<void()> on_changed_;
   const std::shared_ptr<Inbox> inbox_;

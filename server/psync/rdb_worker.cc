@@ -14,9 +14,11 @@ constexpr std::string_view kTemporaryPrefix = "unfinished-rdb-";
 
 RdbWorker::RdbWorker(Shard& home, storage::CheckpointStore& store, std::string directory)
     : home_(home),
+      loop_(home.loop()),
+      hosts_(home.hosts()),
       store_(store),
       directory_(std::move(directory)),
-      executor_(home.group().shared().rdb_worker, home.loop().mailbox()) {}
+      executor_(loop_.shared().rdb_worker, loop_.mailbox()) {}
 
 bool RdbWorker::RemoveLeftovers() {
   const auto disk = storage::MakePosixDisk();
@@ -26,7 +28,7 @@ bool RdbWorker::RemoveLeftovers() {
   }
   std::vector<storage::PartitionId> partitions = store_.Partitions();
   // A cluster's control group has a log that depends on its checkpoint.
-  if (home_.settings().cluster_enabled) std::erase(partitions, kControlGroup);
+  if (loop_.settings().cluster_enabled) std::erase(partitions, kControlGroup);
   storage::Status status;
   if (disk->Open(disposable_marker())) {
     for (const storage::PartitionId partition : partitions) {
@@ -37,12 +39,12 @@ bool RdbWorker::RemoveLeftovers() {
     saved_ = !partitions.empty();
   }
   if (!status) logging::Error("{}", status.error().what);
-  if (status && home_.settings().cluster_enabled) MarkDisposable();
+  if (status && loop_.settings().cluster_enabled) MarkDisposable();
   return status.has_value();
 }
 
 void RdbWorker::MarkDisposable() {
-  const Settings& settings = home_.settings();
+  const Settings& settings = loop_.settings();
   if (saved_ || disposable_ || settings.appendonly || !settings.save.empty()) return;
   disposable_ = true;
   (void)storage::WriteSmallFile(disposable_marker(), "");  // Else checkpoints fail too.
@@ -52,14 +54,14 @@ void RdbWorker::MarkDisposable() {
 // node's marker has the name of a temporary file, so that 0.1.0 removes it before it can save.
 std::string RdbWorker::disposable_marker() const {
   return directory_ +
-         (home_.settings().cluster_enabled ? "/unfinished-rdb-unsaved" : "/disposable");
+         (loop_.settings().cluster_enabled ? "/unfinished-rdb-unsaved" : "/disposable");
 }
 
 void RdbWorker::Checkpoint(const std::function<void(const std::string&)>& done) {
   if (disposable_) {
     const storage::Status removed = storage::MakePosixDisk()->Remove(disposable_marker());
     if (!removed && removed.error().code != storage::Code::kNotFound)
-      return home_.loop().Defer([done, removed] { done(removed.error().what); });
+      return loop_.Defer([done, removed] { done(removed.error().what); });
     disposable_ = false;
   }
   saved_ = true;
@@ -67,7 +69,7 @@ void RdbWorker::Checkpoint(const std::function<void(const std::string&)>& done) 
 }
 
 void RdbWorker::CheckpointForTransfer(const std::function<void(const std::string&)>& done) {
-  const PartitionHost* host = home_.hosts().Find(0);
+  const PartitionHost* host = hosts_.Find(0);
   // A single server that has loaded Redis's data may have a checkpoint that no save wrote.
   if (host != nullptr && host->checkpoints().newest().index == 0) MarkDisposable();
   CheckpointShards(done);
@@ -78,7 +80,7 @@ void RdbWorker::CheckpointShards(const std::function<void(const std::string&)>& 
     size_t missing;
     std::string error;
   };
-  ShardGroup& shards = home_.group();
+  ShardGroup& shards = loop_.group();
   const auto progress = std::make_shared<Progress>(Progress{shards.size(), ""});
   const auto on_shard_done = [this, progress, done](const std::string& error) {
     home_.Post([progress, done, error] {
@@ -105,22 +107,22 @@ void RdbWorker::OpenCheckpoints(std::vector<uint32_t> partitions,
 }
 
 ExportOptions RdbWorker::CurrentExportOptions() const {
-  ExportOptions options{.now_s = home_.state().time.wall_ms / 1000,
-                        .compresses = home_.settings().rdbcompression};
-  const scripting::FunctionSetPtr functions = home_.group().shared().scripts.functions.Get();
+  ExportOptions options{.now_s = loop_.state().time.wall_ms / 1000,
+                        .compresses = loop_.settings().rdbcompression};
+  const scripting::FunctionSetPtr functions = loop_.shared().scripts.functions.Get();
   for (const auto& [name, library] : functions->libraries) options.libraries[name] = library->code;
   return options;
 }
 
 RdbWorker::FilePtr RdbWorker::NewFile() {
   // The log must always be able to create its next segment.
-  const Settings& settings = home_.settings();
+  const Settings& settings = loop_.settings();
   const auto spare_bytes =
       static_cast<uint64_t>(settings.appendonly ? settings.wal_segment_size : 0);
   auto file = std::make_shared<storage::TemporaryFile>(
       directory_ + "/" + std::string(kTemporaryPrefix) + std::to_string(++files_), spare_bytes);
   // Removing a large file would stall the event loop.
-  Worker& worker = home_.group().shared().lazy_free.worker();
+  Worker& worker = loop_.shared().lazy_free.worker();
   return {file.get(), [&worker, file](storage::TemporaryFile*) mutable {
             worker.Submit([last = std::move(file)] {});
           }};

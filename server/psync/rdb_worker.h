@@ -45,7 +45,7 @@ class RdbWorker {
   // For a short job, which must not wait until a whole file is written.
   template <typename Work, typename Done>
   void RunSoon(Work work, Done done) {
-    RunOn(home_.loop().executor(), std::move(work), std::move(done));
+    RunOn(loop_.executor(), std::move(work), std::move(done));
   }
 
   // Checkpoints every partition of the node. `done` gets the first error, or an empty string.
@@ -60,7 +60,10 @@ class RdbWorker {
   // Its last owner may be any thread.
   FilePtr NewFile();
 
+  // The home shard, and the two parts of it that all users of this worker need.
   Shard& home() { return home_; }
+  ShardLoop& loop() { return loop_; }
+  HostTable& hosts() { return hosts_; }
   storage::CheckpointStore& store() { return store_; }
 
   const std::string& directory() const { return directory_; }
@@ -70,6 +73,8 @@ class RdbWorker {
   std::string disposable_marker() const;
 
   Shard& home_;
+  ShardLoop& loop_;
+  HostTable& hosts_;
   storage::CheckpointStore& store_;
   const std::string directory_;
   ShardExecutor executor_;

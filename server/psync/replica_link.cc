@@ -131,7 +131,7 @@ void ReplicaLink::Send(Backlog& backlog) {
 }
 
 bool ReplicaLink::ExceedsLimit(int64_t unsent_bytes) {
-  const Settings& settings = worker_.home().settings();
+  const Settings& settings = worker_.loop().settings();
   const OutputBufferLimit& limit = settings.client_output_buffer_limit[kReplicaClient];
   if (limit.soft_bytes == 0 || unsent_bytes <= limit.soft_bytes) below_soft_limit_ms_ = now_ms();
   return unsent_bytes > UnsentBytesMax(settings) ||
@@ -173,7 +173,7 @@ void ReplicaLink::Push(std::string bytes) {
 
 void ReplicaLink::OnSession(std::function<void(Shard&, ClientSession&)> action) {
   const ClientAddress client = request_.client;
-  worker_.home().group().On(client.shard, [client, action = std::move(action)](Shard& shard) {
+  worker_.loop().group().On(client.shard, [client, action = std::move(action)](Shard& shard) {
     if (ClientSession* session = shard.clients().Find(client.connection)) action(shard, *session);
   });
 }
@@ -190,7 +190,7 @@ void ReplicaLink::OnSecond() {
     return;
   }
   // The session watches for silence later on, because it sees a loading replica's line feeds.
-  const auto timeout_ms = static_cast<uint64_t>(worker_.home().settings().repl_timeout) * 1000;
+  const auto timeout_ms = static_cast<uint64_t>(worker_.loop().settings().repl_timeout) * 1000;
   if (now_ms() - alive_ms_ <= timeout_ms) return;
   if (state_ == State::kTransferring) return Close("it has read nothing for repl-timeout");
   if (!request_.psync) return;

@@ -87,7 +87,7 @@ class ReplicaLink {
   void SendFile();
   void Push(std::string bytes);
   void OnSession(std::function<void(Shard&, ClientSession&)> action);
-  uint64_t now_ms() const { return worker_.home().monotonic_ms(); }
+  uint64_t now_ms() const { return worker_.loop().monotonic_ms(); }
 
   RdbWorker& worker_;
   const SyncRequest request_;

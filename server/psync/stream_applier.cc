@@ -21,17 +21,20 @@ bool ChangesLibraries(const MasterStream::Step& step) {
 
 StreamApplier::StreamApplier(Shard& home, const MasterPosition& start,
                              std::function<void()> on_ready)
-    : home_(home),
+    : loop_(home.loop()),
+      hosts_(home.hosts()),
+      services_(home.services()),
+      command_stats_(home.command_stats()),
       on_ready_(std::move(on_ready)),
-      stream_(start, static_cast<int>(home.settings().databases), home.state().command_names),
+      stream_(start, static_cast<int>(loop_.settings().databases), loop_.state().command_names),
       position_(start),
-      retry_(home.loop().events(), on_ready_) {}
+      retry_(loop_.events(), on_ready_) {}
 
 bool StreamApplier::Apply() {
-  PartitionHost* host = home_.hosts().FindStarted(0);
+  PartitionHost* host = hosts_.FindStarted(0);
   if (host == nullptr) return false;  // The log has failed, and the process is stopping.
   Partition& partition = host->partition();
-  if (!partition.CanPropose() || partition.admission().disk_full() || partition.paused()) {
+  if (!partition.CanPropose() || partition.admission().disk_full() || partition.state().paused()) {
     retry_.After(kRetryApplyMs);
     return false;
   }
@@ -46,7 +49,7 @@ bool StreamApplier::Apply() {
   }
   partition.entry().SetMasterPosition(error_.empty() ? position_.Encode() : "");
   partition.Seal();
-  home_.hosts().Activate(*host);
+  hosts_.Activate(*host);
   return unit_ == Unit::kNone;
 }
 
@@ -78,7 +81,7 @@ void StreamApplier::ChangeLibraries() {
     return std::string();
   };
   unit_ = Unit::kChangingLibraries;
-  EditLibraries(home_.services(), edit, lifetime_.Guard([this](const std::string& error) {
+  EditLibraries(services_, edit, lifetime_.Guard([this](const std::string& error) {
     library_error_ = error;
     unit_ = Unit::kReady;
     on_ready_();
@@ -88,17 +91,17 @@ void StreamApplier::ChangeLibraries() {
 // Returns an error text, or an empty string.
 std::string StreamApplier::Run(const MasterStream::Step& step, Partition& partition) {
   const Command& command = *step.command;
-  home_.stats().commands.Add();
-  if (home_.state().monitored())
-    home_.clients().ShowToMonitors(command, step.args, step.database, "master");
+  loop_.stats().commands.Add();
+  if (loop_.state().monitored())
+    services_.clients.ShowToMonitors(command, step.args, step.database, "master");
 
   if (command.handler == nullptr) {
     if (command.verb() == Verb::kConfigureReplica) {
       ack_requested_ = true;  // GETACK is the only form that masters send.
     } else if (command.verb() == Verb::kLoadScript) {
-      (void)home_.scripts().engine().Load(step.args[2]);
+      (void)services_.scripts.engine().Load(step.args[2]);
     } else if (command.verb() == Verb::kFlushScripts) {
-      home_.group().shared().scripts.library.Forget();
+      loop_.shared().scripts.library.Forget();
     } else if (command.verb() != Verb::kPing && !ChangesLibraries(step)) {
       return "unexpected command " + std::string(command.name);
     }
@@ -114,7 +117,7 @@ std::string StreamApplier::Run(const MasterStream::Step& step, Partition& partit
                                           .database = step.database,
                                           .first_key = {}},
                                          writer);
-  home_.command_stats().OnNested(command, ReadTicks() - began, reply_);
+  command_stats_.OnNested(command, ReadTicks() - began, reply_);
   // Masters before Redis 7 may send whole scripts, even those that failed after a write.
   const bool is_script = (command.flags & kMayWrite) != 0;
   if (!reply_.starts_with(is_script ? "-NOSCRIPT" : "-")) return {};

@@ -39,7 +39,10 @@ class StreamApplier {
   void ChangeLibraries();
   std::string Run(const MasterStream::Step& step, Partition& partition);
 
-  Shard& home_;
+  ShardLoop& loop_;
+  HostTable& hosts_;
+  Services& services_;
+  CommandStats& command_stats_;
   const std::function<void()> on_ready_;
   MasterStream stream_;
   MasterPosition position_;  // Behind the last unit that is applied.

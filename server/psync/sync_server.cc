@@ -17,15 +17,15 @@ void SyncServer::Add(SyncRequest request) {
   const bool asks_to_resume = request.psync && request.id != "?" && !request.options.rdb_only;
   const bool resumes =
       asks_to_resume && stream_->CanResume(request.id, request.offset) &&
-      stream_->backlog().end() - request.offset <= UnsentBytesMax(home_.settings());
+      stream_->backlog().end() - request.offset <= UnsentBytesMax(loop_.settings());
   ++(resumes ? syncs_.partial : syncs_.full);
   if (asks_to_resume && !resumes) ++syncs_.partial_refused;
-  if (!request.options.rdb_only) followed_ms_ = home_.monotonic_ms();
+  if (!request.options.rdb_only) followed_ms_ = loop_.monotonic_ms();
 
   ReplicaLink& link = *links_.emplace_back(
       std::make_unique<ReplicaLink>(worker_, std::move(request), [this] { Schedule(); }));
   if (resumes) link.Resume(stream_->id());
-  if (home_.state().loading()) link.Close("this server is loading its data");
+  if (loop_.state().loading()) link.Close("this server is loading its data");
   Schedule();
 }
 
@@ -47,17 +47,17 @@ void SyncServer::OnAcknowledged(ClientAddress client, int64_t offset) {
 
 void SyncServer::OnFunctionsChanged() {
   if (!stream_) return;
-  const scripting::FunctionSetPtr functions = home_.group().shared().scripts.functions.Get();
+  const scripting::FunctionSetPtr functions = loop_.shared().scripts.functions.Get();
   stream_->AddChange({"FUNCTION", "RESTORE", scripting::EncodeFunctions(*functions), "FLUSH"});
 }
 
 // Cluster tools read every master and expect each key once, so a node serves the slots that it
 // leads.
 std::vector<uint32_t> SyncServer::PartitionsToServe() const {
-  if (!home_.settings().appears_as_cluster()) return {0};
+  if (!loop_.settings().appears_as_cluster()) return {0};
   std::vector<uint32_t> partitions;
-  for (uint32_t partition = 0; partition < home_.state().partitions(); ++partition) {
-    if (home_.state().Leads(partition)) partitions.push_back(partition);
+  for (uint32_t partition = 0; partition < loop_.state().partitions(); ++partition) {
+    if (loop_.state().Leads(partition)) partitions.push_back(partition);
   }
   return partitions;
 }
@@ -67,17 +67,18 @@ void SyncServer::StartStream(std::optional<MasterPosition> previous) {
     return std::ranges::count_if(links_,
                                  [&](const auto& link) { return link->HasAcknowledged(offset); });
   };
+  Shard& home = worker_.home();
   stream_ = std::make_unique<ChangeStream>(
-      home_, PartitionsToServe(), std::move(previous),
-      ChangeStream::Events{[this] { Schedule(); }, count_acknowledged});
-  checked_topology_ = home_.state().topology;
-  pinged_ms_ = home_.monotonic_ms();
+      loop_, hosts_, home.log(), home.services().partitions, PartitionsToServe(),
+      std::move(previous), ChangeStream::Events{[this] { Schedule(); }, count_acknowledged});
+  checked_topology_ = loop_.state().topology;
+  pinged_ms_ = loop_.monotonic_ms();
 }
 
 void SyncServer::ContinueStream(const MasterPosition& previous) {
   EndStream("this server was promoted");
   StartStream(previous);
-  followed_ms_ = home_.monotonic_ms();
+  followed_ms_ = loop_.monotonic_ms();
 }
 
 void SyncServer::EndStream(std::string_view reason) {
@@ -91,13 +92,13 @@ void SyncServer::EndStream(std::string_view reason) {
 void SyncServer::CheckStream() {
   if (!stream_) return;
   if (!stream_->broken().empty()) return EndStream(stream_->broken());
-  if (checked_topology_ == home_.state().topology) return;
-  checked_topology_ = home_.state().topology;
+  if (checked_topology_ == loop_.state().topology) return;
+  checked_topology_ = loop_.state().topology;
   if (PartitionsToServe() != stream_->partitions()) EndStream("this node leads other slots now");
 }
 
 void SyncServer::Schedule() {
-  if (!std::exchange(scheduled_, true)) home_.loop().Defer([this] { Advance(); });
+  if (!std::exchange(scheduled_, true)) loop_.Defer([this] { Advance(); });
 }
 
 void SyncServer::Advance() {
@@ -108,11 +109,11 @@ void SyncServer::Advance() {
     for (const auto& link : links_) link->Send(backlog);
     std::erase_if(links_, [](const auto& link) { return link->state() == LinkState::kClosed; });
     AdvanceFullSync();
-    int64_t needed = backlog.end() - home_.settings().repl_backlog_size;
+    int64_t needed = backlog.end() - loop_.settings().repl_backlog_size;
     for (const auto& link : links_) needed = std::min(needed, link->needed_offset());
     backlog.ReleaseBelow(needed);
   }
-  PartitionHost* host = home_.settings().cluster_enabled ? nullptr : home_.hosts().Find(0);
+  PartitionHost* host = loop_.settings().cluster_enabled ? nullptr : hosts_.Find(0);
   if (host != nullptr) host->partition().admission().set_redis_replicas(CountGoodReplicas());
 }
 
@@ -149,7 +150,7 @@ void SyncServer::Tick(uint64_t now_ms) {
 
 void SyncServer::OnSecond(uint64_t now_ms) {
   second_ms_ = now_ms;
-  const Settings& settings = home_.settings();
+  const Settings& settings = loop_.settings();
   const auto seconds_since = [now_ms](uint64_t then_ms) {
     return static_cast<int64_t>((now_ms - std::min(now_ms, then_ms)) / 1000);
   };
@@ -167,14 +168,14 @@ void SyncServer::OnSecond(uint64_t now_ms) {
     return;
   }
   // As in Redis, the offset stands still during a pause, so that a switchover can wait for it.
-  if (home_.state().pause.active() || seconds_since(pinged_ms_) < settings.repl_ping_replica_period)
+  if (loop_.state().pause.active() || seconds_since(pinged_ms_) < settings.repl_ping_replica_period)
     return;
   pinged_ms_ = now_ms;
   stream_->AddCommand({"PING"});
 }
 
 int64_t SyncServer::CountGoodReplicas() const {
-  const int64_t lag_max_s = home_.settings().min_replicas_max_lag;
+  const int64_t lag_max_s = loop_.settings().min_replicas_max_lag;
   return std::ranges::count_if(links_, [&](const auto& link) {
     return link->state() == LinkState::kOnline && link->HasAcknowledged(0) &&
            (lag_max_s == 0 || link->Describe().lag_s <= lag_max_s);

@@ -18,7 +18,8 @@ namespace server {
 
 class SyncServer {
  public:
-  explicit SyncServer(RdbWorker& worker) : worker_(worker), home_(worker.home()) {}
+  explicit SyncServer(RdbWorker& worker)
+      : worker_(worker), loop_(worker.loop()), hosts_(worker.hosts()) {}
 
   // No command may be running during these two.
   void Add(SyncRequest request);
@@ -51,7 +52,8 @@ class SyncServer {
   int64_t CountGoodReplicas() const;
 
   RdbWorker& worker_;
-  Shard& home_;
+  ShardLoop& loop_;
+  HostTable& hosts_;
   std::unique_ptr<ChangeStream> stream_;
   TopologyPtr checked_topology_;
   std::unique_ptr<FullSync> full_sync_;

@@ -10,9 +10,9 @@ namespace server {
 void CheckpointLoader::Load(std::function<void(LoadedCheckpoint&)> done) {
   auto loaded = std::make_shared<LoadedCheckpoint>();
   // Loaded keys count as accessed now. The executor's thread needs its own copy of the clock.
-  const storage::AccessClock* clock = partition_.keyspace().access_clock();
+  const storage::AccessClock* clock = state_.keyspace().access_clock();
   const storage::AccessClock now = clock == nullptr ? storage::AccessClock() : *clock;
-  executor_.Run([loaded, store = store_, id = partition_.id(), now,
+  executor_.Run([loaded, store = store_, id = state_.id(), now,
                  shared = shared_] { *loaded = Read(*store, id, now, *shared); },
                 [loaded, done = std::move(done), shared = shared_] {
                   if (shared->alive) done(*loaded);

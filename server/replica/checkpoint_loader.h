@@ -22,9 +22,8 @@ struct LoadedCheckpoint {
 
 class CheckpointLoader {
  public:
-  CheckpointLoader(const PartitionState& partition, storage::CheckpointStore* store,
-                   Executor& executor)
-      : partition_(partition), store_(store), executor_(executor) {}
+  CheckpointLoader(const PartitionState& state, storage::CheckpointStore* store, Executor& executor)
+      : state_(state), store_(store), executor_(executor) {}
   ~CheckpointLoader() { shared_->alive = false; }
 
   // Requires a store. Calls `done` on this thread, unless the loader is destroyed first.
@@ -43,7 +42,7 @@ class CheckpointLoader {
   static LoadedCheckpoint Read(storage::CheckpointStore& store, storage::PartitionId id,
                                const storage::AccessClock& now, Shared& shared);
 
-  const PartitionState& partition_;
+  const PartitionState& state_;
   storage::CheckpointStore* const store_;
   Executor& executor_;
   const std::shared_ptr<Shared> shared_ = std::make_shared<Shared>();

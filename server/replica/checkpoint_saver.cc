@@ -32,27 +32,27 @@ struct CheckpointSaver::Running {
 
 CheckpointSaver::CheckpointSaver(Partition& partition, storage::CheckpointStore& store,
                                  Executor& executor)
-    : partition_(partition), store_(store), executor_(executor) {}
+    : partition_(partition), state_(partition.state()), store_(store), executor_(executor) {}
 
 CheckpointSaver::~CheckpointSaver() { Abort(); }
 
 bool CheckpointSaver::Start() {
-  if (running_ != nullptr || !partition_.started()) return false;
-  const raft::Index index = partition_.executed();
-  const std::optional<raft::Term> term = partition_.core().log().TermAt(index);
+  if (running_ != nullptr || !state_.started()) return false;
+  const raft::Index index = state_.executed();
+  const std::optional<raft::Term> term = state_.TermAt(index);
   if (!term || index == 0) return false;
 
   running_ = std::make_shared<Running>();
   running_->info.snapshot.last = {*term, index};
-  running_->info.snapshot.configuration = partition_.core().ConfigurationAt(index);
-  running_->info.hash_seed = partition_.keyspace().hash_seed();
-  running_->info.keys = partition_.keyspace().size();
-  running_->info.master_position = partition_.keyspace().master_position();
-  running_->capture = storage::Capture::Begin(partition_.keyspace(), full_next_);
+  running_->info.snapshot.configuration = state_.core().ConfigurationAt(index);
+  running_->info.hash_seed = state_.keyspace().hash_seed();
+  running_->info.keys = state_.keyspace().size();
+  running_->info.master_position = state_.keyspace().master_position();
+  running_->capture = storage::Capture::Begin(state_.keyspace(), full_next_);
   running_->full = full_next_;
 
   executor_.Run(
-      [run = running_, &store = store_, id = partition_.id()] {
+      [run = running_, &store = store_, id = state_.id()] {
         using Kind = storage::CheckpointStore::Kind;
         auto writer = store.NewWriter(id, run->full ? Kind::kFull : Kind::kIncremental);
         if (writer) {
@@ -95,7 +95,7 @@ bool CheckpointSaver::Advance(size_t bytes_max) {
   // Wait for the captured entry to commit: until then another leader may replace it.
   const raft::Position captured = running_->info.snapshot.last;
   if (partition_.commit() < captured.index) return false;
-  const std::optional<raft::Term> term = partition_.core().log().TermAt(captured.index);
+  const std::optional<raft::Term> term = state_.TermAt(captured.index);
   if (term && *term != captured.term) {
     Abort();  // Another leader replaced the entry. Only this checkpoint is affected.
     return false;

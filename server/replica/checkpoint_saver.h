@@ -17,6 +17,7 @@
 namespace server {
 
 class Partition;
+class PartitionState;
 
 class CheckpointSaver {
  public:
@@ -68,6 +69,7 @@ class CheckpointSaver {
   void End(Result result);
 
   Partition& partition_;
+  PartitionState& state_;
   storage::CheckpointStore& store_;
   Executor& executor_;
   std::shared_ptr<Running> running_;  // Shared with the worker during a step.

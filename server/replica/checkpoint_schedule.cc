@@ -34,15 +34,15 @@ void CheckpointSchedule::Tick() {
   if (!saver_) return;
   if (const auto result = saver_->TakeResult()) OnEnded(*result);
   // A deposed leader's checkpoint may wait indefinitely for its last entry to commit.
-  const bool undecided = !partition_.IsLeader() && partition_.executed() > partition_.commit();
+  const bool undecided = !state_.IsLeader() && state_.executed() > partition_.commit();
   if (failed_ || concluding_ || undecided) ticket_.Return();
   if (failed_) {
-    if (partition_.monotonic_ms() >= retry_at_ms_ && !running()) Start();
+    if (state_.monotonic_ms() >= retry_at_ms_ && !running()) Start();
     return;
   }
   if (concluding_) return ContinueConcluding();
   // The checkpoint removes the last traces of a re-created replica's old group.
-  if (!running() && membership_.recreating() && partition_.serving()) Start();
+  if (!running() && membership_.recreating() && state_.serving()) Start();
   if (!running() && snapshots_.TakeCheckpointWanted()) Start();
   if (!running()) StartIfLogIsLong();
 }
@@ -50,8 +50,8 @@ void CheckpointSchedule::Tick() {
 bool CheckpointSchedule::LogIsLong() {
   if (checkpoint_log_bytes_ != 0 && retention_.has_log()) {
     if (log_bytes_since() > checkpoint_log_bytes_ + retention_.retained_bytes()) return true;
-    const raft::Index saved = std::min(newest().index, partition_.executed());
-    if (partition_.executed() - saved > retention_.entries_max()) return true;
+    const raft::Index saved = std::min(newest().index, state_.executed());
+    if (state_.executed() - saved > retention_.entries_max()) return true;
   }
   return !retention_.FreeSegments(segment_bytes_max_);
 }
@@ -63,7 +63,7 @@ void CheckpointSchedule::StartIfLogIsLong() {
 }
 
 bool CheckpointSchedule::CanStart() const {
-  return saver_ && partition_.started() && !suspended_ && !snapshots_.receiving() &&
+  return saver_ && state_.started() && !suspended_ && !snapshots_.receiving() &&
          !recovery_.rebuilding();
 }
 
@@ -71,10 +71,10 @@ bool CheckpointSchedule::Start() {
   if (!CanStart()) return false;
   status_.set_quiet(false);
   partition_.Seal();
-  const bool nothing_new = partition_.executed() <= saver_->newest().index;
+  const bool nothing_new = state_.executed() <= saver_->newest().index;
   // After a failure, even a checkpoint without changes shows whether the disk has recovered.
   if (nothing_new && retention_.has_log() && !failed_) return false;
-  began_ms_ = partition_.monotonic_ms();
+  began_ms_ = state_.monotonic_ms();
   return saver_->Start();
 }
 
@@ -83,7 +83,7 @@ void CheckpointSchedule::OnEnded(const CheckpointSaver::Result& result) {
   if (result.outcome == CheckpointSaver::Outcome::kFailed) {
     failed_ = true;
     // Back off in proportion to the cost, since the retry may fail too.
-    const uint64_t now_ms = partition_.monotonic_ms();
+    const uint64_t now_ms = state_.monotonic_ms();
     retry_at_ms_ = now_ms + std::max(kRetryFailedMs, 4 * (now_ms - began_ms_));
   }
   if (result.outcome == CheckpointSaver::Outcome::kDone) {
@@ -103,9 +103,9 @@ void CheckpointSchedule::Conclude() {
 void CheckpointSchedule::ContinueConcluding() {
   if (recovery_.rebuilding() || snapshots_.loading()) return;
   snapshots_.StopReceiving();  // No leader will send the remaining chunks.
-  partition_.replica().CommitAll();
-  const raft::Position last = partition_.core().last();
-  if (partition_.executed() != last.index || running()) return;
+  state_.replica().CommitAll();
+  const raft::Position last = state_.core().last();
+  if (state_.executed() != last.index || running()) return;
   if (last.index != 0 && saver_->newest() != last) {
     Start();
     return;

@@ -8,7 +8,7 @@
 #include "server/replica/checkpoint_saver.h"
 #include "server/replica/group_membership.h"
 #include "server/replica/host_options.h"
-#include "server/replica/host_status.h"
+#include "server/replica/host_owner.h"
 #include "server/replica/log_retention.h"
 #include "server/replica/replica_recovery.h"
 #include "server/replica/snapshots.h"
@@ -59,6 +59,7 @@ class CheckpointSchedule {
 
   HostStatus& status_;
   Partition& partition_;
+  PartitionState& state_ = partition_.state();
   CheckpointSaver* const saver_;
   LogRetention& retention_;
   Snapshots& snapshots_;

@@ -111,15 +111,14 @@ GroupMembership::GroupMembership(HostStatus& status, Partition& partition,
       recreating_(options.recreated) {}
 
 bool GroupMembership::alone() const {
-  const raft::Configuration& members =
-      partition_.started() ? partition_.core().configuration() : initial_;
+  const raft::Configuration& members = state_.started() ? state_.core().configuration() : initial_;
   return members.voters.size() == 1 && !members.joint() && members.learners.empty();
 }
 
 bool GroupMembership::IsOnlyVoter() const {
-  const raft::Configuration& members = partition_.core().configuration();
+  const raft::Configuration& members = state_.core().configuration();
   return !members.joint() && members.voters.size() == 1 &&
-         members.IsVoter(partition_.options().raft.id);
+         members.IsVoter(state_.options().raft.id);
 }
 
 void GroupMembership::SetWanted(std::vector<raft::NodeId> voters, uint64_t revision) {
@@ -132,8 +131,8 @@ void GroupMembership::SetWanted(std::vector<raft::NodeId> voters, uint64_t revis
 // A result from an earlier term is void, because a leader with an older registry may have changed
 // the group since.
 uint64_t GroupMembership::settled_revision() const {
-  if (!partition_.started() || !partition_.IsLeader()) return 0;
-  return partition_.term() == settled_term_ ? settled_revision_ : 0;
+  if (!state_.started() || !state_.IsLeader()) return 0;
+  return state_.term() == settled_term_ ? settled_revision_ : 0;
 }
 
 void GroupMembership::Reconfigure(uint64_t monotonic_ms) {
@@ -141,7 +140,7 @@ void GroupMembership::Reconfigure(uint64_t monotonic_ms) {
   // the sole voter again, in conflict with those members.
   if (recreating_ || wanted_.empty() || monotonic_ms < reconfigure_at_ms_) return;
   reconfigure_at_ms_ = monotonic_ms + kReconfigureEveryMs;
-  const raft::Core& core = partition_.core();
+  const raft::Core& core = state_.core();
   if (!core.OwnTermCommitted()) return;
   if (IsSettled(core, wanted_)) {
     if (settled_revision() == wanted_revision_) return;
@@ -158,7 +157,7 @@ void GroupMembership::Reconfigure(uint64_t monotonic_ms) {
       // A handover blocks writes, so do not retry a failed one at once.
       reconfigure_at_ms_ = monotonic_ms + kTransferEveryMs;
       partition_.Seal();
-      return partition_.replica().TransferLeadership(next.to);
+      return state_.replica().TransferLeadership(next.to);
     case Reconfiguration::Step::kConfigure:
       if (!partition_.ProposeConfiguration(next.target)) return;
       status_.Report("changes its members voters=" + std::to_string(next.target.voters.size()) +
@@ -170,7 +169,7 @@ void GroupMembership::Reconfigure(uint64_t monotonic_ms) {
 
 bool GroupMembership::idle() const {
   if (recreating_) return false;
-  return !partition_.IsLeader() || wanted_.empty() || settled_revision() == wanted_revision_;
+  return !state_.IsLeader() || wanted_.empty() || settled_revision() == wanted_revision_;
 }
 
 void GroupMembership::OnCheckpointDone() {

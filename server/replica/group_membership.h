@@ -8,7 +8,7 @@
 #include "raft/core/core.h"
 #include "server/partition/partition.h"
 #include "server/replica/host_options.h"
-#include "server/replica/host_status.h"
+#include "server/replica/host_owner.h"
 
 namespace server {
 
@@ -58,6 +58,7 @@ class GroupMembership {
  private:
   HostStatus& status_;
   Partition& partition_;
+  PartitionState& state_ = partition_.state();
   const raft::Configuration initial_;
   bool recreating_;
   std::vector<raft::NodeId> wanted_;  // Empty: keep the current members.

@@ -10,11 +10,11 @@ constexpr uint64_t kStrandedAfterMs = 5000;  // Longer than an election.
 
 }  // namespace
 
-LeaderWatch::LeaderWatch(HostStatus& status, Partition& partition)
-    : status_(status), partition_(partition) {}
+LeaderWatch::LeaderWatch(HostStatus& status, const PartitionState& state)
+    : status_(status), state_(state) {}
 
 void LeaderWatch::Tick(uint64_t monotonic_ms, bool loading_snapshot) {
-  const raft::Core& core = partition_.core();
+  const raft::Core& core = state_.core();
   // A non-voter never campaigns, so it would keep naming a dead leader.
   const bool is_led = core.leader() != raft::kNobody && (core.configuration().IsVoter(core.id()) ||
                                                          core.HearsItsLeader(monotonic_ms));

@@ -4,21 +4,21 @@
 #include <cstdint>
 #include <optional>
 
-#include "server/partition/partition.h"
-#include "server/replica/host_status.h"
+#include "server/partition/partition_state.h"
+#include "server/replica/host_owner.h"
 #include "server/replica/stranded.h"
 
 namespace server {
 
 class LeaderWatch {
  public:
-  LeaderWatch(HostStatus& status, Partition& partition);
+  LeaderWatch(HostStatus& status, const PartitionState& state);
 
   void Tick(uint64_t monotonic_ms, bool loading_snapshot);
 
  private:
   HostStatus& status_;
-  Partition& partition_;
+  const PartitionState& state_;
   uint64_t leaderless_since_ms_ = 0;  // 0: the group has a leader.
   bool reported_ = false;
   std::optional<Stranded> stranded_;  // The last report.

@@ -12,7 +12,7 @@
 #include "server/replica/checkpoint_saver.h"
 #include "server/replica/group_membership.h"
 #include "server/replica/host_options.h"
-#include "server/replica/host_status.h"
+#include "server/replica/host_owner.h"
 #include "server/replica/node_limits.h"
 
 namespace server {
@@ -120,6 +120,7 @@ class LogRetention {
 
   HostStatus& status_;
   Partition& partition_;
+  PartitionState& state_ = partition_.state();
   storage::SharedLog* const log_;
   const CheckpointSaver* const saver_;
   const GroupMembership& membership_;

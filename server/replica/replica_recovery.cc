@@ -37,7 +37,7 @@ void ReplicaRecovery::Restore(const raft::SnapshotInfo& snapshot, const Start& s
   if (recreated_ && recovered_.corrupt) {
     // Discard the corrupt log and continue from the checkpoint.
     recovered_ = {};
-    if (log_ != nullptr) log_->Reset(partition_.id(), snapshot.last, {});
+    if (log_ != nullptr) log_->Reset(state_.id(), snapshot.last, {});
   }
   if (recreated_ && partition_log_ != nullptr) {
     partition_log_->IgnoreConfigurationsTo(recovered_.last.index);
@@ -62,7 +62,7 @@ void ReplicaRecovery::Restore(const raft::SnapshotInfo& snapshot, const Start& s
     // ingesting a snapshot and resetting the log, or no log is kept.
     restored.last = snapshot.last;
     if (log_ != nullptr && recovered_.last != snapshot.last) {
-      log_->Reset(partition_.id(), snapshot.last);
+      log_->Reset(state_.id(), snapshot.last);
     }
   } else if (recovered_.start.index > snapshot.last.index) {
     return status_.Lose("has a gap between its checkpoint at " +
@@ -81,7 +81,7 @@ void ReplicaRecovery::Restore(const raft::SnapshotInfo& snapshot, const Start& s
 bool ReplicaRecovery::LogContinues(const raft::Position& checkpoint) const {
   if (checkpoint.index == 0) return true;
   if (log_ == nullptr || recovered_.last.index <= checkpoint.index) return false;
-  const std::optional<raft::Term> term = log_->TermAt(partition_.id(), checkpoint.index);
+  const std::optional<raft::Term> term = log_->TermAt(state_.id(), checkpoint.index);
   return !term || *term == checkpoint.term;
 }
 
@@ -96,15 +96,16 @@ void ReplicaRecovery::Rebuild() {
     if (!loaded.error.empty()) {
       return status_.Lose("cannot load its checkpoint: " + loaded.error);
     }
-    if (!partition_.replica().rebuilding()) return;  // A snapshot was installed meanwhile.
+    if (!state_.replica().rebuilding()) return;  // A snapshot was installed meanwhile.
     if (!loaded.keyspace) {
-      loaded.keyspace = std::make_unique<storage::Keyspace>(partition_.keyspace().hash_seed());
+      loaded.keyspace = std::make_unique<storage::Keyspace>(state_.keyspace().hash_seed());
     }
     // The loaded checkpoint may be a received snapshot that is not installed yet.
-    if (loaded.snapshot.last.index > partition_.core().commit()) {
+    if (loaded.snapshot.last.index > state_.core().commit()) {
       snapshots_.Install(std::move(loaded.keyspace), loaded.snapshot);
     } else {
-      partition_.Rebuilt(std::move(loaded.keyspace), loaded.snapshot.last.index);
+      partition_.ReplaceKeyspace(std::move(loaded.keyspace));
+      state_.replica().Rebuilt(loaded.snapshot.last.index);
     }
     status_.RequestFlush();
   });

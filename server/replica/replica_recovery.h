@@ -7,7 +7,7 @@
 #include "server/replica/checkpoint_loader.h"
 #include "server/replica/checkpoint_saver.h"
 #include "server/replica/host_options.h"
-#include "server/replica/host_status.h"
+#include "server/replica/host_owner.h"
 #include "server/replica/partition_log.h"
 #include "server/replica/snapshots.h"
 
@@ -35,6 +35,7 @@ class ReplicaRecovery {
 
   HostStatus& status_;
   Partition& partition_;
+  PartitionState& state_ = partition_.state();
   storage::SharedLog* const log_;
   PartitionLog* const partition_log_;
   CheckpointSaver* const saver_;

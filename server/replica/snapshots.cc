@@ -37,9 +37,9 @@ void Snapshots::Tick(uint64_t monotonic_ms) {
 
 // A follower ignores a snapshot that it is loading already, and then continues from the log.
 bool Snapshots::MayNeedSnapshot(raft::NodeId follower) const {
-  const auto& followers = partition_.core().followers();
+  const auto& followers = state_.core().followers();
   const auto found = std::ranges::find(followers, follower, &raft::Progress::id);
-  return partition_.IsLeader() && found != followers.end() &&
+  return state_.IsLeader() && found != followers.end() &&
          found->state != raft::Progress::State::kReplicate;
 }
 
@@ -47,14 +47,14 @@ bool Snapshots::MayNeedSnapshot(raft::NodeId follower) const {
 // TermAt alone does not tell: the log remembers the term of an installed snapshot for ever.
 bool Snapshots::LogReachesCheckpoint() const {
   const raft::Position newest = saver_->newest();
-  const raft::Log& log = partition_.core().log();
+  const raft::Log& log = state_.core().log();
   if (newest.index < log.window_start()) return false;
   return newest.index != 0 && log.TermAt(newest.index) == newest.term;
 }
 
 // A move adds a replica on a node that had none. It is less urgent than restoring a replica.
 bool Snapshots::IsMove(raft::NodeId follower) const {
-  const raft::Configuration& members = partition_.core().configuration();
+  const raft::Configuration& members = state_.core().configuration();
   if (members.IsVoter(follower)) return false;
   return std::none_of(members.voters.begin(), members.voters.end(),
                       [&](raft::NodeId voter) { return NodeOf(voter) == NodeOf(follower); });
@@ -63,25 +63,25 @@ bool Snapshots::IsMove(raft::NodeId follower) const {
 void Snapshots::SendTo(raft::NodeId follower) {
   constexpr uint64_t kLoadWaitMs = 500;
   // Only one transfer runs at a time. The core asks again for other followers.
-  if (sender_ && sender_->term() != partition_.term()) sender_.reset();
+  if (sender_ && sender_->term() != state_.term()) sender_.reset();
   // A follower that has just received a snapshot rejects appends until it has loaded it.
   const bool loads =
-      follower == delivered_to_ && partition_.monotonic_ms() < delivered_ms_ + kLoadWaitMs;
+      follower == delivered_to_ && state_.monotonic_ms() < delivered_ms_ + kLoadWaitMs;
   if (sender_ || store_ == nullptr || loads) {
-    return partition_.replica().SnapshotSent(follower, false);
+    return state_.replica().SnapshotSent(follower, false);
   }
   // Moves have their own limits, and may be so slow that they would block the restores.
-  requested_ms_ = partition_.monotonic_ms();
+  requested_ms_ = state_.monotonic_ms();
   if (!IsMove(follower) && !ticket_.Admit()) {
-    return partition_.replica().SnapshotSent(follower, false);
+    return state_.replica().SnapshotSent(follower, false);
   }
   checkpoint_wanted_ = !logged_ && !LogReachesCheckpoint();
   if (checkpoint_wanted_) {
-    retention_.HoldLogFor(follower, partition_.executed());
-    return partition_.replica().SnapshotSent(follower, false);
+    retention_.HoldLogFor(follower, state_.executed());
+    return state_.replica().SnapshotSent(follower, false);
   }
   if (!status_.owner().AdmitBulk(follower)) {
-    return partition_.replica().SnapshotSent(follower, false);
+    return state_.replica().SnapshotSent(follower, false);
   }
   status_.Report("sends a snapshot to=" + std::to_string(follower));
   retention_.HoldLogFor(follower, saver_->newest().index);
@@ -91,9 +91,9 @@ void Snapshots::SendTo(raft::NodeId follower) {
     pace = [this](size_t bytes) { return status_.owner().TakeMoveBytes(bytes); };
   }
   sender_ = std::make_unique<SnapshotSender>(
-      SnapshotSender::Options{.partition = partition_.id(),
+      SnapshotSender::Options{.partition = state_.id(),
                               .follower = follower,
-                              .term = partition_.term(),
+                              .term = state_.term(),
                               .transfer = ++last_transfer_,
                               .chunk_bytes = chunk_bytes_},
       *store_, executor_,
@@ -105,9 +105,9 @@ void Snapshots::SendTo(raft::NodeId follower) {
       [this, follower](bool ok) {
         ticket_.Return();
         delivered_to_ = ok ? follower : raft::kNobody;
-        delivered_ms_ = partition_.monotonic_ms();
+        delivered_ms_ = state_.monotonic_ms();
         status_.owner().OnBulkEnded(follower, ok);
-        partition_.replica().SnapshotSent(follower, ok);
+        state_.replica().SnapshotSent(follower, ok);
         status_.RequestFlush();
         // The sender cannot be destroyed inside its own callback. Another one may have replaced it
         // by the time this runs.
@@ -150,7 +150,7 @@ void Snapshots::OnChunk(raft::NodeId from, const raft::SnapshotChunk& chunk) {
   // wrong base.
   saver_->set_full_next(true);
   receiver_ = std::make_unique<SnapshotReceiver>(
-      partition_.id(), *store_, executor_, chunk, reply,
+      state_.id(), *store_, executor_, chunk, reply,
       [this](const raft::SnapshotInfo& info) { InstallReceived(info); });
   receiver_->OnChunk(chunk);
 }
@@ -165,7 +165,7 @@ void Snapshots::InstallReceived(const raft::SnapshotInfo& info) {
       return status_.Lose("cannot load a received snapshot: " + loaded.error);
     }
     // The log may have caught up while the snapshot was on its way.
-    if (partition_.replica().WantsSnapshot(loaded.snapshot)) {
+    if (state_.replica().WantsSnapshot(loaded.snapshot)) {
       Install(std::move(loaded.keyspace), loaded.snapshot);
     } else {
       saver_->set_newest(loaded.snapshot.last);

@@ -11,7 +11,7 @@
 #include "server/replica/checkpoint_loader.h"
 #include "server/replica/checkpoint_saver.h"
 #include "server/replica/host_options.h"
-#include "server/replica/host_status.h"
+#include "server/replica/host_owner.h"
 #include "server/replica/log_retention.h"
 #include "server/replica/snapshot_transfer.h"
 
@@ -53,6 +53,7 @@ class Snapshots {
 
   HostStatus& status_;
   Partition& partition_;
+  PartitionState& state_ = partition_.state();
   CheckpointSaver* const saver_;
   CheckpointLoader& loader_;
   LogRetention& retention_;

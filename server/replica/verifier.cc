@@ -37,11 +37,11 @@ void Verifier::Start(const DigestMarker& marker, Done done) {
   }
   Pass& pass = pass_.emplace(Pass());
   pass.done = std::move(done);
-  pass.term = partition_.term();
-  pass.began_ms = partition_.monotonic_ms();
+  pass.term = state_.term();
+  pass.began_ms = state_.monotonic_ms();
   pass.outcome.marker = marker;
   pass.outcome.at = *at;
-  const raft::Configuration& members = partition_.core().configuration();
+  const raft::Configuration& members = state_.core().configuration();
   for (const auto* list : {&members.voters, &members.outgoing, &members.learners}) {
     for (const raft::NodeId node : *list) {
       const bool known =
@@ -82,7 +82,7 @@ void Verifier::OnReport(raft::NodeId from, DigestReport report) {
   }
   if (from == self_) {
     pass_->own = std::move(report);
-    pass_->own_ended_ms = partition_.monotonic_ms();
+    pass_->own_ended_ms = state_.monotonic_ms();
     return EndIfComplete();
   }
   for (size_t i = 0; i < pass_->reports.size(); ++i) {
@@ -120,7 +120,7 @@ void Verifier::Compare() {
 void Verifier::Tick(uint64_t monotonic_ms) {
   if (!pass_) return;
   // A later leader may replace the marker by an entry of its own.
-  if (!partition_.IsLeader() || partition_.term() != pass_->term) {
+  if (!state_.IsLeader() || state_.term() != pass_->term) {
     return Fail("leadership moved meanwhile");
   }
   if (!pass_->own) {
@@ -139,7 +139,7 @@ void Verifier::Tick(uint64_t monotonic_ms) {
 
 // Whether a follower has the marker in its log and has not reported yet.
 bool Verifier::MayStillAnswer() const {
-  const std::vector<raft::Progress>& followers = partition_.core().followers();
+  const std::vector<raft::Progress>& followers = state_.core().followers();
   return std::any_of(followers.begin(), followers.end(), [&](const raft::Progress& follower) {
     if (follower.match < pass_->outcome.at.index) return false;
     for (size_t i = 0; i < pass_->reports.size(); ++i) {
@@ -161,7 +161,7 @@ void Verifier::Fail(const std::string& error) {
 void Verifier::End() {
   Pass ended = std::move(*pass_);
   pass_.reset();
-  ended.outcome.duration_ms = partition_.monotonic_ms() - ended.began_ms;
+  ended.outcome.duration_ms = state_.monotonic_ms() - ended.began_ms;
   ended.done(ended.outcome);
 }
 

@@ -82,6 +82,7 @@ class Verifier {
   void End();
 
   Partition& partition_;
+  PartitionState& state_ = partition_.state();
   const raft::NodeId self_;
   const Send send_;
   std::optional<Pass> pass_;

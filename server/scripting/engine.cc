@@ -6,7 +6,7 @@
 #include "base/ascii.h"
 #include "server/call/call.h"
 #include "server/call/errors.h"
-#include "server/scripting/digest.h"
+#include "server/scripting/library.h"
 #include "server/scripting/shebang.h"
 #include "server/scripting/start.h"
 

@@ -6,9 +6,9 @@
 #include <cstring>
 #include <string>
 
-#include "server/scripting/libraries.h"
 #include "server/scripting/lua_api.h"
 #include "server/scripting/lua_memory.h"
+#include "server/scripting/sandbox.h"
 
 namespace server::scripting {
 namespace {

@@ -8,8 +8,8 @@
 #include "server/call/call.h"
 #include "server/call/replies.h"
 #include "server/call/sha1.h"
-#include "server/scripting/digest.h"
 #include "server/scripting/interpreter.h"
+#include "server/scripting/library.h"
 #include "server/scripting/lua_errors.h"
 #include "server/scripting/to_lua.h"
 

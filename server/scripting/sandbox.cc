@@ -5,7 +5,6 @@
 
 #include "server/scripting/compile.h"
 #include "server/scripting/guards.h"
-#include "server/scripting/libraries.h"
 #include "server/scripting/read_only.h"
 #include "server/scripting/string_table.h"
 

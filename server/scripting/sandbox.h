@@ -20,4 +20,10 @@ void RefuseMissing(lua_State* lua);
 void LockGlobals(lua_State* lua);
 void PushRealGlobals(lua_State* lua);
 
+// The Lua libraries of Redis that no package provides. Each pushes its table.
+// "cmsgpack": MessagePack.
+int OpenMsgPack(lua_State* lua);
+// "struct": numbers and strings as the bytes of a C struct.
+int OpenStruct(lua_State* lua);
+
 }  // namespace server::scripting

@@ -8,8 +8,8 @@
 #include <cstdint>
 #include <cstring>
 
-#include "server/scripting/libraries.h"
 #include "server/scripting/lua_api.h"
+#include "server/scripting/sandbox.h"
 
 namespace server::scripting {
 namespace {

@@ -51,7 +51,7 @@ bool CallSender::Forward(uint32_t partition, raft::NodeId leader, Deferred& comm
   const bool gets_receipts = host != nullptr && SendsOrigin(leader, partition, *command.call);
   forwarder_.Forward(partition, leader, std::move(command), loop_.state().time.slow_ms(),
                      static_cast<uint64_t>(settings.cluster_election_wait),
-                     gets_receipts ? host->partition().replica().core().term() : 0);
+                     gets_receipts ? host->core().term() : 0);
   return true;
 }
 

@@ -115,7 +115,7 @@ void Clients::Pause(const PauseState& pause) {
 
 void Clients::SetPause(const PauseState& pause) {
   loop_.state().pause = loop_.state().pause.With(pause);
-  for (const auto& host : context_.hosts.all()) host->partition().set_paused(pause.active());
+  for (const auto& host : context_.hosts.all()) host->state().set_paused(pause.active());
   if (!pause.active()) ForEach([](ClientSession& session) { session.OnPauseEnded(); });
 }
 
@@ -162,7 +162,7 @@ void Clients::ShowToMonitors(const Command& command, Args args, int database,
   line += "\r\n";
   loop_.group().OnAll([line = std::move(line)](Shard& shard) {
     shard.clients().ForEach([&](ClientSession& session) {
-      if (session.monitors && session.reply_mode == ReplyMode::kOn) session.Push(line);
+      if (session.modes.monitors && session.modes.reply == ReplyMode::kOn) session.Push(line);
     });
   });
 }

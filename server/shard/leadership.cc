@@ -41,7 +41,7 @@ bool TransferLeadership(HostTable& hosts, uint32_t partition, raft::NodeId to) {
   // Writes wait during a transfer, so it must not include a long catch-up.
   for (const raft::Progress& follower : core.followers()) {
     if (NodeOf(follower.id) != NodeOf(to) || !HasCaughtUp(core, follower)) continue;
-    host->partition().replica().TransferLeadership(follower.id);
+    host->replica().TransferLeadership(follower.id);
     hosts.Activate(*host);
     return true;
   }
@@ -49,7 +49,7 @@ bool TransferLeadership(HostTable& hosts, uint32_t partition, raft::NodeId to) {
 }
 
 bool HandOver(HostTable& hosts, PartitionHost& host, const Topology& topology, bool prefer_fit) {
-  if (!host.partition().started() || !host.partition().IsLeader()) return false;
+  if (!host.partition().started() || !host.state().IsLeader()) return false;
   const raft::Progress* best = BestSuccessor(host.core(), topology, prefer_fit);
   if (best != nullptr) TransferLeadership(hosts, host.id(), best->id);
   return best != nullptr;
@@ -67,9 +67,9 @@ void SuspectLeader(HostTable& hosts, raft::NodeId node) {
     Partition& partition = host->partition();
     if (!partition.started()) continue;
     partition.Seal();
-    const raft::NodeId leader = partition.core().leader();
+    const raft::NodeId leader = partition.leader();
     if (NodeOf(leader) != node) continue;
-    partition.replica().Suspect(leader);
+    host->replica().Suspect(leader);
     hosts.Activate(*host);
   }
 }

@@ -54,13 +54,13 @@ void ExpiryCycle::RunCycle() {
     PartitionHost& host = *all[next_host_++ % all.size()];
     Partition& partition = host.partition();
     if (!partition.started() || !partition.expiry().MayExpire()) continue;
-    const uint64_t before = partition.key_counts().expired;
+    const uint64_t before = partition.state().key_counts().expired;
     behind_ = has_deadlines_ = true;
     while (behind_ && ReadMonotonicNs() - began_ns < kExpireBudgetNs) {
       sampled += SampledKeys(partition.keyspace());
       behind_ = partition.expiry().ExpireSome(kExpireSampleKeys);
     }
-    expired += partition.key_counts().expired - before;
+    expired += partition.state().key_counts().expired - before;
     hosts_.Activate(host);
   }
   loop_.stats().expiry_ns.Add(ReadMonotonicNs() - began_ns);

@@ -66,7 +66,7 @@ void MemoryLimit::Share() {
   for (const auto& host : hosts_.all()) {
     if (!HasSlots(*host)) continue;
     host->partition().eviction().set_memory_max(MemoryMaxOf(state, *host));
-    const storage::Keyspace& keyspace = host->partition().keyspace();
+    const storage::Keyspace& keyspace = host->keyspace();
     if (has_limit) partitions.push_back({keyspace.memory_bytes(), FixedBytes(keyspace, policy)});
   }
   if (state.clustered()) node_.OnMemory(state.index, std::move(partitions));
@@ -98,7 +98,7 @@ void LimitClientMemory(ShardLoop& loop, Clients& clients) {
     clients.ForEach([&](ClientSession& session) {
       if (session.is_replica()) return;
       bytes += session.memory_bytes();
-      if (!session.no_evict) candidates.push_back(&session);
+      if (!session.modes.no_evict) candidates.push_back(&session);
     });
   }
   std::ranges::sort(candidates, std::greater(), &ClientSession::memory_bytes);

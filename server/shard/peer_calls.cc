@@ -9,7 +9,7 @@
 #include "server/call/replies.h"
 #include "server/forwarding/outcome_codec.h"
 #include "server/partition/errors.h"
-#include "server/scripting/digest.h"
+#include "server/scripting/library.h"
 #include "server/shard/standalone.h"
 
 namespace server {

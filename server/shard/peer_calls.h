@@ -21,7 +21,7 @@ class PeerCalls {
   void OnCallEnd(std::string_view payload);
   void OnLinkBroken(raft::NodeId node) {
     waits_.OnLinkBroken(node);
-    for (const auto& host : hosts_.all()) host->partition().watches().remote().Disown();
+    for (const auto& host : hosts_.all()) host->partition().watches().Disown();
   }
 
  private:

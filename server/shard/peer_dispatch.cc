@@ -64,7 +64,7 @@ void PeerDispatch::OnLinkBroken(raft::NodeId node) {
 void PeerDispatch::OnBacklogMoves(raft::NodeId node) {
   for (const auto& host : shard_.hosts().all()) {
     if (!host->partition().started()) continue;
-    raft::Replica& replica = host->partition().replica();
+    raft::Replica& replica = host->replica();
     for (const raft::Progress& follower : replica.core().followers()) {
       if (NodeOf(follower.id) == node) replica.ClearStall(follower.id);
     }

@@ -14,13 +14,14 @@ namespace server {
 namespace {
 
 // Such entries may take seconds to replicate, and the partition's other commands wait for them.
-bool HasLargeBacklog(const Partition& partition) {
-  if (!partition.serving()) return false;
-  const raft::Core& core = partition.core();
-  return core.uncommitted_bytes() >= SendQueue::kHugeBytes;
+bool HasLargeBacklog(const PartitionState& state) {
+  return state.serving() && state.core().uncommitted_bytes() >= SendQueue::kHugeBytes;
 }
 
 }  // namespace
+
+ReplicaDispatch::ReplicaDispatch(Shard& shard, ReplicaEvents& node)
+    : shard_(shard), loop_(shard.loop()), node_(node) {}
 
 void ReplicaDispatch::OnOpened(PartitionHost& host) {
   host.checkpoints().on_ended = [this](PartitionHost& ended,
@@ -30,16 +31,17 @@ void ReplicaDispatch::OnOpened(PartitionHost& host) {
     shard_.maintenance().OnCheckpointEnded(ended, result);
   };
   if (!HasSlots(host)) return;
-  host.partition().notifier().set_tracked_keys(&shard_.tracking().keys());
-  host.partition().applier().set_receipt_sender(shard_.call_sender().forwarder().sender());
-  host.partition().eviction().set_memory_max(MemoryMaxOf(shard_.state(), host));
+  Partition& partition = host.partition();
+  partition.notifier().set_tracked_keys(&shard_.tracking().keys());
+  partition.applier().set_receipt_sender(shard_.call_sender().forwarder().sender());
+  partition.eviction().set_memory_max(MemoryMaxOf(loop_.state(), host));
 }
 
 // Checkpoints and digests begin only in iterations that flush their partition.
 void ReplicaDispatch::OnFlushed(PartitionHost& host) {
   if (host.checkpoints().running() || host.verifier().digesting())
     shard_.maintenance().StartPacing();
-  if (HasLargeBacklog(host.partition())) shard_.peers().ReportBusy();
+  if (HasLargeBacklog(host.state())) shard_.peers().ReportBusy();
 }
 
 void ReplicaDispatch::OnClosing(PartitionHost& host) {
@@ -62,7 +64,7 @@ void ReplicaDispatch::OnGatesFailed(PartitionHost& host, raft::Index above, Gate
       "UNCERTAIN The command may or may not take effect: there is no space to log what was written";
   std::string_view error = kNotExecutedError;
   if (failure == GateFailure::kUnknown)
-    error = host.partition().IsLeader() ? kUnlogged : kUncertainError;
+    error = host.state().IsLeader() ? kUnlogged : kUncertainError;
   FailReplies({&host.partition(), above, commands::ErrorReply(error)});
 }
 
@@ -92,7 +94,7 @@ int64_t ReplicaDispatch::Publish(ChannelKind kind, std::string_view channel,
 }
 
 int64_t ReplicaDispatch::CountReceivers(ChannelKind kind, std::string_view channel) {
-  return static_cast<int64_t>(shard_.channels().subscribers().Find(kind, channel).size());
+  return static_cast<int64_t>(loop_.shared().subscribers.Find(kind, channel).size());
 }
 
 void ReplicaDispatch::OnOverdue(PartitionHost& host, const Overdue& transaction) {
@@ -121,7 +123,7 @@ void ReplicaDispatch::OnNested(const Command& command, uint64_t ticks, std::stri
 }
 
 std::string ReplicaDispatch::MovedError(uint16_t slot, raft::NodeId leader, bool encrypted) const {
-  return shard_.state().MovedError(slot, leader, encrypted);
+  return loop_.state().MovedError(slot, leader, encrypted);
 }
 
 bool ReplicaDispatch::TakeElsewhere(PartitionHost& host, raft::NodeId leader, Deferred& command) {
@@ -129,23 +131,23 @@ bool ReplicaDispatch::TakeElsewhere(PartitionHost& host, raft::NodeId leader, De
 }
 
 void ReplicaDispatch::OnRoleChanged(PartitionHost& host) {
-  const Partition& partition = host.partition();
-  if (!partition.started()) return;
-  const bool serves = partition.serving();
+  const PartitionState& state = host.state();
+  if (!state.started()) return;
+  const bool serves = state.serving();
   // A single server elects itself at once, so clients never see it without a leader.
   if (!host.ready_mark && (serves || !host.membership().alone())) {
     host.ready_mark = true;
-    --shard_.state().counters.partitions_loading;
+    --loop_.state().counters.partitions_loading;
   }
-  const raft::Core& core = partition.core();
-  const raft::NodeId leader = serves || !partition.IsLeader() ? core.leader() : raft::kNobody;
+  const raft::Core& core = state.core();
+  const raft::NodeId leader = serves || !state.IsLeader() ? core.leader() : raft::kNobody;
   node_.OnLeader(host.id(), NodeOf(leader), core.term());
 
   if (serves == std::exchange(host.served_mark, serves)) return;
   if (serves) {
     // A group that was settled in an earlier term is still settled.
     if (host.membership().settled_revision() != 0) OnSettled(host);
-    shard_.stats().elections_won.Add();
+    loop_.stats().elections_won.Add();
   }
   logging::Info("partition {} {} term={} log={}/{}", host.id(),
                 serves ? "became leader" : "ceased to lead", core.term(), core.last().term,
@@ -158,7 +160,7 @@ void ReplicaDispatch::OnSettled(PartitionHost& host) {
 
 void ReplicaDispatch::OnConcluded(PartitionHost& host, const raft::Position& last) {
   shard_.replicas().Close(host.id());
-  shard_.loop().Defer([this, partition = host.id(), last] { node_.OnConcluded(partition, last); });
+  loop_.Defer([this, partition = host.id(), last] { node_.OnConcluded(partition, last); });
 }
 
 void ReplicaDispatch::OnLost(PartitionHost& host, const std::string& reason) {
@@ -177,15 +179,15 @@ void ReplicaDispatch::OnBulkEnded(raft::NodeId node, bool ok) {
 }
 
 bool ReplicaDispatch::TakeMoveBytes(size_t bytes) {
-  if (!shard_.loop().shared().move_bandwidth.Take(bytes, shard_.monotonic_ms())) return false;
-  shard_.stats().move_bytes.Add(bytes);
+  if (!loop_.shared().move_bandwidth.Take(bytes, loop_.monotonic_ms())) return false;
+  loop_.stats().move_bytes.Add(bytes);
   return true;
 }
 
 // A fifth of the disk is reserved for checkpoints, which need space before they free any.
 bool ReplicaDispatch::DiskIsShort() const {
   std::error_code error;
-  const std::filesystem::space_info space = std::filesystem::space(shard_.settings().dir, error);
+  const std::filesystem::space_info space = std::filesystem::space(loop_.settings().dir, error);
   return shard_.log().full() || error || space.available < space.capacity / 5;
 }
 

@@ -14,7 +14,7 @@ namespace server {
 
 class ReplicaDispatch final : public Replicas::Owner {
  public:
-  ReplicaDispatch(Shard& shard, ReplicaEvents& node) : shard_(shard), node_(node) {}
+  ReplicaDispatch(Shard& shard, ReplicaEvents& node);
 
   void OnOpened(PartitionHost& host) override;
   void OnFlushed(PartitionHost& host) override;
@@ -59,6 +59,7 @@ class ReplicaDispatch final : public Replicas::Owner {
   void FailReplies(const GateError& error);
 
   Shard& shard_;
+  ShardLoop& loop_;
   ReplicaEvents& node_;
 };
 

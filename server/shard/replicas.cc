@@ -60,8 +60,8 @@ void Replicas::Add(const PartitionHost::Options& options, const Files& files, bo
       // The control group writes little, and must never wait for the partitions.
       .limits = id == kControlGroup ? nullptr : &loop_.shared().limits};
   PartitionHost& host = hosts_.Add(std::make_unique<PartitionHost>(options, environment));
-  host.partition().FollowTime(loop_.state().time);
-  host.partition().keyspace().set_access_clock(&loop_.access_clock());
+  host.state().FollowTime(loop_.state().time);
+  host.keyspace().set_access_clock(&loop_.access_clock());
   host.load_began_ms = loop_.monotonic_ms();
   host.ready_mark = !at_start;
   ApplySettings(host);
@@ -73,7 +73,7 @@ void Replicas::Add(const PartitionHost::Options& options, const Files& files, bo
 void Replicas::Remove(uint32_t partition) {
   PartitionHost* host = hosts_.Find(partition);
   if (host == nullptr) return;
-  if (host->partition().started() && host->partition().IsLeader()) {
+  if (host->partition().started() && host->state().IsLeader()) {
     // The next leader has a later term.
     node_.OnLeader(partition, raft::kNobody, host->partition().term() + 1);
   }
@@ -98,8 +98,7 @@ void Replicas::Retire(PartitionHost& host, const std::string& reason) {
 // Returns false while the replica is handing over.
 bool Replicas::FinishRetiring(const Retiring& retiring) {
   PartitionHost* host = hosts_.FindStarted(retiring.partition);
-  if (host != nullptr && host->partition().IsLeader() &&
-      loop_.monotonic_ms() < retiring.deadline_ms) {
+  if (host != nullptr && host->state().IsLeader() && loop_.monotonic_ms() < retiring.deadline_ms) {
     HandOver(hosts_, *host, *loop_.state().topology, /*prefer_fit=*/false);
     return false;
   }
@@ -138,14 +137,14 @@ void Replicas::ApplySettings(PartitionHost& host) {
   if (settings.replicaof && settings.replica_read_only && HasSlots(host))
     writes = Admission::kReadOnly;
   if (log_.full() && host.logged()) writes = Admission::kDiskError;
-  host.partition().admission().RefuseWrites(writes);
+  Partition& partition = host.partition();
+  partition.admission().RefuseWrites(writes);
 
   if (!HasSlots(host)) return;
-  host.partition().set_paused(loop_.state().pause.active());
-  host.partition().notifier().set_event_classes(EventClassesOf(settings));
-  host.partition().admission().set_replicas_min(
-      settings.replicaof ? 0 : settings.min_replicas_to_write);
-  host.partition().set_follows_master(settings.replicaof.has_value());
+  host.state().set_paused(loop_.state().pause.active());
+  partition.notifier().set_event_classes(EventClassesOf(settings));
+  partition.admission().set_replicas_min(settings.replicaof ? 0 : settings.min_replicas_to_write);
+  host.state().set_follows_master(settings.replicaof.has_value());
 }
 
 // A log write may commit entries, which gives the replicas more to do.
@@ -167,7 +166,7 @@ void Replicas::FlushHost(PartitionHost& host) {
   // The control group always syncs, whatever appendfsync says.
   if (!HasSlots(host) && log != nullptr && log->last_sequence() != sequence)
     log_.writer().SyncNow([] {});
-  if (auto garbage = host.partition().keyspace().TakeGarbage())
+  if (auto garbage = host.keyspace().TakeGarbage())
     loop_.shared().lazy_free.Free(std::move(garbage));
   ticks_.OnFlushed(host);
   owner_.OnFlushed(host);
@@ -177,7 +176,7 @@ void Replicas::Tick() {
   const bool deaf = loop_.shared().busy.IsDeaf(loop_.monotonic_ms(), deafness_seen_);
   if (std::exchange(deaf_, deaf) || deaf) {
     for (const auto& host : hosts_.all()) {
-      if (host->partition().started()) host->partition().replica().SetDeaf(deaf);
+      if (host->partition().started()) host->replica().SetDeaf(deaf);
     }
   }
   ticks_.Tick(loop_.monotonic_ms(), static_cast<uint64_t>(loop_.settings().heartbeat_interval_ms));

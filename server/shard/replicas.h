@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "server/host/host_ticks.h"
+#include "server/host/host_table.h"
 #include "server/peer/peers.h"
 #include "server/shard/shard_log.h"
 

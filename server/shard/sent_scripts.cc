@@ -5,7 +5,7 @@
 #include <memory>
 #include <utility>
 
-#include "server/scripting/digest.h"
+#include "server/scripting/library.h"
 
 namespace server {
 namespace {

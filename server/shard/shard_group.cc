@@ -79,13 +79,14 @@ uint64_t ShardGroup::Max(Counter ShardStats::*counter) const {
 
 void ShardGroup::BorrowHome(base::FunctionRef<bool(Shard& home)> work) {
   Shard& home = *shards_[0];
-  const bool done = home.loop().events().Borrow([&] {
+  ShardLoop& loop = home.loop();
+  const bool done = loop.events().Borrow([&] {
     borrower_.store(std::this_thread::get_id(), std::memory_order_relaxed);
     const bool has_work = work(home);
     borrower_.store({}, std::memory_order_relaxed);
     return has_work;
   });
-  if (!done) home.loop().mailbox().Wake();
+  if (!done) loop.mailbox().Wake();
 }
 
 // A borrower posts to its own shard, too. Otherwise it would overtake the home shard's messages.

@@ -21,7 +21,6 @@
 #include "server/io/worker.h"
 #include "server/peer/busy_marks.h"
 #include "server/peer/peer_pulses.h"
-#include "server/replica/bandwidth.h"
 #include "server/replica/node_limits.h"
 #include "server/shard/node_events.h"
 #include "storage/keyspace/keyspace.h"

@@ -46,11 +46,11 @@ void ShardHealth::PublishStats() {
   uint64_t log_bytes = 0;
   for (const auto& host : hosts_.all()) {
     to_apply = std::max(to_apply, host->entries_to_apply());
-    bytes += host->partition().keyspace().memory_bytes();
+    bytes += host->keyspace().memory_bytes();
     if (host->logged() && !log_.failed()) log_bytes += host->checkpoints().log_bytes_since();
     if (!HasSlots(*host)) continue;
-    changes += host->partition().keyspace().changes();
-    const KeyCounts counts = std::exchange(host->partition().key_counts(), {});
+    changes += host->keyspace().changes();
+    const KeyCounts counts = std::exchange(host->state().key_counts(), {});
     stats.expired_keys.Add(counts.expired);
     stats.evicted_keys.Add(counts.evicted);
     stats.keyspace_hits.Add(counts.hits);

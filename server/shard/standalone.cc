@@ -18,7 +18,11 @@ constexpr std::string_view kChannelKindCodes = "cps";  // In the order of Channe
 }  // namespace
 
 Standalone::Standalone(Shard& home, ShardOwner& node)
-    : home_(home),
+    : loop_(home.loop()),
+      hosts_(home.hosts()),
+      clients_(home.clients()),
+      tracking_(home.tracking()),
+      subscribers_(loop_.shared().subscribers),
       node_(node),
       relay_(RandomBits(), {.send =
                                 [&home](raft::NodeId to, std::string_view frame) {
@@ -27,28 +31,28 @@ Standalone::Standalone(Shard& home, ShardOwner& node)
                             .started = std::bind_front(&Standalone::OnStarted, this),
                             .received = std::bind_front(&Standalone::OnMessage, this),
                             .reset = std::bind_front(&Standalone::OnReset, this)}),
-      trackers_(home.tracking().keys()) {
-  home.channels().subscribers().set_on_change([this](ChannelKind kind, std::string_view name) {
+      trackers_(tracking_.keys()) {
+  subscribers_.set_on_change([this](ChannelKind kind, std::string_view name) {
     OnHome(
         [this, kind, own = std::string(name)] { relay_.Broadcast(SubscribersMessage(kind, own)); });
   });
 }
 
 void Standalone::OnHome(std::function<void()> work) {
-  home_.group().On(0, [work = std::move(work)](Shard&) { work(); });
+  loop_.group().On(0, [work = std::move(work)](Shard&) { work(); });
 }
 
 void Standalone::OnFrame(raft::NodeId from, std::string_view frame) {
   OnHome([this, from, own = std::string(frame)] {
-    relay_.OnFrame(from, own, home_.state().time.slow_ms());
+    relay_.OnFrame(from, own, loop_.state().time.slow_ms());
   });
 }
 
 void Standalone::OnTopology() {
-  const Topology& topology = *home_.services().topology();
-  const ReplicaSet before = std::exchange(set_, ReplicaSetOf(topology, home_.settings(), {}));
+  const Topology& topology = *loop_.state().topology;
+  const ReplicaSet before = std::exchange(set_, ReplicaSetOf(topology, loop_.settings(), {}));
   // Only the old leader knew which keys the clients have copies of.
-  if (before.master_id != set_.master_id) home_.tracking().InvalidateAll();
+  if (before.master_id != set_.master_id) tracking_.InvalidateAll();
   std::vector<raft::NodeId> connected;
   for (const ClusterNode& node : topology.nodes) {
     if (node.id != topology.self && node.connected) connected.push_back(node.id);
@@ -57,12 +61,12 @@ void Standalone::OnTopology() {
 }
 
 void Standalone::Tick() {
-  const uint64_t now_ms = home_.monotonic_ms();
+  const uint64_t now_ms = loop_.monotonic_ms();
   UpdateOffsets();
   if (now_ms < hand_over_until_ms_) TryHandOver();
   if (now_ms < next_offset_ms_) return;
   next_offset_ms_ = now_ms + kOffsetEveryMs;
-  relay_.Tick(home_.state().time.slow_ms());
+  relay_.Tick(loop_.state().time.slow_ms());
   relay_.Broadcast(OffsetMessage());
   CheckLeader();
 }
@@ -74,17 +78,17 @@ void Standalone::CheckLeader() {
     leader_deadline_ms_ = 0;
     return;
   }
-  const uint64_t now_ms = home_.monotonic_ms();
-  const auto wait_ms = static_cast<uint64_t>(home_.settings().cluster_election_wait);
+  const uint64_t now_ms = loop_.monotonic_ms();
+  const auto wait_ms = static_cast<uint64_t>(loop_.settings().cluster_election_wait);
   if (leader_deadline_ms_ == 0) leader_deadline_ms_ = now_ms + wait_ms + Relay::kSilenceMsMax;
   if (now_ms < leader_deadline_ms_) return;
   leader_deadline_ms_ = 0;
-  home_.tracking().InvalidateAll();
+  tracking_.InvalidateAll();
   if (set_.master_is_up) {
     return logging::Warn("the leader at {} runs a long command, or lacks 'cluster-standalone yes'",
                          set_.master()->Address());
   }
-  home_.clients().ForEachSession(
+  clients_.ForEachSession(
       [](Session& session, std::string&) {
         if (session.subscriptions.any() && !session.origin.sentinel) session.CloseAfterReply();
       },
@@ -95,7 +99,7 @@ void Standalone::OnStarted(raft::NodeId to) {
   relay_.Send(to, OffsetMessage());
   for (const ChannelKind kind :
        {ChannelKind::kPlain, ChannelKind::kPattern, ChannelKind::kSharded}) {
-    for (const std::string& name : home_.channels().subscribers().Channels(kind, nullptr)) {
+    for (const std::string& name : subscribers_.Channels(kind, nullptr)) {
       const RelayMessage message = SubscribersMessage(kind, name);
       if (message.number != 0) relay_.Send(to, message);
     }
@@ -111,39 +115,38 @@ void Standalone::OnMessage(raft::NodeId from, const RelayMessage& message) {
     case RelayKind::kSubscribers:
       if (const size_t kind = kChannelKindCodes.find(message.value);
           kind != std::string_view::npos) {
-        home_.channels().subscribers().SetRemote(from, static_cast<ChannelKind>(kind), message.name,
-                                                 message.number);
+        subscribers_.SetRemote(from, static_cast<ChannelKind>(kind), message.name, message.number);
       }
       return;
     case RelayKind::kInvalidate:
       return InvalidateHere(message.number, message.name);
     case RelayKind::kInvalidateAll:
-      return home_.tracking().InvalidateAllOnNode();
+      return tracking_.InvalidateAllOnNode();
     case RelayKind::kClientGone:
       return trackers_.RemoveClient(from, message.number);
     case RelayKind::kSetting:
       return ApplySetting(message.name, message.value);
     case RelayKind::kHandOver:
       hand_over_term_ = message.number;
-      hand_over_until_ms_ = home_.monotonic_ms() + kHandOverMs;
+      hand_over_until_ms_ = loop_.monotonic_ms() + kHandOverMs;
       return;
   }
 }
 
 void Standalone::OnReset(raft::NodeId from) {
-  home_.channels().subscribers().RemoveNode(from);
+  subscribers_.RemoveNode(from);
   if (trackers_.RemoveNode(from)) relay_.Restart(from);  // Its clients then drop their copies.
-  if (from == set_.master_id) home_.tracking().InvalidateAllOnNode();
+  if (from == set_.master_id) tracking_.InvalidateAllOnNode();
 }
 
 RelayMessage Standalone::SubscribersMessage(ChannelKind kind, std::string_view name) const {
-  return {RelayKind::kSubscribers, home_.channels().subscribers().CountHere(kind, name), name,
+  return {RelayKind::kSubscribers, subscribers_.CountHere(kind, name), name,
           kChannelKindCodes.substr(static_cast<size_t>(kind), 1)};
 }
 
 RelayMessage Standalone::OffsetMessage() const {
-  const PartitionHost* host = home_.hosts().FindStarted(0);
-  return {RelayKind::kOffset, host != nullptr ? host->partition().executed() : 0};
+  const PartitionHost* host = hosts_.FindStarted(0);
+  return {RelayKind::kOffset, host != nullptr ? host->state().executed() : 0};
 }
 
 void Standalone::SetOffset(raft::NodeId node, raft::Index offset) {
@@ -152,17 +155,17 @@ void Standalone::SetOffset(raft::NodeId node, raft::Index offset) {
 }
 
 void Standalone::UpdateOffsets() {
-  const PartitionHost* host = home_.hosts().FindStarted(0);
+  const PartitionHost* host = hosts_.FindStarted(0);
   if (host == nullptr) return;
-  SetOffset(set_.self, host->partition().executed());
-  if (!host->partition().IsLeader()) return;
+  SetOffset(set_.self, host->state().executed());
+  if (!host->state().IsLeader()) return;
   for (const raft::Progress& follower : host->core().followers()) {
     SetOffset(NodeOf(follower.id), follower.match);
   }
 }
 
 ReplicaOffsets Standalone::Offsets() {
-  if (home_.group().IsCurrent(0)) UpdateOffsets();
+  if (loop_.group().IsCurrent(0)) UpdateOffsets();
   const std::lock_guard lock(offsets_mutex_);
   return offsets_;
 }
@@ -177,9 +180,9 @@ void Standalone::InvalidateAll() {
 }
 
 void Standalone::InvalidateHere(uint64_t client, std::string_view key) {
-  const std::optional<ClientAddress> address = home_.clients().AddressOf(client);
+  const std::optional<ClientAddress> address = clients_.AddressOf(client);
   if (!address) return OnTrackingClientGone(client);
-  home_.group().On(address->shard,
+  loop_.group().On(address->shard,
                    [number = address->connection, own = std::string(key)](Shard& shard) {
                      const Session* session = shard.clients().Find(number);
                      if (session == nullptr || !session->tracking.tracker) return;
@@ -215,11 +218,11 @@ void Standalone::RequestHandOver(raft::NodeId leader, raft::Term term) {
 // The search starts after this node, so that repeated failovers reach every replica.
 void Standalone::TryHandOver() {
   if (set_.epoch != hand_over_term_) return;
-  std::vector<ClusterNode> nodes = home_.services().topology()->nodes;
+  std::vector<ClusterNode> nodes = loop_.state().topology->nodes;
   std::rotate(nodes.begin(), std::ranges::find(nodes, set_.self, &ClusterNode::id), nodes.end());
   for (const ClusterNode& node : nodes) {
     if (!node.connected || node.suspected || node.unfit != Unfit::kNo) continue;
-    if (!TransferLeadership(home_.hosts(), 0, node.id)) continue;
+    if (!TransferLeadership(hosts_, 0, node.id)) continue;
     logging::Info("SENTINEL FAILOVER hands the leadership to node {}", node.name);
     hand_over_until_ms_ = 0;
     return;

@@ -15,8 +15,13 @@
 
 namespace server {
 
+class Clients;
+class HostTable;
 class Shard;
+class ShardLoop;
 class ShardOwner;
+class Subscribers;
+class Tracking;
 
 class Standalone final : public StandaloneApi {
  public:
@@ -52,7 +57,11 @@ class Standalone final : public StandaloneApi {
   void TryHandOver();
   void CheckLeader();
 
-  Shard& home_;
+  ShardLoop& loop_;
+  HostTable& hosts_;
+  Clients& clients_;
+  Tracking& tracking_;
+  Subscribers& subscribers_;
   ShardOwner& node_;
   Relay relay_;
   RemoteTrackers trackers_;

@@ -69,7 +69,7 @@ void PartitionNode::Start(bool recreate) {
                                                   .store = &store_,
                                                   .log = log_.get(),
                                                   .transport = *this});
-  host_->partition().SetTime(cluster_.wall_ms() + wall_offset_ms, cluster_.now_ms());
+  host_->state().SetTime(cluster_.wall_ms() + wall_offset_ms, cluster_.now_ms());
   host_->Load();
 }
 
@@ -142,7 +142,7 @@ void PartitionNode::FinishJob() {
 void PartitionNode::Iterate() {
   if (!executor_stalls && cluster_.random().Percent(50)) executor_->Step();
   FinishJob();
-  host_->partition().SetTime(cluster_.wall_ms() + wall_offset_ms, cluster_.now_ms());
+  host_->state().SetTime(cluster_.wall_ms() + wall_offset_ms, cluster_.now_ms());
   host_->Tick(cluster_.now_ms());
   host_->Flush();
   TakeJob();
@@ -171,7 +171,7 @@ void PartitionCluster::Step() {
     if (!to.running()) continue;
     const auto message = raft::Decode(packet.bytes);
     if (!message) throw std::runtime_error("a message does not decode");
-    to.host().partition().SetTime(wall_ms() + to.wall_offset_ms, now_ms_);
+    to.host().state().SetTime(wall_ms() + to.wall_offset_ms, now_ms_);
     to.host().Tick(now_ms_);
     to.host().OnMessage(packet.from, *message);
     if (random_.Percent(70)) to.host().Flush();
@@ -203,7 +203,7 @@ PartitionNode* PartitionCluster::Leader() {
   raft::Term term = 0;
   for (const auto& node : nodes_) {
     if (!node->serving()) continue;
-    const raft::Term own = node->partition().replica().core().term();
+    const raft::Term own = node->partition().term();
     if (own > term) leader = node.get();
     term = std::max(term, own);
   }
@@ -241,8 +241,8 @@ bool PartitionCluster::Converged() {
   if (leader == nullptr) return false;
   for (const auto& node : nodes_) {
     if (!node->running() || !node->partition().started()) return false;
-    const raft::Replica& replica = node->partition().replica();
-    const raft::Index last = Leader()->partition().replica().core().last().index;
+    const raft::Replica& replica = node->partition().state().replica();
+    const raft::Index last = Leader()->partition().state().core().last().index;
     if (replica.rebuilding() || replica.core().last().index != last) return false;
     if (replica.core().commit() != last || replica.executed() != last) return false;
   }

@@ -47,9 +47,6 @@ DEPENDENCIES = {
 }
 MEMBERS_MAX = 27
 FUNCTIONS_MAX = 44
-# These exceed a limit through what they inherit, and must not grow: data members and functions.
-OVERSIZED = {"ClientSession": (39, FUNCTIONS_MAX), "ScriptSession": (29, FUNCTIONS_MAX),
-             "Partition": (MEMBERS_MAX, 80)}
 # The handlers may ask for a command's name, and settings have names too. The rest of server/ is the engine.
 NOT_ENGINE = ("server/commands/", "server/config/")
 
@@ -131,8 +128,7 @@ def oversized_classes(sources: dict[str, str]) -> Iterator[Class]:
     """The classes of server/ that exceed a limit. `sources` maps paths to texts."""
     classes = [each for path, source in sources.items() for each in classes_in(path, source)]
     for total in (with_inherited(each, classes) for each in classes if each.path.startswith("server/")):
-        members_max, functions_max = OVERSIZED.get(total.name, (MEMBERS_MAX, FUNCTIONS_MAX))
-        if total.members > members_max or len(total.functions) > functions_max:
+        if total.members > MEMBERS_MAX or len(total.functions) > FUNCTIONS_MAX:
             yield total
 
 

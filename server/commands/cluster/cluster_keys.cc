@@ -74,7 +74,7 @@ bool RunOnPartition(SessionCall& call, const Command& row, uint16_t slot) {
   const uint32_t partition = map.PartitionOf(slot);
   const PartitionPlacement& placement = topology.partitions[partition];
   const bool follows = std::ranges::count(placement.replicas, topology.self) > 0;
-  if (placement.leader != topology.self && !(follows && call.session.readonly)) return false;
+  if (placement.leader != topology.self && !(follows && call.session.modes.readonly)) return false;
 
   auto own = std::make_shared<std::vector<std::string>>(call.args.begin(), call.args.end());
   Deferred deferred;

@@ -1,13 +1,17 @@
-// Commands on hashes; numbers in fields are in hash_numbers.cc, scans and samples in hash_walks.cc.
 #include "server/commands/hashes/hashes.h"
 
+#include <cmath>
 #include <optional>
 #include <string>
 
 #include "server/call/call.h"
 #include "server/call/errors.h"
+#include "server/call/numbers.h"
 #include "server/commands/collections.h"
 #include "server/commands/count_as.h"
+#include "server/commands/hashes/hash_fields.h"
+#include "server/commands/random_sample.h"
+#include "server/commands/scan_options.h"
 
 namespace server::commands {
 namespace {
@@ -35,6 +39,13 @@ void SetFields(Call& call, std::string_view command) {
   CountAs(call, call.args.size() / 2 - 1);
   call.Notify(KeyEvent::kHash, "hset", key.key);
   command == "hset" ? call.reply.Integer(added) : call.reply.Ok();
+}
+
+void SetField(Call& call, const storage::HashedKey& key, storage::Item* item,
+              std::string_view value) {
+  if (item == nullptr) item = call.db().Create(key, storage::Type::kHash);
+  const Change change(call, item, key);
+  item->hash().SetKeepingDeadline(call.args[2], value, call.thresholds());
 }
 
 }  // namespace
@@ -134,6 +145,98 @@ void HStrLen(Call& call) {
   storage::IntegerBuffer digits;
   const auto value = found.value != nullptr ? found.value->Get(call.args[2], digits) : std::nullopt;
   call.reply.Integer(value ? static_cast<int64_t>(value->size()) : 0);
+}
+
+void HIncrBy(Call& call) {
+  const std::optional<int64_t> delta = ParseInteger(call.args[3]);
+  if (!delta) return call.reply.Error(kNotAnInteger);
+  const storage::HashedKey key = call.Hash(call.args[1]);
+  const auto found = call.FindHash(key);
+  if (!found.ok) return;
+  storage::IntegerBuffer digits;
+  const auto stored =
+      found.value != nullptr ? found.value->Get(call.args[2], digits) : std::nullopt;
+  const std::optional<int64_t> value = stored ? ParseInteger(*stored) : std::optional<int64_t>(0);
+  if (!value) return call.reply.Error(kHashValueNotAnInteger);
+  const std::optional<int64_t> sum = AddWithoutOverflow(*value, *delta);
+  if (!sum) return call.reply.Error(kOverflow);
+
+  SetField(call, key, found.item, Decimal(*sum).view());
+  call.LogAsIs();
+  call.Notify(KeyEvent::kHash, "hincrby", key.key);
+  call.reply.Integer(*sum);
+}
+
+// Logs the sum, as INCRBYFLOAT does and for the same reason.
+void HIncrByFloat(Call& call) {
+  const std::optional<long double> delta = ParseLongDouble(call.args[3]);
+  if (!delta) return call.reply.Error(kNotAFloat);
+  if (std::isinf(*delta)) return call.reply.Error("ERR value is NaN or Infinity");
+  const storage::HashedKey key = call.Hash(call.args[1]);
+  const auto found = call.FindHash(key);
+  if (!found.ok) return;
+  storage::IntegerBuffer digits;
+  const auto stored =
+      found.value != nullptr ? found.value->Get(call.args[2], digits) : std::nullopt;
+  const std::optional<long double> value =
+      stored ? ParseLongDouble(*stored) : std::optional<long double>(0);
+  if (!value) return call.reply.Error(kHashValueNotAFloat);
+  const long double sum = *value + *delta;
+  if (std::isnan(sum) || std::isinf(sum)) return call.reply.Error(kNanOrInfinity);
+
+  const std::string text = FormatLongDouble(sum);
+  const std::string_view pair[] = {call.args[2], text};
+  if (!FieldValuesFitLog(call, key.key, pair)) return call.reply.Error(kTooMuchAtOnce);
+  SetField(call, key, found.item, text);
+  LogFieldValues(call, key.key, call.db().Find(key)->hash(), pair);
+  call.Notify(KeyEvent::kHash, "hincrbyfloat", key.key);
+  call.reply.Bulk(text);
+}
+
+void HScan(Call& call) {
+  const std::optional<uint64_t> cursor = ParseCursor(call.args[2]);
+  if (!cursor) return call.reply.Error(kInvalidCursor);
+  const auto found = call.FindHash(call.Hash(call.args[1]));
+  if (!found.ok) return;
+  CountedBulks bulks(call.reply.version());
+  // Redis looks for the key before it looks at the options.
+  if (found.value == nullptr) return ReplyScan(call, 0, bulks);
+  const std::optional<ScanOptions> options = ParseScanOptions(call, 3, /*type_allowed=*/false);
+  if (!options) return;
+
+  const uint64_t next = found.value->Scan(*cursor, options->count,
+                                          [&](std::string_view field, std::string_view value) {
+                                            if (!options->Matches(field)) return;
+                                            bulks.Add(field);
+                                            bulks.Add(value);
+                                          });
+  ReplyScan(call, next, bulks);
+}
+
+void HRandField(Call& call) {
+  const std::optional<SampleRequest> request = ParseSampleRequest(call, "withvalues");
+  if (!request) return;
+  const auto found = call.FindHash(call.Hash(call.args[1]));
+  if (!found.ok) return;
+  if (found.value == nullptr) {
+    return request->has_count ? call.reply.Array(0) : call.reply.Null();
+  }
+
+  const storage::Hash& hash = *found.value;
+  const std::optional<size_t> size = SampleSize(call, *request, hash.size());
+  if (!size) return;
+  const bool pairs = request->with_values && call.reply.version() >= 3;
+  const bool flat = request->with_values && !pairs;
+  if (request->has_count) call.reply.Array(flat ? *size * 2 : *size);
+  TakeSample(
+      call, *request, hash.size(),
+      [&hash](uint64_t random, const auto& take) { hash.Random(random, take); },
+      [&hash](const auto& take) { hash.ForEach(take); },
+      [&](std::string_view field, std::string_view value) {
+        if (pairs) call.reply.Array(2);
+        call.reply.Bulk(field);
+        if (request->with_values) call.reply.Bulk(value);
+      });
 }
 
 }  // namespace server::commands

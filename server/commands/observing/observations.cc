@@ -1,6 +1,7 @@
 #include "server/commands/observing/observations.h"
 
 #include <algorithm>
+#include <cassert>
 #include <utility>
 
 namespace server {
@@ -16,6 +17,18 @@ std::string Shortened(std::string_view arg) {
 }
 
 }  // namespace
+
+void CommandTimes::Insert(size_t bucket, const Command& command) {
+  assert(all_.size() < kBuckets / 2);  // The command table is a few hundred rows.
+  all_.push_back(std::make_unique<CommandStat>());
+  all_.back()->command = &command;
+  buckets_[bucket] = all_.back().get();
+}
+
+void CommandTimes::Reset() {
+  buckets_.fill(nullptr);
+  all_.clear();
+}
 
 void SlowLog::Add(SlowCommand command, std::span<const std::string_view> args, size_t size_max) {
   const size_t shown = args.size() > kArgsMax ? kArgsMax - 1 : args.size();

@@ -51,7 +51,7 @@ struct QueuedCommand {
 };
 
 // The reply of the leader that watches a key for this client. EXEC waits for it.
-struct WatchedState {
+struct RemoteWatch {
   std::string reply;  // Empty until it arrives. An error means that the key is not watched.
   std::function<void()> on_reply;
   std::function<void(std::string_view reply)> end_at_leader;
@@ -69,7 +69,7 @@ struct WatchedState {
 struct WatchedKey {
   int database;
   std::string key;
-  std::shared_ptr<WatchedState> state;  // Null if MultiState::watch covers the key.
+  std::shared_ptr<RemoteWatch> state;  // Null if MultiState::watch covers the key.
 };
 
 // MULTI and WATCH.
@@ -124,6 +124,39 @@ struct ReplicaState {
   std::function<void()> on_sent;  // Called once, when the socket has taken all output.
 };
 
+// The user whose rights apply to the client's commands.
+struct Login {
+  bool authenticated = true;
+  std::shared_ptr<const acl::User> rights;  // Null if the user may do everything.
+  std::string user = "default";
+};
+
+// The switches that a client sets for its own connection.
+struct ClientModes {
+  ReplyMode reply = ReplyMode::kOn;
+  bool no_evict = false;
+  bool no_touch = false;
+  std::optional<PipelineOrder> pipeline_order;  // Overrides the setting.
+  bool monitors = false;
+  bool readonly = false;  // READONLY: followers may answer.
+};
+
+// What a client may believe about the role of a node with cluster-standalone.
+struct ExpectedRole {
+  bool replica = false;  // It has asked for the role while the node followed.
+  bool master = false;   // The node has led since the client connected.
+};
+
+// A client's names and latest activity, as CLIENT LIST shows them.
+struct ClientDetails {
+  std::string name;
+  std::string library_name;
+  std::string library_version;
+  int64_t created_ms = 0;  // Unix time, like the next.
+  int64_t last_active_ms = 0;
+  const Command* last_command = nullptr;
+};
+
 class Session {
  public:
   virtual ~Session() = default;
@@ -152,41 +185,27 @@ class Session {
 
   // Switches to another user, or to new rights of the same one.
   void SetUser(const acl::Users& users, const acl::UserPtr& to) {
-    user = to->name();
-    rights = to->allows_all() ? nullptr : to;
-    if (!NeedsPassword(users)) authenticated = true;
+    login.user = to->name();
+    login.rights = to->allows_all() ? nullptr : to;
+    if (!NeedsPassword(users)) login.authenticated = true;
   }
   // `count` is NodeCounters::monitors.
   void SetMonitors(bool on, std::atomic<int>& count) {
-    if (std::exchange(monitors, on) != on) count += on ? 1 : -1;
+    if (std::exchange(modes.monitors, on) != on) count += on ? 1 : -1;
   }
 
   // Only sentinel-requirepass applies to the default user of the Sentinel port.
-  bool is_acl_user() const { return !origin.sentinel || user != acl::kDefaultUser; }
+  bool is_acl_user() const { return !origin.sentinel || login.user != acl::kDefaultUser; }
   bool is_replica() const { return replica && replica->attached; }
 
   uint64_t id = 0;
   ClientAddress address;
-  int64_t created_ms = 0;  // Unix time, like the next.
-  int64_t last_active_ms = 0;
-  const Command* last_command = nullptr;
 
   int database = 0;
   int resp_version = 2;
-  ReplyMode reply_mode = ReplyMode::kOn;
-  bool no_evict = false;
-  bool no_touch = false;
-  std::optional<PipelineOrder> pipeline_order;  // Overrides the setting.
-  bool monitors = false;
-  bool readonly = false;  // READONLY: followers may answer.
-
-  // What the client may believe about the role of a node with cluster-standalone.
-  bool expects_replica = false;  // It has asked for the role while the node followed.
-  bool expects_master = false;   // The node has led since the client connected.
-
-  bool authenticated = true;
-  std::shared_ptr<const acl::User> rights;  // Null if the user may do everything.
-  std::string user = "default";
+  ClientModes modes;
+  ExpectedRole expects;
+  Login login;
 
   std::unique_ptr<ReplicaState> replica;  // Null for ordinary clients.
   MultiState multi;
@@ -195,9 +214,7 @@ class Session {
   std::shared_ptr<KeyWait> key_wait;  // Set while a command such as BLPOP or WAIT may block.
 
   ClientOrigin origin;
-  std::string name;
-  std::string library_name;
-  std::string library_version;
+  ClientDetails info;
 };
 
 }  // namespace server

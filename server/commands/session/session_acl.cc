@@ -78,7 +78,7 @@ void Reply(resp::Writer& reply, const acl::Denial& denial, int64_t now_ms) {
 
 }  // namespace
 
-void AclWhoAmI(SessionCall& call) { call.reply.Bulk(call.session.user); }
+void AclWhoAmI(SessionCall& call) { call.reply.Bulk(call.session.login.user); }
 
 void AclUsers(SessionCall& call) {
   const auto& all = call.node.state.users->all();

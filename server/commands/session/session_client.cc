@@ -32,12 +32,12 @@ bool IsClientText(std::string_view text) {
 void ClientId(SessionCall& call) { call.reply.Integer(static_cast<int64_t>(call.session.id)); }
 
 void ClientGetName(SessionCall& call) {
-  call.session.name.empty() ? call.reply.Null() : call.reply.Bulk(call.session.name);
+  call.session.info.name.empty() ? call.reply.Null() : call.reply.Bulk(call.session.info.name);
 }
 
 void ClientSetName(SessionCall& call) {
   if (!IsClientText(call.args[2])) return call.reply.Error(kBadClientName);
-  call.session.name = call.args[2];
+  call.session.info.name = call.args[2];
   call.reply.Ok();
 }
 
@@ -52,7 +52,7 @@ void ClientSetInfo(SessionCall& call) {
     return call.reply.Error("ERR " + attribute +
                             " cannot contain spaces, newlines or special characters.");
   }
-  (is_name ? call.session.library_name : call.session.library_version) = call.args[3];
+  (is_name ? call.session.info.library_name : call.session.info.library_version) = call.args[3];
   call.reply.Ok();
 }
 
@@ -68,32 +68,33 @@ void ClientInfo(SessionCall& call) {
 void ClientReply(SessionCall& call) {
   Session& session = call.session;
   if (EqualsIgnoreCase(call.args[2], "on")) {
-    session.reply_mode = ReplyMode::kOn;
+    session.modes.reply = ReplyMode::kOn;
     call.reply.Ok();
   } else if (EqualsIgnoreCase(call.args[2], "off")) {
-    session.reply_mode = ReplyMode::kOff;
+    session.modes.reply = ReplyMode::kOff;
   } else if (EqualsIgnoreCase(call.args[2], "skip")) {
-    if (session.reply_mode == ReplyMode::kOff) return;
+    if (session.modes.reply == ReplyMode::kOff) return;
     session.Defer()({});
-    session.reply_mode = ReplyMode::kSkipNext;
+    session.modes.reply = ReplyMode::kSkipNext;
   } else {
     call.reply.Error(kSyntaxError);
   }
 }
 
 void ClientNoEvict(SessionCall& call) {
-  if (ParseSwitch(call, call.session.no_evict)) call.reply.Ok();
+  if (ParseSwitch(call, call.session.modes.no_evict)) call.reply.Ok();
 }
 
 void ClientNoTouch(SessionCall& call) {
-  if (ParseSwitch(call, call.session.no_touch)) call.reply.Ok();
+  if (ParseSwitch(call, call.session.modes.no_touch)) call.reply.Ok();
 }
 
 void ClientPipelineOrder(SessionCall& call) {
   const bool relaxed = EqualsIgnoreCase(call.args[2], "partition");
   if (!relaxed && !EqualsIgnoreCase(call.args[2], "connection"))
     return call.reply.Error(kSyntaxError);
-  call.session.pipeline_order = relaxed ? PipelineOrder::kPartition : PipelineOrder::kConnection;
+  call.session.modes.pipeline_order =
+      relaxed ? PipelineOrder::kPartition : PipelineOrder::kConnection;
   call.reply.Ok();
 }
 

@@ -20,7 +20,7 @@ void Field(std::string& out, std::string_view name, int64_t value) {
 
 std::string FlagLetters(const Session& session) {
   std::string flags;
-  if (session.monitors) flags += 'O';
+  if (session.modes.monitors) flags += 'O';
   if (session.is_replica()) flags += 'S';
   if (session.subscriptions.any()) flags += 'P';
   if (session.multi.open) flags += 'x';
@@ -33,9 +33,9 @@ std::string FlagLetters(const Session& session) {
     flags += 'd';
   if (session.activity().closing) flags += 'c';
   if (session.origin.unix_socket) flags += 'U';
-  if (session.readonly) flags += 'r';
-  if (session.no_evict) flags += 'e';
-  if (session.no_touch) flags += 'T';
+  if (session.modes.readonly) flags += 'r';
+  if (session.modes.no_evict) flags += 'e';
+  if (session.modes.no_touch) flags += 'T';
   if (flags.empty()) flags += 'N';
   return flags;
 }
@@ -63,7 +63,7 @@ std::optional<ClientType> ParseClientType(std::string_view name) {
 bool ClientFilter::Matches(const Session& session) const {
   if (address && *address != session.origin.address) return false;
   if (local_address && *local_address != session.origin.local_address) return false;
-  if (user && *user != session.user) return false;
+  if (user && *user != session.login.user) return false;
   if (type && *type != ClientTypeOf(session)) return false;
   if (!ids.empty() && std::find(ids.begin(), ids.end(), session.id) == ids.end()) return false;
   return !but_not || *but_not != session.id;
@@ -78,9 +78,9 @@ void DescribeClient(const Session& session, int64_t now_ms, std::string& out) {
   Field(out, "addr", session.origin.address);
   Field(out, "laddr", session.origin.local_address);
   Field(out, "fd", session.origin.file_descriptor);
-  Field(out, "name", session.name);
-  Field(out, "age", SecondsSince(session.created_ms, now_ms));
-  Field(out, "idle", SecondsSince(session.last_active_ms, now_ms));
+  Field(out, "name", session.info.name);
+  Field(out, "age", SecondsSince(session.info.created_ms, now_ms));
+  Field(out, "idle", SecondsSince(session.info.last_active_ms, now_ms));
   Field(out, "flags", FlagLetters(session));
   Field(out, "db", session.database);
   const auto count = [&session](ChannelKind kind) {
@@ -102,14 +102,15 @@ void DescribeClient(const Session& session, int64_t now_ms, std::string& out) {
   Field(out, "tot-mem",
         static_cast<int64_t>(sizeof session) + input_bytes + output_bytes + queued_bytes);
   Field(out, "events", output_bytes > 0 ? "rw" : "r");
-  Field(out, "cmd", session.last_command != nullptr ? session.last_command->name : "NULL");
-  Field(out, "user", session.user);
+  Field(out, "cmd",
+        session.info.last_command != nullptr ? session.info.last_command->name : "NULL");
+  Field(out, "user", session.login.user);
   Field(out, "redir",
         session.tracking.tracker ? static_cast<int64_t>(session.tracking.redirects_to) : -1);
   Field(out, "resp", session.resp_version);
   // Added in Redis 7.2. A client that does not send CLIENT SETINFO gets the line of 7.0.
-  if (!session.library_name.empty()) Field(out, "lib-name", session.library_name);
-  if (!session.library_version.empty()) Field(out, "lib-ver", session.library_version);
+  if (!session.info.library_name.empty()) Field(out, "lib-name", session.info.library_name);
+  if (!session.info.library_version.empty()) Field(out, "lib-ver", session.info.library_version);
 }
 
 }  // namespace server::commands

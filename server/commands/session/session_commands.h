@@ -15,7 +15,6 @@
 #include "server/commands/session/session_pubsub.h"
 #include "server/commands/session/session_replication.h"
 #include "server/commands/session/session_server.h"
-#include "server/commands/session/session_slowlog.h"
 #include "server/commands/session/session_transaction.h"
 #include "server/commands/standalone/sentinel.h"
 

@@ -31,9 +31,9 @@ bool AuthenticateToSentinel(SessionCall& call, std::string_view password) {
     NoteFailedLogin(call.node, call.session, call.args[0], acl::kDefaultUser);
     return false;
   }
-  call.session.authenticated = true;
-  call.session.user = acl::kDefaultUser;
-  call.session.rights = nullptr;
+  call.session.login.authenticated = true;
+  call.session.login.user = acl::kDefaultUser;
+  call.session.login.rights = nullptr;
   return true;
 }
 
@@ -51,7 +51,7 @@ bool Authenticate(SessionCall& call, std::string_view user, std::string_view pas
     NoteFailedLogin(call.node, call.session, call.args[0], user);
     return false;
   }
-  call.session.authenticated = true;
+  call.session.login.authenticated = true;
   call.session.SetUser(users, found);
   return true;
 }
@@ -147,13 +147,13 @@ void Hello(SessionCall& call) {
       i += 2;
     } else if (EqualsIgnoreCase(call.args[i], "setname") && more >= 1) {
       if (!IsClientText(call.args[i + 1])) return call.reply.Error(kBadClientName);
-      call.session.name = call.args[++i];
+      call.session.info.name = call.args[++i];
     } else {
       return call.reply.Error("ERR Syntax error in HELLO option '" + std::string(call.args[i]) +
                               "'");
     }
   }
-  if (!call.session.authenticated) {
+  if (!call.session.login.authenticated) {
     return call.reply.Error(
         "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO "
         "AUTH "
@@ -175,14 +175,14 @@ void Reset(SessionCall& call) {
   session.resp_version = 2;
   call.reply.set_version(2);
   const acl::Users& users = *call.node.state.users;
-  session.authenticated = !NeedsPassword(users);
+  session.login.authenticated = !NeedsPassword(users);
   session.SetUser(users, users.default_user());
-  session.name.clear();
-  session.readonly = false;
-  session.no_touch = false;
-  session.pipeline_order.reset();
+  session.info.name.clear();
+  session.modes.readonly = false;
+  session.modes.no_touch = false;
+  session.modes.pipeline_order.reset();
   // CLIENT REPLY SKIP still concerns this command's own reply, as in Redis.
-  if (session.reply_mode == ReplyMode::kOff) session.reply_mode = ReplyMode::kOn;
+  if (session.modes.reply == ReplyMode::kOff) session.modes.reply = ReplyMode::kOn;
   call.reply.Simple("RESET");
 }
 
@@ -194,13 +194,13 @@ void Asking(SessionCall& call) {
 
 void ReadOnly(SessionCall& call) {
   if (!RequireCluster(call)) return;
-  call.session.readonly = true;
+  call.session.modes.readonly = true;
   call.reply.Ok();
 }
 
 void ReadWrite(SessionCall& call) {
   if (!RequireCluster(call)) return;
-  call.session.readonly = false;
+  call.session.modes.readonly = false;
   call.reply.Ok();
 }
 

@@ -1,18 +1,61 @@
 #include "server/commands/session/session_latency.h"
 
+#include <algorithm>
 #include <cmath>
 #include <cstdint>
 #include <cstdio>
+#include <functional>
 #include <map>
+#include <memory>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
-#include "server/commands/ask_shards.h"
+#include "server/commands/api/services.h"
 #include "server/commands/observing/latency_log.h"
+#include "server/commands/observing/observations.h"
+#include "server/commands/session/session_call.h"
 
 namespace server::commands {
 namespace {
+
+// Lets a session command build its reply from the observations of all shards.
+//
+// `take` runs on each shard's thread. `reply` then runs on this thread with all results.
+template <typename Part>
+void AskShards(SessionCall& call, std::function<Part(Observations&)> take,
+               std::function<void(resp::Writer&, std::vector<Part>)> reply) {
+  auto parts = std::make_shared<std::vector<Part>>(call.node.state.shards);
+  call.node.reports.Observe([parts, take = std::move(take)](
+                                size_t shard, Observations& own) { (*parts)[shard] = take(own); },
+                            [parts, reply = std::move(reply), answer = call.session.Defer(),
+                             version = call.reply.version()] {
+                              std::string out;
+                              resp::Writer writer(out, version);
+                              reply(writer, std::move(*parts));
+                              answer(std::move(out));
+                            });
+}
+
+constexpr int64_t kShownUnlessAsked = 10;
+
+// Each shard keeps up to slowlog-max-len entries, so together they may exceed it.
+size_t KeptCommands(const SessionCall& call) {
+  return static_cast<size_t>(call.node.settings().slowlog_max_len);
+}
+
+void Reply(resp::Writer& reply, const SlowCommand& command) {
+  reply.Array(6);
+  reply.Integer(static_cast<int64_t>(command.id));
+  reply.Integer(command.at_s);
+  reply.Integer(static_cast<int64_t>(command.micros));
+  reply.Array(command.args.size());
+  for (const std::string& arg : command.args) reply.Bulk(arg);
+  reply.Bulk(command.address);
+  reply.Bulk(command.client_name);
+}
 
 // What LATENCY DOCTOR needs besides the events.
 struct LatencyCircumstances {
@@ -120,6 +163,57 @@ bool IsAsked(const Command& command, const std::vector<std::string>& names) {
 }
 
 }  // namespace
+
+void SlowLogGet(SessionCall& call) {
+  if (call.args.size() > 3) {
+    return call.reply.Error("ERR unknown subcommand or wrong number of arguments for '" +
+                            std::string(call.args[1]) + "'. Try SLOWLOG HELP.");
+  }
+  const std::optional<int64_t> asked =
+      call.args.size() == 3 ? ParseInteger(call.args[2]) : kShownUnlessAsked;
+  if (!asked || *asked < -1) {
+    return call.reply.Error("ERR count should be greater than or equal to -1");
+  }
+  const size_t count = *asked == -1 ? SIZE_MAX : static_cast<size_t>(*asked);
+  using Commands = std::vector<SlowCommand>;
+  AskShards<Commands>(
+      call,
+      [count](Observations& own) {
+        const auto& all = own.slow_log.commands();
+        return Commands(all.begin(),
+                        all.begin() + static_cast<std::ptrdiff_t>(std::min(count, all.size())));
+      },
+      [count = std::min(count, KeptCommands(call))](resp::Writer& reply,
+                                                    const std::vector<Commands>& of_shards) {
+        Commands joined;
+        for (const Commands& own : of_shards) joined.insert(joined.end(), own.begin(), own.end());
+        std::sort(joined.begin(), joined.end(),
+                  [](const SlowCommand& a, const SlowCommand& b) { return a.id > b.id; });
+        if (joined.size() > count) joined.resize(count);
+        reply.Array(joined.size());
+        for (const SlowCommand& command : joined) Reply(reply, command);
+      });
+}
+
+void SlowLogLen(SessionCall& call) {
+  AskShards<size_t>(
+      call, [](Observations& own) { return own.slow_log.commands().size(); },
+      [kept = KeptCommands(call)](resp::Writer& reply, const std::vector<size_t>& of_shards) {
+        size_t sum = 0;
+        for (const size_t own : of_shards) sum += own;
+        reply.Integer(static_cast<int64_t>(std::min(sum, kept)));
+      });
+}
+
+void SlowLogReset(SessionCall& call) {
+  AskShards<int>(
+      call,
+      [](Observations& own) {
+        own.slow_log.Reset();
+        return 0;
+      },
+      [](resp::Writer& reply, const std::vector<int>&) { reply.Ok(); });
+}
 
 void LatencyHistogram(SessionCall& call) {
   using Commands = std::map<std::string_view, Histogram>;

@@ -64,7 +64,7 @@ void ReplyOne(SessionCall& call, ChannelKind kind, std::string_view word,
   name != nullptr ? writer.Bulk(*name) : writer.Null();
   writer.Integer(CountFor(call.session, kind));
   // CLIENT REPLY OFF does not suppress messages.
-  call.session.reply_mode == ReplyMode::kOn ? call.reply.Raw(message) : call.session.Push(message);
+  call.session.modes.reply == ReplyMode::kOn ? call.reply.Raw(message) : call.session.Push(message);
 }
 
 // The Sentinel port may have no password, and must not let a client take the data's memory.

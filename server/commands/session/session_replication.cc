@@ -66,7 +66,8 @@ std::string_view RefusalOfSync(const SessionCall& call) {
   if (call.args.size() > 3 && EqualsIgnoreCase(call.args[3], "failover"))
     return "ERR PSYNC FAILOVER is not supported: use CLIENT PAUSE and REPLICAOF NO ONE";
 
-  if (call.session.monitors || call.session.subscriptions.any() || call.session.tracking.tracker)
+  if (call.session.modes.monitors || call.session.subscriptions.any() ||
+      call.session.tracking.tracker)
     return "ERR SYNC and PSYNC are invalid on a connection that receives messages";
   if (call.node.settings().replicaof && !call.node.state.counters.master_link_up)
     return "NOMASTERLINK Can't SYNC while not connected with my master";
@@ -135,7 +136,7 @@ void Sync(SessionCall& call) {
     request.offset = std::max<int64_t>(*next, 0) - 1;
   }
   replica.attached = true;
-  call.session.reply_mode = ReplyMode::kOff;  // A reply would corrupt the stream.
+  call.session.modes.reply = ReplyMode::kOff;  // A reply would corrupt the stream.
   call.node.replication.AddReplica(std::move(request));
 }
 

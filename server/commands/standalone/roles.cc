@@ -36,7 +36,7 @@ ReplicaSet ReplicaSetFor(Services& node, const ClientRoute& client) {
 
 void NoteRoleQuery(SessionCall& call) {
   if (call.node.standalone == nullptr) return;
-  call.session.expects_replica = !ReplicaSetFor(call.node, {}).is_master();
+  call.session.expects.replica = !ReplicaSetFor(call.node, {}).is_master();
 }
 
 void ReplyRole(SessionCall& call) {

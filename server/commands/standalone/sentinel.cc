@@ -140,8 +140,8 @@ std::string_view WhyNoFailover(const SessionCall& call, const ReplicaSet& set) {
 // server that answers for a Sentinel, and sends it no data commands.
 bool ProbesForSentinel(const Session& session) {
   constexpr std::string_view kLibrary = "SE.Redis";  // Also a part of its default client name.
-  return !session.origin.sentinel && (session.library_name.starts_with(kLibrary) ||
-                                      session.name.find(kLibrary) != std::string::npos);
+  return !session.origin.sentinel && (session.info.library_name.starts_with(kLibrary) ||
+                                      session.info.name.find(kLibrary) != std::string::npos);
 }
 
 }  // namespace

@@ -1,6 +1,10 @@
-// Finds a consumer group from a key argument and the group name that follows it.
+// Finds a consumer group from a key argument and the group name that follows it, and computes its
+// progress. Progress is counted in entries ever added to the stream, and is unknown if entries
+// ahead of the group were deleted. The rules are those of Redis 7.0.
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -31,5 +35,11 @@ FoundGroup RequireGroup(Call& call);
 // Redis's two error texts. `in` is appended to the first.
 std::string NoSuchKeyOrGroup(const GroupName& name, std::string_view in = "");
 std::string NoSuchGroup(const GroupName& name);
+
+// Records that the next entry, `id`, was delivered to the group.
+void Advance(const storage::Stream& stream, storage::StreamGroup& group, storage::StreamId id);
+
+// The number of undelivered entries, or nullopt if it is unknown.
+std::optional<int64_t> LagOf(const storage::Stream& stream, const storage::StreamGroup& group);
 
 }  // namespace server::commands

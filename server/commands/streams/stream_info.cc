@@ -8,7 +8,6 @@
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/commands/streams/stream_groups.h"
-#include "server/commands/streams/stream_progress.h"
 #include "server/commands/streams/stream_replies.h"
 #include "server/commands/streams/streams.h"
 #include "storage/types/stream.h"

@@ -10,7 +10,6 @@
 #include "server/commands/streams/stream_effects.h"
 #include "server/commands/streams/stream_groups.h"
 #include "server/commands/streams/stream_ids.h"
-#include "server/commands/streams/stream_progress.h"
 #include "server/commands/streams/stream_replies.h"
 #include "server/commands/streams/streams.h"
 #include "storage/types/stream.h"

@@ -23,7 +23,7 @@ std::string PositionText(raft::Term term, raft::Index index) {
 }  // namespace
 
 std::string Invariants::AfterFlush(SimNode& node, SimReplica& replica) {
-  const raft::Core& core = replica.host->partition().replica().core();
+  const raft::Core& core = replica.host->core();
   const bool leads_anew = core.role() == raft::Role::kLeader && replica.led_term != core.term();
   if (!leads_anew && core.commit() == replica.checked_commit &&
       core.last() == replica.checked_last) {
@@ -41,7 +41,7 @@ std::string Invariants::AfterFlush(SimNode& node, SimReplica& replica) {
 
 // After a restart, a voter must either have all the state that it stored or stay out of the group.
 std::string Invariants::CheckMemory(Group& group, SimNode& node, SimReplica& replica) {
-  const raft::Core& core = replica.host->partition().replica().core();
+  const raft::Core& core = replica.host->core();
   const raft::Log& log = core.log();
   Stored& stored = group.stored[core.id()];
   const bool restarted = stored.incarnation != 0 && stored.incarnation != node.incarnation();
@@ -55,7 +55,7 @@ std::string Invariants::CheckMemory(Group& group, SimNode& node, SimReplica& rep
 
 // Election safety (§5.2) and leader completeness (§5.4).
 std::string Invariants::CheckLeader(Group& group, SimNode& node, SimReplica& replica) {
-  const raft::Core& core = replica.host->partition().replica().core();
+  const raft::Core& core = replica.host->core();
   if (core.role() != raft::Role::kLeader || replica.led_term == core.term()) return "";
   replica.led_term = core.term();
   ++elections_;
@@ -83,7 +83,7 @@ std::string Invariants::CheckLeader(Group& group, SimNode& node, SimReplica& rep
 // Without a log on disk, a replica may release an entry in the flush that commits it.
 std::optional<raft::Term> Invariants::TermAt(const Group& group, const SimReplica& replica,
                                              raft::Index index) {
-  const raft::Log& log = replica.host->partition().replica().core().log();
+  const raft::Log& log = replica.host->core().log();
   const std::optional<raft::Term> term = log.TermAt(index);
   if (term || replica.host->logged()) return term;
   if (index <= group.committed.size()) return group.committed[index - 1].term;
@@ -93,7 +93,7 @@ std::optional<raft::Term> Invariants::TermAt(const Group& group, const SimReplic
 
 // Log matching (§5.3): an index and a term identify one entry and its predecessor.
 std::string Invariants::CheckLog(Group& group, SimReplica& replica) {
-  const raft::Core& core = replica.host->partition().replica().core();
+  const raft::Core& core = replica.host->core();
   const raft::Log& log = core.log();
   const raft::Index last = log.last().index;
   const raft::Index base = log.base().index;
@@ -134,7 +134,7 @@ std::string Invariants::CheckEntry(Group& group, const raft::Core& core, raft::I
 
 // State machine safety (§5.4.3): one entry is committed at each index, for ever.
 std::string Invariants::CheckCommit(Group& group, SimReplica& replica) {
-  const raft::Core& core = replica.host->partition().replica().core();
+  const raft::Core& core = replica.host->core();
   const raft::Index commit = core.commit();
   if (commit < replica.checked_commit) return "its commit index went back";
   for (raft::Index index = replica.checked_commit + 1; index <= commit; ++index) {
@@ -156,13 +156,13 @@ std::string Invariants::CheckCommit(Group& group, SimReplica& replica) {
 
 std::string Invariants::CheckState(SimNode& node, const SimReplica& replica) {
   server::Partition& partition = replica.host->partition();
-  if (!partition.started() || partition.replica().rebuilding()) return "";
+  if (!partition.started() || partition.state().replica().rebuilding()) return "";
   // In the middle of an iteration, only the core may know of a truncation.
-  if (partition.replica().core().HasOutput()) return "";
+  if (partition.state().core().HasOutput()) return "";
   partition.Seal();  // Include the commands of the current iteration.
-  const raft::Index executed = partition.executed();
-  if (executed > partition.replica().core().commit()) return "";  // A leader may be ahead.
-  if (!replica.host->partition().replica().core().log().TermAt(executed)) return "";
+  const raft::Index executed = partition.state().executed();
+  if (executed > partition.state().core().commit()) return "";  // A leader may be ahead.
+  if (!replica.host->core().log().TermAt(executed)) return "";
   Group& group = groups_[replica.host->id()];
   const storage::KeyspaceDigest digest = storage::Digest(partition.keyspace());
   const auto [found, first] = group.states.try_emplace(executed, State{digest, node.seat()});

@@ -9,7 +9,7 @@ namespace sim {
 namespace {
 
 const raft::Replica& RaftOf(const SimNode& node, uint32_t partition) {
-  return node.replica(partition)->host->partition().replica();
+  return node.replica(partition)->host->replica();
 }
 
 bool Runs(const SimNode& node, uint32_t partition) {

@@ -218,7 +218,7 @@ std::string SimCluster::StateOf(uint32_t partition) const {
       continue;
     }
     static constexpr const char* kRoles[] = {"follows", "asks", "campaigns", "leads"};
-    const raft::Replica& raft = replica->host->partition().replica();
+    const raft::Replica& raft = replica->host->replica();
     const raft::Core& core = raft.core();
     text += std::string(" ") + kRoles[static_cast<size_t>(core.role())] + " in term " +
             std::to_string(core.term()) + " log " + std::to_string(core.last().term) + "/" +
@@ -300,7 +300,7 @@ const SimNode* SimCluster::LeaderOf(uint32_t partition) const {
     const SimReplica* replica = node->replica(partition);
     if (replica == nullptr || !replica->host->partition().started()) continue;
     if (!replica->host->partition().serving()) continue;
-    const raft::Term own = replica->host->partition().replica().core().term();
+    const raft::Term own = replica->host->core().term();
     if (own > term) leader = node.get();
     term = std::max(term, own);
   }
@@ -337,7 +337,7 @@ std::string SimCluster::WhatDiffersIn(uint32_t partition, const server::Registry
                                       bool under_load) const {
   const SimNode* leader = LeaderOf(partition);
   if (leader == nullptr) return "nobody leads " + StateOf(partition);
-  const raft::Core& leading = leader->replica(partition)->host->partition().replica().core();
+  const raft::Core& leading = leader->replica(partition)->host->core();
   std::vector<raft::NodeId> voters = leading.configuration().voters;
   std::vector<raft::NodeId> wanted = registry.PlacementOf(partition)->replicas;
   std::sort(voters.begin(), voters.end());
@@ -353,7 +353,7 @@ std::string SimCluster::WhatDiffersIn(uint32_t partition, const server::Registry
     if (replica == nullptr || !replica->host->partition().started()) {
       return "a member has not started: " + StateOf(partition);
     }
-    const raft::Replica& raft = replica->host->partition().replica();
+    const raft::Replica& raft = replica->host->replica();
     const raft::Index newest = leading.last().index;
     const bool is_current = under_load
                                 ? leading.IsCaughtUp(voter, kEntriesBehindMax) &&

@@ -122,8 +122,8 @@ void SimNode::Shutdown() {
   if (!running_ || paused()) return;
   Note("shuts down");
   for (auto& [id, replica] : replicas_) {
-    if (!replica.host->partition().started() || !replica.host->partition().IsLeader()) continue;
-    const raft::Core& core = replica.host->partition().replica().core();
+    if (!replica.host->partition().started() || !replica.host->state().IsLeader()) continue;
+    const raft::Core& core = replica.host->core();
     const raft::Progress* best = nullptr;
     for (const raft::Progress& follower : core.followers()) {
       if (best == nullptr || follower.match > best->match) best = &follower;
@@ -208,7 +208,7 @@ void SimNode::FlushHost(server::PartitionHost& host) {
   host.Flush();
   // The control group always waits for a sync, regardless of appendfsync.
   if (!server::HasSlots(host) && log.log->last_sequence() != before) log.writer->SyncNow([] {});
-  (void)host.partition().keyspace().TakeGarbage();
+  (void)host.keyspace().TakeGarbage();
   if (host.partition().started()) world_.OnFlushed(*this, *replica(host.id()));
   host_ticks_.OnFlushed(host);
   may_pace_ = may_pace_ || host.checkpoints().running();
@@ -288,9 +288,9 @@ void SimNode::OnGatesOpened(server::PartitionHost& host) {
 
 void SimNode::OnRoleChanged(server::PartitionHost& host) {
   if (!host.partition().started()) return;
-  const raft::Core& core = host.partition().replica().core();
+  const raft::Core& core = host.core();
   const raft::NodeId leader =
-      host.partition().serving() || !host.partition().IsLeader() ? core.leader() : raft::kNobody;
+      host.partition().serving() || !host.state().IsLeader() ? core.leader() : raft::kNobody;
   cluster_->OnLeader(host.id(), server::NodeOf(leader), core.term());
   const bool serves = host.partition().serving();
   if (serves == host.served_mark) return;
@@ -397,7 +397,7 @@ void SimNode::OnLinkBroken(Seat peer) {
     if (heard != heard_.end()) BreakCalls(heard_.extract(heard).key());
     for (auto& [id, replica] : replicas_) {
       if (!replica.host->partition().started()) continue;
-      const auto& followers = replica.host->partition().replica().core().followers();
+      const auto& followers = replica.host->core().followers();
       const auto found = std::find_if(followers.begin(), followers.end(),
                                       [&](const auto& each) { return SeatOf(each.id) == peer; });
       if (found != followers.end()) replica.host->OnLinkBroken(server::NodeOf(found->id));
@@ -417,9 +417,9 @@ void SimNode::SuspectLeader(Seat peer) {
   for (auto& [id, replica] : replicas_) {
     if (!replica.host->partition().started()) continue;
     replica.host->partition().Seal();
-    const raft::NodeId leader = replica.host->partition().replica().core().leader();
+    const raft::NodeId leader = replica.host->core().leader();
     if (leader == raft::kNobody || SeatOf(leader) != peer) continue;
-    replica.host->partition().replica().Suspect(leader);
+    replica.host->replica().Suspect(leader);
     OnActive(*replica.host);
   }
 }
@@ -432,9 +432,9 @@ void SimNode::Accept(const std::shared_ptr<SimConnection>& connection) {
 bool SimNode::TransferLeadership(uint32_t partition, raft::NodeId to) {
   SimReplica* own = replica(partition);
   if (own == nullptr || paused() || !own->host->partition().serving()) return false;
-  if (own->host->partition().replica().core().transferring()) return false;
+  if (own->host->core().transferring()) return false;
   own->host->partition().Seal();
-  const raft::Core& core = own->host->partition().replica().core();
+  const raft::Core& core = own->host->core();
   const auto ready = std::find_if(
       core.followers().begin(), core.followers().end(), [&](const raft::Progress& follower) {
         return server::NodeOf(follower.id) == server::NodeOf(to) &&
@@ -442,7 +442,7 @@ bool SimNode::TransferLeadership(uint32_t partition, raft::NodeId to) {
                follower.match + kTransferEntriesMax >= core.last().index;
       });
   if (ready == core.followers().end()) return false;
-  own->host->partition().replica().TransferLeadership(ready->id);
+  own->host->replica().TransferLeadership(ready->id);
   OnActive(*own->host);
   ScheduleIterationEnd();
   return true;

@@ -21,7 +21,7 @@
 #include "server/cluster/peer_watch.h"
 #include "server/cluster/replica_keeper.h"
 #include "server/config/settings.h"
-#include "server/host/host_ticks.h"
+#include "server/host/host_table.h"
 #include "server/host/partition_host.h"
 #include "server/replica/log_writer.h"
 #include "tests/simulation/cluster/event_queue.h"

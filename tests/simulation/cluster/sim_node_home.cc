@@ -261,8 +261,8 @@ void SimNode::RemovePartition(uint32_t partition) {
   const auto found = replicas_.find(partition);
   if (found == replicas_.end()) return;
   server::PartitionHost* host = found->second.host;
-  if (host->partition().started() && host->partition().IsLeader()) {
-    cluster_->OnLeader(partition, raft::kNobody, host->partition().replica().core().term() + 1);
+  if (host->partition().started() && host->state().IsLeader()) {
+    cluster_->OnLeader(partition, raft::kNobody, host->core().term() + 1);
   }
   host_ticks_.Remove(*host);
   server_->RemoveHost(*host);
@@ -331,7 +331,7 @@ std::string SimNode::MovedError(uint16_t slot, raft::NodeId leader, bool encrypt
 }
 
 void SimNode::OnSettled(server::PartitionHost& host) {
-  Soon([this, partition = host.id(), term = host.partition().replica().core().term(),
+  Soon([this, partition = host.id(), term = host.core().term(),
         revision = host.membership().settled_revision()] {
     cluster_->OnOwnSettled(partition, term, revision);
   });

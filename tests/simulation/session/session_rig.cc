@@ -28,7 +28,7 @@ class SessionRig::Replica final : private server::HostOwner, private raft::Trans
     follower_ = std::make_unique<server::PartitionHost>(
         options, server::HostEnvironment{*this, executor_, nullptr, nullptr, *this});
     host_ = follower_.get();
-    host_->partition().FollowTime(rig.time_);
+    host_->state().FollowTime(rig.time_);
     if (id == kRigLeader) rig.server_.AddHost(std::move(follower_));
     host_->Load();
     executor_.RunAll();

@@ -59,7 +59,7 @@ bool SimRouter::Forward(uint32_t partition, raft::NodeId leader, server::Deferre
       host != nullptr && leader != raft::kNobody && HasFullOrigin(*command.call);
   forwarder_.Forward(partition, leader, std::move(command), state_.time.monotonic_ms,
                      static_cast<uint64_t>(state_.settings->cluster_election_wait),
-                     gets_receipts ? host->partition().replica().core().term() : 0);
+                     gets_receipts ? host->core().term() : 0);
   return true;
 }
 

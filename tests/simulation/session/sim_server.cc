@@ -70,7 +70,7 @@ void SimServer::Accept(const std::shared_ptr<SimConnection>& connection, uint32_
 
 server::PartitionHost& SimServer::AddHost(std::unique_ptr<server::PartitionHost> host) {
   SimShard& shard = ShardOf(host->id());
-  host->partition().FollowTime(shard.state().time);
+  host->state().FollowTime(shard.state().time);
   host->partition().notifier().set_tracked_keys(&shard.tracked_keys());
   host->partition().applier().set_receipt_sender(shard.router().forwarder().sender());
   return shard.hosts().Add(std::move(host));

@@ -223,7 +223,7 @@ void SimShard::Pause(const server::PauseState& pause) {
 
 void SimShard::SetPause(const server::PauseState& pause) {
   state_.pause = state_.pause.With(pause);
-  for (const auto& host : hosts_.all()) host->partition().set_paused(pause.active());
+  for (const auto& host : hosts_.all()) host->state().set_paused(pause.active());
   if (!pause.active()) ForEach([](server::ClientSession& session) { session.OnPauseEnded(); });
 }
 
@@ -238,7 +238,8 @@ void SimShard::ShowToMonitors(const server::Command& command, server::Args, int,
   if ((command.flags & server::kAdmin) != 0) return;
   OnAll([line = "+monitor " + std::string(command.name) + "\r\n"](SimShard& shard) {
     shard.ForEach([&](server::Session& session) {
-      if (session.monitors && session.reply_mode == server::ReplyMode::kOn) session.Push(line);
+      if (session.modes.monitors && session.modes.reply == server::ReplyMode::kOn)
+        session.Push(line);
     });
   });
 }

@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-#include "server/commands/observing/command_times.h"
+#include "server/commands/observing/observations.h"
 
 namespace {
 

@@ -13,8 +13,8 @@ TEST_CASE("session: while the log's memory is full, a pipeline waits for its own
   }
   SessionFixture::Send(client, commands);
   for (int i = 0; i < 20; ++i) rig.EndIteration();
-  CHECK(host.partition().keyspace().size() > 0);
-  CHECK(host.partition().keyspace().size() < 100);
+  CHECK(host.keyspace().size() > 0);
+  CHECK(host.keyspace().size() < 100);
   rig.Settle();
   CHECK(SessionFixture::Output(client) == replies);
 }

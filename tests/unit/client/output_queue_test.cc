@@ -9,12 +9,17 @@
 namespace server {
 namespace {
 
-class Nobody : public PartitionOwner, public CommandServices, public raft::Transport {
+class Nobody : public PartitionOwner,
+               public CommandServices,
+               public raft::Transport,
+               public raft::StateMachine {
  public:
   void OnGatesOpened() override {}
   void OnGatesFailed(raft::Index, GateFailure) override {}
   void OnRoleChanged() override {}
-  void OnStateLost(raft::Index) override {}
+  void Apply(const raft::Entry&) override {}
+  void OnCommitted(raft::Index) override {}
+  void OnTruncated(const raft::Core::Truncation&) override {}
   void OnSnapshotNeeded(raft::NodeId) override {}
   void OnSnapshotChunk(raft::NodeId, const raft::SnapshotChunk&) override {}
   void Send(raft::NodeId, raft::Message) override {}
@@ -134,10 +139,10 @@ TEST_CASE_FIXTURE(QueueFixture,
 }
 
 TEST_CASE_FIXTURE(QueueFixture, "output: a read that waits for its round fails with leadership") {
-  partition.Start(
+  partition.state().Start(
       {.snapshot = {.last = {},
                     .configuration = {.voters = {1, 2, 3}, .outgoing = {}, .learners = {}}}},
-      nobody, log);
+      nobody, log, nobody);
   queue.buffer() += "value";
   queue.Close(&partition, {.index = 0, .read = 7});
   queue.Fail({&partition, raft::kIndexMax, "-E\r\n"});

@@ -1,6 +1,6 @@
-#include "server/interop/synced_offset.h"
-
 #include <doctest/doctest.h>
+
+#include "server/interop/master_position.h"
 
 namespace server {
 

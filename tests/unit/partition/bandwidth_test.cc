@@ -1,9 +1,9 @@
-#include "server/replica/bandwidth.h"
-
 #include <doctest/doctest.h>
 
 #include <thread>
 #include <vector>
+
+#include "server/replica/node_limits.h"
 
 using server::Bandwidth;
 

@@ -44,13 +44,13 @@ TEST_CASE("maxmemory: a leader evicts before it stores more, and says so in its 
   const storage::Keyspace& keyspace = leader.partition().keyspace();
   CHECK(keyspace.memory_bytes() < kMemoryMax + 1000);
   CHECK(keyspace.size() > 5000);
-  CHECK(leader.partition().key_counts().evicted == 20'000 - keyspace.size());
+  CHECK(leader.partition().state().key_counts().evicted == 20'000 - keyspace.size());
 }
 
 TEST_CASE("maxmemory: without a policy what needs memory is refused, and the rest goes on") {
   Leader leader({});
   CHECK(leader.Fill(20'000) > 10'000);
-  CHECK(leader.partition().key_counts().evicted == 0);
+  CHECK(leader.partition().state().key_counts().evicted == 0);
   CHECK(*leader.node.Submit({"GET", "0"}) == "$100\r\n" + std::string(100, 'v') + "\r\n");
   for (int i = 0; i < 100; ++i) leader.node.Submit({"DEL", std::to_string(i)});
   leader.node.host->Flush();
@@ -61,17 +61,17 @@ TEST_CASE("maxmemory: a volatile policy leaves keys without an expiry, and refus
   Leader leader({.order = Order::kExpiry, .only_expiring = true});
   leader.node.Submit({"SET", "dies", "v", "EX", "1000"});
   CHECK(leader.Fill(20'000) > 10'000);
-  CHECK(leader.partition().key_counts().evicted == 1);
+  CHECK(leader.partition().state().key_counts().evicted == 1);
 }
 
 TEST_CASE("maxmemory: a command does not wait for more than a few keys to go") {
   Leader leader({.order = Order::kIdle}, /*keys_at_once=*/10);
   leader.Fill(5000);
   leader.partition().eviction().set_memory_max(kMemoryMax / 4);
-  const uint64_t before = leader.partition().key_counts().evicted;
+  const uint64_t before = leader.partition().state().key_counts().evicted;
   CHECK(leader.Fill(1) == 0);
   // A deferred command is admitted twice.
-  CHECK(leader.partition().key_counts().evicted <= before + 20);
+  CHECK(leader.partition().state().key_counts().evicted <= before + 20);
   while (leader.partition().eviction().over_memory())
     REQUIRE(leader.partition().eviction().EvictSome());
   leader.node.host->Flush();

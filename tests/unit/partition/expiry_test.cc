@@ -27,7 +27,7 @@ TEST_CASE("expiry: 100,000 keys that are due at once are gone after one walk ove
   REQUIRE(database.size() == kKeys + 1);
 
   CHECK_FALSE(partition.expiry().ExpireSome(kSampleKeys));  // No key has expired yet.
-  CHECK(partition.key_counts().expired == 0);
+  CHECK(partition.state().key_counts().expired == 0);
   node.At(node.now_ms + 1001);
 
   const raft::Index before = node.last().index;
@@ -36,7 +36,7 @@ TEST_CASE("expiry: 100,000 keys that are due at once are gone after one walk ove
   CHECK(calls <= 2 * kKeys / kSampleKeys);
   CHECK(database.size() == 1);
   CHECK(database.expiring_size() == 0);
-  CHECK(partition.key_counts().expired == kKeys);
+  CHECK(partition.state().key_counts().expired == kKeys);
   node.host->Flush();
   CHECK(node.last().index == before + 1);  // One iteration's expirations share an entry.
 }
@@ -50,13 +50,13 @@ TEST_CASE("expiry: reads count whether they found their key, writes do not") {
   node.Submit({"GET", "k"});
   node.Submit({"GET", "absent"});
   node.Submit({"APPEND", "k", "w"});
-  CHECK(partition.key_counts().hits == 1);
-  CHECK(partition.key_counts().misses == 1);
+  CHECK(partition.state().key_counts().hits == 1);
+  CHECK(partition.state().key_counts().misses == 1);
   node.At(node.now_ms + 101);
   node.Submit({"GET", "k"});
-  CHECK(partition.key_counts().hits == 1);
-  CHECK(partition.key_counts().misses == 2);
-  CHECK(partition.key_counts().expired == 1);
+  CHECK(partition.state().key_counts().hits == 1);
+  CHECK(partition.state().key_counts().misses == 2);
+  CHECK(partition.state().key_counts().expired == 1);
 }
 
 }  // namespace server

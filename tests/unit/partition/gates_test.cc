@@ -53,7 +53,7 @@ TEST_CASE("gates: a write whose entry is kept by a new leader waits for its comm
 
 TEST_CASE("gates: in a group of five a replaced entry may still be committed by another member") {
   HostFixture node({1, 2, 3, 4, 5});
-  for (uint64_t ms = 0; !node.host->partition().IsLeader() && ms < 5000; ms += 10) {
+  for (uint64_t ms = 0; !node.host->state().IsLeader() && ms < 5000; ms += 10) {
     node.At(ms);
     if (node.transport.Of<raft::PreVoteRequest>().empty()) continue;
     for (const raft::NodeId voter : {2, 4}) {
@@ -81,10 +81,10 @@ TEST_CASE("gates: a deposed leader that learns nothing more answers that it does
   node.Lead();
   const auto reply = node.Submit({"SET", "a", "1"});
   node.host->Flush();
-  for (uint64_t ms = node.now_ms; ms < node.now_ms + 1000 && node.host->partition().IsLeader();) {
+  for (uint64_t ms = node.now_ms; ms < node.now_ms + 1000 && node.host->state().IsLeader();) {
     node.At(ms += 10);
   }
-  REQUIRE_FALSE(node.host->partition().IsLeader());
+  REQUIRE_FALSE(node.host->state().IsLeader());
   CHECK(*reply == "");
   node.At(node.now_ms + 3000);
   CHECK(reply->starts_with("-UNCERTAIN"));
@@ -120,7 +120,7 @@ TEST_CASE("gates: a write that was replaced is said not to have happened once th
   const raft::Position kept = node.last();
   const auto reply = node.Submit({"SET", "b", "2"});
   node.host->Flush();
-  raft::StateMachine& machine = node.host->partition();
+  raft::StateMachine& machine = node.host->driver();
   machine.OnTruncated({.last_kept = kept.index, .ours_alone = true});
   machine.OnCommitted(kept.index + 1);  // Another leader's entry.
   CHECK(*reply == "");

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/call/command_of.h"
+#include "server/call/command.h"
 #include "server/host/partition_host.h"
 
 namespace server {
@@ -99,19 +99,19 @@ class HostFixture {
   }
   void ReadClock(uint64_t ms) {
     now_ms = ms;
-    host->partition().SetTime(static_cast<int64_t>(ms), ms);
+    host->state().SetTime(static_cast<int64_t>(ms), ms);
   }
   void From(raft::NodeId node, const raft::Message& message) {
     host->OnMessage(node, message);
     host->Flush();
   }
   raft::Term term() { return host->partition().term(); }
-  raft::Position last() { return host->partition().core().last(); }
+  raft::Position last() { return host->core().last(); }
 
   // Member 2 votes for us, and takes our first entry.
   void Lead() {
     const uint64_t start_ms = now_ms;
-    for (uint64_t ms = start_ms; !host->partition().IsLeader() && ms < start_ms + 5000; ms += 10) {
+    for (uint64_t ms = start_ms; !host->state().IsLeader() && ms < start_ms + 5000; ms += 10) {
       At(ms);
       if (transport.Of<raft::PreVoteRequest>().empty()) continue;
       From(2, raft::PreVoteReply{.term = term() + 1, .granted = true});

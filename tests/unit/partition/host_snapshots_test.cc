@@ -89,7 +89,7 @@ TEST_CASE("host: a snapshot that is older than one being loaded does nothing") {
   fixture.executor.RunAll();
   fixture.host->Flush();
   CHECK(fixture.host->partition().commit() == 20);
-  CHECK(fixture.host->partition().executed() == 20);
+  CHECK(fixture.host->state().executed() == 20);
   CHECK(store.Find(0)->info.snapshot.last.index == 20);
   CHECK_FALSE(fixture.transport.Of<raft::SnapshotReply>().back().accepted);
 
@@ -97,7 +97,7 @@ TEST_CASE("host: a snapshot that is older than one being loaded does nothing") {
   fixture.From(3, Whole(2, {2, 30}));
   fixture.executor.RunAll();
   fixture.host->Flush();
-  CHECK(fixture.host->partition().executed() == 30);
+  CHECK(fixture.host->state().executed() == 30);
   CHECK(store.Find(0)->info.snapshot.last.index == 30);
 }
 

@@ -43,7 +43,7 @@ TEST_CASE("host: a replica that is concluded keeps all it has, known to be commi
   sim::MemoryStore store;
   HostFixture fixture({1, 2, 3}, false, &store);
   LoseLeader(fixture);
-  REQUIRE(fixture.host->partition().executed() == 1);
+  REQUIRE(fixture.host->state().executed() == 1);
   fixture.host->checkpoints().Conclude();
   for (uint64_t ms = 50; ms <= 1000; ms += 50) {
     fixture.At(ms);

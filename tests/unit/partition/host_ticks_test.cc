@@ -1,7 +1,6 @@
-#include "server/host/host_ticks.h"
-
 #include <doctest/doctest.h>
 
+#include "server/host/host_table.h"
 #include "tests/unit/partition/host_fixture.h"
 
 namespace server {
@@ -91,14 +90,14 @@ TEST_CASE("host ticks: a quiet leader sends its heartbeats, and gives up when no
   CHECK(fixture.host->quiet());
   CHECK(fixture.TickUntil(fixture.now_ms + 10'000, answer) <= 11);
   CHECK(fixture.host->partition().serving());
-  CHECK(fixture.host->partition().replica().HasLease(fixture.now_ms));
+  CHECK(fixture.host->replica().HasLease(fixture.now_ms));
 
   const uint64_t begin_ms = fixture.now_ms;
   fixture.transport.sent.clear();
   fixture.TickUntil(begin_ms + 400);
   CHECK(fixture.transport.Of<raft::Heartbeat>().size() >= 2 * 7);
   fixture.TickUntil(begin_ms + 1100);
-  CHECK_FALSE(fixture.host->partition().IsLeader());
+  CHECK_FALSE(fixture.host->state().IsLeader());
 }
 
 TEST_CASE("host ticks: a follower that suspects its leader asks for votes when the lease is over") {
@@ -106,7 +105,7 @@ TEST_CASE("host ticks: a follower that suspects its leader asks for votes when t
   fixture.Hear();
   fixture.TickUntil(400, [&] { fixture.Hear(); });
   REQUIRE(fixture.host->quiet());
-  fixture.host->partition().replica().Suspect(2);
+  fixture.host->replica().Suspect(2);
   fixture.host->Flush();
   fixture.ticks.OnFlushed(*fixture.host);
   CHECK_FALSE(fixture.ticks.all_quiet());

@@ -19,7 +19,7 @@ std::vector<std::string> RunAhead(HostFixture& fixture,
     for (const raft::NodeId follower : followers) fixture.Acknowledge(follower);
     fixture.At(fixture.now_ms + 60);
   }
-  std::vector<std::string> committed = Dump(fixture.host->partition().keyspace());
+  std::vector<std::string> committed = Dump(fixture.host->keyspace());
   fixture.Submit({"set", "key", "lost"});
   fixture.host->Flush();
   return committed;
@@ -41,11 +41,11 @@ TEST_CASE("host: a deposed leader without a log runs again what is in memory for
   sim::MemoryStore store;
   HostFixture fixture({1, 2, 3}, false, &store);
   const std::vector<std::string> committed = RunAhead(fixture, {2});
-  REQUIRE(Dump(fixture.host->partition().keyspace()) != committed);
+  REQUIRE(Dump(fixture.host->keyspace()) != committed);
   fixture.BeDeposed();
   CHECK(fixture.owner.lost.empty());
-  CHECK(fixture.host->partition().executed() == fixture.host->partition().commit());
-  CHECK(Dump(fixture.host->partition().keyspace()) == committed);
+  CHECK(fixture.host->state().executed() == fixture.host->partition().commit());
+  CHECK(Dump(fixture.host->keyspace()) == committed);
 }
 
 TEST_CASE("host: a restored leader without a log sends a snapshot that its entries continue") {
@@ -60,7 +60,7 @@ TEST_CASE("host: a restored leader without a log sends a snapshot that its entri
   fixture.host->Flush();
   const raft::Index released = fixture.last().index;
   REQUIRE(fixture.host->partition().ProposeConfiguration({{1}, {}, {2}}));
-  const raft::Core& core = fixture.host->partition().core();
+  const raft::Core& core = fixture.host->core();
 
   for (int i = 0; i < 20 && fixture.transport.Of<raft::SnapshotChunk>().empty(); ++i) {
     fixture.From(2, raft::HeartbeatReply{.term = fixture.term()});

@@ -100,7 +100,7 @@ class Group {
   void Look() {
     PartitionNode* leader = cluster_.Leader();
     if (leader == nullptr) return;
-    const raft::Core& core = leader->partition().core();
+    const raft::Core& core = leader->partition().state().core();
     const Ids& voters = core.configuration().voters;
     if (core.term() == term_ && voters == voters_) return;
     const bool changed = !voters_.empty() && voters != voters_;
@@ -115,7 +115,7 @@ class Group {
     for (const raft::NodeId id : voters) {
       const PartitionNode& node = cluster_.node(id);
       able += node.running() &&
-              cluster_.node(id).partition().core().last().index + 300 >= core.commit();
+              cluster_.node(id).partition().state().core().last().index + 300 >= core.commit();
     }
     CHECK(able > voters.size() / 2);
   }
@@ -146,7 +146,7 @@ TEST_CASE("members: a replica that is gone is replaced while writes go on") {
   group.Run(1000);
   CHECK_FALSE(group.Settled());  // The one that is wanted is not there yet.
   REQUIRE(group.cluster().Leader() != nullptr);
-  CHECK(group.cluster().Leader()->partition().core().configuration().IsVoter(gone));
+  CHECK(group.cluster().Leader()->partition().state().core().configuration().IsVoter(gone));
   group.Restart(4);
   REQUIRE(group.RunUntilSettled());
   CHECK(group.changes >= 1);
@@ -199,7 +199,8 @@ TEST_CASE("members: who cannot be reached is not made a voter, and the others ca
   Ids wanted = {leader, 4, 5};
   group.Want(wanted);
   group.Run(3000);
-  const auto& configuration = group.cluster().WaitForLeader().partition().core().configuration();
+  const auto& configuration =
+      group.cluster().WaitForLeader().partition().state().core().configuration();
   CHECK_FALSE(group.Settled());
   CHECK(configuration.IsVoter(4));
   CHECK_FALSE(configuration.IsVoter(5));
@@ -322,7 +323,7 @@ TEST_CASE("members: what a client was told is not executed does not happen later
   REQUIRE(cluster.RunUntil([&] {
     for (raft::NodeId id = 1; id <= 3; ++id) {
       sim::PartitionNode& node = cluster.node(id);
-      if (id != old.id() && node.partition().IsLeader()) next = &node;
+      if (id != old.id() && node.partition().state().IsLeader()) next = &node;
     }
     return next != nullptr;
   }));

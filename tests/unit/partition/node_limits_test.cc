@@ -42,12 +42,12 @@ struct LimitedHost : HostFixture {
       if (commits) Acknowledge();
     }
   }
-  size_t window_bytes() const { return host->partition().core().log().window_bytes(); }
+  size_t window_bytes() const { return host->core().log().window_bytes(); }
 
   // Member 3 rejects an append because its log is empty. Then checkpoints and transfers proceed.
   void AskForSnapshot() {
     From(3, raft::HeartbeatReply{.term = term()});
-    const raft::Index prev = host->partition().core().followers()[1].next - 1;
+    const raft::Index prev = host->core().followers()[1].next - 1;
     From(3, raft::AppendReply{.term = term(), .rejected = true, .prev = prev});
     for (int i = 0; i < 4; ++i) {
       At(now_ms + 1);
@@ -156,7 +156,7 @@ TEST_CASE("log window: with a log on disk, no finished entry stays for a followe
   cluster.Run(1000);
   for (raft::NodeId id = 1; id <= cluster.size(); ++id) {
     if (id == down.id()) continue;
-    CHECK(cluster.node(id).partition().core().log().window_bytes() == 0);
+    CHECK(cluster.node(id).partition().state().core().log().window_bytes() == 0);
   }
   cluster.Heal();
   CHECK(cluster.RunUntil([&] { return cluster.Converged(); }));

@@ -218,7 +218,7 @@ void Disturb(PartitionCluster& cluster, Clients& clients) {
     case 5:
       if (!node.serving()) return;
       node.partition().Seal();
-      return node.partition().replica().TransferLeadership(1 + node.id() % cluster.size());
+      return node.partition().state().replica().TransferLeadership(1 + node.id() % cluster.size());
     case 6:
       if (node.running() && node.partition().started()) node.host().checkpoints().Start();
       return;

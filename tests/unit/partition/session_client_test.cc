@@ -19,8 +19,8 @@ std::vector<std::string> Lines(std::string_view bulk) {
 TEST_CASE("client: a line has the fields of Redis 7.0, in their order") {
   FakeNode node;
   FakeSession& session = node.Connect(3);
-  session.name = "bob";
-  session.last_command = FindCommand("get");
+  session.info.name = "bob";
+  session.info.last_command = FindCommand("get");
   const std::string line = Lines(node.Run(session, {"client", "info"}))[0];
   CHECK(line.substr(0, line.find(" tot-mem=")) ==
         "id=3 addr=127.0.0.1:50003 laddr=127.0.0.1:6379 fd=-1 name=bob age=10 idle=6 flags=N db=0 "
@@ -33,8 +33,8 @@ TEST_CASE("client: flags and the transaction show in the line") {
   FakeNode node;
   FakeSession& session = node.Connect(1);
   session.multi.open = true;
-  session.readonly = true;
-  session.no_evict = true;
+  session.modes.readonly = true;
+  session.modes.no_evict = true;
   const std::string line = node.Run(session, {"client", "info"});
   CHECK(line.find(" flags=xre ") != std::string::npos);
   CHECK(line.find(" multi=0 ") != std::string::npos);
@@ -118,10 +118,10 @@ TEST_CASE("client: REPLY answers only when replies are on") {
   FakeNode node;
   FakeSession& session = node.Connect(1);
   CHECK(node.Run(session, {"client", "reply", "skip"}).empty());
-  CHECK(session.reply_mode == ReplyMode::kSkipNext);
+  CHECK(session.modes.reply == ReplyMode::kSkipNext);
   CHECK(node.Run(session, {"client", "reply", "off"}).empty());
   CHECK(node.Run(session, {"client", "reply", "skip"}).empty());
-  CHECK(session.reply_mode == ReplyMode::kOff);
+  CHECK(session.modes.reply == ReplyMode::kOff);
   CHECK(node.Run(session, {"client", "reply", "on"}) == "+OK\r\n");
   CHECK(node.Run(session, {"client", "reply", "x"}) == kClientSyntax);
 }

@@ -55,9 +55,9 @@ TEST_CASE("cluster: READONLY, READWRITE and ASKING change the session") {
   Form(node, {1});
   FakeSession& session = node.Connect(1);
   CHECK(node.Run(session, {"readonly"}) == "+OK\r\n");
-  CHECK(session.readonly);
+  CHECK(session.modes.readonly);
   CHECK(node.Run(session, {"readwrite"}) == "+OK\r\n");
-  CHECK_FALSE(session.readonly);
+  CHECK_FALSE(session.modes.readonly);
   CHECK(node.Run(session, {"asking"}) == "+OK\r\n");
 }
 
@@ -249,7 +249,7 @@ TEST_CASE("cluster: keys of a slot are asked of the slot's partition, if this no
   Form(node, {1, 2});
   FakeSession& session = node.Connect(1);
   CHECK(node.Run(session, {"cluster", "countkeysinslot", "9000"}) == ":0\r\n");  // It follows.
-  session.readonly = true;
+  session.modes.readonly = true;
   CHECK(node.Run(session, {"cluster", "countkeysinslot", "9000"}).empty());
   CHECK(node.Run(session, {"cluster", "getkeysinslot", "1", "10"}).empty());
   REQUIRE(node.on_partitions.size() == 2);

@@ -52,16 +52,16 @@ TEST_CASE("session: AUTH lets in with the very password only") {
   FakeNode node;
   node.users().SetPassword("secret");
   FakeSession& session = node.Connect(1);
-  session.authenticated = false;
+  session.login.authenticated = false;
   for (const std::string_view wrong : {"", "s", "secre", "secretsecret", "Secret", "secret "}) {
     CAPTURE(wrong);
     CHECK(node.Run(session, {"auth", wrong}).starts_with("-WRONGPASS"));
-    CHECK_FALSE(session.authenticated);
+    CHECK_FALSE(session.login.authenticated);
   }
   CHECK(node.Run(session, {"auth", "secret"}) == "+OK\r\n");
-  CHECK(session.authenticated);
+  CHECK(session.login.authenticated);
   CHECK(node.Run(session, {"reset"}) == "+RESET\r\n");
-  CHECK_FALSE(session.authenticated);
+  CHECK_FALSE(session.login.authenticated);
 }
 
 TEST_CASE("session: HELLO switches the protocol only when all of it is right") {
@@ -80,14 +80,14 @@ TEST_CASE("session: HELLO switches the protocol only when all of it is right") {
       "$2\r\nid\r\n:7\r\n$4\r\nmode\r\n$10\r\nstandalone\r\n$4\r\nrole\r\n$6\r\nmaster\r\n"
       "$7\r\nmodules\r\n*0\r\n");
   CHECK(session.resp_version == 3);
-  CHECK(session.name == "bob");
+  CHECK(session.info.name == "bob");
 }
 
 TEST_CASE("session: HELLO wants to know who asks, and may be told in the same breath") {
   FakeNode node;
   node.users().SetPassword("secret");
   FakeSession& session = node.Connect(1);
-  session.authenticated = false;
+  session.login.authenticated = false;
   CHECK(node.Run(session, {"hello", "3"})
             .starts_with("-NOAUTH HELLO must be called with the client"));
   CHECK(node.Run(session, {"hello", "3", "auth", "default", "no"}).starts_with("-WRONGPASS"));
@@ -101,16 +101,16 @@ TEST_CASE("session: RESET gives up all but what Redis keeps") {
   session.multi.open = true;
   session.database = 3;
   session.resp_version = 3;
-  session.name = "bob";
-  session.readonly = true;
-  session.no_evict = true;
+  session.info.name = "bob";
+  session.modes.readonly = true;
+  session.modes.no_evict = true;
   CHECK(node.Run(session, {"reset"}) == "+RESET\r\n");
   CHECK_FALSE(session.multi.open);
   CHECK(session.database == 0);
   CHECK(session.resp_version == 2);
-  CHECK(session.name.empty());
-  CHECK_FALSE(session.readonly);
-  CHECK(session.no_evict);
+  CHECK(session.info.name.empty());
+  CHECK_FALSE(session.modes.readonly);
+  CHECK(session.modes.no_evict);
 }
 
 TEST_CASE("session: a transaction begins, runs and ends in the right order only") {

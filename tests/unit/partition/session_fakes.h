@@ -113,8 +113,8 @@ class FakeNode final : ConfigApi,
     session.id = id;
     session.origin.address = "127.0.0.1:" + std::to_string(50000 + id);
     session.origin.local_address = "127.0.0.1:6379";
-    session.created_ms = 1'000'000;
-    session.last_active_ms = 1'004'000;
+    session.info.created_ms = 1'000'000;
+    session.info.last_active_ms = 1'004'000;
     return session;
   }
 

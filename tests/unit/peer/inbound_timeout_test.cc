@@ -1,6 +1,6 @@
-#include "server/peer/inbound_timeout.h"
-
 #include <doctest/doctest.h>
+
+#include "server/peer/link_timeouts.h"
 
 using server::InboundTimeout;
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "server/call/command.h"
-#include "server/scripting/digest.h"
+#include "server/scripting/library.h"
 
 namespace server {
 namespace {

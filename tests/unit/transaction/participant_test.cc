@@ -4,7 +4,7 @@
 #include "server/call/peer_commands.h"
 #include "server/interop/rdb_export.h"
 #include "server/partition/command_batch.h"
-#include "server/partition/write_times.h"
+#include "server/partition/gates.h"
 #include "storage/keyspace/digest_walk.h"
 #include "tests/simulation/memory_store.h"
 #include "tests/simulation/simulated_disk.h"
@@ -73,7 +73,7 @@ struct Leader : HostFixture {
     }
     REQUIRE_FALSE(host->checkpoints().failed());
   }
-  storage::Keyspace& keyspace() { return host->partition().keyspace(); }
+  storage::Keyspace& keyspace() { return host->keyspace(); }
   size_t records() { return keyspace().database(storage::kLedgerDatabase).size(); }
   bool locked() { return host->partition().locked().Covers("a"); }
 };
@@ -259,7 +259,7 @@ TEST_CASE("ledger: a snapshot replaces the receiver's records with the leader's"
   REQUIRE(leader.Ask({.kind = Step::kPrepare, .id = other, .ticket = ticket}).ok());
   leader.TakeCheckpoint();
 
-  static_cast<raft::StateMachine&>(leader.host->partition()).OnSnapshotNeeded(3);
+  static_cast<raft::StateMachine&>(leader.host->driver()).OnSnapshotNeeded(3);
   leader.executor.RunAll();
   for (raft::SnapshotChunk chunk : leader.transport.Of<raft::SnapshotChunk>()) {
     chunk.info.last = {chunk.term = receiver.term() + 1, 100};

@@ -1,4 +1,4 @@
-#include "server/peer/dial_schedule.h"
+#include "server/peer/link_timeouts.h"
 
 namespace server {
 namespace {
