@@ -44,12 +44,6 @@ inline constexpr Command kReplySize = {
 inline constexpr Command kAwaitedKeys = {
     "keys.awaited", -2, kRead | kInternal, {}, RefuseStep, nullptr, "", "", ""};
 
-// Each carries a batch (command_batch.h). Needs call format 3.
-inline constexpr Command kBatchRead = {
-    "batch.read", 2, kRead | kInternal, {}, RefuseStep, nullptr, "", "", ""};
-inline constexpr Command kBatchWrite = {
-    "batch.write", 2, kMayWrite | kInternal, {}, RefuseStep, nullptr, "", "", ""};
-
 // Each carries a StepRequest, which Participant runs.
 inline constexpr Command kTransactionRead = {
     "transaction.read", 2, kRead | kInternal, {}, RefuseStep, nullptr, "", "", ""};
@@ -58,10 +52,6 @@ inline constexpr Command kTransactionWrite = {
 
 inline bool IsTransactionStep(const Command& command) {
   return &command == &kTransactionRead || &command == &kTransactionWrite;
-}
-
-inline bool IsBatch(const Command& command) {
-  return &command == &kBatchRead || &command == &kBatchWrite;
 }
 
 // Those that a participant runs under its locks.
@@ -73,9 +63,8 @@ inline const Command* FindProbeCommand(std::string_view name) {
 }
 
 inline const Command* FindPeerCommand(std::string_view name) {
-  for (const Command* command :
-       {&kBatchRead, &kBatchWrite, &kDatabasesInfo, &kDescribeObject, &kDigestValue, &kFence,
-        &kAwaitKeys, &kTransactionRead, &kTransactionWrite}) {
+  for (const Command* command : {&kDatabasesInfo, &kDescribeObject, &kDigestValue, &kFence,
+                                 &kAwaitKeys, &kTransactionRead, &kTransactionWrite}) {
     if (command->name == name) return command;
   }
   return nullptr;

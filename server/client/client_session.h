@@ -37,8 +37,6 @@ class ClientSession final : public Session {
   void OnInputEnded();
   // The client gets no more replies. The commands that it has sent still run.
   void OnOutputFailed();
-  // Replies from another shard. Those from partitions and timers arrive through Defer's result.
-  void OnReplies(CommandRequest& request) { replies_.OnReplies(request); }
   void OnGateOpened(uint64_t now_ns);
   void OnGatesFailed(const GateError& error);
 

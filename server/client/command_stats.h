@@ -25,8 +25,8 @@ class CommandStats {
   void CountFailure(const Command& command, std::string_view reply);
   // `session` is null for a client of another node.
   void OnSlowCommand(const Command& command, Args args, uint64_t ns, const Session* session);
-  // A command has run here, which the shard of its client counts.
-  void OnRanForOtherShard(const Command& command, uint64_t ticks) {
+  // A command has run here, which its client's shard has counted without this time.
+  void AddTime(const Command& command, uint64_t ticks) {
     Of(command).times.AddToSum(timer_.RoughNsOf(ticks));
   }
   // A command of a transaction or script has run.

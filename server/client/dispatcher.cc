@@ -63,13 +63,6 @@ bool RunsWhileBusy(const Command& command) {
   return (command.flags & kAllowBusy) != 0 && command.verb() != Verb::kWatch;
 }
 
-// Whether the command could overtake those that wait in the sequencer. A blocking command would
-// not, but its client's disconnect would drop them.
-bool BypassesSequencer(const Command& command) {
-  if (command.session == nullptr) return command.Has(kBlocking | kAllKeys);
-  return command.keys.first != 0 || command.Has(kPubSub) || MayAskAllShards(command);
-}
-
 size_t QueuedBytes(Args args) {
   size_t bytes = 0;
   for (const std::string_view arg : args) bytes += arg.size() + sizeof(std::string);
@@ -165,11 +158,29 @@ inline bool Dispatcher::MustWait(const Command& command, Args args) {
     return true;
   }
   if ((replies_.forwarded_bytes() != 0 && MustDrainBefore(command)) ||
-      (!keys_.sequencer().idle() && !session_.multi.open && BypassesSequencer(command))) {
+      (!keys_.sequencer().idle() && BypassesSequencer(command, args))) {
     status_.Add(Hold::kDrain);
     return true;
   }
   return false;
+}
+
+// Whether the command could overtake those that wait in the sequencer. A blocking command would
+// not, but its client's disconnect would drop them.
+bool Dispatcher::BypassesSequencer(const Command& command, Args args) const {
+  const MultiState& multi = session_.multi;
+  if (multi.open) {
+    const auto in_session = [](const Command* each) { return each->handler == nullptr; };
+    return command.verb() == Verb::kExec &&
+           std::ranges::any_of(multi.queued, in_session, &QueuedCommand::command);
+  }
+  if (command.session != nullptr)
+    return command.keys.first != 0 || command.Has(kPubSub) || MayAskAllShards(command);
+  if (command.Has(kBlocking | kAllKeys)) return true;
+  if (!state_.clustered() || HasOneKey(command) || MaySpan(state_, ScopeOf(state_, session_)))
+    return false;
+  const Route::Kind route = RouteOf(state_, context_.hosts, session_, command, args).kind;
+  return route == Route::Kind::kKeylessScript || route == Route::Kind::kByKey;
 }
 
 // For example, SCRIPT FLUSH must not overtake the EVALSHA before it, and neither WAIT nor PUBLISH a
@@ -208,7 +219,6 @@ inline DispatchOutcome Dispatcher::Run(const PreparedCommand& prepared) {
   if (on_partition) {
     outcome = keys_.Run(prepared);
   } else {
-    keys_.Flush();
     session_commands_.Run(command, prepared.parsed.args);
   }
 

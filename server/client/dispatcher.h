@@ -31,6 +31,7 @@ class Dispatcher {
   bool Admit(PreparedCommand& prepared);
   [[gnu::cold]] bool Reject(const Command* command, std::string_view error);
   bool MustWait(const Command& command, Args args);
+  bool BypassesSequencer(const Command& command, Args args) const;
   bool MustDrainBefore(const Command& command) const;
   DispatchOutcome Run(const PreparedCommand& prepared);
   DispatchOutcome Enqueue(const Command& command, Args args);

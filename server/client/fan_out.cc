@@ -93,7 +93,7 @@ void SwapDatabases(Services& services, const PartitionCall& call, const Answer& 
   const std::string_view why = WhyNoSwap(*services.topology());
   if (!why.empty()) return answer(commands::ErrorReply(why));
   Deferred swap = DeferredOf(call, /*slot=*/0);
-  swap.forwards = true;
+  swap.caller.forwards = true;
   std::vector<CommandPart> parts;
   for (uint32_t partition = 0; partition < services.state.partitions(); ++partition) {
     parts.push_back({partition, swap});
@@ -147,7 +147,7 @@ void FanOut(Services& services, PartitionCall call, Answer answer) {
     if (command.verb() == Verb::kCountKeys) return answer(":0\r\n");
     if (command.verb() == Verb::kListKeys) return answer("*0\r\n");
     if (command.verb() == Verb::kPickKey)
-      return answer(call.resp_version == 3 ? "_\r\n" : "$-1\r\n");
+      return answer(call.caller.resp_version == 3 ? "_\r\n" : "$-1\r\n");
     return answer("+OK\r\n");
   }
   std::vector<CommandPart> parts;

@@ -11,11 +11,11 @@ namespace {
 // No commands run while this much output waits,
 constexpr size_t kOutputPauseBytes = 64 << 20;
 constexpr size_t kOutputPauseBytesUnauthenticated = 16 << 10;  // CVE-2025-21605
-// or while this many replies are still to come from elsewhere.
+// or while this many replies, or those to this many bytes of commands, are still to come.
 constexpr size_t kAwaitedMax = 10'000;
-// The bounds are lower where commands are forwarded, because all clients share one link.
-constexpr size_t kForwardedCallsMax = 256;
 constexpr size_t kForwardedBytesMax = 4 << 20;
+// The bound is lower where commands are forwarded, because all clients share one link.
+constexpr size_t kForwardedCallsMax = 256;
 
 constexpr size_t kInputWhileOutputWaitsMax = 64 << 20;
 constexpr size_t kInputUnauthenticatedMax = 16 << 10;
@@ -29,9 +29,9 @@ constexpr uint64_t kStalledMs = 5000;
 bool FlowControl::MayRunMore() const {
   // A pipeline waits for its own replies, so nothing is refused and each client keeps advancing.
   if (state_.log_memory_full && replies_.queue().waits()) return false;
-  const bool forwarded_much =
-      replies_.awaited() >= kForwardedCallsMax || replies_.forwarded_bytes() >= kForwardedBytesMax;
-  if (forwarded_much && state_.clustered() && Forwards(state_, session_)) return false;
+  if (replies_.forwarded_bytes() >= kForwardedBytesMax) return false;
+  if (replies_.awaited() >= kForwardedCallsMax && state_.clustered() && Forwards(state_, session_))
+    return false;
   return !status_.held() && !IsTooMuchOutput(replies_.queue().size()) &&
          replies_.awaited() < kAwaitedMax;
 }

@@ -7,6 +7,7 @@
 #include "server/call/key_positions.h"
 #include "server/client/fan_out.h"
 #include "server/client/keyless_script.h"
+#include "server/client/transaction_plan.h"
 #include "server/partition/command_batch.h"
 #include "server/partition/refusals.h"
 #include "server/partition/savepoint.h"
@@ -25,7 +26,8 @@ bool UsesOneKey(const Command& command) {
 DispatchOutcome KeyCommands::Run(const PreparedCommand& prepared) {
   const Command& command = *prepared.command;
   const Args args = prepared.parsed.args;
-  if (!state_.clustered()) return RunAt(prepared, {});
+  if (!state_.clustered())
+    return state_.index == 0 ? RunAt(prepared, {}) : RunInOrder(prepared, {});
   // Nearly every command has one key, which the pipeline has located already.
   if (prepared.first.has_keys && UsesOneKey(command) &&
       ClusterRefusal(state_, session_, command).empty())
@@ -53,40 +55,125 @@ DispatchOutcome KeyCommands::Run(const PreparedCommand& prepared) {
 
 inline DispatchOutcome KeyCommands::RunInOrder(const PreparedCommand& prepared,
                                                const Destination& to) {
-  const bool may_span = MaySpan(state_, ScopeOf(state_, session_));
-  if (!may_span && sequencer_.idle()) return RunAt(prepared, to);
+  if (state_.shards == 1 && !Forwards(state_, session_) && sequencer_.idle())
+    return RunAt(prepared, to);
   const Command& command = *prepared.command;
-  const bool stale = !MayChangeKeys(command) && MayReadStale(command);
-  const bool may_join = may_span && !stale;
-  if (may_join && IsWorthRun(to.partition) && AddToRun(prepared))
+  const bool stale = state_.clustered() && !MayChangeKeys(command) && MayReadStale(command);
+  const bool may_join = MayBatch(command) && !sequencer_.PrefersCall(to.partition);
+  if (may_join && IsWorthRun(to.partition, stale) && AddToRun(prepared, to))
     return DispatchOutcome::kSubmitted;
   if (sequencer_.Pass(to.partition, stale)) return RunAt(prepared, to);
-  if (may_join && AddToRun(prepared)) return DispatchOutcome::kSubmitted;
+  if (may_join && AddToRun(prepared, to)) return DispatchOutcome::kSubmitted;
   return command.Has(kBlocking) ? RunBlocking(command, prepared.parsed.args, to)
                                 : RunLater(prepared, to);
 }
 
-// A single command is cheapest on its own, and so is a pipeline for a partition of this node.
-bool KeyCommands::IsWorthRun(uint32_t partition) const {
-  return spread_ == Spread::kSeveralPartitions ||
-         (spread_ == Spread::kOnePartition && !state_.Leads(partition));
+// A command that could run here joins the run of its pipeline, which would otherwise have to wait
+// for its commit. Batches cannot carry a tracker.
+inline bool KeyCommands::IsWorthRun(uint32_t partition, bool stale) const {
+  if (spread_.several_partitions && !stale && sequencer_.orders_all()) return true;
+  if (session_.tracking.tracker) return false;
+  const bool may_leave = !stale && state_.clustered() && Forwards(state_, session_);
+  if (!may_leave && state_.shards == 1) return false;
+  return (spread_.several_partitions && spread_.elsewhere) ||
+         context_.hosts.Find(partition) == nullptr || (may_leave && !state_.Leads(partition));
 }
 
 // Returns false if a run cannot hold the command.
-bool KeyCommands::AddToRun(const PreparedCommand& prepared) {
+bool KeyCommands::AddToRun(const PreparedCommand& prepared, const Destination& to) {
   const Command& command = *prepared.command;
   const resp::Parser::Command& parsed = prepared.parsed;
   const size_t bytes = parsed.raw.empty() ? EffectBytesMax(parsed.args) : parsed.raw.size();
-  if (bytes > CommandRun::kCommandBytesMax) return false;
-  const std::optional<uint16_t> slot =
-      prepared.first.has_keys && UsesOneKey(command) && MayBatch(command)
-          ? prepared.first.slot
-          : CommandRun::SlotFor(command, parsed.args, state_.partition_map);
-  if (!slot) return false;
-  Flush();
-  used_leader_ = true;
-  sequencer_.AddToRun(command, parsed, *slot);
+  const bool needs_receipt =
+      command.Has(kWrite) && state_.settings->cluster_standalone && !state_.Leads(0);
+  if (bytes > CommandRun::kUnitBytesMax || needs_receipt) return false;
+  const bool may_span = MaySpan(state_, ScopeOf(state_, session_));
+  std::optional<uint16_t> slot = to.slot;
+  if (may_span && !UsesOneKey(command))
+    slot = CommandRun::SlotFor(command, parsed.args, state_.partition_map);
+  if (!slot || UsesUnnamedKeys(command, parsed.args)) return false;
+
+  // Transactions take no locks on followers. Elsewhere the flag does no harm to a write.
+  const bool stale = state_.clustered() && MayReadStale(command) &&
+                     !(may_span && (to.spans || MayChangeKeys(command)));
+  used_leader_ = used_leader_ || !stale;
+  sequencer_.BeginUnit(command, CallerOf(state_, session_, stale), bytes)
+      .Add({&command, *slot, session_.database}, parsed);
   return true;
+}
+
+bool KeyCommands::TryTransaction(const Command& exec, const Destination& to,
+                                 std::span<QueuedCommand> commands) {
+  const Command* strictest = nullptr;
+  for (const QueuedCommand& queued : commands) {
+    if (!MayBatch(*queued.command)) return false;
+    strictest = StricterOf(strictest, queued.command);
+  }
+  if (strictest == nullptr) return false;
+  const bool stale = state_.clustered() && MayReadStale(*strictest);
+  if (to.spans) return AddToRun(exec, commands);
+  if (!sequencer_.Pass(to.partition, stale && !MayChangeKeys(*strictest))) {
+    return !stale && sequencer_.orders_all() && !sequencer_.PrefersCall(to.partition) &&
+           AddToRun(exec, commands);
+  }
+  PartitionHost* host = HostIfReady(to.partition, *strictest, stale);
+  if (host == nullptr || host->deferred().MayDelayAny()) return false;
+
+  PartitionCall call;
+  call.transaction = true;
+  call.caller = CallerOf(state_, session_, stale);
+  call.steps.reserve(commands.size());
+  for (QueuedCommand& queued : commands)
+    call.steps.push_back({queued.command, std::move(queued.args), session_.database, {}});
+  std::string& out = replies_.queue().buffer();
+  const size_t begin = out.size();
+  const Gate gate = RunPlainly(call, host->partition(), out);
+  if (out[begin] == '-') [[unlikely]]
+    out.replace(begin, out.size(), ExecAbortReply({Outcome::Status::kRefused, out.substr(begin)}));
+  Finish(*host, gate);
+  return true;
+}
+
+bool KeyCommands::AddToRun(const Command& exec, std::span<const QueuedCommand> commands) {
+  std::vector<uint16_t> slots;
+  resp::Parser::Command parsed;
+  size_t bytes = 0;
+  for (const QueuedCommand& queued : commands) {
+    parsed.args.assign(queued.args.begin(), queued.args.end());
+    bytes += EffectBytesMax(parsed.args);
+    const auto slot = CommandRun::SlotFor(*queued.command, parsed.args, state_.partition_map);
+    if (!slot || bytes > CommandRun::kUnitBytesMax) return false;
+    slots.push_back(*slot);
+  }
+  used_leader_ = true;
+  CommandRun& run = sequencer_.BeginUnit(exec, CallerOf(state_, session_, /*stale=*/false), bytes);
+  for (size_t i = 0; i < commands.size(); ++i) {
+    parsed.args.assign(commands[i].args.begin(), commands[i].args.end());
+    run.Add({commands[i].command, slots[i], session_.database}, parsed);
+  }
+  return true;
+}
+
+// Null unless the partition is on this shard, and admits the command now.
+PartitionHost* KeyCommands::HostIfReady(uint32_t partition, const Command& command,
+                                        bool stale) const {
+  PartitionHost* host = context_.hosts.Find(partition);
+  if (host == nullptr || FollowsForwarded(state_, context_.forwarder, partition, stale))
+    return nullptr;
+  context_.hosts.Activate(*host);  // Admission may evict keys.
+  const Admission admission = host->partition().Admit(command, stale, state_.time.monotonic_ms);
+  return admission == Admission::kYes ? host : nullptr;
+}
+
+// Completes the reply of a command that has run directly.
+inline void KeyCommands::Finish(PartitionHost& host, const Gate& gate, Savepoint* savepoint) {
+  Partition& partition = host.partition();
+  if (gate.index != 0 && gate.index == partition.entry().index())
+    writes_.Note(host.id(), gate.index);
+  replies_.Finish(&partition, gate);
+  // A script's messages may go to this client, so the reply must be complete.
+  if (savepoint != nullptr) savepoint->Keep();
+  host.deferred().ServeBlocked();
 }
 
 std::string_view KeyCommands::Locate(const Command& command, Args args, Destination& to) const {
@@ -112,13 +199,10 @@ inline DispatchOutcome KeyCommands::RunAt(const PreparedCommand& prepared, const
   if ((command.flags & kBlocking) != 0) return RunBlocking(command, prepared.parsed.args, to);
   const bool stale = state_.clustered() && MayReadStale(command);
   PartitionHost* host = context_.hosts.Find(to.partition);
-  if (host == nullptr)
-    return AddToRequest(prepared, to, stale) ? DispatchOutcome::kSubmitted : RunLater(prepared, to);
-  if (host->deferred().MayDelay(command, prepared.parsed.args, session_.id) ||
+  if (host == nullptr || host->deferred().MayDelay(command, prepared.parsed.args, session_.id) ||
       FollowsForwarded(state_, context_.forwarder, to.partition, stale))
     return RunLater(prepared, to);
 
-  Flush();
   const Admission admission = host->partition().Admit(command, stale, state_.time.monotonic_ms);
   if (admission != Admission::kYes) [[unlikely]]
     return OnNotAdmitted(prepared, to, *host, admission);
@@ -128,8 +212,7 @@ inline DispatchOutcome KeyCommands::RunAt(const PreparedCommand& prepared, const
   const Gate gate = Execute(prepared, *host, stale, reply);
   if (!value.empty()) [[unlikely]]
     replies_.EndBulk(value, gate);
-  replies_.Finish(&host->partition(), gate);
-  host->deferred().ServeBlocked();
+  Finish(*host, gate);
   return DispatchOutcome::kRan;
 }
 
@@ -138,23 +221,18 @@ DispatchOutcome KeyCommands::RunScript(const PreparedCommand& prepared, const De
   const Command& command = *prepared.command;
   const Args args = prepared.parsed.args;
   const bool stale = MayReadStale(command);
-  PartitionHost* host = to.has_keys ? context_.hosts.Find(to.partition) : nullptr;
-  if (host == nullptr || !sequencer_.Pass(to.partition, stale && !MayChangeKeys(command)) ||
-      host->deferred().MayDelay(command, args, session_.id) ||
-      FollowsForwarded(state_, context_.forwarder, to.partition, stale) ||
-      host->partition().Admit(command, stale, state_.time.monotonic_ms) != Admission::kYes)
-    return RunLater(prepared, to);
+  const bool may_pass =
+      to.has_keys && sequencer_.Pass(to.partition, stale && !MayChangeKeys(command));
+  PartitionHost* host = may_pass ? HostIfReady(to.partition, command, stale) : nullptr;
+  if (host == nullptr || host->deferred().MayDelayAny()) return RunLater(prepared, to);
 
-  Flush();
   std::string& out = replies_.queue().buffer();
   const size_t begin = out.size();
   Savepoint savepoint(host->partition(), ScriptIdOf(args[1]));
   savepoint.Declare(command, args);
   const Gate gate = Execute(prepared, *host, stale, replies_.writer());
   if (!savepoint.abandoned()) {
-    replies_.Finish(&host->partition(), gate);
-    savepoint.Keep();  // Its messages may go to this client, so the reply must be complete.
-    host->deferred().ServeBlocked();
+    Finish(*host, gate, &savepoint);
     return DispatchOutcome::kRan;
   }
   out.resize(begin);
@@ -171,19 +249,9 @@ inline Gate KeyCommands::Execute(const PreparedCommand& prepared, PartitionHost&
   request.args = prepared.parsed.args;
   request.raw = prepared.parsed.raw;
   request.database = session_.database;
-  request.stale = stale;
-  request.touches = !session_.modes.no_touch;
-  request.client = session_.id;
-  if (session_.tracking.tracker)
-    request.tracker = session_.tracking.ForReads(session_.tracking.caching);
-  request.user = session_.login.rights.get();
-  request.any_slot = state_.clustered() && Forwards(state_, session_);
+  request.caller = CallerOf(state_, session_, stale);
   if (prepared.host == &host) request.first_key = prepared.first_key;
-  Partition& partition = host.partition();
-  const Gate gate = partition.Execute(request, reply);
-  if (gate.index != 0 && gate.index == partition.entry().index())
-    writes_.Note(host.id(), gate.index);
-  return gate;
+  return host.partition().Execute(request, reply);
 }
 
 DispatchOutcome KeyCommands::OnNotAdmitted(const PreparedCommand& prepared, const Destination& to,
@@ -207,37 +275,9 @@ DispatchOutcome KeyCommands::Fail(std::string_view error) {
   return DispatchOutcome::kRan;
 }
 
-// Returns false if the command cannot travel in a CommandRequest.
-bool KeyCommands::AddToRequest(const PreparedCommand& prepared, const Destination& to, bool stale) {
-  if (session_.modes.reply != ReplyMode::kOn) return false;
-  // The other options change only through session commands, which flush.
-  const bool continues =
-      request_ && request_->partition == to.partition && request_->options.stale == stale &&
-      request_->options.tracker == session_.tracking.ForReads(session_.tracking.caching) &&
-      replies_.queue().IsLast(request_->reservation);
-  if (!continues) {
-    Flush();
-    request_ = context_.requests.NewRequest(to.partition);
-    if (!request_) return false;
-    request_->partition = to.partition;
-    request_->connection = session_.address.connection;
-    request_->reservation = replies_.Reserve();
-    request_->options = CallOptionsOf(state_, session_, stale);
-  }
-  const size_t bytes_before = request_->commands.bytes();
-  request_->commands.Add({prepared.command, to.slot, session_.database}, prepared.parsed);
-  replies_.Await();
-  NoteSubmitted(*prepared.command, to.partition);
-  if (!stale) {
-    used_leader_ = true;
-    replies_.CountForwarded(request_->commands.bytes() - bytes_before);
-  }
-  return true;
-}
-
 DispatchOutcome KeyCommands::RunLater(const PreparedCommand& prepared, const Destination& to) {
   const Command& command = *prepared.command;
-  Deferred deferred = OptionsFor(command).Apply(command, prepared.parsed.args, to.slot);
+  Deferred deferred = DeferredOf(CallFor(command, prepared.parsed.args), to.slot);
   deferred.answer = replies_.Defer(command);
   Submit(to, std::move(deferred));
   return DispatchOutcome::kSubmitted;
@@ -249,13 +289,13 @@ DispatchOutcome KeyCommands::RunAcross(const PreparedCommand& prepared, const De
   // Followers take no locks.
   if ((command.flags & (kEachKey | kWrite)) == kEachKey && MayReadStale(command))
     return sequencer_.idle() ? RunByKey(command, prepared.parsed.args) : RunLater(prepared, to);
-  return AddToRun(prepared) ? DispatchOutcome::kSubmitted : RunLater(prepared, to);
+  const bool joins = MayBatch(command) && AddToRun(prepared, to);
+  return joins ? DispatchOutcome::kSubmitted : RunLater(prepared, to);
 }
 
 void KeyCommands::Submit(const Destination& to, Deferred command) {
-  Flush();
   const bool may_span = command.call && command.call->may_span;
-  if (!command.stale || to.spans || may_span) {
+  if (!command.caller.stale || to.spans || may_span) {
     used_leader_ = true;
     if (!command.wait) replies_.CountForwarded(command.bytes);  // A blocked session is held anyway.
   }
@@ -264,10 +304,10 @@ void KeyCommands::Submit(const Destination& to, Deferred command) {
 }
 
 DispatchOutcome KeyCommands::RunBlocking(const Command& command, Args args, const Destination& to) {
-  PartitionCall call = CallOf(command, args, session_.database, session_.resp_version);
+  PartitionCall call = CallFor(command, args);
   if (state_.clustered() && Forwards(state_, session_))
     call.began_ms = static_cast<int64_t>(state_.time.monotonic_ms);
-  Deferred deferred = OptionsFor(command).Apply(std::move(call), to.slot);
+  Deferred deferred = DeferredOf(std::move(call), to.slot);
   session_.key_wait = deferred.wait = std::make_shared<KeyWait>();
   // A client that may have left gets one attempt. An element that it waited for would be lost.
   if (status_.input_ended()) deferred.wait->Stop(KeyWait::End::kError);
@@ -290,9 +330,8 @@ void KeyCommands::SubmitBlocking(const Destination& to, const Deferred& command)
 
 DispatchOutcome KeyCommands::RunWithoutKeys(const Command& script, Args args,
                                             const Destination& to) {
-  Flush();
   NoteSubmitted(script, to.partition);
-  Deferred deferred = OptionsFor(script).Apply(script, args, to.slot);
+  Deferred deferred = DeferredOf(CallFor(script, args), to.slot);
   deferred.answer = replies_.Defer(script);
   RunKeylessScript(context_.services, deferred, to.partition);
   // The script may move to another partition, where later commands must not arrive first.
@@ -301,13 +340,11 @@ DispatchOutcome KeyCommands::RunWithoutKeys(const Command& script, Args args,
 }
 
 DispatchOutcome KeyCommands::RunByKey(const Command& command, Args args) {
-  Flush();
-  const CallOptions options = OptionsFor(command);
   std::vector<CommandPart> parts;
   std::vector<std::vector<size_t>> positions;
   for (KeyPart& part : SplitKeys(command, args, state_.partition_map)) {
     NoteSubmitted(command, part.partition);
-    parts.push_back({part.partition, options.Apply(command, part.args, /*slot=*/0)});
+    parts.push_back({part.partition, DeferredOf(CallFor(command, part.args), /*slot=*/0)});
     positions.push_back(std::move(part.positions));
   }
   RunParts(context_.services, std::move(parts),
@@ -319,21 +356,23 @@ DispatchOutcome KeyCommands::RunByKey(const Command& command, Args args) {
 }
 
 DispatchOutcome KeyCommands::RunOnAllPartitions(const Command& command, Args args) {
-  Flush();
   const uint32_t written = (command.flags & kWrite) != 0 ? state_.partitions() : 0;
   for (uint32_t partition = 0; partition < written; ++partition) {
     if (state_.Leads(partition)) NoteSubmitted(command, partition);
   }
   PartitionCall call = CallOf(command, args, session_.database, session_.resp_version);
-  call.client = session_.id;
+  call.caller.client = session_.id;
   FanOut(context_.services, std::move(call), [answer = replies_.Defer(command)](std::string reply) {
     answer(Outcome::Recognize(std::move(reply)));
   });
   return DispatchOutcome::kSubmitted;
 }
 
-CallOptions KeyCommands::OptionsFor(const Command& command) const {
-  return CallOptionsOf(state_, session_, MayReadStale(command));
+PartitionCall KeyCommands::CallFor(const Command& command, Args args) const {
+  PartitionCall call = CallOf(command, args, session_.database, session_.resp_version);
+  SetCaller(call, CallerOf(state_, session_, MayReadStale(command)),
+            MaySpan(state_, ScopeOf(state_, session_)));
+  return call;
 }
 
 // The log index of a submitted write is unknown, so WAIT asks the partition for its last one.

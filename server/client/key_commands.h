@@ -1,11 +1,10 @@
-// Runs a session's commands on keys: directly if their partition is on this shard and ready,
-// otherwise in a run or by submitting them.
+// Runs a session's commands on keys, in one of three ways: directly if their partition is on this
+// shard and ready, in a run if they are plain, and otherwise as a call.
 #pragma once
 
 #include <cstdint>
-#include <memory>
+#include <span>
 #include <string_view>
-#include <utility>
 
 #include "server/client/client_writes.h"
 #include "server/client/prepared_command.h"
@@ -28,11 +27,10 @@ class KeyCommands {
   DispatchOutcome Run(const PreparedCommand& prepared);
   void set_spread(Spread spread) { spread_ = spread; }  // Of the commands that come next.
   Sequencer& sequencer() { return sequencer_; }
-  // Sends the commands collected for another shard. Call it before a command of another kind runs,
-  // and at the end of a pipeline.
-  void Flush() {
-    if (request_) context_.requests.Send(std::move(request_));
-  }
+  // Runs a transaction of plain commands at once or in a run, and writes or reserves its reply.
+  // Returns false if it needs a call instead. It may move the arguments only if it returns true.
+  bool TryTransaction(const Command& exec, const Destination& to,
+                      std::span<QueuedCommand> commands);
 
   // For a command in a transaction: sets `to`, or returns the error for the client.
   std::string_view Locate(const Command& command, Args args, Destination& to) const;
@@ -46,8 +44,11 @@ class KeyCommands {
 
  private:
   DispatchOutcome RunInOrder(const PreparedCommand& prepared, const Destination& to);
-  bool IsWorthRun(uint32_t partition) const;
-  bool AddToRun(const PreparedCommand& prepared);
+  bool IsWorthRun(uint32_t partition, bool stale) const;
+  bool AddToRun(const PreparedCommand& prepared, const Destination& to);
+  bool AddToRun(const Command& exec, std::span<const QueuedCommand> commands);
+  PartitionHost* HostIfReady(uint32_t partition, const Command& command, bool stale) const;
+  void Finish(PartitionHost& host, const Gate& gate, Savepoint* savepoint = nullptr);
   DispatchOutcome RunAt(const PreparedCommand& prepared, const Destination& to);
   DispatchOutcome RunScript(const PreparedCommand& prepared, const Destination& to);
   Gate Execute(const PreparedCommand& prepared, PartitionHost& host, bool stale,
@@ -56,14 +57,13 @@ class KeyCommands {
                                 PartitionHost& host, Admission admission);
   DispatchOutcome Fail(std::string_view error);
   DispatchOutcome RunLater(const PreparedCommand& prepared, const Destination& to);
-  bool AddToRequest(const PreparedCommand& prepared, const Destination& to, bool stale);
   DispatchOutcome RunBlocking(const Command& command, Args args, const Destination& to);
   void SubmitBlocking(const Destination& to, const Deferred& command);
   DispatchOutcome RunWithoutKeys(const Command& script, Args args, const Destination& to);
   DispatchOutcome RunByKey(const Command& command, Args args);
   DispatchOutcome RunOnAllPartitions(const Command& command, Args args);
   DispatchOutcome RunAcross(const PreparedCommand& prepared, const Destination& to);
-  CallOptions OptionsFor(const Command& command) const;
+  PartitionCall CallFor(const Command& command, Args args) const;
   void NoteSubmitted(const Command& command, uint32_t partition);
 
   const SessionContext& context_;
@@ -72,9 +72,8 @@ class KeyCommands {
   SessionStatus& status_;
   Replies& replies_;
   ClientWrites writes_;
-  std::unique_ptr<CommandRequest> request_;  // Not sent yet.
   Sequencer sequencer_;
-  Spread spread_ = Spread::kOneCommand;
+  Spread spread_;
   bool used_leader_ = false;
 };
 

@@ -62,30 +62,38 @@ uint64_t OutputQueue::Reserve() {
   return last_reservation_;
 }
 
-bool OutputQueue::Fill(uint64_t reservation, std::string reply) {
+OutputQueue::Mark* OutputQueue::FindUnfilled(uint64_t reservation) {
   const std::span<Mark> all = marks();
   const auto mark = std::partition_point(
       all.begin(), all.end(), [&](const Mark& each) { return each.order < reservation; });
-  if (reservation == 0 || mark == all.end() || mark->reservation != reservation || mark->filled)
-    return false;
+  const bool found =
+      reservation != 0 && mark != all.end() && mark->reservation == reservation && !mark->filled;
+  return found ? &*mark : nullptr;
+}
+
+bool OutputQueue::Fill(uint64_t reservation, std::string reply) {
+  Mark* mark = FindUnfilled(reservation);
+  if (mark == nullptr) return false;
   mark->filled = true;
   filled_bytes_ += reply.size();
-  mark->reply = std::move(reply);
+  mark->reply = mark->reply.empty() ? std::move(reply) : mark->reply + reply;
   return true;
 }
 
 bool OutputQueue::FillWithCopy(uint64_t reservation, std::string_view reply) {
-  const bool is_next =
-      waits() && marks_[first_].reservation == reservation && !marks_[first_].filled;
+  const bool is_next = waits() && marks_[first_].reservation == reservation &&
+                       !marks_[first_].filled && marks_[first_].reply.empty();
   if (!is_next || ready_ != bytes_.size()) return Fill(reservation, std::string(reply));
   InsertReady(reply);
   PopMark();
   return true;
 }
 
-void OutputQueue::EndAt(uint64_t reservation, std::string_view part) {
-  (void)Ready();
-  if (waits() && marks_[first_].reservation == reservation) InsertReady(part);
+void OutputQueue::FillPart(uint64_t reservation, std::string_view part) {
+  Mark* mark = FindUnfilled(reservation);
+  if (mark == nullptr) return;
+  filled_bytes_ += part.size();
+  mark->reply += part;
 }
 
 void OutputQueue::InsertReady(std::string_view reply) {
@@ -105,10 +113,10 @@ void OutputQueue::PopMark() {
 }
 
 std::string_view OutputQueue::Ready() {
-  while (waits() && IsOpen(marks_[first_])) {
+  while (waits()) {
     Mark& mark = marks_[first_];
-    if (mark.reservation != 0) {
-      std::string reply = std::move(mark.reply);
+    if (!mark.reply.empty()) {
+      std::string reply = std::exchange(mark.reply, {});
       filled_bytes_ -= reply.size();
       if (bytes_.empty() && reply.size() > kKeptCapacity) {
         bytes_ = std::move(reply);
@@ -117,6 +125,7 @@ std::string_view OutputQueue::Ready() {
         InsertReady(reply);
       }
     }
+    if (!IsOpen(mark)) break;
     ready_ += mark.size;
     PopMark();
   }

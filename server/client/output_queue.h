@@ -48,9 +48,8 @@ class OutputQueue {
   // Both return false if the reservation is unknown or filled already.
   [[nodiscard]] bool Fill(uint64_t reservation, std::string reply);
   [[nodiscard]] bool FillWithCopy(uint64_t reservation, std::string_view reply);
-  // For a session that closes: releases a part of a reply if all earlier replies may leave. The
-  // reservation stays unfilled, so nothing follows.
-  void EndAt(uint64_t reservation, std::string_view part);
+  // Adds a part of the reply, which may leave before the rest. Fill appends to it.
+  void FillPart(uint64_t reservation, std::string_view part);
   bool IsLast(uint64_t reservation) const {
     return waits() && marks_.back().reservation == reservation;
   }
@@ -89,6 +88,7 @@ class OutputQueue {
   static bool IsOpen(const Mark& mark);
   static bool Fails(const Mark& mark, const GateError& error);
   std::span<Mark> marks() { return std::span(marks_).subspan(first_); }
+  Mark* FindUnfilled(uint64_t reservation);
   void InsertReady(std::string_view reply);
   void PopMark();
 

@@ -14,8 +14,7 @@ constexpr size_t kBatchMax = 64;
 bool MayHold(const Command* command) {
   if (command == nullptr) return false;
   if ((command->flags & kBlocking) != 0 || !command->subcommands.empty()) return true;
-  return command->session != nullptr &&
-         (MayAskAllShards(*command) || command->verb() == Verb::kExec);
+  return MayAskAllShards(*command);
 }
 
 }  // namespace
@@ -33,7 +32,6 @@ bool Pipeline::RunBatch(uint64_t& now_ns) {
   if (size_ > 1) Prefetch();
   if (context_.state.partitions() > 1) dispatcher_.keys().set_spread(FindSpread());
   const size_t done = DispatchBatch();
-  dispatcher_.keys().Flush();
   Count(std::span(batch_).first(done), now_ns);
 
   if (resumes) {
@@ -128,13 +126,12 @@ void Pipeline::Prefetch() {
 
 Spread Pipeline::FindSpread() const {
   const Destination* first = nullptr;
-  Spread spread = Spread::kOneCommand;
+  Spread spread;
   for (const PreparedCommand& prepared : std::span(batch_).first(size_)) {
     if (!prepared.first.has_keys) continue;
-    if (first != nullptr && prepared.first.partition != first->partition)
-      return Spread::kSeveralPartitions;
-    if (first != nullptr) spread = Spread::kOnePartition;
-    first = &prepared.first;
+    if (first == nullptr) first = &prepared.first;
+    spread.several_partitions |= prepared.first.partition != first->partition;
+    spread.elsewhere |= prepared.host == nullptr;
   }
   return spread;
 }

@@ -17,7 +17,10 @@ enum class DispatchOutcome : uint8_t {
 };
 
 // Where the commands on keys go that have arrived together.
-enum class Spread : uint8_t { kOneCommand, kOnePartition, kSeveralPartitions };
+struct Spread {
+  bool several_partitions = false;
+  bool elsewhere = false;  // Some cannot run on this shard.
+};
 
 struct PreparedCommand {
   resp::Parser::Command parsed;

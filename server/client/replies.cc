@@ -2,9 +2,10 @@
 
 #include <utility>
 
-#include "resp/reply_size.h"
 #include "server/call/replies.h"
+#include "server/client/transaction_plan.h"
 #include "server/partition/errors.h"
+#include "server/transaction/command_run.h"
 
 namespace server {
 
@@ -47,33 +48,41 @@ OnOutcome Replies::Defer(const Command& command) {
 void Replies::OnReply(const RequestId& id, Outcome outcome) {
   if (!Inspect(*id.command, outcome)) return Abandon();
   if (MayAskAllShards(*id.command)) status_.Release(Hold::kAnswer);
-  OnFilled(queue_.Fill(id.reservation, id.discarded ? std::string() : std::move(outcome.reply)), 1);
+  OnFilled(queue_.Fill(id.reservation, id.discarded ? std::string() : std::move(outcome.reply)));
 }
 
-void Replies::OnReplies(CommandRequest& request) {
-  std::string_view rest = request.replies.Ready();
-  const size_t count = request.commands.size();
-  if (!request.may_have_errors) {
-    // Small replies are copied, so that the request keeps its buffer.
-    constexpr size_t kCopiedBytesMax = 64 << 10;
-    if (rest.size() <= kCopiedBytesMax)
-      return OnFilled(queue_.FillWithCopy(request.reservation, rest), count);
-    size_t begin = 0;  // Stays 0, because nothing was consumed.
-    return OnFilled(queue_.Fill(request.reservation, request.replies.TakeReady(begin)), count);
-  }
-
-  std::string inspected;
-  bool known = true;
-  for (size_t i = 0; i < count && known; ++i) {
-    const size_t size = i + 1 == count ? rest.size() : resp::ReplySize(rest);
-    Outcome outcome = Outcome::Recognize(std::string(rest.substr(0, size)));
-    rest.remove_prefix(size);
-    known = Inspect(*request.commands[i].command, outcome);
-    if (known) inspected += outcome.reply;
-  }
-  if (known) return OnFilled(queue_.Fill(request.reservation, std::move(inspected)), count);
-  queue_.EndAt(request.reservation, inspected);
-  Abandon();
+size_t Replies::TakeFrom(CommandRun& run) {
+  constexpr size_t kCopiedBytesMax = 64 << 10;
+  size_t completed = 0;
+  uint64_t reservation = 0;
+  run.TakeAnswered([&](const CommandRun::Unit& unit, std::string_view reply, bool ends) {
+    if (status_.closed()) return;
+    reservation = unit.reservation;
+    Outcome error{unit.status};
+    if (reply.starts_with('-')) [[unlikely]] {
+      error.reply = reply;
+      if (unit.is_transaction()) error.reply = ExecAbortReply(error);
+      if (!Inspect(*unit.command, error)) {
+        queue_.FillPart(reservation, std::exchange(joined_, {}));
+        return Abandon();
+      }
+      reply = error.reply;
+    }
+    if (!unit.discards && joined_.empty() && reply.size() > kCopiedBytesMax &&
+        error.reply.empty()) {
+      joined_ = run.TakeReply(unit);
+    } else if (!unit.discards) {
+      joined_ += reply;
+    }
+    if (!ends) return;
+    ++completed;
+    OnFilled(joined_.size() > kCopiedBytesMax ? queue_.Fill(reservation, std::move(joined_))
+                                              : queue_.FillWithCopy(reservation, joined_));
+    joined_.clear();
+  });
+  if (!joined_.empty()) queue_.FillPart(reservation, joined_);
+  ClearForReuse(joined_);
+  return completed;
 }
 
 void Replies::OnUnblocked(const Command& command, Outcome outcome) {
@@ -89,10 +98,9 @@ void Replies::OnUnblocked(const Command& command, Outcome outcome) {
   status_.Activate();
 }
 
-void Replies::OnFilled(bool was_awaited, size_t count) {
+void Replies::OnFilled(bool was_awaited) {
   if (!status_.Require(was_awaited, "a command was answered twice")) return;
-  awaited_ -= count;
-  if (awaited_ == 0) {
+  if (--awaited_ == 0) {
     forwarded_bytes_ = 0;
     status_.Release(Hold::kDrain);
   }

@@ -22,6 +22,8 @@ inline const OutputBufferLimit& OutputLimitOf(const ShardState& state, const Ses
   return state.settings->client_output_buffer_limit[listens ? kPubSubClient : kNormalClient];
 }
 
+class CommandRun;
+
 // Identifies a command whose reply arrives later.
 struct RequestId {
   uint64_t reservation = 0;
@@ -57,13 +59,11 @@ class Replies {
   // Reserves the position of the command's reply. The result calls OnReply if the session is open.
   OnOutcome Defer(const Command& command);
   void OnReply(const RequestId& id, Outcome outcome);
-  // The same for several commands. Call Await for each command of a request, and once for a run.
+  // The same for the units of a run. Call Await for each reservation.
   uint64_t Reserve();
   void Await() { ++awaited_; }
-  void OnReplies(CommandRequest& request);
-  void OnRunComplete(uint64_t reservation, std::string replies) {
-    OnFilled(queue_.Fill(reservation, std::move(replies)), 1);
-  }
+  // Takes the run's new replies, and returns how many reservations they have completed.
+  size_t TakeFrom(CommandRun& run);
   // The reply to a blocking command has no reserved position, because messages may overtake it.
   void OnUnblocked(const Command& command, Outcome outcome);
   void OnGatesFailed(const GateError& error);
@@ -77,13 +77,14 @@ class Replies {
 
  private:
   bool Inspect(const Command& command, Outcome& outcome);
-  void OnFilled(bool was_awaited, size_t count);
+  void OnFilled(bool was_awaited);
   void Abandon();
 
   const SessionContext& context_;
   Session& session_;
   SessionStatus& status_;
   OutputQueue queue_;
+  std::string joined_;  // For TakeFrom. A member, so that its memory is reused.
   size_t awaited_ = 0;
   size_t forwarded_bytes_ = 0;
 };

@@ -65,6 +65,21 @@ inline bool FollowsForwarded(const ShardState& state, const Forwarder& forwarder
   return forwarder.busy(partition) && !(stale && state.settings->cluster_standalone);
 }
 
+inline Caller CallerOf(const ShardState& state, const Session& session, bool stale) {
+  Caller caller;
+  caller.client = session.id;
+  caller.resp_version = session.resp_version;
+  caller.stale = stale;
+  caller.touches = !session.modes.no_touch;
+  caller.any_slot = state.clustered() && Forwards(state, session);
+  caller.forwards = session.origin.http;
+  caller.encrypted = session.origin.encrypted;
+  caller.tracks = session.tracking.tracker != nullptr;
+  if (caller.tracks) caller.tracker = session.tracking.ForReads(session.tracking.caching);
+  caller.rights = session.login.rights;
+  return caller;
+}
+
 // A partition that this node leads, preferably on this shard; 0 if it leads none.
 uint32_t OwnPartition(const ShardState& state, const HostTable& hosts);
 

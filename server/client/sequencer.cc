@@ -3,6 +3,7 @@
 #include <cassert>
 #include <utility>
 
+#include "resp/reply_size.h"
 #include "server/transaction/coordinator.h"
 
 namespace server {
@@ -11,6 +12,16 @@ namespace {
 // A longer pipeline takes several runs. That bounds the time for which one holds its locks.
 constexpr size_t kRunCommandsMax = 2048;
 constexpr size_t kRunBytesMax = 512 << 10;
+constexpr size_t kPipelinedScriptsMax = 64;
+
+// A follower's data is of no particular moment, so such a read has no order to keep.
+bool IsStaleRead(const Deferred& command) {
+  return command.caller.stale && !MayChangeKeys(*command.command);
+}
+
+bool IsUndoableScript(const Deferred& command) {
+  return command.call && command.call->may_span && !command.call->transaction;
+}
 
 }  // namespace
 
@@ -26,7 +37,6 @@ bool Sequencer::HasEarlier(size_t own_reservations) const {
   return replies_.awaited() > own_reservations || replies_.queue().may_be_gated();
 }
 
-// A follower's data is of no particular moment, so stale reads have no order to keep.
 bool Sequencer::MayStart(const Destination& to, bool stale, size_t own_reservations) {
   if (exclusive_ > 0) return false;
   if (to.spans) return !HasEarlier(own_reservations);
@@ -42,39 +52,50 @@ bool Sequencer::Pass(uint32_t partition, bool stale) {
   return waiting_.empty() && MayStart({.partition = partition}, stale, /*own_reservations=*/0);
 }
 
-void Sequencer::AddToRun(const Command& command, const resp::Parser::Command& parsed,
-                         uint16_t slot) {
-  using Order = CommandRun::Options::Order;
-  CommandRun::Options options{.order = orders_all() ? Order::kConnection : Order::kPartition,
-                              .resp_version = session_.resp_version,
-                              .touches = !session_.modes.no_touch,
-                              .client = session_.id,
-                              .tracks = session_.tracking.tracker != nullptr};
-  if (options.tracks) options.tracker = session_.tracking.ForReads(session_.tracking.caching);
-  const bool discards = replies_.TakeDiscard();
-  const Waiting* last = waiting_.empty() ? nullptr : &waiting_.back();
-  const bool continues =
-      last != nullptr && last->run && !last->begun && last->discards == discards &&
-      last->run->options == options && last->run->commands().size() < kRunCommandsMax &&
-      last->run->commands().bytes() < kRunBytesMax && replies_.queue().IsLast(last->reservation);
-  if (!continues) {
-    waiting_.push_back({context_.coordinator.NewRun(), replies_.Reserve(), discards});
-    waiting_.back().run->options = std::move(options);
+bool Sequencer::PrefersCall(uint32_t partition) const {
+  if (waiting_.empty())
+    return exclusive_ == 0 && replies_.awaited() > 0 && (partition == partition_ || !orders_all());
+  const Waiting& last = waiting_.back();
+  return !last.run && !last.call.to.spans && (partition == last.call.to.partition || !orders_all());
+}
+
+CommandRun& Sequencer::BeginUnit(const Command& command, Caller caller, size_t bytes) {
+  const ShardState& state = context_.state;
+  // With cluster-standalone, only the calls that carry writes to another node get receipts.
+  const bool local = caller.stale || !caller.any_slot || !state.clustered() ||
+                     (state.settings->cluster_standalone && state.Leads(0));
+  const bool ordered = !caller.stale && orders_all();
+  CommandRun::Options options{std::move(caller), ordered, local};
+  const auto has_space = [&options](const Waiting& last) {
+    return last.run && !last.begun && last.run->options == options &&
+           last.run->commands().size() < kRunCommandsMax &&
+           last.run->commands().bytes() < kRunBytesMax;
+  };
+  if (waiting_.empty() || !has_space(waiting_.back())) {
+    if (spare_.empty()) spare_.emplace_back();
+    waiting_.splice(waiting_.end(), spare_);
+    const RunPtr& run = waiting_.back().run = context_.coordinator.NewRun();
+    run->options = std::move(options);
+    run->on_round_ended = [this] { OnRoundEnded(); };
+    run->owner = status_.lifetime().token();
+  }
+  Waiting& last = waiting_.back();
+  if (last.last_reservation == 0 || !replies_.queue().IsLast(last.last_reservation)) {
+    last.last_reservation = replies_.Reserve();
     replies_.Await();
     ++reserved_;
   }
-  CommandRun& run = *waiting_.back().run;
-  const size_t bytes_before = run.commands().bytes();
-  run.Add({&command, slot, session_.database}, parsed);
-  replies_.CountForwarded(run.commands().bytes() - bytes_before + sizeof(CommandList::Item));
+  last.run->BeginUnit({&command, last.last_reservation, replies_.TakeDiscard()});
+  replies_.CountForwarded(bytes + sizeof(CommandList::Item));
+  return *last.run;
 }
 
 void Sequencer::Add(const Destination& to, Deferred command) {
-  const bool stale = command.stale && !MayChangeKeys(*command.command);
-  if (waiting_.empty() && MayStart(to, stale, command.wait ? 0 : 1))
-    return Start(to, std::move(command));
-  waiting_.push_back({.to = to, .command = std::move(command)});
-  if (waiting_.back().has_reservation()) ++reserved_;
+  const size_t reservations = command.wait ? 0 : 1;
+  if (waiting_.empty() && MayStart(to, IsStaleRead(command), reservations))
+    return Start({to, std::move(command)});
+  waiting_.push_back({.call = {to, std::move(command)}});
+  reserved_ += reservations;
   status_.Activate();  // EXEC may come after the replies to WATCH, and then no other event follows.
 }
 
@@ -83,52 +104,61 @@ void Sequencer::Continue(bool output_is_full) {
     (void)replies_.queue().Ready();  // Opens the gates that have committed.
     Waiting& first = waiting_.front();
     if (first.run) {
-      if (exclusive_ == 0 && !output_is_full && !HasEarlier(reserved_)) StartRound(first);
+      // A command that only waits for its commit has run. But a run's replies pile up behind it.
+      const bool ignores_gates = !first.begun && !first.run->options.ordered;
+      const bool waits = ignores_gates ? replies_.awaited() > reserved_ : HasEarlier(reserved_);
+      if (exclusive_ == 0 && !output_is_full && !waits) StartRound(first);
       return;
     }
-    const bool stale = first.command.stale && !MayChangeKeys(*first.command.command);
-    if (!MayStart(first.to, stale, reserved_)) return;
-    if (first.has_reservation()) --reserved_;
-    Waiting next = std::move(first);
-    waiting_.pop_front();
-    Start(next.to, std::move(next.command));
+    if (!MayStart(first.call.to, IsStaleRead(first.call.command), reserved_)) return;
+    WaitingCall call = TakeFirstCall();
+    MayPipeline(call) ? StartScripts(std::move(call)) : Start(std::move(call));
   }
 }
 
 void Sequencer::StartRound(Waiting& first) {
   first.begun = true;
   ++exclusive_;
-  context_.coordinator.Serve(first.run, status_.lifetime().Guard([this] { OnRoundEnded(); }));
+  context_.coordinator.Serve(first.run);
 }
 
 void Sequencer::OnRoundEnded() {
   --exclusive_;
-  const Waiting& first = waiting_.front();
+  Waiting& first = waiting_.front();
   CommandRun& run = *first.run;
-  for (const CommandRun::Piece& piece : run.pieces()) {
-    if (run.CommandOf(piece).Has(kWrite)) writes_.Note(piece.partition, 0);
+  if (run.writes()) {
+    for (const CommandRun::Piece& piece : run.pieces()) {
+      if (run.CommandOf(piece).Has(kWrite)) writes_.Note(piece.partition, 0);
+    }
   }
-  std::string replies;
-  replies.reserve(run.reply_bytes());
-  run.TakeReplies([&](const Command& command, std::string_view reply) {
-    if (reply.starts_with('-')) context_.stats.CountFailure(command, reply);
-    if (!first.discards) replies += reply;
-  });
-  if (!run.complete()) {
-    replies_.queue().EndAt(first.reservation, replies);
-    return status_.Activate();
-  }
-  const uint64_t reservation = first.reservation;
-  context_.coordinator.Reuse(first.run);
-  waiting_.pop_front();
-  --reserved_;
-  replies_.OnRunComplete(reservation, std::move(replies));
+  reserved_ -= replies_.TakeFrom(run);
+  if (!run.complete()) return status_.Activate();
+  context_.coordinator.Reuse(std::move(first.run));
+  first.begun = false;
+  first.last_reservation = 0;
+  spare_.clear();
+  spare_.splice(spare_.end(), waiting_, waiting_.begin());
 }
 
-void Sequencer::Start(const Destination& to, Deferred command) {
-  if (to.spans) return StartAcross(std::move(command));
-  if (command.call && command.call->may_span) return StartScript(to, std::move(command));
-  context_.services.partitions.Submit(to.partition, std::move(command));
+Sequencer::WaitingCall Sequencer::TakeFirstCall() {
+  WaitingCall call = std::move(waiting_.front().call);
+  waiting_.pop_front();
+  if (!call.command.wait) --reserved_;
+  return call;
+}
+
+void Sequencer::PutBack(WaitingCall call) {
+  assert(waiting_.empty() || !waiting_.front().begun);  // A run waits for the call's reply.
+  waiting_.push_front({.call = std::move(call)});
+  ++reserved_;
+  status_.Activate();
+}
+
+void Sequencer::Start(WaitingCall call) {
+  Deferred& command = call.command;
+  if (call.to.spans) return StartAcross(std::move(command));
+  if (command.call && command.call->may_span) return StartScript(call.to, std::move(command));
+  context_.services.partitions.Submit(call.to.partition, std::move(command));
 }
 
 void Sequencer::StartAcross(Deferred command) {
@@ -141,8 +171,7 @@ void Sequencer::StartAcross(Deferred command) {
          answer(std::move(outcome));
        }),
        .wait = command.wait,
-       .on_write = lifetime.Guard([this](uint32_t partition) { writes_.Note(partition, 0); }),
-       .may_combine = session_.tracking.tracker == nullptr});
+       .on_write = lifetime.Guard([this](uint32_t partition) { writes_.Note(partition, 0); })});
 }
 
 // A script may turn out to need other partitions, or to meet a lock, and then starts again. Later
@@ -152,9 +181,8 @@ void Sequencer::StartScript(const Destination& to, Deferred script) {
   const uint64_t id = script.call->script_id();
   const size_t holds = orders_all() || !to.has_keys || !history.StaysLocal(id) ? 1 : 0;
   exclusive_ += holds;
-  script.answer =
-      status_.lifetime().Guard([=, this, &history, call = script.call, forwards = script.forwards,
-                                answer = std::move(script.answer)](Outcome outcome) {
+  script.answer = status_.lifetime().Guard(
+      [=, this, &history, call = script.call, answer = std::move(script.answer)](Outcome outcome) {
         exclusive_ -= holds;
         const bool spans = outcome.status == Outcome::Status::kSpans;
         if (!outcome.is_error()) history.Note(id, !spans);
@@ -165,14 +193,64 @@ void Sequencer::StartScript(const Destination& to, Deferred script) {
           writes_.Note(next.partition, 0);
         }
         Deferred again = DeferredOf(*call, next.slot);
-        again.forwards = forwards;
         again.answer = answer;
-        assert(waiting_.empty() || !waiting_.front().begun);  // A run waits for this reply.
-        waiting_.push_front({.to = next, .command = std::move(again)});
-        ++reserved_;
-        status_.Activate();
+        PutBack({next, std::move(again)});
       });
   context_.services.partitions.Submit(to.partition, std::move(script));
+}
+
+// Whether the first waiting command is a script that can share a call with this one.
+bool Sequencer::MayPipeline(const WaitingCall& script) const {
+  const auto may_share = [](const WaitingCall& each) {
+    return !each.alone && each.to.has_keys && !each.to.spans && IsUndoableScript(each.command) &&
+           each.command.bytes <= CommandRun::kUnitBytesMax;
+  };
+  if (waiting_.empty() || waiting_.front().run || !context_.coordinator.peers_are_current())
+    return false;
+  const WaitingCall& next = waiting_.front().call;
+  return may_share(script) && may_share(next) && next.to.partition == script.to.partition &&
+         next.command.caller == script.command.caller;
+}
+
+// Scripts that wait for each other's replies would take one commit each.
+void Sequencer::StartScripts(WaitingCall first) {
+  std::vector<WaitingCall> scripts;
+  scripts.push_back(std::move(first));
+  for (size_t bytes = 0; scripts.size() < kPipelinedScriptsMax && bytes < kRunBytesMax &&
+                         MayPipeline(scripts.back());) {
+    bytes += scripts.emplace_back(TakeFirstCall()).command.bytes;
+  }
+  PartitionCall call = *scripts[0].command.call;
+  call.transaction = call.pipeline = true;
+  for (size_t i = 1; i < scripts.size(); ++i)
+    call.steps.push_back(scripts[i].command.call->steps[0]);
+  const Destination to = scripts[0].to;
+  Deferred all = DeferredOf(std::move(call), to.slot);
+  all.answer =
+      status_.lifetime().Guard([this, scripts = std::move(scripts)](const Outcome& outcome) {
+        OnScriptsEnded(scripts, outcome);
+      });
+  ++exclusive_;
+  context_.services.partitions.Submit(to.partition, std::move(all));
+}
+
+void Sequencer::OnScriptsEnded(std::vector<WaitingCall> scripts, const Outcome& outcome) {
+  using enum Outcome::Status;
+  --exclusive_;
+  std::vector<Outcome> outcomes;
+  if (outcome.status == kReplied && !outcome.is_error()) {
+    std::string_view rest = outcome.reply;
+    for (rest.remove_prefix(rest.find('\n') + 1); !rest.empty() && outcomes.size() < scripts.size();
+         rest.remove_prefix(outcomes.back().reply.size()))
+      outcomes.push_back(Outcome::Replied(std::string(rest.substr(0, resp::ReplySize(rest)))));
+  } else if (outcome.status == kSpans || outcome.status == kUnsupported) {
+    scripts[0].alone = true;
+  } else {
+    outcomes.assign(scripts.size(), outcome);
+  }
+  for (size_t i = scripts.size(); i-- > outcomes.size();) PutBack(std::move(scripts[i]));
+  for (size_t i = 0; i < outcomes.size() && !status_.closed(); ++i)
+    scripts[i].command.answer(std::move(outcomes[i]));
 }
 
 }  // namespace server

@@ -1,16 +1,15 @@
-// Makes a session's commands take effect in order although they go to different partitions
+// Makes a session's commands take effect in order although they go different ways
 // (docs/internals/sessions.md).
 //
-// A partition keeps the order of the commands that it is sent. Every other command waits here until
-// the earlier ones are answered. Plain commands wait together, as a run, and then take effect in
-// one step.
+// A partition keeps the order of the calls that it is sent. Every other command waits here until
+// the earlier ones are answered. Plain commands wait together, as a run.
 #pragma once
 
 #include <cstdint>
 #include <list>
 #include <string>
+#include <vector>
 
-#include "server/client/call_options.h"
 #include "server/client/client_writes.h"
 #include "server/client/replies.h"
 #include "server/transaction/command_run.h"
@@ -30,8 +29,12 @@ class Sequencer {
 
   // Returns true if the next command may go straight to its partition, and assumes that it does.
   bool Pass(uint32_t partition, bool stale);
-  // Reserves the command's reply. `slot` may be CommandRun::kSeveralSlots.
-  void AddToRun(const Command& command, const resp::Parser::Command& parsed, uint16_t slot);
+  // Whether a call could follow the earlier calls at once, while a run would wait for their
+  // replies.
+  bool PrefersCall(uint32_t partition) const;
+  // Begins a unit of the last run or of a new one, and reserves its reply. The caller adds its
+  // commands, which take about `bytes`.
+  CommandRun& BeginUnit(const Command& command, Caller caller, size_t bytes);
   // The command's reply must be reserved, unless it blocks.
   void Add(const Destination& to, Deferred command);
 
@@ -39,24 +42,30 @@ class Sequencer {
   void Continue(bool output_is_full);
 
  private:
-  struct Waiting {
-    RunPtr run = nullptr;  // Null for a single command.
-    uint64_t reservation = 0;
-    bool discards = false;  // By CLIENT REPLY.
-    bool begun = false;
+  struct WaitingCall {
     Destination to = {};
     Deferred command = {};
-
-    bool has_reservation() const { return run || !command.wait; }
+    bool alone = false;  // It has failed to run as a part of a pipeline of scripts.
+  };
+  struct Waiting {
+    RunPtr run = nullptr;  // Null for a call.
+    bool begun = false;
+    uint64_t last_reservation = 0;
+    WaitingCall call = {};
   };
 
   bool HasEarlier(size_t own_reservations) const;
   bool MayStart(const Destination& to, bool stale, size_t own_reservations);
   void StartRound(Waiting& first);
   void OnRoundEnded();
-  void Start(const Destination& to, Deferred command);
+  WaitingCall TakeFirstCall();
+  void PutBack(WaitingCall call);
+  void Start(WaitingCall call);
   void StartAcross(Deferred command);
   void StartScript(const Destination& to, Deferred script);
+  bool MayPipeline(const WaitingCall& script) const;
+  void StartScripts(WaitingCall first);
+  void OnScriptsEnded(std::vector<WaitingCall> scripts, const Outcome& outcome);
 
   const SessionContext& context_;
   Session& session_;
@@ -64,6 +73,7 @@ class Sequencer {
   Replies& replies_;
   ClientWrites& writes_;
   std::list<Waiting> waiting_;  // A run stays the first until it is complete.
+  std::list<Waiting> spare_;    // At most one, which saves the next run an allocation.
   size_t reserved_ = 0;         // The awaited replies that belong to waiting_.
   size_t exclusive_ = 0;        // Running commands that all later ones must wait for.
   uint32_t partition_ = 0;      // Of the other unanswered commands, if orders_all().

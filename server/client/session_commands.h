@@ -17,6 +17,9 @@ class SessionCommands {
   // Implements Session::Defer for the command that is running.
   Replies::Answer Defer();
 
+  // The running command has completed or reserved its reply by other means.
+  void OnAnswered() { unanswered_ = nullptr; }
+
  private:
   const SessionContext& context_;
   Session& session_;

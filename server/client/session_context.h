@@ -3,12 +3,11 @@
 #pragma once
 
 #include <cstdint>
-#include <memory>
 #include <span>
 #include <string_view>
 
-#include "server/client/command_request.h"
 #include "server/client/command_stats.h"
+#include "server/client/output_queue.h"
 #include "server/commands/api/services.h"
 #include "server/host/host_table.h"
 
@@ -40,16 +39,6 @@ class SessionOwner {
   virtual uint64_t ReadNs() = 0;
 };
 
-// Carries plain commands to the partitions of other shards.
-class RequestTransport {
- public:
-  virtual ~RequestTransport() = default;
-  // Returns an empty request, or null if the partition belongs to this shard.
-  virtual std::unique_ptr<CommandRequest> NewRequest(uint32_t partition) = 0;
-  // Keeps the order with PartitionsApi::Submit. The result goes to ClientSession::OnReplies.
-  virtual void Send(std::unique_ptr<CommandRequest> request) = 0;
-};
-
 struct SessionContext {
   Services& services;
   const ShardState& state;
@@ -57,7 +46,6 @@ struct SessionContext {
   const Forwarder& forwarder;
   CommandStats& stats;
   SessionOwner& owner;
-  RequestTransport& requests;
   Coordinator& coordinator;
 };
 

@@ -20,34 +20,18 @@ namespace {
 // Stands for a session command in the partition's array. SUBSCRIBE may have no reply or several.
 constexpr std::string_view kPlaceholder = ":0\r\n";
 
-// Redis answers EXEC with these errors unchanged (clusterRedirectClient in cluster.c), so that
-// cluster clients retry. UNCERTAIN must not become EXECABORT, which says that nothing has run.
-bool IsForClusterClients(Outcome::Status status) {
-  using enum Outcome::Status;
-  return status == kNotLeader || status == kNoLeader || status == kNotExecuted ||
-         status == kLocked || status == kUnknown;
-}
-
-// The reply to EXEC if the whole transaction has failed.
-std::string AbortReply(const Outcome& failure) {
-  if (IsForClusterClients(failure.status)) return failure.reply;
-  const std::string_view error =
-      std::string_view(failure.reply).substr(1, failure.reply.size() - 3);
-  return commands::ErrorReply(ExecAbortError(error));
-}
-
 // It may outlive its session, so it checks `alive_` before it uses a reference to that.
 class Transaction final : public TransactionSession,
                           public std::enable_shared_from_this<Transaction> {
  public:
   Transaction(const SessionContext& context, SessionStatus& status, Dispatcher& dispatcher,
-              SessionCall& call);
+              SessionCall& call, TransactionPlan plan);
   // The keys stay watched until the transaction has run, perhaps on another thread.
   ~Transaction() override {
     if (watch_) watch_->abandoned.store(true);
   }
 
-  void Begin(resp::Writer& reply);
+  void Begin(std::string_view error, resp::Writer& reply);
 
   // TransactionSession
   bool Take(size_t step, const std::vector<std::string>& args, resp::Writer& reply) override;
@@ -87,14 +71,14 @@ class Transaction final : public TransactionSession,
 };
 
 Transaction::Transaction(const SessionContext& context, SessionStatus& status,
-                         Dispatcher& dispatcher, SessionCall& call)
+                         Dispatcher& dispatcher, SessionCall& call, TransactionPlan plan)
     : context_(context),
       alive_(status.lifetime().token()),
       session_(call.session),
       status_(status),
       dispatcher_(dispatcher),
       exec_(call.command),
-      plan_(context.state, std::exchange(session_.multi.queued, {})),
+      plan_(std::move(plan)),
       watch_(std::exchange(session_.multi.watch, nullptr)),
       watched_(std::exchange(session_.multi.watched, {})),
       caching_(session_.tracking.caching),
@@ -103,9 +87,7 @@ Transaction::Transaction(const SessionContext& context, SessionStatus& status,
   session_.multi.Discard();
 }
 
-void Transaction::Begin(resp::Writer& reply) {
-  const std::string_view error =
-      plan_.Route(dispatcher_.keys(), ScopeOf(context_.state, session_), watched_);
+void Transaction::Begin(std::string_view error, resp::Writer& reply) {
   const bool has_changed = watch_ && watch_->dirty.load(std::memory_order_acquire);
   if (!error.empty() || has_changed) {
     EndWatches();
@@ -164,7 +146,7 @@ void Transaction::CheckAdmission(std::function<void()> proceed) {
   Deferred check;
   check.command = plan_.Strictest();
   check.slot = plan_.destination().slot;
-  check.encrypted = session_.origin.encrypted;
+  check.caller.encrypted = session_.origin.encrypted;
   check.run = [self = shared_from_this(), version = session_.resp_version](Partition& on,
                                                                            std::string& out) {
     resp::Writer reply(out, version);
@@ -248,17 +230,18 @@ void Transaction::RunOnPartition() {
   const bool stale =
       dispatcher_.keys().MayReadStale(*strictest) &&
       std::ranges::none_of(watched_, [](const WatchedKey& key) { return key.state != nullptr; });
-  CallOptions options = CallOptionsOf(context_.state, session_, stale);
-  options.tracker = session_.tracking.ForReads(caching_);
-  options.may_span = options.may_span && !watch_;
-  Deferred deferred = options.Apply(std::move(call), to.slot);
+  const ShardState& state = context_.state;
+  Caller caller = CallerOf(state, session_, stale);
+  caller.tracker = session_.tracking.ForReads(caching_);
+  SetCaller(call, std::move(caller), !watch_ && MaySpan(state, ScopeOf(state, session_)));
+  Deferred deferred = DeferredOf(std::move(call), to.slot);
   deferred.command = strictest;
   if (watch_) {
     // The keys are watched on this node, so the call must not be forwarded.
     deferred.run = [self = shared_from_this(), own = std::exchange(deferred.call, nullptr)](
                        Partition& on, std::string& out) {
       if (!self->WatchedChanged(on)) return RunPlainly(*own, on, out);
-      resp::Writer(out, own->resp_version).NullArray();
+      resp::Writer(out, own->caller.resp_version).NullArray();
       return Gate{};
     };
   }
@@ -292,9 +275,9 @@ bool Transaction::Take(size_t step, const std::vector<std::string>& args, resp::
 void Transaction::Complete(Request& request) const {
   if (!alive_) return;
   request.database = session_.database;
-  request.touches = !session_.modes.no_touch;
-  request.tracker = session_.tracking.ForReads(session_.tracking.caching);
-  request.user = session_.login.rights.get();
+  request.caller.touches = !session_.modes.no_touch;
+  request.caller.tracker = session_.tracking.ForReads(session_.tracking.caching);
+  request.caller.rights = session_.login.rights;
 }
 
 void Transaction::OnReply(Outcome outcome) {
@@ -306,7 +289,7 @@ void Transaction::OnReply(Outcome outcome) {
   if (!has_run) {
     // Without session commands the session was not held, and a later SELECT may have run.
     if (!plan_.interleaved() && plan_.uses_session()) session_.database = database_before_;
-    return End(refused ? AbortReply(outcome) : std::move(reply));
+    return End(refused ? ExecAbortReply(outcome) : std::move(reply));
   }
   if (!plan_.uses_session()) return End(std::move(reply));
   array_ = std::move(reply);
@@ -339,7 +322,20 @@ void Transaction::End(std::string reply) {
 
 void RunTransaction(const SessionContext& context, SessionStatus& status, Dispatcher& dispatcher,
                     SessionCall& call) {
-  std::make_shared<Transaction>(context, status, dispatcher, call)->Begin(call.reply);
+  Session& session = call.session;
+  MultiState& multi = session.multi;
+  TransactionPlan plan(context.state, std::exchange(multi.queued, {}));
+  const std::string_view error =
+      plan.Route(dispatcher.keys(), ScopeOf(context.state, session), multi.watched);
+  // Without watched keys and restrictions, nothing has to be checked first.
+  if (error.empty() && multi.watched.empty() && !IsRestricted(session) &&
+      dispatcher.keys().TryTransaction(call.command, plan.destination(), plan.commands())) {
+    dispatcher.session_commands().OnAnswered();
+    multi.queued = std::move(plan.commands());  // For its memory.
+    return multi.Discard();
+  }
+  std::make_shared<Transaction>(context, status, dispatcher, call, std::move(plan))
+      ->Begin(error, call.reply);
 }
 
 }  // namespace server

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/call/replies.h"
 #include "server/partition/errors.h"
 
 namespace server {
@@ -20,6 +21,14 @@ bool IsOnKeys(const QueuedCommand& queued) {
 // MIGRATE waits for another server.
 bool IsMigrate(const QueuedCommand& queued) {
   return queued.command->handler == nullptr && (queued.command->flags & kMovableKeys) != 0;
+}
+
+// Redis answers EXEC with these errors unchanged (clusterRedirectClient in cluster.c), so that
+// cluster clients retry. UNCERTAIN must not become EXECABORT, which says that nothing has run.
+bool IsForClusterClients(Outcome::Status status) {
+  using enum Outcome::Status;
+  return status == kNotLeader || status == kNoLeader || status == kNotExecuted ||
+         status == kLocked || status == kUnknown;
 }
 
 }  // namespace
@@ -80,16 +89,23 @@ size_t TransactionPlan::CountPreparing() const {
 }
 
 const Command* TransactionPlan::Strictest() const {
-  PartitionCall call;
+  const Command* strictest = nullptr;
   for (const QueuedCommand& queued : commands_) {
-    if (IsOnKeys(queued)) call.steps.push_back({queued.command, {}, 0, {}});
+    if (IsOnKeys(queued)) strictest = StricterOf(strictest, queued.command);
   }
-  return call.strictest();
+  return strictest;
 }
 
 std::string ExecAbortError(std::string_view error) {
   if (error.starts_with("ERR ")) error.remove_prefix(4);
   return "EXECABORT Transaction discarded because of: " + std::string(error);
+}
+
+std::string ExecAbortReply(const Outcome& failure) {
+  if (IsForClusterClients(failure.status)) return failure.reply;
+  const std::string_view error =
+      std::string_view(failure.reply).substr(1, failure.reply.size() - 3);
+  return commands::ErrorReply(ExecAbortError(error));
 }
 
 }  // namespace server

@@ -26,6 +26,7 @@ class TransactionPlan {
 
   size_t size() const { return commands_.size(); }
   QueuedCommand& operator[](size_t step) { return commands_[step]; }
+  std::vector<QueuedCommand>& commands() { return commands_; }
   bool IsInSession(size_t step) const;
   // How many leading session commands run before the partition's part.
   size_t CountPreparing() const;
@@ -47,5 +48,7 @@ class TransactionPlan {
 
 // The error of an EXEC that was refused with `error`.
 std::string ExecAbortError(std::string_view error);
+// The reply to EXEC if the whole transaction has failed.
+std::string ExecAbortReply(const Outcome& failure);
 
 }  // namespace server

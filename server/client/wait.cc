@@ -41,7 +41,7 @@ class ReplicaWait : public std::enable_shared_from_this<ReplicaWait> {
       const ClientWrites::Write write = request_.writes[i];
       Deferred question = DeferredOf(ReplicasCall(write.index),
                                      services_.state.partition_map.FirstSlot(write.partition));
-      question.forwards = true;  // The leader may have changed since the write.
+      question.caller.forwards = true;  // The leader may have changed since the write.
       question.answer = [self = shared_from_this(), i](const Outcome& outcome) {
         self->OnReply(i, outcome);
       };

@@ -30,8 +30,8 @@ Deferred WatchLocally(const SessionCall& call, const WatchedKey& key,
                       const std::shared_ptr<WatchReply>& result) {
   Deferred deferred;
   deferred.command = &call.command;
-  deferred.stale = call.session.modes.readonly;
-  deferred.client = call.session.id;
+  deferred.caller.stale = call.session.modes.readonly;
+  deferred.caller.client = call.session.id;
   deferred.run = [watch = call.session.multi.watch, key](Partition& on, std::string& out) {
     on.watches().Watch(key.database, key.key, watch);
     resp::Writer(out, 2).Ok();
@@ -48,7 +48,7 @@ Deferred WatchOnLeader(const SessionCall& call, const WatchedKey& key,
     if (const uint64_t token = WatchTokenIn(reply)) coordinator.EndWatch(partition, token);
   };
   PartitionCall question;
-  question.client = call.session.id;
+  question.caller.client = call.session.id;
   question.steps.push_back(WatchStep(key.database, key.key, std::string(kOwnedWatch)));
   Deferred deferred = DeferredOf(std::move(question), /*slot=*/0);
   deferred.answer = [result, state = key.state](Outcome outcome) {
@@ -76,8 +76,8 @@ void WatchKeys(SessionCall& call, Coordinator& coordinator) {
     session.multi.watched.push_back(key);
     Deferred deferred =
         on_leader ? WatchOnLeader(call, key, result, coordinator) : WatchLocally(call, key, result);
-    deferred.forwards = session.origin.http;
-    deferred.encrypted = session.origin.encrypted;
+    deferred.caller.forwards = session.origin.http;
+    deferred.caller.encrypted = session.origin.encrypted;
     deferred.slot = state.clustered() ? discovery::SlotOf(arg) : uint16_t{0};
     const uint32_t partition = state.partition_map.PartitionOf(deferred.slot);
     call.node.partitions.Submit(partition, std::move(deferred));

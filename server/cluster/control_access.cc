@@ -14,7 +14,7 @@ Gate Run(Partition& partition, std::span<const std::string_view> words, bool sta
   Request request;
   request.command = FindCommand(words[0]);
   request.args = words;
-  request.stale = stale;
+  request.caller.stale = stale;
   return partition.Execute(request, writer);
 }
 
@@ -33,7 +33,7 @@ std::optional<std::string> TextOf(const std::string& reply) {
 Deferred ReadRegistry(std::function<void(std::optional<std::string> text)> done) {
   Deferred read;
   read.command = FindCommand("get");
-  read.stale = true;
+  read.caller.stale = true;
   read.run = [](Partition& partition, std::string& reply) {
     const std::array<std::string_view, 2> words = {"get", kRegistryKey};
     return Run(partition, words, /*stale=*/true, reply);

@@ -53,7 +53,7 @@ bool Forwarder::Admit(const Deferred& command) {
 
 void Forwarder::Forward(uint32_t partition, raft::NodeId leader, Deferred command, uint64_t now_ms,
                         uint64_t timeout_ms, raft::Term term) {
-  assert(command.call && !command.forwarded);  // A call crosses one link at most.
+  assert(command.call && !command.caller.forwarded);  // A call crosses one link at most.
   if (!Admit(command)) return;
   UseResolvedArguments(command);
   now_ms_ = now_ms;
@@ -73,7 +73,7 @@ void Forwarder::Forward(uint32_t partition, raft::NodeId leader, Deferred comman
   queue.held = queue.held || leader == raft::kNobody ||
                !events_.send(leader, partition, header, *command.call, term);
   Call call{.id = header.id, .partition = partition, .to = leader, .command = std::move(command)};
-  call.client = call.command.call->client;
+  call.client = call.command.call->caller.client;
   if (queue.held) return queue.calls.push_back(std::move(call));
 
   ++forwarded_;

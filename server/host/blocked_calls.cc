@@ -57,7 +57,7 @@ void Unblock(const Deferred& command, KeyWait::End end) {
   if (end == KeyWait::End::kError) return command.answer(Outcome::Of(Outcome::Status::kUnblocked));
   if (end == KeyWait::End::kLinkLost)
     return command.answer(Outcome::Of(Outcome::Status::kRoleChanged));
-  command.answer(Outcome::Replied(commands::NullArrayReply(command.call->resp_version)));
+  command.answer(Outcome::Replied(commands::NullArrayReply(command.call->caller.resp_version)));
 }
 
 // Returns 0 if there is no deadline.
@@ -83,7 +83,7 @@ void BlockedCalls::Run(Deferred command) {
   Outcome outcome;
   const Gate gate = server::Run(*command.call, partition_, outcome, &request);
   if (request.keys.empty())
-    return replies_.AnswerWhenOpen(gate, std::move(outcome), std::move(command));
+    return replies_.AnswerWhenOpen(gate, std::move(outcome), std::move(command.answer));
   Park(std::move(command), std::move(request));
 }
 
@@ -118,7 +118,7 @@ Deferred BlockedCalls::Take(Entry entry) {
 // As in Redis, the memory limit does not apply, because the command was admitted before it blocked.
 bool BlockedCalls::MayRun(const Deferred& command) const {
   const Admission admission =
-      partition_.Admit(*command.command, command.stale, partition_.monotonic_ms());
+      partition_.Admit(*command.command, command.caller.stale, partition_.monotonic_ms());
   return admission == Admission::kYes || admission == Admission::kOutOfMemory;
 }
 
@@ -175,7 +175,7 @@ void BlockedCalls::Serve(const KeyWaits::Key& key) {
     if (!request.keys.empty()) continue;
     const bool offers = item != nullptr && AwaitsElement(command);
     if (offers) offered_[key] = {.until_ms = partition_.monotonic_ms() + kOfferMs};
-    replies_.AnswerWhenOpen(gate, std::move(outcome), Take(entry));
+    replies_.AnswerWhenOpen(gate, std::move(outcome), Take(entry).answer);
     if (offers) return;
   }
 }
@@ -194,7 +194,7 @@ void BlockedCalls::EndAll(bool stale_too) {
   for (auto entry = blocked_.begin(); entry != blocked_.end();) {
     const auto here = entry++;
     const Deferred& blocked = here->second.command;
-    if (!stale_too && blocked.stale && (blocked.command->flags & kWrite) == 0) continue;
+    if (!stale_too && blocked.caller.stale && (blocked.command->flags & kWrite) == 0) continue;
     const Deferred command = Take(here);
     command.answer(Outcome::Of(Outcome::Status::kRoleChanged));
   }

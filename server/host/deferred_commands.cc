@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "server/call/peer_commands.h"
-#include "server/participant/batch_runner.h"
 #include "server/partition/errors.h"
 #include "server/partition/partition_call.h"
 #include "server/partition/refusals.h"
@@ -38,10 +37,11 @@ DeferredCommands::DeferredCommands(HostStatus& status, Partition& partition, Gat
 // A leader whose address is unknown counts as no leader.
 Admission DeferredCommands::Admit(const Deferred& command) {
   const Admission admission =
-      partition_.Admit(*command.command, command.stale, partition_.monotonic_ms());
-  const bool nowhere =
-      admission == Admission::kMoved &&
-      status_.owner().MovedError(command.slot, partition_.leader(), command.encrypted).empty();
+      partition_.Admit(*command.command, command.caller.stale, partition_.monotonic_ms());
+  const bool nowhere = admission == Admission::kMoved &&
+                       status_.owner()
+                           .MovedError(command.slot, partition_.leader(), command.caller.encrypted)
+                           .empty();
   return nowhere ? Admission::kNoLeader : admission;
 }
 
@@ -70,7 +70,7 @@ void DeferredCommands::Run(Deferred command, bool has_waited) {
       if (status_.owner().TakeElsewhere(status_.host(), partition_.leader(), command)) return;
       return command.answer(Outcome::Of(
           Outcome::Status::kNotLeader,
-          status_.owner().MovedError(command.slot, partition_.leader(), command.encrypted)));
+          status_.owner().MovedError(command.slot, partition_.leader(), command.caller.encrypted)));
     case Admission::kNoLeader:
       return command.answer(Outcome::Of(Outcome::Status::kNoLeader));
     case Admission::kLoading:
@@ -79,7 +79,6 @@ void DeferredCommands::Run(Deferred command, bool has_waited) {
       return command.answer(RefusalOutcome(admission));
   }
   if (commands::IsTransactionStep(*command.command)) return RunStep(std::move(command), has_waited);
-  if (commands::IsBatch(*command.command)) return RunBatchCall(std::move(command));
   if (!has_waited && lock_queue_.Delay(command, partition_.slow_ms())) return;
   // DEBUG OBJECT in a transaction nests this call. Blocked clients are served after the
   // transaction.
@@ -92,7 +91,7 @@ void DeferredCommands::Run(Deferred command, bool has_waited) {
     Outcome outcome;
     const Gate gate = command.run ? command.run(partition_, outcome.reply)
                                   : server::Run(*command.call, partition_, outcome);
-    replies_.AnswerWhenOpen(gate, std::move(outcome), std::move(command));
+    replies_.AnswerWhenOpen(gate, std::move(outcome), std::move(command.answer));
   }
   running_ = is_nested;
   if (!is_nested) ServeBlocked();
@@ -111,23 +110,8 @@ void DeferredCommands::RunStep(Deferred command, bool has_waited) {
 
   Outcome outcome;
   const Gate gate = participant_.Run(std::move(*request), *command.call, outcome.reply);
-  replies_.AnswerWhenOpen(gate, std::move(outcome), std::move(command));
+  replies_.AnswerWhenOpen(gate, std::move(outcome), std::move(command.answer));
   blocked_.OnUnlocked(kind == Kind::kRead || kind == Kind::kCommit || kind == Kind::kFinish);
-  ServeBlocked();
-}
-
-void DeferredCommands::RunBatchCall(Deferred command) {
-  const PartitionCall& call = *command.call;
-  Outcome outcome;
-  std::optional<Gate> gate;
-  if (!call.transaction && !call.stale) {
-    const AdmittedBatch batch{call.steps.front().args[1], MayChangeKeys(*command.command),
-                              command.forwarded};
-    gate = RunBatch(batch, partition_, outcome.reply, [this] { ServeBlocked(); });
-  }
-  if (!gate) return command.answer(Outcome::Of(Outcome::Status::kUnsupported));
-  if (command.forwarded && !gate->open()) partition_.gates().CountHeldReply(outcome.reply.size());
-  replies_.AnswerWhenOpen(*gate, std::move(outcome), std::move(command));
   ServeBlocked();
 }
 

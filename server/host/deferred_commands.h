@@ -36,15 +36,21 @@ class DeferredCommands {
   // False if the command may bypass Submit.
   bool MayDelay(const Command& command, std::span<const std::string_view> args,
                 uint64_t client) const {
-    if (lock_queue_.empty() && partition_.locked().empty()) [[likely]]
-      return has_waiting();
-    return has_waiting() || lock_queue_.MayDelay(command, args, client);
+    return MayDelayAny() && (has_waiting() || lock_queue_.MayDelay(command, args, client));
+  }
+  bool MayDelayAny() const {
+    return has_waiting() || !lock_queue_.empty() || !partition_.locked().empty();
+  }
+  // Call it after a command that bypassed Submit, once its reply is complete.
+  void AfterDirectCommand() {
+    status_.RequestFlush();
+    ServeBlocked();
   }
   // Runs the commands whose keys are no longer locked. Call it once per event loop iteration.
   void ServeUnlocked();
   const Participant& participant() const { return participant_; }
   void RunWaiting();
-  // Serves blocked clients whose keys have changed. Call it after a command that bypassed Submit.
+  // Serves blocked clients whose keys have changed.
   void ServeBlocked() {
     if (partition_.key_waits().has_changed()) [[unlikely]]
       blocked_.ServeChanged();
@@ -61,7 +67,6 @@ class DeferredCommands {
   Admission Admit(const Deferred& command);
   void Run(Deferred command, bool has_waited = false);
   void RunStep(Deferred command, bool has_waited);
-  void RunBatchCall(Deferred command);
   void RequeueLockWaiters();
   void ExpireWaiting();
 

@@ -4,6 +4,8 @@
 #include <string_view>
 #include <utility>
 
+#include "server/partition/refusals.h"
+
 namespace server {
 namespace {
 
@@ -15,11 +17,12 @@ constexpr uint64_t kHeldBit = uint64_t{1} << 63;
 GatedReplies::GatedReplies(HostStatus& status, Partition& partition)
     : status_(status), partition_(partition) {}
 
-void GatedReplies::AnswerWhenOpen(const Gate& gate, Outcome outcome, Deferred command) {
-  if (partition_.IsOpen(gate)) return command.answer(std::move(outcome));
+void GatedReplies::AnswerWhenOpen(const Gate& gate, Outcome outcome, OnOutcome answer) {
+  if (partition_.IsOpen(gate)) return answer(std::move(outcome));
+  status_.set_quiet(false);
   const uint64_t token = kHeldBit | ++last_held_;
   partition_.gates().AddWaiter(gate, token);
-  held_.emplace(token, Held{gate, std::move(outcome), std::move(command.answer)});
+  held_.emplace(token, Held{gate, std::move(outcome), std::move(answer)});
 }
 
 void GatedReplies::AddConnectionWaiter(const Gate& gate, uint64_t connection) {
@@ -48,8 +51,7 @@ void GatedReplies::ServeWaiters() {
 }
 
 void GatedReplies::OnGatesFailed(raft::Index above, GateFailure failure) {
-  const Outcome outcome = Outcome::Of(
-      failure == GateFailure::kUnknown ? Outcome::Status::kUnknown : Outcome::Status::kNotExecuted);
+  const Outcome outcome = OutcomeOf(failure, partition_.state().IsLeader());
   std::vector<OnOutcome> failed;
   std::erase_if(held_, [&](auto& entry) {
     if (!entry.second.gate.FailsAbove(above)) return false;  // Its waiter stays as well.

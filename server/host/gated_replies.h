@@ -18,7 +18,7 @@ class GatedReplies {
  public:
   GatedReplies(HostStatus& status, Partition& partition);
 
-  void AnswerWhenOpen(const Gate& gate, Outcome outcome, Deferred command);
+  void AnswerWhenOpen(const Gate& gate, Outcome outcome, OnOutcome answer);
   // HostOwner::OnReady gets `connection` once the gate is open. Its top bit must be clear.
   void AddConnectionWaiter(const Gate& gate, uint64_t connection);
   // Call it at the end of the event loop iteration after HostOwner::OnGatesOpened.

@@ -25,7 +25,7 @@ void NodeDocuments::Start() {
   Documents::Events events;
   events.run = [&home](PartitionCall call, std::function<void(std::string reply)> answer) {
     Deferred deferred = DeferredOf(std::move(call), /*slot=*/0);
-    deferred.forwards = true;
+    deferred.caller.forwards = true;
     deferred.answer = ReplyTo(std::move(answer));
     home.services().partitions.Submit(kControlGroup, std::move(deferred));
   };

@@ -45,7 +45,7 @@ bool LockQueue::MayDelay(const Command& command, std::span<const std::string_vie
 bool LockQueue::Delay(Deferred& command, uint64_t now_ms) {
   if (empty() && locks_.claims().empty()) return false;
   Claim claim = ClaimOf(command);
-  if (!clients_.contains(command.client) && !locks_.claims().Conflicts(claim)) return false;
+  if (!clients_.contains(command.caller.client) && !locks_.claims().Conflicts(claim)) return false;
   const bool scans =
       (command.command->flags & kAllKeys) != 0 && !claim.writes && claim.keys.empty();
   Add(highest_, {scans ? Kind::kScan : Kind::kCommand,
@@ -79,7 +79,7 @@ void LockQueue::Add(const Rank& rank, Waiter waiter) {
   const Position position{rank, waiter.kind != Kind::kLock, ++arrivals_};
   bytes_ += waiter.command.capped_bytes();
   claimed_.Add(position.arrival, waiter.claim);
-  if (position.is_command) ++clients_[waiter.command.client];
+  if (position.is_command) ++clients_[waiter.command.caller.client];
   if (waiter.kind != Kind::kCommand) blocked_at_.reset();
   waiters_.emplace(position, std::move(waiter));
 }
@@ -88,7 +88,8 @@ Deferred LockQueue::Take(Waiters::iterator entry) {
   Deferred command = std::move(entry->second.command);
   bytes_ -= command.capped_bytes();
   claimed_.Remove(entry->first.arrival, entry->second.claim);
-  if (entry->first.is_command && --clients_[command.client] == 0) clients_.erase(command.client);
+  if (entry->first.is_command && --clients_[command.caller.client] == 0)
+    clients_.erase(command.caller.client);
   waiters_.erase(entry);
   assert(!waiters_.empty() || (bytes_ == 0 && clients_.empty() && claimed_.empty()));
   return command;
@@ -108,11 +109,11 @@ void LockQueue::Serve(base::FunctionRef<bool(const Deferred&)> may_run,
   for (auto entry = waiters_.begin(); entry != waiters_.end();) {
     const Position position = entry->first;
     const Waiter& waiter = entry->second;
-    const bool follows = position.is_command ? clients_ahead.contains(waiter.command.client)
+    const bool follows = position.is_command ? clients_ahead.contains(waiter.command.caller.client)
                                              : ahead.Conflicts(waiter.claim);
     if (follows || !MakeWayFor(waiter, position.rank)) {
       ahead.Add(/*owner=*/0, waiter.claim);
-      if (position.is_command) clients_ahead.insert(waiter.command.client);
+      if (position.is_command) clients_ahead.insert(waiter.command.caller.client);
       ++entry;
       continue;
     }

@@ -3,12 +3,11 @@
 
 #include <cstdint>
 #include <map>
-#include <memory>
 #include <optional>
 #include <unordered_map>
 #include <vector>
 
-#include "server/call/tracker.h"
+#include "server/partition/caller.h"
 #include "server/partition/transaction_messages.h"
 
 namespace server {
@@ -25,10 +24,8 @@ struct LockHolder {
   uint64_t due_ms = 0;    // By the slow clock.
   uint32_t lease_ms = 0;
   std::vector<WatchToken> watches = {};
-  // See Request.
-  uint64_t client = 0;
-  bool touches = true;
-  std::shared_ptr<const Tracker> tracker = nullptr;
+  Caller caller = {};
+  Work work = {};  // Once it is prepared: a copy of what the ledger holds.
 };
 
 class LockTable {

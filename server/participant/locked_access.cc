@@ -141,10 +141,8 @@ Request RequestFor(const LockHolder& holder, const StoredCommand& command,
   request.command = command.row();
   request.args = args;
   request.database = command.database;
-  request.touches = holder.touches;
-  request.client = holder.client;
-  request.tracker = holder.tracker;
-  request.any_slot = true;
+  request.caller = holder.caller;
+  request.caller.any_slot = true;
   return request;
 }
 
@@ -166,11 +164,11 @@ bool ReadLocked(Partition& partition, const LockHolder& holder, const LockReques
     // Effects must not find a key that the run on copies took for absent. If it cannot be deleted
     // now, it is copied, and the run deletes it.
     partition.execution().ExpireIfDue(wanted.database, wanted.key);
-    if (holder.tracker) partition.notifier().Track(wanted.key, holder.tracker);
+    if (holder.caller.tracker) partition.notifier().Track(wanted.key, holder.caller.tracker);
     storage::Item* item = call.db(wanted.database).Find(call.Hash(wanted.key));
     if (item == nullptr) continue;
     copier.Add(wanted.database, *item, wanted.whole || item->memory_bytes() <= kEagerCopyBytesMax);
-    if (holder.touches) partition.keyspace().Touch(*item);
+    if (holder.caller.touches) partition.keyspace().Touch(*item);
   }
   return copier.fits();
 }
@@ -192,7 +190,7 @@ std::vector<std::string> RunWork(Partition& partition, const LockHolder& holder,
       resp::Writer writer(reply, work.resp_version);
       const uint64_t began = ReadTicks();
       partition.Execute(request, writer);
-      services.OnRan(request, ReadTicks() - began);
+      services.OnRan(request, ReadTicks() - began, /*is_nested=*/false);
       const size_t total = reply_bytes + reply.size();
       if (PassesMemoryStep(reply_bytes, total) && !services.HasMemory(kBufferCopies * total))
         reply = commands::ErrorReply(kNoMemoryToReplyError);

@@ -108,9 +108,7 @@ LockHolder* Participant::Grant(const StepRequest& request, const PartitionCall& 
                       .since_ms = partition_.monotonic_ms(),
                       .lease_ms = request.lease_ms,
                       .watches = request.lock.watches,
-                      .client = call.client,
-                      .touches = call.touches,
-                      .tracker = call.tracker},
+                      .caller = call.caller},
                      term_);
 }
 
@@ -134,10 +132,13 @@ StepReply Participant::Prepare(StepRequest request) {
   if (holder == nullptr) return AbortedStep();
   holder->decider = request.decider;
   holder->due_ms = partition_.slow_ms() + holder->lease_ms;
-  ledger_.Put(request.id, {.decider = request.decider,
-                           .locked_ms = holder->locked_ms,
-                           .claim = holder->claim,
-                           .work = std::move(request.work)});
+  LedgerRecord record{.decider = request.decider,
+                      .locked_ms = holder->locked_ms,
+                      .claim = std::move(holder->claim),
+                      .work = std::move(request.work)};
+  ledger_.Put(request.id, record);
+  holder->claim = std::move(record.claim);
+  holder->work = std::move(record.work);
   return {};
 }
 
@@ -163,9 +164,7 @@ StepReply Participant::Commit(const StepRequest& request) {
 StepReply Participant::Finish(const TransactionId& id) {
   const LockHolder* holder = locks_.Find(id);
   if (holder == nullptr || !holder->decider) return {.replies = RepeatOutcome(id).replies};
-  const std::optional<LedgerRecord> record = ledger_.Find(id);
-  assert(record && record->kind == LedgerRecord::Kind::kPrepared);
-  StepReply reply = RunAndRelease(*holder, record->work);
+  StepReply reply = RunAndRelease(*holder, holder->work);
   reply.replies.empty() ? ledger_.Erase(id) : KeepOutcome(id, {}, reply);
   return reply;
 }
@@ -234,7 +233,8 @@ void Participant::OnRoleChanged() {
                 .decider = record.decider,
                 .locked_ms = record.locked_ms,
                 .since_ms = now_ms,
-                .due_ms = partition_.slow_ms()},
+                .due_ms = partition_.slow_ms(),
+                .work = std::move(record.work)},
                term);
   });
 }

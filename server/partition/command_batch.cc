@@ -9,8 +9,17 @@ namespace {
 
 constexpr uint8_t kCallerTag = 255;
 
+struct [[gnu::packed]] CommandHead {
+  uint8_t database;
+  uint16_t partition;
+  uint32_t index;
+  uint32_t size;
+};
+
 struct [[gnu::packed]] ResultHead {
+  uint32_t index;
   BatchResult::Status status;
+  uint32_t term;
   raft::Index written;
   uint32_t age_ms;
   uint32_t size;
@@ -18,64 +27,77 @@ struct [[gnu::packed]] ResultHead {
 
 }  // namespace
 
-void PutBatchCaller(const BatchCaller& caller, std::string& batch) {
-  base::PutInteger(kCallerTag, batch);
-  base::PutInteger(caller.client, batch);
-  batch.push_back(static_cast<char>(caller.resp_version));
-  batch.push_back(static_cast<char>(caller.touches));
-  batch.push_back(static_cast<char>(caller.wants));
+void PutBatchHeader(const BatchHeader& header, std::string& out) {
+  base::PutInteger(header.sender.node, out);
+  base::PutInteger(static_cast<uint16_t>(header.sender.shard), out);
+  base::PutInteger(header.slot, out);
+  base::PutInteger(header.serial, out);
 }
 
-void PutBatchCommand(int database, std::string_view resp_command, std::string& batch) {
-  batch.push_back(static_cast<char>(database));
-  base::PutInteger(static_cast<uint32_t>(resp_command.size()), batch);
-  batch += resp_command;
+BatchHeader TakeBatchHeader(base::Reader& in) {
+  return {{in.Take<raft::NodeId>(), in.Take<uint16_t>()}, in.Take<uint32_t>(), in.Take<uint64_t>()};
 }
 
-bool BatchCommandReader::Next(std::optional<BatchCaller>& caller, int& database,
-                              std::string_view& resp_command) {
-  caller.reset();
-  if (!in_.ok() || in_.AtEnd()) return false;
-  database = in_.Take<uint8_t>();
-  if (database == kCallerTag) {
-    caller = {.client = in_.Take<uint64_t>(),
-              .resp_version = in_.Take<uint8_t>(),
-              .touches = in_.TakeBool(),
-              .wants = in_.Take<BatchCaller::Wants>()};
-    if (caller->resp_version != 2 && caller->resp_version != 3) in_.Fail();
-    if (caller->wants > BatchCaller::Wants::kAges) in_.Fail();
-    database = in_.Take<uint8_t>();
-  }
-  if (database >= storage::kDatabases) in_.Fail();
-  resp_command = in_.TakeBytes(in_.Take<uint32_t>());
-  return in_.ok();
+void PutBatchCaller(const Caller& caller, BatchWants wants, std::string& out) {
+  out.push_back(static_cast<char>(kCallerTag));
+  base::PutInteger(caller.client, out);
+  out.append({static_cast<char>(caller.resp_version), static_cast<char>(caller.stale),
+              static_cast<char>(caller.touches), static_cast<char>(caller.any_slot),
+              static_cast<char>(wants)});
 }
 
-void BeginBatchResults(raft::Term term, std::string& out) {
-  out.push_back('+');
-  base::PutInteger(term, out);
+void PutBatchCommand(const BatchCommand& command, std::string& out) {
+  base::PutInteger(
+      CommandHead{static_cast<uint8_t>(command.database), static_cast<uint16_t>(command.partition),
+                  command.index, static_cast<uint32_t>(command.raw.size())},
+      out);
+  out += command.raw;
+}
+
+bool IsAtBatchCaller(base::Reader in) { return in.Take<uint8_t>() == kCallerTag; }
+
+BatchWants TakeBatchCaller(base::Reader& in, Caller& caller) {
+  if (in.Take<uint8_t>() != kCallerTag) in.Fail();
+  caller.client = in.Take<uint64_t>();
+  caller.resp_version = in.Take<uint8_t>();
+  caller.stale = in.TakeBool();
+  caller.touches = in.TakeBool();
+  caller.any_slot = in.TakeBool();
+  const auto wants = in.Take<BatchWants>();
+  if ((caller.resp_version != 2 && caller.resp_version != 3) || wants > BatchWants::kAges)
+    in.Fail();
+  return wants;
+}
+
+BatchCommand TakeBatchCommand(base::Reader& in) {
+  const auto head = in.Take<CommandHead>();
+  if (head.database >= storage::kDatabases) in.Fail();
+  return {head.index, head.partition, head.database, in.TakeBytes(head.size)};
 }
 
 size_t BeginBatchResult(std::string& out) {
-  out.append(sizeof(ResultHead), '\0');
+  base::PutInteger(ResultHead{}, out);
   return out.size() - sizeof(ResultHead);
 }
 
 void EndBatchResult(const BatchResult& result, size_t offset, std::string& out) {
-  const ResultHead head{result.status, result.written, result.age_ms,
-                        static_cast<uint32_t>(out.size() - offset - sizeof(ResultHead))};
+  const ResultHead head{result.index,  result.status,
+                        result.term,   result.written,
+                        result.age_ms, static_cast<uint32_t>(out.size() - offset - sizeof head)};
   std::memcpy(&out[offset], &head, sizeof head);
 }
 
-BatchResultReader::BatchResultReader(std::string_view results) : in_(results) {
-  if (in_.Take<char>() != '+') in_.Fail();
-  term_ = in_.Take<raft::Term>();
+void PutBatchResult(const BatchResult& result, std::string& out) {
+  const size_t offset = BeginBatchResult(out);
+  out += result.reply;
+  EndBatchResult(result, offset, out);
 }
 
-std::optional<BatchResult> BatchResultReader::Next() {
-  const auto head = in_.Take<ResultHead>();
-  const BatchResult result{head.status, head.written, head.age_ms, in_.TakeBytes(head.size)};
-  if (!in_.ok() || result.status > BatchResult::Status::kSkipped) return std::nullopt;
+std::optional<BatchResult> TakeBatchResult(base::Reader& in) {
+  const auto head = in.Take<ResultHead>();
+  const BatchResult result{head.index,   head.status, head.term,
+                           head.written, head.age_ms, in.TakeBytes(head.size)};
+  if (!in.ok() || result.status > BatchResult::Status::kUnknown) return std::nullopt;
   return result;
 }
 

@@ -1,8 +1,8 @@
-// The commands of many clients for one partition, and their results, as flat bytes. The same bytes
-// pass between threads and, in a forwarded call of format 3, between nodes.
+// A batch: plain commands of many clients for one destination, as flat bytes. The same bytes pass
+// between threads and, with call format 3, between nodes (docs/internals/sessions.md).
 //
-// A batch never waits for a lock. The leader skips a command on a locked key, and with it the later
-// commands of the same client.
+// A batch never waits. Its receiver runs a command at once or declines it, and then declines the
+// later commands of the same client too. The results return in one or more messages.
 #pragma once
 
 #include <cstdint>
@@ -13,6 +13,7 @@
 #include "base/little_endian.h"
 #include "raft/core/types.h"
 #include "server/call/command.h"
+#include "server/partition/caller.h"
 
 namespace server {
 
@@ -23,70 +24,85 @@ constexpr bool MayBatch(const Command& command) {
          (command.flags & kExcluded) == 0;
 }
 
-// Precedes the consecutive commands of one client.
-struct BatchCaller {
-  enum class Wants : uint8_t {
-    kReplies,
-    kRepliesAndAges,
-    kAges,  // The commands do not run.
-  };
+struct ShardAddress {
+  raft::NodeId node = raft::kNobody;  // kNobody is this node.
+  uint32_t shard = 0;                 // Commands for another node find their shard there.
 
-  uint64_t client = 0;  // For the slow log of the client's own node.
-  uint8_t resp_version = 2;
-  bool touches = true;
-  Wants wants = Wants::kReplies;
+  bool remote() const { return node != raft::kNobody; }
+  bool operator==(const ShardAddress&) const = default;
 };
+
+enum class BatchPart : uint8_t { kCommands, kResults };
+
+// Carries batches between shards.
+class BatchTransport {
+ public:
+  virtual ~BatchTransport() = default;
+  // Where the partition's leader is, as far as this shard knows. With `local`, or without a known
+  // leader, it is the partition's shard on this node.
+  virtual ShardAddress Locate(uint32_t partition, bool local) const = 0;
+  // It may swap `bytes` with a spare buffer, and never delivers them before it returns. Returns
+  // false if they have certainly not been sent.
+  virtual bool Send(ShardAddress to, BatchPart part, std::string& bytes) = 0;
+};
+
+// Both parts begin with it. All numbers are little-endian.
+//   node u64 | shard u16 | slot u32 | serial u64
+struct BatchHeader {
+  ShardAddress sender;
+  uint32_t slot = 0;  // With `serial`, it identifies the batch at its sender.
+  uint64_t serial = 0;
+};
+void PutBatchHeader(const BatchHeader& header, std::string& out);
+BatchHeader TakeBatchHeader(base::Reader& in);
+
+enum class BatchWants : uint8_t {
+  kReplies,
+  kRepliesAndAges,
+  kAges,  // The commands do not run.
+};
+
+struct BatchCommand {
+  uint32_t index = 0;  // Its position in the sender's batch.
+  uint32_t partition = 0;
+  int database = 0;
+  std::string_view raw = {};  // A RESP array of bulk strings.
+};
+
+// The commands:  header | (caller | command)*
+//   caller:   255 u8 | client u64 | RESP version u8 | stale u8 | touches u8 | any_slot u8 | wants
+//   u8 command:  database u8 | partition u16 | index u32 | size u32 | raw
+void PutBatchCaller(const Caller& caller, BatchWants wants, std::string& out);
+void PutBatchCommand(const BatchCommand& command, std::string& out);
+
+// These read untrusted bytes, and make `in` fail if they are malformed.
+bool IsAtBatchCaller(base::Reader in);
+BatchWants TakeBatchCaller(base::Reader& in, Caller& caller);
+BatchCommand TakeBatchCommand(base::Reader& in);
 
 struct BatchResult {
   enum class Status : uint8_t {
     kRan,
-    kLocked,   // A transaction holds one of its keys.
-    kSkipped,  // It follows a command that did not run, or the replies are too large already.
+    kDeclined,     // It would have to wait, or follows a command that would.
+    kSkipped,      // It has not run, because the replies are too large already.
+    kNotExecuted,  // See Outcome for these two. The reply is an error.
+    kUnknown,
   };
 
+  uint32_t index = 0;
   Status status = Status::kRan;
+  uint32_t term = 0;        // Its low bits.
   raft::Index written = 0;  // None of its keys has changed after this entry,
   uint32_t age_ms = 0;      // nor for at least this long.
   std::string_view reply = {};
 };
 
-// A batch, little-endian:  (caller | command)*
-//   caller:   255 u8 | client u64 | RESP version u8 | touches u8 | wants u8
-//   command:  database u8 | size u32 | a RESP array of bulk strings
-void PutBatchCaller(const BatchCaller& caller, std::string& batch);
-void PutBatchCommand(int database, std::string_view resp_command, std::string& batch);
-
-// Reads a batch. The bytes are untrusted.
-class BatchCommandReader {
- public:
-  explicit BatchCommandReader(std::string_view batch) : in_(batch) {}
-
-  // False at the end, or if the batch is malformed. `caller` is set for a client's first command.
-  bool Next(std::optional<BatchCaller>& caller, int& database, std::string_view& resp_command);
-  bool ended_well() const { return in_.AtEnd(); }
-
- private:
-  base::Reader in_;
-};
-
-// The results:  '+' | the leader's term u64 | for each command:
-//   status u8 | written u64 | age_ms u32 | size u32 | reply
-// The first byte distinguishes them from an error reply.
-void BeginBatchResults(raft::Term term, std::string& out);
-// Leaves space for a result and returns its offset. Append the reply, and call EndBatchResult.
+// The results:  header | (index u32 | status u8 | term u32 | written u64 | age_ms u32 | size u32 |
+//                         reply)*
+// BeginBatchResult returns an offset. Append the reply, and then call EndBatchResult.
 size_t BeginBatchResult(std::string& out);
 void EndBatchResult(const BatchResult& result, size_t offset, std::string& out);
-
-class BatchResultReader {
- public:
-  explicit BatchResultReader(std::string_view results);
-
-  raft::Term term() const { return term_; }
-  std::optional<BatchResult> Next();  // nullopt if the bytes hold no further result.
-
- private:
-  base::Reader in_;
-  raft::Term term_ = 0;
-};
+void PutBatchResult(const BatchResult& result, std::string& out);
+std::optional<BatchResult> TakeBatchResult(base::Reader& in);  // nullopt if none follows.
 
 }  // namespace server

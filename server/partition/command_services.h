@@ -23,7 +23,8 @@ class CommandServices {
   // Returns what Publish would.
   virtual int64_t CountReceivers(ChannelKind /*kind*/, std::string_view /*channel*/) { return 0; }
   // Reports the duration of a deferred command, which its connection cannot measure. See ReadTicks.
-  virtual void OnRan(const Request& /*request*/, uint64_t /*ticks*/) {}
+  // With `is_nested`, OnNested reports it too.
+  virtual void OnRan(const Request& /*request*/, uint64_t /*ticks*/, bool /*is_nested*/) {}
   // A command of a transaction or script has run and returned `reply`.
   virtual void OnNested(const Command& /*command*/, uint64_t /*ticks*/,
                         std::string_view /*reply*/) {}

@@ -57,10 +57,16 @@ inline constexpr std::string_view kTransactionTooLargeError = "ERR it cannot wri
 inline constexpr std::string_view kCallRefusedError = "MOVED 0 :0";
 // The same, but the sender must first read its queued replies.
 inline constexpr std::string_view kCallThrottledError = "MOVED 0 :0 throttled";
+// The command has run.
+inline constexpr std::string_view kReplyTooLargeError =
+    "ERR The command ran, but its reply is too large for cluster-forward: ask the node that leads "
+    "the key";
 // The outcome is unknown.
 inline constexpr std::string_view kUncertainError =
     "UNCERTAIN The command may or may not have been executed: leadership was lost before it was "
     "committed";
+inline constexpr std::string_view kUnloggedError =
+    "UNCERTAIN The command may or may not take effect: there is no space to log what was written";
 inline constexpr std::string_view kReplyLostError =
     "UNCERTAIN The transaction was committed, but a part of its reply is lost";
 inline constexpr std::string_view kPartlyExecutedError =

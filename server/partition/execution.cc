@@ -48,11 +48,11 @@ inline Call::Context Execution::ContextFor(const Request& request, Flags flags) 
           .database = request.database,
           .may_expire = may_expire,
           .reads = (flags & kRead) != 0,
-          .touches = request.touches && (flags & kNoTouch) == 0,
-          .scope = scopes_[request.any_slot ? 1 : 0],
+          .touches = request.caller.touches && (flags & kNoTouch) == 0,
+          .scope = scopes_[request.caller.any_slot ? 1 : 0],
           .events = notifier_.wants_events() ? &notifier_ : nullptr,
           .block = request.block,
-          .user = request.user};
+          .user = request.caller.rights.get()};
 }
 
 Gate Execution::Execute(const Request& request, resp::Writer& reply) {
@@ -81,7 +81,7 @@ Gate Execution::Execute(const Request& request, resp::Writer& reply) {
   if (!wrote_ && notifier_.size() > queued) [[unlikely]]
     notifier_.Regate(queued, gates_.newest_read());
   running_ = nullptr;
-  if (request.tracker != nullptr) [[unlikely]]
+  if (request.caller.tracker != nullptr) [[unlikely]]
     notifier_.TrackReads(request);
   return wrote_ ? Gate{.index = entry_.index()} : gates_.GateOfRead();
 }
@@ -120,7 +120,7 @@ bool Execution::ExpireIfDue(int database, std::string_view key) {
     return false;
   Request request;
   request.database = database;
-  request.touches = false;
+  request.caller.touches = false;
   running_ = &request;
   std::string unused;
   resp::Writer nowhere(unused, 2);
@@ -159,7 +159,7 @@ void Execution::RunNested(const Command& command, std::span<const std::string_vi
   added_flags_ = 0;
   running_ = outer;
   services_.OnNested(command, ReadTicks() - began, std::string_view(reply.out()).substr(begin));
-  if (request.tracker != nullptr) notifier_.TrackReads(request);
+  if (request.caller.tracker != nullptr) notifier_.TrackReads(request);
 }
 
 int64_t Execution::Publish(ChannelKind kind, std::string_view channel, std::string_view message) {
@@ -177,7 +177,7 @@ std::string_view Execution::RefusalOf(const Command& command) {
   assert(running_ != nullptr);
   if (environment_.applying) return {};
   const Admission admission =
-      admission_.Admit(command, running_->stale, state_.monotonic_ms(), /*nested=*/true);
+      admission_.Admit(command, running_->caller.stale, state_.monotonic_ms(), /*nested=*/true);
   if (admission == Admission::kYes) return {};
   const std::string_view refusal = RefusalText(admission);
   // The script itself was admitted, so a redirection means that it runs on a follower.

@@ -4,6 +4,7 @@
 // begin with their size as u32. Decoding treats the bytes as untrusted.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -42,9 +43,11 @@ void TakeFields(base::Reader& in, T& value) {
   } else if constexpr (requires { T::Fields(value); }) {
     std::apply([&in](auto&... each) { (TakeFields(in, each), ...); }, T::Fields(value));
   } else {
-    // Each element consumes bytes, so the input bounds the loop.
-    for (auto left = in.Take<uint32_t>(); left > 0 && in.ok(); --left)
-      TakeFields(in, value.emplace_back());
+    // The count is untrusted. Each element consumes bytes, so the input bounds the loop.
+    constexpr uint32_t kReservedMax = 64;
+    auto left = in.Take<uint32_t>();
+    value.reserve(std::min(left, kReservedMax));
+    for (; left > 0 && in.ok(); --left) TakeFields(in, value.emplace_back());
   }
 }
 

@@ -11,6 +11,11 @@
 
 namespace server {
 
+// A reply for another node must fit a frame of 1 GiB, together with the rest of its batch.
+inline constexpr size_t kForwardedReplyBytesMax = (1 << 30) - (8 << 20);
+// A node runs no more commands for another one while this many bytes of replies wait for that.
+inline constexpr size_t kReplyBytesWaitingMax = 16 << 20;
+
 struct Outcome {
   enum class Status : uint8_t {
     kReplied,  // It ran. The reply may be its own error.

@@ -74,7 +74,8 @@ void Partition::OnChange(int database, const storage::HashedKey& key) {
     if (!is_quiet && savepoint != nullptr) savepoint->OnWatchedChange(database, key.key);
     if (!is_quiet && savepoint == nullptr) watches_.list().KeyChanged(database, key.key);
     if (!is_quiet && notifier_.tracking()) {
-      notifier_.Invalidate(index, database, key.key, running != nullptr ? running->client : 0);
+      notifier_.Invalidate(index, database, key.key,
+                           running != nullptr ? running->caller.client : 0);
     }
   }
   if (DigestTask* task = digests_.task()) [[unlikely]]

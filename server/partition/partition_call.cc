@@ -1,6 +1,7 @@
 #include "server/partition/partition_call.h"
 
 #include <algorithm>
+#include <array>
 #include <cassert>
 #include <charconv>
 #include <numeric>
@@ -19,7 +20,8 @@ namespace server {
 namespace {
 
 // A call, little-endian:
-//   flags u8 (1 transaction, 2 stale, 4 user, 8 origin, 16 may span, 32 client) |
+//   flags u8 (1 transaction, 2 stale, 4 user, 8 origin, 16 may span, 32 client,
+//   64 pipeline) |
 //   RESP version u8 | with 4: user's name | with 8: origin | with 32: client u64 | steps u32 |
 //   each step
 //   origin: term u64 | client u64 | waited_ms u64 | touches u8 | tracks u8 | no_loop u8
@@ -34,6 +36,7 @@ constexpr uint8_t kUserFlag = 4;
 constexpr uint8_t kOriginFlag = 8;
 constexpr uint8_t kMaySpanFlag = 16;  // Needs Feature::kTransactions.
 constexpr uint8_t kClientFlag = 32;   // Likewise.
+constexpr uint8_t kPipelineFlag = 64;
 enum class StepKind : uint8_t { kReply, kCommand, kWatch, kScript, kReplicas };
 
 // For admission.
@@ -48,32 +51,44 @@ int DemandOf(const Command* command) {
   return (command->flags & kMayWrite) != 0 ? 2 : 1;
 }
 
+// Views of a step's arguments. A few of them need no allocation.
+class ArgViews {
+ public:
+  explicit ArgViews(const std::vector<std::string>& args) : size_(args.size()) {
+    if (size_ > few_.size()) many_.resize(size_);
+    std::ranges::copy(args, many_.empty() ? few_.data() : many_.data());
+  }
+  std::span<const std::string_view> span() const {
+    return {many_.empty() ? few_.data() : many_.data(), size_};
+  }
+
+ private:
+  std::array<std::string_view, 8> few_;
+  std::vector<std::string_view> many_;
+  size_t size_;
+};
+
 Gate RunStep(const PartitionCall& call, const PartitionCall::Step& step, Partition& partition,
              resp::Writer& writer, BlockRequest* block = nullptr) {
-  const std::vector<std::string_view> views(step.args.begin(), step.args.end());
-  Request request{.command = step.command,
-                  .args = views,
-                  .raw = {},
-                  .database = step.database,
-                  .stale = call.stale,
-                  .first_key = {},
-                  .block = block,
-                  .touches = call.touches,
-                  .client = call.client,
-                  .tracker = call.tracker,
-                  .user = call.rights.get(),
-                  .any_slot = call.any_slot};
+  const ArgViews views(step.args);
+  Request request;
+  request.command = step.command;
+  request.args = views.span();
+  request.database = step.database;
+  request.block = block;
+  request.caller = call.caller;
   if (call.session) call.session->Complete(request);
   const size_t begin = writer.out().size();
   const uint64_t began = ReadTicks();
   const Gate gate = partition.Execute(request, writer);
   const uint64_t ticks = ReadTicks() - began;
   const bool waits = block != nullptr && !block->keys.empty();
-  if (!waits) partition.services().OnRan(request, ticks);
-  if (call.transaction) {
-    partition.services().OnNested(*step.command, ticks,
-                                  std::string_view(writer.out()).substr(begin));
-    partition.services().LimitReplies(writer, begin);
+  CommandServices& services = partition.services();
+  const bool is_nested = call.transaction && !call.pipeline;
+  if (!waits) services.OnRan(request, ticks, is_nested);
+  if (is_nested) {
+    services.OnNested(*step.command, ticks, std::string_view(writer.out()).substr(begin));
+    services.LimitReplies(writer, begin);
   }
   return gate;
 }
@@ -95,8 +110,7 @@ size_t WrittenBytesMax(const PartitionCall& call) {
   size_t bytes = 0;
   for (const PartitionCall::Step& step : call.steps) {
     if (step.command == nullptr || (step.command->flags & kWrite) == 0) continue;
-    const std::vector<std::string_view> views(step.args.begin(), step.args.end());
-    bytes += EffectBytesMax(views);
+    bytes += EffectBytesMax(ArgViews(step.args).span());
   }
   return bytes;
 }
@@ -112,7 +126,7 @@ std::string_view WhyTooLarge(const PartitionCall& call, Partition& partition) {
 Gate RunTransaction(const PartitionCall& call, Partition& partition, std::string& out) {
   Gate last;
   bool wrote = false;
-  resp::Writer writer(out, call.resp_version);
+  resp::Writer writer(out, call.caller.resp_version);
   size_t conditions = 0;
   bool changed = false;
   for (const PartitionCall::Step& step : call.steps) {
@@ -154,7 +168,7 @@ Gate RunTransaction(const PartitionCall& call, Partition& partition, std::string
 Gate RunDirectly(const PartitionCall& call, Partition& partition, std::string& out,
                  BlockRequest* block) {
   if (call.transaction) return RunTransaction(call, partition, out);
-  resp::Writer writer(out, call.resp_version);
+  resp::Writer writer(out, call.caller.resp_version);
   const PartitionCall::Step& step = call.steps.front();
   if (step.command == &kReplicas) return CountReplicas(step, partition, out);
   if (step.command != &kWatch) return RunStep(call, step, partition, writer, block);
@@ -179,8 +193,49 @@ std::optional<Gate> RunUndoably(const PartitionCall& call, Partition& partition,
   return gate;
 }
 
+// Whether the next script of a pipeline may follow at once. Blocked clients must be served first,
+// and all scripts must share an entry, because they share a gate.
+bool MayContinue(const PartitionCall& call, const Command& next, Partition& partition,
+                 size_t reply_bytes) {
+  constexpr size_t kReplyBytesMax = 16 << 10;
+  return reply_bytes < kReplyBytesMax && !partition.key_waits().has_changed() &&
+         !partition.entry().large() &&
+         partition.Admit(next, call.caller.stale, partition.monotonic_ms()) == Admission::kYes;
+}
+
+Gate RunPipeline(const PartitionCall& call, Partition& partition, Outcome& outcome) {
+  std::string replies;
+  size_t count = 0;
+  Gate last;
+  for (const PartitionCall::Step& step : call.steps) {
+    if (count > 0 && !MayContinue(call, *step.command, partition, replies.size())) break;
+    Savepoint savepoint(partition, ScriptIdOf(step.args[1]));
+    savepoint.Declare(*step.command, step.views());
+    const size_t begin = replies.size();
+    resp::Writer writer(replies, call.caller.resp_version);
+    const Gate gate = RunStep(call, step, partition, writer);
+    if (savepoint.abandoned()) {
+      savepoint.Undo();
+      replies.resize(begin);
+      break;
+    }
+    savepoint.Keep();
+    ++count;
+    last = {std::max(last.index, gate.index), std::max(last.read, gate.read)};
+  }
+  if (count == 0) {
+    outcome.status = Outcome::Status::kSpans;
+    return {};
+  }
+  resp::Writer(outcome.reply, 2).Array(count);
+  outcome.reply += replies;
+  if (last.index == partition.entry().index()) last.read = 0;  // See RunTransaction.
+  return last;
+}
+
 Gate RunSteps(const PartitionCall& call, Partition& partition, Outcome& outcome,
               BlockRequest* block) {
+  if (call.pipeline) return RunPipeline(call, partition, outcome);
   const std::optional<Gate> gate = call.may_span
                                        ? RunUndoably(call, partition, outcome)
                                        : RunDirectly(call, partition, outcome.reply, block);
@@ -219,13 +274,10 @@ void PutBytes(std::string_view bytes, std::string& out) {
 std::string_view TakeBytes(base::Reader& in) { return in.TakeBytes(in.Take<uint32_t>()); }
 
 // Looks up the command or subcommand. Returns null if it cannot run on a partition.
-const Command* CommandOf(const std::vector<std::string>& args) {
+const Command* RunnableRowOf(const std::vector<std::string>& args) {
   if (args.empty()) return nullptr;
-  const Command* command = FindCommand(args[0]);
+  const Command* command = CommandOf(ArgViews(args).span());
   if (command == nullptr) command = commands::FindPeerCommand(args[0]);
-  if (command != nullptr && !command->subcommands.empty() && args.size() >= 2) {
-    command = FindSubcommand(*command, args[1]);
-  }
   const bool runs = command != nullptr && command->handler != nullptr;
   return runs && ArityFits(*command, args.size()) ? command : nullptr;
 }
@@ -241,7 +293,7 @@ bool TakeStep(base::Reader& in, PartitionCall::Step& step) {
       if (step.database >= storage::kDatabases) return false;
       // The count is untrusted. Each argument consumes bytes, so the input bounds the loop.
       for (uint32_t i = 0; i < count && in.ok(); ++i) step.args.emplace_back(TakeBytes(in));
-      step.command = in.ok() ? CommandOf(step.args) : nullptr;
+      step.command = in.ok() ? RunnableRowOf(step.args) : nullptr;
       return step.command != nullptr;
     }
     case StepKind::kWatch: {
@@ -265,11 +317,13 @@ bool TakeStep(base::Reader& in, PartitionCall::Step& step) {
 
 }  // namespace
 
+const Command* StricterOf(const Command* first, const Command* second) {
+  return DemandOf(second) > DemandOf(first) ? second : first;
+}
+
 const Command* PartitionCall::strictest() const {
   const Command* strictest = nullptr;
-  for (const Step& step : steps) {
-    if (DemandOf(step.command) > DemandOf(strictest)) strictest = step.command;
-  }
+  for (const Step& step : steps) strictest = StricterOf(strictest, step.command);
   return strictest;
 }
 
@@ -300,8 +354,14 @@ PartitionCall CallOf(const Command& command, std::span<const std::string_view> a
                      int resp_version) {
   PartitionCall call;
   call.steps.push_back({&command, {args.begin(), args.end()}, database, {}});
-  call.resp_version = resp_version;
+  call.caller.resp_version = resp_version;
   return call;
+}
+
+void SetCaller(PartitionCall& call, Caller caller, bool may_span) {
+  call.caller = std::move(caller);
+  call.may_span = may_span && call.has_script();
+  if (call.caller.rights) call.user = call.caller.rights->name();
 }
 
 PartitionCall PeerCallOf(const Command& command, std::string message) {
@@ -368,7 +428,7 @@ Gate Run(const PartitionCall& call, Partition& partition, Outcome& outcome, Bloc
 Gate RunPlainly(const PartitionCall& call, Partition& partition, std::string& reply) {
   assert(!call.origin);
   assert(!call.may_span);
-  Outcome outcome;
+  Outcome outcome{.reply = std::move(reply)};
   const Gate gate = Run(call, partition, outcome);
   reply = std::move(outcome.reply);
   return gate;
@@ -386,9 +446,8 @@ void UseResolvedArguments(Deferred& command) {
 Deferred DeferredOf(PartitionCall call, uint16_t slot) {
   Deferred deferred;
   deferred.command = call.strictest();
-  deferred.stale = call.stale;
+  deferred.caller = call.caller;
   deferred.slot = slot;
-  deferred.client = call.client;
   deferred.bytes = call.bytes();
   deferred.call = std::make_shared<const PartitionCall>(std::move(call));
   return deferred;
@@ -397,9 +456,10 @@ Deferred DeferredOf(PartitionCall call, uint16_t slot) {
 void Encode(const PartitionCall& call, const std::optional<CallOrigin>& origin, std::string& out) {
   const uint8_t origin_flag = !origin ? 0 : origin->only_client ? kClientFlag : kOriginFlag;
   out.push_back(static_cast<char>(
-      (call.transaction ? kTransactionFlag : 0) | (call.stale ? kStaleFlag : 0) |
-      (call.user.empty() ? 0 : kUserFlag) | origin_flag | (call.may_span ? kMaySpanFlag : 0)));
-  out.push_back(static_cast<char>(call.resp_version));
+      (call.transaction ? kTransactionFlag : 0) | (call.caller.stale ? kStaleFlag : 0) |
+      (call.user.empty() ? 0 : kUserFlag) | origin_flag | (call.may_span ? kMaySpanFlag : 0) |
+      (call.pipeline ? kPipelineFlag : 0)));
+  out.push_back(static_cast<char>(call.caller.resp_version));
   if (!call.user.empty()) PutBytes(call.user, out);
   if (origin) PutOrigin(*origin, out);
   base::PutInteger(static_cast<uint32_t>(call.steps.size()), out);
@@ -439,9 +499,10 @@ std::optional<PartitionCall> DecodePartitionCall(std::string_view bytes) {
   PartitionCall call;
   const auto flags = in.Take<uint8_t>();
   call.transaction = (flags & kTransactionFlag) != 0;
-  call.stale = (flags & kStaleFlag) != 0;
+  call.caller.stale = (flags & kStaleFlag) != 0;
   call.may_span = (flags & kMaySpanFlag) != 0;
-  call.resp_version = in.Take<uint8_t>();
+  call.pipeline = (flags & kPipelineFlag) != 0;
+  call.caller.resp_version = in.Take<uint8_t>();
   if ((flags & kUserFlag) != 0) call.user = TakeBytes(in);
   if ((flags & kOriginFlag) != 0) call.origin = TakeOrigin(in);
   if ((flags & kClientFlag) != 0) {
@@ -449,8 +510,8 @@ std::optional<PartitionCall> DecodePartitionCall(std::string_view bytes) {
     call.origin = {.client = in.Take<uint64_t>(), .only_client = true};
   }
   const auto count = in.Take<uint32_t>();
-  if (!in.ok() || flags >= 2 * kClientFlag) return std::nullopt;
-  if (call.resp_version != 2 && call.resp_version != 3) return std::nullopt;
+  if (!in.ok() || flags >= 2 * kPipelineFlag) return std::nullopt;
+  if (call.caller.resp_version != 2 && call.caller.resp_version != 3) return std::nullopt;
   if (!call.transaction && count != 1) return std::nullopt;
   for (uint32_t i = 0; i < count; ++i) {
     PartitionCall::Step step;
@@ -458,8 +519,10 @@ std::optional<PartitionCall> DecodePartitionCall(std::string_view bytes) {
     if (!call.transaction && step.command == nullptr) return std::nullopt;
     if (call.transaction && step.command == &kReplicas) return std::nullopt;
     if (call.transaction && step.command == &kScript) return std::nullopt;
+    if (call.pipeline && (step.command == nullptr || !IsScript(*step.command))) return std::nullopt;
     call.steps.push_back(std::move(step));
   }
+  if (call.pipeline && !(call.transaction && call.may_span)) return std::nullopt;
   if (!in.AtEnd() || call.strictest() == nullptr) return std::nullopt;
   if (call.may_span && !call.has_script()) return std::nullopt;
   return call;

@@ -48,22 +48,16 @@ struct PartitionCall {
   };
   std::vector<Step> steps;   // One, unless it is a transaction. See WatchStep() for conditions.
   bool transaction = false;  // All steps run atomically, and their replies form one array.
-  bool stale = false;        // READONLY: a follower may answer.
-  bool any_slot = false;     // See Request. Not encoded: it holds for every forwarded call.
-  bool may_span = false;     // Its scripts may use undeclared keys of any partition; see Savepoint.
-  int resp_version = 2;
+  // With `transaction`: the steps are scripts of a pipeline instead. The leader runs one or more of
+  // them, in order, and the array has their replies. Needs call format 3.
+  bool pipeline = false;
+  bool may_span = false;  // Its scripts may use undeclared keys of any partition; see Savepoint.
+  Caller caller;          // Other nodes learn most of it through `origin` only.
   std::optional<CallOrigin> origin;
   ReceiptKey receipt;  // Set by the receiving node.
   // Monotonic time from which a blocking command's timeout counts, if not from when it runs.
   std::optional<int64_t> began_ms;
-  // See Request. Other nodes learn of these three through CallOrigin only.
-  uint64_t client = 0;
-  std::shared_ptr<const Tracker> tracker = nullptr;
-  bool touches = true;
-  // The user whose permissions apply to scripts. Empty and null mean unrestricted. Only the name is
-  // encoded, and the receiving node looks up `rights`.
-  std::string user;
-  std::shared_ptr<const acl::User> rights;
+  std::string user;  // The name by which the receiving node looks up Caller::rights.
   // Null where the connection belongs to another thread or node.
   std::shared_ptr<TransactionSession> session = nullptr;
   bool operator==(const PartitionCall&) const = default;
@@ -76,8 +70,13 @@ struct PartitionCall {
   size_t bytes() const;        // Estimates its memory use.
 };
 
+// The command with the stricter admission rules. Either may be null.
+const Command* StricterOf(const Command* first, const Command* second);
+
 PartitionCall CallOf(const Command& command, std::span<const std::string_view> args, int database,
                      int resp_version);
+// Completes a call that has its steps. `may_span` applies if it has a script.
+void SetCaller(PartitionCall& call, Caller caller, bool may_span);
 
 // A call of a peer command whose one argument is a message.
 PartitionCall PeerCallOf(const Command& command, std::string message);
@@ -114,7 +113,7 @@ bool IsScriptCall(const PartitionCall& call);
 // single-step call may block; see Call::Block.
 Gate Run(const PartitionCall& call, Partition& partition, Outcome& outcome,
          BlockRequest* block = nullptr);
-// The same for a Deferred::run, if the call has neither an origin nor `may_span`.
+// The same for a call that has neither an origin nor `may_span`. It appends to `reply`.
 Gate RunPlainly(const PartitionCall& call, Partition& partition, std::string& reply);
 
 // Wraps a call for submission to the partition's leader. The caller sets `answer`. `slot` is for

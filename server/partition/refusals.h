@@ -5,6 +5,7 @@
 
 #include "server/partition/admission_control.h"
 #include "server/partition/errors.h"
+#include "server/partition/gate.h"
 #include "server/partition/outcome.h"
 
 namespace server {
@@ -34,6 +35,12 @@ constexpr std::string_view RefusalText(Admission admission) {
 // For an admission that has a RefusalText.
 inline Outcome RefusalOutcome(Admission admission) {
   return Outcome::Of(Outcome::Status::kRefused, RefusalText(admission));
+}
+
+// A leader gives up on a gate only if its disk is full.
+inline Outcome OutcomeOf(GateFailure failure, bool is_leader) {
+  if (failure == GateFailure::kNotExecuted) return Outcome::Of(Outcome::Status::kNotExecuted);
+  return Outcome::Of(Outcome::Status::kUnknown, is_leader ? kUnloggedError : kUncertainError);
 }
 
 }  // namespace server

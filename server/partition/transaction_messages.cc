@@ -60,7 +60,7 @@ PartitionCall CallOf(const StepRequest& request) {
 }
 
 std::optional<StepRequest> StepRequestOf(const PartitionCall& call) {
-  if (call.transaction || call.stale) return std::nullopt;
+  if (call.transaction || call.caller.stale) return std::nullopt;
   const PartitionCall::Step& step = call.steps.front();
   std::optional<StepRequest> request = DecodeFields<StepRequest>(step.args[1]);
   if (!request || !IsValid(*request) || step.command != &RowOfStep(*request)) return std::nullopt;

@@ -43,6 +43,8 @@ void FrameRouter::OnFrame(const std::string& from, raft::NodeId from_id,
     case PeerFrame::kCall:
     case PeerFrame::kCallReply:
     case PeerFrame::kCallEnd:
+    case PeerFrame::kBatch:
+    case PeerFrame::kBatchResults:
     case PeerFrame::kPublish:
     case PeerFrame::kRelay:
       return env_.inbox.OnClientFrame(from_id, static_cast<PeerFrame>(frame.header.kind),

@@ -3,15 +3,12 @@
 #include <utility>
 
 #include "raft/codec.h"
+#include "resp/writer.h"
+#include "server/partition/errors.h"
 #include "server/peer/stand_in.h"
 
 namespace server {
 namespace {
-
-constexpr size_t kReplyBytesMax = kPeerPayloadBytesMax - 1024;  // A call's header takes less.
-constexpr std::string_view kReplyTooLarge =
-    "-ERR The command ran, but its reply is too large for cluster-forward: ask the node that leads "
-    "the key\r\n";
 
 bool IsWritable(const PeerLink* link) { return link != nullptr && link->writable(); }
 bool TakesBulk(const PeerLink* link) { return link != nullptr && link->takes_bulk(); }
@@ -144,30 +141,46 @@ void FrameSender::SendRaft(uint32_t partition, raft::NodeId from, raft::NodeId t
 
 bool FrameSender::SendCall(raft::NodeId to, uint32_t partition, const CallHeader& header,
                            const PartitionCall& call, const std::optional<CallOrigin>& origin) {
-  PeerLink* const link = links_.OrderedLinkTo(to);
-  if (!TakesBulk(link) || !link->features().Has(Feature::kCalls) || !health_.Admit(to))
-    return false;
-  // Small calls are bulk frames too, so that all calls arrive in order.
-  QueueBulk(*link, identity_.HeaderFor(PeerFrame::kCall, partition), [&](std::string& out) {
+  return SendRequest(to, identity_.HeaderFor(PeerFrame::kCall, partition), [&](std::string& out) {
     Encode(header, out);
     Encode(call, origin, out);
   });
-  link->carries_ordered = true;
-  return true;
 }
 
 void FrameSender::SendCallReply(raft::NodeId to, uint32_t partition, const CallHeader& header,
                                 std::string_view reply) {
-  const raft::FrameHeader frame = identity_.HeaderFor(PeerFrame::kCallReply, partition);
-  const auto encode = [&](std::string& out) {
+  SendResponse(to, identity_.HeaderFor(PeerFrame::kCallReply, partition), [&](std::string& out) {
     Encode(header, out);
-    out += reply.size() > kReplyBytesMax ? kReplyTooLarge : reply;
-  };
+    if (reply.size() > kForwardedReplyBytesMax)
+      return resp::Writer(out, 2).Error(kReplyTooLargeError);
+    out += reply;
+  });
+}
+
+bool FrameSender::SendBatch(raft::NodeId to, BatchPart part, std::string_view bytes) {
+  const auto encode = [bytes](std::string& out) { out += bytes; };
+  if (part == BatchPart::kCommands)
+    return SendRequest(to, identity_.HeaderFor(PeerFrame::kBatch), encode);
+  SendResponse(to, identity_.HeaderFor(PeerFrame::kBatchResults), encode);
+  return true;
+}
+
+// Small requests are bulk frames too, so that all arrive in order.
+bool FrameSender::SendRequest(raft::NodeId to, const raft::FrameHeader& header, Encoder encode) {
+  PeerLink* const link = links_.OrderedLinkTo(to);
+  if (!TakesBulk(link) || !link->features().Has(Feature::kCalls) || !health_.Admit(to))
+    return false;
+  QueueBulk(*link, header, encode);
+  link->carries_ordered = true;
+  return true;
+}
+
+void FrameSender::SendResponse(raft::NodeId to, const raft::FrameHeader& header, Encoder encode) {
   PeerLink* const link = links_.LinkTo(to);
-  if (TakesBulk(link)) return QueueBulk(*link, frame, encode);
+  if (TakesBulk(link)) return QueueBulk(*link, header, encode);
   std::string payload;
   encode(payload);
-  unsent_.Keep(to, frame, std::move(payload), state_.time.slow_ms());
+  unsent_.Keep(to, header, std::move(payload), state_.time.slow_ms());
 }
 
 void FrameSender::SendCallEnd(raft::NodeId to, uint32_t partition, const CallHeader& header,

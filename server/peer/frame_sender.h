@@ -8,8 +8,10 @@
 #include <string>
 #include <string_view>
 
+#include "base/function_ref.h"
 #include "raft/replica.h"
 #include "server/forwarding/forwarder.h"
+#include "server/partition/command_batch.h"
 #include "server/partition/partition_call.h"
 #include "server/peer/outgoing_links.h"
 #include "server/peer/unsent_frames.h"
@@ -30,13 +32,17 @@ class FrameSender {
   void SendCallReply(raft::NodeId to, uint32_t partition, const CallHeader& header,
                      std::string_view reply);
   void SendCallEnd(raft::NodeId to, uint32_t partition, const CallHeader& header, KeyWait::End end);
+  bool SendBatch(raft::NodeId to, BatchPart part, std::string_view bytes);
 
   bool has_unsent() const { return !unsent_.empty(); }
   void RetryUnsent();
 
  private:
   class PartitionTransport;
+  using Encoder = base::FunctionRef<void(std::string& out)>;  // It appends the payload.
 
+  bool SendRequest(raft::NodeId to, const raft::FrameHeader& header, Encoder encode);
+  void SendResponse(raft::NodeId to, const raft::FrameHeader& header, Encoder encode);
   void SendRaft(uint32_t partition, raft::NodeId from, raft::NodeId to,
                 const raft::Message& message);
   void SetKeepAlives(uint32_t partition, raft::NodeId from,

@@ -53,7 +53,7 @@ class PeerInbox {
   virtual ~PeerInbox() = default;
   virtual void OnRaftMessage(const Envelope& envelope, raft::Message message) = 0;
   virtual void OnDigest(const Envelope& envelope, std::string_view report) = 0;
-  // Forwarded calls with their replies and ends, published messages, and the relay.
+  // Forwarded calls with their replies and ends, batches, published messages, and the relay.
   virtual void OnClientFrame(raft::NodeId from, PeerFrame kind, uint32_t partition,
                              std::string_view payload) = 0;
 };

@@ -111,6 +111,9 @@ class Peers {
                      std::string_view reply) {
     sender_.SendCallReply(to, partition, header, reply);
   }
+  bool SendBatch(raft::NodeId to, BatchPart part, std::string_view bytes) {
+    return sender_.SendBatch(to, part, bytes);
+  }
   void SendDigest(uint32_t partition, raft::NodeId from, raft::NodeId to, std::string_view report) {
     sender_.SendDigest(partition, from, to, report);
   }

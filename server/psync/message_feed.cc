@@ -74,7 +74,7 @@ void MessageFeed::AskLeaders() {
   for (const uint32_t partition : partitions_) {
     Deferred question =
         DeferredOf(ReplicasCall(0), loop_.state().partition_map.FirstSlot(partition));
-    question.forwards = true;
+    question.caller.forwards = true;
     // A leader on this node need not count, which would ask the Redis replicas for their offsets.
     question.run = [](Partition& leader, std::string& reply) {
       WriteReplicaCount({.replicas = 0, .index = leader.entry().last_write()}, reply);

@@ -15,11 +15,11 @@ namespace {
 CallOrigin OriginOf(const PartitionCall& call, raft::Term term, uint64_t now_ms) {
   const int64_t waited_ms = call.began_ms ? static_cast<int64_t>(now_ms) - *call.began_ms : 0;
   return {.term = term,
-          .client = call.client,
+          .client = call.caller.client,
           .waited_ms = static_cast<uint64_t>(std::max<int64_t>(waited_ms, 0)),
-          .touches = call.touches,
-          .tracks = call.tracker != nullptr,
-          .no_loop = call.tracker != nullptr && call.tracker->state->no_loop};
+          .touches = call.caller.touches,
+          .tracks = call.caller.tracker != nullptr,
+          .no_loop = call.caller.tracker != nullptr && call.caller.tracker->state->no_loop};
 }
 
 // Job queues do not handle UNCERTAIN from a pop, transaction or script. For a plain command, a
@@ -44,7 +44,8 @@ CallSender::CallSender(ShardLoop& loop, HostTable& hosts, Peers& peers, Partitio
 // A call from another node is not passed on. That node looks for the leader itself.
 bool CallSender::Forward(uint32_t partition, raft::NodeId leader, Deferred& command) {
   const Settings& settings = loop_.settings();
-  if (!(command.forwards || settings.forwards()) || !command.call || command.forwarded)
+  if (!(command.caller.forwards || settings.forwards()) || !command.call ||
+      command.caller.forwarded)
     return false;
   // Only a node with a replica sees receipts.
   const PartitionHost* host = hosts_.FindStarted(partition);
@@ -68,9 +69,9 @@ bool CallSender::Send(raft::NodeId to, uint32_t partition, const CallHeader& hea
   std::optional<CallOrigin> origin;
   if (SendsOrigin(to, partition, call)) {
     origin = OriginOf(call, term, loop_.monotonic_ms());
-  } else if (loop_.state().transactions() && call.client != 0) {
+  } else if (loop_.state().transactions() && call.caller.client != 0) {
     // A command that waits for a lock holds up the later ones of its own client only.
-    origin = {.client = call.client, .only_client = true};
+    origin = {.client = call.caller.client, .only_client = true};
   }
   if (!SentScripts::Concern(call)) return peers_.SendCall(to, partition, header, call, origin);
 

@@ -50,12 +50,12 @@ void PeerCalls::OnCall(raft::NodeId from, uint32_t partition, std::string_view p
     return answer(Outcome::Replied(commands::OkReply()));
   }
   if (!call->user.empty()) {
-    call->rights = loop_.state().users->Find(call->user);
-    if (call->rights == nullptr)
+    call->caller.rights = loop_.state().users->Find(call->user);
+    if (call->caller.rights == nullptr)
       return answer(Outcome::Of(Outcome::Status::kRefused, kUnknownUserError));
   }
   if (call->origin && call->origin->only_client) {
-    call->client = RemoteClientId(from, call->origin->client);
+    call->caller.client = RemoteClientId(from, call->origin->client);
     call->origin.reset();
   }
   if ((call->origin || !call->may_write()) && IsCongested(from, partition))
@@ -64,7 +64,7 @@ void PeerCalls::OnCall(raft::NodeId from, uint32_t partition, std::string_view p
   if (fence_.IsOver(header, partition)) return answer(Outcome::Of(Outcome::Status::kNotLeader));
 
   loop_.UpdateTime();
-  call->any_slot = true;
+  call->caller.any_slot = call->caller.forwarded = true;
   call->receipt = {header.sender, header.id};
   if (call->origin) AdoptOrigin(from, *call);
   Deferred command = DeferredOf(std::move(*call), /*slot=*/0);
@@ -74,7 +74,6 @@ void PeerCalls::OnCall(raft::NodeId from, uint32_t partition, std::string_view p
     return answer(Outcome::Of(Outcome::Status::kRefused,
                               "ERR This node is no member of its cluster any more"));
   }
-  command.forwarded = true;
   command.answer = answer;
   if ((command.command->flags & kBlocking) != 0) {
     command.wait = std::make_shared<KeyWait>();
@@ -98,7 +97,6 @@ void PeerCalls::OnCallEnd(std::string_view payload) {
 
 // Small calls may have large replies, which would overflow the link and be lost.
 bool PeerCalls::IsCongested(raft::NodeId to, uint32_t partition) const {
-  constexpr size_t kReplyBytesWaitingMax = 16 << 20;
   const PartitionHost* host = hosts_.Find(partition);
   const size_t held = host != nullptr ? host->partition().gates().held_reply_bytes() : 0;
   return peers_.QueuedBytes(to) + held > kReplyBytesWaitingMax;
@@ -106,12 +104,12 @@ bool PeerCalls::IsCongested(raft::NodeId to, uint32_t partition) const {
 
 void PeerCalls::AdoptOrigin(raft::NodeId from, PartitionCall& call) {
   const CallOrigin& origin = *call.origin;
-  call.client = RemoteClientId(from, origin.client);
+  call.caller.client = RemoteClientId(from, origin.client);
   call.began_ms =
       static_cast<int64_t>(loop_.monotonic_ms()) - static_cast<int64_t>(origin.waited_ms);
-  call.touches = origin.touches;
+  call.caller.touches = origin.touches;
   if (Standalone* standalone = loop_.group().standalone())
-    call.tracker = standalone->trackers().For(from, origin);
+    call.caller.tracker = standalone->trackers().For(from, origin);
 }
 
 }  // namespace server

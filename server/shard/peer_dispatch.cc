@@ -19,6 +19,7 @@ PartitionHost* ReceiverOf(Shard& shard, const Envelope& envelope) {
 void AbandonCallsOn(Shard& shard, raft::NodeId node) {
   shard.call_sender().forwarder().OnLinkBroken(node);
   shard.peer_calls().OnLinkBroken(node);
+  shard.coordinator().batcher().Abandon(node);
 }
 
 // Copies the payload only if it has to cross threads.
@@ -49,10 +50,12 @@ void PeerDispatch::OnGreeted(const std::string& name, uint64_t election_timeout_
 // Replies may have been lost. With receipts, finding out which costs the clients nothing.
 void PeerDispatch::OnInboundClosed(raft::NodeId node) {
   if (!shard_.settings().cluster_standalone) return;
-  Shard& home = shard_.group()[0];
-  home.Post([&home, node] {
-    if (home.hosts().FindStarted(0) != nullptr) AbandonCallsOn(home, node);
-  });
+  for (const auto& each : shard_.group()) {
+    each->Post([&shard = *each, node] {
+      shard.coordinator().batcher().Abandon(node);  // Only reads travel so.
+      if (shard.hosts().FindStarted(0) != nullptr) AbandonCallsOn(shard, node);
+    });
+  }
 }
 
 void PeerDispatch::OnLinkBroken(raft::NodeId node) {
@@ -76,7 +79,8 @@ void PeerDispatch::OnRefused(raft::NodeId node) { SuspectLeader(shard_.hosts(), 
 void PeerDispatch::AbandonCalls(raft::NodeId node) { AbandonCallsOn(shard_, node); }
 
 bool PeerDispatch::AwaitsAnswers(raft::NodeId node) const {
-  return shard_.call_sender().forwarder().Awaits(node);
+  return shard_.call_sender().forwarder().Awaits(node) ||
+         shard_.coordinator().batcher().Awaits(node);
 }
 
 void PeerDispatch::OnRaftMessage(const Envelope& envelope, raft::Message message) {
@@ -106,6 +110,9 @@ void PeerDispatch::OnClientFrame(raft::NodeId from, PeerFrame kind, uint32_t par
     shard_.channels().OnFrame(payload);
   } else if (kind == PeerFrame::kRelay && group.standalone() != nullptr) {
     group.standalone()->OnFrame(from, payload);
+  } else if (kind == PeerFrame::kBatch || kind == PeerFrame::kBatchResults) {
+    shard_.exchange().OnFrame(
+        from, kind == PeerFrame::kBatch ? BatchPart::kCommands : BatchPart::kResults, payload);
   } else if (kind == PeerFrame::kCall && exists) {
     HandleOn(shard_, group.IndexOf(partition), payload,
              [from, partition](Shard& owner, std::string_view bytes) {

@@ -6,7 +6,7 @@
 #include "server/call/replies.h"
 #include "server/io/spare_memory.h"
 #include "server/logging/logging.h"
-#include "server/partition/errors.h"
+#include "server/partition/refusals.h"
 #include "server/shard/memory_limit.h"
 #include "server/shard/shard.h"
 
@@ -60,27 +60,17 @@ void ReplicaDispatch::OnActive(PartitionHost& host) { shard_.hosts().Activate(ho
 void ReplicaDispatch::OnGatesOpened(PartitionHost& host) { shard_.hosts().OnGatesOpened(host); }
 
 void ReplicaDispatch::OnGatesFailed(PartitionHost& host, raft::Index above, GateFailure failure) {
-  constexpr std::string_view kUnlogged =
-      "UNCERTAIN The command may or may not take effect: there is no space to log what was written";
-  std::string_view error = kNotExecutedError;
-  if (failure == GateFailure::kUnknown)
-    error = host.state().IsLeader() ? kUnlogged : kUncertainError;
-  FailReplies({&host.partition(), above, commands::ErrorReply(error)});
+  FailReplies({&host.partition(), above, OutcomeOf(failure, host.state().IsLeader()).reply});
 }
 
 void ReplicaDispatch::FailReplies(const GateError& error) {
-  shard_.requests().runner().OnGatesFailed(error);
   shard_.clients().ForEach([&](ClientSession& session) { session.OnGatesFailed(error); });
 }
 
 void ReplicaDispatch::OnReady(const std::vector<uint64_t>& waiters) {
   const uint64_t now_ns = ReadMonotonicNs();
   for (const uint64_t waiter : waiters) {
-    if ((waiter & RequestRunner::kWaiterBit) != 0) {
-      shard_.requests().runner().OnReady(waiter);
-    } else if (ClientSession* session = shard_.clients().Find(waiter)) {
-      session->OnGateOpened(now_ns);
-    }
+    if (ClientSession* session = shard_.clients().Find(waiter)) session->OnGateOpened(now_ns);
   }
 }
 
@@ -114,8 +104,22 @@ void ReplicaDispatch::OnNotifications(PartitionHost& host,
 
 scripting::Engine* ReplicaDispatch::scripts() { return &shard_.scripts().engine(); }
 
-void ReplicaDispatch::OnRan(const Request& request, uint64_t ticks) {
-  shard_.requests().OnRan(request, ticks);
+void ReplicaDispatch::OnRan(const Request& request, uint64_t ticks, bool is_nested) {
+  const Caller& caller = request.caller;
+  CommandStats& stats = shard_.command_stats();
+  if (!is_nested && caller.client != 0 && !caller.forwarded) stats.AddTime(*request.command, ticks);
+  const uint64_t ns = stats.timer().SlowNsOf(ticks);
+  if (!stats.timer().IsSlow(ns)) [[likely]]
+    return;
+  // The client's shard knows its name and address.
+  const std::optional<ClientAddress> client = shard_.clients().AddressOf(caller.client);
+  if (!client) return stats.OnSlowCommand(*request.command, request.args, ns, nullptr);
+  shard_.group().On(client->shard, [command = request.command, ns, connection = client->connection,
+                                    args = std::vector<std::string>(
+                                        request.args.begin(), request.args.end())](Shard& shard) {
+    const std::vector<std::string_view> views(args.begin(), args.end());
+    shard.command_stats().OnSlowCommand(*command, views, ns, shard.clients().Find(connection));
+  });
 }
 
 void ReplicaDispatch::OnNested(const Command& command, uint64_t ticks, std::string_view reply) {

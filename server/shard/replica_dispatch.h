@@ -32,7 +32,7 @@ class ReplicaDispatch final : public Replicas::Owner {
   void OnOverdue(PartitionHost& host, const Overdue& transaction) override;
   void OnNotifications(PartitionHost& host, const std::vector<KeyNotification>& all) override;
   scripting::Engine* scripts() override;
-  void OnRan(const Request& request, uint64_t ticks) override;
+  void OnRan(const Request& request, uint64_t ticks, bool is_nested) override;
   void OnNested(const Command& command, uint64_t ticks, std::string_view reply) override;
   std::string MovedError(uint16_t slot, raft::NodeId leader, bool encrypted) const override;
   bool TakeElsewhere(PartitionHost& host, raft::NodeId leader, Deferred& command) override;

@@ -11,7 +11,7 @@ namespace server {
 void Router::Submit(uint32_t partition, Deferred command) {
   const uint32_t owner = loop_.group().IndexOf(partition);
   if (owner != loop_.index()) return PostTo(loop_.group()[owner], partition, std::move(command));
-  if (FollowsForwarded(loop_.state(), call_sender_.forwarder(), partition, command.stale) &&
+  if (FollowsForwarded(loop_.state(), call_sender_.forwarder(), partition, command.caller.stale) &&
       call_sender_.Forward(partition, RemoteLeader(partition), command))
     return;
   if (TryRun(partition, command)) return;
@@ -22,11 +22,9 @@ void Router::Submit(uint32_t partition, Deferred command) {
 
 void Router::PostTo(Shard& owner, uint32_t partition, Deferred command) {
   const bool may_run_script = !command.call || command.call->has_script();
-  command.answer = [&home = loop_.mailbox(),
+  command.answer = [&owner, home = loop_.index(),
                     answer = std::move(command.answer)](Outcome outcome) mutable {
-    home.Post([answer = std::move(answer), outcome = std::move(outcome)]() mutable {
-      answer(std::move(outcome));
-    });
+    owner.exchange().PostOutcome(home, std::move(answer), std::move(outcome));
   };
   auto run = [&owner, partition, command = std::move(command)]() mutable {
     if (const std::optional<scripting::Kind> script = owner.state().busy_with)
@@ -34,7 +32,7 @@ void Router::PostTo(Shard& owner, uint32_t partition, Deferred command) {
     owner.loop().UpdateTime();
     owner.services().partitions.Submit(partition, std::move(command));
   };
-  loop_.group()[loop_.index()].requests().Send(partition, std::move(run), may_run_script);
+  loop_.group()[loop_.index()].exchange().PostCall(owner.index(), std::move(run), may_run_script);
 }
 
 // Returns false if no node is known to take the command now.
@@ -53,13 +51,12 @@ bool Router::TryRun(uint32_t partition, Deferred& command) {
   // The forwarder takes it even without a leader, which keeps it ahead of later commands.
   const raft::NodeId leader = RemoteLeader(partition);
   if (call_sender_.Forward(partition, leader, command)) return true;
-  const std::string moved = state.MovedError(command.slot, leader, command.encrypted);
+  const std::string moved = state.MovedError(command.slot, leader, command.caller.encrypted);
   if (moved.empty()) return false;
   command.answer(Outcome::Of(Outcome::Status::kNotLeader, moved));
   return true;
 }
 
-// Returns kNobody if the leader is unknown, or is said to be this node.
 raft::NodeId Router::RemoteLeader(uint32_t partition) const {
   raft::NodeId leader = raft::kNobody;
   if (const PartitionHost* host = hosts_.FindStarted(partition)) {

@@ -1,4 +1,4 @@
-// Takes a command to its partition: on this shard, on another shard, or on another node.
+// Takes a call to its partition: on this shard, on another shard, or on another node.
 #pragma once
 
 #include <cstdint>
@@ -17,6 +17,8 @@ class Router final : public PartitionsApi {
   // Retries the commands that wait for a leader.
   void Tick();
   bool idle() const { return waiting_.empty(); }
+  // Returns kNobody if the leader is unknown, or is said to be this node.
+  raft::NodeId RemoteLeader(uint32_t partition) const;
 
  private:
   struct Waiting {
@@ -27,7 +29,6 @@ class Router final : public PartitionsApi {
 
   void PostTo(Shard& owner, uint32_t partition, Deferred command);
   bool TryRun(uint32_t partition, Deferred& command);
-  raft::NodeId RemoteLeader(uint32_t partition) const;
   void Keep(Waiting waiting);
 
   ShardLoop& loop_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 #include <memory>
+#include <set>
 #include <utility>
 
 #include "server/scripting/library.h"
@@ -25,6 +26,7 @@ std::optional<PartitionCall> SentScripts::Complete(const PartitionCall& call,
                                                    scripting::Library& library) {
   if (std::exchange(generation_, library.generation()) != library.generation()) Forget();
   std::optional<PartitionCall> completed;
+  std::set<std::string> carried;
   for (size_t i = 0; i < call.steps.size(); ++i) {
     const PartitionCall::Step& step = call.steps[i];
     if (step.command == nullptr) continue;
@@ -33,8 +35,10 @@ std::optional<PartitionCall> SentScripts::Complete(const PartitionCall& call,
 
     if (digests_.size() >= kKeptMax) Forget();
     std::string digest = base::ToLower(step.args[1]);
-    // Transactions always carry the source, because NOSCRIPT is costly to find in their replies.
+    // Transactions always carry the source, because NOSCRIPT is costly to find in their replies. A
+    // pipeline runs on one leader, so it needs each source once.
     if (!call.transaction && digests_.contains(digest)) continue;
+    if (call.pipeline && !carried.insert(digest).second) continue;
     const scripting::Library::Source source = library.Find(digest);
     if (source == nullptr) continue;
     if (!completed) completed = call;

@@ -36,11 +36,14 @@ Shard::Shard(ShardGroup& group, ShardState state, const NodeEvents& node)
       router_(loop_, hosts_, call_sender_),
       call_sender_(loop_, hosts_, peers_, router_),
       peer_calls_(loop_, hosts_, peers_, router_),
+      exchange_(loop_, hosts_, peers_, router_, replica_dispatch_, coordinator_),
       coordinator_(RandomBits(),
                    {.time = loop_.state().time,
                     .map = loop_.state().partition_map,
                     .services = replica_dispatch_,
                     .submit = std::bind_front(&Shard::SubmitStep, this),
+                    .batches = exchange_,
+                    .shard = loop_.index(),
                     .workspace = WorkspaceOptionsOf(loop_.state(), loop_.access_clock()),
                     .leads = [this](uint32_t partition) { return loop_.state().Leads(partition); },
                     .tick_after =
@@ -50,9 +53,8 @@ Shard::Shard(ShardGroup& group, ShardState state, const NodeEvents& node)
                         }}),
       clients_(loop_, session_context_,
                {.on_closed = [this](const Session& session) { OnClientClosed(session); },
-                .on_progress = [this] { requests_.Flush(); }}),
+                .on_progress = [this] { exchange_.Flush(); }}),
       ports_(loop_, clients_),
-      requests_(loop_, session_context_, clients_),
       channels_(loop_, clients_, peers_),
       tracking_(loop_, clients_),
       scripts_(loop_, session_context_, call_sender_, [this] { ServeWhileBusy(); }),
@@ -65,8 +67,8 @@ Shard::Shard(ShardGroup& group, ShardState state, const NodeEvents& node)
                 channels_,
                 tracking_,
                 scripts_},
-      session_context_{services_,      loop_.state(), hosts_,    call_sender_.forwarder(),
-                       command_stats_, clients_,      requests_, coordinator_},
+      session_context_{services_,      loop_.state(), hosts_,      call_sender_.forwarder(),
+                       command_stats_, clients_,      coordinator_},
       tick_(loop_.events(), [this] { OnTick(); }) {}
 
 Shard::~Shard() {
@@ -104,9 +106,10 @@ bool Shard::EndIteration() {
     KeepAwake();
     loop_.UpdateTime();
     coordinator_.Flush();
+    exchange_.DeliverOwn();
   }
   replicas_.Flush();
-  requests_.Exchange();
+  exchange_.Exchange();
   tracking_.EndIteration();
 
   // A subscription or setting goes to the peers first, so that its client rarely outruns it.
@@ -115,10 +118,10 @@ bool Shard::EndIteration() {
   clients_.Flush();
   if (standalone != nullptr) standalone->Flush();
   peers_.Flush();
-  requests_.Exchange();
+  exchange_.Exchange();
   if (schedule_.resting() && !IsIdle()) KeepAwake();
   return hosts_.has_work() || clients_.has_work() || loop_.has_deferred() ||
-         coordinator_.has_work();
+         coordinator_.has_work() || exchange_.has_work();
 }
 
 void Shard::OnTick() {
@@ -196,7 +199,7 @@ uint64_t Shard::RestMs() {
 void Shard::ServeWhileBusy() {
   loop_.KeepingTime([this] {
     loop_.mailbox().DeliverUrgent();
-    requests_.Flush();
+    exchange_.Flush();
     ports_.AcceptPending();
     clients_.ServeNow();
   });

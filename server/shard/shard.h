@@ -18,8 +18,8 @@
 #include "server/shard/replica_dispatch.h"
 #include "server/shard/router.h"
 #include "server/shard/script_host.h"
+#include "server/shard/shard_exchange.h"
 #include "server/shard/shard_health.h"
-#include "server/shard/shard_requests.h"
 #include "server/shard/tick_schedule.h"
 #include "server/shard/tracking.h"
 #include "server/transaction/coordinator.h"
@@ -64,7 +64,7 @@ class Shard {
   PeerCalls& peer_calls() { return peer_calls_; }
   Clients& clients() { return clients_; }
   ClientPorts& ports() { return ports_; }
-  ShardRequests& requests() { return requests_; }
+  ShardExchange& exchange() { return exchange_; }
   Channels& channels() { return channels_; }
   Tracking& tracking() { return tracking_; }
   ScriptHost& scripts() { return scripts_; }
@@ -94,10 +94,10 @@ class Shard {
   Router router_;
   CallSender call_sender_;
   PeerCalls peer_calls_;
+  ShardExchange exchange_;
   Coordinator coordinator_;
   Clients clients_;
   ClientPorts ports_;
-  ShardRequests requests_;
   Channels channels_;
   Tracking tracking_;
   ScriptHost scripts_;

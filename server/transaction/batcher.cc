@@ -2,62 +2,59 @@
 
 #include <algorithm>
 #include <cassert>
-#include <memory>
 #include <span>
 #include <utility>
-
-#include "server/call/peer_commands.h"
 
 namespace server {
 namespace {
 
 using RunPiece = CommandRun::Piece;
+using Result = BatchResult::Status;
 
-// Beyond it, the next run opens a new batch.
+// Beyond it, the next run opens new batches.
 constexpr size_t kBatchBytesMax = 1 << 20;
+constexpr size_t kKeptBatchBytesMax = 64 << 10;
+// A read follows its partition to a new leader after the first time. All end after the second.
+constexpr uint64_t kFollowLeaderAfterMs = 100;
+constexpr uint64_t kResultsTimeoutMs = 10'000;
+
+constexpr auto kEveryPiece = [](const CommandRun&, const RunPiece&) { return true; };
 
 // Whether a value that was read within the last `elapsed_ms` was current before them. The margin is
 // for rounding, and for the difference in clock rates that leases allow.
 bool Predates(const RunPiece& piece, uint64_t elapsed_ms) {
-  return piece.state == RunPiece::State::kFailed ||
-         9 * uint64_t{piece.age_ms} >= 10 * (elapsed_ms + 1);
+  return 9 * uint64_t{piece.age_ms} >= 10 * (elapsed_ms + 1);
 }
 
-void TakeResult(const BatchResult& result, raft::Term term, CommandRun& run, RunPiece& piece) {
-  const bool ran = result.status == BatchResult::Status::kRan;
+void TakeResult(const BatchResult& result, CommandRun& run, RunPiece& piece) {
+  const bool ran = result.status == Result::kRan;
+  const bool has_failed = result.status >= Result::kNotExecuted;
   if (run.batches.rechecks) {
-    if (ran && term == piece.term && result.written == piece.written) return;
+    if (ran && result.term == piece.term && result.written == piece.written) return;
     piece.state = RunPiece::State::kOpen;
-    run.batches.needs_locks = true;
+    run.batches.must_wait = true;
   } else if (ran) {
-    run.SetReply(piece, RunPiece::State::kRan, result.reply);
+    run.SetReply(piece, result.reply);
     piece.age_ms = result.age_ms;
-    piece.term = term;
+    piece.term = result.term;
     piece.written = result.written;
-  } else if (result.status == BatchResult::Status::kLocked) {
-    run.batches.needs_locks = true;
+  } else if (has_failed && run.writes()) {  // Even a read would overtake the writes behind it.
+    run.SetReply(piece, result.reply,
+                 result.status == Result::kUnknown ? Outcome::Status::kUnknown
+                                                   : Outcome::Status::kNotExecuted);
+  } else if (result.status != Result::kSkipped) {
+    run.batches.must_wait = true;
+    run.batches.lost_read = run.batches.lost_read || has_failed;
   }
 }
 
-// The whole batch has failed.
-void TakeError(const Outcome& error, CommandRun& run, RunPiece& piece) {
-  const bool was_deposed =
-      error.status == Outcome::Status::kUnknown || error.status == Outcome::Status::kNotExecuted;
-  if (error.status == Outcome::Status::kUnsupported || (was_deposed && !run.writes())) {
-    piece.state = RunPiece::State::kOpen;
-    run.batches.needs_locks = true;
-  } else {
-    run.SetReply(piece, RunPiece::State::kFailed, error.reply);
-  }
-}
-
-// Returns the pieces of the commands before the first one that has not run, and reopens the rest. A
+// Returns the pieces of the units before the first one that has not run, and reopens the rest. A
 // later read must not be older than an earlier one that runs again.
 std::span<RunPiece> KeepPrefix(CommandRun& run) {
   const std::span<RunPiece> pieces = run.pieces();
   auto end = std::ranges::find(pieces, RunPiece::State::kOpen, &RunPiece::state);
   if (end == pieces.end()) return pieces;
-  end = run.atomic() ? pieces.begin() : std::ranges::find(pieces, end->command, &RunPiece::command);
+  end = std::ranges::find(pieces, end->unit, &RunPiece::unit);
   for (RunPiece& piece : std::span(end, pieces.end())) piece.state = RunPiece::State::kOpen;
   return {pieces.begin(), end};
 }
@@ -67,76 +64,158 @@ std::span<RunPiece> KeepPrefix(CommandRun& run) {
 void Batcher::Add(const RunPtr& run) {
   assert(!run->writes() || !run->needs_one_instant());
   run->batches = {.began_ms = context_.env.time.monotonic_ms};
-  Append(run, run->needs_one_instant() ? BatchCaller::Wants::kRepliesAndAges
-                                       : BatchCaller::Wants::kReplies);
+  Append(run, run->needs_one_instant() ? BatchWants::kRepliesAndAges : BatchWants::kReplies);
 }
 
-void Batcher::Append(const RunPtr& run, BatchCaller::Wants wants) {
-  const CommandRun::Options& options = run->options;
-  for (RunPiece& piece : run->pieces()) {
-    if (run->batches.rechecks && piece.state != RunPiece::State::kRan) continue;
-    Outgoing& batch = OpenBatch(piece.partition, run);
-    if (batch.runs.empty() || batch.runs.back() != run) {
-      batch.runs.push_back(run);
-      ++run->batches.unanswered;
-      PutBatchCaller(
-          {options.client, static_cast<uint8_t>(options.resp_version), options.touches, wants},
-          batch.commands);
+void Batcher::AddAsCalls(const RunPtr& run) {
+  assert(!run->needs_one_instant());
+  run->batches = {.unanswered = run->pieces().size()};
+  context_.sender.Post([this, run] {
+    for (RunPiece& piece : run->pieces()) {
+      const CommandList::Item& item = run->commands()[piece.command];
+      PartitionCall call = CallOf(*item.command, run->Read(piece).args, item.database, 2);
+      SetCaller(call, run->options.caller, /*may_span=*/false);
+      context_.sender.Submit(piece.partition, DeferredOf(std::move(call), item.slot),
+                             [run, &piece](const Outcome& outcome) {
+                               run->SetReply(piece, outcome.reply, outcome.status);
+                               if (--run->batches.unanswered == 0)
+                                 run->EndRound(CommandRun::Way::kBatches);
+                             });
     }
-    batch.entries.push_back({run.get(), &piece});
-    PutBatchCommand(run->commands()[piece.command].database, run->RawOf(piece), batch.commands);
-  }
-  assert(run->batches.unanswered > 0);
+  });
 }
 
 // All pieces of a run for one partition share a batch, which keeps their order.
-Batcher::Outgoing& Batcher::OpenBatch(uint32_t partition, const RunPtr& run) {
-  const size_t key = 2 * size_t{partition} + (run->writes() ? 1 : 0);
-  if (open_.size() <= key) open_.resize(key + 1);
-  if (open_[key] != 0) {
-    Outgoing& batch = unsent_[open_[key] - 1];
-    if (batch.runs.back() == run || batch.commands.size() < kBatchBytesMax) return batch;
+void Batcher::Append(const RunPtr& run, BatchWants wants) {
+  bool is_full = false;
+  for (RunPiece& piece : run->pieces()) {
+    if (run->batches.rechecks && piece.state != RunPiece::State::kRan) continue;
+    Batch& batch = OpenBatchFor(piece.partition, run->options.local);
+    if (batch.runs.empty() || batch.runs.back() != run) {
+      batch.runs.push_back(run);
+      PutBatchCaller(run->options.caller, wants, batch.commands);
+    }
+    PutBatchCommand({static_cast<uint32_t>(batch.entries.size()), piece.partition,
+                     run->commands()[piece.command].database, run->RawOf(piece)},
+                    batch.commands);
+    batch.entries.push_back({&piece, static_cast<uint32_t>(batch.runs.size() - 1)});
+    ++batch.unanswered;
+    ++run->batches.unanswered;
+    is_full = is_full || batch.commands.size() >= kBatchBytesMax;
   }
-  if (unsent_.empty()) context_.sender.Post([this] { Send(); });
-  Outgoing& batch = unsent_.emplace_back(Outgoing{partition, run->writes()});
-  open_[key] = static_cast<uint32_t>(unsent_.size());
-  constexpr size_t kUsualCommands = 16;
-  batch.commands.reserve(kUsualCommands * 64);
-  batch.entries.reserve(kUsualCommands);
-  batch.runs.reserve(kUsualCommands);
-  return batch;
+  assert(run->batches.unanswered > 0);
+  if (is_full) CloseBatches();
 }
 
-// Results are posted, so nothing is added to unsent_ meanwhile.
+Batcher::Batch& Batcher::OpenBatchFor(uint32_t partition, bool local) {
+  const size_t key = 2 * size_t{partition} + (local ? 1 : 0);
+  if (routes_.size() <= key) routes_.resize(key + 1);
+  Route& route = routes_[key];
+  if (std::exchange(route.generation, generation_) == generation_) return *route.batch;
+
+  const ShardAddress to = context_.env.batches.Locate(partition, local);
+  const std::span<Batch*> open = std::span(unsent_).subspan(first_open_);
+  if (const auto found = std::ranges::find(open, to, &Batch::to); found != open.end())
+    return *(route.batch = *found);
+
+  if (unsent_.empty()) context_.sender.Post([this] { Send(); });
+  if (free_.empty()) {
+    free_.push_back(&batches_.emplace_back());
+    batches_.back().slot = static_cast<uint32_t>(batches_.size() - 1);
+  }
+  Batch& batch = *unsent_.emplace_back(free_.back());
+  free_.pop_back();
+  batch.to = to;
+  batch.serial = ++last_serial_;
+  batch.commands.clear();
+  PutBatchHeader({{.shard = context_.env.shard}, batch.slot, batch.serial}, batch.commands);
+  return *(route.batch = &batch);
+}
+
+void Batcher::CloseBatches() {
+  first_open_ = unsent_.size();
+  ++generation_;
+}
+
 void Batcher::Send() {
-  for (Outgoing& batch : unsent_) {
-    const uint32_t partition = batch.partition;
-    open_[2 * size_t{partition} + (batch.writes ? 1 : 0)] = 0;
-    PartitionCall call = PeerCallOf(batch.writes ? commands::kBatchWrite : commands::kBatchRead,
-                                    std::move(batch.commands));
-    context_.sender.Submit(partition, DeferredOf(std::move(call), /*slot=*/0),
-                           [this, sent = std::make_shared<Outgoing>(std::move(batch))](
-                               const Outcome& outcome) { OnResults(*sent, outcome); });
+  std::vector<Batch*> refused;
+  for (Batch* batch : unsent_) {
+    batch->in_flight = true;
+    batch->sent_ms = context_.env.time.slow_ms();
+    if (!context_.env.batches.Send(batch->to, BatchPart::kCommands, batch->commands))
+      refused.push_back(batch);
+    if (batch->commands.capacity() > kKeptBatchBytesMax) std::string().swap(batch->commands);
   }
   unsent_.clear();
+  CloseBatches();
+  for (Batch* batch : refused) Fail(*batch, Result::kDeclined, kEveryPiece);
 }
 
-void Batcher::OnResults(const Outgoing& batch, const Outcome& outcome) {
-  BatchResultReader reader(outcome.reply);
-  for (const auto& [run, piece] : batch.entries) {
-    const std::optional<BatchResult> result = reader.Next();
-    const bool lacks_reply = result && result->status == BatchResult::Status::kRan &&
-                             result->reply.empty() && !run->batches.rechecks;
-    if (result && !lacks_reply) {
-      TakeResult(*result, reader.term(), *run, *piece);
-    } else {
-      TakeError(outcome.is_error() ? outcome : Outcome::Of(Outcome::Status::kUnknown), *run,
-                *piece);
-    }
+void Batcher::OnResults(std::string_view bytes) {
+  base::Reader in(bytes);
+  const BatchHeader header = TakeBatchHeader(in);
+  if (header.slot >= batches_.size()) return;
+  Batch& batch = batches_[header.slot];
+  while (batch.in_flight && batch.serial == header.serial) {
+    const std::optional<BatchResult> result = TakeBatchResult(in);
+    if (!result) return;
+    Take(batch, *result);
   }
-  for (const RunPtr& run : batch.runs) {
-    if (--run->batches.unanswered == 0) OnAllAnswered(run);
+}
+
+// Frees the batch after its last result.
+void Batcher::Take(Batch& batch, const BatchResult& result) {
+  if (result.index >= batch.entries.size()) return;
+  Batch::Entry& entry = batch.entries[result.index];
+  if (entry.piece == nullptr) return;
+  const RunPtr& run = batch.runs[entry.run];
+  const bool has_reply = result.status == Result::kRan ? !run->batches.rechecks
+                                                       : result.status >= Result::kNotExecuted;
+  if (has_reply && result.reply.empty()) return;
+  TakeResult(result, *run, *std::exchange(entry.piece, nullptr));
+  if (--run->batches.unanswered == 0) OnAllAnswered(run);
+  if (--batch.unanswered > 0) return;
+  batch.in_flight = false;
+  batch.runs.clear();
+  batch.entries.clear();
+  if (batch.entries.capacity() * sizeof(Batch::Entry) > kKeptBatchBytesMax)
+    batch.entries.shrink_to_fit();
+  free_.push_back(&batch);
+}
+
+void Batcher::Fail(Batch& batch, Result status,
+                   base::FunctionRef<bool(const CommandRun&, const RunPiece&)> fails) {
+  const Outcome unknown = Outcome::Of(Outcome::Status::kUnknown);
+  for (uint32_t index = 0; batch.in_flight && index < batch.entries.size(); ++index) {
+    const Batch::Entry entry = batch.entries[index];
+    if (entry.piece != nullptr && fails(*batch.runs[entry.run], *entry.piece))
+      Take(batch, {.index = index, .status = status, .reply = unknown.reply});
   }
+}
+
+// These two index batches_, because a run may open further batches meanwhile.
+void Batcher::Abandon(raft::NodeId node) {
+  for (size_t slot = 0, end = batches_.size(); slot < end; ++slot) {
+    if (batches_[slot].to.node == node) Fail(batches_[slot], Result::kUnknown, kEveryPiece);
+  }
+}
+
+void Batcher::Tick() {
+  if (idle()) return;
+  for (size_t slot = 0, end = batches_.size(); slot < end; ++slot) {
+    Batch& batch = batches_[slot];
+    const uint64_t waited_ms = context_.env.time.slow_ms() - batch.sent_ms;
+    if (!batch.in_flight || !batch.to.remote() || waited_ms < kFollowLeaderAfterMs) continue;
+    Fail(batch, Result::kUnknown, [&](const CommandRun& run, const RunPiece& piece) {
+      return waited_ms >= kResultsTimeoutMs ||
+             (!run.writes() && context_.env.batches.Locate(piece.partition, false) != batch.to);
+    });
+  }
+}
+
+bool Batcher::Awaits(raft::NodeId node) const {
+  return std::ranges::any_of(
+      batches_, [node](const Batch& batch) { return batch.in_flight && batch.to.node == node; });
 }
 
 void Batcher::OnAllAnswered(const RunPtr& run) {
@@ -149,18 +228,19 @@ void Batcher::OnAllAnswered(const RunPtr& run) {
       // If nothing has changed by then, all values were current between the two rounds.
       run->batches.rechecks = true;
       ++context_.counts.rechecked_reads;
-      return Append(run, BatchCaller::Wants::kAges);
+      return Append(run, BatchWants::kAges);
     }
-    ++(run->batches.needs_locks ? context_.counts.locking_reads : context_.counts.unlocked_reads);
+    ++(run->batches.must_wait ? context_.counts.locking_reads : context_.counts.unlocked_reads);
+  } else if (run->batches.lost_read) {
+    (void)KeepPrefix(*run);
   }
   const std::span<const RunPiece> pieces = run->pieces();
   const auto open = std::ranges::find(pieces, RunPiece::State::kOpen, &RunPiece::state);
   if (open == pieces.end()) return run->EndRound(CommandRun::Way::kBatches);
-  const size_t answered = open->command - pieces.front().command;
-  if (!run->batches.needs_locks) run->Narrow(answered);
-  // A transaction waits for whatever has kept the first command from running.
-  const bool retries = answered > 0 && !run->batches.needs_locks;
-  run->EndRound(retries ? CommandRun::Way::kBatches : CommandRun::Way::kCombined);
+  const size_t answered = open->unit - pieces.front().unit;
+  if (!run->batches.must_wait) run->Narrow(answered);
+  const bool retries = answered > 0 && !run->batches.must_wait;
+  run->EndRound(retries ? CommandRun::Way::kBatches : CommandRun::Way::kWaiting);
 }
 
 }  // namespace server

@@ -59,11 +59,8 @@ std::shared_ptr<const PartitionCall> CombinedPlan::Describe() const {
   const CommandRun& first = *runs_[0];
   PartitionCall call =
       PeerCallOf(first.writes() ? commands::kTransactionWrite : commands::kTransactionRead, {});
-  call.touches = first.options.touches;
-  if (runs_.size() == 1) {
-    call.client = first.options.client;
-    call.tracker = first.options.tracker;
-  }
+  if (runs_.size() == 1) call.caller = first.options.caller;
+  call.caller.touches = first.options.caller.touches;
   return std::make_shared<const PartitionCall>(std::move(call));
 }
 
@@ -79,7 +76,7 @@ ByPartition<LockRequest> CombinedPlan::Begin() {
     });
   });
   const CommandRun& first = *runs_[0];
-  const bool is_one_unit = runs_.size() == 1 && (first.round_commands() == 1 || first.atomic());
+  const bool is_one_unit = runs_.size() == 1 && first.round_units() == 1;
   if (context_.probes && !is_one_unit) AddProbes(locks);
 
   granted_.clear();
@@ -124,7 +121,7 @@ void CombinedPlan::Refuse(uint32_t partition, std::string_view refusal) {
     const auto is_refused = [&](const CommandRun::Piece& piece) {
       return piece.partition == partition && RefusalApplies(refusal, run->CommandOf(piece));
     };
-    run->FailWhere(is_refused, commands::ErrorReply(refusal));
+    run->FailWhere(is_refused, Outcome::Of(Outcome::Status::kRefused, refusal));
     run->PostponeBehindFailure();
   }
 }
@@ -132,7 +129,8 @@ void CombinedPlan::Refuse(uint32_t partition, std::string_view refusal) {
 // Blocked clients are served only after the transaction. So it must not hold both a push and a
 // later command that could take the element away, unless they belong to one EXEC.
 void CombinedPlan::LetBlockedClientsGoFirst(uint32_t partition) {
-  std::map<std::string, const CommandRun*, std::less<>> grown;  // With the first run that grew it.
+  using Grower = std::pair<const CommandRun*, uint32_t>;  // The first unit that grew the key.
+  std::map<std::string, Grower, std::less<>> grown;
   ForEachOpenPiece([&](CommandRun& run, const CommandRun::Piece& piece) {
     if (piece.partition != partition) return;
     const Command& command = run.CommandOf(piece);
@@ -140,12 +138,12 @@ void CombinedPlan::LetBlockedClientsGoFirst(uint32_t partition) {
     (void)ForEachKey(command, run.Read(piece).args, [&](std::string_view key) {
       const auto found = grown.find(key);
       overtakes = overtakes || (found != grown.end() && MayTakeAway(command) &&
-                                !(run.atomic() && found->second == &run));
+                                found->second != Grower(&run, piece.unit));
     });
-    if (overtakes) return run.PostponeFrom(piece.command);
+    if (overtakes) return run.PostponeFrom(piece.unit);
     if (MayServeBlocked(command))
       (void)ForEachKey(command, run.Read(piece).args,
-                       [&](std::string_view key) { grown.emplace(key, &run); });
+                       [&](std::string_view key) { grown.emplace(key, Grower(&run, piece.unit)); });
   });
 }
 
@@ -166,7 +164,7 @@ Plan::Next CombinedPlan::OnLocked(ByPartition<StepReply> granted) {
     Work& work = next.work[piece.partition];
     const std::vector<std::string_view>& args = run.Read(piece).args;
     needs_replies_ = needs_replies_ || !RepliesOk(run.CommandOf(piece), args);
-    work.resp_version = run.options.resp_version;
+    work.resp_version = run.options.caller.resp_version;
     work.commands.push_back({run.commands()[piece.command].database, {args.begin(), args.end()}});
   });
   return next;
@@ -200,7 +198,7 @@ std::string CombinedPlan::Reply(ByPartition<std::vector<std::string>> replies) {
   ForEachOpenPiece([&](CommandRun& run, CommandRun::Piece& piece) {
     const std::string& reply =
         needs_replies_ ? replies[piece.partition].at(used[piece.partition]++) : ok;
-    run.SetReply(piece, CommandRun::Piece::State::kRan, reply.empty() ? lost : reply);
+    run.SetReply(piece, reply.empty() ? lost : reply);
   });
   return ok;
 }
@@ -213,7 +211,7 @@ void CombinedPlan::End(const Outcome& outcome) {
       EndUnexecuted(*run, outcome);
       continue;
     }
-    if (!committed_) run->FailWhere([](const CommandRun::Piece&) { return true; }, outcome.reply);
+    if (!committed_) run->FailWhere([](const CommandRun::Piece&) { return true; }, outcome);
     // A run that has given way to others entirely goes alone, so that it cannot starve.
     const bool gave_way = run->pieces().front().state == CommandRun::Piece::State::kPostponed;
     run->EndRound(gave_way ? CommandRun::Way::kAlone : CommandRun::Way::kBatches);
@@ -229,8 +227,7 @@ void CombinedPlan::EndUnexecuted(CommandRun& run, const Outcome& error) const {
   // Unless a partition is down, another client's commands may be the cause.
   if (runs_.size() > 1 && error.status != Outcome::Status::kNoLeader)
     return run.EndRound(CommandRun::Way::kAlone);
-  replies_too_large_ ? run.Narrow(run.round_commands() / 2)
-                     : run.FailWhere(is_affected, error.reply);
+  replies_too_large_ ? run.Narrow(run.round_units() / 2) : run.FailWhere(is_affected, error);
   run.EndRound(run.way());
 }
 

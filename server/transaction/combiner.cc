@@ -21,7 +21,7 @@ constexpr size_t kCombinedBytesMax = 4 << 20;
 
 // A transaction has one of each.
 auto KindOf(const RunPtr& run) {
-  return std::tuple(run->writes(), run->options.resp_version, run->options.touches);
+  return std::tuple(run->writes(), run->options.caller.resp_version, run->options.caller.touches);
 }
 
 }  // namespace

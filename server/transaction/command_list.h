@@ -55,7 +55,7 @@ class CommandList {
 // Empties a buffer for reuse, and frees it if it is large.
 template <typename Buffer>
 void ClearForReuse(Buffer& buffer) {
-  constexpr size_t kKeptBytesMax = 8 << 10;
+  constexpr size_t kKeptBytesMax = 16 << 10;
   buffer.clear();
   if (buffer.capacity() * sizeof buffer[0] > kKeptBytesMax) buffer.shrink_to_fit();
 }

@@ -12,7 +12,19 @@
 
 namespace server {
 
+namespace {
+
 using PieceState = CommandRun::Piece::State;
+
+// Removes the leading pieces that agree in `field` from `rest`.
+template <typename T>
+std::span<T> TakeAlike(std::span<T>& rest, uint32_t CommandRun::Piece::*field) {
+  size_t count = 1;
+  while (count < rest.size() && rest[count].*field == rest[0].*field) ++count;
+  return std::exchange(rest, rest.subspan(count)).first(count);
+}
+
+}  // namespace
 
 std::optional<uint16_t> CommandRun::SlotFor(const Command& command,
                                             std::span<const std::string_view> args,
@@ -31,112 +43,144 @@ std::optional<uint16_t> CommandRun::SlotFor(const Command& command,
 }
 
 void CommandRun::Clear() {
-  assert(!done_);
+  assert(!in_round_);
   commands_.Clear();
-  ClearForReuse(replies_);
+  ClearForReuse(units_);
   ClearForReuse(reply_bytes_);
   ClearForReuse(pieces_);
   ClearForReuse(parsed_.args);
   ClearForReuse(scratch_);
-  error_.clear();
   options = {};
-  taken_ = 0;
+  taken_ = round_units_ = 0;
   window_ = SIZE_MAX;
   way_ = Way::kBatches;
 }
 
-void CommandRun::Add(const CommandList::Item& item, const resp::Parser::Command& parsed) {
-  assert(item.slot != kSeveralSlots || item.command->Has(kEachKey));
-  commands_.Add(item, parsed);
-  replies_.emplace_back();
+void CommandRun::BeginUnit(Unit unit) {
+  assert(round_units_ == 0);
+  unit.first = static_cast<uint32_t>(commands_.size());
+  units_.push_back(unit);
 }
 
-void CommandRun::TakeReplies(base::FunctionRef<void(const Command&, std::string_view)> visit) {
-  const std::string_view bytes = reply_bytes_;
-  for (; !complete() && replies_[taken_].size != 0; ++taken_)
-    visit(*commands_[taken_].command, bytes.substr(replies_[taken_].begin, replies_[taken_].size));
+void CommandRun::Add(const CommandList::Item& item, const resp::Parser::Command& parsed) {
+  assert(item.slot != kSeveralSlots || item.command->Has(kEachKey));
+  assert(units_.back().first == commands_.size() || units_.back().is_transaction());
+  commands_.Add(item, parsed);
+}
+
+void CommandRun::TakeAnswered(base::FunctionRef<void(const Unit&, std::string_view, bool)> visit) {
+  while (!complete() && units_[taken_].reply_size != 0) {
+    const Unit& unit = units_[taken_++];
+    visit(unit, {reply_bytes_.data() + unit.reply_begin, unit.reply_size},
+          complete() || units_[taken_].reservation != unit.reservation);
+  }
   if (complete()) return;
-  // Only the replies that wait for an earlier command stay.
+  // Only the replies that wait for an earlier unit stay.
   std::string kept;
-  for (Reply& reply : std::span(replies_).subspan(taken_)) {
-    kept += bytes.substr(reply.begin, reply.size);
-    reply.begin = kept.size() - reply.size;
+  for (Unit& unit : std::span(units_).subspan(taken_)) {
+    if (unit.reply_size != 0) kept.append(reply_bytes_, unit.reply_begin, unit.reply_size);
+    unit.reply_begin = kept.size() - unit.reply_size;
   }
   reply_bytes_ = std::move(kept);
 }
 
-void CommandRun::BeginRound(const discovery::PartitionMap& map, std::function<void()> done) {
-  assert(!done_ && !complete());
-  done_ = std::move(done);
+std::string CommandRun::TakeReply(const Unit& unit) {
+  if (unit.reply_size == reply_bytes_.size()) return std::exchange(reply_bytes_, {});
+  return reply_bytes_.substr(unit.reply_begin, unit.reply_size);
+}
+
+void CommandRun::BeginRound() {
+  // Each command may become a call, and all clients share the links that carry those.
+  constexpr size_t kWaitingUnitsMax = 256;
+  assert(!in_round_ && !complete());
+  in_round_ = true;
   pieces_.clear();
-  round_commands_ = 0;
-  writes_ = false;
-  bool splits = false;
-  for (size_t i = taken_; i < commands_.size() && i - taken_ < window_; ++i) {
-    const bool is_answered = replies_[i].size != 0;
-    if (is_answered && options.order == Options::Order::kConnection) break;  // It has failed.
-    if (is_answered) continue;
-    const CommandList::Item& item = commands_[i];
-    const auto command = static_cast<uint32_t>(i);
-    ++round_commands_;
-    writes_ = writes_ || (item.command->flags & kWrite) != 0;
+  round_units_ = 0;
+  writes_ = needs_one_instant_ = false;
+  const size_t window = way() == Way::kBatches ? window_ : std::min(window_, kWaitingUnitsMax);
+  for (size_t i = taken_; i < units_.size() && i - taken_ < window; ++i) {
+    const bool is_answered = units_[i].reply_size != 0;
+    if (is_answered && options.ordered) break;  // It has failed.
+    if (!is_answered) AddPieces(static_cast<uint32_t>(i));
+  }
+  const auto is_elsewhere = [this](const Piece& piece) {
+    return piece.partition != pieces_[0].partition;
+  };
+  if (options.ordered && std::ranges::any_of(pieces_, is_elsewhere)) needs_one_instant_ = true;
+}
+
+void CommandRun::AddPieces(uint32_t unit) {
+  ++round_units_;
+  if (units_[unit].is_transaction()) needs_one_instant_ = true;
+  const size_t end = unit + 1 == units_.size() ? commands_.size() : units_[unit + 1].first;
+  for (uint32_t command = units_[unit].first; command < end; ++command) {
+    const CommandList::Item& item = commands_[command];
+    writes_ = writes_ || item.command->Has(kWrite);
     if (item.slot != kSeveralSlots) {
-      pieces_.push_back({.command = command, .partition = map.PartitionOf(item.slot)});
+      pieces_.push_back({unit, command, /*key=*/0, env_.map.PartitionOf(item.slot)});
       continue;
     }
-    splits = true;
+    needs_one_instant_ = true;
     const auto step = static_cast<uint32_t>(item.command->keys.step);
-    for (uint32_t key = 1; key < commands_.CountArgs(i); key += step)
-      pieces_.push_back({command, key, map.PartitionOf(discovery::SlotOf(commands_.Arg(i, key)))});
+    for (uint32_t key = 1; key < commands_.CountArgs(command); key += step)
+      pieces_.push_back({unit, command, key, env_.PartitionOf(commands_.Arg(command, key))});
   }
-  const bool spreads = std::ranges::any_of(
-      pieces_, [this](const Piece& piece) { return piece.partition != pieces_[0].partition; });
-  needs_one_instant_ =
-      splits || atomic() || (spreads && options.order == Options::Order::kConnection);
 }
 
 void CommandRun::EndRound(Way next) {
+  assert(in_round_);
   size_t answered = 0;
-  for (std::span<Piece> rest = pieces_; !rest.empty();) {
-    const std::span<Piece> its = TakeCommand(rest);
-    const auto failed = std::ranges::find(its, PieceState::kFailed, &Piece::state);
-    if (failed == its.end() && !std::ranges::all_of(its, [](const Piece& piece) {
-          return piece.state == PieceState::kRan;
-        }))
-      continue;
-    if (failed != its.end() && atomic()) error_ = ReplyOf(*failed);
-    replies_[its[0].command] = Join(failed != its.end() ? std::span(failed, 1) : its);
-    ++answered;
+  for (std::span<const Piece> rest = pieces_; !rest.empty();) {
+    const std::span<const Piece> its = TakeAlike(rest, &Piece::unit);
+    Unit& unit = units_[its[0].unit];
+    Answer(unit, its);
+    answered += unit.reply_size != 0 ? 1 : 0;
   }
-  if (answered == round_commands_ && window_ < commands_.size()) window_ *= 2;
+  if (answered == round_units_ && window_ < units_.size()) window_ *= 2;
   way_ = next;
-  std::exchange(done_, nullptr)();
+  in_round_ = false;
+  if (owner) on_round_ended();
 }
 
-void CommandRun::Narrow(size_t commands) {
-  if (!atomic()) window_ = std::max<size_t>(commands, 1);
-}
+void CommandRun::Narrow(size_t units) { window_ = std::max<size_t>(units, 1); }
 
-// Removes the pieces of the first command from `rest`.
-std::span<CommandRun::Piece> CommandRun::TakeCommand(std::span<Piece>& rest) const {
-  size_t count = 1;
-  while (count < rest.size() && rest[count].command == rest[0].command) ++count;
-  return std::exchange(rest, rest.subspan(count)).first(count);
+// Does nothing unless a piece has failed or all have run.
+void CommandRun::Answer(Unit& unit, std::span<const Piece> pieces) {
+  const auto failed = std::ranges::find(pieces, PieceState::kFailed, &Piece::state);
+  const auto has_run = [](const Piece& piece) { return piece.state == PieceState::kRan; };
+  if (failed == pieces.end() && !std::ranges::all_of(pieces, has_run)) return;
+  if (failed != pieces.end() || (pieces.size() == 1 && !unit.is_transaction())) {
+    const Piece& only = failed != pieces.end() ? *failed : pieces[0];
+    unit.status = only.failure;
+    unit.reply_begin = only.reply_begin;
+    unit.reply_size = only.reply_size;
+    return;
+  }
+  unit.reply_begin = reply_bytes_.size();
+  if (unit.is_transaction())
+    resp::Writer(reply_bytes_, 2).Array(pieces.back().command - unit.first + 1);
+  while (!pieces.empty()) {
+    const std::span<const Piece> its = TakeAlike(pieces, &Piece::command);
+    const size_t begin = reply_bytes_.size();
+    AppendJoined(its);
+    if (unit.is_transaction())
+      env_.services.OnNested(CommandOf(its[0]), /*ticks=*/0,
+                             std::string_view(reply_bytes_).substr(begin));
+  }
+  unit.reply_size = reply_bytes_.size() - unit.reply_begin;
 }
 
 // The pieces of MGET are arrays of one value, those of DEL are counts, and those of MSET are alike.
-CommandRun::Reply CommandRun::Join(std::span<const Piece> pieces) {
+void CommandRun::AppendJoined(std::span<const Piece> pieces) {
   constexpr std::string_view kArrayOfOne = "*1\r\n";
   const char kind = ReplyOf(pieces[0])[0];
   const auto differs = [&](const Piece& piece) { return ReplyOf(piece)[0] != kind; };
   const auto odd = std::ranges::find_if(pieces, differs);
+  resp::Writer writer(reply_bytes_, 2);
   if (pieces.size() == 1 || odd != pieces.end() || (kind != '*' && kind != ':')) {
     const Piece& chosen = odd != pieces.end() && kind != '-' ? *odd : pieces[0];  // An error wins.
-    return {chosen.reply_begin, chosen.reply_size};
-  }
-  const size_t begin = reply_bytes_.size();
-  resp::Writer writer(reply_bytes_, 2);
-  if (kind == '*') {
+    reply_bytes_.append(reply_bytes_, chosen.reply_begin, chosen.reply_size);
+  } else if (kind == '*') {
     writer.Array(pieces.size());
     for (const Piece& piece : pieces) {
       const size_t skipped = std::min(kArrayOfOne.size(), piece.reply_size);
@@ -148,7 +192,6 @@ CommandRun::Reply CommandRun::Join(std::span<const Piece> pieces) {
       sum += base::ParseNumber<uint8_t>(ReplyOf(piece).substr(1, piece.reply_size - 3)).value_or(0);
     writer.Integer(sum);
   }
-  return {begin, reply_bytes_.size() - begin};
 }
 
 const resp::Parser::Command& CommandRun::Read(const Piece& piece) {
@@ -173,36 +216,37 @@ std::string_view CommandRun::RawOf(const Piece& piece) {
   return scratch_;
 }
 
-void CommandRun::SetReply(Piece& piece, PieceState state, std::string_view reply) {
-  assert(state != PieceState::kOpen);
+void CommandRun::SetReply(Piece& piece, std::string_view reply, Outcome::Status status) {
   assert(!reply.empty());
-  piece.state = state;
+  piece.state = status == Outcome::Status::kReplied ? PieceState::kRan : PieceState::kFailed;
+  piece.failure = status;
   piece.reply_begin = reply_bytes_.size();
   piece.reply_size = reply.size();
   reply_bytes_ += reply;
 }
 
-void CommandRun::FailWhere(base::FunctionRef<bool(const Piece&)> fails, std::string_view error) {
+void CommandRun::FailWhere(base::FunctionRef<bool(const Piece&)> fails, const Outcome& failure) {
+  assert(failure.status != Outcome::Status::kReplied);
   for (std::span<Piece> rest = pieces_; !rest.empty();) {
-    const std::span<Piece> unit = atomic() ? std::exchange(rest, {}) : TakeCommand(rest);
-    if (unit[0].state != PieceState::kOpen || !std::ranges::any_of(unit, fails)) continue;
-    for (Piece& piece : unit) SetReply(piece, PieceState::kFailed, error);
+    const std::span<Piece> its = TakeAlike(rest, &Piece::unit);
+    if (its[0].state != PieceState::kOpen || !std::ranges::any_of(its, fails)) continue;
+    for (Piece& piece : its) SetReply(piece, failure.reply, failure.status);
   }
 }
 
 void CommandRun::PostponeBehindFailure() {
-  if (options.order != Options::Order::kConnection) return;
+  if (!options.ordered) return;
   const std::span behind(std::ranges::find(pieces_, PieceState::kFailed, &Piece::state),
                          pieces_.end());
   const auto is_open_write = [this](const Piece& piece) {
     return piece.state == PieceState::kOpen && CommandOf(piece).Has(kWrite);
   };
-  if (std::ranges::any_of(behind, is_open_write)) PostponeFrom(behind.front().command);
+  if (std::ranges::any_of(behind, is_open_write)) PostponeFrom(behind.front().unit);
 }
 
-void CommandRun::PostponeFrom(uint32_t command) {
+void CommandRun::PostponeFrom(uint32_t unit) {
   for (Piece& piece : pieces_) {
-    if (piece.state == PieceState::kOpen && (piece.command >= command || atomic()))
+    if (piece.state == PieceState::kOpen && piece.unit >= unit)
       piece.state = PieceState::kPostponed;
   }
 }

@@ -1,8 +1,9 @@
 // A run: consecutive commands of one client, for any partitions, and their replies. The coordinator
 // serves it in rounds, together with the runs of other clients (docs/internals/sessions.md).
 //
-// A round divides the unanswered commands into pieces that each stay within a partition. Usually
-// the first round answers all commands.
+// It consists of units, which have one reply each: a command, or the commands of an EXEC. A round
+// divides the unanswered units into pieces that each stay within a partition. Usually the first
+// round answers all units.
 #pragma once
 
 #include <cstdint>
@@ -15,10 +16,11 @@
 #include <vector>
 
 #include "base/function_ref.h"
-#include "discovery/partition_map.h"
+#include "base/lifetime.h"
 #include "raft/core/types.h"
-#include "server/call/tracker.h"
+#include "server/partition/caller.h"
 #include "server/transaction/command_list.h"
+#include "server/transaction/environment.h"
 
 namespace server {
 
@@ -26,43 +28,47 @@ class CommandRun {
  public:
   // The slot of a kEachKey command whose keys are in several partitions.
   static constexpr uint16_t kSeveralSlots = UINT16_MAX;
-  // A larger command travels alone, so that it does not delay the commands of other clients.
-  static constexpr size_t kCommandBytesMax = 256 << 10;
+  // A larger unit travels alone, so that it does not delay the commands of other clients.
+  static constexpr size_t kUnitBytesMax = 256 << 10;
 
   struct Options {
-    enum class Order : uint8_t {
-      kPartition,   // The commands of each partition take effect in order.
-      kConnection,  // All commands do.
-      kAtomic,      // All take effect at once, or none does.
-    };
-
-    Order order = Order::kConnection;
-    int resp_version = 2;
-    bool touches = true;
-    uint64_t client = 0;
-    // With CLIENT TRACKING, the partitions must know whose commands they run.
-    bool tracks = false;
-    std::shared_ptr<const Tracker> tracker = nullptr;
+    Caller caller;
+    bool ordered = false;  // All units take effect in order, and not only those of each partition.
+    bool local = false;    // Its batches stay on this node.
 
     bool operator==(const Options&) const = default;
   };
 
   // How the next round runs, from the cheapest to the surest.
   enum class Way : uint8_t {
-    kBatches,   // Without locks, if its commands allow that.
-    kCombined,  // In one transaction with other runs.
-    kAlone,     // In a transaction of its own.
+    kBatches,  // Without waiting or locks, if its commands allow that.
+    kWaiting,  // As calls, or in one transaction with other runs.
+    kAlone,    // As calls, or in a transaction of its own.
+  };
+
+  struct Unit {
+    const Command* command = nullptr;
+    uint64_t reservation = 0;  // These two are for the session.
+    bool discards = false;
+    Outcome::Status status = Outcome::Status::kReplied;
+    uint32_t first = 0;  // The index of its first command in commands().
+    size_t reply_begin = 0;
+    size_t reply_size = 0;  // 0 until it is answered.
+
+    bool is_transaction() const { return command->verb() == Verb::kExec; }
   };
 
   struct Piece {
     enum class State : uint8_t { kOpen, kRan, kFailed, kPostponed };
 
+    uint32_t unit = 0;
     uint32_t command = 0;  // Its index in commands().
     uint32_t key = 0;      // The index of its one key among the arguments; 0 if it is the whole.
     uint32_t partition = 0;
     State state = State::kOpen;
+    Outcome::Status failure = Outcome::Status::kReplied;
     uint32_t age_ms = 0;  // See BatchResult for these three.
-    raft::Term term = 0;
+    uint32_t term = 0;
     raft::Index written = 0;
     size_t reply_begin = 0;
     size_t reply_size = 0;
@@ -73,82 +79,84 @@ class CommandRun {
                                          std::span<const std::string_view> args,
                                          const discovery::PartitionMap& map);
 
+  explicit CommandRun(const CoordinatorEnvironment& env) : env_(env) {}
+
   void Clear();
+  // `unit` needs its first three fields. Its commands must follow.
+  void BeginUnit(Unit unit);
   void Add(const CommandList::Item& item, const resp::Parser::Command& parsed);
   const CommandList& commands() const { return commands_; }
 
-  // Visits the replies that are new since the last call and follow no unanswered command.
-  void TakeReplies(base::FunctionRef<void(const Command&, std::string_view reply)> visit);
-  size_t reply_bytes() const { return reply_bytes_.size(); }
-  bool complete() const { return taken_ == commands_.size(); }
-  // Set if a kAtomic run has failed as a whole. It is a whole reply.
-  const std::string& error() const { return error_; }
+  // Visits the units that are new since the last call and follow no unanswered one. `ends` is true
+  // for the last unit of a reservation. The visitor may move from a large reply with TakeReply.
+  void TakeAnswered(base::FunctionRef<void(const Unit&, std::string_view reply, bool ends)> visit);
+  std::string TakeReply(const Unit& unit);
+  bool complete() const { return taken_ == units_.size(); }
 
-  void BeginRound(const discovery::PartitionMap& map, std::function<void()> done);
-  // Answers the commands whose pieces have all run or one has failed, and calls `done`.
+  void BeginRound();
+  // Answers the units whose pieces have all run or one has failed, and calls `on_round_ended`.
   void EndRound(Way next);
-  // Lets the next round take fewer commands, because their replies are large.
-  void Narrow(size_t commands);
+  // Lets the next round take fewer units, because their replies are large.
+  void Narrow(size_t units);
 
   // These describe the current round, or the last one.
   std::span<Piece> pieces() { return pieces_; }
   std::span<const Piece> pieces() const { return pieces_; }
-  size_t round_commands() const { return round_commands_; }
+  size_t round_units() const { return round_units_; }
   bool writes() const { return writes_; }
-  // Whether its pieces are in several partitions and must still appear to run at one instant.
+  // Whether its pieces must appear to run at one instant, which no single partition ensures.
   bool needs_one_instant() const { return needs_one_instant_; }
-  bool atomic() const { return options.order == Options::Order::kAtomic; }
-  Way way() const { return options.tracks ? Way::kAlone : way_; }
+  Way way() const { return options.caller.tracks ? Way::kAlone : way_; }
 
   const Command& CommandOf(const Piece& piece) const { return *commands_[piece.command].command; }
   // The result is valid until the next call.
   const resp::Parser::Command& Read(const Piece& piece);
   std::string_view RawOf(const Piece& piece);  // The same as a RESP array.
-  void SetReply(Piece& piece, Piece::State state, std::string_view reply);
-  // Gives `error`, a whole reply, to each unanswered command that has such a piece.
-  void FailWhere(base::FunctionRef<bool(const Piece&)> fails, std::string_view error);
+  // The piece has run if `status` is kReplied, and has failed otherwise.
+  void SetReply(Piece& piece, std::string_view reply,
+                Outcome::Status status = Outcome::Status::kReplied);
+  // Fails each unanswered unit that has such a piece.
+  void FailWhere(base::FunctionRef<bool(const Piece&)> fails, const Outcome& failure);
 
-  // Leaves this command and the later ones to the next round, or all if the run is atomic.
-  void PostponeFrom(uint32_t command);
-  // The same behind a failed command, if a write follows. With
-  // Order::kConnection, no write takes effect before the earlier errors have gone to the client.
+  void PostponeFrom(uint32_t unit);  // Leaves this unit and the later ones to the next round.
+  // The same behind a failed unit, if a write follows. In an ordered run, no write takes effect
+  // before the earlier errors have gone to the client.
   void PostponeBehindFailure();
 
   Options options;
+  std::function<void()> on_round_ended;  // It is called only while `owner` is true.
+  base::Lifetime::Token owner;
 
-  // The state of a round in batches; see Batcher.
+  // The state of a round without locks; see Batcher.
   struct {
     uint64_t began_ms = 0;
     size_t unanswered = 0;
     bool rechecks = false;
-    bool needs_locks = false;
+    bool must_wait = false;
+    bool lost_read = false;
   } batches;
 
  private:
-  struct Reply {
-    size_t begin = 0;
-    size_t size = 0;  // 0 until the command is answered.
-  };
-
+  void AddPieces(uint32_t unit);
+  void Answer(Unit& unit, std::span<const Piece> pieces);
+  void AppendJoined(std::span<const Piece> pieces);
   std::string_view ReplyOf(const Piece& piece) const {
-    return std::string_view(reply_bytes_).substr(piece.reply_begin, piece.reply_size);
+    return {reply_bytes_.data() + piece.reply_begin, piece.reply_size};
   }
-  std::span<Piece> TakeCommand(std::span<Piece>& rest) const;
-  Reply Join(std::span<const Piece> pieces);
 
+  const CoordinatorEnvironment& env_;
   CommandList commands_;
-  std::vector<Reply> replies_;  // By command.
+  std::vector<Unit> units_;
   std::string reply_bytes_;
-  std::string error_;
   size_t taken_ = 0;
-  size_t window_ = SIZE_MAX;  // The most commands that a round takes.
+  size_t window_ = SIZE_MAX;  // The most units that a round takes.
   Way way_ = Way::kBatches;
 
   std::vector<Piece> pieces_;
-  size_t round_commands_ = 0;
+  size_t round_units_ = 0;  // 0 before the first round.
+  bool in_round_ = false;
   bool writes_ = false;
   bool needs_one_instant_ = false;
-  std::function<void()> done_;
   resp::Parser::Command parsed_;
   std::string scratch_;
 };

@@ -1,10 +1,9 @@
-// Serves the runs and calls of a shard's clients whose keys lie in several partitions, and settles
-// the transactions that other coordinators have left behind. It keeps nothing on disk
+// Serves the runs of a shard's clients, and their calls whose keys lie in several partitions. It
+// also settles the transactions that other coordinators have left behind. It keeps nothing on disk
 // (docs/internals/transactions.md).
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <memory>
 #include <utility>
@@ -29,8 +28,8 @@ class Coordinator {
   void Reuse(RunPtr run);
 
   // These three only queue work for Flush, so they may be called from anywhere.
-  // Serve takes the run through one round, which answers some of its commands, or usually all.
-  void Serve(const RunPtr& run, std::function<void()> done);
+  // Serve takes the run through one round, which answers some of its units, or usually all.
+  void Serve(const RunPtr& run);
   void Run(SpanningCall call);
   void Recover(uint32_t partition, const Overdue& transaction);
 
@@ -42,8 +41,10 @@ class Coordinator {
   bool has_work() const { return context_.sender.has_work(); }
   // Call it every few milliseconds unless idle().
   void Tick();
-  bool idle() const { return context_.sender.idle() && waits_.empty(); }
+  bool idle() const { return context_.sender.idle() && batcher_.idle() && waits_.empty(); }
 
+  Batcher& batcher() { return batcher_; }
+  bool peers_are_current() const { return context_.env.peers_are_current; }
   void set_peers_are_current(bool current) { context_.env.peers_are_current = current; }
   WorkspaceOptions& workspace_options() { return context_.env.workspace; }
   // Which scripts of this shard's clients have needed a coordinator.
@@ -53,8 +54,6 @@ class Coordinator {
 
  private:
   void Start(SpanningCall call);
-  RunPtr RunOf(const PartitionCall& call);
-  void ServeCall(const RunPtr& run, const SpanningCall& call);
   void Resolve(uint32_t partition, const Overdue& transaction);
   void CleanUp(uint32_t partition, const Overdue& transaction);
 

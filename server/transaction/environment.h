@@ -8,6 +8,7 @@
 
 #include "discovery/partition_map.h"
 #include "discovery/slots.h"
+#include "server/partition/command_batch.h"
 #include "server/partition/command_services.h"
 #include "server/partition/deferred.h"
 #include "server/partition/partition_state.h"
@@ -28,6 +29,8 @@ struct CoordinatorEnvironment {
   CommandServices& services;
   // Takes a command to the partition's leader. It must be answered once, unless it blocks.
   std::function<void(uint32_t partition, Deferred command)> submit;
+  BatchTransport& batches;
+  uint32_t shard = 0;
   WorkspaceOptions workspace = {};
   // No node is known to lack call format 3. One that does refuses it, which only costs time.
   bool peers_are_current = true;

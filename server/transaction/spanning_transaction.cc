@@ -284,9 +284,8 @@ PartitionCall SpanningTransaction::LockCall(uint32_t partition, StepRequest requ
   request.lease_ms = static_cast<uint32_t>(lease_ms_);
   request.lock.claim.writes = client_.call->may_write();
   PartitionCall call = CallTo(partition, std::move(request));
-  call.client = client_.call->client;
-  call.touches = client_.call->touches;
-  call.tracker = client_.call->tracker;
+  call.caller = client_.call->caller;
+  call.caller.stale = false;  // Followers take no locks.
   return call;
 }
 
@@ -314,7 +313,7 @@ bool SpanningTransaction::Succeeded(const Replies& replies) {
     }
     if (reply.status == Status::kWatchedChanged) {
       Abort();
-      Answer(Outcome::Replied(commands::NullArrayReply(client_.call->resp_version)));
+      Answer(Outcome::Replied(commands::NullArrayReply(client_.call->caller.resp_version)));
       return false;
     }
   }

@@ -45,7 +45,6 @@ struct SpanningCall {
   OnOutcome answer;
   std::shared_ptr<KeyWait> wait = nullptr;                     // For a blocking command.
   std::function<void(uint32_t partition)> on_write = nullptr;  // Optional, for WAIT.
-  bool may_combine = false;  // The partitions need not know its client.
 };
 
 class SpanningTransaction : public std::enable_shared_from_this<SpanningTransaction> {

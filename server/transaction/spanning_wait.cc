@@ -46,12 +46,12 @@ void SpanningWait::Await(const Awaited& awaited) {
     Deferred command = DeferredOf(
         CallOf(commands::kAwaitKeys, args, client_.call->steps[0].database, 2), /*slot=*/0);
     const auto wait = command.wait = waits_.emplace_back(std::make_shared<KeyWait>());
-    context_.sender.Submit(partition, std::move(command),
-                           [weak = weak_from_this(), wait](const Outcome& outcome) {
-                             const auto self = weak.lock();
-                             if (self && wait->end.load() == KeyWait::End::kNone)
-                               self->OnWoken(outcome.is_error());
-                           });
+    context_.sender.SubmitOwn(partition, std::move(command),
+                              [weak = weak_from_this(), wait](const Outcome& outcome) {
+                                const auto self = weak.lock();
+                                if (self && wait->end.load() == KeyWait::End::kNone)
+                                  self->OnWoken(outcome.is_error());
+                              });
   }
 }
 
@@ -73,7 +73,7 @@ bool SpanningWait::EndIfDue() {
   if (end == KeyWait::End::kNone && !late) return false;
   Answer(end == KeyWait::End::kError
              ? Outcome::Of(Outcome::Status::kUnblocked)
-             : Outcome::Replied(commands::NullArrayReply(client_.call->resp_version)));
+             : Outcome::Replied(commands::NullArrayReply(client_.call->caller.resp_version)));
   return true;
 }
 

@@ -55,7 +55,7 @@ class SplitPlan final : public Plan {
     if (!needs_replies()) return commands::OkReply();
     if (!call_.transaction) return Join(steps_.front(), replies);
     std::string out;
-    resp::Writer(out, call_.resp_version).Array(steps_.size());
+    resp::Writer(out, call_.caller.resp_version).Array(steps_.size());
     for (const SplitCommand& each : steps_) {
       const std::string reply = Join(each, replies);
       if (each.step->command != nullptr)
@@ -105,7 +105,7 @@ class SplitPlan final : public Plan {
     claim.all = claim.all || (command.flags & kAllKeys) != 0;
     (void)ForEachKey(command, args, [&](std::string_view key) { claim.keys.emplace_back(key); });
     Work& work = work_[partition];
-    work.resp_version = call_.resp_version;
+    work.resp_version = call_.caller.resp_version;
     split.parts.emplace_back(partition, work.commands.size());
     work.commands.push_back({split.step->database, {args.begin(), args.end()}});
   }

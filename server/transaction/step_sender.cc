@@ -10,11 +10,19 @@ constexpr uint64_t kForgetAfterMs = 100;
 
 }  // namespace
 
-void StepSender::Submit(uint32_t partition, Deferred command, OnOutcome done) {
-  command.forwards = true;
+void StepSender::SubmitOwn(uint32_t partition, Deferred command, OnOutcome done) {
+  command.caller.forwards = true;
   command.slot = env_.map.FirstSlot(partition);
-  command.answer = [this, alive = lifetime_.token(), done = std::move(done)](Outcome outcome) {
-    if (alive) Post([done, outcome = std::move(outcome)]() mutable { done(std::move(outcome)); });
+  Submit(partition, std::move(command), std::move(done));
+}
+
+void StepSender::Submit(uint32_t partition, Deferred command, OnOutcome done) {
+  command.answer = [this, alive = lifetime_.token(),
+                    done = std::move(done)](Outcome outcome) mutable {
+    if (!alive) return;
+    Post([done = std::move(done), outcome = std::move(outcome)]() mutable {
+      done(std::move(outcome));
+    });
   };
   env_.submit(partition, std::move(command));
 }
@@ -35,13 +43,13 @@ std::weak_ptr<const StepSender::Round> StepSender::Send(ByPartition<PartitionCal
 
 void StepSender::Send(uint32_t partition, const StepRequest& request,
                       std::function<void(StepReply)> done) {
-  Submit(partition, DeferredOf(CallOf(request), /*slot=*/0),
-         [done = std::move(done)](const Outcome& outcome) { done(DecodeStepReply(outcome)); });
+  SubmitOwn(partition, DeferredOf(CallOf(request), /*slot=*/0),
+            [done = std::move(done)](const Outcome& outcome) { done(DecodeStepReply(outcome)); });
 }
 
 void StepSender::SendUntil(uint32_t partition, const Deferred& step, uint64_t until_ms,
                            const std::shared_ptr<Round>& round) {
-  Submit(partition, step, [=, this, call = step.call](const Outcome& outcome) {
+  SubmitOwn(partition, step, [=, this, call = step.call](const Outcome& outcome) {
     StepReply reply = DecodeStepReply(outcome);
     if (reply.status == StepReply::Status::kFailed && env_.time.slow_ms() < until_ms) {
       return After(kResendAfterMs, [=, this] {
@@ -90,7 +98,9 @@ void StepSender::After(uint64_t delay_ms, Task task) {
 void StepSender::Flush() {
   constexpr int kPassesMax = 4;
   for (int pass = 0; pass < kPassesMax && has_work(); ++pass) {
-    for (const Task& task : std::exchange(tasks_, {})) task();
+    std::swap(tasks_, running_);
+    for (const Task& task : running_) task();
+    running_.clear();
   }
 }
 

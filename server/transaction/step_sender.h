@@ -30,6 +30,8 @@ class StepSender {
   explicit StepSender(const CoordinatorEnvironment& env) : env_(env) {}
 
   void Submit(uint32_t partition, Deferred command, OnOutcome done);
+  // The same for a command of the coordinator, which follows its partition's leader anywhere.
+  void SubmitOwn(uint32_t partition, Deferred command, OnOutcome done);
   // Sends the calls in parallel. One that fails is repeated until `until_ms` on the slow clock.
   // The result expires after `done` was called.
   std::weak_ptr<const Round> Send(ByPartition<PartitionCall> calls, uint64_t until_ms,
@@ -58,6 +60,7 @@ class StepSender {
 
   const CoordinatorEnvironment& env_;
   std::vector<Task> tasks_;
+  std::vector<Task> running_;  // A member, so that its memory is reused.
   std::multimap<uint64_t, Task> timers_;
   ByPartition<StepRequest> forgotten_;
   ByPartition<std::vector<std::pair<uint32_t, TransactionId>>> forgotten_next_;

@@ -42,7 +42,7 @@ Workspace::Workspace(const PartitionCall& call, const CoordinatorEnvironment& en
 
 std::string Workspace::Run() {
   std::string out;
-  resp::Writer reply(out, call_.resp_version);
+  resp::Writer reply(out, call_.caller.resp_version);
   if (!call_.transaction) {
     const PartitionCall::Step& step = call_.steps.front();
     const uint64_t began = ReadTicks();
@@ -87,7 +87,7 @@ void Workspace::RunCommand(const Command& command, std::span<const std::string_v
              .may_expire = writes_,
              .reads = (command.flags & kRead) != 0,
              .events = this,
-             .user = call_.rights.get()});
+             .user = call_.caller.rights.get()});
   command.handler(call);
   if (effects_.empty()) return changed_.clear();
   if ((command.flags & kAllKeys) != 0) keys_.OnDatabasesChanged(effects_.front());
@@ -108,8 +108,8 @@ void Workspace::Publish() {
   Request request;
   request.command = call_.steps.front().command;
   request.args = args;
-  request.client = call_.client;
-  env_.services.OnRan(request, ticks_);
+  request.caller.client = call_.caller.client;
+  env_.services.OnRan(request, ticks_, /*is_nested=*/false);
 }
 
 std::string_view Workspace::RefusalOf(const Command& command) {

@@ -18,7 +18,7 @@ server::Gate Execute(server::Partition& partition, const Words& words, bool stal
   request.command = server::FindCommand(args[0]);
   request.args = args;
   request.database = database;
-  request.stale = stale;
+  request.caller.stale = stale;
   return partition.Execute(request, writer);
 }
 
@@ -87,7 +87,7 @@ void PartitionNode::Submit(const Words& words, Answer answer, bool stale, int da
   server::Deferred deferred;
   deferred.command = server::FindCommand(words[0]);
   assert(deferred.command != nullptr);
-  deferred.stale = stale;
+  deferred.caller.stale = stale;
   deferred.run = [words, stale, database](server::Partition& partition, std::string& reply) {
     return Execute(partition, words, stale, database, reply);
   };

@@ -79,7 +79,7 @@ bool RunOnPartition(SessionCall& call, const Command& row, uint16_t slot) {
   auto own = std::make_shared<std::vector<std::string>>(call.args.begin(), call.args.end());
   Deferred deferred;
   deferred.command = &row;
-  deferred.stale = true;  // Reads the local replica, whether it leads or follows.
+  deferred.caller.stale = true;  // Reads the local replica, whether it leads or follows.
   deferred.slot = slot;
   deferred.bytes = sizeof(Deferred);
   deferred.run = [own, &row, version = call.reply.version(), database = call.session.database](
@@ -90,8 +90,8 @@ bool RunOnPartition(SessionCall& call, const Command& row, uint16_t slot) {
                        .args = views,
                        .raw = {},
                        .database = database,
-                       .stale = true,
-                       .first_key = {}},
+                       .first_key = {},
+                       .caller = {.stale = true}},
                       writer);
   };
   deferred.answer = ReplyTo(call.session.Defer());

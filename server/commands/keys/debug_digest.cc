@@ -120,13 +120,9 @@ Deferred OnPartition(const Command& command, std::vector<std::string> args, int 
                                                               std::string& out) {
     const std::vector<std::string_view> views(args.begin(), args.end());
     resp::Writer writer(out, 2);
-    return partition.Execute({.command = &command,
-                              .args = views,
-                              .raw = {},
-                              .database = database,
-                              .stale = false,
-                              .first_key = {}},
-                             writer);
+    return partition.Execute(
+        {.command = &command, .args = views, .raw = {}, .database = database, .first_key = {}},
+        writer);
   };
   return deferred;
 }
@@ -197,7 +193,7 @@ void DebugDigest(SessionCall& call) {
   };
   for (size_t i = 0; i < partitions.size(); ++i) {
     Deferred deferred = OnPartition(kDigestKeys, {"debug"}, 0);
-    deferred.stale = call.node.settings().cluster_standalone;  // As on a replica of Redis.
+    deferred.caller.stale = call.node.settings().cluster_standalone;  // As on a replica of Redis.
     deferred.answer = ReplyTo(Expect(gathering, i));
     call.node.partitions.Submit(partitions[i], std::move(deferred));
   }

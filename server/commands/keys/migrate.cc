@@ -136,7 +136,7 @@ class Migration : public std::enable_shared_from_this<Migration> {
   void Ask(PartitionCall call, std::function<void(std::string)> answer) {
     const uint16_t slot = discovery::SlotOf(call.steps.front().args[1]);
     Deferred deferred = DeferredOf(std::move(call), slot);
-    deferred.encrypted = encrypted_;
+    deferred.caller.encrypted = encrypted_;
     deferred.answer = ReplyTo(std::move(answer));
     node_.partitions.Submit(node_.state.partition_map.PartitionOf(slot), std::move(deferred));
   }

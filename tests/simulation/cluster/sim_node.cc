@@ -376,7 +376,7 @@ void SimNode::OnRaftFrame(raft::NodeId from, raft::NodeId to, uint32_t partition
 
 void SimNode::OnCall(raft::NodeId from, CallFrame frame) {
   const auto read = [this, from, frame = std::move(frame)] {
-    server_->ShardOf(frame.partition).router().OnFrame(from, frame);
+    server_->ShardOf(frame.partition).OnFrame(from, frame);
   };
   RunEvent(incarnation_, true, read, SeatOf(from));
 }
@@ -386,7 +386,7 @@ void SimNode::AbandonCalls(raft::NodeId peer) {
 }
 
 void SimNode::BreakCalls(raft::NodeId peer) {
-  for (SimShard& shard : server_->shards()) shard.router().OnLinkBroken(peer);
+  for (SimShard& shard : server_->shards()) shard.OnLinkBroken(peer);
 }
 
 void SimNode::OnLinkBroken(Seat peer) {

@@ -41,7 +41,7 @@ void SimNode::StartServer() {
     options.transactions = true;
     // A reply travels on the link of its call, which is up even if announcements are missing.
     options.send_call = [this](raft::NodeId to, CallFrame frame) {
-      if (dying_ || (frame.kind != CallFrame::Kind::kReply && !IsConnected(to))) return false;
+      if (dying_ || (!frame.is_response() && !IsConnected(to))) return false;
       world_.SendCall(*this, SeatOf(to), std::move(frame));
       return true;
     };

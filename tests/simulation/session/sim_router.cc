@@ -40,20 +40,21 @@ SimRouter::SimRouter(const server::ShardState& state, server::HostTable& hosts, 
 
 void SimRouter::Submit(uint32_t partition, server::Deferred command) {
   server::PartitionHost* host = send_ ? hosts_.FindStarted(partition) : hosts_.Find(partition);
-  const bool follows = server::FollowsForwarded(state_, forwarder_, partition, command.stale);
+  const bool follows =
+      server::FollowsForwarded(state_, forwarder_, partition, command.caller.stale);
   if (follows && Forward(partition, RemoteLeader(partition), command)) return;
   if (host != nullptr) return host->Submit(std::move(command));
   const server::PartitionPlacement* placement = state_.PlacementOf(partition);
   if (placement != nullptr && Forward(partition, RemoteLeader(partition), command)) return;
   std::string error;
   if (placement != nullptr && !state_.Leads(partition))
-    error = state_.MovedError(command.slot, placement->leader, command.encrypted);
+    error = state_.MovedError(command.slot, placement->leader, command.caller.encrypted);
   command.answer(error.empty() ? Outcome::Of(Outcome::Status::kNoLeader)
                                : Outcome::Of(Outcome::Status::kNotLeader, error));
 }
 
 bool SimRouter::Forward(uint32_t partition, raft::NodeId leader, server::Deferred& command) {
-  if (!send_ || !command.call || command.forwarded) return false;
+  if (!send_ || !command.call || command.caller.forwarded) return false;
   const server::PartitionHost* host = hosts_.FindStarted(partition);
   const bool gets_receipts =
       host != nullptr && leader != raft::kNobody && HasFullOrigin(*command.call);
@@ -87,7 +88,7 @@ bool SimRouter::SendCall(raft::NodeId to, uint32_t partition, const server::Call
   const auto now_ms = static_cast<int64_t>(state_.time.monotonic_ms);
   const int64_t waited_ms = std::max<int64_t>(now_ms - call.began_ms.value_or(now_ms), 0);
   const server::CallOrigin origin{.term = term,
-                                  .client = call.client,
+                                  .client = call.caller.client,
                                   .waited_ms = static_cast<uint64_t>(waited_ms),
                                   .only_client = !HasFullOrigin(call)};
   Encode(call, origin, payload);
@@ -127,14 +128,13 @@ void SimRouter::OnFrame(raft::NodeId from, const CallFrame& frame) {
     send_(from, {.kind = CallFrame::Kind::kReply, .partition = partition, .payload = bytes});
   };
   if (fence_.IsOver(header, partition)) return answer(Outcome::Of(Outcome::Status::kNotLeader));
-  call->any_slot = true;
+  call->caller.any_slot = call->caller.forwarded = true;
   call->receipt = {header.sender, header.id};
-  call->client = server::RemoteClientId(from, call->origin->client);
+  call->caller.client = server::RemoteClientId(from, call->origin->client);
   if (call->origin->only_client) call->origin.reset();
   if (call->origin)
     call->began_ms = static_cast<int64_t>(state_.time.monotonic_ms - call->origin->waited_ms);
   server::Deferred command = DeferredOf(std::move(*call), /*slot=*/0);
-  command.forwarded = true;
   command.answer = answer;
   if ((command.command->flags & server::kBlocking) != 0) {
     command.wait = std::make_shared<server::KeyWait>();

@@ -1,5 +1,5 @@
 // Takes a shard's commands to leaders on other nodes, and runs theirs. It stands in for the Router,
-// Forwarding and PeerCalls of server/shard, around the real Forwarder. Tracking, EVALSHA and
+// CallSender and PeerCalls of server/shard, around the real Forwarder. Tracking, EVALSHA and
 // XREAD's "$" are not simulated.
 #pragma once
 
@@ -14,12 +14,14 @@
 namespace sim {
 
 struct CallFrame {
-  enum class Kind { kCall, kReply, kEnd };
+  enum class Kind { kCall, kReply, kEnd, kBatch, kBatchResults };
 
   Kind kind = Kind::kCall;
   uint32_t partition = 0;
   std::string payload;
   server::KeyWait::End end = server::KeyWait::End::kNone;  // With kEnd.
+
+  bool is_response() const { return kind == Kind::kReply || kind == Kind::kBatchResults; }
 };
 
 class SimRouter {
@@ -40,9 +42,9 @@ class SimRouter {
 
   server::Forwarder& forwarder() { return forwarder_; }
   const server::Forwarder& forwarder() const { return forwarder_; }
+  raft::NodeId RemoteLeader(uint32_t partition) const;
 
  private:
-  raft::NodeId RemoteLeader(uint32_t partition) const;
   bool SendCall(raft::NodeId to, uint32_t partition, const server::CallHeader& header,
                 const server::PartitionCall& call, raft::Term term);
   void SendEnd(raft::NodeId to, uint32_t partition, const server::CallHeader& header,

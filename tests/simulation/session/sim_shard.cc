@@ -6,14 +6,6 @@
 #include "tests/simulation/session/sim_server.h"
 
 namespace sim {
-namespace {
-
-struct ShardRequest final : server::CommandRequest {
-  explicit ShardRequest(SimShard& from) : sender(from) {}
-  SimShard& sender;
-};
-
-}  // namespace
 
 SimShard::SimShard(SimServer& server, server::ShardState state)
     : server_(server),
@@ -30,14 +22,10 @@ SimShard::SimShard(SimServer& server, server::ShardState state)
                 *this,
                 scripts_},
       coordinator_(id(), {state_.time, state_.partition_map, copy_services_,
-                          std::bind_front(&SimShard::SubmitStep, this)}),
-      context_{services_, state_, hosts_, router_.forwarder(), stats_, *this, *this, coordinator_},
-      runner_(context_, {.on_done =
-                             [](RequestPtr request) {
-                               SimShard& sender = static_cast<ShardRequest&>(*request).sender;
-                               sender.Return(std::move(request));
-                             },
-                         .on_ran = [](const server::Request&, uint64_t) {}}) {}
+                          std::bind_front(&SimShard::SubmitStep, this), *this, state_.index}),
+      context_{services_, state_, hosts_, router_.forwarder(), stats_, *this, coordinator_},
+      runner_({state_.index, *this, [this](uint32_t partition) { return hosts_.Find(partition); },
+               [](const server::Request&, uint64_t) {}}) {}
 
 SimShard::~SimShard() {
   for (const auto& [id, connection] : connections_) connection->Detach();
@@ -125,7 +113,7 @@ bool SimShard::has_work() const {
 }
 
 bool SimShard::idle() const {
-  return mailbox_.empty() && timers_.empty() && requests_sent_ == 0 &&
+  return mailbox_.empty() && timers_.empty() && deferred_.empty() &&
          std::ranges::none_of(connections_, [](const auto& entry) {
            const server::ClientSession& session = entry.second->session();
            return session.owes_replies() || session.has_backlog() || session.status().ended();
@@ -177,37 +165,50 @@ uint64_t SimShard::id() const {
   return server_.options().id * SimServer::kShardsMax + state_.index;
 }
 
-SimShard::RequestPtr SimShard::NewRequest(uint32_t partition) {
-  if (&server_.ShardOf(partition) == this) return nullptr;
-  if (pool_.empty()) return std::make_unique<ShardRequest>(*this);
-  RequestPtr request = std::move(pool_.back());
-  pool_.pop_back();
-  return request;
+server::ShardAddress SimShard::Locate(uint32_t partition, bool local) const {
+  const raft::NodeId leader = local ? raft::kNobody : router_.RemoteLeader(partition);
+  if (leader != raft::kNobody) return {.node = leader};
+  return {.shard = server_.ShardOf(partition).state().index};
 }
 
-void SimShard::Send(RequestPtr request) {
-  ++requests_sent_;
-  SimShard& owner = server_.ShardOf(request->partition);
-  owner.Post([&owner, held = std::make_shared<RequestPtr>(std::move(request))] {
-    owner.runner_.Run(std::move(*held));
-  });
+bool SimShard::Send(server::ShardAddress to, server::BatchPart part, std::string& bytes) {
+  if (to.remote()) {
+    const SimRouter::Send& send = server_.options().send_call;
+    const bool is_request = part == server::BatchPart::kCommands;
+    return send && send(to.node, {.kind = is_request ? CallFrame::Kind::kBatch
+                                                     : CallFrame::Kind::kBatchResults,
+                                  .payload = bytes});
+  }
+  SimShard& receiver = server_.shards()[to.shard];
+  const Task receive = [&receiver, part, bytes] { receiver.Receive(raft::kNobody, part, bytes); };
+  &receiver == this ? Defer(receive) : receiver.Post(receive);
+  return true;
 }
 
-void SimShard::Return(RequestPtr request) {
-  Post([this, held = std::make_shared<RequestPtr>(std::move(request))] {
-    --requests_sent_;
-    if (server::ClientSession* session = Find((*held)->connection)) session->OnReplies(**held);
-    pool_.emplace_back(std::move(*held))->Clear();
-  });
+void SimShard::Receive(raft::NodeId from, server::BatchPart part, std::string_view bytes) {
+  if (part == server::BatchPart::kCommands) return runner_.Run(from, bytes, /*may_run=*/true);
+  coordinator_.batcher().OnResults(bytes);
+}
+
+void SimShard::OnFrame(raft::NodeId from, const CallFrame& frame) {
+  if (frame.kind == CallFrame::Kind::kBatch)
+    return Receive(from, server::BatchPart::kCommands, frame.payload);
+  if (frame.kind != CallFrame::Kind::kBatchResults) return router_.OnFrame(from, frame);
+  base::Reader in(frame.payload);
+  std::string bytes = frame.payload;
+  Send({.shard = server::TakeBatchHeader(in).sender.shard}, server::BatchPart::kResults, bytes);
+}
+
+void SimShard::OnLinkBroken(raft::NodeId peer) {
+  router_.OnLinkBroken(peer);
+  coordinator_.batcher().Abandon(peer);
 }
 
 void SimShard::OnReady(uint64_t waiter) {
-  if ((waiter & server::RequestRunner::kWaiterBit) != 0) return runner_.OnReady(waiter);
   if (server::ClientSession* session = Find(waiter)) session->OnGateOpened(state_.monotonic_ns);
 }
 
 void SimShard::FailReplies(const server::GateError& error) {
-  runner_.OnGatesFailed(error);
   ForEach([&](server::ClientSession& session) { session.OnGatesFailed(error); });
 }
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/function_ref.h"
-#include "server/client/request_runner.h"
+#include "server/host/batch_runner.h"
 #include "server/transaction/coordinator.h"
 #include "tests/simulation/session/sim_connection.h"
 #include "tests/simulation/session/sim_router.h"
@@ -25,7 +25,7 @@ class SimShard final : public server::PartitionsApi,
                        private server::TrackingApi,
                        private server::Scheduler,
                        private server::SessionOwner,
-                       private server::RequestTransport {
+                       private server::BatchTransport {
  public:
   using Task = std::function<void()>;
 
@@ -52,6 +52,9 @@ class SimShard final : public server::PartitionsApi,
   // True if no message, timer, request or reply is outstanding.
   bool idle() const;
 
+  void OnFrame(raft::NodeId from, const CallFrame& frame);
+  void OnLinkBroken(raft::NodeId peer);
+
   // Events of this shard's partitions.
   void OnReady(uint64_t waiter);
   void FailReplies(const server::GateError& error);
@@ -63,8 +66,6 @@ class SimShard final : public server::PartitionsApi,
                   std::string_view message) override;
 
  private:
-  using RequestPtr = std::unique_ptr<server::CommandRequest>;
-
   struct CopyServices final : server::CommandServices {
     explicit CopyServices(SimShard& of) : shard(of) {}
     server::scripting::Engine* scripts() override { return &shard.scripts().engine(); }
@@ -82,7 +83,7 @@ class SimShard final : public server::PartitionsApi,
   void On(SimShard& shard, Task task) { &shard == this ? task() : shard.Post(std::move(task)); }
   void OnAll(const std::function<void(SimShard&)>& work, const Task& done = {});
   void SetPause(const server::PauseState& pause);
-  void Return(RequestPtr request);
+  void Receive(raft::NodeId from, server::BatchPart part, std::string_view bytes);
 
   void ForEachSession(Visitor visit, std::function<void(std::string)> done) override;
   std::optional<server::ClientAddress> AddressOf(uint64_t client) const override;
@@ -96,8 +97,8 @@ class SimShard final : public server::PartitionsApi,
   void OnClosed(uint64_t connection) override;
   void OnProgress() override {}
   uint64_t ReadNs() override;
-  RequestPtr NewRequest(uint32_t partition) override;
-  void Send(RequestPtr request) override;
+  server::ShardAddress Locate(uint32_t partition, bool local) const override;
+  bool Send(server::ShardAddress to, server::BatchPart part, std::string& bytes) override;
 
   SimServer& server_;
   server::ShardState state_;
@@ -111,15 +112,13 @@ class SimShard final : public server::PartitionsApi,
   CopyServices copy_services_{*this};
   server::Coordinator coordinator_;
   const server::SessionContext context_;
-  server::RequestRunner runner_;
+  server::BatchRunner runner_;
   std::map<uint64_t, std::shared_ptr<SimConnection>> connections_;  // By client id.
   std::vector<std::shared_ptr<SimConnection>> closed_;
   std::deque<uint64_t> active_;
   std::deque<Task> mailbox_;
   std::vector<Task> deferred_;
   std::multimap<uint64_t, Task> timers_;
-  std::vector<RequestPtr> pool_;
-  size_t requests_sent_ = 0;  // Those that have not returned.
   uint64_t second_ = 0;
 };
 

@@ -28,9 +28,12 @@ TEST_CASE("session: each reply behind a failed gate becomes one error") {
     SessionFixture rig(TwoShardCluster());
     auto& client = rig.Connect(shard);
     rig.link_cut = true;
-    CHECK(rig.Ask(client, "INCR a;GET a;PING;MULTI;INCR a;EXEC") == "");
+    auto& other = rig.Connect(shard);
+    CHECK(rig.Ask(client, "INCR a;GET a;PING") == "");
+    CHECK(rig.Ask(other, "MULTI;INCR a;EXEC;GET a") == "+OK|+QUEUED|");
     rig.Run(3000);
-    CHECK(rig.Output(client) == "-UNCERTAIN|-UNCERTAIN|+PONG|+OK|+QUEUED|-UNCERTAIN|");
+    CHECK(rig.Output(client) == "-UNCERTAIN|-UNCERTAIN|+PONG|");
+    CHECK(rig.Output(other) == "-UNCERTAIN|-UNCERTAIN|");
     CHECK(rig.server().idle());
   }
 }
@@ -52,6 +55,7 @@ TEST_CASE("session: its commands on another shard outlive it") {
   auto& client = rig.Connect();
   rig.Send(client, "INCR a;MULTI;INCR a;SELECT 1;EXEC");
   client.Reset();
+  rig.Settle();
   CHECK(rig.Ask("INCR a") == ":3|");
   CHECK(rig.server().idle());
 }
@@ -130,4 +134,39 @@ TEST_CASE("session: a pipeline with WATCH, a write and EXEC needs no further eve
     CHECK(rig.Ask(rig.Connect(shard), "WATCH a;SET b 1;MULTI;SET a 2;EXEC") ==
           "+OK|+OK|+OK|+QUEUED|*1|+OK|");
   }
+}
+
+TEST_CASE("session: a pipeline of transactions in different partitions commits together") {
+  SessionFixture rig(
+      {.mode = sim::ServerMode::kForwarding, .shards = 2, .partitions = 2, .transactions = true});
+  auto& client = rig.Connect();
+  CHECK(rig.Ask(client, "MULTI;INCR a;INCR b;EXEC;MULTI;INCR a;EXEC;INCR b;MULTI;MGET a b;EXEC") ==
+        "+OK|+QUEUED|+QUEUED|*2|:1|:1|+OK|+QUEUED|*1|:2|:2|+OK|+QUEUED|*1|*2|$1|2|$1|2|");
+  CHECK(rig.server().ShardOf(0).coordinator().counts().committed == 1);
+}
+
+TEST_CASE("session: scripts for one partition share a commit, and keep their order") {
+  SessionFixture rig(
+      {.mode = sim::ServerMode::kForwarding, .shards = 2, .partitions = 2, .transactions = true});
+  auto& client = rig.Connect();
+  const std::string stays = "EVAL \"return redis.call('incr', KEYS[1])\" 1 a;";
+  const auto last_index = [&rig] {
+    return rig.server().ShardOf(1).hosts().Find(1)->core().last().index;
+  };
+  const raft::Index before = last_index();
+  CHECK(rig.Ask(client, stays + stays + stays + stays + "PING") == ":1|:2|:3|:4|+PONG|");
+  CHECK(last_index() == before + 2);  // The first one does not wait for the others.
+
+  const std::string leaves =
+      "EVAL \"return redis.call('incr', KEYS[1]) + redis.call('strlen', 'b')\" 1 a;";
+  CHECK(rig.Ask(client, stays + stays + leaves + stays + leaves + leaves + stays + "PING") ==
+        ":5|:6|:7|:8|:9|:10|:11|+PONG|");
+}
+
+TEST_CASE("session: commands keep their order between runs and calls for another shard") {
+  SessionFixture rig({.shards = 2});
+  const std::string script = "EVAL \"return redis.call('incr', 'k')\" 0;";
+  CHECK(rig.Ask(rig.Connect(1), "INCR k;" + script + "INCR k;MULTI;INCR k;EXEC;INCR k;DBSIZE;" +
+                                    script + "INCR k;FLUSHALL;INCR k") ==
+        ":1|:2|:3|+OK|+QUEUED|*1|:4|:5|:1|:6|:7|+OK|:1|");
 }

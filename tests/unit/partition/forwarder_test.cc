@@ -48,7 +48,7 @@ struct Stage {
   }
   void Ask(const std::string& name, const std::string& key) {
     PartitionCall call = name == "get" ? CallFor({name, key}) : CallFor({name, key, "0"});
-    call.client = client;
+    call.caller.client = client;
     Deferred command = DeferredOf(std::move(call), 0);
     if (name == "blpop") command.wait = wait = std::make_shared<KeyWait>();
     command.answer = [this, key](const Outcome& outcome) {
@@ -422,14 +422,14 @@ TEST_CASE("forwarder: whatever leaders refuse, calls run in order and once") {
 
 TEST_CASE("partition call: what is encoded is what is decoded") {
   PartitionCall call = CallFor({"SET", std::string_view("k\0y", 3), ""});
-  call.stale = true;
+  call.caller.stale = true;
   std::string bytes;
   Encode(call, bytes);
   CHECK(DecodePartitionCall(bytes) == call);
 
   PartitionCall transaction;
   transaction.transaction = true;
-  transaction.resp_version = 3;
+  transaction.caller.resp_version = 3;
   transaction.steps = {CallFor({"incr", "a"}).steps[0], {nullptr, {}, 0, "+PONG\r\n"}};
   transaction.steps[0].database = 15;
   bytes.clear();

@@ -8,6 +8,7 @@
 #include "server/call/replies.h"
 #include "server/participant/lock_queue.h"
 #include "tests/unit/transaction/calls.h"
+#include "tests/unit/transaction/held_batches.h"
 
 namespace server {
 namespace {
@@ -57,8 +58,10 @@ struct Coordinated {
   CommandServices services;
   std::deque<Deferred> steps;
   std::vector<std::string> answers;
+  HeldBatches batches;
   Coordinator coordinator{
-      1, {time, map, services, [this](uint32_t, Deferred step) { steps.push_back(step); }}};
+      1,
+      {time, map, services, [this](uint32_t, Deferred step) { steps.push_back(step); }, batches}};
 };
 
 const StepReply kGone = {.status = StepReply::Status::kAborted};

@@ -50,7 +50,7 @@ struct Locks {
   }
   bool Submit(uint64_t client, const std::vector<std::string>& commands) {
     PartitionCall call = CallWith(commands);
-    call.client = client;
+    call.caller.client = client;
     Deferred command = DeferredOf(std::move(call), 0);
     command.answer = [this, name = commands[0]](const Outcome& outcome) {
       served.push_back(name + outcome.reply.substr(0, 9));

@@ -2,8 +2,8 @@
 #include <doctest/doctest.h>
 
 #include "server/call/peer_commands.h"
+#include "server/host/batch_runner.h"
 #include "server/interop/rdb_export.h"
-#include "server/partition/command_batch.h"
 #include "server/partition/gates.h"
 #include "storage/keyspace/digest_walk.h"
 #include "tests/simulation/memory_store.h"
@@ -11,6 +11,7 @@
 #include "tests/unit/partition/host_fixture.h"
 #include "tests/unit/storage/temporary_directory.h"
 #include "tests/unit/transaction/calls.h"
+#include "tests/unit/transaction/held_batches.h"
 
 namespace server {
 namespace {
@@ -78,26 +79,51 @@ struct Leader : HostFixture {
   bool locked() { return host->partition().locked().Covers("a"); }
 };
 
-// Each client is a list of commands.
-PartitionCall BatchOf(const Command& row, const std::vector<std::vector<std::string>>& clients) {
-  std::string batch;
-  for (const std::vector<std::string>& commands : clients) {
-    PutBatchCaller({.wants = BatchCaller::Wants::kRepliesAndAges}, batch);
-    for (const std::string& text : commands) {
-      std::string command;
-      resp::Writer writer(command, 2);
-      const StoredCommand stored = Stored(text);
-      writer.Array(stored.args.size());
-      for (const std::string& arg : stored.args) writer.Bulk(arg);
-      PutBatchCommand(0, command, batch);
-    }
-  }
-  return PeerCallOf(row, batch);
-}
+// Sends batches to a leader, as another shard would.
+struct Batched : Leader {
+  using Leader::Leader;
 
-BatchResult FirstResultOf(const Answer& results) {
-  return BatchResultReader(*results).Next().value();
-}
+  // Each client is a list of commands.
+  static std::string Of(const std::vector<std::vector<std::string>>& clients,
+                        uint32_t partition = 0) {
+    std::string batch;
+    PutBatchHeader({}, batch);
+    uint32_t index = 0;
+    for (const std::vector<std::string>& commands : clients) {
+      PutBatchCaller({}, BatchWants::kRepliesAndAges, batch);
+      for (const std::string& text : commands) {
+        std::string command;
+        resp::Writer writer(command, 2);
+        const StoredCommand stored = Stored(text);
+        writer.Array(stored.args.size());
+        for (const std::string& arg : stored.args) writer.Bulk(arg);
+        PutBatchCommand({index++, partition, 0, command}, batch);
+      }
+    }
+    return batch;
+  }
+  void Run(const std::string& batch, raft::NodeId from = raft::kNobody) {
+    batches.sent.clear();
+    runner.Run(from, batch, /*may_run=*/true);
+    host->Flush();
+  }
+  // Those of the last batch that have left so far, by index.
+  std::map<uint32_t, BatchResult> results() const {
+    std::map<uint32_t, BatchResult> all;
+    for (const HeldBatches::Sent& each : batches.sent) {
+      base::Reader in(each.bytes);
+      TakeBatchHeader(in);
+      while (const std::optional<BatchResult> result = TakeBatchResult(in))
+        CHECK(all.emplace(result->index, *result).second);
+    }
+    return all;
+  }
+
+  HeldBatches batches;
+  BatchRunner runner{{0, batches,
+                      [this](uint32_t partition) { return partition == 0 ? host.get() : nullptr; },
+                      [](const Request&, uint64_t) {}}};
+};
 
 using Texts = std::vector<std::string>;
 constexpr auto kAborted = StepReply::Status::kAborted;
@@ -320,26 +346,52 @@ TEST_CASE("participant: a step that locks and prepares never waits, and runs onc
   CHECK_FALSE(leader.locked());
 }
 
-TEST_CASE("batch: a locked key skips the rest of its client's commands, and no others") {
-  Leader leader;
+TEST_CASE("batch: a locked key declines the rest of its client's commands, and no others") {
+  Batched leader;
   leader.Prepare();
-  const Answer results =
-      leader.Send(BatchOf(commands::kBatchWrite, {{"incr b", "get a", "incr b"}, {"incr b"}}));
-  CHECK(*results == "");  // It waits for the commit.
+  leader.Run(Batched::Of({{"incr b", "get a", "incr b"}, {"incr b"}, {"get c"}}));
+  CHECK(leader.results().size() == 3);  // The writes wait for their commit, and hold up nobody.
+  CHECK(leader.results().at(1).status == BatchResult::Status::kDeclined);
+  CHECK(leader.results().at(2).status == BatchResult::Status::kDeclined);
+  CHECK(leader.results().at(4).reply == "$-1\r\n");
   leader.Replicate();
-  BatchResultReader reader(*results);
-  CHECK(reader.Next().value().reply == ":1\r\n");
-  CHECK(reader.Next().value().status == BatchResult::Status::kLocked);
-  CHECK(reader.Next().value().status == BatchResult::Status::kSkipped);
-  CHECK(reader.Next().value().reply == ":2\r\n");
+  CHECK(leader.results().at(0).reply == ":1\r\n");
+  CHECK(leader.results().at(3).reply == ":2\r\n");
+}
+
+TEST_CASE("batch: a write whose entry is replaced gets an error instead of its reply") {
+  sim::MemoryStore store;
+  Batched leader(&store);
+  leader.Run(Batched::Of({{"incr b"}}));
+  leader.BeDeposed();
+  CHECK(leader.results().at(0).status >= BatchResult::Status::kNotExecuted);
+  CHECK(leader.results().at(0).reply.starts_with('-'));
+  leader.Run(Batched::Of({{"get b"}}));
+  CHECK(leader.results().at(0).status == BatchResult::Status::kDeclined);
+}
+
+TEST_CASE("batch: the commands for another shard go there, and answer the first sender") {
+  Batched leader;
+  leader.Run(Batched::Of({{"get a"}, {"get b"}}, /*partition=*/1), /*from=*/7);
+  REQUIRE(leader.batches.sent.size() == 1);
+  const HeldBatches::Sent& passed = leader.batches.sent[0];
+  CHECK(passed.to == ShardAddress{.shard = 1});
+  base::Reader in(passed.bytes);
+  CHECK(TakeBatchHeader(in).sender.node == 7);
+  for (const uint32_t index : {0u, 1u}) {
+    Caller caller;
+    TakeBatchCaller(in, caller);
+    CHECK(TakeBatchCommand(in).index == index);
+  }
+  CHECK(in.AtEnd());
 }
 
 TEST_CASE("batch: a key's age never exceeds the time since its last change") {
-  Leader leader;
+  Batched leader;
   const auto read = [&] {
-    const Answer results = leader.Send(BatchOf(commands::kBatchRead, {{"get a"}}));
+    leader.Run(Batched::Of({{"get a"}}));
     leader.Replicate();
-    return FirstResultOf(results);
+    return leader.results().at(0);
   };
   for (const char* write : {"set a 1", "flushall", "set a 1", "swapdb 0 1", "set a 1 px 600"}) {
     CAPTURE(write);
@@ -356,31 +408,24 @@ TEST_CASE("batch: a key's age never exceeds the time since its last change") {
 }
 
 TEST_CASE("batch: a later write does not share the entry that a read has reported") {
-  Leader leader;
-  leader.host->Submit([] {
-    Deferred write = DeferredOf(CallWith({"set a 1"}), 0);
-    write.answer = [](const Outcome&) {};
-    return write;
-  }());
-  Deferred read = DeferredOf(BatchOf(commands::kBatchRead, {{"get a"}}), 0);
-  const auto before = std::make_shared<std::string>();
-  read.answer = [before](Outcome outcome) { *before = std::move(outcome.reply); };
-  leader.host->Submit(std::move(read));
-  leader.Ask("set a 2");
-  const Answer after = leader.Send(BatchOf(commands::kBatchRead, {{"get a"}}));
-  CHECK(FirstResultOf(before).written < FirstResultOf(after).written);
+  Batched leader;
+  leader.Run(Batched::Of({{"set a 1"}, {"get a"}, {"set a 2"}, {"get a"}}));
+  leader.Replicate();
+  CHECK(leader.results().at(1).written < leader.results().at(3).written);
 }
 
-TEST_CASE("batch: nothing of a malformed one runs") {
-  Leader leader;
-  const std::string refusal = Outcome::Of(Outcome::Status::kUnsupported).reply;
+TEST_CASE("batch: a command that needs more than its arguments is declined") {
+  Batched leader;
   for (const char* bad :
-       {"nosuch", "get", "blpop a 0", "flushall", "eval x 0", "ping", "sort a get *"})
-    CHECK(*leader.Send(BatchOf(commands::kBatchWrite, {{"incr b", bad}})) == refusal);
-  CHECK(*leader.Send(BatchOf(commands::kBatchRead, {{"incr b"}})) == refusal);
-  const std::string whole = BatchOf(commands::kBatchWrite, {{"incr b"}}).steps[0].args[1];
-  for (size_t size = 1; size < whole.size(); ++size)
-    CHECK(*leader.Send(PeerCallOf(commands::kBatchWrite, whole.substr(0, size))) == refusal);
+       {"nosuch", "get", "blpop a 0", "flushall", "eval x 0", "ping", "sort a get *"}) {
+    leader.Run(Batched::Of({{bad, "incr b"}}));
+    CHECK(leader.results().at(0).status == BatchResult::Status::kDeclined);
+  }
+  const std::string whole = Batched::Of({{"incr b"}});
+  for (size_t size = 0; size < whole.size(); ++size) {
+    leader.Run(whole.substr(0, size));
+    CHECK(leader.batches.sent.empty());
+  }
   CHECK(leader.Ask("exists b") == ":0\r\n");
 }
 

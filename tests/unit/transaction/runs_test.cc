@@ -3,48 +3,56 @@
 
 #include <deque>
 
+#include "server/call/command.h"
 #include "server/call/peer_commands.h"
 #include "server/call/replies.h"
 #include "server/transaction/coordinator.h"
 #include "tests/unit/transaction/calls.h"
+#include "tests/unit/transaction/held_batches.h"
 
 namespace server {
 namespace {
 
 using Expected = StepRequest::Kind;
-using Order = CommandRun::Options::Order;
-using Wants = BatchCaller::Wants;
+using Wants = BatchWants;
 using Words = std::vector<std::string>;
 
 constexpr uint32_t kOldMs = 1000;
+constexpr raft::NodeId kFirstNode = 10;
 
-// Keys b and c are in partition 0, and keys a and d in partition 1.
+enum class Order { kPartition, kConnection, kAtomic };
+
+// Keys b and c are in partition 0, and keys a and d in partition 1. Each has a node of its own.
 struct Served {
   struct Client {
     RunPtr run;
     std::string replies = {};  // Errors are cut after their first word.
   };
 
+  Served() { batches.leaders = {{0, kFirstNode}, {1, kFirstNode + 1}}; }
+
   // Starts a run. Pass sends it.
   Client& Start(const Words& commands, Order order = Order::kConnection) {
     Client& client = clients.emplace_back(Client{coordinator.NewRun()});
-    client.run->options.order = order;
+    CommandRun& run = *client.run;
+    run.options.ordered = order != Order::kPartition;
+    if (order == Order::kAtomic) run.BeginUnit({FindCommand("exec")});
     for (const std::string& text : commands) {
       const StoredCommand command = Stored(text);
       const resp::Parser::Command parsed{command.views(), {}};
       const uint16_t slot = CommandRun::SlotFor(*command.row(), parsed.args, map).value();
-      client.run->Add({command.row(), slot, 0}, parsed);
+      if (order != Order::kAtomic) run.BeginUnit({command.row()});
+      run.Add({command.row(), slot, 0}, parsed);
     }
-    Serve(client);
-    return client;
-  }
-  void Serve(Client& client) {
-    coordinator.Serve(client.run, [this, &client] {
-      client.run->TakeReplies([&](const Command&, std::string_view reply) {
+    run.owner = lifetime.token();
+    run.on_round_ended = [this, &client] {
+      client.run->TakeAnswered([&](const CommandRun::Unit&, std::string_view reply, bool) {
         client.replies += reply.substr(0, reply.starts_with('-') ? reply.find(' ') : SIZE_MAX);
       });
-      if (!client.run->complete()) Serve(client);
-    });
+      if (!client.run->complete()) coordinator.Serve(client.run);
+    };
+    coordinator.Serve(client.run);
+    return client;
   }
   void Pass(uint64_t ms) {
     time.monotonic_ms += ms;
@@ -60,25 +68,31 @@ struct Served {
     calls[partition].pop_front();
     return call;
   }
-  // Answers a batch, which must have a command for each result.
+  // Answers the oldest batch for the partition's leader, which must have a command for each result.
   void Results(uint32_t partition, Wants wants, const std::vector<BatchResult>& results) {
-    const Deferred call = Take(partition);
-    REQUIRE(commands::IsBatch(*call.command));
-    BatchCommandReader reader(call.call->steps[0].args[1]);
-    std::optional<BatchCaller> caller;
-    int database = 0;
-    std::string_view command;
+    Pass(0);
+    const auto sent =
+        std::ranges::find(batches.sent, batches.Locate(partition, false), &HeldBatches::Sent::to);
+    REQUIRE(sent != batches.sent.end());
+    base::Reader in(sent->bytes);
     std::string out;
-    BeginBatchResults(term, out);
-    for (const BatchResult& result : results) {
-      REQUIRE(reader.Next(caller, database, command));
-      if (caller) CHECK(caller->wants == wants);
-      const size_t offset = BeginBatchResult(out);
-      out += result.reply;
-      EndBatchResult(result, offset, out);
+    PutBatchHeader(TakeBatchHeader(in), out);
+    for (BatchResult result : results) {
+      Caller caller;
+      if (IsAtBatchCaller(in)) CHECK(TakeBatchCaller(in, caller) == wants);
+      result.index = TakeBatchCommand(in).index;
+      result.term = term;
+      PutBatchResult(result, out);
     }
-    CHECK(reader.ended_well());
-    call.answer(Outcome::Replied(out));
+    CHECK(in.AtEnd());
+    batches.sent.erase(sent);
+    coordinator.batcher().OnResults(out);
+    Pass(0);
+  }
+  void Reply(uint32_t partition, const std::string& command, const std::string& reply) {
+    const Deferred call = Take(partition);
+    CHECK(call.call->steps.at(0).args == Stored(command).args);
+    call.answer(Outcome::Replied(reply));
     Pass(0);
   }
   StepRequest Answer(uint32_t partition, Expected kind, const Outcome& outcome) {
@@ -95,26 +109,32 @@ struct Served {
   }
   bool quiet() {
     Pass(0);
-    return calls[0].empty() && calls[1].empty();
+    return calls[0].empty() && calls[1].empty() && batches.sent.empty();
   }
 
   IterationTime time{1'700'000'000'000, 1000};
   discovery::PartitionMap map{2};
   CommandServices services;
-  raft::Term term = 1;
+  uint32_t term = 1;
+  HeldBatches batches;
+  base::Lifetime lifetime;
   std::deque<Deferred> calls[2];
   std::deque<Client> clients;
   Coordinator coordinator{
-      1, {time, map, services, [this](uint32_t to, Deferred call) { calls[to].push_back(call); }}};
+      1,
+      {time, map, services, [this](uint32_t to, Deferred call) { calls[to].push_back(call); },
+       batches}};
 };
 
 BatchResult ValueOf(std::string_view reply, uint32_t age_ms = kOldMs) {
   return {.written = 5, .age_ms = age_ms, .reply = reply};
 }
 
+const BatchResult kDeclined = {.status = BatchResult::Status::kDeclined};
+
 }  // namespace
 
-TEST_CASE("runs: the reads of all clients share one batch for each partition, and take one round") {
+TEST_CASE("runs: the reads of all clients share one batch for each node, and take one round") {
   Served served;
   const auto& first = served.Start({"mget a b d"});
   const auto& second = served.Start({"strlen b", "exists a c"});
@@ -125,6 +145,7 @@ TEST_CASE("runs: the reads of all clients share one batch for each partition, an
                  {ValueOf("*1\r\n:1\r\n"), ValueOf("*1\r\n:3\r\n"), ValueOf(":1\r\n")});
   CHECK(first.replies == "*3\r\n:1\r\n:2\r\n:3\r\n");
   CHECK(second.replies == ":7\r\n:2\r\n");
+  CHECK(served.coordinator.counts().unlocked_reads == 2);
   CHECK(served.quiet());
 }
 
@@ -143,7 +164,7 @@ TEST_CASE("runs: a value that is younger than the read needs a second round, or 
     return;
   }
   SUBCASE("written") { served.Results(1, Wants::kAges, {{.written = 6}}); }
-  SUBCASE("locked") { served.Results(1, Wants::kAges, {{BatchResult::Status::kLocked, 5}}); }
+  SUBCASE("locked") { served.Results(1, Wants::kAges, {kDeclined}); }
   SUBCASE("at another leader") {
     ++served.term;
     served.Results(1, Wants::kAges, {ValueOf("")});
@@ -151,6 +172,8 @@ TEST_CASE("runs: a value that is younger than the read needs a second round, or 
   served.Grant(1, Expected::kLock);
   served.Grant(1, Expected::kRead, {.replies = {":3\r\n"}});
   CHECK(client.replies == ":1\r\n:3\r\n");
+  CHECK(served.coordinator.counts().rechecked_reads == 1);
+  CHECK(served.coordinator.counts().locking_reads == 1);
 }
 
 TEST_CASE("runs: a read that follows a locked key is repeated, unless the order is relaxed") {
@@ -159,32 +182,77 @@ TEST_CASE("runs: a read that follows a locked key is repeated, unless the order 
     const Wants wants = relaxed ? Wants::kReplies : Wants::kRepliesAndAges;
     Served served;
     const auto& client = served.Start({"strlen b", "strlen a"}, order);
-    served.Results(0, wants, {{BatchResult::Status::kLocked}});
+    served.Results(0, wants, {kDeclined});
     served.Results(1, wants, {ValueOf(":1\r\n")});
-    served.Grant(0, Expected::kLock);
-    if (!relaxed) served.Grant(1, Expected::kLock);
-    served.Grant(0, Expected::kRead, {.replies = {":2\r\n"}});
-    if (!relaxed) served.Grant(1, Expected::kRead, {.replies = {":3\r\n"}});
+    if (relaxed) {
+      served.Reply(0, "strlen b", ":2\r\n");
+    } else {
+      served.Grant(0, Expected::kLock);
+      served.Grant(1, Expected::kLock);
+      served.Grant(0, Expected::kRead, {.replies = {":2\r\n"}});
+      served.Grant(1, Expected::kRead, {.replies = {":3\r\n"}});
+    }
     CHECK(client.replies == (relaxed ? ":2\r\n:1\r\n" : ":2\r\n:3\r\n"));
   }
 }
 
-TEST_CASE("runs: a leader that does not know batches gets a transaction") {
+TEST_CASE("runs: the partitions of one node share a batch") {
   Served served;
+  served.batches.leaders[1] = kFirstNode;
+  const auto& client = served.Start({"incr a", "incr b"}, Order::kPartition);
+  served.Start({"strlen c"});
+  served.Results(0, Wants::kReplies, {ValueOf(":1\r\n"), ValueOf(":2\r\n"), ValueOf(":3\r\n")});
+  CHECK(client.replies == ":1\r\n:2\r\n");
+  CHECK(served.quiet());
+  CHECK(served.coordinator.idle());
+}
+
+TEST_CASE("runs: a leader that takes no batch gets calls, in order") {
+  Served served;
+  served.batches.has_links = false;
   const auto& client = served.Start({"incr a", "incr d"});
-  served.Take(1).answer(Outcome::Of(Outcome::Status::kUnsupported));
-  served.Grant(1, Expected::kLock);
-  served.Grant(1, Expected::kCommit, {.replies = {":1\r\n", ":2\r\n"}});
+  served.Reply(1, "incr a", ":1\r\n");
+  served.Reply(1, "incr d", ":2\r\n");
   CHECK(client.replies == ":1\r\n:2\r\n");
 }
 
-TEST_CASE("runs: a batch of writes with an unknown outcome is not repeated") {
+TEST_CASE("runs: without its results a batch's reads are repeated, and its writes are not") {
   Served served;
-  const auto& client = served.Start({"incr a", "incr b"}, Order::kPartition);
-  served.Take(1).answer(Outcome::Of(Outcome::Status::kUnknown));
+  const auto& writer = served.Start({"incr a", "incr b"}, Order::kPartition);
+  const auto& reader = served.Start({"strlen d"});
   served.Results(0, Wants::kReplies, {ValueOf(":1\r\n")});
-  CHECK(client.replies == "-UNCERTAIN:1\r\n");
+  CHECK(served.coordinator.batcher().Awaits(kFirstNode + 1));
+  SUBCASE("the link breaks") { served.coordinator.batcher().Abandon(kFirstNode + 1); }
+  SUBCASE("the time is up") { served.Pass(10'000); }
+  CHECK(writer.replies == "-UNCERTAIN:1\r\n");
+
+  served.Results(1, Wants::kReplies, {ValueOf(":8\r\n"), ValueOf(":9\r\n")});  // Too late.
+  served.Reply(1, "strlen d", ":0\r\n");
+  CHECK(reader.replies == ":0\r\n");
   CHECK(served.quiet());
+}
+
+TEST_CASE("runs: a read follows its partition to a new leader, and a write waits for the old one") {
+  Served served;
+  const auto& writer = served.Start({"incr a"});
+  const auto& reader = served.Start({"strlen d"});
+  served.Pass(0);
+  served.batches.leaders[1] = kFirstNode;
+  served.Pass(200);
+  served.Reply(1, "strlen d", ":0\r\n");
+  CHECK(reader.replies == ":0\r\n");
+  CHECK(writer.replies == "");
+}
+
+TEST_CASE("runs: the reads behind a lost one are repeated too") {
+  Served served;
+  const auto& client = served.Start({"strlen a", "strlen d"});
+  served.Results(
+      1, Wants::kReplies,
+      {{.status = BatchResult::Status::kUnknown, .reply = "-UNCERTAIN x\r\n"}, ValueOf(":1\r\n")});
+  served.Reply(1, "strlen a", ":2\r\n");
+  served.Reply(1, "strlen d", ":3\r\n");
+  CHECK(client.replies == ":2\r\n:3\r\n");
 }
 
 TEST_CASE("runs: the writes of all clients are one transaction, which locks as it prepares") {
@@ -207,6 +275,7 @@ TEST_CASE("runs: the writes of all clients are one transaction, which locks as i
   served.Grant(1, Expected::kFinish, {.replies = {":3\r\n", ":1\r\n"}});
   CHECK(first.replies == ":3\r\n:2\r\n");
   CHECK(second.replies == ":1\r\n:1\r\n");
+  CHECK(served.coordinator.counts().combined_runs == 2);
 }
 
 TEST_CASE("runs: a partition without memory refuses only the commands that would grow it") {
@@ -218,7 +287,7 @@ TEST_CASE("runs: a partition without memory refuses only the commands that would
   served.Grant(1, Expected::kRead, {.replies = {":0\r\n"}});
   CHECK(served.Grant(0, Expected::kCommit, {.replies = {":1\r\n"}}).work.commands.size() == 1);
   CHECK(pipeline.replies == ":1\r\n-OOM:0\r\n");
-  CHECK(transaction.run->error().starts_with("-OOM "));
+  CHECK(transaction.replies == "-OOM");
 }
 
 TEST_CASE("runs: a write does not take effect before an earlier refusal has been reported") {
@@ -266,14 +335,14 @@ TEST_CASE("runs: a silent partition does not hold up the clients that do not use
   Served served;
   served.coordinator.set_peers_are_current(false);
   const auto& stuck = served.Start({"incr a", "incr b"});
-  const auto& bystander = served.Start({"incr c", "incr c"});
+  const auto& bystander = served.Start({"incr c", "incr c"}, Order::kAtomic);
   served.Grant(0, Expected::kLock);
   served.Pass(200);
   CHECK(served.Grant(0, Expected::kLock).lock.claim.keys == Words{"c"});
   served.Grant(0, Expected::kLock);
   served.Grant(0, Expected::kAbort);
   served.Grant(0, Expected::kCommit, {.replies = {":1\r\n", ":2\r\n"}});
-  CHECK(bystander.replies == ":1\r\n:2\r\n");
+  CHECK(bystander.replies == "*2\r\n:1\r\n:2\r\n");
 
   // The first transaction gets its lock late, and only gives it back.
   served.Grant(1, Expected::kLock);
@@ -288,7 +357,7 @@ TEST_CASE("runs: a transaction takes fewer commands if their replies would be la
   CHECK(served.Grant(1, Expected::kLock, {.replies = {":300000000\r\n"}}).lock.probes.size() == 3);
   served.Grant(0, Expected::kAbort);
   served.Grant(1, Expected::kAbort);
-  CHECK(served.clients[0].run->round_commands() == 2);
+  CHECK(served.clients[0].run->round_units() == 2);
 }
 
 }  // namespace server

@@ -1,0 +1,92 @@
+// Runs the batches that reach a shard, like a client's pipeline (command_batch.h). The results that
+// need not wait leave at once, and the others when their partition's gate opens.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/lifetime.h"
+#include "resp/parser.h"
+#include "server/host/partition_host.h"
+#include "server/partition/command_batch.h"
+
+namespace server {
+
+class BatchRunner {
+ public:
+  struct Environment {
+    uint32_t shard = 0;
+    BatchTransport& transport;
+    std::function<PartitionHost*(uint32_t partition)> find_host;
+    std::function<void(const Request& request, uint64_t ticks)> on_ran;
+  };
+
+  explicit BatchRunner(Environment env) : env_(std::move(env)) {}
+
+  // `from` is the node that sent the bytes, or kNobody for a shard of this one. Unless `may_run`,
+  // all commands are declined. The clock must have been read after the bytes arrived.
+  void Run(raft::NodeId from, std::string_view bytes, bool may_run);
+
+ private:
+  struct Client {
+    Caller caller;
+    BatchWants wants = BatchWants::kReplies;
+    uint64_t number = 0;  // Counts the clients of all batches.
+    // Once one of its commands has not run, this is the result of the later ones.
+    BatchResult::Status fate = BatchResult::Status::kRan;
+  };
+  struct Parsed {
+    size_t client = 0;  // Index in clients_.
+    BatchCommand item;
+    resp::Parser::Command parsed;
+    const Command* command = nullptr;  // Null if it cannot run here.
+    PartitionHost* host = nullptr;
+    std::optional<storage::HashedKey> first_key;
+  };
+  // Results that wait for one gate.
+  struct Held {
+    PartitionHost* host = nullptr;
+    Gate gate;
+    bool wrote = false;
+    std::string results;
+  };
+  // The commands that another shard of this node must run.
+  struct Passed {
+    std::string commands;
+    uint64_t client = 0;  // The number of the last one.
+  };
+
+  size_t ParseSome(base::Reader& in);
+  bool PassOn(const BatchCommand& item);
+  void Prepare(Parsed& next);
+  void RunOne(const Parsed& next);
+  BatchResult::Status Admit(const Parsed& next, const Client& client, std::string_view& refusal);
+  Gate Execute(const Parsed& next, const Client& client);
+  void Hold(PartitionHost& host, Gate gate, bool wrote, size_t offset);
+  void SendWhenOpen(Held held);
+
+  const Environment env_;
+  resp::Parser parser_{{}};
+  std::array<Parsed, 64> parsed_;
+  uint64_t clients_seen_ = 0;
+
+  // The running batch.
+  BatchHeader header_;
+  bool may_run_ = false;
+  std::vector<Client> clients_;
+  std::string_view last_name_;
+  const Command* last_named_ = nullptr;
+  uint64_t ticks_ = 0;  // When the last command ended.
+  std::string results_;
+  size_t result_bytes_ = 0;  // Includes the held ones.
+  std::vector<Held> held_;
+  std::vector<Passed> passed_;  // By shard.
+  base::Lifetime lifetime_;
+};
+
+}  // namespace server

@@ -1,0 +1,29 @@
+// What a partition must know about the client whose command it runs. It travels with the command to
+// other threads, and in part to other nodes.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+
+#include "server/acl/user.h"
+#include "server/call/tracker.h"
+
+namespace server {
+
+struct Caller {
+  uint64_t client = 0;  // Its id, or 0 for the node itself.
+  int resp_version = 2;
+  bool stale = false;      // A follower may answer a read.
+  bool touches = true;     // False: CLIENT NO-TOUCH.
+  bool any_slot = false;   // Its node forwards, so it may combine the slots of a partition.
+  bool forwards = false;   // Its commands are forwarded regardless of cluster-forward.
+  bool forwarded = false;  // It belongs to another node, which retries by itself.
+  bool encrypted = false;  // MOVED must name the TLS port.
+  bool tracks = false;     // CLIENT TRACKING is on, so NOLOOP needs `client` with each write.
+  std::shared_ptr<const Tracker> tracker = nullptr;   // Set if its reads are tracked.
+  std::shared_ptr<const acl::User> rights = nullptr;  // For scripts. Null means unrestricted.
+
+  bool operator==(const Caller&) const = default;
+};
+
+}  // namespace server

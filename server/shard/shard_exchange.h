@@ -1,0 +1,58 @@
+// Carries a shard's batches to their destinations, and runs those that arrive. It also takes calls
+// and their outcomes to other shards. A shard is woken once per iteration, whatever it was sent.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "server/host/batch_runner.h"
+#include "server/shard/router.h"
+
+namespace server {
+
+class Coordinator;
+
+class ShardExchange final : public BatchTransport {
+ public:
+  ShardExchange(ShardLoop& loop, HostTable& hosts, Peers& peers, const Router& router,
+                CommandServices& services, Coordinator& coordinator);
+  ~ShardExchange() override;
+
+  // BatchTransport
+  ShardAddress Locate(uint32_t partition, bool local) const override;
+  bool Send(ShardAddress to, BatchPart part, std::string& bytes) override;
+
+  void OnFrame(raft::NodeId from, BatchPart part, std::string_view bytes);
+  void PostCall(uint32_t shard, std::function<void()> submit, bool may_run_script);
+  void PostOutcome(uint32_t shard, OnOutcome answer, Outcome outcome);
+
+  // Handles the batches and results that this shard has sent to itself.
+  void DeliverOwn();
+  bool has_work() const { return !own_.empty() || !to_wake_.empty(); }
+  // DeliverOwn and Flush. It runs the messages for the home shard on this thread if that shard can
+  // be borrowed.
+  void Exchange();
+  // Wakes the shards that were sent messages since the last call.
+  void Flush();
+
+ private:
+  class Parcel;
+
+  void Post(std::unique_ptr<Mailbox::Message> message, uint32_t shard);
+  void Receive(std::unique_ptr<Parcel> parcel);
+
+  ShardLoop& loop_;
+  Peers& peers_;
+  const Router& router_;
+  Coordinator& coordinator_;
+  BatchRunner runner_;
+  std::vector<std::unique_ptr<Parcel>> own_;
+  std::vector<std::unique_ptr<Parcel>> spare_;
+  std::vector<Mailbox*> to_wake_;
+};
+
+}  // namespace server
