@@ -27,6 +27,10 @@ inline constexpr Command kDescribeObject = {"debug.object",
                                             ""};
 inline constexpr Command kDigestValue = {
     "debug.digest-value", 2, kRead | kInternal, {1, 1, 1}, DigestValue, nullptr, "", "", ""};
+// The steps of calls that have an encoding of their own. They need a row only for admission.
+inline constexpr Command kWatchKey = {"watch", 2, 0, {1, 1, 1}, nullptr, nullptr, "", "", ""};
+inline constexpr Command kShareScript = {"script", -1, 0, {}, nullptr, nullptr, "", "", ""};
+inline constexpr Command kCountReplicas = {"wait", 2, 0, {}, nullptr, nullptr, "", "", ""};
 // See FenceCall.
 inline constexpr Command kFence = {
     "calls.fence", 1, kMayWrite | kInternal, {}, ConfirmFence, nullptr, "", "", ""};

@@ -6,10 +6,10 @@
 #include <string_view>
 #include <vector>
 
-#include "server/client/command_timer.h"
 #include "server/client/routing.h"
 #include "server/client/shard_stats.h"
 #include "server/commands/observing/observations.h"
+#include "server/host/command_timer.h"
 
 namespace server {
 

@@ -97,8 +97,7 @@ bool KeyCommands::AddToRun(const PreparedCommand& prepared, const Destination& t
   const bool stale = state_.clustered() && MayReadStale(command) &&
                      !(may_span && (to.spans || MayChangeKeys(command)));
   used_leader_ = used_leader_ || !stale;
-  sequencer_.BeginUnit(command, CallerOf(state_, session_, stale), bytes)
-      .Add({&command, *slot, session_.database}, parsed);
+  sequencer_.BeginUnit(command, stale, bytes).Add({&command, *slot, session_.database}, parsed);
   return true;
 }
 
@@ -146,7 +145,7 @@ bool KeyCommands::AddToRun(const Command& exec, std::span<const QueuedCommand> c
     slots.push_back(*slot);
   }
   used_leader_ = true;
-  CommandRun& run = sequencer_.BeginUnit(exec, CallerOf(state_, session_, /*stale=*/false), bytes);
+  CommandRun& run = sequencer_.BeginUnit(exec, /*stale=*/false, bytes);
   for (size_t i = 0; i < commands.size(); ++i) {
     parsed.args.assign(commands[i].args.begin(), commands[i].args.end());
     run.Add({commands[i].command, slots[i], session_.database}, parsed);

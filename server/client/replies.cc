@@ -55,12 +55,13 @@ size_t Replies::TakeFrom(CommandRun& run) {
   constexpr size_t kCopiedBytesMax = 64 << 10;
   size_t completed = 0;
   uint64_t reservation = 0;
+  Outcome error;
   run.TakeAnswered([&](const CommandRun::Unit& unit, std::string_view reply, bool ends) {
     if (status_.closed()) return;
     reservation = unit.reservation;
-    Outcome error{unit.status};
-    if (reply.starts_with('-')) [[unlikely]] {
-      error.reply = reply;
+    const bool is_error = reply.starts_with('-');
+    if (is_error) [[unlikely]] {
+      error = {unit.status, std::string(reply)};
       if (unit.is_transaction()) error.reply = ExecAbortReply(error);
       if (!Inspect(*unit.command, error)) {
         queue_.FillPart(reservation, std::exchange(joined_, {}));
@@ -68,8 +69,7 @@ size_t Replies::TakeFrom(CommandRun& run) {
       }
       reply = error.reply;
     }
-    if (!unit.discards && joined_.empty() && reply.size() > kCopiedBytesMax &&
-        error.reply.empty()) {
+    if (!unit.discards && joined_.empty() && reply.size() > kCopiedBytesMax && !is_error) {
       joined_ = run.TakeReply(unit);
     } else if (!unit.discards) {
       joined_ += reply;
@@ -129,6 +129,7 @@ bool Replies::Inspect(const Command& command, Outcome& outcome) {
       status_.CloseAfterReply();  // The next connection may reach a node that has a leader.
     }
   }
+  if (outcome.status == Outcome::Status::kNotLeader) context_.stats.counters().moved.Add();
   context_.stats.CountFailure(command, outcome.reply);
   return true;
 }

@@ -13,6 +13,8 @@ namespace {
 constexpr size_t kRunCommandsMax = 2048;
 constexpr size_t kRunBytesMax = 512 << 10;
 constexpr size_t kPipelinedScriptsMax = 64;
+// More plain commands are worth the wait: a run is cheaper, and bounds its replies.
+constexpr size_t kPlainCallsMax = 8;
 
 // A follower's data is of no particular moment, so such a read has no order to keep.
 bool IsStaleRead(const Deferred& command) {
@@ -53,25 +55,42 @@ bool Sequencer::Pass(uint32_t partition, bool stale) {
 }
 
 bool Sequencer::PrefersCall(uint32_t partition) const {
+  if (plain_calls_ >= kPlainCallsMax) return false;
   if (waiting_.empty())
     return exclusive_ == 0 && replies_.awaited() > 0 && (partition == partition_ || !orders_all());
   const Waiting& last = waiting_.back();
   return !last.run && !last.call.to.spans && (partition == last.call.to.partition || !orders_all());
 }
 
-CommandRun& Sequencer::BeginUnit(const Command& command, Caller caller, size_t bytes) {
+inline bool Sequencer::Waiting::takes_units() const {
+  return run && !begun && run->commands().size() < kRunCommandsMax &&
+         run->commands().bytes() < kRunBytesMax;
+}
+
+CommandRun& Sequencer::BeginUnit(const Command& command, bool stale, size_t bytes) {
+  // A command that changes the session leaves a reply behind the reservation, unless replies are
+  // off. CLIENT CACHING changes it for one command.
+  const Waiting* last = waiting_.empty() ? nullptr : &waiting_.back();
+  const bool follows_alike = last != nullptr && last->takes_units() &&
+                             last->run->options.caller.stale == stale &&
+                             replies_.queue().IsLast(last->last_reservation) &&
+                             session_.modes.reply == ReplyMode::kOn && !session_.tracking.tracker;
+  if (!follows_alike) ReserveInRun(stale);
+  CommandRun& run = *waiting_.back().run;
+  run.BeginUnit(command, waiting_.back().last_reservation, replies_.TakeDiscard());
+  replies_.CountForwarded(bytes + sizeof(CommandList::Item));
+  return run;
+}
+
+// Makes sure that the last run suits the session, and has the last reservation.
+void Sequencer::ReserveInRun(bool stale) {
   const ShardState& state = context_.state;
+  CommandRun::Options options{CallerOf(state, session_, stale), !stale && orders_all()};
   // With cluster-standalone, only the calls that carry writes to another node get receipts.
-  const bool local = caller.stale || !caller.any_slot || !state.clustered() ||
-                     (state.settings->cluster_standalone && state.Leads(0));
-  const bool ordered = !caller.stale && orders_all();
-  CommandRun::Options options{std::move(caller), ordered, local};
-  const auto has_space = [&options](const Waiting& last) {
-    return last.run && !last.begun && last.run->options == options &&
-           last.run->commands().size() < kRunCommandsMax &&
-           last.run->commands().bytes() < kRunBytesMax;
-  };
-  if (waiting_.empty() || !has_space(waiting_.back())) {
+  options.local =
+      stale || !options.caller.any_slot || (state.settings->cluster_standalone && state.Leads(0));
+  if (waiting_.empty() || !waiting_.back().takes_units() ||
+      waiting_.back().run->options != options) {
     if (spare_.empty()) spare_.emplace_back();
     waiting_.splice(waiting_.end(), spare_);
     const RunPtr& run = waiting_.back().run = context_.coordinator.NewRun();
@@ -85,12 +104,11 @@ CommandRun& Sequencer::BeginUnit(const Command& command, Caller caller, size_t b
     replies_.Await();
     ++reserved_;
   }
-  last.run->BeginUnit({&command, last.last_reservation, replies_.TakeDiscard()});
-  replies_.CountForwarded(bytes + sizeof(CommandList::Item));
-  return *last.run;
 }
 
 void Sequencer::Add(const Destination& to, Deferred command) {
+  const bool is_plain = command.call && !command.call->transaction && MayBatch(*command.command);
+  plain_calls_ = is_plain ? plain_calls_ + 1 : 0;
   const size_t reservations = command.wait ? 0 : 1;
   if (waiting_.empty() && MayStart(to, IsStaleRead(command), reservations))
     return Start({to, std::move(command)});

@@ -33,8 +33,8 @@ class Sequencer {
   // replies.
   bool PrefersCall(uint32_t partition) const;
   // Begins a unit of the last run or of a new one, and reserves its reply. The caller adds its
-  // commands, which take about `bytes`.
-  CommandRun& BeginUnit(const Command& command, Caller caller, size_t bytes);
+  // commands, which take about `bytes`. For `stale` see Caller.
+  CommandRun& BeginUnit(const Command& command, bool stale, size_t bytes);
   // The command's reply must be reserved, unless it blocks.
   void Add(const Destination& to, Deferred command);
 
@@ -52,10 +52,13 @@ class Sequencer {
     bool begun = false;
     uint64_t last_reservation = 0;
     WaitingCall call = {};
+
+    bool takes_units() const;
   };
 
   bool HasEarlier(size_t own_reservations) const;
   bool MayStart(const Destination& to, bool stale, size_t own_reservations);
+  void ReserveInRun(bool stale);
   void StartRound(Waiting& first);
   void OnRoundEnded();
   WaitingCall TakeFirstCall();
@@ -76,6 +79,7 @@ class Sequencer {
   std::list<Waiting> spare_;    // At most one, which saves the next run an allocation.
   size_t reserved_ = 0;         // The awaited replies that belong to waiting_.
   size_t exclusive_ = 0;        // Running commands that all later ones must wait for.
+  size_t plain_calls_ = 0;      // The last calls, as far as a run could have held them.
   uint32_t partition_ = 0;      // Of the other unanswered commands, if orders_all().
 };
 

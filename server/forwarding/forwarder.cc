@@ -7,6 +7,7 @@
 
 #include "base/little_endian.h"
 #include "server/call/command.h"
+#include "server/forwarding/call_codec.h"
 #include "server/partition/errors.h"
 #include "server/partition/partition_call.h"
 
@@ -53,7 +54,7 @@ bool Forwarder::Admit(const Deferred& command) {
 
 void Forwarder::Forward(uint32_t partition, raft::NodeId leader, Deferred command, uint64_t now_ms,
                         uint64_t timeout_ms, raft::Term term) {
-  assert(command.call && !command.caller.forwarded);  // A call crosses one link at most.
+  assert(command.call && !command.caller.remote);  // A call crosses one link at most.
   if (!Admit(command)) return;
   UseResolvedArguments(command);
   now_ms_ = now_ms;

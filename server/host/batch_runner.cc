@@ -1,6 +1,7 @@
 #include "server/host/batch_runner.h"
 
 #include <algorithm>
+#include <cassert>
 #include <span>
 #include <utility>
 
@@ -45,6 +46,7 @@ std::string FailAll(std::string_view results, const Outcome& failure) {
 }  // namespace
 
 void BatchRunner::Run(raft::NodeId from, std::string_view bytes, bool may_run) {
+  assert(clients_.empty());  // No command of a batch serves other clients while it runs.
   base::Reader in(bytes);
   header_ = TakeBatchHeader(in);
   if (from != raft::kNobody) header_.sender.node = from;
@@ -57,7 +59,7 @@ void BatchRunner::Run(raft::NodeId from, std::string_view bytes, bool may_run) {
   const size_t header_bytes = results_.size();
 
   while (const size_t count = ParseSome(in)) {
-    ticks_ = ReadTicks();
+    is_single_ = count == 1;
     for (const Parsed& next : std::span(parsed_).first(count)) RunOne(next);
   }
   clients_.clear();
@@ -83,8 +85,8 @@ size_t BatchRunner::ParseSome(base::Reader& in) {
       Client& client = clients_.emplace_back();
       client.wants = TakeBatchCaller(in, client.caller);
       client.number = ++clients_seen_;
-      client.caller.forwarded = header_.sender.remote();
-      if (client.caller.forwarded) client.caller.client = 0;  // It would name a local client.
+      client.caller.remote = header_.sender.remote();
+      if (client.caller.remote) client.caller.client = 0;  // It would name a local client.
     }
     Parsed& next = parsed_[count];
     next.item = TakeBatchCommand(in);
@@ -197,23 +199,23 @@ void BatchRunner::RunOne(const Parsed& next) {
 }
 
 Gate BatchRunner::Execute(const Parsed& next, const Client& client) {
-  // With designated initializers, g++ would first clear it with a slow `rep stos`.
-  Request request;
-  request.command = next.command;
-  request.args = next.parsed.args;
-  request.raw = next.item.raw;
-  request.database = next.item.database;
-  request.first_key = next.first_key;
-  request.caller = client.caller;
+  request_.command = next.command;
+  request_.args = next.parsed.args;
+  request_.raw = next.item.raw;
+  request_.database = next.item.database;
+  request_.first_key = next.first_key;
+  if (std::exchange(request_client_, client.number) != client.number)
+    request_.caller = client.caller;
   const size_t begin = results_.size();
   resp::Writer reply(results_, client.caller.resp_version);
-  const Gate gate = next.host->partition().Execute(request, reply);
+  const bool is_timed = is_single_ || env_.timer.Times(next.command, next.item.raw.size());
+  const uint64_t began = is_timed ? ReadTicks() : 0;
+  const Gate gate = next.host->partition().Execute(request_, reply);
+  if (is_timed) env_.on_timed(request_, ReadTicks() - began);
   if (results_.size() - begin > (header_.sender.remote() ? kForwardedReplyBytesMax : UINT32_MAX)) {
     results_.resize(begin);
     reply.Error(kReplyTooLargeError);
   }
-  const uint64_t began = std::exchange(ticks_, ReadTicks());
-  env_.on_ran(request, ticks_ - began);
   return gate;
 }
 

@@ -12,6 +12,7 @@
 
 #include "base/lifetime.h"
 #include "resp/parser.h"
+#include "server/host/command_timer.h"
 #include "server/host/partition_host.h"
 #include "server/partition/command_batch.h"
 
@@ -22,8 +23,9 @@ class BatchRunner {
   struct Environment {
     uint32_t shard = 0;
     BatchTransport& transport;
+    const CommandTimer& timer;
     std::function<PartitionHost*(uint32_t partition)> find_host;
-    std::function<void(const Request& request, uint64_t ticks)> on_ran;
+    std::function<void(const Request& request, uint64_t ticks)> on_timed;
   };
 
   explicit BatchRunner(Environment env) : env_(std::move(env)) {}
@@ -81,7 +83,9 @@ class BatchRunner {
   std::vector<Client> clients_;
   std::string_view last_name_;
   const Command* last_named_ = nullptr;
-  uint64_t ticks_ = 0;  // When the last command ended.
+  bool is_single_ = false;  // The last commands to be parsed were just one.
+  Request request_;
+  uint64_t request_client_ = 0;  // The number of the client whose Caller request_ has.
   std::string results_;
   size_t result_bytes_ = 0;  // Includes the held ones.
   std::vector<Held> held_;

@@ -1,5 +1,5 @@
 // What a partition must know about the client whose command it runs. It travels with the command to
-// other threads, and in part to other nodes.
+// other threads, and in part to other nodes. A batch carries neither `tracker` nor `rights`.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +17,7 @@ struct Caller {
   bool touches = true;     // False: CLIENT NO-TOUCH.
   bool any_slot = false;   // Its node forwards, so it may combine the slots of a partition.
   bool forwards = false;   // Its commands are forwarded regardless of cluster-forward.
-  bool forwarded = false;  // It belongs to another node, which retries by itself.
+  bool remote = false;     // It belongs to another node, which retries by itself.
   bool encrypted = false;  // MOVED must name the TLS port.
   bool tracks = false;     // CLIENT TRACKING is on, so NOLOOP needs `client` with each write.
   std::shared_ptr<const Tracker> tracker = nullptr;   // Set if its reads are tracked.

@@ -1,5 +1,6 @@
 #include "server/partition/command_batch.h"
 
+#include <array>
 #include <cstring>
 
 #include "storage/keyspace/keyspace.h"
@@ -76,7 +77,8 @@ BatchCommand TakeBatchCommand(base::Reader& in) {
 }
 
 size_t BeginBatchResult(std::string& out) {
-  base::PutInteger(ResultHead{}, out);
+  static constexpr std::array<char, sizeof(ResultHead)> kEmpty = {};
+  out.append(kEmpty.data(), kEmpty.size());
   return out.size() - sizeof(ResultHead);
 }
 

@@ -13,6 +13,7 @@
 #include "base/little_endian.h"
 #include "raft/core/types.h"
 #include "server/call/command.h"
+#include "server/call/key_positions.h"
 #include "server/partition/caller.h"
 
 namespace server {
@@ -21,7 +22,7 @@ namespace server {
 constexpr bool MayBatch(const Command& command) {
   constexpr auto kExcluded = kBlocking | kAllKeys | kPubSub | kMayWrite | kInternal | kNeedsLoop;
   return command.handler != nullptr && command.session == nullptr &&
-         (command.flags & kExcluded) == 0;
+         (command.flags & kExcluded) == 0 && !IsScript(command);
 }
 
 struct ShardAddress {
@@ -70,8 +71,9 @@ struct BatchCommand {
 };
 
 // The commands:  header | (caller | command)*
-//   caller:   255 u8 | client u64 | RESP version u8 | stale u8 | touches u8 | any_slot u8 | wants
-//   u8 command:  database u8 | partition u16 | index u32 | size u32 | raw
+//   caller:   255 u8 | client u64 | RESP version u8 | stale u8 | touches u8 | any_slot u8 |
+//             wants u8
+//   command:  database u8 | partition u16 | index u32 | size u32 | raw
 void PutBatchCaller(const Caller& caller, BatchWants wants, std::string& out);
 void PutBatchCommand(const BatchCommand& command, std::string& out);
 

@@ -7,7 +7,6 @@
 #include <numeric>
 #include <set>
 
-#include "base/little_endian.h"
 #include "server/call/command.h"
 #include "server/call/key_positions.h"
 #include "server/call/peer_commands.h"
@@ -18,31 +17,6 @@
 
 namespace server {
 namespace {
-
-// A call, little-endian:
-//   flags u8 (1 transaction, 2 stale, 4 user, 8 origin, 16 may span, 32 client,
-//   64 pipeline) |
-//   RESP version u8 | with 4: user's name | with 8: origin | with 32: client u64 | steps u32 |
-//   each step
-//   origin: term u64 | client u64 | waited_ms u64 | touches u8 | tracks u8 | no_loop u8
-//   step: kind u8 | 0, a reply: length u32, bytes | 1, a command: database u8, count u32 of
-//   arguments, each: length u32, bytes | 2, a watched key: database u8, key, reply |
-//   3, a script for the node: count u8 of sources, each: length u32, bytes |
-//   4, replicas that hold the log: its index in digits, with a length u32. Nodes that do not know
-//   a kind answer kUnknownCallError.
-constexpr uint8_t kTransactionFlag = 1;
-constexpr uint8_t kStaleFlag = 2;
-constexpr uint8_t kUserFlag = 4;
-constexpr uint8_t kOriginFlag = 8;
-constexpr uint8_t kMaySpanFlag = 16;  // Needs Feature::kTransactions.
-constexpr uint8_t kClientFlag = 32;   // Likewise.
-constexpr uint8_t kPipelineFlag = 64;
-enum class StepKind : uint8_t { kReply, kCommand, kWatch, kScript, kReplicas };
-
-// For admission.
-constexpr Command kWatch = {"watch", 2, 0, {1, 1, 1}, nullptr, nullptr, "", "", ""};
-constexpr Command kScript = {"script", -1, 0, {}, nullptr, nullptr, "", "", ""};
-constexpr Command kReplicas = {"wait", 2, 0, {}, nullptr, nullptr, "", "", ""};
 
 int DemandOf(const Command* command) {
   if (command == nullptr) return 0;
@@ -130,7 +104,7 @@ Gate RunTransaction(const PartitionCall& call, Partition& partition, std::string
   size_t conditions = 0;
   bool changed = false;
   for (const PartitionCall::Step& step : call.steps) {
-    if (step.command != &kWatch) continue;
+    if (step.command != &commands::kWatchKey) continue;
     ++conditions;
     changed =
         !partition.watches().IsUnchanged(step.database, step.args[1], WatchTokenIn(step.reply)) ||
@@ -147,7 +121,7 @@ Gate RunTransaction(const PartitionCall& call, Partition& partition, std::string
   writer.Array(call.steps.size() - conditions);
   for (size_t i = 0; i < call.steps.size(); ++i) {
     const PartitionCall::Step& step = call.steps[i];
-    if (step.command == &kWatch) continue;
+    if (step.command == &commands::kWatchKey) continue;
     if (call.may_span && partition.execution().savepoint()->abandoned()) break;
     if (call.session && call.session->Take(i, step.args, writer)) continue;
     if (step.command == nullptr) {
@@ -170,8 +144,8 @@ Gate RunDirectly(const PartitionCall& call, Partition& partition, std::string& o
   if (call.transaction) return RunTransaction(call, partition, out);
   resp::Writer writer(out, call.caller.resp_version);
   const PartitionCall::Step& step = call.steps.front();
-  if (step.command == &kReplicas) return CountReplicas(step, partition, out);
-  if (step.command != &kWatch) return RunStep(call, step, partition, writer, block);
+  if (step.command == &commands::kCountReplicas) return CountReplicas(step, partition, out);
+  if (step.command != &commands::kWatchKey) return RunStep(call, step, partition, writer, block);
   writer.Integer(static_cast<int64_t>(
       partition.watches().WatchRemotely(step.database, step.args[1], step.reply == kOwnedWatch)));
   return {};
@@ -241,78 +215,10 @@ Gate RunSteps(const PartitionCall& call, Partition& partition, Outcome& outcome,
                                        : RunDirectly(call, partition, outcome.reply, block);
   if (!gate) return {};
   for (const PartitionCall::Step& step : call.steps) {
-    if (call.transaction && step.command == &kWatch)
+    if (call.transaction && step.command == &commands::kWatchKey)
       partition.watches().End(WatchTokenIn(step.reply));
   }
   return *gate;
-}
-
-void PutOrigin(const CallOrigin& origin, std::string& out) {
-  if (origin.only_client) return base::PutInteger(origin.client, out);
-  for (const uint64_t number : {origin.term, origin.client, origin.waited_ms}) {
-    base::PutInteger(number, out);
-  }
-  for (const bool flag : {origin.touches, origin.tracks, origin.no_loop}) {
-    out.push_back(static_cast<char>(flag));
-  }
-}
-
-CallOrigin TakeOrigin(base::Reader& in) {
-  return {.term = in.Take<uint64_t>(),
-          .client = in.Take<uint64_t>(),
-          .waited_ms = in.TakeAtMost(INT64_MAX),
-          .touches = in.TakeBool(),
-          .tracks = in.TakeBool(),
-          .no_loop = in.TakeBool()};
-}
-
-void PutBytes(std::string_view bytes, std::string& out) {
-  base::PutInteger(static_cast<uint32_t>(bytes.size()), out);
-  out.append(bytes);
-}
-
-std::string_view TakeBytes(base::Reader& in) { return in.TakeBytes(in.Take<uint32_t>()); }
-
-// Looks up the command or subcommand. Returns null if it cannot run on a partition.
-const Command* RunnableRowOf(const std::vector<std::string>& args) {
-  if (args.empty()) return nullptr;
-  const Command* command = CommandOf(ArgViews(args).span());
-  if (command == nullptr) command = commands::FindPeerCommand(args[0]);
-  const bool runs = command != nullptr && command->handler != nullptr;
-  return runs && ArityFits(*command, args.size()) ? command : nullptr;
-}
-
-bool TakeStep(base::Reader& in, PartitionCall::Step& step) {
-  switch (static_cast<StepKind>(in.Take<uint8_t>())) {
-    case StepKind::kReply:
-      step.reply = TakeBytes(in);
-      return in.ok();
-    case StepKind::kCommand: {
-      step.database = in.Take<uint8_t>();
-      const auto count = in.Take<uint32_t>();
-      if (step.database >= storage::kDatabases) return false;
-      // The count is untrusted. Each argument consumes bytes, so the input bounds the loop.
-      for (uint32_t i = 0; i < count && in.ok(); ++i) step.args.emplace_back(TakeBytes(in));
-      step.command = in.ok() ? RunnableRowOf(step.args) : nullptr;
-      return step.command != nullptr;
-    }
-    case StepKind::kWatch: {
-      const int database = in.Take<uint8_t>();
-      std::string key(TakeBytes(in));
-      step = WatchStep(database, std::move(key), std::string(TakeBytes(in)));
-      return in.ok() && database < storage::kDatabases;
-    }
-    case StepKind::kReplicas:
-      step = {&kReplicas, {std::string(kReplicas.name), std::string(TakeBytes(in))}, 0, {}};
-      return in.ok();
-    case StepKind::kScript: {
-      const auto count = in.Take<uint8_t>();
-      step.command = &kScript;
-      if (count == 1) step.args.emplace_back(TakeBytes(in));
-      return in.ok() && count <= 1;
-    }
-  }
-  return false;
 }
 
 }  // namespace
@@ -375,7 +281,10 @@ PartitionCall PeerCallOf(const Command& command, std::string message) {
 }
 
 PartitionCall::Step WatchStep(int database, std::string key, std::string reply) {
-  return {&kWatch, {std::string(kWatch.name), std::move(key)}, database, std::move(reply)};
+  return {&commands::kWatchKey,
+          {std::string(commands::kWatchKey.name), std::move(key)},
+          database,
+          std::move(reply)};
 }
 
 uint64_t WatchTokenIn(std::string_view reply) {
@@ -385,24 +294,29 @@ uint64_t WatchTokenIn(std::string_view reply) {
 }
 
 std::optional<uint64_t> WatchTokenOf(const PartitionCall::Step& step) {
-  if (step.command != &kWatch) return std::nullopt;
+  if (step.command != &commands::kWatchKey) return std::nullopt;
   return WatchTokenIn(step.reply);
 }
 
 PartitionCall ReplicasCall(raft::Index index) {
   PartitionCall call;
-  call.steps.push_back({&kReplicas, {std::string(kReplicas.name), std::to_string(index)}, 0, {}});
+  call.steps.push_back({&commands::kCountReplicas,
+                        {std::string(commands::kCountReplicas.name), std::to_string(index)},
+                        0,
+                        {}});
   return call;
 }
 
 PartitionCall ScriptCall(std::optional<std::string_view> source) {
   PartitionCall call;
-  call.steps.push_back({&kScript, {}, 0, {}});
+  call.steps.push_back({&commands::kShareScript, {}, 0, {}});
   if (source) call.steps.front().args.emplace_back(*source);
   return call;
 }
 
-bool IsScriptCall(const PartitionCall& call) { return call.steps.front().command == &kScript; }
+bool IsScriptCall(const PartitionCall& call) {
+  return call.steps.front().command == &commands::kShareScript;
+}
 
 Gate Run(const PartitionCall& call, Partition& partition, Outcome& outcome, BlockRequest* block) {
   if (!call.origin) return RunSteps(call, partition, outcome, block);
@@ -451,81 +365,6 @@ Deferred DeferredOf(PartitionCall call, uint16_t slot) {
   deferred.bytes = call.bytes();
   deferred.call = std::make_shared<const PartitionCall>(std::move(call));
   return deferred;
-}
-
-void Encode(const PartitionCall& call, const std::optional<CallOrigin>& origin, std::string& out) {
-  const uint8_t origin_flag = !origin ? 0 : origin->only_client ? kClientFlag : kOriginFlag;
-  out.push_back(static_cast<char>(
-      (call.transaction ? kTransactionFlag : 0) | (call.caller.stale ? kStaleFlag : 0) |
-      (call.user.empty() ? 0 : kUserFlag) | origin_flag | (call.may_span ? kMaySpanFlag : 0) |
-      (call.pipeline ? kPipelineFlag : 0)));
-  out.push_back(static_cast<char>(call.caller.resp_version));
-  if (!call.user.empty()) PutBytes(call.user, out);
-  if (origin) PutOrigin(*origin, out);
-  base::PutInteger(static_cast<uint32_t>(call.steps.size()), out);
-  for (const PartitionCall::Step& step : call.steps) {
-    if (step.command == nullptr) {
-      out.push_back(static_cast<char>(StepKind::kReply));
-      PutBytes(step.reply, out);
-      continue;
-    }
-    if (step.command == &kWatch) {
-      out.push_back(static_cast<char>(StepKind::kWatch));
-      out.push_back(static_cast<char>(step.database));
-      PutBytes(step.args[1], out);
-      PutBytes(step.reply, out);
-      continue;
-    }
-    if (step.command == &kReplicas) {
-      out.push_back(static_cast<char>(StepKind::kReplicas));
-      PutBytes(step.args[1], out);
-      continue;
-    }
-    if (step.command == &kScript) {
-      out.push_back(static_cast<char>(StepKind::kScript));
-      out.push_back(static_cast<char>(step.args.size()));
-      for (const std::string& source : step.args) PutBytes(source, out);
-      continue;
-    }
-    out.push_back(static_cast<char>(StepKind::kCommand));
-    out.push_back(static_cast<char>(step.database));
-    base::PutInteger(static_cast<uint32_t>(step.args.size()), out);
-    for (const std::string& arg : step.args) PutBytes(arg, out);
-  }
-}
-
-std::optional<PartitionCall> DecodePartitionCall(std::string_view bytes) {
-  base::Reader in(bytes);
-  PartitionCall call;
-  const auto flags = in.Take<uint8_t>();
-  call.transaction = (flags & kTransactionFlag) != 0;
-  call.caller.stale = (flags & kStaleFlag) != 0;
-  call.may_span = (flags & kMaySpanFlag) != 0;
-  call.pipeline = (flags & kPipelineFlag) != 0;
-  call.caller.resp_version = in.Take<uint8_t>();
-  if ((flags & kUserFlag) != 0) call.user = TakeBytes(in);
-  if ((flags & kOriginFlag) != 0) call.origin = TakeOrigin(in);
-  if ((flags & kClientFlag) != 0) {
-    if (call.origin) return std::nullopt;
-    call.origin = {.client = in.Take<uint64_t>(), .only_client = true};
-  }
-  const auto count = in.Take<uint32_t>();
-  if (!in.ok() || flags >= 2 * kPipelineFlag) return std::nullopt;
-  if (call.caller.resp_version != 2 && call.caller.resp_version != 3) return std::nullopt;
-  if (!call.transaction && count != 1) return std::nullopt;
-  for (uint32_t i = 0; i < count; ++i) {
-    PartitionCall::Step step;
-    if (!TakeStep(in, step)) return std::nullopt;
-    if (!call.transaction && step.command == nullptr) return std::nullopt;
-    if (call.transaction && step.command == &kReplicas) return std::nullopt;
-    if (call.transaction && step.command == &kScript) return std::nullopt;
-    if (call.pipeline && (step.command == nullptr || !IsScript(*step.command))) return std::nullopt;
-    call.steps.push_back(std::move(step));
-  }
-  if (call.pipeline && !(call.transaction && call.may_span)) return std::nullopt;
-  if (!in.AtEnd() || call.strictest() == nullptr) return std::nullopt;
-  if (call.may_span && !call.has_script()) return std::nullopt;
-  return call;
 }
 
 }  // namespace server

@@ -120,10 +120,4 @@ Gate RunPlainly(const PartitionCall& call, Partition& partition, std::string& re
 // MOVED.
 Deferred DeferredOf(PartitionCall call, uint16_t slot);
 
-// partition_call.cc describes the wire format. Decoding treats the bytes as untrusted and returns
-// nullopt for malformed input or an unknown command.
-void Encode(const PartitionCall& call, const std::optional<CallOrigin>& origin, std::string& out);
-inline void Encode(const PartitionCall& call, std::string& out) { Encode(call, call.origin, out); }
-std::optional<PartitionCall> DecodePartitionCall(std::string_view bytes);
-
 }  // namespace server

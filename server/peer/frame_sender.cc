@@ -4,6 +4,7 @@
 
 #include "raft/codec.h"
 #include "resp/writer.h"
+#include "server/forwarding/call_codec.h"
 #include "server/partition/errors.h"
 #include "server/peer/stand_in.h"
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "server/call/peer_commands.h"
-#include "server/forwarding/outcome_codec.h"
+#include "server/forwarding/call_codec.h"
 #include "server/io/system_random.h"
 
 namespace server {
@@ -44,8 +44,7 @@ CallSender::CallSender(ShardLoop& loop, HostTable& hosts, Peers& peers, Partitio
 // A call from another node is not passed on. That node looks for the leader itself.
 bool CallSender::Forward(uint32_t partition, raft::NodeId leader, Deferred& command) {
   const Settings& settings = loop_.settings();
-  if (!(command.caller.forwards || settings.forwards()) || !command.call ||
-      command.caller.forwarded)
+  if (!(command.caller.forwards || settings.forwards()) || !command.call || command.caller.remote)
     return false;
   // Only a node with a replica sees receipts.
   const PartitionHost* host = hosts_.FindStarted(partition);

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "server/call/replies.h"
-#include "server/forwarding/outcome_codec.h"
+#include "server/forwarding/call_codec.h"
 #include "server/partition/errors.h"
 #include "server/scripting/library.h"
 #include "server/shard/standalone.h"
@@ -64,7 +64,7 @@ void PeerCalls::OnCall(raft::NodeId from, uint32_t partition, std::string_view p
   if (fence_.IsOver(header, partition)) return answer(Outcome::Of(Outcome::Status::kNotLeader));
 
   loop_.UpdateTime();
-  call->caller.any_slot = call->caller.forwarded = true;
+  call->caller.any_slot = call->caller.remote = true;
   call->receipt = {header.sender, header.id};
   if (call->origin) AdoptOrigin(from, *call);
   Deferred command = DeferredOf(std::move(*call), /*slot=*/0);

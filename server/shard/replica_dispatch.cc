@@ -107,7 +107,7 @@ scripting::Engine* ReplicaDispatch::scripts() { return &shard_.scripts().engine(
 void ReplicaDispatch::OnRan(const Request& request, uint64_t ticks, bool is_nested) {
   const Caller& caller = request.caller;
   CommandStats& stats = shard_.command_stats();
-  if (!is_nested && caller.client != 0 && !caller.forwarded) stats.AddTime(*request.command, ticks);
+  if (!is_nested && caller.client != 0 && !caller.remote) stats.AddTime(*request.command, ticks);
   const uint64_t ns = stats.timer().SlowNsOf(ticks);
   if (!stats.timer().IsSlow(ns)) [[likely]]
     return;

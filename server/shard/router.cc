@@ -1,5 +1,6 @@
 #include "server/shard/router.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -27,12 +28,36 @@ void Router::PostTo(Shard& owner, uint32_t partition, Deferred command) {
     owner.exchange().PostOutcome(home, std::move(answer), std::move(outcome));
   };
   auto run = [&owner, partition, command = std::move(command)]() mutable {
-    if (const std::optional<scripting::Kind> script = owner.state().busy_with)
-      return command.answer(Outcome::Of(Outcome::Status::kRefused, scripting::BusyError(*script)));
-    owner.loop().UpdateTime();
-    owner.services().partitions.Submit(partition, std::move(command));
+    owner.router().OnPosted(partition, std::move(command));
   };
   loop_.group()[loop_.index()].exchange().PostCall(owner.index(), std::move(run), may_run_script);
+}
+
+// As in Redis, a long script refuses the commands of other clients only.
+void Router::OnPosted(uint32_t partition, Deferred command) {
+  const std::optional<scripting::Kind> script = loop_.state().busy_with;
+  if (!script) {
+    SubmitBehindScript();
+    loop_.UpdateTime();
+    return Submit(partition, std::move(command));
+  }
+  const auto runs_its_script = [client = command.caller.client](const auto& host) {
+    const Request* running = host->partition().execution().running();
+    return client != 0 && running != nullptr && running->caller.client == client;
+  };
+  if (std::ranges::none_of(hosts_.all(), runs_its_script))
+    return command.answer(Outcome::Of(Outcome::Status::kRefused, scripting::BusyError(*script)));
+  if (behind_script_.empty()) loop_.Defer([this] { SubmitBehindScript(); });
+  behind_script_.push_back({partition, /*deadline_ms=*/0, std::move(command)});
+}
+
+void Router::SubmitBehindScript() {
+  while (!behind_script_.empty()) {
+    Waiting next = std::move(behind_script_.front());
+    behind_script_.pop_front();
+    loop_.UpdateTime();
+    Submit(next.partition, std::move(next.command));
+  }
 }
 
 // Returns false if no node is known to take the command now.

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <vector>
 
 #include "server/shard/call_sender.h"
@@ -28,6 +29,8 @@ class Router final : public PartitionsApi {
   };
 
   void PostTo(Shard& owner, uint32_t partition, Deferred command);
+  void OnPosted(uint32_t partition, Deferred command);
+  void SubmitBehindScript();
   bool TryRun(uint32_t partition, Deferred& command);
   void Keep(Waiting waiting);
 
@@ -36,6 +39,8 @@ class Router final : public PartitionsApi {
   CallSender& call_sender_;
   std::vector<Waiting> waiting_;  // Their partitions have no running replica here.
   size_t waiting_bytes_ = 0;
+  // Calls from another shard, whose own client has a long script running here.
+  std::deque<Waiting> behind_script_;
 };
 
 }  // namespace server

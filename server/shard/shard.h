@@ -59,6 +59,7 @@ class Shard {
   Maintenance& maintenance() { return maintenance_; }
   ShardHealth& health() { return health_; }
   Peers& peers() { return peers_; }
+  Router& router() { return router_; }
   CallSender& call_sender() { return call_sender_; }
   Coordinator& coordinator() { return coordinator_; }
   PeerCalls& peer_calls() { return peer_calls_; }

@@ -20,15 +20,17 @@ class ShardExchange::Parcel final : public Mailbox::Message {
 };
 
 ShardExchange::ShardExchange(ShardLoop& loop, HostTable& hosts, Peers& peers, const Router& router,
-                             CommandServices& services, Coordinator& coordinator)
+                             const CommandTimer& timer, CommandServices& services,
+                             Coordinator& coordinator)
     : loop_(loop),
       peers_(peers),
       router_(router),
       coordinator_(coordinator),
       runner_({.shard = loop.index(),
                .transport = *this,
+               .timer = timer,
                .find_host = [&hosts](uint32_t partition) { return hosts.Find(partition); },
-               .on_ran =
+               .on_timed =
                    [&loop, &services](const Request& request, uint64_t ticks) {
                      services.OnRan(request, ticks, /*is_nested=*/false);
                      if (ticks > CommandTimer::kLongTicks) loop.UpdateTime();

@@ -19,7 +19,7 @@ class Coordinator;
 class ShardExchange final : public BatchTransport {
  public:
   ShardExchange(ShardLoop& loop, HostTable& hosts, Peers& peers, const Router& router,
-                CommandServices& services, Coordinator& coordinator);
+                const CommandTimer& timer, CommandServices& services, Coordinator& coordinator);
   ~ShardExchange() override;
 
   // BatchTransport

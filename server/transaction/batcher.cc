@@ -14,7 +14,7 @@ using Result = BatchResult::Status;
 // Beyond it, the next run opens new batches.
 constexpr size_t kBatchBytesMax = 1 << 20;
 constexpr size_t kKeptBatchBytesMax = 64 << 10;
-// A read follows its partition to a new leader after the first time. All end after the second.
+// A read that has waited this long is repeated if its partition has a new leader.
 constexpr uint64_t kFollowLeaderAfterMs = 100;
 constexpr uint64_t kResultsTimeoutMs = 10'000;
 

@@ -4,15 +4,18 @@
 
 namespace server {
 
-void CommandList::Add(Item item, const resp::Parser::Command& parsed) {
-  item.begin = bytes_.size();
-  item.first_arg = args_.size();
-  items_.push_back(item);
+void CommandList::Add(const Item& item, const resp::Parser::Command& parsed) {
+  Item& added = items_.emplace_back();
+  added.command = item.command;
+  added.slot = item.slot;
+  added.database = item.database;
+  added.begin = bytes_.size();
+  added.first_arg = args_.size();
   if (!parsed.raw.empty()) {
     bytes_ += parsed.raw;
     for (const std::string_view arg : parsed.args)
       args_.push_back(
-          {item.begin + static_cast<size_t>(arg.data() - parsed.raw.data()), arg.size()});
+          {added.begin + static_cast<size_t>(arg.data() - parsed.raw.data()), arg.size()});
     return;
   }
   resp::Writer writer(bytes_, 2);

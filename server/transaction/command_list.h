@@ -24,7 +24,7 @@ class CommandList {
   };
 
   // `item` needs its first three fields.
-  void Add(Item item, const resp::Parser::Command& parsed);
+  void Add(const Item& item, const resp::Parser::Command& parsed);
   void Clear();  // Keeps small buffers.
 
   size_t size() const { return items_.size(); }

@@ -56,10 +56,15 @@ void CommandRun::Clear() {
   way_ = Way::kBatches;
 }
 
-void CommandRun::BeginUnit(Unit unit) {
+// Units and pieces are filled in place. Copying a struct right after its fields were set stalls the
+// processor.
+void CommandRun::BeginUnit(const Command& command, uint64_t reservation, bool discards) {
   assert(round_units_ == 0);
+  Unit& unit = units_.emplace_back();
+  unit.command = &command;
+  unit.reservation = reservation;
+  unit.discards = discards;
   unit.first = static_cast<uint32_t>(commands_.size());
-  units_.push_back(unit);
 }
 
 void CommandRun::Add(const CommandList::Item& item, const resp::Parser::Command& parsed) {
@@ -109,6 +114,15 @@ void CommandRun::BeginRound() {
   if (options.ordered && std::ranges::any_of(pieces_, is_elsewhere)) needs_one_instant_ = true;
 }
 
+inline void CommandRun::AddPiece(uint32_t unit, uint32_t command, uint32_t key,
+                                 uint32_t partition) {
+  Piece& piece = pieces_.emplace_back();
+  piece.unit = unit;
+  piece.command = command;
+  piece.key = key;
+  piece.partition = partition;
+}
+
 void CommandRun::AddPieces(uint32_t unit) {
   ++round_units_;
   if (units_[unit].is_transaction()) needs_one_instant_ = true;
@@ -117,13 +131,13 @@ void CommandRun::AddPieces(uint32_t unit) {
     const CommandList::Item& item = commands_[command];
     writes_ = writes_ || item.command->Has(kWrite);
     if (item.slot != kSeveralSlots) {
-      pieces_.push_back({unit, command, /*key=*/0, env_.map.PartitionOf(item.slot)});
+      AddPiece(unit, command, /*key=*/0, env_.map.PartitionOf(item.slot));
       continue;
     }
     needs_one_instant_ = true;
     const auto step = static_cast<uint32_t>(item.command->keys.step);
     for (uint32_t key = 1; key < commands_.CountArgs(command); key += step)
-      pieces_.push_back({unit, command, key, env_.PartitionOf(commands_.Arg(command, key))});
+      AddPiece(unit, command, key, env_.PartitionOf(commands_.Arg(command, key)));
   }
 }
 

@@ -82,8 +82,8 @@ class CommandRun {
   explicit CommandRun(const CoordinatorEnvironment& env) : env_(env) {}
 
   void Clear();
-  // `unit` needs its first three fields. Its commands must follow.
-  void BeginUnit(Unit unit);
+  // Its commands must follow.
+  void BeginUnit(const Command& command, uint64_t reservation = 0, bool discards = false);
   void Add(const CommandList::Item& item, const resp::Parser::Command& parsed);
   const CommandList& commands() const { return commands_; }
 
@@ -138,6 +138,7 @@ class CommandRun {
 
  private:
   void AddPieces(uint32_t unit);
+  void AddPiece(uint32_t unit, uint32_t command, uint32_t key, uint32_t partition);
   void Answer(Unit& unit, std::span<const Piece> pieces);
   void AppendJoined(std::span<const Piece> pieces);
   std::string_view ReplyOf(const Piece& piece) const {

@@ -38,6 +38,8 @@ TEST_CASE("acl: what a user may do follows his rules, also where he is connected
   CHECK(alice.Call({"AUTH", "alice", "pw"}) == "OK");
   CHECK(alice.Call({"SET", "a", "1"}) == kNoCommand);
   CHECK(alice.Call({"GET", "b"}) == kNoKey);
+  for (const char* eval : {"EVAL", "EVAL_RO"})
+    CHECK(alice.Call({eval, "return redis.call('exists', 'b')", "0"}).starts_with("-ERR The user"));
   CHECK(alice.Call({"MULTI"}) == "OK");
   CHECK(alice.Call({"INCR", "a"}) == "QUEUED");
   CHECK(admin.Call({"ACL", "SETUSER", "alice", "resetkeys", "+set"}) == "OK");

@@ -53,6 +53,27 @@ TEST_CASE("scripts: while one takes long, all clients are told so until it is en
   for (const auto& client : clients) CHECK(client->Call({"GET", "key"}) == "x");
 }
 
+TEST_CASE("scripts: the commands behind a long one wait for it, and get no BUSY") {
+  const TemporaryFolder folder;
+  ServerProcess server({.port = 0,
+                        .directory = folder.path(),
+                        .arguments = {"--threads", "2", "--busy-reply-threshold", "10"}});
+  REQUIRE(server.WaitReady());
+  Client other(server.port(), kPatientLimit);
+  for (const std::string eval : {"EVAL", "EVAL_RO"}) {
+    RawClient runner(server.port());
+    REQUIRE(runner.Send(eval + " \"while true do end\" 0\r\nEXISTS b\r\nEVAL \"return 7\" 0\r\n"));
+    CHECK(WaitFor([&] { return other.Call({"GET", "b"}).starts_with("-BUSY"); }));
+    CHECK(other.Call({"SCRIPT", "KILL"}) == "OK");
+    for (std::string killed; !killed.ends_with("\r\n");) {
+      const std::string byte = runner.Read(1);
+      REQUIRE(byte.size() == 1);
+      killed += byte;
+    }
+    CHECK(runner.Read(8) == ":0\r\n:7\r\n");
+  }
+}
+
 TEST_CASE("scripts: commandstats has their run time although they run on another thread") {
   const TemporaryFolder folder;
   ServerProcess server({.port = 0, .directory = folder.path(), .arguments = {"--threads", "2"}});

@@ -8,7 +8,7 @@
 #include "server/call/peer_commands.h"
 #include "server/call/replies.h"
 #include "server/client/routing.h"
-#include "server/forwarding/outcome_codec.h"
+#include "server/forwarding/call_codec.h"
 #include "server/forwarding/remote_trackers.h"
 #include "server/partition/errors.h"
 #include "server/partition/partition_call.h"
@@ -54,7 +54,7 @@ void SimRouter::Submit(uint32_t partition, server::Deferred command) {
 }
 
 bool SimRouter::Forward(uint32_t partition, raft::NodeId leader, server::Deferred& command) {
-  if (!send_ || !command.call || command.caller.forwarded) return false;
+  if (!send_ || !command.call || command.caller.remote) return false;
   const server::PartitionHost* host = hosts_.FindStarted(partition);
   const bool gets_receipts =
       host != nullptr && leader != raft::kNobody && HasFullOrigin(*command.call);
@@ -128,7 +128,7 @@ void SimRouter::OnFrame(raft::NodeId from, const CallFrame& frame) {
     send_(from, {.kind = CallFrame::Kind::kReply, .partition = partition, .payload = bytes});
   };
   if (fence_.IsOver(header, partition)) return answer(Outcome::Of(Outcome::Status::kNotLeader));
-  call->caller.any_slot = call->caller.forwarded = true;
+  call->caller.any_slot = call->caller.remote = true;
   call->receipt = {header.sender, header.id};
   call->caller.client = server::RemoteClientId(from, call->origin->client);
   if (call->origin->only_client) call->origin.reset();

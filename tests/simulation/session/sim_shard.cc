@@ -24,7 +24,8 @@ SimShard::SimShard(SimServer& server, server::ShardState state)
       coordinator_(id(), {state_.time, state_.partition_map, copy_services_,
                           std::bind_front(&SimShard::SubmitStep, this), *this, state_.index}),
       context_{services_, state_, hosts_, router_.forwarder(), stats_, *this, coordinator_},
-      runner_({state_.index, *this, [this](uint32_t partition) { return hosts_.Find(partition); },
+      runner_({state_.index, *this, stats_.timer(),
+               [this](uint32_t partition) { return hosts_.Find(partition); },
                [](const server::Request&, uint64_t) {}}) {}
 
 SimShard::~SimShard() {

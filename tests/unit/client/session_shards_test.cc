@@ -170,3 +170,10 @@ TEST_CASE("session: commands keep their order between runs and calls for another
                                     script + "INCR k;FLUSHALL;INCR k") ==
         ":1|:2|:3|+OK|+QUEUED|*1|:4|:5|:1|:6|:7|+OK|:1|");
 }
+
+TEST_CASE("session: a script that only reads is no plain command") {
+  SessionFixture rig(
+      {.mode = sim::ServerMode::kForwarding, .shards = 2, .partitions = 2, .transactions = true});
+  CHECK(rig.Ask("MULTI;EVAL_RO \"return redis.call('strlen', KEYS[1])\" 1 a;SET b 1;EXEC") ==
+        "+OK|+QUEUED|+QUEUED|*2|:0|+OK|");
+}

@@ -7,7 +7,7 @@
 #include <optional>
 
 #include "server/call/command.h"
-#include "server/forwarding/outcome_codec.h"
+#include "server/forwarding/call_codec.h"
 #include "server/partition/partition_call.h"
 #include "tests/simulation/random.h"
 

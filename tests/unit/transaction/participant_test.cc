@@ -120,7 +120,8 @@ struct Batched : Leader {
   }
 
   HeldBatches batches;
-  BatchRunner runner{{0, batches,
+  CommandTimer timer;
+  BatchRunner runner{{0, batches, timer,
                       [this](uint32_t partition) { return partition == 0 ? host.get() : nullptr; },
                       [](const Request&, uint64_t) {}}};
 };
@@ -416,8 +417,8 @@ TEST_CASE("batch: a later write does not share the entry that a read has reporte
 
 TEST_CASE("batch: a command that needs more than its arguments is declined") {
   Batched leader;
-  for (const char* bad :
-       {"nosuch", "get", "blpop a 0", "flushall", "eval x 0", "ping", "sort a get *"}) {
+  for (const char* bad : {"nosuch", "get", "blpop a 0", "flushall", "eval x 0", "eval_ro x 0",
+                          "fcall_ro x 0", "ping", "sort a get *"}) {
     leader.Run(Batched::Of({{bad, "incr b"}}));
     CHECK(leader.results().at(0).status == BatchResult::Status::kDeclined);
   }

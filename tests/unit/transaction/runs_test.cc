@@ -36,12 +36,12 @@ struct Served {
     Client& client = clients.emplace_back(Client{coordinator.NewRun()});
     CommandRun& run = *client.run;
     run.options.ordered = order != Order::kPartition;
-    if (order == Order::kAtomic) run.BeginUnit({FindCommand("exec")});
+    if (order == Order::kAtomic) run.BeginUnit(*FindCommand("exec"));
     for (const std::string& text : commands) {
       const StoredCommand command = Stored(text);
       const resp::Parser::Command parsed{command.views(), {}};
       const uint16_t slot = CommandRun::SlotFor(*command.row(), parsed.args, map).value();
-      if (order != Order::kAtomic) run.BeginUnit({command.row()});
+      if (order != Order::kAtomic) run.BeginUnit(*command.row());
       run.Add({command.row(), slot, 0}, parsed);
     }
     run.owner = lifetime.token();

@@ -1,4 +1,4 @@
-#include "server/client/command_timer.h"
+#include "server/host/command_timer.h"
 
 #include <algorithm>
 #include <ctime>
