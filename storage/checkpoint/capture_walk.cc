@@ -97,13 +97,14 @@ void CaptureWalk::BeforeSwap(int database, int other) {
 void CaptureWalk::BeforeChange(int database_now, uint64_t hash, Item& item) {
   const int database = OriginalIndex(database_now);
   if (IsPassed(database, hash) || !IsWanted(database, item)) return;
-  Unfinished value = unfinished_.item == &item ? std::exchange(unfinished_, {}) : Unfinished{&item};
-  value.Continue(SIZE_MAX);
+  // The item has the current epoch from now on, so it is preserved only once.
   item.set_flag(Item::kPersisted, true);
-  const bool is_new =
-      preserved_.try_emplace({database, hash, std::string(item.key())}, std::move(value.pieces))
-          .second;
-  assert(is_new);  // The item has the current epoch from now on.
+  const bool is_begun = unfinished_.item == &item;
+  if (!is_begun && item.memory_bytes() <= PreservedRows::kSmallItemBytes)
+    return preserved_.Add(database, hash, item);
+  Unfinished value = is_begun ? std::exchange(unfinished_, {}) : Unfinished{&item};
+  value.Continue(SIZE_MAX);
+  preserved_.AddPieces(database, hash, item.key(), std::move(value.pieces));
 }
 
 void CaptureWalk::BeforeClear(int database_now, Table& table) {
@@ -205,10 +206,8 @@ bool CaptureWalk::Advance(CaptureSlice& slice, uint64_t next_hash, size_t rows_b
   std::optional<uint64_t> emitted;
   for (size_t next_wanted = 0;;) {
     const Wanted* wanted = next_wanted < wanted_.size() ? &wanted_[next_wanted] : nullptr;
-    const auto preserved = preserved_.begin();
-    const bool has_preserved = preserved != preserved_.end() &&
-                               preserved->first.database == database_ &&
-                               preserved->first.hash <= last_hash;
+    const bool has_preserved =
+        !preserved_.empty() && preserved_.database() == database_ && preserved_.hash() <= last_hash;
     const bool has_tombstone = !tombstone_->done() && tombstone_->hash() <= last_hash;
     if (wanted == nullptr && !has_preserved && !has_tombstone) break;
 
@@ -219,7 +218,7 @@ bool CaptureWalk::Advance(CaptureSlice& slice, uint64_t next_hash, size_t rows_b
       has_least = true;
     };
     if (wanted != nullptr) consider({wanted->hash, wanted->key});
-    if (has_preserved) consider({preserved->first.hash, preserved->first.key});
+    if (has_preserved) consider({preserved_.hash(), preserved_.key()});
     if (has_tombstone) consider({tombstone_->hash(), tombstone_->key()});
     // Stop only between two hashes: a key may be preserved later for any hash from position_ on.
     if (slice.bytes() >= rows_bytes_max && emitted && *emitted != least.hash) {
@@ -230,7 +229,7 @@ bool CaptureWalk::Advance(CaptureSlice& slice, uint64_t next_hash, size_t rows_b
     emitted = least.hash;
     const bool from_table = wanted != nullptr && RowKey{wanted->hash, wanted->key} == least;
     const bool from_preserved =
-        has_preserved && RowKey{preserved->first.hash, preserved->first.key} == least;
+        has_preserved && RowKey{preserved_.hash(), preserved_.key()} == least;
     const bool is_deleted = has_tombstone && RowKey{tombstone_->hash(), tombstone_->key()} == least;
     assert(!(from_table && from_preserved));  // A preserved item has the current epoch.
     if (from_table) {
@@ -240,14 +239,13 @@ bool CaptureWalk::Advance(CaptureSlice& slice, uint64_t next_hash, size_t rows_b
       }
       ++next_wanted;
     } else if (from_preserved) {
-      EmitPreserved(slice, least, std::move(preserved->second));
+      EmitPreserved(slice);
     } else {
       slice.BeginRow(CaptureSlice::Kind::kDelete, database_, least.hash, least.key);
       slice.EndRow();
     }
     // A key deleted and re-created before the capture has a row, which supersedes its tombstone.
     if (is_deleted) tombstone_->Advance();
-    if (from_preserved) preserved_.erase(preserved);
   }
   position_ = next_hash;
   return true;
@@ -272,10 +270,18 @@ bool CaptureWalk::EmitItem(CaptureSlice& slice, const Wanted& wanted, size_t byt
   return true;
 }
 
-void CaptureWalk::EmitPreserved(CaptureSlice& slice, const RowKey& key,
-                                CaptureSlice::Pieces value) {
-  if (value.size() > 1) return slice.PutLarge(database_, key.hash, key.key, std::move(value));
-  slice.BeginRow(CaptureSlice::Kind::kPut, database_, key.hash, key.key) += value.front();
+void CaptureWalk::EmitPreserved(CaptureSlice& slice) {
+  const uint64_t hash = preserved_.hash();
+  if (const std::string_view value = preserved_.small_value(); !value.empty()) {
+    slice.BeginRow(CaptureSlice::Kind::kPut, database_, hash, preserved_.key()) += value;
+    slice.EndRow();
+    preserved_.Pop();
+    return;
+  }
+  const std::string key(preserved_.key());
+  CaptureSlice::Pieces value = preserved_.Pop();
+  if (value.size() > 1) return slice.PutLarge(database_, hash, key, std::move(value));
+  slice.BeginRow(CaptureSlice::Kind::kPut, database_, hash, key) += value.front();
   slice.EndRow();
 }
 

@@ -9,7 +9,6 @@
 #include <array>
 #include <compare>
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -17,6 +16,7 @@
 #include <vector>
 
 #include "storage/checkpoint/capture.h"
+#include "storage/checkpoint/preserved_rows.h"
 
 namespace storage {
 
@@ -49,12 +49,6 @@ class CaptureWalk : public Capture, public CaptureSink {
     std::string_view key;
     auto operator<=>(const RowKey&) const = default;
   };
-  struct PreservedKey {
-    int database;
-    uint64_t hash;
-    std::string key;
-    auto operator<=>(const PreservedKey&) const = default;
-  };
   // The large item at the walk's position, while it is encoded over several slices.
   struct Unfinished {
     const Item* item = nullptr;
@@ -76,7 +70,7 @@ class CaptureWalk : public Capture, public CaptureSink {
   void Collect(const Table& table, const Table::BucketRange& range);
   bool Advance(CaptureSlice& slice, uint64_t next_hash, size_t rows_bytes_max);
   bool EmitItem(CaptureSlice& slice, const Wanted& wanted, size_t bytes_max);
-  void EmitPreserved(CaptureSlice& slice, const RowKey& key, CaptureSlice::Pieces value);
+  void EmitPreserved(CaptureSlice& slice);
   void EnterDatabase(CaptureSlice& slice);
   void LeaveDatabase();
 
@@ -100,9 +94,9 @@ class CaptureWalk : public Capture, public CaptureSink {
   bool entering_ = true;  // No row of `database_` is captured yet.
   bool done_ = false;
   bool succeeded_ = false;
-  std::optional<TombstoneReader> tombstone_;                // Reads the tombstones of `database_`.
-  std::vector<Wanted> wanted_;                              // Reused for each bucket.
-  std::map<PreservedKey, CaptureSlice::Pieces> preserved_;  // Holds encoded values.
+  std::optional<TombstoneReader> tombstone_;  // Reads the tombstones of `database_`.
+  std::vector<Wanted> wanted_;                // Reused for each bucket.
+  PreservedRows preserved_;
   Unfinished unfinished_;
 
   // The tables of databases that were cleared before the walk had captured them.

@@ -1,0 +1,56 @@
+#include "storage/checkpoint/preserved_rows.h"
+
+#include <algorithm>
+#include <cassert>
+#include <functional>
+
+#include "storage/keyspace/value_codec.h"
+
+namespace storage {
+
+// The row's bytes reach from `offset` to the end.
+void PreservedRows::Bin::Push(uint64_t hash, size_t offset, size_t key_size) {
+  const size_t value_size = bytes.size() - offset - key_size;
+  assert(value_size <= UINT32_MAX);
+  heap.push_back(
+      {hash, offset, static_cast<uint32_t>(key_size), static_cast<uint32_t>(value_size)});
+  std::ranges::push_heap(heap, std::bind_front(&Bin::IsAfter, this));
+}
+
+void PreservedRows::Add(int database, uint64_t hash, const Item& item) {
+  Bin& bin = BinOf(database, hash);
+  const size_t offset = bin.bytes.size();
+  bin.bytes += item.key();
+  EncodeValue(item, bin.bytes);
+  bin.Push(hash, offset, item.key().size());
+}
+
+void PreservedRows::AddPieces(int database, uint64_t hash, std::string_view key, Pieces value) {
+  assert(!value.empty());
+  Bin& bin = BinOf(database, hash);
+  const size_t offset = bin.bytes.size();
+  bin.bytes += key;
+  bin.Push(hash, offset, key.size());
+  bin.bytes += '\0';  // Otherwise the row after an empty key would have the same offset.
+  bin.pieces.emplace(offset, std::move(value));
+}
+
+std::string_view PreservedRows::small_value() const {
+  const Bin& bin = first_bin();
+  const Row& row = bin.heap.front();
+  return std::string_view(bin.bytes).substr(row.offset + row.key_size, row.value_size);
+}
+
+PreservedRows::Pieces PreservedRows::Pop() {
+  Bin& bin = bins_.begin()->second;
+  std::ranges::pop_heap(bin.heap, std::bind_front(&Bin::IsAfter, &bin));
+  const Row row = bin.heap.back();
+  bin.heap.pop_back();
+  assert(bin.heap.empty() || bin.IsAfter(bin.heap.front(), row));  // No key was added twice.
+  Pieces value;
+  if (row.value_size == 0) value = std::move(bin.pieces.extract(row.offset).mapped());
+  if (bin.heap.empty()) bins_.erase(bins_.begin());
+  return value;
+}
+
+}  // namespace storage
