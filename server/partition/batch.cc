@@ -16,13 +16,15 @@ constexpr char kVersion = 1;
 constexpr size_t kHeaderBytes = 1 + sizeof(int64_t);
 constexpr size_t kEffectHeaderBytes = 1 + sizeof(uint32_t);
 constexpr size_t kPieceBytes = 16 << 20;
+// A batch reserves the size of the last one, up to this. A smaller entry keeps the unused space.
+constexpr size_t kExpectedBytesMax = 64 << 10;
 
 void AppendDecimal(std::string& out, char sigil, size_t value) {
-  char digits[24];
-  const auto end = std::to_chars(digits, digits + sizeof digits, value).ptr;
-  out.push_back(sigil);
-  out.append(digits, end);
-  out.append("\r\n", 2);
+  char line[24] = {sigil};
+  char* end = std::to_chars(line + 1, line + sizeof line - 2, value).ptr;
+  *end++ = '\r';
+  *end++ = '\n';
+  out.append(line, static_cast<size_t>(end - line));
 }
 
 // Logged commands have already passed the client limits.
@@ -60,8 +62,9 @@ void Batch::BeginEffect(int database, size_t size, int64_t now_ms) {
     Reserve(kEffectHeaderBytes + size);
   assert(size <= std::numeric_limits<uint32_t>::max());
   const auto size32 = static_cast<uint32_t>(size);
-  bytes_.push_back(static_cast<char>(database));
-  bytes_.append(reinterpret_cast<const char*>(&size32), sizeof size32);
+  char header[kEffectHeaderBytes] = {static_cast<char>(database)};
+  std::memcpy(header + 1, &size32, sizeof size32);
+  bytes_.append(header, sizeof header);
 }
 
 void Batch::AddRaw(int database, std::string_view resp_command, int64_t now_ms) {
@@ -94,7 +97,7 @@ void Batch::Truncate(size_t bytes) {
 }
 
 std::string Batch::Take() {
-  last_taken_bytes_ = bytes() < (64 << 10) ? bytes() : 0;
+  last_taken_bytes_ = std::min(bytes(), kExpectedBytesMax);
   if (pieces_.empty()) return std::exchange(bytes_, {});
   std::string payload;
   payload.reserve(bytes());

@@ -21,16 +21,15 @@ void Store(char* at, T value) {
   std::memcpy(at, &value, sizeof(value));
 }
 
-}  // namespace
-
 // A record, little-endian:
 //   length u32 | XXH3 u64 of all that follows | kind u8 | entry kind u8 | 0 u16 | partition u32 |
 //   ordinal u32 | term u64 | index u64 | payload | zeros up to a multiple of 8
 //
 // The length counts what is checksummed; it is not zero, so a zero-filled tail is no record.
-void EncodeRecord(char* at, uint64_t seed, const RecordHeader& header, std::string_view payload) {
-  assert(payload.size() <= kRecordPayloadBytesMax);
-  const size_t length = kRecordHeaderBytes - kChecksummedFrom + payload.size();
+// The payload must be in place already, because it is checksummed.
+void EncodeRecordHeader(char* at, uint64_t seed, const RecordHeader& header, size_t payload_bytes) {
+  assert(payload_bytes <= kRecordPayloadBytesMax);
+  const size_t length = kRecordHeaderBytes - kChecksummedFrom + payload_bytes;
   Store(at, static_cast<uint32_t>(length));
   Store(at + 12, static_cast<uint8_t>(header.kind));
   Store(at + 13, static_cast<uint8_t>(header.entry_kind));
@@ -39,17 +38,18 @@ void EncodeRecord(char* at, uint64_t seed, const RecordHeader& header, std::stri
   Store(at + 20, header.ordinal);
   Store(at + 24, header.term);
   Store(at + 32, header.index);
-  if (!payload.empty()) std::memcpy(at + kRecordHeaderBytes, payload.data(), payload.size());
-  const size_t end = kRecordHeaderBytes + payload.size();
-  std::memset(at + end, 0, RecordBytes(payload.size()) - end);
   Store(at + 4, static_cast<uint64_t>(XXH3_64bits_withSeed(at + kChecksummedFrom, length, seed)));
 }
+
+}  // namespace
 
 void AppendRecord(std::string& out, uint64_t seed, const RecordHeader& header,
                   std::string_view payload) {
   const size_t begin = out.size();
-  out.resize(begin + RecordBytes(payload.size()));
-  EncodeRecord(out.data() + begin, seed, header, payload);
+  const size_t end = begin + RecordBytes(payload.size());
+  out.reserve(end);  // Otherwise the padding could double a large buffer.
+  out.append(kRecordHeaderBytes, '\0').append(payload).resize(end);
+  EncodeRecordHeader(out.data() + begin, seed, header, payload.size());
 }
 
 size_t ClaimedRecordBytes(std::string_view bytes) {
@@ -83,12 +83,11 @@ std::optional<Record> DecodeRecord(std::string_view bytes, uint64_t seed) {
 // A batch header is a record whose term is the batch's number, whose index is the durable one, and
 // whose payload is: bytes u64 | offset u64
 void EncodeBatchHeader(char* at, uint64_t seed, const BatchHeader& batch) {
-  char payload[16];
-  Store(payload, batch.bytes);
-  Store(payload + 8, batch.offset);
+  Store(at + kRecordHeaderBytes, batch.bytes);
+  Store(at + kRecordHeaderBytes + 8, batch.offset);
   const RecordHeader header{
       .kind = RecordKind::kBatch, .term = batch.number, .index = batch.durable};
-  EncodeRecord(at, seed, header, {payload, sizeof(payload)});
+  EncodeRecordHeader(at, seed, header, kBatchHeaderBytes - kRecordHeaderBytes);
 }
 
 std::optional<BatchHeader> DecodeBatchHeader(std::string_view bytes, uint64_t seed,

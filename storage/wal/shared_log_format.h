@@ -50,8 +50,6 @@ constexpr size_t RecordBytes(size_t payload_bytes) {
 
 void AppendRecord(std::string& out, uint64_t seed, const RecordHeader& header,
                   std::string_view payload);
-// `at` must have space for RecordBytes(payload.size()).
-void EncodeRecord(char* at, uint64_t seed, const RecordHeader& header, std::string_view payload);
 // Returns nullopt unless `bytes` begins with a complete, valid record. Zeros are never valid.
 std::optional<Record> DecodeRecord(std::string_view bytes, uint64_t seed);
 // Returns the unverified size in the record's header, or 0 if that size is impossible.
