@@ -1,8 +1,10 @@
 #include "server/partition/entry_applier.h"
 
 #include <algorithm>
+#include <array>
 #include <cassert>
 #include <optional>
+#include <vector>
 
 #include "resp/split_args.h"
 #include "server/call/command.h"
@@ -12,6 +14,57 @@
 #include "storage/keyspace/change_count.h"
 
 namespace server {
+namespace {
+
+// Parses several effects at a time, so that their keys load while the first ones run.
+class EffectsAhead {
+ public:
+  struct Effect {
+    int database;
+    std::span<const std::string_view> args;  // Valid until the next call of Next.
+  };
+
+  EffectsAhead(BatchReader& reader, storage::Keyspace& keyspace)
+      : reader_(reader), prefetcher_(keyspace) {
+    args_.reserve(4 * KeyPrefetcher::kKeysMax);
+  }
+
+  std::optional<Effect> Next() {
+    if (next_ == count_) Refill();
+    if (next_ == count_) return std::nullopt;
+    const Parsed& parsed = parsed_[next_++];
+    return Effect{parsed.database, std::span(args_).subspan(parsed.first, parsed.count)};
+  }
+
+ private:
+  struct Parsed {
+    int database;
+    size_t first;  // In args_.
+    size_t count;
+  };
+
+  void Refill() {
+    args_.clear();
+    next_ = count_ = 0;
+    int database = 0;
+    while (count_ < parsed_.size() && reader_.Next(database, command_)) {
+      prefetcher_.Add(database, command_.args);
+      parsed_[count_++] = {database, args_.size(), command_.args.size()};
+      args_.insert(args_.end(), command_.args.begin(), command_.args.end());
+    }
+    prefetcher_.Finish();
+  }
+
+  BatchReader& reader_;
+  KeyPrefetcher prefetcher_;
+  resp::Parser::Command command_;
+  std::vector<std::string_view> args_;  // They view the payload.
+  std::array<Parsed, KeyPrefetcher::kKeysMax> parsed_ = {};
+  size_t count_ = 0;
+  size_t next_ = 0;
+};
+
+}  // namespace
 
 EntryApplier::EntryApplier(PartitionState& state, const Gates& gates, Digests& digests,
                            PartitionOwner& owner)
@@ -27,34 +80,26 @@ void EntryApplier::Apply(const raft::Entry& entry) {
   // A new leader applies uncommitted entries. It must not reveal them if it is deposed.
   uncommitted_index_ = entry.index > state_.core().commit() ? entry.index : 0;
   BatchReader reader(*entry.payload);
-  int database = 0;
-  resp::Parser::Command parsed;
-  BatchReader ahead(*entry.payload);
-  KeyPrefetcher prefetcher(state_.keyspace());
-  for (size_t count = 0;; ++count) {
-    if (count % KeyPrefetcher::kKeysMax == 0) {
-      for (size_t i = 0; i < KeyPrefetcher::kKeysMax && ahead.Next(database, parsed); ++i)
-        prefetcher.Add(database, parsed.args);
-      prefetcher.Finish();
-    }
-    if (!reader.Next(database, parsed)) break;
-    if (database == kMarkerDatabase && parsed.args[0] == kPositionMarker) {
-      state_.keyspace().set_master_position(parsed.args.back());
+  EffectsAhead effects(reader, state_.keyspace());
+  while (const std::optional<EffectsAhead::Effect> effect = effects.Next()) {
+    const auto [database, args] = *effect;
+    if (database == kMarkerDatabase && args[0] == kPositionMarker) {
+      state_.keyspace().set_master_position(args.back());
       continue;
     }
-    if (database == kMarkerDatabase && parsed.args[0] == kLedgerMarker) {
-      ApplyLedgerMarker(parsed.args, state_.keyspace());
+    if (database == kMarkerDatabase && args[0] == kLedgerMarker) {
+      ApplyLedgerMarker(args, state_.keyspace());
       continue;
     }
     if (database == kMarkerDatabase) {
-      const std::optional<DigestMarker> marker = DigestMarker::Decode(parsed.args);
+      const std::optional<DigestMarker> marker = DigestMarker::Decode(args);
       assert(marker && "unknown marker in the log");
       digests_.Start(*marker, {.term = entry.term, .index = entry.index});
       continue;
     }
-    if (receipts_.Read(parsed.args, entry.index)) continue;
+    if (receipts_.Read(args, entry.index)) continue;
     if (storage::Failpoint("partition.skip_effect")) continue;
-    RunEffect(parsed.args, database, reader.now_ms());
+    RunEffect(args, database, reader.now_ms());
   }
   assert(reader.valid() && "an effect in the log does not parse");
   applying_ = false;
