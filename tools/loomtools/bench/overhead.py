@@ -67,7 +67,25 @@ class Contestants(contextlib.ExitStack):
         return {name: [program] for name, program in self.builds.items()} | variants
 
     def medians(self, run: Callable[[server.Fleet], measure.Sample]) -> Samples:
-        return measure.interleaved(self.options.rounds, self.fleets, lambda _, fleet: run(fleet))
+        with self._pinned() if self.options.pin else contextlib.nullcontext():
+            return measure.interleaved(self.options.rounds, self.fleets, lambda _, fleet: run(fleet))
+
+    @contextlib.contextmanager
+    def _pinned(self) -> Iterator[None]:
+        """Gives the first core to the main thread of each single server, and the others to new clients.
+
+        Otherwise the kernel puts both on one core in some runs, which changes the cost of waking each other.
+        """
+        first, *others = cores = sorted(os.sched_getaffinity(0))
+        if not others:
+            raise RuntimeError("--pin needs two cores")
+        for fleet in self.fleets.values():
+            os.sched_setaffinity(fleet.servers[0].process.pid, {first})
+        os.sched_setaffinity(0, others)
+        try:
+            yield
+        finally:
+            os.sched_setaffinity(0, cores)
 
     def load(self, *operations: str, share: float = 1, cluster: int = 0) -> Iterator[tuple[str, int, Samples]]:
         """Yields the medians of each operation at each pipeline depth. `share` shortens slow cases."""
