@@ -48,7 +48,7 @@ loom_unit_test(config LINK loom_config)
 loom_unit_test(acl LINK loom_acl)
 loom_unit_test(partition SOURCES simulation/partition_*.cc PRECOMPILE server/partition/partition.h
                LINK loom_simulated loom_host loom_forwarding)
-loom_unit_test(transaction LINK loom_simulated loom_transaction loom_host loom_interop)
+loom_unit_test(transaction LINK loom_simulated loom_transaction loom_host loom_forwarding loom_interop)
 loom_unit_test(cluster LINK loom_cluster)
 loom_unit_test(interop LINK loom_interop)
 target_compile_definitions(interop_test PRIVATE LOOM_CORPUS="${CMAKE_CURRENT_SOURCE_DIR}/fuzz/corpus")

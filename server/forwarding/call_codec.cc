@@ -5,6 +5,7 @@
 
 #include "base/little_endian.h"
 #include "base/parse_number.h"
+#include "server/call/key_positions.h"
 #include "server/call/peer_commands.h"
 
 namespace server {

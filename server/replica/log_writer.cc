@@ -52,14 +52,16 @@ bool LogWriter::WriteNow() {
     StartJob(*writer_, /*sync=*/true);
     return false;
   }
+  // A vote, or the end of a segment. Its sync must follow a running one, because the kernel reports
+  // an error to only one of two concurrent syncs.
+  if (log_->PendingMustSync()) {
+    StartJob(*writer_, /*sync=*/false);
+    return false;
+  }
   if (syncing_ || preparing_) {
     // The file system may block a write during a sync, even a sync of another file. The event loop
     // must not block.
     StartJob(*beside_, /*sync=*/false);
-    return false;
-  }
-  if (log_->PendingMustSync()) {  // A vote, or the end of a segment.
-    StartJob(*writer_, /*sync=*/false);
     return false;
   }
   // Write to the page cache before replying, so that a killed process loses no acknowledged data.

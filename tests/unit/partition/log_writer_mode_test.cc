@@ -162,3 +162,18 @@ TEST_CASE_FIXTURE(Fixture, "log writer: an end whose sync fails is no clean one"
   disk.faults().sync_errors = 1;
   CHECK_FALSE(writer.Finish());
 }
+
+// The kernel reports a failed writeback to only one of two concurrent syncs of a file.
+TEST_CASE_FIXTURE(Fixture, "log writer: a vote is not synced beside a running sync") {
+  writer.SetMode(SyncMode::kEverySecond);
+  REQUIRE(BecomesDurable());
+  Append();
+  RunAll();
+  writer.Tick(1000);
+  REQUIRE(writer.syncs());
+  const uint64_t vote = log->AppendHardState(0, {.term = 2});
+  writer.Write();
+  beside.RunAll();
+  CHECK(log->durable_sequence() < vote);
+  CHECK(BecomesDurable());
+}
