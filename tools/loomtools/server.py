@@ -269,8 +269,14 @@ def redis_replicated(directory, *arguments, replicas=2):
                               os.path.join(directory, f"node-{i + 1}"), settings + follow).start())
     for server in servers:
         server.wait_ready()
-    wait_until(lambda: all(resp.info(s.port).get("master_link_status") == "up" for s in servers[1:]),
-               30, "replicas are in step")
+
+    def is_in_step(replica):
+        # A replica ignores SIGTERM while it writes its first AOF.
+        info = resp.info(replica.port)
+        return (info.get("master_link_status") == "up"
+                and info["aof_rewrite_in_progress"] == info["aof_rewrite_scheduled"] == "0")
+
+    wait_until(lambda: all(map(is_in_step, servers[1:])), 30, "replicas are in step")
     return Fleet(servers, directory)
 
 
