@@ -88,7 +88,10 @@ void ClientSession::ContinueSequencer() {
   Sequencer& sequencer = dispatcher_.keys().sequencer();
   if (sequencer.idle() || context_.state.busy_with) return;
   // The replies behind a run do not count, because they cannot leave before it is complete.
-  sequencer.Continue(flow_.IsTooMuchOutput(replies_.queue().Ready().size()));
+  const bool output_is_full = flow_.IsTooMuchOutput(replies_.queue().Ready().size());
+  running_ = true;  // It may start a long script, during which this client must not be served.
+  sequencer.Continue(output_is_full);
+  running_ = false;
 }
 
 void ClientSession::OnInputEnded() {

@@ -84,9 +84,7 @@ bool KeyCommands::AddToRun(const PreparedCommand& prepared, const Destination& t
   const Command& command = *prepared.command;
   const resp::Parser::Command& parsed = prepared.parsed;
   const size_t bytes = parsed.raw.empty() ? EffectBytesMax(parsed.args) : parsed.raw.size();
-  const bool needs_receipt =
-      command.Has(kWrite) && state_.settings->cluster_standalone && !state_.Leads(0);
-  if (bytes > CommandRun::kUnitBytesMax || needs_receipt) return false;
+  if (!sequencer_.FitsRun(command, bytes)) return false;
   const bool may_span = MaySpan(state_, ScopeOf(state_, session_));
   std::optional<uint16_t> slot = to.slot;
   if (may_span && !UsesOneKey(command))
@@ -288,8 +286,7 @@ DispatchOutcome KeyCommands::RunAcross(const PreparedCommand& prepared, const De
   // Followers take no locks.
   if ((command.flags & (kEachKey | kWrite)) == kEachKey && MayReadStale(command))
     return sequencer_.idle() ? RunByKey(command, prepared.parsed.args) : RunLater(prepared, to);
-  const bool joins = MayBatch(command) && AddToRun(prepared, to);
-  return joins ? DispatchOutcome::kSubmitted : RunLater(prepared, to);
+  return AddToRun(prepared, to) ? DispatchOutcome::kSubmitted : RunLater(prepared, to);
 }
 
 void KeyCommands::Submit(const Destination& to, Deferred command) {

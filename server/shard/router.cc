@@ -37,9 +37,8 @@ void Router::PostTo(Shard& owner, uint32_t partition, Deferred command) {
 void Router::OnPosted(uint32_t partition, Deferred command) {
   const std::optional<scripting::Kind> script = loop_.state().busy_with;
   if (!script) {
-    SubmitBehindScript();
-    loop_.UpdateTime();
-    return Submit(partition, std::move(command));
+    posted_.push_back({partition, /*deadline_ms=*/0, std::move(command)});
+    return SubmitPosted();
   }
   const auto runs_its_script = [client = command.caller.client](const auto& host) {
     const Request* running = host->partition().execution().running();
@@ -47,14 +46,14 @@ void Router::OnPosted(uint32_t partition, Deferred command) {
   };
   if (std::ranges::none_of(hosts_.all(), runs_its_script))
     return command.answer(Outcome::Of(Outcome::Status::kRefused, scripting::BusyError(*script)));
-  if (behind_script_.empty()) loop_.Defer([this] { SubmitBehindScript(); });
-  behind_script_.push_back({partition, /*deadline_ms=*/0, std::move(command)});
+  if (posted_.empty()) loop_.Defer([this] { SubmitPosted(); });
+  posted_.push_back({partition, /*deadline_ms=*/0, std::move(command)});
 }
 
-void Router::SubmitBehindScript() {
-  while (!behind_script_.empty()) {
-    Waiting next = std::move(behind_script_.front());
-    behind_script_.pop_front();
+void Router::SubmitPosted() {
+  while (!posted_.empty()) {
+    Waiting next = std::move(posted_.front());
+    posted_.pop_front();
     loop_.UpdateTime();
     Submit(next.partition, std::move(next.command));
   }

@@ -30,7 +30,7 @@ class Router final : public PartitionsApi {
 
   void PostTo(Shard& owner, uint32_t partition, Deferred command);
   void OnPosted(uint32_t partition, Deferred command);
-  void SubmitBehindScript();
+  void SubmitPosted();
   bool TryRun(uint32_t partition, Deferred& command);
   void Keep(Waiting waiting);
 
@@ -39,8 +39,8 @@ class Router final : public PartitionsApi {
   CallSender& call_sender_;
   std::vector<Waiting> waiting_;  // Their partitions have no running replica here.
   size_t waiting_bytes_ = 0;
-  // Calls from another shard, whose own client has a long script running here.
-  std::deque<Waiting> behind_script_;
+  // Calls from other shards. They stay only while a long script of their own client runs here.
+  std::deque<Waiting> posted_;
 };
 
 }  // namespace server

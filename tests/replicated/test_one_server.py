@@ -116,6 +116,13 @@ class OneServer(ThreeNodes):
                        check=True, stdout=subprocess.DEVNULL)
         self.assertEqual(self.other.call("GET", "a"), b"150000")
 
+    def test_reads_between_forwarded_writes_do_not_wait_for_each_commit(self) -> None:
+        self.start()
+        before = int(info(self.leader)["log_writes"])
+        replies = pipeline(self.connect(self.follower), *["INCR a", "STRLEN b"] * 500)
+        self.assertEqual(replies[-2:], [500, 0])
+        self.assertLess(int(info(self.leader)["log_writes"]) - before, 250)
+
     def test_large_replies_pass_through_a_follower(self) -> None:
         self.start()
         value = b"x" * 2_000_000

@@ -227,6 +227,25 @@ class Order(Spanning):
                 lengths.append(client.read()[1])
         self.assertEqual(sorted(lengths), list(range(1, 1001)))
 
+    def test_a_long_script_that_has_waited_does_not_refuse_its_own_client(self) -> None:
+        self.configure("busy-reply-threshold", 10)
+        node = self.cluster.leader_of(A)
+        far = next(key for key in SPREAD if self.cluster.leader_of(key) is not node)
+        client, other = self.connect(node), self.connect(node)
+
+        def is_busy() -> bool:
+            other.send("EXISTS", A)
+            return "BUSY" in str(other.read_or_error())
+
+        send(client, [f"SET {far} 1", f"EVAL 'while true do end' 1 {A}"])
+        self.eventually(is_busy, True)
+        send(client, [f"INCR {A}"])
+        self.assertTrue(is_busy())
+        self.assertEqual(other.call("SCRIPT", "KILL"), "OK")
+        first, killed, last = (client.read_or_error() for _ in range(3))
+        self.assertEqual((first, last), ("OK", 1))
+        self.assertIn("killed", str(killed))
+
 
 if __name__ == "__main__":
     main()
