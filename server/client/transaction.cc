@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "resp/reply_size.h"
+#include "server/call/access.h"
 #include "server/client/transaction_plan.h"
 #include "server/client/user_checks.h"
 #include "server/commands/session/session_transaction.h"
@@ -318,6 +319,15 @@ void Transaction::End(std::string reply) {
   answer_(std::move(reply));
 }
 
+// The user's rights may have changed since the commands were queued.
+bool IsStillAllowed(const Session& session, const std::vector<QueuedCommand>& commands) {
+  const acl::User* user = session.login.rights.get();
+  return user == nullptr || std::ranges::all_of(commands, [user](const QueuedCommand& queued) {
+           const std::vector<std::string_view> args(queued.args.begin(), queued.args.end());
+           return CheckAccess(*user, *queued.command, args).denied == acl::Denied::kNo;
+         });
+}
+
 }  // namespace
 
 void RunTransaction(const SessionContext& context, SessionStatus& status, Dispatcher& dispatcher,
@@ -327,11 +337,11 @@ void RunTransaction(const SessionContext& context, SessionStatus& status, Dispat
   TransactionPlan plan(context.state, std::exchange(multi.queued, {}));
   const std::string_view error =
       plan.Route(dispatcher.keys(), ScopeOf(context.state, session), multi.watched);
-  // Without watched keys and restrictions, nothing has to be checked first.
-  if (error.empty() && multi.watched.empty() && !IsRestricted(session) &&
+  if (error.empty() && multi.watched.empty() && IsStillAllowed(session, plan.commands()) &&
       dispatcher.keys().TryTransaction(call.command, plan.destination(), plan.commands())) {
     dispatcher.session_commands().OnAnswered();
-    multi.queued = std::move(plan.commands());  // For its memory.
+    multi.queued = std::move(plan.commands());
+    ClearForReuse(multi.queued);
     return multi.Discard();
   }
   std::make_shared<Transaction>(context, status, dispatcher, call, std::move(plan))

@@ -140,6 +140,10 @@ TEST_CASE("session: a pipeline of transactions in different partitions commits t
   SessionFixture rig(
       {.mode = sim::ServerMode::kForwarding, .shards = 2, .partitions = 2, .transactions = true});
   auto& client = rig.Connect();
+  SUBCASE("for the default user") {}
+  SUBCASE("for a restricted user") {
+    CHECK(rig.Ask(client, "ACL SETUSER u on nopass ~[ab] +@all;AUTH u x") == "+OK|+OK|");
+  }
   CHECK(rig.Ask(client, "MULTI;INCR a;INCR b;EXEC;MULTI;INCR a;EXEC;INCR b;MULTI;MGET a b;EXEC") ==
         "+OK|+QUEUED|+QUEUED|*2|:1|:1|+OK|+QUEUED|*1|:2|:2|+OK|+QUEUED|*1|*2|$1|2|$1|2|");
   CHECK(rig.server().ShardOf(0).coordinator().counts().committed == 1);
