@@ -9,6 +9,7 @@
 #include "server/client/keyless_script.h"
 #include "server/client/transaction_plan.h"
 #include "server/partition/command_batch.h"
+#include "server/partition/partition_call.h"
 #include "server/partition/refusals.h"
 #include "server/partition/savepoint.h"
 #include "server/transaction/key_split.h"

@@ -10,6 +10,7 @@
 #include "server/commands/session/session.h"
 #include "server/forwarding/forwarder.h"
 #include "server/host/host_table.h"
+#include "server/partition/caller.h"
 
 namespace server {
 

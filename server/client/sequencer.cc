@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "resp/reply_size.h"
+#include "server/partition/partition_call.h"
 #include "server/transaction/coordinator.h"
 
 namespace server {

@@ -14,6 +14,8 @@
 #include "server/client/transaction_plan.h"
 #include "server/client/user_checks.h"
 #include "server/commands/session/session_transaction.h"
+#include "server/partition/partition_call.h"
+#include "server/transaction/command_list.h"
 
 namespace server {
 namespace {

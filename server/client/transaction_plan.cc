@@ -5,6 +5,7 @@
 
 #include "server/call/replies.h"
 #include "server/partition/errors.h"
+#include "server/partition/partition_call.h"
 
 namespace server {
 namespace {
