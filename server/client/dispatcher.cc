@@ -209,6 +209,8 @@ inline DispatchOutcome Dispatcher::Run(const PreparedCommand& prepared) {
   context_.stats.counters().commands.Add();
   const std::string& out = replies_.queue().buffer();
   const size_t begin = out.size();
+  const Counter& sent_bytes = context_.stats.counters().output_bytes;
+  const uint64_t sent_before = sent_bytes.get();
 
   // With cluster-standalone the leader publishes. That puts all messages in one order, and behind
   // the writes that the client sent before.
@@ -225,8 +227,10 @@ inline DispatchOutcome Dispatcher::Run(const PreparedCommand& prepared) {
   // CLIENT CACHING applies to the next command, or to a whole transaction.
   if (session_.tracking.caching && !session_.multi.open && !command.Has(kKeepsCaching)) [[unlikely]]
     session_.tracking.caching.reset();
-  // Replies counts the failures that arrive later.
-  if (outcome == DispatchOutcome::kRan && out.size() > begin && out[begin] == '-') [[unlikely]]
+  // Replies counts the failures that arrive later. A large value that has partly left already has
+  // its rest at `begin`.
+  if (outcome == DispatchOutcome::kRan && out.size() > begin && out[begin] == '-' &&
+      sent_bytes.get() == sent_before) [[unlikely]]
     context_.stats.CountFailure(command, std::string_view(out).substr(begin));
   return outcome;
 }

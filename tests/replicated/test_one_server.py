@@ -123,6 +123,14 @@ class OneServer(ThreeNodes):
         self.assertEqual(replies[-2:], [500, 0])
         self.assertLess(int(info(self.leader)["log_writes"]) - before, 250)
 
+    def test_the_unsent_rest_of_a_large_value_is_not_counted_as_an_error(self) -> None:
+        self.start("--threads", "1")
+        value = b"-" * (16 << 20)
+        self.leader.call("SET", "large", value)
+        self.leader.call("CONFIG", "RESETSTAT")
+        self.assertEqual(self.leader.call("GET", "large"), value)
+        self.assertEqual(info(self.leader)["total_error_replies"], "0")
+
     def test_large_replies_pass_through_a_follower(self) -> None:
         self.start()
         value = b"x" * 2_000_000
