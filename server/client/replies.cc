@@ -59,8 +59,8 @@ size_t Replies::TakeFrom(CommandRun& run) {
   run.TakeAnswered([&](const CommandRun::Unit& unit, std::string_view reply, bool ends) {
     if (status_.closed()) return;
     reservation = unit.reservation;
-    const bool is_error = reply.starts_with('-');
-    if (is_error) [[unlikely]] {
+    const bool has_failed = unit.status != Outcome::Status::kReplied;
+    if (has_failed) [[unlikely]] {
       error = {unit.status, std::string(reply)};
       if (unit.is_transaction()) error.reply = ExecAbortReply(error);
       if (!Inspect(*unit.command, error)) {
@@ -68,8 +68,10 @@ size_t Replies::TakeFrom(CommandRun& run) {
         return Abandon();
       }
       reply = error.reply;
+    } else if (reply.starts_with('-')) [[unlikely]] {  // Its own error, which is only counted.
+      context_.stats.CountFailure(*unit.command, reply);
     }
-    if (!unit.discards && joined_.empty() && reply.size() > kCopiedBytesMax && !is_error) {
+    if (!unit.discards && joined_.empty() && reply.size() > kCopiedBytesMax && !has_failed) {
       joined_ = run.TakeReply(unit);
     } else if (!unit.discards) {
       joined_ += reply;
