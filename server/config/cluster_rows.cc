@@ -6,6 +6,7 @@ namespace server::setting_rows {
 namespace {
 
 // In the order of the enumerators in settings.h.
+constexpr std::string_view kClusterViews[] = {"redis-cluster", "forwarding", "one-redis"};
 constexpr std::string_view kDiscoveryKinds[] = {"static", "env", "dns"};
 constexpr std::string_view kEndpointTypes[] = {"ip", "hostname", "unknown-endpoint"};
 constexpr std::string_view kPipelineOrders[] = {"connection", "partition"};
@@ -28,21 +29,34 @@ std::vector<Setting> ClusterRows() {
        "Replicas of each partition. Fixed when the cluster forms."},
       {"node-zone", When::kAtStart, "", TextKind{&Settings::node_zone},
        "This node's failure zone. A partition's replicas are placed in different zones."},
-      {"cluster-forward", When::kAnyTime, "no", BoolKind{&Settings::cluster_forward},
-       "Forward commands to their leader instead of answering `MOVED`, so that clients need no "
-       "cluster support and no hash tags."},
+      {"cluster-view", When::kAnyTime, "redis-cluster",
+       Enum<&Settings::cluster_view>(kClusterViews),
+       "What clients see. `redis-cluster` answers `MOVED`. `forwarding` shows a cluster too, but "
+       "every node accepts every command. `one-redis` hides the cluster; it is fixed at the start, "
+       "and changes the defaults to `cluster-enabled yes` and `cluster-election-wait 3000`."},
+      {"cluster-forward", When::kAnyTime, "no", BoolKind{&Settings::shown_cluster_forward},
+       "`yes` means `cluster-view forwarding`, unless the view is `one-redis`."},
+      {"cluster-standalone", When::kAtStart, "no", BoolKind{&Settings::shown_cluster_standalone},
+       "`yes` means `cluster-view one-redis`, with a default of `partitions 1`."},
+      {"redis-cluster-port", When::kAtStart, "0",
+       IntegerKind{&Settings::redis_cluster_port, 0, 65535},
+       "Second port for clients, which shows Redis Cluster and answers `MOVED`. 0 means none. "
+       "Needs "
+       "`cluster-view one-redis`."},
+      {"redis-cluster-announce-port", When::kAtStart, "0",
+       IntegerKind{&Settings::redis_cluster_announce_port, 0, 65535},
+       "Port given to the clients of `redis-cluster-port`. 0 means that port."},
+      {"redis-cluster-tls", When::kAtStart, "no", BoolKind{&Settings::redis_cluster_tls},
+       "Speak TLS on `redis-cluster-port`, with the certificates and rules of `tls-port`."},
       {"pipeline-order", When::kAnyTime, "connection",
        Enum<&Settings::pipeline_order>(kPipelineOrders),
-       "With `cluster-forward`: all commands of a connection take effect in order, or only those "
+       "Where commands are forwarded: all commands of a connection take effect in order, or only "
+       "those "
        "within each partition, which is cheaper for writes."},
       {"cluster-share-notifications", When::kAnyTime, "no",
        BoolKind{&Settings::cluster_share_notifications},
        "Send keyspace notifications to the subscribers of all nodes, for clients that subscribe on "
-       "one. `cluster-standalone` always does."},
-      {"cluster-standalone", When::kAtStart, "no", BoolKind{&Settings::cluster_standalone},
-       "Present the cluster as one Redis with replicas, in which every node accepts every command. "
-       "Changes the defaults to `cluster-enabled yes`, `partitions 1` and `cluster-election-wait "
-       "3000`."},
+       "one. A cluster that forwards always does."},
       {"cluster-follower-reads", When::kAnyTime, "no", BoolKind{&Settings::cluster_follower_reads},
        "As a follower, answer reads from the local replica, which may be behind. `READONLY` does "
        "this for one connection."},
@@ -84,10 +98,10 @@ std::vector<Setting> SentinelRows() {
   return {
       {"sentinel-master-name", When::kAtStart, "mymaster",
        TextKind{&Settings::sentinel_master_name},
-       "Name by which Sentinel clients ask for the leader. Needs `cluster-standalone`."},
+       "Name by which Sentinel clients ask for the leader. Needs `cluster-view one-redis`."},
       {"sentinel-port", When::kAtStart, "0", IntegerKind{&Settings::sentinel_port, 0, 65535},
        "Port that answers as Redis Sentinel, usually 26379. 0 means none. Needs "
-       "`cluster-standalone`."},
+       "`cluster-view one-redis`."},
       {"sentinel-announce-port", When::kAtStart, "0",
        IntegerKind{&Settings::sentinel_announce_port, 0, 65535},
        "Sentinel port given to clients. 0 means `sentinel-port`."},

@@ -71,6 +71,7 @@ std::string FaultOfPorts(const Settings& settings) {
       {"cluster-port", settings.cluster_enabled ? settings.cluster_port : 0},
       {"http-port", settings.http_port},
       {"sentinel-port", settings.sentinel_port},
+      {"redis-cluster-port", settings.redis_cluster_port},
   };
   for (const auto* one = std::begin(ports); one != std::end(ports); ++one) {
     const auto* same = std::find_if(std::begin(ports), one,
@@ -90,12 +91,54 @@ std::string FaultOfHttp(const Settings& settings) {
   return {};
 }
 
-std::string FaultOfStandalone(const Settings& settings) {
-  if (!settings.cluster_standalone) return {};
-  if (!settings.cluster_enabled) return "'cluster-standalone yes' contradicts 'cluster-enabled no'";
-  if (settings.partitions == 1) return {};
-  return "'cluster-standalone yes' needs 'partitions 1', so that one leader has all keys; with "
-         "more, use 'cluster-forward yes'";
+std::string FaultOfRedisClusterPort(const Settings& settings) {
+  if (settings.redis_cluster_port == 0) {
+    if (settings.redis_cluster_tls) return "'redis-cluster-tls yes' needs a 'redis-cluster-port'";
+    if (settings.redis_cluster_announce_port == 0) return {};
+    return "'redis-cluster-announce-port' needs a 'redis-cluster-port'";
+  }
+  if (!settings.one_redis()) return "'redis-cluster-port' needs 'cluster-view one-redis'";
+  if (settings.redis_cluster_tls && settings.tls_port == 0)
+    return "'redis-cluster-tls yes' needs a 'tls-port'";
+  return {};
+}
+
+// The view that cluster-standalone and cluster-forward choose.
+ClusterView ViewOfSwitches(const Settings& settings) {
+  if (settings.shown_cluster_standalone) return ClusterView::kOneRedis;
+  return settings.shown_cluster_forward ? ClusterView::kForwarding : ClusterView::kRedisCluster;
+}
+
+// One Redis forwards whatever cluster-forward says.
+bool ContradictsForward(const Settings& settings) {
+  return !settings.one_redis() && settings.shown_cluster_forward != settings.forwards();
+}
+
+void ShowViewInSwitches(Settings& settings) {
+  settings.shown_cluster_standalone = settings.one_redis();
+  if (!settings.one_redis()) settings.shown_cluster_forward = settings.forwards();
+}
+
+std::string Contradiction(std::string_view one, std::string_view other, const Settings& settings) {
+  return "'" + FormatLine(*FindSetting(one), settings) + "' contradicts '" +
+         FormatLine(*FindSetting(other), settings) + "'";
+}
+
+// Makes cluster-view and cluster-forward agree after CONFIG SET has changed `named`. Returns the
+// error, or an empty string.
+std::string SwitchView(const std::vector<const Setting*>& named, const Settings& old,
+                       Settings& changed) {
+  const auto is_named = [&named](std::string_view name) {
+    return std::ranges::find(named, name, &Setting::name) != named.end();
+  };
+  if (changed.one_redis() != old.one_redis()) return "'one-redis' is fixed at the start";
+  if (!is_named("cluster-view")) {
+    changed.cluster_view = ViewOfSwitches(changed);
+  } else if (is_named("cluster-forward") && ContradictsForward(changed)) {
+    return Contradiction("cluster-view", "cluster-forward", changed);
+  }
+  ShowViewInSwitches(changed);
+  return {};
 }
 
 std::string FaultOfSentinel(const Settings& settings) {
@@ -105,10 +148,10 @@ std::string FaultOfSentinel(const Settings& settings) {
       std::ranges::any_of(name, [](unsigned char c) { return c <= ' ' || c == ','; })) {
     return "'sentinel-master-name' must be a word without commas or control characters";
   }
-  if (!settings.cluster_standalone) {
-    if (settings.sentinel_port != 0) return "'sentinel-port' needs 'cluster-standalone yes'";
+  if (!settings.one_redis()) {
+    if (settings.sentinel_port != 0) return "'sentinel-port' needs 'cluster-view one-redis'";
     if (name != FindSetting("sentinel-master-name")->default_text)
-      return "'sentinel-master-name' needs 'cluster-standalone yes'";
+      return "'sentinel-master-name' needs 'cluster-view one-redis'";
   }
   if (settings.sentinel_tls && settings.tls_port == 0)
     return "'sentinel-tls yes' needs a 'tls-port'";
@@ -202,7 +245,7 @@ tl::expected<Config, ConfigError> Config::Load(const Sources& sources) {
   if (auto applied = config.Apply(command_line->directives, Origin::kCommandLine); !applied) {
     return tl::unexpected(applied.error());
   }
-  if (config.settings_.cluster_standalone) config.SetStandaloneDefaults();
+  if (const std::string fault = config.SettleView(); !fault.empty()) return Refuse(fault);
   if (std::string fault = FillFromEnvironment(sources.environment, config.settings_);
       !fault.empty()) {
     return Refuse(fault);
@@ -268,21 +311,42 @@ tl::expected<void, ConfigError> Config::Settle() {
   }
   for (const std::string& fault :
        {settings_.cluster_enabled ? FaultOfCluster(settings_) : FaultOfSingleServer(settings_),
-        FaultOfStandalone(settings_), FaultOfSentinel(settings_), FaultOfPorts(settings_),
+        FaultOfRedisClusterPort(settings_), FaultOfSentinel(settings_), FaultOfPorts(settings_),
         FaultOfHttp(settings_), FaultOfFileNames(settings_)}) {
     if (!fault.empty()) return Refuse(fault);
   }
   return {};
 }
 
-void Config::SetStandaloneDefaults() {
-  const auto is_unset = [this](std::string_view name) {
-    return OriginOf(*FindSetting(name)) == Origin::kDefault;
-  };
-  if (is_unset("cluster-enabled")) settings_.cluster_enabled = true;
-  if (is_unset("partitions")) settings_.partitions = 1;
+// cluster-standalone and cluster-forward also choose the view. As for any setting, a later source
+// overrides an earlier one, but one source must not contradict itself.
+std::string Config::SettleView() {
+  const auto origin = [this](std::string_view name) { return OriginOf(*FindSetting(name)); };
+  const Origin view_origin = origin("cluster-view");
+  if (view_origin == Origin::kDefault) settings_.cluster_view = ViewOfSwitches(settings_);
+  if (settings_.shown_cluster_standalone != settings_.one_redis()) {
+    if (origin("cluster-standalone") == view_origin)
+      return Contradiction("cluster-view", "cluster-standalone", settings_);
+    if (origin("cluster-standalone") > view_origin)
+      settings_.cluster_view = ViewOfSwitches(settings_);
+  }
+  const bool has_one_partition = settings_.shown_cluster_standalone;
+  settings_.shown_cluster_standalone = settings_.one_redis();
+  if (ContradictsForward(settings_)) {
+    if (origin("cluster-forward") == view_origin)
+      return Contradiction("cluster-view", "cluster-forward", settings_);
+    if (origin("cluster-forward") > view_origin) settings_.cluster_view = ViewOfSwitches(settings_);
+  }
+  ShowViewInSwitches(settings_);
+  if (!settings_.one_redis()) return {};
+
+  if (origin("cluster-enabled") == Origin::kDefault) settings_.cluster_enabled = true;
+  if (has_one_partition && origin("partitions") == Origin::kDefault) settings_.partitions = 1;
   // These clients do not retry, so the wait covers a lost machine and a split vote.
-  if (is_unset("cluster-election-wait")) settings_.cluster_election_wait = 3000;
+  if (origin("cluster-election-wait") == Origin::kDefault) settings_.cluster_election_wait = 3000;
+  if (settings_.cluster_enabled) return {};
+  return Contradiction(has_one_partition ? "cluster-standalone" : "cluster-view", "cluster-enabled",
+                       settings_);
 }
 
 void Config::SettleCluster() {
@@ -376,6 +440,16 @@ Config::SetResult Config::Set(std::span<const std::string_view> names_and_values
   // Otherwise CONFIG REWRITE could also write a file that prevents startup.
   if (const std::string fault = FaultOfHttp(changed); !fault.empty()) {
     return tl::unexpected(ConfigSetError("http-data", fault));
+  }
+  if (const std::string fault = SwitchView(named, settings_, changed); !fault.empty()) {
+    return tl::unexpected(ConfigSetError("cluster-view", fault));
+  }
+  if (changed.cluster_view != settings_.cluster_view) {
+    // Rewrite must not leave a line that contradicts the new view.
+    for (const std::string_view name : {"cluster-view", "cluster-forward"}) {
+      Origin& origin = OriginOf(*FindSetting(name));
+      if (origin != Origin::kDefault) origin = Origin::kConfigSet;
+    }
   }
   changed.hz = ClampHz(changed.hz);
   settings_ = std::move(changed);

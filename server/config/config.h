@@ -71,7 +71,7 @@ class Config {
   Config();
   tl::expected<void, ConfigError> Apply(const std::vector<Directive>& directives, Origin origin);
   tl::expected<void, ConfigError> Settle();
-  void SetStandaloneDefaults();
+  std::string SettleView();  // Returns the error, or an empty string.
   void SettleCluster();
   void WarnOfIgnored(const std::vector<const Setting*>& settings);
   Origin& OriginOf(const Setting& setting);

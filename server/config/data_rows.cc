@@ -111,6 +111,12 @@ std::vector<Setting> EncodingRows() {
       {"set-max-intset-entries", When::kAnyTime, "512",
        IntegerKind{&Settings::set_max_intset_entries, 0, INT64_MAX},
        "Most members of a compact set of integers."},
+      {"set-max-listpack-entries", When::kAnyTime, "128",
+       IntegerKind{&Settings::set_max_listpack_entries, 0, INT64_MAX},
+       "Most members of a compact set of strings."},
+      {"set-max-listpack-value", When::kAnyTime, "64",
+       IntegerKind{&Settings::set_max_listpack_value, 0, INT64_MAX},
+       "Longest member of a compact set of strings."},
       {"zset-max-listpack-entries", When::kAnyTime, "128",
        IntegerKind{&Settings::zset_max_listpack_entries, 0, INT64_MAX},
        "Most members of a compact sorted set.", "zset-max-ziplist-entries"},
@@ -126,6 +132,12 @@ std::vector<Setting> EncodingRows() {
       {"stream-node-max-entries", When::kAnyTime, "100",
        IntegerKind{&Settings::stream_node_max_entries, 0, INT64_MAX},
        "Most entries in a block of a stream."},
+      {"stream-idmp-duration", When::kAnyTime, "100",
+       IntegerKind{&Settings::stream_idmp_duration, 1, 86400},
+       "Seconds for which a new stream remembers an id of `XADD IDMP`."},
+      {"stream-idmp-maxsize", When::kAnyTime, "100",
+       IntegerKind{&Settings::stream_idmp_maxsize, 1, 10000},
+       "Ids of `XADD IDMP` that a new stream remembers for each producer."},
   };
 }
 

@@ -13,7 +13,6 @@ constexpr std::string_view kAllocation =
     "values lie where the allocator puts them, and are not moved";
 constexpr std::string_view kAnnounced = "see cluster-announce-ip and cluster-announce-port";
 constexpr std::string_view kRdbFiles = "RDB files are always written and checked the same way";
-constexpr std::string_view kCommandLog = "only slow commands are kept, see slowlog-max-len";
 constexpr std::string_view kConnections = "new connections are accepted as they come";
 constexpr std::string_view kCrash = "a crash leaves what the system makes of it";
 constexpr std::string_view kDebugging = "it is for tests of Redis itself";
@@ -29,7 +28,6 @@ constexpr std::string_view kReplication = "Redis's replication protocol has no s
 constexpr std::string_view kScripts = "scripts have one set of functions";
 constexpr std::string_view kSessions = "TLS sessions are kept as OpenSSL does it";
 constexpr std::string_view kStatistics = "no such statistics are kept";
-constexpr std::string_view kStreams = "XADD does not know IDMP";
 constexpr std::string_view kThreads = "each of 'threads' reads, runs and answers commands";
 
 constexpr std::string_view kNoHelp;  // The kind has the reason.
@@ -151,10 +149,6 @@ std::span<const Setting> ForeignSettings() {  // NOLINT(readability-function-siz
       Other("cluster-slot-migration-sync-buffer-drain-timeout", "60000", Integer(kMoves)),
       Other("cluster-slot-migration-write-pause-timeout", "10000", Integer(kMoves)),
       Other("cluster-slot-stats-enabled", "no", Text(kStatistics)),
-      Other("commandlog-large-reply-max-len", "128", Integer(kCommandLog)),
-      Other("commandlog-large-request-max-len", "128", Integer(kCommandLog)),
-      Other("commandlog-reply-larger-than", "1048576", Integer(kCommandLog)),
-      Other("commandlog-request-larger-than", "1048576", Integer(kCommandLog)),
       Other("debug-context", "", Text(kDebugging)),
       Other("dual-channel-replication-enabled", "no", Bool(kReplication)),
       Other("enable-debug-assert", "no", Bool(kDebugging)),
@@ -199,13 +193,9 @@ std::span<const Setting> ForeignSettings() {  // NOLINT(readability-function-siz
       Other("repl-mptcp", "no", Bool(kReplication)),
       Other("repl-rdb-channel", "yes", Bool(kReplication)),
       Other("replica-full-sync-buffer-limit", "0", Memory(kReplication)),
-      Other("set-max-listpack-entries", "128", Integer(kEncodings)),
-      Other("set-max-listpack-value", "64", Integer(kEncodings)),
       Other("slot-migration-max-failover-repl-bytes", "0", Text(kMoves)),
       Other("slowlog-entry-max-argc", "32", Integer("entries are cut as in Redis 7.0")),
       Other("slowlog-entry-max-string-len", "128", Integer("entries are cut as in Redis 7.0")),
-      Other("stream-idmp-duration", "100", Integer(kStreams)),
-      Other("stream-idmp-maxsize", "100", Integer(kStreams)),
       Other("unixsocketgroup", "", Text("the socket has the group of the process")),
       Other("use-exit-on-panic", "no", Bool(kCrash)),
       Other("vset-force-single-threaded-execution", "no", Bool("there are no vector sets")),
@@ -215,7 +205,7 @@ std::span<const Setting> ForeignSettings() {  // NOLINT(readability-function-siz
       {"loadmodule", When::kAtStart, "",
        RefusedKind{"there are no modules, and so none of their commands and types of values"}},
       {"sentinel", When::kAtStart, "",
-       RefusedKind{"this server needs no Sentinel: set 'cluster-standalone yes', 'sentinel-port' "
+       RefusedKind{"this server needs no Sentinel: set 'cluster-view one-redis', 'sentinel-port' "
                    "and 'sentinel-master-name' on the data nodes"}},
   };
   return kSettings;

@@ -69,7 +69,8 @@ using SettingKind = std::variant<BoolKind, IntegerKind, MemoryKind, TextKind, En
 enum class When {  // May CONFIG SET change it?
   kAtStart,
   kAtStartHere,  // Redis allows changes, so CONFIG SET accepts the current value.
-  kAnyTime,
+  kAnyTime,      // On one node: the setting is about its machine.
+  kShared,       // At any time, and for the whole cluster if the client's port forwards.
 };
 
 struct Setting {

@@ -15,6 +15,7 @@ namespace server {
 inline constexpr int64_t kDatabasesMax = 128;
 
 enum class AppendFsync { kEverySec, kAlways, kNo };
+enum class ClusterView { kRedisCluster, kForwarding, kOneRedis };  // What clients see.
 enum class RdbSave { kYes, kOnCommand, kNo };
 enum class DiscoveryKind { kStatic, kEnv, kDns };
 enum class EndpointType { kIp, kHostname, kUnknown };
@@ -161,6 +162,10 @@ struct Settings {
   int64_t hz = 0;                       // 1 to 500.
   int64_t slowlog_log_slower_than = 0;  // Microseconds; 0 logs all, -1 nothing.
   int64_t slowlog_max_len = 0;
+  int64_t commandlog_request_larger_than = 0;  // Bytes; -1 logs nothing, here and below.
+  int64_t commandlog_reply_larger_than = 0;
+  int64_t commandlog_large_request_max_len = 0;
+  int64_t commandlog_large_reply_max_len = 0;
   int64_t latency_monitor_threshold = 0;  // Milliseconds; 0 is off.
   bool latency_tracking = false;          // Reports command latencies.
   std::vector<double> latency_tracking_info_percentiles;
@@ -179,11 +184,15 @@ struct Settings {
   int64_t hash_max_listpack_value = 0;
   int64_t list_max_listpack_size = 0;  // Entries, or -1 to -5 for 4 to 64 kB.
   int64_t set_max_intset_entries = 0;
+  int64_t set_max_listpack_entries = 0;
+  int64_t set_max_listpack_value = 0;
   int64_t zset_max_listpack_entries = 0;
   int64_t zset_max_listpack_value = 0;
   int64_t hll_sparse_max_bytes = 0;
   int64_t stream_node_max_bytes = 0;  // 0 is no limit, here and below.
   int64_t stream_node_max_entries = 0;
+  int64_t stream_idmp_duration = 0;  // Seconds.
+  int64_t stream_idmp_maxsize = 0;
 
   // Storage.
   int64_t notify_keyspace_events = 0;  // Bits; see notify_events.h.
@@ -242,7 +251,6 @@ struct Settings {
   int64_t verify_interval = 0;        // Seconds; 0: never.
   bool cluster_require_full_coverage = false;
   bool cluster_allow_reads_when_down = false;
-  bool cluster_forward = false;
   bool cluster_share_notifications = false;
   ReadConsistency read_consistency = {};
   PipelineOrder pipeline_order = {};
@@ -257,8 +265,14 @@ struct Settings {
   int64_t rebalance_max_moves = 0;    // 0: nothing moves for balance or a drain.
   int64_t rebalance_bandwidth = 0;    // Bytes a second that this node sends; 0: no limit.
 
-  // A cluster as one Redis.
-  bool cluster_standalone = false;
+  // What clients see of a cluster.
+  ClusterView cluster_view = {};  // On all client ports but redis_cluster_port.
+  // What CONFIG shows for cluster-standalone and cluster-forward. Only server/config reads them.
+  bool shown_cluster_standalone = false;
+  bool shown_cluster_forward = false;
+  int64_t redis_cluster_port = 0;           // 0: none.
+  int64_t redis_cluster_announce_port = 0;  // 0: the real one.
+  bool redis_cluster_tls = false;
   bool cluster_follower_reads = false;
   bool sentinel_tls = false;
   int64_t sentinel_port = 0;           // 0: none.
@@ -269,8 +283,8 @@ struct Settings {
   // The values of ignored Redis settings, by name.
   std::map<std::string, std::string, std::less<>> without_effect;
 
-  bool forwards() const { return cluster_forward || cluster_standalone; }
-  bool appears_as_cluster() const { return cluster_enabled && !cluster_standalone; }
+  bool forwards() const { return cluster_view != ClusterView::kRedisCluster; }
+  bool one_redis() const { return cluster_view == ClusterView::kOneRedis; }
 };
 
 }  // namespace server
