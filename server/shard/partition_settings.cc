@@ -25,10 +25,14 @@ storage::Thresholds ThresholdsOf(const Settings& settings) {
   thresholds.zset_entries_max = count(settings.zset_max_listpack_entries);
   thresholds.zset_value_max = bytes(settings.zset_max_listpack_value);
   thresholds.set_intset_max = count(settings.set_max_intset_entries);
+  thresholds.set_packed_entries = count(settings.set_max_listpack_entries);
+  thresholds.set_packed_value = bytes(settings.set_max_listpack_value);
   thresholds.hll_sparse_bytes = static_cast<size_t>(settings.hll_sparse_max_bytes);
   thresholds.stream = {
       .block_bytes = static_cast<size_t>(settings.stream_node_max_bytes),
       .block_entries = static_cast<size_t>(settings.stream_node_max_entries),
+      .idmp_duration_s = static_cast<size_t>(settings.stream_idmp_duration),
+      .idmp_entries = static_cast<size_t>(settings.stream_idmp_maxsize),
   };
   // As in Redis (quicklist.c): -1 to -5 select blocks of 4 to 64 kB. Other values limit the
   // elements per block, which then holds at most 8 kB.
