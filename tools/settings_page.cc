@@ -30,8 +30,7 @@ std::string OwnSettings() {
     page += "| setting | default | values | live | meaning |\n| --- | --- | --- | --- | --- |\n";
     for (const server::Setting& setting : topic.settings) {
       page += "| " + Names(setting) + " | " + Code(setting.default_text) + " | " +
-              DescribeValues(setting) + " | " +
-              (setting.when == server::When::kAnyTime ? "yes" : "no") + " | " +
+              DescribeValues(setting) + " | " + std::string(DescribeWhen(setting)) + " | " +
               DescribeSetting(setting) + " |\n";
     }
   }

@@ -22,7 +22,12 @@ void Denials::Add(Denial denial, size_t kept_max) {
       std::find_if(all_.begin(), end, [&](const Denial& other) { return IsAlike(other, denial); });
   if (alike != end) {
     denial.count += alike->count;
+    denial.id = alike->id;
+    denial.first_at_ms = alike->first_at_ms;
     all_.erase(alike);
+  } else {
+    denial.id = next_id_++;
+    denial.first_at_ms = denial.at_ms;
   }
   all_.push_front(std::move(denial));
   while (all_.size() > kept_max) all_.pop_back();

@@ -18,7 +18,10 @@ struct Denial {
   std::string user = {};
   std::string client = {};  // Its line of CLIENT LIST.
   int64_t at_ms = 0;        // Unix time.
+  // Denials::Add sets these.
   int64_t count = 1;
+  int64_t id = 0;
+  int64_t first_at_ms = 0;
 };
 
 class Denials {
@@ -29,6 +32,7 @@ class Denials {
 
  private:
   std::deque<Denial> all_;
+  int64_t next_id_ = 0;
 };
 
 }  // namespace server::acl

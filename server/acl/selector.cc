@@ -1,7 +1,7 @@
 #include "server/acl/selector.h"
 
 #include <algorithm>
-#include <optional>
+#include <utility>
 
 #include "base/ascii.h"
 #include "server/config/glob.h"
@@ -22,6 +22,8 @@ constexpr std::string_view kAllChannelsAlready =
     "have any effect. Try 'resetchannels' to start with an empty list of channels";
 constexpr std::string_view kFirstArgumentOfSubcommand =
     "Allowing first-arg of a subcommand is not supported";
+constexpr std::string_view kNoDatabaseRules =
+    "Limiting a user to some databases is not supported. Use key patterns, or '-select'";
 
 // Parses "R", "W" or "RW", ignoring case. Returns 0 for anything else.
 uint8_t AccessOf(std::string_view letters) {
@@ -41,42 +43,6 @@ bool Names(const std::vector<std::string>& arguments, std::string_view given) {
   return std::any_of(arguments.begin(), arguments.end(), [&](const std::string& argument) {
     return base::ToLower(argument) == base::ToLower(given);
   });
-}
-
-struct Share {
-  size_t allowed = 0;
-  size_t denied = 0;
-};
-
-Share ShareOf(const Catalogue& commands, const CommandBits& allowed, uint32_t category) {
-  Share share;
-  for (size_t id = 0; id < commands.commands().size(); ++id) {
-    if ((commands.commands()[id].categories & category) == 0) continue;
-    ++(allowed[id] ? share.allowed : share.denied);
-  }
-  return share;
-}
-
-// Picks the category that best describes the remaining commands. It must set more of them right
-// than wrong, and the fewest wrong. Redis chooses the same way, so the output looks alike.
-std::optional<size_t> BestCategory(const Catalogue& commands, const CommandBits& left, bool adds,
-                                   uint32_t used) {
-  std::optional<size_t> best;
-  size_t least_wrong = SIZE_MAX;
-  size_t most_right = 0;
-  for (size_t i = 0; i < std::size(kCategories); ++i) {
-    const uint32_t category = uint32_t{1} << i;
-    if ((used & category) != 0) continue;
-    const Share share = ShareOf(commands, left, category);
-    const size_t right = adds ? share.allowed : share.denied;
-    const size_t wrong = adds ? share.denied : share.allowed;
-    if (right <= wrong) continue;
-    if (wrong > least_wrong || (wrong == least_wrong && right <= most_right)) continue;
-    best = i;
-    least_wrong = wrong;
-    most_right = right;
-  }
-  return best;
 }
 
 }  // namespace
@@ -103,8 +69,11 @@ std::string_view Selector::Apply(const Catalogue& commands, std::string_view rul
   } else if (word.starts_with('&')) {
     return AddChannels(rule);
   } else if (word.starts_with('+') || word.starts_with('-')) {
-    return ChangeCommands(commands, rule);
-  } else {
+    if (const std::string_view why = ChangeCommands(commands, rule); !why.empty()) return why;
+    NoteCommandRule(word);
+  } else if (word == "resetdbs" || word.starts_with("db=")) {
+    return kNoDatabaseRules;
+  } else if (word != "alldbs") {  // Valkey writes it for every user without such a limit.
     return kSyntaxError;
   }
   return {};
@@ -164,7 +133,7 @@ std::string_view Selector::AllowFirstArgument(const Catalogue& commands, std::st
   if (!id) return kUnknownCommand;
   if (commands[*id].container) return kFirstArgumentOfSubcommand;
   const std::string_view argument = name.substr(bar + 1);
-  if (argument.empty()) return kSyntaxError;
+  if (argument.empty() || HasSpaces(argument)) return kSyntaxError;
   if (!commands[*id].subcommands.empty()) {
     const auto subcommand = commands.Find(name);
     if (!subcommand) return kUnknownCommand;
@@ -180,6 +149,7 @@ void Selector::SetAll(bool allowed) {
   allowed ? allowed_.set() : allowed_.reset();
   all_commands_ = from_all_ = allowed;
   first_arguments_.clear();
+  command_rules_.clear();
 }
 
 void Selector::Set(const Catalogue& commands, CommandId id, bool allowed) {
@@ -232,39 +202,20 @@ Verdict Selector::Check(const Catalogue& commands, const Attempt& attempt) const
   return {};
 }
 
-// Starts from +@all or -@all, and adds or removes categories while that helps. Then corrects the
-// remaining commands one by one.
-std::string Selector::CommandsText(const Catalogue& commands) const {
-  const bool adds = !from_all_;
-  std::string text = adds ? "-@all" : "+@all";
-  CommandBits said;  // The commands that `text` allows.
-  if (!adds) said.set();
-  CommandBits left = allowed_;
-  uint32_t used = 0;
-  while (const auto best = BestCategory(commands, left, adds, used)) {
-    const CommandBits in = commands.InCategory(kCategories[*best]);
-    text.append(adds ? " +@" : " -@").append(kCategories[*best]);
-    said = adds ? said | in : said & ~in;
-    left = adds ? left & ~in : left | in;
-    used |= uint32_t{1} << *best;
-  }
-  const auto put_right = [&](CommandId id) {
-    if (allowed_[id] == said[id]) return;
-    text.append(allowed_[id] ? " +" : " -").append(commands[id].name);
-    said.set(id, allowed_[id]);
-    for (const CommandId subcommand : commands[id].subcommands) said.set(subcommand, allowed_[id]);
-  };
-  for (size_t i = 0; i < commands.commands().size(); ++i) {
-    const auto id = static_cast<CommandId>(i);
-    if (commands[id].container) continue;
-    put_right(id);
-    for (const CommandId subcommand : commands[id].subcommands) put_right(subcommand);
-    const auto arguments = first_arguments_.find(id);
-    if (allowed_[id] || arguments == first_arguments_.end()) continue;
-    for (const std::string& argument : arguments->second) {
-      text.append(" +").append(commands[id].name).append("|").append(argument);
-    }
-  }
+// A rule decides anew about all that an earlier rule of the same name covers, and a rule for a
+// command about its subcommands and first arguments. So those rules are dropped.
+void Selector::NoteCommandRule(std::string rule) {
+  const std::string name = rule.substr(1);
+  const std::string parts = name + "|";
+  std::erase_if(command_rules_, [&](std::string_view earlier) {
+    return earlier.substr(1) == name || earlier.substr(1).starts_with(parts);
+  });
+  command_rules_.push_back(std::move(rule));
+}
+
+std::string Selector::CommandsText() const {
+  std::string text = from_all_ ? "+@all" : "-@all";
+  for (const std::string& rule : command_rules_) text.append(" ").append(rule);
   return text;
 }
 
@@ -286,10 +237,10 @@ std::string Selector::ChannelsText() const {
   return text;
 }
 
-std::string Selector::Text(const Catalogue& commands) const {
+std::string Selector::Text() const {
   const auto with_space = [](const std::string& text) { return text.empty() ? text : text + " "; };
   return with_space(KeysText()) + (all_channels_ ? "" : "resetchannels ") +
-         with_space(ChannelsText()) + CommandsText(commands);
+         with_space(ChannelsText()) + CommandsText();
 }
 
 }  // namespace server::acl

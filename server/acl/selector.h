@@ -1,7 +1,7 @@
 // One set of permissions for commands, keys and channels. A user has one or more selectors. A
 // command is allowed if a single selector allows everything that it does.
 //
-// The rules and their text form are those of Redis 7.0 (ACL SETUSER). Pure: no I/O, no clock.
+// The rules and their text form are those of Redis (ACL SETUSER). Pure: no I/O, no clock.
 #pragma once
 
 #include <map>
@@ -52,10 +52,10 @@ class Selector {
   // For SORT's BY and GET, whose keys are not known in advance.
   bool AllowsAllKeys(uint8_t access) const;
 
-  std::string CommandsText(const Catalogue& commands) const;  // "-@all +get"
-  std::string KeysText() const;                               // "~a %R~b"
-  std::string ChannelsText() const;                           // "&a &b"
-  std::string Text(const Catalogue& commands) const;          // All, as rules.
+  std::string CommandsText() const;  // "-@all +get", in the order given.
+  std::string KeysText() const;      // "~a %R~b"
+  std::string ChannelsText() const;  // "&a &b"
+  std::string Text() const;          // All, as rules.
 
  private:
   struct KeyPattern {
@@ -67,6 +67,7 @@ class Selector {
   std::string_view AddChannels(std::string_view rule);
   std::string_view ChangeCommands(const Catalogue& commands, std::string_view rule);
   std::string_view AllowFirstArgument(const Catalogue& commands, std::string_view rule);
+  void NoteCommandRule(std::string rule);
   void SetAll(bool allowed);
   void Set(const Catalogue& commands, CommandId id, bool allowed);
   bool AllowsCommand(const Attempt& attempt, const CommandEntry& entry) const;
@@ -78,6 +79,7 @@ class Selector {
   bool all_commands_ = false;
   // "+@all" came after any "-@all", so future commands are allowed.
   bool from_all_ = false;
+  std::vector<std::string> command_rules_;  // Since the last "+@all" or "-@all", in lower case.
   bool all_keys_ = false;
   bool all_channels_ = false;
   std::vector<KeyPattern> keys_;

@@ -44,7 +44,7 @@ std::string_view User::Apply(std::string_view rule) {
   if (word == "on" || word == "off") {
     enabled_ = word == "on";
   } else if (word == "sanitize-payload" || word == "skip-sanitize-payload") {
-    sanitize_ = word == "sanitize-payload" ? Sanitize::kYes : Sanitize::kSkip;
+    sanitizes_ = word == "sanitize-payload";
   } else if (word == "nopass" || word == "resetpass") {
     no_password_ = word == "nopass";
     passwords_.clear();
@@ -66,7 +66,7 @@ void User::Reset() {
   const User fresh(name_, commands_, all_channels_);
   enabled_ = false;
   no_password_ = false;
-  sanitize_ = Sanitize::kYes;
+  sanitizes_ = true;
   passwords_.clear();
   selectors_ = fresh.selectors_;
 }
@@ -141,8 +141,7 @@ bool User::AllowsWithAllKeys(const Attempt& attempt, uint8_t access) const {
 std::vector<std::string_view> User::Flags() const {
   std::vector<std::string_view> flags = {enabled_ ? "on" : "off"};
   if (no_password_) flags.emplace_back("nopass");
-  if (sanitize_ == Sanitize::kSkip) flags.emplace_back("skip-sanitize-payload");
-  if (sanitize_ == Sanitize::kYes) flags.emplace_back("sanitize-payload");
+  flags.emplace_back(sanitizes_ ? "sanitize-payload" : "skip-sanitize-payload");
   return flags;
 }
 
@@ -150,9 +149,9 @@ std::string User::Text() const {
   std::string text;
   for (const std::string_view flag : Flags()) text.append(flag).append(" ");
   for (const std::string& hash : passwords_) text.append("#").append(hash).append(" ");
-  text += selectors_.front().Text(*commands_);
+  text += selectors_.front().Text();
   for (size_t i = 1; i < selectors_.size(); ++i) {
-    text += " (" + selectors_[i].Text(*commands_) + ")";
+    text += " (" + selectors_[i].Text() + ")";
   }
   return text;
 }

@@ -52,7 +52,7 @@ class User {
   bool enabled_ = false;
   bool no_password_ = false;
   // Accepted, kept and shown as in Redis; RESTORE checks every payload here.
-  enum class Sanitize { kUnset, kYes, kSkip } sanitize_ = Sanitize::kUnset;
+  bool sanitizes_ = true;  // Only shown: payloads are always checked.
   std::vector<std::string> passwords_;
   std::vector<Selector> selectors_;
 };

@@ -4,8 +4,8 @@
 //
 // Each feature owns the names that begin with its prefix and a slash.
 //
-// Every shard holds a pointer to the latest immutable set. Code that derives state from documents,
-// such as a compiled library, listens for changes on the home shard's thread:
+// Code that derives state from documents, such as a compiled library, listens for changes on the
+// home shard's thread:
 //
 //   documents_->Listen("function/", [this](const DocumentsPtr& all) { ... });
 //

@@ -27,7 +27,6 @@ constexpr std::string_view kNoModificationTimes = "times of modification are not
 constexpr Replacement kReplacements[] = {
     {"maxmemory-policy", "volatile-lrm", "volatile-lru", kNoModificationTimes},
     {"maxmemory-policy", "allkeys-lrm", "allkeys-lru", kNoModificationTimes},
-    {"loglevel", "nothing", "warning", "warnings are always logged"},
     // This meant standard output until Redis 2.8, and container setups still intend that.
     {"logfile", "stdout", "", "this is standard output, and no file of that name"},
 };
@@ -91,7 +90,8 @@ std::string AdaptEvents(const Setting& setting, std::string& value) {
   std::ranges::copy_if(value, std::back_inserter(kept),
                        [&](char letter) { return kNewer.find(letter) == std::string::npos; });
   if (kept == value) return {};
-  return Warning(setting, std::exchange(value, kept), kept, "there are the events of Redis 7.0");
+  return Warning(setting, std::exchange(value, kept), kept,
+                 "these classes of events are not published");
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include <system_error>
 
 #include "server/config/adapted_values.h"
+#include "server/config/conflicts.h"
 #include "server/config/glob.h"
 #include "server/config/sources.h"
 #include "server/config/suggestion.h"
@@ -23,84 +24,6 @@ constexpr const char* kImmutable = "can't set immutable config";
 tl::unexpected<ConfigError> Refuse(const std::string& why) {
   return tl::unexpected(
       ConfigError{"*** FATAL CONFIG ERROR (LoomCache " + std::string(kVersion) + ") ***\n" + why});
-}
-
-// Checks a cluster node's settings for consistency. Returns the error, or an empty string.
-std::string FaultOfCluster(const Settings& settings) {
-  if (settings.replicaof || !settings.import_file.empty()) {
-    return std::string(settings.replicaof ? "'replicaof'" : "'import'") +
-           " is for a single server: fill a cluster with loomcache-copy-from-redis";
-  }
-  if (settings.discovery == DiscoveryKind::kDns) {
-    if (settings.discovery_dns_service.empty()) {
-      return "'discovery dns' needs 'discovery-dns-service', the name of a headless service";
-    }
-    // A DNS answer cannot give the cluster's size, because it may come before all nodes exist.
-    if (settings.bootstrap_expect == 0) {
-      return "'discovery dns' needs 'bootstrap-expect', the number of nodes that found the cluster";
-    }
-  } else if (settings.seeds.empty()) {
-    return settings.discovery == DiscoveryKind::kEnv
-               ? "'discovery env' needs LOOMCACHE_SEEDS=host:port,... or "
-                 "LOOMCACHE_SEED_<n>=host:port "
-                 "in the environment, or Services loomcache-<n> with a port named bus"
-               : "a node of a cluster needs 'seeds host:port,...', the cluster ports of the "
-                 "nodes";
-  }
-  if (settings.port == 0 && settings.tls_port == 0) {
-    return "a node of a cluster needs a 'port' or 'tls-port' that clients can be sent to";
-  }
-  if (settings.cluster_port > UINT16_MAX) {
-    return "'cluster-port' is 'port' + 10000 unless set, which is above 65535 here: set "
-           "'cluster-port', or a 'port' of 55535 or less";
-  }
-  return {};
-}
-
-std::string FaultOfSingleServer(const Settings& settings) {
-  if (settings.port != 0 || settings.tls_port != 0 || !settings.unixsocket.empty()) return {};
-  return "Configured to not listen anywhere: 'port' and 'tls-port' are 0 and there is no "
-         "'unixsocket'";
-}
-
-// A second listener on the same port would fail to bind, or would get clients of the first.
-std::string FaultOfPorts(const Settings& settings) {
-  const std::pair<std::string_view, int64_t> ports[] = {
-      {"port", settings.port},
-      {"tls-port", settings.tls_port},
-      {"cluster-port", settings.cluster_enabled ? settings.cluster_port : 0},
-      {"http-port", settings.http_port},
-      {"sentinel-port", settings.sentinel_port},
-      {"redis-cluster-port", settings.redis_cluster_port},
-  };
-  for (const auto* one = std::begin(ports); one != std::end(ports); ++one) {
-    const auto* same = std::find_if(std::begin(ports), one,
-                                    [&](const auto& other) { return other.second == one->second; });
-    if (one->second == 0 || same == one) continue;
-    return "'" + std::string(same->first) + "' and '" + std::string(one->first) +
-           "' must differ, and both are " + std::to_string(one->second);
-  }
-  return {};
-}
-
-// HTTP features without an HTTP port would silently do nothing.
-std::string FaultOfHttp(const Settings& settings) {
-  if (settings.http_port != 0) return {};
-  if (settings.http_tls) return "'http-tls yes' needs an 'http-port'";
-  if (settings.http_data) return "'http-data yes' needs an 'http-port'";
-  return {};
-}
-
-std::string FaultOfRedisClusterPort(const Settings& settings) {
-  if (settings.redis_cluster_port == 0) {
-    if (settings.redis_cluster_tls) return "'redis-cluster-tls yes' needs a 'redis-cluster-port'";
-    if (settings.redis_cluster_announce_port == 0) return {};
-    return "'redis-cluster-announce-port' needs a 'redis-cluster-port'";
-  }
-  if (!settings.one_redis()) return "'redis-cluster-port' needs 'cluster-view one-redis'";
-  if (settings.redis_cluster_tls && settings.tls_port == 0)
-    return "'redis-cluster-tls yes' needs a 'tls-port'";
-  return {};
 }
 
 // The view that cluster-standalone and cluster-forward choose.
@@ -141,48 +64,6 @@ std::string SwitchView(const std::vector<const Setting*>& named, const Settings&
   return {};
 }
 
-std::string FaultOfSentinel(const Settings& settings) {
-  // It becomes a field of INFO and of events.
-  const std::string& name = settings.sentinel_master_name;
-  if (name.empty() ||
-      std::ranges::any_of(name, [](unsigned char c) { return c <= ' ' || c == ','; })) {
-    return "'sentinel-master-name' must be a word without commas or control characters";
-  }
-  if (!settings.one_redis()) {
-    if (settings.sentinel_port != 0) return "'sentinel-port' needs 'cluster-view one-redis'";
-    if (name != FindSetting("sentinel-master-name")->default_text)
-      return "'sentinel-master-name' needs 'cluster-view one-redis'";
-  }
-  if (settings.sentinel_tls && settings.tls_port == 0)
-    return "'sentinel-tls yes' needs a 'tls-port'";
-  if (settings.sentinel_port != 0) return {};
-  if (settings.sentinel_tls) return "'sentinel-tls yes' needs a 'sentinel-port'";
-  if (settings.sentinel_announce_port != 0)
-    return "'sentinel-announce-port' needs a 'sentinel-port'";
-  if (!settings.sentinel_requirepass.empty())
-    return "'sentinel-requirepass' needs a 'sentinel-port'";
-  return {};
-}
-
-// These settings name a directory within `dir`.
-std::string FaultOfFileNames(const Settings& settings) {
-  const std::pair<std::string_view, const std::string&> names[] = {
-      {"dbfilename", settings.dbfilename},
-      {"appenddirname", settings.appenddirname},
-      {"appendfilename", settings.appendfilename}};
-  for (const auto& [setting, name] : names) {
-    if (name.find('/') != std::string::npos) {
-      return std::string(setting) + " can't be a path, just a filename";
-    }
-  }
-  return {};
-}
-
-std::string ConfigSetError(std::string_view name, const std::string& why) {
-  return "ERR CONFIG SET failed (possibly related to argument '" + std::string(name) + "') - " +
-         why;
-}
-
 // Appended to kNotMemory at startup. CONFIG SET replies with Redis's text only.
 constexpr std::string_view kMemoryUnits =
     ": a number of bytes, or one with k, m, g, t (powers of 1000), kb, mb, gb, tb, Ki, Mi, Gi or "
@@ -191,6 +72,17 @@ constexpr std::string_view kMemoryUnits =
 void Clear(const Setting& setting, Settings& settings) {
   const auto* const special = std::get_if<SpecialKind>(&setting.kind);
   if (special != nullptr && special->clear != nullptr) special->clear(settings);
+}
+
+size_t IndexOf(const Setting& setting) {
+  return static_cast<size_t>(&setting - AllSettings().data());
+}
+
+void CopyValue(const Setting& setting, const Settings& from, Settings& to) {
+  const std::string value = FormatExactly(setting, from);
+  Clear(setting, to);
+  const std::string fault = SetFromArguments(setting, Arguments(&value, 1), to);
+  assert(fault.empty());  // A formatted value can be read.
 }
 
 bool IsDefault(const Setting& setting, const Settings& settings) {
@@ -203,6 +95,11 @@ bool IsDefault(const Setting& setting, const Settings& settings) {
 int64_t ClampHz(int64_t hz) { return std::clamp<int64_t>(hz, 1, 500); }  // As Redis does.
 
 }  // namespace
+
+std::string ConfigSetError(std::string_view name, const std::string& why) {
+  return "ERR CONFIG SET failed (possibly related to argument '" + std::string(name) + "') - " +
+         why;
+}
 
 Config::Config() : origins_(AllSettings().size(), Origin::kDefault) {
   for (const Setting& setting : AllSettings()) {
@@ -256,12 +153,12 @@ tl::expected<Config, ConfigError> Config::Load(const Sources& sources) {
     if (config.OriginOf(setting) != Origin::kDefault) given.push_back(&setting);
   }
   config.WarnOfIgnored(given);
+  config.configured_ = config.settings_;
+  config.configured_origins_ = config.origins_;
   return config;
 }
 
-Config::Origin& Config::OriginOf(const Setting& setting) {
-  return origins_[static_cast<size_t>(&setting - AllSettings().data())];
-}
+Config::Origin& Config::OriginOf(const Setting& setting) { return origins_[IndexOf(setting)]; }
 
 tl::expected<void, ConfigError> Config::Apply(const std::vector<Directive>& directives,
                                               Origin origin) {
@@ -309,12 +206,7 @@ tl::expected<void, ConfigError> Config::Settle() {
         std::filesystem::absolute(settings_.import_file, ignored).lexically_normal().string();
     OriginOf(*FindSetting("import")) = Origin::kDefault;  // Rewrite must not make it permanent.
   }
-  for (const std::string& fault :
-       {settings_.cluster_enabled ? FaultOfCluster(settings_) : FaultOfSingleServer(settings_),
-        FaultOfRedisClusterPort(settings_), FaultOfSentinel(settings_), FaultOfPorts(settings_),
-        FaultOfHttp(settings_), FaultOfFileNames(settings_)}) {
-    if (!fault.empty()) return Refuse(fault);
-  }
+  if (const std::string fault = FaultOfSettings(settings_); !fault.empty()) return Refuse(fault);
   return {};
 }
 
@@ -458,6 +350,29 @@ Config::SetResult Config::Set(std::span<const std::string_view> names_and_values
   return named;
 }
 
+std::string Config::Adopt(std::string_view name, const std::optional<std::string>& value) {
+  if (!IsSharedSetting(name)) return value ? "this version does not share that setting" : "";
+  const Setting& setting = *FindSetting(name);
+  if (value) {
+    const std::string_view pair[] = {name, *value};
+    if (const SetResult set = Set(pair); !set) return set.error();
+    OriginOf(setting) = Origin::kShared;
+  } else if (OriginOf(setting) == Origin::kShared) {
+    CopyValue(setting, configured_, settings_);
+    OriginOf(setting) = configured_origins_[IndexOf(setting)];
+  }
+  return {};
+}
+
+SettingValues Config::Configured() const {
+  SettingValues values;
+  for (const Setting& setting : AllSettings()) {
+    if (setting.when == When::kShared && configured_origins_[IndexOf(setting)] != Origin::kDefault)
+      values.emplace(setting.name, FormatExactly(setting, configured_));
+  }
+  return values;
+}
+
 void Config::SetMaster(std::optional<MasterAddress> master) {
   settings_.replicaof = std::move(master);
   OriginOf(*FindSetting("replicaof")) = Origin::kConfigSet;
@@ -468,18 +383,25 @@ void Config::SetUsers(std::vector<std::vector<std::string>> users) {
   OriginOf(*FindSetting("user")) = Origin::kConfigSet;
 }
 
-tl::expected<void, std::string> Config::Rewrite() const {
+tl::expected<void, std::string> Config::Rewrite() {
   if (file_.empty()) {
     return tl::unexpected(std::string("ERR The server is running without a config file"));
   }
   std::vector<NewLine> lines;
   for (size_t i = 0; i < origins_.size(); ++i) {
-    if (origins_[i] != Origin::kCommandLine && origins_[i] != Origin::kConfigSet) continue;
+    if (origins_[i] < Origin::kCommandLine) continue;
     const Setting& setting = AllSettings()[i];
     lines.push_back({.setting = &setting, .line = FormatLine(setting, settings_)});
   }
   if (auto rewritten = RewriteConfigFile(file_, lines); !rewritten) {
     return tl::unexpected("ERR Rewriting config file: " + rewritten.error());
+  }
+  for (const NewLine& line : lines) {
+    // The environment and the command line will override the file again.
+    Origin& origin = configured_origins_[IndexOf(*line.setting)];
+    if (line.setting->when != When::kShared || origin > Origin::kFile) continue;
+    CopyValue(*line.setting, settings_, configured_);
+    origin = Origin::kFile;
   }
   return {};
 }

@@ -25,6 +25,9 @@
 
 namespace server {
 
+// The error reply of CONFIG SET.
+std::string ConfigSetError(std::string_view name, const std::string& why);
+
 class Config {
  public:
   struct Sources {
@@ -47,6 +50,13 @@ class Config {
   using SetResult = tl::expected<std::vector<const Setting*>, std::string>;
   [[nodiscard]] SetResult Set(std::span<const std::string_view> names_and_values);
 
+  // Uses the cluster's value of a shared setting. Nullopt returns from such a value to the
+  // configured one. Returns the error, or an empty string.
+  std::string Adopt(std::string_view name, const std::optional<std::string>& value);
+  // The shared settings that the file, the environment or the command line names, with the values
+  // that they give. Only Rewrite changes them.
+  SettingValues Configured() const;
+
   // Returns each warning from Load and Set once. The caller logs them, because logging itself
   // depends on the settings.
   std::vector<std::string> TakeWarnings() { return std::exchange(warnings_, {}); }
@@ -59,14 +69,14 @@ class Config {
   // Records the current users for Rewrite.
   void SetUsers(std::vector<std::vector<std::string>> users);
 
-  // CONFIG REWRITE. Writes the values from the command line and from Set to the file, but not
+  // CONFIG REWRITE. Writes the values from the command line, Set and Adopt to the file, but not
   // values from the environment. Returns the error reply ("ERR ...").
-  [[nodiscard]] tl::expected<void, std::string> Rewrite() const;
+  [[nodiscard]] tl::expected<void, std::string> Rewrite();
 
   const std::string& file() const { return file_; }  // Absolute; empty without one.
 
  private:
-  enum class Origin { kDefault, kFile, kEnvironment, kCommandLine, kConfigSet };
+  enum class Origin { kDefault, kFile, kEnvironment, kCommandLine, kConfigSet, kShared };
 
   Config();
   tl::expected<void, ConfigError> Apply(const std::vector<Directive>& directives, Origin origin);
@@ -78,6 +88,8 @@ class Config {
 
   Settings settings_;
   std::vector<Origin> origins_;  // In the order of AllSettings.
+  Settings configured_;          // See Configured.
+  std::vector<Origin> configured_origins_;
   std::string file_;
   std::vector<std::string> warnings_;
   std::set<const Setting*> warned_of_;  // Ignored settings that were already reported.

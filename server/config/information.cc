@@ -64,7 +64,7 @@ tl::expected<std::string, std::string> ExplainSetting(std::string_view name) {
   add("Values", DescribeValues(*setting));
   add("Default", setting->default_text);
   add("Also called", setting->alias);
-  add("CONFIG SET", setting->when == When::kAnyTime ? "yes" : "no");
+  add("CONFIG SET", DescribeWhen(*setting));
   return text;
 }
 
@@ -98,6 +98,11 @@ std::string DescribeSetting(const Setting& setting) {
            std::string(fixed->why) + ".";
   }
   return std::string(setting.help);
+}
+
+std::string_view DescribeWhen(const Setting& setting) {
+  if (setting.when == When::kShared) return "yes, shared";
+  return setting.when == When::kAnyTime ? "yes, per node" : "no";
 }
 
 std::string DescribeValues(const Setting& setting) {

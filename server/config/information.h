@@ -17,6 +17,9 @@ std::optional<tl::expected<std::string, std::string>> Information(
 // Explains the setting, or why it has no effect here.
 std::string DescribeSetting(const Setting& setting);
 
+// Whether CONFIG SET changes it, and where.
+std::string_view DescribeWhen(const Setting& setting);
+
 // Such as "0 to 65535". Empty where the description gives the syntax.
 std::string DescribeValues(const Setting& setting);
 

@@ -69,4 +69,11 @@ std::string Format(const Settings& settings) {
 
 SpecialKind NotifyEventsValue() { return {Parse, Format, nullptr}; }
 
+std::string FormatAllEvents(const Settings& settings) {
+  std::string text = Format(settings);
+  const bool has_new_keys = (settings.notify_keyspace_events & kNewKeys.bit) != 0;
+  if (has_new_keys && text.starts_with('A')) text += kNewKeys.letter;
+  return text;
+}
+
 }  // namespace server

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 
 #include "server/config/setting_table.h"
 
@@ -15,5 +16,7 @@ inline constexpr int64_t kNotifyKeyevent = 1 << 13;  // E: __keyevent@0__:event
 inline constexpr int64_t kNotifyClasses = kNotifyModules - 1;
 
 SpecialKind NotifyEventsValue();
+// As in Redis, CONFIG GET omits 'n' beside 'A', which does not include it. This omits nothing.
+std::string FormatAllEvents(const Settings& settings);
 
 }  // namespace server

@@ -51,12 +51,7 @@ bool IsClusterSetting(const Setting& setting) {
 
 bool IsSharedSetting(std::string_view name) {
   const Setting* setting = FindSetting(name);
-  if (setting == nullptr) return false;
-  const auto is_in = [setting](const std::vector<Setting>& rows) {
-    return std::ranges::find(rows, setting->name, &Setting::name) != rows.end();
-  };
-  return setting->name == "notify-keyspace-events" || setting->name == "min-replicas-to-write" ||
-         is_in(setting_rows::MemoryRows()) || is_in(setting_rows::EncodingRows());
+  return setting != nullptr && setting->when == When::kShared;
 }
 
 }  // namespace server

@@ -1,5 +1,5 @@
 // The settings as data: name, valid values, default, and field in Settings. Names, ranges, defaults
-// and error texts are those of Redis 7.0 where Redis has the setting.
+// and error texts are those of Redis where Redis has the setting.
 //
 // The server accepts files written for any version of Redis or Valkey. A setting that cannot affect
 // it is Ignored: the value is stored, with a warning unless it is the default. A setting with one
@@ -9,6 +9,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -21,6 +23,7 @@
 namespace server {
 
 using Arguments = std::span<const std::string>;
+using SettingValues = std::map<std::string, std::string, std::less<>>;  // By name.
 
 struct BoolKind {
   bool Settings::*field;
@@ -70,7 +73,9 @@ enum class When {  // May CONFIG SET change it?
   kAtStart,
   kAtStartHere,  // Redis allows changes, so CONFIG SET accepts the current value.
   kAnyTime,      // On one node: the setting is about its machine.
-  kShared,       // At any time, and for the whole cluster if the client's port forwards.
+  // At any time, and for the whole cluster if the client's port forwards. The value is stored in
+  // the control group, so it must not be a secret.
+  kShared,
 };
 
 struct Setting {
@@ -80,7 +85,7 @@ struct Setting {
   SettingKind kind;
   std::string_view help = {};   // For --help and docs/configuration.md.
   std::string_view alias = {};  // Another name of the same setting.
-  bool only_in_files = false;   // Hidden from CONFIG, as in Redis 7.0.
+  bool only_in_files = false;   // CONFIG GET * of Redis and Valkey lacks it too.
 
   bool is_refused() const { return std::holds_alternative<RefusedKind>(kind); }
   bool takes_many() const { return std::holds_alternative<SpecialKind>(kind); }
@@ -109,6 +114,9 @@ std::string SetFromArguments(const Setting& setting, Arguments arguments, Settin
 // Formats for CONFIG GET.
 std::string FormatValue(const Setting& setting, const Settings& settings);
 
+// The same, but reading the text always gives the same value.
+std::string FormatExactly(const Setting& setting, const Settings& settings);
+
 // Formats a line of a configuration file, without the line break.
 std::string FormatLine(const Setting& setting, const Settings& settings);
 
@@ -120,8 +128,7 @@ std::optional<int64_t> ParseMemory(std::string_view text);
 // Whether a single server never reads the setting.
 bool IsClusterSetting(const Setting& setting);
 
-// Whether CONFIG SET reaches all nodes with cluster-standalone. These settings decide how commands
-// run, which happens on the leader whichever node the client has reached.
+// Whether `name` is a setting with When::kShared.
 bool IsSharedSetting(std::string_view name);
 
 }  // namespace server

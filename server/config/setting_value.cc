@@ -5,6 +5,7 @@
 #include "base/ascii.h"
 #include "base/parse_number.h"
 #include "resp/split_args.h"
+#include "server/config/notify_events.h"
 #include "server/config/setting_table.h"
 
 namespace server {
@@ -205,8 +206,13 @@ std::string FormatValue(const Setting& setting, const Settings& settings) {
       setting.kind);
 }
 
+std::string FormatExactly(const Setting& setting, const Settings& settings) {
+  if (setting.name == "notify-keyspace-events") return FormatAllEvents(settings);
+  return FormatValue(setting, settings);
+}
+
 std::string FormatLine(const Setting& setting, const Settings& settings) {
-  std::string value = FormatValue(setting, settings);
+  std::string value = FormatExactly(setting, settings);
   if (const auto* memory = std::get_if<MemoryKind>(&setting.kind)) {
     value = FormatMemory(settings.*memory->field);
   }

@@ -19,7 +19,7 @@ enum class ClusterView { kRedisCluster, kForwarding, kOneRedis };  // What clien
 enum class RdbSave { kYes, kOnCommand, kNo };
 enum class DiscoveryKind { kStatic, kEnv, kDns };
 enum class EndpointType { kIp, kHostname, kUnknown };
-enum class LogLevel { kDebug, kVerbose, kNotice, kWarning };
+enum class LogLevel { kDebug, kVerbose, kNotice, kWarning, kNothing };
 enum class TlsAuthClients { kNo, kYes, kOptional };
 enum class PipelineOrder { kConnection, kPartition };
 enum class ReadConsistency { kLease, kReadIndex };

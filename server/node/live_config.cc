@@ -27,6 +27,26 @@ constexpr int64_t kWarnBeforeS = 7 * 24 * 3600;
 // File descriptors that clients cannot take: for log segments, RocksDB and peers.
 constexpr rlim_t kReservedFiles = 128;
 
+constexpr const char* kDurabilityUnsaved =
+    "The node cannot write down that it keeps less from now on: its disk is full or fails";
+
+std::vector<std::string_view> Flatten(const ConfigApi::Pairs& pairs) {
+  std::vector<std::string_view> flat;
+  for (const auto& [name, value] : pairs) flat.insert(flat.end(), {name, value});
+  return flat;
+}
+
+bool SetsOomScore(const Settings& before, const Settings& now) {
+  return now.oom_score_adj != before.oom_score_adj ||
+         now.oom_score_adj_values != before.oom_score_adj_values;
+}
+
+// Logs the cause, which the reply leaves out.
+std::string TlsRefusal(std::string_view name, const std::string& why) {
+  logging::Warn("TLS goes on with the certificates that it has: {}", why);
+  return ConfigSetError(name, "Unable to update TLS configuration. Check server logs.");
+}
+
 bool TouchesTls(const std::vector<std::string_view>& names_and_values) {
   for (size_t i = 0; i < names_and_values.size(); i += 2) {
     const std::string_view name = names_and_values[i];
@@ -93,6 +113,8 @@ void ApplyLogLevel(const Settings& settings) {
       return logging::SetLevel(logging::Level::kInfo);
     case LogLevel::kWarning:
       return logging::SetLevel(logging::Level::kWarn);
+    case LogLevel::kNothing:
+      return logging::SetLevel(logging::Level::kOff);
   }
 }
 
@@ -118,49 +140,73 @@ std::string LiveConfig::Get(const std::vector<std::string>& patterns, int resp_v
 }
 
 tl::expected<void, std::string> LiveConfig::Set(const ConfigApi::Pairs& pairs) {
-  std::vector<std::string_view> flat;
-  for (const auto& [name, value] : pairs) {
-    flat.push_back(name);
-    flat.push_back(value);
-  }
+  const std::vector<std::string_view> flat = Flatten(pairs);
   const Config before = config_;
-  const Config::SetResult result = config_.Set(flat);
-  if (!result) return tl::unexpected(result.error());
-  const bool sets_oom_score =
-      config_.settings().oom_score_adj != before.settings().oom_score_adj ||
-      config_.settings().oom_score_adj_values != before.settings().oom_score_adj_values;
-  const auto refuse = [&](std::string_view name, const std::string& why) {
-    config_ = before;
-    if (sets_oom_score) (void)oom_score_.Apply(before.settings());
-    return tl::unexpected("ERR CONFIG SET failed (possibly related to argument '" +
-                          std::string(name) + "') - " + why);
-  };
-  if (const int64_t possible = RaiseFileLimit(config_.settings());
-      config_.settings().maxclients != before.settings().maxclients &&
-      config_.settings().maxclients > possible) {
-    return refuse("maxclients",
-                  "The operating system is not able to handle the specified number of clients, try "
-                  "with " +
-                      std::to_string(possible));
+  if (const Config::SetResult result = config_.Set(flat); !result)
+    return tl::unexpected(result.error());
+  std::string refusal = SystemRefusal(before.settings(), settings());
+  if (std::string why; refusal.empty() && TouchesTls(flat) && !certificates_.Load(why))
+    refusal = TlsRefusal(flat[0], why);
+  if (refusal.empty() && !storage_.SaveDurability())
+    refusal = ConfigSetError("appendfsync", kDurabilityUnsaved);
+  if (refusal.empty()) {
+    Commit(before.settings());
+    return {};
   }
-  if (sets_oom_score && !oom_score_.Apply(config_.settings())) {
-    return refuse("oom-score-adj",
-                  "Failed to apply new oom_score_adj configuration, check server logs.");
+  if (SetsOomScore(before.settings(), settings())) (void)oom_score_.Apply(before.settings());
+  config_ = before;
+  return tl::unexpected(refusal);
+}
+
+tl::expected<SettingValues, std::string> LiveConfig::Try(const ConfigApi::Pairs& pairs) {
+  const std::vector<std::string_view> flat = Flatten(pairs);
+  Config changed = config_;
+  const Config::SetResult named = changed.Set(flat);
+  if (!named) return tl::unexpected(named.error());
+  const Settings& now = changed.settings();
+  const std::string refusal = SystemRefusal(settings(), now);
+  if (SetsOomScore(settings(), now)) (void)oom_score_.Apply(settings());
+  if (!refusal.empty()) return tl::unexpected(refusal);
+  if (std::string why; TouchesTls(flat) && TlsContext::IsWanted(now) && !TlsContext::Make(now, why))
+    return tl::unexpected(TlsRefusal(flat[0], why));
+  SettingValues values;
+  for (const Setting* setting : *named) values.emplace(setting->name, FormatExactly(*setting, now));
+  return values;
+}
+
+// Asks the operating system for the new limit on open files and the new OOM score. Returns the
+// error reply, or an empty string.
+std::string LiveConfig::SystemRefusal(const Settings& before, const Settings& now) {
+  if (const int64_t possible = RaiseFileLimit(now);
+      now.maxclients != before.maxclients && now.maxclients > possible) {
+    return ConfigSetError(
+        "maxclients",
+        "The operating system is not able to handle the specified number of clients, try with " +
+            std::to_string(possible));
   }
-  std::string why;
-  if (TouchesTls(flat) && !certificates_.Load(why)) {
-    logging::Warn("TLS goes on with the certificates that it has: {}", why);
-    return refuse(flat[0], "Unable to update TLS configuration. Check server logs.");
+  if (!SetsOomScore(before, now) || oom_score_.Apply(now)) return {};
+  return ConfigSetError("oom-score-adj",
+                        "Failed to apply new oom_score_adj configuration, check server logs.");
+}
+
+void LiveConfig::Adopt(const SharedChanges& changes) {
+  const Settings before = settings();
+  for (const auto& [name, value] : changes) {
+    const Config without = config_;
+    std::string fault = config_.Adopt(name, value);
+    if (fault.empty() && !storage_.SaveDurability()) {
+      config_ = without;
+      fault = kDurabilityUnsaved;
+    }
+    if (!fault.empty()) logging::Error("shared setting {} is not used here: {}", name, fault);
   }
-  if (!storage_.SaveDurability()) {
-    return refuse("appendfsync",
-                  "The node cannot write down that it keeps less from now on: its disk is full or "
-                  "fails");
-  }
+  Commit(before);
+}
+
+void LiveConfig::Commit(const Settings& before) {
   for (const std::string& warning : config_.TakeWarnings()) logging::Warn("{}", warning);
   Publish();
-  users_.OnSettings(before.settings(), config_.settings());
-  return {};
+  users_.OnSettings(before, settings());
 }
 
 void LiveConfig::SetMaster(std::optional<MasterAddress> master) {
@@ -174,6 +220,7 @@ std::string LiveConfig::Rewrite() {
     auto lines = users_.Lines(settings.requirepass);
     if (!lines.empty() || !settings.users.empty()) config_.SetUsers(std::move(lines));
   }
+  ++changes_;
   const auto result = config_.Rewrite();
   return result ? commands::OkReply() : commands::ErrorReply(result.error());
 }
@@ -191,6 +238,7 @@ void LiveConfig::ApplyLimits() {
 }
 
 void LiveConfig::Publish() {
+  ++changes_;
   ApplyLimits();
   ApplyLogLevel(config_.settings());
   shards_.OnAll([settings = Snapshot()](Shard& shard) { shard.SetSettings(settings); });

@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -62,9 +63,21 @@ class LiveConfig {
   // Applies all pairs, or none and returns the text of the error reply.
   tl::expected<void, std::string> Set(const ConfigApi::Pairs& pairs);
 
+  // Checks the pairs as Set does, and changes nothing. Returns the values that would result.
+  tl::expected<SettingValues, std::string> Try(const ConfigApi::Pairs& pairs);
+
+  // See Config::Adopt. The node logs a value that it cannot use, and keeps the one that it has.
+  using SharedChanges = std::map<std::string, std::optional<std::string>>;
+  void Adopt(const SharedChanges& changes);
+  SettingValues Configured() const { return config_.Configured(); }
+  const Settings& settings() const { return config_.settings(); }
+  uint64_t changes() const { return changes_; }  // Rises when the two above may have changed.
+
   void SetMaster(std::optional<MasterAddress> master);
 
  private:
+  std::string SystemRefusal(const Settings& before, const Settings& now);
+  void Commit(const Settings& before);
   void ApplyLimits();
   void Publish();
 
@@ -74,6 +87,7 @@ class LiveConfig {
   Certificates& certificates_;
   NodeUsers& users_;
   OomScore oom_score_;
+  uint64_t changes_ = 0;
 };
 
 }  // namespace server

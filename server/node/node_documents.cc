@@ -38,6 +38,10 @@ void NodeDocuments::Start() {
   };
   if (settings_.cluster_enabled) events.save = [this](const std::string& copy) { SaveCopy(copy); };
   documents_ = std::make_unique<Documents>(std::move(events), ReadCopy());
+  if (settings_.cluster_enabled) {
+    shared_settings_.Start(*documents_->all());
+    documents_->Listen("", [this](const DocumentsPtr& all) { shared_settings_.OnDocuments(all); });
+  }
   documents_->Listen("", [this](const DocumentsPtr&) { events_.on_changed(); });
   documents_->Listen(std::string(commands::kFunctionDocuments),
                      [this](const DocumentsPtr& all) { LoadFunctions(all); });
@@ -57,8 +61,9 @@ void NodeDocuments::Tick(uint64_t now_ms, const Registry* registry) {
   documents_->Tick(now_ms, settings_.cluster_enabled && LeadsControlGroup(hosts),
                    ControlIndex(hosts));
   confirmations_.Tick(now_ms);
-  if (registry != nullptr && known())
-    users_.SharePassword(storage_.node_id(), registry->revision, events_.is_member);
+  if (registry == nullptr || !known()) return;
+  users_.SharePassword(storage_.node_id(), registry->revision, events_.is_member);
+  shared_settings_.Record(storage_.node_id(), *registry);
 }
 
 void NodeDocuments::OnNewEpoch(const Registry& registry) {

@@ -1,4 +1,5 @@
-// Connects Documents to the control group, the copy on disk, the users and the function libraries.
+// Connects Documents to the control group, the copy on disk, the users, the shared settings and the
+// function libraries.
 #pragma once
 
 #include <cstdint>
@@ -12,6 +13,7 @@
 #include "server/cluster/registry.h"
 #include "server/node/node_storage.h"
 #include "server/node/node_users.h"
+#include "server/node/shared_settings.h"
 #include "server/shard/confirmations.h"
 
 namespace server {
@@ -26,11 +28,12 @@ class NodeDocuments {
   };
 
   NodeDocuments(const Settings& settings, ShardGroup& shards, NodeStorage& storage,
-                NodeUsers& users, Events events)
+                NodeUsers& users, LiveConfig& config, Events events)
       : settings_(settings),
         shards_(shards),
         storage_(storage),
         users_(users),
+        shared_settings_(config, std::bind_front(&NodeDocuments::Change, this)),
         events_(std::move(events)) {}
 
   void Start();  // Call it once the shards exist, before any other function.
@@ -40,6 +43,7 @@ class NodeDocuments {
   void Change(DocumentEdit edit, Documents::Done done);
   void OnAnnounced(raft::NodeId node, uint64_t revision);
 
+  SharedSettings& shared_settings() { return shared_settings_; }  // Only in a cluster.
   bool known() const { return documents_->known(); }
   uint64_t revision() const { return documents_->revision(); }
   bool idle() const { return known() && changes_pending_ == 0; }
@@ -55,6 +59,7 @@ class NodeDocuments {
   ShardGroup& shards_;
   NodeStorage& storage_;
   NodeUsers& users_;
+  SharedSettings shared_settings_;
   const Events events_;
   std::unique_ptr<Documents> documents_;
   Confirmations confirmations_;

@@ -84,9 +84,7 @@ std::string NodeUsers::Start(const Settings& settings) {
   for (const std::vector<std::string>& line : settings.users) {
     std::vector<std::string_view> rules(line.begin(), line.end());
     rules[0] = "reset";
-    // Skip `reset` for a new user, because it would add the sanitize-payload flag.
-    const bool is_new = users.Find(line[0]) == nullptr;
-    const std::string error = users.Set(line[0], std::span(rules).subspan(is_new ? 1 : 0));
+    const std::string error = users.Set(line[0], rules);
     if (!error.empty()) return "user '" + line[0] + "': " + error;
   }
   if (!file_.empty()) {

@@ -30,10 +30,9 @@ bool HasTooMany(SessionCall& call) {
   return true;
 }
 
-void ReplyPermissions(resp::Writer& reply, const acl::Selector& selector,
-                      const acl::Catalogue& commands) {
+void ReplyPermissions(resp::Writer& reply, const acl::Selector& selector) {
   reply.Bulk("commands");
-  reply.Bulk(selector.CommandsText(commands));
+  reply.Bulk(selector.CommandsText());
   reply.Bulk("keys");
   reply.Bulk(selector.KeysText());
   reply.Bulk("channels");
@@ -59,7 +58,7 @@ std::string_view NameOf(acl::Denied reason) {
 }
 
 void Reply(resp::Writer& reply, const acl::Denial& denial, int64_t now_ms) {
-  reply.Map(7);
+  reply.Map(10);
   reply.Bulk("count");
   reply.Integer(denial.count);
   reply.Bulk("reason");
@@ -74,6 +73,12 @@ void Reply(resp::Writer& reply, const acl::Denial& denial, int64_t now_ms) {
   reply.Double(static_cast<double>(now_ms - denial.at_ms) / 1000);
   reply.Bulk("client-info");
   reply.Bulk(denial.client);
+  reply.Bulk("entry-id");
+  reply.Integer(denial.id);
+  reply.Bulk("timestamp-created");
+  reply.Integer(denial.first_at_ms);
+  reply.Bulk("timestamp-last-updated");
+  reply.Integer(denial.at_ms);
 }
 
 }  // namespace
@@ -104,12 +109,12 @@ void AclGetUser(SessionCall& call) {
   reply.Bulk("passwords");
   reply.Array(user->passwords().size());
   for (const std::string& hash : user->passwords()) reply.Bulk(hash);
-  ReplyPermissions(reply, user->selectors().front(), user->commands());
+  ReplyPermissions(reply, user->selectors().front());
   reply.Bulk("selectors");
   reply.Array(user->selectors().size() - 1);
   for (size_t i = 1; i < user->selectors().size(); ++i) {
     reply.Map(3);
-    ReplyPermissions(reply, user->selectors()[i], user->commands());
+    ReplyPermissions(reply, user->selectors()[i]);
   }
 }
 

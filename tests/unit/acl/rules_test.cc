@@ -1,4 +1,4 @@
-// The permissions that ACL rules grant, and their text form. Compared with redis-server 7.0.15.
+// The permissions that ACL rules grant, and their text form. Compared with redis-server 8.8.
 #include <doctest/doctest.h>
 
 #include "server/acl/sha256.h"
@@ -57,7 +57,7 @@ class Subject {
     return Try(std::move(args), std::move(keys)).denied == Denied::kNo;
   }
   User& user() { return user_; }
-  std::string commands() const { return user_.selectors().front().CommandsText(*commands_); }
+  std::string commands() const { return user_.selectors().front().CommandsText(); }
 
  private:
   CataloguePtr commands_;
@@ -135,19 +135,20 @@ TEST_CASE("acl: one selector has to allow all that a command does") {
 }
 
 TEST_CASE("acl: rules read back as redis-server writes them") {
-  CHECK(Subject({"+get", "+@read"}).commands() == "-@all +@read");
-  CHECK(Subject({"+@read", "-get", "+get"}).commands() == "-@all +@read");
+  CHECK(Subject({"+get", "+@read"}).commands() == "-@all +get +@read");
+  CHECK(Subject({"+@read", "-get", "+get"}).commands() == "-@all +@read +get");
   CHECK(Subject({"+@all", "-get", "+@all"}).commands() == "+@all");
   CHECK(Subject({"+config", "-config|get", "-config|set", "+config|get"}).commands() ==
-        "-@all +config -config|set");
+        "-@all +config -config|set +config|get");
+  CHECK(Subject({"+config|get", "+@Read", "-CONFIG"}).commands() == "-@all +@read -config");
   CHECK(Subject({"+@all", "-select", "+select|0", "+select|1"}).commands() ==
         "+@all -select +select|0 +select|1");
   CHECK(Subject({"+select|0", "+SELECT|0"}).commands() == "-@all +select|0");
 
   Subject subject({"on", ">x", "~k*", "%R~r", "%W~r", "&ch*", "+get", "(~q +set)"});
   CHECK(subject.user().Text() ==
-        "on #2d711642b726b04401627ca9fbac32f5c8530fb1903cc4db02258717921a4881 ~k* ~r resetchannels "
-        "&ch* -@all +@read (~q resetchannels -@all +@write)");
+        "on sanitize-payload #2d711642b726b04401627ca9fbac32f5c8530fb1903cc4db02258717921a4881 ~k* "
+        "~r resetchannels &ch* -@all +get (~q resetchannels -@all +set)");
   CHECK(subject.user().Apply("reset") == "");
   CHECK(subject.user().Text() == "off sanitize-payload resetchannels -@all");
 }
@@ -157,6 +158,10 @@ TEST_CASE("acl: what a rule cannot mean is refused, and changes nothing") {
   const std::string before = subject.user().Text();
   const auto why = [&](std::string_view rule) { return std::string(subject.user().Apply(rule)); };
   CHECK(why("+nope") == "Unknown command or category name in ACL");
+  CHECK(why("alldbs").empty());
+  CHECK(why("db=0,1").starts_with("Limiting a user to some databases is not supported"));
+  CHECK(why("(resetdbs)").starts_with("Limiting a user to some databases is not supported"));
+  CHECK(why("+select|0 +set") == "Syntax error");
   CHECK(why("+@nope") == "Unknown command or category name in ACL");
   CHECK(why("+config|nope") == "Unknown command or category name in ACL");
   CHECK(why("-select|0") == "Unknown command or category name in ACL");

@@ -136,22 +136,24 @@ TEST_CASE("foreign files: a setting without effect is named once, with the reaso
   CHECK(set("repl-diskless-sync-delay", "7") == "OK");
   CHECK(config.TakeWarnings().size() == 1);
   CHECK(set("activedefrag", "yes").find("only 'no' is accepted") != std::string::npos);
-  CHECK(set("set-max-listpack-entries", "5").starts_with("ERR Unknown option"));
+  CHECK(set("lookahead", "5") == "OK");
+  CHECK(ValueOf(config, "lookahead") == "5");
+  CHECK(set("tls-auth-clients-user", "CN").find("only 'off' is accepted") != std::string::npos);
+  CHECK(set("glueoutputbuf", "no").starts_with("ERR Unknown option"));
 }
 
 TEST_CASE("foreign files: values that Redis takes and this server does not have are replaced") {
   const Config config = FromText(
-      "maxmemory-policy allkeys-lrm\nloglevel nothing\ndatabases 1000\nproto-max-bulk-len 3gb\n"
+      "maxmemory-policy allkeys-lrm\ndatabases 1000\nproto-max-bulk-len 3gb\n"
       "tls-protocols \"TLSv1.1 TLSv1.2\"\nnotify-keyspace-events KEAo\nio-threads 200\n");
   CHECK(ValueOf(config, "maxmemory-policy") == "allkeys-lru");
-  CHECK(ValueOf(config, "loglevel") == "warning");
   CHECK(ValueOf(config, "databases") == "128");
   CHECK(ValueOf(config, "proto-max-bulk-len") == "2147483647");
   CHECK(ValueOf(config, "tls-protocols") == "TLSv1.2");
   CHECK(ValueOf(config, "notify-keyspace-events") == "AKE");
   CHECK(ValueOf(config, "threads") == "128");
   const std::string warnings = AllWarnings(config);
-  CHECK(std::ranges::count(warnings, '\n') == 7);
+  CHECK(std::ranges::count(warnings, '\n') == 6);
   CHECK(warnings.find("'databases 1000' is taken as '128': more is not supported") !=
         std::string::npos);
   CHECK(FaultOfText("tls-protocols TLSv1\n").find("is not one of") != std::string::npos);

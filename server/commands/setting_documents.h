@@ -1,0 +1,44 @@
+// The documents of shared settings, and how they rank against a node's own configuration
+// (docs/internals/documents.md). Both kinds consist of quoted words, as in a configuration file:
+//
+//   setting/<name>         the value | each configured value that it overrides
+//   configured/<node id>   name | value, for each shared setting in that node's configuration
+//
+// A node whose configured value is not overridden got it later, and uses it.
+#pragma once
+
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "server/commands/document_set.h"
+#include "server/config/setting_table.h"
+
+namespace server::commands {
+
+inline constexpr std::string_view kSettingDocuments = "setting/";
+
+struct SharedValue {
+  std::string value;
+  std::set<std::string> overridden;
+  uint64_t revision = 0;
+};
+using SharedValues = std::map<std::string, SharedValue, std::less<>>;  // By the setting's name.
+
+SharedValues SharedValuesIn(const DocumentSet& documents);  // Skips malformed documents.
+
+// Whether a node that starts with `configured` uses the shared value of the setting `name`.
+bool Overrides(const SharedValue& shared, std::string_view name, const SettingValues& configured);
+
+// CONFIG SET, on a node with `configured`.
+std::vector<DocumentChange> ShareValues(const DocumentSet& present, const SettingValues& values,
+                                        const SettingValues& configured);
+
+// Records the configuration of `node`, and removes the records of former members. Also removes the
+// shared values that override the configuration of no member any more. Empty if nothing changes.
+std::vector<DocumentChange> RecordConfigured(const DocumentSet& present, const std::string& node,
+                                             const SettingValues& configured,
+                                             const std::set<std::string>& members);
+
+}  // namespace server::commands

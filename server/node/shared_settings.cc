@@ -1,0 +1,101 @@
+#include "server/node/shared_settings.h"
+
+#include <set>
+#include <vector>
+
+#include "server/commands/setting_documents.h"
+#include "server/logging/logging.h"
+#include "server/node/live_config.h"
+
+namespace server {
+namespace {
+
+// Every node keeps all documents in memory, and writes them out at each change.
+constexpr size_t kValueBytesMax = 64 << 10;
+
+std::set<std::string> MembersOf(const Registry& registry) {
+  std::set<std::string> members;
+  for (const RegistryNode& node : registry.nodes) {
+    if (node.state != RegistryNode::State::kRemoved) members.insert(node.name);
+  }
+  return members;
+}
+
+}  // namespace
+
+void SharedSettings::OnDocuments(const DocumentsPtr& all) {
+  if (!documents_) start_revision_ = all->revision;
+  documents_ = all;
+  Apply(*all);
+}
+
+// Only values that have changed are applied, so a value from CONFIG SETLOCAL stays until then.
+void SharedSettings::Apply(const DocumentSet& documents) {
+  const commands::SharedValues values = commands::SharedValuesIn(documents);
+  LiveConfig::SharedChanges changes;
+  for (const auto& [name, revision] : seen_) {
+    if (!values.contains(name)) changes[name] = std::nullopt;
+  }
+  std::erase_if(seen_, [&](const auto& each) { return changes.contains(each.first); });
+  const SettingValues configured = config_.Configured();
+  for (const auto& [name, shared] : values) {
+    if (std::exchange(seen_[name], shared.revision) == shared.revision) continue;
+    const bool applies =
+        shared.revision > start_revision_ || commands::Overrides(shared, name, configured);
+    changes[name] = applies ? std::optional(shared.value) : std::nullopt;
+    const auto own = configured.find(name);
+    if (own == configured.end() || own->second == shared.value) continue;
+    logging::Warn("setting {} uses the {} value: shared='{}' configured='{}'", name,
+                  applies ? "shared" : "newer, configured", shared.value, own->second);
+  }
+  if (!changes.empty()) config_.Adopt(changes);
+}
+
+void SharedSettings::Record(const std::string& node, const Registry& registry) {
+  if (!documents_ || recording_) return;
+  if (!config_.settings().forwards() && seen_.empty()) return;  // Nothing is shared.
+  const Inputs inputs{documents_->revision, registry.revision, config_.changes()};
+  if (recorded_at_ == inputs) return;
+  const auto edit = [this, node, members = MembersOf(registry)](const DocumentSet& present) {
+    return commands::RecordConfigured(present, node, config_.Configured(), members);
+  };
+  if (!registry.IsMember(node) || edit(*documents_).empty()) {
+    recorded_at_ = inputs;
+    return;
+  }
+  recording_ = true;
+  change_(edit, [this](const std::string& error) {
+    recording_ = false;
+    if (!error.empty()) logging::Debug("other nodes do not know the settings yet: {}", error);
+  });
+}
+
+// The local pairs are tried first and applied last, because a committed change cannot be undone.
+void SharedSettings::Set(const ConfigApi::Pairs& pairs, const Done& done) {
+  ConfigApi::Pairs shared;
+  ConfigApi::Pairs local;
+  for (const auto& pair : pairs) (IsSharedSetting(pair.first) ? shared : local).push_back(pair);
+  if (shared.empty()) {
+    const auto set = config_.Set(local);
+    return done(set ? "" : set.error());
+  }
+  if (const auto tried = config_.Try(pairs); !tried) return done(tried.error());
+  change_(
+      [this, shared](const DocumentSet& present) -> DocumentChanges {
+        // A value may build on the one before, as that of client-output-buffer-limit does.
+        const auto values = config_.Try(shared);
+        if (!values) return tl::unexpected(values.error());
+        for (const auto& [name, value] : *values) {
+          if (value.size() > kValueBytesMax)
+            return tl::unexpected(ConfigSetError(name, "the value is too long to be shared"));
+        }
+        return commands::ShareValues(present, *values, config_.Configured());
+      },
+      [this, local, done](const std::string& error) {
+        if (!error.empty() || local.empty()) return done(error);
+        const auto set = config_.Set(local);
+        done(set ? "" : set.error() + " The shared settings have been changed.");
+      });
+}
+
+}  // namespace server

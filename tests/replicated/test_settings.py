@@ -1,0 +1,169 @@
+"""Settings that all nodes share, and how they rank against a node's configuration."""
+
+import os
+import pathlib
+import sys
+import tempfile
+import unittest
+
+from fixture import ELECTING, ThreeNodes, main, resp, server
+from loomtools.ports import free_ports
+
+POLICY = "maxmemory-policy"
+RELEASED = os.environ.get("RELEASED_SERVER", "")
+
+
+def file_of(node: server.Server) -> pathlib.Path:
+    return pathlib.Path(node.directory, "node.conf")
+
+
+def value_on(node: server.Server, name: str) -> str:
+    return str(node.call("CONFIG", "GET", name)[1].decode())
+
+
+class SharedSettings(ThreeNodes):
+    def form(self, *files: str, view: str = "cluster-view one-redis\npartitions 2", program: str = "") -> None:
+        """Starts a node for each file."""
+        self.view = view
+        self.first_port = free_ports(8)
+        self.nodes: list[server.Server] = []
+        self.fleet = self.enterContext(server.Fleet(self.nodes, tempfile.mkdtemp(prefix="loomcache-settings-")))
+        for text in files:
+            self.add(text, program).start()
+        self.wait_formed()
+
+    def add(self, text: str, program: str = "") -> server.Server:
+        port = self.first_port + len(self.nodes)
+        seeds = ",".join(f"127.0.0.1:{self.first_port + i + 10000}" for i in range(3))
+        node = server.Server(f"node {port}", program or sys.argv[1], port, f"{self.fleet.directory}/{port}",
+                             ["--seeds", seeds, *ELECTING])
+        node.command.insert(1, str(file_of(node)))
+        self.write(node, text)
+        self.nodes.append(node)
+        return node
+
+    def write(self, node: server.Server, text: str) -> None:
+        file_of(node).write_text(f"cluster-enabled yes\n{self.view}\n{text}\n")
+
+    def wait_formed(self) -> None:
+        for node in self.nodes:
+            self.eventually(lambda: node.answers("SET", "key", "1"), "OK")
+
+    def restart(self, node: server.Server, text: str | None = None) -> None:
+        node.kill()
+        if text is not None:
+            self.write(node, text)
+        node.start().wait_ready()
+
+    def configure(self, node: server.Server, *arguments: object) -> None:
+        """Repeats the command while the control group elects a leader."""
+        self.eventually(lambda: node.answers("CONFIG", *arguments) is not None, True)
+
+    def expect(self, name: str, *values: str) -> None:
+        """A reply waits only a second for other nodes, which an overloaded machine can exceed."""
+        self.eventually(lambda: [value_on(node, name) for node in self.nodes], list(values))
+
+    def test_a_value_reaches_nodes_that_run_restart_or_join(self) -> None:
+        self.form("timeout 100", "timeout 200", "timeout 300")
+        first, second, third = self.nodes
+        self.configure(first, "SET", "notify-keyspace-events", "AEn", "loglevel", "warning")
+        self.expect("notify-keyspace-events", "AE", "AE", "AE")
+        self.expect("loglevel", "warning", "notice", "notice")
+        for node in self.nodes:
+            self.configure(node, "SET", "client-output-buffer-limit", f"pubsub {node.port} 0 0")
+        self.configure(first, "SET", "client-output-buffer-limit", "normal 9000000 0 0")
+        self.assertRegex(value_on(first, "client-output-buffer-limit"), f"normal 9000000 .* pubsub {third.port} ")
+
+        third.kill()
+        self.configure(second, "SET", "timeout", 900)
+        third.start().wait_ready()
+        self.expect("timeout", "900", "900", "900")
+        joining = self.add("").start()
+        self.wait_formed()
+        self.assertEqual(value_on(joining, "timeout"), "900")
+        subscriber = self.connect(joining)
+        subscriber.call("SUBSCRIBE", "__keyevent@0__:new")
+        self.eventually(lambda: first.call("PUBSUB", "NUMSUB", "__keyevent@0__:new")[1], 1)
+        first.call("SET", "fresh", "1")
+        self.assertEqual(subscriber.read()[2], b"fresh")
+
+        # Without a majority, a node has its copy of the values, and can be changed only by itself.
+        for node in self.nodes:
+            node.kill()
+        first.start().wait_ready()
+        self.assertEqual(value_on(first, "timeout"), "900")
+        self.assertIn(b"900", first.call("CONFIG", "SHARED", timeout=60))
+        with self.assertRaisesRegex(resp.ReplyError, "CLUSTERDOWN|UNCERTAIN"):
+            first.call("CONFIG", "SET", "hz", 20, "loglevel", "debug", timeout=60)
+        self.assertEqual([value_on(first, "hz"), value_on(first, "loglevel")], ["10", "notice"])
+        first.call("CONFIG", "SETLOCAL", "timeout", 5000)
+        self.assertEqual(value_on(first, "timeout"), "5000")
+
+        for node in self.nodes[1:]:
+            node.start().wait_ready()
+        self.configure(second, "UNSET", "timeout")
+        self.expect("timeout", "5000", "200", "300", "0")
+
+    def test_an_edited_file_wins_at_the_restart(self) -> None:
+        self.form(*[f"{POLICY} allkeys-lru"] * 3, view="cluster-view forwarding\npartitions 2")
+        first, second, third = self.nodes
+        self.configure(first, "SET", POLICY, "volatile-ttl")
+        self.restart(second)
+        self.expect(POLICY, "volatile-ttl", "volatile-ttl", "volatile-ttl")
+        self.restart(first, f"{POLICY} allkeys-lfu")
+        self.expect(POLICY, "allkeys-lfu", "volatile-ttl", "volatile-ttl")
+        self.assertEqual(third.call("CONFIG", "SHARED"), [POLICY.encode(), b"volatile-ttl"])
+        for node in second, third:
+            self.restart(node, f"{POLICY} allkeys-lfu")
+        self.eventually(lambda: first.answers("CONFIG", "SHARED"), [])
+        self.expect(POLICY, "allkeys-lfu", "allkeys-lfu", "allkeys-lfu")
+
+        # A file that CONFIG REWRITE has changed is older than the next CONFIG SET.
+        self.configure(second, "SET", POLICY, "volatile-lru")
+        second.call("CONFIG", "REWRITE")
+        self.assertIn(f"{POLICY} volatile-lru", file_of(second).read_text())
+        self.configure(second, "SET", POLICY, "noeviction")
+        self.restart(second)
+        self.expect(POLICY, "noeviction", "noeviction", "noeviction")
+        self.configure(third, "UNSET", POLICY)
+        self.expect(POLICY, "allkeys-lfu", "volatile-lru", "allkeys-lfu")
+
+    def test_what_is_refused_or_stays_on_one_node(self) -> None:
+        self.form("", "", "", view="cluster-view forwarding\npartitions 2")
+        first, second, _ = self.nodes
+        self.refused("'maxmemory'", first, "CONFIG", "SET", "hz", 20, "maxmemory", "many")
+        self.refused("'http-data'", first, "CONFIG", "SET", "hz", 20, "http-data", "yes")
+        self.refused("too long", first, "CONFIG", "SET", "hz", 20, "locale-collate", "x" * 100000)
+        self.refused("'loglevel' is not a shared setting", first, "CONFIG", "UNSET", "hz", "loglevel")
+        self.assertEqual(first.call("CONFIG", "UNSET", "hz"), 0)
+        first.call("CONFIG", "SET", "masterauth", "secret", "cluster-view", "redis-cluster")
+        first.call("CONFIG", "SET", "hz", 30)
+        self.assertEqual(second.call("CONFIG", "SHARED"), [])
+        self.expect("hz", "30", "10", "10")
+        self.configure(second, "SET", "hz", 40)
+        self.expect("hz", "40", "40", "40")
+
+        limited = self.connect(second)
+        limited.call("ACL", "SETUSER", "limited", "on", "nopass", "+@all", "-config|set")
+        limited.call("AUTH", "limited", "any")
+        self.refused("NOPERM", limited, "CONFIG", "SETLOCAL", "hz", 50)
+        self.refused("NOPERM", limited, "CONFIG", "UNSET", "hz")
+
+    @unittest.skipUnless(RELEASED, "export RELEASED_SERVER=$(tools/build-released)")
+    def test_released_nodes_keep_the_values_until_they_are_upgraded(self) -> None:
+        self.form("", "", "", view="cluster-standalone yes", program=RELEASED)
+        first, second, _ = self.nodes
+        first.command[0] = sys.argv[1]
+        self.restart(first)
+        self.wait_formed()
+        self.eventually(lambda: second.answers("CONFIG", "SET", "hz", 20) and value_on(first, "hz"), "20")
+        self.eventually(lambda: first.answers("CONFIG", "SET", "hz", 30, "timeout", 900) and value_on(second, "hz"), "30")
+        self.expect("timeout", "900", "0", "0")
+        second.command[0] = sys.argv[1]
+        self.restart(second)
+        self.expect("timeout", "900", "900", "0")
+        self.expect("hz", "30", "30", "30")
+
+
+if __name__ == "__main__":
+    main()
