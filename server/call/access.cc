@@ -44,6 +44,13 @@ std::vector<acl::KeyUse> KeysOf(const acl::Catalogue& catalogue, const Command& 
   return keys;
 }
 
+std::string Explain(const acl::Verdict& verdict, const Command& command, const acl::User& user) {
+  if (verdict.denied == Denied::kKey) return "No permissions to access a key";
+  if (verdict.denied == Denied::kChannel) return "No permissions to access a channel";
+  return "User " + user.name() + " has no permissions to run the '" +
+         std::string(GrantedName(command)) + "' command";
+}
+
 }  // namespace
 
 acl::Verdict CheckAccess(const acl::User& user, const Command& command,
@@ -66,27 +73,14 @@ std::string_view GrantedName(const Command& command) {
   return command.granted_as.empty() ? command.name : command.granted_as;
 }
 
-std::string AccessError(const acl::Verdict& verdict, const Command& command) {
-  const std::string begin = "NOPERM this user has no permissions to ";
-  if (verdict.denied == Denied::kKey) {
-    return begin + "access one of the keys used as arguments";
-  }
-  if (verdict.denied == Denied::kChannel) {
-    return begin + "access one of the channels used as arguments";
-  }
-  return begin + "run the '" + std::string(GrantedName(command)) + "' command";
+std::string AccessError(const acl::Verdict& verdict, const Command& command,
+                        const acl::User& user) {
+  return "NOPERM " + Explain(verdict, command, user);
 }
 
-std::string_view ScriptAccessError(const acl::Verdict& verdict) {
-  if (verdict.denied == Denied::kKey) {
-    return "ERR The user executing the script can't access at least one of the keys mentioned in "
-           "the command arguments";
-  }
-  if (verdict.denied == Denied::kChannel) {
-    return "ERR The user executing the script can't publish to the channel mentioned in the "
-           "command";
-  }
-  return "ERR The user executing the script can't run this command or subcommand";
+std::string ScriptAccessError(const acl::Verdict& verdict, const Command& command,
+                              const acl::User& user) {
+  return "ERR ACL failure in script: " + Explain(verdict, command, user);
 }
 
 acl::Denial DenialOf(const acl::Verdict& verdict, const Command& command,
@@ -99,11 +93,9 @@ acl::Denial DenialOf(const acl::Verdict& verdict, const Command& command,
 }
 
 std::string DryRunText(const acl::Verdict& verdict, const Command& command,
-                       std::span<const std::string_view> args) {
-  const std::string begin = "This user has no permissions to ";
-  if (verdict.denied == Denied::kCommand) {
-    return begin + "run the '" + std::string(command.name) + "' command";
-  }
+                       std::span<const std::string_view> args, const acl::User& user) {
+  if (verdict.denied == Denied::kCommand) return Explain(verdict, command, user);
+  const std::string begin = "User " + user.name() + " has no permissions to ";
   const std::string_view what = verdict.denied == Denied::kKey ? "key" : "channel";
   return begin + "access the '" + std::string(args[verdict.index]) + "' " + std::string(what);
 }

@@ -3,7 +3,7 @@
 //   const acl::User* user = call.user();  // Null: the user has no restrictions.
 //   if (user != nullptr) {
 //     const acl::Verdict verdict = CheckAccess(*user, command, args);
-//     if (verdict.denied != acl::Denied::kNo) return call.reply.Error(ScriptAccessError(verdict));
+//     if (verdict.denied != acl::Denied::kNo) return ScriptAccessError(verdict, command, *user);
 //   }
 #pragma once
 
@@ -30,14 +30,15 @@ bool MayReadAllKeys(const acl::User& user, const Command& command,
 std::string_view GrantedName(const Command& command);
 
 // The error reply for a denial, to a client and to a script.
-std::string AccessError(const acl::Verdict& verdict, const Command& command);
-std::string_view ScriptAccessError(const acl::Verdict& verdict);
+std::string AccessError(const acl::Verdict& verdict, const Command& command, const acl::User& user);
+std::string ScriptAccessError(const acl::Verdict& verdict, const Command& command,
+                              const acl::User& user);
 // The ACL LOG entry for a denial in a script.
 acl::Denial DenialOf(const acl::Verdict& verdict, const Command& command,
                      std::span<const std::string_view> args, const std::string& user);
 // The reply of ACL DRYRUN for a denial.
 std::string DryRunText(const acl::Verdict& verdict, const Command& command,
-                       std::span<const std::string_view> args);
+                       std::span<const std::string_view> args, const acl::User& user);
 
 // Whether new clients must authenticate.
 inline bool NeedsPassword(const acl::Users& users) {

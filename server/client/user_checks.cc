@@ -50,7 +50,7 @@ std::string AccessRefusal(Services& services, const Session& session, const Comm
   if (verdict.denied == acl::Denied::kNo) return {};
   commands::NoteDenial(services, session, verdict, command, args,
                        session.multi.open ? "multi" : "toplevel");
-  return AccessError(verdict, command);
+  return AccessError(verdict, command, *session.login.rights);
 }
 
 std::string RefusalInExec(const SessionContext& context, const Session& session,

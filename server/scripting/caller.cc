@@ -115,7 +115,8 @@ std::string_view Caller::WhyNot(Run& run, const Command& command,
     const acl::Verdict verdict = CheckAccess(*user, command, args);
     if (verdict.denied != acl::Denied::kNo) {
       if (host_ != nullptr) host_->OnDenied(DenialOf(verdict, command, args, user->name()));
-      return ScriptAccessError(verdict);
+      run.denial = ScriptAccessError(verdict, command, *user);
+      return run.denial;
     }
   }
   if (!run.may_write && (command.flags & (kWrite | kMayWrite)) != 0) {

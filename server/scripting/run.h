@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 
 namespace server {
@@ -25,7 +26,8 @@ struct Run {
   int resp_version = 2;  // redis.setresp: how replies of commands reach the script.
   bool has_written = false;
   bool has_published = false;
-  bool elsewhere = false;  // It needs another partition, and starts again.
+  bool elsewhere = false;   // It needs another partition, and starts again.
+  std::string denial = {};  // The error of the last command that ACL rules refused.
 };
 
 }  // namespace server::scripting

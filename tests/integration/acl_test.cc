@@ -17,9 +17,8 @@ using integration::WaitFor;
 
 namespace {
 
-constexpr const char* kNoCommand = "-NOPERM this user has no permissions to run the 'set' command";
-constexpr const char* kNoKey =
-    "-NOPERM this user has no permissions to access one of the keys used as arguments";
+constexpr const char* kNoCommand = "-NOPERM User alice has no permissions to run the 'set' command";
+constexpr const char* kNoKey = "-NOPERM No permissions to access a key";
 
 bool LetsIn(uint16_t port, const std::string& user, const std::string& password) {
   Client client(port);
@@ -39,7 +38,8 @@ TEST_CASE("acl: what a user may do follows his rules, also where he is connected
   CHECK(alice.Call({"SET", "a", "1"}) == kNoCommand);
   CHECK(alice.Call({"GET", "b"}) == kNoKey);
   for (const char* eval : {"EVAL", "EVAL_RO"})
-    CHECK(alice.Call({eval, "return redis.call('exists', 'b')", "0"}).starts_with("-ERR The user"));
+    CHECK(alice.Call({eval, "return redis.call('exists', 'b')", "0"})
+              .starts_with("-ERR ACL failure in script: No permissions to access a key"));
   CHECK(alice.Call({"MULTI"}) == "OK");
   CHECK(alice.Call({"INCR", "a"}) == "QUEUED");
   CHECK(admin.Call({"ACL", "SETUSER", "alice", "resetkeys", "+set"}) == "OK");

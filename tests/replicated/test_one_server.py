@@ -108,7 +108,7 @@ class OneServer(ThreeNodes):
         self.assertEqual(pipeline(client, "AUTH app secret", "SELECT 1", "SET app:a 1"), ["OK"] * 3)
         self.refused("NOPERM", client, "SELECT", 2)
         self.refused("NOPERM", client, "MOVE", "other", 2)
-        self.refused("can't access", client, "EVAL", "return redis.call('get', 'other')", 0)
+        self.refused("ACL failure", client, "EVAL", "return redis.call('get', 'other')", 0)
 
     def test_a_long_pipeline_passes_through_a_follower(self) -> None:
         self.start()

@@ -312,7 +312,7 @@ class Commands(Spanning):
             self.refused("^NOPERM", client, "RENAME", A, C)
             self.assertIsNone(client.call("EVAL", f"return redis.call('get', '{C}')", 2, A, B))
             for declared, call in itertools.product(([A], [A, B]), (f"'get', '{D}'", f"'set', '{C}', 1")):
-                self.refused("can't access", client, "EVAL", f"return redis.call({call})", len(declared), *declared)
+                self.refused("ACL failure", client, "EVAL", f"return redis.call({call})", len(declared), *declared)
         self.assertEqual(self.client.call("MGET", A, B, C), [b"-3", b"3", None])
 
     def test_maxmemory_refuses_growth_in_all_partitions_or_in_none(self) -> None:

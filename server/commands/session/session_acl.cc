@@ -213,7 +213,7 @@ void AclDryRun(SessionCall& call) {
   }
   const acl::Verdict verdict = CheckAccess(*user, *row, given);
   if (verdict.denied == acl::Denied::kNo) return call.reply.Ok();
-  call.reply.Bulk(DryRunText(verdict, *row, given));
+  call.reply.Bulk(DryRunText(verdict, *row, given, *user));
 }
 
 void AclLog(SessionCall& call) {

@@ -77,12 +77,12 @@ TEST_CASE("access: ACL tells what there is, and what would be denied") {
   FakeNode node;
   FakeSession& session = node.Connect(1);
   CHECK(node.Run(session, {"acl", "list"}) ==
-        "*1\r\n$34\r\nuser default on nopass ~* &* +@all\r\n");
+        "*1\r\n$51\r\nuser default on nopass sanitize-payload ~* &* +@all\r\n");
   CHECK(node.Run(session, {"acl", "users"}) == "*1\r\n$7\r\ndefault\r\n");
   CHECK(node.Run(session, {"acl", "getuser", "nobody"}) == "$-1\r\n");
   CHECK(node.Run(session, {"acl", "setuser", "u", "+config|get", "~k"}) == "+OK\r\n");
   CHECK(node.Run(session, {"acl", "dryrun", "u", "config", "set", "a", "b"}) ==
-        "$60\r\nThis user has no permissions to run the 'config|set' command\r\n");
+        "$57\r\nUser u has no permissions to run the 'config|set' command\r\n");
   CHECK(node.Run(session, {"acl", "dryrun", "u", "config", "get", "a"}) == "+OK\r\n");
   CHECK(node.Run(session, {"acl", "deluser", "u", "nobody"}) == ":1\r\n");
   CHECK(node.Run(session, {"acl", "deluser", "default"}) ==
