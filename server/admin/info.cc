@@ -15,7 +15,7 @@
 #include "server/cluster/text_lines.h"
 #include "server/commands/keys/whole_keyspace.h"
 #include "server/commands/observing/info_selection.h"
-#include "server/commands/standalone/roles.h"
+#include "server/commands/roles/roles.h"
 #include "server/partition/partition_call.h"
 #include "server/shard/gather_reports.h"
 #include "server/shard/shard.h"
@@ -114,7 +114,7 @@ void AskLeaderForDatabases(Shard& shard, std::function<void(std::optional<std::s
 
 void FinishInfo(const std::shared_ptr<InfoParts>& parts, const InfoRequest& request) {
   Shard& caller = parts->caller;
-  const bool asks_leader = caller.group().standalone() != nullptr &&
+  const bool asks_leader = parts->sees_one_redis() && caller.state().partitions() == 1 &&
                            SelectsSection(request.sections, "keyspace", /*by_default=*/true) &&
                            !caller.state().Leads(0) && !caller.scripts().runs_session_command() &&
                            commands::ReplicaSetFor(caller.services(), {}).master_is_up;
@@ -127,13 +127,22 @@ void FinishInfo(const std::shared_ptr<InfoParts>& parts, const InfoRequest& requ
 
 }  // namespace
 
+bool InfoParts::sees_one_redis() const {
+  return caller.settings().one_redis() && !client.redis_cluster;
+}
+
+bool InfoParts::sees_cluster() const {
+  return caller.settings().cluster_enabled && !sees_one_redis();
+}
+
 void GatherInfo(Shard& caller, const NodeStatus& node, const StatsSampler& sampler,
                 InfoRequest request) {
   const auto parts = std::make_shared<InfoParts>(InfoParts{caller, request.client});
   const auto describe = [parts, &node, &sampler](Shard& shard) {
     // The caller reads `home` only after this shard's reply has arrived.
     if (shard.index() == 0) parts->home = DescribeHome(node, sampler);
-    return InfoOf(shard);
+    return InfoOf(shard,
+                  /*led_keys_only=*/parts->client.redis_cluster || !shard.settings().one_redis());
   };
   const auto finish = [parts, &node, request = std::move(request)](std::vector<ShardInfo> shards) {
     parts->node = node.Summary();

@@ -68,6 +68,9 @@ struct InfoParts {
     return max;
   }
 
+  bool sees_one_redis() const;
+  bool sees_cluster() const;
+
   Shard& caller;  // The sections are formatted on its thread.
   ClientRoute client;
   NodeSummary node = {};

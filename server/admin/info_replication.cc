@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "server/admin/info_parts.h"
-#include "server/commands/standalone/roles.h"
+#include "server/commands/roles/roles.h"
 #include "server/shard/shard.h"
 
 namespace server {
@@ -62,7 +62,7 @@ void AddRedisRole(const InfoParts& parts, InfoSection& section) {
 
 std::string ReplicationSection(const InfoParts& parts) {
   const ReplicationStatus& status = parts.home.replication;
-  const bool shows_raft = parts.caller.group().standalone() != nullptr;
+  const bool shows_raft = parts.sees_one_redis();
   InfoSection section("Replication");
   if (shows_raft) {
     for (const auto& [name, value] :

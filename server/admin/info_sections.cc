@@ -147,7 +147,7 @@ std::string ServerSection(const InfoParts& parts) {
   section.Add("redis_git_sha1", "00000000");
   section.Add("redis_git_dirty", 0);
   section.Add("redis_build_id", kBuildId);
-  section.Add("redis_mode", settings.appears_as_cluster() ? "cluster" : "standalone");
+  section.Add("redis_mode", parts.sees_cluster() ? "cluster" : "standalone");
   section.Add("loomcache_version", kVersion);
   section.Add("os", std::string(system.sysname) + " " + system.release + " " + system.machine);
   section.Add("arch_bits", 64);
@@ -158,7 +158,7 @@ std::string ServerSection(const InfoParts& parts) {
   section.Add("process_id", getpid());
   section.Add("process_supervised", IsSupervised(settings) ? "systemd" : "no");
   section.Add("run_id", parts.node.id);
-  section.Add("tcp_port", settings.port);
+  section.Add("tcp_port", parts.client.redis_cluster ? settings.redis_cluster_port : settings.port);
   section.Add("server_time_usec", parts.caller.services().wall_ms() * 1000);
   section.Add("uptime_in_seconds", parts.node.uptime_s);
   section.Add("uptime_in_days", parts.node.uptime_s / 86400);
@@ -316,7 +316,7 @@ std::string ModulesSection(const InfoParts& /*parts*/) { return InfoSection("Mod
 
 std::string ClusterSection(const InfoParts& parts) {
   InfoSection section("Cluster");
-  section.Add("cluster_enabled", parts.caller.settings().appears_as_cluster() ? 1 : 0);
+  section.Add("cluster_enabled", parts.sees_cluster() ? 1 : 0);
   if (parts.home.rebalance) section.AddLines(RebalanceLines(*parts.home.rebalance));
   section.Add("verify_passes", parts.Sum(&ShardInfo::verify_passes));
   section.Add("verify_ranges_checked", parts.Sum(&ShardInfo::verify_ranges));

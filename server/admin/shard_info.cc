@@ -67,7 +67,8 @@ void CountKeys(const storage::Keyspace& keyspace, int64_t wall_ms, ShardInfo& in
   }
 }
 
-void CountPartition(PartitionHost& host, const ShardState& state, ShardInfo& info) {
+void CountPartition(PartitionHost& host, const ShardState& state, bool led_keys_only,
+                    ShardInfo& info) {
   info.blocked_clients += host.deferred().blocked_clients();
   info.blocked_with_timeout += host.deferred().blocked_with_timeout();
   info.forwarded_watches += host.partition().watches().remote().size();
@@ -83,7 +84,7 @@ void CountPartition(PartitionHost& host, const ShardState& state, ShardInfo& inf
   info.saved_keys += progress.keys;
   info.keys_to_save += progress.total;
   // As with DBSIZE, the sum over the nodes of a cluster counts each key once.
-  if (state.settings->appears_as_cluster() && !partition.serving()) return;
+  if (state.clustered() && led_keys_only && !partition.serving()) return;
   CountKeys(partition.keyspace(), state.time.wall_ms, info);
 }
 
@@ -157,7 +158,7 @@ TransactionStatus TransactionStatusOf(Shard& shard) {
   return status;
 }
 
-ShardInfo InfoOf(Shard& shard) {
+ShardInfo InfoOf(Shard& shard, bool led_keys_only) {
   shard.health().PublishStats();  // The counters must include the client's last command.
   ShardInfo info;
   CopyCounters(shard.stats(), info);
@@ -165,7 +166,8 @@ ShardInfo InfoOf(Shard& shard) {
   const TrackedKeys& tracked = shard.tracking().keys();
   info.tracking_keys = tracked.keys();
   info.tracking_items = tracked.items();
-  for (const auto& host : shard.hosts().all()) CountPartition(*host, shard.state(), info);
+  for (const auto& host : shard.hosts().all())
+    CountPartition(*host, shard.state(), led_keys_only, info);
   info.stale_keys = static_cast<uint64_t>(shard.maintenance().expiry().stale_share() *
                                           static_cast<double>(info.expiring_keys));
   info.transactions = TransactionStatusOf(shard);

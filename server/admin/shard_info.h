@@ -104,7 +104,7 @@ struct ShardInfo {
   TransactionStatus transactions;
 };
 
-ShardInfo InfoOf(Shard& shard);  // Call it on the shard's thread.
+ShardInfo InfoOf(Shard& shard, bool led_keys_only);  // Call it on the shard's thread.
 
 // The memory use of the process, for INFO and MEMORY. Asks every shard. `done` runs on the thread
 // of `caller`.

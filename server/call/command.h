@@ -60,7 +60,7 @@ enum Flag : Flags {
   kAllowSubscribed = 1ull << 33,  // A RESP2 subscriber can tell its reply from a message.
   kAllowReplica = 1ull << 34,     // A Redis replica may send it on its link.
   kAllowSentinel = 1ull << 35,    // Runs on the Sentinel port.
-  kAllowStandalone = 1ull << 36,  // A cluster command that cluster-standalone does not hide.
+  kAllowOneRedis = 1ull << 36,    // A cluster command that the view as one Redis does not hide.
   kScripting = 1ull << 37,        // Runs or manages scripts or functions.
   kKeepsCaching = 1ull << 38,     // CLIENT CACHING applies to the command after this one.
   kPrepares = 1ull << 39,         // A session command on which later commands on keys may depend.
@@ -74,6 +74,7 @@ enum Flag : Flags {
   kFieldDeadlines = 1ull << 47,   // An effect on deadlines of hash fields, unknown to Redis 7.0.
   kReadsClock = 1ull << 48,       // A script that is run again must get the same reply.
   kReturnsValues = 1ull << 49,    // A write whose reply may hold values or elements of its keys.
+  kRelayed = 1ull << 50,          // Another node may run it here for its client; see RelayApi.
 };
 
 // What a command does, where the engine must treat that in a way of its own.
@@ -88,6 +89,7 @@ enum class Verb : uint8_t {
   kSelect,
   kPing,
   kConfigureReplica,
+  kListNodes,
 
   // The first argument is a script, its digest or a function's name.
   kRunSource,

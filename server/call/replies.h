@@ -12,7 +12,7 @@
 namespace server::commands {
 
 // The Redis version reported to clients. They choose commands and reply formats by it.
-inline constexpr std::string_view kCompatibleRedisVersion = "7.0.15";
+inline constexpr std::string_view kCompatibleRedisVersion = "7.4.0";
 
 // The lines of a HELP subcommand.
 inline void ReplyLines(resp::Writer& reply, std::span<const std::string_view> lines) {

@@ -16,6 +16,7 @@ namespace server {
 struct TrackingClient {
   std::atomic<bool> on = false;
   std::atomic<bool> no_loop = false;  // Suppresses invalidations for its own writes.
+  std::atomic<bool> reads_followers = false;
   std::atomic<bool> gone = false;
 };
 
@@ -27,6 +28,9 @@ struct Tracker {
   ClientAddress address;
   ClientAddress listener;             // Receives the invalidations.
   bool redirected = false;            // `listener` was chosen with REDIRECT.
+  uint64_t listener_node = 0;         // Set if REDIRECT names a client of another node,
+  uint64_t listener_client = 0;       // and `listener` is then `address`.
+  bool covers_cluster = false;        // Its node forwards the client's commands.
   std::vector<std::string> prefixes;  // BCAST only. It has at least one, which may be "".
   // Set by OFF or a later ON. The connection holds the current tracker.
   mutable std::atomic<bool> replaced = false;

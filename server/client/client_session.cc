@@ -33,7 +33,7 @@ ClientSession::ClientSession(const SessionContext& context, Identity identity)
   if (origin.http) info.name = "http";
   login.authenticated = origin.sentinel && state.settings->sentinel_requirepass.empty();
   if (!origin.sentinel) SetUser(*state.users, state.users->default_user());
-  expects.master = state.settings->cluster_standalone && state.Leads(0);
+  expects.master = SeesOneRedis(state, *this) && state.Leads(kMasterPartition);
 }
 
 ClientSession::~ClientSession() { multi.Unwatch(); }
@@ -41,6 +41,8 @@ ClientSession::~ClientSession() { multi.Unwatch(); }
 void ClientSession::Receive(std::string_view bytes) {
   context_.stats.counters().input_bytes.Add(bytes.size());
   context_.stats.counters().reads.Add();
+  ++info.reads;
+  info.received_bytes += std::ssize(bytes);
   info.last_active_ms = context_.state.time.wall_ms;
   if (replica) replica->received_ms = context_.state.time.monotonic_ms;
   if (status_.ended() || !status_.Require(!running_, "input arrived during a command")) return;
@@ -148,6 +150,7 @@ void ClientSession::OnRestSent() {
 
 void ClientSession::CountSent(size_t size) {
   context_.stats.counters().output_bytes.Add(size);
+  info.sent_bytes += static_cast<int64_t>(size);
   context_.stats.counters().writes.Add();
   info.last_active_ms = context_.state.time.wall_ms;
 }

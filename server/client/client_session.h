@@ -56,7 +56,7 @@ class ClientSession final : public Session {
   void OnSecond(size_t unacknowledged);
   void OnUsersChanged(const acl::Users& before, bool reloaded);  // See ApplyUsers.
   void OnPauseEnded();
-  void OnPromoted();  // This node has become the leader, with cluster-standalone.
+  void OnPromoted();  // This node has become the master of one Redis.
   // For a shutdown: closes after the next reply, when the client is least likely to be sending.
   void CloseWhenAnswered() { close_when_answered_ = true; }
 

@@ -46,16 +46,19 @@ bool LooksLikeHttp(std::string_view name) {
 }
 
 // The partition checks the writes of scripts, and of transactions that were queued earlier.
-std::string_view ReplicationRefusal(const ShardState& state, const Session& session,
-                                    const Command& command) {
+std::string ReplicationRefusal(const ShardState& state, const Session& session,
+                               const Command& command) {
   if (session.is_replica() && !command.Has(kAllowReplica))
     return "ERR Replica can't interact with the keyspace";
   const Settings& settings = *state.settings;
   if (!settings.replicaof) return {};
-  if (settings.replica_read_only && (command.flags & kWrite) != 0) return kReadOnlyReplicaError;
+  const bool needs_data = MayChangeKeys(command) || (command.Has(kRead) && !session.modes.readonly);
+  if (session.modes.redirects && needs_data)
+    return "REDIRECT " + settings.replicaof->host + ":" + std::to_string(settings.replicaof->port);
+  if (settings.replica_read_only && command.Has(kWrite)) return std::string(kReadOnlyReplicaError);
   const bool needs_master =
       !settings.replica_serve_stale_data && ((command.flags & kStale) == 0 || IsScript(command));
-  return needs_master && !state.counters.master_link_up ? kMasterDownError : "";
+  return std::string(needs_master && !state.counters.master_link_up ? kMasterDownError : "");
 }
 
 // WATCH would read keys in the middle of the script.
@@ -75,7 +78,9 @@ DispatchOutcome Dispatcher::Dispatch(PreparedCommand& prepared) {
   if (!Admit(prepared)) [[unlikely]]
     return DispatchOutcome::kRejected;
   const Command& command = *prepared.command;
-  session_.info.last_command = &command;
+  const Command* previous = std::exchange(session_.info.last_command, &command);
+  if (session_.expects.own_keys && previous->verb() != Verb::kListNodes) [[unlikely]]
+    session_.expects.own_keys = false;
   if (MustWait(command, prepared.parsed.args)) [[unlikely]]
     return DispatchOutcome::kPostponed;
   if (!state_.command_names.has_no_renames()) [[unlikely]] {
@@ -123,7 +128,7 @@ inline bool Dispatcher::Admit(PreparedCommand& prepared) {
   if (session_.modes.monitors && (command.flags & (kRead | kWrite | kMayWrite)) != 0) [[unlikely]]
     return Reject(&command, "ERR Replica can't interact with the keyspace");
   if (session_.replica || state_.settings->replicaof) [[unlikely]] {
-    const std::string_view error = ReplicationRefusal(state_, session_, command);
+    const std::string error = ReplicationRefusal(state_, session_, command);
     if (!error.empty()) return Reject(&command, error);
   }
   if (state_.loading() && (command.flags & kLoading) == 0) [[unlikely]]
@@ -134,6 +139,8 @@ inline bool Dispatcher::Admit(PreparedCommand& prepared) {
   const bool shares_partition = state_.shards > 1 && !state_.clustered();
   if (!script && (MayAskAllShards(command) || (shares_partition && command.session != nullptr)))
     script = commands::LongScriptOf(context_.services);
+  if (!script && state_.clustered() && Forwards(state_, session_) && !session_.origin.sentinel)
+    script = state_.counters.scripts.Refusing(state_.time.monotonic_ms);
   if (script && !RunsWhileBusy(command)) [[unlikely]]
     return Reject(&command, scripting::BusyError(*script));
   return true;
@@ -192,7 +199,7 @@ bool Dispatcher::MustDrainBefore(const Command& command) const {
     return each.handler != nullptr && (each.flags & kPubSub) != 0 && (spans || state_.shards > 1);
   };
   const auto needs_order = [&](const Command* each) {
-    return each->session != nullptr && (IsStandalone(state_, session_) || each->Has(kScripting) ||
+    return each->session != nullptr && (SeesOneRedis(state_, session_) || each->Has(kScripting) ||
                                         may_overtake(*each) || (spans && MayAskAllShards(*each)));
   };
   const MultiState& multi = session_.multi;
@@ -209,14 +216,14 @@ inline DispatchOutcome Dispatcher::Run(const PreparedCommand& prepared) {
   context_.stats.counters().commands.Add();
   const std::string& out = replies_.queue().buffer();
   const size_t begin = out.size();
-  const Counter& sent_bytes = context_.stats.counters().output_bytes;
-  const uint64_t sent_before = sent_bytes.get();
+  const int64_t sent_before = session_.info.sent_bytes;
 
-  // With cluster-standalone the leader publishes. That puts all messages in one order, and behind
-  // the writes that the client sent before.
+  // The only leader of one Redis publishes. That puts all messages in one order, and behind the
+  // writes that the client sent before.
   const bool on_partition =
-      command.session == nullptr || (command.handler != nullptr && IsStandalone(state_, session_) &&
-                                     (replies_.forwarded_bytes() != 0 || !state_.Leads(0)));
+      command.session == nullptr ||
+      (command.handler != nullptr && SeesOneRedis(state_, session_) && state_.partitions() == 1 &&
+       (replies_.forwarded_bytes() != 0 || !state_.Leads(0)));
   DispatchOutcome outcome = DispatchOutcome::kRan;
   if (on_partition) {
     outcome = keys_.Run(prepared);
@@ -230,7 +237,7 @@ inline DispatchOutcome Dispatcher::Run(const PreparedCommand& prepared) {
   // Replies counts the failures that arrive later. A large value that has partly left already has
   // its rest at `begin`.
   if (outcome == DispatchOutcome::kRan && out.size() > begin && out[begin] == '-' &&
-      sent_bytes.get() == sent_before) [[unlikely]]
+      session_.info.sent_bytes == sent_before) [[unlikely]]
     context_.stats.CountFailure(command, std::string_view(out).substr(begin));
   return outcome;
 }

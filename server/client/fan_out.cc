@@ -22,12 +22,12 @@ constexpr int kScanPartitionBits = 14;
 static_assert(discovery::kSlots <= 1 << kScanPartitionBits);
 
 // A node that forwards answers for the whole cluster.
-std::vector<uint32_t> AskedPartitions(const Services& services) {
+std::vector<uint32_t> AskedPartitions(const Services& services, const Caller& caller) {
   const Topology& topology = *services.topology();
   std::vector<uint32_t> asked;
   for (uint32_t id = 0; id < topology.partitions.size(); ++id) {
     const bool led = topology.partitions[id].leader == topology.self;
-    if (led || services.settings().forwards()) asked.push_back(id);
+    if (led || caller.IsForwarded(services.settings().forwards())) asked.push_back(id);
   }
   return asked;
 }
@@ -56,7 +56,7 @@ std::string RewriteScanReply(std::string_view reply, uint32_t partition,
 
 void Scan(Services& services, PartitionCall call, Answer answer) {
   std::vector<std::string>& args = call.steps.front().args;
-  const std::vector<uint32_t> asked = AskedPartitions(services);
+  const std::vector<uint32_t> asked = AskedPartitions(services, call.caller);
   const uint32_t partitions = services.state.partitions();
   const std::optional<uint64_t> cursor = commands::ParseCursor(args[1]);
   const ScanCursor at = ScanCursor::Decode(cursor.value_or(0), partitions);
@@ -141,7 +141,7 @@ void FanOut(Services& services, PartitionCall call, Answer answer) {
   const Command& command = *call.steps.front().command;
   if (command.verb() == Verb::kScanKeys) return Scan(services, std::move(call), std::move(answer));
   if (command.verb() == Verb::kSwapDatabases) return SwapDatabases(services, call, answer);
-  const std::vector<uint32_t> asked = AskedPartitions(services);
+  const std::vector<uint32_t> asked = AskedPartitions(services, call.caller);
   if (asked.empty()) {
     // A node without keys answers as an empty one.
     if (command.verb() == Verb::kCountKeys) return answer(":0\r\n");

@@ -85,7 +85,7 @@ bool KeyCommands::AddToRun(const PreparedCommand& prepared, const Destination& t
   const Command& command = *prepared.command;
   const resp::Parser::Command& parsed = prepared.parsed;
   const size_t bytes = parsed.raw.empty() ? EffectBytesMax(parsed.args) : parsed.raw.size();
-  if (!sequencer_.FitsRun(command, bytes)) return false;
+  if (!CommandRun::Fits(command, bytes)) return false;
   const bool may_span = MaySpan(state_, ScopeOf(state_, session_));
   std::optional<uint16_t> slot = to.slot;
   if (may_span && !UsesOneKey(command))
@@ -186,7 +186,7 @@ std::string_view KeyCommands::Locate(const Command& command, Args args, Destinat
 // EXEC overwrite a newer one. A script may write.
 bool KeyCommands::MayReadStale(const Command& command) const {
   const Settings& settings = *state_.settings;
-  if (session_.modes.readonly && !settings.cluster_standalone) return true;
+  if (session_.modes.readonly && !SeesOneRedis(state_, session_)) return true;
   const bool by_default = settings.cluster_follower_reads && !session_.expects.master;
   return (session_.modes.readonly || by_default) && !used_leader_ &&
          session_.multi.watched.empty() && (command.flags & (kWrite | kMayWrite)) == 0;
@@ -359,6 +359,9 @@ DispatchOutcome KeyCommands::RunOnAllPartitions(const Command& command, Args arg
   }
   PartitionCall call = CallOf(command, args, session_.database, session_.resp_version);
   call.caller.client = session_.id;
+  // redis-cli --cluster adds up the DBSIZE that it sends to each node just after CLUSTER NODES.
+  call.caller.redirects = session_.origin.redis_cluster ||
+                          (command.verb() == Verb::kCountKeys && session_.expects.own_keys);
   FanOut(context_.services, std::move(call), [answer = replies_.Defer(command)](std::string reply) {
     answer(Outcome::Recognize(std::move(reply)));
   });

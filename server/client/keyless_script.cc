@@ -22,7 +22,7 @@ void RunKeylessScript(Services& services, const Deferred& script, uint32_t parti
   attempt.answer = [&services, script, wanted, moves_left](Outcome outcome) {
     if (!*wanted || moves_left == 0) return script.answer(std::move(outcome));
     const uint32_t next = services.state.partition_map.PartitionOf(**wanted);
-    if (!services.state.Leads(next) && !script.caller.forwards && !services.settings().forwards()) {
+    if (!services.state.Leads(next) && !script.caller.IsForwarded(services.settings().forwards())) {
       return script.answer(std::move(outcome));
     }
     Deferred again = script;

@@ -32,6 +32,7 @@ bool Pipeline::RunBatch(uint64_t& now_ns) {
   if (size_ > 1) Prefetch();
   if (context_.state.partitions() > 1) dispatcher_.keys().set_spread(FindSpread());
   const size_t done = DispatchBatch();
+  session_.info.commands += static_cast<int64_t>(done);
   Count(std::span(batch_).first(done), now_ns);
 
   if (resumes) {
@@ -98,9 +99,9 @@ inline void Pipeline::Prepare(PreparedCommand& prepared) {
     return;
 
   if (state.clustered()) {
-    // Clients of cluster-standalone never see a slot.
-    const uint16_t slot =
-        state.settings->cluster_standalone ? uint16_t{0} : discovery::SlotOf(args[1]);
+    // A client that never gets MOVED needs no slot to find the only partition.
+    const bool has_all = ScopeOf(state, session_) == KeyScope::kAll;
+    const uint16_t slot = has_all ? uint16_t{0} : discovery::SlotOf(args[1]);
     prepared.first = {state.partition_map.PartitionOf(slot), slot, /*has_keys=*/true};
   }
   prepared.host = context_.hosts.Find(prepared.first.partition);

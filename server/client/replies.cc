@@ -110,19 +110,19 @@ void Replies::OnFilled(bool was_awaited) {
 }
 
 void Replies::OnGatesFailed(const GateError& error) {
-  if (IsStandalone(context_.state, session_) && queue_.WouldFail(error)) return Abandon();
+  if (SeesOneRedis(context_.state, session_) && queue_.WouldFail(error)) return Abandon();
   queue_.Fail(error);
   status_.Activate();
 }
 
-// Counts an error, and translates it for cluster-standalone. Returns false if it has no
+// Counts an error, and translates it for one Redis. Returns false if it has no
 // translation.
 //
 // Libraries for a single Redis do not know the errors of a cluster, and some workers exit on one.
 // They all handle a closed connection, and they treat LOADING as temporary.
 bool Replies::Inspect(const Command& command, Outcome& outcome) {
   if (!outcome.is_error()) return true;
-  if (IsStandalone(context_.state, session_)) {
+  if (SeesOneRedis(context_.state, session_)) {
     if (outcome.status == Outcome::Status::kUnknown ||
         outcome.status == Outcome::Status::kNotExecuted)
       return false;

@@ -18,7 +18,7 @@ uint32_t OwnPartition(const ShardState& state, const HostTable& hosts) {
 std::optional<Destination> DestinationOf(const ShardState& state, const HostTable& hosts,
                                          KeyScope scope, const Command& command, Args args) {
   Destination to;
-  if (!state.clustered() || state.settings->cluster_standalone) return to;
+  if (scope == KeyScope::kAll) return to;
   bool combinable = true;
   (void)ForEachKey(command, args, [&](std::string_view key) {
     const uint16_t slot = discovery::SlotOf(key);
@@ -45,7 +45,8 @@ Route RouteOf(const ShardState& state, const HostTable& hosts, const Session& se
     return {atomic ? Route::Kind::kAcross : Route::Kind::kAllPartitions, {.spans = true}};
   }
   const std::optional<Destination> to = DestinationOf(state, hosts, scope, command, args);
-  const bool may_split = command.Has(kEachKey) && state.settings->forwards();
+  const bool may_split =
+      command.Has(kEachKey) && state.settings->forwards() && !session.origin.redis_cluster;
   const std::string_view error =
       to || may_split ? ClusterRefusal(state, session, command) : kCrossSlotError;
   if (!error.empty()) return {.kind = Route::Kind::kRefused, .error = error};
@@ -62,11 +63,11 @@ std::string_view ClusterRefusal(const ShardState& state, const Session& session,
                                 const Command& command) {
   if (!state.clustered()) return {};
   if (!state.topology->formed)
-    return IsStandalone(state, session) ? kNoLeaderError : "CLUSTERDOWN Hash slot not served";
+    return SeesOneRedis(state, session) ? kNoLeaderError : "CLUSTERDOWN Hash slot not served";
   if (!state.cluster_is_down) return {};
   const bool allows_reads = state.settings->cluster_allow_reads_when_down;
   if (allows_reads && (command.flags & kWrite) == 0) return {};
-  if (IsStandalone(state, session)) return kNoLeaderError;
+  if (SeesOneRedis(state, session)) return kNoLeaderError;
   return allows_reads ? kClusterDownReadsOnlyError : kClusterDownError;
 }
 

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "server/commands/api/shard_state.h"
-#include "server/commands/session/session.h"
+#include "server/commands/session/client_view.h"
 #include "server/forwarding/forwarder.h"
 #include "server/host/host_table.h"
 #include "server/partition/caller.h"
@@ -39,14 +39,12 @@ struct Route {
   std::string_view error = {};  // With kRefused.
 };
 
-// True if the node forwards this client's commands instead of answering MOVED.
 inline bool Forwards(const ShardState& state, const Session& session) {
-  return session.origin.http || state.settings->forwards();
+  return Forwards(*state.settings, session.origin);
 }
 
-// True if the client must see a single Redis. The HTTP port translates cluster errors itself.
-inline bool IsStandalone(const ShardState& state, const Session& session) {
-  return state.settings->cluster_standalone && !session.origin.http;
+inline bool SeesOneRedis(const ShardState& state, const Session& session) {
+  return SeesOneRedis(*state.settings, session.origin);
 }
 
 inline KeyScope ScopeOf(const ShardState& state, const Session& session) {
@@ -59,11 +57,11 @@ inline bool MaySpan(const ShardState& state, KeyScope scope) {
   return scope == KeyScope::kPartition && state.transactions();
 }
 
-// True if a command must queue behind calls that were forwarded to the partition's leader. With
-// cluster-standalone, no forwarded command of the same client precedes a stale read.
+// True if a command must queue behind calls that were forwarded to the partition's leader. In the
+// view as one Redis, no forwarded command of the same client precedes a stale read.
 inline bool FollowsForwarded(const ShardState& state, const Forwarder& forwarder,
                              uint32_t partition, bool stale) {
-  return forwarder.busy(partition) && !(stale && state.settings->cluster_standalone);
+  return forwarder.busy(partition) && !(stale && state.settings->one_redis());
 }
 
 inline Caller CallerOf(const ShardState& state, const Session& session, bool stale) {
@@ -74,9 +72,13 @@ inline Caller CallerOf(const ShardState& state, const Session& session, bool sta
   caller.touches = !session.modes.no_touch;
   caller.any_slot = state.clustered() && Forwards(state, session);
   caller.forwards = session.origin.http;
+  caller.redirects = session.origin.redis_cluster;
   caller.encrypted = session.origin.encrypted;
   caller.tracks = session.tracking.tracker != nullptr;
-  if (caller.tracks) caller.tracker = session.tracking.ForReads(session.tracking.caching);
+  if (caller.tracks) {
+    caller.tracker = session.tracking.ForReads(session.tracking.caching);
+    if (stale) session.tracking.client->reads_followers = true;
+  }
   caller.rights = session.login.rights;
   return caller;
 }

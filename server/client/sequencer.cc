@@ -63,14 +63,6 @@ bool Sequencer::PrefersCall(uint32_t partition) const {
   return !last.run && !last.call.to.spans && (partition == last.call.to.partition || !orders_all());
 }
 
-// With cluster-standalone, only the calls that carry writes to another node get receipts.
-bool Sequencer::FitsRun(const Command& command, size_t bytes) const {
-  const ShardState& state = context_.state;
-  const bool needs_receipt =
-      command.Has(kWrite) && state.settings->cluster_standalone && !state.Leads(0);
-  return MayBatch(command) && bytes <= CommandRun::kUnitBytesMax && !needs_receipt;
-}
-
 inline bool Sequencer::Waiting::takes_units() const {
   return run && !begun && run->commands().size() < kRunCommandsMax &&
          run->commands().bytes() < kRunBytesMax;
@@ -95,9 +87,8 @@ CommandRun& Sequencer::BeginUnit(const Command& command, bool stale, size_t byte
 void Sequencer::ReserveInRun(bool stale) {
   const ShardState& state = context_.state;
   CommandRun::Options options{CallerOf(state, session_, stale), !stale && orders_all()};
-  // With cluster-standalone, its writes must not follow the leader elsewhere; see FitsRun.
-  options.local =
-      stale || !options.caller.any_slot || (state.settings->cluster_standalone && state.Leads(0));
+  options.local = stale || !options.caller.any_slot;
+  options.needs_receipts = SeesOneRedis(state, session_);
   if (waiting_.empty() || !waiting_.back().takes_units() ||
       waiting_.back().run->options != options) {
     if (spare_.empty()) spare_.emplace_back();
@@ -118,7 +109,7 @@ void Sequencer::ReserveInRun(bool stale) {
 void Sequencer::Add(const Destination& to, Deferred command) {
   const bool is_plain = command.call && !command.call->transaction &&
                         !command.command->Has(kKeyPatterns) &&
-                        FitsRun(*command.command, command.bytes);
+                        CommandRun::Fits(*command.command, command.bytes);
   plain_calls_ = is_plain ? plain_calls_ + 1 : 0;
   const size_t reservations = command.wait ? 0 : 1;
   if (waiting_.empty() && MayStart(to, IsStaleRead(command), reservations))

@@ -32,8 +32,6 @@ class Sequencer {
   // Whether a call could follow the earlier calls at once, while a run would wait for their
   // replies.
   bool PrefersCall(uint32_t partition) const;
-  // Whether a run may hold the command, unless it uses keys that it does not name.
-  bool FitsRun(const Command& command, size_t bytes) const;
   // Begins a unit of the last run or of a new one, and reserves its reply. The caller adds its
   // commands, which take about `bytes`. For `stale` see Caller.
   CommandRun& BeginUnit(const Command& command, bool stale, size_t bytes);

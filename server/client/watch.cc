@@ -77,6 +77,7 @@ void WatchKeys(SessionCall& call, Coordinator& coordinator) {
     Deferred deferred =
         on_leader ? WatchOnLeader(call, key, result, coordinator) : WatchLocally(call, key, result);
     deferred.caller.forwards = session.origin.http;
+    deferred.caller.redirects = session.origin.redis_cluster;
     deferred.caller.encrypted = session.origin.encrypted;
     deferred.slot = state.clustered() ? discovery::SlotOf(arg) : uint16_t{0};
     const uint32_t partition = state.partition_map.PartitionOf(deferred.slot);

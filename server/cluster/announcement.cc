@@ -156,6 +156,7 @@ std::string Encode(const Announcement& announcement) {
   text += "replicas=" + std::to_string(announcement.replicas) +
           "\nprotocol-min=" + std::to_string(announcement.protocol_min) +
           "\nsentinel-port=" + std::to_string(announcement.sentinel_port) +
+          "\nredis-cluster-port=" + std::to_string(announcement.redis_cluster_port) +
           "\nforwards=" + (announcement.forwards ? "1" : "0") +
           "\ncalls=" + std::to_string(announcement.call_format) +
           "\ndocuments=" + std::to_string(announcement.documents) + "\n";
@@ -180,6 +181,8 @@ std::optional<Announcement> DecodeAnnouncement(std::string_view text) {
     if (key == "bus-port") announcement.bus_port = base::ParseNumber<int>(value).value_or(0);
     if (key == "sentinel-port")
       announcement.sentinel_port = base::ParseNumber<uint16_t>(value).value_or(0);
+    if (key == "redis-cluster-port")
+      announcement.redis_cluster_port = base::ParseNumber<uint16_t>(value).value_or(0);
     if (key == "ip") announcement.ip = value;
     if (key == "hostname") announcement.hostname = value;
     if (key == "zone") announcement.zone = value;

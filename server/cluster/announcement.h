@@ -74,12 +74,13 @@ struct Announcement {
   int protocol_min = kPeerProtocolMin;
   FeatureSet features;  // Those that it supports, and that this program knows.
   uint32_t call_format = 1;
-  bool forwards = false;  // cluster-forward
-  std::string cluster;    // Empty until the node belongs to a cluster.
-  std::string node;       // 40 hex digits.
-  int port = 0;           // 0: only with TLS.
-  int tls_port = 0;       // 0: none.
-  int sentinel_port = 0;  // 0: none.
+  bool forwards = false;       // cluster-forward
+  std::string cluster;         // Empty until the node belongs to a cluster.
+  std::string node;            // 40 hex digits.
+  int port = 0;                // 0: only with TLS.
+  int tls_port = 0;            // 0: none.
+  int sentinel_port = 0;       // 0: none.
+  int redis_cluster_port = 0;  // Likewise.
   int bus_port = 0;
   std::string ip;        // cluster-announce-ip. If empty, peers use the address they see.
   std::string hostname;  // cluster-announce-hostname, or empty.

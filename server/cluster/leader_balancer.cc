@@ -20,8 +20,7 @@ constexpr uint64_t kShedRetryMsMax = 32'000;
 void LeaderBalancer::Tick(const Registry& registry, uint64_t now_ms) {
   if (ShedsLeaderships(nodes_.self().unfit)) return Shed(registry, now_ms);
   shedding_.clear();
-  // Moving the only leader back would spread no load, and would undo SENTINEL FAILOVER.
-  if (!settings_.cluster_standalone) Balance(registry, now_ms);
+  Balance(registry, now_ms);
 }
 
 void LeaderBalancer::FindMisplaced() {
@@ -41,6 +40,8 @@ void LeaderBalancer::Balance(const Registry& registry, uint64_t now_ms) {
   FindMisplaced();
   size_t transfers = 0;
   for (const uint32_t id : misplaced_) {
+    // Moving the master back would undo SENTINEL FAILOVER, and make its clients reconnect.
+    if (id == kMasterPartition && settings_.one_redis()) continue;
     if (now_ms - leads_since_ms_[id] < kLeadBeforeTransferMs) continue;
     const raft::NodeId preferred = registry.placements[id].replicas.front();
     const ClusterNode* node = nodes_.Find(NodeOf(preferred));

@@ -30,6 +30,9 @@ NodeTable::NodeTable(const Settings& settings, const std::string& name,
   self_.sentinel_port =
       static_cast<int>(settings.sentinel_announce_port != 0 ? settings.sentinel_announce_port
                                                             : settings.sentinel_port);
+  self_.redis_cluster_port = static_cast<int>(settings.redis_cluster_announce_port != 0
+                                                  ? settings.redis_cluster_announce_port
+                                                  : settings.redis_cluster_port);
   self_.host = settings.cluster_announce_ip;
   self_.hostname = settings.cluster_announce_hostname;
   self_.zone = settings.node_zone;
@@ -94,6 +97,8 @@ NodeTable::Update NodeTable::OnAnnouncement(const Announcement& announcement, in
   node.port = announcement.port;
   node.tls_port = announcement.tls_port;
   node.sentinel_port = announcement.sentinel_port;
+  node.redis_cluster_port = announcement.redis_cluster_port;
+  node.forwards = announcement.forwards;
   node.bus_port = announcement.bus_port;
   if (!announcement.ip.empty()) node.host = announcement.ip;
   if (node.host.empty()) node.host = from;

@@ -25,9 +25,12 @@ enum class PeerFrame : uint8_t {
   kPublish = 12,            // A Pub/Sub message for the receiver's subscribers.
   kRelay = 14,              // See relay.h.
   kDigest = 16,             // One replica's report to its partition's verifier: see digest_task.h.
-  kBusy = 17,   // busy u8: 1 reports long work (busy_marks.h), and 0 only keeps the link open.
+  // busy u8: 1 reports long work (busy_marks.h), and 0 only keeps the link open. Reports of
+  // scripts may follow; see busy_scripts.h.
+  kBusy = 17,
   kBatch = 18,  // See command_batch.h for these two. They need call format 3.
   kBatchResults = 19,
+  kKillScript = 20,  // serial u64. It answers a kBusy frame on the same connection.
 };
 
 }  // namespace server

@@ -7,6 +7,26 @@
 
 namespace server {
 
+// Each text: length u32, bytes
+std::string JoinRelayTexts(std::span<const std::string> texts) {
+  std::string out;
+  for (const std::string& text : texts) {
+    base::PutInteger(static_cast<uint32_t>(text.size()), out);
+    out += text;
+  }
+  return out;
+}
+
+std::vector<std::string> SplitRelayTexts(std::string_view bytes) {
+  std::vector<std::string> texts;
+  for (base::Reader in(bytes); !in.AtEnd();) {
+    const std::string_view text = in.TakeBytes(in.Take<uint32_t>());
+    if (!in.ok()) break;
+    texts.emplace_back(text);
+  }
+  return texts;
+}
+
 Relay::Relay(uint64_t seed, Events events) : events_(std::move(events)), last_stream_(seed >> 1) {}
 
 void Relay::SetPeers(std::span<const raft::NodeId> nodes) {

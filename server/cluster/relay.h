@@ -1,4 +1,4 @@
-// Ordered streams of small messages between the nodes of a cluster with cluster-standalone. Links
+// Ordered streams of small messages between the nodes of a cluster that forwards commands. Links
 // may lose or reorder frames. A receiver detects that, drops what it knew of the sender, and has it
 // start a new stream with its whole state. No I/O, no clock.
 #pragma once
@@ -9,6 +9,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "raft/core/types.h"
 
@@ -21,14 +22,26 @@ struct RelayMessage {
     kInvalidate = 3,     // The receiver's client `number` must drop its copy of the key `name`.
     kInvalidateAll = 4,  // All its clients must drop all copies.
     kClientGone = 5,     // The sender's tracking client `number` has disconnected.
-    kSetting = 6,        // CONFIG SET `name` `value`.
+    kSetting = 6,        // CONFIG SET `name` `value`, to or from 0.1.0.
     kHandOver = 7,       // The receiver is to hand over the leadership of term `number`.
+    // 0.1.0 ignores the rest.
+    kPrefixes = 8,       // The sender's client `number` has BCAST on for the prefixes in `value`.
+    kRedirected = 9,     // The receiver's client `number` gets the invalidation of client `name`.
+    kListenerGone = 10,  // The receiver's client `number` redirects to a client that has left.
+    kQuestion = 11,      // See RelayedCommands for these two.
+    kAnswer = 12,
+    kMonitors = 13,     // The sender has MONITOR clients, unless `number` is 0.
+    kMonitorLine = 14,  // `value` is for those clients.
   };
   Kind kind;
   uint64_t number = 0;
   std::string_view name = {};
   std::string_view value = {};
 };
+
+// Several texts in one field of a message. Malformed bytes end the list.
+std::string JoinRelayTexts(std::span<const std::string> texts);
+std::vector<std::string> SplitRelayTexts(std::string_view bytes);
 
 class Relay {
  public:
@@ -48,8 +61,7 @@ class Relay {
   // Queues a message. Each peer must get one well within every kSilenceMsMax.
   void Send(raft::NodeId to, const RelayMessage& message);
   void Broadcast(const RelayMessage& message);
-  void Restart(raft::NodeId to);  // Causes Events::reset there.
-  bool Flush();                   // False: nothing was queued.
+  bool Flush();  // False: nothing was queued.
 
   void OnFrame(raft::NodeId from, std::string_view frame, uint64_t now_ms);
   void Tick(uint64_t now_ms);
@@ -69,6 +81,7 @@ class Relay {
     uint64_t heard_ms = 0;
   };
 
+  void Restart(raft::NodeId to);  // Causes Events::reset there.
   void Reset(raft::NodeId node, Peer& peer);
 
   const Events events_;

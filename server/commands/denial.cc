@@ -3,7 +3,7 @@
 #include "server/call/access.h"
 #include "server/commands/api/node_apis.h"
 #include "server/commands/api/services.h"
-#include "server/commands/session/session_client_filter.h"
+#include "server/commands/session/client_description.h"
 
 namespace server::commands {
 namespace {

@@ -30,9 +30,7 @@ const FunctionStore& StoreOf(const SessionCall& call) {
 
 // The cluster has one set of functions, but cluster clients send each change to every node, as
 // Redis requires. The first node applies it for all, so repeating it on the others must not fail.
-bool IsSentToEveryNode(const SessionCall& call) {
-  return call.node.topology()->cluster_enabled && !call.node.settings().cluster_standalone;
-}
+bool IsSentToEveryNode(const SessionCall& call) { return call.sees_cluster(); }
 
 // Returns the text of an error reply, or an empty string on success.
 using Edit = std::function<std::string(FunctionSet& functions)>;

@@ -4,23 +4,41 @@ namespace server {
 
 TrackedKeys::TrackerPtr RemoteTrackers::For(raft::NodeId node, const CallOrigin& origin) {
   if (!origin.tracks) return nullptr;
-  std::shared_ptr<Tracker>& tracker = trackers_[node][origin.client];
-  if (tracker == nullptr) {
-    tracker = std::make_shared<Tracker>();
-    tracker->state = std::make_shared<TrackingClient>();
-    tracker->state->on = true;  // The client's own node knows when it switches tracking off.
-    tracker->client = RemoteClientId(node, origin.client);
-    tracker->node = node;
-    keys_.Add(tracker);
-  }
+  const auto& clients = trackers_[node];
+  const auto found = clients.find({origin.client, false});
+  const std::shared_ptr<Tracker> tracker =
+      found != clients.end() ? found->second : Add(node, origin.client, {});
   tracker->state->no_loop = origin.no_loop;
   return tracker;
 }
 
+void RemoteTrackers::SetPrefixes(raft::NodeId node, uint64_t client,
+                                 std::vector<std::string> prefixes, bool no_loop) {
+  Remove(node, {client, true});
+  if (!prefixes.empty()) Add(node, client, std::move(prefixes))->state->no_loop = no_loop;
+}
+
+std::shared_ptr<Tracker> RemoteTrackers::Add(raft::NodeId node, uint64_t client,
+                                             std::vector<std::string> prefixes) {
+  auto tracker = std::make_shared<Tracker>();
+  tracker->state = std::make_shared<TrackingClient>();
+  tracker->state->on = true;  // The client's own node knows when it switches tracking off.
+  tracker->client = RemoteClientId(node, client);
+  tracker->node = node;
+  tracker->prefixes = std::move(prefixes);
+  keys_.Add(tracker);
+  return trackers_[node][{client, !tracker->prefixes.empty()}] = tracker;
+}
+
 void RemoteTrackers::RemoveClient(raft::NodeId node, uint64_t client) {
+  Remove(node, {client, false});
+  Remove(node, {client, true});
+}
+
+void RemoteTrackers::Remove(raft::NodeId node, const Key& key) {
   const auto clients = trackers_.find(node);
   if (clients == trackers_.end()) return;
-  if (const auto removed = clients->second.extract(client)) removed.mapped()->state->gone = true;
+  if (const auto removed = clients->second.extract(key)) removed.mapped()->state->gone = true;
   if (clients->second.empty()) trackers_.erase(clients);
 }
 

@@ -13,8 +13,8 @@
 #include "server/io/system_random.h"
 #include "server/logging/logging.h"
 #include "server/shard/leadership.h"
+#include "server/shard/node_relay.h"
 #include "server/shard/shard.h"
-#include "server/shard/standalone.h"
 
 namespace server {
 namespace {
@@ -29,13 +29,6 @@ std::string RandomName() {
     for (int digit = 0; digit < 8; ++digit, bits >>= 4) name += kDigits[bits & 15];
   }
   return name;
-}
-
-std::string WhyNotStandalone(const Settings& settings, const Registry& registry) {
-  if (!settings.cluster_standalone || registry.placements.size() == 1) return {};
-  return "'cluster-standalone yes' needs a cluster of one partition, and this one has " +
-         std::to_string(registry.placements.size()) +
-         ": use 'cluster-forward yes', or copy the data into a new cluster";
 }
 
 // These settings matter only when a cluster forms.
@@ -133,10 +126,6 @@ bool Membership::Start() {
     known = DecodeRegistry(meta.cluster);
     if (!known) {
       logging::Error("{}: {}", storage_.path(), WhyNotARegistry(meta.cluster));
-      return false;
-    }
-    if (const std::string why = WhyNotStandalone(settings_, *known); !why.empty()) {
-      logging::Error("{}", why);
       return false;
     }
   } else if (storage_.FindRecovered(0) != nullptr ||
@@ -273,10 +262,6 @@ ClusterEvents Membership::MakeEvents() {
 }
 
 bool Membership::Save(const Registry& registry) {
-  if (const std::string why = WhyNotStandalone(settings_, registry); !why.empty()) {
-    shutdown_.Abort(why);
-    return false;
-  }
   storage::NodeMeta changed = storage_.meta();
   changed.cluster_id = registry.cluster_id;
   changed.cluster = Encode(registry);
@@ -324,7 +309,7 @@ void Membership::PublishTopology(TopologyPtr topology) {
     topology = std::move(not_yet);
   }
   shards_.OnAll([topology](Shard& shard) { shard.SetTopology(topology); });
-  if (Standalone* standalone = shards_.standalone()) standalone->OnTopology();
+  if (NodeRelay* relay = shards_.relay()) relay->OnTopology();
 }
 
 }  // namespace server

@@ -10,8 +10,8 @@
 #include "server/io/signal_watch.h"
 #include "server/io/system_random.h"
 #include "server/logging/logging.h"
+#include "server/shard/node_relay.h"
 #include "server/shard/shard.h"
-#include "server/shard/standalone.h"
 
 namespace server {
 
@@ -127,7 +127,7 @@ void Node::StopParts() {
 void Node::OnTick(uint64_t monotonic_ms) {
   membership_.Tick(monotonic_ms);
   rebalancing_.Tick(monotonic_ms, stopping());
-  if (Standalone* standalone = shards_.standalone()) standalone->Tick();
+  if (NodeRelay* relay = shards_.relay()) relay->Tick();
   documents_.Tick(monotonic_ms, membership_.registry());
   takeover_.Tick(shards_.shared().counters, shards_[0].hosts(), replication_->loader());
   if (shutdown_.irrevocable()) replication_->StopFollowing();

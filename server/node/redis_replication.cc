@@ -55,7 +55,7 @@ void RedisReplication::Promote(const Answer& answer) {
     server_.ContinueStream(*position);
   config_.SetMaster(std::nullopt);
   logging::Info("became a master; remove 'replicaof' from the configuration if it is there");
-  if (loop_.shared().subscribers.CountHere(ChannelKind::kPlain, kSentinelHelloChannel) != 0) {
+  if (loop_.shared().subscribers.Count(ChannelKind::kPlain, kSentinelHelloChannel, false) != 0) {
     logging::Warn(
         "a Redis Sentinel still watches this server. Unless it has sent this promotion, it will "
         "undo it and erase all writes from now on: send SENTINEL REMOVE to every Sentinel");

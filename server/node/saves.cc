@@ -141,7 +141,7 @@ void Saves::WriteFile(const std::vector<Contents>& contents, const Done& done) {
         std::ranges::count(partitions, id) == 0)
       return done(BeingRestored(id));
   }
-  if (partitions.empty() && settings_.cluster_standalone) return done("this node has no replica");
+  if (partitions.empty() && settings_.one_redis()) return done("this node has no replica");
 
   const auto write = [this, done](const storage::Result<RdbWorker::ReadersPtr>& readers) {
     if (!readers) return done(readers.error().what);

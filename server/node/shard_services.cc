@@ -10,8 +10,8 @@
 #include "server/io/process_memory.h"
 #include "server/logging/logging.h"
 #include "server/shard/gather_reports.h"
+#include "server/shard/node_relay.h"
 #include "server/shard/shard.h"
-#include "server/shard/standalone.h"
 
 namespace server {
 
@@ -45,11 +45,11 @@ void ShardServices::ConfigGet(std::vector<std::string> patterns, int resp_versio
   home_.Call([=, this] { return node_.config.Get(patterns, resp_version); }, std::move(answer));
 }
 
-void ShardServices::ConfigSet(Pairs pairs, Answer answer) {
-  const auto set = [this, pairs = std::move(pairs)]() -> std::string {
+void ShardServices::ConfigSet(Pairs pairs, bool whole_cluster, Answer answer) {
+  const auto set = [this, whole_cluster, pairs = std::move(pairs)]() -> std::string {
     if (const auto result = node_.config.Set(pairs); !result)
       return commands::ErrorReply(result.error());
-    if (Standalone* standalone = node_.shards.standalone()) standalone->ShareSettings(pairs);
+    if (whole_cluster) node_.shards.relay()->ShareWithOldNodes(pairs);
     return commands::OkReply();
   };
   home_.Call(set, std::move(answer));

@@ -131,7 +131,7 @@ class ShardServices final : ConfigApi, ReportsApi, PersistenceApi, MembershipApi
 
  private:
   void ConfigGet(std::vector<std::string> patterns, int resp_version, Answer answer) override;
-  void ConfigSet(Pairs pairs, Answer answer) override;
+  void ConfigSet(Pairs pairs, bool whole_cluster, Answer answer) override;
   void ConfigRewrite(Answer answer) override;
   void ChangeDocuments(DocumentEdit edit, Done answer) override;
   void Info(std::vector<std::string> sections, const ClientRoute& client, Answer answer) override;

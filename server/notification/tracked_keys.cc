@@ -9,13 +9,18 @@ namespace {
 
 bool HasLeft(const std::shared_ptr<const Tracker>& tracker) { return tracker->state->gone; }
 
+// A client of another node may have one tracker for its reads, and one for its prefixes.
+std::pair<uint64_t, bool> IdentityOf(const TrackedKeys::TrackerPtr& tracker) {
+  return {tracker->client, tracker->node != 0 && !tracker->prefixes.empty()};
+}
+
 // A client may have read the key before and after it sent CLIENT TRACKING ON once more.
 void RemoveDuplicates(std::vector<TrackedKeys::TrackerPtr>& told) {
   std::ranges::sort(told, {}, [](const TrackedKeys::TrackerPtr& tracker) {
-    return std::pair(tracker->client, tracker->replaced.load());
+    return std::pair(IdentityOf(tracker), tracker->replaced.load());
   });
   const auto is_same = [](const TrackedKeys::TrackerPtr& a, const TrackedKeys::TrackerPtr& b) {
-    return a->client == b->client;
+    return IdentityOf(a) == IdentityOf(b);
   };
   told.erase(std::unique(told.begin(), told.end(), is_same), told.end());
 }
@@ -37,7 +42,7 @@ void TrackedKeys::Remember(std::string_view key, const TrackerPtr& tracker) {
 // A replaced tracker represents its client until this call removes it.
 void TrackedKeys::Add(const TrackerPtr& tracker) {
   const auto is_older = [&tracker](const TrackerPtr& other) {
-    return other->client == tracker->client;
+    return IdentityOf(other) == IdentityOf(tracker);
   };
   std::erase_if(trackers_, is_older);
   std::erase_if(broadcasts_, is_older);

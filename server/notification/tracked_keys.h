@@ -28,7 +28,7 @@ class TrackedKeys {
   void Sweep();  // Removes departed clients.
 
   bool empty() const { return !any_on_; }  // No client has tracking on.
-  bool has_readers() const { return !readers_.empty() || !broadcasts_.empty(); }
+  const std::vector<TrackerPtr>& broadcasts() const { return broadcasts_; }
   size_t keys() const { return readers_.size(); }
   size_t items() const { return items_; }  // Pairs of a key and a client.
   // Returns the clients to notify after client `by` (0: none) has changed the key.

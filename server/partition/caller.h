@@ -16,13 +16,16 @@ struct Caller {
   bool stale = false;      // A follower may answer a read.
   bool touches = true;     // False: CLIENT NO-TOUCH.
   bool any_slot = false;   // Its node forwards, so it may combine the slots of a partition.
-  bool forwards = false;   // Its commands are forwarded regardless of cluster-forward.
+  bool forwards = false;   // Its commands are forwarded regardless of cluster-view.
+  bool redirects = false;  // They are not, unless `forwards`: it uses redis-cluster-port.
   bool remote = false;     // It belongs to another node, which retries by itself.
   bool encrypted = false;  // MOVED must name the TLS port.
   bool tracks = false;     // CLIENT TRACKING is on, so NOLOOP needs `client` with each write.
   std::shared_ptr<const Tracker> tracker = nullptr;   // Set if its reads are tracked.
   std::shared_ptr<const acl::User> rights = nullptr;  // For scripts. Null means unrestricted.
 
+  // `by_default`: Settings::forwards().
+  bool IsForwarded(bool by_default) const { return forwards || (by_default && !redirects); }
   bool operator==(const Caller&) const = default;
 };
 

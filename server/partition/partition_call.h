@@ -24,7 +24,7 @@ class TransactionSession {
   virtual void Complete(Request& request) const = 0;
 };
 
-// The data that a node adds to a forwarded call with cluster-standalone or transactions. Needs call
+// The data that a node adds to a forwarded call for receipts, tracking and transactions. Needs call
 // format 2.
 struct CallOrigin {
   raft::Term term = 0;  // The call runs in this term only, and a write gets a receipt. 0: neither.

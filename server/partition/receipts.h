@@ -1,6 +1,6 @@
 // Receipts tell a follower whether a write that it forwarded has run, even if the leader dies
 // before it replies. The leader logs the reply in the same entry as the write's effects, so both
-// commit or neither does (docs/internals/standalone.md).
+// commit or neither does (docs/internals/one-redis.md).
 #pragma once
 
 #include <cstdint>

@@ -51,7 +51,9 @@ void FrameRouter::OnFrame(const std::string& from, raft::NodeId from_id,
                                       frame.header.partition, frame.payload);
     case PeerFrame::kBusy:
       if (frame.payload.starts_with('\1')) env_.busy.MarkBusy(env_.state.time.monotonic_ms);
-      return;
+      if (frame.payload.size() <= 1) return;
+      return env_.state.counters.scripts.Decode(from_id, frame.payload.substr(1),
+                                                env_.state.time.monotonic_ms);
     case PeerFrame::kDigest:
       return env_.inbox.OnDigest({.partition = frame.header.partition,
                                   .from = ReplicaIdOf(from_id, frame.header.from_generation),

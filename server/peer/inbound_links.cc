@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/little_endian.h"
 #include "server/logging/logging.h"
 #include "server/peer/peer_socket.h"
 
@@ -87,7 +88,19 @@ bool InboundLink::OnFrame(const Frame& frame) {
       return !parts_.bad();
     default:
       context_.router.OnFrame(announcement_->node, node_, frame);
+      if (kind == PeerFrame::kBusy) RequestKills();
       return true;
+  }
+}
+
+// A thread that runs a script reads no link, but the node's stand-in reads its own connection.
+void InboundLink::RequestKills() {
+  for (const uint64_t serial : context_.env.state.counters.scripts.KillsFor(node_)) {
+    std::string payload;
+    base::PutInteger(serial, payload);
+    std::string frame;
+    raft::AppendFrame(context_.identity.HeaderFor(PeerFrame::kKillScript), payload, frame);
+    (void)socket_->TryWrite(frame);
   }
 }
 

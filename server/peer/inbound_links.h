@@ -54,6 +54,7 @@ class InboundLink final : public Socket::User {
   bool OnAnnouncement(std::string_view text);
   bool ReportAnnouncement();
   void OnIdentified();
+  void RequestKills();
   void Beat();
 
   const Context& context_;

@@ -3,6 +3,7 @@
 #include <functional>
 #include <optional>
 
+#include "base/little_endian.h"
 #include "server/cluster/registry.h"
 #include "server/io/system_random.h"
 
@@ -11,7 +12,7 @@ namespace {
 
 using Retry = DialSchedule::Retry;
 
-constexpr size_t kAnswerBytesMax = 1 << 20;  // A dialled peer sends only its announcement.
+constexpr size_t kAnswerBytesMax = 1 << 20;  // A dialled peer sends little but its announcement.
 
 }  // namespace
 
@@ -57,6 +58,8 @@ void PeerLink::OnReceived(std::string_view bytes) {
     const auto outcome = reader_->Next(frame);
     if (outcome == raft::FrameReader::Outcome::kNeedMore) return;
     if (outcome == raft::FrameReader::Outcome::kCorrupt) return Close();
+    if (up() && frame.header.kind == static_cast<uint8_t>(PeerFrame::kKillScript))
+      context_.owner.OnKillScript(base::Reader(frame.payload).Take<uint64_t>());
     if (up() || frame.header.kind != static_cast<uint8_t>(PeerFrame::kAnnouncement)) continue;
     const std::optional<Announcement> announcement = DecodeAnnouncement(frame.payload);
     const Verdict verdict =
@@ -91,9 +94,10 @@ void PeerLink::QueueAnnouncement() {
   }
 }
 
-void PeerLink::QueueBusy(bool busy) {
-  const char flag = busy ? 1 : 0;
-  raft::AppendFrame(context_.identity.HeaderFor(PeerFrame::kBusy), {&flag, 1}, Queue().urgent());
+void PeerLink::QueueBusy(bool busy, std::string_view scripts) {
+  std::string payload(1, busy ? 1 : 0);
+  payload += scripts;
+  raft::AppendFrame(context_.identity.HeaderFor(PeerFrame::kBusy), payload, Queue().urgent());
 }
 
 void PeerLink::QueueHeartbeats(bool even_none) {

@@ -36,6 +36,7 @@ class PeerLink final : public Socket::User {
     // Follows OnLinkDown and every failed dial.
     virtual void OnLinkFailed(PeerLink& link, bool port_closed) = 0;
     virtual void OnTlsFailed(PeerLink& link, const std::string& why) = 0;
+    virtual void OnKillScript(uint64_t /*serial*/) {}
   };
 
   struct Context {
@@ -89,7 +90,7 @@ class PeerLink final : public Socket::User {
     (is_reply ? heartbeat_replies_ : heartbeats_).rows.push_back(row);
   }
   void QueueAnnouncement();
-  void QueueBusy(bool busy);
+  void QueueBusy(bool busy, std::string_view scripts = {});
   // Queues the added heartbeats as one frame, and the replies as another. With `even_none`, the
   // first frame is sent without rows too.
   void QueueHeartbeats(bool even_none = false);

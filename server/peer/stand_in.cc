@@ -25,10 +25,11 @@ StallWatch::Options StallOptionsOf(const Settings& settings) {
 
 }  // namespace
 
-StandIn::StandIn(const Settings& settings, size_t shards, BusyMarks& marks)
+StandIn::StandIn(const Settings& settings, size_t shards, BusyMarks& marks, Scripts scripts)
     : options_(StallOptionsOf(settings)),
       source_(settings.bind_source_addr),
       marks_(marks),
+      scripts_(std::move(scripts)),
       stalls_(options_),
       mailbox_(loop_, [] {}),
       resolver_(loop_, {.servers = settings.discovery_dns_servers}),
@@ -100,6 +101,11 @@ void StandIn::OnLinkFailed(PeerLink&, bool /*port_closed*/) {
   link_timer_.After(kTendDiallingLinksMs);
 }
 
+void StandIn::OnKillScript(uint64_t serial) {
+  const auto script = scripts_.reports.Find({raft::kNobody, serial}, ReadMonotonicNs() / 1'000'000);
+  if (script && !script->ended) scripts_.kill(script->kind);
+}
+
 void StandIn::TendLinks() {
   const uint64_t now_ns = ReadMonotonicNs();
   const uint64_t now_ms = now_ns / 1'000'000;
@@ -149,9 +155,10 @@ void StandIn::OnLate() {
   }
   const bool is_long = verdict.busy_ms >= kLongStallMs;
   if (is_long) marks_.MarkBusy(now_ms);
+  const std::string scripts = scripts_.reports.EncodeOwn();
   for (const auto& [node, link] : links_) {
     if (!link->writable()) continue;
-    if (is_long) link->QueueBusy(true);
+    if (is_long) link->QueueBusy(true, scripts);
     link->QueueHeartbeats(/*even_none=*/true);  // The peer's failure detector needs a frame.
     link->Flush();
   }

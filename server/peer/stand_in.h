@@ -8,12 +8,14 @@
 #include <atomic>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "server/commands/api/busy_scripts.h"
 #include "server/config/settings.h"
 #include "server/io/dns_resolver.h"
 #include "server/io/mailbox.h"
@@ -37,7 +39,13 @@ class StandIn final : private PeerLink::Owner {
     bool is_reply;
   };
 
-  StandIn(const Settings& settings, size_t shards, BusyMarks& marks);
+  // The stand-in reports this node's long scripts, and passes on the peers' SCRIPT KILL.
+  struct Scripts {
+    const BusyScripts& reports;
+    std::function<void(scripting::Kind)> kill;
+  };
+
+  StandIn(const Settings& settings, size_t shards, BusyMarks& marks, Scripts scripts);
   ~StandIn() override;
 
   // The shard's own thread calls these three.
@@ -69,6 +77,7 @@ class StandIn final : private PeerLink::Owner {
   void OnLinkDown(PeerLink&) override {}
   void OnLinkFailed(PeerLink& link, bool port_closed) override;
   void OnTlsFailed(PeerLink&, const std::string&) override {}  // The shards' links report it.
+  void OnKillScript(uint64_t serial) override;
 
   void OnLate();
   std::vector<StallWatch::Sample> SampleShards(uint64_t now_ms) const;
@@ -78,6 +87,7 @@ class StandIn final : private PeerLink::Owner {
   const StallWatch::Options options_;
   const std::string source_;
   BusyMarks& marks_;
+  const Scripts scripts_;
   StallWatch stalls_;
   uint64_t judged_ms_ = 0;
   SlowClock slow_clock_;

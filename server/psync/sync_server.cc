@@ -52,12 +52,13 @@ void SyncServer::OnFunctionsChanged() {
 }
 
 // Cluster tools read every master and expect each key once, so a node serves the slots that it
-// leads.
+// leads. One Redis serves all of them.
 std::vector<uint32_t> SyncServer::PartitionsToServe() const {
-  if (!loop_.settings().appears_as_cluster()) return {0};
+  if (!loop_.settings().cluster_enabled) return {0};
   std::vector<uint32_t> partitions;
   for (uint32_t partition = 0; partition < loop_.state().partitions(); ++partition) {
-    if (loop_.state().Leads(partition)) partitions.push_back(partition);
+    if (loop_.settings().one_redis() || loop_.state().Leads(partition))
+      partitions.push_back(partition);
   }
   return partitions;
 }

@@ -6,15 +6,6 @@
 #include "server/call/call.h"
 
 namespace server::scripting {
-namespace {
-
-constexpr std::string_view kNotBusy = "NOTBUSY No scripts in execution right now.";
-constexpr std::string_view kUnkillable =
-    "UNKILLABLE Sorry the script already executed write commands against the dataset. You can "
-    "either wait the script termination or kill the server in a hard way using the SHUTDOWN NOSAVE "
-    "command.";
-
-}  // namespace
 
 std::string_view BusyError(Kind running) {
   return running == Kind::kScript

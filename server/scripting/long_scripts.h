@@ -15,6 +15,12 @@
 
 namespace server::scripting {
 
+inline constexpr std::string_view kNotBusy = "NOTBUSY No scripts in execution right now.";
+inline constexpr std::string_view kUnkillable =
+    "UNKILLABLE Sorry the script already executed write commands against the dataset. You can "
+    "either wait the script termination or kill the server in a hard way using the SHUTDOWN NOSAVE "
+    "command.";
+
 // The error for clients while a long script runs, and for the wrong kind of KILL.
 std::string_view BusyError(Kind running);
 

@@ -44,21 +44,26 @@ CallSender::CallSender(ShardLoop& loop, HostTable& hosts, Peers& peers, Partitio
 // A call from another node is not passed on. That node looks for the leader itself.
 bool CallSender::Forward(uint32_t partition, raft::NodeId leader, Deferred& command) {
   const Settings& settings = loop_.settings();
-  if (!(command.caller.forwards || settings.forwards()) || !command.call || command.caller.remote)
+  if (!command.caller.IsForwarded(settings.forwards()) || !command.call || command.caller.remote)
     return false;
   // Only a node with a replica sees receipts.
   const PartitionHost* host = hosts_.FindStarted(partition);
-  const bool gets_receipts = host != nullptr && SendsOrigin(leader, partition, *command.call);
+  const bool gets_receipts =
+      host != nullptr && WantsReceipts(*command.call) && TakesOrigin(leader, partition);
   forwarder_.Forward(partition, leader, std::move(command), loop_.state().time.slow_ms(),
                      static_cast<uint64_t>(settings.cluster_election_wait),
                      gets_receipts ? host->core().term() : 0);
   return true;
 }
 
-bool CallSender::SendsOrigin(raft::NodeId to, uint32_t partition, const PartitionCall& call) const {
-  const bool wanted =
-      loop_.settings().cluster_standalone || (loop_.state().transactions() && IsWorthReceipt(call));
-  if (!wanted || partition == kControlGroup) return false;
+// Clients of one Redis know no UNCERTAIN at all. The steps of transactions may be repeated anyway.
+bool CallSender::WantsReceipts(const PartitionCall& call) const {
+  if (loop_.settings().one_redis()) return !commands::IsTransactionStep(*call.strictest());
+  return loop_.state().transactions() && IsWorthReceipt(call);
+}
+
+bool CallSender::TakesOrigin(raft::NodeId to, uint32_t partition) const {
+  if (partition == kControlGroup) return false;
   const ClusterNode* node = loop_.state().topology->Find(to);
   return node != nullptr && node->call_format >= 2;
 }
@@ -66,7 +71,8 @@ bool CallSender::SendsOrigin(raft::NodeId to, uint32_t partition, const Partitio
 bool CallSender::Send(raft::NodeId to, uint32_t partition, const CallHeader& header,
                       const PartitionCall& call, raft::Term term) {
   std::optional<CallOrigin> origin;
-  if (SendsOrigin(to, partition, call)) {
+  const bool needs_origin = WantsReceipts(call) || call.caller.tracks || !call.caller.touches;
+  if (needs_origin && TakesOrigin(to, partition)) {
     origin = OriginOf(call, term, loop_.monotonic_ms());
   } else if (loop_.state().transactions() && call.caller.client != 0) {
     // A command that waits for a lock holds up the later ones of its own client only.
@@ -117,7 +123,7 @@ void CallSender::ForgetScriptsOf(raft::NodeId node) {
 }
 
 void CallSender::Tick() {
-  if (loop_.settings().cluster_standalone || loop_.state().transactions()) {
+  if (loop_.settings().one_redis() || loop_.state().transactions()) {
     for (const auto& host : hosts_.all())
       forwarder_.OnReceipts(host->id(), host->partition().applier().TakeReceipts());
   }

@@ -35,7 +35,8 @@ class CallSender {
   Forwarder& forwarder() { return forwarder_; }
 
  private:
-  bool SendsOrigin(raft::NodeId to, uint32_t partition, const PartitionCall& call) const;
+  bool WantsReceipts(const PartitionCall& call) const;
+  bool TakesOrigin(raft::NodeId to, uint32_t partition) const;
   bool Send(raft::NodeId to, uint32_t partition, const CallHeader& header,
             const PartitionCall& call, raft::Term term);
 

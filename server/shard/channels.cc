@@ -6,7 +6,7 @@
 
 #include "base/little_endian.h"
 #include "server/client/pushes.h"
-#include "server/commands/standalone/sentinel_events.h"
+#include "server/commands/roles/sentinel_events.h"
 #include "server/config/glob.h"
 #include "server/config/notify_events.h"
 #include "server/logging/logging.h"
@@ -18,8 +18,12 @@ namespace {
 // StackExchange.Redis reads the roles of all its servers again after any message on this channel.
 constexpr std::string_view kRolesChangedChannel = "__Booksleeve_MasterChanged";
 
+// In place of a ChannelKind: a keyspace notification for the clients whose commands are forwarded.
+// 0.1.0 ignores it.
+constexpr uint8_t kForwardedNotification = 3;
+
 // Between nodes: kind u8 | length of the channel u32 | channel | message
-std::string PublishFrame(ChannelKind kind, std::string_view channel, std::string_view message) {
+std::string PublishFrame(uint8_t kind, std::string_view channel, std::string_view message) {
   std::string payload(1, static_cast<char>(kind));
   base::PutInteger(static_cast<uint32_t>(channel.size()), payload);
   payload += channel;
@@ -40,7 +44,7 @@ int64_t Channels::PublishOnAllNodes(ChannelKind kind, std::string_view channel,
                                     std::string_view message) {
   const Topology& topology = *loop_.state().topology;
   if (topology.cluster_enabled) {
-    const std::string frame = PublishFrame(kind, channel, message);
+    const std::string frame = PublishFrame(static_cast<uint8_t>(kind), channel, message);
     const bool fits = frame.size() <= kPeerPayloadBytesMax;
     if (!fits) logging::Warn("a message of {} bytes reaches no other node", frame.size());
     for (const ClusterNode& node : topology.nodes) {
@@ -65,8 +69,12 @@ void Channels::OnFrame(std::string_view frame) {
   base::Reader in(frame);
   const auto kind = in.Take<uint8_t>();
   const std::string_view channel = in.TakeBytes(in.Take<uint32_t>());
-  if (!in.ok() || kind > static_cast<uint8_t>(ChannelKind::kSharded)) return;
+  if (!in.ok() || kind > kForwardedNotification) return;
   const std::string_view message = frame.substr(frame.size() - in.rest());
+  if (kind == kForwardedNotification) {
+    PublishOnNode(ChannelKind::kPlain, channel, message, /*if_forwarded=*/true);
+    return;
+  }
   const bool is_notification =
       channel.starts_with("__keyspace@") || channel.starts_with("__keyevent@");
   if (reader_ && !is_notification) reader_(static_cast<ChannelKind>(kind), channel, message);
@@ -74,53 +82,66 @@ void Channels::OnFrame(std::string_view frame) {
 }
 
 int64_t Channels::PublishOnNode(ChannelKind kind, std::string_view channel,
-                                std::string_view message) {
+                                std::string_view message, bool if_forwarded) {
   Receivers receivers = subscribers().Find(kind, channel);
   std::map<uint32_t, Receivers> by_shard;
   for (Subscribers::Receiver& receiver : receivers)
     by_shard[receiver.client.shard].push_back(std::move(receiver));
   for (auto& [index, its] : by_shard) {
-    loop_.group().On(index, [kind, its = std::move(its), channel = std::string(channel),
-                             message = std::string(message)](Shard& shard) {
-      shard.channels().Deliver(kind, its, channel, message);
-    });
+    loop_.group().On(index,
+                     [kind, if_forwarded, its = std::move(its), channel = std::string(channel),
+                      message = std::string(message)](Shard& shard) {
+                       shard.channels().Deliver(kind, its, channel, message, if_forwarded);
+                     });
   }
   return static_cast<int64_t>(receivers.size());
 }
 
 void Channels::Deliver(ChannelKind kind, const Receivers& receivers, std::string_view channel,
-                       std::string_view message) {
+                       std::string_view message, bool if_forwarded) {
   std::string scratch;
   for (const Subscribers::Receiver& receiver : receivers) {
-    if (Session* session = clients_.Find(receiver.client.connection))
+    Session* session = clients_.Find(receiver.client.connection);
+    if (session != nullptr && (!if_forwarded || Forwards(loop_.settings(), session->origin)))
       PushMessage(*session, {kind, channel, message}, receiver, scratch);
   }
 }
 
 void Channels::Notify(const KeyNotification& notification) {
   const Settings& settings = loop_.settings();
-  // Cluster-aware clients subscribe on every node, and would get each event several times.
-  const bool shares = settings.cluster_standalone || settings.cluster_share_notifications;
-  const auto publish = shares ? &Channels::PublishOnAllNodes : &Channels::PublishOnNode;
   const std::string database = "@" + std::to_string(notification.database) + "__:";
-  if ((settings.notify_keyspace_events & kNotifyKeyspace) != 0) {
-    (this->*publish)(ChannelKind::kPlain, "__keyspace" + database + notification.key,
-                     notification.event);
+  if ((settings.notify_keyspace_events & kNotifyKeyspace) != 0)
+    PublishEvent("__keyspace" + database + notification.key, notification.event);
+  if ((settings.notify_keyspace_events & kNotifyKeyevent) != 0)
+    PublishEvent("__keyevent" + database + notification.event, notification.key);
+}
+
+// Clients of Redis Cluster subscribe on every node, and would get each event several times.
+void Channels::PublishEvent(std::string_view channel, std::string_view message) {
+  const Settings& settings = loop_.settings();
+  if (settings.cluster_share_notifications) {
+    PublishOnAllNodes(ChannelKind::kPlain, channel, message);
+    return;
   }
-  if ((settings.notify_keyspace_events & kNotifyKeyevent) != 0) {
-    (this->*publish)(ChannelKind::kPlain, "__keyevent" + database + notification.event,
-                     notification.key);
+  const Topology& topology = *loop_.state().topology;
+  for (const ClusterNode& node : topology.nodes) {
+    const bool is_old = node.call_format < 3;
+    if (node.id == topology.self || !(is_old ? settings.one_redis() : node.forwards)) continue;
+    const auto kind = is_old ? static_cast<uint8_t>(ChannelKind::kPlain) : kForwardedNotification;
+    peers_.Send(node.id, PeerFrame::kPublish, PublishFrame(kind, channel, message));
   }
+  PublishOnNode(ChannelKind::kPlain, channel, message);
 }
 
 void Channels::OnTopology(const Topology& before) {
   const Settings& settings = loop_.settings();
-  if (!settings.cluster_standalone) return;
+  if (!settings.one_redis()) return;
   const ReplicaSet now = ReplicaSetOf(*loop_.state().topology, settings, {});
   const ReplicaSet earlier = ReplicaSetOf(before, settings, {});
   const bool promoted = now.is_master() && !earlier.is_master();
   if (!promoted && SentinelEventsBetween(earlier, now).empty()) return;
   clients_.ForEach([&](ClientSession& session) {
+    if (session.origin.redis_cluster) return;
     if (session.subscriptions.any()) PushSentinelEvents(session, before);
     if (!promoted) return;
     if (session.subscriptions.of(ChannelKind::kPlain).contains(kRolesChangedChannel))

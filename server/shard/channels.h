@@ -29,16 +29,19 @@ class Channels final : public ChannelsApi {
   void set_reader(Reader reader) { reader_ = std::move(reader); }
   void OnFrame(std::string_view frame);  // Another node has published.
   void Notify(const KeyNotification& notification);
-  // Tells the clients of a node with cluster-standalone what has changed.
+  // Tells the clients of one Redis what has changed.
   void OnTopology(const Topology& before);
 
  private:
   using Receivers = std::vector<Subscribers::Receiver>;
 
   int64_t PublishOnAllNodes(ChannelKind kind, std::string_view channel, std::string_view message);
-  int64_t PublishOnNode(ChannelKind kind, std::string_view channel, std::string_view message);
+  void PublishEvent(std::string_view channel, std::string_view message);
+  // With `if_forwarded`, clients of Redis Cluster do not get the message.
+  int64_t PublishOnNode(ChannelKind kind, std::string_view channel, std::string_view message,
+                        bool if_forwarded = false);
   void Deliver(ChannelKind kind, const Receivers& receivers, std::string_view channel,
-               std::string_view message);
+               std::string_view message, bool if_forwarded = false);
   void PushSentinelEvents(const Session& session, const Topology& before);
   void OnSentinelHello();
 

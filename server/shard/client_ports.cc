@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "server/commands/standalone/replica_set.h"
+#include "server/commands/roles/replica_set.h"
 #include "server/io/keep_alive.h"
 #include "server/logging/logging.h"
 
@@ -11,6 +11,8 @@ namespace server {
 bool ClientPorts::Bind() {
   const Settings& settings = loop_.settings();
   if (!BindPort(settings.port, {}) || !BindPort(settings.tls_port, {.encrypted = true}) ||
+      !BindPort(settings.redis_cluster_port,
+                {.encrypted = settings.redis_cluster_tls, .redis_cluster = true}) ||
       !BindPort(settings.sentinel_port, {.encrypted = settings.sentinel_tls, .sentinel = true}))
     return false;
   if (loop_.index() != 0 || settings.unixsocket.empty()) return true;

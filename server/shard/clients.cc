@@ -5,8 +5,10 @@
 #include <memory>
 
 #include "resp/split_args.h"
+#include "server/call/client_id.h"
 #include "server/commands/observing/secrets.h"
 #include "server/logging/logging.h"
+#include "server/shard/node_relay.h"
 #include "server/shard/shard.h"
 
 namespace server {
@@ -38,9 +40,12 @@ Clients::Clients(ShardLoop& loop, const SessionContext& context, Events events)
 bool Clients::Add(Stream stream, ClientOrigin origin) {
   origin.file_descriptor = FileDescriptorOf(stream);
   std::unique_ptr<TlsSession> tls = origin.encrypted ? loop_.tls()->AcceptClient() : nullptr;
+  const uint64_t tag = loop_.state().clustered() && loop_.settings().forwards()
+                           ? ClientTagOfNode(loop_.state().topology->self)
+                           : 0;
   Connection& connection = connections_.Add([&](uint64_t number) {
     const ClientAddress address{loop_.index(), number};
-    ClientSession::Identity identity{loop_.shared().clients.Add(address), address,
+    ClientSession::Identity identity{loop_.shared().clients.Add(address, tag), address,
                                      std::move(origin)};
     return std::make_unique<Connection>(loop_, batch_.get(), context_, std::move(identity),
                                         std::move(stream), std::move(tls));
@@ -160,9 +165,15 @@ void Clients::ShowToMonitors(const Command& command, Args args, int database,
     resp::AppendQuoted(arg, line);
   }
   line += "\r\n";
-  loop_.group().OnAll([line = std::move(line)](Shard& shard) {
+  if (loop_.settings().one_redis()) loop_.group().relay()->ShowToMonitors(line);
+  PushToMonitors(std::move(line), /*is_remote=*/false);
+}
+
+void Clients::PushToMonitors(std::string line, bool is_remote) {
+  loop_.group().OnAll([line = std::move(line), is_remote](Shard& shard) {
     shard.clients().ForEach([&](ClientSession& session) {
-      if (session.modes.monitors && session.modes.reply == ReplyMode::kOn) session.Push(line);
+      if (!session.modes.monitors || session.modes.reply != ReplyMode::kOn) return;
+      if (!is_remote || SeesOneRedis(shard.state(), session)) session.Push(line);
     });
   });
 }

@@ -43,6 +43,8 @@ class Clients final : public SessionOwner, public ClientsApi {
   void SetUsers(acl::UsersPtr users, bool reloaded);
   void SetPause(const PauseState& pause);  // On this shard only.
 
+  void PushToMonitors(std::string line, bool is_remote);  // On all shards.
+
   // For a shutdown.
   bool OweReplies() const;
   // Closes the clients that have been silent for `silent_ms`. With `busy_too`, the others are

@@ -10,7 +10,6 @@
 #include "server/forwarding/call_codec.h"
 #include "server/partition/errors.h"
 #include "server/scripting/library.h"
-#include "server/shard/standalone.h"
 
 namespace server {
 namespace {
@@ -108,8 +107,7 @@ void PeerCalls::AdoptOrigin(raft::NodeId from, PartitionCall& call) {
   call.began_ms =
       static_cast<int64_t>(loop_.monotonic_ms()) - static_cast<int64_t>(origin.waited_ms);
   call.caller.touches = origin.touches;
-  if (Standalone* standalone = loop_.group().standalone())
-    call.caller.tracker = standalone->trackers().For(from, origin);
+  call.caller.tracker = tracking_.remote().For(from, origin);
 }
 
 }  // namespace server

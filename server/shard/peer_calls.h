@@ -8,13 +8,15 @@
 #include "server/host/host_table.h"
 #include "server/peer/peers.h"
 #include "server/shard/shard_loop.h"
+#include "server/shard/tracking.h"
 
 namespace server {
 
 class PeerCalls {
  public:
-  PeerCalls(ShardLoop& loop, HostTable& hosts, Peers& peers, PartitionsApi& router)
-      : loop_(loop), hosts_(hosts), peers_(peers), router_(router) {}
+  PeerCalls(ShardLoop& loop, HostTable& hosts, Peers& peers, PartitionsApi& router,
+            Tracking& tracking)
+      : loop_(loop), hosts_(hosts), peers_(peers), router_(router), tracking_(tracking) {}
 
   void OnCall(raft::NodeId from, uint32_t partition, std::string_view payload);
   // The caller ends a blocking command.
@@ -32,6 +34,7 @@ class PeerCalls {
   HostTable& hosts_;
   Peers& peers_;
   PartitionsApi& router_;
+  Tracking& tracking_;
   CallFence fence_;
   CalledWaits waits_;
 };

@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "server/shard/leadership.h"
+#include "server/shard/node_relay.h"
 #include "server/shard/shard.h"
-#include "server/shard/standalone.h"
 
 namespace server {
 namespace {
@@ -49,7 +49,7 @@ void PeerDispatch::OnGreeted(const std::string& name, uint64_t election_timeout_
 
 // Replies may have been lost. With receipts, finding out which costs the clients nothing.
 void PeerDispatch::OnInboundClosed(raft::NodeId node) {
-  if (!shard_.settings().cluster_standalone) return;
+  if (!shard_.settings().one_redis() || shard_.state().partitions() != 1) return;
   for (const auto& each : shard_.group()) {
     each->Post([&shard = *each, node] {
       shard.coordinator().batcher().Abandon(node);  // Only reads travel so.
@@ -108,8 +108,8 @@ void PeerDispatch::OnClientFrame(raft::NodeId from, PeerFrame kind, uint32_t par
   const bool exists = partition < shard_.state().partitions() || partition == kControlGroup;
   if (kind == PeerFrame::kPublish) {
     shard_.channels().OnFrame(payload);
-  } else if (kind == PeerFrame::kRelay && group.standalone() != nullptr) {
-    group.standalone()->OnFrame(from, payload);
+  } else if (kind == PeerFrame::kRelay) {
+    group.relay()->OnFrame(from, payload);
   } else if (kind == PeerFrame::kBatch || kind == PeerFrame::kBatchResults) {
     shard_.exchange().OnFrame(
         from, kind == PeerFrame::kBatch ? BatchPart::kCommands : BatchPart::kResults, payload);

@@ -6,6 +6,12 @@
 #include "server/logging/logging.h"
 
 namespace server {
+namespace {
+
+constexpr int64_t kRemoteKillMsMax = 3000;
+constexpr uint64_t kReportAfterMs = 100;
+
+}  // namespace
 
 void Interrupts::Post(std::function<void()> task) {
   {
@@ -34,10 +40,34 @@ scripting::Engine& ScriptHost::engine() {
 }
 
 void ScriptHost::KillScript(scripting::Kind kind, std::function<void(std::string)> done) {
+  BusyScripts& scripts = loop_.state().counters.scripts;
+  const auto remote = scripts.PickRemote(kind, loop_.monotonic_ms());
+  if (remote && loop_.settings().forwards() && !shared().long_scripts.Find(kind)) {
+    const BusyScripts::Report script = *scripts.Find(*remote, loop_.monotonic_ms());
+    if (script.kind != kind && !script.written)
+      return done(std::string(scripting::BusyError(script.kind)));
+    if (!script.written) scripts.RequestKill(*remote);
+    return AwaitRemoteKill(*remote, kRemoteKillMsMax, done);
+  }
   shared().long_scripts.Kill(kind, [&group = loop_.group(), caller = loop_.index(),
                                     done = std::move(done)](std::string_view error) {
     group.On(caller, [done, error = std::string(error)](Shard&) { done(error); });
   });
+}
+
+// The reply waits for the script's end, so that the client's next command does not get BUSY. A
+// script that catches the error may not end.
+void ScriptHost::AwaitRemoteKill(const BusyScripts::Id& id, int64_t left_ms,
+                                 const std::function<void(std::string)>& done) {
+  constexpr int64_t kPollMs = 10;
+  const BusyScripts::Report script = loop_.state()
+                                         .counters.scripts.Find(id, loop_.monotonic_ms())
+                                         .value_or(BusyScripts::Report{.ended = true});
+  if (script.killed && (script.ended || left_ms <= 0)) return done("");
+  if (script.ended) return done(std::string(scripting::kNotBusy));
+  if (script.written) return done(std::string(scripting::kUnkillable));
+  if (left_ms <= 0) return done("ERR The node that runs the script does not answer");
+  loop_.After(kPollMs, [=, this] { AwaitRemoteKill(id, left_ms - kPollMs, done); });
 }
 
 void ScriptHost::OnCommand(const Command& command, Args args, int database) {
@@ -72,13 +102,29 @@ bool ScriptHost::OnProgress(const scripting::Run& run) {
     serve_while_busy_();
     serve_at_ms_ = now_ms + kServeEveryMs;
   }
-  return shared().long_scripts.OnProgress(static_cast<int>(loop_.index()), run, now_ms);
+  const bool killed =
+      shared().long_scripts.OnProgress(static_cast<int>(loop_.index()), run, now_ms);
+  const bool over_threshold = loop_.state().busy_with.has_value();
+  if (loop_.state().clustered() && (over_threshold || now_ms >= began_ms_ + kReportAfterMs)) {
+    report_ = {began_ms_ * loop_.state().shards + loop_.index(), run.kind, over_threshold,
+               run.has_written, killed};
+    loop_.state().counters.scripts.Update(raft::kNobody, *report_, now_ms);
+  }
+  return killed;
 }
 
 void ScriptHost::OnEnded() {
   began_ms_ = 0;
   loop_.state().busy_with.reset();
   shared().long_scripts.Ended(static_cast<int>(loop_.index()));
+  if (!report_) return;
+  // This travels ahead of the script's reply, so that its client's next command does not get BUSY.
+  report_->ended = true;
+  loop_.state().counters.scripts.Update(raft::kNobody, *report_, ReadMonotonicNs() / 1'000'000);
+  const std::string payload = '\0' + BusyScripts::Encode(*std::exchange(report_, std::nullopt));
+  for (const ClusterNode& node : loop_.state().topology->nodes) {
+    if (node.id != loop_.state().topology->self) peers_.Send(node.id, PeerFrame::kBusy, payload);
+  }
 }
 
 void ScriptHost::OnDenied(acl::Denial denial) {

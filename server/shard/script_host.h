@@ -50,11 +50,12 @@ class Interrupts {
 class ScriptHost final : public ScriptsApi, private scripting::Host {
  public:
   // `serve_while_busy` is called regularly during a script that exceeds busy-reply-threshold.
-  ScriptHost(ShardLoop& loop, const SessionContext& context, CallSender& call_sender,
+  ScriptHost(ShardLoop& loop, const SessionContext& context, CallSender& call_sender, Peers& peers,
              std::function<void()> serve_while_busy)
       : loop_(loop),
         context_(context),
         call_sender_(call_sender),
+        peers_(peers),
         serve_while_busy_(std::move(serve_while_busy)),
         session_(context),
         interrupts_(loop.mailbox()) {}
@@ -85,9 +86,13 @@ class ScriptHost final : public ScriptsApi, private scripting::Host {
   void OnDenied(acl::Denial denial) override;
   void Log(scripting::LogLevel level, std::string_view text) override;
 
+  void AwaitRemoteKill(const BusyScripts::Id& id, int64_t left_ms,
+                       const std::function<void(std::string)>& done);
+
   ShardLoop& loop_;
   const SessionContext& context_;
   CallSender& call_sender_;
+  Peers& peers_;
   const std::function<void()> serve_while_busy_;
   ScriptSession session_;
   Interrupts interrupts_;
@@ -95,6 +100,7 @@ class ScriptHost final : public ScriptsApi, private scripting::Host {
   std::unique_ptr<scripting::Engine> engine_;
   uint64_t began_ms_ = 0;     // When the running script was first seen to take long, or 0.
   uint64_t serve_at_ms_ = 0;  // When the other clients are served next.
+  std::optional<BusyScripts::Report> report_;  // Set once the other nodes may hear of the script.
 };
 
 }  // namespace server

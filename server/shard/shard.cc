@@ -5,8 +5,8 @@
 #include "server/io/system_random.h"
 #include "server/peer/stand_in.h"
 #include "server/shard/memory_limit.h"
+#include "server/shard/node_relay.h"
 #include "server/shard/partition_settings.h"
-#include "server/shard/standalone.h"
 
 namespace server {
 
@@ -35,7 +35,7 @@ Shard::Shard(ShardGroup& group, ShardState state, const NodeEvents& node)
       health_(loop_, hosts_, log_),
       router_(loop_, hosts_, call_sender_),
       call_sender_(loop_, hosts_, peers_, router_),
-      peer_calls_(loop_, hosts_, peers_, router_),
+      peer_calls_(loop_, hosts_, peers_, router_, tracking_),
       exchange_(loop_, hosts_, peers_, router_, command_stats_.timer(), replica_dispatch_,
                 coordinator_),
       coordinator_(RandomBits(),
@@ -58,7 +58,7 @@ Shard::Shard(ShardGroup& group, ShardState state, const NodeEvents& node)
       ports_(loop_, clients_),
       channels_(loop_, clients_, peers_),
       tracking_(loop_, clients_),
-      scripts_(loop_, session_context_, call_sender_, [this] { ServeWhileBusy(); }),
+      scripts_(loop_, session_context_, call_sender_, peers_, [this] { ServeWhileBusy(); }),
       services_{node_.ServicesFor(*this),
                 loop_.state(),
                 loop_,
@@ -114,10 +114,10 @@ bool Shard::EndIteration() {
   tracking_.EndIteration();
 
   // A subscription or setting goes to the peers first, so that its client rarely outruns it.
-  Standalone* const standalone = index() == 0 ? group().standalone() : nullptr;
-  if (standalone != nullptr && standalone->Flush()) peers_.Flush();
+  NodeRelay* const relay = index() == 0 ? group().relay() : nullptr;
+  if (relay != nullptr && relay->Flush()) peers_.Flush();
   clients_.Flush();
-  if (standalone != nullptr) standalone->Flush();
+  if (relay != nullptr) relay->Flush();
   peers_.Flush();
   exchange_.Exchange();
   if (schedule_.resting() && !IsIdle()) KeepAwake();
@@ -208,9 +208,7 @@ void Shard::ServeWhileBusy() {
 
 void Shard::OnClientClosed(const Session& session) {
   if (session.key_wait) call_sender_.forwarder().OnClientGone(*session.key_wait);
-  Standalone* standalone = group().standalone();
-  if (session.tracking.client && standalone != nullptr)
-    standalone->OnTrackingClientGone(session.id);
+  tracking_.OnClientClosed(session);
 }
 
 void Shard::SetSettings(std::shared_ptr<const Settings> settings) {
@@ -224,9 +222,7 @@ void Shard::SetSettings(std::shared_ptr<const Settings> settings) {
 
 void Shard::SetTopology(TopologyPtr topology) {
   channels_.OnTopology(*std::exchange(state().topology, std::move(topology)));
-  coordinator_.set_peers_are_current(std::ranges::none_of(
-      state().topology->nodes,
-      [](const ClusterNode& node) { return node.connected && node.call_format < 3; }));
+  coordinator_.set_peers_are_current(state().topology->PeersAreCurrent());
   coordinator_.workspace_options() = WorkspaceOptionsOf(state(), loop_.access_clock());
 }
 

@@ -4,8 +4,8 @@
 
 #include "server/io/process_scheduling.h"
 #include "server/peer/stand_in.h"
+#include "server/shard/node_relay.h"
 #include "server/shard/shard.h"
-#include "server/shard/standalone.h"
 
 namespace server {
 
@@ -22,13 +22,20 @@ void ShardGroup::Create(const Options& options, const NodeEvents& node) {
                    .topology = options.topology,
                    .users = options.users,
                    .shards = static_cast<size_t>(settings.threads) + first_with_tcp_clients()};
-  if (settings.cluster_enabled)
-    stand_in_ = std::make_unique<StandIn>(settings, state.shards, shared_.busy);
+  if (settings.cluster_enabled) {
+    const auto kill = [this](scripting::Kind kind) {
+      shared_.scripts.long_scripts.Kill(kind, [](std::string_view) {});
+    };
+    stand_in_ = std::make_unique<StandIn>(settings, state.shards, shared_.busy,
+                                          StandIn::Scripts{shared_.counters.scripts, kill});
+  }
   for (; state.index < state.shards; ++state.index)
     shards_.push_back(std::make_unique<Shard>(*this, state, node));
-  if (settings.cluster_standalone)
-    standalone_ = std::make_unique<Standalone>(*shards_[0], node.owner);
-  for (const auto& shard : shards_) shard->services().standalone = standalone_.get();
+  if (settings.cluster_enabled) relay_ = std::make_unique<NodeRelay>(*shards_[0], node.owner);
+  for (const auto& shard : shards_) {
+    shard->services().relay = relay_.get();
+    if (settings.one_redis()) shard->services().roles = &relay_->roles();
+  }
   PinThread(shared_.lazy_free.worker().native_handle(), settings.bio_cpulist);
   PinThread(shared_.checkpoint_worker.native_handle(), settings.bgsave_cpulist);
   PinThread(shared_.rdb_worker.native_handle(), settings.bgsave_cpulist);

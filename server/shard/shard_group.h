@@ -17,6 +17,7 @@
 
 #include "base/function_ref.h"
 #include "server/call/client_address.h"
+#include "server/call/client_id.h"
 #include "server/client/shard_stats.h"
 #include "server/io/worker.h"
 #include "server/peer/busy_marks.h"
@@ -37,11 +38,15 @@ class ClientRegistry {
     --count_;
     return false;
   }
-  // Returns the new client's id.
-  uint64_t Add(const ClientAddress& address) {
+  // Returns the new client's id. See client_id.h for `tag`, which may be 0.
+  uint64_t Add(const ClientAddress& address, uint64_t tag) {
     const std::lock_guard lock(mutex_);
-    addresses_.emplace(++last_id_, address);
-    return last_id_;
+    while (true) {
+      ++added_;
+      const uint64_t id =
+          tag == 0 ? added_ : tag << kClientCounterBits | static_cast<uint32_t>(added_);
+      if (addresses_.emplace(id, address).second) return id;
+    }
   }
   void Remove(uint64_t client) {
     const std::lock_guard lock(mutex_);
@@ -62,7 +67,7 @@ class ClientRegistry {
   std::atomic<int64_t> count_ = 0;
   std::atomic<int64_t> count_max_ = 0;
   mutable std::mutex mutex_;
-  uint64_t last_id_ = 0;
+  uint64_t added_ = 0;
   std::unordered_map<uint64_t, ClientAddress> addresses_;
 };
 
@@ -90,7 +95,7 @@ class LazyFree {
   Worker worker_{"free", /*background=*/true};
 };
 
-class Standalone;
+class NodeRelay;
 class StandIn;
 
 // Every member is thread-safe, or is constant once the shards exist.
@@ -132,8 +137,9 @@ class ShardGroup {
   // Any thread may call the rest.
   SharedState& shared() { return shared_; }
   const SharedState& shared() const { return shared_; }
-  Standalone* standalone() const { return standalone_.get(); }  // Null without cluster-standalone.
-  StandIn* stand_in() const { return stand_in_.get(); }         // Null on a single server.
+  // These two are null on a single server.
+  NodeRelay* relay() const { return relay_.get(); }
+  StandIn* stand_in() const { return stand_in_.get(); }
   bool running() const { return running_.load(); }
   size_t size() const { return shards_.size(); }
   // Other threads may use only its mailbox and its counters.
@@ -168,7 +174,7 @@ class ShardGroup {
   bool lends_home_ = false;
   std::atomic<bool> running_ = false;
   std::unique_ptr<StandIn> stand_in_;
-  std::unique_ptr<Standalone> standalone_;
+  std::unique_ptr<NodeRelay> relay_;
   std::vector<std::unique_ptr<Shard>> shards_;
   std::vector<std::thread::id> threads_;  // By shard, while they run.
   alignas(64) std::atomic<std::thread::id> borrower_;

@@ -3,13 +3,30 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "base/parse_number.h"
 #include "server/client/pushes.h"
+#include "server/shard/node_relay.h"
 #include "server/shard/shard.h"
-#include "server/shard/standalone.h"
 
 namespace server {
+namespace {
+
+constexpr std::string_view kByPrefix = "b";
+constexpr std::string_view kNoLoop = "noloop";
+
+bool IsSharedBroadcast(const Tracker& tracker) {
+  return tracker.covers_cluster && !tracker.prefixes.empty() && !tracker.replaced.load();
+}
+
+}  // namespace
 
 void Tracking::Track(TrackerPtr tracker, std::function<void()> done) {
+  if (IsSharedBroadcast(*tracker)) {
+    done = [this, tracker, done = std::move(done)] {
+      SendPrefixes(raft::kNobody, *tracker);
+      AfterPeersKnow(done);
+    };
+  }
   loop_.group().Gather<bool>(
       loop_.index(),
       [tracker = std::move(tracker)](Shard& shard) {
@@ -20,23 +37,42 @@ void Tracking::Track(TrackerPtr tracker, std::function<void()> done) {
 }
 
 void Tracking::OnChange(const KeyNotification& change, bool is_leader) {
-  if (!change.all_keys) return InvalidateKey(change.readers, change.key);
-  // With cluster-standalone, the leader tells the clients whose reads it has served.
-  if (is_leader || !loop_.settings().cluster_standalone || keys_.has_readers()) InvalidateAll();
+  if (!change.all_keys) return InvalidateKey(change.readers, change.key, is_leader);
+  // The leader tells the clients whose reads it has served.
+  if (is_leader || !loop_.settings().forwards() || keys_.keys() != 0) return InvalidateAll();
+  for (const TrackerPtr& reader : keys_.broadcasts()) {
+    if (reader->node == raft::kNobody && !HearsFromLeaders(*reader)) return InvalidateAll();
+  }
 }
 
-void Tracking::InvalidateKey(const std::vector<TrackerPtr>& readers, const std::string& key) {
+// If not, a BCAST client is told when this node's replica has the change. A client that reads from
+// followers would otherwise read the old value again, and keep it.
+bool Tracking::HearsFromLeaders(const Tracker& reader) const {
+  return reader.covers_cluster && !reader.state->reads_followers &&
+         loop_.state().topology->PeersAreCurrent();
+}
+
+void Tracking::InvalidateKey(const std::vector<TrackerPtr>& readers, const std::string& key,
+                             bool is_leader) {
   for (const TrackerPtr& reader : readers) {
+    const bool by_prefix = !reader->prefixes.empty();
     if (reader->node != raft::kNobody) {
-      loop_.group().standalone()->Invalidate(*reader, key);
-    } else if (reader->prefixes.empty()) {
+      if (by_prefix && !is_leader) continue;
+      Send(reader->node,
+           {RelayMessage::Kind::kInvalidate, RemoteClientId(reader->node, reader->client), key,
+            by_prefix ? kByPrefix : ""});
+    } else if (!by_prefix) {
       Invalidate(reader, {key});
-    } else {
-      const auto prefix = std::ranges::find_if(
-          reader->prefixes, [&](const std::string& each) { return key.starts_with(each); });
-      broadcasts_[{reader, *prefix}].insert(key);
+    } else if (is_leader || !HearsFromLeaders(*reader)) {
+      AddToBroadcast(reader, key);
     }
   }
+}
+
+void Tracking::AddToBroadcast(const TrackerPtr& reader, const std::string& key) {
+  const auto prefix = std::ranges::find_if(
+      reader->prefixes, [&](const std::string& each) { return key.starts_with(each); });
+  if (prefix != reader->prefixes.end()) broadcasts_[{reader, *prefix}].insert(key);
 }
 
 void Tracking::EndIteration() {
@@ -64,25 +100,32 @@ void Tracking::Invalidate(const TrackerPtr& reader, const Keys& keys) {
 
 void Tracking::Deliver(const TrackerPtr& reader, const Keys& keys) {
   if (!reader->state->on || reader->state->gone) return;
-  if (Session* listener = clients_.Find(reader->listener.connection))
+  if (reader->listener_node != raft::kNobody) {
+    const ClusterNode* node = loop_.state().topology->Find(reader->listener_node);
+    if (node != nullptr && node->connected) {
+      return Send(node->id, {RelayMessage::Kind::kRedirected, reader->listener_client,
+                             std::to_string(reader->client), JoinRelayTexts(keys)});
+    }
+  } else if (Session* listener = clients_.Find(reader->listener.connection)) {
     return PushInvalidation(*listener, keys, reader->redirected);
-  if (!reader->redirected) return;
-  loop_.group().On(reader->address.shard, [connection = reader->address.connection](Shard& shard) {
-    if (Session* session = shard.clients().Find(connection)) PushBrokenRedirect(*session);
-  });
+  }
+  if (reader->redirected)
+    OnClient(reader->client, [](Tracking&, Session& session) { PushBrokenRedirect(session); });
 }
 
 void Tracking::InvalidateAll() {
   if (std::exchange(invalidated_all_, true)) return;
   keys_.Forget();
-  if (Standalone* standalone = loop_.group().standalone()) standalone->InvalidateAll();
+  for (const raft::NodeId node : remote_.nodes()) Send(node, {RelayMessage::Kind::kInvalidateAll});
   InvalidateAllOnNode();
 }
 
-void Tracking::InvalidateAllOnNode() {
-  loop_.group().OnAll([](Shard& shard) {
+void Tracking::InvalidateAllOnNode(raft::NodeId listener_node) {
+  loop_.group().OnAll([listener_node](Shard& shard) {
     shard.clients().ForEach([&](const ClientSession& session) {
-      if (session.tracking.tracker) shard.tracking().Invalidate(session.tracking.tracker, {});
+      const TrackerPtr& tracker = session.tracking.tracker;
+      if (tracker && (listener_node == raft::kNobody || tracker->listener_node == listener_node))
+        shard.tracking().Invalidate(tracker, {});
     });
   });
 }
@@ -95,8 +138,117 @@ void Tracking::EnforceLimit() {
   while (keys_.keys() > std::max<uint64_t>(limit / sharing, 1)) {
     std::string key;
     const std::vector<TrackerPtr> readers = keys_.TakeAny(key);
-    InvalidateKey(readers, key);
+    InvalidateKey(readers, key, /*is_leader=*/true);
   }
+}
+
+void Tracking::OnClientClosed(const Session& session) {
+  if (session.tracking.client && loop_.state().clustered())
+    Send(raft::kNobody, {RelayMessage::Kind::kClientGone, session.id});
+}
+
+void Tracking::Send(raft::NodeId to, const RelayMessage& message) {
+  const auto send = [&streams = loop_.group().relay()->streams(), to](const RelayMessage& each) {
+    to == raft::kNobody ? streams.Broadcast(each) : streams.Send(to, each);
+  };
+  if (loop_.index() == 0) return send(message);
+  loop_.group().On(
+      0, [send, kind = message.kind, number = message.number, name = std::string(message.name),
+          value = std::string(message.value)](Shard&) {
+        send({kind, number, name, value});
+      });
+}
+
+void Tracking::OnClient(uint64_t client, std::function<void(Tracking&, Session&)> visit,
+                        std::function<void(Tracking&)> missing) {
+  const std::optional<ClientAddress> address = clients_.AddressOf(client);
+  loop_.group().On(address ? address->shard : loop_.index(),
+                   [address, visit = std::move(visit), missing = std::move(missing)](Shard& shard) {
+                     Session* session =
+                         address ? shard.clients().Find(address->connection) : nullptr;
+                     if (session != nullptr) return visit(shard.tracking(), *session);
+                     if (missing) missing(shard.tracking());
+                   });
+}
+
+void Tracking::OnRelayed(raft::NodeId from, const RelayMessage& message) {
+  using enum RelayMessage::Kind;
+  const uint64_t client = message.number;
+  if (message.kind == kInvalidate) {
+    OnRemoteChange(from, client, std::string(message.name), message.value == kByPrefix);
+  } else if (message.kind == kInvalidateAll) {
+    InvalidateAllOnNode();
+  } else if (message.kind == kClientGone) {
+    loop_.group().OnAll([=](Shard& shard) { shard.tracking().remote_.RemoveClient(from, client); });
+  } else if (message.kind == kPrefixes) {
+    loop_.group().OnAll([from, client, prefixes = SplitRelayTexts(message.value),
+                         no_loop = message.name == kNoLoop](Shard& shard) {
+      shard.tracking().remote_.SetPrefixes(from, client, prefixes, no_loop);
+    });
+  } else if (message.kind == kRedirected) {
+    OnClient(
+        client,
+        [keys = SplitRelayTexts(message.value)](Tracking&, Session& listener) {
+          PushInvalidation(listener, keys, /*redirected=*/true);
+        },
+        [from, reader = base::ParseNumber<uint64_t>(message.name).value_or(0)](Tracking& here) {
+          here.Send(from, {kListenerGone, reader});
+        });
+  } else if (message.kind == kListenerGone) {
+    OnClient(client, [](Tracking&, Session& session) { PushBrokenRedirect(session); });
+  }
+}
+
+// A leader learns only here that a client has switched BCAST off.
+void Tracking::OnRemoteChange(raft::NodeId from, uint64_t client, const std::string& key,
+                              bool by_prefix) {
+  OnClient(
+      client,
+      [=](Tracking& here, const Session& session) {
+        const TrackerPtr& tracker = session.tracking.tracker;
+        const bool broadcasts = tracker && !tracker->prefixes.empty();
+        if (by_prefix && broadcasts) return here.AddToBroadcast(tracker, key);
+        if (by_prefix) return here.Send(from, {RelayMessage::Kind::kPrefixes, client});
+        if (tracker && !broadcasts) here.Invalidate(tracker, {key});
+      },
+      [=](Tracking& here) {
+        here.Send(from, {RelayMessage::Kind::kClientGone, client});
+      });
+}
+
+void Tracking::OnStreamStarted(raft::NodeId to) {
+  bool has_prefixes = false;
+  for (const TrackerPtr& tracker : keys_.broadcasts()) {
+    if (!IsSharedBroadcast(*tracker)) continue;
+    SendPrefixes(to, *tracker);
+    has_prefixes = true;
+  }
+  // The node has reported no changes until it has these prefixes.
+  if (has_prefixes) AfterPeersKnow([this] { InvalidateAllOnNode(); });
+  InvalidateAllOnNode(/*listener_node=*/to);
+}
+
+// The trackers of its clients are dropped, so those clients must drop their copies.
+void Tracking::OnStreamReset(raft::NodeId from, bool is_leader) {
+  InvalidateAllOnNode(is_leader ? raft::kNobody : from);
+  loop_.group().OnAll([from](Shard& shard) {
+    Tracking& tracking = shard.tracking();
+    if (tracking.remote_.RemoveNode(from))
+      tracking.Send(from, {RelayMessage::Kind::kInvalidateAll});
+  });
+}
+
+void Tracking::SendPrefixes(raft::NodeId to, const Tracker& tracker) {
+  Send(to, {RelayMessage::Kind::kPrefixes, tracker.client, tracker.state->no_loop ? kNoLoop : "",
+            JoinRelayTexts(tracker.prefixes)});
+}
+
+// The command follows the earlier messages in each stream, and visits every shard.
+void Tracking::AfterPeersKnow(std::function<void()> done) {
+  loop_.Defer([this, done = std::move(done)] {
+    loop_.group().relay()->Ask(loop_.index(), {{"client", "list", "id", "0"}},
+                               [done](const std::vector<std::string>&) { done(); });
+  });
 }
 
 }  // namespace server

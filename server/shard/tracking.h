@@ -1,4 +1,5 @@
 // CLIENT TRACKING: remembers which clients cache this shard's keys, and sends them invalidations.
+// Clients of other nodes get theirs through the relay (docs/internals/one-redis.md).
 #pragma once
 
 #include <functional>
@@ -8,6 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include "server/cluster/relay.h"
+#include "server/forwarding/remote_trackers.h"
 #include "server/io/system_random.h"
 #include "server/notification/tracked_keys.h"
 #include "server/shard/clients.h"
@@ -23,26 +26,45 @@ class Tracking final : public TrackingApi {
 
   void Track(TrackerPtr tracker, std::function<void()> done) override;
   TrackedKeys& keys() { return keys_; }
+  RemoteTrackers& remote() { return remote_; }
 
   // A committed change has made copies out of date.
   void OnChange(const KeyNotification& change, bool is_leader);
-  // No keys means all keys.
-  void Invalidate(const TrackerPtr& reader, const Keys& keys);
-  // Forgets the tracked keys, and tells the clients of all nodes to drop their copies.
-  void InvalidateAll();
-  // Tells this node's clients only, and forgets nothing.
-  void InvalidateAllOnNode();
+  void OnClientClosed(const Session& session);
+  // Tells this node's clients to drop all copies, and forgets nothing. With `listener_node`, it
+  // tells only the clients that redirect their invalidations to that node.
+  void InvalidateAllOnNode(raft::NodeId listener_node = raft::kNobody);
+
+  // The home shard's relay calls these three.
+  void OnRelayed(raft::NodeId from, const RelayMessage& message);
+  void OnStreamStarted(raft::NodeId to);
+  void OnStreamReset(raft::NodeId from, bool is_leader);
 
   void EndIteration();
   void EnforceLimit();  // tracking-table-max-keys
 
  private:
-  void InvalidateKey(const std::vector<TrackerPtr>& readers, const std::string& key);
+  // No keys means all keys.
+  void Invalidate(const TrackerPtr& reader, const Keys& keys);
+  void InvalidateKey(const std::vector<TrackerPtr>& readers, const std::string& key,
+                     bool is_leader);
+  void AddToBroadcast(const TrackerPtr& reader, const std::string& key);
+  void InvalidateAll();
+  bool HearsFromLeaders(const Tracker& reader) const;
   void Deliver(const TrackerPtr& reader, const Keys& keys);
+  void OnRemoteChange(raft::NodeId from, uint64_t client, const std::string& key, bool by_prefix);
+  // Visits a client of this node on its own shard. Calls `missing` there or here if it has left.
+  void OnClient(uint64_t client, std::function<void(Tracking&, Session&)> visit,
+                std::function<void(Tracking&)> missing = {});
+  void SendPrefixes(raft::NodeId to, const Tracker& tracker);
+  void AfterPeersKnow(std::function<void()> done);
+  // kNobody sends it to all nodes.
+  void Send(raft::NodeId to, const RelayMessage& message);
 
   ShardLoop& loop_;
   Clients& clients_;
   TrackedKeys keys_{RandomBits()};
+  RemoteTrackers remote_{keys_};
   // BCAST clients get one message for each prefix at the end of the iteration.
   std::map<std::pair<TrackerPtr, std::string>, std::set<std::string>> broadcasts_;
   bool invalidated_all_ = false;  // In this iteration.

@@ -63,6 +63,11 @@ std::span<RunPiece> KeepPrefix(CommandRun& run) {
 
 void Batcher::Add(const RunPtr& run) {
   assert(!run->writes() || !run->needs_one_instant());
+  const auto leaves = [&](const RunPiece& piece) {
+    return context_.env.batches.Locate(piece.partition, run->options.local).remote();
+  };
+  if (run->writes() && run->options.needs_receipts && std::ranges::any_of(run->pieces(), leaves))
+    return AddAsCalls(run);
   run->batches = {.began_ms = context_.env.time.monotonic_ms};
   Append(run, run->needs_one_instant() ? BatchWants::kRepliesAndAges : BatchWants::kReplies);
 }
@@ -90,7 +95,9 @@ void Batcher::Append(const RunPtr& run, BatchWants wants) {
   bool is_full = false;
   for (RunPiece& piece : run->pieces()) {
     if (run->batches.rechecks && piece.state != RunPiece::State::kRan) continue;
-    Batch& batch = OpenBatchFor(piece.partition, run->options.local);
+    // A cached route may name another node, although this one leads by now.
+    const bool local = run->options.local || (run->writes() && run->options.needs_receipts);
+    Batch& batch = OpenBatchFor(piece.partition, local);
     if (batch.runs.empty() || batch.runs.back() != run) {
       batch.runs.push_back(run);
       PutBatchCaller(run->options.caller, wants, batch.commands);

@@ -19,6 +19,7 @@
 #include "base/lifetime.h"
 #include "raft/core/types.h"
 #include "server/partition/caller.h"
+#include "server/partition/command_batch.h"
 #include "server/transaction/command_list.h"
 #include "server/transaction/environment.h"
 
@@ -35,6 +36,8 @@ class CommandRun {
     Caller caller;
     bool ordered = false;  // All units take effect in order, and not only those of each partition.
     bool local = false;    // Its batches stay on this node.
+    bool needs_receipts =
+        false;  // Its writes go to other nodes as calls, which outlast a failover.
 
     bool operator==(const Options&) const = default;
   };
@@ -74,6 +77,9 @@ class CommandRun {
     size_t reply_size = 0;
   };
 
+  static bool Fits(const Command& command, size_t bytes) {
+    return MayBatch(command) && bytes <= kUnitBytesMax;
+  }
   // The slot to add a command with. Returns nullopt if a run cannot hold the command.
   static std::optional<uint16_t> SlotFor(const Command& command,
                                          std::span<const std::string_view> args,

@@ -13,7 +13,7 @@
 #include "server/commands/cluster/peer_status.h"
 #include "server/commands/document_set.h"
 #include "server/commands/observing/memory_report.h"
-#include "server/commands/standalone/replica_set.h"
+#include "server/commands/roles/replica_set.h"
 
 namespace server {
 
@@ -27,7 +27,7 @@ class ConfigApi {
 
   virtual ~ConfigApi() = default;
   virtual void ConfigGet(std::vector<std::string> patterns, int resp_version, Answer answer) = 0;
-  virtual void ConfigSet(Pairs pairs, Answer answer) = 0;
+  virtual void ConfigSet(Pairs pairs, bool whole_cluster, Answer answer) = 0;
   virtual void ConfigRewrite(Answer answer) = 0;
   // See server/cluster/documents.h.
   virtual void ChangeDocuments(DocumentEdit edit, std::function<void(std::string error)> done) = 0;
@@ -117,10 +117,26 @@ class UsersApi {
   virtual void ForgetDenials() = 0;
 };
 
-// What commands ask of a node with cluster-standalone. Any thread may call it.
-class StandaloneApi {
+// Runs a session command with the flag kRelayed on the other nodes, as for a client of Redis
+// Cluster.
+class RelayApi {
  public:
-  virtual ~StandaloneApi() = default;
+  struct Question {
+    std::vector<std::string> args;
+    uint64_t client = 0;  // The id of the client that asks.
+  };
+  // Gets the RESP2 replies of the nodes that can be reached, in any order.
+  using Done = std::function<void(const std::vector<std::string>& replies)>;
+
+  virtual ~RelayApi() = default;
+  // Any thread may call it. `done` runs on the thread of `shard`.
+  virtual void Ask(uint32_t shard, Question question, Done done) = 0;
+};
+
+// What commands ask of a cluster that shows itself as one Redis. Any thread may call it.
+class RolesApi {
+ public:
+  virtual ~RolesApi() = default;
   virtual ReplicaOffsets Offsets() = 0;
   // Asks the leader of `term` to hand over to a follower. It tries for kHandOverMs.
   virtual void RequestHandOver(raft::NodeId leader, raft::Term term) = 0;

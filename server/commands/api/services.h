@@ -33,7 +33,8 @@ struct Services : NodeServices {
   ChannelsApi& channels;
   TrackingApi& tracking;
   ScriptsApi& scripts;
-  StandaloneApi* standalone = nullptr;  // Null without cluster-standalone.
+  RelayApi* relay = nullptr;  // Null on a single server.
+  RolesApi* roles = nullptr;  // Null unless the view is one Redis.
 
   const Settings& settings() const { return *state.settings; }
   const TopologyPtr& topology() const { return state.topology; }

@@ -22,7 +22,7 @@ std::string ShardState::MovedError(uint16_t slot, raft::NodeId leader, bool encr
   std::string host;
   if (type != EndpointType::kUnknown) host = EndpointHost(*node, type == EndpointType::kHostname);
   return "MOVED " + std::to_string(slot) + " " + host + ":" +
-         std::to_string(node->PortFor(encrypted));
+         std::to_string(node->SlotPortFor(encrypted));
 }
 
 }  // namespace server

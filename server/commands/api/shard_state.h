@@ -12,6 +12,7 @@
 #include "discovery/slots.h"
 #include "server/acl/users.h"
 #include "server/call/command_names.h"
+#include "server/commands/api/busy_scripts.h"
 #include "server/commands/cluster/topology.h"
 #include "server/config/settings.h"
 #include "server/partition/partition.h"
@@ -22,21 +23,24 @@ namespace server {
 // Counters that all shards of a node share.
 struct NodeCounters {
   std::atomic<int> partitions_loading = 0;  // Commands get LOADING until it is zero.
-  std::atomic<int> monitors = 0;            // Clients that have sent MONITOR.
+  std::atomic<int> monitors = 0;            // Clients that have sent MONITOR, and peers with some.
   std::atomic<uint64_t> slow_command_ids = 0;
   std::atomic<bool> master_link_up = false;  // With `replicaof`.
+  BusyScripts scripts;                       // In a cluster.
 };
 
 // CLIENT PAUSE
 struct PauseState {
   int64_t until_ms = 0;  // Unix time; 0 if clients are not paused.
   bool writes_only = false;
+  bool covers_cluster = false;  // Nodes that connect meanwhile pause too.
 
   bool active() const { return until_ms != 0; }
   // If two pauses overlap, the later end and the stricter mode apply. An inactive one ends both.
   PauseState With(const PauseState& next) const {
     if (!active() || !next.active()) return next;
-    return {std::max(until_ms, next.until_ms), writes_only && next.writes_only};
+    return {std::max(until_ms, next.until_ms), writes_only && next.writes_only,
+            covers_cluster || next.covers_cluster};
   }
 };
 

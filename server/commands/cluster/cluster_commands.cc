@@ -43,9 +43,8 @@ std::function<void(std::string error)> OkOrError(SessionCall& call) {
 
 bool RequireCluster(SessionCall& call) {
   // Clients switch to their cluster mode if CLUSTER INFO, NODES or SLOTS succeeds.
-  const Settings& settings = call.node.settings();
-  const bool hidden = settings.cluster_standalone && !call.command.Has(kAllowStandalone);
-  if (settings.cluster_enabled && !hidden) return true;
+  if (call.sees_cluster()) return true;
+  if (call.node.settings().cluster_enabled && call.command.Has(kAllowOneRedis)) return true;
   call.reply.Error("ERR This instance has cluster support disabled");
   return false;
 }

@@ -31,7 +31,7 @@ void ReplyNodeOfRange(SessionCall& call, const ClusterNode& node) {
   } else {
     reply.Bulk(EndpointHost(node, preferred == EndpointType::kHostname));
   }
-  reply.Integer(node.PortFor(call.session.origin.encrypted));
+  reply.Integer(node.SlotPortFor(call.session.origin.encrypted));
   reply.Bulk(node.name);
   const bool tells_ip = preferred != EndpointType::kIp;
   const bool tells_hostname = preferred != EndpointType::kHostname && !node.hostname.empty();
@@ -80,11 +80,11 @@ void ReplyNodeOfShard(resp::Writer& reply, const Topology& topology, const Clust
   reply.Bulk(IsReachable(topology, node) ? "online" : "failed");
 }
 
-void AppendNodeLine(std::string& out, const Topology& topology, const ClusterNode& node,
-                    bool encrypted, const std::vector<SlotRange>& slots) {
+void AppendNodeLine(std::string& out, const Topology& topology, const ClusterNode& node, int port,
+                    const std::vector<SlotRange>& slots) {
   const bool is_self = node.id == topology.self;
   const bool reachable = IsReachable(topology, node);
-  out += node.name + " " + node.host + ":" + std::to_string(node.PortFor(encrypted)) + "@" +
+  out += node.name + " " + node.host + ":" + std::to_string(port) + "@" +
          std::to_string(node.bus_port);
   if (!node.hostname.empty()) out += "," + node.hostname;
   out += is_self ? " myself,master" : reachable ? " master" : " master,fail?";
@@ -169,11 +169,14 @@ void ClusterShards(SessionCall& call) {
 
 void ClusterNodes(SessionCall& call) {
   if (!RequireCluster(call)) return;
+  call.session.expects.own_keys = call.sees_cluster();
   const Topology topology = ShownTo(call);
   const std::vector<SlotRange> ranges = SlotRanges(topology);
   std::string text;
   for (const ClusterNode& node : topology.nodes) {
-    AppendNodeLine(text, topology, node, call.session.origin.encrypted, RangesOf(ranges, node.id));
+    const bool encrypted = call.session.origin.encrypted;
+    const int port = call.sees_cluster() ? node.SlotPortFor(encrypted) : node.PortFor(encrypted);
+    AppendNodeLine(text, topology, node, port, RangesOf(ranges, node.id));
   }
   call.reply.Verbatim(text, "txt");
 }

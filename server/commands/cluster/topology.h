@@ -1,6 +1,7 @@
 // This node's view of the cluster's members and leaders. Every shard holds an immutable snapshot.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -19,13 +20,15 @@ Unfit UnfitFromWord(std::string_view word);  // kNo for an unknown word.
 
 struct ClusterNode {
   raft::NodeId id = raft::kNobody;
-  std::string name;       // 40 hex digits, as CLUSTER NODES prints it.
-  std::string host;       // An address that reaches it; empty while unknown.
-  std::string hostname;   // cluster-announce-hostname, or empty.
-  int port = 0;           // For clients; 0: only with TLS.
-  int tls_port = 0;       // For clients with TLS; 0: none.
-  int bus_port = 0;       // For peers.
-  int sentinel_port = 0;  // 0: none.
+  std::string name;            // 40 hex digits, as CLUSTER NODES prints it.
+  std::string host;            // An address that reaches it; empty while unknown.
+  std::string hostname;        // cluster-announce-hostname, or empty.
+  int port = 0;                // For clients; 0: only with TLS.
+  int tls_port = 0;            // For clients with TLS; 0: none.
+  int bus_port = 0;            // For peers.
+  int sentinel_port = 0;       // 0: none.
+  int redis_cluster_port = 0;  // Likewise.
+  bool forwards = false;       // Its clients' commands.
   std::string zone;
   uint32_t call_format = 1;  // See kCallFormat.
   bool connected = false;
@@ -41,7 +44,14 @@ struct ClusterNode {
   int PortFor(bool encrypted) const {
     return (encrypted && tls_port != 0) || port == 0 ? tls_port : port;
   }
+  // The same for a client of Redis Cluster.
+  int SlotPortFor(bool encrypted) const {
+    return redis_cluster_port != 0 ? redis_cluster_port : PortFor(encrypted);
+  }
 };
+
+// In the view as one Redis, the leader of this partition is the master.
+inline constexpr uint32_t kMasterPartition = 0;
 
 struct PartitionPlacement {
   raft::NodeId leader = raft::kNobody;
@@ -65,6 +75,11 @@ struct Topology {
       if (node.id == id) return &node;
     }
     return nullptr;
+  }
+  // No connected node runs 0.1.0.
+  bool PeersAreCurrent() const {
+    return std::ranges::none_of(
+        nodes, [](const ClusterNode& node) { return node.connected && node.call_format < 3; });
   }
 };
 

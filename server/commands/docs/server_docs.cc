@@ -31,24 +31,42 @@ constexpr CommandDoc kServerDocs[] = {
     {.name = "bgsave", .arguments = "[SCHEDULE@3.2.2]", .history = "3.2.2 New: SCHEDULE"},
     {.name = "client", .complexity = "O(work of the subcommand)"},
     {.name = "client|caching", .arguments = "mode(YES|NO)"},
+    {.name = "client|capa", .arguments = "capability..."},
     {.name = "client|getname"},
     {.name = "client|getredir"},
     {.name = "client|help"},
     {.name = "client|id"},
+    {.name = "client|import-source", .arguments = "enabled(OFF)"},
     {.name = "client|info", .tips = "nondeterministic_output"},
     {.name = "client|kill", .complexity = "O(clients)",
-     .arguments = "filter(ip:port:string!2.8.12|new-format([ID=client-id:integer@2.8.12]|"
-                  "[TYPE=normal_master_slave_pubsub(NORMAL|MASTER@3.2.0|SLAVE|REPLICA@5.0.0|"
-                  "PUBSUB)@2.8.12]|[USER=username]|[ADDR=ip:port:string]|"
-                  "[LADDR=ip:port:string@6.2.0]|[SKIPME=yes/no])...)",
+     .arguments = "filter(ip:port:string!2.8.12|new-format([ID=id(client-id:integer...)@2.8.12]|"
+                  "[TYPE=client-type(NORMAL|MASTER@3.2.0|PRIMARY|SLAVE|REPLICA@5.0.0|"
+                  "PUBSUB)@2.8.12]|"
+                  "[USER=username]|[ADDR=ip:port:string]|[LADDR=ip:port:string@6.2.0]|"
+                  "[SKIPME=skipme(YES|NO)]|[MAXAGE=maxage:integer@7.4.0]|[NAME=name]|"
+                  "[IDLE=idle:integer]|[FLAGS=flags]|[LIB-NAME=lib-name]|[LIB-VER=lib-ver]|"
+                  "[DB=db:integer]|[CAPA=capa]|[IP=ip]|[NOT-ID=not-id(client-id:integer...)]|"
+                  "[NOT-TYPE=not-client-type(NORMAL|MASTER|PRIMARY|SLAVE|REPLICA|PUBSUB)]|"
+                  "[NOT-USER=username]|[NOT-ADDR=ip:port:string]|[NOT-LADDR=ip:port:string]|"
+                  "[NOT-NAME=name]|[NOT-FLAGS=flags]|[NOT-LIB-NAME=lib-name]|"
+                  "[NOT-LIB-VER=lib-ver]|[NOT-DB=db:integer]|[NOT-CAPA=capa]|[NOT-IP=ip])...)",
      .history = "2.8.12 Filters; 2.8.12 New: ID; 3.2.0 TYPE master; 5.0.0 TYPE replica; 6.2.0 "
-                "New: LADDR"},
+                "New: LADDR; 7.4.0 New: MAXAGE"},
     {.name = "client|list", .complexity = "O(clients)",
-     .arguments = "[TYPE=normal_master_replica_pubsub(NORMAL|MASTER|REPLICA|PUBSUB)@5.0.0] "
-                  "[ID=id(client-id:integer...)@6.2.0]", .tips = "nondeterministic_output",
+     .arguments = "[TYPE=client-type(NORMAL|MASTER|REPLICA|PUBSUB)@5.0.0] "
+                  "[ID=id(client-id:integer...)@6.2.0] "
+                  "[USER=username] [ADDR=ip:port:string] [LADDR=ip:port:string@6.2.0] "
+                  "[SKIPME=skipme(YES|NO)] [MAXAGE=maxage:integer@7.4.0] [NAME=name] "
+                  "[IDLE=idle:integer] [FLAGS=flags] [LIB-NAME=lib-name] [LIB-VER=lib-ver] "
+                  "[DB=db:integer] [CAPA=capa] [IP=ip] [NOT-ID=not-id(client-id:integer...)] "
+                  "[NOT-TYPE=not-client-type(NORMAL|MASTER|PRIMARY|SLAVE|REPLICA|PUBSUB)] "
+                  "[NOT-USER=username] [NOT-ADDR=ip:port:string] [NOT-LADDR=ip:port:string] "
+                  "[NOT-NAME=name] [NOT-FLAGS=flags] [NOT-LIB-NAME=lib-name] "
+                  "[NOT-LIB-VER=lib-ver] [NOT-DB=db:integer] [NOT-CAPA=capa] [NOT-IP=ip]",
+     .tips = "nondeterministic_output",
      .history = "2.8.12 New: id; 5.0.0 New: TYPE; 6.0.0 New: user; 6.2.0 New: argv-mem, "
                 "tot-mem, laddr, redir, ID; 7.0.0 New: resp, multi-mem, rbs, rbp; 7.0.3 New: "
-                "ssub"},
+                "ssub; 7.2.0 New: lib-name, lib-ver; 7.4.0 New: watch; 8.0.0 New: io-thread"},
     {.name = "client|no-evict", .arguments = "enabled(ON|OFF)"},
     {.name = "client|no-touch", .arguments = "enabled(ON|OFF)"},
     {.name = "client|pipeline-order", .arguments = "order(CONNECTION|PARTITION)"},

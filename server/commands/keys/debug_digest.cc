@@ -181,7 +181,9 @@ void DebugDigest(SessionCall& call) {
   std::vector<uint32_t> partitions;
   if (!topology.cluster_enabled) partitions.push_back(0);
   for (uint32_t id = 0; topology.cluster_enabled && id < topology.partitions.size(); ++id) {
-    if (topology.partitions[id].leader == topology.self || call.node.settings().cluster_standalone)
+    const PartitionPlacement& placement = topology.partitions[id];
+    const bool follows = std::ranges::count(placement.replicas, topology.self) != 0;
+    if (placement.leader == topology.self || (follows && call.sees_one_redis()))
       partitions.push_back(id);
   }
   if (partitions.empty()) return call.reply.Simple(HexOf({}));
@@ -193,7 +195,7 @@ void DebugDigest(SessionCall& call) {
   };
   for (size_t i = 0; i < partitions.size(); ++i) {
     Deferred deferred = OnPartition(kDigestKeys, {"debug"}, 0);
-    deferred.caller.stale = call.node.settings().cluster_standalone;  // As on a replica of Redis.
+    deferred.caller.stale = call.sees_one_redis();  // As on a replica of Redis.
     deferred.answer = ReplyTo(Expect(gathering, i));
     call.node.partitions.Submit(partitions[i], std::move(deferred));
   }
@@ -223,7 +225,7 @@ void AskKey(SessionCall& call, const Command& command, std::string_view key,
             std::function<void(std::string)> answer) {
   const Topology& topology = *call.node.topology();
   Deferred deferred = OnPartition(command, {"debug", std::string(key)}, call.session.database);
-  if (topology.cluster_enabled && call.node.settings().forwards()) {
+  if (call.covers_cluster()) {
     const std::string_view args[] = {command.name, key};
     deferred = DeferredOf(CallOf(command, args, call.session.database, 2), /*slot=*/0);
   }

@@ -105,6 +105,7 @@ class Migration : public std::enable_shared_from_this<Migration> {
         options_(std::move(options)),
         database_(call.session.database),
         encrypted_(call.session.origin.encrypted),
+        redirects_(call.session.origin.redis_cluster),
         answer_(call.session.Defer()) {
     for (std::string& name : options_.keys) keys_.push_back({.name = std::move(name)});
   }
@@ -137,6 +138,7 @@ class Migration : public std::enable_shared_from_this<Migration> {
     const uint16_t slot = discovery::SlotOf(call.steps.front().args[1]);
     Deferred deferred = DeferredOf(std::move(call), slot);
     deferred.caller.encrypted = encrypted_;
+    deferred.caller.redirects = redirects_;
     deferred.answer = ReplyTo(std::move(answer));
     node_.partitions.Submit(node_.state.partition_map.PartitionOf(slot), std::move(deferred));
   }
@@ -260,6 +262,7 @@ class Migration : public std::enable_shared_from_this<Migration> {
   MigrateOptions options_;
   const int database_;
   const bool encrypted_;
+  const bool redirects_;
   const std::function<void(std::string)> answer_;
   std::vector<Key> keys_;
   std::string outcome_;  // The reply to send after the deletions.
@@ -293,7 +296,7 @@ void Migrate(SessionCall& call) {
     const uint16_t slot = discovery::SlotOf(options->keys.front());
     const bool together = std::ranges::all_of(
         options->keys, [slot](const std::string& key) { return discovery::SlotOf(key) == slot; });
-    if (!together && !call.node.settings().forwards()) return call.reply.Error(kCrossSlotError);
+    if (!together && !call.covers_cluster()) return call.reply.Error(kCrossSlotError);
   }
   std::make_shared<Migration>(call, std::move(*options))->Start();
 }

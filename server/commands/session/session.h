@@ -34,8 +34,9 @@ struct ClientOrigin {
   int file_descriptor = -1;  // Only shown by CLIENT LIST.
   bool unix_socket = false;
   bool encrypted = false;
-  bool sentinel = false;  // It uses sentinel-port, where `default` is not an ACL user.
-  bool http = false;      // It stands for an HTTP client, whose commands are always forwarded.
+  bool sentinel = false;       // It uses sentinel-port, where `default` is not an ACL user.
+  bool redis_cluster = false;  // It uses redis-cluster-port.
+  bool http = false;           // It stands for an HTTP client, whose commands are always forwarded.
 
   // The address at which the client has reached this node; empty for a Unix socket.
   std::string LocalHost() const { return unix_socket ? "" : HostOf(local_address); }
@@ -138,13 +139,15 @@ struct ClientModes {
   bool no_touch = false;
   std::optional<PipelineOrder> pipeline_order;  // Overrides the setting.
   bool monitors = false;
-  bool readonly = false;  // READONLY: followers may answer.
+  bool redirects = false;  // CLIENT CAPA redirect
+  bool readonly = false;   // READONLY: followers may answer.
 };
 
-// What a client may believe about the role of a node with cluster-standalone.
+// What a client may believe about the role of its node, in the view as one Redis.
 struct ExpectedRole {
-  bool replica = false;  // It has asked for the role while the node followed.
-  bool master = false;   // The node has led since the client connected.
+  bool replica = false;   // It has asked for the role while the node followed.
+  bool master = false;    // The node has been the master since the client connected.
+  bool own_keys = false;  // In any view: its previous command has listed the nodes of a cluster.
 };
 
 // A client's names and latest activity, as CLIENT LIST shows them.
@@ -155,6 +158,10 @@ struct ClientDetails {
   int64_t created_ms = 0;  // Unix time, like the next.
   int64_t last_active_ms = 0;
   const Command* last_command = nullptr;
+  int64_t commands = 0;  // These four count since it has connected.
+  int64_t reads = 0;
+  int64_t received_bytes = 0;
+  int64_t sent_bytes = 0;
 };
 
 class Session {

@@ -20,6 +20,11 @@ struct SessionCall {
   resp::Writer& reply;
   Session& session;
   Services& node;
+
+  // See client_view.h.
+  bool covers_cluster() const;  // The node forwards this client's commands.
+  bool sees_one_redis() const;
+  bool sees_cluster() const;
 };
 
 // Redis's error for a subcommand with the wrong number of optional arguments.

@@ -7,7 +7,7 @@
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
 #include "server/commands/api/services.h"
-#include "server/commands/session/session_client_filter.h"
+#include "server/commands/session/client_description.h"
 
 namespace server::commands {
 namespace {
@@ -21,6 +21,13 @@ bool ParseSwitch(SessionCall& call, bool& value) {
   }
   value = on;
   return true;
+}
+
+// Replies OK, once the other nodes have run the command too if it covers them.
+void RepeatOnOtherNodes(SessionCall& call) {
+  if (!call.covers_cluster()) return call.reply.Ok();
+  call.node.relay->Ask(call.node.state.index, {{call.args.begin(), call.args.end()}},
+                       [answer = call.session.Defer()](const auto&) { answer(OkReply()); });
 }
 
 }  // namespace
@@ -98,25 +105,17 @@ void ClientPipelineOrder(SessionCall& call) {
   call.reply.Ok();
 }
 
-// Only the partition knows whether the client is still blocked. It checks in its next tick.
-void ClientUnblock(SessionCall& call) {
-  const bool with_error = call.args.size() == 4 && EqualsIgnoreCase(call.args[3], "error");
-  const bool says_timeout = call.args.size() == 4 && EqualsIgnoreCase(call.args[3], "timeout");
-  if (call.args.size() > 4) return ReplySubcommandSyntaxError(call);
-  if (call.args.size() == 4 && !with_error && !says_timeout) {
-    return call.reply.Error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
+// Valkey ignores unknown capabilities, so that clients can send them to any version.
+void ClientCapa(SessionCall& call) {
+  for (const std::string_view capability : call.args.subspan(2)) {
+    if (EqualsIgnoreCase(capability, "redirect")) call.session.modes.redirects = true;
   }
-  const std::optional<int64_t> id = ParseInteger(call.args[2]);
-  if (!id) return call.reply.Error(kNotAnInteger);
-  const KeyWait::End end = with_error ? KeyWait::End::kError : KeyWait::End::kTimeout;
-  call.node.clients.ForEachSession(
-      [id = static_cast<uint64_t>(*id), end](Session& session, std::string& out) {
-        if (session.id != id || !session.key_wait || !session.key_wait->waits.load()) return;
-        if (session.key_wait->Stop(end)) out += '.';
-      },
-      [answer = call.session.Defer()](const std::string& ended) {
-        answer(":" + std::to_string(ended.size()) + "\r\n");
-      });
+  call.reply.Ok();
+}
+
+void ClientImportSource(SessionCall& call) {
+  if (EqualsIgnoreCase(call.args[2], "off")) return call.reply.Ok();
+  call.reply.Error("ERR Server is not in import mode");
 }
 
 void ClientPause(SessionCall& call) {
@@ -130,13 +129,13 @@ void ClientPause(SessionCall& call) {
   if (*timeout_ms < 0) return call.reply.Error("ERR timeout is negative");
   // A timeout that overflows ends at once, as in Redis.
   const auto until_ms = AddWithoutOverflow(call.node.wall_ms(), *timeout_ms);
-  if (until_ms) call.node.clients.Pause({*until_ms, writes_only});
-  call.reply.Ok();
+  if (until_ms) call.node.clients.Pause({*until_ms, writes_only, call.covers_cluster()});
+  RepeatOnOtherNodes(call);
 }
 
 void ClientUnpause(SessionCall& call) {
   call.node.clients.Pause({});
-  call.reply.Ok();
+  RepeatOnOtherNodes(call);
 }
 
 }  // namespace server::commands

@@ -15,8 +15,10 @@ bool IsClientText(std::string_view text);
 inline constexpr std::string_view kBadClientName =
     "ERR Client names cannot contain spaces, newlines or special characters.";
 
+void ClientCapa(SessionCall& call);
 void ClientGetName(SessionCall& call);
 void ClientId(SessionCall& call);
+void ClientImportSource(SessionCall& call);
 void ClientInfo(SessionCall& call);
 void ClientKill(SessionCall& call);
 void ClientList(SessionCall& call);
@@ -36,6 +38,8 @@ inline constexpr Flags kClientFlags = kNoScript | kLoading | kStale | kConnectio
 inline constexpr Command kClientSubcommands[] = {
     {"client|caching", 3, kClientFlags | kPrepares, {}, nullptr, ClientCaching,
      "connection", "6.0.0", "Decides whether the keys of the next command are tracked"},
+    {"client|capa", -3, kClientFlags | kAllowBusy, {}, nullptr, ClientCapa,
+     "connection", "8.0.0", "Declares that this client follows a replica's REDIRECT"},
     {"client|getname", 2, kClientFlags | kAllowSentinel, {}, nullptr, ClientGetName,
      "connection", "2.6.9", "Shows this connection's name"},
     {"client|getredir", 2, kClientFlags, {}, nullptr, ClientGetRedir,
@@ -44,18 +48,20 @@ inline constexpr Command kClientSubcommands[] = {
      "connection", "5.0.0", "Lists the subcommands"},
     {"client|id", 2, kClientFlags | kAllowSentinel, {}, nullptr, ClientId,
      "connection", "5.0.0", "Shows this connection's id"},
+    {"client|import-source", 3, kClientFlags, {}, nullptr, ClientImportSource,
+     "connection", "8.1.0", "Accepts only OFF, because there is no import mode"},
     {"client|info", 2, kClientFlags, {}, nullptr, ClientInfo,
      "connection", "6.2.0", "Describes this connection"},
-    {"client|kill", -3, kAdmin | kClientFlags, {}, nullptr, ClientKill,
+    {"client|kill", -3, kAdmin | kClientFlags | kRelayed, {}, nullptr, ClientKill,
      "connection", "2.4.0", "Closes the connections that match"},
-    {"client|list", -2, kAdmin | kClientFlags, {}, nullptr, ClientList,
+    {"client|list", -2, kAdmin | kClientFlags | kRelayed, {}, nullptr, ClientList,
      "connection", "2.4.0", "Describes the connections, one a line"},
     {"client|no-evict", 3, kAdmin | kClientFlags, {}, nullptr, ClientNoEvict,
      "connection", "7.0.0", "Exempts this connection from maxmemory-clients"},
     {"client|no-touch", 3, kClientFlags | kPrepares, {}, nullptr, ClientNoTouch,
      "connection", "7.2.0", "Keeps this connection's commands from marking keys as used"},
-    {"client|pause", -3, kAdmin | kClientFlags, {}, nullptr, ClientPause,
-     "connection", "2.9.50", "Holds back all commands, or writes, for some milliseconds"},
+    {"client|pause", -3, kAdmin | kClientFlags | kRelayed, {}, nullptr, ClientPause,
+     "connection", "3.0.0", "Holds back all commands, or writes, for some milliseconds"},
     {"client|pipeline-order", 3, kClientFlags, {}, nullptr, ClientPipelineOrder,
      "connection", "7.0.0", "Overrides the setting pipeline-order for this connection"},
     {"client|reply", 3, kClientFlags, {}, nullptr, ClientReply,
@@ -68,9 +74,9 @@ inline constexpr Command kClientSubcommands[] = {
      "connection", "6.0.0", "Turns invalidation messages for a client's cache on or off"},
     {"client|trackinginfo", 2, kClientFlags, {}, nullptr, ClientTrackingInfo,
      "connection", "6.2.0", "Shows this connection's tracking options"},
-    {"client|unblock", -3, kAdmin | kClientFlags, {}, nullptr, ClientUnblock,
+    {"client|unblock", -3, kAdmin | kClientFlags | kRelayed, {}, nullptr, ClientUnblock,
      "connection", "5.0.0", "Ends another client's wait in a blocking command"},
-    {"client|unpause", 2, kAdmin | kClientFlags, {}, nullptr, ClientUnpause,
+    {"client|unpause", 2, kAdmin | kClientFlags | kRelayed, {}, nullptr, ClientUnpause,
      "connection", "6.2.0", "Ends a pause early"},
 };
 // clang-format on

@@ -1,116 +1,187 @@
 #include "server/commands/session/session_client_filter.h"
 
 #include <algorithm>
+#include <set>
+#include <span>
+#include <string_view>
+#include <tl/expected.hpp>
+#include <utility>
 
+#include "base/ascii.h"
+#include "server/call/errors.h"
 #include "server/call/numbers.h"
+#include "server/commands/api/services.h"
+#include "server/commands/session/client_description.h"
 
 namespace server::commands {
 namespace {
 
-void Field(std::string& out, std::string_view name, std::string_view value) {
-  if (!out.empty() && out.back() != '\n') out += ' ';
-  out += name;
-  out += '=';
-  out += value;
+using Condition = ClientFilter::Condition;
+using ParsedCondition = tl::expected<Condition, std::string>;
+
+tl::unexpected<std::string> BadFilter(std::string_view error) {
+  return tl::unexpected(std::string(error));
 }
 
-void Field(std::string& out, std::string_view name, int64_t value) {
-  Field(out, name, Decimal(value).view());
+template <auto kField>
+ParsedCondition TextIs(const SessionCall&, std::string_view value) {
+  return
+      [wanted = std::string(value)](const Session& session) { return kField(session) == wanted; };
 }
 
-std::string FlagLetters(const Session& session) {
-  std::string flags;
-  if (session.modes.monitors) flags += 'O';
-  if (session.is_replica()) flags += 'S';
-  if (session.subscriptions.any()) flags += 'P';
-  if (session.multi.open) flags += 'x';
-  const bool waits_for_keys = session.key_wait && session.key_wait->waits.load();
-  if (waits_for_keys || session.activity().postponed) flags += 'b';
-  if (session.tracking.tracker) flags += 't';
-  if (session.tracking.redirect_is_broken) flags += 'R';
-  if (session.tracking.tracker && !session.tracking.tracker->prefixes.empty()) flags += 'B';
-  if (session.multi.watch && session.multi.watch->dirty.load(std::memory_order_relaxed))
-    flags += 'd';
-  if (session.activity().closing) flags += 'c';
-  if (session.origin.unix_socket) flags += 'U';
-  if (session.modes.readonly) flags += 'r';
-  if (session.modes.no_evict) flags += 'e';
-  if (session.modes.no_touch) flags += 'T';
-  if (flags.empty()) flags += 'N';
-  return flags;
+ParsedCondition UserIs(const SessionCall& call, std::string_view name) {
+  if (call.node.state.users->Find(name) == nullptr)
+    return BadFilter("ERR No such user '" + std::string(name) + "'");
+  return [user = std::string(name)](const Session& session) { return session.login.user == user; };
 }
 
-ClientType ClientTypeOf(const Session& session) {
-  if (session.is_replica()) return ClientType::kReplica;
-  return session.subscriptions.any() ? ClientType::kPubSub : ClientType::kNormal;
+// The link to a master is not a session.
+ParsedCondition TypeIs(const SessionCall&, std::string_view value) {
+  const std::string type = base::ToLower(value);
+  if (type == "master" || type == "primary") return [](const Session&) { return false; };
+  if (type == "slave" || type == "replica") return &Session::is_replica;
+  if (type != "normal" && type != "pubsub")
+    return BadFilter("ERR Unknown client type '" + std::string(value) + "'");
+  return [subscribes = type == "pubsub"](const Session& session) {
+    return !session.is_replica() && session.subscriptions.any() == subscribes;
+  };
 }
 
-int64_t SecondsSince(int64_t then_ms, int64_t now_ms) {
-  return std::max<int64_t>(now_ms - then_ms, 0) / 1000;
+ParsedCondition NotSinceSeconds(const SessionCall& call, std::string_view value,
+                                const std::string& option, int64_t ClientDetails::*time_ms) {
+  const std::optional<int64_t> seconds = ParseInteger(value);
+  if (!seconds) return BadFilter("ERR " + option + " is not an integer or out of range");
+  if (*seconds <= 0) return BadFilter("ERR " + option + " should be greater than 0");
+  return [now_ms = call.node.wall_ms(), seconds = *seconds, time_ms](const Session& session) {
+    return (now_ms - session.info.*time_ms) / 1000 >= seconds;
+  };
+}
+
+ParsedCondition AgeIsAtLeast(const SessionCall& call, std::string_view value) {
+  return NotSinceSeconds(call, value, "maxage", &ClientDetails::created_ms);
+}
+
+ParsedCondition IdleIsAtLeast(const SessionCall& call, std::string_view value) {
+  return NotSinceSeconds(call, value, "idle", &ClientDetails::last_active_ms);
+}
+
+ParsedCondition DatabaseIs(const SessionCall& call, std::string_view value) {
+  const std::optional<int64_t> index = ParseInteger(value);
+  if (!index) return BadFilter("ERR DB is not an integer or out of range");
+  const int64_t databases = call.node.settings().databases;
+  if (*index < 0 || *index >= databases)
+    return BadFilter("ERR DB number should be between 0 and " + std::to_string(databases - 1));
+  return [index = *index](const Session& session) { return session.database == index; };
+}
+
+ParsedCondition HasFlags(const SessionCall&, std::string_view letters) {
+  if (letters.find_first_not_of("OSMPxbtRBdcuAUreTIiEN") != std::string_view::npos)
+    return BadFilter("ERR Unknown flags found in the provided filter: " + std::string(letters));
+  return [wanted = std::string(letters)](const Session& session) {
+    return wanted.find_first_not_of(FlagLetters(session)) == std::string::npos;
+  };
+}
+
+ParsedCondition HasCapabilities(const SessionCall&, std::string_view letters) {
+  if (letters.find_first_not_of('r') != std::string_view::npos)
+    return BadFilter("ERR Unknown capa found in the provided filter: " + std::string(letters));
+  return [any = letters.empty()](const Session& session) { return any || session.modes.redirects; };
+}
+
+ParsedCondition SkipsCaller(const SessionCall& call, std::string_view value) {
+  const bool skips = EqualsIgnoreCase(value, "yes");
+  if (!skips && !EqualsIgnoreCase(value, "no")) return BadFilter(kSyntaxError);
+  return [skips, own = call.session.id](const Session& each) { return !skips || each.id != own; };
+}
+
+struct FilterRow {
+  std::string_view name;
+  ParsedCondition (*parse)(const SessionCall& call, std::string_view value);
+  bool may_negate = true;  // With the prefix NOT-.
+};
+
+const std::string& AddressOf(const Session& session) { return session.origin.address; }
+const std::string& LocalAddressOf(const Session& session) { return session.origin.local_address; }
+std::string HostOf(const Session& session) { return ClientOrigin::HostOf(session.origin.address); }
+const std::string& ClientNameOf(const Session& session) { return session.info.name; }
+const std::string& LibraryOf(const Session& session) { return session.info.library_name; }
+const std::string& VersionOf(const Session& session) { return session.info.library_version; }
+
+constexpr FilterRow kFilters[] = {
+    {"addr", TextIs<AddressOf>},
+    {"laddr", TextIs<LocalAddressOf>},
+    {"ip", TextIs<HostOf>},
+    {"name", TextIs<ClientNameOf>},
+    {"lib-name", TextIs<LibraryOf>},
+    {"lib-ver", TextIs<VersionOf>},
+    {"user", UserIs},
+    {"type", TypeIs},
+    {"db", DatabaseIs},
+    {"flags", HasFlags},
+    {"capa", HasCapabilities},
+    {"maxage", AgeIsAtLeast, false},
+    {"idle", IdleIsAtLeast, false},
+    {"skipme", SkipsCaller, false},
+};
+
+// Takes the ids from the front of `rest`. CLIENT LIST accepts any number, as in Redis.
+ParsedCondition TakeIds(std::span<const std::string_view>& rest, ClientFilter::Use use) {
+  const bool lists = use == ClientFilter::Use::kList;
+  const std::string_view error =
+      lists ? "ERR Invalid client ID" : "ERR client-id should be greater than 0";
+  std::set<uint64_t> ids;
+  for (; !rest.empty(); rest = rest.subspan(1)) {
+    const std::optional<int64_t> id = ParseInteger(rest.front());
+    if (!id && !ids.empty() && (!lists || rest.size() > 1)) break;  // The next option.
+    if (!id || (*id < 1 && !lists)) return BadFilter(error);
+    ids.insert(static_cast<uint64_t>(*id));
+  }
+  return [ids = std::move(ids)](const Session& session) { return ids.contains(session.id); };
+}
+
+// `option` is in lower case, and `rest` is not empty.
+ParsedCondition TakeCondition(const SessionCall& call, std::string_view option,
+                              std::span<const std::string_view>& rest, ClientFilter::Use use) {
+  const bool negated = option.starts_with("not-");
+  if (negated) option.remove_prefix(4);
+  const FilterRow* row = std::ranges::find(kFilters, option, &FilterRow::name);
+  ParsedCondition condition = BadFilter(kSyntaxError);
+  if (option == "id") {
+    condition = TakeIds(rest, use);
+  } else if (row != std::end(kFilters) && (row->may_negate || !negated)) {
+    condition = row->parse(call, rest.front());
+    rest = rest.subspan(1);
+  }
+  if (condition && negated) return std::not_fn(*condition);
+  return condition;
 }
 
 }  // namespace
 
-std::optional<ClientType> ParseClientType(std::string_view name) {
-  if (EqualsIgnoreCase(name, "normal")) return ClientType::kNormal;
-  if (EqualsIgnoreCase(name, "slave")) return ClientType::kReplica;
-  if (EqualsIgnoreCase(name, "replica")) return ClientType::kReplica;
-  if (EqualsIgnoreCase(name, "pubsub")) return ClientType::kPubSub;
-  if (EqualsIgnoreCase(name, "master")) return ClientType::kMaster;
-  return std::nullopt;
+std::optional<ClientFilter> ClientFilter::Parse(SessionCall& call, Use use) {
+  ClientFilter filter;
+  std::span<const std::string_view> rest = call.args.subspan(2);
+  if (use == Use::kKill && rest.size() == 1) {  // The oldest form names an address.
+    filter.conditions_["addr"] = *TextIs<AddressOf>(call, rest.front());
+    return filter;
+  }
+  if (use == Use::kKill) filter.conditions_["skipme"] = *SkipsCaller(call, "yes");
+  while (!rest.empty()) {
+    const std::string option = base::ToLower(rest.front());
+    rest = rest.subspan(1);
+    const ParsedCondition condition =
+        rest.empty() ? BadFilter(kSyntaxError) : TakeCondition(call, option, rest, use);
+    if (!condition) {
+      call.reply.Error(condition.error());
+      return std::nullopt;
+    }
+    filter.conditions_[option] = *condition;
+  }
+  return filter;
 }
 
 bool ClientFilter::Matches(const Session& session) const {
-  if (address && *address != session.origin.address) return false;
-  if (local_address && *local_address != session.origin.local_address) return false;
-  if (user && *user != session.login.user) return false;
-  if (type && *type != ClientTypeOf(session)) return false;
-  if (!ids.empty() && std::find(ids.begin(), ids.end(), session.id) == ids.end()) return false;
-  return !but_not || *but_not != session.id;
-}
-
-void DescribeClient(const Session& session, int64_t now_ms, std::string& out) {
-  const auto input_bytes = static_cast<int64_t>(session.activity().input_bytes);
-  const auto output_bytes = static_cast<int64_t>(session.activity().output_bytes);
-  const auto queued_bytes = static_cast<int64_t>(session.multi.queued_bytes);
-  const auto queued = static_cast<int64_t>(session.multi.queued.size());
-  Field(out, "id", static_cast<int64_t>(session.id));
-  Field(out, "addr", session.origin.address);
-  Field(out, "laddr", session.origin.local_address);
-  Field(out, "fd", session.origin.file_descriptor);
-  Field(out, "name", session.info.name);
-  Field(out, "age", SecondsSince(session.info.created_ms, now_ms));
-  Field(out, "idle", SecondsSince(session.info.last_active_ms, now_ms));
-  Field(out, "flags", FlagLetters(session));
-  Field(out, "db", session.database);
-  const auto count = [&session](ChannelKind kind) {
-    return static_cast<int64_t>(session.subscriptions.of(kind).size());
-  };
-  Field(out, "sub", count(ChannelKind::kPlain));
-  Field(out, "psub", count(ChannelKind::kPattern));
-  Field(out, "ssub", count(ChannelKind::kSharded));
-  Field(out, "multi", session.multi.open ? queued : -1);
-  Field(out, "qbuf", input_bytes);
-  Field(out, "qbuf-free", 0);
-  Field(out, "argv-mem", 0);
-  Field(out, "multi-mem", queued_bytes);
-  Field(out, "rbs", 0);
-  Field(out, "rbp", 0);
-  Field(out, "obl", 0);
-  Field(out, "oll", output_bytes > 0 ? 1 : 0);
-  Field(out, "omem", output_bytes);
-  Field(out, "tot-mem",
-        static_cast<int64_t>(sizeof session) + input_bytes + output_bytes + queued_bytes);
-  Field(out, "events", output_bytes > 0 ? "rw" : "r");
-  Field(out, "cmd",
-        session.info.last_command != nullptr ? session.info.last_command->name : "NULL");
-  Field(out, "user", session.login.user);
-  Field(out, "redir",
-        session.tracking.tracker ? static_cast<int64_t>(session.tracking.redirects_to) : -1);
-  Field(out, "resp", session.resp_version);
-  // Added in Redis 7.2. A client that does not send CLIENT SETINFO gets the line of 7.0.
-  if (!session.info.library_name.empty()) Field(out, "lib-name", session.info.library_name);
-  if (!session.info.library_version.empty()) Field(out, "lib-ver", session.info.library_version);
+  return std::ranges::all_of(conditions_, [&](const auto& each) { return each.second(session); });
 }
 
 }  // namespace server::commands

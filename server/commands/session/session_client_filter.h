@@ -1,34 +1,30 @@
-// Selects connections for CLIENT LIST and CLIENT KILL, and describes them.
+// Selects connections for CLIENT LIST and CLIENT KILL, by the filters of Redis and Valkey.
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <optional>
 #include <string>
-#include <string_view>
-#include <vector>
 
-#include "server/commands/api/services.h"
+#include "server/commands/session/session.h"
+#include "server/commands/session/session_call.h"
 
 namespace server::commands {
 
-// Redis's classes of connections. The link to a master is not a session.
-enum class ClientType { kNormal, kMaster, kReplica, kPubSub };
-std::optional<ClientType> ParseClientType(std::string_view name);
+// It owns its data, because it is copied to every shard.
+class ClientFilter {
+ public:
+  using Condition = std::function<bool(const Session&)>;
 
-// It owns its strings, because it is copied to every shard.
-struct ClientFilter {
-  std::optional<std::string> address;
-  std::optional<std::string> local_address;
-  std::optional<std::string> user;
-  std::optional<ClientType> type;
-  std::vector<uint64_t> ids;        // Empty: all.
-  std::optional<uint64_t> but_not;  // The calling session, with SKIPME.
+  enum class Use { kList, kKill };
+  // Reads the arguments after the subcommand. Returns nullopt after an error reply.
+  static std::optional<ClientFilter> Parse(SessionCall& call, Use use);
 
   bool Matches(const Session& session) const;
-};
 
-// Appends a line of CLIENT LIST without its line break (catClientInfoString in Redis 7.0). Fields
-// without a counterpart here are 0.
-void DescribeClient(const Session& session, int64_t now_ms, std::string& out);
+ private:
+  std::map<std::string, Condition> conditions_;  // By option. A repeated one replaces the first.
+};
 
 }  // namespace server::commands

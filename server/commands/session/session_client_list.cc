@@ -1,7 +1,8 @@
-// CLIENT LIST and CLIENT KILL: they ask all shards for their connections, and answer later.
+// CLIENT LIST, KILL and UNBLOCK. They visit the connections of all shards, and in the view as one
+// Redis those of all nodes.
 #include <algorithm>
 #include <charconv>
-#include <memory>
+#include <functional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -9,30 +10,54 @@
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
-#include "server/commands/api/node_apis.h"
 #include "server/commands/api/services.h"
+#include "server/commands/session/client_description.h"
 #include "server/commands/session/session_client.h"
 #include "server/commands/session/session_client_filter.h"
 
 namespace server::commands {
 namespace {
 
-void ReplyUnknownType(SessionCall& call, std::string_view name) {
-  call.reply.Error("ERR Unknown client type '" + std::string(name) + "'");
+using NodeReplies = std::vector<std::string>;
+
+// Visits this node's sessions, and has the other nodes run the whole command.
+void VisitClients(SessionCall& call, ClientsApi::Visitor visit,
+                  std::function<void(std::string here, const NodeReplies& others)> done) {
+  RelayApi::Question question{{call.args.begin(), call.args.end()}, call.session.id};
+  call.node.clients.ForEachSession(
+      std::move(visit), [&node = call.node, asks = call.sees_one_redis(),
+                         question = std::move(question), done = std::move(done)](std::string here) {
+        if (!asks) return done(std::move(here), {});
+        node.relay->Ask(node.state.index, question,
+                        [here, done](const NodeReplies& others) { done(here, others); });
+      });
 }
+
+// Each visited session that counts has added one byte to `here`. Another node's OK counts as one.
+int64_t CountVisited(const std::string& here, const NodeReplies& others) {
+  int64_t count = std::ssize(here);
+  for (const std::string& reply : others) {
+    int64_t there = reply == OkReply() ? 1 : 0;
+    if (reply.starts_with(':')) std::from_chars(&reply[1], reply.data() + reply.size(), there);
+    count += there;
+  }
+  return count;
+}
+
+std::string CountReply(int64_t count) { return ":" + std::to_string(count) + "\r\n"; }
 
 uint64_t IdOfLine(std::string_view line) {
   constexpr std::string_view kPrefix = "id=";
   uint64_t id = 0;
-  std::from_chars(line.data() + kPrefix.size(), line.data() + line.size(), id);
+  if (line.starts_with(kPrefix))
+    std::from_chars(line.data() + kPrefix.size(), line.data() + line.size(), id);
   return id;
 }
 
-// Shards answer in any order; the oldest connection comes first, as in Redis.
+// Shards answer in any order; a node's oldest connection comes first, as in Redis.
 std::string SortedById(std::string_view joined) {
   std::vector<std::pair<uint64_t, std::string_view>> lines;
-  while (!joined.empty()) {
-    const size_t size = joined.find('\n') + 1;
+  while (const size_t size = joined.find('\n') + 1) {
     lines.emplace_back(IdOfLine(joined), joined.substr(0, size));
     joined.remove_prefix(size);
   }
@@ -42,112 +67,76 @@ std::string SortedById(std::string_view joined) {
   return sorted;
 }
 
-// The options of CLIENT LIST. Empty after an error reply.
-std::optional<ClientFilter> ParseListOptions(SessionCall& call) {
-  ClientFilter filter;
-  const auto args = call.args;
-  if (args.size() == 2) return filter;
-  if (args.size() == 4 && EqualsIgnoreCase(args[2], "type")) {
-    filter.type = ParseClientType(args[3]);
-    if (filter.type) return filter;
-    ReplyUnknownType(call, args[3]);
-    return std::nullopt;
-  }
-  if (args.size() > 3 && EqualsIgnoreCase(args[2], "id")) {
-    for (const std::string_view arg : args.subspan(3)) {
-      const std::optional<int64_t> id = ParseInteger(arg);
-      if (!id) {
-        call.reply.Error("ERR Invalid client ID");
-        return std::nullopt;
-      }
-      filter.ids.push_back(static_cast<uint64_t>(*id));
-    }
-    return filter;
-  }
-  call.reply.Error(kSyntaxError);
-  return std::nullopt;
+std::string_view TextOfBulk(std::string_view reply) {
+  if (!reply.starts_with('$') || !reply.ends_with("\n\r\n")) return {};
+  reply.remove_suffix(2);
+  return reply.substr(reply.find('\n') + 1);
 }
 
-// One option of the new form of CLIENT KILL. False after an error reply.
-bool ParseKillOption(SessionCall& call, std::string_view name, std::string_view value,
-                     ClientFilter& filter) {
-  if (EqualsIgnoreCase(name, "id")) {
-    const std::optional<int64_t> id = ParseInteger(value);
-    if (!id || *id < 1) {
-      call.reply.Error("ERR client-id should be greater than 0");
-      return false;
-    }
-    filter.ids = {static_cast<uint64_t>(*id)};
-  } else if (EqualsIgnoreCase(name, "type")) {
-    filter.type = ParseClientType(value);
-    if (!filter.type) ReplyUnknownType(call, value);
-    return filter.type.has_value();
-  } else if (EqualsIgnoreCase(name, "addr")) {
-    filter.address = value;
-  } else if (EqualsIgnoreCase(name, "laddr")) {
-    filter.local_address = value;
-  } else if (EqualsIgnoreCase(name, "user")) {
-    if (call.node.state.users->Find(value) == nullptr) {
-      call.reply.Error("ERR No such user '" + std::string(value) + "'");
-      return false;
-    }
-    filter.user = value;
-  } else if (EqualsIgnoreCase(name, "skipme") && EqualsIgnoreCase(value, "yes")) {
-    filter.but_not = call.session.id;
-  } else if (EqualsIgnoreCase(name, "skipme") && EqualsIgnoreCase(value, "no")) {
-    filter.but_not.reset();
-  } else {
-    call.reply.Error(kSyntaxError);
-    return false;
-  }
-  return true;
+bool NamesOnlyTheMaster(std::span<const std::string_view> args) {
+  return args.size() == 4 && EqualsIgnoreCase(args[2], "type") &&
+         (EqualsIgnoreCase(args[3], "master") || EqualsIgnoreCase(args[3], "primary"));
 }
 
 }  // namespace
 
 void ClientList(SessionCall& call) {
-  std::optional<ClientFilter> filter = ParseListOptions(call);
+  const auto filter = ClientFilter::Parse(call, ClientFilter::Use::kList);
   if (!filter) return;
-  auto answer = call.session.Defer();
-  call.node.clients.ForEachSession(
-      [filter = std::move(*filter), now_ms = call.node.wall_ms()](Session& session,
-                                                                  std::string& out) {
-        if (!filter.Matches(session)) return;
-        DescribeClient(session, now_ms, out);
-        out += '\n';
-      },
-      [answer = std::move(answer), version = call.reply.version()](const std::string& joined) {
-        answer(VerbatimReply(SortedById(joined), version));
-      });
+  const auto describe = [filter, now_ms = call.node.wall_ms()](Session& session, std::string& out) {
+    if (!filter->Matches(session)) return;
+    DescribeClient(session, now_ms, out);
+    out += '\n';
+  };
+  VisitClients(call, describe,
+               [answer = call.session.Defer(), version = call.reply.version()](
+                   std::string lines, const NodeReplies& others) {
+                 for (const std::string& reply : others) lines += TextOfBulk(reply);
+                 answer(VerbatimReply(SortedById(lines), version));
+               });
 }
 
 void ClientKill(SessionCall& call) {
-  const bool old_form = call.args.size() == 3;  // CLIENT KILL address
-  ClientFilter filter;
-  if (old_form) {
-    filter.address = call.args[2];
-  } else {
-    filter.but_not = call.session.id;
-    for (size_t i = 2; i < call.args.size(); i += 2) {
-      if (i + 1 == call.args.size()) return call.reply.Error(kSyntaxError);
-      if (!ParseKillOption(call, call.args[i], call.args[i + 1], filter)) return;
-    }
-  }
-  auto answer = call.session.Defer();
-  if (filter.type == ClientType::kMaster && call.args.size() == 4) {
+  const auto filter = ClientFilter::Parse(call, ClientFilter::Use::kKill);
+  if (!filter) return;
+  const auto answer = call.session.Defer();
+  if (NamesOnlyTheMaster(call.args)) {
     return call.node.replication.DisconnectMaster(
-        [answer](bool closed) { answer(closed ? ":1\r\n" : ":0\r\n"); });
+        [answer](bool closed) { answer(CountReply(closed ? 1 : 0)); });
   }
-  call.node.clients.ForEachSession(
-      [filter = std::move(filter), self = call.session.id](Session& session, std::string& out) {
-        if (!filter.Matches(session)) return;
-        session.id == self ? session.CloseAfterReply() : session.Close();
-        out += '.';  // The length of the output counts the closed sessions.
-      },
-      [answer = std::move(answer), old_form](const std::string& closed) {
-        if (!old_form) return answer(":" + std::to_string(closed.size()) + "\r\n");
-        answer(closed.empty() ? ErrorReply("ERR No such client") : OkReply());
-      });
+  const auto close = [filter, self = call.session.id](Session& session, std::string& out) {
+    if (!filter->Matches(session)) return;
+    session.id == self ? session.CloseAfterReply() : session.Close();
+    out += '.';
+  };
+  VisitClients(call, close,
+               [answer, by_address = call.args.size() == 3](const std::string& here,
+                                                            const NodeReplies& others) {
+                 const int64_t closed = CountVisited(here, others);
+                 if (!by_address) return answer(CountReply(closed));
+                 answer(closed == 0 ? ErrorReply("ERR No such client") : OkReply());
+               });
+}
+
+// Only the partition knows whether the client is still blocked. It checks in its next tick.
+void ClientUnblock(SessionCall& call) {
+  const bool with_error = call.args.size() == 4 && EqualsIgnoreCase(call.args[3], "error");
+  const bool says_timeout = call.args.size() == 4 && EqualsIgnoreCase(call.args[3], "timeout");
+  if (call.args.size() > 4) return ReplySubcommandSyntaxError(call);
+  if (call.args.size() == 4 && !with_error && !says_timeout) {
+    return call.reply.Error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
+  }
+  const std::optional<int64_t> id = ParseInteger(call.args[2]);
+  if (!id) return call.reply.Error(kNotAnInteger);
+  const KeyWait::End end = with_error ? KeyWait::End::kError : KeyWait::End::kTimeout;
+  const auto unblock = [id = static_cast<uint64_t>(*id), end](Session& session, std::string& out) {
+    if (session.id != id || !session.key_wait || !session.key_wait->waits.load()) return;
+    if (session.key_wait->Stop(end)) out += '.';
+  };
+  VisitClients(call, unblock,
+               [answer = call.session.Defer()](const std::string& here, const NodeReplies& others) {
+                 answer(CountReply(CountVisited(here, others)));
+               });
 }
 
 }  // namespace server::commands

@@ -8,6 +8,7 @@
 #include "server/call/command.h"
 #include "server/commands/cluster/cluster_commands.h"
 #include "server/commands/observing/memory.h"
+#include "server/commands/roles/sentinel.h"
 #include "server/commands/session/session_acl.h"
 #include "server/commands/session/session_client.h"
 #include "server/commands/session/session_connection.h"
@@ -16,7 +17,6 @@
 #include "server/commands/session/session_replication.h"
 #include "server/commands/session/session_server.h"
 #include "server/commands/session/session_transaction.h"
-#include "server/commands/standalone/sentinel.h"
 
 namespace server::commands {
 

@@ -13,9 +13,9 @@
 #include "server/commands/api/services.h"
 #include "server/commands/cluster/cluster_commands.h"
 #include "server/commands/denial.h"
+#include "server/commands/roles/roles.h"
 #include "server/commands/session/session_client.h"
 #include "server/commands/session/session_pubsub.h"
-#include "server/commands/standalone/roles.h"
 #include "storage/keyspace/keyspace.h"
 
 namespace server::commands {
@@ -71,9 +71,8 @@ void ReplyHello(SessionCall& call) {
   if (call.session.origin.sentinel) {
     reply.Bulk("sentinel");
   } else {
-    const bool follows =
-        call.node.standalone != nullptr && !ReplicaSetFor(call.node, {}).is_master();
-    reply.Bulk(call.node.settings().appears_as_cluster() ? "cluster" : "standalone");
+    const bool follows = call.sees_one_redis() && !ReplicaSetFor(call.node, {}).is_master();
+    reply.Bulk(call.sees_cluster() ? "cluster" : "standalone");
     reply.Bulk("role");
     reply.Bulk(follows || call.node.settings().replicaof ? "replica" : "master");
   }
@@ -193,13 +192,13 @@ void Asking(SessionCall& call) {
 }
 
 void ReadOnly(SessionCall& call) {
-  if (!RequireCluster(call)) return;
+  if (!call.session.modes.redirects && !RequireCluster(call)) return;
   call.session.modes.readonly = true;
   call.reply.Ok();
 }
 
 void ReadWrite(SessionCall& call) {
-  if (!RequireCluster(call)) return;
+  if (!call.session.modes.redirects && !RequireCluster(call)) return;
   call.session.modes.readonly = false;
   call.reply.Ok();
 }

@@ -23,7 +23,7 @@ inline constexpr Flags kLoginFlags =
 // clang-format off
 inline constexpr Command kConnectionCommands[] = {
     {"ping", -1, kFast | kConnection | kAllowSubscribed | kAllowReplica | kAllowSentinel |
-     Verb::kPing, {}, nullptr, Ping,
+     kRelayed | Verb::kPing, {}, nullptr, Ping,
      "connection", "1.0.0", "Answers PONG, or the message"},
     {"echo", 2, kLoading | kStale | kFast | kConnection, {}, nullptr, Echo,
      "connection", "1.0.0", "Answers with the message"},
@@ -44,10 +44,10 @@ inline constexpr Command kConnectionCommands[] = {
     {"asking", 1, kFast | kConnection, {}, nullptr, Asking,
      "cluster", "3.0.0", "Accepted for cluster clients, though no ASK redirect is ever sent"},
     {"readonly", 1,
-     kLoading | kStale | kFast | kConnection | kAllowStandalone, {}, nullptr, ReadOnly,
+     kLoading | kStale | kFast | kConnection | kAllowOneRedis, {}, nullptr, ReadOnly,
      "cluster", "3.0.0", "Lets followers answer this connection's reads"},
     {"readwrite", 1,
-     kLoading | kStale | kFast | kConnection | kAllowStandalone, {}, nullptr, ReadWrite,
+     kLoading | kStale | kFast | kConnection | kAllowOneRedis, {}, nullptr, ReadWrite,
      "cluster", "3.0.0", "Sends this connection's reads to leaders again"},
 };
 // clang-format on

@@ -16,7 +16,7 @@ namespace {
 // Messages reach all nodes, so one that forwards serves every channel.
 std::string ShardChannelError(const SessionCall& call, std::span<const std::string_view> channels) {
   const ShardState& state = call.node.state;
-  if (!state.settings->appears_as_cluster() || state.settings->forwards()) return {};
+  if (!state.clustered() || call.covers_cluster()) return {};
   const uint16_t slot = discovery::SlotOf(channels.front());
   for (const std::string_view channel : channels) {
     if (discovery::SlotOf(channel) != slot) return std::string(kCrossSlotError);
@@ -112,7 +112,8 @@ void EndSubscriptions(SessionCall& call, ChannelKind kind) {
 void ReplyChannels(SessionCall& call, ChannelKind kind) {
   if (call.args.size() > 3) return ReplySubcommandSyntaxError(call);
   const std::string_view* pattern = call.args.size() == 3 ? &call.args[2] : nullptr;
-  const std::vector<std::string> names = call.node.channels.subscribers().Channels(kind, pattern);
+  const std::vector<std::string> names =
+      call.node.channels.subscribers().Channels(kind, pattern, call.covers_cluster());
   call.reply.Array(names.size());
   for (const std::string& name : names) call.reply.Bulk(name);
 }
@@ -122,12 +123,17 @@ void ReplyCounts(SessionCall& call, ChannelKind kind) {
   call.reply.Array(names.size() * 2);
   for (const std::string_view name : names) {
     call.reply.Bulk(name);
-    call.reply.Integer(static_cast<int64_t>(call.node.channels.subscribers().Count(kind, name)));
+    call.reply.Integer(static_cast<int64_t>(
+        call.node.channels.subscribers().Count(kind, name, call.covers_cluster())));
   }
 }
 
 void Post(SessionCall& call, ChannelKind kind) {
-  call.reply.Integer(call.node.channels.Publish(kind, call.args[1], call.args[2]));
+  ChannelsApi& channels = call.node.channels;
+  const int64_t receivers = channels.Publish(kind, call.args[1], call.args[2]);
+  if (call.covers_cluster() || !call.node.state.clustered()) return call.reply.Integer(receivers);
+  // Redis Cluster counts the subscribers of one node.
+  call.reply.Integer(std::ssize(channels.subscribers().Find(kind, call.args[1])));
 }
 
 }  // namespace
@@ -170,8 +176,10 @@ void PubSubNumSub(SessionCall& call) { ReplyCounts(call, ChannelKind::kPlain); }
 void PubSubShardNumSub(SessionCall& call) { ReplyCounts(call, ChannelKind::kSharded); }
 
 void PubSubNumPat(SessionCall& call) {
-  call.reply.Integer(static_cast<int64_t>(
-      call.node.channels.subscribers().Channels(ChannelKind::kPattern, nullptr).size()));
+  call.reply.Integer(
+      static_cast<int64_t>(call.node.channels.subscribers()
+                               .Channels(ChannelKind::kPattern, nullptr, call.covers_cluster())
+                               .size()));
 }
 
 void ForgetSubscriptions(SessionCall& call) {

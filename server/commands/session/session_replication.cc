@@ -13,10 +13,10 @@
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/commands/api/services.h"
+#include "server/commands/roles/roles.h"
 #include "server/commands/session/session.h"
 #include "server/commands/session/session_call.h"
 #include "server/commands/session/session_server.h"
-#include "server/commands/standalone/roles.h"
 #include "server/config/special_values.h"
 #include "server/partition/errors.h"
 
@@ -29,6 +29,20 @@ ReplicaState& ReplicaStateOf(Session& session) {
     session.replica->options.host = ClientOrigin::HostOf(session.origin.address);
   }
   return *session.replica;
+}
+
+// In the view as one Redis, a node's one stream has all keys.
+std::string_view WhyNoStream(const SessionCall& call) {
+  const Topology& topology = *call.node.topology();
+  if (!call.node.settings().one_redis() || topology.partitions.size() <= 1) return {};
+  if (!call.sees_one_redis())
+    return "ERR This node streams the keys of all slots: connect the replica to its other port";
+  const auto is_here = [&topology](const PartitionPlacement& placement) {
+    return std::ranges::count(placement.replicas, topology.self) != 0;
+  };
+  if (std::ranges::all_of(topology.partitions, is_here)) return {};
+  return "ERR This node holds only some of the keys: replicas need a node with every partition, or "
+         "'cluster-view forwarding' and a stream from each node";
 }
 
 // Returns the text of an error reply, or an empty string.
@@ -124,6 +138,7 @@ void ReplConf(SessionCall& call) {
 }
 
 void Sync(SessionCall& call) {
+  if (const std::string_view why = WhyNoStream(call); !why.empty()) return call.reply.Error(why);
   ReplicaState& replica = ReplicaStateOf(call.session);
   if (const std::string_view error = RefusalOfSync(call); !error.empty())
     return call.reply.Error(error);
@@ -149,8 +164,7 @@ void ReplicaOf(SessionCall& call) {
           "ERR REPLICAOF not allowed in cluster mode: use loomcache-copy-from-redis --follow");
     }
     // Scripts send this to a master to make sure that it is one.
-    const bool follows =
-        call.node.standalone != nullptr && !ReplicaSetFor(call.node, {}).is_master();
+    const bool follows = call.sees_one_redis() && !ReplicaSetFor(call.node, {}).is_master();
     return follows ? NoFailover(call) : call.reply.Ok();
   }
   if (promotes) return call.node.replication.ReplicaOf(std::nullopt, call.session.Defer());
@@ -160,7 +174,7 @@ void ReplicaOf(SessionCall& call) {
 }
 
 void Role(SessionCall& call) {
-  if (call.node.standalone != nullptr) return ReplyRole(call);
+  if (call.sees_one_redis()) return ReplyRole(call);
   call.node.replication.DescribeReplication(
       [answer = call.session.Defer()](const ReplicationStatus& status) {
         std::string out;

@@ -9,8 +9,8 @@
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
 #include "server/commands/api/services.h"
+#include "server/commands/roles/roles.h"
 #include "server/commands/scripts.h"
-#include "server/commands/standalone/roles.h"
 #include "server/scripting/long_scripts.h"
 
 namespace server::commands {
@@ -140,7 +140,10 @@ void Monitor(SessionCall& call) {
     return call.reply.Error("ERR MONITOR isn't allowed for DENY BLOCKING client");
   }
   call.session.SetMonitors(true, call.node.state.counters.monitors);
-  call.reply.Ok();
+  // The other nodes learn of the monitor before they get the question.
+  if (!call.sees_one_redis()) return call.reply.Ok();
+  call.node.relay->Ask(call.node.state.index, {{"ping"}},
+                       [answer = call.session.Defer()](const auto&) { answer(OkReply()); });
 }
 
 void Lolwut(SessionCall& call) {
@@ -168,7 +171,7 @@ void ConfigSet(SessionCall& call) {
   std::vector<std::pair<std::string, std::string>> pairs;
   for (size_t i = 0; i < given.size(); i += 2) pairs.emplace_back(given[i], given[i + 1]);
   auto answer = call.session.Defer();
-  call.node.config.ConfigSet(std::move(pairs), std::move(answer));
+  call.node.config.ConfigSet(std::move(pairs), call.covers_cluster(), std::move(answer));
 }
 
 void ConfigRewrite(SessionCall& call) {
@@ -182,7 +185,7 @@ void ConfigResetStat(SessionCall& call) {
 }
 
 void NoFailover(SessionCall& call) {
-  if (call.node.standalone != nullptr) {
+  if (call.sees_one_redis()) {
     return call.reply.Error("ERR Raft elects the master; to change it, use SENTINEL FAILOVER " +
                             call.node.settings().sentinel_master_name);
   }

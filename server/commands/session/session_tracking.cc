@@ -7,11 +7,11 @@
 #include <utility>
 #include <vector>
 
+#include "server/call/client_id.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
 #include "server/commands/api/services.h"
-#include "server/commands/standalone/roles.h"
 
 namespace server::commands {
 namespace {
@@ -19,14 +19,26 @@ namespace {
 using Mode = TrackingState::Mode;
 
 struct Options {
-  uint64_t redirect = 0;                  // 0: to this client.
-  std::optional<ClientAddress> listener;  // Where that client is.
+  uint64_t redirect = 0;                       // 0: to this client.
+  std::optional<ClientAddress> listener;       // Where that client is.
+  raft::NodeId listener_node = raft::kNobody;  // Set if it may be a client of that node.
   std::vector<std::string> prefixes;
   bool broadcast = false;
   bool opt_in = false;
   bool opt_out = false;
   bool no_loop = false;
 };
+
+constexpr std::string_view kNoListenerError =
+    "ERR The client ID you want redirect to does not exist";
+
+// The other node whose clients have such ids, if there is one.
+raft::NodeId NodeOfClient(const Topology& topology, uint64_t client) {
+  for (const ClusterNode& node : topology.nodes) {
+    if (node.id != topology.self && ClientTagOfNode(node.id) == ClientTagOf(client)) return node.id;
+  }
+  return raft::kNobody;
+}
 
 // Empty after an error reply.
 std::optional<Options> Parse(SessionCall& call) {
@@ -43,9 +55,11 @@ std::optional<Options> Parse(SessionCall& call) {
       if (!id) return fail(kNotAnInteger);
       options.redirect = static_cast<uint64_t>(*id);
       options.listener = call.node.clients.AddressOf(options.redirect);
-      if (!options.listener) {
-        return fail("ERR The client ID you want redirect to does not exist");
-      }
+      if (options.listener) continue;
+      if (call.covers_cluster())
+        options.listener_node = NodeOfClient(*call.node.topology(), options.redirect);
+      if (options.listener_node == raft::kNobody) return fail(kNoListenerError);
+      options.listener = call.session.address;
     } else if (EqualsIgnoreCase(call.args[i], "bcast")) {
       options.broadcast = true;
     } else if (EqualsIgnoreCase(call.args[i], "optin")) {
@@ -112,6 +126,22 @@ std::string Objection(const Session& session, const Options& options) {
   return options.broadcast ? PrefixError(options, before) : std::string();
 }
 
+// Tracking is on meanwhile, because later commands of the pipeline may not wait.
+void ConfirmListener(Services& node, const std::shared_ptr<const Tracker>& tracker,
+                     const std::function<void(std::string)>& answer) {
+  const auto on_replies = [&node, tracker, answer](const std::vector<std::string>& lists) {
+    if (std::ranges::any_of(lists, [](const auto& list) { return list != "$0\r\n\r\n"; }))
+      return answer(OkReply());
+    node.clients.ForEachSession(
+        [tracker](Session& session, std::string&) {
+          if (session.tracking.tracker == tracker) EndTracking(session);
+        },
+        [answer](const std::string&) { answer(ErrorReply(kNoListenerError)); });
+  };
+  node.relay->Ask(node.state.index,
+                  {{"client", "list", "id", std::to_string(tracker->listener_client)}}, on_replies);
+}
+
 void Begin(SessionCall& call, const Options& options) {
   Session& session = call.session;
   auto tracker = std::make_shared<Tracker>();
@@ -121,6 +151,9 @@ void Begin(SessionCall& call, const Options& options) {
   tracker->address = session.address;
   tracker->listener = options.listener.value_or(session.address);
   tracker->redirected = options.listener.has_value();
+  tracker->listener_node = options.listener_node;
+  tracker->listener_client = options.redirect;
+  tracker->covers_cluster = call.covers_cluster();
   tracker->prefixes = options.prefixes;
   if (options.broadcast && options.prefixes.empty()) tracker->prefixes.emplace_back();
   if (session.tracking.tracker && options.broadcast) {  // Further prefixes.
@@ -131,13 +164,15 @@ void Begin(SessionCall& call, const Options& options) {
   EndTracking(session);
   session.tracking.client->no_loop.store(options.no_loop);
   session.tracking.client->on.store(true);
-  session.tracking.tracker = std::move(tracker);
+  session.tracking.tracker = tracker;
   session.tracking.mode = options.opt_in    ? Mode::kOptIn
                           : options.opt_out ? Mode::kOptOut
                                             : Mode::kAll;
   session.tracking.redirects_to = options.redirect;
-  call.node.tracking.Track(session.tracking.tracker,
-                           [answer = session.Defer()] { answer(OkReply()); });
+  call.node.tracking.Track(tracker, [&node = call.node, tracker, answer = session.Defer()] {
+    if (tracker->listener_node == raft::kNobody) return answer(OkReply());
+    ConfirmListener(node, tracker, answer);
+  });
 }
 
 }  // namespace
@@ -165,11 +200,6 @@ void ClientTracking(SessionCall& call) {
   }
   const std::string objection = Objection(call.session, *options);
   if (!objection.empty()) return call.reply.Error(objection);
-  if (options->broadcast && call.node.standalone != nullptr) {
-    const ReplicaSet set = ReplicaSetFor(call.node, {});
-    if (set.Find(set.self) == nullptr)
-      return call.reply.Error("ERR BCAST needs a node that holds a replica");
-  }
   Begin(call, *options);
 }
 

@@ -41,8 +41,8 @@ std::vector<Subscribers::Receiver> Subscribers::Find(ChannelKind kind,
   return receivers;
 }
 
-std::vector<std::string> Subscribers::Channels(ChannelKind kind,
-                                               const std::string_view* pattern) const {
+std::vector<std::string> Subscribers::Channels(ChannelKind kind, const std::string_view* pattern,
+                                               bool all_nodes) const {
   std::vector<std::string> names;
   const std::lock_guard lock(mutex_);
   const auto add_matching = [&](const auto& by_name) {
@@ -51,6 +51,7 @@ std::vector<std::string> Subscribers::Channels(ChannelKind kind,
     }
   };
   add_matching(of(kind));
+  if (!all_nodes) return names;
   for (const auto& [node, counts] : remote_) add_matching(counts[static_cast<size_t>(kind)]);
   std::ranges::sort(names);
   names.erase(std::unique(names.begin(), names.end()), names.end());
@@ -62,11 +63,13 @@ void Subscribers::SetRemote(uint64_t node, ChannelKind kind, std::string_view na
   Counts& counts = remote_[node][static_cast<size_t>(kind)];
   const auto entry = counts.insert_or_assign(std::string(name), count).first;
   if (count == 0) counts.erase(entry);
+  has_remote_ = true;
 }
 
 void Subscribers::RemoveNode(uint64_t node) {
   const std::lock_guard lock(mutex_);
   remote_.erase(node);
+  has_remote_ = !remote_.empty();
 }
 
 size_t Subscribers::CountRemote(ChannelKind kind, std::string_view name) const {
@@ -79,7 +82,7 @@ size_t Subscribers::CountRemote(ChannelKind kind, std::string_view name) const {
 }
 
 size_t Subscribers::CountRemoteReceivers(ChannelKind kind, std::string_view channel) const {
-  if (!on_change_) return 0;
+  if (!has_remote_.load(std::memory_order_acquire)) return 0;
   const std::lock_guard lock(mutex_);
   size_t sum = CountRemote(kind, channel);
   if (kind != ChannelKind::kPlain) return sum;
@@ -91,16 +94,11 @@ size_t Subscribers::CountRemoteReceivers(ChannelKind kind, std::string_view chan
   return sum;
 }
 
-size_t Subscribers::Count(ChannelKind kind, std::string_view channel) const {
-  const size_t here = CountHere(kind, channel);
-  const std::lock_guard lock(mutex_);
-  return here + CountRemote(kind, channel);
-}
-
-size_t Subscribers::CountHere(ChannelKind kind, std::string_view name) const {
+size_t Subscribers::Count(ChannelKind kind, std::string_view name, bool all_nodes) const {
   const std::lock_guard lock(mutex_);
   const auto found = of(kind).find(name);
-  return found == of(kind).end() ? 0 : found->second.size();
+  const size_t here = found == of(kind).end() ? 0 : found->second.size();
+  return all_nodes ? here + CountRemote(kind, name) : here;
 }
 
 size_t Subscribers::size(ChannelKind kind) const {

@@ -32,10 +32,9 @@ class Subscribers {
   // The receivers of a message. `kind` is kPlain or kSharded.
   std::vector<Receiver> Find(ChannelKind kind, std::string_view channel) const;
 
-  size_t CountHere(ChannelKind kind, std::string_view name) const;
   size_t size(ChannelKind kind) const;  // Names with subscribers on this node.
 
-  // With cluster-standalone, nodes report how many subscribers they have. `on_change` is set before
+  // Nodes that forward report how many subscribers they have. `on_change` is set before
   // any client connects, and is called on the thread of Add or Remove.
   using OnChange = std::function<void(ChannelKind kind, std::string_view name)>;
   void set_on_change(OnChange on_change) { on_change_ = std::move(on_change); }
@@ -43,9 +42,10 @@ class Subscribers {
   void RemoveNode(uint64_t node);
   size_t CountRemoteReceivers(ChannelKind kind, std::string_view channel) const;
 
-  // These include what other nodes have reported. A null `pattern` matches all channels.
-  std::vector<std::string> Channels(ChannelKind kind, const std::string_view* pattern) const;
-  size_t Count(ChannelKind kind, std::string_view channel) const;
+  // With `all_nodes`, these include what other nodes have reported. A null `pattern` matches all.
+  std::vector<std::string> Channels(ChannelKind kind, const std::string_view* pattern,
+                                    bool all_nodes) const;
+  size_t Count(ChannelKind kind, std::string_view name, bool all_nodes) const;
 
  private:
   using Listeners = std::map<std::string, std::vector<ClientAddress>, std::less<>>;
@@ -57,7 +57,8 @@ class Subscribers {
   mutable std::mutex mutex_;
   std::array<Listeners, 3> listeners_;                // By ChannelKind.
   std::map<uint64_t, std::array<Counts, 3>> remote_;  // By node and ChannelKind.
-  std::atomic<size_t> count_ = 0;                     // The number of subscriptions.
+  std::atomic<bool> has_remote_ = false;
+  std::atomic<size_t> count_ = 0;  // The number of subscriptions.
 };
 
 }  // namespace server

@@ -71,7 +71,7 @@ class SessionFuzzer {
 };
 
 SimServer::Options SessionFuzzer::DrawOptions() {
-  constexpr const char* kModes[] = {"single", "cluster", "forwarding", "standalone"};
+  constexpr const char* kModes[] = {"single", "cluster", "forwarding", "one-redis"};
   SimServer::Options options{.mode = static_cast<ServerMode>(Below(4)), .shards = 1 + Below(3)};
   if (options.mode == ServerMode::kCluster || options.mode == ServerMode::kForwarding)
     options.partitions = 1 + Below(3);

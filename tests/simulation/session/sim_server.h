@@ -14,7 +14,7 @@
 
 namespace sim {
 
-enum class ServerMode { kSingle, kCluster, kForwarding, kStandalone };
+enum class ServerMode { kSingle, kCluster, kForwarding, kOneRedis };
 
 class SimServer {
  public:

@@ -27,7 +27,7 @@ void SimServices::Complete(size_t index) {
   request();
 }
 
-void SimServices::ConfigSet(Pairs pairs, Done done) {
+void SimServices::ConfigSet(Pairs pairs, bool /*whole_cluster*/, Done done) {
   Later([this, pairs, done] {
     std::vector<std::string_view> words;
     for (const auto& [name, value] : pairs) words.insert(words.end(), {name, value});

@@ -13,6 +13,8 @@
 namespace sim {
 
 class SimServices final : public server::MaintenanceApi,
+                          public server::RelayApi,
+                          public server::RolesApi,
                           private server::ConfigApi,
                           private server::ReportsApi,
                           private server::PersistenceApi,
@@ -21,6 +23,8 @@ class SimServices final : public server::MaintenanceApi,
                           private server::ReplicationApi,
                           private server::UsersApi {
  public:
+  using Done = server::MembershipApi::Done;
+
   struct Events {
     std::function<void(const server::Settings&)> on_settings;
     std::function<void(const server::acl::UsersPtr&)> on_users;
@@ -37,6 +41,13 @@ class SimServices final : public server::MaintenanceApi,
   void Complete(size_t index);
 
  private:
+  // No other node answers.
+  void Ask(uint32_t, Question, server::RelayApi::Done done) override {
+    Later(std::move(done), std::vector<std::string>());
+  }
+  server::ReplicaOffsets Offsets() override { return {}; }
+  void RequestHandOver(raft::NodeId, raft::Term) override {}
+
   template <typename Callback, typename... Results>
   void Later(Callback callback, Results... results) {
     pending_.emplace_back([=] { callback(results...); });
@@ -44,7 +55,7 @@ class SimServices final : public server::MaintenanceApi,
   void Refuse(Done done) { Later(std::move(done), "ERR not simulated"); }
 
   void ConfigGet(std::vector<std::string>, int, Done done) override { Later(done, "*0\r\n"); }
-  void ConfigSet(Pairs pairs, Done done) override;
+  void ConfigSet(Pairs pairs, bool whole_cluster, Done done) override;
   void ConfigRewrite(Done done) override { Later(done, "+OK\r\n"); }
   void ChangeDocuments(server::DocumentEdit, Done done) override { Refuse(done); }
 

@@ -40,7 +40,7 @@ TEST_CASE("session: each reply behind a failed gate becomes one error") {
 
 TEST_CASE("session: with cluster-standalone a failed gate closes after the earlier replies") {
   for (const uint32_t shard : {0u, 1u}) {
-    SessionFixture rig({.mode = sim::ServerMode::kStandalone, .shards = 2});
+    SessionFixture rig({.mode = sim::ServerMode::kOneRedis, .shards = 2});
     auto& client = rig.Connect(shard);
     rig.link_cut = true;
     rig.Send(client, "GET a;INCR a;PING");

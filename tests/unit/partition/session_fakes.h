@@ -146,7 +146,7 @@ class FakeNode final : ConfigApi,
     asked = std::move(patterns);
     answer("+get\r\n");
   }
-  void ConfigSet(std::vector<std::pair<std::string, std::string>> pairs,
+  void ConfigSet(std::vector<std::pair<std::string, std::string>> pairs, bool /*whole_cluster*/,
                  std::function<void(std::string reply)> answer) override {
     for (const auto& [name, value] : pairs) asked.push_back(name + "=" + value);
     answer("+set\r\n");

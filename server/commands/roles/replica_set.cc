@@ -1,4 +1,4 @@
-#include "server/commands/standalone/replica_set.h"
+#include "server/commands/roles/replica_set.h"
 
 #include <algorithm>
 
@@ -47,11 +47,13 @@ std::vector<ReplicaSet::Member> ReplicaSet::OtherSentinels() const {
 }
 
 size_t ReplicaSet::CountUp() const {
-  return static_cast<size_t>(std::ranges::count(members, true, &Member::up));
+  return static_cast<size_t>(
+      std::ranges::count_if(members, [](const Member& each) { return each.up && each.votes; }));
 }
 
 ClientRoute RouteOf(const Session& session) {
-  return {session.origin.encrypted, session.origin.sentinel, session.origin.LocalHost()};
+  return {session.origin.encrypted, session.origin.sentinel, session.origin.LocalHost(),
+          session.origin.redis_cluster};
 }
 
 ReplicaSet ReplicaSetOf(const Topology& topology, const Settings& settings,
@@ -63,17 +65,22 @@ ReplicaSet ReplicaSetOf(const Topology& topology, const Settings& settings,
   set.self = topology.self;
   if (!topology.formed) return set;
 
-  const PartitionPlacement& placement = topology.partitions.front();
+  const PartitionPlacement& placement = topology.partitions[kMasterPartition];
   set.master_id = placement.last_leader;
   set.epoch = placement.term;
   set.quorum = placement.replicas.size() / 2 + 1;
   for (const ClusterNode& node : topology.nodes) {
-    if (node.id != set.master_id && std::ranges::count(placement.replicas, node.id) == 0) continue;
+    const bool votes =
+        node.id == set.master_id || std::ranges::count(placement.replicas, node.id) != 0;
+    if (!votes && topology.partitions.size() == 1) continue;  // It holds no data.
     if (node.id != set.self && !node.has_address()) continue;
     ReplicaSet::Member member = MemberOf(node, settings, client);
     // A node that is not among its own seeds does not know its address.
     if (member.host.empty()) member.host = client.local_host;
-    if (offsets.contains(node.id)) member.offset = offsets.at(node.id);
+    member.votes = votes;
+    // A node that forwards all commands for that partition is never behind.
+    const auto offset = offsets.find(votes ? node.id : set.master_id);
+    if (offset != offsets.end()) member.offset = offset->second;
     if (node.id == placement.leader) set.master_is_up = member.up;
     set.members.push_back(std::move(member));
   }

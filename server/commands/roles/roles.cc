@@ -1,4 +1,4 @@
-#include "server/commands/standalone/roles.h"
+#include "server/commands/roles/roles.h"
 
 #include <algorithm>
 
@@ -31,11 +31,11 @@ ReplicaSet::Member FollowedMaster(const ReplicaSet& set) {
 }  // namespace
 
 ReplicaSet ReplicaSetFor(Services& node, const ClientRoute& client) {
-  return ReplicaSetOf(*node.topology(), node.settings(), client, node.standalone->Offsets());
+  return ReplicaSetOf(*node.topology(), node.settings(), client, node.roles->Offsets());
 }
 
 void NoteRoleQuery(SessionCall& call) {
-  if (call.node.standalone == nullptr) return;
+  if (!call.sees_one_redis()) return;
   call.session.expects.replica = !ReplicaSetFor(call.node, {}).is_master();
 }
 

@@ -1,12 +1,12 @@
-// How ROLE, HELLO and INFO describe a node with cluster-standalone.
+// How ROLE, HELLO and INFO describe a node in the view as one Redis.
 #pragma once
 
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "server/commands/roles/replica_set.h"
 #include "server/commands/session/session_call.h"
-#include "server/commands/standalone/replica_set.h"
 
 namespace server::commands {
 

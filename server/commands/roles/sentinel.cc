@@ -1,4 +1,4 @@
-#include "server/commands/standalone/sentinel.h"
+#include "server/commands/roles/sentinel.h"
 
 #include <algorithm>
 #include <functional>
@@ -13,7 +13,7 @@
 #include "server/commands/api/node_apis.h"
 #include "server/commands/api/services.h"
 #include "server/commands/docs/help.h"
-#include "server/commands/standalone/roles.h"
+#include "server/commands/roles/roles.h"
 
 namespace server::commands {
 namespace {
@@ -24,9 +24,10 @@ using SetReply = std::function<void(const ReplicaSet&, resp::Writer&)>;
 
 // False after an error reply. Tools take "unknown command" to mean that this is no Sentinel.
 bool RequireSentinel(SessionCall& call) {
-  if (call.node.standalone != nullptr) return true;
+  if (call.sees_one_redis()) return true;
   call.reply.Error(
-      "ERR unknown command 'sentinel': it needs a cluster with 'cluster-standalone yes'");
+      "ERR unknown command 'sentinel': it needs a port that shows a cluster as one Redis "
+      "('cluster-view one-redis')");
   return false;
 }
 
@@ -118,7 +119,7 @@ void WriteMaster(const ReplicaSet& set, resp::Writer& reply) {
                  {"num-slaves", replicas},
                  {"num-other-sentinels", std::to_string(set.OtherSentinels().size())},
                  {"quorum", std::to_string(set.quorum)},
-                 {"failover-timeout", std::to_string(StandaloneApi::kHandOverMs)},
+                 {"failover-timeout", std::to_string(RolesApi::kHandOverMs)},
                  {"parallel-syncs", replicas}},
                 reply);
 }
@@ -244,11 +245,11 @@ void SentinelFailover(SessionCall& call) {
   const ReplicaSet before = ReplicaSetFor(call.node, {});
   if (const std::string_view why = WhyNoFailover(call, before); !why.empty())
     return call.reply.Error(why);
-  call.node.standalone->RequestHandOver(before.master_id, before.epoch);
+  call.node.roles->RequestHandOver(before.master_id, before.epoch);
   const auto moved = [old = before.master_id](const ReplicaSet& set) {
     return set.master_id != old;
   };
-  ReplyWhen(call, moved, StandaloneApi::kHandOverMs + before.down_after_ms,
+  ReplyWhen(call, moved, RolesApi::kHandOverMs + before.down_after_ms,
             [moved](const ReplicaSet& set, resp::Writer& reply) {
               moved(set) ? reply.Ok()
                          : reply.Error("NOGOODSLAVE No replica has caught up and is fit to lead");

@@ -1,4 +1,4 @@
-#include "server/commands/standalone/sentinel_events.h"
+#include "server/commands/roles/sentinel_events.h"
 
 namespace server {
 namespace {

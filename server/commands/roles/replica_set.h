@@ -1,4 +1,5 @@
-// The only partition of a cluster with cluster-standalone, seen as a master with replicas.
+// A cluster in the view as one Redis: a master with replicas. The master is the leader of
+// kMasterPartition, but every node accepts every command.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +14,7 @@ namespace server {
 
 class Session;
 
-// The last log index of each node. Clients see it as the replication offset.
+// The last index of each node in the master's partition. Clients see it as the replication offset.
 using ReplicaOffsets = std::map<raft::NodeId, raft::Index>;
 
 struct ReplicaSet {
@@ -24,6 +25,7 @@ struct ReplicaSet {
     int port = 0;
     int sentinel_port = 0;  // Where the client can send SENTINEL; 0: nowhere.
     bool up = false;
+    bool votes = false;  // It has a replica of the master's partition.
     raft::Index offset = 0;
 
     std::string Address() const;  // "host:port", or "[host]:port".
@@ -31,7 +33,7 @@ struct ReplicaSet {
 
   std::string name;             // sentinel-master-name
   std::string id;               // The cluster's.
-  std::vector<Member> members;  // Nodes with a replica and a known address.
+  std::vector<Member> members;  // The nodes whose address is known.
   raft::NodeId self = raft::kNobody;
   raft::NodeId master_id = raft::kNobody;  // The last known leader.
   bool master_is_up = false;               // It still leads, as far as this node knows.
@@ -49,7 +51,7 @@ struct ReplicaSet {
   bool has_quorum() const { return CountUp() >= quorum; }
   std::vector<Member> Replicas() const;        // All but the master.
   std::vector<Member> OtherSentinels() const;  // All but this node.
-  size_t CountUp() const;
+  size_t CountUp() const;                      // Of those that vote.
 };
 
 // How a client has connected, which decides the addresses that it is given.
@@ -57,6 +59,7 @@ struct ClientRoute {
   bool encrypted = false;
   bool sentinel = false;
   std::string local_host = {};
+  bool redis_cluster = false;
 };
 ClientRoute RouteOf(const Session& session);
 

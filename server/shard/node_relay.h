@@ -1,0 +1,68 @@
+// The state that nodes share outside the logs wherever commands are forwarded, so that clients of
+// different nodes see one server (docs/internals/one-redis.md). It runs on the home shard.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "server/call/subscriptions.h"
+#include "server/cluster/relay.h"
+#include "server/shard/relayed_commands.h"
+#include "server/shard/role_keeper.h"
+
+namespace server {
+
+class ShardOwner;
+
+class NodeRelay final : public RelayApi {
+ public:
+  NodeRelay(Shard& home, ShardOwner& node);
+
+  // Any thread.
+  void Ask(uint32_t shard, Question question, Done done) override;
+  void OnFrame(raft::NodeId from, std::string_view frame);
+  // Passes a MONITOR line to the nodes that have such clients.
+  void ShowToMonitors(std::string line);
+  RoleKeeper& roles() { return roles_; }
+
+  // The home shard only.
+  void OnTopology();
+  void Tick();
+  bool Flush() { return relay_.Flush(); }
+  Relay& streams() { return relay_; }
+  // Sends settings to the peers that run 0.1.0, after CONFIG SET has accepted them here.
+  void ShareWithOldNodes(const std::vector<std::pair<std::string, std::string>>& pairs);
+
+ private:
+  void OnHome(std::function<void()> work);
+  void UpdatePeers();
+  void OnStarted(raft::NodeId to);
+  void OnMessage(raft::NodeId from, const RelayMessage& message);
+  void OnReset(raft::NodeId from);
+  RelayMessage SubscribersMessage(ChannelKind kind, std::string_view name) const;
+  void ShareMonitors();
+  void SetMonitored(raft::NodeId node, bool monitors);
+  void ApplySetting(std::string_view name, std::string_view value);
+  bool Hears(raft::NodeId leader) const;
+  void CheckLeaders();
+
+  Shard& home_;
+  ShardOwner& node_;
+  Relay relay_;
+  RoleKeeper roles_;
+  RelayedCommands commands_;
+  bool has_peers_ = false;
+  std::vector<raft::NodeId> answering_;  // The peers that are healthy, and know relayed commands.
+  std::vector<std::pair<raft::NodeId, raft::Term>> leaders_;  // The last of each partition.
+  std::set<raft::NodeId> monitoring_;                         // The peers with MONITOR clients.
+  bool has_monitors_ = false;                                 // As the peers were told.
+  uint64_t next_offset_ms_ = 0;
+  uint64_t leader_deadline_ms_ = 0;  // Ends the wait for an unreachable leader; 0: not waiting.
+};
+
+}  // namespace server
