@@ -17,7 +17,7 @@ function(loom_test name timeout)
                                           SKIP_REGULAR_EXPRESSION "\nOK \\(skipped=[0-9]+\\)\n")
   # These mostly wait, so tools/test overlaps them with each other and with the fuzzers' build. The rest run alone.
   set(overlapping unit interop fuzz upgrade "differential.(copying|as_)" "integration.(http|repair|scripts|without_log)"
-      "replicated.(failover|one_server|order|partitions|sentinel|spanning)")
+      "replicated.(failover|one_server|order|partitions|sentinel|settings|spanning)")
   list(JOIN overlapping | overlapping)
   if(NOT name MATCHES "^(${overlapping})")
     set_tests_properties(${name} PROPERTIES PROCESSORS 3)
@@ -60,7 +60,7 @@ if(NOT LOOM_SANITIZE)  # A sanitizer's own memory would count.
   loom_test(nightly.memory 7200 ${memory_check})
 endif()
 
-foreach(area busy failover one_server order partitions sentinel spanning)
+foreach(area busy failover one_server order partitions sentinel settings spanning)
   loom_test(replicated.${area} 300 ${python} tests/replicated/test_${area}.py ${server})
 endforeach()
 loom_test(nightly.busy 3600 ${python} tests/replicated/test_busy.py ${server} --full)

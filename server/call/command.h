@@ -170,7 +170,7 @@ struct Command {
   // Refused until the cluster has adopted this. A new command needs a feature if older versions
   // could not apply its effects.
   Feature needs = Feature::kNone;
-  std::string_view granted_as = {};  // An internal command needs the ACL right to this command.
+  std::string_view granted_as = {};  // It has no ACL right of its own, but needs this command's.
 
   // Whether it has any of these flags.
   constexpr bool Has(Flags any) const { return (flags & any) != 0; }

@@ -1,5 +1,7 @@
 #include "server/commands/acl_catalogue.h"
 
+#include <algorithm>
+#include <cassert>
 #include <map>
 
 #include "server/commands/command_info.h"
@@ -67,6 +69,13 @@ acl::CataloguePtr MakeCatalogue() {
       entries.back().rows.push_back(found->second);
     }
     for (const Command& subcommand : row->subcommands) {
+      if (!subcommand.granted_as.empty()) {
+        const auto granting =
+            std::ranges::find(entries, subcommand.granted_as, &CommandEntry::name);
+        assert(granting != entries.end());  // Its row comes first.
+        granting->rows.push_back(&subcommand);
+        continue;
+      }
       entries.push_back(EntryOf(subcommand));
       entries.back().container = container;
     }

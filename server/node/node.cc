@@ -27,7 +27,7 @@ Node::Node(Config config)
           settings_, shards_, saves_,
           [this] { return replication_->server().HasSentAll() && (!http_ || http_->Close()); }),
       documents_(
-          settings_, shards_, storage_, users_,
+          settings_, shards_, storage_, users_, live_config_,
           {.on_known = [this] { membership_.OnDocumentsKnown(); },
            .on_changed = [this] { membership_.OnDocumentsChanged(); },
            .on_functions_changed = [this] { replication_->OnFunctionsChanged(); },

@@ -46,13 +46,17 @@ void ShardServices::ConfigGet(std::vector<std::string> patterns, int resp_versio
 }
 
 void ShardServices::ConfigSet(Pairs pairs, bool whole_cluster, Answer answer) {
-  const auto set = [this, whole_cluster, pairs = std::move(pairs)]() -> std::string {
-    if (const auto result = node_.config.Set(pairs); !result)
-      return commands::ErrorReply(result.error());
-    if (whole_cluster) node_.shards.relay()->ShareWithOldNodes(pairs);
-    return commands::OkReply();
-  };
-  home_.Call(set, std::move(answer));
+  home_.Run([=, this, pairs = std::move(pairs), reply = home_.ReplyTo(std::move(answer))] {
+    if (!whole_cluster) {
+      const auto set = node_.config.Set(pairs);
+      return reply(set ? commands::OkReply() : commands::ErrorReply(set.error()));
+    }
+    node_.documents.shared_settings().Set(pairs, [=, this](const std::string& error) {
+      if (!error.empty()) return reply(commands::ErrorReply(error));
+      node_.shards.relay()->ShareWithOldNodes(pairs);
+      reply(commands::OkReply());
+    });
+  });
 }
 
 void ShardServices::ConfigRewrite(Answer answer) {

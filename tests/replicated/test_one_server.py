@@ -59,7 +59,7 @@ class OneServer(ThreeNodes):
         for subscriber in subscribers:
             self.assertEqual([subscriber.read()[2] for _ in range(3)],
                              [b"__keyevent@2__:set", b"__keyevent@2__:move_from", b"__keyevent@5__:move_to"])
-        self.assertEqual(self.leader.call("CONFIG", "GET", "timeout")[1], b"0")
+        self.assertEqual(self.leader.call("CONFIG", "GET", "timeout")[1], b"99")
 
     def test_copies_are_invalidated_by_writes_and_by_a_new_leader(self) -> None:
         self.start("--threads", "2", *ELECTING)

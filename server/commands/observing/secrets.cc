@@ -43,7 +43,7 @@ std::vector<std::string_view> HideSecrets(const Command& command,
       if (is(i, "auth2")) hide(i + 1, 2);
     }
   }
-  if (name == "config" && is(1, "set")) {
+  if (name == "config" && (is(1, "set") || is(1, "setlocal"))) {
     for (size_t i = 2; i + 1 < args.size(); i += 2) {
       if (IsSecretSetting(args[i])) hide(i + 1, 1);
     }

@@ -4,6 +4,7 @@
 #include "server/call/command.h"
 #include "server/commands/docs/help.h"
 #include "server/commands/session/session_call.h"
+#include "server/commands/session/session_settings.h"
 
 namespace server::commands {
 
@@ -65,6 +66,15 @@ inline constexpr Command kConfigSubcommands[] = {
      "server", "2.8.0", "Saves changed settings in the configuration file"},
     {"config|set", -4, kAdmin | kNoScript | kLoading | kStale | kPrepares, {}, nullptr, ConfigSet,
      "server", "2.0.0", "Changes settings: all of them, or none"},
+    {"config|setlocal", -4, kAdmin | kNoScript | kLoading | kStale | kPrepares, {}, nullptr,
+     ConfigSetLocal, "server", "", "Changes settings on this node only",
+     {}, Feature::kNone, "config|set"},
+    {"config|shared", 2, kAdmin | kNoScript | kLoading | kStale, {}, nullptr, ConfigShared,
+     "server", "", "Shows the values that the cluster stores for all nodes",
+     {}, Feature::kNone, "config|get"},
+    {"config|unset", -3, kAdmin | kNoScript | kLoading | kStale | kPrepares, {}, nullptr,
+     ConfigUnset, "server", "", "Drops shared values, so that each node uses its own",
+     {}, Feature::kNone, "config|set"},
 };
 // clang-format on
 
