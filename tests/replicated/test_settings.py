@@ -93,7 +93,7 @@ class SharedSettings(ThreeNodes):
         first.start().wait_ready()
         self.assertEqual(value_on(first, "timeout"), "900")
         self.assertIn(b"900", first.call("CONFIG", "SHARED", timeout=60))
-        with self.assertRaisesRegex(resp.ReplyError, "CLUSTERDOWN|UNCERTAIN"):
+        with self.assertRaisesRegex(resp.ReplyError, "LOADING|CLUSTERDOWN"):
             first.call("CONFIG", "SET", "hz", 20, "loglevel", "debug", timeout=60)
         self.assertEqual([value_on(first, "hz"), value_on(first, "loglevel")], ["10", "notice"])
         first.call("CONFIG", "SETLOCAL", "timeout", 5000)

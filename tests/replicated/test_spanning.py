@@ -320,8 +320,8 @@ class Commands(Spanning):
         full = self.cluster.leader_of(A)
         everywhere = [word for partition in range(forwarding.PARTITIONS) for word in (forwarding.key_in(partition), 1)]
         self.addCleanup(self.eventually, lambda: refusal(full, "MSET", *everywhere), "OK")
-        self.addCleanup(full.call, "CONFIG", "SET", "maxmemory", 0)
-        full.call("CONFIG", "SET", "maxmemory-policy", "noeviction", "maxmemory", 1)
+        self.addCleanup(full.call, "CONFIG", "SETLOCAL", "maxmemory", 0)
+        full.call("CONFIG", "SETLOCAL", "maxmemory-policy", "noeviction", "maxmemory", 1)
         self.eventually(lambda: str(refusal(full, "SADD", A, "x"))[:3], "OOM")
         for client in self.clients:
             self.refused("^OOM", client, "MSET", C, 1, D, 1, NEAR_A, 1)
