@@ -157,7 +157,8 @@ class SharedSettings(ThreeNodes):
         self.restart(first)
         self.wait_formed()
         self.eventually(lambda: second.answers("CONFIG", "SET", "hz", 20) and value_on(first, "hz"), "20")
-        self.eventually(lambda: first.answers("CONFIG", "SET", "hz", 30, "timeout", 900) and value_on(second, "hz"), "30")
+        self.eventually(lambda: first.answers("CONFIG", "SET", "hz", 30, "timeout", 900) and value_on(second, "hz"),
+                        "30")
         self.expect("timeout", "900", "0", "0")
         second.command[0] = sys.argv[1]
         self.restart(second)
