@@ -1,4 +1,4 @@
-"""What the tests of cluster-standalone share. Each file takes the program, then unittest's arguments."""
+"""What the tests of the view as one Redis share. Each file takes the program, then unittest's arguments."""
 
 import pathlib
 import sys

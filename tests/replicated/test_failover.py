@@ -53,6 +53,16 @@ class Failover(ThreeNodes):
             leader.start()
             self.fleet.wait_complete()
 
+    def test_writes_run_once_on_many_partitions(self) -> None:
+        self.start("--partitions", "16", *ELECTING)
+        self.eventually(lambda: {info(node)["transactions_enabled"] for node in self.fleet.servers}, {"1"})
+        for _ in range(2):
+            master = self.fleet.master()
+            self.check_exactly_once(master.kill)
+            master.start()
+            self.fleet.wait_complete()
+        self.check_exactly_once(lambda: [self.other.call("SENTINEL", "FAILOVER", "mymaster") for _ in range(3)])
+
     def test_writes_run_once_when_the_leader_falls_silent(self) -> None:
         self.start("--threads", "2", *ELECTING)
         self.addCleanup(self.leader.signal, signal.SIGCONT)

@@ -1,4 +1,4 @@
-"""Keys and databases in a cluster of several partitions, which cannot have cluster-standalone."""
+"""Keys and databases in a cluster of several partitions."""
 
 import subprocess
 import sys
@@ -48,12 +48,19 @@ class Partitions(ThreeNodes):
         pipeline(client, "CONFIG SET cluster-forward no", "MULTI")
         self.refused("runs in one partition", client, "SWAPDB", 0, 1)
 
-    def test_a_node_refuses_to_present_them_as_one_redis(self) -> None:
+    def test_a_running_cluster_can_change_to_one_redis(self) -> None:
+        self.fleet.servers[0].call("MSET", "a", 1, "b", 2)
+        for node in self.fleet.servers:
+            node.stop()
+            node.command += ["--cluster-standalone", "yes"]
+            node.start().wait_ready()
+        self.assertEqual(self.fleet.master().call("MGET", "a", "b"), [b"1", b"2"])
+
+    def test_wrong_sentinel_settings_are_refused(self) -> None:
         node = self.fleet.servers[0]
         node.stop()
-        for more, error in ((["--partitions", "2"], "needs 'partitions 1'"), (["--partitions", "1"], "this one has 2"),
-                            (["--partitions", "1", "--sentinel-master-name", "a,b"], "must be a word"),
-                            (["--cluster-standalone", "no", "--sentinel-port", "1"], "needs 'cluster-standalone yes'")):
+        for more, error in ((["--sentinel-master-name", "a,b"], "must be a word"),
+                            (["--cluster-standalone", "no", "--sentinel-port", "1"], "needs 'cluster-view one-redis'")):
             ended = subprocess.run([*node.command, "--cluster-standalone", "yes", *more],
                                    capture_output=True, text=True, timeout=30, check=False)
             self.assertEqual(ended.returncode, 1)

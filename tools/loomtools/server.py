@@ -38,7 +38,7 @@ class Server:
         self.port = port
         self.directory = directory
         self.command = [*wrapper, program, "--port", str(port), "--dir", directory, *arguments]
-        self.standalone = "--cluster-standalone" in arguments
+        self.standalone = "--cluster-standalone" in arguments or "one-redis" in arguments
         self.process = None
         self.may_fail = False  # It was killed, or started with a fault that may end it.
         os.makedirs(directory, exist_ok=True)
