@@ -88,7 +88,8 @@ loom_test(integration.crash 300 ${crash_test} --rounds 7 --in-order --faults
 loom_test(nightly.crash 3600 ${crash_test} --rounds 100)
 loom_test(replicated.crash 300 ${crash_test} --standalone --rounds 4 --in-order --faults
           kill-leader,deaf-leader,shuffling-links,kill-all)
-loom_test(nightly.crash_standalone 3600 ${crash_test} --standalone --rounds 100)
+loom_test(nightly.crash_one_leader 3600 ${crash_test} --standalone --rounds 100)
+loom_test(nightly.crash_one_redis 3600 ${crash_test} --one-redis --transactions --pipeline-order --rounds 100)
 loom_test(integration.crash_transactions 300 ${crash_test} --transactions --pipeline-order --rounds 2 --in-order
           --faults crash-at-step,halves)
 loom_test(nightly.crash_transactions 3600 ${crash_test} --transactions --pipeline-order --rounds 100)

@@ -10,7 +10,7 @@ from copying_fixture import (FORWARDING, PEERS, SEED, Copying, Server, fill, inf
 from copying_live import fragile_writes, syncs
 
 COUNTERS = [f"INCR n{n}" for n in range(300)]
-STANDALONE = "--cluster-standalone yes"
+ONE_REDIS = "--cluster-standalone yes"
 
 
 def leader(nodes: list[Server]) -> Server:
@@ -59,7 +59,7 @@ class Clusters(Copying):
         self.assert_same(old, new[1:])
 
     def test_three_nodes_as_one_target_survive_the_loss_of_the_named_one(self) -> None:
-        old, new, chance = self.redis(), self.loomcache_cluster(STANDALONE), random.Random(SEED)
+        old, new, chance = self.redis(), self.loomcache_cluster(ONE_REDIS), random.Random(SEED)
         first = leader(new)
         tool = self.follow(old, first)
         run(old, *fragile_writes(chance, 3000))
@@ -134,7 +134,7 @@ class FromLoomCache(Copying):
         self.assertEqual(new.call("MGET", "a", "b"), [b"1", b"2"])
 
     def test_three_nodes_as_one_with_repairs_under_writes(self) -> None:
-        old, new, chance = self.loomcache_cluster(STANDALONE), self.loomcache_cluster(), random.Random(SEED)
+        old, new, chance = self.loomcache_cluster(ONE_REDIS), self.loomcache_cluster(), random.Random(SEED)
         first = leader(old)
         others = [node for node in old if node is not first]
         tool = self.follow(others[0], new[0])

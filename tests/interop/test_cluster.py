@@ -103,6 +103,15 @@ class Cluster(Case):
             counting.wait_for_more()
         self.wait_complete(counting, replicas)
 
+    def test_one_redis_of_many_partitions_serves_everything_from_any_node(self) -> None:
+        nodes = self.start("cluster-standalone yes", "partitions 8", "threads 2")
+        self.eventually(lambda: {node.info()["transactions_enabled"] for node in nodes}, {"1"})
+        samples.fill(nodes[0])
+        replica = self.redis(replicaof(nodes[1]))
+        self.wait_equal(nodes[0], replica)
+        samples.change(nodes[2])
+        self.wait_equal(nodes[0], replica)
+
     def test_with_cluster_standalone_every_node_serves_everything(self) -> None:
         nodes = self.start("cluster-standalone yes")
         samples.fill(nodes[0])

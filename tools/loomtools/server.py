@@ -38,7 +38,7 @@ class Server:
         self.port = port
         self.directory = directory
         self.command = [*wrapper, program, "--port", str(port), "--dir", directory, *arguments]
-        self.standalone = "--cluster-standalone" in arguments or "one-redis" in arguments
+        self.one_redis = "--cluster-standalone" in arguments or "one-redis" in arguments
         self.process = None
         self.may_fail = False  # It was killed, or started with a fault that may end it.
         os.makedirs(directory, exist_ok=True)
@@ -73,7 +73,7 @@ class Server:
         return self
 
     def cluster_is_ok(self):
-        state = self.answers("CLUSTER", "STATUS" if self.standalone else "INFO")
+        state = self.answers("CLUSTER", "STATUS" if self.one_redis else "INFO")
         return state is not None and b"cluster_state:ok" in state
 
     def kill(self, number=signal.SIGKILL):
@@ -210,7 +210,7 @@ class Fleet:
         last, since = None, time.monotonic()
         while time.monotonic() < deadline:
             slots = [[line.split()[8:] for line in
-                      sorted(server.call("CLUSTER", "MEMBERS" if server.standalone else "NODES").decode().splitlines())]
+                      sorted(server.call("CLUSTER", "MEMBERS" if server.one_redis else "NODES").decode().splitlines())]
                      for server in self.servers]
             if slots != last:
                 last, since = slots, time.monotonic()

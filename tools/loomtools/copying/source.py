@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from .connection import SLOTS, Address, Connection, ReplyError, Url, related_servers, show
 from .keyspace import Slots
-from .report import Changed
+from .report import Changed, Failure
 
 ASK_S = 5
 POLL_S = 0.01
@@ -20,7 +20,7 @@ class Position(NamedTuple):
 
 
 def position_in(info: dict[str, str]) -> Position:
-    if "psync_replid" in info:  # With cluster-standalone, LoomCache's other fields describe Raft.
+    if "psync_replid" in info:  # In the view as one Redis, LoomCache's other fields describe Raft.
         return Position(info["psync_replid"], int(info["psync_offset"]))
     return Position(info.get("master_replid", ""), int(info.get("master_repl_offset", 0)))
 
@@ -34,12 +34,16 @@ class Source:
         with self.connection(url.address) as connection:
             info = connection.info()
             self.is_loomcache = "loomcache_version" in info
-            is_standalone = self.is_loomcache and connection.setting("cluster-standalone") == b"yes"
+            is_one_redis = self.is_loomcache and connection.setting("cluster-standalone") == b"yes"
+        # Only the first partition has its leader on the master; see below.
+        if is_one_redis and "transactions_enabled" in info:
+            raise Failure("the old server shows several partitions as one Redis: restart its nodes with "
+                          "'cluster-view forwarding', or make the new server a replica with REPLICAOF")
         self.is_cluster = info.get("cluster_enabled") == "1"
         self.has_pexpiretime = int(info.get("redis_version", "0").partition(".")[0]) >= 7
         # A replica that the user names is copied itself. A follower of LoomCache is not: it forwards reads, so their
         # results would be ahead of its stream.
-        self.needs_master = self.is_cluster or is_standalone or info.get("role") == "master"
+        self.needs_master = self.is_cluster or is_one_redis or info.get("role") == "master"
         self.replication_id = info.get("master_replid")
         self.known = [url.address, *related_servers(info)]
 

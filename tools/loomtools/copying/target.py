@@ -28,11 +28,12 @@ class Target:
         with contextlib.closing(Connection(url, url.address, ASK_S)) as connection:
             info = connection.info()
             self.is_cluster = info.get("cluster_enabled") == "1"
-            self.is_standalone = connection.setting("cluster-standalone") == b"yes"
-            self.forwards = "loomcache_version" in info and connection.setting("cluster-forward") != b"no"
+            self.is_one_redis = not self.is_cluster and connection.setting("cluster-standalone") == b"yes"
+            self.forwards = self.is_one_redis or (
+                "loomcache_version" in info and connection.setting("cluster-forward") != b"no")
             self.partitions = int(connection.setting("partitions") or 1)
             self.value_bytes_max = int(connection.setting("proto-max-bulk-len") or 512 << 20)
-        self.run_id = None if self.is_cluster or self.is_standalone else info.get("run_id")
+        self.run_id = None if self.is_cluster or self.is_one_redis else info.get("run_id")
         self.clock_ahead_s = max(int(info.get("server_time_usec", 0)) / 1e6 - time.time(), 0)
         self.known = [url.address]
         self.nodes: dict[Address, TargetNode] = {}
@@ -56,7 +57,7 @@ class Target:
 
     def refresh(self) -> None:
         """Takes the routes from the first node that answers."""
-        for address in self.known if self.is_cluster or self.is_standalone else ():
+        for address in self.known if self.is_cluster or self.is_one_redis else ():
             try:
                 with contextlib.closing(Connection(self.url, address, ASK_S)) as connection:
                     masters, others = connection.slots() if self.is_cluster else (

@@ -135,7 +135,7 @@ class Cluster(server.Fleet):
         for node in self.servers:
             if node.is_running():
                 try:
-                    if node.standalone:
+                    if node.one_redis:
                         return self.only_range(node)
                     return resp.slot_ranges(node.port, host=node.host, timeout=2.0)
                 except (OSError, ConnectionError, resp.ReplyError):
