@@ -133,6 +133,13 @@ class FromLoomCache(Copying):
         tool.finish()
         self.assertEqual(new.call("MGET", "a", "b"), [b"1", b"2"])
 
+    def test_one_redis_of_several_partitions_is_a_target_but_no_source(self) -> None:
+        old, new = self.redis(), self.loomcache_cluster(f"{ONE_REDIS} --partitions 4")
+        old.call("MSET", "a", 1, "b", 2)
+        self.copy(old, new[0]).ends(0)
+        self.assertEqual([new[1].call("GET", key) for key in "ab"], [b"1", b"2"])
+        self.assertIn("cluster-view forwarding", self.copy(new[0], self.redis()).ends(1))
+
     def test_three_nodes_as_one_with_repairs_under_writes(self) -> None:
         old, new, chance = self.loomcache_cluster(ONE_REDIS), self.loomcache_cluster(), random.Random(SEED)
         first = leader(old)
