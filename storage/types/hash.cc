@@ -5,6 +5,7 @@
 #include <cstring>
 
 #include "storage/types/field_deadlines.h"
+#include "storage/types/journal.h"
 #include "storage/types/size_class.h"
 #include "storage/types/unique_check.h"
 #include "storage/types/varint.h"
@@ -70,6 +71,15 @@ Hash::~Hash() {
   delete full();
 }
 
+Hash Hash::ClonePacked() const {
+  assert(packed());
+  const PackedPairs view = pairs();
+  char* block = static_cast<char*>(std::malloc(view.memory_bytes()));
+  assert(block != nullptr);
+  std::memcpy(block, view.block(), static_cast<size_t>(view.end() - view.block()));
+  return Hash(PackedPairs(block));
+}
+
 bool Hash::Set(std::string_view field, std::string_view value, const Thresholds& thresholds) {
   if (packed()) {
     if (field.size() <= thresholds.hash_value_max && value.size() <= thresholds.hash_value_max) {
@@ -108,14 +118,26 @@ std::optional<int64_t> Hash::Deadline(std::string_view field) const {
 void Hash::SetDeadline(std::string_view field, int64_t at_ms) {
   assert(Contains(field));
   if (packed()) ConvertToTable();
+  RecordDeadline(field);
   if (!full()->deadlines) full()->deadlines = std::make_unique<FieldDeadlines>();
   full()->deadlines->Set(field, at_ms);
 }
 
 bool Hash::ClearDeadline(std::string_view field) {
-  if (deadlines() == nullptr || !full()->deadlines->Clear(field)) return false;
+  if (deadlines() == nullptr) return false;
+  RecordDeadline(field);
+  if (!full()->deadlines->Clear(field)) return false;
   if (full()->deadlines->size() == 0) full()->deadlines.reset();
   return true;
+}
+
+void Hash::RecordDeadline(std::string_view field) {
+  Journal<Hash>* journal = full()->journal;
+  if (journal == nullptr) return;
+  journal->Add([name = journal->Copy(field), at_ms = Deadline(field)](Hash& hash) {
+    if (at_ms) return hash.SetDeadline(name, *at_ms);
+    hash.ClearDeadline(name);
+  });
 }
 
 const FieldDeadlines* Hash::deadlines() const {
@@ -125,27 +147,37 @@ const FieldDeadlines* Hash::deadlines() const {
 bool Hash::SetInTable(std::string_view field, std::string_view value) {
   const uint64_t hash = full()->table.Hash(field);
   char* old_node = full()->table.Find(field, hash);
-  if (old_node != nullptr) {
+  Journal<Hash>* journal = full()->journal;
+  if (old_node != nullptr && journal == nullptr) {
     const std::string_view old_value = ValueOf(old_node);
     if (old_value.size() == value.size()) {
       std::memmove(const_cast<char*>(old_value.data()), value.data(), value.size());
       return false;
     }
-    full()->node_bytes -= NodeBytes(old_node);
   }
   char* node = NewNode(field, value);
   full()->node_bytes += AllocatedSize(NodeSize(field.size(), value.size()));
   if (old_node == nullptr) {
     full()->table.Insert(node, hash);
+    if (journal != nullptr) [[unlikely]]
+      journal->Add([name = journal->Copy(field)](Hash& self) { self.Delete(name); });
     return true;
   }
   full()->table.Replace(old_node, node, hash);
-  std::free(old_node);
+  Release(old_node);
   return false;
 }
 
+void Hash::Release(char* node) {
+  full()->node_bytes -= NodeBytes(node);
+  if (full()->journal == nullptr) return std::free(node);
+  full()->journal->Add([old = OwnedNode(node)](Hash& hash) {
+    hash.SetInTable(FieldOf(old.get()), ValueOf(old.get()));
+  });
+}
+
 void Hash::ConvertToTable() {
-  static_assert(AllocatedSize(sizeof(Full)) == 80);  // The pointer to the deadlines costs nothing.
+  static_assert(AllocatedSize(sizeof(Full)) == 80);  // Its two pointers cost nothing.
   const Hash old(std::move(*this));
   assert(old.packed());
   set_pointer(reinterpret_cast<char*>(new Full(old.pairs().seed())) + kFullTag);
@@ -165,8 +197,7 @@ bool Hash::Delete(std::string_view field) {
   if (node == nullptr) return false;
   if (full()->deadlines) [[unlikely]]
     ClearDeadline(field);
-  full()->node_bytes -= NodeBytes(node);
-  std::free(node);
+  Release(node);
   return true;
 }
 

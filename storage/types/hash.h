@@ -17,6 +17,8 @@
 namespace storage {
 
 class FieldDeadlines;
+template <typename Value>
+class Journal;
 
 class Hash {
  public:
@@ -57,6 +59,9 @@ class Hash {
   size_t memory_bytes() const;  // O(1). Excludes the object itself, which is part of its item.
   bool packed() const { return (reinterpret_cast<uintptr_t>(pointer()) & kFullTag) == 0; }
   const char* encoding() const { return packed() ? "listpack" : "hashtable"; }
+  Hash ClonePacked() const;  // The hash must be packed.
+  // See journal.h. The hash must not be packed.
+  void set_journal(Journal<Hash>* journal) { full()->journal = journal; }
 
   // Appends the complete state for a checkpoint. Decode returns null for malformed input.
   void EncodeTo(std::string& out) const { EncodeAllParts(*this, out); }
@@ -70,9 +75,12 @@ class Hash {
     MemberTable table;
     size_t node_bytes = 0;
     std::unique_ptr<FieldDeadlines> deadlines;  // Null, or not empty.
+    Journal<Hash>* journal = nullptr;
   };
 
   static constexpr size_t kFullTag = 1;
+
+  explicit Hash(PackedPairs pairs) { set_pointer(pairs.block()); }
 
   char* pointer() const {
     char* value;
@@ -85,6 +93,8 @@ class Hash {
 
   bool SetInTable(std::string_view field, std::string_view value);
   void ConvertToTable();
+  void Release(char* node);  // Frees a node that has left the table, or gives it to the journal.
+  void RecordDeadline(std::string_view field);
 
   // Points to the block of a PackedPairs, or kFullTag bytes into a Full. A keyspace may hold
   // millions of small hashes, so an Item embeds this object, unaligned, instead of a pointer to it.

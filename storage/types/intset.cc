@@ -26,6 +26,17 @@ void IntSet::Clear() {
   width_ = 2;
 }
 
+void IntSet::CopyFrom(const IntSet& other) {
+  Clear();
+  if (other.size_ == 0) return;
+  data_ = static_cast<char*>(std::malloc(other.capacity_));
+  assert(data_ != nullptr);
+  std::memcpy(data_, other.data_, size_t{other.size_} * other.width_);
+  size_ = other.size_;
+  capacity_ = other.capacity_;
+  width_ = other.width_;
+}
+
 int64_t IntSet::At(size_t index) const {
   assert(index < size_);
   const char* from = data_ + index * width_;

@@ -21,6 +21,7 @@ class IntSet {
   size_t size() const { return size_; }
   size_t memory_bytes() const { return capacity_; }
   void Clear();
+  void CopyFrom(const IntSet& other);  // With the same capacity.
 
  private:
   size_t LowerBound(int64_t value) const;

@@ -4,6 +4,8 @@
 #include <cassert>
 #include <utility>
 
+#include "storage/types/block_list.h"
+#include "storage/types/journal.h"
 #include "storage/types/size_class.h"
 #include "storage/types/varint.h"
 
@@ -11,209 +13,148 @@ namespace storage {
 
 namespace {
 
-bool HasCapacity(const Packed& block, size_t bytes, const Thresholds& thresholds) {
-  return block.bytes() + bytes <= thresholds.list_block_bytes &&
-         block.count() < thresholds.list_block_entries;
+BlockLimits LimitsOf(const Thresholds& thresholds) {
+  return {.bytes = thresholds.list_block_bytes, .entries = thresholds.list_block_entries};
 }
 
 }  // namespace
 
-template <typename Change>
-void List::ChangeBlock(size_t at, Change change) {
-  block_bytes_ -= blocks_[at].memory_bytes();
-  change(blocks_[at]);
-  block_bytes_ += blocks_[at].memory_bytes();
+struct List::Full {
+  BlockList list;
+  // Those of the last insertion. Elements that an undo puts back are packed within them.
+  BlockLimits limits = LimitsOf(kDefaultThresholds);
+  Journal<List>* journal = nullptr;
+};
+
+List::List() = default;
+List::~List() = default;
+List::List(List&& other) noexcept = default;
+
+List& List::operator=(List&& other) noexcept {
+  assert(packed() || full_->journal == nullptr);  // This could not be undone.
+  packed_ = std::move(other.packed_);
+  full_.swap(other.full_);
+  return *this;
 }
 
-void List::InsertBlock(size_t at, Packed block) {
-  block_bytes_ += block.memory_bytes();
-  if (at == head_ && head_ == 0 && !blocks_.empty()) {
-    // Reserve as many slots as there are blocks, so that growth at the front is amortised too.
-    std::vector<Packed> wider;
-    const size_t room = blocks_.size();
-    wider.resize(room);
-    wider.reserve(2 * room);
-    std::move(blocks_.begin(), blocks_.end(), std::back_inserter(wider));
-    blocks_.swap(wider);
-    at = room;
-    head_ = static_cast<uint32_t>(room);
-  }
-  if (at == head_ && head_ > 0) {
-    blocks_[--head_] = std::move(block);
-  } else {
-    blocks_.insert(blocks_.begin() + static_cast<ptrdiff_t>(at), std::move(block));
+void List::set_journal(Journal<List>* journal) { full_->journal = journal; }
+
+size_t List::size() const { return packed() ? packed_.count() : full_->list.size(); }
+
+std::span<const Packed> List::blocks() const {
+  if (!packed()) return full_->list.blocks();
+  return {&packed_, std::min<size_t>(packed_.count(), 1)};
+}
+
+void List::ConvertFor(std::span<const std::string_view> elements, const Thresholds& thresholds) {
+  if (!packed()) return;
+  size_t bytes = 0;
+  for (const std::string_view element : elements) bytes += element.size();
+  if (!LimitsOf(thresholds).Allow(packed_, bytes, elements.size())) ConvertToBlocks();
+}
+
+void List::ConvertToBlocks() {
+  full_ = std::make_unique<Full>();
+  if (packed_.count() > 0) full_->list.AppendBlock(std::exchange(packed_, {}));
+}
+
+void List::PackIfSmall(const Thresholds& thresholds) {
+  if (packed() || blocks().size() != 1) return;
+  // As in Redis, a limit of entries is halved instead of that of bytes.
+  BlockLimits half = LimitsOf(thresholds);
+  (half.entries == SIZE_MAX ? half.bytes : half.entries) /= 2;
+  if (!half.Allow(blocks().front(), 0, 0)) return;
+  packed_.Append(blocks().front());
+  std::unique_ptr<Full> full = std::move(full_);
+  // This step also takes back whatever happens to the packed list afterwards.
+  if (Journal<List>* journal = std::exchange(full->journal, nullptr)) {
+    journal->Add([full = std::move(full)](List& list) mutable {
+      list.packed_ = Packed();
+      list.full_ = std::move(full);
+    });
   }
 }
 
-void List::EraseBlocks(size_t first, size_t last) {
-  for (size_t i = first; i < last; ++i) {
-    block_bytes_ -= blocks_[i].memory_bytes();
-    const Packed dropped = std::move(blocks_[i]);
-  }
-  const auto begin = blocks_.begin();
-  if (first == head_) {
-    head_ = static_cast<uint32_t>(last);
-  } else {
-    blocks_.erase(begin + static_cast<ptrdiff_t>(first), begin + static_cast<ptrdiff_t>(last));
-  }
-  if (head_ == blocks_.size()) {
-    blocks_.clear();
-    head_ = 0;
-  }
-  if (blocks_.capacity() > 8 && blocks_.size() - head_ < blocks_.capacity() / 4) {
-    std::vector<Packed> fitting;
-    fitting.reserve(2 * (blocks_.size() - head_));
-    std::move(blocks_.begin() + static_cast<ptrdiff_t>(head_), blocks_.end(),
-              std::back_inserter(fitting));
-    blocks_.swap(fitting);
-    head_ = 0;
-  }
-}
-
-void List::PushFront(std::string_view element, const Thresholds& thresholds) {
-  const PackedElement packed(element);
-  if (size_ == 0 || !HasCapacity(blocks_[head_], packed.stored_size(), thresholds)) {
-    InsertBlock(head_, Packed());
-  }
-  ChangeBlock(head_, [&](Packed& block) { block.PushFront(packed); });
-  ++size_;
-}
-
-void List::PushBack(std::string_view element, const Thresholds& thresholds) {
-  const PackedElement packed(element);
-  if (size_ == 0 || !HasCapacity(blocks_.back(), packed.stored_size(), thresholds)) {
-    InsertBlock(blocks_.size(), Packed());
-  }
-  ChangeBlock(blocks_.size() - 1, [&](Packed& block) { block.PushBack(packed); });
-  ++size_;
-}
-
-std::string List::PopFront() {
-  assert(size_ > 0);
-  std::string element;
-  IntegerBuffer digits;
-  ChangeBlock(head_, [&](Packed& block) {
-    const Packed::Position position = block.begin();
-    element = Packed::Read(position, digits);
-    block.Erase(position, Packed::Next(position), 1);
-  });
-  --size_;
-  if (blocks_[head_].count() == 0) EraseBlocks(head_, head_ + 1);
-  return element;
-}
-
-std::string List::PopBack() {
-  assert(size_ > 0);
-  std::string element;
-  IntegerBuffer digits;
-  ChangeBlock(blocks_.size() - 1, [&](Packed& block) {
-    const Packed::Position position = Packed::Previous(block.end());
-    element = Packed::Read(position, digits);
-    block.Erase(position, block.end(), 1);
-  });
-  --size_;
-  if (blocks_.back().count() == 0) EraseBlocks(blocks_.size() - 1, blocks_.size());
-  return element;
-}
-
-List::Spot List::Find(size_t index) const {
-  assert(index < size_);
-  if (index < size_ / 2) {
-    size_t block = head_;
-    for (; index >= blocks_[block].count(); ++block) index -= blocks_[block].count();
-    return {block, index};
-  }
-  size_t from_end = size_ - index;  // 1 is the last.
-  size_t block = blocks_.size() - 1;
-  for (; from_end > blocks_[block].count(); --block) from_end -= blocks_[block].count();
-  return {block, blocks_[block].count() - from_end};
-}
-
-Packed::Position List::PositionIn(const Packed& block, size_t index) const {
-  if (index <= block.count() / 2) {
-    Packed::Position position = block.begin();
-    for (; index > 0; --index) position = Packed::Next(position);
-    return position;
-  }
-  Packed::Position position = block.end();
-  for (size_t i = block.count(); i > index; --i) position = Packed::Previous(position);
-  return position;
-}
-
-std::optional<std::string_view> List::At(size_t index, IntegerBuffer& buffer) const {
-  if (index >= size_) return std::nullopt;
-  const Spot spot = Find(index);
-  return Packed::Read(PositionIn(blocks_[spot.block], spot.index), buffer);
-}
-
-void List::Replace(size_t index, std::string_view element, const Thresholds& thresholds) {
-  const Spot spot = Find(index);
-  const PackedElement packed(element);
-  const Packed& block = blocks_[spot.block];
-  const Packed::Position position = PositionIn(block, spot.index);
-  const size_t old_size = static_cast<size_t>(Packed::Next(position) - position);
-  const size_t new_bytes = block.bytes() - old_size + packed.stored_size();
-  if (block.count() == 1 || new_bytes <= std::max(thresholds.list_block_bytes, block.bytes())) {
-    return ChangeBlock(spot.block, [&](Packed& changed) { changed.Replace(position, packed); });
-  }
-  // Too large for this block: the element moves into another.
-  InsertBefore(index, element, thresholds);
-  Erase(index + 1, 1);
+void List::Push(std::span<const std::string_view> elements, bool to_front,
+                const Thresholds& thresholds) {
+  ConvertFor(elements, thresholds);
+  for (const std::string_view element : elements)
+    Insert(to_front ? 0 : size(), element, thresholds);
 }
 
 void List::InsertBefore(size_t index, std::string_view element, const Thresholds& thresholds) {
-  assert(index <= size_);
-  if (index == 0) return PushFront(element, thresholds);
-  if (index == size_) return PushBack(element, thresholds);
-  const PackedElement packed(element);
-  const Spot spot = Find(index);
-  const Packed::Position position = PositionIn(blocks_[spot.block], spot.index);
-  ++size_;
-  if (HasCapacity(blocks_[spot.block], packed.stored_size(), thresholds)) {
-    return ChangeBlock(spot.block, [&](Packed& block) { block.Insert(position, packed); });
+  ConvertFor({&element, 1}, thresholds);
+  Insert(index, element, thresholds);
+}
+
+void List::Insert(size_t index, std::string_view element, const Thresholds& thresholds) {
+  assert(index <= size());
+  if (packed()) {
+    packed_.Insert(packed_.At(index), PackedElement(element));
+    return;
   }
-  size_t before = spot.block;  // The element goes to this block's end.
-  if (spot.index > 0) {
-    Packed tail;
-    ChangeBlock(before, [&](Packed& block) {
-      tail = block.SplitOff(position, block.count() - spot.index);
+  if (full_->journal != nullptr) [[unlikely]]
+    full_->journal->Add([index](List& list) { list.Erase(index, 1); });
+  full_->limits = LimitsOf(thresholds);
+  full_->list.InsertBefore(index, element, full_->limits);
+}
+
+void List::Replace(size_t index, std::string_view element, const Thresholds& thresholds) {
+  assert(index < size());
+  ConvertFor({&element, 1}, thresholds);
+  if (packed()) {
+    packed_.Replace(packed_.At(index), PackedElement(element));
+    return;
+  }
+  if (Journal<List>* journal = full_->journal) [[unlikely]] {
+    IntegerBuffer digits;
+    journal->Add([index, old = journal->Copy(*At(index, digits))](List& list) {
+      list.full_->list.Replace(index, old, list.full_->limits);
     });
-    InsertBlock(before + 1, std::move(tail));
-    if (HasCapacity(blocks_[before], packed.stored_size(), thresholds)) {
-      return ChangeBlock(before, [&](Packed& block) { block.PushBack(packed); });
-    }
-    ++before;
   }
-  if (HasCapacity(blocks_[before], packed.stored_size(), thresholds)) {
-    return ChangeBlock(before, [&](Packed& block) { block.PushFront(packed); });
-  }
-  Packed alone;
-  alone.PushBack(packed);
-  InsertBlock(before, std::move(alone));
+  full_->list.Replace(index, element, LimitsOf(thresholds));
+}
+
+std::string List::Take(size_t index) {
+  assert(index < size());
+  IntegerBuffer digits;
+  std::string element(*At(index, digits));
+  Erase(index, 1);
+  return element;
 }
 
 void List::Erase(size_t first, size_t count) {
-  if (first >= size_) return;
-  count = std::min(count, size_ - first);
+  if (first >= size()) return;
+  count = std::min(count, size() - first);
   if (count == 0) return;
-  Spot spot = Find(first);
-  size_ -= count;
-  if (spot.index > 0) {
-    const size_t here = std::min(count, blocks_[spot.block].count() - spot.index);
-    ChangeBlock(spot.block, [&](Packed& block) {
-      const Packed::Position from = PositionIn(block, spot.index);
-      block.Erase(from, PositionIn(block, spot.index + here), here);
-    });
-    count -= here;
-    ++spot.block;
+  if (packed()) {
+    packed_.Erase(packed_.At(first), packed_.At(first + count), count);
+    return;
   }
-  size_t last = spot.block;
-  for (; count > 0 && count >= blocks_[last].count(); ++last) count -= blocks_[last].count();
-  if (count > 0) {
-    ChangeBlock(
-        last, [&](Packed& block) { block.Erase(block.begin(), PositionIn(block, count), count); });
-  }
-  if (last > spot.block) EraseBlocks(spot.block, last);
+  if (full_->journal != nullptr) [[unlikely]]
+    RecordErase(first, count);
+  full_->list.Erase(first, count);
+}
+
+// The elements return in the order that lets them be pushed, if they were at either end.
+void List::RecordErase(size_t first, size_t count) {
+  const bool at_front = first == 0;
+  std::string erased;
+  ForRangeWhile(first, first + count - 1, /*reverse=*/at_front, [&](std::string_view element) {
+    AppendString(erased, element);
+    return true;
+  });
+  full_->journal->Add([first, at_front, erased = std::move(erased)](List& list) {
+    size_t index = first;
+    for (std::string_view rest = erased; !rest.empty(); index += at_front ? 0 : 1)
+      list.full_->list.InsertBefore(index, *TakeString(rest), list.full_->limits);
+  });
+}
+
+std::optional<std::string_view> List::At(size_t index, IntegerBuffer& buffer) const {
+  if (index >= size()) return std::nullopt;
+  const BlockList::Spot spot = BlockList::Find(blocks(), size(), index);
+  return Packed::Read(blocks()[spot.block].At(spot.index), buffer);
 }
 
 void List::ForRange(size_t first, size_t last,
@@ -229,46 +170,47 @@ void List::ForRangeWhile(size_t first, size_t last, bool reverse,
   assert(first <= last);
   IntegerBuffer digits;
   size_t left = last - first + 1;
-  const Spot spot = Find(reverse ? last : first);
-  size_t block = spot.block;
-  Packed::Position position = PositionIn(blocks_[block], spot.index);
+  const BlockList::Spot spot = BlockList::Find(blocks(), size(), reverse ? last : first);
+  const Packed* block = &blocks()[spot.block];
+  Packed::Position position = block->At(spot.index);
   for (; visit(Packed::Read(position, digits)) && --left > 0;) {
     if (reverse) {
-      if (position == blocks_[block].begin()) position = blocks_[--block].end();
+      if (position == block->begin()) position = (--block)->end();
       position = Packed::Previous(position);
     } else {
       position = Packed::Next(position);
-      if (position == blocks_[block].end()) position = blocks_[++block].begin();
+      if (position == block->end()) position = (++block)->begin();
     }
   }
 }
 
 void List::ForEachBlock(base::FunctionRef<void(const Packed&)> visit) const {
-  for (size_t i = head_; i < blocks_.size(); ++i) visit(blocks_[i]);
+  for (const Packed& block : blocks()) visit(block);
 }
 
 List List::Clone() const {
   List clone;
-  clone.blocks_.resize(blocks_.size() - head_);
-  for (size_t i = 0; i < clone.blocks_.size(); ++i) {
-    clone.blocks_[i].Append(blocks_[head_ + i]);
-    clone.block_bytes_ += clone.blocks_[i].memory_bytes();
+  if (packed()) {
+    clone.packed_ = packed_.Clone();
+    return clone;
   }
-  clone.size_ = size_;
+  clone.ConvertToBlocks();
+  for (const Packed& block : blocks()) clone.full_->list.AppendBlock(block.Clone());
   return clone;
 }
 
 size_t List::memory_bytes() const {
-  return AllocatedSize(sizeof(*this)) + AllocatedSize(blocks_.capacity() * sizeof(Packed)) +
-         block_bytes_;
+  const size_t own = AllocatedSize(sizeof(*this));
+  if (packed()) return own + packed_.memory_bytes();
+  return own + AllocatedSize(sizeof(Full)) + full_->list.memory_bytes();
 }
 
 // blocks varint, then of each: elements varint | bytes varint | the bytes
 uint64_t List::EncodePart(uint64_t cursor, std::string& out) const {
-  const size_t count = blocks_.size() - head_;
+  const size_t count = blocks().size();
   if (cursor == 0) AppendVarint(out, count);
   if (count == 0) return 0;
-  const Packed& block = blocks_[head_ + cursor];
+  const Packed& block = blocks()[cursor];
   AppendVarint(out, block.count());
   AppendString(out, block.raw());
   return (cursor + 1) % count;
@@ -278,7 +220,6 @@ std::unique_ptr<List> List::Decode(std::string_view bytes) {
   const std::optional<uint64_t> count = TakeVarint(bytes);
   if (!count || *count > bytes.size()) return nullptr;
   auto list = std::make_unique<List>();
-  list->blocks_.reserve(*count);
   for (uint64_t i = 0; i < *count; ++i) {
     const std::optional<uint64_t> elements = TakeVarint(bytes);
     if (!elements || *elements == 0) return nullptr;
@@ -286,9 +227,13 @@ std::unique_ptr<List> List::Decode(std::string_view bytes) {
     if (!raw) return nullptr;
     std::optional<Packed> block = Packed::FromRaw(*raw, *elements);
     if (!block) return nullptr;
-    list->size_ += *elements;
-    list->block_bytes_ += block->memory_bytes();
-    list->blocks_.push_back(*std::move(block));
+    // As when Redis loads a list, one block is a packed list, unless it is one oversized element.
+    if (*count == 1 && (*elements > 1 || LimitsOf(kDefaultThresholds).Allow(*block, 0, 0))) {
+      list->packed_ = *std::move(block);
+    } else {
+      if (list->packed()) list->ConvertToBlocks();
+      list->full_->list.AppendBlock(*std::move(block));
+    }
   }
   return bytes.empty() ? std::move(list) : nullptr;
 }

@@ -1,12 +1,12 @@
-// A sequence of strings: blocks of packed elements, cheap at both ends.
+// A sequence of strings: packed while small, in blocks above.
 #pragma once
 
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "base/function_ref.h"
 #include "storage/types/encode_parts.h"
@@ -15,20 +15,38 @@
 
 namespace storage {
 
+template <typename Value>
+class Journal;
+
 class List {
  public:
-  void PushFront(std::string_view element, const Thresholds& thresholds = kDefaultThresholds);
-  void PushBack(std::string_view element, const Thresholds& thresholds = kDefaultThresholds);
-  std::string PopFront();  // Must not be empty.
-  std::string PopBack();
-  size_t size() const { return size_; }
-  // The view is valid until the next change. A packed integer's digits are written into `buffer`.
-  std::optional<std::string_view> At(size_t index, IntegerBuffer& buffer) const;
+  List();
+  ~List();
+  List(List&& other) noexcept;
+  List& operator=(List&& other) noexcept;
+
+  // Pushes each element in turn. As in Redis, the encoding is chosen once for all of them.
+  void Push(std::span<const std::string_view> elements, bool to_front,
+            const Thresholds& thresholds);
+  void PushFront(std::string_view element, const Thresholds& thresholds = kDefaultThresholds) {
+    Push({&element, 1}, /*to_front=*/true, thresholds);
+  }
+  void PushBack(std::string_view element, const Thresholds& thresholds = kDefaultThresholds) {
+    Push({&element, 1}, /*to_front=*/false, thresholds);
+  }
+  std::string PopFront() { return Take(0); }  // Must not be empty.
+  std::string PopBack() { return Take(size() - 1); }
   void Replace(size_t index, std::string_view element,  // index < size().
                const Thresholds& thresholds = kDefaultThresholds);
   void InsertBefore(size_t index, std::string_view element,  // index <= size().
                     const Thresholds& thresholds = kDefaultThresholds);
   void Erase(size_t first, size_t count);
+  // Packs the list again if it has shrunk to one block within half of the limits.
+  void PackIfSmall(const Thresholds& thresholds);
+
+  size_t size() const;
+  // The view is valid until the next change. A packed integer's digits are written into `buffer`.
+  std::optional<std::string_view> At(size_t index, IntegerBuffer& buffer) const;
   // Visits elements first..last (inclusive, both < size()) in order. A view lives until `visit`
   // returns.
   void ForRange(size_t first, size_t last, base::FunctionRef<void(std::string_view)> visit) const;
@@ -38,33 +56,30 @@ class List {
   // Visits the blocks in order.
   void ForEachBlock(base::FunctionRef<void(const Packed&)> visit) const;
   List Clone() const;
-  size_t memory_bytes() const;                                 // O(1), the object itself included.
-  bool packed() const { return blocks_.size() - head_ <= 1; }  // One block at most.
-  const char* encoding() const { return "quicklist"; }         // Redis 7.0 has no other for lists.
+  size_t memory_bytes() const;  // O(1), the object itself included.
+  bool packed() const { return full_ == nullptr; }
+  const char* encoding() const { return packed() ? "listpack" : "quicklist"; }
+  void set_journal(Journal<List>* journal);  // See journal.h. The list must not be packed.
 
-  // Appends the complete state for a checkpoint. Decode returns null for malformed input.
+  // Appends the elements for a checkpoint. Decode returns null for malformed input.
   void EncodeTo(std::string& out) const { EncodeAllParts(*this, out); }
   uint64_t EncodePart(uint64_t cursor, std::string& out) const;  // See encode_parts.h.
   static std::unique_ptr<List> Decode(std::string_view bytes);
 
  private:
-  struct Spot {
-    size_t block;  // In blocks_.
-    size_t index;  // Of the element in the block.
-  };
-  Spot Find(size_t index) const;
-  Packed::Position PositionIn(const Packed& block, size_t index) const;
-  void InsertBlock(size_t at, Packed block);
-  void EraseBlocks(size_t first, size_t last);
-  // Changes one block and updates the memory count.
-  template <typename Change>
-  void ChangeBlock(size_t at, Change change);
+  struct Full;
 
-  std::vector<Packed> blocks_;  // From head_ on none is empty.
-  size_t size_ = 0;
-  size_t block_bytes_ = 0;
-  uint32_t head_ = 0;  // Unused slots in front, so that removing the first block moves nothing.
+  std::span<const Packed> blocks() const;  // None is empty.
+  std::string Take(size_t index);
+  void ConvertFor(std::span<const std::string_view> elements, const Thresholds& thresholds);
+  void ConvertToBlocks();
+  void Insert(size_t index, std::string_view element, const Thresholds& thresholds);
+  void RecordErase(size_t first, size_t count);
+
+  // A keyspace may hold millions of small lists, so each is kept to 32 bytes besides its contents.
+  Packed packed_;               // Empty if there is a Full.
+  std::unique_ptr<Full> full_;  // Null while the list is packed.
 };
-static_assert(sizeof(List) == 48);
+static_assert(sizeof(List) == 32);
 
 }  // namespace storage

@@ -35,7 +35,7 @@ bool IsFull(uint32_t used, uint32_t capacity) { return used >= capacity - (capac
 }  // namespace
 
 MemberTable::MemberTable(uint64_t seed, size_t key_offset)
-    : seed_(seed), key_offset_(static_cast<uint32_t>(key_offset)) {
+    : seed_(seed), key_offset_(static_cast<uint16_t>(key_offset)) {
   directory_.push_back(NewSegment(kCapacityMin, 0));
   memory_bytes_ = SegmentBytes(kCapacityMin) + AllocatedSize(sizeof(Segment*));
 }
@@ -228,7 +228,7 @@ void MemberTable::HalveDirectory() {
     memory_bytes_ += AllocatedSize(directory_.size() * sizeof(Segment*));
     --depth_;
     for (size_t i = 0; i < directory_.size();) {
-      deepest_ += directory_[i]->depth == depth_ ? 1 : 0;
+      deepest_ += directory_[i]->depth == depth_ ? 1U : 0U;
       i += size_t{1} << (depth_ - directory_[i]->depth);
     }
   }

@@ -10,6 +10,8 @@
 #pragma once
 
 #include <cstdint>
+#include <cstdlib>
+#include <memory>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -18,6 +20,12 @@
 #include "storage/types/varint.h"
 
 namespace storage {
+
+// A node that has left its table.
+struct FreeNode {
+  void operator()(char* node) const { std::free(node); }
+};
+using OwnedNode = std::unique_ptr<char, FreeNode>;
 
 class MemberTable {
  public:
@@ -70,11 +78,11 @@ class MemberTable {
   void HalveDirectory();
 
   uint64_t seed_;
-  uint32_t key_offset_;
-  uint32_t depth_ = 0;
+  uint16_t key_offset_;
+  uint16_t depth_ = 0;
+  uint32_t deepest_ = 1;  // Segments as deep as the directory. At 0 the directory is halved.
   size_t size_ = 0;
   size_t memory_bytes_ = 0;
-  size_t deepest_ = 1;  // Segments as deep as the directory. At 0 the directory is halved.
   std::vector<Segment*> directory_;
 };
 

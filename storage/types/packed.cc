@@ -163,6 +163,17 @@ Packed::Position Packed::Previous(Position position) {
   return position - size;
 }
 
+Packed::Position Packed::At(size_t index) const {
+  if (index < count_ - index) {
+    Position position = begin();
+    for (; index > 0; --index) position = Next(position);
+    return position;
+  }
+  Position position = end();
+  for (size_t i = count_; i > index; --i) position = Previous(position);
+  return position;
+}
+
 std::optional<int64_t> Packed::ReadInteger(Position position) {
   const uint8_t first = ByteAt(position);
   if (first < 0x80) return first;
@@ -293,6 +304,16 @@ void Packed::Append(const Packed& other) {
   char* to = Open(bytes_, other.bytes_);
   std::memcpy(to, other.begin(), other.bytes_);
   count_ += other.count_;
+}
+
+Packed Packed::Clone() const {
+  Packed clone;
+  if (bytes_ == 0) return clone;
+  clone.MoveTo(capacity_, start_);
+  std::memcpy(clone.data_ + start_, begin(), bytes_);
+  clone.bytes_ = bytes_;
+  clone.count_ = count_;
+  return clone;
 }
 
 std::optional<Packed> Packed::FromRaw(std::string_view raw, size_t count, bool odd_verbatim) {

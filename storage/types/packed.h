@@ -91,6 +91,7 @@ class Packed {
   // Writes the `back` of an element of `size` bytes, and returns its end.
   static char* WriteBack(char* to, size_t size);
   static Position Previous(Position position);  // `position` must not be begin().
+  Position At(size_t index) const;              // Walks from the nearer end. count() gives end().
 
   // An integer is formatted into `buffer`, which the result then views.
   static std::string_view Read(Position position, IntegerBuffer& buffer);
@@ -108,6 +109,7 @@ class Packed {
   // Moves the `count` elements from `from` to the end into a new Packed.
   Packed SplitOff(Position from, size_t count);
   void Append(const Packed& other);
+  Packed Clone() const;  // With the same capacity.
 
   std::string_view raw() const { return {data_ + start_, bytes_}; }
   // Returns nullopt unless `raw` is exactly `count` elements in canonical encoding. With

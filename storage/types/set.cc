@@ -7,6 +7,7 @@
 #include <new>
 #include <utility>
 
+#include "storage/types/journal.h"
 #include "storage/types/size_class.h"
 #include "storage/types/unique_check.h"
 #include "storage/types/varint.h"
@@ -66,6 +67,23 @@ size_t Set::size() const {
   return kind() == Kind::kPacked ? packed_.count() : integers_.size();
 }
 
+const char* Set::encoding() const {
+  if (kind() == Kind::kIntegers) return "intset";
+  return kind() == Kind::kPacked ? "listpack" : "hashtable";
+}
+
+std::unique_ptr<Set> Set::ClonePacked() const {
+  assert(packed());
+  auto clone = std::make_unique<Set>(uint64_t{seed_});
+  if (kind() == Kind::kIntegers) {
+    clone->integers_.CopyFrom(integers_);
+  } else {
+    clone->Become(Kind::kPacked);
+    clone->packed_ = packed_.Clone();
+  }
+  return clone;
+}
+
 Packed::Position Set::FindPacked(std::string_view member) const {
   const PackedElement wanted(member);
   for (Packed::Position at = packed_.begin(), end = packed_.end(); at != end;
@@ -73,6 +91,14 @@ Packed::Position Set::FindPacked(std::string_view member) const {
     if (wanted.Equals(at)) return at;
   }
   return nullptr;
+}
+
+void Set::Expect(std::string_view first, size_t count, const Thresholds& thresholds) {
+  if (!packed()) return;
+  if (size() == 0 && (count > thresholds.set_intset_max || !ParseInteger(first)))
+    Become(Kind::kPacked);
+  if (count > (kind() == Kind::kPacked ? thresholds.set_packed_entries : thresholds.set_intset_max))
+    ConvertToTable();
 }
 
 bool Set::Add(std::string_view member, const Thresholds& thresholds) {
@@ -95,8 +121,15 @@ bool Set::Add(std::string_view member, const Thresholds& thresholds) {
 }
 
 void Set::ConvertFor(std::string_view member, const Thresholds& thresholds) {
-  if (integers_.size() >= thresholds.set_packed_entries ||
-      member.size() > thresholds.set_packed_value) {
+  size_t longest = member.size();
+  if (const size_t count = integers_.size(); count > 0) {
+    IntegerBuffer digits;
+    for (const size_t end : {size_t{0}, count - 1})
+      longest = std::max(longest, FormatInteger(integers_.At(end), digits).size());
+  }
+  // As in Redis, too many integers become a table, even if a packed set could hold them.
+  if (ParseInteger(member) || integers_.size() >= thresholds.set_packed_entries ||
+      longest > thresholds.set_packed_value) {
     return ConvertToTable();
   }
   Packed packed;
@@ -120,6 +153,8 @@ bool Set::AddToTable(std::string_view member) {
   if (full_->table.Find(member, hash) != nullptr) return false;
   full_->table.Insert(NewNode(member), hash);
   full_->node_bytes += MemberNodeBytes(member.size());
+  if (Journal<Set>* journal = full_->journal) [[unlikely]]
+    journal->Add([added = journal->Copy(member)](Set& set) { set.Remove(added); });
   return true;
 }
 
@@ -137,10 +172,11 @@ bool Set::Remove(std::string_view member) {
   // `member` may be a view of the node itself (SPOP: Random, then Remove), so its size is taken
   // first.
   const size_t bytes = MemberNodeBytes(member.size());
-  char* node = full_->table.Remove(member);
+  OwnedNode node(full_->table.Remove(member));
   if (node == nullptr) return false;
   full_->node_bytes -= bytes;
-  std::free(node);
+  if (full_->journal != nullptr) [[unlikely]]
+    full_->journal->Add([old = std::move(node)](Set& set) { set.AddToTable(MemberOf(old.get())); });
   return true;
 }
 

@@ -16,6 +16,9 @@
 
 namespace storage {
 
+template <typename Value>
+class Journal;
+
 class Set {
  public:
   explicit Set(uint64_t seed = 0);  // Seeds the hash table.
@@ -23,6 +26,8 @@ class Set {
   Set(const Set&) = delete;
   Set& operator=(const Set&) = delete;
 
+  // Chooses the encoding as Redis does before it adds `count` members, beginning with `first`.
+  void Expect(std::string_view first, size_t count, const Thresholds& thresholds);
   // True if it is new.
   bool Add(std::string_view member, const Thresholds& thresholds = kDefaultThresholds);
   bool Remove(std::string_view member);  // True if it was there.
@@ -36,9 +41,12 @@ class Set {
   // As Database::Scan. A set in a compact encoding is visited whole.
   uint64_t Scan(uint64_t cursor, size_t count,
                 base::FunctionRef<void(std::string_view)> visit) const;
-  size_t memory_bytes() const;  // O(1), the object itself included.
-  // A packed set reports "hashtable", because Redis 7.0 has no packed sets of strings.
-  const char* encoding() const { return kind() == Kind::kIntegers ? "intset" : "hashtable"; }
+  size_t memory_bytes() const;                            // O(1), the object itself included.
+  bool packed() const { return kind() != Kind::kTable; }  // As integers or as strings.
+  const char* encoding() const;
+  std::unique_ptr<Set> ClonePacked() const;  // The set must be packed.
+  // See journal.h. The set must not be packed.
+  void set_journal(Journal<Set>* journal) { full_->journal = journal; }
 
   // Appends the complete state for a checkpoint. Decode returns null for malformed input.
   void EncodeTo(std::string& out) const { EncodeAllParts(*this, out); }
@@ -51,6 +59,7 @@ class Set {
     explicit Full(uint64_t seed) : table(seed, 0) {}
     MemberTable table;
     size_t node_bytes = 0;
+    Journal<Set>* journal = nullptr;
   };
 
   Kind kind() const { return static_cast<Kind>(kind_); }

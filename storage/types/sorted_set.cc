@@ -7,6 +7,7 @@
 #include <cstring>
 #include <utility>
 
+#include "storage/types/journal.h"
 #include "storage/types/packed_score.h"
 #include "storage/types/size_class.h"
 #include "storage/types/unique_check.h"
@@ -62,6 +63,21 @@ void SortedSet::BecomeFull() {
   is_full_ = 1;
 }
 
+std::unique_ptr<SortedSet> SortedSet::ClonePacked() const {
+  assert(packed());
+  auto clone = std::make_unique<SortedSet>(uint64_t{seed_});
+  clone->packed_ = packed_.Clone();
+  return clone;
+}
+
+void SortedSet::Record(std::string_view member, std::optional<double> old_score) {
+  Journal<SortedSet>* journal = full_->journal;
+  if (journal == nullptr) return;
+  journal->Add([name = journal->Copy(member), old_score](SortedSet& set) {
+    old_score ? set.SetInFull(name, *old_score) : set.Remove(name);
+  });
+}
+
 Packed::Position SortedSet::FindPacked(std::string_view member) const {
   const PackedElement wanted(member);
   for (Packed::Position at = packed_.begin(), end = packed_.end(); at != end;) {
@@ -114,6 +130,7 @@ bool SortedSet::SetInFull(std::string_view member, double score) {
   const uint64_t hash = full_->table.Hash(member);
   char* node = full_->table.Find(member, hash);
   if (node == nullptr) {
+    Record(member, std::nullopt);
     node = NewNode(member, score);
     full_->node_bytes += NodeBytes(member.size());
     full_->table.Insert(node, hash);
@@ -122,6 +139,7 @@ bool SortedSet::SetInFull(std::string_view member, double score) {
   }
   const double old_score = ScoreOf(node);
   if (old_score == score) return false;
+  Record(member, old_score);
   full_->tree.Erase({old_score, node});
   std::memcpy(node, &score, kScoreSize);
   full_->tree.Insert({score, node});
@@ -148,6 +166,7 @@ bool SortedSet::Remove(std::string_view member) {
   }
   char* node = full_->table.Remove(member);
   if (node == nullptr) return false;
+  Record(member, ScoreOf(node));
   full_->tree.Erase({ScoreOf(node), node});
   full_->node_bytes -= NodeBytes(member.size());
   std::free(node);

@@ -16,6 +16,9 @@
 
 namespace storage {
 
+template <typename Value>
+class Journal;
+
 class SortedSet {
  public:
   explicit SortedSet(uint64_t seed = 0);  // Seeds the hash table.
@@ -51,6 +54,9 @@ class SortedSet {
   size_t memory_bytes() const;  // O(1), the object itself included.
   bool packed() const { return is_full_ == 0; }
   const char* encoding() const { return packed() ? "listpack" : "skiplist"; }  // As Redis names it.
+  std::unique_ptr<SortedSet> ClonePacked() const;  // The set must be packed.
+  // See journal.h. The set must not be packed.
+  void set_journal(Journal<SortedSet>* journal) { full_->journal = journal; }
 
   // Appends the complete state for a checkpoint. Decode returns null for malformed input.
   void EncodeTo(std::string& out) const { EncodeAllParts(*this, out); }
@@ -63,11 +69,14 @@ class SortedSet {
     MemberTable table;  // Owns the nodes, in the sense that ~SortedSet frees them through it.
     ScoreTree tree;
     size_t node_bytes = 0;
+    Journal<SortedSet>* journal = nullptr;
   };
 
   Packed::Position FindPacked(std::string_view member) const;  // Null if not there.
   void InsertPacked(std::string_view member, double score);
   bool SetInFull(std::string_view member, double score);
+  // Call it for each change of a member in the tree. No score: the member was not there.
+  void Record(std::string_view member, std::optional<double> old_score);
   void ConvertToFull();
   void BecomeFull();  // Drops the packed contents.
   size_t CountWhile(base::FunctionRef<bool(std::string_view member, double score)> is_before) const;

@@ -1,5 +1,5 @@
 // The limits up to which collections keep their compact encoding. They are settings of a node, with
-// the defaults of Redis 7.0.
+// the defaults of Redis.
 #pragma once
 
 #include <cstddef>
@@ -19,11 +19,9 @@ struct Thresholds {
   size_t list_block_bytes = 8192;
   size_t list_block_entries = ~size_t{0};
   StreamLimits stream = {};
-  // These have no setting, because Redis 7.0 has no packed sets. Above them, the linear search
-  // costs more than the table would.
-  size_t set_packed_entries = 32;
-  size_t set_packed_value = 64;
-  size_t hll_sparse_bytes = 3000;  // hll-sparse-max-bytes
+  size_t set_packed_entries = 128;  // set-max-listpack-entries
+  size_t set_packed_value = 64;     // set-max-listpack-value
+  size_t hll_sparse_bytes = 3000;   // hll-sparse-max-bytes
 };
 
 inline constexpr Thresholds kDefaultThresholds;

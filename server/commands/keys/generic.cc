@@ -34,8 +34,9 @@ struct Contents {
     const std::string_view encoding = from.encoding();
     grown = encoding == "raw";
     if (encoding == "hashtable" || encoding == "skiplist") {
-      limits.hash_entries_max = limits.zset_entries_max = limits.set_intset_max = 0;
+      limits.hash_entries_max = limits.zset_entries_max = limits.set_packed_entries = 0;
     }
+    if (encoding != "intset") limits.set_intset_max = 0;
     switch (type) {
       case storage::Type::kString:
         first.emplace_back(from.string());
@@ -89,6 +90,8 @@ void Fill(storage::Item& item, Contents contents) {
     return;
   }
   if (contents.type == storage::Type::kList) item.list() = std::move(contents.list);
+  if (contents.type == storage::Type::kSet)
+    item.set().Expect(contents.first[0], contents.first.size(), limits);
   for (size_t i = 0; i < contents.first.size(); ++i) {
     const std::string& element = contents.first[i];
     if (contents.type == storage::Type::kSet) item.set().Add(element, limits);

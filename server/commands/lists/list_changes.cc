@@ -86,6 +86,7 @@ void LSet(Call& call) {
   {
     const Change change(call, found.item, key);
     found.value->Replace(*at, call.args[3], call.thresholds());
+    found.value->PackIfSmall(call.thresholds());
   }
   call.LogAsIs();
   call.Notify(KeyEvent::kList, "lset", key.key);
@@ -135,6 +136,7 @@ void LRem(Call& call) {
       for (const size_t index : indexes) {
         found.value->Erase(index, 1);
       }
+      found.value->PackIfSmall(call.thresholds());
     }
     call.LogAsIs();
     CountAs(call, indexes.size());
@@ -162,6 +164,7 @@ void LTrim(Call& call) {
     } else {
       if (kept->last + 1 < size) found.value->Erase(kept->last + 1, size - kept->last - 1);
       if (kept->first > 0) found.value->Erase(0, kept->first);
+      found.value->PackIfSmall(call.thresholds());
     }
     call.LogAsIs();
     CountAs(call, size - (kept ? kept->last + 1 - kept->first : 0));

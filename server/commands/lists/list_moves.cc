@@ -48,10 +48,12 @@ bool MoveElement(Call& call, const Ends& ends) {
     storage::List& list = source.item->list();
     element = PopOne(list, ends.from);
     PushOne(call, list, ends.to, element);
+    list.PackIfSmall(call.thresholds());
   } else {
     {
       const Change change(call, source.item, from);
       element = PopOne(source.item->list(), ends.from);
+      source.item->list().PackIfSmall(call.thresholds());
       emptied = source.item->list().size() == 0;
     }
     storage::Item* target = call.db().Find(to);

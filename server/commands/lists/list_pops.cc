@@ -26,6 +26,7 @@ void TakeOff(Call& call, storage::Item* item, const storage::HashedKey& key, End
     for (size_t i = 0; i < count; ++i) {
       call.reply.Bulk(PopOne(list, end));
     }
+    list.PackIfSmall(call.thresholds());
   }
   CountAs(call, count);
   NotifyRemoved(call, KeyEvent::kList, PopEvent(end), key.key, emptied);

@@ -22,7 +22,7 @@ void Push(Call& call, End end, bool only_if_exists) {
   {
     const Change change(call, item, key);
     storage::List& list = item->list();
-    for (const std::string_view element : call.args.subspan(2)) PushOne(call, list, end, element);
+    list.Push(call.args.subspan(2), end == End::kFront, call.thresholds());
     size = list.size();
   }
   call.LogAsIs();

@@ -72,6 +72,7 @@ void SAdd(Call& call) {
       if (!change) {
         if (set.Contains(member)) continue;
         change.emplace(call, item, key);
+        set.Expect(member, call.args.size() - 2, call.thresholds());
       }
       if (set.Add(member, call.thresholds())) ++added;
     }

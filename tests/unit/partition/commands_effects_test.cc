@@ -214,6 +214,8 @@ TEST_CASE("commands: a copy has the encoding of its original, as in Redis") {
                                                {"hdel", "h", "b"},
                                                {"sadd", "s", "1", "a"},
                                                {"srem", "s", "a"},
+                                               {"sadd", "table", "1", longer},
+                                               {"srem", "table", longer},
                                                {"set", "grown", "1"},
                                                {"append", "grown", "2"},
                                                {"zadd", "small", "1", "a"}}) {
@@ -222,7 +224,8 @@ TEST_CASE("commands: a copy has the encoding of its original, as in Redis") {
   for (const auto& row :
        std::vector<std::pair<std::string, std::string>>{{"z", "$8\r\nskiplist\r\n"},
                                                         {"h", "$9\r\nhashtable\r\n"},
-                                                        {"s", "$9\r\nhashtable\r\n"},
+                                                        {"s", "$8\r\nlistpack\r\n"},
+                                                        {"table", "$9\r\nhashtable\r\n"},
                                                         {"grown", "$3\r\nraw\r\n"},
                                                         {"small", "$8\r\nlistpack\r\n"}}) {
     const std::string& key = row.first;

@@ -79,6 +79,7 @@ TEST_CASE("list: it agrees with a deque through every change") {
     ListModel model;
     for (int i = 0; i < 8000; ++i) {
       Change(list, model, chance, thresholds, i > 4000);
+      list.PackIfSmall(thresholds);
       REQUIRE(list.size() == model.size());
       if (i % 1000 == 0) REQUIRE(ModelOf(list) == model);
     }
@@ -133,7 +134,22 @@ TEST_CASE("list: an element larger than a block stands alone") {
   list.Erase(0, 2);
   CHECK(list.PopBack() == large + "2");
   CHECK(list.size() == 0);
-  CHECK(list.packed());
+}
+
+TEST_CASE("list: it is packed up to the limit of a block, and again from half of it") {
+  const Thresholds thresholds = {.list_block_entries = 8};
+  List list;
+  while (list.size() < 8) list.PushBack("a", thresholds);
+  CHECK(std::string(list.encoding()) == "listpack");
+  list.PushBack("b", thresholds);
+  while (list.size() > 4) {
+    list.PackIfSmall(thresholds);
+    CHECK(std::string(list.encoding()) == "quicklist");
+    list.PopBack();
+  }
+  list.PackIfSmall(thresholds);
+  CHECK(std::string(list.encoding()) == "listpack");
+  CHECK(ModelOf(list) == ListModel(4, "a"));
 }
 
 TEST_CASE("list: no mutated encoding crashes") {

@@ -65,7 +65,7 @@ TEST_CASE("set: it agrees with a std::set through every change and encoding") {
   }
 }
 
-TEST_CASE("set: its encoding is named as Redis 7.0 names it") {
+TEST_CASE("set: its encoding is named as Redis names it") {
   Set set;
   for (int i = 0; i < 512; ++i) CHECK(set.Add(std::to_string(i)));
   CHECK(EncodingOf(set) == "intset");
@@ -79,9 +79,17 @@ TEST_CASE("set: its encoding is named as Redis 7.0 names it") {
   mixed.Add("1");
   CHECK_FALSE(mixed.Add("1"));
   CHECK(mixed.Add("01"));
-  CHECK(EncodingOf(mixed) == "hashtable");
+  CHECK(EncodingOf(mixed) == "listpack");
   CHECK(mixed.Contains("1"));
   CHECK(mixed.size() == 2);
+  while (mixed.size() < 128) mixed.Add("m" + std::to_string(mixed.size()));
+  CHECK(EncodingOf(mixed) == "listpack");
+  mixed.Add("last");
+  CHECK(EncodingOf(mixed) == "hashtable");
+
+  Set expecting;
+  expecting.Expect("a", 129, kDefaultThresholds);
+  CHECK(EncodingOf(expecting) == "hashtable");
 }
 
 TEST_CASE("set: a member may be removed by the view that Random gave") {

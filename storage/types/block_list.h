@@ -1,0 +1,61 @@
+// The elements of a long list: blocks of packed elements, cheap at both ends.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "storage/types/packed.h"
+
+namespace storage {
+
+// The limits of a block, and of a packed list. They count bytes as Redis does, so that both convert
+// a list at the same length.
+struct BlockLimits {
+  static constexpr size_t kListpackBytes = 7;  // The header and the end of a listpack.
+
+  bool Allow(const Packed& block, size_t more_bytes, size_t more_entries) const {
+    return kListpackBytes + block.bytes() + more_bytes <= bytes &&
+           block.count() + more_entries <= entries;
+  }
+
+  size_t bytes;
+  size_t entries;
+};
+
+class BlockList {
+ public:
+  struct Spot {
+    size_t block;
+    size_t index;  // Of the element in the block.
+  };
+  // Finds an element in `blocks`, which hold `size` elements in all.
+  static Spot Find(std::span<const Packed> blocks, size_t size, size_t index);
+
+  size_t size() const { return size_; }
+  std::span<const Packed> blocks() const { return std::span(blocks_).subspan(head_); }
+  size_t memory_bytes() const;  // O(1). Excludes the object itself.
+
+  void AppendBlock(Packed block);  // It must not be empty.
+  void InsertBefore(size_t index, std::string_view element, BlockLimits limits);
+  void Replace(size_t index, std::string_view element, BlockLimits limits);
+  void Erase(size_t first, size_t count);  // At least one element, and all within the list.
+
+ private:
+  Spot Find(size_t index) const;  // Its block is an index of blocks_.
+  void PushFront(std::string_view element, BlockLimits limits);
+  void PushBack(std::string_view element, BlockLimits limits);
+  void InsertBlock(size_t at, Packed block);
+  void EraseBlocks(size_t first, size_t last);
+  // Changes one block and updates the memory count.
+  template <typename Change>
+  void ChangeBlock(size_t at, Change change);
+
+  std::vector<Packed> blocks_;  // From head_ on none is empty.
+  size_t size_ = 0;
+  size_t block_bytes_ = 0;
+  size_t head_ = 0;  // Unused slots in front, so that removing the first block moves nothing.
+};
+
+}  // namespace storage
