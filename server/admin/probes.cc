@@ -65,7 +65,7 @@ ShardReport ReportOf(Shard& shard, ReportKind kind) {
     if (!HasSlots(*host)) continue;
     report.checkpoint_failed += host->checkpoints().failed() ? 1 : 0;
     const storage::Keyspace& keyspace = host->keyspace();
-    for (int index = 0; index < keyspace.databases_in_use(); ++index) {
+    for (const int index : keyspace.databases_in_use()) {
       const storage::Database& database = keyspace.database(index);
       if (database.size() == 0) continue;
       report.databases[index].keys += database.size();

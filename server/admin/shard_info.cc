@@ -55,7 +55,7 @@ void CountClient(const Session& session, ShardInfo& info) {
 }
 
 void CountKeys(const storage::Keyspace& keyspace, int64_t wall_ms, ShardInfo& info) {
-  for (int index = 0; index < keyspace.databases_in_use(); ++index) {
+  for (const int index : keyspace.databases_in_use()) {
     const storage::Database& database = keyspace.database(index);
     if (database.size() == 0) continue;
     DatabaseInfo& sum = info.databases[index];
@@ -92,7 +92,7 @@ MemoryReport DescribeMemory(Shard& shard) {
   for (const auto& host : shard.hosts().all()) {
     const storage::Keyspace& keyspace = host->keyspace();
     report.keyspace_bytes += keyspace.memory_bytes();
-    for (int index = 0; index < keyspace.databases_in_use(); ++index) {
+    for (const int index : keyspace.databases_in_use()) {
       const storage::Database& database = keyspace.database(index);
       if (database.size() == 0 || !HasSlots(*host)) continue;
       MemoryReport::DatabaseTables& sum = report.databases[index];

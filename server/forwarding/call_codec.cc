@@ -7,6 +7,7 @@
 #include "base/parse_number.h"
 #include "server/call/key_positions.h"
 #include "server/call/peer_commands.h"
+#include "server/partition/database_field.h"
 
 namespace server {
 namespace {
@@ -79,19 +80,18 @@ bool TakeStep(base::Reader& in, PartitionCall::Step& step) {
       step.reply = TakeBytes(in);
       return in.ok();
     case StepKind::kCommand: {
-      step.database = in.Take<uint8_t>();
+      step.database = TakeDatabase(in);
       const auto count = in.Take<uint32_t>();
-      if (step.database >= storage::kDatabases) return false;
       // The count is untrusted. Each argument consumes bytes, so the input bounds the loop.
       for (uint32_t i = 0; i < count && in.ok(); ++i) step.args.emplace_back(TakeBytes(in));
       step.command = in.ok() ? RunnableRowOf(step.args) : nullptr;
       return step.command != nullptr;
     }
     case StepKind::kWatch: {
-      const int database = in.Take<uint8_t>();
+      const int database = TakeDatabase(in);
       std::string key(TakeBytes(in));
       step = WatchStep(database, std::move(key), std::string(TakeBytes(in)));
-      return in.ok() && database < storage::kDatabases;
+      return in.ok();
     }
     case StepKind::kReplicas:
       step = {&commands::kCountReplicas,
@@ -129,7 +129,7 @@ void Encode(const PartitionCall& call, const std::optional<CallOrigin>& origin, 
     }
     if (step.command == &commands::kWatchKey) {
       out.push_back(static_cast<char>(StepKind::kWatch));
-      out.push_back(static_cast<char>(step.database));
+      PutDatabase(step.database, out);
       PutBytes(step.args[1], out);
       PutBytes(step.reply, out);
       continue;
@@ -146,7 +146,7 @@ void Encode(const PartitionCall& call, const std::optional<CallOrigin>& origin, 
       continue;
     }
     out.push_back(static_cast<char>(StepKind::kCommand));
-    out.push_back(static_cast<char>(step.database));
+    PutDatabase(step.database, out);
     base::PutInteger(static_cast<uint32_t>(step.args.size()), out);
     for (const std::string& arg : step.args) PutBytes(arg, out);
   }

@@ -114,7 +114,7 @@ void DeleteExpiredKeys(const LoadOptions& options, RedisData& data) {
   constexpr size_t kKeysPerScan = 256;
   if (options.keeps_expired) return;
   storage::Keyspace& keyspace = *data.keyspace;
-  for (int index = 0; index < keyspace.databases_in_use(); ++index) {
+  for (const int index : keyspace.databases_in_use()) {
     storage::Database& database = keyspace.database(index);
     uint64_t cursor = 0;
     do {

@@ -14,7 +14,7 @@ bool Gone(const std::shared_ptr<WatchState>& watcher) {
 }  // namespace
 
 std::string WatchersByKey::NameOf(int database, std::string_view key) {
-  std::string name(1, static_cast<char>(database));
+  std::string name = {static_cast<char>(database), static_cast<char>(database >> 8)};
   name.append(key);
   return name;
 }
@@ -51,9 +51,10 @@ void WatchersByKey::KeyChanged(int database, std::string_view key) {
 
 void WatchersByKey::DatabaseCleared(int database,
                                     const std::function<bool(std::string_view key)>& exists) {
-  std::erase_if(watchers_, [database, &exists](const auto& entry) {
-    if (entry.first[0] != static_cast<char>(database)) return false;
-    if (!exists(std::string_view(entry.first).substr(1))) return false;
+  const std::string prefix = NameOf(database, {});
+  std::erase_if(watchers_, [&prefix, &exists](const auto& entry) {
+    if (!entry.first.starts_with(prefix)) return false;
+    if (!exists(std::string_view(entry.first).substr(prefix.size()))) return false;
     MarkDirty(entry.second);
     return true;
   });

@@ -8,7 +8,7 @@ namespace server {
 
 bool ActiveExpiry::MayExpire() const {
   if (!state_.serving() || !state_.expires_keys()) return false;
-  for (int index = 0; index < state_.keyspace().databases_in_use(); ++index) {
+  for (const int index : state_.keyspace().databases_in_use()) {
     const storage::Database& database = state_.keyspace().database(index);
     if (database.expiring_size() + database.hashes_expiring_size() > 0) return true;
   }
@@ -18,13 +18,13 @@ bool ActiveExpiry::MayExpire() const {
 bool ActiveExpiry::ExpireSome(size_t sample_keys) {
   if (!state_.CanPropose()) return false;
   bool more = false;
-  for (int index = 0; index < state_.keyspace().databases_in_use(); ++index) {
+  for (const int index : state_.keyspace().databases_in_use()) {
     storage::Database& database = state_.keyspace().database(index);
     if (database.hashes_expiring_size() > 0 && ExpireSomeFields(index, sample_keys)) more = true;
     if (database.expiring_size() == 0) continue;
     size_t seen = 0;
     size_t due = 0;
-    uint64_t& cursor = key_cursors_[static_cast<size_t>(index)];
+    uint64_t& cursor = key_cursors_[index];
     cursor = database.ScanExpiring(cursor, sample_keys, [&](const storage::Item& item) {
       ++seen;
       if (item.expire_at_ms() > state_.wall_ms() || state_.locked().Covers(item.key())) return;
@@ -41,7 +41,7 @@ bool ActiveExpiry::ExpireSome(size_t sample_keys) {
 bool ActiveExpiry::ExpireSomeFields(int index, size_t sample_keys) {
   size_t seen = 0;
   size_t due = 0;
-  uint64_t& cursor = field_cursors_[static_cast<size_t>(index)];
+  uint64_t& cursor = field_cursors_[index];
   const auto visit = [&](const storage::Item& item) {
     ++seen;
     if (item.hash().deadlines()->first() > state_.wall_ms() || state_.locked().Covers(item.key()))
@@ -67,8 +67,8 @@ void ActiveExpiry::DeleteDue(int database, std::span<const std::string> keys) {
 }
 
 void ActiveExpiry::OnKeyspaceReplaced() {
-  key_cursors_.fill(0);
-  field_cursors_.fill(0);
+  key_cursors_.clear();
+  field_cursors_.clear();
 }
 
 }  // namespace server

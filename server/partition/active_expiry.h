@@ -2,8 +2,8 @@
 // this, and it logs each deletion.
 #pragma once
 
-#include <array>
 #include <cstdint>
+#include <map>
 #include <span>
 #include <string>
 #include <vector>
@@ -34,8 +34,8 @@ class ActiveExpiry {
   OpenEntry& entry_;
   KeyNotifier& notifier_;
   Execution& execution_;
-  std::array<uint64_t, storage::kDatabases> key_cursors_{};
-  std::array<uint64_t, storage::kDatabases> field_cursors_{};
+  std::map<int, uint64_t> key_cursors_;  // By database.
+  std::map<int, uint64_t> field_cursors_;
   std::vector<std::string> due_;  // Reused between calls to avoid allocations.
 };
 

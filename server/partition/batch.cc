@@ -7,14 +7,17 @@
 #include <limits>
 #include <utility>
 
+#include "base/little_endian.h"
 #include "server/call/call.h"
+#include "server/partition/database_field.h"
 
 namespace server {
 namespace {
 
 constexpr char kVersion = 1;
 constexpr size_t kHeaderBytes = 1 + sizeof(int64_t);
-constexpr size_t kEffectHeaderBytes = 1 + sizeof(uint32_t);
+constexpr size_t kEffectHeaderBytesMax = 3 + sizeof(uint32_t);
+constexpr char kMarkerTag = '\xff';
 constexpr size_t kPieceBytes = 16 << 20;
 // A batch reserves the size of the last one, up to this. A smaller entry keeps the unused space.
 constexpr size_t kExpectedBytesMax = 64 << 10;
@@ -37,7 +40,7 @@ resp::Parser::Limits NoLimits() {
 }  // namespace
 
 size_t EffectBytesMax(std::span<const std::string_view> args) {
-  size_t bytes = kEffectHeaderBytes + LoggedBytes({});  // Includes the array header.
+  size_t bytes = kEffectHeaderBytesMax + LoggedBytes({});  // Includes the array header.
   for (const std::string_view arg : args) bytes += LoggedBytes(arg);
   return bytes;
 }
@@ -59,12 +62,10 @@ void Batch::BeginEffect(int database, size_t size, int64_t now_ms) {
     bytes_.append(reinterpret_cast<const char*>(&now_ms), sizeof now_ms);
   }
   if (bytes_.size() + size > kPieceBytes) [[unlikely]]
-    Reserve(kEffectHeaderBytes + size);
+    Reserve(kEffectHeaderBytesMax + size);
   assert(size <= std::numeric_limits<uint32_t>::max());
-  const auto size32 = static_cast<uint32_t>(size);
-  char header[kEffectHeaderBytes] = {static_cast<char>(database)};
-  std::memcpy(header + 1, &size32, sizeof size32);
-  bytes_.append(header, sizeof header);
+  database == kMarkerDatabase ? bytes_.push_back(kMarkerTag) : PutDatabase(database, bytes_);
+  base::PutInteger(static_cast<uint32_t>(size), bytes_);
 }
 
 void Batch::AddRaw(int database, std::string_view resp_command, int64_t now_ms) {
@@ -118,14 +119,14 @@ BatchReader::BatchReader(std::string_view payload) : parser_(NoLimits()) {
 bool BatchReader::Next(int& database, resp::Parser::Command& command) {
   if (!valid_ || rest_.empty()) return false;
   valid_ = false;
-  if (rest_.size() < kEffectHeaderBytes) return false;
-  database = static_cast<unsigned char>(rest_[0]);
-  uint32_t size = 0;
-  std::memcpy(&size, rest_.data() + 1, sizeof size);
-  rest_.remove_prefix(kEffectHeaderBytes);
-  if (size > rest_.size()) return false;
-  parser_.Feed(rest_.substr(0, size));
-  rest_.remove_prefix(size);
+  const bool is_marker = rest_.front() == kMarkerTag;
+  base::Reader in(rest_.substr(is_marker ? 1 : 0));
+  database = is_marker ? kMarkerDatabase : TakeDatabase(in);
+  const auto size = in.Take<uint32_t>();
+  const std::string_view effect = in.TakeBytes(size);
+  if (!in.ok()) return false;
+  parser_.Feed(effect);
+  rest_.remove_prefix(rest_.size() - in.rest());
   // An effect must be exactly one RESP array. `raw` is empty for inline commands.
   valid_ = parser_.Next(command) == resp::Parser::Outcome::kCommand && !command.args.empty() &&
            command.raw.size() == size;

@@ -1,9 +1,10 @@
 // Encodes the effects of one event loop iteration as the payload of a log entry.
 //
 //   entry payload, little-endian:  version u8 | now_ms i64 | effect*
-//   effect:                        database u8 | size u32 | a RESP array of bulk strings
+//   effect:                        database | size u32 | a RESP array of bulk strings
 //
-// Database 255 holds no keys. Its effects are markers (digest_task.h, ledger.h, kPositionMarker).
+// The database is as in database_field.h, or the byte 255 for a marker (digest_task.h, ledger.h,
+// kPositionMarker).
 //
 // An effect is most often the command as the client sent it, so logging it is one copy.
 #pragma once
@@ -18,7 +19,7 @@
 
 namespace server {
 
-inline constexpr int kMarkerDatabase = 0xff;
+inline constexpr int kMarkerDatabase = 0xffff;  // No database has this number.
 // Its one argument becomes Keyspace::master_position. Only single servers log it.
 inline constexpr std::string_view kPositionMarker = "master-position";
 

@@ -3,7 +3,7 @@
 #include <array>
 #include <cstring>
 
-#include "storage/keyspace/keyspace.h"
+#include "server/partition/database_field.h"
 
 namespace server {
 namespace {
@@ -11,7 +11,6 @@ namespace {
 constexpr uint8_t kCallerTag = 255;
 
 struct [[gnu::packed]] CommandHead {
-  uint8_t database;
   uint16_t partition;
   uint32_t index;
   uint32_t size;
@@ -48,10 +47,10 @@ void PutBatchCaller(const Caller& caller, BatchWants wants, std::string& out) {
 }
 
 void PutBatchCommand(const BatchCommand& command, std::string& out) {
-  base::PutInteger(
-      CommandHead{static_cast<uint8_t>(command.database), static_cast<uint16_t>(command.partition),
-                  command.index, static_cast<uint32_t>(command.raw.size())},
-      out);
+  PutDatabase(command.database, out);
+  base::PutInteger(CommandHead{static_cast<uint16_t>(command.partition), command.index,
+                               static_cast<uint32_t>(command.raw.size())},
+                   out);
   out += command.raw;
 }
 
@@ -71,9 +70,9 @@ BatchWants TakeBatchCaller(base::Reader& in, Caller& caller) {
 }
 
 BatchCommand TakeBatchCommand(base::Reader& in) {
+  const int database = TakeDatabase(in);
   const auto head = in.Take<CommandHead>();
-  if (head.database >= storage::kDatabases) in.Fail();
-  return {head.index, head.partition, head.database, in.TakeBytes(head.size)};
+  return {head.index, head.partition, database, in.TakeBytes(head.size)};
 }
 
 size_t BeginBatchResult(std::string& out) {

@@ -73,7 +73,7 @@ struct BatchCommand {
 // The commands:  header | (caller | command)*
 //   caller:   255 u8 | client u64 | RESP version u8 | stale u8 | touches u8 | any_slot u8 |
 //             wants u8
-//   command:  database u8 | partition u16 | index u32 | size u32 | raw
+//   command:  database (database_field.h) | partition u16 | index u32 | size u32 | raw
 void PutBatchCaller(const Caller& caller, BatchWants wants, std::string& out);
 void PutBatchCommand(const BatchCommand& command, std::string& out);
 

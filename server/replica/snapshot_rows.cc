@@ -5,19 +5,27 @@
 #include <utility>
 
 #include "base/little_endian.h"
+#include "storage/keyspace/database_numbers.h"
 
 namespace server {
 namespace {
 
 constexpr size_t kRowHeaderBytes = 8 + 1 + 4 + 4;
+constexpr uint8_t kWideTag = 255;
 
 void AppendHeader(const storage::CheckpointRow& row, std::string& out) {
   assert(row.value.size() <= storage::kCheckpointValueBytesMax);  // The store refuses larger ones.
   base::PutInteger(row.hash, out);
-  base::PutInteger(static_cast<uint8_t>(row.database), out);
+  const int number = storage::StoredNumberOf(row.database);
+  const bool wide = number > storage::kLowDatabases;
+  base::PutInteger(wide ? kWideTag : static_cast<uint8_t>(number), out);
   base::PutInteger(static_cast<uint32_t>(row.key.size()), out);
   base::PutInteger(static_cast<uint32_t>(row.value.size()), out);
+  if (wide) base::PutInteger(static_cast<uint16_t>(number), out);
 }
+
+bool IsWide(std::string_view row) { return base::GetInteger<uint8_t>(row.data() + 8) == kWideTag; }
+size_t KeyOffset(std::string_view row) { return kRowHeaderBytes + (IsWide(row) ? 2 : 0); }
 
 void MoveSome(std::string_view& from, std::string& out, size_t bytes_max) {
   const size_t bytes = std::min(from.size(), bytes_max - std::min(out.size(), bytes_max));
@@ -28,16 +36,18 @@ void MoveSome(std::string_view& from, std::string& out, size_t bytes_max) {
 // Returns the size of the header until that is complete, then the size of the whole row.
 size_t BytesWanted(std::string_view row) {
   if (row.size() < kRowHeaderBytes) return kRowHeaderBytes;
-  return kRowHeaderBytes + size_t{base::GetInteger<uint32_t>(row.data() + 9)} +
+  return KeyOffset(row) + size_t{base::GetInteger<uint32_t>(row.data() + 9)} +
          base::GetInteger<uint32_t>(row.data() + 13);
 }
 
 storage::CheckpointRow RowOf(std::string_view whole) {
   const size_t key_size = base::GetInteger<uint32_t>(whole.data() + 9);
+  const int number = IsWide(whole) ? base::GetInteger<uint16_t>(whole.data() + kRowHeaderBytes)
+                                   : base::GetInteger<uint8_t>(whole.data() + 8);
   return {.hash = base::GetInteger<uint64_t>(whole.data()),
-          .database = base::GetInteger<uint8_t>(whole.data() + 8),
-          .key = whole.substr(kRowHeaderBytes, key_size),
-          .value = whole.substr(kRowHeaderBytes + key_size)};
+          .database = storage::DatabaseStoredAs(number),
+          .key = whole.substr(KeyOffset(whole), key_size),
+          .value = whole.substr(KeyOffset(whole) + key_size)};
 }
 
 }  // namespace

@@ -2,6 +2,8 @@
 // a value may be larger than any frame.
 //
 //   row, little-endian:  hash u64 | database u8 | key size u32 | value size u32 | key | value
+//
+// The database is its stored number. One above 128 is written as 255, and as a u16 before the key.
 #pragma once
 
 #include <functional>

@@ -19,7 +19,7 @@ constexpr double kStaleSampleWeight = 0.05;  // As for expired_stale_perc in Red
 // About how many keys one call of ExpireSome examines.
 size_t SampledKeys(const storage::Keyspace& keyspace) {
   size_t keys = 0;
-  for (int index = 0; index < keyspace.databases_in_use(); ++index) {
+  for (const int index : keyspace.databases_in_use()) {
     keys += std::min(keyspace.database(index).expiring_size(), kExpireSampleKeys);
   }
   return keys;

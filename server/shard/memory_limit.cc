@@ -17,7 +17,7 @@ uint64_t FixedBytes(const storage::Keyspace& keyspace, const storage::EvictionPo
   if (policy.order == storage::EvictionPolicy::Order::kNone) return keyspace.memory_bytes();
   if (!policy.only_expiring || keyspace.size() == 0) return 0;
   size_t persistent = 0;
-  for (int index = 0; index < keyspace.databases_in_use(); ++index) {
+  for (const int index : keyspace.databases_in_use()) {
     const storage::Database& database = keyspace.database(index);
     persistent += database.size() - database.expiring_size();
   }

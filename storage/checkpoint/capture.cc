@@ -14,7 +14,7 @@ struct RowHeader {
   uint64_t value_size;
   uint32_t key_size;
   uint8_t kind;
-  uint8_t database;
+  uint16_t database;
 };
 
 std::string JoinPieces(const std::vector<std::string>& pieces) {
@@ -33,7 +33,7 @@ std::string& CaptureSlice::BeginRow(Kind kind, int database, uint64_t hash, std:
   header.hash = hash;
   header.key_size = static_cast<uint32_t>(key.size());
   header.kind = static_cast<uint8_t>(kind);
-  header.database = static_cast<uint8_t>(database);
+  header.database = static_cast<uint16_t>(database);
   row_at_ = rows_.size();
   rows_.append(reinterpret_cast<const char*>(&header), sizeof(header));
   rows_.append(key);

@@ -29,16 +29,16 @@ bool CaptureWalk::Unfinished::Continue(size_t bytes_max) {
 CaptureWalk::CaptureWalk(Keyspace& keyspace, bool everything)
     : keyspace_(keyspace),
       state_(keyspace.state_),
-      databases_(keyspace.databases_in_use()),
       everything_(everything || state_.checkpoint_lost),
       keys_at_begin_(keyspace.size()) {
   assert(state_.capture == nullptr);  // At most one at a time.
   BeginEpoch();
-  for (size_t i = 0; i < kStoredDatabases; ++i) {
-    std::swap(tombstones_[i], state_.tombstones[i]);
-    std::swap(database_deleted_[i], state_.database_deleted[i]);
-    std::swap(replaced_[i], state_.database_replaced[i]);
-    current_index_[i] = static_cast<int>(i);
+  std::vector<int> databases = state_.databases_in_use;
+  databases.push_back(kLedgerDatabase);
+  std::ranges::sort(databases, {}, StoredNumberOf);
+  for (const int index : databases) {
+    part_of_[index] = parts_.size();
+    parts_.push_back({index, index, std::exchange(keyspace.database(index).changes_, {})});
   }
   state_.checkpoint_lost = false;
   state_.capture = this;
@@ -46,16 +46,15 @@ CaptureWalk::CaptureWalk(Keyspace& keyspace, bool everything)
 
 CaptureWalk::~CaptureWalk() {
   state_.capture = nullptr;
-  for (const std::unique_ptr<Table>& table : cleared_) {
-    if (table) state_.garbage_bin().AddTable(*table);
-  }
+  for (Part& each : parts_) state_.Release(each.cleared);
   if (succeeded_) return;
   // The set of captured keys is not recorded, so all keys count as dirty.
   state_.checkpoint_lost = true;
-  for (size_t i = 0; i < kStoredDatabases; ++i) {
+  for (const Part& each : parts_) {
+    DatabaseChanges& later = keyspace_.database(each.database).changes_;
     // A later deletion of the whole database supersedes earlier tombstones.
-    if (!state_.database_deleted[i]) state_.tombstones[i].AddAll(tombstones_[i]);
-    state_.database_deleted[i] = state_.database_deleted[i] || database_deleted_[i];
+    if (!later.deleted) later.tombstones.AddAll(each.changes.tombstones);
+    later.deleted = later.deleted || each.changes.deleted;
   }
 }
 
@@ -68,35 +67,35 @@ void CaptureWalk::BeginEpoch() {
   // After a successful capture every item is clean or has the last epoch, so 1 is free again. Older
   // epochs remain only after consecutive failures. One blocking scan then resets them.
   if (state_.checkpoint_lost) {
-    for (int i = 0; i < kStoredDatabases; ++i) {
-      keyspace_.database(i).Scan(0, SIZE_MAX,
-                                 [](const Item& item) { const_cast<Item&>(item).epoch_ = 2; });
-    }
+    const auto reset = [](const Item& item) { const_cast<Item&>(item).epoch_ = 2; };
+    for (const int index : state_.databases_in_use)
+      keyspace_.database(index).Scan(0, SIZE_MAX, reset);
+    keyspace_.database(kLedgerDatabase).Scan(0, SIZE_MAX, reset);
   }
   state_.epoch = 1;
 }
 
-bool CaptureWalk::IsPassed(int database, uint64_t hash) const {
-  return database < database_ || (database == database_ && hash < position_);
+bool CaptureWalk::IsPassed(size_t part, uint64_t hash) const {
+  return part < part_ || (part == part_ && hash < position_);
 }
 
-bool CaptureWalk::IsWanted(int database, const Item& item) const {
-  return item.epoch_ != state_.epoch && (TakesAll(database) || item.epoch_ != 0);
-}
-
-int CaptureWalk::OriginalIndex(int database_now) const {
-  const auto* const at = std::find(current_index_.begin(), current_index_.end(), database_now);
-  return static_cast<int>(at - current_index_.begin());
+bool CaptureWalk::IsWanted(const Part& part, const Item& item) const {
+  return item.epoch_ != state_.epoch && (TakesAll(part) || item.epoch_ != 0);
 }
 
 void CaptureWalk::BeforeSwap(int database, int other) {
-  std::swap(current_index_[static_cast<size_t>(OriginalIndex(database))],
-            current_index_[static_cast<size_t>(OriginalIndex(other))]);
+  auto first = part_of_.extract(database);
+  auto second = part_of_.extract(other);
+  if (first) part_of_[parts_[first.mapped()].now = other] = first.mapped();
+  if (second) part_of_[parts_[second.mapped()].now = database] = second.mapped();
 }
 
 void CaptureWalk::BeforeChange(int database_now, uint64_t hash, Item& item) {
-  const int database = OriginalIndex(database_now);
-  if (IsPassed(database, hash) || !IsWanted(database, item)) return;
+  const auto found = part_of_.find(database_now);
+  assert(found != part_of_.end());  // The item is older than the walk.
+  const size_t at = found->second;
+  if (IsPassed(at, hash) || !IsWanted(parts_[at], item)) return;
+  const int database = StoredNumberOf(parts_[at].database);
   // The item has the current epoch from now on, so it is preserved only once.
   item.set_flag(Item::kPersisted, true);
   const bool is_begun = unfinished_.item == &item;
@@ -107,13 +106,17 @@ void CaptureWalk::BeforeChange(int database_now, uint64_t hash, Item& item) {
   preserved_.AddPieces(database, hash, item.key(), std::move(value.pieces));
 }
 
-void CaptureWalk::BeforeClear(int database_now, Table& table) {
-  const int database = OriginalIndex(database_now);
-  const auto at = static_cast<size_t>(database);
+void CaptureWalk::OnClear(int database_now, const std::shared_ptr<Table>& table) {
+  const auto found = part_of_.find(database_now);
+  if (found == part_of_.end() || found->second < part_ || table->size() == 0) return;
   // Items added after an earlier Clear have the current epoch and are not part of this capture.
-  if (database < database_ || cleared_[at] || table.size() == 0) return;
-  cleared_[at] = std::make_unique<Table>(table.hash_seed(), &cleared_bytes_);
-  cleared_[at]->TakeFrom(table);
+  if (!parts_[found->second].cleared) parts_[found->second].cleared = table;
+}
+
+void CaptureWalk::OnClearUndone(const Table& table) {
+  for (Part& each : parts_) {
+    if (each.cleared.get() == &table) each.cleared.reset();
+  }
 }
 
 CaptureSlice CaptureWalk::Next(size_t bytes_max) {
@@ -136,7 +139,7 @@ CaptureSlice CaptureWalk::Next(size_t bytes_max) {
       const Table::SegmentRange segment = table.SegmentAt(position_);
       next_hash = segment.next_hash;
       looked += kSegmentCost;
-      if (TakesAll(database_) || segment.dirty) {
+      if (TakesAll(part()) || segment.dirty) {
         if (in_bulk && position_ == segment.first_hash) Prefetch(table, segment);
         const Table::BucketRange bucket = table.BucketAt(position_);
         Collect(table, bucket);
@@ -154,9 +157,7 @@ CaptureSlice CaptureWalk::Next(size_t bytes_max) {
 }
 
 Table& CaptureWalk::CurrentTable() {
-  const std::unique_ptr<Table>& cleared = cleared_[static_cast<size_t>(database_)];
-  if (cleared) return *cleared;
-  return keyspace_.database(current_index_[static_cast<size_t>(database_)]).table_;
+  return part().cleared ? *part().cleared : keyspace_.database(part().now).table_;
 }
 
 // Items and values are scattered in memory. Requesting a whole segment's lets the misses overlap.
@@ -187,9 +188,9 @@ void CaptureWalk::Prefetch(const Table& table, const Table::SegmentRange& segmen
 
 void CaptureWalk::Collect(const Table& table, const Table::BucketRange& range) {
   Table::ForEachIn(range.bucket, [&](const Table::SlotRef& ref) {
-    if (!TakesAll(database_) && !ref.dirty()) return;
+    if (!TakesAll(part()) && !ref.dirty()) return;
     const Item* item = ref.item();
-    if (!IsWanted(database_, *item)) return;
+    if (!IsWanted(part(), *item)) return;
     // After a merge, or between two slices, a bucket may begin before position_.
     const uint64_t hash = table.HashOf(item);
     if (hash >= position_) wanted_.push_back({hash, item->key(), ref});
@@ -206,8 +207,9 @@ bool CaptureWalk::Advance(CaptureSlice& slice, uint64_t next_hash, size_t rows_b
   std::optional<uint64_t> emitted;
   for (size_t next_wanted = 0;;) {
     const Wanted* wanted = next_wanted < wanted_.size() ? &wanted_[next_wanted] : nullptr;
-    const bool has_preserved =
-        !preserved_.empty() && preserved_.database() == database_ && preserved_.hash() <= last_hash;
+    const bool has_preserved = !preserved_.empty() &&
+                               preserved_.database() == StoredNumberOf(part().database) &&
+                               preserved_.hash() <= last_hash;
     const bool has_tombstone = !tombstone_->done() && tombstone_->hash() <= last_hash;
     if (wanted == nullptr && !has_preserved && !has_tombstone) break;
 
@@ -241,7 +243,7 @@ bool CaptureWalk::Advance(CaptureSlice& slice, uint64_t next_hash, size_t rows_b
     } else if (from_preserved) {
       EmitPreserved(slice);
     } else {
-      slice.BeginRow(CaptureSlice::Kind::kDelete, database_, least.hash, least.key);
+      slice.BeginRow(CaptureSlice::Kind::kDelete, part().database, least.hash, least.key);
       slice.EndRow();
     }
     // A key deleted and re-created before the capture has a row, which supersedes its tombstone.
@@ -256,13 +258,13 @@ bool CaptureWalk::EmitItem(CaptureSlice& slice, const Wanted& wanted, size_t byt
   Item* item = wanted.ref.item();
   if (item->memory_bytes() < kLargeItemBytes) {
     EncodeValue(*item,
-                slice.BeginRow(CaptureSlice::Kind::kPut, database_, wanted.hash, wanted.key));
+                slice.BeginRow(CaptureSlice::Kind::kPut, part().database, wanted.hash, wanted.key));
     slice.EndRow();
   } else {
     assert(unfinished_.item == nullptr || unfinished_.item == item);  // The walk has waited here.
     unfinished_.item = item;
     if (!unfinished_.Continue(bytes_max)) return false;
-    slice.PutLarge(database_, wanted.hash, wanted.key, std::exchange(unfinished_, {}).pieces);
+    slice.PutLarge(part().database, wanted.hash, wanted.key, std::exchange(unfinished_, {}).pieces);
   }
   item->epoch_ = 0;
   item->set_flag(Item::kPersisted, true);
@@ -273,33 +275,29 @@ bool CaptureWalk::EmitItem(CaptureSlice& slice, const Wanted& wanted, size_t byt
 void CaptureWalk::EmitPreserved(CaptureSlice& slice) {
   const uint64_t hash = preserved_.hash();
   if (const std::string_view value = preserved_.small_value(); !value.empty()) {
-    slice.BeginRow(CaptureSlice::Kind::kPut, database_, hash, preserved_.key()) += value;
+    slice.BeginRow(CaptureSlice::Kind::kPut, part().database, hash, preserved_.key()) += value;
     slice.EndRow();
     preserved_.Pop();
     return;
   }
   const std::string key(preserved_.key());
   CaptureSlice::Pieces value = preserved_.Pop();
-  if (value.size() > 1) return slice.PutLarge(database_, hash, key, std::move(value));
-  slice.BeginRow(CaptureSlice::Kind::kPut, database_, hash, key) += value.front();
+  if (value.size() > 1) return slice.PutLarge(part().database, hash, key, std::move(value));
+  slice.BeginRow(CaptureSlice::Kind::kPut, part().database, hash, key) += value.front();
   slice.EndRow();
 }
 
 void CaptureWalk::EnterDatabase(CaptureSlice& slice) {
   entering_ = false;
-  const auto at = static_cast<size_t>(database_);
-  tombstone_.emplace(tombstones_[at]);
-  if (!database_deleted_[at]) return;
-  slice.BeginRow(CaptureSlice::Kind::kDeleteDatabase, database_, 0, {});
+  tombstone_.emplace(part().changes.tombstones);
+  if (!part().changes.deleted) return;
+  slice.BeginRow(CaptureSlice::Kind::kDeleteDatabase, part().database, 0, {});
   slice.EndRow();
 }
 
 void CaptureWalk::LeaveDatabase() {
-  std::unique_ptr<Table>& cleared = cleared_[static_cast<size_t>(database_)];
-  if (cleared) state_.garbage_bin().AddTable(*cleared);
-  cleared.reset();
-  done_ = database_ == kLedgerDatabase;
-  if (++database_ == databases_) database_ = kLedgerDatabase;
+  state_.Release(part().cleared);
+  done_ = ++part_ == parts_.size();
   position_ = 0;
   entering_ = true;
 }

@@ -6,9 +6,9 @@
 // captured. A key above it is preserved before it changes.
 #pragma once
 
-#include <array>
 #include <compare>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -33,7 +33,8 @@ class CaptureWalk : public Capture, public CaptureSink {
   void Succeed() override;
 
   void BeforeChange(int database, uint64_t hash, Item& item) override;
-  void BeforeClear(int database, Table& table) override;
+  void OnClear(int database, const std::shared_ptr<Table>& table) override;
+  void OnClearUndone(const Table& table) override;
   void BeforeSwap(int database, int other) override;
 
  private:
@@ -59,12 +60,19 @@ class CaptureWalk : public Capture, public CaptureSink {
     bool Continue(size_t bytes_max);
   };
 
+  // A database that was in use when the walk began, or the ledger.
+  struct Part {
+    int database;  // Its index then, which the rows carry.
+    int now;       // Databases may be swapped during the walk.
+    DatabaseChanges changes;
+    std::shared_ptr<Table> cleared = {};  // Its table, if it was cleared before the walk had left.
+  };
+
   void BeginEpoch();
-  bool IsPassed(int database, uint64_t hash) const;
-  bool TakesAll(int database) const {
-    return everything_ || replaced_[static_cast<size_t>(database)];
-  }
-  bool IsWanted(int database, const Item& item) const;
+  Part& part() { return parts_[part_]; }
+  bool IsPassed(size_t part, uint64_t hash) const;
+  bool TakesAll(const Part& part) const { return everything_ || part.changes.replaced; }
+  bool IsWanted(const Part& part, const Item& item) const;
   Table& CurrentTable();
   static void Prefetch(const Table& table, const Table::SegmentRange& segment);
   void Collect(const Table& table, const Table::BucketRange& range);
@@ -76,32 +84,21 @@ class CaptureWalk : public Capture, public CaptureSink {
 
   Keyspace& keyspace_;
   KeyspaceState& state_;
-  const int databases_;  // Higher databases were unused when the walk began.
   const bool everything_;
   const uint64_t keys_at_begin_;
-  std::array<Tombstones, kStoredDatabases> tombstones_;
-  std::array<bool, kStoredDatabases> database_deleted_ = {};
-  std::array<bool, kStoredDatabases> replaced_ = {};  // All keys there are dirty.
+  std::vector<Part> parts_;        // In stored order.
+  std::map<int, size_t> part_of_;  // By Part::now.
 
-  // Databases may be swapped during the walk. This array maps each original index to the current
-  // one. All other members use the original indexes.
-  std::array<int, kStoredDatabases> current_index_;
-  int OriginalIndex(int database_now) const;
-
-  // The walk resumes at `position_` of `database_`.
-  int database_ = 0;
+  // The walk resumes at `position_` of `part_`.
+  size_t part_ = 0;
   uint64_t position_ = 0;
-  bool entering_ = true;  // No row of `database_` is captured yet.
+  bool entering_ = true;  // No row of `part_` is captured yet.
   bool done_ = false;
   bool succeeded_ = false;
-  std::optional<TombstoneReader> tombstone_;  // Reads the tombstones of `database_`.
+  std::optional<TombstoneReader> tombstone_;  // Reads the tombstones of `part_`.
   std::vector<Wanted> wanted_;                // Reused for each bucket.
-  PreservedRows preserved_;
+  PreservedRows preserved_;                   // Its databases are stored numbers.
   Unfinished unfinished_;
-
-  // The tables of databases that were cleared before the walk had captured them.
-  size_t cleared_bytes_ = 0;
-  std::array<std::unique_ptr<Table>, kStoredDatabases> cleared_;
 };
 
 }  // namespace storage

@@ -6,10 +6,12 @@
 #include <utility>
 #include <vector>
 
+#include "storage/keyspace/database_numbers.h"
+
 namespace storage {
 namespace {
 
-constexpr size_t kRowKeyPrefixBytes = 9;
+constexpr int kWidePrefix = kLowDatabases + 2;
 constexpr uint64_t kInfoVersion = 1;
 constexpr uint64_t kInfoVersionOfReplica = 2;  // Written only with a master position.
 
@@ -21,6 +23,12 @@ uint64_t GetBigEndian(std::string_view bytes) {
   uint64_t value = 0;
   for (size_t i = 0; i < 8; ++i) value = value << 8 | static_cast<unsigned char>(bytes[i]);
   return value;
+}
+
+void PutPrefix(std::string& out, int stored_number) {
+  if (stored_number <= kLowDatabases) return out.push_back(static_cast<char>(stored_number + 1));
+  for (const int byte : {kWidePrefix, stored_number >> 8, stored_number})
+    out.push_back(static_cast<char>(byte));
 }
 
 // Takes numbers off the front; `ok` turns false when there are none left.
@@ -58,25 +66,39 @@ class Numbers {
 
 void EncodeRowKey(std::string& out, int database, uint64_t hash, std::string_view key) {
   assert(database >= 0);
-  assert(database < kCheckpointDatabasesMax);
+  assert(database < kStoredDatabases);
   out.clear();
-  out.push_back(static_cast<char>(database + 1));
+  PutPrefix(out, StoredNumberOf(database));
   PutBigEndian(out, hash);
   out.append(key);
 }
 
 std::optional<CheckpointRow> DecodeRowKey(std::string_view bytes) {
-  if (bytes.size() < kRowKeyPrefixBytes) return std::nullopt;
-  const int database = static_cast<unsigned char>(bytes[0]) - 1;
-  if (database < 0 || database >= kCheckpointDatabasesMax) return std::nullopt;
+  const auto byte = [bytes](size_t at) -> int { return static_cast<unsigned char>(bytes[at]); };
+  const bool wide = !bytes.empty() && byte(0) == kWidePrefix;
+  const size_t prefix_bytes = wide ? 3 : 1;
+  if (bytes.size() < prefix_bytes + sizeof(uint64_t)) return std::nullopt;
+  const int number = wide ? byte(1) << 8 | byte(2) : byte(0) - 1;
+  if (number < 0 || number >= kStoredDatabases || wide != (number > kLowDatabases))
+    return std::nullopt;
   CheckpointRow row;
-  row.database = database;
-  row.hash = GetBigEndian(bytes.substr(1));
-  row.key = bytes.substr(kRowKeyPrefixBytes);
+  row.database = DatabaseStoredAs(number);
+  row.hash = GetBigEndian(bytes.substr(prefix_bytes));
+  row.key = bytes.substr(prefix_bytes + sizeof(uint64_t));
   return row;
 }
 
-std::string FirstRowKey(int database) { return std::string(1, static_cast<char>(database + 1)); }
+std::string FirstRowKey(int database) {
+  std::string key;
+  PutPrefix(key, StoredNumberOf(database));
+  return key;
+}
+
+std::string RowKeysEnd(int database) {
+  std::string key;
+  PutPrefix(key, StoredNumberOf(database) + 1);
+  return key;
+}
 
 // All numbers are u64, big-endian like those in the keys:
 //   version | term | index | voters, outgoing, learners (each: count, ids) | hash seed | keys |

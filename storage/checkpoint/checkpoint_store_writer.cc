@@ -112,7 +112,7 @@ Status SstCheckpointWriter::OpenFile(std::string begin) {
 Status SstCheckpointWriter::CloseFile(const std::string& end) {
   for (const int database : deleted_databases_) {
     const std::string from = std::max(begin_, FirstRowKey(database));
-    const std::string to = std::min(end, FirstRowKey(database + 1));
+    const std::string to = std::min(end, RowKeysEnd(database));
     if (from >= to) continue;
     const rocksdb::Status status = file_->DeleteRange(from, to);
     if (!status.ok()) return Fail(status);

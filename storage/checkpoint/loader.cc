@@ -38,7 +38,8 @@ class KeyspaceLoader : public Loader {
 
  private:
   bool IsAfterLast(const CheckpointRow& row) const {
-    if (row.database != last_database_) return row.database > last_database_;
+    if (row.database != last_database_)
+      return StoredNumberOf(row.database) > StoredNumberOf(last_database_);
     if (row.hash != last_hash_) return row.hash > last_hash_;
     return row.key > last_key_;
   }

@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "storage/keyspace/keyspace.h"
+#include "storage/keyspace/undo_log.h"
 #include "storage/types/hash.h"
 
 namespace storage {
@@ -41,10 +42,24 @@ void Database::MarkDirty(const Table::SlotRef& ref, uint64_t hash) {
   table_.MarkDirty(ref, hash);
 }
 
-Item* Database::Add(const HashedKey& key, Item* item) {
-  item->epoch_ = state_.epoch;
+void Database::NoteUse() {
+  in_use_ = true;
+  std::vector<int>& used = state_.databases_in_use;
+  const auto next = std::ranges::lower_bound(used, index_);
+  if (index_ != kLedgerDatabase && (next == used.end() || *next != index_))
+    used.insert(next, index_);
+}
+
+Item* Database::AddNew(const HashedKey& key, Item* item) {
   if (state_.access != nullptr) item->set_access(state_.access->OfNew());
-  NoteUse();
+  if (state_.undo != nullptr) [[unlikely]]
+    state_.undo->OnAdded(*this, key, *item);
+  return AddUsed(key, item);
+}
+
+Item* Database::AddUsed(const HashedKey& key, Item* item) {
+  item->epoch_ = state_.epoch;
+  if (!in_use_) NoteUse();
   AccountItems(item->memory_bytes(), 0);
   table_.Insert(key.hash, item, /*dirty=*/true);
   if (item->expires()) expiring_.Insert(key.hash, item, /*dirty=*/false);
@@ -56,7 +71,7 @@ void Database::AddLoaded(uint64_t hash, Item* item) {
   item->epoch_ = 0;
   if (state_.access != nullptr) item->set_access(state_.access->OfNew());
   item->set_flag(Item::kPersisted, true);
-  NoteUse();
+  if (!in_use_) NoteUse();
   AccountItems(item->memory_bytes(), 0);
   table_.Insert(hash, item, /*dirty=*/false);
   if (item->expires()) expiring_.Insert(hash, item, /*dirty=*/false);
@@ -77,14 +92,15 @@ Item* Database::PutStringAt(const Lookup& old, const HashedKey& key, std::string
                             int64_t expire_at_ms) {
   Notify(key);
   Item* item = old.item;
-  if (item == nullptr) return Add(key, ItemFactory::NewString(key.key, value, expire_at_ms));
+  if (item == nullptr) return AddNew(key, ItemFactory::NewString(key.key, value, expire_at_ms));
 
   const auto slot = [&] { return old.ref ? old.ref : table_.FindItem(key.hash, item); };
   if (item->epoch_ != state_.epoch) MarkDirty(slot(), key.hash);
   state_.Touch(*item);
   const bool had_expiry = item->expires();
   const bool expiry_fits = expire_at_ms == kNoExpiry || item->has_flag(Item::kExpirySlot);
-  if (expiry_fits && ItemFactory::Overwrite(item, value)) {
+  const bool is_kept = state_.undo != nullptr && !item->has_flag(Item::kCovered);
+  if (expiry_fits && !is_kept && ItemFactory::Overwrite(item, value)) {
     if (!had_expiry && expire_at_ms == kNoExpiry) return item;
     ItemFactory::WithExpiry(item, expire_at_ms);
     if (had_expiry != item->expires()) TrackExpiry(key.hash, item, had_expiry, item);
@@ -100,7 +116,12 @@ Item* Database::PutStringAt(const Lookup& old, const HashedKey& key, std::string
   if (item->fields_expire()) {
     hashes_expiring_.Erase(hashes_expiring_.FindItem(key.hash, item), key.hash);
   }
-  Discard(item);
+  if (is_kept) {
+    state_.undo->CoverBy(item, {this, key}, *fresh);
+  } else {
+    fresh->set_flag(Item::kCovered, item->has_flag(Item::kCovered));
+    Free(item);
+  }
   return fresh;
 }
 
@@ -110,11 +131,14 @@ Item* Database::WriteString(const HashedKey& key, size_t offset, std::string_vie
   const Table::SlotRef at = ref ? ref : table_.Find(key.hash, key.key);
   if (ref) Notify(key);
   MarkDirty(at, key.hash);
+  const bool owns_buffer =
+      state_.undo == nullptr || !state_.undo->BeforeWrite({this, key}, *item, offset, bytes.size());
 
   const size_t bytes_before = item->memory_bytes();
   const Item* before = item;
   const bool expires = item->expires();
-  item = ItemFactory::Resize(item, std::max(item->string().size(), offset + bytes.size()));
+  item = ItemFactory::Resize(item, std::max(item->string().size(), offset + bytes.size()),
+                             owns_buffer);
   if (!bytes.empty()) {
     std::memcpy(ItemFactory::MutableString(item) + offset, bytes.data(), bytes.size());
   }
@@ -130,7 +154,7 @@ Item* Database::Create(const HashedKey& key, Type type) {
   assert(type != Type::kString);
   assert(Find(key) == nullptr);
   Notify(key);
-  return Add(key, ItemFactory::NewCollection(key.key, type, state_.hash_seed));
+  return AddNew(key, ItemFactory::NewCollection(key.key, type, state_.hash_seed));
 }
 
 Item* Database::Replace(const HashedKey& key, Type type) {
@@ -140,8 +164,8 @@ Item* Database::Replace(const HashedKey& key, Type type) {
   MarkDirty(ref, key.hash);
   const uint32_t access = ref.item()->access();  // As in Redis, the key keeps its history.
   // The tombstone stays: the new item's row takes precedence over it.
-  Discard(Remove(ref, key.hash));
-  Item* item = Add(key, ItemFactory::NewCollection(key.key, type, state_.hash_seed));
+  Discard(Remove(ref, key.hash), key.hash);
+  Item* item = AddNew(key, ItemFactory::NewCollection(key.key, type, state_.hash_seed));
   item->set_access(access);
   return item;
 }
@@ -150,7 +174,7 @@ Item* Database::Insert(const HashedKey& key, Item* item) {
   assert(item->key() == key.key);
   assert(Find(key) == nullptr);
   Notify(key);
-  Add(key, item);
+  AddNew(key, item);
   TrackFields(key.hash, item);
   return item;
 }
@@ -160,54 +184,49 @@ bool Database::Delete(const HashedKey& key) {
   if (!ref) return false;
   Notify(key);
   MarkDirty(ref, key.hash);
-  Discard(Remove(ref, key.hash));
+  Discard(Remove(ref, key.hash), key.hash);
   return true;
 }
 
 void Database::Rename(const HashedKey& from, const HashedKey& to) {
-  const Table::SlotRef source = table_.Find(from.hash, from.key);
-  assert(source);
   Notify(from);
   if (from.key == to.key) return;
   Notify(to);
-
-  MarkDirty(source, from.hash);
-  Item* item = ItemFactory::Rekey(Remove(source, from.hash), to.key);
-  const uint32_t access = item->access();
+  // The target's tombstone stays: the row that the moved value leaves takes precedence over it.
+  if (Find(to) != nullptr) Discard(Extract(to), to.hash);
+  Item* item = Extract(from);
+  if (state_.undo != nullptr) state_.undo->BeforeMove({this, from}, {this, to}, *item);
   item->set_flag(Item::kPersisted, false);  // The flag applied to the old key.
-  if (const Table::SlotRef target = table_.Find(to.hash, to.key)) {
-    MarkDirty(target, to.hash);
-    // Its tombstone stays: the row that the moved value leaves takes precedence over it.
-    Discard(Remove(target, to.hash));
-  }
-  Add(to, item)->set_access(access);
+  AddUsed(to, ItemFactory::Rekey(item, to.key));
 }
 
 void Database::MoveTo(Database& target, const HashedKey& key) {
-  const Table::SlotRef ref = table_.Find(key.hash, key.key);
-  assert(ref && target.Find(key) == nullptr);
+  assert(target.Find(key) == nullptr);
   target.Notify(key);
   Notify(key);
-  MarkDirty(ref, key.hash);
-  Item* item = Remove(ref, key.hash);
+  Item* item = Extract(key);
+  if (state_.undo != nullptr) state_.undo->BeforeMove({this, key}, {&target, key}, *item);
   item->set_flag(Item::kPersisted, false);  // The flag applied to this database.
-  const uint32_t access = item->access();
-  target.Add(key, item)->set_access(access);
+  target.AddUsed(key, item);
 }
 
 void Database::BeginChange(Item* item, const HashedKey& key) {
   Notify(key);
   if (item->epoch_ != state_.epoch) MarkDirty(table_.FindItem(key.hash, item), key.hash);
+  if (state_.undo != nullptr) [[unlikely]]
+    state_.undo->BeginChange({this, key}, *item);
   AccountItems(0, item->memory_bytes());
 }
 
 void Database::EndChange(Item* item, const HashedKey& key) {
+  if (state_.undo != nullptr) [[unlikely]]
+    UndoLog::EndChange(*item);
   AccountItems(item->memory_bytes(), 0);
   TrackFields(key.hash, item);
   // A stream may be empty.
   const bool stays = item->type() == Type::kString || item->type() == Type::kStream;
   if (stays || item->value_size() != 0) return;
-  Discard(Remove(table_.FindItem(key.hash, item), key.hash));
+  Discard(Remove(table_.FindItem(key.hash, item), key.hash), key.hash);
 }
 
 Item* Database::SetExpiry(Item* item, const HashedKey& key, int64_t expire_at_ms) {
@@ -216,6 +235,8 @@ Item* Database::SetExpiry(Item* item, const HashedKey& key, int64_t expire_at_ms
   if (!had_expiry && expire_at_ms == kNoExpiry) return item;
   const Table::SlotRef ref = table_.FindItem(key.hash, item);
   MarkDirty(ref, key.hash);
+  if (state_.undo != nullptr) [[unlikely]]
+    state_.undo->BeforeMove({this, key}, {this, key}, *item);
   const size_t bytes_before = item->memory_bytes();
   Item* after = ItemFactory::WithExpiry(item, expire_at_ms);
   AccountItems(after->memory_bytes(), bytes_before);
@@ -253,9 +274,7 @@ void Database::TrackExpiry(uint64_t hash, const Item* before, bool had_expiry, I
 
 Item* Database::Remove(const Table::SlotRef& ref, uint64_t hash) {
   Item* item = ref.item();
-  if (item->has_flag(Item::kPersisted)) {
-    state_.tombstones[static_cast<size_t>(index_)].Add(hash, item->key());
-  }
+  if (item->has_flag(Item::kPersisted)) changes_.tombstones.Add(hash, item->key());
   if (item->expires()) expiring_.Erase(expiring_.FindItem(hash, item), hash);
   if (item->fields_expire()) hashes_expiring_.Erase(hashes_expiring_.FindItem(hash, item), hash);
   AccountItems(0, item->memory_bytes());
@@ -263,7 +282,18 @@ Item* Database::Remove(const Table::SlotRef& ref, uint64_t hash) {
   return item;
 }
 
-void Database::Discard(Item* item) {
+Item* Database::Extract(const HashedKey& key) {
+  const Table::SlotRef ref = table_.Find(key.hash, key.key);
+  assert(ref);
+  MarkDirty(ref, key.hash);
+  return Remove(ref, key.hash);
+}
+
+void Database::Discard(Item* item, uint64_t hash) {
+  if (state_.undo == nullptr || !state_.undo->Take(*this, hash, item)) Free(item);
+}
+
+void Database::Free(Item* item) {
   const bool large = item->type() != Type::kString && item->value_size() > kElementsFreedAtOnce;
   if (large) {
     state_.garbage_bin().AddItem(item);

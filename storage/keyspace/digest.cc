@@ -143,7 +143,7 @@ std::string KeyspaceDigest::ToHex() const {
 KeyspaceDigest Digest(int database, const Item& item) {
   const Words key = Of(item.key());
   const Words value = HashValue(item);
-  const uint64_t whole[] = {static_cast<uint64_t>(database),
+  const uint64_t whole[] = {static_cast<uint64_t>(StoredNumberOf(database)),
                             static_cast<uint64_t>(item.type()),
                             static_cast<uint64_t>(item.expire_at_ms()),
                             item.value_size(),
@@ -162,12 +162,13 @@ KeyspaceDigest Digest(const Keyspace& keyspace) {
 KeyspaceDigest Digest(const Keyspace& keyspace,
                       base::FunctionRef<bool(std::string_view key)> is_counted) {
   KeyspaceDigest digest;
-  for (int i = 0; i < kStoredDatabases; ++i) {
-    if (i >= keyspace.databases_in_use() && i != kLedgerDatabase) continue;
-    keyspace.database(i).Scan(0, SIZE_MAX, [&](const Item& item) {
-      if (is_counted(item.key())) digest.Add(Digest(i, item));
+  const auto add = [&](int database) {
+    keyspace.database(database).Scan(0, SIZE_MAX, [&](const Item& item) {
+      if (is_counted(item.key())) digest.Add(Digest(database, item));
     });
-  }
+  };
+  for (const int database : keyspace.databases_in_use()) add(database);
+  add(kLedgerDatabase);
   return digest;
 }
 

@@ -3,6 +3,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include <algorithm>
 #include <cassert>
 #include <utility>
 
@@ -28,7 +29,7 @@ size_t CostOf(const Item& item) {
 
 DigestWalk::DigestWalk(const Keyspace& keyspace, size_t ranges, RangeOf range_of)
     : keyspace_(keyspace),
-      databases_(keyspace.databases_in_use()),
+      databases_(keyspace.databases_in_use().begin(), keyspace.databases_in_use().end()),
       range_of_(std::move(range_of)),
       digests_(ranges) {
   // The ledger is small, and its changes are not reported.
@@ -64,7 +65,8 @@ void DigestWalk::BeforeChange(int database, const HashedKey& key) {
 void DigestWalk::BeforeClear(int database) {
   if (done() || lost_ || database < database_) return;
   const auto at = static_cast<size_t>(database);
-  if (std::exchange(cleared_[at], true)) return;
+  if (cleared_[at]) return;
+  cleared_[at] = true;
   if (keyspace_.database(database).size() > kKeysReadBeforeClear) {
     lost_ = true;
     known_.clear();
@@ -99,7 +101,8 @@ size_t DigestWalk::ReadSome(size_t keys) {
     cursor_ = 0;
   }
   if (cursor_ != 0) return cost;
-  ++database_;
+  const auto next = std::ranges::upper_bound(databases_, database_);
+  database_ = next != databases_.end() ? *next : kDatabases;
   if (done()) known_ = {};
   return cost;
 }

@@ -6,7 +6,7 @@
 // key's bytes, so that replicas can compare results.
 #pragma once
 
-#include <array>
+#include <bitset>
 #include <cstdint>
 #include <functional>
 #include <string_view>
@@ -31,7 +31,7 @@ class DigestWalk {
 
   // Reads keys that cost about `cost_max` bytes of work; a large collection is read whole.
   void Step(size_t cost_max);
-  bool done() const { return database_ == databases_; }
+  bool done() const { return database_ == kDatabases; }
   // True if a database was cleared that was too large to read first. The walk has no result then.
   bool lost() const { return lost_; }
   const std::vector<KeyspaceDigest>& digests() const { return digests_; }  // Once it is done.
@@ -53,7 +53,7 @@ class DigestWalk {
   void Add(int database, const Item& item);
 
   const Keyspace& keyspace_;
-  const int databases_;  // Higher databases were unused when the walk began.
+  const std::vector<int> databases_;  // The others were unused when the walk began.
   const RangeOf range_of_;
   std::vector<KeyspaceDigest> digests_;
 
@@ -61,7 +61,7 @@ class DigestWalk {
   int database_ = 0;
   uint64_t cursor_ = 0;
   bool lost_ = false;
-  std::array<bool, kDatabases> cleared_ = {};  // Their current keys are newer than the walk.
+  std::bitset<kDatabases> cleared_;  // Their current keys are newer than the walk.
   // Keys ahead of the cursor to skip: they are new, or were read before a change.
   std::unordered_set<KeyId, LowBits> known_;
 };

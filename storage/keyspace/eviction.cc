@@ -83,10 +83,10 @@ void Evictor::Draw(const Database& database, bool only_expiring, size_t count, u
 
 std::optional<Evictor::Victim> Evictor::NextAtRandom(const Keyspace& keyspace, bool only_expiring,
                                                      uint64_t& random) {
-  const int databases = keyspace.databases_in_use();
-  for (int i = 0; i < databases; ++i) {
-    next_database_ = (next_database_ + 1) % databases;
-    const int index = next_database_;
+  const std::span<const int> databases = keyspace.databases_in_use();
+  for (size_t i = 0; i < databases.size(); ++i) {
+    next_database_ = (next_database_ + 1) % databases.size();
+    const int index = databases[next_database_];
     const Database& database = keyspace.database(index);
     if (SizeOf(database, only_expiring) == 0) continue;
     Draw(database, only_expiring, 1, random);
@@ -99,7 +99,7 @@ std::optional<Evictor::Victim> Evictor::NextAtRandom(const Keyspace& keyspace, b
 // Returns false if no key can be evicted.
 bool Evictor::Sample(const Keyspace& keyspace, const EvictionPolicy& policy, uint64_t& random) {
   bool any = false;
-  for (int index = 0; index < keyspace.databases_in_use(); ++index) {
+  for (const int index : keyspace.databases_in_use()) {
     const Database& database = keyspace.database(index);
     if (SizeOf(database, policy.only_expiring) == 0) continue;
     any = true;

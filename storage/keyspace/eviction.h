@@ -53,7 +53,7 @@ class Evictor {
   std::vector<Candidate> pool_;  // The best one last.
   std::vector<const Item*> drawn_;
   Candidate taken_;
-  int next_database_ = 0;  // Random eviction cycles through the databases.
+  size_t next_database_ = 0;  // Random eviction cycles through the databases.
 };
 
 }  // namespace storage

@@ -72,6 +72,23 @@ const char* Item::encoding() const {
   return "unknown";
 }
 
+bool Item::is_packed() const {
+  switch (type_) {
+    case Type::kList:
+      return list().packed();
+    case Type::kSet:
+      return set().packed();
+    case Type::kSortedSet:
+      return sorted_set().packed();
+    case Type::kHash:
+      return hash().packed();
+    case Type::kString:
+    case Type::kStream:
+      break;
+  }
+  return false;
+}
+
 size_t Item::allocated_bytes() const {
   if (allocated_units_ != 0) return size_t{allocated_units_} * 16;
   return AllocationBytes(size_t{key_offset_} + key_size_);  // Such a long key has no inline value.
@@ -187,6 +204,23 @@ Item* ItemFactory::NewCollection(std::string_view key, Type type, uint64_t hash_
   return AdoptCollection(key, type, collection, kNoExpiry);
 }
 
+Item* ItemFactory::CloneShell(const Item& item) {
+  char* clone = Allocate(item.allocated_bytes());
+  std::memcpy(clone, item.bytes(), item.allocated_bytes());
+  return reinterpret_cast<Item*>(clone);
+}
+
+Item* ItemFactory::CloneSmall(const Item& item) {
+  assert(item.is_inline() || item.is_packed());
+  Item* clone = CloneShell(item);
+  const auto point_to = [clone](void* value) { clone->Store(clone->pointer_offset(), value); };
+  if (item.type_ == Type::kList) point_to(new List(item.list().Clone()));
+  if (item.type_ == Type::kSet) point_to(item.set().ClonePacked().release());
+  if (item.type_ == Type::kSortedSet) point_to(item.sorted_set().ClonePacked().release());
+  if (item.type_ == Type::kHash) new (&clone->hash()) Hash(item.hash().ClonePacked());
+  return clone;
+}
+
 void ItemFactory::FreeValue(Item* item) {
   switch (item->type_) {
     case Type::kString:
@@ -242,7 +276,7 @@ bool ItemFactory::Overwrite(Item* item, std::string_view value) {
   return true;
 }
 
-Item* ItemFactory::Resize(Item* item, size_t size) {
+Item* ItemFactory::Resize(Item* item, size_t size, bool owns_buffer) {
   assert(item->type_ == Type::kString);
   assert(size <= UINT32_MAX);
   const size_t old_size = item->value_size_;
@@ -259,7 +293,7 @@ Item* ItemFactory::Resize(Item* item, size_t size) {
     char* grown = Allocate(capacity, is_zero);
     std::memcpy(grown, MutableString(item), old_size);
     if (external) {
-      std::free(item->pointer());
+      if (owns_buffer) std::free(item->pointer());
       item->set_external(grown, capacity);
     } else {
       const auto flags = static_cast<uint8_t>(item->flags_ | Item::kExternal);

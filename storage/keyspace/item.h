@@ -86,6 +86,7 @@ class Item {
   friend class Database;
   friend class ItemFactory;
   friend class CaptureWalk;
+  friend class UndoLog;
 
   static constexpr size_t kHeaderBytes = 16;
   // A collection's pointer overlays value_size_ and ends 4 bytes after the header.
@@ -96,12 +97,16 @@ class Item {
     kGrown = 4,       // Written to in place (APPEND, SETRANGE): its encoding is raw, as in Redis.
     kPersisted = 8,   // A checkpoint may hold the key, so its deletion must leave a tombstone.
     kFieldsExpire = 16,  // See fields_expire(). The database maintains it.
+    kCovered = 32,       // The active UndoLog can restore the key, whatever happens to this item.
   };
 
   // The capture epoch of the last change, or 0 if the item is clean. See KeyspaceState::epoch.
   uint8_t epoch() const { return epoch_; }
 
   Item() = default;
+
+  bool is_inline() const { return type_ == Type::kString && !has_flag(kExternal); }
+  bool is_packed() const;  // A collection in a compact encoding.
 
   char* bytes() { return reinterpret_cast<char*>(this); }
   const char* bytes() const { return reinterpret_cast<const char*>(this); }
@@ -167,8 +172,9 @@ class ItemFactory {
 
   // Writes a string's new value where the old one is; false if it does not fit or would waste much.
   static bool Overwrite(Item* item, std::string_view value);
-  // Truncates or zero-pads a string to `size`, with spare capacity. The item may move.
-  static Item* Resize(Item* item, size_t size);
+  // Truncates or zero-pads a string to `size`, with spare capacity. The item may move. Without
+  // `owns_buffer`, an outgrown buffer is not freed.
+  static Item* Resize(Item* item, size_t size, bool owns_buffer = true);
   static char* MutableString(Item* item);
 
   // Change the key or expiry and keep the value, access bits and flags. The old item is freed
@@ -177,6 +183,10 @@ class ItemFactory {
   static Item* WithExpiry(Item* item, int64_t expire_at_ms);
 
  private:
+  friend class UndoLog;
+
+  static Item* CloneShell(const Item& item);  // The clone points to the same value.
+  static Item* CloneSmall(const Item& item);  // An inline string or a packed collection.
   static Item* NewShell(std::string_view key, Type type, uint8_t flags, size_t inline_bytes);
   static Item* Reshape(Item* item, std::string_view key, bool expiry_slot);
   static void FreeValue(Item* item);

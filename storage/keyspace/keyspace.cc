@@ -1,6 +1,10 @@
 #include "storage/keyspace/keyspace.h"
 
+#include <algorithm>
+#include <cassert>
+
 #include "storage/keyspace/key_hash.h"
+#include "storage/keyspace/undo_log.h"
 
 namespace storage {
 
@@ -29,6 +33,8 @@ Keyspace::Keyspace(uint64_t hash_seed) : state_(hash_seed) {}
 
 Keyspace::~Keyspace() {
   assert(state_.capture == nullptr);  // A capture would read freed memory.
+  assert(state_.undo == nullptr);
+  if (ledger_) state_.garbage_bin().AddTable(ledger_->table_);
   for (const auto& database : databases_) {
     if (database) state_.garbage_bin().AddTable(database->table_);
   }
@@ -39,29 +45,34 @@ HashedKey Keyspace::Hash(std::string_view key) const {
 }
 
 void Keyspace::Clear(int index) {
-  Database& database = this->database(index);
-  const auto at = static_cast<size_t>(index);
   if (state_.observer != nullptr) state_.observer->OnClear(index);
-  if (database.size() == 0 && state_.tombstones[at].empty()) return;
+  if (index != kLedgerDatabase && !std::ranges::binary_search(databases_in_use(), index)) return;
+  Database& database = this->database(index);
+  if (database.size() == 0 && database.changes_.tombstones.empty()) return;
 
-  if (state_.capture != nullptr) state_.capture->BeforeClear(index, database.table_);
-  if (database.table_.size() != 0) state_.garbage_bin().AddTable(database.table_);
+  auto table = std::make_shared<Table>(state_.hash_seed, &state_.cleared_table_bytes);
+  if (state_.undo != nullptr) state_.undo->BeforeClear(database, table);
+  table->TakeFrom(database.table_);
+  if (state_.capture != nullptr) state_.capture->OnClear(index, table);
+  state_.Release(table);
   Table unused(state_.hash_seed, &state_.table_bytes);  // The main table owns the items.
   unused.TakeFrom(database.expiring_);
   unused.TakeFrom(database.hashes_expiring_);
   database.AccountItems(0, database.item_bytes_);
-  state_.tombstones[at].Clear();
-  state_.database_deleted[at] = true;
+  database.changes_ = {.deleted = true};
 }
 
-Database& Keyspace::Create(int index) const {
-  std::unique_ptr<Database>& database = databases_[static_cast<size_t>(index)];
-  database.reset(new Database(&state_, index));
+Database& Keyspace::FindOrCreate(int index) const {
+  assert(index >= 0 && index < kStoredDatabases);
+  const auto at = static_cast<size_t>(index);
+  if (index != kLedgerDatabase && at >= databases_.size()) databases_.resize(at + 1);
+  std::unique_ptr<Database>& database = index == kLedgerDatabase ? ledger_ : databases_[at];
+  if (!database) database.reset(new Database(&state_, index));
   return *database;
 }
 
 void Keyspace::ClearAll() {
-  for (int i = 0; i < databases_in_use(); ++i) Clear(i);
+  for (const int index : databases_in_use()) Clear(index);
 }
 
 void Keyspace::Swap(int database, int other) {
@@ -74,19 +85,17 @@ void Keyspace::Swap(int database, int other) {
   };
   notify();
   if (state_.capture != nullptr) state_.capture->BeforeSwap(database, other);
-  this->database(database).SwapWith(this->database(other));
-  for (const int index : {database, other}) {
-    const auto at = static_cast<size_t>(index);
-    state_.tombstones[at].Clear();
-    state_.database_deleted[at] = true;
-    state_.database_replaced[at] = true;
-  }
+  Database& first = this->database(database);
+  Database& second = this->database(other);
+  if (state_.undo != nullptr) state_.undo->BeforeSwap(first, second);
+  first.SwapWith(second);
+  first.changes_ = second.changes_ = DatabaseChanges::Rewritten();
   notify();
 }
 
 size_t Keyspace::size() const {
   size_t keys = 0;
-  for (int i = 0; i < databases_in_use(); ++i) keys += database(i).size();
+  for (const int index : databases_in_use()) keys += database(index).size();
   return keys;
 }
 

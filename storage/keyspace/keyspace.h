@@ -7,14 +7,14 @@
 // size, and SCAN needs no trick.
 #pragma once
 
-#include <algorithm>
-#include <array>
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/function_ref.h"
 #include "storage/keyspace/item.h"
@@ -70,7 +70,7 @@ class Database {
   void MoveTo(Database& target, const HashedKey& key);
 
   // These two calls bracket every in-place change to a collection. BeginChange marks the item
-  // dirty, hands its old state to a running checkpoint and notifies the observer. EndChange
+  // dirty, and tells a running checkpoint, the undo log and the observer. EndChange
   // accounts the memory and deletes the item if its collection is empty, which invalidates the
   // pointer.
   void BeginChange(Item* item, const HashedKey& key);
@@ -108,6 +108,7 @@ class Database {
   friend class Keyspace;
   friend class CaptureWalk;
   friend class KeyspaceLoader;
+  friend class UndoLog;
 
   // A cursor is a hash without its lowest 11 bits, which are 0 at the start of a bucket. Clients
   // can therefore hold it exactly in a double or a signed int64.
@@ -120,22 +121,23 @@ class Database {
         expiring_(state->hash_seed, &state->table_bytes),
         hashes_expiring_(state->hash_seed, &state->table_bytes) {}
 
-  Item* Add(const HashedKey& key, Item* item);  // Adds a dirty item.
-  void AddLoaded(uint64_t hash, Item* item);    // Adds a clean item from a checkpoint.
+  Item* AddNew(const HashedKey& key, Item* item);  // Adds a dirty item under a key that was free.
+  Item* AddUsed(const HashedKey& key,
+                Item* item);  // Keeps its access bits. The caller tells the undo log.
+  void AddLoaded(uint64_t hash, Item* item);  // Adds a clean item from a checkpoint.
   void Notify(const HashedKey& key) {
     if (state_.observer != nullptr && index_ != kLedgerDatabase)
       state_.observer->OnChange(index_, key);
   }
   void MarkDirty(const Table::SlotRef& ref, uint64_t hash);
   Item* Remove(const Table::SlotRef& ref, uint64_t hash);  // The caller owns the result.
-  void Discard(Item* item);                                // Frees it, at once or as garbage.
+  Item* Extract(const HashedKey& key);      // Marks an existing key dirty and removes it.
+  void Discard(Item* item, uint64_t hash);  // Gives a removed item to the undo log, or frees it.
+  void Free(Item* item);                    // At once or as garbage.
   void TrackExpiry(uint64_t hash, const Item* before, bool had_expiry, Item* after);
   void TrackFields(uint64_t hash, Item* item);
   void SwapWith(Database& other);
-  void NoteUse() {
-    if (index_ != kLedgerDatabase)
-      state_.databases_in_use = std::max(state_.databases_in_use, index_ + 1);
-  }
+  void NoteUse();
   void AccountItems(size_t added, size_t removed) {
     item_bytes_ += added - removed;
     state_.item_bytes += added - removed;
@@ -143,10 +145,12 @@ class Database {
 
   KeyspaceState& state_;
   const int index_;
+  bool in_use_ = false;
   Table table_;
   Table expiring_;         // The items of table_ that have an expiry.
   Table hashes_expiring_;  // The items of table_ that have field deadlines.
   size_t item_bytes_ = 0;
+  DatabaseChanges changes_;
 };
 
 class Keyspace {
@@ -160,8 +164,9 @@ class Keyspace {
   // Creates the database on first use. Most keyspaces need only one.
   Database& database(int index) { return At(index); }
   const Database& database(int index) const { return At(index); }
-  // Databases from this index on have never held a key, so iterations can skip them.
-  int databases_in_use() const { return state_.databases_in_use; }
+  // Database 0 and those that have ever held a key, in ascending order. Iterations skip the others.
+  // The view is valid until another database gets its first key.
+  std::span<const int> databases_in_use() const { return state_.databases_in_use; }
   HashedKey Hash(std::string_view key) const;
 
   void Clear(int database);  // The contents become garbage; nothing is freed here.
@@ -197,15 +202,18 @@ class Keyspace {
  private:
   friend class CaptureWalk;
   friend class KeyspaceLoader;
+  friend class UndoLog;
 
   Database& At(int index) const {
-    Database* database = databases_[static_cast<size_t>(index)].get();
-    return database != nullptr ? *database : Create(index);
+    const auto at = static_cast<size_t>(index);
+    Database* database = at < databases_.size() ? databases_[at].get() : nullptr;
+    return database != nullptr ? *database : FindOrCreate(index);
   }
-  [[gnu::cold]] Database& Create(int index) const;
+  [[gnu::cold]] Database& FindOrCreate(int index) const;
 
   mutable KeyspaceState state_;  // Mutable because At() hands it to new databases.
-  mutable std::array<std::unique_ptr<Database>, kStoredDatabases> databases_;
+  mutable std::vector<std::unique_ptr<Database>> databases_;  // Up to the highest one named.
+  mutable std::unique_ptr<Database> ledger_;
   uint64_t changes_being_saved_ = 0;
   std::string master_position_;
 };

@@ -2,23 +2,19 @@
 // for the next checkpoint.
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <memory>
 #include <vector>
 
 #include "storage/keyspace/access_clock.h"
+#include "storage/keyspace/database_numbers.h"
 #include "storage/keyspace/item.h"
 #include "storage/keyspace/table.h"
 #include "storage/keyspace/tombstones.h"
 
 namespace storage {
 
-inline constexpr int kDatabases = 128;  // The maximum of the setting `databases`.
-// Holds the records of transactions. Checkpoints and digests contain it, but it never counts as in
-// use, and observers do not see it.
-inline constexpr int kLedgerDatabase = kDatabases;
-inline constexpr int kStoredDatabases = kDatabases + 1;
+class UndoLog;
 
 // A key with its hash under the keyspace's seed, computed once per command.
 struct HashedKey {
@@ -40,8 +36,11 @@ class CaptureSink {
   virtual ~CaptureSink() = default;
   // The item is about to be changed or deleted, for the first time since the capture began.
   virtual void BeforeChange(int database, uint64_t hash, Item& item) = 0;
-  // The database is about to be cleared. The sink takes the table if it still has to capture it.
-  virtual void BeforeClear(int database, Table& table) = 0;
+  // The database was cleared, and `table` has its items. The sink shares the table if it still has
+  // to capture it.
+  virtual void OnClear(int database, const std::shared_ptr<Table>& table) = 0;
+  // The items are about to return to their database.
+  virtual void OnClearUndone(const Table& table) = 0;
   // The two databases are about to take each other's tables.
   virtual void BeforeSwap(int database, int other) = 0;
 };
@@ -63,14 +62,25 @@ class Garbage {
   std::vector<Item*> items_;
 };
 
+// What has happened to a database since the last capture began, besides its dirty items.
+struct DatabaseChanges {
+  static DatabaseChanges Rewritten() { return {.deleted = true, .replaced = true}; }
+
+  Tombstones tombstones = {};
+  bool deleted = false;   // It was cleared. The tombstones are newer than that.
+  bool replaced = false;  // All keys count as dirty, whatever their epoch.
+};
+
 struct KeyspaceState {
   explicit KeyspaceState(uint64_t seed) : hash_seed(seed) {}
 
   const uint64_t hash_seed;
   size_t item_bytes = 0;
   size_t table_bytes = 0;
-  int databases_in_use = 1;
+  size_t cleared_table_bytes = 0;  // Of tables that have left their database.
+  std::vector<int> databases_in_use = {0};
   ChangeObserver* observer = nullptr;
+  UndoLog* undo = nullptr;
   std::unique_ptr<Garbage> garbage;
   const AccessClock* access = nullptr;  // Null if accesses are not recorded.
   uint64_t access_random = 1;           // Generator state, used only by `access`.
@@ -85,16 +95,16 @@ struct KeyspaceState {
   uint8_t epoch = 1;
   uint64_t changes = 0;
   CaptureSink* capture = nullptr;
-  std::array<Tombstones, kStoredDatabases> tombstones;  // Since the last capture began.
-  // Cleared since the last capture began. The database's tombstones are newer than that.
-  std::array<bool, kStoredDatabases> database_deleted = {};
-  // Replaced since the last capture began. All keys count as dirty, whatever their epoch.
-  std::array<bool, kStoredDatabases> database_replaced = {};
   bool checkpoint_lost = false;  // The last capture failed: every key counts as dirty.
 
   Garbage& garbage_bin() {
     if (!garbage) garbage = std::make_unique<Garbage>();
     return *garbage;
+  }
+  // Drops a share of a cleared table. With the last share, its items become garbage.
+  void Release(std::shared_ptr<Table>& table) {
+    if (table.use_count() == 1 && table->size() != 0) garbage_bin().AddTable(*table);
+    table.reset();
   }
 };
 

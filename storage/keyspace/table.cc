@@ -163,8 +163,8 @@ void Table::Split(size_t index) {
     });
   }
   ++segments_;
-  --segments_of_depth_[depth];
-  segments_of_depth_[depth + 1] += 2;
+  --SegmentsOfDepth(depth);
+  SegmentsOfDepth(depth + 1) += 2;
   SetSegment(first, depth + 1, segments[0], infos[0]);
   SetSegment(first + half, depth + 1, segments[1], infos[1]);
 }
@@ -189,8 +189,8 @@ void Table::MergeIfSparse(uint64_t hash) {
     FreeSegment(segment);
   }
   --segments_;
-  segments_of_depth_[depth] -= 2;
-  ++segments_of_depth_[depth - 1];
+  SegmentsOfDepth(depth) -= 2;
+  ++SegmentsOfDepth(depth - 1);
   SetSegment(lower, depth - 1, merged,
              {.items = infos_[lower].items + infos_[upper].items,
               .dirty = infos_[lower].dirty || infos_[upper].dirty});
@@ -210,6 +210,7 @@ void Table::Start() {
   infos_ = std::make_unique<SegmentInfo[]>(2);
   Account(2 * AllocationBytes(16), 0);
   segments_ = 1;
+  segments_of_depth_ = std::make_unique<size_t[]>(kDepthMax + 1);
   segments_of_depth_[0] = 1;
   SetSegment(0, 0, NewSegment(), {});
 }
@@ -218,8 +219,8 @@ void Table::DoubleDirectory() { ResizeDirectory(directory_depth_ + 1); }
 
 void Table::HalveDirectory() {
   // Halve one level late, so that the next split does not double the directory again.
-  while (directory_depth_ > 2 && segments_of_depth_[directory_depth_] == 0 &&
-         segments_of_depth_[directory_depth_ - 1] == 0) {
+  while (directory_depth_ > 2 && SegmentsOfDepth(directory_depth_) == 0 &&
+         SegmentsOfDepth(directory_depth_ - 1) == 0) {
     ResizeDirectory(directory_depth_ - 1);
   }
 }
@@ -308,8 +309,7 @@ void Table::TakeFrom(Table& other) {
   infos_ = std::move(other.infos_);
   directory_depth_ = std::exchange(other.directory_depth_, 0);
   segments_ = std::exchange(other.segments_, 0);
-  std::copy_n(other.segments_of_depth_, kDepthMax + 1, segments_of_depth_);
-  std::fill_n(other.segments_of_depth_, kDepthMax + 1, 0);
+  segments_of_depth_ = std::move(other.segments_of_depth_);
   const size_t taken = other.memory_bytes_;
   other.Account(0, taken);
   Account(taken, 0);
@@ -330,7 +330,7 @@ void Table::FreeSegments() {
   assert(memory_bytes_ == 0);
   size_ = 0;
   segments_ = 0;
-  std::fill_n(segments_of_depth_, kDepthMax + 1, 0);
+  segments_of_depth_.reset();
 }
 
 Table::Segment* Table::NewSegment() {

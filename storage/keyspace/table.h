@@ -204,6 +204,7 @@ class Table {
     const int spare_bits = directory_depth_ - DepthOf(entries_[index]);
     return index >> spare_bits << spare_bits;
   }
+  size_t& SegmentsOfDepth(int depth) { return segments_of_depth_[static_cast<size_t>(depth)]; }
   SegmentInfo& InfoOf(uint64_t hash) { return infos_[FirstIndex(IndexOf(hash))]; }
   Bucket* BucketOf(uint64_t hash) const {
     const uintptr_t entry = entries_[IndexOf(hash)];
@@ -237,7 +238,7 @@ class Table {
   // At least 1 once there are entries, so that IndexOf's shift is defined.
   int directory_depth_ = 0;
   size_t segments_ = 0;
-  size_t segments_of_depth_[kDepthMax + 1] = {};
+  std::unique_ptr<size_t[]> segments_of_depth_;  // Allocated with the entries.
   size_t memory_bytes_ = 0;
 };
 

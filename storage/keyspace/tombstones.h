@@ -15,15 +15,15 @@ class Tombstones {
  public:
   void Add(uint64_t hash, std::string_view key);
   void AddAll(const Tombstones& other);
-  void Clear() { bins_.clear(); }
   bool empty() const { return bins_.empty(); }
 
  private:
   friend class TombstoneReader;
   static constexpr int kBinBits = 10;
 
-  // A bin holds, one after another: hash u64 | key size u32 | key.
-  std::vector<std::string> bins_;  // Empty until the first key.
+  // A bin holds, one after another: hash u64 | key size u32 | key. The first keys share one bin,
+  // because a node may have thousands of databases with a few deletions each.
+  std::vector<std::string> bins_;
 };
 
 // Reads tombstones in order, each key once.

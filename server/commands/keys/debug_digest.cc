@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
 
+#include "base/little_endian.h"
 #include "discovery/partition_map.h"
 #include "server/call/call.h"
 #include "server/call/numbers.h"
@@ -80,12 +82,12 @@ void AddValue(Sha1Digest& digest, const storage::Item& item) {
   if (item.expires()) XorIn(digest, "!!expire!!");
 }
 
-// Digests one partition. For each non-empty database, the reply has its index (1 byte) and the
+// Digests one partition. For each non-empty database, the reply has its index (2 bytes) and the
 // combined digest of its keys (20 bytes).
 void DigestKeys(Call& call) {
   call.ReadsWholeKeyspace();
   std::string all;
-  for (int index = 0; index < call.keyspace().databases_in_use(); ++index) {
+  for (const int index : call.keyspace().databases_in_use()) {
     if (call.db(index).size() == 0) continue;
     Sha1Digest sum = {};
     call.db(index).Scan(0, SIZE_MAX, [&](const storage::Item& item) {
@@ -94,7 +96,7 @@ void DigestKeys(Call& call) {
       AddValue(digest, item);
       Xor(sum, Sha1(BytesOf(digest)));
     });
-    all.push_back(static_cast<char>(index));
+    base::PutInteger(static_cast<uint16_t>(index), all);
     all.append(BytesOf(sum));
   }
   call.reply.Bulk(all);
@@ -142,25 +144,23 @@ std::function<void(std::string)> Expect(const std::shared_ptr<Gathering>& gather
 }
 
 std::string Join(const std::vector<std::string>& replies) {
-  Sha1Digest sums[storage::kDatabases] = {};
-  bool holds_keys[storage::kDatabases] = {};
+  constexpr size_t kRowBytes = sizeof(uint16_t) + sizeof(Sha1Digest);
+  std::map<uint32_t, Sha1Digest> sums;
   for (const std::string& reply : replies) {
     if (!reply.starts_with('$')) return reply;  // An error.
     std::string_view rest = std::string_view(reply).substr(reply.find("\r\n") + 2);
-    for (; rest.size() > sums[0].size(); rest.remove_prefix(1 + sums[0].size())) {
-      const auto index = static_cast<unsigned char>(rest[0]);
+    for (; rest.size() >= kRowBytes; rest.remove_prefix(kRowBytes)) {
+      const auto index = base::GetInteger<uint16_t>(rest.data());
       Sha1Digest sum;
-      std::copy_n(rest.begin() + 1, sum.size(), sum.begin());
+      std::copy_n(rest.begin() + sizeof index, sum.size(), sum.begin());
       Xor(sums[index], sum);
-      holds_keys[index] = true;
     }
   }
   // computeDatasetDigest.
   Sha1Digest whole = {};
-  for (uint32_t index = 0; index < storage::kDatabases; ++index) {
-    if (!holds_keys[index]) continue;
+  for (const auto& [index, sum] : sums) {
     MixIn(whole, index);
-    Xor(whole, sums[index]);
+    Xor(whole, sum);
   }
   return "+" + HexOf(whole) + "\r\n";
 }

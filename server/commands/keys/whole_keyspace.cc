@@ -90,7 +90,7 @@ void FlushAll(Call& call) {
 
 std::string DescribeDatabases(const storage::Keyspace& keyspace, int64_t now_ms) {
   std::string lines;
-  for (int index = 0; index < keyspace.databases_in_use(); ++index) {
+  for (const int index : keyspace.databases_in_use()) {
     const storage::Database& database = keyspace.database(index);
     if (database.size() == 0) continue;
     const auto ttl = static_cast<uint64_t>(database.average_expiry_ms(now_ms));

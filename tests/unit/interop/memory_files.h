@@ -49,7 +49,7 @@ struct MemoryFile : storage::File {
 class KeyspaceRows : public storage::CheckpointReader {
  public:
   KeyspaceRows(const storage::Keyspace& keyspace, size_t part, size_t parts) {
-    for (int i = 0; i < keyspace.databases_in_use(); ++i) {
+    for (const int i : keyspace.databases_in_use()) {
       keyspace.database(i).Scan(0, SIZE_MAX, [&](const storage::Item& item) {
         if (keyspace.Hash(item.key()).hash % parts == part) items_.emplace_back(i, &item);
       });

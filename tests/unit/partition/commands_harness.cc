@@ -59,7 +59,7 @@ std::string Contents(const storage::Item& item) {
 
 std::vector<std::string> Dump(storage::Keyspace& keyspace) {
   std::vector<std::string> lines;
-  for (int database = 0; database < storage::kDatabases; ++database) {
+  for (const int database : keyspace.databases_in_use()) {
     uint64_t cursor = 0;
     do {
       cursor = keyspace.database(database).Scan(cursor, 1000, [&](const storage::Item& item) {

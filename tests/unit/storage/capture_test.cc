@@ -65,7 +65,7 @@ class ShadowWriter : public CheckpointWriter {
 
 Rows Dump(Keyspace& keyspace) {
   Rows rows;
-  for (int i = 0; i < kDatabases; ++i) {
+  for (const int i : keyspace.databases_in_use()) {
     keyspace.database(i).Scan(0, SIZE_MAX, [&](const Item& item) {
       const HashedKey key = keyspace.Hash(item.key());
       EncodeValue(item, rows[{i, key.hash, std::string(item.key())}]);
@@ -76,7 +76,7 @@ Rows Dump(Keyspace& keyspace) {
 
 void CheckAccounts(Keyspace& keyspace) {
   size_t bytes = 0;
-  for (int i = 0; i < kDatabases; ++i) {
+  for (const int i : keyspace.databases_in_use()) {
     size_t items_bytes = 0;
     size_t expiring_hashes = 0;
     keyspace.database(i).Scan(0, SIZE_MAX, [&](const Item& item) {

@@ -1,0 +1,222 @@
+#include "storage/keyspace/undo_log.h"
+
+#include <algorithm>
+#include <cassert>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "storage/keyspace/value_codec.h"
+#include "storage/types/collections.h"
+#include "storage/types/stream.h"
+
+namespace storage {
+namespace {
+
+// For objects in the arena.
+struct Destroy {
+  void operator()(auto* object) const { std::destroy_at(object); }
+};
+
+}  // namespace
+
+UndoLog::UndoLog(Keyspace& keyspace)
+    : keyspace_(keyspace), state_(keyspace.state_), changes_(state_.changes) {
+  assert(state_.undo == nullptr);  // At most one at a time.
+  state_.undo = this;
+}
+
+UndoLog::~UndoLog() {
+  state_.undo = nullptr;
+  Uncover();
+  steps_.Clear();
+  disposals_.Undo(keyspace_);
+}
+
+void UndoLog::Undo() {
+  // The steps use the ordinary functions, which keep a capture and the accounts right.
+  state_.undo = nullptr;
+  ChangeObserver* const observer = std::exchange(state_.observer, nullptr);
+  Uncover();
+  steps_.Undo(keyspace_);
+  disposals_.Clear();
+  arena_.release();
+  state_.changes = changes_;
+  state_.observer = observer;
+  state_.undo = this;
+}
+
+UndoLog::Key UndoLog::Copy(const Key& key) {
+  return {key.database, {.key = steps_.Copy(key.name.key), .hash = key.name.hash}};
+}
+
+// `key` must live as long as the steps.
+void UndoLog::Cover(const Key& key, Item& item) {
+  item.set_flag(Item::kCovered, true);
+  marks_.Add([key](Keyspace&) {
+    if (Item* covered = key.database->Find(key.name)) covered->set_flag(Item::kCovered, false);
+  });
+}
+
+void UndoLog::Uncover() { marks_.Undo(keyspace_); }
+
+// Keeps `copy` to take the place of `item`.
+void UndoLog::CoverBy(Item* copy, const Key& key, Item& item) {
+  Take(*key.database, key.name.hash, copy);
+  Cover({key.database, {.key = copy->key(), .hash = key.name.hash}}, item);
+}
+
+void UndoLog::OnAdded(Database& database, const HashedKey& key, Item& item) {
+  const Key added = Copy({&database, key});
+  steps_.Add([added](Keyspace&) { added.database->Delete(added.name); });
+  Cover(added, item);
+}
+
+bool UndoLog::Take(Database& database, uint64_t hash, Item* item) {
+  if (item->has_flag(Item::kCovered)) return false;
+  steps_.Add([&database, hash, item](Keyspace&) {
+    const HashedKey key = {.key = item->key(), .hash = hash};
+    database.Delete(key);
+    database.AddUsed(key, item);
+  });
+  disposals_.Add([&database, item](Keyspace&) { database.Free(item); });
+  return true;
+}
+
+void UndoLog::BeforeMove(const Key& from, const Key& to, Item& item) {
+  if (!item.has_flag(Item::kCovered) && item.is_inline())
+    CoverBy(ItemFactory::CloneSmall(item), from, item);
+  if (item.has_flag(Item::kCovered)) {
+    const bool stays = from.database == to.database && from.name.key == to.name.key;
+    if (!stays) OnAdded(*to.database, to.name, item);
+    return;
+  }
+  steps_.Add([old = Copy(from), now = Copy(to), expire_at_ms = item.expire_at_ms(),
+              had_slot = item.has_flag(Item::kExpirySlot),
+              persisted = item.has_flag(Item::kPersisted)](Keyspace&) {
+    Item* moved = ItemFactory::Reshape(now.database->Extract(now.name), old.name.key, had_slot);
+    moved = ItemFactory::WithExpiry(moved, expire_at_ms);
+    moved->set_flag(Item::kPersisted, persisted);
+    old.database->AddUsed(old.name, moved);
+  });
+}
+
+bool UndoLog::BeforeWrite(const Key& key, Item& item, size_t offset, size_t size) {
+  if (item.has_flag(Item::kCovered)) return false;
+  if (item.is_inline()) {
+    CoverBy(ItemFactory::CloneSmall(item), key, item);
+    return false;
+  }
+  if (offset + size > item.external_capacity()) {
+    CoverBy(ItemFactory::CloneShell(item), key, item);
+    return true;
+  }
+  const std::string_view value = item.string();
+  const size_t begin = std::min(offset, value.size());
+  steps_.Add([at = Copy(key), begin, bytes = steps_.Copy(value.substr(begin, size)),
+              old_size = item.value_size_, grown = item.has_flag(Item::kGrown)](Keyspace&) {
+    Item* written = at.database->WriteString(at.name, begin, bytes);
+    written->value_size_ = old_size;
+    written->set_flag(Item::kGrown, grown);
+  });
+  return false;
+}
+
+template <typename Value>
+void UndoLog::Attach(const Key& key, Item& item, Value& (Item::*value_of)()) {
+  std::unique_ptr<Journal<Value>, Destroy> journal(
+      std::pmr::polymorphic_allocator<>(&arena_).new_object<Journal<Value>>(arena_));
+  (item.*value_of)().set_journal(journal.get());
+  steps_.Add([at = Copy(key), value_of, journal = std::move(journal)](Keyspace&) {
+    Item* changed = at.database->Find(at.name);
+    at.database->BeginChange(changed, at.name);
+    journal->Undo((changed->*value_of)());
+    at.database->EndChange(changed, at.name);
+  });
+}
+
+void UndoLog::BeginChange(const Key& key, Item& item) {
+  if (item.has_flag(Item::kCovered)) return;
+  if (item.is_packed()) return CoverBy(ItemFactory::CloneSmall(item), key, item);
+  switch (item.type()) {
+    case Type::kString:
+      return;  // Only WriteString changes one in place.
+    case Type::kList:
+      return Attach<List>(key, item, &Item::list);
+    case Type::kSet:
+      return Attach<Set>(key, item, &Item::set);
+    case Type::kSortedSet:
+      return Attach<SortedSet>(key, item, &Item::sorted_set);
+    case Type::kHash:
+      return Attach<Hash>(key, item, &Item::hash);
+    case Type::kStream: {
+      std::string encoded;
+      EncodeValue(item, encoded);
+      Item* copy = DecodeValue(item.key(), encoded, state_.hash_seed)->release();
+      copy->set_access(item.access());
+      copy->set_flag(Item::kPersisted, item.has_flag(Item::kPersisted));
+      return CoverBy(copy, key, item);
+    }
+  }
+}
+
+void UndoLog::EndChange(Item& item) {
+  if (item.has_flag(Item::kCovered) || item.is_packed()) return;
+  switch (item.type()) {
+    case Type::kString:
+    case Type::kStream:
+      return;
+    case Type::kList:
+      return item.list().set_journal(nullptr);
+    case Type::kSet:
+      return item.set().set_journal(nullptr);
+    case Type::kSortedSet:
+      return item.sorted_set().set_journal(nullptr);
+    case Type::kHash:
+      return item.hash().set_journal(nullptr);
+  }
+}
+
+// Takes what the next checkpoint has to know of the database, which is about to be rewritten.
+void UndoLog::RecordChangesOf(Database& database) {
+  steps_.Add([this, &database, before = std::exchange(database.changes_, {}),
+              epoch = state_.epoch](Keyspace&) mutable {
+    // A capture that began or failed meanwhile has made the record incomplete.
+    const bool holds = epoch == state_.epoch && !state_.checkpoint_lost;
+    database.changes_ = holds ? std::move(before) : DatabaseChanges::Rewritten();
+  });
+}
+
+void UndoLog::BeforeClear(Database& database, const std::shared_ptr<Table>& table) {
+  struct Indexes {
+    explicit Indexes(uint64_t seed) : expiring(seed, &bytes), hashes_expiring(seed, &bytes) {}
+    size_t bytes = 0;
+    Table expiring;
+    Table hashes_expiring;
+  };
+  Uncover();  // The marks could not find their items afterwards.
+  RecordChangesOf(database);
+  auto indexes = std::make_unique<Indexes>(state_.hash_seed);
+  indexes->expiring.TakeFrom(database.expiring_);
+  indexes->hashes_expiring.TakeFrom(database.hashes_expiring_);
+  steps_.Add([this, &database, table = table.get(), indexes = std::move(indexes),
+              item_bytes = database.item_bytes_](Keyspace&) {
+    assert(database.size() == 0);
+    if (state_.capture != nullptr) state_.capture->OnClearUndone(*table);
+    database.table_.TakeFrom(*table);
+    database.expiring_.TakeFrom(indexes->expiring);
+    database.hashes_expiring_.TakeFrom(indexes->hashes_expiring);
+    database.AccountItems(item_bytes, 0);
+  });
+  disposals_.Add([this, shared = table](Keyspace&) mutable { state_.Release(shared); });
+}
+
+void UndoLog::BeforeSwap(Database& database, Database& other) {
+  Uncover();  // The marks could not find their items afterwards.
+  RecordChangesOf(database);
+  RecordChangesOf(other);
+  steps_.Add(
+      [&database, &other](Keyspace& keyspace) { keyspace.Swap(database.index_, other.index_); });
+}
+
+}  // namespace storage
