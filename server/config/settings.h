@@ -12,7 +12,7 @@
 
 namespace server {
 
-inline constexpr int64_t kDatabasesMax = 128;
+inline constexpr int64_t kDatabasesMax = 1024;
 
 enum class AppendFsync { kEverySec, kAlways, kNo };
 enum class ClusterView { kRedisCluster, kForwarding, kOneRedis };  // What clients see.

@@ -122,7 +122,8 @@ class RdbExport {
       const auto next = checkpoint.Next();
       if (!next) return tl::unexpected(next.error());
       const std::optional<storage::CheckpointRow>& row = *next;
-      if (!row || row->database == storage::kLedgerDatabase) return {};
+      if (!row) return {};
+      if (row->database == storage::kLedgerDatabase) continue;
       const auto item = storage::DecodeValue(row->key, row->value, checkpoint.info().hash_seed);
       if (!item) return tl::unexpected(item.error());
       if (row->database != database_) Select(row->database);

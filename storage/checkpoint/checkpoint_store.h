@@ -42,7 +42,7 @@ struct CheckpointRow {
 };
 
 // Collects one checkpoint in SST files beside the database. Rows (put or deleted) come in strictly
-// rising order of (database, hash, key); anything else is refused.
+// rising order of (StoredNumberOf(database), hash, key); anything else is refused.
 class CheckpointWriter {
  public:
   virtual ~CheckpointWriter() = default;
@@ -50,7 +50,7 @@ class CheckpointWriter {
   virtual Status Put(const CheckpointRow& row) = 0;
   virtual Status Delete(int database, uint64_t hash, std::string_view key) = 0;
   // Deletes the database's rows of earlier checkpoints, but none of this one. Call it before
-  // writing rows of this or any higher database.
+  // writing rows of this or any later database.
   virtual Status DeleteDatabase(int database) = 0;
   virtual uint64_t bytes() const = 0;
   // For a full checkpoint, instead of Put: `fill` writes a range of rows to files of their own.

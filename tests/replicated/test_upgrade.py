@@ -65,6 +65,25 @@ class Upgrade(ThreeNodes):
         self.write_through_all(fleet, partitions)
         self.assertEqual(resp.call_once(third.port, "MGET", "astring", "dscript"), [b"15", b"15"])
 
+    def test_high_databases_wait_for_the_last_node(self) -> None:
+        fleet = self.enterContext(replicated.LoomCache(RELEASED))
+        first, second, third = fleet.servers
+        for node in first, second:
+            node.command += ["--databases", "1024"]
+            replace(fleet, node, sys.argv[1])
+        client = self.connect(first)
+        client.call("SET", "key", "value")
+        self.refused("once all nodes run", client, "SELECT", 128)
+        for command in ("MOVE", "key", 128), ("COPY", "key", "key", "DB", 128), ("SWAPDB", 0, 128):
+            self.refused("out of range", client, *command)
+        self.refused("once all nodes run", client, "EVAL", "redis.call('select', 128)", 0)
+        self.assertIsNone(why_replicas_differ(fleet, 1))
+
+        third.command += ["--databases", "1024"]
+        replace(fleet, third, sys.argv[1])
+        self.eventually(lambda: all(node.answers("SELECT", 128) for node in fleet.servers), True)
+        self.assertEqual(pipeline(client, "MOVE key 128", "SELECT 128", "GET key"), [1, "OK", b"value"])
+
     def test_one_redis(self) -> None:
         self.upgrade(self.enterContext(replicated.LoomCache(RELEASED)), 1)
 

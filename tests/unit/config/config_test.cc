@@ -213,7 +213,7 @@ TEST_CASE("config: a fault is refused with its file and line") {
         "only 'no' is accepted: values lie where the allocator puts them, and are not moved");
   CHECK(error("repl-backlog-size x") == not_memory);
   CHECK(Contains(error("discovery gossip"), "static, env, dns"));
-  CHECK(error("databases 0") == "argument must be between 1 and 128 inclusive");
+  CHECK(error("databases 0") == "argument must be between 1 and 1024 inclusive");
   CHECK(error("server_cpulist 3-1") == "processors are listed like 0,2-4 or 0-7:2");
   CHECK(error("bind-source-addr 1.2.3") == "argument must be an IP address");
   CHECK(error("maxmemory-clients 101%") == "percentage argument must be less or equal to 100");

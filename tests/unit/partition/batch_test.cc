@@ -37,6 +37,22 @@ TEST_CASE("batch: effects come back as they were added") {
   CHECK(reader.valid());
 }
 
+TEST_CASE("batch: a low database or a marker takes one byte, as in 0.1.0, and any other three") {
+  using Case = std::pair<int, std::string_view>;
+  for (const Case& each : {Case{127, "\x7f"}, Case{server::kMarkerDatabase, "\xff"},
+                           Case{1023, "\xfe\xff\x03"}, Case{255, {"\xfe\xff\0", 3}}}) {
+    Batch batch;
+    batch.AddRaw(each.first, kDelete, /*now_ms=*/1);
+    const std::string payload = batch.Take();
+    CHECK(payload.substr(9, payload.size() - 9 - 4 - kDelete.size()) == each.second);
+    BatchReader reader(payload);
+    int database = -1;
+    resp::Parser::Command command;
+    REQUIRE(reader.Next(database, command));
+    CHECK(database == each.first);
+  }
+}
+
 TEST_CASE("batch: an effect that is more or less than one command is not understood") {
   const std::string twice = std::string(kDelete) + std::string(kDelete);
   for (const std::string_view effect :

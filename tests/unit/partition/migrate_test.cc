@@ -8,9 +8,10 @@
 #include "tests/unit/partition/session_fakes.h"
 
 namespace server {
-namespace {
 
 using Words = std::vector<std::string>;
+
+namespace {
 
 class MigrateStage {
  public:

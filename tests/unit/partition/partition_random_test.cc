@@ -11,7 +11,6 @@ namespace {
 
 using sim::PartitionCluster;
 using sim::PartitionNode;
-using Words = sim::Words;
 
 std::string Bulk(const std::string& text) {
   return "$" + std::to_string(text.size()) + "\r\n" + text + "\r\n";

@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include "storage/keyspace/database_numbers.h"
 #include "tests/simulation/memory_store.h"
 
 namespace server {
@@ -44,6 +45,29 @@ TEST_CASE("snapshot rows: pieces of any size make up the same rows, also of larg
       }));
     }
     CHECK(joiner.whole());
+    CHECK(rows == store.Find(kSentPartition)->rows);
+  }
+}
+
+TEST_CASE("snapshot rows: the ledger and high databases keep their numbers") {
+  for (const int database : {127, storage::kLedgerDatabase, 128, 254, 1023}) {
+    sim::MemoryStore store;
+    auto writer = *store.NewWriter(kSentPartition, storage::CheckpointStore::Kind::kFull);
+    REQUIRE(writer->Put({.hash = 1, .database = database, .key = "k", .value = "v"}));
+    REQUIRE(writer->Finish({}));
+    REQUIRE(writer->Ingest());
+    const auto reader = *store.NewReader(kSentPartition);
+    std::string all;
+    REQUIRE(SnapshotRowCutter(*reader).Fill(all, 1 << 20));
+    if (database == storage::kLedgerDatabase) CHECK(all[8] == '\x80');  // As in 0.1.0.
+    SnapshotRowJoiner joiner;
+    sim::MemoryStore::Rows rows;
+    for (const char& byte : all) {
+      REQUIRE(joiner.Add({&byte, 1}, [&](const storage::CheckpointRow& row) {
+        rows[{row.database, row.hash, std::string(row.key)}] = row.value;
+        return storage::Status();
+      }));
+    }
     CHECK(rows == store.Find(kSentPartition)->rows);
   }
 }

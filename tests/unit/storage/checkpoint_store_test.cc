@@ -10,7 +10,9 @@
 #include <random>
 #include <set>
 #include <tuple>
+#include <vector>
 
+#include "storage/keyspace/database_numbers.h"
 #include "tests/unit/storage/temporary_directory.h"
 
 namespace {
@@ -129,6 +131,31 @@ std::string NewestFile(const std::string& directory) {
 }
 
 }  // namespace
+
+TEST_CASE("checkpoint store: the ledger lies between low and high databases, and apart from both") {
+  const std::vector<int> stored = {127, storage::kLedgerDatabase, 128, 254, 255, 1023};
+  const TemporaryDirectory directory;
+  const auto store = Open(directory.path() + "/checkpoints");
+  for (const int cleared : stored) {
+    CAPTURE(cleared);
+    auto writer = *store->NewWriter(0, Kind::kFull);
+    for (const int database : stored) {
+      for (const uint64_t hash : {uint64_t{0}, UINT64_MAX})
+        REQUIRE(writer->Put({.hash = hash, .database = database, .key = "k", .value = "v"}));
+    }
+    REQUIRE(writer->Finish(InfoAt(1)));
+    REQUIRE(writer->Ingest());
+    Write(*store, 0, Kind::kIncremental, {.cleared = {cleared}, .rows = {}}, 2);
+
+    std::vector<int> found;
+    const auto reader = *store->NewReader(0);
+    while (const auto row = reader->Next().value()) found.push_back(row->database);
+    std::vector<int> expected;
+    for (const int database : stored)
+      expected.insert(expected.end(), database == cleared ? 0 : 2, database);
+    CHECK(found == expected);
+  }
+}
 
 TEST_CASE("checkpoint store: a value that is too large for it is refused, and costs no more") {
   const TemporaryDirectory directory;
