@@ -127,6 +127,13 @@ void Call::LogEffect(std::span<const std::string_view> command) {
   environment_.log->Log(context_.database, command);
 }
 
+bool Call::Require(Feature feature) {
+  if (MayLog(feature)) return true;
+  environment_.log->WantFeature(feature);
+  reply.Error(kNotYetAdoptedError);
+  return false;
+}
+
 void Call::Block(std::span<const std::string_view> keys, int64_t timeout_ms,
                  std::span<const std::string_view> as_args) {
   assert(may_block() && !keys.empty());

@@ -17,6 +17,7 @@
 #include "discovery/partition_map.h"
 #include "resp/writer.h"
 #include "server/call/command_runner.h"
+#include "server/call/features.h"
 #include "server/call/key_event.h"
 #include "storage/keyspace/keyspace.h"
 #include "storage/types/collections.h"
@@ -48,6 +49,7 @@ struct BlockRequest {
   int64_t timeout_ms = 0;                // 0: no timeout.
   std::vector<std::string> args = {};    // For the retry. Empty: the original arguments.
   const std::string* changed = nullptr;  // Set on a retry: the key that changed.
+  bool polls = false;                    // Time alone may end the wait, so retry it regularly.
 };
 
 namespace acl {
@@ -65,7 +67,9 @@ class EffectLog {
   virtual void Log(int database, std::span<const std::string_view> command) = 0;
   // Returns the remaining capacity of the running command's log entry.
   virtual size_t BytesLeft() const { return SIZE_MAX; }
-  virtual void KeepWatches() {}  // See Call::KeepWatches.
+  virtual void KeepWatches() {}                                      // See Call::KeepWatches.
+  virtual FeatureSet features() const { return FeatureSet::All(); }  // The cluster's.
+  virtual void WantFeature(Feature /*feature*/) {}
 };
 
 // Remembers the log index of each key's last write, so that no read reveals an uncommitted one.
@@ -209,6 +213,15 @@ class Call {
   void LogEffect(std::initializer_list<std::string_view> command);
   void LogEffect(std::span<const std::string_view> command);
 
+  // Whether all replicas can apply effects that need this feature. See also Command::needs.
+  bool MayLog(Feature feature) const {
+    return environment_.log == nullptr || environment_.log->features().Has(feature);
+  }
+
+  // For kFeaturesOnDemand. Unless MayLog, it asks the cluster to adopt the feature, replies with an
+  // error and returns false.
+  bool Require(Feature feature);
+
   // Gives the rest of this call the flag kKeepsWatches, where that depends on the data.
   void KeepWatches() {
     if (environment_.log != nullptr) environment_.log->KeepWatches();
@@ -234,10 +247,11 @@ class Call {
   bool may_serve(std::string_view key) const {
     return !runs_again() || *context_.block->changed == key;
   }
-  // Blocks a command that has neither changed data nor replied. It runs again when one of `keys`
-  // changes, with `as_args` if given. It gets a null array after `timeout_ms` (0: never).
+  // Blocks a command that has not replied. It runs again when one of `keys` changes, with `as_args`
+  // if given. It gets a null array after `timeout_ms` (0: never).
   void Block(std::span<const std::string_view> keys, int64_t timeout_ms,
              std::span<const std::string_view> as_args = {});
+  void Poll() { context_.block->polls = true; }  // After Block. See BlockRequest::polls.
 
   // Returns null where scripts may not run.
   CommandRunner* runner() const { return environment_.runner; }

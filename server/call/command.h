@@ -71,7 +71,7 @@ enum Flag : Flags {
   kKeyPatterns = 1ull << 44,      // Its options BY and GET name further keys.
   kReadsIfGet = 1ull << 45,       // Needs the right to read only with the option GET.
   kWritesByOption = 1ull << 46,   // Needs the right to write only with the option SET or INCRBY.
-  kFieldDeadlines = 1ull << 47,   // An effect on deadlines of hash fields, unknown to Redis 7.0.
+  kNewerEffect = 1ull << 47,      // It may be in the log, although Redis 7.0 does not know it.
   kReadsClock = 1ull << 48,       // A script that is run again must get the same reply.
   kReturnsValues = 1ull << 49,    // A write whose reply may hold values or elements of its keys.
 };

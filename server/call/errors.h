@@ -5,9 +5,6 @@
 
 namespace server::commands {
 
-inline constexpr std::string_view kBlockedStreamGone = "UNBLOCKED the stream key no longer exists";
-inline constexpr std::string_view kBlockedGroupGone =
-    "NOGROUP the consumer group this client was blocked on no longer exists";
 inline constexpr char kScriptKilled[] = "ERR Script killed by user with SCRIPT KILL...";
 inline constexpr std::string_view kWrongType =
     "WRONGTYPE Operation against a key holding the wrong kind of value";

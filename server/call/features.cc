@@ -62,4 +62,10 @@ void FeatureLines::Read(std::string_view key, std::string_view value) {
   }
 }
 
+FeatureSet FeaturesNamed(std::string_view names) {
+  FeatureLines lines;
+  lines.Read("feature-names", names);
+  return lines.known();
+}
+
 }  // namespace server

@@ -15,10 +15,12 @@ enum class Feature : uint8_t {
   kDrain,         // The registry may list a node as draining.
   kCalls,         // PeerFrame::kCall and PeerFrame::kAnnouncementAgain.
   kTransactions,  // The ledger and the calls of transactions across partitions.
+  kStreams,       // Streams that track producers, and XNACK in the log.
 };
 
 // By Feature. The names are on disk and on the wire, so they never change.
-inline constexpr std::string_view kFeatureNames[] = {"", "drain", "calls", "transactions"};
+inline constexpr std::string_view kFeatureNames[] = {"", "drain", "calls", "transactions",
+                                                     "streams"};
 
 class FeatureSet {
  public:
@@ -50,9 +52,11 @@ class FeatureSet {
   uint64_t bits_ = 0;
 };
 
-// What a cluster adopts without being asked. It adopts the rest only once a member needs them,
+// What a new cluster adopts without being asked. It adopts the rest only once a member needs them,
 // because each adopted feature bars the way back to the versions that lack it.
 inline constexpr FeatureSet kDefaultFeatures = FeatureSet::All().Without({Feature::kTransactions});
+// What an upgraded cluster adopts only once a client has tried to use it.
+inline constexpr FeatureSet kFeaturesOnDemand = {Feature::kStreams};
 
 // Formats the lines of an announcement or a registry that list features:
 //   features=<level>  feature-names=<name>,...
@@ -75,8 +79,14 @@ class FeatureLines {
   bool has_names_ = false;
 };
 
+// Reads FeatureSet::Names, and skips the names that this program does not know.
+FeatureSet FeaturesNamed(std::string_view names);
+
 // The error reply to a command whose row names a feature that the cluster has not adopted.
 inline constexpr std::string_view kNotUpgradedError =
     "ERR This command can be used once all nodes run a version that knows it";
+// The same for kFeaturesOnDemand.
+inline constexpr std::string_view kNotYetAdoptedError =
+    "TRYAGAIN The cluster enables this feature now, or once all nodes run a version that knows it";
 
 }  // namespace server

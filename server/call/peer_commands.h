@@ -36,7 +36,8 @@ inline constexpr Command kFence = {
     "calls.fence", 1, kMayWrite | kInternal, {}, ConfirmFence, nullptr, "", "", ""};
 
 // keys.await kind (key detail)...  replies 1 once a key is ready. The kind is "list", "zset",
-// "stream" with the last seen id as the detail, or "group" with the group's name.
+// "stream" with the last seen id as the detail, "group" with the group's name, or "reader" with a
+// GroupReader. A reader is also ready if its consumer is missing or if it can claim an entry.
 inline constexpr Command kAwaitKeys = {
     "keys.await", -4, kBlocking | kNoTouch | kInternal, {2, -1, 2}, AwaitKeys, nullptr, "", "", ""};
 

@@ -152,6 +152,7 @@ std::string Encode(const Announcement& announcement) {
   names("drain", announcement.drain);
   names("undrain", announcement.undrain);
   names("give-up", announcement.give_up);
+  if (!announcement.wants.empty()) text += "wants=" + announcement.wants.Names() + "\n";
   if (announcement.absent) names("absent", *announcement.absent);
   text += "replicas=" + std::to_string(announcement.replicas) +
           "\nprotocol-min=" + std::to_string(announcement.protocol_min) +
@@ -198,6 +199,7 @@ std::optional<Announcement> DecodeAnnouncement(std::string_view text) {
     if (key == "drain") DecodeNames(value, announcement.drain);
     if (key == "undrain") DecodeNames(value, announcement.undrain);
     if (key == "give-up") DecodeNames(value, announcement.give_up);
+    if (key == "wants") announcement.wants = FeaturesNamed(value);
     if (key == "absent") DecodeNames(value, announcement.absent.emplace());
     if (key == "replicas") announcement.replicas = base::ParseNumber<uint64_t>(value).value_or(0);
     if (key == "protocol-min")

@@ -10,7 +10,7 @@
 //   lost=<partition>:<generation>:<last term>:<last index>,...
 //   stranded=<partition>:<generation>:<last term>:<last index>:<voter>+...:<outgoing voter>+...,...
 //   forget=<name>,...  drain=<name>,...  undrain=<name>,...  knows=<name>@<host>:<bus port>,...
-//   give-up=<name>,...  absent=<name>,...
+//   give-up=<name>,...  absent=<name>,...  wants=<feature>,...
 #pragma once
 
 #include <cstdint>
@@ -95,6 +95,7 @@ struct Announcement {
   std::vector<std::string> drain;
   std::vector<std::string> undrain;
   std::vector<std::string> give_up;  // CLUSTER FORGET ... FORCE
+  FeatureSet wants;  // Those of kFeaturesOnDemand that its clients have tried to use.
   // The members that it has not reached for kGoneAfterMs, sorted. Version 0.1.0 does not say.
   std::optional<std::vector<std::string>> absent;
   uint64_t replicas = 0;   // The number of replicas on its disk, including lost ones.

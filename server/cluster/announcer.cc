@@ -22,6 +22,7 @@ void Announcer::Announce(const std::optional<Registry>& registry) {
   announcement_.drain = requests_.Names(OperatorRequests::Kind::kDrain);
   announcement_.undrain = requests_.Names(OperatorRequests::Kind::kUndrain);
   announcement_.give_up = requests_.Names(OperatorRequests::Kind::kGiveUp);
+  announcement_.wants = requests_.wanted();
   announcement_.absent = nodes_.AbsentMembers();
   ListLeaderships();
   events_.announce(announcement_);

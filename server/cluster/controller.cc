@@ -129,6 +129,7 @@ class Round {
   void AdoptFeatures() {
     const bool forwards = std::ranges::any_of(facts_.nodes, &NodeFacts::forwards);
     FeatureSet added = WantedFeatures(forwards, next_.placements.size()).Without(next_.features);
+    added = added.Without(kFeaturesOnDemand.Without(facts_.wanted));
     for (const RegistryNode& node : next_.nodes) {
       if (node.state == State::kRemoved) continue;
       const NodeFacts* facts = FactsOf(node);

@@ -46,6 +46,7 @@ struct ControlFacts {
   std::set<std::string> drain;
   std::set<std::string> undrain;
   std::set<std::string> give_up;
+  FeatureSet wanted;  // See Announcement::wants.
   // The most partitions that may change members at once, for balance or for a leaving node. Repairs
   // are exempt.
   size_t moves_max = 2;

@@ -100,7 +100,9 @@ void FactCollector::AddRequests(ControlFacts& facts, const NodeIds& removed) con
     add(facts.drain, entry.announced.drain);
     add(facts.undrain, entry.announced.undrain);
     add(facts.give_up, entry.announced.give_up);
+    facts.wanted = facts.wanted | entry.announced.wants;
   }
+  facts.wanted = facts.wanted | requests_.wanted();
   add(facts.forget, requests_.Names(OperatorRequests::Kind::kForget));
   add(facts.drain, requests_.Names(OperatorRequests::Kind::kDrain));
   add(facts.undrain, requests_.Names(OperatorRequests::Kind::kUndrain));

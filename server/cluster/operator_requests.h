@@ -22,6 +22,12 @@ class OperatorRequests {
   std::optional<std::string> Add(Kind kind, std::string_view name, uint64_t now_ms);
   bool Cancel(Kind kind, std::string_view name);  // Returns whether the request was pending.
   void DropFinished(const Registry& registry, uint64_t now_ms);
+  // A client has tried to use one of kFeaturesOnDemand. This request does not expire.
+  void Want(Feature feature) {
+    if (!wanted_.Has(feature)) ++version_;
+    wanted_ = wanted_ | FeatureSet{feature};
+  }
+  FeatureSet wanted() const { return wanted_; }
 
   bool Contains(Kind kind, std::string_view name) const;
   std::vector<std::string> Names(Kind kind) const;
@@ -30,6 +36,7 @@ class OperatorRequests {
 
  private:
   std::map<std::pair<Kind, std::string>, uint64_t> deadlines_ms_;
+  FeatureSet wanted_;
   uint64_t version_ = 1;
 };
 

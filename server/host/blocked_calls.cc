@@ -18,6 +18,7 @@ int DatabaseOf(const Deferred& command) { return command.call->steps.front().dat
 // Long enough for a coordinator to take an element.
 constexpr uint64_t kOfferMs = 100;
 constexpr uint64_t kRetryMs = 30;
+constexpr uint64_t kPollMs = 50;
 
 bool OnlyAwaits(const Command& command) { return &command == &commands::kAwaitKeys; }
 
@@ -101,6 +102,7 @@ void BlockedCalls::Park(Deferred command, BlockRequest request) {
   const uint64_t id = ++last_;
   partition_.key_waits().Add(id, DatabaseOf(command), request.keys);
   if (WakesOnDeletion(*command.command)) ++waking_on_deletion_;
+  if (request.polls) polling_.insert(id);
   alarms_.Add(id, command.wait.get(), deadline_ms);
   blocked_.emplace(id, Blocked{std::move(command), std::move(request.keys), deadline_ms});
 }
@@ -111,6 +113,7 @@ Deferred BlockedCalls::Take(Entry entry) {
   if (command.wait) command.wait->waits.store(false, std::memory_order_relaxed);
   if (WakesOnDeletion(*command.command)) --waking_on_deletion_;
   alarms_.RemoveDeadline(entry->first, entry->second.deadline_ms);
+  polling_.erase(entry->first);
   blocked_.erase(entry);
   return command;
 }
@@ -180,8 +183,19 @@ void BlockedCalls::Serve(const KeyWaits::Key& key) {
   }
 }
 
+// All commands are polled at once, because a changed key reruns every command that waits for it.
+void BlockedCalls::Poll(uint64_t monotonic_ms) {
+  next_poll_ms_ = monotonic_ms + kPollMs;
+  for (const uint64_t id : polling_) {
+    const Blocked& blocked = blocked_.at(id);
+    for (const std::string& key : blocked.keys)
+      partition_.key_waits().KeyChanged(DatabaseOf(blocked.command), key);
+  }
+}
+
 void BlockedCalls::Tick(uint64_t monotonic_ms) {
   OnUnlocked(/*ran_work=*/false);
+  if (IsPollDue(monotonic_ms)) Poll(monotonic_ms);
   for (const uint64_t id : alarms_.TakeDue(monotonic_ms)) {
     const auto entry = blocked_.find(id);
     if (entry == blocked_.end()) continue;

@@ -37,7 +37,8 @@ class BlockedCalls {
   // Ends commands that have timed out, or whose client has disconnected or was unblocked.
   void Tick(uint64_t monotonic_ms);
   bool WantsTick(uint64_t monotonic_ms) const {
-    return alarms_.HasDue(monotonic_ms) || !offered_.empty() || !locked_out_.empty();
+    return alarms_.HasDue(monotonic_ms) || !offered_.empty() || !locked_out_.empty() ||
+           IsPollDue(monotonic_ms);
   }
   // Ends all commands with `error`. READONLY reads stay blocked unless `stale_too` is set.
   void EndAll(bool stale_too);
@@ -56,6 +57,10 @@ class BlockedCalls {
   using Entry = std::map<uint64_t, Blocked>::iterator;
 
   void Park(Deferred command, BlockRequest request);
+  bool IsPollDue(uint64_t monotonic_ms) const {
+    return !polling_.empty() && monotonic_ms >= next_poll_ms_;
+  }
+  void Poll(uint64_t monotonic_ms);
   bool MayRun(const Deferred& command) const;
   void Serve(const KeyWaits::Key& key);
   Deferred Take(Entry entry);
@@ -67,6 +72,8 @@ class BlockedCalls {
   WaitAlarms alarms_;
   std::set<KeyWaits::Key> locked_out_;
   std::map<KeyWaits::Key, Offer> offered_;
+  std::set<uint64_t> polling_;  // See BlockRequest::polls.
+  uint64_t next_poll_ms_ = 0;
   uint64_t last_ = 0;
   bool serving_ = false;
 };

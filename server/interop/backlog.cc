@@ -48,7 +48,7 @@ EntryScope AppendEntryCommands(const raft::Entry& entry, const CommandNames& nam
     const Command* row = FindCommand(effect.args[0]);
     const Flags flags = row != nullptr ? row->flags : 0;
     if ((flags & kAllKeys) != 0) scope = EntryScope::kDatabases;
-    if ((flags & kFieldDeadlines) != 0) {
+    if ((flags & kNewerEffect) != 0) {
       end_group();
     } else if (++grouped == 1) {
       group_at = out.size();

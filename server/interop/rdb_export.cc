@@ -22,6 +22,7 @@
 #include "storage/rdb/reader.h"
 #include "storage/rdb/writer.h"
 #include "storage/types/hash.h"
+#include "storage/types/stream.h"
 
 namespace server {
 namespace {
@@ -107,6 +108,7 @@ class RdbExport {
       : output_(file, options.syncs),
         out_(output_.buffer()),
         for_valkey_(options.for_valkey),
+        now_ms_(options.now_s * 1000),
         compression_(options.compresses ? storage::rdb::Compression::kLzf
                                         : storage::rdb::Compression::kNone) {
     out_.append(kRdbHeaderBytes, '\0');
@@ -202,14 +204,34 @@ class RdbExport {
     const size_t key_at = out_.size();
     storage::rdb::AppendString(out_, item.key(), storage::rdb::Compression::kNone);
     const size_t type_at = out_.size();
-    const bool fields_expire =
-        item.type() == storage::Type::kHash && item.hash().deadlines() != nullptr;
-    if (fields_expire)
-      version_ = for_valkey_ ? storage::rdb::kFirstOfValkey : storage::rdb::kVersionOfDeadlines;
-    fields_expire&& for_valkey_ ? storage::rdb::EncodeHashForValkey(item.hash(), out_, compression_)
-                                : AppendValue(item);
+    if (item.type() == storage::Type::kHash && item.hash().deadlines() != nullptr) {
+      AppendHashWithDeadlines(item);
+    } else if (storage::rdb::HasProducers(item)) {
+      AppendStreamWithProducers(item);
+    } else {
+      AppendValue(item);
+    }
     // Move the type in front of the key.
     std::rotate(&out_[key_at], &out_[type_at], &out_[type_at + 1]);
+  }
+
+  void AppendHashWithDeadlines(const storage::Item& item) {
+    version_ = std::max(
+        version_, for_valkey_ ? storage::rdb::kFirstOfValkey : storage::rdb::kVersionOfDeadlines);
+    for_valkey_ ? storage::rdb::EncodeHashForValkey(item.hash(), out_, compression_)
+                : AppendValue(item);
+  }
+
+  // Only Redis 8.6 and later read producers, so they are left out if just their totals are lost.
+  void AppendStreamWithProducers(const storage::Item& item) {
+    const storage::StreamProducers& producers = *item.stream().producers();
+    const bool matter = producers.limits() != storage::StreamProducers::Limits() ||
+                        producers.Count(now_ms_).messages > 0;
+    if (for_valkey_ || !matter) {
+      return storage::rdb::EncodeStreamWithoutProducers(item.stream(), out_, compression_);
+    }
+    version_ = std::max(version_, storage::rdb::kVersionOfProducers);
+    AppendValue(item);
   }
 
   // Trying to compress random bytes takes most of an export's time. After a series of failures,
@@ -230,6 +252,7 @@ class RdbExport {
   RdbOutput output_;
   std::string& out_;
   const bool for_valkey_;
+  const int64_t now_ms_;
   const storage::rdb::Compression compression_;
   uint16_t version_ = storage::rdb::kVersion;
   int database_ = -1;

@@ -27,7 +27,7 @@ struct ExportOptions {
   LibraryCodes libraries = {};
   std::optional<MasterPosition> position = {};
   int64_t now_s = 0;
-  bool for_valkey = false;  // It matters only if hash fields have deadlines.
+  bool for_valkey = false;  // It matters only for deadlines of fields and producers of streams.
   bool compresses = true;   // rdbcompression
   bool syncs = true;        // Syncs in small steps and at the end, so that log syncs stay short.
 };

@@ -94,6 +94,12 @@ void ReplicaReports::OnConcluded(uint32_t partition, const raft::Position& last)
   Post([this, partition, last] { replicas_.OnConcluded(partition, last); });
 }
 
+void ReplicaReports::OnFeatureWanted(Feature feature) {
+  Post([this, feature] {
+    if (Cluster* cluster = membership_.cluster()) cluster->WantFeature(feature);
+  });
+}
+
 // The home shard uses its mailbox too, because the reporting replica is still on the call stack.
 void ReplicaReports::Post(std::function<void()> task) { shards_[0].Post(std::move(task)); }
 

@@ -52,6 +52,7 @@ class ReplicaReports final : public ReplicaEvents {
   void OnRecreated(uint32_t partition) override;
   void OnStranded(uint32_t partition, const std::optional<Stranded>& stranded) override;
   void OnConcluded(uint32_t partition, const raft::Position& last) override;
+  void OnFeatureWanted(Feature feature) override;
 
  private:
   void Post(std::function<void()> task);

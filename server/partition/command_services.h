@@ -20,6 +20,8 @@ class CommandServices {
     return 0;
   }
   virtual scripting::Engine* scripts() { return nullptr; }
+  virtual FeatureSet features() const { return FeatureSet::All(); }  // The cluster's.
+  virtual void WantFeature(Feature /*feature*/) {}                   // See Call::Require.
   // Returns what Publish would.
   virtual int64_t CountReceivers(ChannelKind /*kind*/, std::string_view /*channel*/) { return 0; }
   // Reports the duration of a deferred command, which its connection cannot measure. See ReadTicks.

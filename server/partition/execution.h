@@ -55,6 +55,8 @@ class Execution final : private CommandRunner, private EffectLog {
   void Log(int database, std::span<const std::string_view> command) override;
   size_t BytesLeft() const override { return entry_.BytesLeft(); }
   void KeepWatches() override { added_flags_ = kKeepsWatches; }
+  FeatureSet features() const override { return services_.features(); }
+  void WantFeature(Feature feature) override { services_.WantFeature(feature); }
   // CommandRunner
   void RunNested(const Command& command, std::span<const std::string_view> args, int database,
                  resp::Writer& reply) override;

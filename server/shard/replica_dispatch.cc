@@ -104,6 +104,8 @@ void ReplicaDispatch::OnNotifications(PartitionHost& host,
 
 scripting::Engine* ReplicaDispatch::scripts() { return &shard_.scripts().engine(); }
 
+FeatureSet ReplicaDispatch::features() const { return loop_.state().features; }
+
 void ReplicaDispatch::OnRan(const Request& request, uint64_t ticks, bool is_nested) {
   const Caller& caller = request.caller;
   CommandStats& stats = shard_.command_stats();

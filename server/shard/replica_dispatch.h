@@ -32,6 +32,8 @@ class ReplicaDispatch final : public Replicas::Owner {
   void OnOverdue(PartitionHost& host, const Overdue& transaction) override;
   void OnNotifications(PartitionHost& host, const std::vector<KeyNotification>& all) override;
   scripting::Engine* scripts() override;
+  FeatureSet features() const override;
+  void WantFeature(Feature feature) override { node_.OnFeatureWanted(feature); }
   void OnRan(const Request& request, uint64_t ticks, bool is_nested) override;
   void OnNested(const Command& command, uint64_t ticks, std::string_view reply) override;
   std::string MovedError(uint16_t slot, raft::NodeId leader, bool encrypted) const override;

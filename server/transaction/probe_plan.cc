@@ -10,6 +10,7 @@
 
 #include "server/call/call.h"
 #include "server/call/key_positions.h"
+#include "server/call/replies.h"
 #include "server/transaction/rewrites.h"
 
 namespace server {
@@ -41,17 +42,19 @@ EmptyRun RunOnEmptyKeys(const Original& command, const CoordinatorEnvironment& e
   return run({0, command.args});
 }
 
-// Each reply is an array or map of one stream, or null.
+// Each reply is an array or map of one stream, or null. At least one is not null.
 std::string JoinStreams(std::span<const std::string> replies) {
   constexpr size_t kHeaderBytes = 4;
   size_t count = 0;
+  char type = '*';
   std::string streams;
   for (const std::string& reply : replies) {
     if (reply[1] != '1') continue;
     ++count;
+    type = reply[0];
     streams.append(reply, kHeaderBytes);
   }
-  return replies[0][0] + std::to_string(count) + "\r\n" + streams;
+  return type + std::to_string(count) + "\r\n" + streams;
 }
 
 class ProbePlan final : public Plan {
@@ -96,6 +99,10 @@ class ProbePlan final : public Plan {
   std::string Reply(ByPartition<std::vector<std::string>> replies) override {
     if (!needs_replies()) return std::move(reply_);
     std::vector<std::string> parts = TakeInOrder(replies);
+    // XREADGROUP may have run only to create its consumer.
+    std::erase(parts, commands::NullArrayReply(command_.resp_version));
+    found_nothing_ = parts.empty();
+    if (found_nothing_) return if_empty_.reply;
     return parts.size() == 1 ? std::move(parts.front()) : JoinStreams(parts);
   }
 

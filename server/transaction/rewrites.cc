@@ -5,6 +5,7 @@
 #include "server/call/errors.h"
 #include "server/call/peer_commands.h"
 #include "server/call/replies.h"
+#include "server/commands/streams/stream_readers.h"
 
 namespace server {
 namespace {
@@ -120,10 +121,16 @@ OneKeyCommand ProbeReady(const Original& command, size_t key, const char* kind,
   return {key, {std::string(commands::kAwaitKeys.name), kind, command.key(key), detail}};
 }
 
+// Returns the id after which an entry lets XREAD reply.
+std::string AwaitedId(const Original& command, size_t key) {
+  const std::string& id = command.args[IdIndexOf(command, key)];
+  return id == "+" ? "0-0" : id;
+}
+
 OneKeyCommands ProbeStreams(const Original& command) {
   OneKeyCommands probes = ProbeTypes(command);
   for (size_t i = 0; i < command.keys.size(); ++i) {
-    const std::string& id = command.args[IdIndexOf(command, i)];
+    const std::string id = AwaitedId(command, i);
     probes.push_back(id == "$"
                          ? OneKeyCommand{i, {"xrevrange", command.key(i), "+", "-", "count", "1"}}
                          : ProbeReady(command, i, "stream", id));
@@ -134,7 +141,7 @@ OneKeyCommands ProbeStreams(const Original& command) {
 Rewritten RewriteStreams(Original& command, Found found) {
   Rewritten reads;
   for (size_t i = 0; i < command.keys.size(); ++i) {
-    if (HasOtherType(found[i], "stream") && !command.has_blocked) return WrongType();
+    if (HasOtherType(found[i], "stream")) return WrongType();
     const std::string& probed = found[command.keys.size() + i];
     std::string& id = command.args[IdIndexOf(command, i)];
     if (id == "$") id = FirstBulkOf(probed).empty() ? "0-0" : FirstBulkOf(probed);
@@ -144,20 +151,34 @@ Rewritten RewriteStreams(Original& command, Found found) {
 }
 
 Awaited AwaitStreams(const Original& command) {
-  const size_t group = GroupIndexOf(command);
-  Awaited awaited{group != 0 ? "group" : "stream", {}};
+  Awaited awaited{"stream", {}};
   for (size_t i = 0; i < command.keys.size(); ++i)
-    awaited.keys.emplace_back(command.key(i),
-                              command.args[group != 0 ? group : IdIndexOf(command, i)]);
+    awaited.keys.emplace_back(command.key(i), AwaitedId(command, i));
   return awaited;
 }
 
+commands::GroupReader ReaderOf(const Original& command) {
+  commands::GroupReader reader;
+  for (size_t i = 1; i + 2 < command.keys.front(); ++i) {
+    if (base::EqualsIgnoreCase(command.args[i], "group")) {
+      reader.group = command.args[++i];
+      reader.consumer = command.args[++i];
+    } else if (base::EqualsIgnoreCase(command.args[i], "claim")) {
+      reader.claim_ms = base::ParseNumber<int64_t>(command.args[++i]);
+    }
+  }
+  return reader;
+}
+
+// Version 0.1.0 answers no for a "reader", so the "group" is asked about too.
 OneKeyCommands ProbeGroups(const Original& command) {
-  const std::string& group = command.args[GroupIndexOf(command)];
-  OneKeyCommands probes = ProbeTypes(command);
+  const commands::GroupReader reader = ReaderOf(command);
+  const std::string group(reader.group);
+  OneKeyCommands probes;
   for (size_t i = 0; i < command.keys.size(); ++i) {
     probes.push_back({i, {"xpending", command.key(i), group, "-", "+", "1"}});
     probes.push_back(ProbeReady(command, i, "group", group));
+    probes.push_back(ProbeReady(command, i, "reader", reader.Encode()));
   }
   return probes;
 }
@@ -165,16 +186,22 @@ OneKeyCommands ProbeGroups(const Original& command) {
 Rewritten RewriteGroups(Original& command, Found found) {
   Rewritten reads;
   for (size_t i = 0; i < command.keys.size(); ++i) {
-    const Found probed = found.subspan(command.keys.size() + 2 * i, 2);
-    if (probed[0].starts_with('-')) {
-      if (!command.has_blocked) return {.commands = {ReadOfStream(command, i)}};  // For its error.
-      return {.reply = ErrorReply(HasType(found[i], "stream") ? commands::kBlockedGroupGone
-                                                              : commands::kBlockedStreamGone)};
-    }
+    const Found probed = found.subspan(3 * i, 3);
+    if (probed[0].starts_with('-')) return {.commands = {ReadOfStream(command, i)}};  // Its error.
     const bool reads_history = command.args[IdIndexOf(command, i)] != ">";
-    if (reads_history || probed[1] == kYes) reads.commands.push_back(ReadOfStream(command, i));
+    if (reads_history || probed[1] == kYes || probed[2] == kYes)
+      reads.commands.push_back(ReadOfStream(command, i));
   }
   return reads;
+}
+
+Awaited AwaitGroups(const Original& command) {
+  const commands::GroupReader reader = ReaderOf(command);
+  Awaited awaited{reader.claim_ms ? "reader" : "group", {}};
+  const std::string detail = reader.claim_ms ? reader.Encode() : std::string(reader.group);
+  for (size_t i = 0; i < command.keys.size(); ++i)
+    awaited.keys.emplace_back(command.key(i), detail);
+  return awaited;
 }
 
 constexpr RewriteRule kPop = {ProbeTypes, RewritePop, AwaitPop};
@@ -185,7 +212,7 @@ constexpr std::pair<Verb, RewriteRule> kRewriteRules[] = {
     {Verb::kSetMove, {ProbeSetMove, RewriteSetMove, nullptr}},
     {Verb::kSetIfAllAbsent, {ProbeTypes, RewriteMSetNx, nullptr}},
     {Verb::kStreamRead, {ProbeStreams, RewriteStreams, AwaitStreams}},
-    {Verb::kGroupRead, {ProbeGroups, RewriteGroups, AwaitStreams}},
+    {Verb::kGroupRead, {ProbeGroups, RewriteGroups, AwaitGroups}},
 };
 
 }  // namespace

@@ -71,6 +71,8 @@ class Workspace final : private CommandRunner,
   // EffectLog, ReadGate, KeyEvents and ChangeObserver
   void LogAsIs(int database) override { Log(database, args_); }
   void Log(int database, std::span<const std::string_view> command) override;
+  FeatureSet features() const override { return env_.services.features(); }
+  void WantFeature(Feature feature) override { env_.services.WantFeature(feature); }
   void OnRead(int database, const storage::HashedKey& key) override {
     keys_.Provide(*command_, database, key.key);
   }

@@ -50,8 +50,8 @@ void AppendIntegers(std::string& out, std::initializer_list<uint64_t> integers) 
 Words HashGroup(std::string_view name, const StreamGroup& group) {
   std::string text;
   AppendString(text, name);
-  AppendIntegers(text, {group.last_id.ms, group.last_id.seq,
-                        static_cast<uint64_t>(group.entries_read), group.consumers().size()});
+  AppendIntegers(text, {group.last_id().ms, group.last_id().seq,
+                        static_cast<uint64_t>(group.entries_read()), group.consumers().size()});
   for (const NamedConsumer& consumer : group.consumers()) AppendString(text, consumer.first);
   Words value = Of(text);
   group.pending().ForEachFrom(kStreamIdMin, [&](const PendingEntry& entry) {
@@ -84,6 +84,12 @@ Words HashStream(const Stream& stream) {
                         stream.max_deleted_id().seq, stream.entries_added()});
   value = Join(value, Of(text));
   for (const auto& [name, group] : stream.groups()) value = Join(value, HashGroup(name, group));
+  // Replicas forget messages by their own clocks, so only the limits are the same on all.
+  const StreamProducers* producers = stream.producers();
+  if (producers == nullptr || producers->limits() == StreamProducers::Limits()) return value;
+  text.clear();
+  AppendIntegers(text, {producers->limits().duration_s, producers->limits().messages});
+  value = Join(value, Of(text));
   return value;
 }
 

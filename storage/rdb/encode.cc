@@ -153,9 +153,21 @@ void EncodeItem(const Item& item, std::string& out, Compression compression) {
     case Type::kHash:
       return EncodeHash(item.hash(), out, compression);
     case Type::kStream:
-      AppendType(out, ValueType::kStreamListpacks2);
-      return EncodeStream(item.stream(), out, compression);
+      if (!HasProducers(item)) return EncodeStreamWithoutProducers(item.stream(), out, compression);
+      AppendType(out, ValueType::kStreamListpacks4);
+      return EncodeStream(ValueType::kStreamListpacks4, item.stream(), out, compression);
   }
+}
+
+bool HasProducers(const Item& item) {
+  if (item.type() != Type::kStream) return false;
+  const StreamProducers* producers = item.stream().producers();
+  return producers != nullptr && !producers->blank();
+}
+
+void EncodeStreamWithoutProducers(const Stream& stream, std::string& out, Compression compression) {
+  AppendType(out, ValueType::kStreamListpacks2);
+  EncodeStream(ValueType::kStreamListpacks2, stream, out, compression);
 }
 
 void EncodeHashForValkey(const Hash& hash, std::string& out, Compression compression) {

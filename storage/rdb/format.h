@@ -17,6 +17,7 @@ namespace storage::rdb {
 
 inline constexpr uint16_t kVersion = 10;             // Redis 7.0. Written by default.
 inline constexpr uint16_t kVersionOfDeadlines = 12;  // Redis 7.4. Written for field deadlines.
+inline constexpr uint16_t kVersionOfProducers = 13;  // Redis 8.6. Written for XADD IDMP.
 // Versions from this one on are Valkey's, whose types from 22 on differ from Redis's. Readability
 // depends on the type and not on the version: newer versions still write the old types.
 inline constexpr uint16_t kFirstOfValkey = 80;

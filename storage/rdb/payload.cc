@@ -11,8 +11,10 @@ constexpr size_t kFooterBytes = sizeof(uint16_t) + sizeof(uint64_t);
 
 // Returns the lowest format version that a reader needs.
 uint16_t VersionOf(std::string_view value) {
-  const bool has_deadlines = value.starts_with(static_cast<char>(ValueType::kHashMetadata));
-  return has_deadlines ? kVersionOfDeadlines : kVersion;
+  if (value.starts_with(static_cast<char>(ValueType::kHashMetadata))) return kVersionOfDeadlines;
+  if (value.starts_with(static_cast<char>(ValueType::kStreamListpacks4)))
+    return kVersionOfProducers;
+  return kVersion;
 }
 
 }  // namespace

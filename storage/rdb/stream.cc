@@ -22,6 +22,7 @@ void AppendId(std::string& out, StreamId id) {
 }
 
 bool HasCounters(ValueType type) { return type != ValueType::kStreamListpacks; }
+bool HasActiveTimes(ValueType type) { return type >= ValueType::kStreamListpacks3; }
 
 StreamId TakeKey(Reader& in) {
   const uint64_t ms = __builtin_bswap64(in.Take<uint64_t>());
@@ -33,11 +34,11 @@ StreamId TakeId(Reader& in) {
   return {ms, in.TakeLength()};
 }
 
-void EncodeGroup(std::string_view name, const StreamGroup& group, std::string& out,
+void EncodeGroup(ValueType type, std::string_view name, const StreamGroup& group, std::string& out,
                  Compression compression) {
   AppendString(out, name, compression);
-  AppendId(out, group.last_id);
-  AppendLength(out, static_cast<uint64_t>(group.entries_read));
+  AppendId(out, group.last_id());
+  AppendLength(out, static_cast<uint64_t>(group.entries_read()));
   AppendLength(out, group.pending().size());
   group.pending().ForEachFrom(kStreamIdMin, [&](const PendingEntry& entry) {
     out += KeyOf(entry.id);
@@ -48,13 +49,34 @@ void EncodeGroup(std::string_view name, const StreamGroup& group, std::string& o
   AppendLength(out, group.consumers().size());
   for (const auto& [consumer_name, consumer] : group.consumers()) {
     AppendString(out, consumer_name, compression);
-    AppendFixed(out, consumer.seen_ms);
-    AppendLength(out, consumer.pending.size());
+    AppendFixed(out, consumer.times().seen_ms);
+    if (HasActiveTimes(type)) AppendFixed(out, consumer.times().active_ms);
+    std::vector<PendingEntry> released;
+    if (consumer_name == kNoOwner) released = group.Released();
+    AppendLength(out, released.size() + consumer.pending.size());
+    for (const PendingEntry& entry : released) out += KeyOf(entry.id);
     consumer.pending.ForEachFrom(kStreamIdMin, [&](const PendingId& entry) {
       out += KeyOf(entry.id);
       return true;
     });
   }
+}
+
+void EncodeProducers(const StreamProducers& producers, std::string& out, Compression compression) {
+  AppendLength(out, producers.limits().duration_s);
+  AppendLength(out, producers.limits().messages);
+  AppendLength(out, producers.Count(/*now_ms=*/0).producers);
+  producers.ForEach(
+      [&](std::string_view name, size_t messages) {
+        AppendString(out, name, compression);
+        AppendLength(out, messages);
+      },
+      [&](std::string_view name, StreamId id) {
+        AppendString(out, name, compression);
+        AppendId(out, id);
+      });
+  AppendLength(out, producers.totals().added);
+  AppendLength(out, producers.totals().duplicates);
 }
 
 // Reads the group's pending entries in id order, without their consumers.
@@ -71,13 +93,14 @@ std::vector<PendingEntry> TakePending(Reader& in) {
   return pending;
 }
 
-// Each entry belongs to exactly one consumer.
+// Each entry belongs to exactly one consumer. Released entries become pending at once, in the order
+// of the list. The others follow by id, which decides between deliveries of the same time.
 bool GiveTo(NamedConsumer& consumer, StreamId id, std::vector<PendingEntry>& pending,
             StreamGroup& group) {
   const auto entry = std::ranges::lower_bound(pending, id, {}, &PendingEntry::id);
   if (entry == pending.end() || entry->id != id || entry->consumer != nullptr) return false;
   entry->consumer = &consumer;
-  group.SetPending(*entry);
+  if (entry->released()) group.SetPending(*entry);
   return true;
 }
 
@@ -86,9 +109,9 @@ bool TakeConsumer(ValueType type, Reader& in, std::vector<PendingEntry>& pending
   const std::string name = in.TakeString();
   if (!in.ok() || group.FindConsumer(name) != nullptr) return false;
   NamedConsumer& consumer = group.FindOrAddConsumer(name);
-  consumer.second.seen_ms = in.Take<int64_t>();
-  const bool has_active_time = type >= ValueType::kStreamListpacks3;
-  if (has_active_time) (void)in.Take<int64_t>();
+  const auto seen_ms = in.Take<int64_t>();
+  const int64_t active_ms = HasActiveTimes(type) ? in.Take<int64_t>() : seen_ms;
+  group.SetTimes(consumer, {.seen_ms = seen_ms, .active_ms = active_ms});
   const uint64_t count = in.TakeLength();
   for (uint64_t i = 0; i < count && in.ok(); ++i) {
     if (!GiveTo(consumer, TakeKey(in), pending, group)) return false;
@@ -105,14 +128,11 @@ int64_t EntriesUpTo(const Stream& stream, StreamId id) {
   return id == stream.first_id() ? 1 : StreamGroup::kUnknown;
 }
 
-// Reads entries that consumers released (XNACK of Redis 8.8). Every pending entry needs an owner
-// here, so the first consumer gets them. Their old delivery time lets any consumer claim them.
+// Reads the entries that XNACK has released.
 bool TakeReleased(Reader& in, std::vector<PendingEntry>& pending, StreamGroup& group) {
   const uint64_t count = in.TakeLength();
   if (count == 0 || !in.ok()) return in.ok();
-  const auto& consumers = group.consumers();
-  const std::string name = consumers.empty() ? "" : std::string(consumers.begin()->first);
-  NamedConsumer& consumer = group.FindOrAddConsumer(name);
+  NamedConsumer& consumer = group.FindOrAddConsumer(kNoOwner);
   for (uint64_t i = 0; i < count && in.ok(); ++i) {
     if (!GiveTo(consumer, TakeKey(in), pending, group)) return false;
   }
@@ -123,10 +143,10 @@ bool TakeGroup(ValueType type, Reader& in, Stream& stream) {
   const std::string name = in.TakeString();
   StreamGroup* group = in.ok() ? stream.AddGroup(name) : nullptr;
   if (group == nullptr) return false;
-  group->last_id = TakeId(in);
-  group->entries_read = HasCounters(type) ? static_cast<int64_t>(in.TakeLength())
-                                          : EntriesUpTo(stream, group->last_id);
-  if (group->entries_read < 0) group->entries_read = StreamGroup::kUnknown;
+  const StreamId last = TakeId(in);
+  const int64_t read =
+      HasCounters(type) ? static_cast<int64_t>(in.TakeLength()) : EntriesUpTo(stream, last);
+  group->SetProgress(last, std::max(read, StreamGroup::kUnknown));
   std::vector<PendingEntry> pending = TakePending(in);
   const uint64_t consumers = in.TakeLength();
   for (uint64_t i = 0; i < consumers && in.ok(); ++i) {
@@ -135,26 +155,30 @@ bool TakeGroup(ValueType type, Reader& in, Stream& stream) {
   if (type == ValueType::kStreamListpacks5 && !TakeReleased(in, pending, *group)) {
     return false;
   }
-  return in.ok() && std::ranges::all_of(pending, [](const PendingEntry& entry) {
-           return entry.consumer != nullptr;
-         });
+  for (const PendingEntry& entry : pending) {
+    if (entry.consumer == nullptr) return false;
+    if (!entry.released()) group->SetPending(entry);
+  }
+  return in.ok();
 }
 
-// Skips the producers' deduplication state, which LoomCache does not use.
-void SkipProducers(Reader& in) {
-  (void)in.TakeLength();  // Retention time.
-  (void)in.TakeLength();  // Size limit.
-  const uint64_t producers = in.TakeLength();
-  for (uint64_t i = 0; i < producers && in.ok(); ++i) {
-    (void)in.TakeString();
+bool TakeProducers(Reader& in, Stream& stream) {
+  const StreamProducers::Limits limits{.duration_s = in.TakeLength(), .messages = in.TakeLength()};
+  if (!limits.valid()) return false;
+  StreamProducers& producers = stream.TrackProducers();
+  producers.SetLimits(limits);
+  const uint64_t count = in.TakeLength();
+  for (uint64_t i = 0; i < count && in.ok(); ++i) {
+    const std::string producer = in.TakeString();
     const uint64_t messages = in.TakeLength();
     for (uint64_t j = 0; j < messages && in.ok(); ++j) {
-      (void)in.TakeString();
-      (void)TakeId(in);
+      const std::string name = in.TakeString();
+      producers.Add({producer, name}, TakeId(in));
     }
   }
-  (void)in.TakeLength();  // Messages added.
-  (void)in.TakeLength();  // Duplicates.
+  producers.SetTotals({.added = in.TakeLength(), .duplicates = in.TakeLength()});
+  if (producers.blank()) stream.ForgetProducers();  // Redis writes this part for every stream.
+  return in.ok();
 }
 
 bool TakeNodes(Reader& in, Stream& stream) {
@@ -171,7 +195,7 @@ bool TakeNodes(Reader& in, Stream& stream) {
 
 }  // namespace
 
-void EncodeStream(const Stream& stream, std::string& out, Compression compression) {
+void EncodeStream(ValueType type, const Stream& stream, std::string& out, Compression compression) {
   std::string nodes;
   uint64_t count = 0;
   StreamNodeWriter node;
@@ -195,7 +219,9 @@ void EncodeStream(const Stream& stream, std::string& out, Compression compressio
   AppendId(out, stream.max_deleted_id());
   AppendLength(out, stream.entries_added());
   AppendLength(out, stream.groups().size());
-  for (const auto& [name, group] : stream.groups()) EncodeGroup(name, group, out, compression);
+  for (const auto& [name, group] : stream.groups())
+    EncodeGroup(type, name, group, out, compression);
+  if (type == ValueType::kStreamListpacks4) EncodeProducers(*stream.producers(), out, compression);
 }
 
 bool DecodeStream(ValueType type, Reader& in, Stream& stream) {
@@ -214,8 +240,7 @@ bool DecodeStream(ValueType type, Reader& in, Stream& stream) {
   for (uint64_t i = 0; i < groups && in.ok(); ++i) {
     if (!TakeGroup(type, in, stream)) return false;
   }
-  if (type >= ValueType::kStreamListpacks4) SkipProducers(in);
-  return in.ok();
+  return type >= ValueType::kStreamListpacks4 ? TakeProducers(in, stream) : in.ok();
 }
 
 }  // namespace storage::rdb

@@ -5,7 +5,12 @@
 //   ever added
 //   groups: how many | each: name | last id delivered | with kStreamListpacks2: entries read
 //     pending: how many | each: id of 16 bytes | last delivery, Unix time in ms, u64 | deliveries
-//     consumers: how many | each: name | last seen, u64 | pending: how many | each: id of 16 bytes
+//     consumers: how many | each: name | last seen, u64 | with kStreamListpacks3: last active, u64
+//       pending: how many | each: id of 16 bytes
+//     with kStreamListpacks5: released: how many | each: id of 16 bytes
+//   with kStreamListpacks4: duration | messages at most
+//     producers: how many | each: name | messages: how many | each: name | id
+//     messages added | duplicates
 //
 // Ids of 16 bytes are big-endian. All other ids are written as two lengths.
 #pragma once
@@ -19,8 +24,9 @@
 
 namespace storage::rdb {
 
-// As kStreamListpacks2, without the type.
-void EncodeStream(const Stream& stream, std::string& out, Compression compression);
+// Writes all but the type, which is kStreamListpacks2, or kStreamListpacks4 if the stream tracks
+// producers. Released entries are written as those of kNoOwner.
+void EncodeStream(ValueType type, const Stream& stream, std::string& out, Compression compression);
 // Fills an empty stream; false if the data is malformed.
 bool DecodeStream(ValueType type, Reader& in, Stream& stream);
 

@@ -21,13 +21,8 @@ class IdRuns {
   const Record& front() const { return runs_.front().front(); }  // Must not be empty.
   const Record& back() const { return runs_.back().back(); }
 
-  Record* Find(StreamId id) {
-    if (size_ == 0 || back().id < id) return nullptr;  // The common case: a new id.
-    const auto run = RunFor(id);
-    if (run == runs_.end()) return nullptr;
-    const auto position = LowerBoundIn(*run, id);
-    return position->id == id ? &*position : nullptr;
-  }
+  Record* Find(StreamId id) { return FindIn(*this, id); }
+  const Record* Find(StreamId id) const { return FindIn(*this, id); }
 
   void Insert(const Record& record) {  // Its id must not be there.
     ++size_;
@@ -79,6 +74,13 @@ class IdRuns {
  private:
   static constexpr size_t kRunRecords = 128;
   using Run = std::pmr::vector<Record>;
+
+  template <typename Self>
+  static auto FindIn(Self& self, StreamId id) -> decltype(self.runs_.front().data()) {
+    if (self.size_ == 0 || self.back().id < id) return nullptr;  // The common case: a new id.
+    const auto position = LowerBoundIn(*self.RunFor(id), id);
+    return position->id == id ? &*position : nullptr;
+  }
 
   // Returns the first run that ends at or after `id`.
   auto RunFor(StreamId id) { return RunIn(runs_, id); }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cassert>
+#include <utility>
 
 namespace storage {
 
@@ -10,11 +11,16 @@ void Stream::Append(StreamId id, Pairs pairs, const StreamLimits& limits) {
   assert(!pairs.empty() && pairs.size() % 2 == 0);
   size_t text_bytes = 0;
   for (const std::string_view text : pairs) text_bytes += text.size();
+  JournalCounters();
   if (size_ > 0 && blocks_.back().HasCapacity(text_bytes, limits)) {
+    JournalLastBlock();
     blocks_.back().Append(id, pairs);
   } else {
     if (size_ > 0) blocks_.back().Close();
     blocks_.emplace_back(id, pairs, &memory_);
+    if (journal_ != nullptr) {
+      journal_->Add([](Stream& stream) { stream.DropBlock(stream.blocks_.size() - 1); });
+    }
   }
   ++size_;
   ++entries_added_;
@@ -22,8 +28,39 @@ void Stream::Append(StreamId id, Pairs pairs, const StreamLimits& limits) {
 }
 
 void Stream::set_last_id(StreamId id) {
+  JournalCounters();
   last_id_ = id;
-  if (size_ > 0) blocks_.back().ForgetErasedAbove(id);
+  if (size_ == 0) return;
+  JournalLastBlock();
+  blocks_.back().ForgetErasedAbove(id);
+}
+
+void Stream::set_max_deleted_id(StreamId id) {
+  JournalCounters();
+  max_deleted_id_ = id;
+}
+
+void Stream::set_entries_added(uint64_t count) {
+  JournalCounters();
+  entries_added_ = count;
+}
+
+void Stream::JournalCounters() {
+  if (journal_ == nullptr) return;
+  journal_->Add(
+      [last = last_id_, deleted = max_deleted_id_, added = entries_added_](Stream& stream) {
+        stream.last_id_ = last;
+        stream.max_deleted_id_ = deleted;
+        stream.entries_added_ = added;
+      });
+}
+
+void Stream::JournalLastBlock() {
+  if (journal_ == nullptr) return;
+  journal_->Add([mark = blocks_.back().mark()](Stream& stream) {
+    stream.size_ -= stream.blocks_.back().size() - mark.size;
+    stream.blocks_.back().ReturnTo(mark);
+  });
 }
 
 size_t Stream::BlockFor(StreamId id) const {
@@ -34,6 +71,14 @@ size_t Stream::BlockFor(StreamId id) const {
 }
 
 void Stream::DropBlock(size_t at) {
+  if (journal_ != nullptr) {
+    // The block itself cannot be kept, because its memory belongs to the stream.
+    std::string encoded;
+    blocks_[at].EncodeTo(encoded);
+    journal_->Add([index = at - head_, bytes = std::move(encoded)](Stream& stream) {
+      stream.ReinsertBlock(index, bytes);
+    });
+  }
   size_ -= blocks_[at].size();
   if (at == head_) return DropFirstBlock();
   blocks_.erase(blocks_.begin() + static_cast<ptrdiff_t>(at));
@@ -48,19 +93,50 @@ void Stream::DropFirstBlock() {
   if (blocks_.size() < blocks_.capacity() / 4) blocks_.shrink_to_fit();
 }
 
+void Stream::ReinsertBlock(size_t index, std::string_view encoded) {
+  StreamBlock block(&memory_);
+  const bool decoded = block.DecodeFrom(encoded);
+  assert(decoded);
+  size_ += block.size();
+  if (index > 0) {
+    blocks_.insert(blocks_.begin() + static_cast<ptrdiff_t>(head_ + index), std::move(block));
+    return;
+  }
+  if (head_ == 0) {  // Make many free slots at once, since a trim may have dropped many blocks.
+    const size_t used = blocks_.size();
+    head_ = used / 2 + 1;
+    while (blocks_.size() < used + head_) blocks_.emplace_back(&memory_);
+    std::rotate(blocks_.begin(), blocks_.begin() + static_cast<ptrdiff_t>(used), blocks_.end());
+  }
+  blocks_[--head_] = std::move(block);
+}
+
+void Stream::EraseFromBlock(size_t at, StreamBlock::Position first, StreamBlock::Position last,
+                            size_t entries) {
+  StreamBlock& block = blocks_[at];
+  if (journal_ != nullptr) {
+    journal_->Add([index = at - head_, offset = first - block.begin(), entries,
+                   bytes = journal_->Copy(block.BytesOf(first, last))](Stream& stream) {
+      stream.blocks_[stream.head_ + index].Reinsert(offset, bytes, entries);
+      stream.size_ += entries;
+    });
+  }
+  block.Erase(first, last, entries);
+  size_ -= entries;
+}
+
 bool Stream::Erase(StreamId id) {
   const size_t at = BlockFor(id);
   if (at == blocks_.size()) return false;
-  StreamBlock& block = blocks_[at];
+  const StreamBlock& block = blocks_[at];
   const StreamBlock::Position position = block.LowerBound(id);
   if (position == block.end() || block.IdAt(position) != id) return false;
   if (block.size() == 1) {
     DropBlock(at);
   } else {
-    block.Erase(position, block.Next(position), 1);
-    --size_;
+    EraseFromBlock(at, position, block.Next(position), 1);
   }
-  max_deleted_id_ = std::max(max_deleted_id_, id);
+  set_max_deleted_id(std::max(max_deleted_id_, id));
   return true;
 }
 
@@ -80,7 +156,7 @@ size_t Stream::TrimTo(const Trim& trim) {
   for (; step == TrimStep::kBlock; step = NextStep(trim, before - size_)) DropBlock(head_);
   if (step == TrimStep::kNone) return before - size_;
 
-  StreamBlock& block = blocks_[head_];
+  const StreamBlock& block = blocks_[head_];
   const size_t excess = size_ - std::min(size_, trim.length_max);
   StreamBlock::Position position = block.begin();
   size_t count = 0;
@@ -91,8 +167,7 @@ size_t Stream::TrimTo(const Trim& trim) {
   if (position == block.end()) {  // The block's higher ids belonged to erased entries.
     DropBlock(head_);
   } else {
-    block.Erase(block.begin(), position, count);
-    size_ -= count;
+    EraseFromBlock(head_, block.begin(), position, count);
   }
   return before - size_;
 }
@@ -160,15 +235,36 @@ StreamGroup* Stream::FindGroup(std::string_view name) {
 }
 
 StreamGroup* Stream::AddGroup(std::string_view name) {
-  const auto [position, added] = groups_.try_emplace(std::pmr::string(name, &memory_));
-  return added ? &position->second : nullptr;
+  const auto [position, added] = groups_.try_emplace(std::pmr::string(name, &memory_), *this);
+  if (!added) return nullptr;
+  position->second.name_ = position->first;
+  if (journal_ != nullptr) {
+    journal_->Add([group = journal_->Copy(name)](Stream& stream) { stream.DeleteGroup(group); });
+  }
+  return &position->second;
 }
 
 bool Stream::DeleteGroup(std::string_view name) {
   const auto position = groups_.find(name);
   if (position == groups_.end()) return false;
+  if (journal_ != nullptr) {
+    position->second.Clear();
+    journal_->Add([group = journal_->Copy(name)](Stream& stream) { stream.AddGroup(group); });
+  }
   groups_.erase(position);
   return true;
+}
+
+StreamProducers& Stream::TrackProducers() {
+  if (producers_) return *producers_;
+  if (journal_ != nullptr) journal_->Add([](Stream& stream) { stream.ForgetProducers(); });
+  producers_ = std::make_unique<StreamProducers>(*this, &memory_);
+  return *producers_;
+}
+
+void Stream::ForgetProducers() {
+  assert(journal_ == nullptr);
+  producers_.reset();
 }
 
 }  // namespace storage

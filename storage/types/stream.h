@@ -14,9 +14,11 @@
 #include "base/function_ref.h"
 #include "storage/types/counted_memory.h"
 #include "storage/types/encode_parts.h"
+#include "storage/types/journal.h"
 #include "storage/types/stream_block.h"
 #include "storage/types/stream_group.h"
 #include "storage/types/stream_id.h"
+#include "storage/types/stream_producers.h"
 
 namespace storage {
 
@@ -56,15 +58,27 @@ class Stream {
   StreamId max_deleted_id() const { return max_deleted_id_; }
   uint64_t entries_added() const { return entries_added_; }  // Includes deleted entries.
   void set_last_id(StreamId id);                             // Not below any entry's.
-  void set_max_deleted_id(StreamId id) { max_deleted_id_ = id; }
-  void set_entries_added(uint64_t count) { entries_added_ = count; }
+  void set_max_deleted_id(StreamId id);
+  void set_entries_added(uint64_t count);
 
   const StreamNames<StreamGroup>& groups() const { return groups_; }
   StreamGroup* FindGroup(std::string_view name);  // Null: there is none.
   StreamGroup* AddGroup(std::string_view name);   // Null: there is one already.
   bool DeleteGroup(std::string_view name);
 
-  size_t memory_bytes() const { return AllocatedSize(sizeof *this) + memory_.bytes(); }
+  // Null until TrackProducers. Version 0.1.0 cannot decode a stream that tracks producers.
+  const StreamProducers* producers() const { return producers_.get(); }
+  StreamProducers& TrackProducers();
+  void ForgetProducers();  // Not while there is a journal.
+
+  // While it is set, each change adds the steps that take it back.
+  Journal<Stream>* journal() const { return journal_; }
+  void set_journal(Journal<Stream>* journal) { journal_ = journal; }
+
+  size_t memory_bytes() const {
+    return AllocatedSize(sizeof *this) + memory_.bytes() +
+           (producers_ ? AllocatedSize(sizeof *producers_) : 0);
+  }
   const char* encoding() const { return "stream"; }
   // Ids under which Redis would keep the blocks: XINFO counts them.
   std::vector<StreamId> BlockIds() const;
@@ -81,8 +95,15 @@ class Stream {
   TrimStep NextStep(const Trim& trim, size_t taken) const;
   void DropBlock(size_t at);
   void DropFirstBlock();
+  void EraseFromBlock(size_t at, StreamBlock::Position first, StreamBlock::Position last,
+                      size_t entries);
+  void ReinsertBlock(size_t index, std::string_view encoded);  // `index` counts from head_.
+  // These record the state before a change.
+  void JournalCounters();
+  void JournalLastBlock();
   bool DecodeBlocks(std::string_view& bytes);
   bool DecodeGroups(std::string_view& bytes);
+  bool DecodeProducers(std::string_view& bytes);
 
   CountedMemory memory_;  // Backs all members below.
   std::pmr::vector<StreamBlock> blocks_;
@@ -92,6 +113,8 @@ class Stream {
   StreamId max_deleted_id_;
   uint64_t entries_added_ = 0;
   StreamNames<StreamGroup> groups_;
+  std::unique_ptr<StreamProducers> producers_;
+  Journal<Stream>* journal_ = nullptr;
 };
 
 }  // namespace storage

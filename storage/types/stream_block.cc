@@ -221,6 +221,25 @@ void StreamBlock::Erase(Position first, Position last, size_t entries) {
   if (bytes_.size() < bytes_.capacity() / 2) bytes_.shrink_to_fit();
 }
 
+void StreamBlock::ReturnTo(const Mark& mark) {
+  last_ = mark.last;
+  size_ = mark.size;
+  listpack_bytes_ = mark.listpack_bytes;
+  bytes_.resize(entries_at_ + mark.entries_bytes);
+}
+
+void StreamBlock::Reinsert(size_t offset, std::string_view bytes, size_t entries) {
+  size_ += static_cast<uint32_t>(entries);
+  erased_ -= static_cast<uint32_t>(entries);
+  if (offset == 0 && entries_at_ - names_end_ >= bytes.size()) {
+    entries_at_ -= static_cast<uint32_t>(bytes.size());
+    bytes.copy(bytes_.data() + entries_at_, bytes.size());
+    return;
+  }
+  const auto at = bytes_.begin() + static_cast<ptrdiff_t>(entries_at_ + offset);
+  bytes_.insert(at, bytes.begin(), bytes.end());
+}
+
 // base ms, seq, last ms, seq u64 | entries, erased, listpack bytes, bytes of names u32 |
 // size varint | names and entries
 void StreamBlock::EncodeTo(std::string& out) const {

@@ -70,6 +70,21 @@ class StreamBlock {
   void Erase(Position first, Position last,
              size_t entries);  // Erases [first, last).
 
+  // What Append and ForgetErasedAbove change.
+  struct Mark {
+    StreamId last;
+    uint32_t size = 0;
+    uint32_t listpack_bytes = 0;
+    size_t entries_bytes = 0;
+  };
+  Mark mark() const { return {last_, size_, listpack_bytes_, end() - begin()}; }
+  void ReturnTo(const Mark& mark);
+  std::string_view BytesOf(Position first, Position last) const {
+    return {bytes_.data() + first, last - first};
+  }
+  // Takes back an Erase of these bytes, which began `offset` bytes after begin().
+  void Reinsert(size_t offset, std::string_view bytes, size_t entries);
+
   void EncodeTo(std::string& out) const;
   // Consumes the output of EncodeTo from `bytes`. Returns false if it is malformed.
   bool DecodeFrom(std::string_view& bytes);

@@ -6,7 +6,14 @@
 //     name | last id ms, seq | entries read i64
 //     consumers varint, then of each: name | seen i64
 //     pending varint, then of each: id ms, seq | delivered i64 | deliveries u64 | consumer varint
+//   only if the stream tracks producers:
+//     duration | messages at most | messages added | duplicates u64
+//     producers varint, then of each: name | messages varint, then of each: name | id ms, seq
 //   (names: size varint, then the bytes)
+//
+// Pending entries and messages are in the order of their arrival. A consumer's active time is not
+// stored, because version 0.1.0 could then read no stream with a consumer. It becomes the seen
+// time.
 #include <cstring>
 #include <map>
 #include <utility>
@@ -30,16 +37,16 @@ bool TakeFixed(std::string_view& bytes, Integers&... values) {
 }
 
 void EncodeGroup(const StreamGroup& group, std::string& out) {
-  AppendFixed(out, group.last_id.ms, group.last_id.seq, group.entries_read);
+  AppendFixed(out, group.last_id().ms, group.last_id().seq, group.entries_read());
   std::map<const NamedConsumer*, uint64_t> numbers;
   AppendVarint(out, group.consumers().size());
   for (const NamedConsumer& consumer : group.consumers()) {
     numbers.emplace(&consumer, numbers.size());
     AppendString(out, consumer.first);
-    AppendFixed(out, consumer.second.seen_ms);
+    AppendFixed(out, consumer.second.times().seen_ms);
   }
   AppendVarint(out, group.pending().size());
-  group.pending().ForEachFrom(kStreamIdMin, [&](const PendingEntry& entry) {
+  group.ForEachByDelivery([&](const PendingEntry& entry) {
     AppendFixed(out, entry.id.ms, entry.id.seq, entry.delivered_ms, entry.deliveries);
     AppendVarint(out, numbers.at(entry.consumer));
     return true;
@@ -47,7 +54,10 @@ void EncodeGroup(const StreamGroup& group, std::string& out) {
 }
 
 bool DecodeGroup(std::string_view& bytes, StreamGroup& group) {
-  if (!TakeFixed(bytes, group.last_id.ms, group.last_id.seq, group.entries_read)) return false;
+  StreamId last;
+  int64_t read = 0;
+  if (!TakeFixed(bytes, last.ms, last.seq, read)) return false;
+  group.SetProgress(last, read);
   const std::optional<uint64_t> consumers = TakeVarint(bytes);
   if (!consumers || *consumers > bytes.size()) return false;
   std::vector<NamedConsumer*> numbers;
@@ -55,7 +65,9 @@ bool DecodeGroup(std::string_view& bytes, StreamGroup& group) {
     const std::optional<std::string_view> name = TakeString(bytes);
     if (!name || group.FindConsumer(*name) != nullptr) return false;
     numbers.push_back(&group.FindOrAddConsumer(*name));
-    if (!TakeFixed(bytes, numbers.back()->second.seen_ms)) return false;
+    int64_t seen_ms = 0;
+    if (!TakeFixed(bytes, seen_ms)) return false;
+    group.SetTimes(*numbers.back(), {.seen_ms = seen_ms, .active_ms = seen_ms});
   }
   const std::optional<uint64_t> pending = TakeVarint(bytes);
   if (!pending) return false;
@@ -70,6 +82,34 @@ bool DecodeGroup(std::string_view& bytes, StreamGroup& group) {
     }
     entry.consumer = numbers[*consumer];
     group.SetPending(entry);
+  }
+  return true;
+}
+
+void EncodeProducers(const StreamProducers& producers, std::string& out) {
+  AppendFixed(out, producers.limits().duration_s, producers.limits().messages,
+              producers.totals().added, producers.totals().duplicates);
+  AppendVarint(out, producers.Count(/*now_ms=*/0).producers);
+  producers.ForEach(
+      [&out](std::string_view name, size_t messages) {
+        AppendString(out, name);
+        AppendVarint(out, messages);
+      },
+      [&out](std::string_view name, StreamId id) {
+        AppendString(out, name);
+        AppendFixed(out, id.ms, id.seq);
+      });
+}
+
+bool DecodeProducer(std::string_view& bytes, StreamProducers& producers) {
+  const std::optional<std::string_view> producer = TakeString(bytes);
+  const std::optional<uint64_t> messages = producer ? TakeVarint(bytes) : std::nullopt;
+  if (!messages) return false;
+  for (uint64_t i = 0; i < *messages; ++i) {
+    const std::optional<std::string_view> name = TakeString(bytes);
+    StreamId id;
+    if (!name || !TakeFixed(bytes, id.ms, id.seq)) return false;
+    producers.Add({*producer, *name}, id);
   }
   return true;
 }
@@ -92,6 +132,7 @@ uint64_t Stream::EncodePart(uint64_t cursor, std::string& out) const {
     AppendString(out, name);
     EncodeGroup(group, out);
   }
+  if (producers_) EncodeProducers(*producers_, out);
   return 0;
 }
 
@@ -101,7 +142,7 @@ std::unique_ptr<Stream> Stream::Decode(std::string_view bytes) {
 }
 
 bool Stream::DecodeFrom(std::string_view bytes) {
-  return DecodeBlocks(bytes) && DecodeGroups(bytes) && bytes.empty();
+  return DecodeBlocks(bytes) && DecodeGroups(bytes) && DecodeProducers(bytes) && bytes.empty();
 }
 
 bool Stream::DecodeBlocks(std::string_view& bytes) {
@@ -128,6 +169,23 @@ bool Stream::DecodeGroups(std::string_view& bytes) {
     const std::optional<std::string_view> name = TakeString(bytes);
     StreamGroup* group = name ? AddGroup(*name) : nullptr;
     if (group == nullptr || !DecodeGroup(bytes, *group)) return false;
+  }
+  return true;
+}
+
+bool Stream::DecodeProducers(std::string_view& bytes) {
+  if (bytes.empty()) return true;
+  StreamProducers::Limits limits;
+  StreamProducers::Totals totals;
+  if (!TakeFixed(bytes, limits.duration_s, limits.messages, totals.added, totals.duplicates)) {
+    return false;
+  }
+  const std::optional<uint64_t> count = TakeVarint(bytes);
+  if (!count || !limits.valid()) return false;
+  TrackProducers().SetLimits(limits);
+  producers_->SetTotals(totals);
+  for (uint64_t i = 0; i < *count; ++i) {
+    if (!DecodeProducer(bytes, *producers_)) return false;
   }
   return true;
 }

@@ -1,6 +1,36 @@
 #include "storage/types/stream_group.h"
 
+#include <algorithm>
+#include <vector>
+
+#include "storage/types/stream.h"
+
 namespace storage {
+namespace {
+
+// Sorts released entries first, then the others by the time of their last delivery.
+StreamId RankOf(const PendingEntry& entry) {
+  const auto delivered_ms = static_cast<uint64_t>(std::max<int64_t>(entry.delivered_ms, 0));
+  return {entry.released() ? 0 : delivered_ms + 1, entry.turn};
+}
+
+}  // namespace
+
+template <typename Undo>
+void StreamGroup::AddUndo(Journal<Stream>& journal, Undo undo) {
+  journal.Add(
+      [name = journal.Copy(name_), undo](Stream& stream) { undo(*stream.FindGroup(name)); });
+}
+
+void StreamGroup::SetProgress(StreamId last_id, int64_t entries_read) {
+  if (Journal<Stream>* journal = stream_.journal()) {
+    AddUndo(*journal, [id = last_id_, read = entries_read_](StreamGroup& group) {
+      group.SetProgress(id, read);
+    });
+  }
+  last_id_ = last_id;
+  entries_read_ = entries_read;
+}
 
 NamedConsumer* StreamGroup::FindConsumer(std::string_view name) {
   const auto position = consumers_.find(name);
@@ -9,34 +39,115 @@ NamedConsumer* StreamGroup::FindConsumer(std::string_view name) {
 
 NamedConsumer& StreamGroup::FindOrAddConsumer(std::string_view name) {
   if (NamedConsumer* known = FindConsumer(name)) return *known;
+  if (Journal<Stream>* journal = stream_.journal()) {
+    AddUndo(*journal, [added = journal->Copy(name)](StreamGroup& group) {
+      group.consumers_.erase(group.consumers_.find(added));
+    });
+  }
   return *consumers_.try_emplace(std::pmr::string(name, consumers_.get_allocator())).first;
 }
 
+void StreamGroup::JournalConsumer(const NamedConsumer& consumer) {
+  Journal<Stream>* journal = stream_.journal();
+  if (journal == nullptr) return;
+  AddUndo(*journal,
+          [name = journal->Copy(consumer.first), times = consumer.second.times_](
+              StreamGroup& group) { group.FindOrAddConsumer(name).second.times_ = times; });
+}
+
+void StreamGroup::SetTimes(NamedConsumer& consumer, const ConsumerTimes& times) {
+  JournalConsumer(consumer);
+  consumer.second.times_ = times;
+}
+
 void StreamGroup::DeleteConsumer(NamedConsumer& consumer) {
-  consumer.second.pending.ForEachFrom(kStreamIdMin, [this](const PendingId& pending) {
-    pending_.Erase(pending.id);
+  std::vector<StreamId> ids;
+  consumer.second.pending.ForEachFrom(kStreamIdMin, [&ids](const PendingId& pending) {
+    ids.push_back(pending.id);
     return true;
   });
+  if (consumer.first == kNoOwner) {
+    for (const PendingEntry& entry : Released()) ids.push_back(entry.id);
+  }
+  for (const StreamId id : ids) Acknowledge(id);
+  JournalConsumer(consumer);
   consumers_.erase(consumers_.find(consumer.first));
 }
 
 void StreamGroup::SetPending(const PendingEntry& entry) {
-  if (PendingEntry* known = pending_.Find(entry.id)) {
-    const PendingEntry before = *known;
+  PendingEntry newest = entry;
+  newest.turn = ++turns_;
+  Put(newest);
+}
+
+void StreamGroup::Release(StreamId id, uint64_t deliveries) {
+  SetPending({.id = id, .deliveries = deliveries, .consumer = &FindOrAddConsumer(kNoOwner)});
+}
+
+void StreamGroup::Put(const PendingEntry& entry) {
+  PendingEntry* known = pending_.Find(entry.id);
+  JournalPending(entry.id, known);
+  if (known != nullptr) {
+    RemoveFromIndexes(*known);
     *known = entry;
-    if (before.consumer == entry.consumer) return;
-    before.consumer->second.pending.Erase(entry.id);
   } else {
     pending_.Insert(entry);
   }
-  entry.consumer->second.pending.Insert({entry.id});
+  by_delivery_.Insert({.id = RankOf(entry), .entry = entry.id});
+  if (entry.released()) {
+    ++released_count_;
+  } else {
+    entry.consumer->second.pending.Insert({entry.id});
+  }
 }
 
 bool StreamGroup::Acknowledge(StreamId id) {
   const PendingEntry* known = pending_.Find(id);
   if (known == nullptr) return false;
-  known->consumer->second.pending.Erase(id);
+  JournalPending(id, known);
+  RemoveFromIndexes(*known);
   return pending_.Erase(id);
+}
+
+void StreamGroup::RemoveFromIndexes(const PendingEntry& entry) {
+  by_delivery_.Erase(RankOf(entry));
+  if (entry.released()) {
+    --released_count_;
+  } else {
+    entry.consumer->second.pending.Erase(entry.id);
+  }
+}
+
+void StreamGroup::JournalPending(StreamId id, const PendingEntry* before) {
+  Journal<Stream>* journal = stream_.journal();
+  if (journal == nullptr) return;
+  if (before == nullptr)
+    return AddUndo(*journal, [id](StreamGroup& group) { group.Acknowledge(id); });
+  AddUndo(*journal,
+          [entry = *before, owner = journal->Copy(before->consumer->first)](StreamGroup& group) {
+            PendingEntry restored = entry;
+            restored.consumer = group.FindConsumer(owner);
+            group.Put(restored);
+          });
+}
+
+void StreamGroup::ForEachByDelivery(base::FunctionRef<bool(const PendingEntry&)> visit) const {
+  by_delivery_.ForEachFrom(kStreamIdMin,
+                           [&](const Ranked& ranked) { return visit(*FindPending(ranked.entry)); });
+}
+
+std::vector<PendingEntry> StreamGroup::Released() const {
+  std::vector<PendingEntry> released;
+  ForEachByDelivery([&released](const PendingEntry& entry) {
+    if (entry.released()) released.push_back(entry);
+    return entry.released();
+  });
+  return released;
+}
+
+void StreamGroup::Clear() {
+  while (!consumers_.empty()) DeleteConsumer(*consumers_.begin());
+  SetProgress(kStreamIdMin, kUnknown);
 }
 
 }  // namespace storage

@@ -180,19 +180,22 @@ constexpr CommandDoc kCollectionDocs[] = {
      .arguments = "key group [condition(KEEPREF|DELREF|ACKED)] IDS=ids(numids:integer id...)",
      .keys = {OneKey(1, "RW update delete")}},
     {.name = "xadd", .complexity = "O(1 + entries trimmed)",
-     .arguments = "key [NOMKSTREAM@6.2.0] [trim(strategy(MAXLEN|MINID@6.2.0) "
+     .arguments = "key [NOMKSTREAM@6.2.0] [condition(KEEPREF|DELREF|ACKED)] "
+                  "[idmp(IDMPAUTO=pid|IDMP=idmp(pid iid))@8.6.0] "
+                  "[trim(strategy(MAXLEN|MINID@6.2.0) "
                   "[operator(==equal:pure-token|~=approximately:pure-token)] threshold "
                   "[LIMIT=count:integer@6.2.0])] id_or_auto(*=auto_id:pure-token|id) "
                   "field_value(field value)...", .keys = {OneKey(1, "RW update")},
      .tips = "nondeterministic_output",
-     .history = "6.2.0 New: NOMKSTREAM, MINID, LIMIT; 7.0.0 New: <ms>-*"},
+     .history = "6.2.0 New: NOMKSTREAM, MINID, LIMIT; 7.0.0 New: <ms>-*; "
+                "8.2.0 New: KEEPREF, DELREF, ACKED"},
     {.name = "xautoclaim", .complexity = "O(count * log pending)",
      .arguments = "key group consumer min-idle-time start [COUNT=count:integer] [JUSTID]",
      .keys = {OneKey(1, "RW delete")}, .tips = "nondeterministic_output",
      .history = "7.0.0 Reports deleted entries"},
-    {.name = "xcfgset",
+    {.name = "xcfgset", .complexity = "O(messages forgotten)",
      .arguments = "key [IDMP-DURATION=duration:integer] [IDMP-MAXSIZE=maxsize:integer]",
-     .keys = {OneKey(1, "RW update")}, .is_system = true},
+     .keys = {OneKey(1, "RW update")}},
     {.name = "xclaim", .complexity = "O(ids given * log pending)",
      .arguments = "key group consumer min-idle-time id... [IDLE=ms:integer] "
                   "[TIME=unix-time-milliseconds:unix-time] [RETRYCOUNT=count:integer] [FORCE] "
@@ -218,18 +221,20 @@ constexpr CommandDoc kCollectionDocs[] = {
     {.name = "xgroup|setid",
      .arguments = "key groupname id(id|$=new_id:pure-token) [ENTRIESREAD=entries_read:integer]",
      .keys = {OneKey(2, "RW update")}, .history = "7.0.0 New: entries_read"},
-    {.name = "xidmprecord", .arguments = "key pid iid stream-id",
-     .keys = {OneKey(1, "RW update")}, .is_system = true},
+    {.name = "xidmprecord", .complexity = "O(log entries + log messages)",
+     .arguments = "key pid iid stream-id", .keys = {OneKey(1, "RW update")}},
     {.name = "xinfo", .complexity = "O(work of the subcommand)"},
     {.name = "xinfo|consumers", .complexity = "O(consumers)", .arguments = "key groupname",
-     .keys = {OneKey(2, "RO access")}, .tips = "nondeterministic_output"},
+     .keys = {OneKey(2, "RO access")}, .tips = "nondeterministic_output",
+     .history = "7.2.0 New: inactive, and idle counts from the last attempt"},
     {.name = "xinfo|groups", .complexity = "O(groups)", .arguments = "key",
      .keys = {OneKey(2, "RO access")}, .history = "7.0.0 New: entries-read, lag"},
     {.name = "xinfo|help"},
     {.name = "xinfo|stream", .complexity = "O(items returned)",
      .arguments = "key [FULL=full([COUNT=count:integer])]", .keys = {OneKey(2, "RO access")},
      .history = "6.0.0 New: FULL; 7.0.0 New: max-deleted-entry-id, entries-added, "
-                "recorded-first-entry-id, entries-read, lag"},
+                "recorded-first-entry-id, entries-read, lag; 7.2.0 New: active-time; "
+                "8.6.0 New: the fields about producers; 8.8.0 New: nacked-count"},
     {.name = "xlen", .arguments = "key", .keys = {OneKey(1, "RO")}},
     {.name = "xnack", .complexity = "O(ids given * log entries)",
      .arguments = "key group mode(SILENT|FAIL|FATAL) IDS=ids(numids:integer id...) "
@@ -247,7 +252,8 @@ constexpr CommandDoc kCollectionDocs[] = {
      .keys = {{.flags = "RO access", .index = 1, .keyword = "STREAMS", .last = -1, .limit = 2}}},
     {.name = "xreadgroup", .complexity = "O(keys * log entries + entries returned)",
      .arguments = "GROUP=group_consumer(group consumer) [COUNT=count:integer] "
-                  "[BLOCK=milliseconds:integer] [NOACK] STREAMS=streams(key... id...)",
+                  "[BLOCK=milliseconds:integer] [CLAIM=min-idle-time:integer] [NOACK] "
+                  "STREAMS=streams(key... id...)",
      .keys = {{.flags = "RO access", .index = 4, .keyword = "STREAMS", .last = -1, .limit = 2}}},
     {.name = "xrevrange", .complexity = "O(log entries + entries returned)",
      .arguments = "key end start [COUNT=count:integer]", .keys = {OneKey(1, "RO access")},
@@ -258,9 +264,10 @@ constexpr CommandDoc kCollectionDocs[] = {
      .history = "7.0.0 New: entries_added, max_deleted_entry_id"},
     {.name = "xtrim", .complexity = "O(entries trimmed)",
      .arguments = "key trim(strategy(MAXLEN|MINID@6.2.0) [operator(==equal:pure-token|"
-                  "~=approximately:pure-token)] threshold [LIMIT=count:integer@6.2.0])",
+                  "~=approximately:pure-token)] threshold [LIMIT=count:integer@6.2.0] "
+                  "[condition(KEEPREF|DELREF|ACKED)])",
      .keys = {OneKey(1, "RW delete")}, .tips = "nondeterministic_output",
-     .history = "6.2.0 New: MINID, LIMIT"},
+     .history = "6.2.0 New: MINID, LIMIT; 8.2.0 New: KEEPREF, DELREF, ACKED"},
 };
 // clang-format on
 

@@ -4,21 +4,24 @@
 #include "server/call/call.h"
 #include "server/call/peer_commands.h"
 #include "server/commands/streams/stream_ids.h"
+#include "server/commands/streams/stream_readers.h"
 #include "server/commands/type_name.h"
 #include "storage/types/stream.h"
 
 namespace server::commands {
 namespace {
 
-bool HasEntriesAfter(const storage::Stream& stream, storage::StreamId after) {
-  return after < stream.last_id() && stream.Count(*after.Next(), storage::kStreamIdMax, 1) > 0;
-}
-
-bool WouldEndWait(std::string_view kind, storage::Item* item, std::string_view detail) {
-  if (kind == "group") {  // XREADGROUP fails once its stream or group is gone.
+bool WouldEndWait(const Call& call, std::string_view kind, storage::Item* item,
+                  std::string_view detail) {
+  if (kind == "group" || kind == "reader") {  // XREADGROUP fails once its stream or group is gone.
     if (item == nullptr || item->type() != storage::Type::kStream) return true;
-    const storage::StreamGroup* group = item->stream().FindGroup(detail);
-    return group == nullptr || HasEntriesAfter(item->stream(), group->last_id);
+    storage::Stream& stream = item->stream();
+    const GroupReader reader = kind == "reader" ? GroupReader::Decode(detail) : GroupReader{detail};
+    storage::StreamGroup* group = stream.FindGroup(reader.group);
+    if (group == nullptr || HasEntriesAfter(stream, group->last_id())) return true;
+    if (kind == "group") return false;
+    return !NoteEmptyRead(call, *group, reader.consumer) ||
+           !FindClaimable(call, stream, *group, reader, /*count=*/1).empty();
   }
   if (item == nullptr || TypeName(item->type()) != kind) return false;
   return kind != "stream" ||
@@ -34,10 +37,12 @@ void AwaitKeys(Call& call) {
     // This may run while the key is locked, so it must not delete an expired one.
     storage::Item* item = call.may_serve(key) ? call.db().Find(call.Hash(key)) : nullptr;
     if (item != nullptr && call.IsExpired(*item)) item = nullptr;
-    if (call.may_serve(key) && WouldEndWait(call.args[1], item, call.args[i + 1]))
+    if (call.may_serve(key) && WouldEndWait(call, call.args[1], item, call.args[i + 1]))
       return call.reply.Integer(1);
   }
-  call.may_block() ? call.Block(keys, /*timeout_ms=*/0) : call.reply.Integer(0);
+  if (!call.may_block()) return call.reply.Integer(0);
+  call.Block(keys, /*timeout_ms=*/0);
+  if (call.args[1] == "reader") call.Poll();  // Pending entries become idle.
 }
 
 }  // namespace server::commands

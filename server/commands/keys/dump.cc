@@ -113,17 +113,38 @@ void AttachDeadlines(Call& call, storage::Item* item, const storage::HashedKey& 
   }
 }
 
-bool RestoreFitsLog(const Call& call, std::string_view key, std::string_view payload,
+// Returns an empty string unless the value is a stream with producers.
+std::string PayloadWithoutProducers(const storage::Item& item) {
+  std::string payload;
+  if (!storage::rdb::HasProducers(item)) return payload;
+  storage::rdb::EncodeStreamWithoutProducers(item.stream(), payload);
+  storage::rdb::SealPayload(payload);
+  return payload;
+}
+
+// A stream with producers is restored twice, because Redis before 8.6 refuses the whole value.
+struct LoggedPayloads {
+  std::string_view without_producers;  // Empty for other values.
+  std::string_view whole;
+};
+
+bool RestoreFitsLog(const Call& call, std::string_view key, const LoggedPayloads& payloads,
                     std::span<const FieldDeadline> deadlines = {}) {
   const size_t each_bytes = LoggedBytes(key) + kOtherWordsBytes;
-  size_t bytes = each_bytes + LoggedBytes(payload);
+  size_t bytes = each_bytes + LoggedBytes(payloads.whole);
+  if (!payloads.without_producers.empty())
+    bytes += each_bytes + LoggedBytes(payloads.without_producers);
   for (const FieldDeadline& deadline : deadlines) bytes += each_bytes + deadline.field.size();
   return bytes <= call.LogBytesLeft();
 }
 
-void LogRestore(Call& call, std::string_view key, int64_t expire_at_ms, std::string_view payload) {
+void LogRestore(Call& call, std::string_view key, int64_t expire_at_ms,
+                const LoggedPayloads& payloads) {
   const Decimal ttl(expire_at_ms == storage::kNoExpiry ? 0 : expire_at_ms);
-  call.LogEffect({"restore", key, ttl.view(), payload, "replace", "absttl"});
+  for (const std::string_view payload : {payloads.without_producers, payloads.whole}) {
+    if (!payload.empty())
+      call.LogEffect({"restore", key, ttl.view(), payload, "replace", "absttl"});
+  }
 }
 
 }  // namespace
@@ -136,9 +157,10 @@ std::string PayloadOf(const storage::Item& item) {
 }
 
 bool LogAsRestore(Call& call, std::string_view key, const storage::Item& item) {
+  const std::string plain = PayloadWithoutProducers(item);
   const std::string payload = PayloadOf(item);
-  if (!RestoreFitsLog(call, key, payload)) return false;
-  LogRestore(call, key, item.expire_at_ms(), payload);
+  if (!RestoreFitsLog(call, key, {plain, payload})) return false;
+  LogRestore(call, key, item.expire_at_ms(), {plain, payload});
   return true;
 }
 
@@ -170,12 +192,16 @@ void Restore(Call& call) {
   storage::ItemPtr item = TakePayload(call, *payload, key.key, expire_at_ms);
   if (item == nullptr) return;
   const std::vector<FieldDeadline> deadlines = DetachDeadlines(call, *item);
+  if (item->type() == storage::Type::kStream && !call.MayLog(Feature::kStreams))
+    item->stream().ForgetProducers();
   // Re-encode payloads that Redis 7.0 cannot read, because replicas may be that old. A stream may
   // have had wrong counters, which 0.1.0 refuses.
   const bool is_portable = payload->version <= storage::rdb::kVersion && deadlines.empty() &&
                            item->type() != storage::Type::kStream;
   const std::string own = is_portable || FromOwnLog(call) ? "" : PayloadOf(*item);
-  if (!RestoreFitsLog(call, key.key, own, deadlines)) return call.reply.Error(kTooMuchAtOnce);
+  const std::string plain = FromOwnLog(call) ? "" : PayloadWithoutProducers(*item);
+  if (!RestoreFitsLog(call, key.key, {plain, own}, deadlines))
+    return call.reply.Error(kTooMuchAtOnce);
   if (exists) call.db().Delete(key);
   if (call.IsExpired(*item)) {
     if (exists) {
@@ -186,7 +212,7 @@ void Restore(Call& call) {
   }
   storage::Item* restored = call.db().Insert(key, item.release());
   SetAccess(call, *restored, *options);
-  LogRestore(call, key.key, expire_at_ms, own.empty() ? call.args[3] : own);
+  LogRestore(call, key.key, expire_at_ms, {plain, own.empty() ? call.args[3] : own});
   AttachDeadlines(call, restored, key, deadlines);
   call.Notify(KeyEvent::kGeneric, "restore", key.key);
   call.reply.Ok();

@@ -9,7 +9,7 @@
 
 namespace server::commands {
 
-// Logs a value without field deadlines as one RESTORE. Returns false if it does not fit.
+// Logs a value without field deadlines as RESTORE. Returns false if it does not fit.
 bool LogAsRestore(Call& call, std::string_view key, const storage::Item& item);
 
 void Dump(Call& call);

@@ -1,5 +1,7 @@
 // XCLAIM and XAUTOCLAIM, which transfer pending entries to another consumer.
 #include <algorithm>
+#include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -8,6 +10,7 @@
 #include "server/call/numbers.h"
 #include "server/commands/streams/stream_effects.h"
 #include "server/commands/streams/stream_ids.h"
+#include "server/commands/streams/stream_readers.h"
 #include "server/commands/streams/stream_replies.h"
 #include "server/commands/streams/streams.h"
 #include "storage/types/stream.h"
@@ -19,45 +22,32 @@ using storage::PendingEntry;
 using storage::Stream;
 using storage::StreamId;
 
-// Assigns entries to the call's consumer, and collects them for the log and the reply.
-class Claims {
- public:
-  Claims(Call& call, const FoundGroup& found) : call_(call), found_(found) {}
-
-  const std::vector<PendingEntry>& claimed() const { return claimed_; }
-  const std::vector<StreamId>& deleted() const { return deleted_; }
-
-  // Redis creates the consumer only if it claims an entry.
-  void Claim(PendingEntry entry) {
-    if (consumer_ == nullptr) FindConsumer();
-    entry.consumer = consumer_;
-    found_.group->SetPending(entry);
-    claimed_.push_back(entry);
-  }
-  // Drops a pending entry that was deleted from the stream.
-  void Forget(StreamId id) {
-    found_.group->Acknowledge(id);
-    deleted_.push_back(id);
-  }
-  void Log() {
-    LogAcknowledged(call_, found_.name(call_), deleted_);
-    LogDelivered(call_, found_.name(call_), call_.args[3], claimed_);
-  }
-
- private:
-  void FindConsumer() {
-    const bool creates = found_.group->FindConsumer(call_.args[3]) == nullptr;
-    consumer_ = &found_.group->FindOrAddConsumer(call_.args[3]);
-    consumer_->second.seen_ms = call_.now_ms;
-    if (creates) call_.Notify(KeyEvent::kStream, "xgroup-createconsumer", found_.key.key);
-  }
-
-  Call& call_;
-  const FoundGroup& found_;
-  storage::NamedConsumer* consumer_ = nullptr;
-  std::vector<PendingEntry> claimed_;
-  std::vector<StreamId> deleted_;
+// What XCLAIM or XAUTOCLAIM does to a group.
+struct Claims {
+  std::vector<PendingEntry> claimed;
+  std::vector<StreamId> deleted;  // Pending entries that have left the stream. They are dropped.
 };
+
+// Makes and logs the changes, if there are any. A client's consumer is created in any case.
+void ApplyClaims(Call& call, const FoundGroup& found, const Claims& claims) {
+  storage::StreamGroup& group = *found.group;
+  const std::string_view consumer = call.args[3];
+  const bool needs_consumer =
+      !claims.claimed.empty() || (!call.applying() && !NoteEmptyRead(call, group, consumer));
+  if (!needs_consumer && claims.deleted.empty()) return;
+  const Change change(call, found.item, found.key);
+  for (const StreamId id : claims.deleted) group.Acknowledge(id);
+  LogAcknowledged(call, found.name(call), claims.deleted);
+  if (!needs_consumer) return;
+  if (call.applying() && consumer == storage::kNoOwner && claims.claimed[0].delivered_ms == 0) {
+    for (const PendingEntry& entry : claims.claimed) group.Release(entry.id, entry.deliveries);
+    return LogDelivered(call, found.name(call), consumer, claims.claimed);  // This was an XNACK.
+  }
+  Recipient recipient(call, found.name(call), group, consumer);
+  for (const PendingEntry& entry : claims.claimed) recipient.Deliver(entry);
+  if (!claims.claimed.empty()) recipient.MarkActive();
+  recipient.Log();
+}
 
 void ReplyClaimed(Call& call, const Stream& stream, const std::vector<PendingEntry>& claimed,
                   bool only_ids) {
@@ -144,29 +134,35 @@ int64_t DeliveredMs(const Call& call, const ClaimRequest& request) {
   return given_ms < 0 || given_ms > call.now_ms ? call.now_ms : given_ms;
 }
 
-// The outcome for one id of XCLAIM.
-struct ClaimOutcome {
-  bool is_forgotten = false;
-  std::optional<PendingEntry> claimed;
-  bool changes() const { return is_forgotten || claimed; }
-};
-ClaimOutcome OutcomeOfClaim(const Call& call, const FoundGroup& found, const ClaimRequest& request,
-                            StreamId id) {
-  const PendingEntry* pending = found.group->FindPending(id);
-  if (pending == nullptr && !request.force) return {};
-  if (!found.stream->Contains(id)) return {.is_forgotten = pending != nullptr, .claimed = {}};
-  if (pending != nullptr && request.idle_min_ms > 0 &&
-      call.now_ms - pending->delivered_ms < request.idle_min_ms) {
-    return {};
+Claims FindClaims(const Call& call, const FoundGroup& found, const ClaimRequest& request) {
+  Claims claims;
+  claims.claimed.reserve(request.ids.size());
+  // An id may be given twice, but not if the ids ascend, as those in the log mostly do.
+  const bool may_repeat =
+      std::ranges::adjacent_find(request.ids, std::greater_equal()) != request.ids.end();
+  std::map<StreamId, PendingEntry> earlier;
+  for (const StreamId id : request.ids) {
+    const auto again = earlier.find(id);
+    const PendingEntry* pending =
+        again != earlier.end() ? &again->second : found.group->FindPending(id);
+    if (pending == nullptr && !request.force) continue;
+    if (!found.stream->Contains(id)) {
+      if (pending != nullptr) claims.deleted.push_back(id);
+      continue;
+    }
+    if (pending != nullptr && !IsIdle(call, *pending, request.idle_min_ms)) continue;
+    PendingEntry entry{.id = id,
+                       .delivered_ms = DeliveredMs(call, request),
+                       .deliveries = pending != nullptr ? pending->deliveries : 1};
+    if (request.deliveries >= 0) {
+      entry.deliveries = static_cast<uint64_t>(request.deliveries);
+    } else if (!request.only_ids) {
+      entry.deliveries = NextDelivery(entry.deliveries);
+    }
+    claims.claimed.push_back(entry);
+    if (may_repeat) earlier[id] = entry;
   }
-  PendingEntry entry{.id = id, .delivered_ms = DeliveredMs(call, request), .deliveries = 1};
-  if (pending != nullptr) entry.deliveries = pending->deliveries;
-  if (request.deliveries >= 0) {
-    entry.deliveries = static_cast<uint64_t>(request.deliveries);
-  } else if (!request.only_ids) {
-    entry.deliveries = NextDelivery(entry.deliveries);
-  }
-  return {.claimed = entry};
+  return claims;
 }
 
 struct AutoClaimRequest {
@@ -205,9 +201,7 @@ std::optional<AutoClaimRequest> ParseAutoClaim(Call& call) {
 }
 
 // The result of XAUTOCLAIM's scan of the pending entries.
-struct Finds {
-  std::vector<PendingEntry> claimed;
-  std::vector<StreamId> deleted;
+struct Finds : Claims {
   StreamId next;  // The next cursor, or 0-0 at the end.
 };
 Finds FindClaims(Call& call, const FoundGroup& found, const AutoClaimRequest& request) {
@@ -221,8 +215,7 @@ Finds FindClaims(Call& call, const FoundGroup& found, const AutoClaimRequest& re
     --attempts;
     if (!found.stream->Contains(pending.id)) {
       finds.deleted.push_back(pending.id);
-    } else if (request.idle_min_ms == 0 ||
-               call.now_ms - pending.delivered_ms >= request.idle_min_ms) {
+    } else if (IsIdle(call, pending, request.idle_min_ms)) {
       PendingEntry entry = pending;
       entry.delivered_ms = call.now_ms;
       if (!request.only_ids) entry.deliveries = NextDelivery(entry.deliveries);
@@ -241,30 +234,19 @@ void XClaim(Call& call) {
   if (found.group == nullptr) return;
   const std::optional<ClaimRequest> request = ParseClaim(call);
   if (!request) return;
-  const auto outcome_of = [&](StreamId id) { return OutcomeOfClaim(call, found, *request, id); };
-  const bool moves_on = found.group->last_id < request->last_id;
-  const bool changes =
-      moves_on || std::any_of(request->ids.begin(), request->ids.end(),
-                              [&outcome_of](StreamId id) { return outcome_of(id).changes(); });
-  if (!changes) return call.reply.Array(0);
+  const Claims claims = FindClaims(call, found, *request);
   const GroupName name = found.name(call);
-  if (request->ids.size() > DeliveriesMax(call, name, call.args[3], /*alike=*/false)) {
+  if (claims.claimed.size() + claims.deleted.size() >
+      DeliveriesMax(call, name, call.args[3], /*alike=*/false)) {
     return call.reply.Error(kTooMuchAtOnce);
   }
-
-  const Change change(call, found.item, found.key);
-  Claims claims(call, found);
-  for (const StreamId id : request->ids) {
-    const ClaimOutcome outcome = outcome_of(id);
-    if (outcome.is_forgotten) claims.Forget(id);
-    if (outcome.claimed) claims.Claim(*outcome.claimed);
+  ApplyClaims(call, found, claims);
+  if (found.group->last_id() < request->last_id) {
+    const Change change(call, found.item, found.key);
+    found.group->SetProgress(request->last_id, found.group->entries_read());
+    LogProgress(call, name, *found.group);
   }
-  claims.Log();
-  if (moves_on) {
-    found.group->last_id = request->last_id;
-    LogProgress(call, found.name(call), *found.group);
-  }
-  ReplyClaimed(call, *found.stream, claims.claimed(), request->only_ids);
+  ReplyClaimed(call, *found.stream, claims.claimed, request->only_ids);
 }
 
 void XAutoClaim(Call& call) {
@@ -285,13 +267,7 @@ void XAutoClaim(Call& call) {
   const size_t fit = DeliveriesMax(call, found.name(call), call.args[3], /*alike=*/false);
   request->count = std::min(request->count, std::max<size_t>(fit, 1));
   const Finds finds = FindClaims(call, found, *request);
-  if (!finds.claimed.empty() || !finds.deleted.empty()) {
-    const Change change(call, found.item, found.key);
-    Claims claims(call, found);
-    for (const StreamId id : finds.deleted) claims.Forget(id);
-    for (const PendingEntry& entry : finds.claimed) claims.Claim(entry);
-    claims.Log();
-  }
+  ApplyClaims(call, found, finds);
   call.reply.Array(3);
   ReplyId(call, finds.next);
   ReplyClaimed(call, *found.stream, finds.claimed, request->only_ids);

@@ -39,6 +39,20 @@ void LogDelivered(Call& call, const GroupName& name, std::string_view consumer,
   }
 }
 
+void LogReleased(Call& call, const GroupName& name, const storage::Stream& stream,
+                 std::span<const PendingEntry> entries) {
+  size_t logged = 0;
+  for (size_t i = 0; i < entries.size(); ++i) {
+    if (stream.Contains(entries[i].id)) continue;
+    LogDelivered(call, name, storage::kNoOwner, entries.subspan(logged, i - logged));
+    const Decimal deliveries(static_cast<int64_t>(entries[i].deliveries));
+    call.LogEffect({"xnack", name.key, name.group, "fail", "ids", "1",
+                    StreamIdText(entries[i].id).view(), "retrycount", deliveries.view(), "force"});
+    logged = i + 1;
+  }
+  LogDelivered(call, name, storage::kNoOwner, entries.subspan(logged));
+}
+
 size_t DeliveriesMax(const Call& call, const GroupName& name, std::string_view consumer,
                      bool alike) {
   constexpr size_t kOtherWords = 12;
@@ -61,8 +75,8 @@ void LogTrimmed(Call& call, std::string_view key, const storage::Stream& stream)
 }
 
 void LogProgress(Call& call, const GroupName& name, const storage::StreamGroup& group) {
-  const StreamIdText last(group.last_id);
-  const Decimal read(group.entries_read);
+  const StreamIdText last(group.last_id());
+  const Decimal read(group.entries_read());
   call.LogEffect(
       {"xgroup", "setid", name.key, name.group, last.view(), "entriesread", read.view()});
 }

@@ -25,6 +25,11 @@ void LogDelivered(Call& call, const GroupName& name, std::string_view consumer,
 // How many entries LogDelivered can still log. `alike`: all were delivered equally often.
 size_t DeliveriesMax(const Call& call, const GroupName& name, std::string_view consumer,
                      bool alike);
+// Logs that these entries were released in this order: as an XCLAIM at time 0 for the empty name
+// (see storage/types/stream_group.h), which all replicas know. XCLAIM would drop a deleted entry,
+// so that is logged as XNACK, which needs Feature::kStreams.
+void LogReleased(Call& call, const GroupName& name, const storage::Stream& stream,
+                 std::span<const storage::PendingEntry> entries);
 void LogAcknowledged(Call& call, const GroupName& name, std::span<const storage::StreamId> ids);
 void LogTrimmed(Call& call, std::string_view key, const storage::Stream& stream);
 void LogProgress(Call& call, const GroupName& name, const storage::StreamGroup& group);

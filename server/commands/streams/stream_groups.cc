@@ -5,11 +5,15 @@
 #include <algorithm>
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "server/call/call.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
+#include "server/commands/own_log.h"
+#include "server/commands/streams/stream_effects.h"
 #include "server/commands/streams/stream_ids.h"
+#include "server/commands/streams/stream_readers.h"
 #include "server/commands/streams/streams.h"
 #include "storage/types/stream.h"
 
@@ -72,12 +76,10 @@ using storage::Stream;
 using storage::StreamGroup;
 using storage::StreamId;
 
-// Whether an entry at or after `from` may have been deleted. Deletions before the first entry do
-// not count.
+// Whether an entry at or after `from` may have been deleted.
 bool HasGapFrom(const Stream& stream, StreamId from) {
   const StreamId deleted = stream.max_deleted_id();
-  return stream.size() > 0 && deleted != kStreamIdMin && deleted >= stream.first_id() &&
-         deleted >= from;
+  return stream.size() > 0 && deleted != kStreamIdMin && deleted >= from;
 }
 
 // Clamped to the range of a group's counter.
@@ -91,6 +93,7 @@ int64_t CountUpTo(const Stream& stream, StreamId id) {
   const auto size = static_cast<int64_t>(stream.size());
   if (added == 0) return 0;
   if (size == 0 && id <= stream.last_id()) return added;
+  if (id != kStreamIdMin && id < stream.max_deleted_id()) return StreamGroup::kUnknown;
   if (id == stream.last_id()) return added;
   if (id > stream.last_id()) return StreamGroup::kUnknown;
   const StreamId first = stream.first_id();
@@ -99,6 +102,16 @@ int64_t CountUpTo(const Stream& stream, StreamId id) {
     if (id == first) return added - size + 1;
   }
   return StreamGroup::kUnknown;
+}
+
+// Sets and logs what XGROUP CREATE or SETID asks for. A client cannot have read more entries than
+// were added. A log or a master may be of a version that allows it.
+void PlaceGroup(Call& call, const Stream& stream, StreamGroup& group, StreamId last,
+                const GroupOptions& options) {
+  const bool too_many = options.entries_read > AddedTo(stream) && !call.applying();
+  group.SetProgress(last, too_many ? AddedTo(stream) : options.entries_read);
+  call.LogAsIs();
+  if (too_many) LogProgress(call, {call.args[2], call.args[3]}, group);
 }
 
 }  // namespace
@@ -147,11 +160,8 @@ void XGroupCreate(Call& call) {
   storage::Item* item =
       found.item != nullptr ? found.item : call.db().Create(found.key, storage::Type::kStream);
   const Change change(call, item, found.key);
-  StreamGroup& group = *item->stream().AddGroup(call.args[3]);
-  group.last_id = *last;
-  group.entries_read = options->entries_read;
+  PlaceGroup(call, item->stream(), *item->stream().AddGroup(call.args[3]), *last, *options);
   call.reply.Ok();
-  call.LogAsIs();
   call.Notify(KeyEvent::kStream, "xgroup-create", found.key.key);
 }
 
@@ -168,10 +178,8 @@ void XGroupSetId(Call& call) {
   if (!last) return call.reply.Error(kInvalidStreamId);
 
   const Change change(call, found.item, found.key);
-  found.group->last_id = *last;
-  found.group->entries_read = options->entries_read;
+  PlaceGroup(call, *found.stream, *found.group, *last, *options);
   call.reply.Ok();
-  call.LogAsIs();
   call.Notify(KeyEvent::kStream, "xgroup-setid", found.key.key);
 }
 
@@ -190,9 +198,9 @@ void XGroupDestroy(Call& call) {
 void XGroupCreateConsumer(Call& call) {
   const FoundGroup found = FindExisting(call);
   if (found.group == nullptr) return;
-  if (found.group->FindConsumer(call.args[4]) != nullptr) return call.reply.Integer(0);
+  if (FindVisibleConsumer(*found.group, call.args[4]) != nullptr) return call.reply.Integer(0);
   const Change change(call, found.item, found.key);
-  found.group->FindOrAddConsumer(call.args[4]).second.seen_ms = call.now_ms;
+  found.group->SetTimes(found.group->FindOrAddConsumer(call.args[4]), {.seen_ms = call.now_ms});
   call.reply.Integer(1);
   call.LogAsIs();
   call.Notify(KeyEvent::kStream, "xgroup-createconsumer", found.key.key);
@@ -201,30 +209,57 @@ void XGroupCreateConsumer(Call& call) {
 void XGroupDelConsumer(Call& call) {
   const FoundGroup found = FindExisting(call);
   if (found.group == nullptr) return;
-  storage::NamedConsumer* consumer = found.group->FindConsumer(call.args[4]);
+  StreamGroup& group = *found.group;
+  storage::NamedConsumer* consumer = FromOwnLog(call) ? group.FindConsumer(call.args[4])
+                                                      : FindVisibleConsumer(group, call.args[4]);
   if (consumer == nullptr) return call.reply.Integer(0);
+  // The released entries go with the consumer that has the empty name, so release them again.
+  std::vector<storage::PendingEntry> released;
+  if (call.args[4] == storage::kNoOwner && !call.applying()) released = group.Released();
+  if (!call.MayLog(Feature::kStreams)) {
+    std::erase_if(released, [&](const auto& entry) { return !found.stream->Contains(entry.id); });
+  }
+  if (released.size() > DeliveriesMax(call, found.name(call), storage::kNoOwner, /*alike=*/false)) {
+    return call.reply.Error(kTooMuchAtOnce);
+  }
   const Change change(call, found.item, found.key);
   call.reply.Integer(static_cast<int64_t>(consumer->second.pending.size()));
-  found.group->DeleteConsumer(*consumer);
+  group.DeleteConsumer(*consumer);
   call.LogAsIs();
+  for (const storage::PendingEntry& entry : released) group.Release(entry.id, entry.deliveries);
+  LogReleased(call, found.name(call), *found.stream, released);
   call.Notify(KeyEvent::kStream, "xgroup-delconsumer", found.key.key);
 }
 
 void Advance(const Stream& stream, StreamGroup& group, StreamId id) {
-  if (group.entries_read != StreamGroup::kUnknown && !HasGapFrom(stream, id)) {
-    group.entries_read += group.entries_read < INT64_MAX ? 1 : 0;
+  int64_t read = group.entries_read();
+  if (read != StreamGroup::kUnknown && group.last_id() >= stream.first_id() &&
+      !HasGapFrom(stream, group.last_id())) {
+    read += read < INT64_MAX ? 1 : 0;
   } else if (stream.entries_added() > 0) {
-    group.entries_read = CountUpTo(stream, id);
+    read = CountUpTo(stream, id);
   }
-  group.last_id = id;
+  group.SetProgress(id, read);
+}
+
+int64_t IdleMsOf(const Call& call, const storage::PendingEntry& entry) {
+  return std::max<int64_t>(call.now_ms - std::max<int64_t>(entry.delivered_ms, 0), 0);
+}
+
+bool IsIdle(const Call& call, const storage::PendingEntry& entry, int64_t idle_min_ms) {
+  return entry.released() || IdleMsOf(call, entry) >= idle_min_ms;
 }
 
 std::optional<int64_t> LagOf(const Stream& stream, const StreamGroup& group) {
   const int64_t added = AddedTo(stream);
-  if (added == 0) return 0;
+  if (added == 0 || stream.size() == 0) return 0;
+  const StreamId first = stream.first_id();
+  if (group.last_id() < first && stream.max_deleted_id() < first) {
+    return static_cast<int64_t>(stream.size());
+  }
   const bool counted =
-      group.entries_read != StreamGroup::kUnknown && !HasGapFrom(stream, group.last_id);
-  const int64_t read = counted ? group.entries_read : CountUpTo(stream, group.last_id);
+      group.entries_read() != StreamGroup::kUnknown && !HasGapFrom(stream, group.last_id());
+  const int64_t read = counted ? group.entries_read() : CountUpTo(stream, group.last_id());
   if (read == StreamGroup::kUnknown) return std::nullopt;
   return added - read;
 }

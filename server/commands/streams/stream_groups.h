@@ -1,6 +1,6 @@
 // Finds a consumer group from a key argument and the group name that follows it, and computes its
 // progress. Progress is counted in entries ever added to the stream, and is unknown if entries
-// ahead of the group were deleted. The rules are those of Redis 7.0.
+// ahead of the group were deleted. The rules are those of Redis 8.8.
 #pragma once
 
 #include <cstdint>
@@ -38,6 +38,11 @@ std::string NoSuchGroup(const GroupName& name);
 
 // Records that the next entry, `id`, was delivered to the group.
 void Advance(const storage::Stream& stream, storage::StreamGroup& group, storage::StreamId id);
+
+// The time since the entry's last delivery. For a released entry, that was at the epoch.
+int64_t IdleMsOf(const Call& call, const storage::PendingEntry& entry);
+// The test of XCLAIM, XAUTOCLAIM and XPENDING, which a released entry always passes.
+bool IsIdle(const Call& call, const storage::PendingEntry& entry, int64_t idle_min_ms);
 
 // The number of undelivered entries, or nullopt if it is unknown.
 std::optional<int64_t> LagOf(const storage::Stream& stream, const storage::StreamGroup& group);

@@ -1,5 +1,6 @@
 // XINFO describes a stream, its groups and their consumers.
 #include <algorithm>
+#include <iterator>
 #include <span>
 #include <string>
 #include <vector>
@@ -8,6 +9,7 @@
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/commands/streams/stream_groups.h"
+#include "server/commands/streams/stream_messages.h"
 #include "server/commands/streams/stream_replies.h"
 #include "server/commands/streams/streams.h"
 #include "storage/types/stream.h"
@@ -82,8 +84,8 @@ void ReplyField(Call& call, std::string_view name, StreamId value) {
 
 void ReplyProgress(Call& call, const Stream& stream, const StreamGroup& group) {
   call.reply.Bulk("entries-read");
-  group.entries_read == StreamGroup::kUnknown ? call.reply.Null()
-                                              : call.reply.Integer(group.entries_read);
+  group.entries_read() == StreamGroup::kUnknown ? call.reply.Null()
+                                                : call.reply.Integer(group.entries_read());
   call.reply.Bulk("lag");
   const std::optional<int64_t> lag = LagOf(stream, group);
   lag ? call.reply.Integer(*lag) : call.reply.Null();
@@ -98,6 +100,43 @@ void ReplyCounters(Call& call, const Stream& stream) {
   ReplyField(call, "max-deleted-entry-id", stream.max_deleted_id());
   ReplyField(call, "entries-added", stream.entries_added());
   ReplyField(call, "recorded-first-entry-id", stream.first_id());
+}
+
+void ReplyProducers(Call& call, const Stream& stream) {
+  using storage::StreamProducers;
+  const StreamProducers* producers = stream.producers();
+  const StreamProducers::Limits limits = ProducerLimitsOf(call, stream);
+  const auto tracked =
+      producers != nullptr ? producers->Count(call.now_ms) : StreamProducers::Tracked();
+  const auto totals = producers != nullptr ? producers->totals() : StreamProducers::Totals();
+  ReplyField(call, "idmp-duration", limits.duration_s);
+  ReplyField(call, "idmp-maxsize", limits.messages);
+  ReplyField(call, "pids-tracked", tracked.producers);
+  ReplyField(call, "iids-tracked", tracked.messages);
+  ReplyField(call, "iids-added", totals.added);
+  ReplyField(call, "iids-duplicates", totals.duplicates);
+}
+
+// Leaves out the hidden consumer, whose empty name sorts first.
+auto VisibleConsumersOf(const StreamGroup& group) {
+  const storage::StreamConsumers& all = group.consumers();
+  const bool hides = !all.empty() && storage::IsHidden(*all.begin());
+  struct Visible {
+    storage::StreamConsumers::const_iterator first, last;
+    size_t size;
+    auto begin() const { return first; }
+    auto end() const { return last; }
+  };
+  return Visible{std::next(all.begin(), hides ? 1 : 0), all.end(), all.size() - (hides ? 1 : 0)};
+}
+
+void ReplyTime(Call& call, std::string_view name, int64_t time_ms) {
+  call.reply.Bulk(name);
+  call.reply.Integer(time_ms);
+}
+
+void ReplyTimeSince(Call& call, std::string_view name, int64_t time_ms) {
+  ReplyTime(call, name, time_ms < 0 ? -1 : std::max<int64_t>(call.now_ms - time_ms, 0));
 }
 
 void ReplyEdge(Call& call, std::string_view name, const Stream& stream, bool reverse) {
@@ -139,21 +178,23 @@ void ReplyPendingOfConsumer(Call& call, StreamGroup& group, const storage::Strea
 
 void ReplyWholeGroup(Call& call, const Stream& stream, std::string_view name, StreamGroup& group,
                      size_t count) {
-  call.reply.Map(7);
+  call.reply.Map(8);
   call.reply.Bulk("name");
   call.reply.Bulk(name);
-  ReplyField(call, "last-delivered-id", group.last_id);
+  ReplyField(call, "last-delivered-id", group.last_id());
   ReplyProgress(call, stream, group);
   ReplyField(call, "pel-count", group.pending().size());
+  ReplyField(call, "nacked-count", group.released_count());
   call.reply.Bulk("pending");
   ReplyPendingOfGroup(call, group, count);
   call.reply.Bulk("consumers");
-  call.reply.Array(group.consumers().size());
-  for (const auto& [consumer_name, consumer] : group.consumers()) {
-    call.reply.Map(4);
+  call.reply.Array(VisibleConsumersOf(group).size);
+  for (const auto& [consumer_name, consumer] : VisibleConsumersOf(group)) {
+    call.reply.Map(5);
     call.reply.Bulk("name");
     call.reply.Bulk(consumer_name);
-    ReplyField(call, "seen-time", static_cast<uint64_t>(consumer.seen_ms));
+    ReplyTime(call, "seen-time", consumer.times().seen_ms);
+    ReplyTime(call, "active-time", consumer.times().active_ms);
     ReplyField(call, "pel-count", consumer.pending.size());
     call.reply.Bulk("pending");
     ReplyPendingOfConsumer(call, group, consumer, count);
@@ -169,8 +210,9 @@ void XInfoStream(Call& call) {
   const std::optional<InfoRequest> request = ParseInfo(call);
   if (!request) return;
   Stream& stream = *found.value;
-  call.reply.Map(request->full ? 9 : 10);
+  call.reply.Map(request->full ? 15 : 16);
   ReplyCounters(call, stream);
+  ReplyProducers(call, stream);
   if (!request->full) {
     ReplyField(call, "groups", stream.groups().size());
     ReplyEdge(call, "first-entry", stream, /*reverse=*/false);
@@ -194,9 +236,9 @@ void XInfoGroups(Call& call) {
     call.reply.Map(6);
     call.reply.Bulk("name");
     call.reply.Bulk(name);
-    ReplyField(call, "consumers", group.consumers().size());
+    ReplyField(call, "consumers", VisibleConsumersOf(group).size);
     ReplyField(call, "pending", group.pending().size());
-    ReplyField(call, "last-delivered-id", group.last_id);
+    ReplyField(call, "last-delivered-id", group.last_id());
     ReplyProgress(call, *found.value, group);
   }
 }
@@ -206,14 +248,14 @@ void XInfoConsumers(Call& call) {
   if (!found.ok) return;
   if (found.item == nullptr) return call.reply.Error(kNoSuchKey);
   if (found.group == nullptr) return call.reply.Error(NoSuchGroup(found.name(call)));
-  call.reply.Array(found.group->consumers().size());
-  for (const auto& [name, consumer] : found.group->consumers()) {
-    call.reply.Map(3);
+  call.reply.Array(VisibleConsumersOf(*found.group).size);
+  for (const auto& [name, consumer] : VisibleConsumersOf(*found.group)) {
+    call.reply.Map(4);
     call.reply.Bulk("name");
     call.reply.Bulk(name);
     ReplyField(call, "pending", consumer.pending.size());
-    ReplyField(call, "idle",
-               static_cast<uint64_t>(std::max<int64_t>(call.now_ms - consumer.seen_ms, 0)));
+    ReplyTimeSince(call, "idle", consumer.times().seen_ms);
+    ReplyTimeSince(call, "inactive", consumer.times().active_ms);
   }
 }
 

@@ -1,6 +1,7 @@
 #include "server/commands/streams/stream_options.h"
 
 #include <algorithm>
+#include <string>
 
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
@@ -42,16 +43,26 @@ class Parser {
       if (options_.references) return true;
     }
     if (!adds_) return Fail(kSyntaxError);
-    if (EqualsIgnoreCase(word, "idmp")) return SkipProducer(2);
-    if (EqualsIgnoreCase(word, "idmpauto")) return SkipProducer(1);
+    if (at_ + 2 < call_.args.size() && EqualsIgnoreCase(word, "idmp")) return TakeMessage();
+    if (has_value && EqualsIgnoreCase(word, "idmpauto")) return TakeProducer("IDMPAUTO");
     if (EqualsIgnoreCase(word, "nomkstream")) return options_.only_if_exists = true;
     return TakeId(word);
   }
 
-  bool SkipProducer(size_t arguments) {
-    at_ += arguments;
-    options_.idempotent = true;
-    return at_ < call_.args.size() || Fail(kInvalidStreamId);
+  bool TakeProducer(const std::string& option) {
+    if (!options_.producer.empty()) {
+      return Fail("ERR syntax error, IDMP/IDMPAUTO specified multiple times");
+    }
+    options_.producer = call_.args[++at_];
+    return !options_.producer.empty() ||
+           Fail("ERR syntax error, " + option + " requires a non-empty producer ID");
+  }
+
+  bool TakeMessage() {
+    if (!TakeProducer("IDMP")) return false;
+    options_.message = call_.args[++at_];
+    return !options_.message.empty() ||
+           Fail("ERR syntax error, IDMP requires a non-empty idempotent ID");
   }
 
   bool TakeTrim(bool (Parser::*take_value)()) {
@@ -93,6 +104,9 @@ class Parser {
     options_.ms = ParseTimeOfStreamId(word);
     if (!options_.ms) options_.id = ParseStreamId(word);
     if (!options_.ms && !options_.id) return Fail(kInvalidStreamId);
+    if (!options_.producer.empty() && !call_.applying()) {  // A master sends the id that it chose.
+      return Fail("ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs");
+    }
     return at_id_ = true;
   }
 

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string_view>
 
 #include "server/call/call.h"
 #include "server/commands/streams/stream_removal.h"
@@ -21,7 +22,8 @@ struct StreamOptions {
   std::optional<storage::StreamId> id;  // An explicit id.
   std::optional<uint64_t> ms;           // The time of `ms-*`. With `*`, neither is set.
   bool only_if_exists = false;
-  bool idempotent = false;  // IDMP or IDMPAUTO.
+  std::string_view producer;  // Empty without IDMP or IDMPAUTO.
+  std::string_view message;   // Empty without IDMP.
 
   bool trim_involves_groups() const {
     return trim && references && references != References::kKeep;

@@ -83,9 +83,7 @@ std::vector<PendingEntry> FindPending(Call& call, StreamGroup& group,
   if (request.count == 0) return found;
   const auto take = [&](const PendingEntry& entry) {
     if (entry.id > request.last) return false;
-    const bool is_idle =
-        request.idle_min_ms == 0 || call.now_ms - entry.delivered_ms >= request.idle_min_ms;
-    if (is_idle) found.push_back(entry);
+    if (IsIdle(call, entry, request.idle_min_ms)) found.push_back(entry);
     return found.size() < request.count;
   };
   if (!request.consumer) {
@@ -138,7 +136,7 @@ void XPending(Call& call) {
     call.reply.Array(4);
     ReplyId(call, entry.id);
     call.reply.Bulk(entry.consumer->first);
-    call.reply.Integer(std::max<int64_t>(call.now_ms - entry.delivered_ms, 0));
+    call.reply.Integer(entry.released() ? -1 : IdleMsOf(call, entry));
     call.reply.Integer(static_cast<int64_t>(entry.deliveries));
   }
 }

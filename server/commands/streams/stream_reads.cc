@@ -10,6 +10,7 @@
 #include "server/commands/streams/stream_effects.h"
 #include "server/commands/streams/stream_groups.h"
 #include "server/commands/streams/stream_ids.h"
+#include "server/commands/streams/stream_readers.h"
 #include "server/commands/streams/stream_replies.h"
 #include "server/commands/streams/streams.h"
 #include "storage/types/stream.h"
@@ -19,6 +20,7 @@ namespace {
 
 using storage::PendingEntry;
 using storage::Stream;
+using storage::StreamEntry;
 using storage::StreamGroup;
 using storage::StreamId;
 
@@ -27,17 +29,110 @@ constexpr StreamId kUndelivered = storage::kStreamIdMax;
 
 constexpr std::string_view kOnlyForGroups =
     " option is only supported by XREADGROUP. You called XREAD instead.";
+constexpr std::string_view kUnbalancedRead =
+    "ERR Unbalanced 'xread' list of streams: for each stream key an ID, '+', or '$' must be "
+    "specified.";
+constexpr std::string_view kUnbalancedGroupRead =
+    "ERR Unbalanced 'xreadgroup' list of streams: for each stream key an ID or '>' must be "
+    "specified.";
 
 struct ReadRequest {
   size_t count = SIZE_MAX;                 // Entries per stream.
   std::optional<int64_t> timeout_ms = {};  // Empty: does not wait.
   bool acknowledged = false;               // NOACK
-  std::string_view group = {};
-  std::string_view consumer = {};
+  GroupReader reader = {};
   std::span<const std::string_view> keys = {};
   std::vector<StreamId> after = {};  // Each key's exclusive lower bound.
 };
 
+// Serves XREADGROUP from one stream, within a Change.
+class GroupRead {
+ public:
+  GroupRead(Call& call, const ReadRequest& request, std::string_view key, const Stream& stream,
+            StreamGroup& group)
+      : call_(call),
+        request_(request),
+        name_{key, request.reader.group},
+        stream_(stream),
+        group_(group),
+        recipient_(call, name_, group, request.reader.consumer) {}
+
+  void ReplyUndelivered(std::span<const PendingEntry> claimable, size_t count) {
+    const std::optional<StreamId> first = group_.last_id().Next();
+    const size_t fresh =
+        first ? stream_.Count(*first, storage::kStreamIdMax, count - claimable.size()) : 0;
+    call_.reply.Array(claimable.size() + fresh);
+    for (const PendingEntry& pending : claimable) {
+      stream_.ForRange(pending.id, pending.id, /*reverse=*/false, [&](const StreamEntry& entry) {
+        ReplyEntry(call_, entry, IdleMsOf(call_, pending), pending.deliveries);
+        return true;
+      });
+      Deliver(pending.id, pending.deliveries);
+    }
+    if (fresh > 0) ReplyFresh(*first, fresh);
+    if (!recipient_.delivered().empty()) recipient_.MarkActive();
+    recipient_.Log();
+    if (fresh > 0) LogProgress(call_, name_, group_);
+  }
+
+  void ReplyHistory(std::span<const StreamId> ids) {
+    call_.reply.Array(ids.size());
+    for (const StreamId id : ids) {
+      bool is_there = false;
+      stream_.ForRange(id, id, /*reverse=*/false, [&](const StreamEntry& entry) {
+        ReplyEntry(call_, entry);
+        return is_there = true;
+      });
+      if (is_there) {
+        Deliver(id, group_.FindPending(id)->deliveries);
+      } else {  // Deleted, but never acknowledged.
+        call_.reply.Array(2);
+        ReplyId(call_, id);
+        call_.reply.NullArray();
+      }
+    }
+    recipient_.Log();
+  }
+
+ private:
+  void ReplyFresh(StreamId first, size_t count) {
+    stream_.ForRange(
+        first, storage::kStreamIdMax, /*reverse=*/false, [&](const StreamEntry& entry) {
+          request_.reader.claim_ms ? ReplyEntry(call_, entry, /*idle_ms=*/0, /*deliveries=*/0)
+                                   : ReplyEntry(call_, entry);
+          Advance(stream_, group_, entry.id);
+          if (!request_.acknowledged) Deliver(entry.id, /*deliveries_before=*/0);
+          return --count > 0;
+        });
+  }
+
+  void Deliver(StreamId id, uint64_t deliveries_before) {
+    recipient_.Deliver(
+        {.id = id, .delivered_ms = call_.now_ms, .deliveries = NextDelivery(deliveries_before)});
+  }
+
+  Call& call_;
+  const ReadRequest& request_;
+  const GroupName name_;
+  const Stream& stream_;
+  StreamGroup& group_;
+  Recipient recipient_;
+};
+
+// Returns up to `count` of the consumer's pending entries after an id.
+std::vector<StreamId> HistoryOf(StreamGroup& group, std::string_view name, StreamId after,
+                                size_t count) {
+  std::vector<StreamId> ids;
+  if (const storage::NamedConsumer* consumer = group.FindConsumer(name)) {
+    consumer->second.pending.ForEachFrom(*after.Next(), [&](const storage::PendingId& pending) {
+      ids.push_back(pending.id);
+      return ids.size() < count;
+    });
+  }
+  return ids;
+}
+
+// A blocked read starts afresh each time that one of its keys changes.
 class Reader {
  public:
   Reader(Call& call, bool grouped) : call_(call), grouped_(grouped) {}
@@ -62,22 +157,20 @@ class Reader {
       const size_t more = args.size() - at - 1;
       if (more > 0 && EqualsIgnoreCase(args[at], "block")) {
         if (!ParseTimeout(args[++at])) return false;
+      } else if (more > 0 && EqualsIgnoreCase(args[at], "claim")) {
+        if (!ParseIdleTime(args[++at])) return false;
       } else if (more > 0 && EqualsIgnoreCase(args[at], "count")) {
         const std::optional<size_t> count = ParseCountOrAll(call_, args[++at]);
         if (!count) return false;
         request_.count = *count;
       } else if (more > 0 && EqualsIgnoreCase(args[at], "streams")) {
-        if (more % 2 != 0) {
-          return Fail(
-              "ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be "
-              "specified.");
-        }
+        if (more % 2 != 0) return Fail(grouped_ ? kUnbalancedGroupRead : kUnbalancedRead);
         request_.keys = args.subspan(at + 1, more / 2);
       } else if (more > 1 && EqualsIgnoreCase(args[at], "group")) {
         if (!grouped_) return Fail("ERR The GROUP" + std::string(kOnlyForGroups));
         has_group = true;
-        request_.group = args[at + 1];
-        request_.consumer = args[at + 2];
+        request_.reader.group = args[at + 1];
+        request_.reader.consumer = args[at + 2];
         at += 2;
       } else if (EqualsIgnoreCase(args[at], "noack")) {
         if (!grouped_) return Fail("ERR The NOACK" + std::string(kOnlyForGroups));
@@ -94,22 +187,29 @@ class Reader {
   bool ParseTimeout(std::string_view text) {
     request_.timeout_ms = ParseInteger(text);
     if (!request_.timeout_ms) return Fail("ERR timeout is not an integer or out of range");
-    return *request_.timeout_ms >= 0 || Fail("ERR timeout is negative");
+    if (*request_.timeout_ms < 0) return Fail("ERR timeout is negative");
+    return AddWithoutOverflow(*request_.timeout_ms, call_.now_ms) ||
+           Fail("ERR timeout is out of range");
+  }
+
+  bool ParseIdleTime(std::string_view text) {
+    if (!grouped_) return Fail("ERR The CLAIM" + std::string(kOnlyForGroups));
+    request_.reader.claim_ms = ParseInteger(text);
+    if (!request_.reader.claim_ms) {
+      return Fail("ERR min-idle-time is not an integer or out of range");
+    }
+    return *request_.reader.claim_ms >= 0 || Fail("ERR min-idle-time must be a positive integer");
   }
 
   bool ParseIds() {
     for (const std::string_view key : request_.keys) {
-      if (!call_.may_serve(key)) {
-        request_.after.emplace_back();  // An unused placeholder.
-        continue;
+      const auto found = call_.FindStream(call_.Hash(key));
+      if (!found.ok) return false;
+      const GroupName name{key, request_.reader.group};
+      if (grouped_ && (found.item == nullptr || found.value->FindGroup(name.group) == nullptr)) {
+        return Fail(NoSuchKeyOrGroup(name, " in XREADGROUP with GROUP option"));
       }
-      const std::string_view text = IdTextOf(request_.after.size());
-      Stream* stream = nullptr;
-      if (!FindStream(key, stream)) return false;
-      if (grouped_ && (stream == nullptr || stream->FindGroup(request_.group) == nullptr)) {
-        return FailWithoutGroup(key, stream);
-      }
-      if (!ParseId(text, stream)) return false;
+      if (!ParseId(IdTextOf(request_.after.size()), found.value)) return false;
     }
     return true;
   }
@@ -118,45 +218,23 @@ class Reader {
     return (request_.keys.data() + request_.keys.size())[index];
   }
 
-  // A blocked client ignores a key of another type, unless it reads for a group.
-  bool FindStream(std::string_view key, Stream*& stream) {
-    storage::Item* item = call_.Find(key);
-    if (item == nullptr) return true;
-    if (item->type() == storage::Type::kStream) {
-      stream = &item->stream();
-      return true;
-    }
-    return call_.runs_again() || Fail(kWrongType);
-  }
-
-  bool FailWithoutGroup(std::string_view key, const Stream* stream) {
-    if (!call_.runs_again()) {
-      return Fail(NoSuchKeyOrGroup({key, request_.group}, " in XREADGROUP with GROUP option"));
-    }
-    return Fail(stream == nullptr ? kBlockedStreamGone : kBlockedGroupGone);
-  }
-
   bool ParseId(std::string_view text, const Stream* stream) {
-    if (text == "$") {
-      if (grouped_) {
-        return Fail(
-            "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the "
-            "history of this consumer by specifying a proper ID, or use the > ID to get new "
-            "messages. The $ ID would just return an empty result set.");
-      }
-      request_.after.push_back(stream != nullptr ? stream->last_id() : storage::kStreamIdMin);
-      return true;
+    if (grouped_ && (text == "$" || text == "+")) {
+      const std::string id = "The " + std::string(text) + " ID";
+      return Fail("ERR " + id +
+                  " is meaningless in the context of XREADGROUP: you want to read the history of "
+                  "this consumer by specifying a proper ID, or use the > ID to get new messages. " +
+                  id + " would just return an empty result set.");
     }
-    if (text == ">") {
-      if (!grouped_) {
-        return Fail(
-            "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> "
-            "<consumer> option.");
-      }
-      request_.after.push_back(kUndelivered);
-      return true;
+    if (!grouped_ && text == ">") {
+      return Fail(
+          "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> "
+          "<consumer> option.");
     }
-    const std::optional<StreamId> id = ParseStreamId(text);
+    std::optional<StreamId> id = ParseStreamId(text);
+    if (text == ">") id = kUndelivered;
+    if (text == "+") id = storage::kStreamIdMin;
+    if (text == "$") id = stream != nullptr ? stream->last_id() : storage::kStreamIdMin;
     if (!id) return Fail(kInvalidStreamId);
     request_.after.push_back(*id);
     return true;
@@ -168,15 +246,12 @@ class Reader {
     const size_t begin = out.size();
     size_t streams = 0;
     for (size_t i = 0; i < request_.keys.size(); ++i) {
-      if (!call_.may_serve(request_.keys[i])) continue;
       const storage::HashedKey key = call_.Hash(request_.keys[i]);
       storage::Item* item = call_.Find(key);
-      if (item == nullptr || item->type() != storage::Type::kStream) continue;
-      if (grouped_ ? ReplyFromGroup(item, key, request_.after[i])
-                   : ReplyNewer(item->stream(), key, request_.after[i])) {
+      if (item == nullptr) continue;
+      if (grouped_ ? ReplyFromGroup(item, key, request_.after[i]) : ReplyNewer(item->stream(), i)) {
         ++streams;
       }
-      if (call_.runs_again()) break;  // If a stream is named twice, its first id applies.
     }
     if (streams == 0) return false;
     // Insert the header now that the count is known.
@@ -192,112 +267,49 @@ class Reader {
     call_.reply.Bulk(key);
   }
 
-  // A blocked client also wakes for entries that were already deleted, and gets an empty array.
-  bool HasNewer(const Stream& stream, StreamId after) const {
-    if (after >= stream.last_id()) return false;
-    return call_.runs_again() || stream.Count(*after.Next(), storage::kStreamIdMax, 1) > 0;
-  }
-
-  bool ReplyNewer(const Stream& stream, const storage::HashedKey& key, StreamId after) {
-    if (!HasNewer(stream, after)) return false;
-    ReplyKey(key.key);
-    ReplyEntries(call_, stream, {.first = *after.Next(), .count = request_.count});
+  bool ReplyNewer(const Stream& stream, size_t index) {
+    const StreamId after = request_.after[index];
+    if (!HasEntriesAfter(stream, after)) return false;
+    ReplyKey(request_.keys[index]);
+    ReplyEntries(call_, stream,
+                 IdTextOf(index) == "+"
+                     ? EntryRange{.count = 1, .reverse = true}
+                     : EntryRange{.first = *after.Next(), .count = request_.count});
     return true;
   }
 
   bool ReplyFromGroup(storage::Item* item, const storage::HashedKey& key, StreamId after) {
+    const GroupReader& reader = request_.reader;
     Stream& stream = item->stream();
-    StreamGroup& group = *stream.FindGroup(request_.group);
-    const bool is_new = after == kUndelivered;
-    if (is_new && !HasNewer(stream, group.last_id)) return false;
-
-    ReplyKey(key.key);
-    if (!is_new && IsHistoryEmpty(group, *after.Next())) {
-      call_.reply.Array(0);
+    StreamGroup& group = *stream.FindGroup(reader.group);
+    const bool reads_history = after != kUndelivered;
+    // Deliver only as many entries as the log can take. The next read returns the rest.
+    const size_t fit = DeliveriesMax(call_, {key.key, reader.group}, reader.consumer,
+                                     /*alike=*/!reads_history && !reader.claim_ms);
+    const size_t count = std::min(request_.count, std::max<size_t>(fit, 1));
+    std::vector<StreamId> history;
+    std::vector<PendingEntry> claimable;
+    if (reads_history) {
+      history = HistoryOf(group, reader.consumer, after, count);
+    } else {
+      claimable = FindClaimable(call_, stream, group, reader, count);
+    }
+    const bool finds = reads_history
+                           ? !history.empty()
+                           : !claimable.empty() || HasEntriesAfter(stream, group.last_id());
+    if (finds || reads_history) ReplyKey(key.key);
+    if (finds) {
+      const Change change(call_, item, key);
+      GroupRead read(call_, request_, key.key, stream, group);
+      reads_history ? read.ReplyHistory(history) : read.ReplyUndelivered(claimable, count);
       return true;
     }
-    const GroupName name{key.key, request_.group};
-    const Change change(call_, item, key);
-    const bool creates = group.FindConsumer(request_.consumer) == nullptr;
-    storage::NamedConsumer& consumer = group.FindOrAddConsumer(request_.consumer);
-    consumer.second.seen_ms = call_.now_ms;
-    if (creates) call_.Notify(KeyEvent::kStream, "xgroup-createconsumer", key.key);
-    // Deliver only as many entries as the log can take. The next read returns the rest.
-    const size_t count = std::min(
-        request_.count,
-        std::max<size_t>(DeliveriesMax(call_, name, request_.consumer, /*alike=*/is_new), 1));
-    const std::vector<PendingEntry> delivered =
-        is_new ? ReplyUndelivered(stream, group, consumer, count)
-               : ReplyHistory(stream, group, consumer, *after.Next(), count);
-    if (creates && delivered.empty()) {
-      call_.LogEffect({"xgroup", "createconsumer", name.key, name.group, request_.consumer});
+    if (!NoteEmptyRead(call_, group, reader.consumer)) {
+      const Change change(call_, item, key);
+      Recipient(call_, {key.key, reader.group}, group, reader.consumer).Log();
     }
-    LogDelivered(call_, name, request_.consumer, delivered);
-    if (is_new) LogProgress(call_, name, group);
-    return true;
-  }
-
-  // Reading an empty history does not count as a change of the key.
-  bool IsHistoryEmpty(StreamGroup& group, StreamId first) {
-    storage::NamedConsumer* consumer = group.FindConsumer(request_.consumer);
-    if (consumer == nullptr) return false;  // The read creates the consumer.
-    consumer->second.seen_ms = call_.now_ms;
-    const auto& pending = consumer->second.pending;
-    return pending.size() == 0 || pending.back().id < first;
-  }
-
-  std::vector<PendingEntry> ReplyUndelivered(const Stream& stream, StreamGroup& group,
-                                             storage::NamedConsumer& consumer, size_t count) {
-    std::vector<PendingEntry> delivered;
-    const StreamId first = *group.last_id.Next();
-    size_t left = stream.Count(first, storage::kStreamIdMax, count);
-    call_.reply.Array(left);
-    if (!request_.acknowledged) delivered.reserve(left);
-    stream.ForRange(first, storage::kStreamIdMax, /*reverse=*/false,
-                    [&](const storage::StreamEntry& entry) {
-                      ReplyEntry(call_, entry);
-                      Advance(stream, group, entry.id);
-                      if (!request_.acknowledged) {
-                        delivered.push_back({.id = entry.id,
-                                             .delivered_ms = call_.now_ms,
-                                             .deliveries = 1,
-                                             .consumer = &consumer});
-                        group.SetPending(delivered.back());
-                      }
-                      return --left > 0;
-                    });
-    return delivered;
-  }
-
-  std::vector<PendingEntry> ReplyHistory(const Stream& stream, StreamGroup& group,
-                                         storage::NamedConsumer& consumer, StreamId first,
-                                         size_t count) {
-    std::vector<StreamId> ids;
-    consumer.second.pending.ForEachFrom(first, [&](const storage::PendingId& pending) {
-      ids.push_back(pending.id);
-      return ids.size() < count;
-    });
-    std::vector<PendingEntry> delivered;
-    call_.reply.Array(ids.size());
-    for (const StreamId id : ids) {
-      bool is_there = false;
-      stream.ForRange(id, id, /*reverse=*/false, [&](const storage::StreamEntry& entry) {
-        ReplyEntry(call_, entry);
-        return is_there = true;
-      });
-      if (!is_there) {  // Deleted, but never acknowledged.
-        call_.reply.Array(2);
-        ReplyId(call_, id);
-        call_.reply.NullArray();
-        continue;
-      }
-      PendingEntry entry = *group.FindPending(id);
-      entry.delivered_ms = call_.now_ms;
-      entry.deliveries = NextDelivery(entry.deliveries);
-      group.SetPending(entry);
-      delivered.push_back(entry);
-    }
-    return delivered;
+    if (reads_history) call_.reply.Array(0);
+    return reads_history;
   }
 
   // Resolve "$" now, because the last entry will have changed when the command reruns.
@@ -309,6 +321,7 @@ class Reader {
       if (args[ids_at + i] == "$") args[ids_at + i] = ids[i].view();
     }
     call_.Block(request_.keys, *request_.timeout_ms, args);
+    if (request_.reader.claim_ms) call_.Poll();  // Pending entries become idle.
   }
 
   Call& call_;

@@ -1,13 +1,11 @@
 // XNACK, which releases pending entries so that any consumer can claim them at once.
-//
-// A released entry has no owner in Redis. Here every pending entry needs one, so it goes to the
-// consumer with the empty name, which is also how Redis's XPENDING shows it.
 #include <algorithm>
 #include <string>
 #include <vector>
 
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
+#include "server/commands/own_log.h"
 #include "server/commands/streams/stream_effects.h"
 #include "server/commands/streams/stream_ids.h"
 #include "server/commands/streams/streams.h"
@@ -15,8 +13,7 @@
 namespace server::commands {
 namespace {
 
-// NOLINTNEXTLINE(readability-redundant-string-init): its data must not be null.
-constexpr std::string_view kNoOwner = "";
+using storage::kNoOwner;
 
 struct ReleaseRequest {
   std::span<const std::string_view> ids;
@@ -85,23 +82,21 @@ void XNack(Call& call) {
 
   std::optional<Change> change;
   std::vector<storage::PendingEntry> released;
-  size_t deleted = 0;
+  size_t kept = 0;
   for (const storage::StreamId id : *ids) {
     const storage::PendingEntry* pending = found.group->FindPending(id);
-    if (!found.stream->Contains(id)) {
-      // A deleted entry keeps its owner, because the logged XCLAIM would drop it.
-      if (pending != nullptr) ++deleted;
-    } else if (pending != nullptr || request->force) {
-      if (!change) change.emplace(call, found.item, found.key);
-      storage::NamedConsumer& owner = found.group->FindOrAddConsumer(kNoOwner);
-      owner.second.seen_ms = call.now_ms;
-      released.push_back(
-          {.id = id, .deliveries = DeliveriesAfter(*request, pending), .consumer = &owner});
-      found.group->SetPending(released.back());
+    const bool exists = found.stream->Contains(id);
+    if (pending == nullptr && !(request->force && (exists || FromOwnLog(call)))) continue;
+    if (!exists && !call.MayLog(Feature::kStreams)) {
+      ++kept;  // It keeps its owner, as in version 0.1.0.
+      continue;
     }
+    if (!change) change.emplace(call, found.item, found.key);
+    released.push_back({.id = id, .deliveries = DeliveriesAfter(*request, pending)});
+    found.group->Release(id, released.back().deliveries);
   }
-  LogDelivered(call, found.name(call), kNoOwner, released);
-  call.reply.Integer(static_cast<int64_t>(released.size() + deleted));
+  LogReleased(call, found.name(call), *found.stream, released);
+  call.reply.Integer(static_cast<int64_t>(released.size() + kept));
 }
 
 }  // namespace server::commands

@@ -74,7 +74,7 @@ size_t StreamRemoval::Apply() {
 
 bool StreamRemoval::IsUnread(StreamId id) const {
   return std::ranges::any_of(stream_.groups(),
-                             [id](const auto& named) { return named.second.last_id < id; });
+                             [id](const auto& named) { return named.second.last_id() < id; });
 }
 
 bool StreamRemoval::IsPending(std::string_view group, StreamId id) const {

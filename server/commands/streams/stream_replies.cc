@@ -4,15 +4,30 @@
 #include "server/call/numbers.h"
 
 namespace server::commands {
+namespace {
 
-void ReplyEntry(Call& call, const storage::StreamEntry& entry) {
-  call.reply.Array(2);
+void ReplyIdAndPairs(Call& call, const storage::StreamEntry& entry) {
   ReplyId(call, entry.id);
   call.reply.Array(entry.pairs * 2);
   entry.ForEach([&call](std::string_view field, std::string_view value) {
     call.reply.Bulk(field);
     call.reply.Bulk(value);
   });
+}
+
+}  // namespace
+
+void ReplyEntry(Call& call, const storage::StreamEntry& entry) {
+  call.reply.Array(2);
+  ReplyIdAndPairs(call, entry);
+}
+
+void ReplyEntry(Call& call, const storage::StreamEntry& entry, int64_t idle_ms,
+                uint64_t deliveries) {
+  call.reply.Array(4);
+  ReplyIdAndPairs(call, entry);
+  call.reply.Integer(idle_ms);
+  call.reply.Integer(static_cast<int64_t>(deliveries));
 }
 
 void ReplyEntries(Call& call, const storage::Stream& stream, const EntryRange& range) {

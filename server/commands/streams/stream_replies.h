@@ -14,6 +14,9 @@ inline void ReplyId(Call& call, storage::StreamId id) { call.reply.Bulk(StreamId
 
 // The id, and an array of fields and values.
 void ReplyEntry(Call& call, const storage::StreamEntry& entry);
+// The same with the idle time and the number of earlier deliveries, for XREADGROUP CLAIM.
+void ReplyEntry(Call& call, const storage::StreamEntry& entry, int64_t idle_ms,
+                uint64_t deliveries);
 
 // An array of the entries from `first` to `last`, or of `count` of them if there are more.
 struct EntryRange {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <span>
+#include <string>
 #include <vector>
 
 #include "server/call/call.h"
@@ -11,6 +12,7 @@
 #include "server/commands/keys/dump.h"
 #include "server/commands/streams/stream_effects.h"
 #include "server/commands/streams/stream_ids.h"
+#include "server/commands/streams/stream_messages.h"
 #include "server/commands/streams/stream_options.h"
 #include "server/commands/streams/stream_replies.h"
 #include "storage/types/stream.h"
@@ -74,14 +76,44 @@ void LogAdded(Call& call, StreamId id, std::span<const std::string_view> pairs, 
 // Whether every replica knows the options of this XADD and gets the same result from them.
 bool IsOwnEffect(const StreamOptions& options) {
   return options.id && !(options.trim && options.trim->whole_blocks) && !options.has_limit &&
-         !options.references && !options.idempotent;
+         !options.references && options.producer.empty();
 }
 
-// Handles IDMP without an explicit id. A master sends the id of each entry that it added, so from a
-// master this is a duplicate.
-void SkipIdempotentAdd(Call& call) {
-  if (call.applying()) return call.reply.Null();
-  call.reply.Error("ERR IDMP and IDMPAUTO are not supported: streams do not track producers");
+// Answers an XADD whose message has already added an entry. Returns false if it is a new one.
+bool AnswerDuplicate(Call& call, storage::Item* item, const storage::HashedKey& key,
+                     const StreamOptions& options, const storage::StreamMessage& message) {
+  const std::optional<StreamId> known =
+      item != nullptr ? FindMessage(call, item->stream(), message) : std::nullopt;
+  if (known && (!options.id || options.id == known)) {
+    call.KeepWatches();
+    const Change change(call, item, key);
+    CountDuplicate(call, item->stream(), message, *known);
+    ReplyId(call, *known);
+    return true;
+  }
+  // A master sends the id of each entry that it has added, so this was a duplicate there.
+  if (!call.applying() || options.id) return false;
+  call.reply.Null();
+  return true;
+}
+
+// Appends the entry, trims the stream, and logs that. Returns the number of entries removed.
+size_t AppendEntry(Call& call, storage::Stream& stream, StreamId id, storage::Stream::Pairs pairs,
+                   const StreamOptions& options, const storage::StreamMessage& message) {
+  stream.Append(id, pairs, call.thresholds().stream);
+  RemoveExpiredMessages(call, stream);
+  const bool trims = options.trim && !options.trim_involves_groups();
+  if (message.producer.empty()) {
+    const size_t trimmed = trims ? stream.TrimTo(*options.trim) : 0;
+    IsOwnEffect(options) ? call.LogAsIs() : LogAdded(call, id, pairs, trimmed > 0, stream.size());
+    return trimmed;
+  }
+  // Redis records a message only while its entry exists, so the trim comes last.
+  LogAdded(call, id, pairs, /*trimmed=*/false, stream.size());
+  RecordMessage(call, stream, message, id);
+  const size_t trimmed = trims ? stream.TrimTo(*options.trim) : 0;
+  if (trimmed > 0) LogTrimmed(call, call.args[1], stream);
+  return trimmed;
 }
 
 // Trims with DELREF or ACKED, and logs that. Returns the number of entries removed.
@@ -132,7 +164,8 @@ void XAdd(Call& call) {
   if (pairs.empty() || pairs.size() % 2 != 0) {
     return call.reply.Error("ERR wrong number of arguments for 'xadd' command");
   }
-  if (options->idempotent && !options->id) return SkipIdempotentAdd(call);
+  const bool is_idempotent = !options->producer.empty();
+  if (is_idempotent && !call.Require(Feature::kStreams)) return;
   if (options->id == storage::kStreamIdMin) {
     return call.reply.Error("ERR The ID specified in XADD must be greater than 0-0");
   }
@@ -140,6 +173,11 @@ void XAdd(Call& call) {
   const auto found = call.FindStream(key);
   if (!found.ok) return;
   if (found.item == nullptr && options->only_if_exists) return call.reply.Null();
+  const std::string contents =
+      is_idempotent && options->message.empty() ? NameOfContents(pairs) : "";
+  const storage::StreamMessage message{options->producer,
+                                       contents.empty() ? options->message : contents};
+  if (is_idempotent && AnswerDuplicate(call, found.item, key, *options, message)) return;
 
   const StreamId last = found.item != nullptr ? found.value->last_id() : storage::kStreamIdMin;
   if (last == storage::kStreamIdMax) {
@@ -154,16 +192,12 @@ void XAdd(Call& call) {
 
   storage::Item* item =
       found.item != nullptr ? found.item : call.db().Create(key, storage::Type::kStream);
-  storage::Stream& stream = item->stream();
   size_t trimmed = 0;
   {
     const Change change(call, item, key);
-    stream.Append(next.id, pairs, call.thresholds().stream);
-    if (options->trim && !options->trim_involves_groups()) trimmed = stream.TrimTo(*options->trim);
+    trimmed = AppendEntry(call, item->stream(), next.id, pairs, *options, message);
   }
   ReplyId(call, next.id);
-  IsOwnEffect(*options) ? call.LogAsIs()
-                        : LogAdded(call, next.id, pairs, trimmed > 0, stream.size());
   if (options->trim_involves_groups()) trimmed = TrimWithGroups(call, *item, key, *options);
   call.Notify(KeyEvent::kStream, "xadd", key.key);
   if (trimmed > 0) call.Notify(KeyEvent::kStream, "xtrim", key.key);
@@ -251,6 +285,12 @@ void XSetId(Call& call) {
   if (!found.ok) return;
   if (found.item == nullptr) return call.reply.Error(kNoSuchKey);
   storage::Stream& stream = *found.value;
+  // Redis 7.0 and version 0.1.0 allow this, so it may come from a master or a log.
+  const bool portable = *id >= stream.max_deleted_id();
+  if (!portable && !call.applying()) {
+    return call.reply.Error(
+        "ERR The ID specified in XSETID is smaller than current max_deleted_entry_id");
+  }
   if (const std::optional<StreamId> next = id->Next();
       next && stream.Count(*next, storage::kStreamIdMax, 1) > 0) {
     return call.reply.Error(
@@ -260,8 +300,6 @@ void XSetId(Call& call) {
     return call.reply.Error(
         "ERR The entries_added specified in XSETID is smaller than the target stream length");
   }
-  // Versions after Redis 7.0 refuse to move the id below a deleted entry.
-  const bool portable = *id >= stream.max_deleted_id();
   const Change change(call, found.item, key);
   stream.set_last_id(*id);
   if (added) stream.set_entries_added(static_cast<uint64_t>(*added));
@@ -269,14 +307,6 @@ void XSetId(Call& call) {
   call.reply.Ok();
   if (portable || !LogAsRestore(call, key.key, *found.item)) call.LogAsIs();
   call.Notify(KeyEvent::kStream, "xsetid", key.key);
-}
-
-void IgnoreProducerState(Call& call) {
-  if (!call.applying())
-    return call.reply.Error("ERR Not supported: streams do not track producers");
-  const auto found = call.FindStream(call.Hash(call.args[1]));
-  if (!found.ok) return;
-  found.item == nullptr ? call.reply.Error(kNoSuchKey) : call.reply.Ok();
 }
 
 }  // namespace server::commands

@@ -24,8 +24,9 @@ void XRange(Call& call);
 void XRevRange(Call& call);
 void XSetId(Call& call);
 void XTrim(Call& call);
-// XCFGSET and XIDMPRECORD only serve XADD IDMP, which is refused, but masters send them.
-void IgnoreProducerState(Call& call);
+// stream_messages.cc
+void XCfgSet(Call& call);
+void XIdmpRecord(Call& call);
 // stream_deletes.cc
 void XAckDel(Call& call);
 void XDelEx(Call& call);
@@ -88,8 +89,8 @@ inline constexpr Command kStreamCommands[] = {
     {"xautoclaim", -6,
      kWrite | kReturnsValues | kFast | kKeepsWatches, {1, 1, 1}, XAutoClaim, nullptr,
      "stream", "6.2.0", "Finds idle pending entries and gives them to a consumer"},
-    {"xcfgset", -2, kWrite | kFast, {1, 1, 1}, IgnoreProducerState, nullptr,
-     "stream", "8.6.0", "Refused, and skipped from a master: producers are not tracked"},
+    {"xcfgset", -2, kWrite | kFast | kKeepsWatches | kNewerEffect, {1, 1, 1}, XCfgSet, nullptr,
+     "stream", "8.6.0", "Sets how long and how many messages of each producer a stream remembers"},
     {"xclaim", -6, kWrite | kReturnsValues | kFast | kKeepsWatches, {1, 1, 1}, XClaim, nullptr,
      "stream", "5.0.0", "Gives the named pending entries to a consumer"},
     {"xdel", -3, kWrite | kFast, {1, 1, 1}, XDel, nullptr,
@@ -98,13 +99,15 @@ inline constexpr Command kStreamCommands[] = {
      "stream", "8.2.0", "Deletes entries of a stream with regard to its groups"},
     {"xgroup", -2, 0, {}, nullptr, nullptr,
      "stream", "5.0.0", "Manages the consumer groups of a stream", kXGroupSubcommands},
-    {"xidmprecord", 5, kWrite | kGrows | kFast, {1, 1, 1}, IgnoreProducerState, nullptr,
-     "stream", "8.6.2", "Refused, and skipped from a master: producers are not tracked"},
+    {"xidmprecord", 5,
+     kWrite | kGrows | kFast | kKeepsWatches | kNewerEffect, {1, 1, 1}, XIdmpRecord, nullptr,
+     "stream", "8.6.2", "Records which message of a producer an entry came from"},
     {"xinfo", -2, 0, {}, nullptr, nullptr,
      "stream", "5.0.0", "Inspects streams", kXInfoSubcommands},
     {"xlen", 2, kRead | kFast, {1, 1, 1}, XLen, nullptr,
      "stream", "5.0.0", "Counts the entries of a stream"},
-    {"xnack", -7, kWrite | kFast | kKeepsWatches, {1, 1, 1}, XNack, nullptr,
+    {"xnack", -7,
+     kWrite | kFast | kKeepsWatches | kEndsWaits | kNewerEffect, {1, 1, 1}, XNack, nullptr,
      "stream", "8.8.0", "Releases pending entries for other consumers to claim"},
     {"xpending", -3, kRead, {1, 1, 1}, XPending, nullptr,
      "stream", "5.0.0", "Shows the entries that a group has read and not acknowledged"},

@@ -101,6 +101,8 @@ TEST_CASE("versions: a newer node's unknown features are skipped") {
   }
 }
 
+constexpr FeatureSet kAfterUpgrade = kDefaultFeatures.Without(kFeaturesOnDemand);
+
 TEST_CASE("versions: each feature is adopted by itself") {
   World world(3, 3);
   Age(world);
@@ -134,9 +136,27 @@ TEST_CASE("versions: a rolling upgrade raises the features once the last member 
     world.Start(i);
     if (i < 3) REQUIRE(world.RunUntil([&] { return world.Quiet(); }));
   }
-  REQUIRE(world.RunUntil([&] { return world.Newest().features == kDefaultFeatures; }));
+  REQUIRE(world.RunUntil([&] { return world.Newest().features == kAfterUpgrade; }));
   REQUIRE(world.RunUntil([&] { return world.Quiet(); }));
   CHECK_FALSE(world.at(1).cluster->Drain(NameOf(2)).has_value());
+}
+
+TEST_CASE("versions: an upgraded cluster adopts a feature on demand, whichever node is asked") {
+  for (int asked = 1; asked <= 3; ++asked) {
+    World world(3, 3);
+    Age(world);
+    FormOfVersions(world);
+    for (int i = 1; i <= 3; ++i) {
+      world.Stop(i);
+      world.at(i).features = FeatureSet::All();
+      world.Start(i);
+    }
+    REQUIRE(world.RunUntil([&] { return world.Newest().features == kAfterUpgrade; }));
+    world.Run(5000);
+    CHECK(world.Newest().features == kAfterUpgrade);
+    world.at(asked).cluster->WantFeature(Feature::kStreams);
+    CHECK(world.RunUntil([&] { return world.Newest().features.Has(Feature::kStreams); }));
+  }
 }
 
 TEST_CASE("versions: while a member is away its version is not known, and nothing is raised") {
@@ -154,7 +174,7 @@ TEST_CASE("versions: while a member is away its version is not known, and nothin
   CHECK(world.Newest().features.empty());
   world.at(4).features = FeatureSet::All();
   world.Start(4);
-  REQUIRE(world.RunUntil([&] { return world.Newest().features == kDefaultFeatures; }));
+  REQUIRE(world.RunUntil([&] { return world.Newest().features == kAfterUpgrade; }));
 }
 
 TEST_CASE("versions: an older newcomer is not taken in where the features are in use") {

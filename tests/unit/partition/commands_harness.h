@@ -35,7 +35,12 @@ class RecordedEffects : public EffectLog {
   void Log(int database, std::span<const std::string_view> command) override {
     effects_.push_back({database, Words(command.begin(), command.end())});
   }
+  FeatureSet features() const override { return adopted; }
+  void WantFeature(Feature feature) override { wanted = wanted | FeatureSet{feature}; }
   std::vector<Effect> Take() { return std::exchange(effects_, {}); }
+
+  FeatureSet adopted = FeatureSet::All();
+  FeatureSet wanted;
 
  private:
   const Words* running_ = nullptr;
@@ -85,9 +90,10 @@ class Replica {
       const std::string reply =
           Run(effect.words, 2, effect.database, /*applying=*/true, /*may_expire=*/false);
       CHECK_MESSAGE(!reply.starts_with("-"), reply);  // A logged effect must succeed.
-      // A replica of Redis 7.0 skips what it does not know, which may cost it only field deadlines.
+      // A replica of Redis 7.0 skips what it does not know. That may cost it only field deadlines,
+      // producers and the release of deleted entries.
       const Command& row = *FindCommand(effect.words[0]);
-      CHECK((row.since <= "7.0.0" || row.name == "hpexpireat" || row.name == "hpersist"));
+      CHECK((row.since <= "7.0.0" || (row.Has(kNewerEffect) && row.name != "hsetex")));
     }
   }
 

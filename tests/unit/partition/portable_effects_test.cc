@@ -61,9 +61,9 @@ TEST_CASE_FIXTURE(Relay, "portable effects: unspecified orders are logged as res
 
 TEST_CASE_FIXTURE(Relay, "portable effects: newer stream options are resolved") {
   CHECK(Run("xadd s maxlen = 9 limit 5 1 f v") == "xadd s 1-0 f v");
-  CHECK(Run("xadd s idmp p i 2 f v") == "xadd s 2-0 f v");
-  CHECK(Run("xadd s idmp p i * f v").empty());
-  CHECK(replica.Lead(WordsOfLine("xadd s idmp p i * f v")).starts_with("-ERR IDMP"));
+  CHECK(Run("xadd s idmp p i 2 f v") == "xadd s 2-0 f v; xidmprecord s p i 2-0");
+  CHECK(Run("xadd s idmp p i * f v") == "xidmprecord s p i 2-0");  // Counts a duplicate.
+  CHECK(Run("xadd s idmp p forgotten * f v").empty());
   CHECK(Run("xadd s keepref 3 f v") == "xadd s 3-0 f v");
   Run("xgroup create s g $");
   CHECK(Run("xclaim s g c 0 9").empty());

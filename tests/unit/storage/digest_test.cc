@@ -89,7 +89,7 @@ void WriteStream(Stream& stream, const Value& value, bool detour) {
   if (detour) group.SetPending({{3, 0}, 5, 1, &group.FindOrAddConsumer("guest")});
   group.SetPending({{3, 0}, 7, 2, &group.FindOrAddConsumer("reader")});
   if (detour) group.DeleteConsumer(*group.FindConsumer("guest"));
-  group.FindConsumer("reader")->second.seen_ms = detour;
+  group.SetTimes(*group.FindConsumer("reader"), {.seen_ms = detour});
 }
 
 // Writes the value with a random order, encoding and intermediate states.

@@ -213,7 +213,8 @@ TEST_CASE("rdb: values that only newer versions of Redis write are read") {
   CHECK(Contents(*Decode(packed('\x14', {"z", "7"}))) == "2\n7=\nz=");
 
   const ItemPtr stream(ItemFactory::NewCollection("key", Type::kStream, 3));
-  stream->stream().AddGroup("group")->FindOrAddConsumer("consumer").second.seen_ms = 5;
+  StreamGroup& group = *stream->stream().AddGroup("group");
+  group.SetTimes(group.FindOrAddConsumer("consumer"), {.seen_ms = 5});
   const std::string written = Encode(*stream);
   std::string newer = written;
   newer[0] = '\x15';
@@ -224,22 +225,28 @@ TEST_CASE("rdb: values that only newer versions of Redis write are read") {
   CHECK(Encode(*read) == written);
 }
 
+constexpr std::string_view kNoProducers("\x40\x64\x40\x64\0\0\0", 7);
+
 // As Redis 8.6 and 8.8 write every stream, and Valkey 9.0 a hash with fields that expire.
 TEST_CASE("rdb: types that came after the version of the format was raised are read") {
   const ItemPtr stream(ItemFactory::NewCollection("key", Type::kStream, 3));
   stream->stream().Append({1, 1}, std::vector<std::string_view>{"f", "v"});
-  stream->stream().AddGroup("group")->FindOrAddConsumer("consumer").second.seen_ms = 5;
+  StreamGroup& group = *stream->stream().AddGroup("group");
+  group.SetTimes(group.FindOrAddConsumer("consumer"), {.seen_ms = 5});
   const std::string written = Encode(*stream);
   std::string newer = written;
   newer.insert(newer.size() - 1, 8, '\x01');  // When the consumer was active.
   const std::string producers = "\x40\x64\x0a\x01\x01p\x01\x01i\x01\x01\x03\x02"s;
   const ItemPtr read = Decode("\x1a" + newer.substr(1) + producers);
   REQUIRE(static_cast<bool>(read));
-  CHECK(Encode(*read) == written);
+  CHECK(Encode(*read) == "\x1a" + newer.substr(1) + producers);
   CHECK_FALSE(Decode("\x1a" + newer.substr(1) + producers.substr(0, 8)));
   const ItemPtr later = Decode("\x1b" + newer.substr(1) + "\0"s + producers);
   REQUIRE(static_cast<bool>(later));
-  CHECK(Encode(*later) == written);
+  CHECK(Encode(*later) == Encode(*read));
+  const ItemPtr plain = Decode("\x1b" + newer.substr(1) + "\0"s + std::string(kNoProducers));
+  REQUIRE(static_cast<bool>(plain));
+  CHECK(Encode(*plain) == written);
 
   const std::string at_ms = "\x00\x68\xe5\xcf\x8b\x01\x00\x00"s;  // 1700000000000.
   const std::string hash =
@@ -255,16 +262,21 @@ TEST_CASE("rdb: an entry of a stream that no consumer holds can be claimed") {
   stream->stream().Append({1, 1}, std::vector<std::string_view>{"f", "v"});
   StreamGroup* group = stream->stream().AddGroup("group");
   NamedConsumer& consumer = group->FindOrAddConsumer("consumer");
-  consumer.second.seen_ms = 5;
-  group->SetPending({.id = {1, 1}, .delivered_ms = 7, .deliveries = 2, .consumer = &consumer});
+  group->SetTimes(consumer, {.seen_ms = 5});
+  group->SetPending({.id = {1, 1}, .delivered_ms = 0, .deliveries = 2, .consumer = &consumer});
   const std::string written = Encode(*stream);
   // Move the id from the consumer's list to the list after all consumers.
   const std::string id = written.substr(written.size() - 16);
   const std::string released = "\x1b" + written.substr(1, written.size() - 18) +
-                               std::string(8, '\x01') + "\0\x01"s + id + std::string(5, '\0');
+                               std::string(8, '\x01') + "\0\x01"s + id + std::string(kNoProducers);
   const ItemPtr read = Decode(released);
   REQUIRE(static_cast<bool>(read));
-  CHECK(Encode(*read) == written);
+  group->Release({1, 1}, 2);
+  CHECK(Encode(*read) == Encode(*stream));
+  const ItemPtr again = Decode(Encode(*read));  // In the format of Redis 7.0.
+  REQUIRE(static_cast<bool>(again));
+  CHECK(again->stream().FindGroup("group")->released_count() == 1);
+  CHECK(IsHidden(*again->stream().FindGroup("group")->FindConsumer(kNoOwner)));
 }
 
 TEST_CASE("rdb: a value of an unknown type says which type that is") {

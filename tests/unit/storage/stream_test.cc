@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include <map>
+#include <memory_resource>
 
 #include "tests/unit/storage/collection_test.h"
 
@@ -252,6 +253,121 @@ TEST_CASE("stream: what is pending in a group agrees with a map through every ch
   CHECK(stream.memory_bytes() == Stream().memory_bytes());
 }
 
+// Everything that a stream holds, with its block layout and the orders of deliveries and messages.
+std::string StateOf(const Stream& stream) {
+  std::string state = std::to_string(stream.size());
+  stream.EncodeTo(state);
+  for (const auto& [name, group] : stream.groups()) {
+    state += std::to_string(PendingOf(group).size()) + " " + std::to_string(group.released_count());
+    for (const auto& [consumer_name, consumer] : group.consumers()) {
+      state += " " + std::to_string(consumer.times().active_ms) + " " +
+               std::to_string(consumer.pending.size());
+    }
+  }
+  return state;
+}
+
+StreamId AnyId(const Stream& stream, Chance& chance) {
+  return {stream.last_id().ms - chance.Below(std::min<uint64_t>(stream.last_id().ms, 150) + 1), 0};
+}
+
+void ChangeEntries(Stream& stream, Chance& chance, const StreamLimits& limits) {
+  switch (chance.Below(40)) {
+    case 0:
+      stream.TrimTo(
+          {.length_max = chance.Below(stream.size() * 4 + 1), .whole_blocks = chance.OneIn(2)});
+      return;
+    case 1:
+      stream.TrimTo({.length_max = stream.size() - std::min<size_t>(stream.size(), 2)});
+      return;
+    case 2:
+      if (stream.Contains(stream.last_id()) || stream.last_id().ms == 0) return;
+      return stream.set_last_id({stream.last_id().ms - 1, 0});
+    case 3:
+      stream.set_max_deleted_id(AnyId(stream, chance));
+      return stream.set_entries_added(chance.Below(1000));
+    default:
+      if (chance.OneIn(3)) return static_cast<void>(stream.Erase(AnyId(stream, chance)));
+      Append(stream, {stream.last_id().ms + 1, 0},
+             {chance.OneIn(9) ? "g" : "f", chance.Element(99)}, limits);
+  }
+}
+
+void ChangeGroup(Stream& stream, Chance& chance) {
+  const std::string name = "group" + std::to_string(chance.Below(2));
+  if (chance.OneIn(200)) return static_cast<void>(stream.DeleteGroup(name));
+  stream.AddGroup(name);
+  StreamGroup& group = *stream.FindGroup(name);
+  NamedConsumer& consumer = group.FindOrAddConsumer(std::string(chance.Below(3), 'c'));
+  const auto number = static_cast<int64_t>(chance.Below(5));
+  if (chance.OneIn(50)) return group.DeleteConsumer(consumer);
+  switch (chance.Below(7)) {
+    case 0:
+      return group.SetProgress(AnyId(stream, chance), number);
+    case 1:
+      return group.SetTimes(consumer, {number, number - 1});
+    case 2:
+      return group.Release(AnyId(stream, chance), chance.Below(3));
+    case 3:
+      return static_cast<void>(group.Acknowledge(AnyId(stream, chance)));
+    default:
+      return group.SetPending({AnyId(stream, chance), number, chance.Below(3), &consumer});
+  }
+}
+
+void ChangeProducers(Stream& stream, Chance& chance) {
+  StreamProducers& producers = stream.TrackProducers();
+  if (chance.OneIn(50)) return producers.SetLimits({1, 1 + chance.Below(8)});
+  if (chance.OneIn(9)) return producers.SetTotals({chance.Below(9), chance.Below(9)});
+  const StreamId id = AnyId(stream, chance);
+  if (chance.OneIn(9)) return producers.RemoveExpired(static_cast<int64_t>(id.ms) + 1000);
+  producers.Add({std::to_string(chance.Below(3)), std::to_string(chance.Below(12))}, id);
+}
+
+TEST_CASE("stream: a journal takes back every change") {
+  const uint64_t seed = TestSeed();
+  CAPTURE(seed);
+  Chance chance(seed);
+  for (const StreamLimits& limits : {StreamLimits{}, StreamLimits{.block_entries = 3}}) {
+    Stream stream;
+    const auto change = [&](uint64_t count) {
+      for (; count > 0; --count) {
+        const uint64_t kind = chance.Below(6);
+        if (kind < 3) ChangeEntries(stream, chance, limits);
+        if (kind == 3 || kind == 4) ChangeGroup(stream, chance);
+        if (kind == 5) ChangeProducers(stream, chance);
+      }
+    };
+    for (int round = 0; round < 300; ++round) {
+      const std::string before = StateOf(stream);
+      std::pmr::monotonic_buffer_resource arena;
+      Journal<Stream> journal(arena);
+      stream.set_journal(&journal);
+      change(1 + chance.Below(chance.OneIn(5) ? 400 : 10));
+      stream.set_journal(nullptr);
+      journal.Undo(stream);
+      REQUIRE(StateOf(stream) == before);
+      change(chance.Below(20));
+    }
+  }
+}
+
+TEST_CASE("stream: the journal of an append and a trim does not grow with the stream") {
+  const auto journal_bytes = [](uint64_t size) {
+    Stream stream;
+    for (uint64_t i = 1; i <= size; ++i) Append(stream, {i, 0}, {"f", "v"});
+    CountedMemory counted;
+    std::pmr::monotonic_buffer_resource arena(/*initial_size=*/64, &counted);
+    Journal<Stream> journal(arena);
+    stream.set_journal(&journal);
+    Append(stream, {size + 1, 0}, {"f", "v"});
+    CHECK(stream.TrimTo({.length_max = size}) == 1);
+    return counted.bytes();
+  };
+  CHECK(journal_bytes(50'050) == journal_bytes(150));
+  CHECK(journal_bytes(150) < 1024);
+}
+
 TEST_CASE("stream: no mutated encoding crashes") {
   const uint64_t seed = TestSeed();
   CAPTURE(seed);
@@ -261,6 +377,7 @@ TEST_CASE("stream: no mutated encoding crashes") {
     StreamGroup& group = *pair.stream.AddGroup("g");
     for (int i = 0; i < size / 4; ++i) {
       group.SetPending({pair.SomeId(), i, 1, &group.FindOrAddConsumer(std::to_string(i % 3))});
+      pair.stream.TrackProducers().Add({std::to_string(i % 3), std::to_string(i)}, pair.SomeId());
     }
     std::string encoded;
     pair.stream.EncodeTo(encoded);
