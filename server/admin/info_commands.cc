@@ -34,6 +34,8 @@ std::string CommandstatsSection(const InfoParts& parts) {
   std::string text = "# Commandstats\r\n";
   for (const auto& [name, stat] : Join(parts.shards)) {
     const uint64_t calls = stat.times.total();
+    // The node may have run it on behalf of another command.
+    if (calls + stat.rejected + stat.failed == 0) continue;
     const auto usec = static_cast<double>(stat.times.sum_ns()) / 1000;
     text += Line("calls=%llu,usec=%llu,usec_per_call=%.2f,rejected_calls=%llu,failed_calls=%llu",
                  "cmdstat_" + name, static_cast<unsigned long long>(calls),

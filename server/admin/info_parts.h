@@ -5,7 +5,9 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -77,8 +79,11 @@ struct InfoParts {
   HomeInfo home = {};
   MemoryReport memory = {};
   std::vector<ShardInfo> shards = {};
-  std::map<int, DatabaseInfo> databases = {};
+  std::map<uint32_t, std::string> databases = {};  // As in ShardInfo.
 };
+
+// Completes `databases` with the partitions that other nodes lead. It takes a second at most.
+void AskLeadersForDatabases(const std::shared_ptr<InfoParts>& parts, std::function<void()> done);
 
 // Each returns an empty string if the settings disable its section.
 std::string ServerSection(const InfoParts& parts);

@@ -1,4 +1,4 @@
-// The sections of INFO. They have every field that tools for Redis 7.0 read. A field for a feature
+// The sections of INFO. They have every field that tools for Redis 7.4 read. A field for a feature
 // that does not exist here has the value that Redis shows while the feature is idle.
 #include <link.h>
 #include <sys/resource.h>
@@ -38,10 +38,10 @@ constexpr IdleField kIdleRewrite[] = {
     {"aof_last_bgrewrite_status", "ok"},   {"aof_rewrites"},
     {"aof_rewrites_consecutive_failures"},
 };
-// MIGRATE caches no connection, RESTORE validates while it
-// reads, no timer resizes buffers, and there are no separate I/O threads.
+// MIGRATE caches no connection, RESTORE validates while it reads, no timer resizes buffers, scripts
+// are never evicted, and there are no separate I/O threads.
 constexpr IdleField kIdleStats[] = {
-
+    {"evicted_scripts"},
     {"slave_expires_tracked_keys"},
     {"latest_fork_usec"},
     {"total_forks"},
@@ -133,6 +133,54 @@ size_t CountTrackedPrefixes(const InfoParts& parts) {
   return prefixes.size();
 }
 
+size_t CountWatchedKeys(const InfoParts& parts) {
+  std::set<size_t> keys;
+  for (const ShardInfo& shard : parts.shards)
+    keys.insert(shard.watched_keys.begin(), shard.watched_keys.end());
+  return keys.size();
+}
+
+uint64_t CommandMicros(const InfoParts& parts) {
+  uint64_t ns = 0;
+  for (const ShardInfo& shard : parts.shards) {
+    for (const CommandStat& stat : shard.command_stats) ns += stat.times.sum_ns();
+  }
+  return ns / 1000;
+}
+
+// The numbers are those that Redis gives the kinds of its listeners.
+void AddListeners(const Settings& settings, InfoSection& section) {
+  std::string binds;
+  for (const std::string& address : settings.bind) binds += ",bind=" + address;
+  if (settings.port != 0)
+    section.Add("listener0", "name=tcp" + binds + ",port=" + std::to_string(settings.port));
+  if (!settings.unixsocket.empty())
+    section.Add("listener1", "name=unix,bind=" + settings.unixsocket);
+  if (settings.tls_port != 0)
+    section.Add("listener2", "name=tls" + binds + ",port=" + std::to_string(settings.tls_port));
+}
+
+void AddEventLoops(const InfoParts& parts, InfoSection& section) {
+  const StatsSampler::Values& sampled = parts.home.sampled;
+  section.Add("eventloop_cycles", parts.Sum(&ShardInfo::iterations));
+  section.Add("eventloop_duration_sum", parts.Sum(&ShardInfo::cpu_micros));
+  section.Add("eventloop_duration_cmd_sum", CommandMicros(parts));
+  section.Add("instantaneous_eventloop_cycles_per_sec", sampled.iterations_per_second);
+  section.Add("instantaneous_eventloop_duration_usec",
+              sampled.cpu_micros_per_second / std::max<uint64_t>(sampled.iterations_per_second, 1));
+}
+
+void AddDenials(const NodeCounters& counters, InfoSection& section) {
+  using acl::Denied;
+  for (const auto& [name, reason] : {std::pair{"auth", Denied::kAuth},
+                                     {"cmd", Denied::kCommand},
+                                     {"key", Denied::kKey},
+                                     {"channel", Denied::kChannel}}) {
+    section.Add(std::string("acl_access_denied_") + name,
+                counters.denials[static_cast<size_t>(reason)].load());
+  }
+}
+
 }  // namespace
 
 std::string ServerSection(const InfoParts& parts) {
@@ -168,6 +216,7 @@ std::string ServerSection(const InfoParts& parts) {
   section.Add("executable", std::filesystem::read_symlink("/proc/self/exe", ignored).string());
   section.Add("config_file", parts.node.config_file);
   section.Add("io_threads_active", 0);
+  AddListeners(settings, section);
   section.Add("io_uring_active", parts.caller.clients().uses_io_uring() ? 1 : 0);
   section.Add("threads", settings.threads);
   return section.text();
@@ -182,7 +231,12 @@ std::string ClientsSection(const InfoParts& parts) {
   section.Add("client_recent_max_output_buffer", parts.Max(&ShardInfo::largest_output_bytes));
   section.Add("blocked_clients", parts.Sum(&ShardInfo::blocked_clients));
   section.Add("tracking_clients", parts.Sum(&ShardInfo::tracking_clients));
+  section.Add("pubsub_clients", parts.Sum(&ShardInfo::pubsub_clients));
+  section.Add("watching_clients", parts.Sum(&ShardInfo::watching_clients));
   section.Add("clients_in_timeout_table", parts.Sum(&ShardInfo::blocked_with_timeout));
+  section.Add("total_watched_keys", CountWatchedKeys(parts));
+  section.Add("total_blocking_keys", parts.Sum(&ShardInfo::blocking_keys));
+  section.Add("total_blocking_keys_on_nokey", parts.Sum(&ShardInfo::blocking_group_keys));
   section.Add("forwarded_watches", parts.Sum(&ShardInfo::forwarded_watches));
   return section.text();
 }
@@ -272,6 +326,7 @@ std::string StatsSection(const InfoParts& parts) {
   section.Add("sync_full", syncs.full);
   section.Add("sync_partial_ok", syncs.partial);
   section.Add("sync_partial_err", syncs.partial_refused);
+  section.Add("expired_subkeys", parts.Sum(&ShardInfo::expired_fields));
   section.Add("expired_keys", parts.Sum(&ShardInfo::expired_keys));
   section.Add("expired_stale_perc",
               Percent(parts.Sum(&ShardInfo::stale_keys), parts.Sum(&ShardInfo::expiring_keys)));
@@ -293,6 +348,11 @@ std::string StatsSection(const InfoParts& parts) {
   section.Add("total_error_replies", parts.Sum(&ShardInfo::errors));
   section.Add("total_reads_processed", parts.Sum(&ShardInfo::reads));
   section.Add("total_writes_processed", parts.Sum(&ShardInfo::writes));
+  section.Add("client_query_buffer_limit_disconnections", parts.Sum(&ShardInfo::closed_for_input));
+  section.Add("client_output_buffer_limit_disconnections",
+              parts.Sum(&ShardInfo::closed_for_output));
+  AddEventLoops(parts, section);
+  AddDenials(shared.counters, section);
   section.Add("total_moved_replies", parts.Sum(&ShardInfo::moved));
   return section.text();
 }
@@ -353,17 +413,6 @@ std::string TransactionsSection(const InfoParts& parts) {
   section.Add("transactions_locking", status.locks.holders);
   section.Add("transactions_prepared", status.locks.prepared);
   section.Add("transactions_oldest_lock_ms", status.locks.oldest_ms);
-  return section.text();
-}
-
-std::string KeyspaceSection(const InfoParts& parts) {
-  InfoSection section("Keyspace");
-  for (const auto& [index, count] : parts.databases) {
-    const uint64_t ttl = count.expires == 0 ? 0 : count.ttl_sum_ms / count.expires;
-    section.Add("db" + std::to_string(index), "keys=" + std::to_string(count.keys) +
-                                                  ",expires=" + std::to_string(count.expires) +
-                                                  ",avg_ttl=" + std::to_string(ttl));
-  }
   return section.text();
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/commands/keys/whole_keyspace.h"
 #include "server/io/process_memory.h"
 #include "server/scripting/engine.h"
 #include "server/shard/gather_reports.h"
@@ -39,6 +40,11 @@ void CopyCounters(const ShardStats& stats, ShardInfo& info) {
   info.verify_ranges = stats.verify_ranges.get();
   info.verify_mismatches = stats.verify_mismatches.get();
   info.verify_silent = stats.verify_silent.get();
+  info.expired_fields = stats.expired_fields.get();
+  info.closed_for_input = stats.closed_for_input.get();
+  info.closed_for_output = stats.closed_for_output.get();
+  info.iterations = stats.iterations.get();
+  info.cpu_micros = stats.cpu_micros.get();
   info.expiry_ms = stats.expiry_ns.get() / 1'000'000;
 }
 
@@ -50,27 +56,23 @@ void CountClient(const Session& session, ShardInfo& info) {
     const std::vector<std::string>& prefixes = session.tracking.tracker->prefixes;
     info.tracked_prefixes.insert(prefixes.begin(), prefixes.end());
   }
-  const bool waits = session.key_wait && session.info.last_command->session != nullptr;
-  if (waits || session.activity().postponed) ++info.blocked_clients;  // WAIT, CLIENT PAUSE
-}
-
-void CountKeys(const storage::Keyspace& keyspace, int64_t wall_ms, ShardInfo& info) {
-  for (const int index : keyspace.databases_in_use()) {
-    const storage::Database& database = keyspace.database(index);
-    if (database.size() == 0) continue;
-    DatabaseInfo& sum = info.databases[index];
-    sum.keys += database.size();
-    sum.expires += database.expiring_size();
-    sum.ttl_sum_ms +=
-        static_cast<uint64_t>(database.average_expiry_ms(wall_ms)) * database.expiring_size();
-    info.expiring_keys += database.expiring_size();
-  }
+  const bool waits = session.key_wait && session.key_wait->counts_at_session;
+  if (waits || session.activity().postponed) ++info.blocked_clients;
+  if (waits && session.key_wait->has_timeout) ++info.blocked_with_timeout;
+  if (session.subscriptions.any()) ++info.pubsub_clients;
+  if (!session.multi.watched.empty()) ++info.watching_clients;
+  for (const WatchedKey& key : session.multi.watched)
+    info.watched_keys.push_back(std::hash<std::string>()(key.key) +
+                                static_cast<size_t>(key.database));
 }
 
 void CountPartition(PartitionHost& host, const ShardState& state, bool led_keys_only,
                     ShardInfo& info) {
-  info.blocked_clients += host.deferred().blocked_clients();
-  info.blocked_with_timeout += host.deferred().blocked_with_timeout();
+  const BlockedCalls::Counts blocked = host.deferred().CountBlocked();
+  info.blocked_clients += blocked.clients;
+  info.blocked_with_timeout += blocked.with_timeout;
+  info.blocking_keys += blocked.keys;
+  info.blocking_group_keys += blocked.group_keys;
   info.forwarded_watches += host.partition().watches().remote().size();
   if (!HasSlots(host)) return;
   const Partition& partition = host.partition();
@@ -85,7 +87,10 @@ void CountPartition(PartitionHost& host, const ShardState& state, bool led_keys_
   info.keys_to_save += progress.total;
   // As with DBSIZE, the sum over the nodes of a cluster counts each key once.
   if (state.clustered() && led_keys_only && !partition.serving()) return;
-  CountKeys(partition.keyspace(), state.time.wall_ms, info);
+  const storage::Keyspace& keyspace = partition.keyspace();
+  info.databases[host.id()] = commands::DescribeDatabases(keyspace, state.time.wall_ms);
+  for (const int index : keyspace.databases_in_use())
+    info.expiring_keys += keyspace.database(index).expiring_size();
 }
 
 MemoryReport DescribeMemory(Shard& shard) {

@@ -28,12 +28,6 @@ struct TransactionStatus {
 
 TransactionStatus TransactionStatusOf(Shard& shard);  // Call it on the shard's thread.
 
-struct DatabaseInfo {
-  uint64_t keys = 0;
-  uint64_t expires = 0;
-  uint64_t ttl_sum_ms = 0;
-};
-
 struct ShardInfo {
   // Copies of ShardStats.
   uint64_t connections = 0;
@@ -62,6 +56,11 @@ struct ShardInfo {
   uint64_t verify_mismatches = 0;
   uint64_t verify_silent = 0;
   uint64_t expiry_ms = 0;
+  uint64_t expired_fields = 0;
+  uint64_t closed_for_input = 0;
+  uint64_t closed_for_output = 0;
+  uint64_t iterations = 0;
+  uint64_t cpu_micros = 0;
 
   // Clients.
   uint64_t blocked_clients = 0;
@@ -69,6 +68,11 @@ struct ShardInfo {
   uint64_t blocked_with_timeout = 0;
   uint64_t largest_input_bytes = 0;
   uint64_t largest_output_bytes = 0;
+  uint64_t blocking_keys = 0;
+  uint64_t blocking_group_keys = 0;
+  uint64_t pubsub_clients = 0;
+  uint64_t watching_clients = 0;
+  std::vector<size_t> watched_keys;  // Hashes, which may repeat.
   uint64_t tracking_clients = 0;
   uint64_t tracking_keys = 0;
   uint64_t tracking_items = 0;
@@ -87,7 +91,7 @@ struct ShardInfo {
   uint64_t keys_to_save = 0;
   uint64_t expiring_keys = 0;
   uint64_t stale_keys = 0;  // An estimate of the expired keys that are not deleted yet.
-  std::map<int, DatabaseInfo> databases;
+  std::map<uint32_t, std::string> databases;  // commands::DescribeDatabases, by partition.
 
   // The log. The first two are 0 or 1.
   uint64_t log_full = 0;

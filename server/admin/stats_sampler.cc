@@ -25,6 +25,8 @@ void StatsSampler::Tick(uint64_t now_ms) {
   output_.Sample(now_ms, shards_.Sum(&ShardStats::output_bytes));
   peer_input_.Sample(now_ms, shards_.Sum(&ShardStats::peer_input_bytes));
   peer_output_.Sample(now_ms, shards_.Sum(&ShardStats::peer_output_bytes));
+  iterations_.Sample(now_ms, shards_.Sum(&ShardStats::iterations));
+  cpu_micros_.Sample(now_ms, shards_.Sum(&ShardStats::cpu_micros));
   const bool over_memory = shards_.Max(&ShardStats::over_memory) != 0;
   if (over_memory && over_memory_since_ms_ == 0) over_memory_since_ms_ = now_ms;
   if (!over_memory && over_memory_since_ms_ != 0) {
@@ -52,6 +54,8 @@ StatsSampler::Values StatsSampler::Read() const {
           .output_per_second = output_.per_second(),
           .peer_input_per_second = peer_input_.per_second(),
           .peer_output_per_second = peer_output_.per_second(),
+          .iterations_per_second = iterations_.per_second(),
+          .cpu_micros_per_second = cpu_micros_.per_second(),
           .over_memory_ms = over_memory_ms,
           .over_memory_total_ms = over_memory_before_ms_ + over_memory_ms};
 }

@@ -44,6 +44,8 @@ class StatsSampler {
     uint64_t output_per_second = 0;
     uint64_t peer_input_per_second = 0;
     uint64_t peer_output_per_second = 0;
+    uint64_t iterations_per_second = 0;
+    uint64_t cpu_micros_per_second = 0;
     uint64_t over_memory_ms = 0;
     uint64_t over_memory_total_ms = 0;
   };
@@ -68,6 +70,8 @@ class StatsSampler {
   Rate output_;
   Rate peer_input_;
   Rate peer_output_;
+  Rate iterations_;
+  Rate cpu_micros_;
   uint64_t now_ms_ = 0;
   uint64_t sampled_ms_ = 0;
   uint64_t over_memory_since_ms_ = 0;   // 0 while the keys fit into maxmemory.

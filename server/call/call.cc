@@ -63,6 +63,7 @@ storage::Item* Call::ExpireFieldsIfDue(int database, storage::Item* item,
   }
   db(database).EndChange(item, key);
   if (environment_.log != nullptr) environment_.log->Log(database, effect);
+  if (environment_.counts != nullptr) environment_.counts->expired_fields += due.size();
   Notify(KeyEvent::kHash, "hexpired", key.key, database);
   if (emptied) Notify(KeyEvent::kGeneric, "del", key.key, database);
   return emptied ? nullptr : item;
@@ -121,10 +122,10 @@ void Call::LogEffect(std::initializer_list<std::string_view> command) {
   LogEffect(std::span<const std::string_view>(command.begin(), command.size()));
 }
 
-void Call::LogEffect(std::span<const std::string_view> command) {
+void Call::LogEffectIn(int database, std::span<const std::string_view> command) {
   if (environment_.log == nullptr) return;
   storage::CountChanges(context_.keyspace, 1);  // Expiry and eviction are not counted.
-  environment_.log->Log(context_.database, command);
+  environment_.log->Log(database, command);
 }
 
 bool Call::Require(Feature feature) {

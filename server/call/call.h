@@ -12,6 +12,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "discovery/partition_map.h"
@@ -86,6 +87,13 @@ struct KeyCounts {
   uint64_t evicted = 0;
   uint64_t hits = 0;
   uint64_t misses = 0;
+  uint64_t expired_fields = 0;
+
+  // Call it before and after commands whose hits and misses are to be counted in `other`.
+  void SwapLookups(KeyCounts& other) {
+    std::swap(hits, other.hits);
+    std::swap(misses, other.misses);
+  }
 };
 
 class Call {
@@ -211,7 +219,8 @@ class Call {
     return environment_.log != nullptr ? environment_.log->BytesLeft() : SIZE_MAX;
   }
   void LogEffect(std::initializer_list<std::string_view> command);
-  void LogEffect(std::span<const std::string_view> command);
+  void LogEffect(std::span<const std::string_view> command) { LogEffectIn(database(), command); }
+  void LogEffectIn(int database, std::span<const std::string_view> command);
 
   // Whether all replicas can apply effects that need this feature. See also Command::needs.
   bool MayLog(Feature feature) const {

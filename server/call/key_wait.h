@@ -65,6 +65,15 @@ class KeyWait {
   std::atomic<bool> waits = false;    // Set by the partition when the command blocks.
   std::atomic<uint64_t> call_id = 0;  // Set by the Forwarder.
 
+  // INFO counts a blocked client at the partition that holds its command. The session counts those
+  // that wait on another node, or for replicas.
+  void CountAtSession(bool with_timeout) {
+    has_timeout = with_timeout;
+    counts_at_session = true;
+  }
+  std::atomic<bool> counts_at_session = false;
+  std::atomic<bool> has_timeout = false;
+
   // Only the partition's shard uses these. `resolved` holds the arguments with XREAD's "$" replaced
   // by an id, because a new leader would resolve "$" to a later entry.
   std::vector<std::string> resolved;

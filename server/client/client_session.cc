@@ -22,7 +22,7 @@ ClientSession::ClientSession(const SessionContext& context, Identity identity)
     : context_(context),
       status_(context, *this),
       replies_(context, *this, status_),
-      flow_(context.state, *this, status_, replies_),
+      flow_(context.state, context.stats.counters(), *this, status_, replies_),
       dispatcher_(context, *this, status_, replies_),
       pipeline_(context, *this, status_, dispatcher_) {
   const ShardState& state = context.state;
@@ -246,16 +246,17 @@ void ClientSession::Exec(SessionCall& call) {
 
 void ClientSession::Watch(SessionCall& call) { WatchKeys(call, context_.coordinator); }
 
-void ClientSession::Wait(SessionCall& call, int64_t replicas, int64_t timeout_ms) {
+void ClientSession::Wait(SessionCall& call, const WaitGoal& goal) {
   std::vector<ClientWrites::Write> writes = dispatcher_.keys().writes().all();
   // A client that has written nothing is told how many replicas there are.
   if (writes.empty()) writes.push_back({OwnPartition(context_.state, context_.hosts), 1});
   key_wait = std::make_shared<KeyWait>();
   key_wait->waits.store(true);
+  key_wait->CountAtSession(goal.timeout_ms != 0);
   WaitForReplicas(call.node,
                   {.writes = std::move(writes),
-                   .replicas = multi.executing ? 0 : replicas,  // A transaction never blocks.
-                   .timeout_ms = timeout_ms,
+                   // A transaction never blocks.
+                   .goal = multi.executing ? WaitGoal{.on_disk = goal.on_disk} : goal,
                    .client = key_wait},
                   [this, alive = status_.lifetime().token(), answer = Defer()](std::string reply) {
                     if (alive) key_wait.reset();

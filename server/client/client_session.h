@@ -74,7 +74,7 @@ class ClientSession final : public Session {
   Replies::Answer Defer() override { return dispatcher_.session_commands().Defer(); }
   void Exec(SessionCall& call) override;
   void Watch(SessionCall& call) override;
-  void Wait(SessionCall& call, int64_t replicas, int64_t timeout_ms) override;
+  void Wait(SessionCall& call, const WaitGoal& goal) override;
   void Close() override { status_.Close(); }
   void CloseAfterReply() override { status_.CloseAfterReply(); }
   Activity activity() const override;

@@ -66,6 +66,14 @@ bool RunsWhileBusy(const Command& command) {
   return (command.flags & kAllowBusy) != 0 && command.verb() != Verb::kWatch;
 }
 
+size_t RequestBytes(const resp::Parser::Command& parsed) {
+  if (!parsed.raw.empty()) [[likely]]
+    return parsed.raw.size();
+  size_t bytes = 1;  // As an inline command.
+  for (const std::string_view arg : parsed.args) bytes += arg.size() + 1;
+  return bytes;
+}
+
 size_t QueuedBytes(Args args) {
   size_t bytes = 0;
   for (const std::string_view arg : args) bytes += arg.size() + sizeof(std::string);
@@ -93,6 +101,9 @@ DispatchOutcome Dispatcher::Dispatch(PreparedCommand& prepared) {
   const bool monitored = state_.monitored();
   const bool shown_first = (command.flags & kSkipMonitor) != 0;
   if (monitored && shown_first) ShowToMonitors(prepared);
+  if (const size_t bytes = RequestBytes(prepared.parsed); context_.stats.IsLargeRequest(bytes))
+      [[unlikely]]
+    context_.stats.OnLarge(kLargeRequestLog, command, prepared.parsed.args, bytes, session_);
   const bool queues = session_.multi.open && !command.Has(kNeverQueued);
   const DispatchOutcome outcome = queues ? Enqueue(command, prepared.parsed.args) : Run(prepared);
   if (monitored && !shown_first && outcome != DispatchOutcome::kRejected) ShowToMonitors(prepared);
@@ -226,7 +237,12 @@ inline DispatchOutcome Dispatcher::Run(const PreparedCommand& prepared) {
        (replies_.forwarded_bytes() != 0 || !state_.Leads(0)));
   DispatchOutcome outcome = DispatchOutcome::kRan;
   if (on_partition) {
+    const size_t queued_before = replies_.queue().size();
     outcome = keys_.Run(prepared);
+    const size_t bytes = replies_.queue().size() - queued_before +
+                         static_cast<size_t>(session_.info.sent_bytes - sent_before);
+    if (context_.stats.IsLargeReply(bytes) && outcome == DispatchOutcome::kRan) [[unlikely]]
+      context_.stats.OnLarge(kLargeReplyLog, command, prepared.parsed.args, bytes, session_);
   } else {
     session_commands_.Run(command, prepared.parsed.args);
   }

@@ -54,6 +54,7 @@ size_t FlowControl::InputMax() const {
 void FlowControl::CheckInput(size_t input_bytes) {
   const auto bytes = static_cast<int64_t>(input_bytes + session_.multi.queued_bytes);
   if (bytes <= state_.settings->client_query_buffer_limit) return;
+  if (!status_.closed()) counters_.closed_for_input.Add();
   status_.Close({CloseReason::Kind::kLimit, "what it has sent exceeds client-query-buffer-limit"});
 }
 
@@ -69,8 +70,9 @@ void FlowControl::CheckOutput() {
   } else if (state_.time.wall_ms - over_soft_limit_since_ms_ > limit.soft_seconds * 1000) {
     exceeded = true;
   }
-  if (exceeded)
-    status_.Close({CloseReason::Kind::kLimit, "its replies exceed client-output-buffer-limit"});
+  if (!exceeded || status_.closed()) return;
+  counters_.closed_for_output.Add();
+  status_.Close({CloseReason::Kind::kLimit, "its replies exceed client-output-buffer-limit"});
 }
 
 void FlowControl::OnSecond(size_t unacknowledged, bool backlog) {

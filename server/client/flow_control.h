@@ -12,9 +12,9 @@ namespace server {
 
 class FlowControl {
  public:
-  FlowControl(const ShardState& state, Session& session, SessionStatus& status,
-              const Replies& replies)
-      : state_(state), session_(session), status_(status), replies_(replies) {}
+  FlowControl(const ShardState& state, ShardStats& counters, Session& session,
+              SessionStatus& status, const Replies& replies)
+      : state_(state), counters_(counters), session_(session), status_(status), replies_(replies) {}
 
   bool MayRunMore() const;
   // Whether that much output in the queue, and what waits for the socket, should stop commands.
@@ -33,6 +33,7 @@ class FlowControl {
 
  private:
   const ShardState& state_;
+  ShardStats& counters_;
   Session& session_;
   SessionStatus& status_;
   const Replies& replies_;

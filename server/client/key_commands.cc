@@ -276,7 +276,7 @@ DispatchOutcome KeyCommands::Fail(std::string_view error) {
 DispatchOutcome KeyCommands::RunLater(const PreparedCommand& prepared, const Destination& to) {
   const Command& command = *prepared.command;
   Deferred deferred = DeferredOf(CallFor(command, prepared.parsed.args), to.slot);
-  deferred.answer = replies_.Defer(command);
+  deferred.answer = replies_.Defer(command, deferred.call);
   Submit(to, std::move(deferred));
   return DispatchOutcome::kSubmitted;
 }
@@ -317,7 +317,7 @@ void KeyCommands::SubmitBlocking(const Destination& to, const Deferred& command)
   Deferred attempt = command;
   attempt.answer = status_.lifetime().Guard([this, to, command](Outcome outcome) {
     if (!command.call->began_ms || outcome.status != Outcome::Status::kRoleChanged)
-      return replies_.OnUnblocked(*command.command, std::move(outcome));
+      return replies_.OnUnblocked(*command.call, std::move(outcome));
     // The command waits at the next leader, once the partition has finished changing its role.
     context_.services.scheduler.Defer(
         status_.lifetime().Guard([this, to, command] { SubmitBlocking(to, command); }));
@@ -329,7 +329,7 @@ DispatchOutcome KeyCommands::RunWithoutKeys(const Command& script, Args args,
                                             const Destination& to) {
   NoteSubmitted(script, to.partition);
   Deferred deferred = DeferredOf(CallFor(script, args), to.slot);
-  deferred.answer = replies_.Defer(script);
+  deferred.answer = replies_.Defer(script, deferred.call);
   RunKeylessScript(context_.services, deferred, to.partition);
   // The script may move to another partition, where later commands must not arrive first.
   if (replies_.awaited() > 0) status_.Add(Hold::kDrain);
@@ -362,9 +362,9 @@ DispatchOutcome KeyCommands::RunOnAllPartitions(const Command& command, Args arg
   // redis-cli --cluster adds up the DBSIZE that it sends to each node just after CLUSTER NODES.
   call.caller.redirects = session_.origin.redis_cluster ||
                           (command.verb() == Verb::kCountKeys && session_.expects.own_keys);
-  FanOut(context_.services, std::move(call), [answer = replies_.Defer(command)](std::string reply) {
-    answer(Outcome::Recognize(std::move(reply)));
-  });
+  const OnOutcome answer = replies_.Defer(command, std::make_shared<const PartitionCall>(call));
+  FanOut(context_.services, std::move(call),
+         [answer](std::string reply) { answer(Outcome::Recognize(std::move(reply))); });
   return DispatchOutcome::kSubmitted;
 }
 

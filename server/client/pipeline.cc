@@ -182,7 +182,8 @@ inline void Pipeline::Count(std::span<const PreparedCommand> done, uint64_t& now
 
 void Pipeline::NoteTime(const PreparedCommand& prepared, uint64_t ns) {
   if (!context_.stats.timer().IsSlow(ns) || prepared.outcome != DispatchOutcome::kRan) return;
-  context_.stats.OnSlowCommand(*prepared.command, prepared.parsed.args, ns, &session_);
+  const Command& command = *prepared.command;
+  context_.stats.OnSlowCommand(command, LoggedArgs(command, prepared.parsed.args), ns, &session_);
 }
 
 }  // namespace server

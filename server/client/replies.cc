@@ -1,6 +1,7 @@
 #include "server/client/replies.h"
 
 #include <utility>
+#include <vector>
 
 #include "server/call/replies.h"
 #include "server/client/transaction_plan.h"
@@ -8,6 +9,17 @@
 #include "server/transaction/command_run.h"
 
 namespace server {
+namespace {
+
+// Empty for a transaction.
+std::vector<std::string_view> ArgsOf(const CommandRun& run, const CommandRun::Unit& unit) {
+  std::vector<std::string_view> args(unit.is_transaction() ? 0
+                                                           : run.commands().CountArgs(unit.first));
+  for (size_t i = 0; i < args.size(); ++i) args[i] = run.commands().Arg(unit.first, i);
+  return args;
+}
+
+}  // namespace
 
 void Replies::EndBulk(std::string_view value, const Gate& gate) {
   queue_.EndBulk(value, gate, [&](std::span<const std::string_view> parts) -> size_t {
@@ -38,11 +50,21 @@ uint64_t Replies::Reserve() {
   return queue_.Reserve();
 }
 
-OnOutcome Replies::Defer(const Command& command) {
+OnOutcome Replies::Defer(const Command& command, std::shared_ptr<const PartitionCall> call) {
   const RequestId id{Reserve(), &command, TakeDiscard()};
   Await();
   if (MayAskAllShards(command)) status_.Add(Hold::kAnswer);
-  return status_.lifetime().Guard([this, id](Outcome outcome) { OnReply(id, std::move(outcome)); });
+  return status_.lifetime().Guard([this, id, call = std::move(call)](Outcome outcome) {
+    LogLarge(*id.command, call.get(), outcome.reply.size());
+    OnReply(id, std::move(outcome));
+  });
+}
+
+void Replies::LogLarge(const Command& command, const PartitionCall* call, size_t bytes) {
+  if (!context_.stats.IsLargeReply(bytes)) [[likely]]
+    return;
+  const auto args = call != nullptr ? call->steps[0].views() : std::vector<std::string_view>();
+  context_.stats.OnLarge(kLargeReplyLog, command, args, bytes, session_);
 }
 
 void Replies::OnReply(const RequestId& id, Outcome outcome) {
@@ -71,6 +93,9 @@ size_t Replies::TakeFrom(CommandRun& run) {
     } else if (reply.starts_with('-')) [[unlikely]] {  // Its own error, which is only counted.
       context_.stats.CountFailure(*unit.command, reply);
     }
+    if (context_.stats.IsLargeReply(reply.size())) [[unlikely]]
+      context_.stats.OnLarge(kLargeReplyLog, *unit.command, ArgsOf(run, unit), reply.size(),
+                             session_);
     if (!unit.discards && joined_.empty() && reply.size() > kCopiedBytesMax && !has_failed) {
       joined_ = run.TakeReply(unit);
     } else if (!unit.discards) {
@@ -87,7 +112,8 @@ size_t Replies::TakeFrom(CommandRun& run) {
   return completed;
 }
 
-void Replies::OnUnblocked(const Command& command, Outcome outcome) {
+void Replies::OnUnblocked(const PartitionCall& call, Outcome outcome) {
+  const Command& command = *call.steps[0].command;
   if (!status_.Require(status_.Has(Hold::kBlocked), "a blocking command was answered twice"))
     return;
   status_.Release(Hold::kBlocked);
@@ -95,6 +121,7 @@ void Replies::OnUnblocked(const Command& command, Outcome outcome) {
   if (status_.input_ended() && outcome.status == Outcome::Status::kUnblocked)
     return status_.CloseAfterReply();  // See KeyCommands::RunBlocking.
   if (!Inspect(command, outcome)) return Abandon();
+  LogLarge(command, &call, outcome.reply.size());
   queue_.buffer() += outcome.reply;
   Finish();
   status_.Activate();

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 
@@ -57,7 +58,8 @@ class Replies {
   void Push(std::string_view message);
 
   // Reserves the position of the command's reply. The result calls OnReply if the session is open.
-  OnOutcome Defer(const Command& command);
+  // `call` has the arguments for COMMANDLOG.
+  OnOutcome Defer(const Command& command, std::shared_ptr<const PartitionCall> call = nullptr);
   void OnReply(const RequestId& id, Outcome outcome);
   // The same for the units of a run. Call Await for each reservation.
   uint64_t Reserve();
@@ -65,7 +67,7 @@ class Replies {
   // Takes the run's new replies, and returns how many reservations they have completed.
   size_t TakeFrom(CommandRun& run);
   // The reply to a blocking command has no reserved position, because messages may overtake it.
-  void OnUnblocked(const Command& command, Outcome outcome);
+  void OnUnblocked(const PartitionCall& call, Outcome outcome);
   void OnGatesFailed(const GateError& error);
 
   size_t awaited() const { return awaited_; }
@@ -79,6 +81,7 @@ class Replies {
   bool Inspect(const Command& command, Outcome& outcome);
   void OnFilled(bool was_awaited);
   void Abandon();
+  void LogLarge(const Command& command, const PartitionCall* call, size_t bytes);
 
   const SessionContext& context_;
   Session& session_;

@@ -44,7 +44,10 @@ class ScriptSession final : public Session {
   // Their rows have kNoScript.
   void Exec(SessionCall&) override { assert(false); }
   void Watch(SessionCall&) override { assert(false); }
-  void Wait(SessionCall&, int64_t, int64_t) override { assert(false); }
+  // A script cannot wait, and its writes are in no log yet.
+  void Wait(SessionCall& call, const WaitGoal& goal) override {
+    call.reply.Raw(goal.on_disk ? "*2\r\n:0\r\n:0\r\n" : ":0\r\n");
+  }
   // It has no connection.
   void Push(std::string_view) override {}
   void Close() override {}

@@ -1,5 +1,6 @@
 #include "server/client/session_commands.h"
 
+#include <algorithm>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -15,8 +16,13 @@ void SessionCommands::Run(const Command& command, Args args) {
   resp::Writer reply = replies_.writer();
   SessionCall call{command, args, reply, session_, context_.services};
   unanswered_ = &command;
+  const size_t begin = reply.out().size();
   command.session(call);
-  if (std::exchange(unanswered_, nullptr) != nullptr) replies_.Finish();
+  if (std::exchange(unanswered_, nullptr) == nullptr) return;
+  const size_t bytes = reply.out().size() - std::min(begin, reply.out().size());
+  if (context_.stats.IsLargeReply(bytes))
+    context_.stats.OnLarge(kLargeReplyLog, command, args, bytes, session_);
+  replies_.Finish();
 }
 
 void SessionCommands::RunQueued(const QueuedCommand& queued, const Replies::Answer& done) {

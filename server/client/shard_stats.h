@@ -41,8 +41,13 @@ struct ShardStats {
   Counter peer_output_bytes;
   Counter errors;
   Counter expired_keys;
+  Counter expired_fields;
   Counter evicted_keys;
   Counter evicted_clients;
+  Counter closed_for_input;  // Clients beyond client-query-buffer-limit.
+  Counter closed_for_output;
+  Counter iterations;
+  Counter cpu_micros;  // Of this thread.
   Counter keyspace_hits;
   Counter keyspace_misses;
   Counter expiry_ns;         // Time spent in active expiry.
@@ -81,8 +86,13 @@ struct ShardStats {
                              &peer_output_bytes,
                              &errors,
                              &expired_keys,
+                             &expired_fields,
                              &evicted_keys,
                              &evicted_clients,
+                             &closed_for_input,
+                             &closed_for_output,
+                             &iterations,
+                             &cpu_micros,
                              &keyspace_hits,
                              &keyspace_misses,
                              &expiry_ns,

@@ -1,6 +1,7 @@
 #include "server/client/wait.h"
 
 #include <algorithm>
+#include <set>
 #include <string_view>
 #include <utility>
 
@@ -12,6 +13,26 @@
 namespace server {
 namespace {
 
+constexpr int64_t kWaitPauseMsMax = 16;
+
+bool IsOver(const WaitRequest& request, int64_t waited_ms) {
+  return (request.goal.timeout_ms != 0 && waited_ms >= request.goal.timeout_ms) ||
+         request.client->end.load() != KeyWait::End::kNone;
+}
+
+std::string UnlessUnblocked(const WaitRequest& request, const std::string& reply) {
+  const bool failed = request.client->end.load() == KeyWait::End::kError;
+  return failed ? commands::ErrorReply(kClientUnblockedError) : reply;
+}
+
+void AskLeader(Services& services, ClientWrites::Write write, OnOutcome answer) {
+  Deferred question = DeferredOf(ReplicasCall(write.index),
+                                 services.state.partition_map.FirstSlot(write.partition));
+  question.caller.forwards = true;  // The leader may have changed since the write.
+  question.answer = std::move(answer);
+  services.partitions.Submit(write.partition, std::move(question));
+}
+
 class ReplicaWait : public std::enable_shared_from_this<ReplicaWait> {
  public:
   ReplicaWait(Services& services, WaitRequest request, std::function<void(std::string)> answer)
@@ -19,18 +40,15 @@ class ReplicaWait : public std::enable_shared_from_this<ReplicaWait> {
 
   // A missing or silent leader does not extend the timeout.
   void Poll() {
-    constexpr int64_t kPauseMsMax = 16;
     if (missing_ == 0) AskLeaders();
     if (!answer_) return;
-    pause_ms_ = std::min(2 * pause_ms_, kPauseMsMax);
+    pause_ms_ = std::min(2 * pause_ms_, kWaitPauseMsMax);
     services_.scheduler.After(pause_ms_, [self = shared_from_this()] { self->OnTimer(); });
   }
 
  private:
   void OnTimer() {
-    const bool timed_out =
-        request_.timeout_ms != 0 && services_.wall_ms() - began_ms_ >= request_.timeout_ms;
-    if (timed_out || request_.client->end.load() != KeyWait::End::kNone) Finish();
+    if (IsOver(request_, services_.wall_ms() - began_ms_)) Finish();
     if (answer_) Poll();
   }
 
@@ -38,14 +56,9 @@ class ReplicaWait : public std::enable_shared_from_this<ReplicaWait> {
     const size_t count = missing_ = request_.writes.size();
     replicas_.resize(count);
     for (size_t i = 0; i < count; ++i) {
-      const ClientWrites::Write write = request_.writes[i];
-      Deferred question = DeferredOf(ReplicasCall(write.index),
-                                     services_.state.partition_map.FirstSlot(write.partition));
-      question.caller.forwards = true;  // The leader may have changed since the write.
-      question.answer = [self = shared_from_this(), i](const Outcome& outcome) {
-        self->OnReply(i, outcome);
-      };
-      services_.partitions.Submit(write.partition, std::move(question));
+      AskLeader(
+          services_, request_.writes[i],
+          [self = shared_from_this(), i](const Outcome& outcome) { self->OnReply(i, outcome); });
     }
   }
 
@@ -68,7 +81,7 @@ class ReplicaWait : public std::enable_shared_from_this<ReplicaWait> {
     reached_ = std::min(satisfied_, *std::ranges::min_element(replicas_));
     size_t kept = 0;
     for (size_t i = 0; i < writes.size(); ++i) {
-      if (replicas_[i] < request_.replicas) {
+      if (replicas_[i] < request_.goal.replicas) {
         writes[kept++] = writes[i];
       } else {
         satisfied_ = std::min(satisfied_, replicas_[i]);
@@ -80,9 +93,8 @@ class ReplicaWait : public std::enable_shared_from_this<ReplicaWait> {
 
   void Finish() {
     if (!answer_) return;
-    const bool failed = request_.client->end.load() == KeyWait::End::kError;
-    std::exchange(answer_, nullptr)(failed ? commands::ErrorReply(kClientUnblockedError)
-                                           : ":" + std::to_string(reached_) + "\r\n");
+    std::exchange(answer_,
+                  nullptr)(UnlessUnblocked(request_, ":" + std::to_string(reached_) + "\r\n"));
   }
 
   Services& services_;
@@ -96,10 +108,134 @@ class ReplicaWait : public std::enable_shared_from_this<ReplicaWait> {
   int64_t reached_ = 0;            // The lowest count of all after the last round.
 };
 
+// WAITAOF. A leader does not know what its followers have synced, so each replica is asked.
+class SyncWait : public std::enable_shared_from_this<SyncWait> {
+ public:
+  SyncWait(Services& services, WaitRequest request, std::function<void(std::string)> answer)
+      : services_(services),
+        request_(std::move(request)),
+        answer_(std::move(answer)),
+        progress_(request_.writes.size()) {}
+
+  void Start() {
+    if (services_.state.clustered() || request_.goal.replicas == 0) return Poll();
+    services_.replication.DescribeReplication(
+        [self = shared_from_this()](const ReplicationStatus& status) {
+          if (status.replicas.empty()) return self->Poll();
+          self->answer_(commands::ErrorReply(
+              "ERR WAITAOF cannot count replicas that are attached with REPLICAOF; use WAIT"));
+        });
+  }
+
+ private:
+  struct Progress {
+    bool asks_index = false;
+    std::set<raft::NodeId> synced;
+  };
+  struct Reached {
+    bool leaders = true;
+    int64_t followers = INT64_MAX;
+    bool all = true;  // No replica is missing.
+  };
+
+  // A standalone server leads a group of one.
+  PartitionPlacement PlacementOf(size_t i) const {
+    const ShardState& state = services_.state;
+    const raft::NodeId self = state.topology->self;
+    if (!state.clustered()) return {.leader = self, .replicas = {self}};
+    const PartitionPlacement* placement = state.PlacementOf(request_.writes[i].partition);
+    return placement != nullptr ? *placement : PartitionPlacement();
+  }
+
+  void Poll() {
+    for (size_t i = 0; i < progress_.size() && answer_; ++i)
+      request_.writes[i].index == 0 ? AskIndex(i) : AskReplicas(i);
+    pause_ms_ = std::min(2 * pause_ms_, kWaitPauseMsMax);
+    services_.scheduler.After(pause_ms_, [self = shared_from_this()] { self->OnTimer(); });
+  }
+
+  void OnTimer() {
+    if (IsOver(request_, services_.wall_ms() - began_ms_) || IsEnough(Count())) Finish();
+    if (answer_) Poll();
+  }
+
+  void AskIndex(size_t i) {
+    if (std::exchange(progress_[i].asks_index, true)) return;
+    AskLeader(services_, request_.writes[i],
+              [self = shared_from_this(), i](const Outcome& outcome) {
+                self->progress_[i].asks_index = false;
+                if (outcome.is_error()) return;
+                self->request_.writes[i].index =
+                    std::max<raft::Index>(ParseReplicaCount(outcome.reply).index, 1);
+                self->AskReplicas(i);
+              });
+  }
+
+  void AskReplicas(size_t i) {
+    const ClientWrites::Write write = request_.writes[i];
+    const PartitionPlacement placement = PlacementOf(i);
+    for (const raft::NodeId node : placement.replicas) {
+      if (progress_[i].synced.contains(node)) continue;
+      services_.persistence.ConfirmSync(
+          node, write.partition, write.index,
+          [self = shared_from_this(), i, node] { self->OnSynced(i, node); });
+    }
+  }
+
+  // Without a goal, it reports what is confirmed by the first timer.
+  void OnSynced(size_t i, raft::NodeId node) {
+    if (!progress_[i].synced.insert(node).second) return;
+    const Reached reached = Count();
+    const bool has_goal = request_.goal.on_leader || request_.goal.replicas > 0;
+    if (IsEnough(reached) && (has_goal || reached.all)) Finish();
+  }
+
+  Reached Count() const {
+    Reached reached;
+    for (size_t i = 0; i < progress_.size(); ++i) {
+      const PartitionPlacement placement = PlacementOf(i);
+      const std::set<raft::NodeId>& synced = progress_[i].synced;
+      const bool on_leader = synced.contains(placement.leader);
+      reached.leaders = reached.leaders && on_leader;
+      // During an election, any of them may become the leader.
+      const bool has_leader = on_leader || placement.leader == raft::kNobody;
+      const int64_t followers = std::max<int64_t>(std::ssize(synced) - (has_leader ? 1 : 0), 0);
+      reached.followers = std::min(reached.followers, followers);
+      reached.all = reached.all && synced.size() >= placement.replicas.size();
+    }
+    return reached;
+  }
+
+  bool IsEnough(const Reached& reached) const {
+    return (reached.leaders || !request_.goal.on_leader) &&
+           reached.followers >= request_.goal.replicas;
+  }
+
+  void Finish() {
+    if (!answer_) return;
+    const Reached reached = Count();
+    std::string reply;
+    resp::Writer writer(reply, 2);
+    writer.Array(2);
+    writer.Integer(reached.leaders ? 1 : 0);
+    writer.Integer(reached.followers);
+    std::exchange(answer_, nullptr)(UnlessUnblocked(request_, reply));
+  }
+
+  Services& services_;
+  WaitRequest request_;
+  std::function<void(std::string)> answer_;  // Null once it was called.
+  std::vector<Progress> progress_;           // For each write.
+  const int64_t began_ms_ = services_.wall_ms();
+  int64_t pause_ms_ = 1;
+};
+
 }  // namespace
 
 void WaitForReplicas(Services& services, WaitRequest request,
                      std::function<void(std::string reply)> answer) {
+  if (request.goal.on_disk)
+    return std::make_shared<SyncWait>(services, std::move(request), std::move(answer))->Start();
   std::make_shared<ReplicaWait>(services, std::move(request), std::move(answer))->Poll();
 }
 

@@ -1,4 +1,4 @@
-// WAIT: polls the leaders until enough replicas hold a client's writes.
+// WAIT and WAITAOF: polls until enough replicas hold a client's writes, in memory or on disk.
 #pragma once
 
 #include <cstdint>
@@ -14,8 +14,7 @@ namespace server {
 
 struct WaitRequest {
   std::vector<ClientWrites::Write> writes;  // Not empty.
-  int64_t replicas = 0;
-  int64_t timeout_ms = 0;                 // 0 for none.
+  WaitGoal goal;
   std::shared_ptr<const KeyWait> client;  // Ends the wait early.
 };
 

@@ -11,6 +11,7 @@ namespace {
 void Note(Services& node, const Session& session, acl::Denial denial) {
   denial.at_ms = node.wall_ms();
   DescribeClient(session, denial.at_ms, denial.client);
+  ++node.state.counters.denials[static_cast<size_t>(denial.reason)];
   node.users.Note(std::move(denial));
 }
 

@@ -27,7 +27,7 @@ constexpr uint8_t kStaleFlag = 2;
 constexpr uint8_t kUserFlag = 4;
 constexpr uint8_t kOriginFlag = 8;
 constexpr uint8_t kMaySpanFlag = 16;  // Needs Feature::kTransactions.
-constexpr uint8_t kClientFlag = 32;   // Likewise.
+constexpr uint8_t kClientFlag = 32;   // Needs call format 3, like the next.
 constexpr uint8_t kPipelineFlag = 64;
 enum class StepKind : uint8_t { kReply, kCommand, kWatch, kScript, kReplicas };
 

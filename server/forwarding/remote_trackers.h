@@ -13,9 +13,6 @@
 
 namespace server {
 
-// Sets a remote client's id apart from local ones, since node ids are random. Its own inverse.
-constexpr uint64_t RemoteClientId(raft::NodeId node, uint64_t client) { return node ^ client; }
-
 class RemoteTrackers {
  public:
   explicit RemoteTrackers(TrackedKeys& keys) : keys_(keys) {}

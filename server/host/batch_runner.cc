@@ -64,6 +64,8 @@ void BatchRunner::Run(raft::NodeId from, std::string_view bytes, bool may_run) {
   }
   clients_.clear();
   parser_.Release();
+  if (header_.sender.remote() && env_.on_lookups)
+    env_.on_lookups(header_.sender.node, std::exchange(lookups_, {}));
 
   for (uint32_t shard = 0; shard < passed_.size(); ++shard) {
     std::string& commands = passed_[shard].commands;
@@ -86,7 +88,8 @@ size_t BatchRunner::ParseSome(base::Reader& in) {
       client.wants = TakeBatchCaller(in, client.caller);
       client.number = ++clients_seen_;
       client.caller.remote = header_.sender.remote();
-      if (client.caller.remote) client.caller.client = 0;  // It would name a local client.
+      client.caller.counted_by = header_.sender.node;
+      client.caller.client = RemoteClientId(header_.sender.node, client.caller.client);
     }
     Parsed& next = parsed_[count];
     next.item = TakeBatchCommand(in);
@@ -115,8 +118,11 @@ bool BatchRunner::PassOn(const BatchCommand& item) {
   Passed& passed = passed_[shard];
   if (passed.commands.empty()) PutBatchHeader(header_, passed.commands);
   const Client& client = clients_.back();
-  if (std::exchange(passed.client, client.number) != client.number)
-    PutBatchCaller(client.caller, client.wants, passed.commands);
+  if (std::exchange(passed.client, client.number) != client.number) {
+    Caller as_sent = client.caller;
+    as_sent.client = RemoteClientId(header_.sender.node, as_sent.client);
+    PutBatchCaller(as_sent, client.wants, passed.commands);
+  }
   PutBatchCommand(item, passed.commands);
   return true;
 }
@@ -210,7 +216,10 @@ Gate BatchRunner::Execute(const Parsed& next, const Client& client) {
   resp::Writer reply(results_, client.caller.resp_version);
   const bool is_timed = is_single_ || env_.timer.Times(next.command, next.item.raw.size());
   const uint64_t began = is_timed ? ReadTicks() : 0;
+  KeyCounts& counts = next.host->state().key_counts();
+  if (client.caller.remote) counts.SwapLookups(lookups_);
   const Gate gate = next.host->partition().Execute(request_, reply);
+  if (client.caller.remote) counts.SwapLookups(lookups_);
   if (is_timed) env_.on_timed(request_, ReadTicks() - began);
   if (results_.size() - begin > (header_.sender.remote() ? kForwardedReplyBytesMax : UINT32_MAX)) {
     results_.resize(begin);

@@ -26,6 +26,8 @@ class BatchRunner {
     const CommandTimer& timer;
     std::function<PartitionHost*(uint32_t partition)> find_host;
     std::function<void(const Request& request, uint64_t ticks)> on_timed;
+    // Gets the hits and misses of another node's batch, before its results leave. May be empty.
+    std::function<void(raft::NodeId node, const KeyCounts& lookups)> on_lookups = {};
   };
 
   explicit BatchRunner(Environment env) : env_(std::move(env)) {}
@@ -88,6 +90,7 @@ class BatchRunner {
   uint64_t request_client_ = 0;  // The number of the client whose Caller request_ has.
   std::string results_;
   size_t result_bytes_ = 0;  // Includes the held ones.
+  KeyCounts lookups_;        // Those of a remote sender.
   std::vector<Held> held_;
   std::vector<Passed> passed_;  // By shard.
   base::Lifetime lifetime_;

@@ -70,9 +70,21 @@ uint64_t DeadlineOf(const PartitionCall& call, int64_t timeout_ms, uint64_t now_
 
 }  // namespace
 
-size_t BlockedCalls::size() const {
-  return static_cast<size_t>(std::ranges::count_if(
-      blocked_, [](const auto& entry) { return !OnlyAwaits(*entry.second.command.command); }));
+BlockedCalls::Counts BlockedCalls::Count() const {
+  Counts counts{.keys = partition_.key_waits().size()};
+  std::set<std::pair<int, std::string_view>> group_keys;
+  for (const auto& [id, blocked] : blocked_) {
+    const Deferred& command = blocked.command;
+    if (OnlyAwaits(*command.command)) continue;
+    if (WakesOnDeletion(*command.command)) {
+      for (const std::string& key : blocked.keys) group_keys.emplace(DatabaseOf(command), key);
+    }
+    if (command.caller.counted_by != raft::kNobody) continue;
+    ++counts.clients;
+    counts.with_timeout += blocked.deadline_ms != 0 ? 1 : 0;
+  }
+  counts.group_keys = group_keys.size();
+  return counts;
 }
 
 void BlockedCalls::Run(Deferred command) {
@@ -96,7 +108,10 @@ void BlockedCalls::Park(Deferred command, BlockRequest request) {
     call.steps.front().args = std::move(request.args);
     command.call = std::make_shared<const PartitionCall>(std::move(call));
   }
-  if (command.wait) command.wait->waits.store(true, std::memory_order_relaxed);
+  if (command.wait) {
+    command.wait->waits.store(true, std::memory_order_relaxed);
+    command.wait->counts_at_session.store(false, std::memory_order_relaxed);
+  }
   const uint64_t deadline_ms =
       DeadlineOf(*command.call, request.timeout_ms, partition_.monotonic_ms());
   const uint64_t id = ++last_;

@@ -24,8 +24,14 @@ class BlockedCalls {
       : partition_(partition), replies_(replies) {}
 
   bool empty() const { return blocked_.empty(); }
-  size_t size() const;  // Clients that wait on several partitions count at their coordinator.
-  size_t with_timeout() const { return alarms_.deadline_count(); }
+  // For INFO. Clients of other nodes, and those that wait on several partitions, count elsewhere.
+  struct Counts {
+    size_t clients = 0;
+    size_t with_timeout = 0;
+    size_t keys = 0;
+    size_t group_keys = 0;  // Their deletion ends a wait.
+  };
+  Counts Count() const;
 
   // Runs an admitted kBlocking command. Its call must have one step.
   void Run(Deferred command);

@@ -55,8 +55,7 @@ class DeferredCommands {
     if (partition_.key_waits().has_changed()) [[unlikely]]
       blocked_.ServeChanged();
   }
-  size_t blocked_clients() const { return blocked_.size(); }
-  size_t blocked_with_timeout() const { return blocked_.with_timeout(); }
+  BlockedCalls::Counts CountBlocked() const { return blocked_.Count(); }
 
   void Tick(uint64_t monotonic_ms);
   void OnRoleChanged();

@@ -89,6 +89,7 @@ void ShardServices::ResetStats() {
   home_.Run([this] {
     node_.shards.OnAll([](Shard& shard) { shard.ResetStats(); });
     node_.shards.shared().lazy_free.ResetStats();
+    for (std::atomic<uint64_t>& count : node_.shards.shared().counters.denials) count = 0;
     node_.sampler.Reset();
     node_.saves.ResetStats();
     node_.replication->server().ResetStats();
@@ -104,6 +105,15 @@ void ShardServices::Checkpoint(bool with_file, Done answer) {
 }
 
 bool ShardServices::checkpoint_running() const { return node_.saves.status().running; }
+
+void ShardServices::CancelSave() {
+  node_.shards.On(0, [this](Shard&) { node_.saves.Cancel(); });  // Behind the start of the save.
+}
+
+void ShardServices::ConfirmSync(raft::NodeId node, uint32_t partition, raft::Index index,
+                                std::function<void()> done) {
+  node_.shards[shard_].sync_requests().Ask(node, partition, index, std::move(done));
+}
 
 int64_t ShardServices::last_checkpoint_s() const { return node_.saves.status().last_s; }
 

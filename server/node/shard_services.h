@@ -143,6 +143,9 @@ class ShardServices final : ConfigApi, ReportsApi, PersistenceApi, MembershipApi
   std::string DescribeAllocator() override;
   void Checkpoint(bool with_file, Done answer) override;
   bool checkpoint_running() const override;
+  void CancelSave() override;
+  void ConfirmSync(raft::NodeId node, uint32_t partition, raft::Index index,
+                   std::function<void()> done) override;
   int64_t last_checkpoint_s() const override;
   void Shutdown(bool save, Done done) override;
   void Forget(std::string name, Done answer) override;

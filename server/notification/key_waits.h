@@ -27,6 +27,7 @@ class KeyWaits {
   };
 
   bool empty() const { return waiters_.empty(); }
+  size_t size() const { return waiters_.size(); }  // Counts keys.
   // Waiter numbers must increase.
   void Add(uint64_t waiter, int database, std::span<const std::string> keys);
   void Remove(uint64_t waiter, int database, std::span<const std::string> keys);

@@ -22,7 +22,6 @@ class WaitAlarms {
   void RemoveDeadline(uint64_t id, uint64_t deadline_ms) { deadlines_.erase({deadline_ms, id}); }
   void Raise(uint64_t id) { ended_->Add(id); }
 
-  size_t deadline_count() const { return deadlines_.size(); }
   bool HasDue(uint64_t now_ms) const { return ended_->any() || HasTimedOut(now_ms); }
   // An id may occur twice, or belong to a command that has left its holder.
   std::vector<uint64_t> TakeDue(uint64_t now_ms) {

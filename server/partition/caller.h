@@ -5,10 +5,16 @@
 #include <cstdint>
 #include <memory>
 
+#include "raft/core/types.h"
 #include "server/acl/user.h"
 #include "server/call/tracker.h"
 
 namespace server {
+
+// Sets a remote client's id apart from local ones, since node ids are random. Its own inverse.
+constexpr uint64_t RemoteClientId(raft::NodeId node, uint64_t client) {
+  return client == 0 ? 0 : node ^ client;
+}
 
 struct Caller {
   uint64_t client = 0;  // Its id, or 0 for the node itself.
@@ -21,6 +27,8 @@ struct Caller {
   bool remote = false;     // It belongs to another node, which retries by itself.
   bool encrypted = false;  // MOVED must name the TLS port.
   bool tracks = false;     // CLIENT TRACKING is on, so NOLOOP needs `client` with each write.
+  // The node that has sent the command and keeps its statistics. kNobody: they stay here.
+  raft::NodeId counted_by = raft::kNobody;
   std::shared_ptr<const Tracker> tracker = nullptr;   // Set if its reads are tracked.
   std::shared_ptr<const acl::User> rights = nullptr;  // For scripts. Null means unrestricted.
 

@@ -10,6 +10,8 @@
 
 namespace server {
 
+struct PartitionCall;
+
 class CommandServices {
  public:
   virtual ~CommandServices() = default;
@@ -22,6 +24,11 @@ class CommandServices {
   virtual scripting::Engine* scripts() { return nullptr; }
   virtual FeatureSet features() const { return FeatureSet::All(); }  // The cluster's.
   virtual void WantFeature(Feature /*feature*/) {}                   // See Call::Require.
+  // These two surround each run of a call that has Caller::counted_by. Its lookups are missing from
+  // the partition's counts.
+  virtual void BeginRemoteCall(const PartitionCall& /*call*/) {}
+  virtual void EndRemoteCall(const PartitionCall& /*call*/, const KeyCounts& /*lookups*/,
+                             std::string_view /*reply*/, const BlockRequest* /*block*/) {}
   // Returns what Publish would.
   virtual int64_t CountReceivers(ChannelKind /*kind*/, std::string_view /*channel*/) { return 0; }
   // Reports the duration of a deferred command, which its connection cannot measure. See ReadTicks.
@@ -30,6 +37,8 @@ class CommandServices {
   // A command of a transaction or script has run and returned `reply`.
   virtual void OnNested(const Command& /*command*/, uint64_t /*ticks*/,
                         std::string_view /*reply*/) {}
+  // A transaction that this shard has coordinated has looked up keys. Its participants count none.
+  virtual void OnLookups(uint64_t /*hits*/, uint64_t /*misses*/) {}
 
   // Call it after a transaction's command has appended its reply at `begin`. Replaces that reply
   // by an error if the replies are about to exhaust the memory.

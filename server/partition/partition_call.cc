@@ -221,6 +221,19 @@ Gate RunSteps(const PartitionCall& call, Partition& partition, Outcome& outcome,
   return *gate;
 }
 
+Gate RunCounted(const PartitionCall& call, Partition& partition, Outcome& outcome,
+                BlockRequest* block) {
+  if (call.caller.counted_by == raft::kNobody) return RunSteps(call, partition, outcome, block);
+  KeyCounts& counts = partition.state().key_counts();
+  KeyCounts apart;
+  counts.SwapLookups(apart);
+  partition.services().BeginRemoteCall(call);
+  const Gate gate = RunSteps(call, partition, outcome, block);
+  counts.SwapLookups(apart);
+  partition.services().EndRemoteCall(call, apart, outcome.reply, block);
+  return gate;
+}
+
 }  // namespace
 
 const Command* StricterOf(const Command* first, const Command* second) {
@@ -319,14 +332,14 @@ bool IsScriptCall(const PartitionCall& call) {
 }
 
 Gate Run(const PartitionCall& call, Partition& partition, Outcome& outcome, BlockRequest* block) {
-  if (!call.origin) return RunSteps(call, partition, outcome, block);
+  if (!call.origin) return RunCounted(call, partition, outcome, block);
   // The sender repeats the call once its term has ended, or its fence is logged, without a receipt.
   const raft::Term term = call.origin->term;
   if (term != 0 && (term != partition.term() || partition.fences().Refuses(term, call.receipt))) {
     outcome = Outcome::Of(Outcome::Status::kNotLeader);
     return {};
   }
-  const Gate gate = RunSteps(call, partition, outcome, block);
+  const Gate gate = RunCounted(call, partition, outcome, block);
   const std::string_view reply = outcome.reply;
   if (term != 0 && partition.serving() && !reply.empty()) {
     const Command* command = call.strictest();

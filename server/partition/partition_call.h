@@ -33,7 +33,7 @@ struct CallOrigin {
   bool touches = true;
   bool tracks = false;       // CLIENT TRACKING covers this call.
   bool no_loop = false;      // See TrackingClient.
-  bool only_client = false;  // The rest is left out. Needs Feature::kTransactions.
+  bool only_client = false;  // The rest is left out. Needs call format 3.
   bool operator==(const CallOrigin&) const = default;
 };
 

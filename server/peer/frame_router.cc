@@ -45,6 +45,8 @@ void FrameRouter::OnFrame(const std::string& from, raft::NodeId from_id,
     case PeerFrame::kCallEnd:
     case PeerFrame::kBatch:
     case PeerFrame::kBatchResults:
+    case PeerFrame::kCounts:
+    case PeerFrame::kLogSync:
     case PeerFrame::kPublish:
     case PeerFrame::kRelay:
       return env_.inbox.OnClientFrame(from_id, static_cast<PeerFrame>(frame.header.kind),

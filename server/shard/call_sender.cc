@@ -30,6 +30,11 @@ bool IsWorthReceipt(const PartitionCall& call) {
   return command == &commands::kFence || (command != nullptr && (command->flags & kBlocking) != 0);
 }
 
+bool TakesClient(const Topology& topology, raft::NodeId to) {
+  const ClusterNode* node = topology.Find(to);
+  return node != nullptr && node->call_format >= 3;
+}
+
 }  // namespace
 
 CallSender::CallSender(ShardLoop& loop, HostTable& hosts, Peers& peers, PartitionsApi& router)
@@ -74,8 +79,9 @@ bool CallSender::Send(raft::NodeId to, uint32_t partition, const CallHeader& hea
   const bool needs_origin = WantsReceipts(call) || call.caller.tracks || !call.caller.touches;
   if (needs_origin && TakesOrigin(to, partition)) {
     origin = OriginOf(call, term, loop_.monotonic_ms());
-  } else if (loop_.state().transactions() && call.caller.client != 0) {
-    // A command that waits for a lock holds up the later ones of its own client only.
+  } else if (call.caller.client != 0 && TakesClient(*loop_.state().topology, to)) {
+    // A command that waits for a lock holds up the later ones of its own client only. The leader
+    // also names the client in its RemoteCounts.
     origin = {.client = call.caller.client, .only_client = true};
   }
   if (!SentScripts::Concern(call)) return peers_.SendCall(to, partition, header, call, origin);

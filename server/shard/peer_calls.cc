@@ -41,6 +41,7 @@ void PeerCalls::OnCall(raft::NodeId from, uint32_t partition, std::string_view p
     if (outcome.status == Outcome::Status::kNotLeader ||
         outcome.status == Outcome::Status::kThrottled)
       fence_.Refused(header, partition);
+    counts_.Flush(from);
     peers_.SendCallReply(from, partition, header, EncodeOutcome(std::move(outcome), has_origin));
   };
   if (!call) return answer(Outcome::Of(Outcome::Status::kUnsupported));
@@ -64,6 +65,8 @@ void PeerCalls::OnCall(raft::NodeId from, uint32_t partition, std::string_view p
 
   loop_.UpdateTime();
   call->caller.any_slot = call->caller.remote = true;
+  const ClusterNode* sender = loop_.state().topology->Find(from);
+  if (sender != nullptr && sender->call_format >= 3) call->caller.counted_by = from;
   call->receipt = {header.sender, header.id};
   if (call->origin) AdoptOrigin(from, *call);
   Deferred command = DeferredOf(std::move(*call), /*slot=*/0);

@@ -7,6 +7,7 @@
 #include "server/forwarding/forwarder.h"
 #include "server/host/host_table.h"
 #include "server/peer/peers.h"
+#include "server/shard/count_exchange.h"
 #include "server/shard/shard_loop.h"
 #include "server/shard/tracking.h"
 
@@ -15,8 +16,13 @@ namespace server {
 class PeerCalls {
  public:
   PeerCalls(ShardLoop& loop, HostTable& hosts, Peers& peers, PartitionsApi& router,
-            Tracking& tracking)
-      : loop_(loop), hosts_(hosts), peers_(peers), router_(router), tracking_(tracking) {}
+            Tracking& tracking, CountExchange& counts)
+      : loop_(loop),
+        hosts_(hosts),
+        peers_(peers),
+        router_(router),
+        tracking_(tracking),
+        counts_(counts) {}
 
   void OnCall(raft::NodeId from, uint32_t partition, std::string_view payload);
   // The caller ends a blocking command.
@@ -35,6 +41,7 @@ class PeerCalls {
   Peers& peers_;
   PartitionsApi& router_;
   Tracking& tracking_;
+  CountExchange& counts_;
   CallFence fence_;
   CalledWaits waits_;
 };

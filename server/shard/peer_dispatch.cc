@@ -108,6 +108,10 @@ void PeerDispatch::OnClientFrame(raft::NodeId from, PeerFrame kind, uint32_t par
   const bool exists = partition < shard_.state().partitions() || partition == kControlGroup;
   if (kind == PeerFrame::kPublish) {
     shard_.channels().OnFrame(payload);
+  } else if (kind == PeerFrame::kCounts) {
+    shard_.counts().OnFrame(payload);
+  } else if (kind == PeerFrame::kLogSync) {
+    shard_.sync_requests().OnFrame(from, payload);
   } else if (kind == PeerFrame::kRelay) {
     group.relay()->OnFrame(from, payload);
   } else if (kind == PeerFrame::kBatch || kind == PeerFrame::kBatchResults) {

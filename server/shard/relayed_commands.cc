@@ -37,7 +37,7 @@ class RelayedSession final : public Session {
   // Their rows lack kRelayed.
   void Exec(SessionCall&) override { assert(false); }
   void Watch(SessionCall&) override { assert(false); }
-  void Wait(SessionCall&, int64_t, int64_t) override { assert(false); }
+  void Wait(SessionCall&, const WaitGoal&) override { assert(false); }
   // It has no connection.
   void Push(std::string_view) override {}
   void Close() override {}

@@ -107,21 +107,22 @@ scripting::Engine* ReplicaDispatch::scripts() { return &shard_.scripts().engine(
 FeatureSet ReplicaDispatch::features() const { return loop_.state().features; }
 
 void ReplicaDispatch::OnRan(const Request& request, uint64_t ticks, bool is_nested) {
-  const Caller& caller = request.caller;
-  CommandStats& stats = shard_.command_stats();
-  if (!is_nested && caller.client != 0 && !caller.remote) stats.AddTime(*request.command, ticks);
-  const uint64_t ns = stats.timer().SlowNsOf(ticks);
-  if (!stats.timer().IsSlow(ns)) [[likely]]
-    return;
-  // The client's shard knows its name and address.
-  const std::optional<ClientAddress> client = shard_.clients().AddressOf(caller.client);
-  if (!client) return stats.OnSlowCommand(*request.command, request.args, ns, nullptr);
-  shard_.group().On(client->shard, [command = request.command, ns, connection = client->connection,
-                                    args = std::vector<std::string>(
-                                        request.args.begin(), request.args.end())](Shard& shard) {
-    const std::vector<std::string_view> views(args.begin(), args.end());
-    shard.command_stats().OnSlowCommand(*command, views, ns, shard.clients().Find(connection));
-  });
+  shard_.counts().OnRan(request, ticks, is_nested);
+}
+
+void ReplicaDispatch::BeginRemoteCall(const PartitionCall& call) {
+  shard_.counts().BeginCall(call.caller.counted_by);
+}
+
+void ReplicaDispatch::EndRemoteCall(const PartitionCall& call, const KeyCounts& lookups,
+                                    std::string_view reply, const BlockRequest* block) {
+  shard_.counts().AddLookups(call.caller.counted_by, lookups.hits, lookups.misses);
+  shard_.counts().EndCall(call, reply, block);
+}
+
+void ReplicaDispatch::OnLookups(uint64_t hits, uint64_t misses) {
+  loop_.stats().keyspace_hits.Add(hits);
+  loop_.stats().keyspace_misses.Add(misses);
 }
 
 void ReplicaDispatch::OnNested(const Command& command, uint64_t ticks, std::string_view reply) {

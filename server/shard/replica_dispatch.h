@@ -35,6 +35,10 @@ class ReplicaDispatch final : public Replicas::Owner {
   FeatureSet features() const override;
   void WantFeature(Feature feature) override { node_.OnFeatureWanted(feature); }
   void OnRan(const Request& request, uint64_t ticks, bool is_nested) override;
+  void BeginRemoteCall(const PartitionCall& call) override;
+  void EndRemoteCall(const PartitionCall& call, const KeyCounts& lookups, std::string_view reply,
+                     const BlockRequest* block) override;
+  void OnLookups(uint64_t hits, uint64_t misses) override;
   void OnNested(const Command& command, uint64_t ticks, std::string_view reply) override;
   std::string MovedError(uint16_t slot, raft::NodeId leader, bool encrypted) const override;
   bool TakeElsewhere(PartitionHost& host, raft::NodeId leader, Deferred& command) override;

@@ -129,6 +129,7 @@ void ScriptHost::OnEnded() {
 
 void ScriptHost::OnDenied(acl::Denial denial) {
   denial.at_ms = context_.services.wall_ms();
+  ++context_.state.counters.denials[static_cast<size_t>(denial.reason)];
   context_.services.users.Note(std::move(denial));
 }
 

@@ -35,9 +35,8 @@ Shard::Shard(ShardGroup& group, ShardState state, const NodeEvents& node)
       health_(loop_, hosts_, log_),
       router_(loop_, hosts_, call_sender_),
       call_sender_(loop_, hosts_, peers_, router_),
-      peer_calls_(loop_, hosts_, peers_, router_, tracking_),
-      exchange_(loop_, hosts_, peers_, router_, command_stats_.timer(), replica_dispatch_,
-                coordinator_),
+      peer_calls_(loop_, hosts_, peers_, router_, tracking_, counts_),
+      exchange_(loop_, hosts_, peers_, router_, command_stats_.timer(), counts_, coordinator_),
       coordinator_(RandomBits(),
                    {.time = loop_.state().time,
                     .map = loop_.state().partition_map,
@@ -101,6 +100,7 @@ bool Shard::RunForBorrower() {
 
 // Each step may open gates for the next. Returns true if work is left for another iteration.
 bool Shard::EndIteration() {
+  stats().iterations.Add();
   if (hosts_.has_active() || clients_.has_work()) KeepAwake();
   if (loop_.has_deferred()) loop_.RunDeferred();
   if (coordinator_.has_work()) {

@@ -12,6 +12,7 @@
 
 #include "server/shard/channels.h"
 #include "server/shard/client_ports.h"
+#include "server/shard/count_exchange.h"
 #include "server/shard/maintenance.h"
 #include "server/shard/peer_calls.h"
 #include "server/shard/peer_dispatch.h"
@@ -20,6 +21,7 @@
 #include "server/shard/script_host.h"
 #include "server/shard/shard_exchange.h"
 #include "server/shard/shard_health.h"
+#include "server/shard/sync_requests.h"
 #include "server/shard/tick_schedule.h"
 #include "server/shard/tracking.h"
 #include "server/transaction/coordinator.h"
@@ -52,6 +54,8 @@ class Shard {
   uint64_t monotonic_ms() const { return loop_.monotonic_ms(); }
   ShardStats& stats() { return loop_.stats(); }
   CommandStats& command_stats() { return command_stats_; }
+  CountExchange& counts() { return counts_; }
+  SyncRequests& sync_requests() { return sync_requests_; }
   Services& services() { return services_; }
   HostTable& hosts() { return hosts_; }
   ShardLog& log() { return log_; }
@@ -84,6 +88,8 @@ class Shard {
   ShardOwner& node_;
   ShardLoop loop_;
   CommandStats command_stats_;
+  CountExchange counts_{*this};
+  SyncRequests sync_requests_{*this};
   HostTable hosts_;
   ShardLog log_;
   PeerDispatch peer_dispatch_;

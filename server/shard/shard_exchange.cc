@@ -20,20 +20,25 @@ class ShardExchange::Parcel final : public Mailbox::Message {
 };
 
 ShardExchange::ShardExchange(ShardLoop& loop, HostTable& hosts, Peers& peers, const Router& router,
-                             const CommandTimer& timer, CommandServices& services,
+                             const CommandTimer& timer, CountExchange& counts,
                              Coordinator& coordinator)
     : loop_(loop),
       peers_(peers),
       router_(router),
+      counts_(counts),
       coordinator_(coordinator),
       runner_({.shard = loop.index(),
                .transport = *this,
                .timer = timer,
                .find_host = [&hosts](uint32_t partition) { return hosts.Find(partition); },
                .on_timed =
-                   [&loop, &services](const Request& request, uint64_t ticks) {
-                     services.OnRan(request, ticks, /*is_nested=*/false);
+                   [&loop, &counts](const Request& request, uint64_t ticks) {
+                     counts.OnRan(request, ticks, /*is_nested=*/false);
                      if (ticks > CommandTimer::kLongTicks) loop.UpdateTime();
+                   },
+               .on_lookups =
+                   [&counts](raft::NodeId node, const KeyCounts& lookups) {
+                     counts.AddLookups(node, lookups.hits, lookups.misses);
                    }}) {}
 
 ShardExchange::~ShardExchange() = default;
@@ -46,6 +51,7 @@ ShardAddress ShardExchange::Locate(uint32_t partition, bool local) const {
 
 bool ShardExchange::Send(ShardAddress to, BatchPart part, std::string& bytes) {
   if (to.remote()) {
+    if (part == BatchPart::kResults) counts_.Flush(to.node);
     const ClusterNode* node = loop_.state().topology->Find(to.node);
     const bool knows_batches = node != nullptr && node->call_format >= 3;
     return (knows_batches || part == BatchPart::kResults) && peers_.SendBatch(to.node, part, bytes);

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "server/host/batch_runner.h"
+#include "server/shard/count_exchange.h"
 #include "server/shard/router.h"
 
 namespace server {
@@ -19,7 +20,7 @@ class Coordinator;
 class ShardExchange final : public BatchTransport {
  public:
   ShardExchange(ShardLoop& loop, HostTable& hosts, Peers& peers, const Router& router,
-                const CommandTimer& timer, CommandServices& services, Coordinator& coordinator);
+                const CommandTimer& timer, CountExchange& counts, Coordinator& coordinator);
   ~ShardExchange() override;
 
   // BatchTransport
@@ -48,6 +49,7 @@ class ShardExchange final : public BatchTransport {
   ShardLoop& loop_;
   Peers& peers_;
   const Router& router_;
+  CountExchange& counts_;
   Coordinator& coordinator_;
   BatchRunner runner_;
   std::vector<std::unique_ptr<Parcel>> own_;

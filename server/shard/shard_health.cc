@@ -1,12 +1,22 @@
 #include "server/shard/shard_health.h"
 
 #include <algorithm>
+#include <ctime>
 #include <utility>
 
 #include "server/logging/logging.h"
 #include "server/shard/shard.h"
 
 namespace server {
+namespace {
+
+uint64_t ReadThreadMicros() {
+  timespec used{};
+  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+  return static_cast<uint64_t>(used.tv_sec * 1'000'000 + used.tv_nsec / 1000);
+}
+
+}  // namespace
 
 ShardHealth::ShardHealth(ShardLoop& loop, HostTable& hosts, ShardLog& log)
     : loop_(loop), hosts_(hosts), log_(log) {
@@ -52,11 +62,13 @@ void ShardHealth::PublishStats() {
     changes += host->keyspace().changes();
     const KeyCounts counts = std::exchange(host->state().key_counts(), {});
     stats.expired_keys.Add(counts.expired);
+    stats.expired_fields.Add(counts.expired_fields);
     stats.evicted_keys.Add(counts.evicted);
     stats.keyspace_hits.Add(counts.hits);
     stats.keyspace_misses.Add(counts.misses);
   }
   WatchLogGrowth(log_bytes);
+  stats.cpu_micros.Set(ReadThreadMicros());
   stats.keyspace_bytes.Set(bytes);
   stats.entries_to_apply.Set(to_apply);
   stats.keys_changed.Set(changes);

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <string>
 #include <vector>
 
 #include "server/shard/shard_log.h"
@@ -20,6 +22,8 @@ class ShardHealth {
   void CheckCoverage();
   // Logs the progress of replicas that have been loading for more than a second.
   void LogLoading();
+  // What the leaders have last told INFO of their databases, by partition.
+  std::map<uint32_t, std::string>& remote_databases() { return remote_databases_; }
 
  private:
   void WatchLogGrowth(uint64_t log_bytes);
@@ -31,6 +35,7 @@ class ShardHealth {
   uint64_t log_bytes_ = 0;
   uint64_t disk_busy_until_ms_ = 0;
   std::vector<uint64_t> leaderless_since_ms_;  // By partition; 0 if it has a leader.
+  std::map<uint32_t, std::string> remote_databases_;
 };
 
 }  // namespace server

@@ -55,6 +55,12 @@ class PersistenceApi {
   // Writes a checkpoint of every partition on this node, and optionally the RDB file.
   virtual void Checkpoint(bool with_file, std::function<void(std::string error)> done) = 0;
   virtual bool checkpoint_running() const = 0;
+  // The running save completes its checkpoint, but leaves the RDB file as it is.
+  virtual void CancelSave() = 0;
+  // Asks a node, which may be this one, to sync its log. `done` runs only if that node then holds
+  // the partition's committed entry `index` on disk, so ask again after a while.
+  virtual void ConfirmSync(raft::NodeId node, uint32_t partition, raft::Index index,
+                           std::function<void()> done) = 0;
   virtual int64_t last_checkpoint_s() const = 0;
   // Hands over leadership, syncs the logs and ends the process. With `save`, a checkpoint comes
   // first, and the node keeps running if that fails.

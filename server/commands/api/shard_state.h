@@ -3,6 +3,7 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <memory>
@@ -24,9 +25,10 @@ namespace server {
 struct NodeCounters {
   std::atomic<int> partitions_loading = 0;  // Commands get LOADING until it is zero.
   std::atomic<int> monitors = 0;            // Clients that have sent MONITOR, and peers with some.
-  std::atomic<uint64_t> slow_command_ids = 0;
-  std::atomic<bool> master_link_up = false;  // With `replicaof`.
-  BusyScripts scripts;                       // In a cluster.
+  std::array<std::atomic<uint64_t>, 3> command_log_ids = {};  // By LogKind.
+  std::array<std::atomic<uint64_t>, 5> denials = {};          // By acl::Denied.
+  std::atomic<bool> master_link_up = false;                   // With `replicaof`.
+  BusyScripts scripts;                                        // In a cluster.
 };
 
 // CLIENT PAUSE

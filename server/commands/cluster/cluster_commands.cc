@@ -68,10 +68,13 @@ void ClusterInfo(SessionCall& call) {
   const auto line = [&text](std::string_view name, const std::string& value) {
     text.append(name).append(":").append(value).append("\r\n");
   };
-  const bool up = IsUp(topology, slots, call.node.settings().cluster_require_full_coverage);
+  // Scripts wait for these fields before they send commands, which a loading node would refuse.
+  const bool loading = call.node.state.loading();
+  const bool up =
+      !loading && IsUp(topology, slots, call.node.settings().cluster_require_full_coverage);
   line("cluster_state", up ? "ok" : "fail");
   line("cluster_slots_assigned", std::to_string(slots.assigned));
-  line("cluster_slots_ok", std::to_string(slots.ok));
+  line("cluster_slots_ok", std::to_string(loading ? 0 : slots.ok));
   line("cluster_slots_pfail", std::to_string(slots.suspected));
   line("cluster_slots_fail", std::to_string(slots.leaderless));
   line("cluster_known_nodes", std::to_string(topology.nodes.size()));

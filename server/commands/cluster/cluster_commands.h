@@ -2,6 +2,13 @@
 // partitions that it currently leads.
 #pragma once
 
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
 #include "server/call/command.h"
 #include "server/commands/session/session_call.h"
 
@@ -10,10 +17,18 @@ namespace server::commands {
 // Rejects cluster commands on a server that does not present itself as a cluster.
 bool RequireCluster(SessionCall& call);  // False after an error reply.
 
+inline constexpr std::string_view kInvalidSlotError = "ERR Invalid or out of range slot";
+std::optional<uint16_t> ParseSlot(std::string_view text);
+// Runs `args` on the leader of the slot's partition. As for a key, the client may get MOVED.
+void SubmitToSlot(SessionCall& call, uint16_t slot, std::span<const std::string_view> args,
+                  std::function<void(std::string reply)> answer);
+void FlushSlot(Call& call);
+
 void ClusterCountFailureReports(SessionCall& call);
 void ClusterCountKeysInSlot(SessionCall& call);
 void ClusterDrain(SessionCall& call);
 void ClusterFailover(SessionCall& call);
+void ClusterFlushSlot(SessionCall& call);
 void ClusterForget(SessionCall& call);
 void ClusterGetKeysInSlot(SessionCall& call);
 void ClusterHealth(SessionCall& call);
@@ -27,7 +42,9 @@ void ClusterPlacementIsOurs(SessionCall& call);
 void ClusterRebalance(SessionCall& call);
 void ClusterReplicas(SessionCall& call);
 void ClusterSaveConfig(SessionCall& call);
+void ClusterScan(SessionCall& call);
 void ClusterShards(SessionCall& call);
+void ClusterSlotStats(SessionCall& call);
 void ClusterSlots(SessionCall& call);
 void ClusterUndrain(SessionCall& call);
 void ClusterVerify(SessionCall& call);
@@ -41,7 +58,8 @@ inline constexpr Command kClusterSubcommands[] = {
      "cluster", "7.0.0", "Refused: the cluster places slots itself"},
     {"cluster|bumpepoch", 2, kAdmin | kStale | kNoAsyncLoading, {}, nullptr, ClusterPlacementIsOurs,
      "cluster", "3.0.0", "Refused: Raft terms replace epochs"},
-    {"cluster|count-failure-reports", 3, kAdmin | kStale, {}, nullptr, ClusterCountFailureReports,
+    {"cluster|count-failure-reports", 3,
+     kAdmin | kLoading | kStale, {}, nullptr, ClusterCountFailureReports,
      "cluster", "3.0.0", "Returns 0: each node detects failures on its own"},
     {"cluster|countkeysinslot", 3, kStale | kNeedsLoop, {}, nullptr, ClusterCountKeysInSlot,
      "cluster", "3.0.0", "Counts the keys of a slot on this node"},
@@ -56,6 +74,9 @@ inline constexpr Command kClusterSubcommands[] = {
      Feature::kDrain},
     {"cluster|failover", -2, kAdmin | kStale | kNoAsyncLoading, {}, nullptr, ClusterFailover,
      "cluster", "3.0.0", "Refused: Raft elects leaders"},
+    {"cluster|flushslot", -3,
+     kWrite | kAdmin | kNoAsyncLoading | kNoMulti | kNeedsLoop, {}, nullptr, ClusterFlushSlot,
+     "cluster", "9.0.0", "Deletes the keys of a slot in all databases"},
     {"cluster|flushslots", 2,
      kAdmin | kStale | kNoAsyncLoading, {}, nullptr, ClusterPlacementIsOurs,
      "cluster", "3.0.0", "Refused: the cluster places slots itself"},
@@ -69,24 +90,26 @@ inline constexpr Command kClusterSubcommands[] = {
      "cluster", "", "Shows each peer's suspicion level, circuit breaker and link"},
     {"cluster|help", 2, kLoading | kStale | kAllowOneRedis, {}, nullptr, ClusterHelp,
      "cluster", "5.0.0", "Lists the subcommands"},
-    {"cluster|info", 2, kStale, {}, nullptr, ClusterInfo,
+    {"cluster|info", 2, kLoading | kStale, {}, nullptr, ClusterInfo,
      "cluster", "3.0.0", "Reports the cluster's state as this node sees it"},
-    {"cluster|keyslot", 3, kStale, {}, nullptr, ClusterKeySlot,
+    {"cluster|keyslot", 3, kLoading | kStale, {}, nullptr, ClusterKeySlot,
      "cluster", "3.0.0", "Computes the slot of a key"},
-    {"cluster|links", 2, kStale | kAllowOneRedis, {}, nullptr, ClusterLinks,
+    {"cluster|links", 2, kLoading | kStale | kAllowOneRedis, {}, nullptr, ClusterLinks,
      "cluster", "7.0.0", "Describes the connections to peers"},
     {"cluster|meet", -4, kAdmin | kStale | kNoAsyncLoading, {}, nullptr, ClusterPlacementIsOurs,
      "cluster", "3.0.0", "Refused: nodes find each other by discovery"},
-    {"cluster|members", 2, kStale | kAllowOneRedis, {}, nullptr, ClusterNodes,
+    {"cluster|members", 2, kLoading | kStale | kAllowOneRedis, {}, nullptr, ClusterNodes,
      "cluster", "", "Answers like CLUSTER NODES, also in the view as one Redis"},
-    {"cluster|myid", 2, kStale | kAllowOneRedis, {}, nullptr, ClusterMyId,
+    {"cluster|myid", 2, kLoading | kStale | kAllowOneRedis, {}, nullptr, ClusterMyId,
      "cluster", "3.0.0", "Shows this node's id"},
-    {"cluster|nodes", 2, kStale | Verb::kListNodes, {}, nullptr, ClusterNodes,
+    {"cluster|myshardid", 2, kLoading | kStale, {}, nullptr, ClusterMyId,
+     "cluster", "7.2.0", "Shows this node's id: clients see every node as a shard"},
+    {"cluster|nodes", 2, kLoading | kStale | Verb::kListNodes, {}, nullptr, ClusterNodes,
      "cluster", "3.0.0", "Lists the nodes with their addresses and the slots they lead"},
     {"cluster|rebalance", 3,
      kAdmin | kStale | kNeedsLoop | kAllowOneRedis, {}, nullptr, ClusterRebalance,
      "cluster", "", "Shows how many replicas have yet to move"},
-    {"cluster|replicas", 3, kAdmin | kStale, {}, nullptr, ClusterReplicas,
+    {"cluster|replicas", 3, kAdmin | kLoading | kStale, {}, nullptr, ClusterReplicas,
      "cluster", "5.0.0", "Returns an empty list: clients see every node as a master"},
     {"cluster|replicate", 3, kAdmin | kStale | kNoAsyncLoading, {}, nullptr, ClusterPlacementIsOurs,
      "cluster", "3.0.0", "Refused: the cluster places replicas itself"},
@@ -99,13 +122,15 @@ inline constexpr Command kClusterSubcommands[] = {
      "cluster", "3.0.0", "Refused: Raft terms replace epochs"},
     {"cluster|setslot", -4, kAdmin | kStale | kNoAsyncLoading, {}, nullptr, ClusterPlacementIsOurs,
      "cluster", "3.0.0", "Refused: the cluster places slots itself"},
-    {"cluster|shards", 2, kStale, {}, nullptr, ClusterShards,
+    {"cluster|shards", 2, kLoading | kStale, {}, nullptr, ClusterShards,
      "cluster", "7.0.0", "Lists groups of slots with the nodes that serve them"},
-    {"cluster|slaves", 3, kAdmin | kStale, {}, nullptr, ClusterReplicas,
+    {"cluster|slaves", 3, kAdmin | kLoading | kStale, {}, nullptr, ClusterReplicas,
      "cluster", "3.0.0", "Returns an empty list: clients see every node as a master"},
-    {"cluster|slots", 2, kStale, {}, nullptr, ClusterSlots,
+    {"cluster|slot-stats", -4, kLoading | kStale | kNeedsLoop, {}, nullptr, ClusterSlotStats,
+     "cluster", "8.2.0", "Counts the keys of the slots that this node leads"},
+    {"cluster|slots", 2, kLoading | kStale, {}, nullptr, ClusterSlots,
      "cluster", "3.0.0", "Lists slot ranges with their leaders and followers"},
-    {"cluster|status", 2, kStale | kAllowOneRedis, {}, nullptr, ClusterInfo,
+    {"cluster|status", 2, kLoading | kStale | kAllowOneRedis, {}, nullptr, ClusterInfo,
      "cluster", "", "Answers like CLUSTER INFO, also in the view as one Redis"},
     {"cluster|undrain", 3,
      kAdmin | kStale | kNeedsLoop | kAllowOneRedis, {}, nullptr, ClusterUndrain,
@@ -120,6 +145,10 @@ inline constexpr Command kClusterSubcommands[] = {
 inline constexpr Command kClusterCommands[] = {
     {"cluster", -2, 0, {}, nullptr, nullptr,
      "cluster", "3.0.0", "Inspects and manages the cluster", kClusterSubcommands},
+    {"clusterscan", -2, kRead | kNoMulti | kNeedsLoop, {}, nullptr, ClusterScan,
+     "cluster", "9.1.0", "Lists the keys of the whole cluster a batch at a time"},
+    {"slot.flush", 2, kWrite | kAllKeys | kInternal, {}, FlushSlot, nullptr,
+     "cluster", "", "The part of CLUSTER FLUSHSLOT that runs on the slot's partition"},
 };
 // clang-format on
 

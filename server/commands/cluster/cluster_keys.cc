@@ -1,4 +1,4 @@
-// CLUSTER COUNTKEYSINSLOT and GETKEYSINSLOT. They run on the slot's partition.
+// CLUSTER COUNTKEYSINSLOT, GETKEYSINSLOT and FLUSHSLOT. They run on the slot's partition.
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -12,6 +12,8 @@
 #include "server/call/numbers.h"
 #include "server/commands/api/services.h"
 #include "server/commands/cluster/cluster_commands.h"
+#include "server/partition/batch.h"
+#include "server/partition/partition_call.h"
 
 namespace server::commands {
 namespace {
@@ -102,6 +104,59 @@ bool RunOnPartition(SessionCall& call, const Command& row, uint16_t slot) {
 bool IsSlot(int64_t slot) { return slot >= 0 && slot < discovery::kSlots; }
 
 }  // namespace
+
+std::optional<uint16_t> ParseSlot(std::string_view text) {
+  const int64_t slot = ParseInteger(text).value_or(-1);
+  return IsSlot(slot) ? std::optional(static_cast<uint16_t>(slot)) : std::nullopt;
+}
+
+void SubmitToSlot(SessionCall& call, uint16_t slot, std::span<const std::string_view> args,
+                  std::function<void(std::string reply)> answer) {
+  PartitionCall own = CallOf(*CommandOf(args), args, call.session.database, 2);
+  own.caller.client = call.session.id;
+  own.caller.redirects = call.session.origin.redis_cluster;
+  own.caller.encrypted = call.session.origin.encrypted;
+  Deferred deferred = DeferredOf(std::move(own), slot);
+  deferred.answer = ReplyTo(std::move(answer));
+  call.node.partitions.Submit(call.node.state.partition_map.PartitionOf(slot), std::move(deferred));
+}
+
+// It logs DEL, which every version can apply.
+void FlushSlot(Call& call) {
+  const std::optional<uint16_t> slot = ParseSlot(call.args[1]);
+  if (!slot) return call.reply.Error(kInvalidSlotError);
+  call.ReadsWholeKeyspace();
+  std::vector<std::pair<int, std::string>> keys;
+  size_t bytes = 0;
+  for (const int index : call.keyspace().databases_in_use()) {
+    call.db(index).Scan(0, SIZE_MAX, [&](const storage::Item& item) {
+      if (discovery::SlotOf(item.key()) != *slot) return;
+      keys.emplace_back(index, item.key());
+      const std::string_view effect[] = {"del", item.key()};
+      bytes += EffectBytesMax(effect);
+    });
+  }
+  if (bytes > call.LogBytesLeft()) return call.reply.Error(kTooMuchAtOnce);
+  for (const auto& [index, key] : keys) {
+    call.db(index).Delete(call.Hash(key));
+    const std::string_view effect[] = {"del", key};
+    call.LogEffectIn(index, effect);
+    call.Notify(KeyEvent::kGeneric, "del", key, index);
+  }
+  call.reply.Ok();
+}
+
+// Memory is always freed incrementally, so SYNC and ASYNC are equivalent.
+void ClusterFlushSlot(SessionCall& call) {
+  if (!RequireCluster(call)) return;
+  const std::optional<uint16_t> slot = ParseSlot(call.args[2]);
+  if (!slot) return call.reply.Error(kInvalidSlotError);
+  const bool has_mode = call.args.size() == 4 && (EqualsIgnoreCase(call.args[3], "sync") ||
+                                                  EqualsIgnoreCase(call.args[3], "async"));
+  if (call.args.size() > 3 && !has_mode) return call.reply.Error(kSyntaxError);
+  const std::string_view args[] = {"slot.flush", call.args[2]};
+  SubmitToSlot(call, *slot, args, call.session.Defer());
+}
 
 void ClusterCountKeysInSlot(SessionCall& call) {
   if (!RequireCluster(call)) return;

@@ -97,6 +97,8 @@ std::string DescribeDatabases(const storage::Keyspace& keyspace, int64_t now_ms)
     lines += "db" + std::to_string(index) + "=" + std::to_string(database.size()) + "," +
              std::to_string(database.expiring_size()) + "," +
              std::to_string(ttl * database.expiring_size()) + "\n";
+    if (const size_t hashes = database.hashes_expiring_size(); hashes != 0)
+      lines += "hashes" + std::to_string(index) + "=" + std::to_string(hashes) + "\n";
   }
   return lines;
 }

@@ -33,7 +33,8 @@ inline constexpr Command kWholeKeyspaceCommands[] = {
 };
 // clang-format on
 
-// A line "db<index>=<keys>,<keys that expire>,<sum of their TTLs in ms>" for each database in use.
+// A line "db<index>=<keys>,<keys that expire>,<sum of their TTLs in ms>" for each database in use,
+// and "hashes<index>=<count>" if some of its hashes have deadlines of fields.
 std::string DescribeDatabases(const storage::Keyspace& keyspace, int64_t now_ms);
 
 // Commands between databases. A key's slot is the same in all of them.

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <cassert>
-#include <utility>
+
+#include "server/commands/observing/secrets.h"
+#include "server/config/settings.h"
 
 namespace server {
 namespace {
@@ -30,15 +32,31 @@ void CommandTimes::Reset() {
   all_.clear();
 }
 
-void SlowLog::Add(SlowCommand command, std::span<const std::string_view> args, size_t size_max) {
-  const size_t shown = args.size() > kArgsMax ? kArgsMax - 1 : args.size();
-  for (const std::string_view arg : args.first(shown)) command.args.push_back(Shortened(arg));
-  if (shown < args.size()) {
-    command.args.push_back("... (" + std::to_string(args.size() - shown) + " more arguments)");
+std::vector<std::string> LoggedArgs(const Command& command,
+                                    std::span<const std::string_view> args) {
+  const std::vector<std::string_view> all = commands::HideSecrets(command, args);
+  const size_t shown = all.size() > kArgsMax ? kArgsMax - 1 : all.size();
+  std::vector<std::string> logged;
+  for (const std::string_view arg : std::span(all).first(shown)) logged.push_back(Shortened(arg));
+  if (shown < all.size())
+    logged.push_back("... (" + std::to_string(all.size() - shown) + " more arguments)");
+  return logged;
+}
+
+size_t EntriesMaxOf(LogKind kind, const Settings& settings) {
+  if (kind == kSlowLog) return static_cast<size_t>(settings.slowlog_max_len);
+  return static_cast<size_t>(kind == kLargeRequestLog ? settings.commandlog_large_request_max_len
+                                                      : settings.commandlog_large_reply_max_len);
+}
+
+void AddErrors(std::string_view code, uint64_t count, ErrorCounts& errors) {
+  constexpr size_t kCodesMax = 128;  // As in Redis.
+  const auto found = errors.find(code);
+  if (found != errors.end()) {
+    found->second += count;
+  } else if (errors.size() < kCodesMax) {
+    errors.emplace(code, count);
   }
-  command.id = ids_.fetch_add(1, std::memory_order_relaxed);
-  commands_.push_front(std::move(command));
-  if (commands_.size() > size_max) commands_.resize(size_max);
 }
 
 }  // namespace server

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <array>
-#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <memory>
@@ -17,6 +16,8 @@
 #include "server/commands/observing/latency_log.h"
 
 namespace server {
+
+struct Settings;
 
 // Call counts and execution times per command on one shard.
 //
@@ -55,54 +56,39 @@ class CommandTimes {
   std::vector<std::unique_ptr<CommandStat>> all_;
 };
 
-struct SlowCommand {
+// The logs of COMMANDLOG. SLOWLOG shows the first.
+enum LogKind : uint8_t { kSlowLog, kLargeRequestLog, kLargeReplyLog };
+
+struct LoggedCommand {
   uint64_t id = 0;  // Rises with time, over all shards of a node.
   int64_t at_s = 0;
-  uint64_t micros = 0;
+  uint64_t value = 0;  // Microseconds or bytes.
   std::vector<std::string> args;
   std::string address;      // The client's.
   std::string client_name;  // CLIENT SETNAME
 };
 
-// One shard's slow commands, newest first, for SLOWLOG.
-class SlowLog {
- public:
-  // `ids` is shared by the logs of a node.
-  explicit SlowLog(std::atomic<uint64_t>& ids) : ids_(ids) {}
+using CommandLog = std::deque<LoggedCommand>;  // Newest first.
 
-  // Keeps the newest `size_max` entries and truncates long commands as Redis does. The caller must
-  // have redacted passwords.
-  void Add(SlowCommand command, std::span<const std::string_view> args, size_t size_max);
-  const std::deque<SlowCommand>& commands() const { return commands_; }
-  void Reset() { commands_.clear(); }
-
- private:
-  std::atomic<uint64_t>& ids_;
-  std::deque<SlowCommand> commands_;
-};
+// Redacts passwords, and truncates a long command as Redis does.
+std::vector<std::string> LoggedArgs(const Command& command, std::span<const std::string_view> args);
+size_t EntriesMaxOf(LogKind kind, const Settings& settings);
 
 // How many replies began with each error code: "ERR", "WRONGTYPE".
 using ErrorCounts = std::map<std::string, uint64_t, std::less<>>;
 
-struct Observations {
-  explicit Observations(std::atomic<uint64_t>& slow_ids) : slow_log(slow_ids) {}
+// The code of an error reply in RESP.
+inline std::string_view ErrorCodeOf(std::string_view reply) {
+  return reply.substr(1, reply.find_first_of(" \r") - 1);
+}
+// The number of codes is limited, because scripts make up their own.
+void AddErrors(std::string_view code, uint64_t count, ErrorCounts& errors);
 
+struct Observations {
   CommandTimes command_times;
-  SlowLog slow_log;
+  std::array<CommandLog, 3> logs;  // By LogKind.
   LatencyEvents latencies;
   ErrorCounts errors;
-
-  // `reply` is an error in RESP.
-  void CountError(std::string_view reply) {
-    constexpr size_t kCodesMax = 128;  // As in Redis; scripts make up codes of their own.
-    const std::string_view code = reply.substr(1, reply.find_first_of(" \r") - 1);
-    const auto found = errors.find(code);
-    if (found != errors.end()) {
-      ++found->second;
-    } else if (errors.size() < kCodesMax) {
-      errors.emplace(code, 1);
-    }
-  }
 };
 
 }  // namespace server

@@ -164,6 +164,14 @@ struct ClientDetails {
   int64_t sent_bytes = 0;
 };
 
+// WAIT and WAITAOF
+struct WaitGoal {
+  int64_t replicas = 0;
+  int64_t timeout_ms = 0;  // 0 for none.
+  bool on_disk = false;    // WAITAOF
+  bool on_leader = false;  // Its numlocal.
+};
+
 class Session {
  public:
   virtual ~Session() = default;
@@ -176,7 +184,7 @@ class Session {
 
   virtual void Exec(SessionCall& call) = 0;
   virtual void Watch(SessionCall& call) = 0;
-  virtual void Wait(SessionCall& call, int64_t replicas, int64_t timeout_ms) = 0;
+  virtual void Wait(SessionCall& call, const WaitGoal& goal) = 0;
 
   virtual void Close() = 0;  // Drops unsent replies.
   // Runs no further commands, and closes once the outstanding replies are sent.

@@ -39,22 +39,71 @@ void AskShards(SessionCall& call, std::function<Part(Observations&)> take,
                             });
 }
 
-constexpr int64_t kShownUnlessAsked = 10;
-
-// Each shard keeps up to slowlog-max-len entries, so together they may exceed it.
-size_t KeptCommands(const SessionCall& call) {
-  return static_cast<size_t>(call.node.settings().slowlog_max_len);
-}
-
-void Reply(resp::Writer& reply, const SlowCommand& command) {
+void Reply(resp::Writer& reply, const LoggedCommand& command) {
   reply.Array(6);
   reply.Integer(static_cast<int64_t>(command.id));
   reply.Integer(command.at_s);
-  reply.Integer(static_cast<int64_t>(command.micros));
+  reply.Integer(static_cast<int64_t>(command.value));
   reply.Array(command.args.size());
   for (const std::string& arg : command.args) reply.Bulk(arg);
   reply.Bulk(command.address);
   reply.Bulk(command.client_name);
+}
+
+// Each shard keeps as many entries as the setting allows, so together they may exceed it.
+void GetLog(SessionCall& call, LogKind kind, std::string_view count_text) {
+  const std::optional<int64_t> asked = ParseInteger(count_text);
+  if (!asked || *asked < -1) {
+    return call.reply.Error("ERR count should be greater than or equal to -1");
+  }
+  const size_t count = std::min(*asked == -1 ? SIZE_MAX : static_cast<size_t>(*asked),
+                                EntriesMaxOf(kind, call.node.settings()));
+  using Commands = std::vector<LoggedCommand>;
+  AskShards<Commands>(
+      call,
+      [kind, count](Observations& own) {
+        const CommandLog& all = own.logs[kind];
+        return Commands(all.begin(),
+                        all.begin() + static_cast<std::ptrdiff_t>(std::min(count, all.size())));
+      },
+      [count](resp::Writer& reply, const std::vector<Commands>& of_shards) {
+        Commands joined;
+        for (const Commands& own : of_shards) joined.insert(joined.end(), own.begin(), own.end());
+        std::ranges::sort(joined, std::greater(), &LoggedCommand::id);
+        if (joined.size() > count) joined.resize(count);
+        reply.Array(joined.size());
+        for (const LoggedCommand& command : joined) Reply(reply, command);
+      });
+}
+
+void CountLog(SessionCall& call, LogKind kind) {
+  AskShards<size_t>(
+      call, [kind](Observations& own) { return own.logs[kind].size(); },
+      [kept = EntriesMaxOf(kind, call.node.settings())](resp::Writer& reply,
+                                                        const std::vector<size_t>& of_shards) {
+        size_t sum = 0;
+        for (const size_t own : of_shards) sum += own;
+        reply.Integer(static_cast<int64_t>(std::min(sum, kept)));
+      });
+}
+
+void ResetLog(SessionCall& call, LogKind kind) {
+  AskShards<int>(
+      call,
+      [kind](Observations& own) {
+        own.logs[kind].clear();
+        return 0;
+      },
+      [](resp::Writer& reply, const std::vector<int>&) { reply.Ok(); });
+}
+
+// The last argument. Returns nullopt after an error reply.
+std::optional<LogKind> ParseLogKind(SessionCall& call) {
+  if (EqualsIgnoreCase(call.args.back(), "slow")) return kSlowLog;
+  if (EqualsIgnoreCase(call.args.back(), "large-request")) return kLargeRequestLog;
+  if (EqualsIgnoreCase(call.args.back(), "large-reply")) return kLargeReplyLog;
+  call.reply.Error("ERR type should be one of the following: slow, large-request, large-reply");
+  return std::nullopt;
 }
 
 // What LATENCY DOCTOR needs besides the events.
@@ -169,50 +218,23 @@ void SlowLogGet(SessionCall& call) {
     return call.reply.Error("ERR unknown subcommand or wrong number of arguments for '" +
                             std::string(call.args[1]) + "'. Try SLOWLOG HELP.");
   }
-  const std::optional<int64_t> asked =
-      call.args.size() == 3 ? ParseInteger(call.args[2]) : kShownUnlessAsked;
-  if (!asked || *asked < -1) {
-    return call.reply.Error("ERR count should be greater than or equal to -1");
-  }
-  const size_t count = *asked == -1 ? SIZE_MAX : static_cast<size_t>(*asked);
-  using Commands = std::vector<SlowCommand>;
-  AskShards<Commands>(
-      call,
-      [count](Observations& own) {
-        const auto& all = own.slow_log.commands();
-        return Commands(all.begin(),
-                        all.begin() + static_cast<std::ptrdiff_t>(std::min(count, all.size())));
-      },
-      [count = std::min(count, KeptCommands(call))](resp::Writer& reply,
-                                                    const std::vector<Commands>& of_shards) {
-        Commands joined;
-        for (const Commands& own : of_shards) joined.insert(joined.end(), own.begin(), own.end());
-        std::sort(joined.begin(), joined.end(),
-                  [](const SlowCommand& a, const SlowCommand& b) { return a.id > b.id; });
-        if (joined.size() > count) joined.resize(count);
-        reply.Array(joined.size());
-        for (const SlowCommand& command : joined) Reply(reply, command);
-      });
+  GetLog(call, kSlowLog, call.args.size() == 3 ? call.args[2] : "10");
 }
 
-void SlowLogLen(SessionCall& call) {
-  AskShards<size_t>(
-      call, [](Observations& own) { return own.slow_log.commands().size(); },
-      [kept = KeptCommands(call)](resp::Writer& reply, const std::vector<size_t>& of_shards) {
-        size_t sum = 0;
-        for (const size_t own : of_shards) sum += own;
-        reply.Integer(static_cast<int64_t>(std::min(sum, kept)));
-      });
+void SlowLogLen(SessionCall& call) { CountLog(call, kSlowLog); }
+
+void SlowLogReset(SessionCall& call) { ResetLog(call, kSlowLog); }
+
+void CommandLogGet(SessionCall& call) {
+  if (const std::optional<LogKind> kind = ParseLogKind(call)) GetLog(call, *kind, call.args[2]);
 }
 
-void SlowLogReset(SessionCall& call) {
-  AskShards<int>(
-      call,
-      [](Observations& own) {
-        own.slow_log.Reset();
-        return 0;
-      },
-      [](resp::Writer& reply, const std::vector<int>&) { reply.Ok(); });
+void CommandLogLen(SessionCall& call) {
+  if (const std::optional<LogKind> kind = ParseLogKind(call)) CountLog(call, *kind);
+}
+
+void CommandLogReset(SessionCall& call) {
+  if (const std::optional<LogKind> kind = ParseLogKind(call)) ResetLog(call, *kind);
 }
 
 void LatencyHistogram(SessionCall& call) {

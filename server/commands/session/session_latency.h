@@ -1,5 +1,5 @@
-// SLOWLOG and LATENCY: the node's slowest commands, its slow events, and the histograms of its
-// commands.
+// SLOWLOG, COMMANDLOG and LATENCY: the node's slowest and largest commands, its slow events, and
+// the histograms of its commands.
 #pragma once
 
 #include "server/call/command.h"
@@ -8,6 +8,9 @@
 
 namespace server::commands {
 
+void CommandLogGet(SessionCall& call);
+void CommandLogLen(SessionCall& call);
+void CommandLogReset(SessionCall& call);
 void SlowLogGet(SessionCall& call);
 void SlowLogLen(SessionCall& call);
 void SlowLogReset(SessionCall& call);
@@ -24,7 +27,20 @@ inline constexpr Command kSlowLogSubcommands[] = {
      "server", "2.2.12", "Forgets the recorded slow commands"},
 };
 
+inline constexpr Command kCommandLogSubcommands[] = {
+    {"commandlog|get", 4, kAdmin | kLoading | kStale, {}, nullptr, CommandLogGet,
+     "server", "8.1.0", "Shows the latest entries of a log, or all with -1"},
+    {"commandlog|help", 2, kLoading | kStale, {}, nullptr, Help,
+     "server", "8.1.0", "Lists the subcommands"},
+    {"commandlog|len", 3, kAdmin | kLoading | kStale, {}, nullptr, CommandLogLen,
+     "server", "8.1.0", "Counts the entries of a log"},
+    {"commandlog|reset", 3, kAdmin | kLoading | kStale, {}, nullptr, CommandLogReset,
+     "server", "8.1.0", "Empties a log"},
+};
+
 inline constexpr Command kSlowLogCommands[] = {
+    {"commandlog", -2, 0, {}, nullptr, nullptr,
+     "server", "8.1.0", "Inspects the logs of slow and large commands", kCommandLogSubcommands},
     {"slowlog", -2, 0, {}, nullptr, nullptr,
      "server", "2.2.12", "Inspects the record of slow commands", kSlowLogSubcommands},
 };

@@ -1,6 +1,8 @@
 #include "server/commands/session/session_server.h"
 
+#include <algorithm>
 #include <chrono>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -26,6 +28,38 @@ void StartCheckpoint(SessionCall& call, bool with_file) {
   call.session.multi.executing ? node.scheduler.Defer(start) : start();
 }
 
+// The last argument. Returns nullopt after an error reply.
+std::optional<int64_t> ParseWaitTimeout(SessionCall& call) {
+  const std::optional<int64_t> timeout_ms = ParseInteger(call.args.back());
+  if (timeout_ms && *timeout_ms >= 0) return timeout_ms;
+  call.reply.Error(timeout_ms ? "ERR timeout is negative"
+                              : "ERR timeout is not an integer or out of range");
+  return std::nullopt;
+}
+
+void CancelSave(SessionCall& call) {
+  if (!call.node.persistence.checkpoint_running())
+    return call.reply.Error("ERR Background saving is currently not in progress or scheduled");
+  call.node.persistence.CancelSave();
+  call.reply.Simple("Background saving cancelled");
+}
+
+// Returns a partition whose other reachable replicas are no majority.
+std::optional<size_t> FindDependentPartition(const Topology& topology) {
+  const auto is_up = [&](raft::NodeId id) {
+    const ClusterNode* node = topology.Find(id);
+    return id != topology.self && node != nullptr && node->connected && !node->suspected &&
+           node->unfit != Unfit::kStopping;
+  };
+  for (size_t id = 0; topology.cluster_enabled && id < topology.partitions.size(); ++id) {
+    const std::vector<raft::NodeId>& replicas = topology.partitions[id].replicas;
+    if (std::ranges::count(replicas, topology.self) != 0 &&
+        2 * std::ranges::count_if(replicas, is_up) <= std::ssize(replicas))
+      return id;
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 // Reads the clock, because the shard's time has only milliseconds.
@@ -42,10 +76,31 @@ void Wait(SessionCall& call) {
     return call.reply.Error("ERR WAIT cannot be used with replica instances.");
   const std::optional<int64_t> replicas = ParseInteger(call.args[1]);
   if (!replicas) return call.reply.Error(kNotAnInteger);
-  const std::optional<int64_t> timeout_ms = ParseInteger(call.args[2]);
-  if (!timeout_ms) return call.reply.Error("ERR timeout is not an integer or out of range");
-  if (*timeout_ms < 0) return call.reply.Error("ERR timeout is negative");
-  call.session.Wait(call, *replicas, *timeout_ms);
+  const std::optional<int64_t> timeout_ms = ParseWaitTimeout(call);
+  if (timeout_ms) call.session.Wait(call, {.replicas = *replicas, .timeout_ms = *timeout_ms});
+}
+
+void WaitAof(SessionCall& call) {
+  const std::optional<int64_t> local = ParseInteger(call.args[1]);
+  if (!local) return call.reply.Error(kNotAnInteger);
+  if (*local != 0 && *local != 1)
+    return call.reply.Error("ERR value is out of range, value must between 0 and 1");
+  const int64_t replicas = ParseInteger(call.args[2]).value_or(-1);
+  if (replicas < 0) return call.reply.Error("ERR value is out of range, must be positive");
+  const std::optional<int64_t> timeout_ms = ParseWaitTimeout(call);
+  if (!timeout_ms) return;
+  const Settings& settings = call.node.settings();
+  if (settings.replicaof)
+    return call.reply.Error("ERR WAITAOF cannot be used with replica instances.");
+  if (*local == 1 && !settings.appendonly) {
+    return call.reply.Error(
+        "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.");
+  }
+  if (call.node.state.clustered() && !call.node.topology()->PeersAreCurrent())
+    return call.reply.Error(kNotUpgradedError);
+  call.session.Wait(
+      call,
+      {.replicas = replicas, .timeout_ms = *timeout_ms, .on_disk = true, .on_leader = *local == 1});
 }
 
 void Save(SessionCall& call) {
@@ -59,6 +114,7 @@ void Save(SessionCall& call) {
 }
 
 void BackgroundSave(SessionCall& call) {
+  if (call.args.size() == 2 && EqualsIgnoreCase(call.args[1], "cancel")) return CancelSave(call);
   const bool scheduled = call.args.size() == 2 && EqualsIgnoreCase(call.args[1], "schedule");
   if (call.args.size() > 1 && !scheduled) return call.reply.Error(kSyntaxError);
   if (call.node.persistence.checkpoint_running()) {
@@ -81,13 +137,16 @@ void BackgroundRewrite(SessionCall& call) {
 
 void LastSave(SessionCall& call) { call.reply.Integer(call.node.persistence.last_checkpoint_s()); }
 
-// NOW has no effect, because every acknowledged write is on a majority already.
+// NOW has no effect, because every acknowledged write is on a majority already. FAILOVER
+// has none, because a node always hands over its leadership.
 void Shutdown(SessionCall& call) {
   bool save = false;
   bool nosave = false;
   bool force = false;
   bool now = false;
   bool abort = false;
+  bool safe = false;
+  bool failover = false;
   for (const std::string_view option : call.args.subspan(1)) {
     if (EqualsIgnoreCase(option, "save")) {
       save = true;
@@ -99,14 +158,25 @@ void Shutdown(SessionCall& call) {
       force = true;
     } else if (EqualsIgnoreCase(option, "abort")) {
       abort = true;
+    } else if (EqualsIgnoreCase(option, "safe")) {
+      safe = true;
+    } else if (EqualsIgnoreCase(option, "failover")) {
+      failover = true;
     } else {
       return call.reply.Error(kSyntaxError);
     }
   }
-  if ((save && nosave) || (abort && (save || nosave || now || force))) {
+  if ((save && nosave) || (abort && (save || nosave || now || force || safe || failover))) {
     return call.reply.Error(kSyntaxError);
   }
   if (abort) return call.reply.Error("ERR No shutdown in progress.");
+  if (failover && !call.node.state.clustered())
+    return call.reply.Error("ERR SHUTDOWN FAILOVER is only supported in cluster mode.");
+  if (const auto partition = FindDependentPartition(*call.node.topology());
+      partition && safe && !force) {
+    return call.reply.Error("ERR SHUTDOWN SAFE is refused: partition " +
+                            std::to_string(*partition) + " has no majority without this node");
+  }
   const auto script = LongScriptOf(call.node);
   if (script && !nosave) return call.reply.Error(scripting::BusyError(*script));
 

@@ -18,13 +18,16 @@ void Save(SessionCall& call);
 void Shutdown(SessionCall& call);
 void Time(SessionCall& call);
 void Wait(SessionCall& call);
+void WaitAof(SessionCall& call);
 
 // clang-format off
 inline constexpr Command kServerCommands[] = {
     {"time", 1, kLoading | kStale | kFast | kReadsClock, {}, nullptr, Time,
      "server", "2.6.0", "Reads the server's clock"},
-    {"wait", 3, kNoScript | kConnection, {}, nullptr, Wait,
+    {"wait", 3, kBlocking | kConnection, {}, nullptr, Wait,
      "generic", "3.0.0", "Waits until enough followers have this connection's writes"},
+    {"waitaof", 4, kBlocking | kConnection, {}, nullptr, WaitAof,
+     "generic", "7.2.0", "Waits until enough replicas have synced this connection's writes"},
     {"save", 1, kAdmin | kNoScript | kNoAsyncLoading | kNoMulti, {}, nullptr, Save,
      "server", "1.0.0", "Writes a checkpoint and the RDB file, and answers when it is done"},
     {"bgsave", -1, kAdmin | kNoScript | kNoAsyncLoading, {}, nullptr, BackgroundSave,

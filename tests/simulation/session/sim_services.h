@@ -75,6 +75,10 @@ class SimServices final : public server::MaintenanceApi,
 
   void Checkpoint(bool, Done done) override { Later(done, ""); }
   bool checkpoint_running() const override { return false; }
+  void CancelSave() override {}
+  void ConfirmSync(raft::NodeId, uint32_t, raft::Index, std::function<void()> done) override {
+    Later([done](const std::string&) { done(); }, "");
+  }
   int64_t last_checkpoint_s() const override { return 0; }
   void Shutdown(bool, Done done) override { Refuse(done); }
 

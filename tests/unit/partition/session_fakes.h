@@ -27,8 +27,8 @@ class FakeSession final : public Session {
     call.reply.Simple("exec ran");
   }
   void Watch(SessionCall& call) override { call.reply.Ok(); }
-  void Wait(SessionCall& call, int64_t replicas, int64_t timeout_ms) override {
-    call.reply.Integer(replicas * 1000 + timeout_ms);
+  void Wait(SessionCall& call, const WaitGoal& goal) override {
+    call.reply.Integer(goal.replicas * 1000 + goal.timeout_ms);
   }
 
   void Push(std::string_view message) override { *late_ += message; }
@@ -180,6 +180,10 @@ class FakeNode final : ConfigApi,
     checkpoint = std::move(answer);
   }
   bool checkpoint_running() const override { return checkpoint != nullptr; }
+  void CancelSave() override { checkpoint = nullptr; }
+  void ConfirmSync(raft::NodeId, uint32_t, raft::Index, std::function<void()> done) override {
+    done();
+  }
   int64_t last_checkpoint_s() const override { return 777; }
   void Shutdown(bool save, std::function<void(std::string error)> done) override {
     shutdowns.push_back(save);

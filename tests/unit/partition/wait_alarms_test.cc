@@ -37,7 +37,7 @@ TEST_CASE("wait alarms: a blocked client needs no tick until it ends") {
   command.answer = [](const Outcome&) {};
   node.host->Submit(std::move(command));
   const DeferredCommands& deferred = node.host->deferred();
-  REQUIRE(deferred.blocked_clients() == 1);
+  REQUIRE(deferred.CountBlocked().clients == 1);
   CHECK_FALSE(deferred.WantsTick(node.now_ms + 9999));
   CHECK(deferred.WantsTick(node.now_ms + 10'000));
   wait->Stop(KeyWait::End::kGone);

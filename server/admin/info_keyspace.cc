@@ -1,0 +1,112 @@
+// The keyspace section of INFO. In the view as one Redis it covers the whole cluster.
+#include <memory>
+#include <set>
+#include <utility>
+
+#include "base/parse_number.h"
+#include "server/admin/info_parts.h"
+#include "server/call/peer_commands.h"
+#include "server/cluster/text_lines.h"
+#include "server/partition/partition_call.h"
+#include "server/shard/shard.h"
+
+namespace server {
+namespace {
+
+struct DatabaseInfo {
+  uint64_t keys = 0;
+  uint64_t expires = 0;
+  uint64_t ttl_sum_ms = 0;
+  uint64_t expiring_hashes = 0;  // Those with deadlines of fields.
+};
+
+// Adds the lines of commands::DescribeDatabases.
+void AddDatabases(std::string_view lines, std::map<int, DatabaseInfo>& databases) {
+  ForEachLine(lines, [&](std::string_view name, std::string_view counts) {
+    const auto of = [&](std::string_view prefix) -> DatabaseInfo& {
+      return databases[base::ParseNumber<int>(name.substr(prefix.size())).value_or(0)];
+    };
+    if (name.starts_with("hashes"))
+      of("hashes").expiring_hashes += base::ParseNumber<uint64_t>(counts).value_or(0);
+    if (!name.starts_with("db")) return;
+    DatabaseInfo& database = of("db");
+    int field = 0;
+    ForEachPart(counts, ',', [&](std::string_view part) {
+      const uint64_t number = base::ParseNumber<uint64_t>(part).value_or(0);
+      (field == 0 ? database.keys : field == 1 ? database.expires : database.ttl_sum_ms) += number;
+      ++field;
+    });
+  });
+}
+
+bool HasOtherLeader(const ShardState& state, uint32_t partition) {
+  const PartitionPlacement* placement = state.PlacementOf(partition);
+  if (placement == nullptr || state.Leads(partition)) return false;
+  const ClusterNode* leader = state.topology->Find(placement->leader);
+  return leader != nullptr && leader->connected && !leader->suspected;
+}
+
+struct LeaderQuestions {
+  void Finish() {
+    if (done) std::exchange(done, nullptr)();
+  }
+
+  std::set<uint32_t> unanswered;
+  std::function<void()> done;  // Null once it was called.
+};
+
+}  // namespace
+
+// A follower's own counts lack the client's last writes. They serve if the leader is slow to
+// answer, because INFO must work during an election. Without a replica, the last answer serves.
+void AskLeadersForDatabases(const std::shared_ptr<InfoParts>& parts, std::function<void()> done) {
+  constexpr int64_t kTimeoutMs = 100;
+  constexpr int64_t kTimeoutWithoutReplicaMs = 1000;
+  Shard& shard = parts->caller;
+  std::map<uint32_t, std::string>& known = shard.health().remote_databases();
+  const auto questions = std::make_shared<LeaderQuestions>();
+  questions->done = std::move(done);
+  std::set<uint32_t> absent;
+  for (uint32_t partition = 0; partition < shard.state().partitions(); ++partition) {
+    if (parts->databases.try_emplace(partition, known[partition]).second) absent.insert(partition);
+    if (HasOtherLeader(shard.state(), partition) && !shard.scripts().runs_session_command())
+      questions->unanswered.insert(partition);
+  }
+  if (questions->unanswered.empty()) return questions->Finish();
+
+  const std::string_view args[] = {commands::kDatabasesInfo.name};
+  for (const uint32_t partition : std::set(questions->unanswered)) {
+    Deferred question = DeferredOf(CallOf(commands::kDatabasesInfo, args, 0, 2), /*slot=*/0);
+    question.answer = [&known, weak = std::weak_ptr(parts), questions,
+                       partition](const Outcome& outcome) {
+      if (outcome.reply.starts_with('$')) {
+        known[partition] = outcome.reply.substr(outcome.reply.find('\n') + 1);
+        if (const auto own = weak.lock()) own->databases[partition] = known[partition];
+      }
+      questions->unanswered.erase(partition);
+      if (questions->unanswered.empty()) questions->Finish();
+    };
+    shard.services().partitions.Submit(partition, std::move(question));
+  }
+  shard.loop().After(kTimeoutMs, [&shard, questions, absent = std::move(absent)] {
+    const auto is_absent = [&](uint32_t partition) { return absent.contains(partition); };
+    if (std::ranges::none_of(questions->unanswered, is_absent)) return questions->Finish();
+    shard.loop().After(kTimeoutWithoutReplicaMs - kTimeoutMs, [questions] { questions->Finish(); });
+  });
+}
+
+std::string KeyspaceSection(const InfoParts& parts) {
+  std::map<int, DatabaseInfo> databases;
+  for (const auto& [partition, lines] : parts.databases) AddDatabases(lines, databases);
+  InfoSection section("Keyspace");
+  for (const auto& [index, count] : databases) {
+    const uint64_t ttl = count.expires == 0 ? 0 : count.ttl_sum_ms / count.expires;
+    section.Add("db" + std::to_string(index),
+                "keys=" + std::to_string(count.keys) + ",expires=" + std::to_string(count.expires) +
+                    ",avg_ttl=" + std::to_string(ttl) +
+                    ",subexpiry=" + std::to_string(count.expiring_hashes));
+  }
+  return section.text();
+}
+
+}  // namespace server

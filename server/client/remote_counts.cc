@@ -1,0 +1,127 @@
+#include "server/client/remote_counts.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/little_endian.h"
+
+namespace server {
+namespace {
+
+enum class Record : uint8_t { kRow, kError, kSlow, kBlocked };
+
+struct RowNumbers {
+  uint64_t ns;
+  uint64_t nested;
+  uint64_t nested_ns;
+  uint64_t failed;
+  uint64_t rejected;
+};
+
+void PutCountsText(std::string_view text, std::string& out) {
+  base::PutInteger(static_cast<uint32_t>(text.size()), out);
+  out += text;
+}
+
+std::string_view TakeCountsText(base::Reader& in) { return in.TakeBytes(in.Take<uint32_t>()); }
+
+// A subcommand is named "object|encoding".
+const Command* TakeCommand(base::Reader& in) {
+  const std::string_view name = TakeCountsText(in);
+  const size_t bar = name.find('|');
+  const Command* command = FindCommand(name.substr(0, bar));
+  if (command == nullptr || bar == std::string_view::npos) return command;
+  return FindSubcommand(*command, name.substr(bar + 1));
+}
+
+void TakeRecord(base::Reader& in, RemoteCounts& counts) {
+  switch (in.Take<Record>()) {
+    case Record::kRow: {
+      const Command* command = TakeCommand(in);
+      const auto row = in.Take<RowNumbers>();
+      if (command == nullptr) return;
+      return counts.rows.push_back(
+          {command, row.ns, row.nested, row.nested_ns, row.failed, row.rejected});
+    }
+    case Record::kError: {
+      const std::string code(TakeCountsText(in));
+      if (code.find_first_of(" \r") != std::string::npos) in.Fail();
+      counts.errors[code] = in.Take<uint64_t>();
+      return;
+    }
+    case Record::kSlow: {
+      RemoteCounts::Slow slow{TakeCommand(in), in.Take<uint64_t>(), in.Take<uint64_t>(), {}};
+      for (auto left = in.Take<uint8_t>(); left > 0; --left)
+        slow.args.emplace_back(TakeCountsText(in));
+      if (slow.command != nullptr) counts.slow.push_back(std::move(slow));
+      return;
+    }
+    case Record::kBlocked:
+      return counts.blocked.push_back({in.Take<uint64_t>(), in.TakeBool()});
+  }
+  in.Fail();
+}
+
+}  // namespace
+
+RemoteCounts::Row& RemoteCounts::Of(const Command& command) {
+  const auto found = std::ranges::find(rows, &command, &Row::command);
+  return found != rows.end() ? *found : rows.emplace_back(Row{.command = &command});
+}
+
+bool RemoteCounts::empty() const {
+  return hits + misses == 0 && rows.empty() && errors.empty() && slow.empty() && blocked.empty();
+}
+
+void RemoteCounts::Clear() {
+  hits = misses = 0;
+  rows.clear();
+  errors.clear();
+  slow.clear();
+  blocked.clear();
+}
+
+// Little-endian. A text is its length u32 and its bytes.
+//   hits u64 | misses u64 | record*
+//   0 u8 | command text | ns u64 | nested u64 | nested_ns u64 | failed u64 | rejected u64
+//   1 u8 | error code text | count u64
+//   2 u8 | command text | client u64 | ns u64 | arguments u8 | each a text
+//   3 u8 | blocked client u64 | has_timeout u8
+void Encode(const RemoteCounts& counts, std::string& out) {
+  base::PutInteger(counts.hits, out);
+  base::PutInteger(counts.misses, out);
+  for (const RemoteCounts::Row& row : counts.rows) {
+    base::PutInteger(Record::kRow, out);
+    PutCountsText(row.command->name, out);
+    base::PutInteger(RowNumbers{row.ns, row.nested, row.nested_ns, row.failed, row.rejected}, out);
+  }
+  for (const auto& [code, count] : counts.errors) {
+    base::PutInteger(Record::kError, out);
+    PutCountsText(code, out);
+    base::PutInteger(count, out);
+  }
+  for (const RemoteCounts::Slow& slow : counts.slow) {
+    base::PutInteger(Record::kSlow, out);
+    PutCountsText(slow.command->name, out);
+    base::PutInteger(slow.client, out);
+    base::PutInteger(slow.ns, out);
+    base::PutInteger(static_cast<uint8_t>(slow.args.size()), out);
+    for (const std::string& arg : slow.args) PutCountsText(arg, out);
+  }
+  for (const RemoteCounts::Blocked& blocked : counts.blocked) {
+    base::PutInteger(Record::kBlocked, out);
+    base::PutInteger(blocked.client, out);
+    out.push_back(static_cast<char>(blocked.has_timeout));
+  }
+}
+
+bool Decode(std::string_view bytes, RemoteCounts& counts) {
+  base::Reader in(bytes);
+  counts.Clear();
+  counts.hits = in.Take<uint64_t>();
+  counts.misses = in.Take<uint64_t>();
+  while (in.ok() && !in.AtEnd()) TakeRecord(in, counts);
+  return in.ok();
+}
+
+}  // namespace server

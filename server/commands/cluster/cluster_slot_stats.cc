@@ -1,0 +1,149 @@
+// CLUSTER SLOT-STATS. It counts the keys when it is asked, so that commands pay nothing for it.
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/ascii.h"
+#include "discovery/slots.h"
+#include "server/call/errors.h"
+#include "server/call/numbers.h"
+#include "server/commands/api/services.h"
+#include "server/commands/cluster/cluster_commands.h"
+
+namespace server::commands {
+namespace {
+
+struct SlotStatsQuery {
+  enum class Order { kBySlot, kDescending, kAscending };
+
+  uint16_t first = 0;
+  uint16_t last = discovery::kSlots - 1;
+  Order order = Order::kBySlot;
+  size_t limit = discovery::kSlots;
+};
+
+// These two return an error, or nothing.
+std::string ParseSlotsRange(std::span<const std::string_view> args, SlotStatsQuery& query) {
+  const std::optional<uint16_t> first = ParseSlot(args[0]);
+  const std::optional<uint16_t> last = ParseSlot(args[1]);
+  if (!first || !last) return std::string(kInvalidSlotError);
+  if (*first > *last) {
+    return "ERR Start slot number " + std::to_string(*first) + " is greater than end slot number " +
+           std::to_string(*last);
+  }
+  query = {.first = *first, .last = *last};
+  return {};
+}
+
+std::string ParseOrderBy(std::span<const std::string_view> args, SlotStatsQuery& query) {
+  if (!EqualsIgnoreCase(args[0], "key-count"))
+    return "ERR Unrecognized sort metric for ORDERBY. Only KEY-COUNT is measured.";
+  query = {.order = SlotStatsQuery::Order::kDescending, .limit = 16};
+  int limits = 0;
+  int orders = 0;
+  for (size_t i = 1; i < args.size(); ++i) {
+    const std::string option = base::ToLower(args[i]);
+    if (option == "limit" && i + 1 < args.size()) {
+      const int64_t limit = ParseInteger(args[++i]).value_or(0);
+      if (limit < 1 || limit > discovery::kSlots)
+        return "ERR Limit has to lie in between 1 and 16384 (maximum number of slots).";
+      query.limit = static_cast<size_t>(limit);
+      ++limits;
+    } else if (option == "asc" || option == "desc") {
+      if (option == "asc") query.order = SlotStatsQuery::Order::kAscending;
+      ++orders;
+    } else {
+      return std::string(kSyntaxError);
+    }
+  }
+  return limits > 1 || orders > 1 ? "ERR Multiple filters of the same type are disallowed." : "";
+}
+
+std::string SlotStatsReply(const SlotStatsQuery& query, std::vector<uint16_t> slots,
+                           const std::vector<int64_t>& counts, int resp_version) {
+  if (query.order != SlotStatsQuery::Order::kBySlot) {
+    const int sign = query.order == SlotStatsQuery::Order::kAscending ? 1 : -1;
+    std::ranges::sort(slots, {},
+                      [&](uint16_t slot) { return std::pair(sign * counts[slot], slot); });
+  }
+  slots.resize(std::min(slots.size(), query.limit));
+  std::string out;
+  resp::Writer reply(out, resp_version);
+  reply.Array(slots.size());
+  for (const uint16_t slot : slots) {
+    reply.Array(2);
+    reply.Integer(slot);
+    reply.Map(1);
+    reply.Bulk("key-count");
+    reply.Integer(counts[slot]);
+  }
+  return out;
+}
+
+// Each partition's thread writes the counts of its own slots only.
+struct SlotCounting {
+  std::vector<int64_t> counts = std::vector<int64_t>(discovery::kSlots);
+  std::vector<uint16_t> slots;
+  size_t missing = 0;
+  std::string error;
+};
+
+constexpr Command kCountSlots = {"cluster|slot-stats", 1, kRead, {}, nullptr, nullptr, "", "", ""};
+
+Gate CountKeysBySlot(Partition& partition, std::vector<int64_t>& counts) {
+  const storage::Keyspace& keyspace = partition.keyspace();
+  for (const int index : keyspace.databases_in_use()) {
+    keyspace.database(index).Scan(
+        0, SIZE_MAX, [&](const storage::Item& item) { ++counts[discovery::SlotOf(item.key())]; });
+  }
+  return {};
+}
+
+}  // namespace
+
+// As with COUNTKEYSINSLOT, a node reports the slots that it leads.
+void ClusterSlotStats(SessionCall& call) {
+  if (!RequireCluster(call)) return;
+  SlotStatsQuery query;
+  std::string error = "ERR unknown subcommand or wrong number of arguments for '" +
+                      std::string(call.args[1]) + "'. Try CLUSTER HELP.";
+  if (EqualsIgnoreCase(call.args[2], "slotsrange") && call.args.size() == 5)
+    error = ParseSlotsRange(call.args.subspan(3), query);
+  if (EqualsIgnoreCase(call.args[2], "orderby")) error = ParseOrderBy(call.args.subspan(3), query);
+  if (!error.empty()) return call.reply.Error(error);
+
+  const ShardState& state = call.node.state;
+  const auto counting = std::make_shared<SlotCounting>();
+  std::vector<uint32_t> partitions;
+  for (uint16_t slot = query.first; slot <= query.last; ++slot) {
+    const uint32_t partition = state.partition_map.PartitionOf(slot);
+    if (!state.Leads(partition)) continue;
+    counting->slots.push_back(slot);
+    if (partitions.empty() || partitions.back() != partition) partitions.push_back(partition);
+  }
+  if (partitions.empty()) return call.reply.Array(0);
+  counting->missing = partitions.size();
+  const auto on_counted = [counting, query, version = call.reply.version(),
+                           answer = call.session.Defer()](const Outcome& outcome) {
+    if (outcome.is_error()) counting->error = outcome.reply;
+    if (--counting->missing > 0) return;
+    if (!counting->error.empty()) return answer(counting->error);
+    answer(SlotStatsReply(query, std::move(counting->slots), counting->counts, version));
+  };
+  for (const uint32_t partition : partitions) {
+    Deferred deferred;
+    deferred.command = &kCountSlots;
+    deferred.caller.stale = true;  // Leadership may have just moved.
+    deferred.slot = state.partition_map.FirstSlot(partition);
+    deferred.run = [counting](Partition& on, std::string&) {
+      return CountKeysBySlot(on, counting->counts);
+    };
+    deferred.answer = on_counted;
+    call.node.partitions.Submit(partition, std::move(deferred));
+  }
+}
+
+}  // namespace server::commands
