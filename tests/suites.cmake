@@ -17,7 +17,7 @@ function(loom_test name timeout)
                                           SKIP_REGULAR_EXPRESSION "\nOK \\(skipped=[0-9]+\\)\n")
   # These mostly wait, so tools/test overlaps them with each other and with the fuzzers' build. The rest run alone.
   set(overlapping unit interop fuzz upgrade "differential.(copying|as_)" "integration.(http|repair|scripts|without_log)"
-      "replicated.(failover|one_server|order|partitions|sentinel|spanning)")
+      "replicated.(failover|one_server|order|partitions|sentinel|spanning|statistics|views)")
   list(JOIN overlapping | overlapping)
   if(NOT name MATCHES "^(${overlapping})")
     set_tests_properties(${name} PROPERTIES PROCESSORS 3)
@@ -45,6 +45,7 @@ if(NOT LOOM_FAILPOINTS)
   loom_test(integration.failpoints_refused 60 env LOOMCACHE_FAILPOINTS=wal.rotate=crash ${server} --check-config)
   set_tests_properties(integration.failpoints_refused PROPERTIES PASS_REGULAR_EXPRESSION "built without failpoints")
 endif()
+loom_test(integration.client_filters 120 ${python} tests/integration/test_client_filters.py ${server})
 loom_test(integration.ports 60 ${python} tests/integration/test_ports.py)
 loom_test(integration.check_config 120 ${python} tests/integration/check_config.py ${server})
 loom_test(integration.redis_py 300 tools/clients --preset ${preset})
@@ -60,7 +61,7 @@ if(NOT LOOM_SANITIZE)  # A sanitizer's own memory would count.
   loom_test(nightly.memory 7200 ${memory_check})
 endif()
 
-foreach(area busy databases failover one_server order partitions sentinel spanning)
+foreach(area busy databases failover one_server order partitions sentinel spanning statistics views)
   loom_test(replicated.${area} 300 ${python} tests/replicated/test_${area}.py ${server})
 endforeach()
 loom_test(nightly.busy 3600 ${python} tests/replicated/test_busy.py ${server} --full)
@@ -87,7 +88,8 @@ loom_test(integration.crash 300 ${crash_test} --rounds 7 --in-order --faults
 loom_test(nightly.crash 3600 ${crash_test} --rounds 100)
 loom_test(replicated.crash 300 ${crash_test} --standalone --rounds 4 --in-order --faults
           kill-leader,deaf-leader,shuffling-links,kill-all)
-loom_test(nightly.crash_standalone 3600 ${crash_test} --standalone --rounds 100)
+loom_test(nightly.crash_one_leader 3600 ${crash_test} --standalone --rounds 100)
+loom_test(nightly.crash_one_redis 3600 ${crash_test} --one-redis --transactions --pipeline-order --rounds 100)
 loom_test(integration.crash_transactions 300 ${crash_test} --transactions --pipeline-order --rounds 2 --in-order
           --faults crash-at-step,halves)
 loom_test(nightly.crash_transactions 3600 ${crash_test} --transactions --pipeline-order --rounds 100)
