@@ -217,7 +217,6 @@ inline DispatchOutcome KeyCommands::RunAt(const PreparedCommand& prepared, const
 // A script that may turn out to need other partitions.
 DispatchOutcome KeyCommands::RunScript(const PreparedCommand& prepared, const Destination& to) {
   const Command& command = *prepared.command;
-  const Args args = prepared.parsed.args;
   const bool stale = MayReadStale(command);
   const bool may_pass =
       to.has_keys && sequencer_.Pass(to.partition, stale && !MayChangeKeys(command));
@@ -226,8 +225,7 @@ DispatchOutcome KeyCommands::RunScript(const PreparedCommand& prepared, const De
 
   std::string& out = replies_.queue().buffer();
   const size_t begin = out.size();
-  Savepoint savepoint(host->partition(), ScriptIdOf(args[1]));
-  savepoint.Declare(command, args);
+  Savepoint savepoint(host->partition());
   const Gate gate = Execute(prepared, *host, stale, replies_.writer());
   if (!savepoint.abandoned()) {
     Finish(*host, gate, &savepoint);

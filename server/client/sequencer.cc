@@ -204,18 +204,13 @@ void Sequencer::StartAcross(Deferred command) {
 }
 
 // A script may turn out to need other partitions, or to meet a lock, and then starts again. Later
-// commands wait for that, unless the client has relaxed its order and the script is trusted.
+// commands wait for that.
 void Sequencer::StartScript(const Destination& to, Deferred script) {
-  ScriptHistory& history = context_.coordinator.script_history();
-  const uint64_t id = script.call->script_id();
-  const size_t holds = orders_all() || !to.has_keys || !history.StaysLocal(id) ? 1 : 0;
-  exclusive_ += holds;
+  ++exclusive_;
   script.answer = status_.lifetime().Guard(
-      [=, this, &history, call = script.call, answer = std::move(script.answer)](Outcome outcome) {
-        exclusive_ -= holds;
-        const bool spans = outcome.status == Outcome::Status::kSpans;
-        if (!outcome.is_error()) history.Note(id, !spans);
-        if (!spans) return answer(std::move(outcome));
+      [=, this, call = script.call, answer = std::move(script.answer)](Outcome outcome) {
+        --exclusive_;
+        if (outcome.status != Outcome::Status::kSpans) return answer(std::move(outcome));
         Destination next{.spans = true};
         if (outcome.slot && !to.has_keys) {
           next = {context_.state.partition_map.PartitionOf(*outcome.slot), *outcome.slot, true};

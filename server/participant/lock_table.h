@@ -25,7 +25,8 @@ struct LockHolder {
   uint32_t lease_ms = 0;
   std::vector<WatchToken> watches = {};
   Caller caller = {};
-  Work work = {};  // Once it is prepared: a copy of what the ledger holds.
+  bool extended = false;  // See StepRequest::extended.
+  Work work = {};         // Once it is prepared: a copy of what the ledger holds.
 };
 
 class LockTable {

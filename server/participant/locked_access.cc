@@ -11,21 +11,35 @@
 #include "server/call/peer_commands.h"
 #include "server/call/replies.h"
 #include "server/call/ticks.h"
+#include "server/participant/trial_runner.h"
 #include "server/partition/command_batch.h"
+#include "server/partition/errors.h"
 #include "server/partition/key_prefetcher.h"
 #include "storage/keyspace/value_codec.h"
 
 namespace server {
 namespace {
 
-// Sending a value up to this size costs less than another round trip.
+// Without extensions a value is copied whole or not at all. This size costs less than a round trip.
 constexpr size_t kEagerCopyBytesMax = 32 << 10;
 
 class Copier {
  public:
-  Copier(Call& call, std::vector<KeyCopy>& copies) : call_(call), copies_(copies) {}
+  Copier(Call& call, StepReply& reply, const LockRequest& request)
+      : call_(call), reply_(reply), request_(request) {}
 
-  bool fits() const { return bytes_ <= kTransactionBytesMax; }
+  bool fits() const {
+    return bytes_ <= (reply_.extended ? kExtendedBytesMax : kTransactionBytesMax);
+  }
+  size_t bytes_left() const {
+    return request_.reply_bytes_max - std::min<size_t>(bytes_, request_.reply_bytes_max);
+  }
+
+  bool SendsValue(const storage::Item& item, bool whole) const {
+    if (!reply_.extended) return whole || item.memory_bytes() <= kEagerCopyBytesMax;
+    return item.memory_bytes() <=
+           std::min<size_t>(bytes_left(), whole ? SIZE_MAX : request_.small_bytes_max);
+  }
 
   void Add(int database, const storage::Item& item, bool with_value) {
     // No value takes this many times more space in memory than encoded, but for tiny elements.
@@ -33,11 +47,25 @@ class Copier {
     if (with_value && item.memory_bytes() / kMemoryRatioMax > kTransactionBytesMax)
       bytes_ += item.memory_bytes();
     if (!fits()) return;
-    KeyCopy copy{database, std::string(item.key()), item.type(), item.expire_at_ms(),
-                 item.access()};
+    KeyCopy copy{.database = database,
+                 .key = std::string(item.key()),
+                 .type = item.type(),
+                 .expire_at_ms = item.expire_at_ms(),
+                 .access = item.access(),
+                 .size = item.value_size(),
+                 .memory_bytes = item.memory_bytes()};
     if (with_value) storage::EncodeValue(item, copy.value);
     bytes_ += LoggedBytes(copy.key) + copy.value.size();
-    copies_.push_back(std::move(copy));
+    reply_.copies.push_back(std::move(copy));
+  }
+
+  void AddPiece(ValuePiece piece, const storage::Item& item) {
+    if (bytes_left() == 0) return;
+    do {
+      piece.cursor = storage::EncodeValuePart(item, piece.cursor, piece.bytes);
+    } while (piece.cursor != 0 && piece.bytes.size() < bytes_left());
+    bytes_ += piece.bytes.size();
+    reply_.pieces.push_back(std::move(piece));
   }
 
   void AddNames(int database) {
@@ -52,7 +80,8 @@ class Copier {
 
  private:
   Call& call_;
-  std::vector<KeyCopy>& copies_;
+  StepReply& reply_;
+  const LockRequest& request_;
   size_t bytes_ = 0;
 };
 
@@ -146,10 +175,23 @@ Request RequestFor(const LockHolder& holder, const StoredCommand& command,
   return request;
 }
 
+// Returns null if the value has changed since the coordinator learned of it.
+const storage::Item* FindUnchanged(const storage::Keyspace& keyspace, const LargeValue& value) {
+  const storage::Item* item = keyspace.database(value.database).Find(keyspace.Hash(value.key));
+  return item != nullptr && item->value_size() == value.size ? item : nullptr;
+}
+
+void Track(Partition& partition, const LockHolder& holder, const Work& work, bool outdated) {
+  for (const TrackedRead& read : work.tracked) {
+    if (holder.caller.tracker && read.is_outdated == outdated)
+      partition.notifier().Track(read.key, holder.caller.tracker);
+  }
+}
+
 }  // namespace
 
-bool ReadLocked(Partition& partition, const LockHolder& holder, const LockRequest& request,
-                StepReply& reply) {
+StepReply ReadLocked(Partition& partition, const LockHolder& holder, const LockRequest& request,
+                     StepReply reply) {
   Prober prober(partition, holder.locked_ms);
   for (const StoredCommand& probe : request.probes) reply.replies.push_back(prober.Run(probe));
 
@@ -158,19 +200,36 @@ bool ReadLocked(Partition& partition, const LockHolder& holder, const LockReques
   resp::Writer nowhere(unused, 2);
   Call call({}, nowhere, environment,
             {.keyspace = partition.keyspace(), .now_ms = partition.wall_ms(), .database = 0});
-  Copier copier(call, reply.copies);
+  Copier copier(call, reply, request);
   for (const int database : request.listed) copier.AddNames(database);
   for (const WantedCopy& wanted : request.copies) {
-    // Effects must not find a key that the run on copies took for absent. If it cannot be deleted
+    // Effects must not find a key that the workspace took for absent. If it cannot be deleted
     // now, it is copied, and the run deletes it.
     partition.execution().ExpireIfDue(wanted.database, wanted.key);
-    if (holder.caller.tracker) partition.notifier().Track(wanted.key, holder.caller.tracker);
+    if (holder.caller.tracker && !holder.extended)
+      partition.notifier().Track(wanted.key, holder.caller.tracker);
     storage::Item* item = call.db(wanted.database).Find(call.Hash(wanted.key));
     if (item == nullptr) continue;
-    copier.Add(wanted.database, *item, wanted.whole || item->memory_bytes() <= kEagerCopyBytesMax);
+    copier.Add(wanted.database, *item, copier.SendsValue(*item, wanted.whole));
     if (holder.caller.touches) partition.keyspace().Touch(*item);
   }
-  return copier.fits();
+  if (!copier.fits()) {
+    return {.status = StepReply::Status::kFailed,
+            .error = std::string(reply.extended ? kTooManyKeysError : kTooLargeToSpanError)};
+  }
+  for (const ValuePiece& piece : request.pieces) {
+    const storage::Item* item = FindUnchanged(partition.keyspace(), piece.of);
+    if (item == nullptr) return {.status = StepReply::Status::kAborted};
+    copier.AddPiece(piece, *item);
+  }
+  TrialRunner runner(partition, holder, request.now_ms, copier.bytes_left());
+  for (const Trial& trial : request.trials) {
+    if (runner.is_full()) break;
+    if (FindUnchanged(partition.keyspace(), trial.of) == nullptr)
+      return {.status = StepReply::Status::kAborted};
+    reply.trials.push_back(runner.Run(trial));
+  }
+  return reply;
 }
 
 std::vector<std::string> RunWork(Partition& partition, const LockHolder& holder, const Work& work) {
@@ -197,9 +256,11 @@ std::vector<std::string> RunWork(Partition& partition, const LockHolder& holder,
       reply_bytes += reply.size();
     }
   });
+  Track(partition, holder, work, /*outdated=*/true);
   for (const StoredCommand& effect : work.effects) {
     partition.execution().ApplyEffect(RequestFor(holder, effect, effect.views()));
   }
+  Track(partition, holder, work, /*outdated=*/false);
   for (const StoredEvent& each : work.events)
     partition.notifier().OnKeyEvent(each.kind, each.event, each.database, each.key);
   return replies;

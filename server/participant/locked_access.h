@@ -9,10 +9,9 @@
 
 namespace server {
 
-// Adds the requested copies and the replies of the probes to `reply`. Returns false if the copies
-// exceed kTransactionBytesMax.
-bool ReadLocked(Partition& partition, const LockHolder& holder, const LockRequest& request,
-                StepReply& reply);
+// Returns `reply` with all that the request wants to read, or a reply that ends the attempt.
+StepReply ReadLocked(Partition& partition, const LockHolder& holder, const LockRequest& request,
+                     StepReply reply);
 
 // Returns the replies of the commands.
 std::vector<std::string> RunWork(Partition& partition, const LockHolder& holder, const Work& work);

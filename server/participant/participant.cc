@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "server/participant/locked_access.h"
-#include "server/partition/errors.h"
 #include "server/partition/partition_call.h"
 #include "server/partition/refusals.h"
 
@@ -66,7 +65,8 @@ Gate Participant::Run(StepRequest request, const PartitionCall& call, std::strin
 
 StepReply Participant::Lock(const StepRequest& request, const PartitionCall& call) {
   const LockRequest& wanted = request.lock;
-  StepReply reply{.event_classes = partition_.notifier().event_classes()};
+  StepReply reply{.event_classes = partition_.notifier().event_classes(),
+                  .extended = request.extended};
   // Admission may evict, so it precedes the check of the watched keys.
   if (wanted.claim.writes && partition_.CanPropose())
     reply.error = MakeRoom(wanted.claim.keys.size());
@@ -78,8 +78,7 @@ StepReply Participant::Lock(const StepRequest& request, const PartitionCall& cal
     if (!partition_.watches().IsUnchanged(watch.database, watch.key, watch.token))
       return {.status = StepReply::Status::kWatchedChanged};
   }
-  if (ReadLocked(partition_, *holder, wanted, reply)) return reply;
-  return {.status = StepReply::Status::kFailed, .error = std::string(kTooLargeToSpanError)};
+  return ReadLocked(partition_, *holder, wanted, std::move(reply));
 }
 
 // Evicts as much as that many single writes would. Returns the refusal of a write, if any.
@@ -98,6 +97,7 @@ LockHolder* Participant::Grant(const StepRequest& request, const PartitionCall& 
     const bool same = request.ticket == 0 || request.ticket == holder->ticket;
     if (!same || holder->decider || holder->claim.writes != claim.writes) return nullptr;
     locks_.Extend(*holder, claim);
+    holder->lease_ms = std::max(holder->lease_ms, request.lease_ms);
     return holder;
   }
   if (request.ticket != 0 || outcomes_.contains(request.id)) return nullptr;
@@ -108,7 +108,8 @@ LockHolder* Participant::Grant(const StepRequest& request, const PartitionCall& 
                       .since_ms = partition_.monotonic_ms(),
                       .lease_ms = request.lease_ms,
                       .watches = request.lock.watches,
-                      .caller = call.caller},
+                      .caller = call.caller,
+                      .extended = request.extended},
                      term_);
 }
 
@@ -193,7 +194,13 @@ void Participant::EndWatches(const std::vector<WatchToken>& watches) {
 StepReply Participant::RunAndRelease(const LockHolder& holder, const Work& work) {
   // After a read, another partition may still abort, and the next attempt checks the watches again.
   if (work.writes()) EndWatches(holder.watches);
-  StepReply reply{.replies = RunWork(partition_, holder, work)};
+  KeyCounts& counts = partition_.state().key_counts();
+  const KeyCounts before = counts;
+  StepReply reply{.replies = RunWork(partition_, holder, work), .extended = holder.extended};
+  if (holder.extended) {
+    reply.hits = std::exchange(counts.hits, before.hits) - before.hits;
+    reply.misses = std::exchange(counts.misses, before.misses) - before.misses;
+  }
   locks_.Release(holder.id);
   return reply;
 }

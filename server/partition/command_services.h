@@ -28,6 +28,8 @@ class CommandServices {
   // A command of a transaction or script has run and returned `reply`.
   virtual void OnNested(const Command& /*command*/, uint64_t /*ticks*/,
                         std::string_view /*reply*/) {}
+  // A transaction that this shard has coordinated has looked up keys. Its participants count none.
+  virtual void OnLookups(uint64_t /*hits*/, uint64_t /*misses*/) {}
 
   // Call it after a transaction's command has appended its reply at `begin`. Replaces that reply
   // by an error if the replies are about to exhaust the memory.

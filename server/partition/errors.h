@@ -41,6 +41,8 @@ inline constexpr std::string_view kNoMemoryForTransactionError =
 inline constexpr std::string_view kTooLargeToSpanError =
     "ERR The command would move more than 60 MiB from or to one partition: give its keys one hash "
     "tag";
+inline constexpr std::string_view kTooManyKeysError =
+    "ERR A partition has too many keys to list them in a script or transaction";
 inline constexpr std::string_view kUnblockedError =
     "UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)";
 inline constexpr std::string_view kClientUnblockedError =

@@ -158,8 +158,13 @@ void Execution::RunNested(const Command& command, std::span<const std::string_vi
   command.handler(call);
   added_flags_ = 0;
   running_ = outer;
-  services_.OnNested(command, ReadTicks() - began, std::string_view(reply.out()).substr(begin));
+  OnNested(command, ReadTicks() - began, std::string_view(reply.out()).substr(begin));
   if (request.caller.tracker != nullptr) notifier_.TrackReads(request);
+}
+
+void Execution::OnNested(const Command& command, uint64_t ticks, std::string_view reply) {
+  savepoint_ != nullptr ? savepoint_->ran().Add(command, ticks, reply)
+                        : services_.OnNested(command, ticks, reply);
 }
 
 int64_t Execution::Publish(ChannelKind kind, std::string_view channel, std::string_view message) {

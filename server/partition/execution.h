@@ -15,7 +15,6 @@
 #include "server/partition/key_notifier.h"
 #include "server/partition/open_entry.h"
 #include "server/partition/request.h"
-#include "server/partition/script_history.h"
 
 namespace server {
 
@@ -31,7 +30,7 @@ class Execution final : private CommandRunner, private EffectLog {
   // Runs a command of a Redis master. It needs no admission, and sees expired keys as the master
   // did.
   void ExecuteForMaster(const Request& request, resp::Writer& reply);
-  // Applies and logs an effect that was computed on copies. It emits no keyspace events.
+  // Applies and logs an effect that a coordinator has computed. It emits no keyspace events.
   void ApplyEffect(const Request& effect);
   // Deletes the key if it has expired. Returns false if it is live or was already absent.
   bool ExpireIfDue(int database, std::string_view key);
@@ -42,9 +41,10 @@ class Execution final : private CommandRunner, private EffectLog {
     return has_row ? running_->command->flags | added_flags_ : 0;
   }
   CommandServices& services() { return services_; }
+  // Counts a command of a transaction or script, once it is certain to take effect.
+  void OnNested(const Command& command, uint64_t ticks, std::string_view reply);
   Savepoint* savepoint() const { return savepoint_; }  // Null unless the commands may be undone.
   void set_savepoint(Savepoint* savepoint);
-  ScriptHistory& script_history() { return script_history_; }
   // Returns the slot of a script's first key if another partition holds it. The script has then
   // done nothing and can run there.
   std::optional<uint16_t> TakeWantedSlot() { return std::exchange(wanted_slot_, std::nullopt); }
@@ -85,7 +85,6 @@ class Execution final : private CommandRunner, private EffectLog {
   size_t script_bytes_ = 0;  // The writes and messages of the running script.
   std::optional<uint16_t> wanted_slot_;
   Savepoint* savepoint_ = nullptr;
-  ScriptHistory script_history_;
 };
 
 }  // namespace server

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "server/partition/savepoint.h"
+#include "storage/keyspace/undo_log.h"
 
 namespace server {
 
@@ -56,12 +57,20 @@ bool Partition::ProposeConfiguration(const raft::Configuration& target) {
   return proposed;
 }
 
+void Partition::Try(storage::ChangeObserver& observer, base::FunctionRef<void()> work) {
+  const uint64_t changes = keyspace().changes();
+  keyspace().set_observer(&observer);
+  storage::UndoLog changed(keyspace());
+  work();
+  changed.Undo();
+  keyspace().set_observer(this);
+  keyspace().CountChanges(changes - keyspace().changes());
+}
+
 // The keyspace calls this before the change, so an absent key is about to be created.
 void Partition::OnChange(int database, const storage::HashedKey& key) {
   const auto exists = [&] { return keyspace().database(database).Find(key) != nullptr; };
   Savepoint* const savepoint = execution_.savepoint();
-  if (savepoint != nullptr) [[unlikely]]
-    savepoint->BeforeChange(database, key);
   if (notifier_.Wants(KeyEvent::kNew) && !applier_.applying() && !exists()) [[unlikely]]
     notifier_.OnKeyEvent(KeyEvent::kNew, "new", database, key.key);
   const raft::Index index = changing_index();

@@ -44,6 +44,8 @@ class Partition final : private storage::ChangeObserver {
   Gate Execute(const Request& request, resp::Writer& reply) {
     return execution_.Execute(request, reply);
   }
+  // Runs `work`, and undoes its changes to the keyspace. Only `observer` learns of them.
+  void Try(storage::ChangeObserver& observer, base::FunctionRef<void()> work);
   bool IsOpen(const Gate& gate) const { return gates_.IsOpen(gate); }
   raft::Index commit() const { return gates_.commit(); }
 

@@ -4,8 +4,6 @@
 #include <array>
 #include <cassert>
 #include <charconv>
-#include <numeric>
-#include <set>
 
 #include "server/call/command.h"
 #include "server/call/key_positions.h"
@@ -61,7 +59,8 @@ Gate RunStep(const PartitionCall& call, const PartitionCall::Step& step, Partiti
   const bool is_nested = call.transaction && !call.pipeline;
   if (!waits) services.OnRan(request, ticks, is_nested);
   if (is_nested) {
-    services.OnNested(*step.command, ticks, std::string_view(writer.out()).substr(begin));
+    partition.execution().OnNested(*step.command, ticks,
+                                   std::string_view(writer.out()).substr(begin));
     services.LimitReplies(writer, begin);
   }
   return gate;
@@ -153,10 +152,7 @@ Gate RunDirectly(const PartitionCall& call, Partition& partition, std::string& o
 
 // Returns nullopt if the call has to run across partitions.
 std::optional<Gate> RunUndoably(const PartitionCall& call, Partition& partition, Outcome& outcome) {
-  Savepoint savepoint(partition, call.script_id());
-  for (const PartitionCall::Step& step : call.steps) {
-    if (step.command != nullptr) savepoint.Declare(*step.command, step.views());
-  }
+  Savepoint savepoint(partition);
   const Gate gate = RunDirectly(call, partition, outcome.reply, /*block=*/nullptr);
   if (savepoint.abandoned()) {
     savepoint.Undo();
@@ -183,8 +179,7 @@ Gate RunPipeline(const PartitionCall& call, Partition& partition, Outcome& outco
   Gate last;
   for (const PartitionCall::Step& step : call.steps) {
     if (count > 0 && !MayContinue(call, *step.command, partition, replies.size())) break;
-    Savepoint savepoint(partition, ScriptIdOf(step.args[1]));
-    savepoint.Declare(*step.command, step.views());
+    Savepoint savepoint(partition);
     const size_t begin = replies.size();
     resp::Writer writer(replies, call.caller.resp_version);
     const Gate gate = RunStep(call, step, partition, writer);
@@ -236,15 +231,6 @@ const Command* PartitionCall::strictest() const {
 bool PartitionCall::has_script() const {
   return std::ranges::any_of(
       steps, [](const Step& step) { return step.command != nullptr && IsScript(*step.command); });
-}
-
-uint64_t PartitionCall::script_id() const {
-  if (!transaction) return ScriptIdOf(steps.front().args[1]);
-  std::set<uint64_t> ids;
-  for (const Step& step : steps) {
-    if (step.command != nullptr && IsScript(*step.command)) ids.insert(ScriptIdOf(step.args[1]));
-  }
-  return std::reduce(ids.begin(), ids.end());
 }
 
 size_t PartitionCall::bytes() const {

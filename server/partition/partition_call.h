@@ -66,8 +66,7 @@ struct PartitionCall {
   const Command* strictest() const;
   bool may_write() const { return (strictest()->flags & (kWrite | kMayWrite)) != 0; }
   bool has_script() const;
-  uint64_t script_id() const;  // A hash of the sources, digests or names of its scripts.
-  size_t bytes() const;        // Estimates its memory use.
+  size_t bytes() const;  // Estimates its memory use.
 };
 
 // The command with the stricter admission rules. Either may be null.

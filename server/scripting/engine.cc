@@ -24,6 +24,15 @@ Engine::Engine(Library& library, const FunctionStore& functions, Host* host)
 
 Engine::~Engine() = default;
 
+std::unique_ptr<Engine> Engine::NewSibling() {
+  return std::make_unique<Engine>(library_, functions_.store(), interpreter_.host());
+}
+
+void Engine::OnSuspended() {
+  interpreter_.OnSuspended();
+  functions_.OnSuspended();
+}
+
 void Engine::Eval(Call& call, Given given, bool may_write) {
   const std::string_view name = call.args[1];
   if (given == Given::kDigest && name.size() != Digest::kSize) return call.reply.Error(kNoScript);

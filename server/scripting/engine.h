@@ -37,6 +37,11 @@ class Engine {
   // SCRIPT LOAD. Returns the digest, or the compilation error.
   tl::expected<std::string, std::string> Load(std::string_view source);
 
+  // An engine runs one script at a time, so a script that waits for other nodes needs its own.
+  std::unique_ptr<Engine> NewSibling();
+  // The running script waits, and no longer keeps its thread busy.
+  void OnSuspended();
+
   Library& library() { return library_; }
   Functions& functions() { return functions_; }  // FCALL
   const Functions& functions() const { return functions_; }

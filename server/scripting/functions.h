@@ -29,6 +29,7 @@ class Functions {
   tl::expected<FunctionLibraryPtr, std::string> Read(std::string_view code,
                                                      std::chrono::milliseconds limit);
 
+  void OnSuspended() { interpreter_.OnSuspended(); }
   const FunctionStore& store() const { return store_; }
   size_t memory_bytes() const { return interpreter_.memory_bytes(); }
 

@@ -129,6 +129,10 @@ void Interpreter::Run(scripting::Run& run, int function, std::span<const std::st
   if (++runs_ % kRunsPerStep == 0) lua_gc(lua, LUA_GCSTEP, kRunsPerStep);
 }
 
+void Interpreter::OnSuspended() {
+  if (std::exchange(takes_long_, false)) host_->OnEnded();
+}
+
 // The result of DescribeError is on top of the stack.
 void Interpreter::ReplyFailure(const scripting::Run& run) {
   lua_State* lua = state_->lua.get();

@@ -50,6 +50,8 @@ class Interpreter {
   void Run(scripting::Run& run, int function, std::span<const std::string_view> keys,
            std::span<const std::string_view> args);
 
+  void OnSuspended();  // See Engine::OnSuspended.
+
   Kind kind() const { return kind_; }
   size_t memory_bytes() const;
 

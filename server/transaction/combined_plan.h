@@ -33,6 +33,7 @@ class CombinedPlan final : public Plan {
   void End(const Outcome& outcome);
 
   // Plan
+  bool Extend(bool possible) override { return possible; }
   ByPartition<LockRequest> Begin() override;
   bool only_writes() const override { return only_writes_; }
   Next OnLocked(ByPartition<StepReply> granted) override;

@@ -36,7 +36,8 @@ void Coordinator::Start(SpanningCall call) {
   const TransactionId seed = context_.NextId();
   std::shared_ptr<Plan> plan = MakeProbePlan(*call.call, env);
   if (!plan) plan = MakeSplitPlan(*call.call, env);
-  if (!plan) plan = MakeCopyPlan(*call.call, env, base::MixBits(seed.coordinator + seed.number));
+  if (!plan)
+    plan = MakeWorkspacePlan(*call.call, env, base::MixBits(seed.coordinator + seed.number));
   if (!call.wait)
     return std::make_shared<SpanningTransaction>(context_, std::move(call), std::move(plan))
         ->Attempt();

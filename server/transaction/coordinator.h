@@ -9,7 +9,6 @@
 #include <utility>
 #include <vector>
 
-#include "server/partition/script_history.h"
 #include "server/transaction/batcher.h"
 #include "server/transaction/combiner.h"
 #include "server/transaction/spanning_wait.h"
@@ -47,8 +46,6 @@ class Coordinator {
   bool peers_are_current() const { return context_.env.peers_are_current; }
   void set_peers_are_current(bool current) { context_.env.peers_are_current = current; }
   WorkspaceOptions& workspace_options() { return context_.env.workspace; }
-  // Which scripts of this shard's clients have needed a coordinator.
-  ScriptHistory& script_history() { return script_history_; }
   const TransactionCounts& counts() const { return context_.counts; }
   const std::map<uint64_t, std::shared_ptr<SpanningWait>>& waits() const { return waits_; }
 
@@ -63,7 +60,6 @@ class Coordinator {
   std::vector<RunPtr> spare_runs_;
   WaitAlarms alarms_;
   std::map<uint64_t, std::shared_ptr<SpanningWait>> waits_;  // By their ids in alarms_.
-  ScriptHistory script_history_;
 };
 
 }  // namespace server

@@ -53,6 +53,20 @@ void EffectSplitter::Add(StoredEvent event) {
   work_[partition].events.push_back(std::move(event));
 }
 
+void EffectSplitter::OnChanged(const std::string& key) {
+  const auto found = reads_.find(key);
+  if (found != reads_.end()) found->second = {.is_outdated = true};
+}
+
+ByPartition<Work> EffectSplitter::Take() {
+  for (const auto& [key, reads] : reads_) {
+    std::vector<TrackedRead>& tracked = work_[env_.PartitionOf(key)].tracked;
+    if (reads.is_outdated) tracked.push_back({key, true});
+    if (reads.is_current) tracked.push_back({key, false});
+  }
+  return std::move(work_);
+}
+
 // Returns nullopt if the effect needs several partitions.
 std::optional<uint32_t> EffectSplitter::PartitionOf(const StoredCommand& effect) const {
   const std::vector<std::string_view> args = effect.views();
@@ -118,7 +132,7 @@ void EffectSplitter::AddTo(uint32_t partition, StoredCommand effect) {
   size_t& share_bytes = share_bytes_[partition];
   for (const std::string& arg : effect.args) {
     bytes_ += LoggedBytes(arg);
-    share_bytes += arg.size();
+    share_bytes += LoggedBytes(arg);
   }
   largest_share_bytes_ = std::max(largest_share_bytes_, share_bytes);
   work_[partition].effects.push_back(std::move(effect));

@@ -1,12 +1,14 @@
-// Distributes the effects of commands that ran on copies. A partition can apply an effect only if
-// it has all its keys, so any other effect is replaced by its result.
+// Distributes the effects of commands that ran in a workspace. A partition can apply an effect only
+// if it has all its keys, so any other effect is replaced by its result.
 #pragma once
 
 #include <cassert>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <span>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -25,12 +27,20 @@ class EffectSplitter final : private EffectLog {
   void Add(std::vector<StoredCommand> effects, const std::set<KeyName>& changed,
            std::string_view reply);
   void Add(StoredEvent event);
+  // Call it after a client with CLIENT TRACKING has read the key, and after each change.
+  void OnRead(std::string_view key) { reads_[std::string(key)].is_current = true; }
+  void OnChanged(const std::string& key);
   size_t bytes() const { return bytes_; }
-  // A lower bound for the size of the largest partition's work.
+  // Estimates the size of the largest partition's effects in its log.
   size_t largest_share_bytes() const { return largest_share_bytes_; }
-  ByPartition<Work> Take() { return std::move(work_); }
+  ByPartition<Work> Take();
 
  private:
+  struct Reads {
+    bool is_outdated = false;  // A change follows one of them.
+    bool is_current = false;   // No change follows the last one.
+  };
+
   // EffectLog, for effects whose first argument is their only key.
   void LogAsIs(int /*database*/) override { assert(false); }
   void Log(int database, std::span<const std::string_view> command) override;
@@ -46,6 +56,7 @@ class EffectSplitter final : private EffectLog {
   ByPartition<size_t> share_bytes_;
   size_t largest_share_bytes_ = 0;
   size_t bytes_ = 0;
+  std::map<std::string, Reads> reads_;
 };
 
 }  // namespace server

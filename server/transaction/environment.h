@@ -15,12 +15,16 @@
 
 namespace server {
 
-// The settings for commands that run on copies.
+// The settings for commands that run in a Workspace.
 struct WorkspaceOptions {
   storage::Thresholds thresholds = {};
   int databases = storage::kDatabases;
   uint64_t hash_seed = 0;  // Equal on all nodes, so that a script's SCAN can continue on any.
   const storage::AccessClock* access_clock = nullptr;
+  // A value up to this size travels with its lock, because that costs less than another round trip.
+  size_t small_bytes_max = 2 << 10;
+  // A participant serves no other client while it encodes a piece of a value.
+  size_t piece_bytes = 4 << 20;
 };
 
 struct CoordinatorEnvironment {

@@ -5,50 +5,111 @@
 
 #include "base/parse_number.h"
 #include "server/call/key_positions.h"
+#include "server/commands/docs/command_doc.h"
+#include "server/transaction/rewrites.h"
 #include "storage/keyspace/value_codec.h"
 
 namespace server {
-namespace {}  // namespace
+
+Way WayOf(const Command& command, std::span<const std::string_view> args) {
+  if (command.Has(kKeyPatterns)) return Way::kHere;
+  std::optional<std::string_view> last;
+  bool several = false;
+  (void)ForEachKey(command, args, [&](std::string_view key) {
+    several = several || std::exchange(last, key).value_or(key) != key;
+  });
+  if (!several) return Way::kOperation;
+  return RewriteRuleOf(command) != nullptr ? Way::kRewritten : Way::kHere;
+}
+
+void ForEachSource(const Command& command, std::span<const std::string_view> args,
+                   base::FunctionRef<void(std::string_view key)> visit) {
+  if (command.Has(kNeedsNoValue)) return;
+  std::span<const commands::KeyDoc> specs;
+  if (command.Has(kWrite) && !IsInternal(command))
+    specs = commands::DocOf(command.name).key_specs();
+  size_t count = 0;
+  (void)ForEachKey(command, args, [&](std::string_view key) {
+    // Only the last specification covers several keys. SORT's has its patterns in between.
+    const size_t at = command.Has(kKeyPatterns) && count > 0 ? SIZE_MAX : count;
+    ++count;
+    if (specs.empty() || !specs[std::min(at, specs.size() - 1)].flags.starts_with("OW")) visit(key);
+  });
+}
 
 PartialKeyspace::PartialKeyspace(const Copies& copies, const WorkspaceOptions& options,
-                                 storage::ChangeObserver& observer)
-    : copies_(copies), observer_(observer), keyspace_(options.hash_seed) {
+                                 int64_t now_ms, storage::ChangeObserver& observer)
+    : copies_(copies), now_ms_(now_ms), observer_(observer), keyspace_(options.hash_seed) {
   std::iota(origins_.begin(), origins_.end(), 0);
   keyspace_.set_access_clock(options.access_clock);
   keyspace_.set_observer(&observer);
 }
 
-void PartialKeyspace::Provide(const Command& command, std::span<const std::string_view> args,
-                              int database) {
-  if (IsScript(command) || (command.flags & kPubSub) != 0) return;
-  (void)ForEachKey(command, args, [&](std::string_view key) { Provide(command, database, key); });
-  if ((command.flags & kAllKeys) == 0) return;
-  missing_.locks_all = !copies_.locks_all;
-  if ((command.flags & kRead) != 0) LoadNames(database);
+void PartialKeyspace::ForgetMissing() {
+  for (const auto& [name, whole] : missing_.keys) loaded_.erase(name);
+  for (const int database : missing_.listed) listed_.erase(database);
+  missing_ = {};
 }
 
-void PartialKeyspace::Provide(const Command& command, int database, std::string_view key) {
-  Load(database, key, !command.Has(kNeedsNoValue));
+Way PartialKeyspace::Provide(const Command& command, std::span<const std::string_view> args,
+                             int database) {
+  if (IsScript(command) || command.Has(kPubSub)) return Way::kHere;
+  if (command.Has(kAllKeys)) {
+    missing_.locks_all = !copies_.locks_all;
+    if (command.Has(kRead)) LoadNames(database);
+  }
+  bool has_stub = false;
+  bool lacks_key = false;
+  (void)ForEachKey(command, args, [&](std::string_view key) {
+    const State state = Load(database, key);
+    has_stub = has_stub || state == State::kStub;
+    lacks_key = lacks_key || state == State::kMissing;
+  });
+  if (!has_stub && !lacks_key) return Way::kHere;
+  const Way way = copies_.has_operations ? WayOf(command, args) : Way::kHere;
+  if (way == Way::kHere) ProvideValues(command, args, database);
+  if (way == Way::kHere || !has_stub) return Way::kHere;
+  bool uses_stub = false;
+  ForEachSource(command, args, [&](std::string_view key) {
+    uses_stub = uses_stub || Load(database, key) == State::kStub;
+  });
+  return uses_stub ? way : Way::kHere;
 }
 
-void PartialKeyspace::Load(int database, std::string_view key, bool needs_value) {
-  if (OriginOf(database) == kFlushed) return;
-  const auto [entry, is_first] = loaded_.try_emplace({OriginOf(database), std::string(key)}, true);
-  auto& [name, has_value] = *entry;
+void PartialKeyspace::ProvideValues(const Command& command, std::span<const std::string_view> args,
+                                    int database) {
+  ForEachSource(command, args,
+                [&](std::string_view key) { Provide(database, key, /*needs_value=*/true); });
+}
+
+void PartialKeyspace::Provide(int database, std::string_view key, bool needs_value) {
+  if (Load(database, key) == State::kHere || !needs_value) return;
+  const KeyName name = OriginalName(database, key);
+  missing_.keys[name] = true;
+  if (std::exchange(loaded_[name], State::kMissing) == State::kMissing) return;
   keyspace_.set_observer(nullptr);
+  keyspace_.database(database).Delete(keyspace_.Hash(key));
+  keyspace_.set_observer(&observer_);
+}
+
+PartialKeyspace::State PartialKeyspace::Load(int database, std::string_view key) {
+  if (OriginOf(database) == kFlushed) return State::kHere;
+  const auto [entry, is_first] = loaded_.try_emplace(OriginalName(database, key), State::kHere);
+  auto& [name, state] = *entry;
   if (is_first) {
     const auto copy = copies_.keys.find(name);
     if (copy == copies_.keys.end()) {
-      missing_.keys[name] = needs_value;
+      state = State::kMissing;
     } else if (copy->second) {
-      Insert(database, *copy->second);
-      has_value = !copy->second->value.empty();
+      state = Insert(database, *copy->second);
     }
+    if (state == State::kMissing) missing_.keys[name] = copy != copies_.keys.end();
   }
-  if (needs_value && !std::exchange(has_value, true) &&
-      keyspace_.database(database).Delete(keyspace_.Hash(key)))
-    missing_.keys[name] = true;
-  keyspace_.set_observer(&observer_);
+  if (state != State::kStub) return state;
+  // Commands take an expired stub for absent, and a deleted one has no value elsewhere.
+  const storage::Item* stub = keyspace_.database(database).Find(keyspace_.Hash(key));
+  if (stub == nullptr || (stub->expires() && stub->expire_at_ms() <= now_ms_)) state = State::kHere;
+  return state;
 }
 
 void PartialKeyspace::LoadNames(int database) {
@@ -56,21 +117,44 @@ void PartialKeyspace::LoadNames(int database) {
   if (origin == kFlushed || !listed_.insert(origin).second) return;
   if (!copies_.listed.contains(origin)) missing_.listed.insert(origin);
   for (const auto& [name, copy] : copies_.keys) {
-    if (name.first == origin) Load(database, name.second, /*needs_value=*/false);
+    if (name.first == origin) Load(database, name.second);
   }
 }
 
-void PartialKeyspace::Insert(int database, const KeyCopy& copy) {
+PartialKeyspace::State PartialKeyspace::Insert(int database, const KeyCopy& copy) {
   storage::Database& into = keyspace_.database(database);
   const storage::HashedKey key = keyspace_.Hash(copy.key);
+  State state = State::kMissing;
+  keyspace_.set_observer(nullptr);
   if (copy.value.empty()) {
-    storage::Item* item =
-        copy.type == storage::Type::kString ? into.PutString(key, "") : into.Create(key, copy.type);
+    storage::Item* item = copy.type == storage::Type::kString ? into.PutString(key, "")
+                                                              : into.Replace(key, copy.type);
     into.SetExpiry(item, key, copy.expire_at_ms)->set_access(copy.access);
+    state = State::kStub;
   } else if (auto item = storage::DecodeValue(copy.key, copy.value, keyspace_.hash_seed())) {
     into.Insert(key, item->release())->set_access(copy.access);
-  } else {
-    missing_.keys[{copy.database, copy.key}] = true;
+    state = State::kHere;
+  }
+  keyspace_.set_observer(&observer_);
+  return state;
+}
+
+void PartialKeyspace::OnOverwritten(const KeyName& name) {
+  const auto found = loaded_.find(OriginalName(name.first, name.second));
+  if (found != loaded_.end() && found->second == State::kStub) found->second = State::kHere;
+}
+
+void PartialKeyspace::OnOperated(int database, std::string_view key,
+                                 const OperationResult& result) {
+  storage::Database& in = keyspace_.database(database);
+  const storage::HashedKey hashed = keyspace_.Hash(key);
+  const storage::Item* stub = in.Find(hashed);
+  if (!result.exists) {
+    keyspace_.set_observer(nullptr);
+    in.Delete(hashed);
+    keyspace_.set_observer(&observer_);
+  } else if (stub->type() != result.type || stub->expire_at_ms() != result.expire_at_ms) {
+    Insert(database, {database, std::string(key), result.type, result.expire_at_ms, result.access});
   }
 }
 

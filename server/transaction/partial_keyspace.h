@@ -1,8 +1,12 @@
 // A keyspace that is filled from copies as commands need them. It records the keys that it lacks,
 // and treats them as absent, so that one run finds as many as possible.
+//
+// A large value stays at its partition. Its key has a stub here: an empty value with the right type
+// and deadline.
 #pragma once
 
 #include <array>
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <set>
@@ -11,6 +15,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/function_ref.h"
 #include "server/partition/transaction_messages.h"
 #include "server/transaction/environment.h"
 
@@ -27,39 +32,67 @@ struct CopyNeeds {
 };
 
 struct Copies {
-  std::map<KeyName, std::optional<KeyCopy>> keys;  // Nullopt: the key is absent.
-  std::set<int> listed;
+  std::map<KeyName, std::optional<KeyCopy>> keys = {};  // Nullopt: the key is absent.
+  std::set<int> listed = {};
   bool locks_all = false;
+  bool has_operations = false;  // Otherwise a value is copied for any command that uses it.
 };
+
+// How a command can run if a value that it uses is large.
+enum class Way : uint8_t {
+  kHere,       // On copies.
+  kOperation,  // At the partition of its only key.
+  kRewritten,  // As commands on one key each; see rewrites.h.
+};
+Way WayOf(const Command& command, std::span<const std::string_view> args);
+
+// Visits the keys whose values the command uses. It may only test or overwrite the others.
+void ForEachSource(const Command& command, std::span<const std::string_view> args,
+                   base::FunctionRef<void(std::string_view key)> visit);
 
 class PartialKeyspace {
  public:
   // `observer` sees the changes of commands, but not the loading of copies.
-  PartialKeyspace(const Copies& copies, const WorkspaceOptions& options,
+  PartialKeyspace(const Copies& copies, const WorkspaceOptions& options, int64_t now_ms,
                   storage::ChangeObserver& observer);
 
   storage::Keyspace& keyspace() { return keyspace_; }
   const CopyNeeds& missing() const { return missing_; }
+  // Call it when the missing keys have been fetched, if no command has run without them.
+  void ForgetMissing();
 
-  // Call these before a command runs, and for each further key that it looks up.
-  void Provide(const Command& command, std::span<const std::string_view> args, int database);
-  void Provide(const Command& command, int database, std::string_view key);
-  // Call it after a FLUSHDB, FLUSHALL or SWAPDB.
+  // Call it before a command runs. Returns kHere unless the command uses a stub's value.
+  Way Provide(const Command& command, std::span<const std::string_view> args, int database);
+  // Afterwards the command can run here.
+  void ProvideValues(const Command& command, std::span<const std::string_view> args, int database);
+  // Call it for each key that a command looks up.
+  void Provide(int database, std::string_view key, bool needs_value);
+
+  // The key's name at its partition. SWAPDB may have changed its database since.
+  KeyName OriginalName(int database, std::string_view key) const {
+    return {origins_[static_cast<size_t>(database)], std::string(key)};
+  }
+  // Call these after a command has overwritten a key, after an operation, and after a FLUSHDB,
+  // FLUSHALL or SWAPDB.
+  void OnOverwritten(const KeyName& name);
+  void OnOperated(int database, std::string_view key, const OperationResult& result);
   void OnDatabasesChanged(const StoredCommand& effect);
 
  private:
+  enum class State : uint8_t { kHere, kStub, kMissing };
   static constexpr int kFlushed = -1;
 
-  void Load(int database, std::string_view key, bool needs_value);
+  State Load(int database, std::string_view key);
   void LoadNames(int database);
-  void Insert(int database, const KeyCopy& copy);
+  State Insert(int database, const KeyCopy& copy);
   int& OriginOf(int database) { return origins_[static_cast<size_t>(database)]; }
 
   const Copies& copies_;
+  const int64_t now_ms_;
   storage::ChangeObserver& observer_;
   storage::Keyspace keyspace_;
   std::array<int, storage::kDatabases> origins_;  // The index that each database had at the start.
-  std::map<KeyName, bool> loaded_;                // By origin. False: only its type and expiry.
+  std::map<KeyName, State> loaded_;               // By their original names.
   std::set<int> listed_;
   CopyNeeds missing_;
 };

@@ -39,6 +39,10 @@ class Plan {
 
   virtual ~Plan() = default;
 
+  // Called before each attempt. Returns whether its steps are extended; see StepRequest.
+  virtual bool Extend(bool /*possible*/) { return false; }
+  // Whether it may take many rounds of locks, and work as large as kExtendedBytesMax.
+  virtual bool is_unbounded() const { return false; }
   // Starts an attempt. The caller sets Claim::writes.
   virtual ByPartition<LockRequest> Begin() = 0;
   virtual Next OnLocked(ByPartition<StepReply> granted) = 0;
@@ -72,8 +76,8 @@ inline bool RefusalApplies(std::string_view refusal, const Command& command) {
 std::unique_ptr<Plan> MakeProbePlan(const PartitionCall& call, const CoordinatorEnvironment& env);
 // Each command runs where its keys are, in parts if it treats keys independently.
 std::unique_ptr<Plan> MakeSplitPlan(const PartitionCall& call, const CoordinatorEnvironment& env);
-// Everything runs here on copies, and the partitions get the effects.
-std::unique_ptr<Plan> MakeCopyPlan(const PartitionCall& call, const CoordinatorEnvironment& env,
-                                   uint64_t seed);
+// Everything runs in a Workspace, and the partitions get the effects.
+std::unique_ptr<Plan> MakeWorkspacePlan(const PartitionCall& call,
+                                        const CoordinatorEnvironment& env, uint64_t seed);
 
 }  // namespace server

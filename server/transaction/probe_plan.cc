@@ -64,6 +64,8 @@ class ProbePlan final : public Plan {
         if_empty_(std::move(if_empty)),
         env_(env) {}
 
+  bool Extend(bool possible) override { return possible; }
+
   ByPartition<LockRequest> Begin() override {
     ByPartition<LockRequest> locks;
     for (size_t i = 0; i < command_.keys.size(); ++i)
@@ -88,6 +90,8 @@ class ProbePlan final : public Plan {
       work.resp_version = command_.resp_version;
       Add(each, work.commands);
     }
+    for (size_t i = 0; i < command_.keys.size() && command_.row.Has(kRead); ++i)
+      next.work[PartitionOf(i)].tracked.push_back({command_.key(i)});
     return next;
   }
 

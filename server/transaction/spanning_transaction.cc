@@ -48,9 +48,21 @@ uint64_t FirstLeaseMs(const PartitionCall& call, double usual_ms) {
   return std::min(lease_ms + call.bytes() / kLoggedBytesPerMs, kLeaseMsMax);
 }
 
-bool ExceedsLimit(const ByPartition<PartitionCall>& calls) {
-  return std::ranges::any_of(
-      calls, [](const auto& each) { return each.second.bytes() > kTransactionBytesMax; });
+// The decider logs its work only once, and a step on this node needs no message.
+std::optional<uint32_t> ChooseDecider(const ByPartition<Work>& work,
+                                      const CoordinatorEnvironment& env) {
+  constexpr size_t kBytesPerMessage = 64 << 10;
+  std::optional<uint32_t> decider;
+  size_t saved_max = 0;
+  for (const auto& [partition, its] : work) {
+    if (!its.writes()) continue;
+    const bool is_here = env.leads && env.leads(partition);
+    const size_t saved = its.bytes() / kBytesPerMessage + (is_here ? 1 : 0);
+    if (decider && saved <= saved_max) continue;
+    decider = partition;
+    saved_max = saved;
+  }
+  return decider;
 }
 
 // The larger of both clocks counts, because the monotonic one may stop while a machine is
@@ -78,6 +90,7 @@ void SpanningTransaction::Attempt() {
   attempt_began_ms_ = now_ms();
   effort_ms_ = 0;
   shares_.clear();
+  extended_ = plan_->Extend(may_extend_ && context_.env.peers_are_current);
   ByPartition<LockRequest> locks = plan_->Begin();
   for (const PartitionCall::Step& step : client_.call->steps) {
     const std::optional<uint64_t> token = WatchTokenOf(step);
@@ -123,7 +136,8 @@ void SpanningTransaction::Lock(ByPartition<LockRequest> locks) {
   ByPartition<PartitionCall> calls;
   for (auto& [partition, lock] : locks)
     calls[partition] = LockCall(partition, {.lock = std::move(lock)});
-  if (ExceedsLimit(calls)) return Fail(Refusal(kTooLargeToSpanError));
+  if (const std::string_view error = WhyTooLarge(calls); !error.empty())
+    return Fail(Refusal(error));
   Send(std::move(calls), /*repeat_ms=*/0, &SpanningTransaction::OnLocked);
 }
 
@@ -134,11 +148,23 @@ void SpanningTransaction::OnLocked(Replies replies) {
   for (const auto& [partition, reply] : replies) {
     if (RefusalApplies(reply.error, strictest)) return Fail(Refusal(reply.error));
     shares_[partition].ticket = reply.ticket;
-    for (const KeyCopy& copy : reply.copies)
-      effort_ms_ += (copy.key.size() + copy.value.size()) / kBytesPerEffortMs;
+    effort_ms_ += reply.value_bytes() / kBytesPerEffortMs;
   }
+  granted_ = std::move(replies);
+  // Nothing is sent while a script runs, so all leases must outlast the next run.
+  ByPartition<PartitionCall> renewals;
+  for (const auto& [partition, share] : shares_) {
+    if (plan_->is_unbounded() && share.lease_ends_ms < now_ms() + LeaseMs() / 2)
+      renewals[partition] = LockCall(partition, {});
+  }
+  Send(std::move(renewals), /*repeat_ms=*/0, &SpanningTransaction::OnRenewed);
+}
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): all steps' callbacks have this type.
+void SpanningTransaction::OnRenewed(Replies replies) {
+  if (!Succeeded(replies)) return;
   const uint64_t before_ms = now_ms();
-  Plan::Next next = plan_->OnLocked(std::move(replies));
+  Plan::Next next = plan_->OnLocked(std::exchange(granted_, {}));
   if (!next.error.empty()) return Fail(Refusal(next.error));
   next.locks.empty() ? Prepare(std::move(next.work)) : Lock(std::move(next.locks));
   effort_ms_ += now_ms() - before_ms;  // Sending a step reads the clock.
@@ -155,6 +181,8 @@ void SpanningTransaction::Prepare(ByPartition<Work> work) {
     // The decider has refused some commands, and left a partition without a write.
     if (!std::ranges::all_of(shares_, [&](const auto& each) { return work[each.first].writes(); }))
       return Retry();
+  } else {
+    decider_ = ChooseDecider(work, context_.env);
   }
   ByPartition<PartitionCall> calls;
   for (auto& [partition, share] : shares_) {
@@ -162,9 +190,7 @@ void SpanningTransaction::Prepare(ByPartition<Work> work) {
     share.commands = its.commands.size();
     if (!its.writes()) {
       calls[partition] = CallTo(partition, {.kind = Kind::kRead, .work = std::move(its)});
-    } else if (!decider_) {
-      decider_ = partition;
-    } else if (partition != *decider_) {
+    } else if (partition != decider_) {
       prepared_.push_back(partition);
       calls[partition] = PrepareCall(partition, std::move(its));
     }
@@ -174,7 +200,9 @@ void SpanningTransaction::Prepare(ByPartition<Work> work) {
     commit_[*decider_] =
         CallTo(*decider_,
                {.kind = Kind::kCommit, .work = std::move(work[*decider_]), .prepared = prepared_});
-  if (ExceedsLimit(calls) || ExceedsLimit(commit_)) return Fail(Refusal(kTooLargeToSpanError));
+  for (const std::string_view error : {WhyTooLarge(calls), WhyTooLarge(commit_)}) {
+    if (!error.empty()) return Fail(Refusal(error));
+  }
   Send(std::move(calls), /*repeat_ms=*/0, &SpanningTransaction::OnPrepared);
 }
 
@@ -248,7 +276,14 @@ void SpanningTransaction::OnFinished(Replies replies) {
     Forget();
   }
   KeepReplies(std::move(replies));
+  CountLookups();
   if (!ended_ && plan_->needs_replies()) AnswerCommitted();
+}
+
+void SpanningTransaction::CountLookups() {
+  for (const auto& [partition, share] : shares_) {
+    if (share.hits + share.misses > 0) context_.env.services.OnLookups(share.hits, share.misses);
+  }
 }
 
 void SpanningTransaction::Forget() {
@@ -276,17 +311,37 @@ void SpanningTransaction::AnswerCommitted() {
 PartitionCall SpanningTransaction::CallTo(uint32_t partition, StepRequest request) {
   request.id = id_;
   request.ticket = shares_[partition].ticket;
+  const bool locks = request.kind == Kind::kLock || request.kind == Kind::kLockAndPrepare;
+  const bool tracks = client_.call->caller.tracker && !request.work.tracked.empty();
+  request.extended = extended_ && (locks || tracks);
   return CallOf(request);
 }
 
 PartitionCall SpanningTransaction::LockCall(uint32_t partition, StepRequest request) {
   request.rank = rank_;
-  request.lease_ms = static_cast<uint32_t>(lease_ms_);
+  request.lease_ms = static_cast<uint32_t>(LeaseMs());
+  shares_[partition].lease_ends_ms = now_ms() + request.lease_ms;
   request.lock.claim.writes = client_.call->may_write();
   PartitionCall call = CallTo(partition, std::move(request));
   call.caller = client_.call->caller;
   call.caller.stale = false;  // Followers take no locks.
   return call;
+}
+
+// The next run may take a few times as long as all earlier ones, and must handle the bytes that
+// have arrived. Time without effort was spent waiting, and does not count.
+uint64_t SpanningTransaction::LeaseMs() const {
+  if (!plan_->is_unbounded()) return lease_ms_;
+  return lease_ms_ + effort_ms_ / 8 + 8 * std::min(now_ms() - attempt_began_ms_, effort_ms_);
+}
+
+std::string_view SpanningTransaction::WhyTooLarge(const ByPartition<PartitionCall>& calls) const {
+  const bool is_large = extended_ && plan_->is_unbounded();
+  const bool fits = std::ranges::all_of(calls, [is_large](const auto& each) {
+    return each.second.bytes() <= (is_large ? kExtendedBytesMax : kTransactionBytesMax);
+  });
+  if (fits) return {};
+  return is_large ? commands::kTooMuchAtOnce : kTooLargeToSpanError;
 }
 
 void SpanningTransaction::Send(ByPartition<PartitionCall> calls, uint64_t repeat_ms,
@@ -306,7 +361,9 @@ bool SpanningTransaction::Succeeded(const Replies& replies) {
   bool all_ok = true;
   for (const auto& [partition, reply] : replies) {
     all_ok = all_ok && reply.ok();
-    const bool is_too_new = reply.failure == Outcome::Status::kUnsupported && !unlocked_.empty();
+    const bool is_too_new =
+        reply.failure == Outcome::Status::kUnsupported && (extended_ || !unlocked_.empty());
+    may_extend_ = may_extend_ && !is_too_new;
     if (reply.status == Status::kFailed && !IsWorthRetrying(reply.failure) && !is_too_new) {
       Fail(Outcome::Of(reply.failure, reply.error), FailedAlike(replies, reply.error));
       return false;
@@ -322,7 +379,12 @@ bool SpanningTransaction::Succeeded(const Replies& replies) {
 }
 
 void SpanningTransaction::KeepReplies(Replies replies) {
-  for (auto& [partition, reply] : replies) shares_[partition].replies = std::move(reply.replies);
+  for (auto& [partition, reply] : replies) {
+    Share& share = shares_[partition];
+    share.replies = std::move(reply.replies);
+    share.hits = reply.hits;
+    share.misses = reply.misses;
+  }
 }
 
 // If an abort is lost, the lease ends the locks.

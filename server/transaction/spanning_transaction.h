@@ -58,14 +58,18 @@ class SpanningTransaction : public std::enable_shared_from_this<SpanningTransact
 
   struct Share {
     uint64_t ticket = 0;
+    uint64_t lease_ends_ms = 0;  // At the earliest.
     size_t commands = 0;
     std::vector<std::string> replies;
+    uint64_t hits = 0;
+    uint64_t misses = 0;
   };
 
   void KeepLocksForPrepare(ByPartition<LockRequest>& locks);
   void WatchProgress();
   void Lock(ByPartition<LockRequest> locks);
   void OnLocked(Replies replies);
+  void OnRenewed(Replies replies);
   void Prepare(ByPartition<Work> work);
   PartitionCall PrepareCall(uint32_t partition, Work work);
   void OnPrepared(Replies replies);
@@ -77,6 +81,8 @@ class SpanningTransaction : public std::enable_shared_from_this<SpanningTransact
   PartitionCall LockCall(uint32_t partition, StepRequest request);
   void Send(ByPartition<PartitionCall> calls, uint64_t repeat_ms,
             void (SpanningTransaction::*next)(Replies));
+  uint64_t LeaseMs() const;
+  std::string_view WhyTooLarge(const ByPartition<PartitionCall>& calls) const;
   bool Succeeded(const Replies& replies);
   void KeepReplies(Replies replies);
   void EndWatchesOfReaders();
@@ -86,6 +92,7 @@ class SpanningTransaction : public std::enable_shared_from_this<SpanningTransact
   void Fail(Outcome outcome, std::span<const uint32_t> partitions = {});
   void Answer(Outcome outcome);
   void AnswerCommitted();
+  void CountLookups();
   uint64_t now_ms() const { return context_.env.time.monotonic_ms; }
   uint64_t slow_ms() const { return context_.env.time.slow_ms(); }
 
@@ -96,13 +103,16 @@ class SpanningTransaction : public std::enable_shared_from_this<SpanningTransact
   const uint64_t began_slow_ms_;
   int attempts_ = 0;
   uint64_t lease_ms_;
-  bool ended_ = false;  // It has answered, or its plan has regrouped.
+  bool may_extend_ = true;  // No participant has refused an extension.
+  bool ended_ = false;      // It has answered, or its plan has regrouped.
 
   // The current attempt.
   TransactionId id_;
   uint64_t attempt_began_ms_ = 0;
   uint64_t effort_ms_ = 0;  // The time of its scripts, and an estimate for the bytes it moves.
+  bool extended_ = false;
   ByPartition<Share> shares_;
+  Replies granted_;                    // While the leases are renewed.
   ByPartition<LockRequest> unlocked_;  // These lock and prepare in one step.
   std::weak_ptr<const StepSender::Round> undecided_round_;
   std::optional<uint32_t> decider_;  // Empty if nothing is written.

@@ -24,14 +24,17 @@ class SplitPlan final : public Plan {
   SplitPlan(const PartitionCall& call, const CoordinatorEnvironment& env)
       : call_(call), env_(env) {}
 
-  // Returns false if a step needs the values of several partitions.
+  // Returns false if a step needs the values of several partitions, or a part is too large.
   bool Split() {
-    return std::ranges::all_of(call_.steps, [this](const PartitionCall::Step& step) {
+    const bool is_split = std::ranges::all_of(call_.steps, [this](const PartitionCall::Step& step) {
       return WatchTokenOf(step) ||
              SplitStep(steps_.emplace_back(SplitCommand{.step = &step, .reply = step.reply}));
     });
+    const auto fits = [](const auto& each) { return each.second.bytes() < kTransactionBytesMax; };
+    return is_split && (!env_.peers_are_current || std::ranges::all_of(work_, fits));
   }
 
+  bool Extend(bool possible) override { return possible; }
   ByPartition<LockRequest> Begin() override { return locks_; }
   Next OnLocked(ByPartition<StepReply> /*granted*/) override { return {.work = work_}; }
 

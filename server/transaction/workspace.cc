@@ -1,8 +1,10 @@
 #include "server/transaction/workspace.h"
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 
+#include "server/call/key_positions.h"
 #include "server/call/ticks.h"
 #include "server/partition/batch.h"
 #include "server/partition/errors.h"
@@ -10,22 +12,25 @@
 namespace server {
 namespace {
 
-// After a missing key, a script runs on wrong data and may never end. These limits cut it short.
+// After a guess, a script runs on wrong data and may never end. These limits cut it short. They
+// grow with its progress, so that many keys take few runs.
 constexpr size_t kMissingKeysMin = 1000;
-constexpr size_t kReportsAfterMissMax = 20;
+constexpr size_t kPendingOperationsMin = 100;
+constexpr size_t kReportsAfterGuessMin = 20;
+constexpr size_t kGuessesPerProgress = 3;
+constexpr size_t kReplyBytesPerProgress = 32;
 
 constexpr size_t kEffectBytesMax = 960 << 20;  // As for one partition.
-constexpr size_t kCountedCommandsMax = 1 << 20;
 
 }  // namespace
 
 Workspace::Workspace(const PartitionCall& call, const CoordinatorEnvironment& env,
-                     const Copies& copies, RunConditions& conditions)
+                     KeyFetcher& fetched, RunConditions& conditions)
     : call_(call),
       env_(env),
       conditions_(conditions),
+      operations_(fetched.operations()),
       writes_(call.may_write()),
-      missing_max_(kMissingKeysMin + copies.keys.size()),
       environment_{.log = this,
                    .gate = this,
                    .random = &conditions.repetition.random,
@@ -33,11 +38,12 @@ Workspace::Workspace(const PartitionCall& call, const CoordinatorEnvironment& en
                    .runner = this,
                    .thresholds = &env.workspace.thresholds,
                    .databases = env.workspace.databases},
-      keys_(copies, env.workspace, *this),
+      keys_(fetched.copies(), env.workspace, conditions.now_ms, *this),
       splitter_(env, keys_.keyspace()),
       messages_(env.services) {
   conditions.repetition.random = conditions.seed;
   conditions.repetition.times_used = 0;
+  operations_.BeginRun();
 }
 
 std::string Workspace::Run() {
@@ -46,7 +52,7 @@ std::string Workspace::Run() {
   if (!call_.transaction) {
     const PartitionCall::Step& step = call_.steps.front();
     const uint64_t began = ReadTicks();
-    RunCommand(*step.command, step.views(), step.database, reply);
+    RunCommand({*step.command, step.views(), step.database, reply});
     ticks_ = ReadTicks() - began;
     return out;
   }
@@ -68,41 +74,162 @@ void Workspace::RunNested(const Command& command, std::span<const std::string_vi
                           int database, resp::Writer& reply) {
   const size_t begin = reply.out().size();
   const uint64_t began = ReadTicks();
-  RunCommand(command, args, database, reply);
-  if (ran_.size() < kCountedCommandsMax)
-    ran_.push_back({&command, ReadTicks() - began,
-                    reply.out()[begin] == '-' ? reply.out().substr(begin) : ""});
+  RunCommand({command, args, database, reply});
+  ran_.Add(command, ReadTicks() - began, std::string_view(reply.out()).substr(begin));
 }
 
-void Workspace::RunCommand(const Command& command, std::span<const std::string_view> args,
-                           int database, resp::Writer& reply) {
-  command_ = &command;
-  args_ = args;
-  keys_.Provide(command, args, database);
-  const size_t begin = reply.out().size();
-  Call call(args, reply, environment_,
+void Workspace::RunCommand(const Nested& nested) {
+  Dispatch(nested);
+  if (!call_.caller.tracker || !nested.command.Has(kRead) || IsScript(nested.command)) return;
+  (void)ForEachKey(nested.command, nested.args,
+                   [this](std::string_view key) { splitter_.OnRead(key); });
+}
+
+void Workspace::Dispatch(const Nested& nested) {
+  const size_t begin = nested.reply.out().size();
+  Way way = Way::kHere;
+  do {
+    way = keys_.Provide(nested.command, nested.args, nested.database);
+  } while (Await());
+  if (way == Way::kRewritten && !RunRewritten(nested)) {
+    keys_.ProvideValues(nested.command, nested.args, nested.database);
+    way = Way::kHere;
+  }
+  if (way == Way::kOperation) Operate(nested);
+  if (way == Way::kHere) RunHere(nested);
+  has_guessed_ = lacks();
+  if (has_guessed_) return;
+  progress_.work += 1 + (nested.reply.out().size() - begin) / kReplyBytesPerProgress;
+  (void)ForEachKeyIndex(nested.command, nested.args, [this](size_t) { ++progress_.work; });
+}
+
+// Returns true if the run has waited for what it lacked, and must look for that again.
+bool Workspace::Await() {
+  if (has_guessed_ || !lacks()) return false;
+  has_guessed_ = !conditions_.await || !conditions_.await();
+  if (has_guessed_) return false;
+  keys_.ForgetMissing();
+  operations_.Rewind();
+  return true;
+}
+
+void Workspace::RunHere(const Nested& nested) {
+  const Command& command = nested.command;
+  const size_t begin = nested.reply.out().size();
+  const Nested* outer = std::exchange(running_, &nested);
+  Call call(nested.args, nested.reply, environment_,
             {.keyspace = keys_.keyspace(),
              .now_ms = conditions_.now_ms,
-             .database = database,
+             .database = nested.database,
              .may_expire = writes_,
-             .reads = (command.flags & kRead) != 0,
+             .reads = command.Has(kRead) && !nested.is_probe,
              .events = this,
              .user = call_.caller.rights.get()});
   command.handler(call);
-  if (effects_.empty()) return changed_.clear();
-  if ((command.flags & kAllKeys) != 0) keys_.OnDatabasesChanged(effects_.front());
-  command_ = nullptr;
-  if (missing().size() == 0)
-    splitter_.Add(std::move(effects_), changed_, std::string_view(reply.out()).substr(begin));
-  if (splitter_.bytes() > kEffectBytesMax || splitter_.largest_share_bytes() > kTransactionBytesMax)
-    error_ = kTooLargeToSpanError;
+  if (!command.Has(kNeedsNoValue)) {
+    for (const KeyName& name : changed_) keys_.OnOverwritten(name);
+  }
+  if (command.Has(kAllKeys) && !effects_.empty()) keys_.OnDatabasesChanged(effects_.front());
+  AddEffects(std::string_view(nested.reply.out()).substr(begin));
+  running_ = outer;
+}
+
+void Workspace::Operate(const Nested& nested) {
+  std::string_view key;
+  (void)ForEachKey(nested.command, nested.args, [&key](std::string_view each) { key = each; });
+  const KeyName name = keys_.OriginalName(nested.database, key);
+  storage::Keyspace& keyspace = keys_.keyspace();
+  const storage::Item& stub = *keyspace.database(nested.database).Find(keyspace.Hash(key));
+  const OperationResult* result = nullptr;
+  do {
+    result = operations_.Add(name,
+                             {{name.first, {nested.args.begin(), nested.args.end()}},
+                              nested.reply.version(),
+                              stub.expire_at_ms()},
+                             stub.access());
+  } while (Await());
+  if (result == nullptr) return Guess(nested, name);
+
+  nested.reply.out() += result->reply;
+  keys_.OnOperated(nested.database, key, *result);
+  if (lacks()) return;
+  counts_.hits += nested.is_probe ? 0 : result->hits;
+  counts_.misses += nested.is_probe ? 0 : result->misses;
+  for (const StoredEvent& each : result->events)
+    splitter_.Add({each.kind, each.event, nested.database, each.key});
+  for (const StoredCommand& effect : result->effects)
+    effects_.push_back({nested.database, effect.args});
+  if (!effects_.empty()) changed_.emplace(nested.database, key);
+  AddEffects(result->reply);
+}
+
+// A loop goes on if it gets the same reply again, so one run finds all of its operations.
+void Workspace::Guess(const Nested& nested, const KeyName& name) {
+  if (const std::string* similar = operations_.FindSimilarReply(name)) {
+    nested.reply.out() += *similar;
+    return;
+  }
+  if (!guessed_) guessed_.emplace(env_.workspace.hash_seed);
+  const Call::Environment environment{.random = environment_.random};
+  Call call(nested.args, nested.reply, environment,
+            {.keyspace = *guessed_, .now_ms = conditions_.now_ms, .database = nested.database});
+  nested.command.handler(call);
+}
+
+// Plays the participants of the command's probe plan. Returns false if the command has none.
+bool Workspace::RunRewritten(const Nested& nested) {
+  const PartitionCall call =
+      CallOf(nested.command, nested.args, nested.database, nested.reply.version());
+  const std::unique_ptr<Plan> plan = MakeProbePlan(call, env_);
+  if (!plan) return false;
+  const auto run = [this](const StoredCommand& command, int resp_version, bool is_probe) {
+    std::string reply;
+    resp::Writer writer(reply, resp_version);
+    Dispatch({*command.row(), command.views(), command.database, writer, is_probe});
+    return reply;
+  };
+  ByPartition<StepReply> probed;
+  for (const auto& [partition, lock] : plan->Begin()) {
+    for (const StoredCommand& probe : lock.probes)
+      probed[partition].replies.push_back(run(probe, 2, /*is_probe=*/true));
+  }
+  const bool is_move = nested.command.verb() == Verb::kListMove;
+  ByPartition<std::vector<std::string>> replies;
+  Plan::Next next = plan->OnLocked(std::move(probed));
+  for (auto& [partition, work] : next.work) {
+    if (is_move) std::ranges::reverse(work.commands);  // Redis reports the push before the pop.
+    for (const StoredCommand& command : work.commands)
+      replies[partition].push_back(run(command, work.resp_version, /*is_probe=*/false));
+  }
+  const std::string reply = plan->Reply(std::move(replies));
+  nested.reply.out() += reply;
+  if (reply.empty()) is_move ? nested.reply.Null() : nested.reply.NullArray();  // It would block.
+  return true;
+}
+
+// Passes the effects of a command on to the splitter.
+void Workspace::AddEffects(std::string_view reply) {
+  if (!effects_.empty() && !lacks()) {
+    const Nested* outer = std::exchange(running_, nullptr);
+    const size_t before = splitter_.bytes();
+    splitter_.Add(std::move(effects_), changed_, reply);
+    for (const auto& [database, key] : changed_) splitter_.OnChanged(key);
+    running_ = outer;
+    const size_t bytes = splitter_.bytes();
+    if (bytes > kEffectBytesMax || splitter_.largest_share_bytes() > kExtendedBytesMax) {
+      error_ = commands::kTooMuchAtOnce;
+    } else if (PassesMemoryStep(before, bytes) && !HasMemory(kEffectCopiesInCluster * bytes)) {
+      error_ = kNoMemoryToWriteError;
+    }
+  }
   effects_.clear();
   changed_.clear();
 }
 
 void Workspace::Publish() {
   messages_.Publish();
-  for (const Ran& each : ran_) env_.services.OnNested(*each.command, each.ticks, each.error);
+  ran_.Report(env_.services);
+  env_.services.OnLookups(counts_.hits, counts_.misses);
   if (call_.transaction) return;
   const std::vector<std::string_view> args = call_.steps.front().views();
   Request request;
@@ -116,10 +243,6 @@ std::string_view Workspace::RefusalOf(const Command& command) {
   return RefusalApplies(conditions_.refusal, command) ? conditions_.refusal : std::string_view();
 }
 
-void Workspace::OnProgress() {
-  if (missing().size() != 0) ++reports_since_miss_;
-}
-
 std::string_view Workspace::WhyTooLarge(std::span<const std::string_view> args) {
   const size_t before = script_bytes_;
   script_bytes_ = std::max(before, splitter_.bytes()) + EffectBytesMax(args);
@@ -129,12 +252,23 @@ std::string_view Workspace::WhyTooLarge(std::span<const std::string_view> args) 
 }
 
 bool Workspace::IsAbandoned() {
-  return !error_.empty() || missing().size() > missing_max_ ||
-         reports_since_miss_ > kReportsAfterMissMax;
+  const uint64_t earned = kGuessesPerProgress * progress_.work;
+  return !error_.empty() || missing().size() > kMissingKeysMin + earned ||
+         operations_.pending_count() > kPendingOperationsMin + earned ||
+         progress_.reports_after_guess >
+             kReportsAfterGuessMin + kGuessesPerProgress * progress_.reports;
 }
 
 void Workspace::Log(int database, std::span<const std::string_view> command) {
   if (writes_) effects_.push_back({database, {command.begin(), command.end()}});
+}
+
+// Only SORT reads the values of keys that it does not name. Others test them in another database.
+void Workspace::OnRead(int database, const storage::HashedKey& key) {
+  const auto is_key = [&key](std::string_view arg) { return arg.data() == key.key.data(); };
+  keys_.Provide(
+      database, key.key,
+      running_->command.Has(kKeyPatterns) && std::ranges::none_of(running_->args, is_key));
 }
 
 void Workspace::OnKeyEvent(KeyEvent kind, std::string_view event, int database,
@@ -144,7 +278,7 @@ void Workspace::OnKeyEvent(KeyEvent kind, std::string_view event, int database,
 }
 
 void Workspace::OnChange(int database, const storage::HashedKey& key) {
-  if (command_ == nullptr) return;  // The splitter rewrites a value.
+  if (running_ == nullptr) return;  // The splitter rewrites a value.
   changed_.emplace(database, key.key);
   if (keys_.keyspace().database(database).Find(key) == nullptr)
     OnKeyEvent(KeyEvent::kNew, "new", database, key.key);

@@ -1,7 +1,13 @@
-// One run of a call on copies. Nothing outside changes until Publish, so it can be discarded.
+// One run of a call at its coordinator. Nothing outside changes until Publish, so it can be
+// discarded.
+//
+// Commands run on copies of small values, and as operations on large ones. A run that lacks a key
+// or the result of an operation goes on with a guess, to find more of what it needs.
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -9,8 +15,10 @@
 #include <vector>
 
 #include "server/call/errors.h"
+#include "server/partition/held_counts.h"
 #include "server/partition/held_messages.h"
 #include "server/transaction/effect_splitter.h"
+#include "server/transaction/key_fetcher.h"
 
 namespace server {
 
@@ -21,6 +29,10 @@ struct RunConditions {
   std::string refusal;  // See StepReply::error.
   uint16_t event_classes = 0;
   Repetition repetition;
+  // The next two are set only while a run can wait. `await` returns true once what the run lacks
+  // has been fetched, or false if the run must guess.
+  std::function<bool()> await;
+  scripting::Engine* engine = nullptr;
 };
 
 class Workspace final : private CommandRunner,
@@ -29,26 +41,44 @@ class Workspace final : private CommandRunner,
                         private KeyEvents,
                         private storage::ChangeObserver {
  public:
-  Workspace(const PartitionCall& call, const CoordinatorEnvironment& env, const Copies& copies,
+  Workspace(const PartitionCall& call, const CoordinatorEnvironment& env, KeyFetcher& fetched,
             RunConditions& conditions);
 
-  // Returns the reply. It and the work are valid only if nothing is missing or in error.
+  // Returns the reply. It and the work are valid only if nothing is lacking or in error.
   std::string Run();
+  bool lacks() const { return missing().size() + operations_.pending_count() > 0; }
   const CopyNeeds& missing() const { return keys_.missing(); }
   std::string_view error() const { return error_; }  // Empty unless the call must fail.
+  // Measures the work before the first guess, roughly in commands.
+  uint64_t progress() const { return progress_.work; }
+  void Abandon() { error_ = commands::kScriptKilled; }
+
   ByPartition<Work> TakeWork() { return splitter_.Take(); }
   // Sends the messages, and counts the commands.
   void Publish();
 
  private:
-  struct Ran {
-    const Command* command;
-    uint64_t ticks;
-    std::string error;
+  struct Nested {
+    const Command& command;
+    std::span<const std::string_view> args;
+    int database;
+    resp::Writer& reply;
+    bool is_probe = false;  // It counts as neither a hit nor a miss.
+  };
+  struct Progress {
+    uint64_t work = 0;
+    uint64_t reports = 0;  // See OnProgress.
+    uint64_t reports_after_guess = 0;
   };
 
-  void RunCommand(const Command& command, std::span<const std::string_view> args, int database,
-                  resp::Writer& reply);
+  void RunCommand(const Nested& nested);
+  void Dispatch(const Nested& nested);
+  bool Await();
+  void RunHere(const Nested& nested);
+  void Operate(const Nested& nested);
+  void Guess(const Nested& nested, const KeyName& name);
+  bool RunRewritten(const Nested& nested);
+  void AddEffects(std::string_view reply);
 
   // CommandRunner
   void RunNested(const Command& command, std::span<const std::string_view> args, int database,
@@ -59,21 +89,21 @@ class Workspace final : private CommandRunner,
   std::string_view RefusalOf(const Command& command) override;
   std::string_view WhyTooLarge(std::span<const std::string_view> args) override;
   bool HasMemory(size_t bytes) override { return env_.services.HasMemory(bytes); }
-  void OnProgress() override;
+  void OnProgress() override { ++(lacks() ? progress_.reports_after_guess : progress_.reports); }
   bool HasSlot(uint16_t /*slot*/) const override { return true; }
   void WantSlot(uint16_t /*slot*/) override {}
   bool MayRun(const Command&, std::span<const std::string_view>) override { return !IsAbandoned(); }
   bool IsAbandoned() override;
-  void OnKilled() override { error_ = commands::kScriptKilled; }
+  void OnKilled() override { Abandon(); }
   Repetition* repetition() override { return &conditions_.repetition; }
-  scripting::Engine* scripts() override { return env_.services.scripts(); }
+  scripting::Engine* scripts() override {
+    return conditions_.engine != nullptr ? conditions_.engine : env_.services.scripts();
+  }
 
   // EffectLog, ReadGate, KeyEvents and ChangeObserver
-  void LogAsIs(int database) override { Log(database, args_); }
+  void LogAsIs(int database) override { Log(database, running_->args); }
   void Log(int database, std::span<const std::string_view> command) override;
-  void OnRead(int database, const storage::HashedKey& key) override {
-    keys_.Provide(*command_, database, key.key);
-  }
+  void OnRead(int database, const storage::HashedKey& key) override;
   void OnReadAll() override {}
   void OnKeyEvent(KeyEvent kind, std::string_view event, int database,
                   std::string_view key) override;
@@ -83,21 +113,21 @@ class Workspace final : private CommandRunner,
   const PartitionCall& call_;
   const CoordinatorEnvironment& env_;
   RunConditions& conditions_;
+  OperationLog& operations_;
   const bool writes_;
-  const size_t missing_max_;
   KeyCounts counts_;
   const Call::Environment environment_;
   PartialKeyspace keys_;
+  std::optional<storage::Keyspace> guessed_;  // Large values, as if they had been empty.
   EffectSplitter splitter_;
   HeldMessages messages_;
-  std::vector<Ran> ran_;
+  HeldCounts ran_;
   uint64_t ticks_ = 0;
-  size_t reports_since_miss_ = 0;
+  Progress progress_;
+  bool has_guessed_ = false;
   size_t script_bytes_ = 0;  // The writes and messages of scripts.
   std::string_view error_;
-  // The running command, or the last one of the running script.
-  const Command* command_ = nullptr;
-  std::span<const std::string_view> args_;
+  const Nested* running_ = nullptr;  // Null unless a handler runs.
   std::vector<StoredCommand> effects_;
   std::set<KeyName> changed_;
 };

@@ -107,7 +107,7 @@ TEST_CASE("scripts: one that would exhaust the memory fails, and the server goes
   CHECK(eval("for i = 1, 20 do redis.call('set', 'key', s) end return 'fits'") == "fits");
 }
 
-TEST_CASE("scripts: one across partitions ends as soon as it has written too much for one" *
+TEST_CASE("scripts: one across partitions ends as soon as it has written too much" *
           doctest::skip(kSanitizerAllocates)) {
   const FiniteAddressSpace finite;
   LivingCluster cluster({.arguments = Steady({"--cluster-forward", "yes"})});
@@ -118,7 +118,7 @@ TEST_CASE("scripts: one across partitions ends as soon as it has written too muc
   const std::string writes = "while true do redis.call('set', KEYS[1], s) end";
   const std::string publishes = "while true do redis.call('publish', 'channel', s) end";
   LimitAddressSpace(cluster.node(0), 800 << 20);
-  CHECK(eval(writes).starts_with("-ERR The command would move more than 60 MiB"));
+  CHECK(eval(writes).starts_with("-OOM "));
   CHECK(eval(publishes).starts_with("-OOM "));
   CHECK(client.Call({"EXISTS", "a"}) == "0");
 }

@@ -158,6 +158,12 @@ TransactionWorkload::Plan TransactionWorkload::OnTokens() {
   const uint64_t kind = Below(10);
   if (kind < 2)
     return InAnyForm({.keys = {keys[0], to}, .body = {{"DECR", keys[0]}, {"RPUSH", to, "token"}}});
+  if (kind < 3) {  // A list leaves its key, and comes back.
+    const std::string spare = from + ".spare";
+    return InAnyForm(
+        {.keys = {from, spare},
+         .body = {{"COPY", from, spare}, {"DEL", from}, {"COPY", spare, from}, {"DEL", spare}}});
+  }
   if (kind < 7)
     return InAnyForm({.keys = {from, to}, .body = {{"LMOVE", from, to, "LEFT", "RIGHT"}}});
   return InAnyForm(AuditOfTokens(keys));

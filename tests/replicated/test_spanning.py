@@ -348,24 +348,6 @@ class Commands(Spanning):
             self.assertIn((value, deadline > 0, again), ((11, True, 12), (1, False, 2)))
             self.eventually(lambda: self.third.call("GET", B), None if value == 11 else b"2")
 
-    def test_a_value_that_is_too_large_to_copy_is_refused_with_advice(self) -> None:
-        self.client.call("SETRANGE", A, 61 << 20, "x")
-        self.refused("more than 60 MiB .* hash tag", self.client, "RENAME", A, B)
-        self.refused("more than 60 MiB", self.client, "EVAL", "return redis.call('strlen', KEYS[1])", 2, A, B)
-        self.assertEqual(self.client.call("EVAL", "return redis.call('exists', KEYS[1], KEYS[2])", 2, A, B), 1)
-        self.assertEqual(transaction(self.client, f"STRLEN {A}", f"SET {B} 1"), [(61 << 20) + 1, "OK"])
-
-    def test_a_script_that_never_stops_finding_keys_is_refused(self) -> None:
-        self.client.call("MSET", *(word for n in range(600) for word in (f"link{n}", f"link{n + 1}")))
-        # It pauses once for longer than the lease of its locks, so the limit must hold across attempts.
-        chain = (f"{NOW} local key, last = 'link0' while key do key, last = redis.call('getdel', key), key end"
-                 " if last == 'link300' then local began = now() while now() < began + 700 do end end")
-        for _ in range(20):  # On a slow machine it may lose its locks too often to reach the limit.
-            if not (error := str(refusal(self.cluster.servers[0], "EVAL", chain, 0))).startswith("TRYAGAIN"):
-                break
-        self.assertRegex(error, "^ERR .* undeclared keys .* declare them")
-        self.assertEqual(self.client.call("DBSIZE"), 600)
-
     def test_a_subscriber_gets_the_notifications_of_all_partitions(self) -> None:
         self.configure("notify-keyspace-events", "Kg")
         self.client.call("MSET", A, 1, C, 1)

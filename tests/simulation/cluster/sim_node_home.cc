@@ -47,6 +47,14 @@ void SimNode::StartServer() {
     };
   }
   server_ = std::make_unique<SimServer>(std::move(options));
+  // The workload's values are small. Most nodes take some or all of them for large, so that they
+  // send operations and fetch pieces.
+  constexpr size_t kSmallBytes[] = {0, 100, server::WorkspaceOptions().small_bytes_max};
+  for (SimShard& shard : server_->shards()) {
+    server::WorkspaceOptions& workspace = shard.coordinator().workspace_options();
+    workspace.small_bytes_max = kSmallBytes[seat_ % std::size(kSmallBytes)];
+    workspace.piece_bytes = workspace.small_bytes_max + 1;
+  }
 }
 
 bool SimNode::IsConnected(raft::NodeId node) const {

@@ -1,0 +1,73 @@
+"""Scripts and commands across partitions, on large values and on many keys."""
+
+import concurrent.futures
+import itertools
+
+from fixture import main, pipeline
+from spanning import A, B, C, NEAR_A, Spanning
+
+
+class Scripts(Spanning):
+    def test_a_script_that_rarely_leaves_its_partition_runs_to_its_end(self) -> None:
+        self.client.call("RPUSH", A, *["x" * 100] * 200)
+        script = "redis.call('rpush', KEYS[1], 'x') return ARGV[1] and redis.call('incr', ARGV[1]) or 0"
+        for count, client in enumerate(self.clients, start=1):
+            self.assertEqual([client.call("EVAL", script, 1, A) for _ in range(20)], [0] * 20)
+            self.assertEqual(client.call("EVAL", script, 1, A, B), count)
+        self.assertEqual(self.client.call("LLEN", A), 263)
+
+    def test_a_script_that_meets_a_lock_runs_to_its_end(self) -> None:
+        self.client.call("RPUSH", A, *["x" * 100] * 200)
+        script = "redis.call('rpush', KEYS[1], 'x') return redis.call('incr', ARGV[1])"
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            locking = pool.submit(lambda: [self.second.call("COPY", NEAR_A, B, "REPLACE") for _ in range(100)])
+            counts = [self.client.call("EVAL", script, 1, A, NEAR_A) for _ in range(100)]
+            locking.result()
+        self.assertEqual(counts, list(range(1, 101)))
+        self.assertEqual(self.client.call("LLEN", A), 300)
+
+    def test_workers_take_each_job_of_a_long_queue_once(self) -> None:
+        self.client.call("LPUSH", A, *range(5000))
+        self.client.call("RPUSH", B, *range(-5000, 0))
+        take = "local id = redis.call('rpoplpush', KEYS[1], KEYS[2]) redis.call('incr', 'job:' .. id) return id"
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            taken = pool.map(lambda client: [int(client.call("EVAL", take, 2, A, B)) for _ in range(30)], self.clients)
+            self.assertCountEqual(itertools.chain(*taken), range(90))
+        self.assertEqual(pipeline(self.client, f"LLEN {A}", f"LLEN {B}", "DBSIZE"), [4910, 5090, 92])
+        self.assertEqual(self.client.call("MGET", *(f"job:{number}" for number in range(90))), [b"1"] * 90)
+
+    def test_a_script_deletes_all_members_of_a_large_set(self) -> None:
+        keys = [f"query:{number}" for number in range(20_000)]
+        self.client.call("SADD", A, *keys)
+        self.client.call("MSET", keys[0], 1, keys[-1], 1)
+        script = ("local keys, n = redis.call('smembers', KEYS[1]), redis.call('unlink', KEYS[1])"
+                  " for _, key in ipairs(keys) do n = n + redis.call('del', key) end return n")
+        self.assertEqual(self.client.call("EVAL", script, 1, A), 3)
+        self.assertEqual(self.client.call("DBSIZE"), 0)
+
+    def test_a_function_follows_a_long_chain_of_keys(self) -> None:
+        self.client.call("MSET", *(word for n in range(600) for word in (f"link{n}", f"link{n + 1}")))
+        self.client.call("FUNCTION", "LOAD", "#!lua name=chain\nredis.register_function('follow', function()"
+                         " local key, last = 'link0' while key do key, last = redis.call('getdel', key), key end"
+                         " return last end)")
+        self.assertEqual(self.client.call("FCALL", "follow", 0), b"link600")
+        self.assertEqual(self.client.call("DBSIZE"), 0)
+
+    def test_a_function_that_differs_in_each_run_ends(self) -> None:
+        self.client.call("RPUSH", A, *range(5000))
+        self.client.call("FUNCTION", "LOAD", "#!lua name=counting\nlocal n = 0 local function fresh() n = n + 1 return n end"
+                         " redis.register_function('push', function(keys) return redis.call('rpush', keys[1], fresh()) end)"
+                         " redis.register_function('name', function() return redis.call('incr', 'key' .. fresh()) end)")
+        self.assertEqual(self.client.call("FCALL", "push", 2, A, B), 5001)
+        self.refused("^ERR .* undeclared keys .* declare them", self.client, "FCALL", "name", 2, A, B)
+        self.assertEqual(self.client.call("DBSIZE"), 1)
+
+    def test_a_very_large_value_is_used_and_moved(self) -> None:
+        size = self.client.call("SETRANGE", A, 61 << 20, "x")
+        self.assertEqual(self.client.call("EVAL", "return redis.call('append', KEYS[1], 'y')", 2, A, B), size + 1)
+        self.assertEqual(self.client.call("RENAME", A, C), "OK")
+        self.assertEqual(pipeline(self.client, f"GETRANGE {C} -3 -1", f"STRLEN {C}", "DBSIZE"), [b"\0xy", size + 1, 1])
+
+
+if __name__ == "__main__":
+    main()

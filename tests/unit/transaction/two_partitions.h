@@ -1,0 +1,168 @@
+// A coordinator with the leaders of two partitions, and a single server to compare them with. Key b
+// is in partition 0, and key a in partition 1. The clocks stand still until the test moves them.
+#pragma once
+
+#include <doctest/doctest.h>
+
+#include <array>
+#include <functional>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "server/call/key_positions.h"
+#include "server/scripting/engine.h"
+#include "server/transaction/coordinator.h"
+#include "storage/keyspace/digest.h"
+#include "tests/unit/partition/host_fixture.h"
+#include "tests/unit/transaction/calls.h"
+#include "tests/unit/transaction/held_batches.h"
+
+namespace server {
+
+class TwoPartitions final : public CommandServices {
+ public:
+  // What the last call has cost.
+  struct Cost {
+    size_t rounds = 0;  // Of locks.
+    size_t bytes = 0;   // Of all steps and their replies.
+    size_t reply_bytes_max = 0;
+    size_t runs = 0;  // Of scripts.
+    uint64_t retries = 0;
+  };
+
+  TwoPartitions() {
+    for (HostFixture& each : hosts) {
+      each.owner.engine = &engine_;
+      each.Lead();
+    }
+    Pass(0);
+  }
+
+  // Runs the call across the partitions, and returns its reply.
+  std::string Run(const PartitionCall& call) {
+    cost = {};
+    const uint64_t retried = coordinator.counts().retried;
+    std::string answer;
+    coordinator.Run({.call = std::make_shared<PartitionCall>(call),
+                     .answer = [&answer](Outcome outcome) { answer = std::move(outcome.reply); }});
+    for (Flush(); !steps_.empty(); Flush()) Deliver();
+    cost.retries = coordinator.counts().retried - retried;
+    REQUIRE(answer != "");
+    return answer;
+  }
+  // The same, and checks the reply and the data against the single server.
+  std::string Compare(const PartitionCall& call) {
+    std::string expected;
+    RunPlainly(call, hosts[2].host->partition(), expected);
+    const std::string answer = Run(call);
+    CHECK(answer == expected);
+    storage::KeyspaceDigest digest = DigestOf(hosts[0]);
+    digest.Add(DigestOf(hosts[1]));
+    CHECK(digest == DigestOf(hosts[2]));
+    return answer;
+  }
+  // Runs a command on one key at its partition and on the single server.
+  void Prepare(const std::vector<std::string>& args) {
+    const std::vector<std::string_view> views(args.begin(), args.end());
+    const PartitionCall call = CallOf(*CommandOf(views), views, 0, 2);
+    uint32_t partition = 0;
+    (void)ForEachKey(*CommandOf(views), views, [&](std::string_view key) {
+      partition = map_.PartitionOf(discovery::SlotOf(key));
+    });
+    for (HostFixture* each : {&hosts[partition], &hosts[2]}) {
+      std::string reply;
+      RunPlainly(call, each->host->partition(), reply);
+      REQUIRE_FALSE(reply.starts_with('-'));
+    }
+  }
+  void Pass(uint64_t ms) {
+    const uint64_t until_ms = hosts[0].now_ms + ms;
+    for (HostFixture& each : hosts) {
+      for (each.Acknowledge(); each.now_ms < until_ms; each.Acknowledge())
+        each.At(std::min(each.now_ms + 50, until_ms));
+    }
+    time_ = {static_cast<int64_t>(until_ms), until_ms};
+  }
+
+  std::array<HostFixture, 3> hosts = {Leader(2), Leader(2), Leader(1)};
+  Cost cost;
+  std::function<void()> before_round = [] {};
+  bool refuses_extensions = false;  // As 0.1.0 does.
+  // What the coordinator has counted.
+  KeyCounts lookups;
+  std::map<std::string_view, size_t> commands;
+
+ private:
+  static HostFixture Leader(uint32_t partitions) {
+    return HostFixture({1, 2, 3}, false, nullptr, 0, partitions);
+  }
+  static storage::KeyspaceDigest DigestOf(HostFixture& fixture) {
+    storage::KeyspaceDigest digest;
+    for (const int database : {0, 1}) {
+      fixture.host->keyspace().database(database).Scan(
+          0, SIZE_MAX, [&](const storage::Item& item) { digest.Add(Digest(database, item)); });
+    }
+    return digest;
+  }
+
+  void Flush() {
+    while (coordinator.has_work()) coordinator.Flush();
+  }
+  void Deliver() {
+    const auto locks = [](const auto& each) {
+      return StepRequestOf(*each.second.call)->kind == StepRequest::Kind::kLock;
+    };
+    if (std::ranges::any_of(steps_, locks)) {
+      ++cost.rounds;
+      before_round();
+    }
+    for (auto& [partition, step] : std::exchange(steps_, {})) {
+      if (refuses_extensions && StepRequestOf(*step.call)->extended) {
+        step.answer(Outcome::Of(Outcome::Status::kUnsupported));
+        continue;
+      }
+      cost.bytes += step.bytes;
+      step.answer = [this, answer = step.answer](const Outcome& outcome) {
+        cost.bytes += outcome.reply.size();
+        cost.reply_bytes_max = std::max(cost.reply_bytes_max, outcome.reply.size());
+        answer(outcome);
+      };
+      HostFixture& leader = hosts[partition];
+      leader.host->Submit(std::move(step));
+      leader.host->Flush();
+      leader.Acknowledge();
+    }
+  }
+
+  // CommandServices
+  scripting::Engine* scripts() override {
+    ++cost.runs;
+    return &engine_;
+  }
+  void OnNested(const Command& command, uint64_t, std::string_view) override {
+    ++commands[command.name];
+  }
+  void OnLookups(uint64_t hits, uint64_t misses) override {
+    lookups.hits += hits;
+    lookups.misses += misses;
+  }
+
+  scripting::Library library_;
+  scripting::FunctionStore functions_;
+  scripting::Engine engine_{library_, functions_, nullptr};
+  IterationTime time_;
+  const discovery::PartitionMap map_{2};
+  std::vector<std::pair<uint32_t, Deferred>> steps_;
+  HeldBatches batches_;
+
+ public:
+  Coordinator coordinator{
+      1,
+      {time_, map_, *this,
+       [this](uint32_t partition, Deferred step) { steps_.emplace_back(partition, step); },
+       batches_}};
+};
+
+}  // namespace server

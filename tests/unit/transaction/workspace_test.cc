@@ -1,0 +1,246 @@
+// Scripts and commands that need values of several partitions: their results, and their cost.
+#include <doctest/doctest.h>
+
+#include <string>
+#include <vector>
+
+#include "server/notification/tracked_keys.h"
+#include "tests/unit/transaction/two_partitions.h"
+
+namespace server {
+namespace {
+
+using Words = std::vector<std::string>;
+
+// The script calls redis.call as r, and declares the keys a and b.
+PartitionCall Script(const std::string& code) {
+  const std::string source = "local r = redis.call " + code;
+  const std::string_view args[] = {"eval", source, "2", "a", "b"};
+  return CallOf(*FindCommand("eval"), args, 0, 2);
+}
+
+// Appends the numbers below `count`, each `times` times, to the command.
+Words WithNumbers(Words command, size_t count, size_t times = 1, const std::string& prefix = "") {
+  for (size_t i = 0; i < count * times; ++i) command.push_back(prefix + std::to_string(i / times));
+  return command;
+}
+
+// Both partitions get a large value of each type.
+void AddLargeValues(TwoPartitions& cluster) {
+  constexpr size_t kCount = 6;
+  cluster.coordinator.workspace_options().small_bytes_max = 0;
+  for (const std::string tag : {"{a}", "{b}"}) {
+    cluster.Prepare({"set", tag + "string", "12"});
+    cluster.Prepare(WithNumbers({"rpush", tag + "list"}, kCount));
+    cluster.Prepare(WithNumbers({"sadd", tag + "set"}, kCount));
+    cluster.Prepare(WithNumbers({"zadd", tag + "zset"}, kCount, 2));
+    cluster.Prepare(WithNumbers({"hset", tag + "hash"}, kCount, 2));
+    cluster.Prepare({"xadd", tag + "stream", "1-1", "f", "v"});
+    cluster.Prepare({"xgroup", "create", tag + "stream", "g", "0"});
+  }
+}
+
+void AddChain(TwoPartitions& cluster, size_t length) {
+  for (size_t i = 0; i < length; ++i)
+    cluster.Prepare({"set", "link" + std::to_string(i), "link" + std::to_string(i + 1)});
+}
+
+const std::string kFollowChain =
+    "local key = 'link0' while true do local ok, to = pcall(r, 'getdel', key) "
+    "if not to then return key end key = to end";
+
+}  // namespace
+
+TEST_CASE("workspace: commands on large values act as on a single server") {
+  const std::vector<Words> transactions = {
+      {"lpop {a}list 2", "rpush {a}list x", "lrange {a}list 0 -1", "incr {b}string", "llen {a}set"},
+      {"ltrim {a}list 1 0", "exists {a}list", "sadd {a}list x", "smembers {a}list"},
+      {"pexpireat {a}hash 99999", "hset {a}hash f v", "pexpiretime {a}hash",
+       "getex {b}string persist"},
+      {"getex {a}string pxat 99999", "append {a}string x", "persist {a}string", "get {a}string",
+       "pttl {a}string"},
+      {"set {a}list x", "type {a}list", "append {a}list y", "del {a}list", "rpush {a}list z"},
+      {"rpoplpush {a}list {b}list", "lmove {b}list {b}list left right", "rpoplpush {a}list {a}set",
+       "blmove none {a}list left left 0", "blpop none {b}list {a}list 0", "lmpop 2 a b left"},
+      {"smove {a}set {b}new 1", "smove {a}set {b}set 1", "zmpop 2 {a}zset {b}zset max count 9"},
+      {"xadd {a}stream 2-1 f w", "xreadgroup group g c streams {a}stream {b}stream > >",
+       "xread streams {a}stream {b}stream 1-1 1-1", "xack {b}stream g 1-1"},
+      {"lpop {a}list", "rename {a}list {b}set", "lpop {b}set", "renamenx {a}set {b}zset"},
+      {"srem {a}set 1", "sunionstore {b}hash {a}set none", "sinterstore {a}set {a}set {b}set"},
+      {"zunionstore {a}list 2 {a}zset {b}zset", "sort {b}list desc store {a}set", "llen {a}set"},
+      {"copy {a}hash {b}list", "copy {a}hash {b}list replace", "mset {a}set 1 {b}set 2",
+       "mget {a}set {b}string {a}list", "msetnx {a}zset 1 {b}new 2"},
+      {"lpop {a}list", "move {a}list 1", "copy {b}set {b}set db 1", "spop {b}set 6"},
+      {"lpop {a}list", "swapdb 0 1", "rpush {a}list x", "swapdb 0 1", "lpop {a}list", "dbsize"},
+      {"lpop {a}list", "flushall", "rpush {a}list x", "dbsize"},
+  };
+  for (const bool is_released : {false, true}) {
+    for (Words commands : transactions) {
+      CAPTURE(commands[0]);
+      CAPTURE(commands[1]);
+      TwoPartitions cluster;
+      AddLargeValues(cluster);
+      cluster.refuses_extensions = is_released;
+      commands.emplace_back("renamenx a b");  // It rules out the other plans.
+      cluster.Compare(CallWith(commands));
+    }
+  }
+}
+
+TEST_CASE("workspace: a script's cost does not depend on the size of its values") {
+  const PartitionCall take = Script(
+      "local id = r('rpoplpush', 'a', 'b') r('zadd', '{a}done', 1, id) "
+      "r('hset', 'job:' .. id, 'state', 'active') return id");
+  std::vector<TwoPartitions::Cost> costs;
+  for (const size_t length : {1000u, 10'000u}) {
+    TwoPartitions cluster;
+    cluster.Prepare(WithNumbers({"lpush", "a"}, length));
+    cluster.Prepare(WithNumbers({"lpush", "b"}, length));
+    cluster.Prepare(WithNumbers({"zadd", "{a}done"}, length, 2));
+    CHECK(cluster.Compare(take) == "$1\r\n0\r\n");
+    costs.push_back(cluster.cost);
+  }
+  CHECK(costs[0].rounds <= 4);
+  CHECK(costs[1].rounds == costs[0].rounds);
+  CHECK(costs[1].bytes < costs[0].bytes + 100);
+}
+
+TEST_CASE("workspace: a loop over a large value takes few rounds") {
+  TwoPartitions cluster;
+  cluster.Prepare(WithNumbers({"rpush", "a"}, 20'000, 1, std::string(50, 'x')));
+  cluster.Compare(
+      Script("for i = 1, 300 do local job = r('lpop', 'a') "
+             "if not job then break end r('sadd', 'b', job) end"));
+  CHECK(cluster.cost.rounds <= 6);
+  CHECK(cluster.cost.bytes < 500'000);
+}
+
+TEST_CASE("workspace: a value is copied once its operations have cost more than that") {
+  TwoPartitions cluster;
+  cluster.Prepare(WithNumbers({"rpush", "a"}, 2000));
+  cluster.Compare(Script("for i = 1, 1000 do r('lpush', 'a', r('lpop', 'a') + 1) end"));
+  CHECK(cluster.cost.rounds < 20);
+}
+
+TEST_CASE("workspace: many undeclared keys take few rounds") {
+  TwoPartitions cluster;
+  cluster.Prepare({"set", "key7", "x"});
+  CHECK(cluster.Compare(Script("local n = 0 for i = 1, 20000 do n = n + r('del', 'key' .. i) end "
+                               "return n")) == ":1\r\n");
+  CHECK(cluster.cost.rounds <= 4);
+}
+
+TEST_CASE("workspace: a chain of keys does not repeat the script for each") {
+  TwoPartitions cluster;
+  AddChain(cluster, 1000);
+  CHECK(cluster.Compare(Script(kFollowChain)) == "$8\r\nlink1000\r\n");
+  CHECK(cluster.cost.runs < 50);
+  CHECK(cluster.commands["getdel"] == 1001);
+}
+
+TEST_CASE("workspace: a waiting script that loses its locks starts again") {
+  TwoPartitions cluster;
+  AddChain(cluster, 100);
+  cluster.before_round = [&cluster] {
+    if (cluster.cost.rounds == 50) cluster.Pass(10'000);
+  };
+  CHECK(cluster.Compare(Script(kFollowChain)) == "$7\r\nlink100\r\n");
+  CHECK(cluster.cost.retries == 1);
+}
+
+TEST_CASE("workspace: locks last while the coordinator makes progress elsewhere") {
+  TwoPartitions cluster;
+  for (int i = 0; i < 30; ++i)
+    cluster.Prepare({"set", "{a}" + std::to_string(i), std::to_string(i + 1)});
+  cluster.before_round = [&cluster] { cluster.Pass(50); };
+  cluster.Compare(
+      Script("local at = 0 for i = 1, 30 do at = r('get', '{a}' .. at) end "
+             "return r('set', 'b', at)"));
+  CHECK(cluster.cost.retries == 0);
+}
+
+TEST_CASE("workspace: a value moves in pieces, and the one that it replaces stays where it is") {
+  constexpr size_t kBytes = 1 << 20;
+  for (const char* command : {"rename a b", "copy a b replace", "bitop not b a"}) {
+    CAPTURE(command);
+    TwoPartitions cluster;
+    cluster.coordinator.workspace_options().piece_bytes = 64 << 10;
+    cluster.Prepare({"set", "a", std::string(kBytes, 'a')});
+    cluster.Prepare({"set", "b", std::string(4 * kBytes, 'b')});
+    cluster.Compare(CallWith({command}));
+    CHECK(cluster.cost.reply_bytes_max < kBytes / 8);
+    CHECK(cluster.cost.bytes < 3 * kBytes);
+  }
+}
+
+TEST_CASE("workspace: a reader starts again if a large value expires between its rounds") {
+  TwoPartitions cluster;
+  cluster.Prepare(WithNumbers({"rpush", "a"}, 1000));
+  cluster.Prepare({"pexpire", "a", "100"});
+  cluster.before_round = [&cluster] {
+    if (cluster.cost.rounds != 2) return;
+    cluster.Pass(200);
+    cluster.Prepare({"llen", "a"});
+  };
+  const std::string_view args[] = {
+      "eval_ro", "return {redis.call('exists', 'a'), redis.call('llen', 'a')}", "2", "a", "b"};
+  CHECK(cluster.Run(CallOf(*FindCommand("eval_ro"), args, 0, 2)) == "*2\r\n:0\r\n:0\r\n");
+}
+
+TEST_CASE("workspace: a trial leaves no trace") {
+  TwoPartitions cluster;
+  cluster.Prepare(WithNumbers({"rpush", "a"}, 1000));
+  cluster.Pass(0);
+  Partition& partition = cluster.hosts[1].host->partition();
+  const storage::KeyspaceDigest digest = Digest(partition.keyspace());
+  const raft::Index last = partition.entry().last_write();
+  const uint64_t token = partition.watches().WatchRemotely(0, "a", /*owned=*/true);
+  cluster.before_round = [&] {
+    CHECK(Digest(partition.keyspace()) == digest);
+    CHECK(partition.entry().last_write() == last);
+    CHECK(partition.watches().IsUnchanged(0, "a", token));
+  };
+  cluster.Compare(Script("return r('set', 'found' .. r('lpop', 'a'), 1)"));
+  CHECK(cluster.cost.rounds == 3);
+  CHECK_FALSE(partition.watches().IsUnchanged(0, "a", token));
+}
+
+TEST_CASE("workspace: only the coordinator counts hits and misses, and only once") {
+  const PartitionCall script =
+      Script("r('llen', 'a') r('get', 'b') r('get', 'none' .. r('lindex', 'a', 0))");
+  for (const PartitionCall& call :
+       {script, CallWith({"llen a", "get b", "lindex a 0", "get none"})}) {
+    TwoPartitions cluster;
+    cluster.Prepare(WithNumbers({"rpush", "a"}, 1000));
+    cluster.Prepare({"set", "b", "x"});
+    cluster.Compare(call);
+    CHECK(cluster.lookups.hits == 3);
+    CHECK(cluster.lookups.misses == 1);
+    CHECK(cluster.commands["get"] == 2);
+    for (const size_t partition : {0u, 1u}) {
+      const KeyCounts& counts = cluster.hosts[partition].host->state().key_counts();
+      CHECK(counts.hits + counts.misses == 0);
+    }
+  }
+}
+
+TEST_CASE("workspace: the keys that a script has read last are tracked at their partitions") {
+  TrackedKeys tracked(1);
+  TwoPartitions cluster;
+  cluster.Prepare(WithNumbers({"rpush", "a"}, 1000));
+  for (const size_t partition : {0u, 1u})
+    cluster.hosts[partition].host->partition().notifier().set_tracked_keys(&tracked);
+  const auto tracker = std::make_shared<Tracker>();
+  tracker->state = std::make_shared<TrackingClient>();
+  tracker->state->on = true;
+  tracked.Add(tracker);
+  PartitionCall call = Script(
+      "r('get', 'read' .. r('llen', 'a')) r('set', 'b', 1) r('get', 'outdated') "
+      "r('set', 'outdated', 1) r('set', 'current', 1) r('get', 'current')");
+  call.caller.tracker = tracker;
+  cluster.Run(call);
+  CHECK(tracked.keys() == 3);
+  for (const char* key : {"a", "read1000", "current"}) CHECK(tracked.Take(key, 0).size() == 1);
+}
+
+}  // namespace server
