@@ -58,13 +58,11 @@ bool Partition::ProposeConfiguration(const raft::Configuration& target) {
 }
 
 void Partition::Try(storage::ChangeObserver& observer, base::FunctionRef<void()> work) {
-  const uint64_t changes = keyspace().changes();
   keyspace().set_observer(&observer);
   storage::UndoLog changed(keyspace());
   work();
   changed.Undo();
   keyspace().set_observer(this);
-  keyspace().CountChanges(changes - keyspace().changes());
 }
 
 // The keyspace calls this before the change, so an absent key is about to be created.

@@ -13,7 +13,6 @@ Savepoint::Savepoint(Partition& partition)
       entry_bytes_(partition.entry().bytes()),
       notifications_(partition.notifier().size()),
       counts_(partition.state().key_counts()),
-      changes_(partition.keyspace().changes()),
       changed_(std::in_place, partition.keyspace()),
       messages_(partition.services()) {
   partition.execution().set_savepoint(this);
@@ -53,8 +52,6 @@ void Savepoint::Undo() {
   const bool has_changed = !changed_->empty();
   changed_->Undo();
   End();
-  storage::Keyspace& keyspace = partition_.keyspace();
-  keyspace.CountChanges(changes_ - keyspace.changes());
   partition_.state().key_counts() = counts_;
   partition_.notifier().DropEventsFrom(notifications_);
   partition_.entry().Truncate(entry_bytes_);

@@ -45,7 +45,6 @@ class Savepoint {
   const size_t entry_bytes_;
   const size_t notifications_;
   const KeyCounts counts_;
-  const uint64_t changes_;
   std::optional<storage::UndoLog> changed_;
   HeldMessages messages_;
   HeldCounts ran_;

@@ -1,7 +1,6 @@
 #include "server/transaction/partial_keyspace.h"
 
 #include <algorithm>
-#include <numeric>
 
 #include "base/parse_number.h"
 #include "server/call/key_positions.h"
@@ -40,7 +39,6 @@ void ForEachSource(const Command& command, std::span<const std::string_view> arg
 PartialKeyspace::PartialKeyspace(const Copies& copies, const WorkspaceOptions& options,
                                  int64_t now_ms, storage::ChangeObserver& observer)
     : copies_(copies), now_ms_(now_ms), observer_(observer), keyspace_(options.hash_seed) {
-  std::iota(origins_.begin(), origins_.end(), 0);
   keyspace_.set_access_clock(options.access_clock);
   keyspace_.set_observer(&observer);
 }
@@ -160,11 +158,21 @@ void PartialKeyspace::OnOperated(int database, std::string_view key,
 
 void PartialKeyspace::OnDatabasesChanged(const StoredCommand& effect) {
   const Verb verb = effect.row()->verb();
-  if (verb == Verb::kFlushAll) origins_.fill(kFlushed);
-  if (verb == Verb::kFlushDatabase) OriginOf(effect.database) = kFlushed;
-  if (verb == Verb::kSwapDatabases)
-    std::swap(OriginOf(*base::ParseNumber<int>(effect.args[1])),
-              OriginOf(*base::ParseNumber<int>(effect.args[2])));
+  flushed_all_ = flushed_all_ || verb == Verb::kFlushAll;
+  if (verb == Verb::kFlushDatabase) origins_[effect.database] = kFlushed;
+  if (verb != Verb::kSwapDatabases) return;
+  const int first = *base::ParseNumber<int>(effect.args[1]);
+  const int second = *base::ParseNumber<int>(effect.args[2]);
+  const int of_first = OriginOf(first);
+  const int of_second = OriginOf(second);
+  origins_[first] = of_second;
+  origins_[second] = of_first;
+}
+
+int PartialKeyspace::OriginOf(int database) const {
+  if (flushed_all_) return kFlushed;
+  const auto found = origins_.find(database);
+  return found == origins_.end() ? database : found->second;
 }
 
 }  // namespace server

@@ -5,7 +5,6 @@
 // and deadline.
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -70,7 +69,7 @@ class PartialKeyspace {
 
   // The key's name at its partition. SWAPDB may have changed its database since.
   KeyName OriginalName(int database, std::string_view key) const {
-    return {origins_[static_cast<size_t>(database)], std::string(key)};
+    return {OriginOf(database), std::string(key)};
   }
   // Call these after a command has overwritten a key, after an operation, and after a FLUSHDB,
   // FLUSHALL or SWAPDB.
@@ -85,14 +84,15 @@ class PartialKeyspace {
   State Load(int database, std::string_view key);
   void LoadNames(int database);
   State Insert(int database, const KeyCopy& copy);
-  int& OriginOf(int database) { return origins_[static_cast<size_t>(database)]; }
+  int OriginOf(int database) const;  // The index that it had at the start, or kFlushed.
 
   const Copies& copies_;
   const int64_t now_ms_;
   storage::ChangeObserver& observer_;
   storage::Keyspace keyspace_;
-  std::array<int, storage::kDatabases> origins_;  // The index that each database had at the start.
-  std::map<KeyName, State> loaded_;               // By their original names.
+  std::map<int, int> origins_;  // Of the databases that were swapped or flushed.
+  bool flushed_all_ = false;
+  std::map<KeyName, State> loaded_;  // By their original names.
   std::set<int> listed_;
   CopyNeeds missing_;
 };
