@@ -55,9 +55,10 @@ class Scripts(Spanning):
 
     def test_a_function_that_differs_in_each_run_ends(self) -> None:
         self.client.call("RPUSH", A, *range(5000))
-        self.client.call("FUNCTION", "LOAD", "#!lua name=counting\nlocal n = 0 local function fresh() n = n + 1 return n end"
-                         " redis.register_function('push', function(keys) return redis.call('rpush', keys[1], fresh()) end)"
-                         " redis.register_function('name', function() return redis.call('incr', 'key' .. fresh()) end)")
+        library = ("#!lua name=counting\nlocal n = 0 local function fresh() n = n + 1 return n end"
+                   " redis.register_function('push', function(keys) return redis.call('rpush', keys[1], fresh()) end)"
+                   " redis.register_function('name', function() return redis.call('incr', 'key' .. fresh()) end)")
+        self.client.call("FUNCTION", "LOAD", library)
         self.assertEqual(self.client.call("FCALL", "push", 2, A, B), 5001)
         self.refused("^ERR .* undeclared keys .* declare them", self.client, "FCALL", "name", 2, A, B)
         self.assertEqual(self.client.call("DBSIZE"), 1)
