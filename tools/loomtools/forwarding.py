@@ -16,10 +16,14 @@ SLOTS = 16384
 FOR_TESTS = ("--threads", "2", "--cluster-share-notifications", "yes", "--cluster-election-wait", "10000")
 
 
-def partition_of(key: str) -> int:
+def slot_of(key: str) -> int:
     tag = key.partition("{")[2].partition("}")
     hashed = tag[0] if tag[0] and tag[1] else key
-    return binascii.crc_hqx(hashed.encode("latin-1"), 0) % SLOTS * PARTITIONS // SLOTS
+    return binascii.crc_hqx(hashed.encode("latin-1"), 0) % SLOTS
+
+
+def partition_of(key: str) -> int:
+    return slot_of(key) * PARTITIONS // SLOTS
 
 
 def key_in(partition: int, prefix: str = "key") -> str:
@@ -27,10 +31,22 @@ def key_in(partition: int, prefix: str = "key") -> str:
     return next(key for number in itertools.count() if partition_of(key := f"{prefix}{number}") == partition)
 
 
+def leaders(port: int) -> list[tuple[int, int, int]]:
+    """Ranges of slots as that node knows them, in any view: (first slot, last slot, port of the leader)."""
+    members = [line.split() for line in resp.call_once(port, "CLUSTER", "MEMBERS").decode().splitlines()]
+    return sorted((int(slots.split("-")[0]), int(slots.split("-")[-1]), int(member[1].split("@")[0].split(":")[-1]))
+                  for member in members for slots in member[8:])
+
+
+def leader_of(fleet: server.Fleet, key: str) -> server.Server:
+    return fleet.by_port(next(port for first, last, port in leaders(fleet.servers[0].port)
+                              if first <= slot_of(key) <= last))
+
+
 def wait_balanced(ports: Sequence[int]) -> None:
     """Waits until all nodes name the same leaders, and each leads its share. No leadership moves after that."""
     def is_balanced() -> bool:
-        views = [[(first, last, nodes[0]) for first, last, nodes in resp.slot_ranges(port)] for port in ports]
+        views = [leaders(port) for port in ports]
         led = collections.Counter(dict.fromkeys(ports, 0))
         for first, last, leader in views[0]:
             led[leader] += last - first + 1
@@ -74,9 +90,7 @@ class Cluster(server.Fleet):
         wait_balanced(self.ports)
 
     def leader_of(self, key: str) -> server.Server:
-        slot = self.servers[0].call("CLUSTER", "KEYSLOT", key)
-        return self.by_port(next(ports[0] for first, last, ports in resp.slot_ranges(self.ports[0])
-                                 if first <= slot <= last))
+        return leader_of(self, key)
 
     def total(self, field: str) -> int:
         """The sum of a field of INFO over all nodes."""

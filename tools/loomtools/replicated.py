@@ -1,11 +1,11 @@
-"""A master with two replicas and Sentinel: as LoomCache with cluster-standalone, or as Redis."""
+"""A master with two replicas and Sentinel: as LoomCache in the view as one Redis, or as Redis."""
 
 import pathlib
 import tempfile
 from collections.abc import Sequence
 from typing import Any
 
-from . import server
+from . import forwarding, server
 from .ports import free_ports
 
 NODES = 3
@@ -65,13 +65,35 @@ class Replicated(server.Fleet):
 
 
 class LoomCache(Replicated):
-    def __init__(self, program: str, arguments: Sequence[str] = ()) -> None:
+    """With `shows_cluster`, `cluster_ports` show Redis Cluster. With the defaults, `program` may be release 0.1.0."""
+
+    def __init__(self, program: str, arguments: Sequence[str] = (), partitions: int = 1,
+                 shows_cluster: bool = False) -> None:
         super().__init__()
+        self.partitions = partitions
+        self.cluster_ports = [free_ports(1) for _ in self.ports if shows_cluster]
         seeds = ",".join(f"127.0.0.1:{port + 10000}" for port in self.ports)
-        for port, sentinel_port in zip(self.ports, self.sentinel_ports):
-            settings = ["--cluster-standalone", "yes", "--seeds", seeds, "--sentinel-port", str(sentinel_port)]
+        for index, port in enumerate(self.ports):
+            settings = ["--cluster-standalone", "yes", "--seeds", seeds,
+                        "--sentinel-port", str(self.sentinel_ports[index])]
+            if partitions > 1:
+                settings += ["--partitions", str(partitions)]
+            if shows_cluster:
+                settings += ["--redis-cluster-port", str(self.cluster_ports[index])]
             self.servers.append(
                 server.Server(f"node {port}", program, port, f"{self.directory}/{port}", [*settings, *arguments]))
+
+    def wait_complete(self) -> None:
+        if self.partitions > 1:  # Balancing can move the master.
+            for each in self.servers:
+                each.wait_ready()
+            self.wait_healed()
+            forwarding.wait_balanced(self.ports)
+            forwarding.wait_for_transactions(self.ports)
+        super().wait_complete()
+
+    def leader_of(self, key: str) -> server.Server:
+        return forwarding.leader_of(self, key)
 
 
 class Redis(Replicated):
