@@ -43,14 +43,20 @@ def leader_of(fleet: server.Fleet, key: str) -> server.Server:
                               if first <= slot_of(key) <= last))
 
 
-def wait_balanced(ports: Sequence[int]) -> None:
-    """Waits until all nodes name the same leaders, and each leads its share. No leadership moves after that."""
+def wait_balanced(ports: Sequence[int], master_stays: bool = False) -> None:
+    """Waits until all nodes name the same leaders, and each leads its share. No leadership moves after that.
+
+    With `master_stays`, any node may lead partition 0, because one Redis does not move it back after a failover.
+    """
     def is_balanced() -> bool:
         views = [leaders(port) for port in ports]
         led = collections.Counter(dict.fromkeys(ports, 0))
         for first, last, leader in views[0]:
             led[leader] += last - first + 1
         share = SLOTS // int(resp.call_once(ports[0], "CONFIG", "GET", "partitions")[1])
+        if master_stays and views[0]:
+            led[views[0][0][2]] -= share
+            led[min(led, key=led.__getitem__)] += share
         return (all(view == views[0] for view in views) and led.total() == SLOTS
                 and max(led.values()) - min(led.values()) <= share)
     server.wait_until(is_balanced, 120, "each node leads its share of the partitions")

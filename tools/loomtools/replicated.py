@@ -84,11 +84,11 @@ class LoomCache(Replicated):
                 server.Server(f"node {port}", program, port, f"{self.directory}/{port}", [*settings, *arguments]))
 
     def wait_complete(self) -> None:
-        if self.partitions > 1:  # Balancing can move the master.
+        if self.partitions > 1:
             for each in self.servers:
                 each.wait_ready()
             self.wait_healed()
-            forwarding.wait_balanced(self.ports)
+            forwarding.wait_balanced(self.ports, master_stays=True)
             forwarding.wait_for_transactions(self.ports)
         super().wait_complete()
 
