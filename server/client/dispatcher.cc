@@ -21,8 +21,8 @@ std::string UnknownCommand(Args args) {
   for (size_t i = 1; i < args.size() && shown.size() < 128; ++i) {
     shown += "'" + std::string(args[i].substr(0, 128 - shown.size())) + "' ";
   }
-  return "ERR unknown command '" + std::string(args[0].substr(0, 128)) +
-         "', with args beginning with: " + shown;
+  return "ERR unknown command '" + std::string(args[0].substr(0, 128)) + "'" +
+         (shown.empty() ? "" : ", with args beginning with: " + shown);
 }
 
 std::string UnknownSubcommand(Args args) {

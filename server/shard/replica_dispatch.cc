@@ -84,7 +84,9 @@ int64_t ReplicaDispatch::Publish(ChannelKind kind, std::string_view channel,
 }
 
 int64_t ReplicaDispatch::CountReceivers(ChannelKind kind, std::string_view channel) {
-  return static_cast<int64_t>(loop_.shared().subscribers.Find(kind, channel).size());
+  const Subscribers& subscribers = loop_.shared().subscribers;
+  return static_cast<int64_t>(subscribers.Find(kind, channel).size() +
+                              subscribers.CountRemoteReceivers(kind, channel));
 }
 
 void ReplicaDispatch::OnOverdue(PartitionHost& host, const Overdue& transaction) {

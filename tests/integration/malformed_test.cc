@@ -56,8 +56,7 @@ std::vector<Case> Cases() {
       {"length without end", "*1\r\n$" + std::string(70000, '1'),
        ProtocolError("too big bulk count string"), true},
       {"inline of 70 kB", std::string(70000, 'x'), ProtocolError("too big inline request"), true},
-      {"empty name", "*1\r\n$0\r\n\r\n", "-ERR unknown command '', with args beginning with: \r\n",
-       false},
+      {"empty name", "*1\r\n$0\r\n\r\n", "-ERR unknown command ''\r\n", false},
       {"HTTP", "POST / HTTP/1.1\r\nHost: a\r\n", "", true},
   };
 }

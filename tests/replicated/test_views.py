@@ -117,6 +117,9 @@ class Forwarding(Case):
             subscriber.call("SUBSCRIBE", "__keyevent@0__:set")
         for node in self.nodes:
             self.eventually(lambda: node.call("PUBSUB", "NUMSUB", "__keyevent@0__:set")[1], NODES)
+        for node in self.nodes:
+            self.assertEqual(node.call("EVAL", "return redis.call('publish', '__keyevent@0__:set', 1)", 0), NODES)
+            self.assertEqual([subscriber.read()[2] for subscriber in subscribers], [b"1"] * NODES)
         for _ in range(2):
             self.write_all(self.nodes[0])
             for subscriber in subscribers:
