@@ -24,8 +24,14 @@ class BlockedCalls {
       : partition_(partition), replies_(replies) {}
 
   bool empty() const { return blocked_.empty(); }
-  size_t size() const;  // Clients that wait on several partitions count at their coordinator.
-  size_t with_timeout() const { return alarms_.deadline_count(); }
+  // For INFO. Clients of other nodes, and those that wait on several partitions, count elsewhere.
+  struct Counts {
+    size_t clients = 0;
+    size_t with_timeout = 0;
+    size_t keys = 0;
+    size_t group_keys = 0;  // Their deletion ends a wait.
+  };
+  Counts Count() const;
 
   // Runs an admitted kBlocking command. Its call must have one step.
   void Run(Deferred command);
@@ -37,7 +43,8 @@ class BlockedCalls {
   // Ends commands that have timed out, or whose client has disconnected or was unblocked.
   void Tick(uint64_t monotonic_ms);
   bool WantsTick(uint64_t monotonic_ms) const {
-    return alarms_.HasDue(monotonic_ms) || !offered_.empty() || !locked_out_.empty();
+    return alarms_.HasDue(monotonic_ms) || !offered_.empty() || !locked_out_.empty() ||
+           IsPollDue(monotonic_ms);
   }
   // Ends all commands with `error`. READONLY reads stay blocked unless `stale_too` is set.
   void EndAll(bool stale_too);
@@ -56,6 +63,10 @@ class BlockedCalls {
   using Entry = std::map<uint64_t, Blocked>::iterator;
 
   void Park(Deferred command, BlockRequest request);
+  bool IsPollDue(uint64_t monotonic_ms) const {
+    return !polling_.empty() && monotonic_ms >= next_poll_ms_;
+  }
+  void Poll(uint64_t monotonic_ms);
   bool MayRun(const Deferred& command) const;
   void Serve(const KeyWaits::Key& key);
   Deferred Take(Entry entry);
@@ -67,6 +78,8 @@ class BlockedCalls {
   WaitAlarms alarms_;
   std::set<KeyWaits::Key> locked_out_;
   std::map<KeyWaits::Key, Offer> offered_;
+  std::set<uint64_t> polling_;  // See BlockRequest::polls.
+  uint64_t next_poll_ms_ = 0;
   uint64_t last_ = 0;
   bool serving_ = false;
 };

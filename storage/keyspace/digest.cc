@@ -50,8 +50,8 @@ void AppendIntegers(std::string& out, std::initializer_list<uint64_t> integers) 
 Words HashGroup(std::string_view name, const StreamGroup& group) {
   std::string text;
   AppendString(text, name);
-  AppendIntegers(text, {group.last_id.ms, group.last_id.seq,
-                        static_cast<uint64_t>(group.entries_read), group.consumers().size()});
+  AppendIntegers(text, {group.last_id().ms, group.last_id().seq,
+                        static_cast<uint64_t>(group.entries_read()), group.consumers().size()});
   for (const NamedConsumer& consumer : group.consumers()) AppendString(text, consumer.first);
   Words value = Of(text);
   group.pending().ForEachFrom(kStreamIdMin, [&](const PendingEntry& entry) {
@@ -84,6 +84,12 @@ Words HashStream(const Stream& stream) {
                         stream.max_deleted_id().seq, stream.entries_added()});
   value = Join(value, Of(text));
   for (const auto& [name, group] : stream.groups()) value = Join(value, HashGroup(name, group));
+  // Replicas forget messages by their own clocks, so only the limits are the same on all.
+  const StreamProducers* producers = stream.producers();
+  if (producers == nullptr || producers->limits() == StreamProducers::Limits()) return value;
+  text.clear();
+  AppendIntegers(text, {producers->limits().duration_s, producers->limits().messages});
+  value = Join(value, Of(text));
   return value;
 }
 
@@ -143,7 +149,7 @@ std::string KeyspaceDigest::ToHex() const {
 KeyspaceDigest Digest(int database, const Item& item) {
   const Words key = Of(item.key());
   const Words value = HashValue(item);
-  const uint64_t whole[] = {static_cast<uint64_t>(database),
+  const uint64_t whole[] = {static_cast<uint64_t>(StoredNumberOf(database)),
                             static_cast<uint64_t>(item.type()),
                             static_cast<uint64_t>(item.expire_at_ms()),
                             item.value_size(),
@@ -162,12 +168,13 @@ KeyspaceDigest Digest(const Keyspace& keyspace) {
 KeyspaceDigest Digest(const Keyspace& keyspace,
                       base::FunctionRef<bool(std::string_view key)> is_counted) {
   KeyspaceDigest digest;
-  for (int i = 0; i < kStoredDatabases; ++i) {
-    if (i >= keyspace.databases_in_use() && i != kLedgerDatabase) continue;
-    keyspace.database(i).Scan(0, SIZE_MAX, [&](const Item& item) {
-      if (is_counted(item.key())) digest.Add(Digest(i, item));
+  const auto add = [&](int database) {
+    keyspace.database(database).Scan(0, SIZE_MAX, [&](const Item& item) {
+      if (is_counted(item.key())) digest.Add(Digest(database, item));
     });
-  }
+  };
+  for (const int database : keyspace.databases_in_use()) add(database);
+  add(kLedgerDatabase);
   return digest;
 }
 

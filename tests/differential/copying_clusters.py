@@ -10,7 +10,7 @@ from copying_fixture import (FORWARDING, PEERS, SEED, Copying, Server, fill, inf
 from copying_live import fragile_writes, syncs
 
 COUNTERS = [f"INCR n{n}" for n in range(300)]
-STANDALONE = "--cluster-standalone yes"
+ONE_REDIS = "--cluster-standalone yes"
 
 
 def leader(nodes: list[Server]) -> Server:
@@ -59,7 +59,7 @@ class Clusters(Copying):
         self.assert_same(old, new[1:])
 
     def test_three_nodes_as_one_target_survive_the_loss_of_the_named_one(self) -> None:
-        old, new, chance = self.redis(), self.loomcache_cluster(STANDALONE), random.Random(SEED)
+        old, new, chance = self.redis(), self.loomcache_cluster(ONE_REDIS), random.Random(SEED)
         first = leader(new)
         tool = self.follow(old, first)
         run(old, *fragile_writes(chance, 3000))
@@ -133,8 +133,15 @@ class FromLoomCache(Copying):
         tool.finish()
         self.assertEqual(new.call("MGET", "a", "b"), [b"1", b"2"])
 
+    def test_one_redis_of_several_partitions_is_a_target_but_no_source(self) -> None:
+        old, new = self.redis(), self.loomcache_cluster(f"{ONE_REDIS} --partitions 4")
+        old.call("MSET", "a", 1, "b", 2)
+        self.copy(old, new[0]).ends(0)
+        self.assertEqual([new[1].call("GET", key) for key in "ab"], [b"1", b"2"])
+        self.assertIn("cluster-view forwarding", self.copy(new[0], self.redis()).ends(1))
+
     def test_three_nodes_as_one_with_repairs_under_writes(self) -> None:
-        old, new, chance = self.loomcache_cluster(STANDALONE), self.loomcache_cluster(), random.Random(SEED)
+        old, new, chance = self.loomcache_cluster(ONE_REDIS), self.loomcache_cluster(), random.Random(SEED)
         first = leader(old)
         others = [node for node in old if node is not first]
         tool = self.follow(others[0], new[0])

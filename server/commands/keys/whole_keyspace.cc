@@ -90,13 +90,15 @@ void FlushAll(Call& call) {
 
 std::string DescribeDatabases(const storage::Keyspace& keyspace, int64_t now_ms) {
   std::string lines;
-  for (int index = 0; index < keyspace.databases_in_use(); ++index) {
+  for (const int index : keyspace.databases_in_use()) {
     const storage::Database& database = keyspace.database(index);
     if (database.size() == 0) continue;
     const auto ttl = static_cast<uint64_t>(database.average_expiry_ms(now_ms));
     lines += "db" + std::to_string(index) + "=" + std::to_string(database.size()) + "," +
              std::to_string(database.expiring_size()) + "," +
              std::to_string(ttl * database.expiring_size()) + "\n";
+    if (const size_t hashes = database.hashes_expiring_size(); hashes != 0)
+      lines += "hashes" + std::to_string(index) + "=" + std::to_string(hashes) + "\n";
   }
   return lines;
 }
