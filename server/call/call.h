@@ -134,7 +134,10 @@ class Call {
   const int64_t now_ms;
 
   int database() const { return context_.database; }
-  bool has_database(int64_t index) const { return index >= 0 && index < environment_.databases; }
+  bool has_database(int64_t index) const {
+    return index >= 0 && index < environment_.databases &&
+           (index < storage::kLowDatabases || MayLog(Feature::kDatabases));
+  }
   KeyScope scope() const { return context_.scope; }
   bool applying() const { return environment_.applying; }
   // Whether a read may update and log internal data, such as PFCOUNT's cache. False on a follower.

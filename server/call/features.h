@@ -16,11 +16,12 @@ enum class Feature : uint8_t {
   kCalls,         // PeerFrame::kCall and PeerFrame::kAnnouncementAgain.
   kTransactions,  // The ledger and the calls of transactions across partitions.
   kStreams,       // Streams that track producers, and XNACK in the log.
+  kDatabases,     // Databases from 128 on.
 };
 
 // By Feature. The names are on disk and on the wire, so they never change.
-inline constexpr std::string_view kFeatureNames[] = {"", "drain", "calls", "transactions",
-                                                     "streams"};
+inline constexpr std::string_view kFeatureNames[] = {"",        "drain",    "calls", "transactions",
+                                                     "streams", "databases"};
 
 class FeatureSet {
  public:
@@ -55,8 +56,8 @@ class FeatureSet {
 // What a new cluster adopts without being asked. It adopts the rest only once a member needs them,
 // because each adopted feature bars the way back to the versions that lack it.
 inline constexpr FeatureSet kDefaultFeatures = FeatureSet::All().Without({Feature::kTransactions});
-// What an upgraded cluster adopts only once a client has tried to use it.
-inline constexpr FeatureSet kFeaturesOnDemand = {Feature::kStreams};
+// What an upgraded cluster adopts only once a client has tried to use it, or a setting needs it.
+inline constexpr FeatureSet kFeaturesOnDemand = {Feature::kStreams, Feature::kDatabases};
 
 // Formats the lines of an announcement or a registry that list features:
 //   features=<level>  feature-names=<name>,...

@@ -5,6 +5,7 @@
 
 #include "server/cluster/absent_members.h"
 #include "server/logging/logging.h"
+#include "storage/keyspace/database_numbers.h"
 
 namespace server {
 
@@ -20,6 +21,7 @@ Cluster::Cluster(const Settings& settings, const std::string& name, std::string 
       control_(nodes_.self().id, sync_, facts_, events_),
       balancer_(settings, nodes_, leaders_, events_),
       announcer_(settings, nodes_, leaders_, requests_, events_) {
+  if (settings.databases > storage::kLowDatabases) WantFeature(Feature::kDatabases);
   if (formed()) OnRegistryChanged();
 }
 
