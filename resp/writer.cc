@@ -2,14 +2,14 @@
 
 #include <cassert>
 #include <charconv>
-#include <cmath>
 #include <cstring>
+
+#include "resp/double_text.h"
 
 namespace resp {
 namespace {
 
 constexpr size_t kIntegerCharsMax = 20;  // "-9223372036854775808"
-constexpr size_t kDoubleCharsMax = 32;   // "-1.7976931348623157e+308" and then some.
 
 constexpr size_t kSmallBulkBytes = 128;
 // A borrowed value takes a system call of its own. At 16 kB, that costs as much as the copy.
@@ -23,18 +23,6 @@ size_t FormatInteger(int64_t value, char* out) {
     return value < 10 ? 1 : 2;
   }
   return static_cast<size_t>(std::to_chars(out, out + kIntegerCharsMax, value).ptr - out);
-}
-
-// Matches printf's "%.17g", which Redis 7.0 uses.
-size_t FormatDouble(double value, char* out) {
-  // Most scores are whole numbers, and up to 17 digits "%.17g" prints these as integers.
-  if (std::fabs(value) < 1e16 && value == std::trunc(value) &&
-      !(value == 0 && std::signbit(value))) {
-    return FormatInteger(static_cast<int64_t>(value), out);
-  }
-  const auto end =
-      std::to_chars(out, out + kDoubleCharsMax, value, std::chars_format::general, 17).ptr;
-  return static_cast<size_t>(end - out);
 }
 
 }  // namespace
@@ -131,8 +119,8 @@ void Writer::Set(size_t count) { Header(version_ == 2 ? '*' : '~', static_cast<i
 void Writer::Push(size_t count) { Header(version_ == 2 ? '*' : '>', static_cast<int64_t>(count)); }
 
 void Writer::Double(double value) {
-  char digits[kDoubleCharsMax];
-  const std::string_view text(digits, FormatDouble(value, digits));
+  const DoubleText digits(value);
+  const std::string_view text = digits.view();
   if (version_ == 2) return Bulk(text);
 
   out_->push_back(',');

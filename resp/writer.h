@@ -29,7 +29,7 @@ class Writer {
   void Map(size_t pairs);     // *2n in RESP2.
   void Set(size_t count);     // * in RESP2.
   void Push(size_t count);    // * in RESP2.
-  void Double(double value);  // Bulk in RESP2. 17 digits, as Redis 7.0: 3.1 is 3.1000000000000001.
+  void Double(double value);  // Bulk in RESP2. See DoubleText.
   void Bool(bool value);      // :1/:0 in RESP2.
   void Verbatim(std::string_view bytes,
                 std::string_view format);  // Bulk in RESP2. format has 3 letters.

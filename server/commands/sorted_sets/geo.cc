@@ -13,12 +13,6 @@
 namespace server::commands {
 namespace {
 
-// As Redis prints coordinates: without an exponent, in RESP3 too.
-void ReplyCoordinate(Call& call, double value) {
-  const std::string text = FormatLongDouble(value);
-  call.reply.version() >= 3 ? call.reply.Raw("," + text + "\r\n") : call.reply.Bulk(text);
-}
-
 std::optional<GeoPoint> PointOfMember(const storage::SortedSet* set, std::string_view member) {
   const std::optional<double> score = set != nullptr ? set->Score(member) : std::nullopt;
   if (!score) return std::nullopt;
@@ -55,8 +49,8 @@ std::optional<double> ParseUnitMeters(Call& call, std::string_view unit) {
 
 void ReplyPoint(Call& call, const GeoPoint& point) {
   call.reply.Array(2);
-  ReplyCoordinate(call, point.longitude);
-  ReplyCoordinate(call, point.latitude);
+  call.reply.Double(point.longitude);
+  call.reply.Double(point.latitude);
 }
 
 void ReplyDistance(Call& call, double distance) {

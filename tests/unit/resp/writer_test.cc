@@ -2,8 +2,9 @@
 
 #include <doctest/doctest.h>
 
+#include <cmath>
 #include <cstdint>
-#include <cstdio>
+#include <cstdlib>
 #include <functional>
 #include <limits>
 #include <random>
@@ -83,21 +84,27 @@ TEST_CASE("resp: what RESP2 lacks is written as Redis replaces it") {
         "$18\r\n3.1000000000000001\r\n|,3.1000000000000001\r\n");
 }
 
-TEST_CASE("resp: doubles are printed as ZSCORE of Redis 7.0 prints them") {
+TEST_CASE("resp: doubles are printed as Redis prints them, and read back unchanged") {
   const auto text = [](double value) {
     const std::string reply = Written(3, [&](Writer& w) { w.Double(value); });
     return reply.substr(1, reply.size() - 3);
   };
-  // The expected values are replies of redis-server 7.0.15.
+  // The expected values are replies of Redis 8.8.
   CHECK(text(1e20) == "1e+20");
   CHECK(text(1e16) == "10000000000000000");
-  CHECK(text(1e17) == "1e+17");
-  CHECK(text(123456789012345678.0) == "1.2345678901234568e+17");
-  CHECK(text(0.1) == "0.10000000000000001");
-  CHECK(text(1e-5) == "1.0000000000000001e-05");
+  CHECK(text(1e17) == "100000000000000000");
+  CHECK(text(5e18) == "5e+18");
+  CHECK(text(1.2345678901234567e23) == "123456789012345670000000");
+  CHECK(text(1.2345678901234567e24) == "1.2345678901234568e+24");
+  CHECK(text(-0.0) == "-0");
+  CHECK(text(1e-7) == "1e-7");
+  CHECK(text(-0.001234567) == "-0.001234567");
+  CHECK(text(12345.6789012) == "1.23456789012e+4");
+  CHECK(text(0.1) == "0.1");
+  CHECK(text(1e-5) == "0.00001");
   CHECK(text(12345.678) == "12345.678");
-  CHECK(text(5e-324) == "4.9406564584124654e-324");
-  CHECK(text(1e300) == "1.0000000000000001e+300");
+  CHECK(text(5e-324) == "5e-324");
+  CHECK(text(1e300) == "1e+300");
   CHECK(text(std::numeric_limits<double>::infinity()) == "inf");
   CHECK(text(-std::numeric_limits<double>::infinity()) == "-inf");
   CHECK(text(std::numeric_limits<double>::quiet_NaN()) == "nan");
@@ -111,9 +118,7 @@ TEST_CASE("resp: doubles are printed as ZSCORE of Redis 7.0 prints them") {
     if (i % 3 == 0) value = static_cast<double>(static_cast<int64_t>(bits) >> (bits & 63));
     if (i % 3 == 1)
       value = static_cast<double>(static_cast<int64_t>(bits % 2000000) - 1000000) / 100;
-    char expected[64];
-    std::snprintf(expected, sizeof(expected), "%.17g", value);
-    CHECK(text(value) == expected);
+    if (!std::isnan(value)) CHECK(std::strtod(text(value).c_str(), nullptr) == value);
   }
 }
 
