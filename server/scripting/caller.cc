@@ -5,7 +5,6 @@
 #include "server/call/call.h"
 #include "server/call/command_names.h"
 #include "server/call/key_positions.h"
-#include "server/call/numbers.h"
 
 namespace server::scripting {
 namespace {
@@ -20,21 +19,6 @@ void RepeatTime(Repetition* repetition, std::string& reply) {
   if (repetition == nullptr || repetition->times_used == kTimesMax) return;
   if (repetition->times_used == repetition->times.size()) repetition->times.push_back(reply);
   reply = repetition->times[repetition->times_used++];
-}
-
-// XREAD and XREADGROUP must not block in a script. Only options precede STREAMS.
-bool AsksToBlock(std::span<const std::string_view> args) {
-  for (size_t at = 1; at + 1 < args.size(); ++at) {
-    if (commands::EqualsIgnoreCase(args[at], "block")) return true;
-    if (commands::EqualsIgnoreCase(args[at], "count")) {
-      if (!commands::ParseInteger(args[++at])) return false;  // The handler reports it.
-    } else if (commands::EqualsIgnoreCase(args[at], "group")) {
-      at += 2;
-    } else if (!commands::EqualsIgnoreCase(args[at], "noack")) {
-      return false;
-    }
-  }
-  return false;
 }
 
 // A script stays in the slot or partition of its keys, or else of the first key that it uses.
@@ -105,12 +89,6 @@ std::string_view Caller::WhyNot(Run& run, const Command& command,
   }
   if ((command.flags & kNoScript) != 0) return kNotFromScripts;
   if (host_ != nullptr && !host_->features().Has(command.needs)) return kNotUpgradedError;
-  if (command.verb() == Verb::kStreamRead && AsksToBlock(args)) {
-    return "ERR xread command is not allowed with BLOCK option from scripts";
-  }
-  if (command.verb() == Verb::kGroupRead && AsksToBlock(args)) {
-    return "ERR xreadgroup command is not allowed with BLOCK option from scripts";
-  }
   if (const acl::User* user = run.call.user()) {
     const acl::Verdict verdict = CheckAccess(*user, command, args);
     if (verdict.denied != acl::Denied::kNo) {

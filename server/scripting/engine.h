@@ -1,4 +1,4 @@
-// Runs Lua scripts for one thread as Redis 7.0 does: the EVAL family and FCALL.
+// Runs Lua scripts for one thread as Redis does: the EVAL family and FCALL.
 //
 // A script's commands run synchronously on the partition of the outer command, so all its effects
 // form one log entry. Only the effects are logged: followers never run scripts.

@@ -4,8 +4,6 @@
 #include <cstdint>
 #include <string_view>
 
-#include "server/scripting/lua_memory.h"
-
 namespace server::scripting {
 namespace {
 
@@ -49,58 +47,11 @@ int GuardDigits(lua_State* lua) {
   return CallReplaced(lua);
 }
 
-// Whether the value on top of the stack fits in `left` bytes of JSON. Subtracts its size from
-// `left`. cjson itself refuses excessive nesting.
-bool FitsJson(lua_State* lua, int64_t& left, int depth) {
-  constexpr int kDepthMax = 1000;
-  constexpr int64_t kNumberMax = 32;
-  left -= kNumberMax;
-  if (lua_type(lua, -1) == LUA_TSTRING) left -= static_cast<int64_t>(lua_objlen(lua, -1)) * 6;
-  if (left < 0) return false;
-  if (!lua_istable(lua, -1) || depth == kDepthMax || lua_checkstack(lua, 3) == 0) return true;
-  lua_pushnil(lua);
-  while (lua_next(lua, -2) != 0) {
-    if (!FitsJson(lua, left, depth + 1)) return false;
-    lua_pop(lua, 1);
-    if (lua_type(lua, -1) == LUA_TSTRING) left -= static_cast<int64_t>(lua_objlen(lua, -1)) * 6;
-  }
-  return left >= 0;
-}
-
-// cjson counts its output bytes in an int without an overflow check (CVE-2022-24834).
-int GuardEncode(lua_State* lua) {
-  constexpr int64_t kJsonBytesMax = 1 << 30;
-  int64_t left = kJsonBytesMax;
-  luaL_argcheck(lua, lua_gettop(lua) == 1, 1, "expected 1 argument");
-  if (!FitsJson(lua, left, 0)) return luaL_error(lua, "Cannot serialise, too large");
-  // cjson ends the process if its buffer cannot grow.
-  if (!BufferLimit(lua).Allows(static_cast<size_t>(kJsonBytesMax - left)))
-    return luaL_error(lua, "not enough memory");
-  lua_pushvalue(lua, lua_upvalueindex(1));
-  lua_insert(lua, 1);
-  lua_call(lua, 1, 1);
-  return 1;
-}
-
-// Wraps a function of the table on top of the stack.
-void GuardField(lua_State* lua, const char* name, lua_CFunction guard) {
+void Guard(lua_State* lua, const char* library, const char* name, lua_CFunction guard) {
+  lua_getglobal(lua, library);
   lua_getfield(lua, -1, name);
   lua_pushcclosure(lua, guard, 1);
   lua_setfield(lua, -2, name);
-}
-
-// cjson.new returns another instance, which needs the same guards.
-int GuardNew(lua_State* lua) {
-  lua_pushvalue(lua, lua_upvalueindex(1));
-  lua_call(lua, 0, 1);
-  GuardField(lua, "encode", GuardEncode);
-  GuardField(lua, "new", GuardNew);
-  return 1;
-}
-
-void Guard(lua_State* lua, const char* library, const char* name, lua_CFunction guard) {
-  lua_getglobal(lua, library);
-  GuardField(lua, name, guard);
   lua_pop(lua, 1);
 }
 
@@ -114,8 +65,6 @@ void GuardFunctions(lua_State* lua) {
     Guard(lua, "string", name, GuardPattern);
   }
   Guard(lua, "bit", "tohex", GuardDigits);
-  Guard(lua, "cjson", "encode", GuardEncode);
-  Guard(lua, "cjson", "new", GuardNew);
 }
 
 }  // namespace server::scripting

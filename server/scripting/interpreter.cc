@@ -149,7 +149,7 @@ void Interpreter::ReplyFailure(const scripting::Run& run) {
     lua_pop(lua, 1);
     return there;
   };
-  append_field("err");
+  if (!append_field("err")) text = "ERR unknown error";
   const size_t size = text.size();
   text.append(" script: ").append(run.name).append(", on ");
   if (!append_field("source") || !(text += ':', append_field("line"))) {

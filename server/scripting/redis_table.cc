@@ -1,9 +1,9 @@
 #include "server/scripting/redis_table.h"
 
-#include <charconv>
 #include <cmath>
 #include <span>
 
+#include "resp/double_text.h"
 #include "server/call/access.h"
 #include "server/call/call.h"
 #include "server/call/replies.h"
@@ -16,7 +16,19 @@
 namespace server::scripting {
 namespace {
 
-constexpr int kRedisVersionNumber = 0x0007000F;  // 7.0.15
+// One byte for each part: "7.0.15" is 0x07000F.
+constexpr int VersionNumber(std::string_view version) {
+  int number = 0;
+  int part = 0;
+  for (const char c : version) {
+    if (c == '.') number = (number + part) << 8;
+    part = c == '.' ? 0 : part * 10 + (c - '0');
+  }
+  return number + part;
+}
+static_assert(VersionNumber("7.0.15") == 0x07000F);
+
+constexpr int kRedisVersionNumber = VersionNumber(commands::kCompatibleRedisVersion);
 constexpr int kReplicateAll = 3;
 
 Interpreter& InterpreterOf(lua_State* lua) {
@@ -28,17 +40,9 @@ int Raise(lua_State* lua, std::string_view text) {
   return lua_error(lua);
 }
 
-// Formats like "%.17g". Lua's own conversion has only 14 digits.
+// Lua's own conversion has only 14 digits.
 void FormatNumber(lua_Number number, std::string& out) {
-  constexpr size_t kCharsMax = 32;
-  constexpr double kExact = 1e16;
-  char digits[kCharsMax];
-  const bool whole = std::fabs(number) < kExact && number == std::trunc(number) &&
-                     !(number == 0 && std::signbit(number));
-  const auto end =
-      whole ? std::to_chars(digits, digits + kCharsMax, static_cast<int64_t>(number)).ptr
-            : std::to_chars(digits, digits + kCharsMax, number, std::chars_format::general, 17).ptr;
-  out.assign(digits, end);
+  out = resp::DoubleText(number == 0 ? 0 : number).view();  // Never "-0".
 }
 
 // Fills interpreter.args() with views that are valid while the strings are on the stack. Returns
@@ -136,7 +140,7 @@ int StatusReply(lua_State* lua) {
 
 // Only validates the flags. All writes are replicated, because replicas must not diverge.
 int SetRepl(lua_State* lua) {
-  if (lua_gettop(lua) != 1) return Raise(lua, "ERR redis.set_repl() requires two arguments.");
+  if (lua_gettop(lua) != 1) return Raise(lua, "ERR redis.set_repl() requires one argument.");
   const auto flags = static_cast<int>(lua_tonumber(lua, 1));
   if ((flags & ~kReplicateAll) != 0) {
     return Raise(lua,
@@ -162,6 +166,9 @@ int AclCheckCommand(lua_State* lua) {
   if (command == nullptr) {
     return Raise(lua, "ERR Invalid command passed to redis.acl_check_cmd()");
   }
+  if (!ArityFits(*command, args.size())) {
+    return Raise(lua, "ERR Wrong number of args for redis.acl_check_cmd()");
+  }
   const acl::User* user = InterpreterOf(lua).run()->call.user();
   const bool may = user == nullptr || CheckAccess(*user, *command, args).denied == acl::Denied::kNo;
   lua_pushboolean(lua, may ? 1 : 0);
@@ -177,7 +184,7 @@ int Log(lua_State* lua) {
   }
   const auto level = static_cast<int>(lua_tonumber(lua, 1));
   if (level < 0 || level > static_cast<int>(LogLevel::kWarning)) {
-    return Raise(lua, "ERR Invalid debug level.");
+    return Raise(lua, "ERR Invalid log level.");
   }
   Interpreter& interpreter = InterpreterOf(lua);
   std::string& text = interpreter.reply();  // The buffer is unused now.

@@ -5,12 +5,12 @@
 
 #include "server/scripting/compile.h"
 #include "server/scripting/guards.h"
+#include "server/scripting/json.h"
 #include "server/scripting/read_only.h"
 #include "server/scripting/string_table.h"
 
 extern "C" {
 #include <lua-bitop.h>
-#include <lua-cjson.h>
 }
 
 namespace server::scripting {
@@ -80,7 +80,7 @@ LuaState NewState(Random& random, LuaMemory& memory) {
   Open(lua, LUA_STRLIBNAME, luaopen_string);
   Open(lua, LUA_MATHLIBNAME, luaopen_math);
   OpenAs(lua, "bit", luaopen_bit);
-  OpenAs(lua, "cjson", luaopen_cjson);
+  OpenAs(lua, "cjson", OpenJson);
   OpenAs(lua, "cmsgpack", OpenMsgPack);
   OpenAs(lua, "struct", OpenStruct);
   OpenAs(lua, "os", OpenOs);

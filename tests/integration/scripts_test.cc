@@ -234,6 +234,42 @@ TEST_CASE("scripts: the globals of Valkey and Redis 8 exist, also while a librar
     CHECK(eval(change).find("readonly table") != std::string::npos);
 }
 
+TEST_CASE("scripts: cjson can keep empty arrays apart from empty objects") {
+  const TemporaryFolder folder;
+  ServerProcess server({.port = 0, .directory = folder.path(), .arguments = {"--save", ""}});
+  REQUIRE(server.WaitReady());
+  Client client(server.port(), kPatientLimit);
+  const auto eval = [&client](const std::string& code, const std::string& argument = "") {
+    return client.Call({"EVAL", "local json = cjson.new() " + code, "0", argument});
+  };
+  const std::string again = "return json.encode(json.decode(ARGV[1]))";
+  const std::string marking = "json.decode_array_with_array_mt(true) ";
+  const std::string text = R"([[],{},{"a":[[],null]},"]\"[]","\\",[1]])";
+  CHECK(eval(again, "[]") == "{}");
+  CHECK(eval(marking + again, text) == text);
+  CHECK(eval(marking + again, "[ ]") == "[]");
+  CHECK(eval(marking + again, "[[],]").find("at character 5") != std::string::npos);
+  CHECK(eval("return json.encode(setmetatable({1, nil, 3, a = 1}, {__is_cjson_array = true}))") ==
+        "[1,null,3]");
+  // The value is unchanged afterwards, also after an error.
+  CHECK(eval(marking + "local t = json.decode('[[]]') t[2] = type "
+                       "return tostring(pcall(json.encode, t)) .. type(t[1])") == "falsetable");
+}
+
+TEST_CASE("scripts: blocking commands answer at once, and SCRIPT SHOW returns the source") {
+  const TemporaryFolder folder;
+  ServerProcess server({.port = 0, .directory = folder.path(), .arguments = {"--save", ""}});
+  REQUIRE(server.WaitReady());
+  Client client(server.port(), kPatientLimit);
+  const std::string source = "return tostring(redis.call(unpack(ARGV)))";
+  const std::string digest = client.Call({"SCRIPT", "LOAD", source});
+  CHECK(client.Call({"SCRIPT", "SHOW", digest}) == source);
+  CHECK(client.Call({"SCRIPT", "SHOW", "none"}).find("NOSCRIPT") != std::string::npos);
+  CHECK(client.Call({"EVALSHA", digest, "0", "BZPOPMIN", "z", "0"}) == "false");
+  CHECK(client.Call({"EVALSHA", digest, "0", "XREAD", "BLOCK", "0", "STREAMS", "s", "$"}) ==
+        "false");
+}
+
 TEST_CASE("scripts: a TTL that is pipelined behind a slow script counts from its end") {
   const TemporaryFolder folder;
   ServerProcess server({.port = 0, .directory = folder.path(), .arguments = {"--threads", "2"}});
