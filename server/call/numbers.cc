@@ -83,7 +83,8 @@ std::optional<int64_t> AddWithoutOverflow(int64_t a, int64_t b) {
 }
 
 std::optional<uint64_t> ParseCursor(std::string_view text) {
-  if (!text.empty() && IsSpace(text[0])) return std::nullopt;
+  // Unlike Redis, accept negative numbers: our cursors use all 64 bits, and clients may sign them.
+  if (text.empty()) return std::nullopt;
   const std::string terminated(text);
   char* parsed_end = nullptr;
   errno = 0;

@@ -23,14 +23,14 @@ std::optional<long double> ParseLongDouble(std::string_view text);
 // The format of INCRBYFLOAT: at most 17 decimals, no exponent, no trailing zeros.
 std::string FormatLongDouble(long double value);
 
-// Formats with "%.17g", for replies that carry scores as strings (ZSCAN).
+// Formats with "%.17g", for logged scores and for DEBUG DIGEST. Replies use resp::DoubleText.
 std::string FormatScore(double value);
 
 constexpr bool FitsInt32(int64_t number) { return number >= INT32_MIN && number <= INT32_MAX; }
 
 std::optional<int64_t> AddWithoutOverflow(int64_t a, int64_t b);
 
-// Parses a SCAN cursor: any text that strtoul consumes entirely. An empty text is 0.
+// Parses a SCAN cursor: any text that strtoul consumes entirely.
 std::optional<uint64_t> ParseCursor(std::string_view text);
 
 using base::EqualsIgnoreCase;  // For the options of commands.

@@ -19,7 +19,7 @@ struct FlagName {
   std::string_view name;
 };
 
-// In the order in which Redis 7.0 prints them.
+// In the order in which Redis prints them.
 constexpr FlagName kFlagNames[] = {
     {kWrite, "write"},
     {kRead, "readonly"},
@@ -47,7 +47,7 @@ struct GroupCategory {
   std::string_view category;
 };
 
-// Groups whose name implies a category, in the order of categories in Redis 7.0.
+// Groups whose name implies a category, in the order of categories in Redis.
 constexpr GroupCategory kGroupCategories[] = {
     {"set", "set"},
     {"sorted-set", "sortedset"},
@@ -247,6 +247,7 @@ std::string_view FlagsByUse(const Command& row, std::span<const std::string_view
   constexpr std::string_view kChanges = "RW access update";
   if (row.Has(kReadsIfGet)) return HasWord(given.subspan(3), "get") ? kChanges : kOverwrites;
   if (row.Has(kKeyPatterns) && row.Has(kWrite) && key > 0) return kOverwrites;
+  if (row.name == "delex") return given.size() > 2 ? "RW delete" : "RM delete";
   if (row.name == "migrate") return "RW access delete";
   if (row.Has(kWritesByOption)) {
     return HasWord(given.subspan(2), "set") || HasWord(given.subspan(2), "incrby") ? kChanges

@@ -47,11 +47,11 @@ std::optional<int64_t> ParseTimeout(Call& call, std::string_view seconds) {
   if (!amount) return fail("ERR timeout is not a float or out of range");
   // Round up, or a very short timeout would become 0, which means no timeout.
   const long double milliseconds = std::ceil(*amount * 1000);
-  // Redis reports a timeout that overflows as negative.
-  constexpr int64_t kMax = std::numeric_limits<int64_t>::max();
-  const bool fits = milliseconds <= static_cast<long double>(kMax);
-  if (!fits || milliseconds < 0) return fail("ERR timeout is negative");
-  return std::min(static_cast<int64_t>(milliseconds), kMax - call.now_ms);
+  if (milliseconds < 0) return fail("ERR timeout is negative");
+  const int64_t longest_ms = std::numeric_limits<int64_t>::max() - call.now_ms;
+  if (milliseconds > static_cast<long double>(longest_ms))
+    return fail("ERR timeout is out of range");
+  return static_cast<int64_t>(milliseconds);
 }
 
 FirstKey FindFirst(Call& call, std::span<const std::string_view> keys, storage::Type type) {

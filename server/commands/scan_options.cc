@@ -10,25 +10,30 @@ bool ScanOptions::Matches(std::string_view name) const {
   return pattern == "*" || GlobMatch(pattern, name);
 }
 
-std::optional<ScanOptions> ParseScanOptions(Call& call, size_t first, bool type_allowed) {
+std::optional<ScanOptions> ParseScanOptions(Call& call, size_t first, Scanned scanned) {
+  const auto fail = [&call](std::string_view error) {
+    call.reply.Error(error);
+    return std::nullopt;
+  };
   ScanOptions options;
-  for (size_t i = first; i < call.args.size(); i += 2) {
+  for (size_t i = first; i < call.args.size(); ++i) {
     const std::string_view name = call.args[i];
     const bool has_value = i + 1 < call.args.size();
     if (has_value && EqualsIgnoreCase(name, "count")) {
-      const std::optional<int64_t> count = ParseInteger(call.args[i + 1]);
-      if (!count || *count < 1) {
-        call.reply.Error(count ? kSyntaxError : kNotAnInteger);
-        return std::nullopt;
-      }
+      const std::optional<int64_t> count = ParseInteger(call.args[++i]);
+      if (!count || *count < 1) return fail(count ? kSyntaxError : kNotAnInteger);
       options.count = static_cast<size_t>(*count);
     } else if (has_value && EqualsIgnoreCase(name, "match")) {
-      options.pattern = call.args[i + 1];
-    } else if (has_value && type_allowed && EqualsIgnoreCase(name, "type")) {
-      options.type = call.args[i + 1];
+      options.pattern = call.args[++i];
+    } else if (has_value && scanned == Scanned::kKeys && EqualsIgnoreCase(name, "type")) {
+      options.type = call.args[++i];
+    } else if (EqualsIgnoreCase(name, "novalues")) {
+      if (scanned != Scanned::kHash) return fail("ERR NOVALUES option can only be used in HSCAN");
+      options.names_only = true;
+    } else if (scanned == Scanned::kSortedSet && EqualsIgnoreCase(name, "noscores")) {
+      options.names_only = true;
     } else {
-      call.reply.Error(kSyntaxError);
-      return std::nullopt;
+      return fail(kSyntaxError);
     }
   }
   return options;

@@ -14,12 +14,15 @@ struct ScanOptions {
   std::string_view pattern = "*";
   size_t count = 10;
   std::string_view type = {};  // SCAN only; empty: any.
+  bool names_only = false;     // NOVALUES of HSCAN, or NOSCORES of ZSCAN.
 
   bool Matches(std::string_view name) const;
 };
 
+enum class Scanned { kKeys, kHash, kSet, kSortedSet };
+
 // Parses the options from args[first] on. Returns nullopt after an error reply.
-std::optional<ScanOptions> ParseScanOptions(Call& call, size_t first, bool type_allowed);
+std::optional<ScanOptions> ParseScanOptions(Call& call, size_t first, Scanned scanned);
 
 // Collects and counts bulk strings, then sends them as one array.
 class CountedBulks {

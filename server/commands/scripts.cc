@@ -71,4 +71,9 @@ void ScriptLoad(SessionCall& call) {
                                 [answer = call.session.Defer(), reply] { answer(reply); });
 }
 
+void ScriptShow(SessionCall& call) {
+  const scripting::Library::Source source = call.node.scripts.shared().library.Find(call.args[2]);
+  source ? call.reply.Bulk(*source) : call.reply.Error("NOSCRIPT No matching script.");
+}
+
 }  // namespace server::commands

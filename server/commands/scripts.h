@@ -21,6 +21,7 @@ void ScriptExists(SessionCall& call);
 void ScriptFlush(SessionCall& call);
 void ScriptKill(SessionCall& call);
 void ScriptLoad(SessionCall& call);
+void ScriptShow(SessionCall& call);
 
 // Returns the kind of script, if any, that has run on some thread beyond busy-reply-threshold.
 std::optional<scripting::Kind> LongScriptOf(const Services& node);
@@ -48,6 +49,8 @@ inline constexpr Command kScriptSubcommands[] = {
     {"script|load", 3,
      kNoScript | kStale | kScripting | kPrepares | Verb::kLoadScript, {}, nullptr, ScriptLoad,
      "scripting", "2.6.0", "Caches a script and returns its SHA-1"},
+    {"script|show", 3, kNoScript | kStale | kScripting, {}, nullptr, ScriptShow,
+     "scripting", "8.0.0", "Returns the source of a cached script"},
 };
 
 inline constexpr Command kScriptCommands[] = {

@@ -22,7 +22,7 @@ constexpr CommandDoc kKeyDocs[] = {
      .arguments = "key [GET=encoding_offset(encoding offset:integer)...+]",
      .keys = {OneKey(1, "RO access")}},
     {.name = "bitop", .complexity = "O(bytes of all strings)",
-     .arguments = "operation destkey:key key:key#1...",
+     .arguments = "operation(AND|OR|XOR|NOT|DIFF|DIFF1|ANDOR|ONE) destkey:key key:key#1...",
      .keys = {OneKey(2, "OW update"), KeysFrom(3, "RO access")}},
     {.name = "bitpos", .complexity = "O(bytes)",
      .arguments = "key bit:integer [index(start:integer [end_index(end:integer [index_unit(BYTE|"
@@ -38,8 +38,10 @@ constexpr CommandDoc kKeyDocs[] = {
      .keys = {KeysFrom(1, "RM delete")},
      .tips = "request_policy:multi_shard response_policy:agg_sum"},
     {.name = "delex", .complexity = "O(bytes)",
-     .arguments = "key [condition(IFEQ=value|IFNE=value|IFDEQ=digest|IFDNE=digest)]",
-     .keys = {OneKey(1, "RW access update")}},
+     .arguments = "key [condition(IFEQ=value|IFNE=value|IFDEQ=digest:integer|"
+                  "IFDNE=digest:integer)]", .keys = {OneKey(1, "RW delete variable_flags")}},
+    {.name = "delifeq", .complexity = "O(bytes)", .arguments = "key value",
+     .keys = {OneKey(1, "RM delete")}},
     {.name = "digest", .complexity = "O(bytes)", .arguments = "key",
      .keys = {OneKey(1, "RO access")}},
     {.name = "documents.change", .complexity = "O(documents)"},
@@ -74,6 +76,12 @@ constexpr CommandDoc kKeyDocs[] = {
      .keys = {OneKey(1, "RW access update")}},
     {.name = "incrbyfloat", .arguments = "key increment:double",
      .keys = {OneKey(1, "RW access update")}},
+    {.name = "increx",
+     .arguments = "key [increment(BYFLOAT=float:double|BYINT=integer:integer)] [SATURATE] "
+                  "[LBOUND=lowerbound] [UBOUND=upperbound] [expiration(EX=seconds:integer|"
+                  "PX=milliseconds:integer|EXAT=unix-time-seconds:unix-time|"
+                  "PXAT=unix-time-milliseconds:unix-time|PERSIST)] [ENX]",
+     .keys = {OneKey(1, "RW access update")}},
     {.name = "keys", .complexity = "O(keys in the database)", .arguments = "pattern:pattern",
      .tips = "request_policy:all_shards nondeterministic_output_order"},
     {.name = "lcs", .complexity = "O(length of key1 * length of key2)",
@@ -84,8 +92,8 @@ constexpr CommandDoc kKeyDocs[] = {
     {.name = "migrate", .complexity = "O(size of the values)",
      .arguments = "host port:integer key_or_empty_string(key|=empty_string:pure-token) "
                   "destination-db:integer timeout:integer [COPY@3.0.0] [REPLACE@3.0.0] "
-                  "[authentication([AUTH=password@4.0.7]|[AUTH2=username_password(username "
-                  "password)@6.0.0])] [KEYS=key:key#1...@3.0.6]",
+                  "[authentication(AUTH=password@4.0.7|AUTH2=username_password(username "
+                  "password)@6.0.0)] [KEYS=key:key#1...@3.0.6]",
      .keys = {OneKey(3, "RW access delete"),
               {.flags = "RW access delete incomplete", .index = -2, .keyword = "KEYS", .last = -1}},
      .tips = "nondeterministic_output",
@@ -102,8 +110,7 @@ constexpr CommandDoc kKeyDocs[] = {
      .keys = {{.flags = "OW update", .index = 1, .step = 2, .kind = KeyDoc::Kind::kCounted}},
      .tips = "request_policy:multi_shard response_policy:all_succeeded"},
     {.name = "msetnx", .complexity = "O(keys)", .arguments = "key_value(key value)...",
-     .keys = {{.flags = "OW insert", .index = 1, .last = -1, .step = 2}},
-     .tips = "request_policy:multi_shard response_policy:agg_min"},
+     .keys = {{.flags = "OW insert", .index = 1, .last = -1, .step = 2}}},
     {.name = "object", .complexity = "O(work of the subcommand)"},
     {.name = "object|encoding", .arguments = "key", .keys = {OneKey(2, "RO")},
      .tips = "nondeterministic_output"},
@@ -127,15 +134,15 @@ constexpr CommandDoc kKeyDocs[] = {
      .keys = {KeysFrom(1, "RW access")}},
     {.name = "pfdebug", .arguments = "subcommand key", .keys = {OneKey(2, "RW access")},
      .is_system = true},
-    {.name = "pfmerge", .complexity = "O(keys)", .arguments = "destkey:key sourcekey:key#1...",
+    {.name = "pfmerge", .complexity = "O(keys)", .arguments = "destkey:key [sourcekey:key#1...]",
      .keys = {OneKey(1, "RW access insert"), KeysFrom(2, "RO access")}},
     {.name = "pfselftest", .is_system = true},
     {.name = "psetex", .arguments = "key milliseconds:integer value",
-     .keys = {OneKey(1, "OW update")}},
+     .keys = {OneKey(1, "OW update")}, .deprecated_since = "2.6.12", .replaced_by = "SET PX"},
     {.name = "pttl", .arguments = "key", .keys = {OneKey(1, "RO access")},
      .tips = "nondeterministic_output", .history = "2.8.0 -2 for a missing key"},
     {.name = "randomkey", .complexity = "O(partitions)",
-     .tips = "request_policy:all_shards nondeterministic_output"},
+     .tips = "request_policy:all_shards response_policy:special nondeterministic_output"},
     {.name = "rename", .arguments = "key newkey:key#1",
      .keys = {OneKey(1, "RW access delete"), OneKey(2, "OW update")}},
     {.name = "renamenx", .arguments = "key newkey:key#1",
@@ -148,20 +155,25 @@ constexpr CommandDoc kKeyDocs[] = {
      .history = "3.0.0 New: REPLACE; 5.0.0 New: ABSTTL; 5.0.0 New: IDLETIME, FREQ"},
     {.name = "scan", .complexity = "O(count)",
      .arguments = "cursor:integer [MATCH=pattern:pattern] [COUNT=count:integer] "
-                  "[TYPE=type@6.0.0]", .tips = "nondeterministic_output request_policy:special",
+                  "[TYPE=type@6.0.0]",
+     .tips = "nondeterministic_output request_policy:special response_policy:special",
      .history = "6.0.0 New: TYPE"},
+    {.name = "script|show", .complexity = "O(bytes)", .arguments = "sha1"},
     {.name = "set",
-     .arguments = "key value [condition(NX|XX)@2.6.12] [GET@6.2.0] "
+     .arguments = "key value [condition(NX|XX|IFEQ=value@8.4.0|IFNE=value@8.4.0|"
+                  "IFDEQ=digest:integer@8.4.0|IFDNE=digest:integer@8.4.0)@2.6.12] [GET@6.2.0] "
                   "[expiration(EX=seconds:integer@2.6.12|PX=milliseconds:integer@2.6.12|"
                   "EXAT=unix-time-seconds:unix-time@6.2.0|"
                   "PXAT=unix-time-milliseconds:unix-time@6.2.0|KEEPTTL@6.0.0)]",
      .keys = {OneKey(1, "RW access update variable_flags")},
      .history = "2.6.12 New: EX, PX, NX, XX; 6.0.0 New: KEEPTTL; 6.2.0 New: GET, EXAT, PXAT; "
-                "7.0.0 NX with GET"},
+                "7.0.0 NX with GET; 8.4.0 New: IFEQ, IFNE, IFDEQ, IFDNE"},
     {.name = "setbit", .arguments = "key offset:integer value:integer",
      .keys = {OneKey(1, "RW access update")}},
-    {.name = "setex", .arguments = "key seconds:integer value", .keys = {OneKey(1, "OW update")}},
-    {.name = "setnx", .arguments = "key value", .keys = {OneKey(1, "OW insert")}},
+    {.name = "setex", .arguments = "key seconds:integer value", .keys = {OneKey(1, "OW update")},
+     .deprecated_since = "2.6.12", .replaced_by = "SET EX"},
+    {.name = "setnx", .arguments = "key value", .keys = {OneKey(1, "OW insert")},
+     .deprecated_since = "2.6.12", .replaced_by = "SET NX"},
     {.name = "setrange", .complexity = "O(bytes)", .arguments = "key offset:integer value",
      .keys = {OneKey(1, "RW update")}},
     {.name = "sort", .complexity = "O(elements * log elements)",

@@ -23,14 +23,14 @@ constexpr CommandDoc kSortedSetDocs[] = {
      .keys = {OneKey(1, "RW update")}, .history = "6.2.0 New: CH, NX, XX"},
     {.name = "geodist", .arguments = "key member1 member2 [unit(M|KM|FT|MI)]",
      .keys = {OneKey(1, "RO access")}},
-    {.name = "geohash", .complexity = "O(members given)", .arguments = "key member...",
+    {.name = "geohash", .complexity = "O(members given)", .arguments = "key [member...]",
      .keys = {OneKey(1, "RO access")}},
-    {.name = "geopos", .complexity = "O(members given)", .arguments = "key member...",
+    {.name = "geopos", .complexity = "O(members given)", .arguments = "key [member...]",
      .keys = {OneKey(1, "RO access")}},
     {.name = "georadius", .complexity = "O(log members + members near the area)",
      .arguments = "key longitude:double latitude:double radius:double unit(M|KM|FT|MI) "
                   "[WITHCOORD] [WITHDIST] [WITHHASH] [count(COUNT=count:integer [ANY@6.2.0])] "
-                  "[order(ASC|DESC)] [STORE=key:key#1] [STOREDIST=key:key#2]",
+                  "[order(ASC|DESC)] [store(STORE=key:key#1|STOREDIST=key:key#2)]",
      .keys = {OneKey(1, "RO access"),
               {.flags = "OW update", .index = 6, .keyword = "STORE"},
               {.flags = "OW update", .index = 6, .keyword = "STOREDIST"}},
@@ -40,32 +40,36 @@ constexpr CommandDoc kSortedSetDocs[] = {
      .arguments = "key longitude:double latitude:double radius:double unit(M|KM|FT|MI) "
                   "[WITHCOORD] [WITHDIST] [WITHHASH] [count(COUNT=count:integer [ANY@6.2.0])] "
                   "[order(ASC|DESC)]", .keys = {OneKey(1, "RO access")},
-     .history = "6.2.0 New: ANY", .deprecated_since = "6.2.0", .replaced_by = "GEOSEARCH BYRADIUS"},
+     .history = "6.2.0 New: ANY; 7.0.0 Units in capitals", .deprecated_since = "6.2.0",
+     .replaced_by = "GEOSEARCH BYRADIUS"},
     {.name = "georadiusbymember", .complexity = "O(log members + members near the area)",
      .arguments = "key member radius:double unit(M|KM|FT|MI) [WITHCOORD] [WITHDIST] [WITHHASH] "
-                  "[count(COUNT=count:integer [ANY])] [order(ASC|DESC)] [STORE=key:key#1] "
-                  "[STOREDIST=key:key#2]",
+                  "[count(COUNT=count:integer [ANY])] [order(ASC|DESC)] "
+                  "[store(STORE=key:key#1|STOREDIST=key:key#2)]",
      .keys = {OneKey(1, "RO access"),
               {.flags = "OW update", .index = 5, .keyword = "STORE"},
               {.flags = "OW update", .index = 5, .keyword = "STOREDIST"}},
-     .history = "7.0.0 Units in capitals", .deprecated_since = "6.2.0",
+     .history = "6.2.0 New: ANY; 7.0.0 Units in capitals", .deprecated_since = "6.2.0",
      .replaced_by = "GEOSEARCH BYRADIUS FROMMEMBER"},
     {.name = "georadiusbymember_ro", .complexity = "O(log members + members near the area)",
      .arguments = "key member radius:double unit(M|KM|FT|MI) [WITHCOORD] [WITHDIST] [WITHHASH] "
                   "[count(COUNT=count:integer [ANY])] [order(ASC|DESC)]",
-     .keys = {OneKey(1, "RO access")}, .deprecated_since = "6.2.0",
-     .replaced_by = "GEOSEARCH BYRADIUS FROMMEMBER"},
+     .keys = {OneKey(1, "RO access")}, .history = "6.2.0 New: ANY; 7.0.0 Units in capitals",
+     .deprecated_since = "6.2.0", .replaced_by = "GEOSEARCH BYRADIUS FROMMEMBER"},
     {.name = "geosearch", .complexity = "O(log members + members near the area)",
-     .arguments = "key from(FROMMEMBER=member|FROMLONLAT=longitude_latitude(longitude:double "
-                  "latitude:double)) by(circle(BYRADIUS=radius:double unit(M|KM|FT|MI))|"
-                  "box(BYBOX=width:double height:double unit(M|KM|FT|MI))) [order(ASC|DESC)] "
+     .arguments = "key [from(FROMMEMBER=member|FROMLONLAT=longitude_latitude(longitude:double "
+                  "latitude:double))] by(circle(BYRADIUS=radius:double unit(M|KM|FT|MI))|"
+                  "box(BYBOX=width:double height:double unit(M|KM|FT|MI))|"
+                  "polygon(BYPOLYGON=num-vertices:integer vertices(longitude:double "
+                  "latitude:double)...)) [order(ASC|DESC)] "
                   "[count(COUNT=count:integer [ANY])] [WITHCOORD] [WITHDIST] [WITHHASH]",
      .keys = {OneKey(1, "RO access")}, .history = "7.0.0 Units in capitals"},
     {.name = "geosearchstore", .complexity = "O(log members + members near the area)",
-     .arguments = "destination:key source:key#1 from(FROMMEMBER=member|"
-                  "FROMLONLAT=longitude_latitude(longitude:double latitude:double)) "
+     .arguments = "destination:key source:key#1 [from(FROMMEMBER=member|"
+                  "FROMLONLAT=longitude_latitude(longitude:double latitude:double))] "
                   "by(circle(BYRADIUS=radius:double unit(M|KM|FT|MI))|box(BYBOX=width:double "
-                  "height:double unit(M|KM|FT|MI))) [order(ASC|DESC)] "
+                  "height:double unit(M|KM|FT|MI))|polygon(BYPOLYGON=num-vertices:integer "
+                  "vertices(longitude:double latitude:double)...)) [order(ASC|DESC)] "
                   "[count(COUNT=count:integer [ANY])] [STOREDIST]",
      .keys = {OneKey(1, "OW update"), OneKey(2, "RO access")},
      .history = "7.0.0 Units in capitals"},
@@ -86,14 +90,15 @@ constexpr CommandDoc kSortedSetDocs[] = {
      .arguments = "key increment:integer member", .keys = {OneKey(1, "RW access update")}},
     {.name = "zinter", .complexity = "O(sets * smallest set + result * log result)",
      .arguments = "numkeys:integer key... [WEIGHTS=weight:integer...] [AGGREGATE=aggregate(SUM|"
-                  "MIN|MAX)] [WITHSCORES]", .keys = {CountedKeys(1, "RO access")}},
+                  "MIN|MAX|COUNT@8.8.0)] [WITHSCORES]", .keys = {CountedKeys(1, "RO access")},
+     .history = "8.8.0 New: COUNT"},
     {.name = "zintercard", .complexity = "O(sets * members of the smallest)",
      .arguments = "numkeys:integer key... [LIMIT=limit:integer]",
      .keys = {CountedKeys(1, "RO access")}},
     {.name = "zinterstore", .complexity = "O(sets * smallest set + result * log result)",
      .arguments = "destination:key numkeys:integer key:key#1... [WEIGHTS=weight:integer...] "
-                  "[AGGREGATE=aggregate(SUM|MIN|MAX)]",
-     .keys = {OneKey(1, "OW update"), CountedKeys(2, "RO access")}},
+                  "[AGGREGATE=aggregate(SUM|MIN|MAX|COUNT@8.8.0)]",
+     .keys = {OneKey(1, "OW update"), CountedKeys(2, "RO access")}, .history = "8.8.0 New: COUNT"},
     {.name = "zlexcount", .complexity = "O(log members)", .arguments = "key min max",
      .keys = {OneKey(1, "RO access")}},
     {.name = "zmpop", .complexity = "O(keys + count * log members)",
@@ -124,8 +129,8 @@ constexpr CommandDoc kSortedSetDocs[] = {
      .arguments = "dst:key src:key#1 min max [sortby(BYSCORE|BYLEX)] [REV] "
                   "[LIMIT=offset_count(offset:integer count:integer)]",
      .keys = {OneKey(1, "OW update"), OneKey(2, "RO access")}},
-    {.name = "zrank", .complexity = "O(log members)", .arguments = "key member",
-     .keys = {OneKey(1, "RO access")}},
+    {.name = "zrank", .complexity = "O(log members)", .arguments = "key member [WITHSCORE]",
+     .keys = {OneKey(1, "RO access")}, .history = "7.2.0 New: WITHSCORE"},
     {.name = "zrem", .complexity = "O(members given * log members)", .arguments = "key member...",
      .keys = {OneKey(1, "RW delete")}, .history = "2.4.0 Several members"},
     {.name = "zremrangebylex", .complexity = "O(members in range * log members)",
@@ -146,19 +151,20 @@ constexpr CommandDoc kSortedSetDocs[] = {
                   "count:integer)]", .keys = {OneKey(1, "RO access")},
      .history = "2.1.6 Open intervals", .deprecated_since = "6.2.0",
      .replaced_by = "ZRANGE REV BYSCORE"},
-    {.name = "zrevrank", .complexity = "O(log members)", .arguments = "key member",
-     .keys = {OneKey(1, "RO access")}},
+    {.name = "zrevrank", .complexity = "O(log members)", .arguments = "key member [WITHSCORE]",
+     .keys = {OneKey(1, "RO access")}, .history = "7.2.0 New: WITHSCORE"},
     {.name = "zscan", .complexity = "O(count)",
-     .arguments = "key cursor:integer [MATCH=pattern:pattern] [COUNT=count:integer]",
+     .arguments = "key cursor:integer [MATCH=pattern:pattern] [COUNT=count:integer] [NOSCORES]",
      .keys = {OneKey(1, "RO access")}, .tips = "nondeterministic_output"},
     {.name = "zscore", .arguments = "key member", .keys = {OneKey(1, "RO access")}},
     {.name = "zunion", .complexity = "O(members of all sets + result * log result)",
      .arguments = "numkeys:integer key... [WEIGHTS=weight:integer...] [AGGREGATE=aggregate(SUM|"
-                  "MIN|MAX)] [WITHSCORES]", .keys = {CountedKeys(1, "RO access")}},
+                  "MIN|MAX|COUNT@8.8.0)] [WITHSCORES]", .keys = {CountedKeys(1, "RO access")},
+     .history = "8.8.0 New: COUNT"},
     {.name = "zunionstore", .complexity = "O(members of all sets + result * log result)",
      .arguments = "destination:key numkeys:integer key:key#1... [WEIGHTS=weight:integer...] "
-                  "[AGGREGATE=aggregate(SUM|MIN|MAX)]",
-     .keys = {OneKey(1, "OW update"), CountedKeys(2, "RO access")}},
+                  "[AGGREGATE=aggregate(SUM|MIN|MAX|COUNT@8.8.0)]",
+     .keys = {OneKey(1, "OW update"), CountedKeys(2, "RO access")}, .history = "8.8.0 New: COUNT"},
 };
 // clang-format on
 

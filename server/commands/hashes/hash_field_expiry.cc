@@ -1,4 +1,5 @@
 // HEXPIRE, HTTL, HPERSIST and related commands.
+#include <string>
 #include <unordered_set>
 #include <vector>
 
@@ -35,16 +36,32 @@ struct FieldConditions {
   }
 };
 
-// Takes the conditions before and after `FIELDS numfields field...`, and returns what remains.
-std::span<const std::string_view> TakeConditions(std::span<const std::string_view> words,
-                                                 FieldConditions& conditions) {
-  while (!words.empty() && conditions.Take(words.front())) words = words.subspan(1);
-  if (words.size() < 2) return words;
-  const auto count = static_cast<size_t>(ParseInteger(words[1]).value_or(0));
-  while (words.size() - 2 > count && conditions.Take(words.back())) {
-    words = words.first(words.size() - 1);
+// Parses the fields, and the conditions before and after them. Returns nullopt after an error
+// reply.
+std::optional<std::span<const std::string_view>> ParseFieldsAndConditions(
+    Call& call, FieldConditions& conditions) {
+  const auto fail = [&call](std::string_view error) {
+    call.reply.Error(error);
+    return std::nullopt;
+  };
+  std::optional<std::span<const std::string_view>> fields;
+  for (size_t at = 3; at < call.args.size(); ++at) {
+    const std::string_view word = call.args[at];
+    if (conditions.Take(word)) continue;
+    if (!EqualsIgnoreCase(word, "fields"))
+      return fail("ERR unknown argument: " + std::string(word));
+    if (fields) return fail(kFieldsRepeated);
+    if (at + 2 >= call.args.size()) {
+      return fail("ERR FIELDS requires at least numfields and one field argument");
+    }
+    fields = ParseCountedFields(call, call.args.subspan(++at), 1,
+                                "ERR Parameter `numFields` should be greater than 0");
+    if (!fields) return std::nullopt;
+    at += fields->size();
   }
-  return words;
+  if (!fields) return fail(kFieldsMissing);
+  if (conditions.Conflict()) return fail("ERR Multiple condition flags specified");
+  return fields;
 }
 
 void SetDeadlines(Call& call, const TimeUnit& unit, std::string_view command) {
@@ -54,24 +71,23 @@ void SetDeadlines(Call& call, const TimeUnit& unit, std::string_view command) {
   const auto deadline_ms = ParseFieldDeadline(call, call.args[2], unit, command);
   if (!deadline_ms) return;
   FieldConditions conditions;
-  const auto fields = ParseFields(call, TakeConditions(call.args.subspan(3), conditions),
-                                  "ERR Parameter `numFields` should be greater than 0");
+  const auto fields = ParseFieldsAndConditions(call, conditions);
   if (!fields) return;
-  if (conditions.Conflict()) return call.reply.Error("ERR Multiple condition flags specified");
 
   const bool due = !call.applying() && *deadline_ms <= call.now_ms;
   std::vector<std::string_view> changed;
-  // A field that is named again after its deletion counts as missing.
-  std::unordered_set<std::string_view, SecretHash> deleted(0, SecretHash{&call});
+  // A field that is named again has its new deadline, or counts as missing after its deletion.
+  std::unordered_set<std::string_view, SecretHash> done(0, SecretHash{&call});
   call.reply.Array(fields->size());
   for (const std::string_view field : *fields) {
-    if (found.value == nullptr || !found.value->Contains(field) || deleted.contains(field)) {
+    const bool is_done = done.contains(field);
+    if (found.value == nullptr || !found.value->Contains(field) || (due && is_done)) {
       call.reply.Integer(kNoField);
-    } else if (!conditions.Hold(found.value->Deadline(field), *deadline_ms)) {
+    } else if (!conditions.Hold(is_done ? deadline_ms : found.value->Deadline(field),
+                                *deadline_ms)) {
       call.reply.Integer(kNotMet);
     } else {
-      changed.push_back(field);
-      if (due) deleted.insert(field);
+      if (done.insert(field).second) changed.push_back(field);
       call.reply.Integer(due ? kDeleted : kDone);
     }
   }
@@ -129,12 +145,14 @@ void HPersist(Call& call) {
   if (!found.ok) return;
   const auto fields = ParseFields(call, call.args.subspan(2));
   if (!fields) return;
+  std::unordered_set<std::string_view, SecretHash> done(0, SecretHash{&call});
   call.reply.Array(fields->size());
   for (const std::string_view field : *fields) {
     if (found.value == nullptr || !found.value->Contains(field)) {
       call.reply.Integer(kNoField);
     } else {
-      call.reply.Integer(found.value->Deadline(field) ? kDone : kNoDeadline);
+      call.reply.Integer(found.value->Deadline(field) && done.insert(field).second ? kDone
+                                                                                   : kNoDeadline);
     }
   }
   if (found.item != nullptr) ClearDeadlines(call, found.item, key, *fields);

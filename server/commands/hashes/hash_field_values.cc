@@ -1,10 +1,12 @@
 // HGETDEL, HGETEX and HSETEX: values of fields together with their time to live.
-#include <algorithm>
 #include <string>
+#include <unordered_set>
 #include <vector>
 
+#include "base/ascii.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
+#include "server/commands/collections.h"
 #include "server/commands/hashes/hash_fields.h"
 
 namespace server::commands {
@@ -19,82 +21,93 @@ std::optional<TimeUnit> ParseUnit(std::string_view word) {
   return std::nullopt;
 }
 
-// Replies with the values, or null for missing fields. Returns the existing fields, each once.
+// Replies with the values, or null for missing fields. Returns the existing fields, each once. If
+// the command `deletes` them, a field that is named again counts as missing.
 std::vector<std::string_view> ReplyValues(Call& call, const storage::Hash* hash,
-                                          std::span<const std::string_view> fields) {
+                                          std::span<const std::string_view> fields, bool deletes) {
   std::vector<std::string_view> present;
+  std::unordered_set<std::string_view, SecretHash> seen(0, SecretHash{&call});
   call.reply.Array(fields.size());
   storage::IntegerBuffer digits;
   for (const std::string_view field : fields) {
     const auto value = hash != nullptr ? hash->Get(field, digits) : std::nullopt;
-    value ? call.reply.Bulk(*value) : call.reply.Null();
-    if (value) present.push_back(field);
+    const bool is_first = value && seen.insert(field).second;
+    value && (is_first || !deletes) ? call.reply.Bulk(*value) : call.reply.Null();
+    if (is_first) present.push_back(field);
   }
-  std::sort(present.begin(), present.end());
-  present.erase(std::unique(present.begin(), present.end()), present.end());
   return present;
 }
 
-struct SetRequest {
-  bool if_none = false;            // FNX
-  bool if_all = false;             // FXX
-  bool keep = false;               // KEEPTTL
+// How the arguments of HGETEX and HSETEX differ.
+struct FieldSyntax {
+  std::string_view name;
+  std::string_view instead_of_expiry;
+  bool sets;  // Fields have values, and there are conditions.
+};
+constexpr FieldSyntax kGetSyntax = {"hgetex", "persist", false};
+constexpr FieldSyntax kSetSyntax = {"hsetex", "keepttl", true};
+
+struct FieldRequest {
+  bool if_none = false;  // FNX
+  bool if_all = false;   // FXX
+  bool keep = false;     // KEEPTTL
+  bool persist = false;
   std::optional<bool> key_exists;  // XX or NX of Valkey.
   std::optional<int64_t> deadline_ms;
-  std::span<const std::string_view> pairs;  // Field, value, field, value ...
+  std::span<const std::string_view> fields;  // In HSETEX: field, value, field, value ...
 };
 
-// Returns nullopt after an error reply.
-std::optional<SetRequest> ParseSetRequest(Call& call) {
-  SetRequest request;
+// Options may precede and follow the fields. Returns nullopt after an error reply.
+std::optional<FieldRequest> ParseFieldRequest(Call& call, const FieldSyntax& syntax) {
+  FieldRequest request;
   const auto fail = [&call](std::string_view error) {
     call.reply.Error(error);
     return std::nullopt;
   };
-  constexpr std::string_view kWrongCount = "ERR wrong number of arguments for 'hsetex' command";
   for (size_t at = 2; at < call.args.size(); ++at) {
     const std::string_view word = call.args[at];
-    const bool is_none = EqualsIgnoreCase(word, "fnx");
-    const bool is_keep = EqualsIgnoreCase(word, "keepttl");
+    const auto is = [word](std::string_view name) { return EqualsIgnoreCase(word, name); };
     const std::optional<TimeUnit> unit = ParseUnit(word);
-    if (request.pairs.empty() && EqualsIgnoreCase(word, "fields")) {
-      if (++at == call.args.size()) return fail(kWrongCount);
-      const std::optional<int64_t> count = ParseInteger(call.args[at]);
-      if (!count || *count < 1) return fail("ERR invalid number of fields");
-      const size_t words = 2 * static_cast<size_t>(*count);
-      if (words >= call.args.size() - at) return fail(kWrongCount);
-      request.pairs = call.args.subspan(at + 1, words);
-      at += words;
-    } else if (EqualsIgnoreCase(word, "nx") || EqualsIgnoreCase(word, "xx")) {
+    if (is("fields")) {
+      if (!request.fields.empty()) return fail(kFieldsRepeated);
+      if (++at == call.args.size()) {
+        return fail("ERR wrong number of arguments for '" + std::string(syntax.name) + "' command");
+      }
+      const auto fields = ParseCountedFields(call, call.args.subspan(at), syntax.sets ? 2 : 1,
+                                             "ERR invalid number of fields");
+      if (!fields) return std::nullopt;
+      request.fields = *fields;
+      at += fields->size();
+    } else if (syntax.sets && (is("nx") || is("xx"))) {
       if (request.key_exists.has_value()) return fail(kSyntaxError);
-      request.key_exists = EqualsIgnoreCase(word, "xx");
-    } else if (is_none || EqualsIgnoreCase(word, "fxx")) {
+      request.key_exists = is("xx");
+    } else if (syntax.sets && (is("fnx") || is("fxx"))) {
       if (request.if_none || request.if_all) {
         return fail("ERR Only one of FXX or FNX arguments can be specified");
       }
-      (is_none ? request.if_none : request.if_all) = true;
-    } else if (is_keep || unit) {
-      if (request.keep || request.deadline_ms) {
-        return fail("ERR Only one of EX, PX, EXAT, PXAT or KEEPTTL arguments can be specified");
-      }
-      request.keep = is_keep;
-      if (is_keep) continue;
-      if (++at == call.args.size()) return fail(kSyntaxError);
-      request.deadline_ms = ParseFieldDeadline(call, call.args[at], *unit, "hsetex");
-      if (!request.deadline_ms) return std::nullopt;
-    } else {
+      (is("fnx") ? request.if_none : request.if_all) = true;
+    } else if (!unit && !is(syntax.instead_of_expiry)) {
       return fail("ERR unknown argument: " + std::string(word));
+    } else if (request.keep || request.persist || request.deadline_ms) {
+      return fail("ERR Only one of EX, PX, EXAT, PXAT or " +
+                  base::ToUpper(syntax.instead_of_expiry) + " arguments can be specified");
+    } else if (!unit) {
+      (syntax.sets ? request.keep : request.persist) = true;
+    } else {
+      if (++at == call.args.size()) return fail("ERR missing expire time");
+      request.deadline_ms = ParseFieldDeadline(call, call.args[at], *unit, syntax.name);
+      if (!request.deadline_ms) return std::nullopt;
     }
   }
-  if (request.pairs.empty()) return fail(kWrongCount);
+  if (request.fields.empty()) return fail(kFieldsMissing);
   return request;
 }
 
-bool ConditionHolds(const SetRequest& request, const storage::Hash* hash) {
+bool ConditionHolds(const FieldRequest& request, const storage::Hash* hash) {
   if (request.key_exists.has_value() && *request.key_exists != (hash != nullptr)) return false;
   if (!request.if_none && !request.if_all) return true;
-  for (size_t i = 0; i < request.pairs.size(); i += 2) {
-    const bool there = hash != nullptr && hash->Contains(request.pairs[i]);
+  for (size_t i = 0; i < request.fields.size(); i += 2) {
+    const bool there = hash != nullptr && hash->Contains(request.fields[i]);
     if (there ? request.if_none : request.if_all) return false;
   }
   return true;
@@ -108,64 +121,56 @@ void HGetDel(Call& call) {
   if (!found.ok) return;
   const auto fields = ParseFields(call, call.args.subspan(2));
   if (!fields) return;
-  DeleteFields(call, found.item, key, ReplyValues(call, found.value, *fields));
+  DeleteFields(call, found.item, key, ReplyValues(call, found.value, *fields, /*deletes=*/true));
 }
 
 void HGetEx(Call& call) {
   const storage::HashedKey key = call.Hash(call.args[1]);
   const auto found = call.FindHash(key);
   if (!found.ok) return;
-  const std::optional<TimeUnit> unit = ParseUnit(call.args[2]);
-  const bool persist = EqualsIgnoreCase(call.args[2], "persist");
-  std::optional<int64_t> deadline_ms;
-  if (unit) {
-    deadline_ms = ParseFieldDeadline(call, call.args[3], *unit, "hgetex");
-    if (!deadline_ms) return;
-  }
-  const auto fields = ParseFields(call, call.args.subspan(unit ? 4 : persist ? 3 : 2));
-  if (!fields) return;
-  const std::vector<std::string_view> present = ReplyValues(call, found.value, *fields);
+  const std::optional<FieldRequest> request = ParseFieldRequest(call, kGetSyntax);
+  if (!request) return;
+  const bool due = request->deadline_ms && *request->deadline_ms <= call.now_ms;
+  const std::vector<std::string_view> present =
+      ReplyValues(call, found.value, request->fields, due);
   if (present.empty()) return;
-  if (deadline_ms) ExpireFieldsAt(call, found.item, key, present, *deadline_ms);
-  if (persist) ClearDeadlines(call, found.item, key, present);
+  if (request->deadline_ms) ExpireFieldsAt(call, found.item, key, present, *request->deadline_ms);
+  if (request->persist) ClearDeadlines(call, found.item, key, present);
 }
 
 void HSetEx(Call& call) {
-  const std::optional<SetRequest> request = ParseSetRequest(call);
+  const std::optional<FieldRequest> request = ParseFieldRequest(call, kSetSyntax);
   if (!request) return;
   const storage::HashedKey key = call.Hash(call.args[1]);
   const auto found = call.FindHash(key);
   if (!found.ok) return;
   if (!ConditionHolds(*request, found.value)) return call.reply.Integer(0);
   const bool has_deadlines = request->deadline_ms || request->keep;
-  if (has_deadlines && !FieldValuesFitLog(call, key.key, request->pairs))
+  if (has_deadlines && !FieldValuesFitLog(call, key.key, request->fields))
     return call.reply.Error(kTooMuchAtOnce);
 
   call.reply.Integer(1);
-  // Fields whose deadline has already passed are never stored.
-  if (request->deadline_ms && !call.applying() && *request->deadline_ms <= call.now_ms) {
-    std::vector<std::string_view> present;
-    for (size_t i = 0; i < request->pairs.size(); i += 2) {
-      const std::string_view field = request->pairs[i];
-      if (found.value != nullptr && found.value->Contains(field)) present.push_back(field);
-    }
-    return DeleteFields(call, found.item, key, present);
-  }
+  const bool due = request->deadline_ms && !call.applying() && *request->deadline_ms <= call.now_ms;
   storage::Item* item =
       found.item != nullptr ? found.item : call.db().Create(key, storage::Type::kHash);
   {
     const Change change(call, item, key);
     storage::Hash& hash = item->hash();
-    for (size_t i = 0; i < request->pairs.size(); i += 2) {
-      const std::string_view field = request->pairs[i];
-      const std::string_view value = request->pairs[i + 1];
+    for (size_t i = 0; i < request->fields.size(); i += 2) {
+      const std::string_view field = request->fields[i];
+      const std::string_view value = request->fields[i + 1];
       request->keep ? hash.SetKeepingDeadline(field, value, call.thresholds())
                     : hash.Set(field, value, call.thresholds());
-      if (request->deadline_ms) hash.SetDeadline(field, *request->deadline_ms);
+      if (request->deadline_ms && !due) hash.SetDeadline(field, *request->deadline_ms);
     }
   }
-  LogFieldValues(call, key.key, item->hash(), request->pairs);
+  LogFieldValues(call, key.key, item->hash(), request->fields);
   call.Notify(KeyEvent::kHash, "hset", key.key);
+  if (due) {
+    std::vector<std::string_view> names;
+    for (size_t i = 0; i < request->fields.size(); i += 2) names.push_back(request->fields[i]);
+    return DeleteFields(call, item, key, names);
+  }
   if (request->deadline_ms) call.Notify(KeyEvent::kHash, "hexpire", key.key);
 }
 

@@ -42,7 +42,7 @@ void LogPersisted(Call& call, std::string_view key, std::span<const std::string_
 }  // namespace
 
 std::optional<std::span<const std::string_view>> ParseFields(
-    Call& call, std::span<const std::string_view> words, std::string_view no_count) {
+    Call& call, std::span<const std::string_view> words) {
   const auto fail = [&call](std::string_view error) {
     call.reply.Error(error);
     return std::nullopt;
@@ -51,12 +51,23 @@ std::optional<std::span<const std::string_view>> ParseFields(
     return fail("ERR Mandatory argument FIELDS is missing or not at the right position");
   }
   const std::optional<int64_t> count = ParseInteger(words[1]);
-  if (!count || *count < 1) return fail(no_count);
+  if (!count || *count < 1) return fail("ERR Number of fields must be a positive integer");
   const std::span<const std::string_view> fields = words.subspan(2);
   if (static_cast<uint64_t>(*count) != fields.size()) {
     return fail("ERR The `numfields` parameter must match the number of arguments");
   }
   return fields;
+}
+
+std::optional<std::span<const std::string_view>> ParseCountedFields(
+    Call& call, std::span<const std::string_view> words, size_t width, std::string_view no_count) {
+  const int64_t count = ParseInteger(words[0]).value_or(0);
+  const bool is_count = count >= 1 && FitsInt32(count);
+  if (is_count && static_cast<size_t>(count) * width < words.size()) {
+    return words.subspan(1, static_cast<size_t>(count) * width);
+  }
+  call.reply.Error(is_count ? "ERR wrong number of arguments" : no_count);
+  return std::nullopt;
 }
 
 std::optional<int64_t> ParseFieldDeadline(Call& call, std::string_view amount, const TimeUnit& unit,

@@ -1,5 +1,4 @@
-// Commands on the expiry of hash fields. They come from newer Redis versions than the other
-// commands, but clients already use them.
+// Commands on the expiry of hash fields.
 //
 // The leader expires fields by its clock and logs their deletion. Until then a follower keeps them
 // and shows them to READONLY clients.
@@ -28,10 +27,18 @@ void HGetEx(Call& call);
 void HSetEx(Call& call);
 
 // Parses `FIELDS numfields field [field ...]` from all of `words`. Returns nullopt after an
-// error reply. `no_count` is the error for an invalid number.
+// error reply.
 std::optional<std::span<const std::string_view>> ParseFields(
-    Call& call, std::span<const std::string_view> words,
-    std::string_view no_count = "ERR Number of fields must be a positive integer");
+    Call& call, std::span<const std::string_view> words);
+
+// Parses `numfields field...` at the start of `words`, for the commands whose options may follow.
+// Each field has `width` words. Returns nullopt after an error reply, which is `no_count` for an
+// invalid number.
+std::optional<std::span<const std::string_view>> ParseCountedFields(
+    Call& call, std::span<const std::string_view> words, size_t width, std::string_view no_count);
+
+inline constexpr std::string_view kFieldsRepeated = "ERR FIELDS keyword specified multiple times";
+inline constexpr std::string_view kFieldsMissing = "ERR missing FIELDS argument";
 
 struct TimeUnit {
   bool seconds = false;

@@ -201,14 +201,14 @@ void HScan(Call& call) {
   CountedBulks bulks(call.reply.version());
   // Redis looks for the key before it looks at the options.
   if (found.value == nullptr) return ReplyScan(call, 0, bulks);
-  const std::optional<ScanOptions> options = ParseScanOptions(call, 3, /*type_allowed=*/false);
+  const std::optional<ScanOptions> options = ParseScanOptions(call, 3, Scanned::kHash);
   if (!options) return;
 
   const uint64_t next = found.value->Scan(*cursor, options->count,
                                           [&](std::string_view field, std::string_view value) {
                                             if (!options->Matches(field)) return;
                                             bulks.Add(field);
-                                            bulks.Add(value);
+                                            if (!options->names_only) bulks.Add(value);
                                           });
   ReplyScan(call, next, bulks);
 }

@@ -46,7 +46,7 @@ void Keys(Call& call) {
 void Scan(Call& call) {
   const std::optional<uint64_t> cursor = ParseCursor(call.args[1]);
   if (!cursor) return call.reply.Error(kInvalidCursor);
-  const std::optional<ScanOptions> options = ParseScanOptions(call, 2, /*type_allowed=*/true);
+  const std::optional<ScanOptions> options = ParseScanOptions(call, 2, Scanned::kKeys);
   if (!options) return;
   call.ReadsWholeKeyspace();
 

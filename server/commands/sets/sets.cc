@@ -189,7 +189,7 @@ void SScan(Call& call) {
   if (!found.ok) return;
   CountedBulks bulks(call.reply.version());
   if (found.value == nullptr) return ReplyScan(call, 0, bulks);
-  const std::optional<ScanOptions> options = ParseScanOptions(call, 3, /*type_allowed=*/false);
+  const std::optional<ScanOptions> options = ParseScanOptions(call, 3, Scanned::kSet);
   if (!options) return;
   const uint64_t next = found.value->Scan(*cursor, options->count, [&](std::string_view member) {
     if (options->Matches(member)) bulks.Add(member);

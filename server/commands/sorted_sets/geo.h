@@ -52,7 +52,7 @@ inline constexpr Command kGeoCommands[] = {
     {"georadiusbymember_ro", -5, kRead, {1, 1, 1}, GeoRadiusByMemberRo, nullptr,
      "geo", "3.2.10", "Finds the members around a member"},
     {"geosearch", -7, kRead, {1, 1, 1}, GeoSearch, nullptr,
-     "geo", "6.2.0", "Finds the members within a circle or a box"},
+     "geo", "6.2.0", "Finds the members within a circle, a box or a polygon"},
     {"geosearchstore", -8, kWrite | kGrows, {1, 2, 1}, GeoSearchStore, nullptr,
      "geo", "6.2.0", "Stores the result of GEOSEARCH"},
 };

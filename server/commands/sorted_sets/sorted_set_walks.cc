@@ -1,10 +1,9 @@
 // Counts and removals of ranges of sorted sets, ZSCAN and ZRANDMEMBER.
 #include <algorithm>
-#include <cmath>
-#include <limits>
 #include <string>
 #include <vector>
 
+#include "resp/double_text.h"
 #include "server/call/call.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
@@ -71,14 +70,10 @@ void Remove(Call& call, std::string_view event, RanksIn ranks_in) {
   call.reply.Integer(static_cast<int64_t>(members.size()));
 }
 
-// Redis returns the stored form from packed sets. Whole scores appear as integers, even where a
-// double would have an exponent (ziplist.c and util.c, double2ll).
+// Only for packed sets does Redis's ZSCAN print the shortest form.
 std::string ScannedScore(const storage::SortedSet& set, double score) {
-  // NOLINTNEXTLINE(bugprone-integer-division)
-  constexpr double kWholeMax = static_cast<double>(std::numeric_limits<int64_t>::max() / 2);
-  const bool is_whole = std::fabs(score) <= kWholeMax && score == std::trunc(score);
-  return set.packed() && is_whole ? std::to_string(static_cast<int64_t>(score))
-                                  : FormatScore(score);
+  if (!set.packed()) return FormatScore(score);
+  return std::string(resp::DoubleText(score == 0 ? 0 : score).view());
 }
 
 }  // namespace
@@ -116,13 +111,13 @@ void ZScan(Call& call) {
   if (!found.ok) return;
   CountedBulks bulks(call.reply.version());
   if (found.value == nullptr) return ReplyScan(call, 0, bulks);
-  const std::optional<ScanOptions> options = ParseScanOptions(call, 3, /*type_allowed=*/false);
+  const std::optional<ScanOptions> options = ParseScanOptions(call, 3, Scanned::kSortedSet);
   if (!options) return;
   const uint64_t next =
       found.value->Scan(*cursor, options->count, [&](std::string_view member, double score) {
         if (!options->Matches(member)) return;
         bulks.Add(member);
-        bulks.Add(ScannedScore(*found.value, score));
+        if (!options->names_only) bulks.Add(ScannedScore(*found.value, score));
       });
   ReplyScan(call, next, bulks);
 }

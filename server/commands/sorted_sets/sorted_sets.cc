@@ -117,6 +117,23 @@ void Add(Call& call, std::span<const std::string_view> pairs, const AddOptions& 
   last.skipped ? call.reply.Null() : call.reply.Double(last.score);
 }
 
+void ReplyRank(Call& call, std::string_view name, bool reverse) {
+  if (call.args.size() > 4) {
+    return call.reply.Error("ERR wrong number of arguments for '" + std::string(name) +
+                            "' command");
+  }
+  const bool with_score = call.args.size() == 4;
+  if (with_score && !EqualsIgnoreCase(call.args[3], "withscore"))
+    return call.reply.Error(kSyntaxError);
+  const auto found = call.FindSortedSet(call.Hash(call.args[1]));
+  if (!found.ok) return;
+  const auto rank = found.value != nullptr ? found.value->Rank(call.args[2]) : std::nullopt;
+  if (!rank) return with_score ? call.reply.NullArray() : call.reply.Null();
+  if (with_score) call.reply.Array(2);
+  call.reply.Integer(static_cast<int64_t>(reverse ? found.value->size() - 1 - *rank : *rank));
+  if (with_score) call.reply.Double(found.value->Score(call.args[2]).value_or(0));
+}
+
 }  // namespace
 
 void ZAddWords(Call& call, std::span<const std::string_view> args) {
@@ -166,19 +183,8 @@ void ZCard(Call& call) {
   call.reply.Integer(found.value != nullptr ? static_cast<int64_t>(found.value->size()) : 0);
 }
 
-void ZRank(Call& call) {
-  const auto found = call.FindSortedSet(call.Hash(call.args[1]));
-  if (!found.ok) return;
-  const auto rank = found.value != nullptr ? found.value->Rank(call.args[2]) : std::nullopt;
-  rank ? call.reply.Integer(static_cast<int64_t>(*rank)) : call.reply.Null();
-}
+void ZRank(Call& call) { ReplyRank(call, "zrank", /*reverse=*/false); }
 
-void ZRevRank(Call& call) {
-  const auto found = call.FindSortedSet(call.Hash(call.args[1]));
-  if (!found.ok) return;
-  const auto rank = found.value != nullptr ? found.value->Rank(call.args[2]) : std::nullopt;
-  if (!rank) return call.reply.Null();
-  call.reply.Integer(static_cast<int64_t>(found.value->size() - 1 - *rank));
-}
+void ZRevRank(Call& call) { ReplyRank(call, "zrevrank", /*reverse=*/true); }
 
 }  // namespace server::commands

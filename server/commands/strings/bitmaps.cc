@@ -88,19 +88,22 @@ void SetBit(Call& call) {
 }
 
 void BitCount(Call& call) {
+  std::optional<int64_t> first = 0;
+  std::optional<int64_t> last = -1;
+  std::optional<bool> in_bits = false;
+  if (call.args.size() == 3 || call.args.size() > 5) return call.reply.Error(kSyntaxError);
+  if (call.args.size() > 3) {
+    first = ParseInteger(call.args[2]);
+    last = ParseInteger(call.args[3]);
+  }
+  if (!first || !last) return call.reply.Error(kNotAnInteger);
+  if (call.args.size() > 4) in_bits = ParseUnit(call, call.args[4]);
+  if (!in_bits) return;
+
   const Call::FoundString found = call.FindString(call.Hash(call.args[1]));
   if (!found.ok) return;
-  if (found.item == nullptr) return call.reply.Integer(0);
   if (call.args.size() == 2) return call.reply.Integer(CountBits(found.value));
-  if (call.args.size() != 4 && call.args.size() != 5) return call.reply.Error(kSyntaxError);
-
-  const std::optional<int64_t> first = ParseInteger(call.args[2]);
-  const std::optional<int64_t> last = first ? ParseInteger(call.args[3]) : std::nullopt;
-  if (!last) return call.reply.Error(kNotAnInteger);
   if (*first < 0 && *last < 0 && *first > *last) return call.reply.Integer(0);
-  const std::optional<bool> in_bits =
-      call.args.size() == 5 ? ParseUnit(call, call.args[4]) : std::optional(false);
-  if (!in_bits) return;
   const auto range = ResolveBits(*first, *last, *in_bits, found.value.size());
   call.reply.Integer(range ? CountBits(found.value, *range) : 0);
 }
@@ -109,9 +112,6 @@ void BitPos(Call& call) {
   const std::optional<int64_t> bit = ParseInteger(call.args[2]);
   if (!bit) return call.reply.Error(kNotAnInteger);
   if (*bit != 0 && *bit != 1) return call.reply.Error("ERR The bit argument must be 1 or 0.");
-  const Call::FoundString found = call.FindString(call.Hash(call.args[1]));
-  if (!found.ok) return;
-  if (found.item == nullptr) return call.reply.Integer(*bit == 1 ? -1 : 0);
   if (call.args.size() > 6) return call.reply.Error(kSyntaxError);
 
   std::optional<int64_t> first = 0;
@@ -125,6 +125,9 @@ void BitPos(Call& call) {
   if (has_end) last = ParseInteger(call.args[4]);
   if (!last) return call.reply.Error(kNotAnInteger);
 
+  const Call::FoundString found = call.FindString(call.Hash(call.args[1]));
+  if (!found.ok) return;
+  if (found.item == nullptr) return call.reply.Integer(*bit == 1 ? -1 : 0);
   const auto range = ResolveBits(*first, *last, *in_bits, found.value.size());
   if (!range) return call.reply.Integer(-1);
   if (const auto position = FindBit(found.value, *range, *bit == 1))

@@ -8,15 +8,35 @@
 #include "storage/keyspace/key_hash.h"
 
 namespace server::commands {
+namespace {
+
+constexpr size_t kDigestDigits = 16;
+
+void DeleteAndReply(Call& call, const storage::HashedKey& key) {
+  call.db().Delete(key);
+  call.LogEffect({"del", key.key});
+  call.Notify(KeyEvent::kGeneric, "del", key.key);
+  call.reply.Integer(1);
+}
+
+}  // namespace
 
 bool ValueCondition::Take(std::string_view name, std::string_view argument) {
-  if (given()) return false;
-  if (EqualsIgnoreCase(name, "ifeq")) kind_ = Kind::kEqual;
-  if (EqualsIgnoreCase(name, "ifne")) kind_ = Kind::kOther;
-  if (EqualsIgnoreCase(name, "ifdeq")) kind_ = Kind::kDigestEqual;
-  if (EqualsIgnoreCase(name, "ifdne")) kind_ = Kind::kDigestOther;
+  Kind kind = Kind::kNone;
+  if (EqualsIgnoreCase(name, "ifeq")) kind = Kind::kEqual;
+  if (EqualsIgnoreCase(name, "ifne")) kind = Kind::kOther;
+  if (EqualsIgnoreCase(name, "ifdeq")) kind = Kind::kDigestEqual;
+  if (EqualsIgnoreCase(name, "ifdne")) kind = Kind::kDigestOther;
+  if (kind == Kind::kNone || (given() && kind != kind_)) return false;
+  kind_ = kind;
   argument_ = argument;
-  return given();
+  return true;
+}
+
+std::string_view ValueCondition::WhyInvalid() const {
+  const bool is_digest = kind_ == Kind::kDigestEqual || kind_ == Kind::kDigestOther;
+  if (!is_digest || argument_.size() == kDigestDigits) return {};
+  return "ERR must be exactly 16 hexadecimal characters";
 }
 
 bool ValueCondition::Holds(std::optional<std::string_view> value) const {
@@ -36,7 +56,7 @@ bool ValueCondition::Holds(std::optional<std::string_view> value) const {
 }
 
 std::string ValueDigest(std::string_view value) {
-  char digits[17];
+  char digits[kDigestDigits + 1];
   std::snprintf(digits, sizeof digits, "%016llx",
                 static_cast<unsigned long long>(storage::KeyHash(value, /*seed=*/0)));
   return digits;
@@ -57,12 +77,18 @@ void DelEx(Call& call) {
     if (!condition.Take(call.args[2], call.args[3])) {
       return call.reply.Error("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE");
     }
+    if (!condition.WhyInvalid().empty()) return call.reply.Error(condition.WhyInvalid());
     if (!condition.Holds(item->string())) return call.reply.Integer(0);
   }
-  call.db().Delete(key);
-  call.LogEffect({"del", key.key});
-  call.Notify(KeyEvent::kGeneric, "del", key.key);
-  call.reply.Integer(1);
+  DeleteAndReply(call, key);
+}
+
+void DelIfEq(Call& call) {
+  const storage::HashedKey key = call.Hash(call.args[1]);
+  const Call::FoundString found = call.FindString(key);
+  if (!found.ok) return;
+  if (found.item == nullptr || found.value != call.args[2]) return call.reply.Integer(0);
+  DeleteAndReply(call, key);
 }
 
 void Digest(Call& call) {

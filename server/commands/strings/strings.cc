@@ -69,10 +69,16 @@ KeyLookup ReuseLookup(Call& call, const storage::HashedKey& key, storage::Item* 
 }
 
 // Stores a value that expires at `deadline_ms`, and logs the absolute deadline.
-void PutUntil(Call& call, const KeyLookup& old, const storage::HashedKey& key,
-              std::string_view value, int64_t deadline_ms) {
+void StoreUntil(Call& call, const KeyLookup& old, const storage::HashedKey& key,
+                std::string_view value, int64_t deadline_ms) {
   call.db().PutStringAt(old, key, value, deadline_ms);
   call.LogEffect({"set", key.key, value, "pxat", Decimal(deadline_ms).view()});
+}
+
+// The same with the notifications of SET.
+void PutUntil(Call& call, const KeyLookup& old, const storage::HashedKey& key,
+              std::string_view value, int64_t deadline_ms) {
+  StoreUntil(call, old, key, value, deadline_ms);
   call.Notify(KeyEvent::kString, "set", key.key);
   call.Notify(KeyEvent::kGeneric, "expire", key.key);
 }
@@ -105,6 +111,8 @@ void SetWithOptions(Call& call, const storage::HashedKey& key) {
     call.set_reads(true);
     const Call::FoundString found = call.FindString(key);
     if (!found.ok) return;
+    const std::string_view invalid = options->condition.WhyInvalid();
+    if (found.item != nullptr && !invalid.empty()) return call.reply.Error(invalid);
     if (options->get) found.item == nullptr ? call.reply.Null() : call.reply.Bulk(found.value);
     old = found.item;
     lookup = ReuseLookup(call, key, old);
@@ -122,7 +130,9 @@ void SetWithOptions(Call& call, const storage::HashedKey& key) {
     return;
   }
 
-  if (deadline_ms != storage::kNoExpiry) {
+  if (deadline_ms != storage::kNoExpiry && deadline_ms <= call.now_ms && !call.applying()) {
+    if (lookup.item != nullptr) ExpireKeyAt(call, lookup.item, key, deadline_ms);
+  } else if (deadline_ms != storage::kNoExpiry) {
     PutUntil(call, lookup, key, value, deadline_ms);
   } else {
     PutPlain(call, lookup, key, value, options->keep_ttl);
@@ -155,8 +165,13 @@ void PutAllWithOptions(Call& call, std::span<const std::string_view> pairs,
   for (size_t i = 0; i < pairs.size(); i += 2) {
     const storage::HashedKey key = call.Hash(pairs[i]);
     const KeyLookup old = call.db().LookUp(key);
-    options.expire.given() ? PutUntil(call, old, key, pairs[i + 1], deadline_ms)
-                           : PutPlain(call, old, key, pairs[i + 1], options.keep_ttl);
+    if (options.expire.given()) {
+      StoreUntil(call, old, key, pairs[i + 1], deadline_ms);
+      call.Notify(KeyEvent::kGeneric, "expire", key.key);  // In Redis's order, unlike that of SET.
+      call.Notify(KeyEvent::kString, "set", key.key);
+    } else {
+      PutPlain(call, old, key, pairs[i + 1], options.keep_ttl);
+    }
   }
   call.reply.Integer(1);
 }

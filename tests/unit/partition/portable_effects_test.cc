@@ -38,6 +38,9 @@ TEST_CASE_FIXTURE(Relay, "portable effects: newer commands are logged as older o
   CHECK(Run("msetex 2 a 3 b A pxat 5 nx") == "set a 3 pxat 5; set b A pxat 5");
   CHECK(Run("bitop diff d a b") == "set d 2");
   CHECK(Run("bitop one d none") == "del d");
+  CHECK(Run("increx n byint 5 ubound 3 saturate") == "set n 3 keepttl");
+  CHECK(Run("increx n byfloat 0.5 pxat 9") == "set n 3.5 pxat 9");
+  CHECK(Run("delifeq n 3.5") == "del n");
   CHECK(Run("hsetex h fields 1 f v keepttl") == "hset h f v");
   Run("zadd z 7 m");
   CHECK(Run("zunionstore z 2 z z aggregate count") == "del z; zadd z 2 m");
