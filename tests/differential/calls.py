@@ -10,7 +10,7 @@ from words import Key, Words
 
 DATA_GROUPS = {"string", "bitmap", "hyperloglog", "hash", "list", "set", "sorted-set", "geo", "stream", "generic"}
 # Excluded here: these contact other servers, wait for replicas, or iterate over everything (data.py tests scans).
-ELSEWHERE = {"migrate", "wait", "pfselftest", "pfdebug", *SCANS}
+ELSEWHERE = {"migrate", "wait", "waitaof", "pfselftest", "pfdebug", *SCANS}
 # Calls that create data. Without enough of them, most other calls would find nothing.
 BUILDERS = """
 set <k> <v>
@@ -31,6 +31,29 @@ xreadgroup group <group> <c> count 3 streams <k> >
 pfadd <k> <v> <v> <m> <m>
 setbit <k> <bit> 1
 set <k> <v>
+""".strip().splitlines()
+# Like diff_test.PATTERNS, for a server that has the commands of Redis 8.8.
+NEWER = """
+increx <k> byint <n> lbound <i> ubound <n> ?saturate
+increx <k> byfloat <f> ubound <i> ?saturate ex <far> ?enx
+increx <k> ?persist
+hexpire <k> <far> ?nx|xx|gt|lt fields 2 <m> <m>
+hgetex <k> fields 2 <m> <m> persist
+hgetex <k> fields 1 <m> ex <far>
+hsetex <k> fields 2 <m> <v> <m> <v> ?fnx|fxx ex <far>
+hsetex <k> fields 3 a 1 b 2 c 3 ?ex ?<far>
+hpersist <k> fields 3 a|b a|b c
+hgetex <k> pxat 1 fields 2 a|b a|c
+hsetex <k> pxat 1 fields 1 a|d 1
+set <k> <v> pxat 1 ?get
+msetex 1 <k> <v> pxat 1
+increx <k> pxat 1
+zrank <k> <m> withscore
+zrevrank <k> <m> withscore
+zincrby <k> <lon> <m>
+xread streams <x> \\x2b
+eval cjson.decode_array_with_array_mt(true);return(cjson.encode(cjson.decode(ARGV[1]))) 0 <json>
+eval return(redis.call('echo',ARGV[1]/ARGV[2])) 0 <n> 3|1e7|1e-7|-1
 """.strip().splitlines()
 # Calls that make keys expire soon, and a call that waits for the expiry.
 DYING = """
@@ -90,7 +113,7 @@ class Calls:
         self.random, self.writer = self.words.random, Writer(self.words)
         self.commands, self.missing = commands, set(missing)
         self.patterns = {}
-        for pattern in diff_test.PATTERNS:
+        for pattern in [*diff_test.PATTERNS, *(NEWER if "increx" in commands else ())]:
             self.patterns.setdefault(self.command_of(pattern), []).append(pattern)
         self.only = only
         self.weights = {name: 1.0 for name, command in commands.items()
@@ -133,7 +156,7 @@ class Calls:
     def apart(self, words):
         """Avoids repeating a TTL with GT or LT: the old deadline started earlier, so equal TTLs are no reliable tie."""
         lower = [word.lower() for word in words]
-        compares = lower[0] in ("expire", "pexpire") and {"gt", "lt"} & set(lower[3:])
+        compares = lower[0] in ("expire", "pexpire", "hexpire", "hpexpire") and {"gt", "lt"} & set(lower[3:])
         if compares and re.fullmatch(r"[1-9]\d{0,10}", words[2]):
             words[2] = str(int(words[2]) + self.random.randrange(10_000))
         return words
@@ -227,7 +250,7 @@ SOON = 60_000
 
 def tame(words):
     for at, word in enumerate(words[:-1]):
-        in_ms = word.lower() == "px" or at == 1 and words[0].lower() in ("psetex", "pexpire")
+        in_ms = word.lower() == "px" or at == 1 and words[0].lower() in ("psetex", "pexpire", "hpexpire")
         if in_ms and words[at + 1].isdigit() and 0 < int(words[at + 1]) < SOON:
             words[at + 1] = str(SOON)
     place, low, high = GREEDY.get(words[0].lower(), (0, 0, 0))

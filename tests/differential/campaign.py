@@ -1,22 +1,21 @@
 """Compares two servers for a while, in rounds that each have their own seed."""
 
-import contextlib
+import argparse
+import collections
 import fnmatch
-import os
-import tempfile
 import time
 
 import accepted
-import coverage
+from across_nodes import PubSub, Settings, Statistics, Tracking
 from calls import Calls
 from data import Data
 from databases import Databases
 from findings import Findings
-from forwarded import MessagesByKey, SessionsWithoutTracking, SpanningCalls, WaitingOnAnyNode
+from forwarded import MessagesByKey, SessionsWithoutPushes, SpanningCalls, WaitingOnAnyNode
 from messages import Messages
 from old_payloads import OldPayloads
 from payloads import Payloads
-from servers import Pair, Server, ThreeNodes, forwarding, free_port, replicated
+from servers import OneRedis, Pair, Server, ThreeNodes, forwarding, replicated, resp, running
 from sessions import Sessions
 from syntax import read_commands
 from waiting import Waiting
@@ -25,8 +24,8 @@ from wire import Connection
 
 # Rounds cycle through these kinds.
 KINDS = (Data, Data, Messages, Data, Sessions, Data, Waiting, Watching,
-         Payloads, OldPayloads, Databases)
-FORWARDED = {Messages: MessagesByKey, Sessions: SessionsWithoutTracking, Waiting: WaitingOnAnyNode}
+         Payloads, OldPayloads, Databases, Tracking, PubSub, Settings, Statistics)
+FORWARDED = {Messages: MessagesByKey, Sessions: SessionsWithoutPushes, Waiting: WaitingOnAnyNode}
 FORWARDED_KINDS = tuple(FORWARDED.get(kind, kind) for kind in KINDS)
 
 
@@ -38,10 +37,10 @@ class Campaign:
         patterns = only.split(",") if only else None
         self.only = patterns and (lambda name: any(fnmatch.fnmatch(name, one) for one in patterns))
         self.forwarded, self.kinds = forwarded, FORWARDED_KINDS if forwarded else KINDS
-        self.compared, self.used, self.rounds = 0, {}, 0
+        self.compared, self.used, self.rounds = collections.Counter(), {}, 0
 
     def round(self, number):
-        if self.forwarded:
+        if len(self.pair.servers[1].ports) > 1:
             self.pair.reset()  # Changes to another node.
         generator = SpanningCalls if self.forwarded else Calls
         calls = generator(f"{self.seed}/{number}", self.commands, self.missing, self.only)
@@ -49,7 +48,7 @@ class Campaign:
             calls.tire_of(command)
         kind = self.kinds[number % len(self.kinds)](self.pair, calls, self.findings)
         kind.round()
-        self.compared += kind.compared
+        self.compared[KINDS[number % len(KINDS)].__name__] += kind.compared
         for name, count in calls.used.items():
             self.used[name] = self.used.get(name, 0) + count
 
@@ -73,39 +72,25 @@ class Campaign:
         return "\n".join([
             f"missing here ({len(missing)}): {' '.join(missing) or 'none'}",
             f"seed {self.seed}, rounds {self.rounds}, commands exercised {len(self.used)},"
-            f" comparisons {self.compared}, divergences {len(lines)}", *lines])
+            f" comparisons {self.compared.total()}, divergences {len(lines)}",
+            "comparisons by kind of round: " + ", ".join(f"{kind} {count}" for kind, count in self.compared.items()),
+            *lines])
 
 
-@contextlib.contextmanager
-def both_servers(options):
-    """Runs both servers, each in its own folder, until the context ends."""
-    with contextlib.ExitStack() as stack:
-        folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="loomcache-diff-"))
-        servers: list[Server] = []
-        # Ours needs no permission for DEBUG.
-        for binary, *more in ((options.reference, "--enable-debug-command", "yes"), (options.binary,)):
-            if servers and getattr(options, "standalone", False):
-                accepted.include("standalone")
-                Connection(servers[0].port).ask("CONFIG", "SET", "appendonly", "yes")  # Matches the nodes' setting.
-                fleet = replicated.LoomCache(binary, ["--save", ""])
-                servers.append(ThreeNodes(stack.enter_context(fleet)))
-                break
-            if servers and getattr(options, "forward", False):
-                accepted.include("forward")
-                Connection(servers[0].port).ask("CONFIG", "SET", "appendonly", "yes")
-                servers.append(ThreeNodes(stack.enter_context(forwarding.Cluster(binary, forwarding.FOR_TESTS))))
-                break
-            port = options.port + len(servers) if options.port else free_port()
-            own = f"{folder}/{len(servers)}"
-            os.mkdir(own)
-            servers.append(Server(binary, port, own, *more))
-            stack.callback(servers[-1].stop)
-        yield servers
+def three_nodes(options: argparse.Namespace) -> OneRedis | replicated.LoomCache | forwarding.Cluster | None:
+    if options.one_redis:
+        return OneRedis(options.binary, options.one_redis)
+    if options.standalone:
+        return replicated.LoomCache(options.binary, ["--save", ""])
+    return forwarding.Cluster(options.binary, forwarding.FOR_TESTS) if options.forward else None
 
 
-def compare(servers, options):
-    campaign = Campaign(Pair(*servers), options.seed, options.commands, getattr(options, "forward", False))
-    print(f"seed {options.seed}", flush=True)
+def compare(servers: list[Server], options: argparse.Namespace, spanning: bool = False) -> int:
+    info = resp.info(servers[0].port)
+    major, minor, _ = map(int, info["redis_version"].split("."))
+    accepted.allow_for((major, minor))
+    campaign = Campaign(Pair(*servers), options.seed, options.commands, spanning)
+    print(f"Redis {info['redis_version']}, seed {options.seed}", flush=True)
     campaign.run(options.seconds, getattr(options, "first_round", 0), getattr(options, "rounds", None))
     print(campaign.summary())
     return 1 if campaign.divergences() else 0
@@ -116,8 +101,17 @@ def between(options):
     return compare([Server(None, options.port_a), Server(None, options.port_b)], options)
 
 
-def main(options):
-    with both_servers(options) as servers:
-        if options.coverage:
-            return coverage.write([server.port for server in servers], options.check)
-        return compare(servers, options)
+def main(options: argparse.Namespace) -> int:
+    # Ours needs no permission for DEBUG.
+    with running(options.reference, "--enable-debug-command", "yes", port=options.port) as theirs:
+        fleet = three_nodes(options)
+        if fleet is None:
+            with running(options.binary, port=options.port and options.port + 1) as ours:
+                return compare([theirs, ours], options)
+        spanning = options.forward or options.one_redis == forwarding.PARTITIONS
+        for section, applies in (("cluster", True), ("partitions", spanning), ("forward", options.forward)):
+            if applies:
+                accepted.include(section)
+        Connection(theirs.port).ask("CONFIG", "SET", "appendonly", "yes")  # Matches the nodes' setting.
+        with fleet:
+            return compare([theirs, ThreeNodes(fleet)], options, spanning)

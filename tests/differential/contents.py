@@ -24,7 +24,15 @@ def canonical(kind, reply):
         return sorted(item[1] for item in reply[1])
     if kind == b"hash":
         return pairs(reply[1])
+    if kind == b"zset":
+        return with_numbers(reply)
     return without_clock(reply) if kind == b"stream" else reply
+
+
+def with_numbers(reply: tuple) -> list:
+    """The members and scores of ZRANGE WITHSCORES, independent of how scores are printed."""
+    items = [item for each in reply[1] for item in (each[1] if isinstance(each[1], list) else [each])]
+    return [(member[1], repr(float(score[1]))) for member, score in zip(items[::2], items[1::2])]
 
 
 def differing(pair):

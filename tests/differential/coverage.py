@@ -1,21 +1,32 @@
-"""Generates docs/commands.md, which compares COMMAND's output for every command of Redis 7.0.15 with ours."""
+"""Generates docs/commands.md, which compares COMMAND and COMMAND DOCS of Redis 8.8 and Valkey 9.1 with ours."""
 
+import collections
+import contextlib
 import pathlib
+import re
+import textwrap
+from collections.abc import Iterable, Iterator
 
 import accepted
+from servers import running
+from syntax import is_left_out
 from wire import Connection
+
+from loomtools import reference  # `servers` has put it on the path.
 
 FILE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "commands.md"
 
 FIELDS = ("arity", "flags", "first key", "last key", "step", "categories", "tips", "key specs")
 PROSE = ("summary", "complexity", "replaced_by")  # COMMAND DOCS fields that we word ourselves.
-COUNTED = ("Commandstats", "Errorstats", "Latencystats", "Keyspace")  # Sections that depend on earlier commands.
+COUNTED = ("Commandstats", "Errorstats", "Latencystats", "Keyspace", "Keysizes")  # They depend on earlier commands.
+LEFT_OUT = re.compile(r"^array-|^vset-|^module$|slot.migration")  # Settings and fields.
 HEAD = """# Commands
 
-`tools/diff-test --coverage` generates this page from `COMMAND INFO` and `COMMAND DOCS` of LoomCache and of
-redis-server 7.0.15. *Equal* means the same arity, flags, keys, arguments and versions. `tools/diff-test` compares
-the replies; intended differences come from `tests/differential/differences.toml`. See also [Limits](limits.md).
-"""
+LoomCache has the commands of Redis 8.8 and Valkey 9.1, without arrays, vector sets, modules and slot migration.
+`COMMAND DOCS` describes each. `tools/diff-test --coverage` generates this page from the three servers, and
+`tools/diff-test` compares their replies. See also [Limits](limits.md)."""
+
+Rows = dict[str, list[dict]]  # COMMAND INFO and COMMAND DOCS by name.
 
 
 def canonical(reply):
@@ -53,13 +64,26 @@ def rows(port):
     for name, docs in canonical(connection.ask("COMMAND", "DOCS")).items():
         add_docs(name, docs)
     connection.close()
-    return found
+    return {name: row for name, row in sorted(found.items()) if not is_left_out(name, row[1]["group"])}
 
 
-def facts(docs: dict) -> dict:
-    """COMMAND DOCS of one command without its wording."""
-    versions = sorted(version for version, _ in docs.get("history", ()))
-    return {**docs, **{field: bool(docs[field]) for field in PROSE if field in docs}, "history": versions}
+def tokens(docs: dict) -> set[str]:
+    """The keywords of a command or an argument, at any depth."""
+    own = {docs["token"].upper()} if docs.get("token") else set()
+    return own.union(*map(tokens, docs.get("arguments", ())))
+
+
+def grammar(docs: dict, known: set[str]) -> list[tuple]:
+    """The arguments without their names. Omits those that have only keywords outside `known`."""
+    return [(*map(one.get, ("type", "flags", "since", "key_spec_index")), one.get("token") or "", grammar(one, known))
+            for one in docs.get("arguments", ()) if not tokens(one) or tokens(one) & known]
+
+
+def facts(row: list[dict], known: set[str]) -> dict:
+    """COMMAND INFO and COMMAND DOCS of one command without its wording."""
+    info, docs = row
+    return {**info, "arguments": grammar(docs, known), "group": docs["group"],
+            "versions": (docs["since"], docs.get("deprecated_since"), sorted(at for at, _ in docs.get("history", ())))}
 
 
 def sentences(docs: dict) -> set[str]:
@@ -67,32 +91,30 @@ def sentences(docs: dict) -> set[str]:
     return {text.lower().rstrip(".") for text in texts if " " in text}
 
 
-def verdict(name, theirs, ours):
-    reason = accepted.why(name)
-    if ours is None:
-        return f"not there. {reason}" if reason else "**missing**"
-    differing = [field for field in FIELDS if theirs[0][field] != ours[0][field]]
-    differing += [field for field, fact in facts(theirs[1]).items() if fact != facts(ours[1]).get(field)]
-    if sentences(theirs[1]) & sentences(ours[1]):
-        return "**described in the words of Redis**"
-    if differing:
-        other = f"other {', '.join(differing)}"
-        return f"{other}. {reason}" if reason else f"**{other}**"
-    return f"another answer. {reason}" if reason else "equal"
+def shown(name: str) -> str:
+    return name.replace("|", " ").upper()
 
 
-def key_spec(spec):
-    begin, find = spec["begin_search"], spec["find_keys"]
-    where = begin["spec"].get("keyword") or begin["spec"].get("index", "?")
-    how = {"range": lambda of: "" if of["lastkey"] == 0 else f"..{of['lastkey']} by {of['keystep']}",
-           "keynum": lambda of: " counts them"}.get(find["type"], lambda of: " unknown")(find["spec"])
-    return f"{where}{how} ({' '.join(spec['flags'])})"
+def listed(names: Iterable[str]) -> str:
+    return ", ".join(f"`{name}`" for name in names)
 
 
-def line(name, info, said):
-    cells = (name.replace("|", " ").upper(), info["arity"], " ".join(info["flags"]),
-             "; ".join(map(key_spec, info["key specs"])), " ".join(info["categories"]).replace("@", ""), said)
-    return "| " + " | ".join(str(cell) for cell in cells) + " |"
+def lacks(theirs: Rows, ours: Rows) -> list[str]:
+    """Their commands and keywords that we do not have, unless the command differs on purpose."""
+    found = []
+    for name in (name for name in theirs if accepted.why(name) is None):
+        if name not in ours:
+            found += [shown(name)] if "|" not in name or name.partition("|")[0] in ours else []
+        elif missing := tokens(theirs[name][1]) - tokens(ours[name][1]):
+            found.append(f"{shown(name)} {' / '.join(sorted(missing))}")
+    return found
+
+
+def described_otherwise(theirs: Rows, ours: Rows) -> Iterator[str]:
+    for name in (name for name in theirs if name in ours and accepted.why(name) is None):
+        a, b = (facts(side[name], tokens(theirs[name][1])) for side in (theirs, ours))
+        if other := [field for field in a if a[field] != b[field]]:
+            yield f"`{shown(name)}` ({', '.join(other)})"
 
 
 def settings_and_fields(port):
@@ -108,46 +130,61 @@ def settings_and_fields(port):
     return names, fields
 
 
-def lists_of_missing(their_port, our_port):
-    """Settings and fields of Redis that are unknown here, as lines."""
+def missing_names(their_port: int, our_port: int) -> Iterator[str]:
     (their_names, their_fields), (names, fields) = map(settings_and_fields, (their_port, our_port))
-    yield from ("", "## Settings of Redis 7.0.15 that CONFIG does not know here", "")
-    yield ", ".join(f"`{name}`" for name in sorted(set(their_names) - set(names))) or "None."
-    yield from ("", "## Fields of INFO that are not here", "")
-    if not set(their_fields) - set(fields):
-        yield "None."
-    for section in dict.fromkeys(their_fields.values()):
-        missing = [name for name, where in their_fields.items() if where == section and name not in fields]
-        if missing:
-            yield f"- {section}: " + ", ".join(f"`{name}`" for name in missing)
+    for title, missing in (("Settings of Redis", sorted(set(their_names) - set(names))),
+                           ("Fields of Redis's `INFO`", [name for name in their_fields if name not in fields])):
+        yield f"- {title}: {listed(name for name in missing if not LEFT_OUT.search(name)) or 'none'}."
 
 
-def table(their_port, our_port):
-    theirs, ours = rows(their_port), rows(our_port)
-    said = {name: verdict(name, theirs[name], ours.get(name)) for name in sorted(theirs)}
-    kinds = {"equal": 0, "on purpose": 0, "missing or otherwise": 0}
-    for text in said.values():
-        kinds["equal" if text == "equal" else "missing or otherwise" if text[0] == "*" else "on purpose"] += 1
-    more = sorted(set(ours) - set(theirs))
-    return "\n".join([
-        HEAD,
-        f"Of {len(said)} commands and subcommands {kinds['equal']} are equal, {kinds['on purpose']} differ on"
-        f" purpose, and {kinds['missing or otherwise']} are missing or described otherwise.", "",
-        "| command | arity | flags | keys | categories | here |", "| --- | --- | --- | --- | --- | --- |",
-        *(line(name, theirs[name][0], text) for name, text in said.items()), "",
-        "## Beyond Redis 7.0.15", "",
-        "| command | arity | flags | keys | categories | what it does |", "| --- | --- | --- | --- | --- | --- |",
-        *(line(name, ours[name][0], ours[name][1].get("summary", "")) for name in more),
-        *lists_of_missing(their_port, our_port), ""])
+def page(redis: Rows, valkey: Rows, ours: Rows, more_missing: Iterable[str]) -> Iterator[str]:
+    known = {**valkey, **redis}
+    yield from (HEAD, "", "## Missing", "")
+    for product, theirs in (("Redis", redis), ("Valkey", valkey)):
+        yield f"- Of the {len(theirs)} commands and subcommands of {product}: {listed(lacks(theirs, ours)) or 'none'}."
+    yield from more_missing
+    yield from ("", "## Different on purpose", "", "| commands | why |", "| --- | --- |")
+    for row in accepted.ROWS:
+        if not row.kind and not row.redis:
+            yield f"| {listed(map(shown, row.commands))} | {row.why} |"
+    yield from ("", "`tests/differential/differences.txt` lists smaller differences in replies. `COMMAND` describes"
+                f" these otherwise than Redis: {', '.join(described_otherwise(redis, ours)) or 'none'}.")
+    yield from ("", "## Commands of Redis and Valkey", "")
+    groups = collections.defaultdict(list)
+    for name in (name for name in ours if name in known and "|" not in name):
+        groups[ours[name][1]["group"]].append(shown(name))
+    yield from (f"- **{group}**: {listed(names)}" for group, names in sorted(groups.items()))
+    yield from ("", "## Sentinel's commands and our own", "", "| command | what it does |", "| --- | --- |")
+    yield from (f"| `{shown(name)}` | {ours[name][1]['summary']} |" for name in ours if name not in known)
 
 
-def write(ports, only_check):
-    """Writes docs/commands.md, or says whether it is up to date."""
-    text = table(*ports)
+def wrapped(line: str) -> str:
+    if line.startswith("|") or "\n" in line:
+        return line
+    return textwrap.fill(line, 120, subsequent_indent="  " if line.startswith("- ") else "", break_on_hyphens=False)
+
+
+def main(redis_program: str, our_program: str, only_check: bool) -> int:
+    """Writes docs/commands.md, or checks it. Without the newest peers, only looks for what the reference has more."""
+    valkey_program = reference.find(reference.VALKEY)
+    with contextlib.ExitStack() as stack:
+        redis_port, our_port = (stack.enter_context(running(each)).port for each in (redis_program, our_program))
+        redis, ours = rows(redis_port), rows(our_port)
+        valkey = rows(stack.enter_context(running(valkey_program)).port) if valkey_program else {}
+        text = "".join(wrapped(line) + "\n" for line in page(redis, valkey, ours, missing_names(redis_port, our_port)))
+    copied = [name for theirs in (redis, valkey) for name in theirs.keys() & ours.keys()
+              if sentences(theirs[name][1]) & sentences(ours[name][1])]
+    missing = lacks(redis, ours) + lacks(valkey, ours)
+    print(f"{len(redis | valkey)} commands and subcommands compared, missing: {', '.join(missing) or 'none'}")
+    if copied:
+        print(f"described in the words of Redis or Valkey: {' '.join(sorted(copied))}")
+        return 1
+    if reference.series(redis_program) != reference.REDIS or not valkey:
+        print(f"{FILE.name} needs Redis 8.8 and Valkey 9.1 in REDIS_PEERS: see tools/redis-peers")
+        return 0 if only_check and all(f"`{each}`" in " ".join(FILE.read_text().split()) for each in missing) else 1
     if not only_check:
         FILE.write_text(text)
     elif text != FILE.read_text():
         print(f"{FILE.name} is not up to date: run tools/diff-test --coverage")
         return 1
-    print(next(line for line in text.splitlines() if line.startswith("Of ")))
     return 0

@@ -122,13 +122,16 @@ class Data:
 def scan_all(connection, words):
     """Returns the sorted, distinct results of a complete scan, or the error."""
     at = 1 if words[0].lower() == "scan" else 2
-    width = 2 if words[0].lower() in ("hscan", "zscan") else 1
+    name, *options = (word.lower() for word in words)
+    width = 2 if name in ("hscan", "zscan") and not {"novalues", "noscores"} & set(options) else 1
     found = set()
     while True:
         reply = connection.ask(*words)
         if is_error(reply) or len(words) <= at:
             return reply
         cursor, (_, items) = reply[1]
+        if name == "zscan" and width == 2:  # Redis prints scores differently in each encoding.
+            items[1::2] = [float(score) for _, score in items[1::2]]
         found |= {repr(items[n : n + width]) for n in range(0, len(items), width)}
         if cursor[1] == b"0":
             return (b"*", [(b"$", text.encode()) for text in sorted(found)])

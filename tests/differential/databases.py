@@ -56,7 +56,7 @@ class Databases(Data):
 
     def other_counts(self) -> Difference | None:
         for _ in range(20):
-            theirs, ours = map(key_counts, self.pair.on_all_nodes([["INFO", "keyspace"]]))
+            theirs, ours = map(key_counts, self.pair.keyspace_info())
             if theirs == ours:
                 return None
             time.sleep(0.05)  # An expired key counts until its server's next expiry cycle.

@@ -12,7 +12,7 @@ from servers import Server, free_port
 from wire import Connection, Lost, parse_all
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tools"))
-from loomtools.reference import is_comparable  # noqa: E402
+from loomtools import reference  # noqa: E402
 
 FILE = pathlib.Path(__file__).with_name("dialogues.txt")
 SKIPPED = 77
@@ -109,12 +109,12 @@ def hold(port: int, lines: list[str]) -> list[str]:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--binary", required=True)
-    parser.add_argument("--reference", default="redis-server")
+    parser.add_argument("--reference", default=reference.choose())
     parser.add_argument("--only", default="", help="a part of the title")
     parser.add_argument("--threads", help="of loomcache")
     parser.add_argument("--show", action="store_true", help="all that redis-server answers")
     options = parser.parse_args()
-    if not is_comparable(options.reference):
+    if not reference.is_comparable(options.reference):
         return SKIPPED
     more = ["--threads", options.threads] if options.threads else []
     different = 0

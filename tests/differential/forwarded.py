@@ -1,4 +1,4 @@
-"""The rounds for a cluster with cluster-forward, where one command may need several partitions."""
+"""The rounds for a cluster that forwards, where one command may need several partitions."""
 
 import collections
 import contextlib
@@ -60,8 +60,8 @@ class SpanningCalls(Calls):
         yield from (step, *aftermath)
 
 
-class SessionsWithoutTracking(Sessions):
-    """Forwarded reads are not tracked, and a flush invalidates all keys once for each partition."""
+class SessionsWithoutPushes(Sessions):
+    """Invalidations may follow later replies, and a flush sends one for each partition. Tracking compares them."""
 
     def converse(self, port: int, steps: list[Step]) -> dict[int, list]:
         return {at: [one for one in replies if one[0] != b">" or one[1][0][1] != b"invalidate"]

@@ -1,5 +1,6 @@
 """Decides whether two replies are equivalent. They must match byte for byte, except as the tables here allow."""
 
+import math
 import re
 import time
 
@@ -20,17 +21,42 @@ SCANS = {"scan", "hscan", "sscan", "zscan"}
 # Tolerances for numbers that change between two calls, such as TTLs.
 NEAR = {"ttl": 1, "pttl": 1500, "expiretime": 1, "pexpiretime": 1500,
         "dbsize": 2}  # Keys that have expired count until they are removed.
+FIELD_TIMES = {"httl": "ttl", "hpttl": "pttl", "hexpiretime": "expiretime", "hpexpiretime": "pexpiretime"}
 # Fields that depend on time, the client, or a server's internal representation.
-FREE_FIELDS = {b"id", b"client-info", b"age-seconds",
+FREE_FIELDS = {b"id", b"client-info", b"age-seconds", b"version", b"modules", b"entry-id", b"timestamp-created",
+               b"timestamp-last-updated",
                b"radix-tree-keys", b"radix-tree-nodes", b"idle", b"inactive", b"seen-time", b"active-time",
                b"active"}
 WITH_FREE_FIELDS = {"hello", "acl|log"}
 TODAY = re.compile(rf"\b{int(time.time() * 1000) // 10**9}\d{{9}}(-\d+)?\b")
 # In Redis a string's encoding also depends on the command that created it, such as INCRBYFLOAT or COPY.
 SHORT_ENCODINGS = (b"int", b"embstr", b"raw")
+# Commands whose replies contain scores or coordinates.
+WITH_DOUBLES = ("z", "bz", "geo")
+DOUBLE = re.compile(rb"-?\d+(\.\d+)?(e[-+]\d+)?")
+# The fields that each version of Redis has added to a reply, or computes differently.
+NEW_FIELDS = {
+    (7, 2): b"inactive active-time entry-id timestamp-created timestamp-last-updated",
+    (8, 8): b"lag entries-read nacked-count idmp-duration idmp-maxsize pids-tracked iids-tracked iids-added"
+            b" iids-duplicates",
+}
 
-CONTAINERS = {"acl", "client", "cluster", "command", "config", "function", "latency", "memory", "module",
-              "object", "pubsub", "script", "slowlog", "xgroup", "xinfo"}
+
+class Reference:
+    """What comparisons need to know of the reference's version."""
+
+    version = (8, 8)
+    unknown_fields: set[bytes] = set()
+
+
+def allow_for(version: tuple[int, int]) -> None:
+    Reference.version = version
+    Reference.unknown_fields = {name for since, names in NEW_FIELDS.items() if version < since
+                                for name in names.split()}
+
+
+CONTAINERS = {"acl", "client", "cluster", "command", "commandlog", "config", "function", "hotkeys", "latency",
+              "memory", "module", "object", "pubsub", "script", "slowlog", "xgroup", "xinfo"}
 
 
 def name_of(words):
@@ -64,10 +90,27 @@ def without_free_fields(reply):
     if not isinstance(value, list):
         return reply
     items = [without_free_fields(item) for item in value]
-    for i in range(len(items) - 1):
-        if isinstance(items[i][1], bytes) and items[i][1] in FREE_FIELDS:
+    for i in reversed(range(len(items) - 1)):
+        name = items[i][1] if isinstance(items[i][1], bytes) else b""
+        if name in Reference.unknown_fields:
+            del items[i:i + 2]
+        elif name in FREE_FIELDS:
             items[i + 1] = (b"?", None)
     return (sign, items)
+
+
+def same_doubles(theirs: tuple, ours: tuple) -> bool:
+    """Whether the replies differ only in how they print numbers. Redis does not always find the shortest form."""
+    (sign, a), (other_sign, b) = theirs, ours
+    if sign != other_sign or a == b:
+        return bool(sign == other_sign)
+    if isinstance(a, list) and isinstance(b, list):
+        return len(a) == len(b) and all(map(same_doubles, a, b))
+    if sign not in b"$," or not all(isinstance(text, bytes) and DOUBLE.fullmatch(text) for text in (a, b)):
+        return False
+    if Reference.version < (8, 0):  # It prints 17 digits, and coordinates with 17 decimals.
+        return math.isclose(float(a), float(b), rel_tol=0, abs_tol=1e-17 if len(a) > 12 else 0)
+    return float(a) == float(b) and len(a) > 16 and len(b) <= len(a)
 
 
 def without_clock(reply):
@@ -96,6 +139,10 @@ def same(words, a, b):
     name = name_of(words)
     if a[0] != b[0] or is_error(a):
         return False
+    if name.startswith(WITH_DOUBLES) and same_doubles(a, b):
+        return True
+    if name in FIELD_TIMES and a[0] == b"*":
+        return len(a[1]) == len(b[1]) and all(same([FIELD_TIMES[name]], *both) for both in zip(a[1], b[1]))
     if name == "object|encoding":
         return a[1] in SHORT_ENCODINGS and b[1] in SHORT_ENCODINGS
     if name in BY_CHANCE:

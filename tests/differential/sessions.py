@@ -14,7 +14,7 @@ GROUPS = {"connection", "server", "transactions", "pubsub", "scripting", "cluste
 NEVER = {"shutdown", "debug", "monitor", "sync", "psync", "replconf", "replicaof", "slaveof", "failover",
          "module|load", "module|loadex", "module|unload", "client|kill", "client|pause", "client|reply",
          "config|set", "config|rewrite", "save", "bgsave", "bgrewriteaof", "restore-asking", "acl|setuser",
-         "acl|save", "acl|load", "command", "command|info", "command|docs", "swapdb"}
+         "acl|save", "acl|load", "command", "command|info", "command|docs", "swapdb", "hotkeys|start"}
 # Restores the state for the next round. A user that passes AUTH has all permissions, or the connection is dropped.
 CLEAN = [["FLUSHALL"], ["FUNCTION", "FLUSH"], ["SCRIPT", "FLUSH"], ["ACL", "DELUSER", "u1", "u2"],
          ["ACL", "LOG", "RESET"], ["SLOWLOG", "RESET"], ["CONFIG", "SET", "hz", "10"],

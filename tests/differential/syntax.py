@@ -4,6 +4,8 @@ import dataclasses
 import pathlib
 
 TABLE = pathlib.Path(__file__).with_name("arguments.txt")
+SLOT_MIGRATION = {"trimslots", "cluster|migration", "cluster|syncslots", "cluster|migrateslots", "cluster|flushslot",
+                  "cluster|getslotmigrations", "cluster|cancelslotmigrations", "client|import-source"}
 
 
 @dataclasses.dataclass
@@ -41,6 +43,11 @@ def argument(fields):
                     tuple(map(argument, fields.get("arguments", ()))))
 
 
+def is_left_out(name: str, group: str) -> bool:
+    """Whether the command belongs to arrays, vector sets or slot migration, which LoomCache does not have."""
+    return group in ("array", "module") or name in SLOT_MIGRATION
+
+
 def read_commands(connection):
     """Returns a server's commands by name. Subcommands replace their container, unless it can run alone."""
     infos = {}
@@ -50,6 +57,8 @@ def read_commands(connection):
     commands = {}
 
     def add(name, docs):
+        if is_left_out(name, docs["group"]):
+            return
         arity, flags = infos[name]
         arguments = tuple(map(argument, docs.get("arguments", ())))
         if "subcommands" not in docs or arguments:
@@ -104,10 +113,10 @@ class Writer:
         return words
 
     def count_keys(self, pieces):
-        """Makes NUMKEYS match the number of keys in most calls."""
-        for (one, words), (_, following) in zip(pieces, pieces[1:]):
-            if one.name == "numkeys" and self.random.random() < 0.93:
-                words[-1] = str(len(following))
+        """Makes a count such as NUMKEYS match the number of what follows, in most calls."""
+        for (one, words), (counted, following) in zip(pieces, pieces[1:]):
+            if one.name in ("numkeys", "numfields", "numids", "num-vertices") and self.random.random() < 0.93:
+                words[-1] = str(len(following) // max(1, len(counted.arguments)))
 
     def pattern(self, command, one):
         for who in (command.name, command.group, "*"):

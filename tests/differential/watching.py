@@ -1,5 +1,6 @@
 """Checks that WATCH and client-side caching report the same changes on both servers."""
 
+from across_nodes import Listener, eventually
 from findings import Difference
 from replies import name_of
 from wire import parse_all
@@ -39,7 +40,9 @@ class Watching:
                 connection.exchange([["CLIENT", "TRACKING", "ON"], ["EXISTS", *self.keys]])
         self.pair.exchange(last.wires())
         outcomes = [parse_all(connection.exchange([["MULTI"], ["EXEC"]])) for connection in transactions]
-        heard = [sorted(map(repr, parse_all(connection.exchange([])))) for connection in caches]
+        listeners = [Listener(connection) for connection in caches]
+        heard = [listeners[0].pushes()]
+        heard.append(eventually(heard[0], listeners[1].pushes))
         for connection in (*transactions, *caches):
             connection.close()
         command = name_of(last.command())

@@ -32,6 +32,8 @@ CHOICES = {
     # Avoid 2^24 to 2^32: both servers would allocate and send that many bits.
     "bit": ["0", "1", "7", "8", "100", "1000", "13", "2", "5", "-1", "x", "4294967296", str(2**63 - 1)],
     "bits": ["u8", "i8", "u1", "i64", "u63", "i5", "i16", "u8", "u4", "i1", "u64", "i65", "u0", "x"],
+    "digest": ["e6c632b61e964e1f", "9555e8555c62dcfd", "0000000000000000", "x"],  # Of "a" and of "hello".
+    "json": ["[]", "{}", '{"a":[ ],"b":[{},[[]],null]}', '["]","\\\\",[],"\\"[]"]', "[1,]", "[[]", "3"],
     "binary": ["\x00", "\xff\xfe\x00", "a\x00b", "\xc3\xa9", "\r\n", "\x80" * 5],
     # Payloads from Redis 7.0.15: two strings, a list, a hash, two sets, a sorted set, a stream with a group.
     "dump": [
@@ -78,7 +80,9 @@ class Words(diff_test.Generator):
 
     def expand(self, token, words):
         token = token.replace("\\x20", " ")
-        if token in ("flat", "none"):
+        if token == "\\x2b":
+            words.append("+")
+        elif token in ("flat", "none"):
             words.append(Key(token))
         elif token.startswith(("#", "(")) and token.endswith(">"):
             part = []

@@ -1,0 +1,186 @@
+"""Rounds in which several clients, each on another node, must see one server: tracking, Pub/Sub, settings, statistics.
+
+A round is a list of steps, each a client's call or an observation. It is played with Redis first. Nodes tell each
+other asynchronously, so ours may take a moment until an observation equals Redis's.
+"""
+
+import collections
+import contextlib
+import dataclasses
+import re
+import time
+from collections.abc import Callable, Iterator
+from typing import Any
+
+from calls import Calls, Step
+from findings import Difference, Findings
+from replies import same
+from servers import Pair, Server
+from wire import Connection, parse_all
+
+CLIENTS = 6
+KEYS = "a1|a2|a3|b1|b2|c1"
+CHANNELS = "news|nature|chat"
+WAIT_S = 5
+
+
+def eventually(wanted: Any, observe: Callable[[], Any]) -> Any:
+    """Repeats the observation until it is as wanted, or the time is over. Returns the last one."""
+    deadline = time.monotonic() + WAIT_S
+    while (seen := observe()) != wanted and time.monotonic() < deadline:
+        time.sleep(0.005)
+    return seen
+
+
+class Listener:
+    """A RESP3 client that keeps pushed messages apart from replies."""
+
+    def __init__(self, connection: Connection) -> None:
+        self.connection = connection
+        self.heard: list[tuple] = []
+
+    def call(self, *calls: list[str]) -> list[tuple]:
+        replies = parse_all(self.connection.exchange(calls))
+        self.heard += [reply for reply in replies if reply[0] == b">"]
+        return [reply for reply in replies if reply[0] != b">"]
+
+    def pushes(self) -> list[str]:
+        """All messages so far, sorted."""
+        self.call()
+        return sorted(map(repr, self.heard))
+
+
+@dataclasses.dataclass
+class ClientStep(Step):
+    client: int = 0
+
+    def text(self) -> str:
+        return f"client {self.client}: {super().text()}"
+
+
+class AcrossNodes:
+    """Subclasses name the calls, and say what to observe after each."""
+
+    patterns: tuple[str, ...] = ()
+    cleanup: list[list[str]] = []
+    plays, length = 3, 25
+
+    def __init__(self, pair: Pair, calls: Calls, findings: Findings) -> None:
+        self.pair, self.calls, self.findings, self.compared = pair, calls, findings, 0
+
+    def observe(self, server: Server, clients: list[Listener], step: ClientStep) -> Any:
+        raise NotImplementedError
+
+    def wires(self, step: ClientStep) -> list[list[str]]:
+        return [step.words]
+
+    def round(self) -> None:
+        if self.calls.only:
+            return
+        for _ in range(self.plays):
+            steps = [ClientStep(self.calls.from_pattern(self.calls.random.choice(self.patterns)),
+                                client=self.calls.random.randrange(CLIENTS)) for _ in range(self.length)]
+            if found := self.difference(steps):
+                self.findings.add(found, steps, self.difference, "clients on different nodes", seconds=20)
+                break
+        self.pair.on_all_nodes(self.cleanup)
+
+    @contextlib.contextmanager
+    def connect(self, server: Server) -> Iterator[list[Listener]]:
+        with contextlib.ExitStack() as stack:
+            ports = [server.ports[number % len(server.ports)] for number in range(CLIENTS)]
+            yield [Listener(stack.enter_context(contextlib.closing(Connection(port, 3)))) for port in ports]
+
+    def difference(self, steps: list[ClientStep]) -> Difference | None:
+        self.pair.flush()
+        self.pair.on_all_nodes(self.cleanup)
+        redis, loomcache = self.pair.servers
+        with self.connect(redis) as theirs, self.connect(loomcache) as ours:
+            # The first observation waits until the clients of earlier plays are gone.
+            for step in [ClientStep(["PING"]), *steps]:
+                self.compared += 2
+                a, b = (clients[step.client].call(*self.wires(step))[-1:] for clients in (theirs, ours))
+                if len(a) != len(b) or not all(same(step.words, *both) for both in zip(a, b)):
+                    return Difference.of(step.words, (b"*", a), (b"*", b))
+                wanted = self.observe(redis, theirs, step)
+                seen = eventually(wanted, lambda: self.observe(loomcache, ours, step))
+                if seen != wanted:
+                    return Difference(self.calls.command_of(" ".join(step.words)), f"other {type(self).__name__}",
+                                      (b"+", repr(wanted).encode()), (b"+", repr(seen).encode()))
+        return None
+
+
+class Tracking(AcrossNodes):
+    patterns = ("client tracking on ?noloop", "client tracking on ?noloop", "client tracking on optin|optout",
+                "client tracking on bcast ?noloop", "client tracking on bcast prefix a|b",
+                f"get {KEYS}", f"get {KEYS}", f"mget {KEYS} {KEYS} {KEYS}", f"exists {KEYS} {KEYS}",
+                f"eval_ro return(redis.call('get',KEYS[1])) 1 {KEYS}", f"set {KEYS} <i>", f"incr {KEYS}",
+                f"mset {KEYS} 1 {KEYS} 2", f"del {KEYS} {KEYS}", f"rename {KEYS} {KEYS}",
+                f"eval redis.call('set',KEYS[1],1);redis.call('set',ARGV[1],1) 1 {KEYS} {KEYS}")
+    length = 50
+
+    def wires(self, step: ClientStep) -> list[list[str]]:
+        """Each MGET opts in, and each EXISTS opts out, where the client's mode allows it."""
+        if "bcast" in step.words and "prefix" not in step.words:  # Redis would tell a key once for each prefix.
+            return [["CLIENT", "TRACKING", "OFF"], step.words]
+        choice = {"mget": "yes", "exists": "no"}.get(step.words[0])
+        return [["CLIENT", "CACHING", choice], step.words] if choice else [step.words]
+
+    def observe(self, server: Server, clients: list[Listener], step: ClientStep) -> Any:
+        """The keys that each client was told to forget, and how often. Partitions do not join their keys."""
+        for client in clients:
+            client.call()
+        return [sorted(key for push in client.heard for _, key in push[1][1][1]) for client in clients]
+
+
+class PubSub(AcrossNodes):
+    patterns = (f"subscribe {CHANNELS} ?{CHANNELS}", f"unsubscribe {CHANNELS}", "psubscribe n*|c*", "punsubscribe n*|c*",
+                f"ssubscribe {CHANNELS}", f"sunsubscribe {CHANNELS}", f"publish {CHANNELS} <r>",
+                f"spublish {CHANNELS} <r>", f"eval return(redis.call('publish',ARGV[1],1)) 0 {CHANNELS}")
+
+    def observe(self, server: Server, clients: list[Listener], step: ClientStep) -> Any:
+        names = CHANNELS.split("|")
+        counts = [client.call(["PUBSUB", "NUMSUB", *names], ["PUBSUB", "SHARDNUMSUB", *names], ["PUBSUB", "NUMPAT"])
+                  for client in clients[:3]]
+        lists = [sorted(reply[1]) for client in clients[3:]
+                 for reply in client.call(["PUBSUB", "CHANNELS"], ["PUBSUB", "SHARDCHANNELS", "n*"])]
+        return counts, lists, [client.pushes() for client in clients]
+
+
+class Settings(AcrossNodes):
+    DEFAULTS = {"maxmemory-policy": "noeviction", "notify-keyspace-events": "", "hash-max-listpack-entries": "512",
+                "slowlog-max-len": "128", "timeout": "0"}
+    patterns = ("config set maxmemory-policy allkeys-lru|volatile-ttl|noeviction",
+                "config set notify-keyspace-events KEA|Ex|Kg", "config set hash-max-listpack-entries 0|1|512",
+                "config set slowlog-max-len 5|128|x timeout 0|1000", f"hset {KEYS} a 1 b 2", f"del {KEYS}",
+                f"object encoding {KEYS}")
+    cleanup = [["CONFIG", "SET", *(word for pair in DEFAULTS.items() for word in pair)]]
+    plays = 1
+
+    def observe(self, server: Server, clients: list[Listener], step: ClientStep) -> Any:
+        return [client.call(*(["CONFIG", "GET", name] for name in self.DEFAULTS)) for client in clients[:3]]
+
+
+class Statistics(AcrossNodes):
+    patterns = (f"get {KEYS}", f"mget {KEYS} {KEYS} {KEYS}", f"set {KEYS} <v> ?ex ?1000", f"incr {KEYS}",
+                f"mset {KEYS} 1 {KEYS} 2", f"del {KEYS} {KEYS}", f"exists {KEYS} {KEYS}", f"lpush {KEYS} a",
+                f"rename {KEYS} {KEYS}", f"eval return(redis.call('get',ARGV[1])) 1 {KEYS} {KEYS}",
+                "client setname worker1|worker2|worker3")
+    cleanup = [["CONFIG", "RESETSTAT"]]
+    COUNTED = {pattern.split(" ")[0].encode() for pattern in patterns} - {b"client"}
+
+    def observe(self, server: Server, clients: list[Listener], step: ClientStep) -> Any:
+        """Sums the counters over the nodes, and reads keys and clients from each node."""
+        sums: collections.Counter[bytes] = collections.Counter()
+        for client in clients[:len(server.ports)]:
+            text = client.call(["INFO", "stats", "commandstats"])[0][1]
+            sums.update({name: int(count) for name, count in re.findall(rb"(keyspace_\w+):(\d+)", text)})
+            for name, calls, failed in re.findall(rb"cmdstat_(\w+):calls=(\d+).*failed_calls=(\d+)", text):
+                if name in self.COUNTED:
+                    sums.update({name: int(calls), name + b" failed": int(failed)})
+        views = []
+        for client in clients[:3] if self.pair.servers[1].is_one_redis else []:
+            (_, keys), (_, listed) = client.call(["INFO", "keyspace"], ["CLIENT", "LIST"])
+            views.append((re.findall(rb"db\d+:keys=\d+,expires=\d+", keys),
+                          sorted(re.findall(rb" name=(worker\d)", listed))))
+        return sorted((+sums).items()), views
