@@ -6,7 +6,6 @@
 #include <string>
 #include <utility>
 
-#include "storage/keyspace/value_codec.h"
 #include "storage/types/collections.h"
 #include "storage/types/stream.h"
 
@@ -149,14 +148,8 @@ void UndoLog::BeginChange(const Key& key, Item& item) {
       return Attach<SortedSet>(key, item, &Item::sorted_set);
     case Type::kHash:
       return Attach<Hash>(key, item, &Item::hash);
-    case Type::kStream: {
-      std::string encoded;
-      EncodeValue(item, encoded);
-      Item* copy = DecodeValue(item.key(), encoded, state_.hash_seed)->release();
-      copy->set_access(item.access());
-      copy->set_flag(Item::kPersisted, item.has_flag(Item::kPersisted));
-      return CoverBy(copy, key, item);
-    }
+    case Type::kStream:
+      return Attach<Stream>(key, item, &Item::stream);
   }
 }
 
@@ -164,7 +157,6 @@ void UndoLog::EndChange(Item& item) {
   if (item.has_flag(Item::kCovered) || item.is_packed()) return;
   switch (item.type()) {
     case Type::kString:
-    case Type::kStream:
       return;
     case Type::kList:
       return item.list().set_journal(nullptr);
@@ -174,6 +166,8 @@ void UndoLog::EndChange(Item& item) {
       return item.sorted_set().set_journal(nullptr);
     case Type::kHash:
       return item.hash().set_journal(nullptr);
+    case Type::kStream:
+      return item.stream().set_journal(nullptr);
   }
 }
 
