@@ -67,6 +67,8 @@ class NewerMasters(fixture.Case):
         errors = re.findall(".*(?:== CRITICAL ==|cannot apply).*", replica.log())
         if not has_deadlines(replica):
             errors = [error for error in errors if not re.search("unknown command '(hpexpireat|hpersist)'", error)]
+        if not replica.call("COMMAND", "INFO", "xidmprecord")[0]:
+            errors = [error for error in errors if not re.search("unknown command '(xidmprecord|xcfgset)'", error)]
         self.assertEqual(errors, [])
         self.assertEqual(master.info()["sync_full"], "1")
 
@@ -137,6 +139,33 @@ class NewerMasters(fixture.Case):
                 with self.subTest(peer=program, first=commands[0]):
                     self.replicate(ours, peer, ["flushall", *commands])
                     self.assert_same(ours, peer)
+
+    def test_producers_travel_to_and_from_redis(self) -> None:
+        adds = ("XADD s IDMP p m * f v", "XADD s IDMPAUTO p * a b c d")
+        for program in fixture.PEERS:
+            if not self.redis(peer=program).call("COMMAND", "INFO", "xidmprecord")[0]:
+                continue
+            for source, replica in (self.loomcache(), self.redis(peer=program)), (self.redis(peer=program),
+                                                                                  self.loomcache()):
+                ids = source.run("XADD s 1 f v", "XCFGSET s IDMP-DURATION 9000", adds[0])[2:]  # Goes by file.
+                self.follow(source, replica)
+                self.replicate(source, replica, [adds[1]])
+                ids += source.run(adds[1])
+                replica.run("REPLICAOF NO ONE")
+                self.assertEqual(replica.run(*adds), ids)
+                replica.call("RESTORE", "s", 0, source.call("DUMP", "s"), "REPLACE")
+                self.assertEqual(replica.run(*adds), ids)
+
+    def test_producers_survive_a_restart_and_only_live_ones_raise_the_file_version(self) -> None:
+        ours, add = self.loomcache("appendonly yes", "appendfsync always"), "XADD s IDMP p m * f v"
+        ours.run("XADD old 1 f v", "XIDMPRECORD old p m 1", "SAVE")
+        self.assertEqual((ours.path / "dump.rdb").read_bytes()[:9], b"REDIS0010")
+        added = ours.run("XADD s 1 f v", "XCFGSET s IDMP-DURATION 9000", add)[2:]
+        for _ in "from the log", "from a checkpoint":
+            ours.crash_and_restart()
+            self.assertEqual(ours.run(add), added)
+            ours.run("SAVE")
+        self.assertEqual((ours.path / "dump.rdb").read_bytes()[:9], b"REDIS0013")
 
     def test_replicas_restore_the_payloads_of_all_peers(self) -> None:
         sources = [self.redis(peer=program) for program in fixture.PEERS]

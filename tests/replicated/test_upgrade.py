@@ -16,7 +16,8 @@ RELEASED = os.environ.get("RELEASED_SERVER", "")
 LIBRARY = "#!lua name=kept\nredis.register_function('kept', function() return 7 end)"
 WRITES = ("INCR {}string", "HINCRBYFLOAT {}hash f 0.5", "HSETEX {}hash EX 9000 FIELDS 1 g x", "RPUSH {}list a b",
           "LMOVE {}list {}moved LEFT RIGHT", "SADD {}set a b c", "SPOP {}set", "ZINCRBY {}zset 1 a",
-          "XADD {}stream * a b", "PFADD {}hll a", "COPY {}hash {}copy REPLACE", "RENAME {}copy {}renamed",
+          "XADD {}stream * a b", "XADD {}jobs 1-* a b", "XNACK {}jobs g FAIL IDS 1 1-0 FORCE",
+          "XCLAIM {}jobs g c 0 1-0", "PFADD {}hll a", "COPY {}hash {}copy REPLACE", "RENAME {}copy {}renamed",
           "EXPIRE {}string 9000", "EVAL \"return redis.call('incr', KEYS[1])\" 1 {}script")
 
 
@@ -46,6 +47,8 @@ class Upgrade(ThreeNodes):
         first, second, third = fleet.servers
         first.call("FUNCTION", "LOAD", LIBRARY)
         first.call("ACL", "SETUSER", "kept", "on", ">secret", "+@all", "-documents.change", "~*")
+        for prefix in "abcd":
+            first.call("XGROUP", "CREATE", f"{prefix}jobs", "g", 0, "MKSTREAM")
         self.write_through_all(fleet, partitions)
 
         replace(fleet, first, sys.argv[1])
@@ -58,12 +61,19 @@ class Upgrade(ThreeNodes):
 
         replace(fleet, second, sys.argv[1])
         self.write_through_all(fleet, partitions)
-        replace(fleet, first, RELEASED)  # The way back is open until the last node is upgraded.
+        replace(fleet, first, RELEASED)  # The way back is open.
         self.write_through_all(fleet, partitions)
         for node in first, third:
             replace(fleet, node, sys.argv[1])
         self.write_through_all(fleet, partitions)
         self.assertEqual(resp.call_once(third.port, "MGET", "astring", "dscript"), [b"15", b"15"])
+
+        replace(fleet, first, RELEASED)  # It stays open until a client uses what the release cannot read.
+        replace(fleet, first, sys.argv[1])
+        add = ("XADD", "astream", "IDMP", "p", "m", "*", "a", "b")
+        self.refused("^TRYAGAIN", third, *add)
+        self.eventually(lambda: third.answers(*add), True)
+        self.assertEqual(first.call(*add), second.call(*add))
 
     def test_one_redis(self) -> None:
         self.upgrade(self.enterContext(replicated.LoomCache(RELEASED)), 1)

@@ -138,7 +138,10 @@ class Reader {
   Reader(Call& call, bool grouped) : call_(call), grouped_(grouped) {}
 
   void Run() {
-    if (!ParseOptions() || !ParseIds() || ReplyAll()) return;
+    if (!ParseOptions()) return;
+    if (request_.reader.claim_ms && call_.runs_again())
+      call_.set_reads(false);  // A poll is no hit.
+    if (!ParseIds() || ReplyAll()) return;
     if (!request_.timeout_ms || !call_.may_block()) return call_.reply.NullArray();
     Wait();
   }
