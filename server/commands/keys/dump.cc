@@ -12,6 +12,7 @@
 #include "storage/rdb/encode.h"
 #include "storage/rdb/payload.h"
 #include "storage/types/field_deadlines.h"
+#include "storage/types/stream.h"
 
 namespace server::commands {
 namespace {
