@@ -62,7 +62,7 @@ if(NOT LOOM_SANITIZE)  # A sanitizer's own memory would count.
 endif()
 
 foreach(area busy databases failover one_server order partitions sentinel settings spanning spanning_scripts
-        statistics views)
+        statistics streams views)
   loom_test(replicated.${area} 300 ${python} tests/replicated/test_${area}.py ${server})
 endforeach()
 loom_test(nightly.busy 3600 ${python} tests/replicated/test_busy.py ${server} --full)
