@@ -33,6 +33,7 @@ def read(name: str) -> dict[str, list[Row]]:
 
 SECTIONS = read("differences.txt")
 ROWS = [*SECTIONS["everywhere"]]
+OF_OLDER_REDIS: list[Row] = []
 
 
 def include(section: str) -> None:
@@ -43,13 +44,18 @@ def allow_for(version: tuple[int, int]) -> None:
     """Adds what later versions of Redis have changed."""
     for title, rows in read("older_redis.txt").items():
         if version < tuple(map(int, title.removeprefix("before ").split("."))):
-            ROWS.extend(rows)
+            OF_OLDER_REDIS.extend(rows)
     replies.allow_for(version)
+
+
+def is_left_out(command: str) -> bool:
+    """Whether the reference is too old for any comparison of the command."""
+    return any(command in row.commands and not row.kind and not row.redis for row in OF_OLDER_REDIS)
 
 
 def why(command: str, kind: str = "", theirs: tuple | None = None) -> str | None:
     """Returns the reason why a command may differ in this way, or None. `theirs` is Redis's reply."""
-    for row in ROWS:
+    for row in ROWS + OF_OLDER_REDIS:
         if row.redis and (theirs is None or not fits(replies.show(theirs), row.redis)):
             continue
         if any(fnmatch.fnmatchcase(command, one) for one in row.commands) and (not row.kind or fits(kind, row.kind)):

@@ -121,7 +121,8 @@ class Tracking(AcrossNodes):
 
     def wires(self, step: ClientStep) -> list[list[str]]:
         """Each MGET opts in, and each EXISTS opts out, where the client's mode allows it."""
-        if "bcast" in step.words and "prefix" not in step.words:  # Redis would tell a key once for each prefix.
+        # Redis would tell a key once for each prefix, and ignores NOLOOP for the changes of a script.
+        if "bcast" in step.words and "prefix" not in step.words or step.words[0] == "eval":
             return [["CLIENT", "TRACKING", "OFF"], step.words]
         choice = {"mget": "yes", "exists": "no"}.get(step.words[0])
         return [["CLIENT", "CACHING", choice], step.words] if choice else [step.words]
@@ -134,9 +135,10 @@ class Tracking(AcrossNodes):
 
 
 class PubSub(AcrossNodes):
-    patterns = (f"subscribe {CHANNELS} ?{CHANNELS}", f"unsubscribe {CHANNELS}", "psubscribe n*|c*", "punsubscribe n*|c*",
-                f"ssubscribe {CHANNELS}", f"sunsubscribe {CHANNELS}", f"publish {CHANNELS} <r>",
-                f"spublish {CHANNELS} <r>", f"eval return(redis.call('publish',ARGV[1],1)) 0 {CHANNELS}")
+    patterns = (f"subscribe {CHANNELS} ?{CHANNELS}", f"unsubscribe {CHANNELS}", "psubscribe n*|c*",
+                "punsubscribe n*|c*", f"ssubscribe {CHANNELS}", f"sunsubscribe {CHANNELS}",
+                f"publish {CHANNELS} <r>", f"spublish {CHANNELS} <r>",
+                f"eval return(redis.call('publish',ARGV[1],1)) 0 {CHANNELS}")
 
     def observe(self, server: Server, clients: list[Listener], step: ClientStep) -> Any:
         names = CHANNELS.split("|")

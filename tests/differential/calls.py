@@ -4,7 +4,7 @@ import dataclasses
 import re
 
 import diff_test
-from replies import CONTAINERS, SCANS, in_any_order, same
+from replies import CONTAINERS, SCANS, Reference, in_any_order, same
 from syntax import Writer
 from words import Key, Words
 
@@ -177,6 +177,10 @@ class Calls:
         command = self.commands.get(words[0].lower())
         return command is not None and "blocking" in command.flags
 
+    def suits_scripts(self, words: list[str]) -> bool:
+        """Redis 7.0 refuses blocking commands in scripts."""
+        return "eval" not in self.missing and (Reference.version >= (7, 2) or not self.may_wait(words))
+
     def batch(self, size):
         steps = []
         while len(steps) < size:
@@ -191,7 +195,7 @@ class Calls:
         how = self.random.random()
         words = self.one()
         if how < 0.08 or self.may_wait(words):
-            if "eval" in self.missing or how < 0.06 or how > 0.6:
+            if not self.suits_scripts(words) or how < 0.06 or how > 0.6:
                 yield from self.transaction(words)
                 return
             how = 0.1
@@ -253,6 +257,9 @@ def tame(words):
         in_ms = word.lower() == "px" or at == 1 and words[0].lower() in ("psetex", "pexpire", "hpexpire")
         if in_ms and words[at + 1].isdigit() and 0 < int(words[at + 1]) < SOON:
             words[at + 1] = str(SOON)
+        # Redis 8.0 takes a negative offset of a range for 0. Other versions return nothing.
+        if Reference.version == (8, 0) and word.lower() == "limit" and words[0][:1] in "zZ":
+            words[at + 1] = words[at + 1].removeprefix("-")
     place, low, high = GREEDY.get(words[0].lower(), (0, 0, 0))
     if 0 < place < len(words):
         try:

@@ -33,7 +33,8 @@ class Campaign:
     def __init__(self, pair, seed, only=None, forwarded=False):
         self.pair, self.seed, self.findings = pair, seed, Findings()
         theirs, ours = (read_commands(connection) for connection in pair.both(3))
-        self.commands, self.missing = theirs, sorted(set(theirs) - set(ours))
+        self.commands = theirs
+        self.missing = [name for name in theirs if name not in ours or accepted.is_left_out(name)]
         patterns = only.split(",") if only else None
         self.only = patterns and (lambda name: any(fnmatch.fnmatch(name, one) for one in patterns))
         self.forwarded, self.kinds = forwarded, FORWARDED_KINDS if forwarded else KINDS

@@ -17,6 +17,12 @@ from loomtools import reference  # noqa: E402
 FILE = pathlib.Path(__file__).with_name("dialogues.txt")
 SKIPPED = 77
 TIMES = re.compile(r"usec(_per_call)?=[\d.]+,")
+VERSIONS = re.compile(r"  # (since|before) (\d+)\.(\d+).*")
+
+
+def is_compared(line: str, series: reference.Series | None) -> bool:
+    found = VERSIONS.search(line)
+    return not found or not series or (series[1:] >= (int(found[2]), int(found[3]))) == (found[1] == "since")
 
 
 def read(text: str) -> dict[str, list[str]]:
@@ -101,7 +107,7 @@ def read_reply(client: Connection) -> bytes:
 def hold(port: int, lines: list[str]) -> list[str]:
     dialogue = Dialogue(port)
     try:
-        return [dialogue.say(line) for line in lines]
+        return [dialogue.say(VERSIONS.sub("", line)) for line in lines]
     finally:
         dialogue.close()
 
@@ -117,7 +123,7 @@ def main() -> int:
     if not reference.is_comparable(options.reference):
         return SKIPPED
     more = ["--threads", options.threads] if options.threads else []
-    different = 0
+    different, series = 0, reference.series(options.reference)
     for title, lines in read(FILE.read_text()).items():
         if options.only not in title:
             continue
@@ -132,7 +138,7 @@ def main() -> int:
         for line, theirs, ours in zip(lines, *heard):
             if options.show:
                 print(f"{title[:20]:20} {line}\n        {theirs}")
-            if theirs == ours:
+            if theirs == ours or not is_compared(line, series):
                 continue
             print(f"{title}\n  {line}\n    redis: {theirs}\n    here:  {ours}", flush=True)
             different += 1

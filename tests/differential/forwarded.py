@@ -54,7 +54,7 @@ class SpanningCalls(Calls):
             yield from super().steps()
             return
         step, *aftermath = self.transaction(self.one())
-        if how < 0.12:
+        if how < 0.12 and all(map(self.suits_scripts, step.words)):
             keys: list[str] = [word for words in step.words for word in words if isinstance(word, Key)]
             step = Script(step.words, transaction=True, declared=keys[:self.random.choice((0, 1, 1, 2, len(keys)))])
         yield from (step, *aftermath)
