@@ -17,6 +17,7 @@ import sys
 import tempfile
 import time
 
+import accepted
 from calls import Calls
 from cluster import Cluster
 from contents import differing
@@ -26,7 +27,7 @@ from syntax import read_commands
 from wire import Connection
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tools"))
-from loomtools.reference import is_comparable  # noqa: E402
+from loomtools.reference import is_comparable, series  # noqa: E402
 
 TOOL = pathlib.Path(__file__).resolve().parents[2] / "tools" / "copy-from-redis"
 SKIPPED = 77  # ctest's SKIP_RETURN_CODE.
@@ -109,6 +110,7 @@ def main():
     options = parser.parse_args()
     if not is_comparable():
         return SKIPPED
+    accepted.allow_for(series("redis-server")[1:])
     print(f"seed {options.seed}", flush=True)
     with tempfile.TemporaryDirectory(prefix="loomcache-copying-") as folder, contextlib.ExitStack() as stack:
         found = run(options, folder, stack)

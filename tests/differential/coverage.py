@@ -20,6 +20,7 @@ FIELDS = ("arity", "flags", "first key", "last key", "step", "categories", "tips
 PROSE = ("summary", "complexity", "replaced_by")  # COMMAND DOCS fields that we word ourselves.
 COUNTED = ("Commandstats", "Errorstats", "Latencystats", "Keyspace", "Keysizes")  # They depend on earlier commands.
 LEFT_OUT = re.compile(r"^array-|^vset-|^module$|slot.migration")  # Settings and fields.
+CHOICES = ("maxmemory-policy", "notify-keyspace-events")
 HEAD = """# Commands
 
 LoomCache has the commands of Redis 8.8 and Valkey 9.1, without arrays, vector sets, modules and slot migration.
@@ -43,7 +44,7 @@ def canonical(reply):
 def rows(port):
     """Returns COMMAND INFO and COMMAND DOCS for each command and subcommand, without nested subcommands."""
     connection = Connection(port, 3)
-    found = {}
+    found: Rows = {}
 
     def add_info(info):
         for spec in info[8]:
@@ -130,9 +131,18 @@ def settings_and_fields(port):
     return names, fields
 
 
+def refused_values(their_port: int, our_port: int) -> Iterator[str]:
+    """The eviction policies and event classes that Redis's errors name, and that CONFIG SET refuses here."""
+    with contextlib.closing(Connection(their_port)) as theirs, contextlib.closing(Connection(our_port)) as ours:
+        policies, classes = (theirs.ask("CONFIG", "SET", name, "?")[1].decode() for name in CHOICES)
+        for name, values in zip(CHOICES, (policies.rpartition(": ")[2].split(", "), classes.split("'")[-2])):
+            yield from (f"{name} {value}" for value in values if ours.ask("CONFIG", "SET", name, value)[0] == b"-")
+
+
 def missing_names(their_port: int, our_port: int) -> Iterator[str]:
     (their_names, their_fields), (names, fields) = map(settings_and_fields, (their_port, our_port))
     for title, missing in (("Settings of Redis", sorted(set(their_names) - set(names))),
+                           ("Values of settings", list(refused_values(their_port, our_port))),
                            ("Fields of Redis's `INFO`", [name for name in their_fields if name not in fields])):
         yield f"- {title}: {listed(name for name in missing if not LEFT_OUT.search(name)) or 'none'}."
 

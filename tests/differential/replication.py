@@ -22,7 +22,9 @@ from typing import Any
 from loomtools import dataset, resp, server
 from loomtools.link import Link
 from loomtools.ports import free_ports
+from loomtools.reference import series
 from replication_traffic import Traffic
+from replies import Reference, allow_for
 from syntax import read_commands
 from wire import Connection, Lost
 
@@ -82,7 +84,9 @@ class Checker:
 
     def read(self, node: server.Server) -> dataset.Dataset:
         with resp.Connection(node.port) as client:
-            return dataset.read(client, self.deliveries)
+            found = dataset.read(client, self.deliveries)
+        # Since 7.2 Redis digests scores in another form. The values themselves are still compared.
+        return found if Reference.version < (7, 2) else {name: found[name] for name in found.keys() - {dataset.DIGEST}}
 
     def check_data(self) -> None:
         """Repeats the comparison a few times, because keys may expire between the two reads."""
@@ -241,6 +245,8 @@ class Campaign:
 
 def main(options: argparse.Namespace) -> int:
     print(f"seed {options.seed}", flush=True)
+    if version := series(options.reference):
+        allow_for(version[1:])
     port = free_ports(2)
     with Link(port) as link, server.Fleet([], tempfile.mkdtemp(prefix="loomcache-diff-")) as fleet:
         for role in ("master", "replica"):
