@@ -33,7 +33,7 @@ struct CallOrigin {
   bool touches = true;
   bool tracks = false;       // CLIENT TRACKING covers this call.
   bool no_loop = false;      // See TrackingClient.
-  bool only_client = false;  // The rest is left out. Needs Feature::kTransactions.
+  bool only_client = false;  // The rest is left out. Needs call format 3.
   bool operator==(const CallOrigin&) const = default;
 };
 
@@ -66,8 +66,7 @@ struct PartitionCall {
   const Command* strictest() const;
   bool may_write() const { return (strictest()->flags & (kWrite | kMayWrite)) != 0; }
   bool has_script() const;
-  uint64_t script_id() const;  // A hash of the sources, digests or names of its scripts.
-  size_t bytes() const;        // Estimates its memory use.
+  size_t bytes() const;  // Estimates its memory use.
 };
 
 // The command with the stricter admission rules. Either may be null.
