@@ -53,6 +53,11 @@ std::optional<PositionOptions> ParsePositionOptions(Call& call) {
     const std::optional<int64_t> value = ParseInteger(call.args[i + 1]);
     if (EqualsIgnoreCase(call.args[i], "rank")) {
       if (!value) return fail(kNotAnInteger);
+      if (*value == INT64_MIN) {
+        return fail(
+            "ERR value is out of range, value must between -9223372036854775807 and "
+            "9223372036854775807");
+      }
       if (*value == 0) {
         return fail(
             "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or "
