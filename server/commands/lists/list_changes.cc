@@ -187,9 +187,7 @@ void LPos(Call& call) {
   std::vector<size_t> indexes;
   const bool from_back = options->rank < 0;
   const auto rank = static_cast<uint64_t>(options->rank);
-  // Redis cannot negate INT64_MIN. It then skips nothing and ignores COUNT.
-  const bool boundless = options->rank == std::numeric_limits<int64_t>::min();
-  const size_t skipped = boundless ? 0 : (from_back ? 0 - rank : rank) - 1;
+  const size_t skipped = (from_back ? 0 - rank : rank) - 1;
   if (found.value != nullptr) {
     const size_t wanted = !options->count ? 1
                           : boundless     ? 0
