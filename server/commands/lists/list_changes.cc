@@ -189,9 +189,7 @@ void LPos(Call& call) {
   const auto rank = static_cast<uint64_t>(options->rank);
   const size_t skipped = (from_back ? 0 - rank : rank) - 1;
   if (found.value != nullptr) {
-    const size_t wanted = !options->count ? 1
-                          : boundless     ? 0
-                                          : static_cast<size_t>(*options->count);
+    const auto wanted = static_cast<size_t>(options->count.value_or(1));
     const size_t matches_max = wanted == 0 || wanted > kAll - skipped ? kAll : wanted + skipped;
     const size_t compared_max =
         options->compared_max == 0 ? kAll : static_cast<size_t>(options->compared_max);
