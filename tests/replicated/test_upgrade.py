@@ -76,7 +76,8 @@ class Upgrade(ThreeNodes):
         self.refused("once all nodes run", client, "SELECT", 128)
         for command in ("MOVE", "key", 128), ("COPY", "key", "key", "DB", 128), ("SWAPDB", 0, 128):
             self.refused("out of range", client, *command)
-        self.refused("once all nodes run", client, "EVAL", "redis.call('select', 128)", 0)
+        # The leader runs the script, and may be of either version.
+        self.refused("once all nodes run|out of range", client, "EVAL", "redis.call('select', 128)", 0)
         self.assertIsNone(why_replicas_differ(fleet, 1))
 
         third.command += ["--databases", "1024"]
