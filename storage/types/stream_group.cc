@@ -76,7 +76,7 @@ void StreamGroup::DeleteConsumer(NamedConsumer& consumer) {
 
 void StreamGroup::SetPending(const PendingEntry& entry) {
   PendingEntry newest = entry;
-  newest.turn = ++turns_;
+  newest.turn = turns_ + 1;
   Put(newest);
 }
 
@@ -85,6 +85,7 @@ void StreamGroup::Release(StreamId id, uint64_t deliveries) {
 }
 
 void StreamGroup::Put(const PendingEntry& entry) {
+  turns_ = std::max(turns_, entry.turn);  // A journal may be refilling a group that was deleted.
   PendingEntry* known = pending_.Find(entry.id);
   JournalPending(entry.id, known);
   if (known != nullptr) {

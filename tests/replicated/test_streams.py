@@ -66,7 +66,7 @@ class Failover(ThreeNodes):
                          add)[-1]
         self.leader.call("XNACK", "s", "g", "FAIL", "IDS", 1, added, "FORCE")
         self.leader.kill()
-        self.eventually(lambda: self.follower.answers("XLEN", "s") and self.follower.answers("SET", "k", 1), True)
+        self.eventually(lambda: self.follower.answers("SET", "k", 1), "OK")
         self.assertEqual(pipeline(self.connect(self.follower), add, "XPENDING s g - + 9", "XINFO CONSUMERS s g"),
                          [added, [[added, b"", -1, 0]], []])
 

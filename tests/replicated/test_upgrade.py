@@ -72,7 +72,7 @@ class Upgrade(ThreeNodes):
         replace(fleet, first, sys.argv[1])
         add = ("XADD", "astream", "IDMP", "p", "m", "*", "a", "b")
         self.refused("^TRYAGAIN", third, *add)
-        self.eventually(lambda: third.answers(*add), True)
+        self.eventually(lambda: third.answers(*add) is not None, True)
         self.assertEqual(first.call(*add), second.call(*add))
 
     def test_one_redis(self) -> None:
