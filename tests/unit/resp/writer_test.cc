@@ -80,8 +80,7 @@ TEST_CASE("resp: what RESP2 lacks is written as Redis replaces it") {
   CHECK(both([](Writer& w) { w.Bool(true); }) == ":1\r\n|#t\r\n");
   CHECK(both([](Writer& w) { w.Bool(false); }) == ":0\r\n|#f\r\n");
   CHECK(both([](Writer& w) { w.Verbatim("abc", "txt"); }) == "$3\r\nabc\r\n|=7\r\ntxt:abc\r\n");
-  CHECK(both([](Writer& w) { w.Double(3.1); }) ==
-        "$18\r\n3.1000000000000001\r\n|,3.1000000000000001\r\n");
+  CHECK(both([](Writer& w) { w.Double(3.1); }) == "$3\r\n3.1\r\n|,3.1\r\n");
 }
 
 TEST_CASE("resp: doubles are printed as Redis prints them, and read back unchanged") {
