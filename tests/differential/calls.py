@@ -260,6 +260,9 @@ def tame(words):
         # Redis 8.0 takes a negative offset of a range for 0. Other versions return nothing.
         if Reference.version == (8, 0) and word.lower() == "limit" and words[0][:1] in "zZ":
             words[at + 1] = words[at + 1].removeprefix("-")
+    # In a small list, Redis since 7.2 cuts LSET's index to 32 bits, and changes an element instead of refusing.
+    if Reference.version >= (7, 2) and words[0].lower() == "lset" and len(words) > 2 and len(words[2]) > 9:
+        words[2] = "1000000"
     place, low, high = GREEDY.get(words[0].lower(), (0, 0, 0))
     if 0 < place < len(words):
         try:
