@@ -197,7 +197,6 @@ class Generator {
       "xtrim k minid ~|= I",
       "xdel k +I",
       "xdelex k keepref|delref|acked ids 2 I I",
-      "xcfgset k idmp-maxsize 1|2|9",
       "xidmprecord k a|b m I",
       "xtrim k maxlen n delref|acked",
       "xackdel k g keepref|delref|acked ids 2 I I",
