@@ -5,6 +5,7 @@
 
 #include "server/admin/info_parts.h"
 #include "server/config/setting_table.h"
+#include "server/io/process_memory.h"
 #include "server/shard/shard.h"
 
 namespace server {
@@ -56,6 +57,7 @@ std::string MemorySection(const InfoParts& parts) {
   section.Add("allocator_allocated", memory.allocated);
   section.Add("allocator_active", memory.active);
   section.Add("allocator_resident", memory.mapped);
+  section.Add("allocator_muzzy", ReadAllocatorMemory().muzzy);
   section.AddBytes("total_system_memory", total);
   const scripting::FunctionSetPtr functions = shared.scripts.functions.Get();
   uint64_t function_bytes = 0;
@@ -91,6 +93,7 @@ std::string MemorySection(const InfoParts& parts) {
   section.Add("mem_cluster_links", parts.Sum(&ShardInfo::peer_queued_bytes));
   section.Add("mem_aof_buffer", 0);  // See aof_buffer_length.
   section.Add("mem_allocator", memory.allocator);
+  section.Add("mem_overhead_db_hashtable_rehashing", 0);  // A table grows without a second one.
   section.Add("active_defrag_running", 0);
   // A database that was cleared counts as one object.
   section.Add("lazyfree_pending_objects", shared.lazy_free.pending());

@@ -353,6 +353,7 @@ std::string StatsSection(const InfoParts& parts) {
               parts.Sum(&ShardInfo::closed_for_output));
   AddEventLoops(parts, section);
   AddDenials(shared.counters, section);
+  section.Add("keyspace_forwarded_hits", parts.Sum(&ShardInfo::forwarded_hits));
   section.Add("total_moved_replies", parts.Sum(&ShardInfo::moved));
   return section.text();
 }

@@ -32,6 +32,7 @@ void CopyCounters(const ShardStats& stats, ShardInfo& info) {
   info.expiry_cut_short = stats.expiry_cut_short.get();
   info.keyspace_hits = stats.keyspace_hits.get();
   info.keyspace_misses = stats.keyspace_misses.get();
+  info.forwarded_hits = stats.forwarded_hits.get();
   info.moved = stats.moved.get();
   info.log_writes = stats.log_writes.get();
   info.checkpoints = stats.checkpoints.get();

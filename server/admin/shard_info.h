@@ -47,6 +47,7 @@ struct ShardInfo {
   uint64_t expiry_cut_short = 0;
   uint64_t keyspace_hits = 0;
   uint64_t keyspace_misses = 0;
+  uint64_t forwarded_hits = 0;
   uint64_t moved = 0;
   uint64_t log_writes = 0;
   uint64_t checkpoints = 0;

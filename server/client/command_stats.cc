@@ -140,6 +140,7 @@ void CommandStats::EndRemote(std::string_view script_replies) {
 
 void CommandStats::Add(const RemoteCounts& counts) {
   counters_.keyspace_hits.Add(counts.hits);
+  counters_.forwarded_hits.Add(counts.hits);
   counters_.keyspace_misses.Add(counts.misses);
   for (const RemoteCounts::Row& row : counts.rows) {
     CommandStat& stat = Of(*row.command);

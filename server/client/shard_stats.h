@@ -50,6 +50,7 @@ struct ShardStats {
   Counter cpu_micros;  // Of this thread.
   Counter keyspace_hits;
   Counter keyspace_misses;
+  Counter forwarded_hits;    // The share of keyspace_hits that other nodes have reported.
   Counter expiry_ns;         // Time spent in active expiry.
   Counter expiry_cut_short;  // Expiry cycles that ran out of time.
   Counter moved;             // Replies that sent a client elsewhere.
@@ -95,6 +96,7 @@ struct ShardStats {
                              &cpu_micros,
                              &keyspace_hits,
                              &keyspace_misses,
+                             &forwarded_hits,
                              &expiry_ns,
                              &expiry_cut_short,
                              &moved,

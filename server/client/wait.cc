@@ -1,6 +1,7 @@
 #include "server/client/wait.h"
 
 #include <algorithm>
+#include <optional>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -117,14 +118,12 @@ class SyncWait : public std::enable_shared_from_this<SyncWait> {
         answer_(std::move(answer)),
         progress_(request_.writes.size()) {}
 
-  void Start() {
-    if (services_.state.clustered() || request_.goal.replicas == 0) return Poll();
-    services_.replication.DescribeReplication(
-        [self = shared_from_this()](const ReplicationStatus& status) {
-          if (status.replicas.empty()) return self->Poll();
-          self->answer_(commands::ErrorReply(
-              "ERR WAITAOF cannot count replicas that are attached with REPLICAOF; use WAIT"));
-        });
+  void Poll() {
+    for (size_t i = 0; i < progress_.size() && answer_; ++i)
+      request_.writes[i].index == 0 ? AskIndex(i) : AskReplicas(i);
+    if (!services_.state.clustered() && request_.goal.replicas > 0) AskStream();
+    pause_ms_ = std::min(2 * pause_ms_, kWaitPauseMsMax);
+    services_.scheduler.After(pause_ms_, [self = shared_from_this()] { self->OnTimer(); });
   }
 
  private:
@@ -145,13 +144,6 @@ class SyncWait : public std::enable_shared_from_this<SyncWait> {
     if (!state.clustered()) return {.leader = self, .replicas = {self}};
     const PartitionPlacement* placement = state.PlacementOf(request_.writes[i].partition);
     return placement != nullptr ? *placement : PartitionPlacement();
-  }
-
-  void Poll() {
-    for (size_t i = 0; i < progress_.size() && answer_; ++i)
-      request_.writes[i].index == 0 ? AskIndex(i) : AskReplicas(i);
-    pause_ms_ = std::min(2 * pause_ms_, kWaitPauseMsMax);
-    services_.scheduler.After(pause_ms_, [self = shared_from_this()] { self->OnTimer(); });
   }
 
   void OnTimer() {
@@ -182,6 +174,22 @@ class SyncWait : public std::enable_shared_from_this<SyncWait> {
     }
   }
 
+  // Replicas that are attached with REPLICAOF report offsets in the stream. Once one of them has
+  // received the write, the stream's end is behind it.
+  void AskStream() {
+    const auto on_status = [self = shared_from_this()](const ReplicationStatus& status) {
+      if (!self->stream_offset_) self->stream_offset_ = status.offset;
+      self->stream_replicas_ = std::ranges::count_if(status.replicas, [&](const auto& replica) {
+        return replica.synced_offset >= *self->stream_offset_;
+      });
+    };
+    AskLeader(services_, request_.writes[0],
+              [&services = services_, on_status](const Outcome& outcome) {
+                if (ParseReplicaCount(outcome.reply).replicas > 0)
+                  services.replication.DescribeReplication(on_status);
+              });
+  }
+
   // Without a goal, it reports what is confirmed by the first timer.
   void OnSynced(size_t i, raft::NodeId node) {
     if (!progress_[i].synced.insert(node).second) return;
@@ -203,6 +211,7 @@ class SyncWait : public std::enable_shared_from_this<SyncWait> {
       reached.followers = std::min(reached.followers, followers);
       reached.all = reached.all && synced.size() >= placement.replicas.size();
     }
+    reached.followers += stream_replicas_;
     return reached;
   }
 
@@ -226,6 +235,8 @@ class SyncWait : public std::enable_shared_from_this<SyncWait> {
   WaitRequest request_;
   std::function<void(std::string)> answer_;  // Null once it was called.
   std::vector<Progress> progress_;           // For each write.
+  std::optional<int64_t> stream_offset_;
+  int64_t stream_replicas_ = 0;
   const int64_t began_ms_ = services_.wall_ms();
   int64_t pause_ms_ = 1;
 };
@@ -235,7 +246,7 @@ class SyncWait : public std::enable_shared_from_this<SyncWait> {
 void WaitForReplicas(Services& services, WaitRequest request,
                      std::function<void(std::string reply)> answer) {
   if (request.goal.on_disk)
-    return std::make_shared<SyncWait>(services, std::move(request), std::move(answer))->Start();
+    return std::make_shared<SyncWait>(services, std::move(request), std::move(answer))->Poll();
   std::make_shared<ReplicaWait>(services, std::move(request), std::move(answer))->Poll();
 }
 

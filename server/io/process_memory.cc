@@ -46,9 +46,11 @@ AllocatorMemory ReadAllocatorMemory() {
   uint64_t epoch = 1;
   size_t size = sizeof epoch;
   mallctl("epoch", &epoch, &size, &epoch, size);
+  const std::string muzzy = "stats.arenas." + std::to_string(MALLCTL_ARENAS_ALL) + ".pmuzzy";
   return {.allocated = ReadStatistic("stats.allocated"),
           .active = ReadStatistic("stats.active"),
-          .resident = ReadStatistic("stats.resident")};
+          .resident = ReadStatistic("stats.resident"),
+          .muzzy = ReadStatistic(muzzy.c_str()) * ReadStatistic("arenas.page")};
 }
 
 void PurgeAllocator() {

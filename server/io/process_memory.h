@@ -11,6 +11,7 @@ struct AllocatorMemory {
   uint64_t allocated = 0;  // In use by the program.
   uint64_t active = 0;     // Pages that hold allocations.
   uint64_t resident = 0;   // Active pages, and pages kept for reuse.
+  uint64_t muzzy = 0;      // Unused pages that the kernel may take back at any time.
 };
 
 uint64_t ResidentBytes();

@@ -72,8 +72,8 @@ class ShardReplication final : public ReplicationApi {
   void AddReplica(SyncRequest request) override {
     home_.Post([this, request = std::move(request)] { node_->server().Add(request); });
   }
-  void OnReplicaAcknowledged(ClientAddress client, int64_t offset) override {
-    home_.Run([this, client, offset] { node_->server().OnAcknowledged(client, offset); });
+  void OnReplicaAcknowledged(ClientAddress client, int64_t offset, int64_t synced) override {
+    home_.Run([=, this] { node_->server().OnAcknowledged(client, offset, synced); });
   }
   void OnReplicaClosed(ClientAddress client) override {
     home_.Post([this, client] { node_->server().OnClosed(client); });

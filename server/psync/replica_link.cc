@@ -178,9 +178,10 @@ void ReplicaLink::OnSession(std::function<void(Shard&, ClientSession&)> action) 
   });
 }
 
-void ReplicaLink::OnAcknowledged(int64_t offset) {
+void ReplicaLink::OnAcknowledged(int64_t offset, int64_t synced) {
   if (state_ < State::kTransferring) return;
   acknowledged_ = std::max(acknowledged_, offset);
+  synced_ = synced;
   alive_ms_ = now_ms();
 }
 
@@ -212,7 +213,8 @@ ReplicationStatus::Replica ReplicaLink::Describe() const {
           .port = request_.options.port,
           .state = online ? "online" : stage,
           .offset = std::max<int64_t>(acknowledged_, 0),
-          .lag_s = online ? static_cast<int64_t>((now_ms() - alive_ms_) / 1000) : 0};
+          .lag_s = online ? static_cast<int64_t>((now_ms() - alive_ms_) / 1000) : 0,
+          .synced_offset = synced_};
 }
 
 }  // namespace server

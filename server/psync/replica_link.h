@@ -70,7 +70,7 @@ class ReplicaLink {
 
   // Sends the next chunk if it can. Closes the link at client-output-buffer-limit.
   void Send(Backlog& backlog);
-  void OnAcknowledged(int64_t offset);
+  void OnAcknowledged(int64_t offset, int64_t synced);
   void OnSecond();
 
   State state() const { return state_; }
@@ -99,6 +99,7 @@ class ReplicaLink {
   uint64_t file_sent_bytes_ = 0;
   int64_t offset_ = INT64_MAX;
   int64_t acknowledged_ = -1;
+  int64_t synced_ = -1;
   uint64_t alive_ms_ = now_ms();
   uint64_t below_soft_limit_ms_ = now_ms();
   base::Lifetime lifetime_;

@@ -38,9 +38,9 @@ void SyncServer::OnClosed(ClientAddress client) {
   Schedule();
 }
 
-void SyncServer::OnAcknowledged(ClientAddress client, int64_t offset) {
+void SyncServer::OnAcknowledged(ClientAddress client, int64_t offset, int64_t synced) {
   for (const auto& link : links_) {
-    if (link->request().client == client) link->OnAcknowledged(offset);
+    if (link->request().client == client) link->OnAcknowledged(offset, synced);
   }
   Schedule();
 }

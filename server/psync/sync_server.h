@@ -24,7 +24,7 @@ class SyncServer {
   // No command may be running during these two.
   void Add(SyncRequest request);
   void OnClosed(ClientAddress client);
-  void OnAcknowledged(ClientAddress client, int64_t offset);
+  void OnAcknowledged(ClientAddress client, int64_t offset, int64_t synced);
 
   void OnFunctionsChanged();
   void Tick(uint64_t now_ms);

@@ -144,6 +144,57 @@ def check_values(binary: str) -> None:
     print("values agree with what was done")
 
 
+def check_newer_values(binary: str) -> None:
+    """The fields that Redis 7.2 and 7.4 have added."""
+    with started(binary, "--appendonly", "yes", "--appendfsync", "no") as port, \
+            Connection(port) as client, Connection(port) as listener, Connection(port) as waiting:
+        def numbers(names: str) -> list[int]:
+            shown = info(client)
+            return [int(shown[name]) for name in names.split()]
+
+        assert info(client)["listener0"].endswith(f",port={port}")
+        listener.call("SUBSCRIBE", "news")
+        client.call("WATCH", "a", "b")
+        waiting.call("WATCH", "b")
+        assert numbers("pubsub_clients watching_clients total_watched_keys") == [1, 2, 2]
+        client.call("XGROUP", "CREATE", "stream", "group", "$", "MKSTREAM")
+        waiting.send("XREADGROUP", "GROUP", "group", "one", "BLOCK", "0", "STREAMS", "stream", ">")
+        wait("nobody waits", lambda: numbers("total_blocking_keys total_blocking_keys_on_nokey") == [1, 1])
+
+        client.call("HSET", "hash", "a", "1", "b", "2", "c", "3")
+        client.call("HEXPIRE", "hash", "1000", "FIELDS", "1", "c")
+        client.call("HPEXPIRE", "hash", "1", "FIELDS", "2", "a", "b")
+        wait("no field expires", lambda: numbers("expired_subkeys") == [2])
+        assert info(client)["db0"].endswith(",subexpiry=1")
+
+        client.send("AUTH", "nobody", "wrong")
+        client.read_or_error()
+        assert numbers("acl_access_denied_auth acl_access_denied_key") == [1, 0]
+        client.call("CONFIG", "SET", "client-output-buffer-limit", "pubsub 1000 0 0")
+        client.call("PUBLISH", "news", "x" * 500_000)
+        wait("no subscriber is closed", lambda: numbers("client_output_buffer_limit_disconnections") == [1])
+        assert min(numbers("eventloop_cycles eventloop_duration_sum eventloop_duration_cmd_sum")) > 0
+        client.call("CONFIG", "RESETSTAT")
+        wait("statistics are not reset", lambda: numbers("expired_subkeys acl_access_denied_auth") == [0, 0])
+    print("newer values agree with what was done")
+
+
+def check_waitaof(binary: str) -> None:
+    """Only a replica with a log counts."""
+    with started(binary, "--appendonly", "yes", "--appendfsync", "no") as port, Connection(port) as client:
+        client.call("SET", "k", "1")
+        assert client.call("WAITAOF", "1", "0", "0") == [1, 0]
+        follow = ["--replicaof", "127.0.0.1", str(port), "--appendfsync", "always", "--appendonly"]
+        client.call("CONFIG", "SET", "repl-diskless-sync-delay", "0")
+        with started(binary, *follow, "yes"), started(binary, *follow, "no"):
+            client.socket.settimeout(PATIENCE_S)
+            assert client.call("WAIT", "2", "0") == 2
+            client.call("SET", "k", "2")
+            assert client.call("WAITAOF", "1", "1", "0") == [1, 1]
+            assert client.call("WAITAOF", "0", "2", "100")[1] <= 1
+    print("WAITAOF counts the replicas that have synced")
+
+
 def ask_http(port: int, method: str, key: str, body: bytes | None = None) -> tuple[int, str]:
     """As the user alice."""
     connection = http.client.HTTPConnection("127.0.0.1", port, timeout=10)
@@ -180,6 +231,8 @@ def main() -> int:
         for appendonly in ("no", "yes"):
             check_fields(binary, appendonly)
     check_values(binary)
+    check_newer_values(binary)
+    check_waitaof(binary)
     check_http_users(binary)
     return 0
 

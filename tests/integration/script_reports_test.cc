@@ -44,7 +44,7 @@ TEST_CASE("scripts: INFO, SLOWLOG and MEMORY answer for all threads of a server"
       return client.Call({"EVAL", InfoFieldScript("connected_clients"), "0"}) == "8";
     }));
     CHECK(client.Call({"EVAL", "redis.call('set', 'key', 1) " + InfoFieldScript("db0"), "0"}) ==
-          "keys=1,expires=0,avg_ttl=0");
+          "keys=1,expires=0,avg_ttl=0,subexpiry=0");
     CHECK(client.Call({"EVAL_RO",
                        "redis.setresp(3) return redis.call('info').verbatim_string.format", "0"}) ==
           "txt");

@@ -39,11 +39,18 @@ class ThreeNodes(unittest.TestCase):
             self.assertEqual(read(), expected)
 
     def wait_blocked(self, count: int) -> None:
-        self.eventually(lambda: info(self.fleet.master())["blocked_clients"], str(count))
+        self.eventually(lambda: sum(int(info(node)["blocked_clients"]) for node in self.fleet.servers if node.is_running()),
+                        count)
 
 
 def info(node: server.Server) -> dict[str, str]:
     return resp.info(node.port)
+
+
+def own_hits(node: server.Server) -> int:
+    """The hits of the reads that the node has served itself."""
+    shown = info(node)
+    return int(shown["keyspace_hits"]) - int(shown["keyspace_forwarded_hits"])
 
 
 def pipeline(client: resp.Connection, *commands: str) -> list[Any]:

@@ -107,7 +107,7 @@ class Failover(ThreeNodes):
         self.connect(self.follower).send("BLPOP", "queue", 0)
         self.wait_blocked(1)
         self.follower.kill()
-        self.wait_blocked(0)
+        self.eventually(lambda: info(self.leader)["total_blocking_keys"], "0")
         self.assertEqual(pipeline(self.connect(self.other), "RPUSH queue job", "LLEN queue"), [1, 1])
 
     def test_databases_survive_a_checkpoint_and_a_restart(self) -> None:

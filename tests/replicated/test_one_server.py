@@ -3,7 +3,7 @@
 import signal
 import subprocess
 
-from fixture import ELECTING, ThreeNodes, info, main, pipeline, server
+from fixture import ELECTING, ThreeNodes, info, main, own_hits, pipeline, server
 
 
 class OneServer(ThreeNodes):
@@ -13,7 +13,7 @@ class OneServer(ThreeNodes):
         for node in self.fleet.servers:
             shown = info(node)
             self.assertEqual((shown["redis_mode"], shown["cluster_enabled"]), ("standalone", "0"))
-            self.assertEqual(shown["db3"], "keys=1,expires=0,avg_ttl=0")
+            self.assertEqual(shown["db3"], "keys=1,expires=0,avg_ttl=0,subexpiry=0")
             self.assertEqual(shown["master_replid"], info(self.leader)["master_replid"])
             for probe in ("INFO", "NODES", "SLOTS", "SHARDS"):
                 self.refused("cluster support disabled", node, "CLUSTER", probe)
@@ -86,13 +86,13 @@ class OneServer(ThreeNodes):
         self.start()
         client = self.connect(self.follower)
         self.assertEqual(pipeline(client, "SET a 1", "GET a"), ["OK", b"1"])
-        self.assertEqual(info(self.follower)["keyspace_hits"], "0")
+        self.assertEqual(own_hits(self.follower), 0)
         client.call("CONFIG", "SET", "cluster-follower-reads", "yes")
         self.assertEqual(client.call("EVAL", "return redis.call('incr', 'a')", 0), 2)
         self.assertEqual(pipeline(client, "INCR a", "CLIENT GETNAME", *["GET a"] * 600)[-1], b"3")
         client.call("WATCH", "a")
         self.assertEqual(pipeline(client, "GET a", "UNWATCH"), [b"3", "OK"])
-        self.assertEqual(info(self.follower)["keyspace_hits"], "0")
+        self.assertEqual(own_hits(self.follower), 0)
 
         self.eventually(lambda: client.call("GET", "a"), b"3")
         self.other.kill()

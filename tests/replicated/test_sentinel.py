@@ -1,6 +1,6 @@
 """The Sentinel protocol."""
 
-from fixture import ELECTING, ThreeNodes, info, main, pipeline, replicated, resp, server
+from fixture import ELECTING, ThreeNodes, info, main, own_hits, pipeline, replicated, resp, server
 
 NAME = replicated.NAME
 
@@ -140,12 +140,12 @@ class Sentinel(ThreeNodes):
             writer.call("INCR", "a")
             self.assertEqual([int(client.call("GET", "a")) for client in (writer, reader, early)], [count] * 3)
             self.assertEqual(pipeline(reader, "MULTI", "GET a", "EXEC")[-1], [b"%d" % count])
-        self.assertEqual(info(former)["keyspace_hits"], "0")
+        self.assertEqual(own_hits(former), 0)
 
         reader.call("READONLY")
         for client in (reader, self.connect(former)):
-            before = info(former)["keyspace_hits"]
-            self.eventually(lambda: client.call("GET", "a") and info(former)["keyspace_hits"] != before, True)
+            before = own_hits(former)
+            self.eventually(lambda: client.call("GET", "a") and own_hits(former) != before, True)
 
     def test_acl_users_log_in_to_the_port_with_their_own_rights(self) -> None:
         self.start("--sentinel-requirepass", "secret")

@@ -62,6 +62,7 @@ struct ReplicationStatus {
     std::string_view state;  // A literal, as in INFO.
     int64_t offset;
     int64_t lag_s;
+    int64_t synced_offset = -1;  // -1 unless it has reported one.
   };
   struct Syncs {
     uint64_t full = 0;
@@ -95,7 +96,8 @@ class ReplicationApi {
 
   // The client gets everything else through Session::Push.
   virtual void AddReplica(SyncRequest request) = 0;
-  virtual void OnReplicaAcknowledged(ClientAddress client, int64_t offset) = 0;
+  // `synced` is the offset up to which its log is on disk, or -1.
+  virtual void OnReplicaAcknowledged(ClientAddress client, int64_t offset, int64_t synced) = 0;
   virtual void OnReplicaClosed(ClientAddress client) = 0;
 
   virtual void DescribeReplication(std::function<void(ReplicationStatus)> done) = 0;

@@ -126,8 +126,11 @@ void ReplConf(SessionCall& call) {
     if (!call.session.multi.executing &&
         (acknowledges || EqualsIgnoreCase(call.args[i], "getack"))) {
       const std::optional<int64_t> offset = ParseInteger(call.args[i + 1]);
+      const bool has_synced =
+          i + 3 < call.args.size() && EqualsIgnoreCase(call.args[i + 2], "fack");
+      const int64_t synced = has_synced ? ParseInteger(call.args[i + 3]).value_or(-1) : -1;
       if (acknowledges && offset && call.session.is_replica())
-        call.node.replication.OnReplicaAcknowledged(call.session.address, *offset);
+        call.node.replication.OnReplicaAcknowledged(call.session.address, *offset, synced);
       return;
     }
     const std::string error =

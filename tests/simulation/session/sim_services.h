@@ -99,7 +99,7 @@ class SimServices final : public server::MaintenanceApi,
   }
   void DisconnectMaster(std::function<void(bool)> done) override { Later(done, false); }
   void AddReplica(server::SyncRequest) override {}
-  void OnReplicaAcknowledged(server::ClientAddress, int64_t) override {}
+  void OnReplicaAcknowledged(server::ClientAddress, int64_t, int64_t) override {}
   void OnReplicaClosed(server::ClientAddress) override {}
   void DescribeReplication(std::function<void(server::ReplicationStatus)> done) override {
     Later(done, server::ReplicationStatus{});

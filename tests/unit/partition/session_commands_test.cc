@@ -158,6 +158,9 @@ TEST_CASE("session: SAVE answers when the checkpoint has ended, BGSAVE when it h
   std::exchange(node.checkpoint, nullptr)("disk full");
   CHECK(session.TakeLate() == "-ERR disk full\r\n");
   CHECK(node.Run(session, {"bgsave", "x"}) == kSyntax);
+  CHECK(node.Run(session, {"bgsave", "cancel"}).starts_with("-ERR Background saving is currently"));
+  CHECK(node.Run(session, {"bgsave"}) == "+Background saving started\r\n");
+  CHECK(node.Run(session, {"bgsave", "cancel"}) == "+Background saving cancelled\r\n");
   CHECK(node.Run(session, {"bgsave", "schedule"}) == "+Background saving started\r\n");
   std::exchange(node.checkpoint, nullptr)("");
   CHECK(node.Run(session, {"bgrewriteaof"}) ==
@@ -172,6 +175,7 @@ TEST_CASE("session: SHUTDOWN saves as configured or as told, and FORCE ends the 
   CHECK(node.Run(session, {"shutdown", "save", "nosave"}) == kSyntax);
   CHECK(node.Run(session, {"shutdown", "abort", "now"}) == kSyntax);
   CHECK(node.Run(session, {"shutdown", "abort"}) == "-ERR No shutdown in progress.\r\n");
+  CHECK(node.Run(session, {"shutdown", "failover"}).starts_with("-ERR SHUTDOWN FAILOVER is only"));
   CHECK(node.shutdowns.empty());
   CHECK(node.Run(session, {"shutdown"}).empty());
   node.values.save = {{3600, 1}};

@@ -211,7 +211,7 @@ class FakeNode final : ConfigApi,
     answer("+OK\r\n");
   }
   void AddReplica(SyncRequest request) override { syncs.push_back(std::move(request)); }
-  void OnReplicaAcknowledged(ClientAddress, int64_t offset) override {
+  void OnReplicaAcknowledged(ClientAddress, int64_t offset, int64_t) override {
     asked.push_back("ack " + std::to_string(offset));
   }
 
