@@ -39,8 +39,7 @@ class ThreeNodes(unittest.TestCase):
             self.assertEqual(read(), expected)
 
     def wait_blocked(self, count: int) -> None:
-        self.eventually(lambda: sum(int(info(node)["blocked_clients"]) for node in self.fleet.servers if node.is_running()),
-                        count)
+        self.eventually(lambda: sum(int(info(node)["blocked_clients"]) for node in self.fleet.servers), count)
 
 
 def info(node: server.Server) -> dict[str, str]:

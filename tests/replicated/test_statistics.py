@@ -132,7 +132,8 @@ class Forwarded(Spanning):
         self.assertEqual(scan("SLOT", slot), [A.encode(), b"{%s}2" % A.encode()])
         self.refused("Invalid cursor", self.client, "CLUSTERSCAN", 5)
 
-        stats = [each for client in self.clients for each in client.call("CLUSTER", "SLOT-STATS", "SLOTSRANGE", 0, 16383)]
+        stats = [each for client in self.clients
+                 for each in client.call("CLUSTER", "SLOT-STATS", "SLOTSRANGE", 0, 16383)]
         self.assertEqual((len(stats), sum(each[1][1] for each in stats)), (16384, len(keys)))
         self.assertEqual(self.cluster.leader_of(A).call("CLUSTER", "SLOT-STATS", "ORDERBY", "key-count", "LIMIT", 1),
                          [[slot, [b"key-count", 2]]])
