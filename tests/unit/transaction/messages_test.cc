@@ -65,6 +65,22 @@ TEST_CASE("steps: damaged bytes are refused or mean exactly what they say") {
   }
 }
 
+TEST_CASE(
+    "steps: a trial that leaves its key's database, or writes under a read lock, is refused") {
+  const auto is_accepted = [](const StoredCommand& command, bool writes) {
+    StepRequest request{.id = {1, 2}, .lock = {.claim = {.writes = writes}}, .extended = true};
+    request.lock.trials.push_back({.of = {0, "a", 1}, .operations = {{command}}});
+    const std::optional<StepRequest> received = StepRequestOf(CallOf(request));
+    return received && received->lock.trials.at(0).operations.at(0).command == command;
+  };
+  CHECK(is_accepted(Stored("lpop a"), true));
+  CHECK(is_accepted(Stored("llen a"), false));
+  CHECK_FALSE(is_accepted(Stored("lpop a"), false));
+  CHECK_FALSE(is_accepted(Stored("flushall"), true));
+  CHECK_FALSE(is_accepted(Stored("lpop"), true));
+  CHECK_FALSE(is_accepted({1, {"lpop", "a"}}, true));
+}
+
 TEST_CASE("steps: a request that a participant cannot run is refused") {
   using Damage = void (*)(StepRequest&);
   const std::map<std::string, Damage> changes = {
@@ -75,7 +91,7 @@ TEST_CASE("steps: a request that a participant cannot run is refused") {
       {"ledger", [](StepRequest& r) { r.work.effects[0].database = storage::kLedgerDatabase; }},
       {"copy", [](StepRequest& r) { r.lock.copies[0].database = -1; }},
       {"listing", [](StepRequest& r) { r.lock.listed = {storage::kDatabases}; }},
-      {"watch", [](StepRequest& r) { r.lock.watches[0].database = 1000; }},
+      {"watch", [](StepRequest& r) { r.lock.watches[0].database = storage::kDatabases; }},
       {"event", [](StepRequest& r) { r.work.events[0].database = -1; }},
       {"probe that writes", [](StepRequest& r) { r.lock.probes = {Stored("del a")}; }},
       {"no words", [](StepRequest& r) { r.work.commands = {Stored("")}; }},
