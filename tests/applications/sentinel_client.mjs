@@ -10,11 +10,12 @@ const ignore = () => {};
 let add;
 if (library === "ioredis") {
   const client = new Redis({ name: "mymaster", sentinels }).on("error", ignore);
-  add = (member) => client.sadd(library, member);
+  add = (key, member) => client.sadd(key, member);
 } else {
   const client = await createSentinel({ name: "mymaster", sentinelRootNodes: sentinels }).on("error", ignore).connect();
-  add = (member) => client.sAdd(library, member);
+  add = (key, member) => client.sAdd(key, member);
 }
 for (let number = 0; ; await sleep(5)) {
-  await add(String(number)).then(() => console.log(`${number++} ${Date.now() / 1000}`), ignore);
+  const key = `${library}:${number % Number(process.env.KEYS)}`;
+  await add(key, String(number)).then(() => console.log(`${number++} ${Date.now() / 1000}`), ignore);
 }
