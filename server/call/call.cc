@@ -135,12 +135,13 @@ bool Call::Require(Feature feature) {
   return false;
 }
 
-void Call::Block(std::span<const std::string_view> keys, int64_t timeout_ms,
-                 std::span<const std::string_view> as_args) {
+BlockRequest& Call::Block(std::span<const std::string_view> keys, int64_t timeout_ms,
+                          std::span<const std::string_view> as_args) {
   assert(may_block() && !keys.empty());
   context_.block->keys.assign(keys.begin(), keys.end());
   context_.block->timeout_ms = timeout_ms;
   if (!as_args.empty()) context_.block->args.assign(as_args.begin(), as_args.end());
+  return *context_.block;
 }
 
 void Call::ReadsWholeKeyspace() {

@@ -261,9 +261,8 @@ class Call {
   }
   // Blocks a command that has not replied. It runs again when one of `keys` changes, with `as_args`
   // if given. It gets a null array after `timeout_ms` (0: never).
-  void Block(std::span<const std::string_view> keys, int64_t timeout_ms,
-             std::span<const std::string_view> as_args = {});
-  void Poll() { context_.block->polls = true; }  // After Block. See BlockRequest::polls.
+  BlockRequest& Block(std::span<const std::string_view> keys, int64_t timeout_ms,
+                      std::span<const std::string_view> as_args = {});
 
   // Returns null where scripts may not run.
   CommandRunner* runner() const { return environment_.runner; }

@@ -41,8 +41,8 @@ void AwaitKeys(Call& call) {
       return call.reply.Integer(1);
   }
   if (!call.may_block()) return call.reply.Integer(0);
-  call.Block(keys, /*timeout_ms=*/0);
-  if (call.args[1] == "reader") call.Poll();  // Pending entries become idle.
+  call.Block(keys, /*timeout_ms=*/0).polls =
+      call.args[1] == "reader";  // Pending entries become idle.
 }
 
 }  // namespace server::commands

@@ -76,7 +76,9 @@ void MoveOrWait(Call& call, const Ends& ends, std::string_view seconds) {
   const FirstKey first = FindFirst(call, source, storage::Type::kList);
   if (!first.ok) return;
   if (first.item == nullptr) {
-    return call.may_block() ? call.Block(source, *timeout_ms) : call.reply.Null();
+    if (!call.may_block()) return call.reply.Null();
+    call.Block(source, *timeout_ms);
+    return;
   }
   if (MoveElement(call, ends)) {
     call.LogEffect({"lmove", call.args[1], call.args[2], Name(ends.from), Name(ends.to)});

@@ -323,8 +323,9 @@ class Reader {
     for (size_t i = 0; i < ids.size(); ++i) {
       if (args[ids_at + i] == "$") args[ids_at + i] = ids[i].view();
     }
-    call_.Block(request_.keys, *request_.timeout_ms, args);
-    if (request_.reader.claim_ms) call_.Poll();  // Pending entries become idle.
+    // Pending entries become idle as time passes.
+    call_.Block(request_.keys, *request_.timeout_ms, args).polls =
+        request_.reader.claim_ms.has_value();
   }
 
   Call& call_;
