@@ -70,7 +70,8 @@ FirstKey FindFirst(Call& call, std::span<const std::string_view> keys, storage::
 }
 
 void WaitForKeys(Call& call, std::span<const std::string_view> keys, int64_t timeout_ms) {
-  call.may_block() ? call.Block(keys, timeout_ms) : call.reply.NullArray();
+  if (!call.may_block()) return call.reply.NullArray();
+  call.Block(keys, timeout_ms);
 }
 
 void PopSome(Call& call, const PopKind& kind) {
