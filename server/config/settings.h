@@ -12,14 +12,14 @@
 
 namespace server {
 
-inline constexpr int64_t kDatabasesMax = 128;
+inline constexpr int64_t kDatabasesMax = 1024;
 
 enum class AppendFsync { kEverySec, kAlways, kNo };
 enum class ClusterView { kRedisCluster, kForwarding, kOneRedis };  // What clients see.
 enum class RdbSave { kYes, kOnCommand, kNo };
 enum class DiscoveryKind { kStatic, kEnv, kDns };
 enum class EndpointType { kIp, kHostname, kUnknown };
-enum class LogLevel { kDebug, kVerbose, kNotice, kWarning };
+enum class LogLevel { kDebug, kVerbose, kNotice, kWarning, kNothing };
 enum class TlsAuthClients { kNo, kYes, kOptional };
 enum class PipelineOrder { kConnection, kPartition };
 enum class ReadConsistency { kLease, kReadIndex };

@@ -46,13 +46,17 @@ void ShardServices::ConfigGet(std::vector<std::string> patterns, int resp_versio
 }
 
 void ShardServices::ConfigSet(Pairs pairs, bool whole_cluster, Answer answer) {
-  const auto set = [this, whole_cluster, pairs = std::move(pairs)]() -> std::string {
-    if (const auto result = node_.config.Set(pairs); !result)
-      return commands::ErrorReply(result.error());
-    if (whole_cluster) node_.shards.relay()->ShareWithOldNodes(pairs);
-    return commands::OkReply();
-  };
-  home_.Call(set, std::move(answer));
+  home_.Run([=, this, pairs = std::move(pairs), reply = home_.ReplyTo(std::move(answer))] {
+    if (!whole_cluster) {
+      const auto set = node_.config.Set(pairs);
+      return reply(set ? commands::OkReply() : commands::ErrorReply(set.error()));
+    }
+    node_.documents.shared_settings().Set(pairs, [=, this](const std::string& error) {
+      if (!error.empty()) return reply(commands::ErrorReply(error));
+      node_.shards.relay()->ShareWithOldNodes(pairs);
+      reply(commands::OkReply());
+    });
+  });
 }
 
 void ShardServices::ConfigRewrite(Answer answer) {
@@ -89,6 +93,7 @@ void ShardServices::ResetStats() {
   home_.Run([this] {
     node_.shards.OnAll([](Shard& shard) { shard.ResetStats(); });
     node_.shards.shared().lazy_free.ResetStats();
+    for (std::atomic<uint64_t>& count : node_.shards.shared().counters.denials) count = 0;
     node_.sampler.Reset();
     node_.saves.ResetStats();
     node_.replication->server().ResetStats();
@@ -104,6 +109,15 @@ void ShardServices::Checkpoint(bool with_file, Done answer) {
 }
 
 bool ShardServices::checkpoint_running() const { return node_.saves.status().running; }
+
+void ShardServices::CancelSave() {
+  node_.shards.On(0, [this](Shard&) { node_.saves.Cancel(); });  // Behind the start of the save.
+}
+
+void ShardServices::ConfirmSync(raft::NodeId node, uint32_t partition, raft::Index index,
+                                std::function<void()> done) {
+  node_.shards[shard_].sync_requests().Ask(node, partition, index, std::move(done));
+}
 
 int64_t ShardServices::last_checkpoint_s() const { return node_.saves.status().last_s; }
 

@@ -12,11 +12,17 @@ from servers import Server, free_port
 from wire import Connection, Lost, parse_all
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tools"))
-from loomtools.reference import is_comparable  # noqa: E402
+from loomtools import reference  # noqa: E402
 
 FILE = pathlib.Path(__file__).with_name("dialogues.txt")
 SKIPPED = 77
 TIMES = re.compile(r"usec(_per_call)?=[\d.]+,")
+VERSIONS = re.compile(r"  # (since|before) (\d+)\.(\d+).*")
+
+
+def is_compared(line: str, series: reference.Series | None) -> bool:
+    found = VERSIONS.search(line)
+    return not found or not series or (series[1:] >= (int(found[2]), int(found[3]))) == (found[1] == "since")
 
 
 def read(text: str) -> dict[str, list[str]]:
@@ -101,7 +107,7 @@ def read_reply(client: Connection) -> bytes:
 def hold(port: int, lines: list[str]) -> list[str]:
     dialogue = Dialogue(port)
     try:
-        return [dialogue.say(line) for line in lines]
+        return [dialogue.say(VERSIONS.sub("", line)) for line in lines]
     finally:
         dialogue.close()
 
@@ -109,15 +115,15 @@ def hold(port: int, lines: list[str]) -> list[str]:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--binary", required=True)
-    parser.add_argument("--reference", default="redis-server")
+    parser.add_argument("--reference", default=reference.choose())
     parser.add_argument("--only", default="", help="a part of the title")
     parser.add_argument("--threads", help="of loomcache")
     parser.add_argument("--show", action="store_true", help="all that redis-server answers")
     options = parser.parse_args()
-    if not is_comparable(options.reference):
+    if not reference.is_comparable(options.reference):
         return SKIPPED
     more = ["--threads", options.threads] if options.threads else []
-    different = 0
+    different, series = 0, reference.series(options.reference)
     for title, lines in read(FILE.read_text()).items():
         if options.only not in title:
             continue
@@ -132,7 +138,7 @@ def main() -> int:
         for line, theirs, ours in zip(lines, *heard):
             if options.show:
                 print(f"{title[:20]:20} {line}\n        {theirs}")
-            if theirs == ours:
+            if theirs == ours or not is_compared(line, series):
                 continue
             print(f"{title}\n  {line}\n    redis: {theirs}\n    here:  {ours}", flush=True)
             different += 1

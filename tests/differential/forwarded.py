@@ -1,4 +1,4 @@
-"""The rounds for a cluster with cluster-forward, where one command may need several partitions."""
+"""The rounds for a cluster that forwards, where one command may need several partitions."""
 
 import collections
 import contextlib
@@ -54,14 +54,14 @@ class SpanningCalls(Calls):
             yield from super().steps()
             return
         step, *aftermath = self.transaction(self.one())
-        if how < 0.12:
+        if how < 0.12 and all(map(self.suits_scripts, step.words)):
             keys: list[str] = [word for words in step.words for word in words if isinstance(word, Key)]
             step = Script(step.words, transaction=True, declared=keys[:self.random.choice((0, 1, 1, 2, len(keys)))])
         yield from (step, *aftermath)
 
 
-class SessionsWithoutTracking(Sessions):
-    """Forwarded reads are not tracked, and a flush invalidates all keys once for each partition."""
+class SessionsWithoutPushes(Sessions):
+    """Invalidations may follow later replies, and a flush sends one for each partition. Tracking compares them."""
 
     def converse(self, port: int, steps: list[Step]) -> dict[int, list]:
         return {at: [one for one in replies if one[0] != b">" or one[1][0][1] != b"invalidate"]

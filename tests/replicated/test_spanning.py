@@ -312,7 +312,7 @@ class Commands(Spanning):
             self.refused("^NOPERM", client, "RENAME", A, C)
             self.assertIsNone(client.call("EVAL", f"return redis.call('get', '{C}')", 2, A, B))
             for declared, call in itertools.product(([A], [A, B]), (f"'get', '{D}'", f"'set', '{C}', 1")):
-                self.refused("can't access", client, "EVAL", f"return redis.call({call})", len(declared), *declared)
+                self.refused("ACL failure", client, "EVAL", f"return redis.call({call})", len(declared), *declared)
         self.assertEqual(self.client.call("MGET", A, B, C), [b"-3", b"3", None])
 
     def test_maxmemory_refuses_growth_in_all_partitions_or_in_none(self) -> None:
@@ -320,8 +320,8 @@ class Commands(Spanning):
         full = self.cluster.leader_of(A)
         everywhere = [word for partition in range(forwarding.PARTITIONS) for word in (forwarding.key_in(partition), 1)]
         self.addCleanup(self.eventually, lambda: refusal(full, "MSET", *everywhere), "OK")
-        self.addCleanup(full.call, "CONFIG", "SET", "maxmemory", 0)
-        full.call("CONFIG", "SET", "maxmemory-policy", "noeviction", "maxmemory", 1)
+        self.addCleanup(full.call, "CONFIG", "SETLOCAL", "maxmemory", 0)
+        full.call("CONFIG", "SETLOCAL", "maxmemory-policy", "noeviction", "maxmemory", 1)
         self.eventually(lambda: str(refusal(full, "SADD", A, "x"))[:3], "OOM")
         for client in self.clients:
             self.refused("^OOM", client, "MSET", C, 1, D, 1, NEAR_A, 1)

@@ -1,5 +1,4 @@
-// Commands on the expiry of hash fields. They come from newer Redis versions than the other
-// commands, but clients already use them.
+// Commands on the expiry of hash fields.
 //
 // The leader expires fields by its clock and logs their deletion. Until then a follower keeps them
 // and shows them to READONLY clients.
@@ -28,10 +27,18 @@ void HGetEx(Call& call);
 void HSetEx(Call& call);
 
 // Parses `FIELDS numfields field [field ...]` from all of `words`. Returns nullopt after an
-// error reply. `no_count` is the error for an invalid number.
+// error reply.
 std::optional<std::span<const std::string_view>> ParseFields(
-    Call& call, std::span<const std::string_view> words,
-    std::string_view no_count = "ERR Number of fields must be a positive integer");
+    Call& call, std::span<const std::string_view> words);
+
+// Parses `numfields field...` at the start of `words`, for the commands whose options may follow.
+// Each field has `width` words. Returns nullopt after an error reply, which is `no_count` for an
+// invalid number.
+std::optional<std::span<const std::string_view>> ParseCountedFields(
+    Call& call, std::span<const std::string_view> words, size_t width, std::string_view no_count);
+
+inline constexpr std::string_view kFieldsRepeated = "ERR FIELDS keyword specified multiple times";
+inline constexpr std::string_view kFieldsMissing = "ERR missing FIELDS argument";
 
 struct TimeUnit {
   bool seconds = false;
@@ -70,7 +77,7 @@ inline constexpr Command kHashFieldCommands[] = {
      "hash", "7.4.0", "Makes fields of a hash expire after some milliseconds"},
     {"hexpireat", -6, kWrite | kFast, {1, 1, 1}, HExpireAt, nullptr,
      "hash", "7.4.0", "Makes fields of a hash expire at a Unix time in seconds"},
-    {"hpexpireat", -6, kWrite | kFast | kFieldDeadlines, {1, 1, 1}, HPExpireAt, nullptr,
+    {"hpexpireat", -6, kWrite | kFast | kNewerEffect, {1, 1, 1}, HPExpireAt, nullptr,
      "hash", "7.4.0", "Makes fields of a hash expire at a Unix time in milliseconds"},
     {"httl", -5, kRead | kFast, {1, 1, 1}, HTtl, nullptr,
      "hash", "7.4.0", "Counts the seconds until fields of a hash expire"},
@@ -80,13 +87,13 @@ inline constexpr Command kHashFieldCommands[] = {
      "hash", "7.4.0", "Tells when fields of a hash expire, as Unix time in seconds"},
     {"hpexpiretime", -5, kRead | kFast, {1, 1, 1}, HPExpireTime, nullptr,
      "hash", "7.4.0", "Tells when fields of a hash expire, as Unix time in milliseconds"},
-    {"hpersist", -5, kWrite | kFast | kFieldDeadlines, {1, 1, 1}, HPersist, nullptr,
+    {"hpersist", -5, kWrite | kFast | kNewerEffect, {1, 1, 1}, HPersist, nullptr,
      "hash", "7.4.0", "Cancels the expiry of fields of a hash"},
     {"hgetdel", -5, kWrite | kReturnsValues | kFast, {1, 1, 1}, HGetDel, nullptr,
      "hash", "8.0.0", "Reads fields of a hash and removes them"},
     {"hgetex", -5, kWrite | kReturnsValues | kFast, {1, 1, 1}, HGetEx, nullptr,
      "hash", "8.0.0", "Reads fields of a hash and changes their expiry"},
-    {"hsetex", -6, kWrite | kGrows | kFast | kFieldDeadlines, {1, 1, 1}, HSetEx, nullptr,
+    {"hsetex", -6, kWrite | kGrows | kFast | kNewerEffect, {1, 1, 1}, HSetEx, nullptr,
      "hash", "8.0.0", "Stores fields in a hash, optionally with a condition or an expiry"},
 };
 // clang-format on

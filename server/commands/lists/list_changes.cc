@@ -53,6 +53,11 @@ std::optional<PositionOptions> ParsePositionOptions(Call& call) {
     const std::optional<int64_t> value = ParseInteger(call.args[i + 1]);
     if (EqualsIgnoreCase(call.args[i], "rank")) {
       if (!value) return fail(kNotAnInteger);
+      if (*value == INT64_MIN) {
+        return fail(
+            "ERR value is out of range, value must between -9223372036854775807 and "
+            "9223372036854775807");
+      }
       if (*value == 0) {
         return fail(
             "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or "
@@ -182,13 +187,9 @@ void LPos(Call& call) {
   std::vector<size_t> indexes;
   const bool from_back = options->rank < 0;
   const auto rank = static_cast<uint64_t>(options->rank);
-  // Redis cannot negate INT64_MIN. It then skips nothing and ignores COUNT.
-  const bool boundless = options->rank == std::numeric_limits<int64_t>::min();
-  const size_t skipped = boundless ? 0 : (from_back ? 0 - rank : rank) - 1;
+  const size_t skipped = (from_back ? 0 - rank : rank) - 1;
   if (found.value != nullptr) {
-    const size_t wanted = !options->count ? 1
-                          : boundless     ? 0
-                                          : static_cast<size_t>(*options->count);
+    const auto wanted = static_cast<size_t>(options->count.value_or(1));
     const size_t matches_max = wanted == 0 || wanted > kAll - skipped ? kAll : wanted + skipped;
     const size_t compared_max =
         options->compared_max == 0 ? kAll : static_cast<size_t>(options->compared_max);

@@ -4,6 +4,7 @@
 #include "server/call/command.h"
 #include "server/commands/docs/help.h"
 #include "server/commands/session/session_call.h"
+#include "server/commands/session/session_settings.h"
 
 namespace server::commands {
 
@@ -18,13 +19,16 @@ void Save(SessionCall& call);
 void Shutdown(SessionCall& call);
 void Time(SessionCall& call);
 void Wait(SessionCall& call);
+void WaitAof(SessionCall& call);
 
 // clang-format off
 inline constexpr Command kServerCommands[] = {
     {"time", 1, kLoading | kStale | kFast | kReadsClock, {}, nullptr, Time,
      "server", "2.6.0", "Reads the server's clock"},
-    {"wait", 3, kNoScript | kConnection, {}, nullptr, Wait,
+    {"wait", 3, kBlocking | kConnection, {}, nullptr, Wait,
      "generic", "3.0.0", "Waits until enough followers have this connection's writes"},
+    {"waitaof", 4, kBlocking | kConnection, {}, nullptr, WaitAof,
+     "generic", "7.2.0", "Waits until enough replicas have synced this connection's writes"},
     {"save", 1, kAdmin | kNoScript | kNoAsyncLoading | kNoMulti, {}, nullptr, Save,
      "server", "1.0.0", "Writes a checkpoint and the RDB file, and answers when it is done"},
     {"bgsave", -1, kAdmin | kNoScript | kNoAsyncLoading, {}, nullptr, BackgroundSave,
@@ -65,6 +69,15 @@ inline constexpr Command kConfigSubcommands[] = {
      "server", "2.8.0", "Saves changed settings in the configuration file"},
     {"config|set", -4, kAdmin | kNoScript | kLoading | kStale | kPrepares, {}, nullptr, ConfigSet,
      "server", "2.0.0", "Changes settings: all of them, or none"},
+    {"config|setlocal", -4, kAdmin | kNoScript | kLoading | kStale | kPrepares, {}, nullptr,
+     ConfigSetLocal, "server", "", "Changes settings on this node only",
+     {}, Feature::kNone, "config|set"},
+    {"config|shared", 2, kAdmin | kNoScript | kLoading | kStale, {}, nullptr, ConfigShared,
+     "server", "", "Shows the values that the cluster stores for all nodes",
+     {}, Feature::kNone, "config|get"},
+    {"config|unset", -3, kAdmin | kNoScript | kLoading | kStale | kPrepares, {}, nullptr,
+     ConfigUnset, "server", "", "Drops shared values, so that each node uses its own",
+     {}, Feature::kNone, "config|set"},
 };
 // clang-format on
 

@@ -38,6 +38,9 @@ TEST_CASE_FIXTURE(Relay, "portable effects: newer commands are logged as older o
   CHECK(Run("msetex 2 a 3 b A pxat 5 nx") == "set a 3 pxat 5; set b A pxat 5");
   CHECK(Run("bitop diff d a b") == "set d 2");
   CHECK(Run("bitop one d none") == "del d");
+  CHECK(Run("increx n byint 5 ubound 3 saturate") == "set n 3 keepttl");
+  CHECK(Run("increx n byfloat 0.5 pxat 9") == "set n 3.5 pxat 9");
+  CHECK(Run("delifeq n 3.5") == "del n");
   CHECK(Run("hsetex h fields 1 f v keepttl") == "hset h f v");
   Run("zadd z 7 m");
   CHECK(Run("zunionstore z 2 z z aggregate count") == "del z; zadd z 2 m");
@@ -61,9 +64,9 @@ TEST_CASE_FIXTURE(Relay, "portable effects: unspecified orders are logged as res
 
 TEST_CASE_FIXTURE(Relay, "portable effects: newer stream options are resolved") {
   CHECK(Run("xadd s maxlen = 9 limit 5 1 f v") == "xadd s 1-0 f v");
-  CHECK(Run("xadd s idmp p i 2 f v") == "xadd s 2-0 f v");
-  CHECK(Run("xadd s idmp p i * f v").empty());
-  CHECK(replica.Lead(WordsOfLine("xadd s idmp p i * f v")).starts_with("-ERR IDMP"));
+  CHECK(Run("xadd s idmp p i 2 f v") == "xadd s 2-0 f v; xidmprecord s p i 2-0");
+  CHECK(Run("xadd s idmp p i * f v") == "xidmprecord s p i 2-0");  // Counts a duplicate.
+  CHECK(Run("xadd s idmp p forgotten * f v").empty());
   CHECK(Run("xadd s keepref 3 f v") == "xadd s 3-0 f v");
   Run("xgroup create s g $");
   CHECK(Run("xclaim s g c 0 9").empty());
