@@ -359,7 +359,7 @@ class Commands(Spanning):
             heard = {(channel.split(":")[1], event) for *_, channel, event in (text(subscriber.read()) for _ in "123")}
             self.assertEqual(heard, {(A, "rename_from"), (B, "rename_to"), (C, "del")})
 
-    def test_without_sharing_a_notification_stays_on_its_node(self) -> None:
+    def test_a_notification_reaches_each_forwarding_node_once_without_sharing(self) -> None:
         self.configure("notify-keyspace-events", "Kg")
         self.configure("cluster-share-notifications", "no")
         self.client.call("SET", A, 1)
@@ -368,7 +368,7 @@ class Commands(Spanning):
         for subscriber in subscribers.values():
             subscriber.call("SUBSCRIBE", f"__keyspace@0__:{A}")
         leader.call("DEL", A)
-        self.assertEqual(subscribers[leader].read()[2], b"del")
+        self.assertEqual([subscriber.read()[2] for subscriber in subscribers.values()], [b"del"] * 3)
         leader.call("PUBLISH", f"__keyspace@0__:{A}", "end")
         self.assertEqual([subscriber.read()[2] for subscriber in subscribers.values()], [b"end"] * 3)
 
