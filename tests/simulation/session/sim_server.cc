@@ -33,8 +33,10 @@ SimServer::SimServer(Options options)
 
 std::shared_ptr<const server::Settings> SimServer::WithMode(server::Settings settings) const {
   settings.cluster_enabled = options_.mode != ServerMode::kSingle;
-  if (options_.mode == ServerMode::kForwarding) settings.cluster_view = ClusterView::kForwarding;
-  if (options_.mode == ServerMode::kOneRedis) settings.cluster_view = ClusterView::kOneRedis;
+  if (options_.mode == ServerMode::kForwarding)
+    settings.cluster_view = server::ClusterView::kForwarding;
+  if (options_.mode == ServerMode::kOneRedis)
+    settings.cluster_view = server::ClusterView::kOneRedis;
   return std::make_shared<server::Settings>(std::move(settings));
 }
 
