@@ -13,6 +13,9 @@
 namespace server::commands {
 namespace {
 
+constexpr std::string_view kCannotNegate =
+    "ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807";
+
 // Returns the element's indexes, searching from the front or the back. Finds at most `matches_max`,
 // and compares at most `compared_max` elements.
 std::vector<size_t> FindAll(const storage::List& list, std::string_view element, bool from_back,
@@ -53,11 +56,7 @@ std::optional<PositionOptions> ParsePositionOptions(Call& call) {
     const std::optional<int64_t> value = ParseInteger(call.args[i + 1]);
     if (EqualsIgnoreCase(call.args[i], "rank")) {
       if (!value) return fail(kNotAnInteger);
-      if (*value == INT64_MIN) {
-        return fail(
-            "ERR value is out of range, value must between -9223372036854775807 and "
-            "9223372036854775807");
-      }
+      if (*value == INT64_MIN) return fail(kCannotNegate);
       if (*value == 0) {
         return fail(
             "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or "
@@ -122,6 +121,8 @@ void LInsert(Call& call) {
 void LRem(Call& call) {
   const std::optional<int64_t> count = ParseInteger(call.args[2]);
   if (!count) return call.reply.Error(kNotAnInteger);
+  // A leader of 0.1 logs this count.
+  if (*count == INT64_MIN && !call.applying()) return call.reply.Error(kCannotNegate);
   const storage::HashedKey key = call.Hash(call.args[1]);
   const auto found = call.FindList(key);
   if (!found.ok) return;

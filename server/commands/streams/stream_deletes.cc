@@ -57,7 +57,9 @@ DeleteOutcome AcknowledgeAndDelete(StreamRemoval& removal, std::string_view grou
 
 void DeleteEntries(Call& call, std::optional<std::string_view> group) {
   const storage::HashedKey key = call.Hash(call.args[1]);
+  call.set_reads(group.has_value());  // Redis counts a hit or a miss only for XACKDEL.
   const auto found = call.FindStream(key);
+  call.set_reads(false);
   if (!found.ok) return;
   const std::optional<DeleteRequest> request = ParseDeleteRequest(call, group ? 3 : 2);
   if (!request) return;
