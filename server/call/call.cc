@@ -122,10 +122,10 @@ void Call::LogEffect(std::initializer_list<std::string_view> command) {
   LogEffect(std::span<const std::string_view>(command.begin(), command.size()));
 }
 
-void Call::LogEffect(std::span<const std::string_view> command, std::optional<int> database) {
+void Call::LogEffectIn(int database, std::span<const std::string_view> command) {
   if (environment_.log == nullptr) return;
   storage::CountChanges(context_.keyspace, 1);  // Expiry and eviction are not counted.
-  environment_.log->Log(database.value_or(context_.database), command);
+  environment_.log->Log(database, command);
 }
 
 bool Call::Require(Feature feature) {

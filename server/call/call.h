@@ -9,7 +9,6 @@
 
 #include <cstdint>
 #include <initializer_list>
-#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -223,7 +222,8 @@ class Call {
     return environment_.log != nullptr ? environment_.log->BytesLeft() : SIZE_MAX;
   }
   void LogEffect(std::initializer_list<std::string_view> command);
-  void LogEffect(std::span<const std::string_view> command, std::optional<int> database = {});
+  void LogEffect(std::span<const std::string_view> command) { LogEffectIn(database(), command); }
+  void LogEffectIn(int database, std::span<const std::string_view> command);
 
   // Whether all replicas can apply effects that need this feature. See also Command::needs.
   bool MayLog(Feature feature) const {

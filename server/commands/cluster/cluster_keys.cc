@@ -140,7 +140,7 @@ void FlushSlot(Call& call) {
   for (const auto& [index, key] : keys) {
     call.db(index).Delete(call.Hash(key));
     const std::string_view effect[] = {"del", key};
-    call.LogEffect(effect, index);
+    call.LogEffectIn(index, effect);
     call.Notify(KeyEvent::kGeneric, "del", key, index);
   }
   call.reply.Ok();
