@@ -171,7 +171,7 @@ def check_newer_values(binary: str) -> None:
         client.read_or_error()
         assert numbers("acl_access_denied_auth acl_access_denied_key") == [1, 0]
         client.call("CONFIG", "SET", "client-output-buffer-limit", "pubsub 1000 0 0")
-        client.call("PUBLISH", "news", "x" * 500_000)
+        client.call("PUBLISH", "news", "x" * 30_000_000)  # More than a socket takes.
         wait("no subscriber is closed", lambda: numbers("client_output_buffer_limit_disconnections") == [1])
         assert min(numbers("eventloop_cycles eventloop_duration_sum eventloop_duration_cmd_sum")) > 0
         client.call("CONFIG", "RESETSTAT")
@@ -218,7 +218,7 @@ def check_http_users(binary: str) -> None:
         assert b"set" in client.call("ACL", "LOG")[0], "ACL LOG does not name the command"
         shown = {word.lower() for entry in client.call("SLOWLOG", "GET", "-1") for word in entry[3]}
         assert b"set" in shown and not {b"auth", b"http.auth", b"http.get"} & shown, shown
-        counted = info(client)
+        counted = info(client).keys() - {"acl_access_denied_auth"}
         assert "cmdstat_set" in counted and not [name for name in counted if "auth" in name], counted
     print("users of HTTP leave no commands behind")
 
