@@ -76,6 +76,7 @@ enum Flag : Flags {
   kReturnsValues = 1ull << 49,    // A write whose reply may hold values or elements of its keys.
   kRelayed = 1ull << 50,          // Another node may run it here for its client; see RelayApi.
   kNewWrite = 1ull << 51,         // 0.1.0 can apply its effects, but could not run it as a leader.
+  kNamesDatabase = 1ull << 52,    // An argument may name another database for its key.
 };
 
 // What a command does, where the engine must treat that in a way of its own.

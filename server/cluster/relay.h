@@ -32,6 +32,8 @@ struct RelayMessage {
     kAnswer = 12,
     kMonitors = 13,     // The sender has MONITOR clients, unless `number` is 0.
     kMonitorLine = 14,  // `value` is for those clients.
+    kPause = 15,        // The pause with the stamp `number` and the mode `name` lasts `value` ms.
+    kUnpause = 16,      // The pauses with a stamp below `number` have ended.
   };
   Kind kind;
   uint64_t number = 0;

@@ -50,7 +50,10 @@ void KeyNotifier::Regate(size_t first, raft::Index index) {
   for (size_t i = first; i < queue_.size(); ++i) queue_[i].index = std::max(before, index);
 }
 
+// A reader of a key is no longer tracked, so its invalidation must stay.
 void KeyNotifier::DropEventsFrom(size_t first) {
+  for (size_t i = first; i < queue_.size(); ++i)
+    std::erase_if(queue_[i].readers, [](const auto& reader) { return !reader->prefixes.empty(); });
   const auto is_event = [](const KeyNotification& each) { return !each.event.empty(); };
   queue_.erase(
       std::remove_if(queue_.begin() + static_cast<ptrdiff_t>(first), queue_.end(), is_event),

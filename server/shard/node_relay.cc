@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/parse_number.h"
 #include "server/commands/session/client_view.h"
 #include "server/config/setting_table.h"
 #include "server/logging/logging.h"
@@ -141,13 +142,44 @@ void NodeRelay::OnStarted(raft::NodeId to) {
       relay_.Send(to, SubscribersMessage(kind, name));
   }
   home_.tracking().OnStreamStarted(to);
-  const PauseState& pause = home_.state().pause;
-  if (const int64_t left_ms = pause.until_ms - home_.state().time.wall_ms;
-      pause.covers_cluster && left_ms > 0) {
-    commands_.Ask(
-        {to}, {{"client", "pause", std::to_string(left_ms), pause.writes_only ? "write" : "all"}},
-        [](const std::vector<std::string>&) {});
+  SendPause(to);
+}
+
+void NodeRelay::SharePause(const PauseState& pause) {
+  OnHome([this, pause] {
+    UpdatePeers();
+    const auto now_ms = static_cast<uint64_t>(home_.state().time.wall_ms);
+    const uint64_t stamp = std::max({now_ms, pause_stamp_ + 1, unpause_stamp_ + 1});
+    (pause.active() ? pause_stamp_ : unpause_stamp_) = stamp;
+    if (pause_.until_ms <= home_.state().time.wall_ms) pause_ = {};
+    pause_ = pause_.With(pause);
+    for (const ClusterNode& node : home_.state().topology->nodes) SendPause(node.id);
+  });
+}
+
+void NodeRelay::SendPause(raft::NodeId to) {
+  if (unpause_stamp_ != 0) relay_.Send(to, {RelayKind::kUnpause, unpause_stamp_});
+  const int64_t left_ms = pause_.until_ms - home_.state().time.wall_ms;
+  if (left_ms <= 0) return;
+  relay_.Send(to, {RelayKind::kPause, pause_stamp_, pause_.writes_only ? "write" : "all",
+                   std::to_string(left_ms)});
+}
+
+void NodeRelay::OnPause(const RelayMessage& message) {
+  if (message.number <= unpause_stamp_ || message.number == pause_stamp_) return;
+  const int64_t now_ms = home_.state().time.wall_ms;
+  PauseState next;
+  if (message.kind == RelayKind::kUnpause) {
+    unpause_stamp_ = message.number;
+    if (message.number < pause_stamp_) return;
+  } else {
+    const int64_t left_ms = base::ParseNumber<int64_t>(message.value).value_or(0);
+    next = {now_ms + std::min(left_ms, INT64_MAX - now_ms), message.name == "write"};
+    pause_stamp_ = std::max(pause_stamp_, message.number);
   }
+  if (pause_.until_ms <= now_ms) pause_ = {};
+  pause_ = pause_.With(next);
+  home_.clients().Pause(next);
 }
 
 // Ignores message kinds that a newer version has added.
@@ -170,6 +202,9 @@ void NodeRelay::OnMessage(raft::NodeId from, const RelayMessage& message) {
       return commands_.OnQuestion(from, message);
     case RelayKind::kAnswer:
       return commands_.OnAnswer(from, message);
+    case RelayKind::kPause:
+    case RelayKind::kUnpause:
+      return OnPause(message);
     case RelayKind::kMonitors:
       return SetMonitored(from, message.number != 0);
     case RelayKind::kMonitorLine:

@@ -25,6 +25,7 @@ class NodeRelay final : public RelayApi {
 
   // Any thread.
   void Ask(uint32_t shard, Question question, Done done) override;
+  void SharePause(const PauseState& pause) override;
   void OnFrame(raft::NodeId from, std::string_view frame);
   // Passes a MONITOR line to the nodes that have such clients.
   void ShowToMonitors(std::string line);
@@ -45,6 +46,8 @@ class NodeRelay final : public RelayApi {
   void OnMessage(raft::NodeId from, const RelayMessage& message);
   void OnReset(raft::NodeId from);
   RelayMessage SubscribersMessage(ChannelKind kind, std::string_view name) const;
+  void SendPause(raft::NodeId to);
+  void OnPause(const RelayMessage& message);
   void ShareMonitors();
   void SetMonitored(raft::NodeId node, bool monitors);
   void ApplySetting(std::string_view name, std::string_view value);
@@ -61,6 +64,11 @@ class NodeRelay final : public RelayApi {
   std::vector<std::pair<raft::NodeId, raft::Term>> leaders_;  // The last of each partition.
   std::set<raft::NodeId> monitoring_;                         // The peers with MONITOR clients.
   bool has_monitors_ = false;                                 // As the peers were told.
+  // The cluster's pause. Stamps order PAUSE and UNPAUSE, so that a node that was away cannot bring
+  // back a pause that has ended. A stamp is Unix time, raised above all stamps seen.
+  PauseState pause_;
+  uint64_t pause_stamp_ = 0;
+  uint64_t unpause_stamp_ = 0;
   uint64_t next_offset_ms_ = 0;
   uint64_t leader_deadline_ms_ = 0;  // Ends the wait for an unreachable leader; 0: not waiting.
 };

@@ -1,5 +1,6 @@
 #include "server/shard/script_host.h"
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
@@ -78,6 +79,13 @@ void ScriptHost::OnCommand(const Command& command, Args args, int database) {
 
 bool ScriptHost::RunInSession(const Command& command, Args args, int& database,
                               resp::Writer& reply) {
+  const auto runs_for_cluster_client = [](const auto& host) {
+    const Request* running = host->partition().execution().running();
+    return running != nullptr && running->caller.redirects;
+  };
+  session_.origin.redis_cluster =
+      loop_.settings().redis_cluster_port != 0 &&
+      std::ranges::any_of(context_.hosts.all(), runs_for_cluster_client);
   runs_session_command_ = true;
   const bool ran = session_.Run(command, args, database, reply);
   runs_session_command_ = false;

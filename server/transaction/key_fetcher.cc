@@ -8,6 +8,7 @@ namespace {
 
 // Trials may return as much as has arrived so far, so that large replies take few runs.
 constexpr size_t kTrialReplyBytesMax = 256 << 20;
+constexpr int kFreeRestarts = 4;
 
 }  // namespace
 
@@ -40,6 +41,7 @@ void KeyFetcher::RequestCopy(const KeyName& name, bool whole) {
   lock.claim.keys.push_back(name.second);
   lock.copies.push_back({name.first, name.second, whole});
   const auto [copy, is_new] = copies_.keys.try_emplace(name);
+  if (copy->second) replaced_bytes_ = std::max(replaced_bytes_, copy->second->memory_bytes);
   copy->second.reset();
   replaced_ = replaced_ || !is_new;
   if (whole && copies_.has_operations) cursors_[name] = 0;
@@ -50,14 +52,28 @@ void KeyFetcher::Replace(const KeyName& name) {
   RequestCopy(name, /*whole=*/true);
 }
 
+// Replacing a stub restarts the script, which takes quadratic time if it happens for key after key.
+// So all values up to twice that size are then copied, including those that are found later.
+void KeyFetcher::ReplaceSimilar() {
+  if (!replaced_ || ++restarts_ <= kFreeRestarts) return;
+  small_bytes_max_ = std::max(small_bytes_max_, 2 * replaced_bytes_);
+  const uint64_t wanted_bytes = replaced_bytes_;
+  for (const auto& [name, whole] : needs_.keys) {
+    const std::optional<KeyCopy>& copy = copies_.keys.at(name);
+    if (copy && copy->value.empty() && copy->memory_bytes <= small_bytes_max_) Replace(name);
+  }
+  replaced_bytes_ = wanted_bytes;  // Otherwise the limit would double with each restart.
+}
+
 void KeyFetcher::WantResults(int64_t now_ms, bool copies) {
   for (const KeyName& name : operations_.pending_keys()) {
     const std::optional<KeyCopy>& copy = copies_.keys.at(name);
-    if (!copy) continue;  // The run has also asked for its value.
-    if (copies || operations_.PrefersCopy(name, copy->memory_bytes)) {
-      Replace(name);
-      continue;
-    }
+    if (copy && (copies || operations_.PrefersCopy(name, copy->memory_bytes))) Replace(name);
+  }
+  ReplaceSimilar();
+  for (const KeyName& name : operations_.pending_keys()) {
+    const std::optional<KeyCopy>& copy = copies_.keys.at(name);
+    if (!copy) continue;  // Its value has been asked for.
     LockRequest& lock = requests_[env_.PartitionOf(name.second)];
     lock.trials.push_back(operations_.TrialFor(name, copy->size));
     lock.now_ms = now_ms;
@@ -73,7 +89,7 @@ ByPartition<LockRequest> KeyFetcher::TakeRequests() {
     }
   }
   for (auto& [partition, lock] : requests_) {
-    lock.small_bytes_max = env_.workspace.small_bytes_max;
+    lock.small_bytes_max = small_bytes_max_;
     lock.reply_bytes_max =
         std::max(env_.workspace.piece_bytes,
                  lock.trials.empty() ? 0 : std::min(received_bytes_, kTrialReplyBytesMax));

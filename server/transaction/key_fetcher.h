@@ -34,6 +34,7 @@ class KeyFetcher {
   void Request(const CopyNeeds& needs);
   void RequestCopy(const KeyName& name, bool whole);
   void Replace(const KeyName& name);
+  void ReplaceSimilar();
   void Accept(const ValuePiece& piece);
 
   const CoordinatorEnvironment& env_;
@@ -44,6 +45,9 @@ class KeyFetcher {
   std::map<KeyName, uint64_t> cursors_;  // Of the wanted values that have not fully arrived.
   size_t received_bytes_ = 0;
   bool replaced_ = false;
+  int restarts_ = 0;             // The runs that have asked to replace a stub.
+  uint64_t replaced_bytes_ = 0;  // The memory of the largest such value.
+  uint64_t small_bytes_max_ = env_.workspace.small_bytes_max;
 };
 
 }  // namespace server

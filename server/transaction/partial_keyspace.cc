@@ -11,7 +11,8 @@
 namespace server {
 
 Way WayOf(const Command& command, std::span<const std::string_view> args) {
-  if (command.Has(kKeyPatterns)) return Way::kHere;
+  // After a SWAPDB in the script, the number of a database means another one at the partition.
+  if (command.Has(kKeyPatterns | kNamesDatabase)) return Way::kHere;
   std::optional<std::string_view> last;
   bool several = false;
   (void)ForEachKey(command, args, [&](std::string_view key) {

@@ -63,6 +63,12 @@ class Scripts(Spanning):
         self.refused("^ERR .* undeclared keys .* declare them", self.client, "FCALL", "name", 2, A, B)
         self.assertEqual(self.client.call("DBSIZE"), 1)
 
+    def test_a_large_value_moves_between_swapped_databases(self) -> None:
+        self.client.call("SET", A, "x" * 3000)
+        script = "redis.call('swapdb', 0, 1) redis.call('select', 1) return redis.call('move', KEYS[1], 0)"
+        self.assertEqual(self.client.call("EVAL", script, 1, A), 1)
+        self.assertEqual(self.client.call("STRLEN", A), 3000)
+
     def test_a_very_large_value_is_used_and_moved(self) -> None:
         size = self.client.call("SETRANGE", A, 61 << 20, "x")
         self.assertEqual(self.client.call("EVAL", "return redis.call('append', KEYS[1], 'y')", 2, A, B), size + 1)

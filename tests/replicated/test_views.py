@@ -4,6 +4,7 @@ Four nodes have eight partitions, so each lacks a replica of some.
 """
 
 import contextlib
+import signal
 import subprocess
 import sys
 import tempfile
@@ -89,6 +90,9 @@ class Forwarding(Case):
         for number in range(20):
             reader.call("SET", f"key:own{number}", 2)
         self.nodes[1].call("SET", "other", 1)
+        script = "for _, key in ipairs({KEYS[1], unpack(ARGV)}) do redis.call('set', key, 1) end"
+        self.nodes[1].call("EVAL", script, 1, *KEYS)
+        self.assertEqual(self.invalidated(listener, len(KEYS)), sorted(KEYS))
         for _ in range(2):
             self.write_all(self.nodes[2])
             self.assertEqual(self.invalidated(listener, len(KEYS)), sorted(KEYS))
@@ -206,6 +210,7 @@ class OneRedis(Forwarding):
         self.assertEqual(sum(each.call("DBSIZE") for each in clients.values()), len(KEYS))
         self.refused("CROSSSLOT", client, "MGET", *KEYS)
         self.refused("unknown command", client, "SENTINEL", "MASTERS")
+        self.assertEqual(client.call("EVAL", "return redis.call('cluster', 'keyslot', 'x')", 0), 16287)
         self.assertIn(b"redis_mode:cluster", client.call("INFO", "server"))
         self.assertEqual([each.call("ROLE")[0] for each in clients.values()], [b"master"] * NODES)
 
@@ -267,6 +272,16 @@ class Failures(Case):
         while '"late"' not in monitor.read():
             pass
         self.assertEqual(self.invalidated(listeners[1], 1), [b"late"])
+
+        self.nodes[1].call("CLIENT", "PAUSE", 600_000, "WRITE")
+        self.nodes[1].signal(signal.SIGSTOP)
+        try:
+            self.nodes[2].call("CLIENT", "UNPAUSE")
+            self.eventually(lambda: info(self.nodes[2])["peers_suspected"], "1")
+        finally:
+            self.nodes[1].signal(signal.SIGCONT)
+        for node in self.nodes:  # The node that missed the end of its pause neither keeps it nor brings it back.
+            self.eventually(lambda: node.answers("SET", "later", 1), "OK")
 
 
 if __name__ == "__main__":

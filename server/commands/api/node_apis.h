@@ -18,6 +18,7 @@
 namespace server {
 
 struct Observations;
+struct PauseState;
 
 // The configuration, including the documents that all nodes share.
 class ConfigApi {
@@ -137,6 +138,8 @@ class RelayApi {
   virtual ~RelayApi() = default;
   // Any thread may call it. `done` runs on the thread of `shard`.
   virtual void Ask(uint32_t shard, Question question, Done done) = 0;
+  // Tells the other nodes of CLIENT PAUSE or UNPAUSE, ahead of any later question.
+  virtual void SharePause(const PauseState& pause) = 0;
 };
 
 // What commands ask of a cluster that shows itself as one Redis. Any thread may call it.

@@ -35,14 +35,12 @@ struct NodeCounters {
 struct PauseState {
   int64_t until_ms = 0;  // Unix time; 0 if clients are not paused.
   bool writes_only = false;
-  bool covers_cluster = false;  // Nodes that connect meanwhile pause too.
 
   bool active() const { return until_ms != 0; }
   // If two pauses overlap, the later end and the stricter mode apply. An inactive one ends both.
   PauseState With(const PauseState& next) const {
     if (!active() || !next.active()) return next;
-    return {std::max(until_ms, next.until_ms), writes_only && next.writes_only,
-            covers_cluster || next.covers_cluster};
+    return {std::max(until_ms, next.until_ms), writes_only && next.writes_only};
   }
 };
 

@@ -52,7 +52,7 @@ inline constexpr Command kGenericCommands[] = {
      "generic", "1.0.0", "Gives a key another name, replacing any key of that name"},
     {"renamenx", 3, kWrite | kFast, {1, 2, 1}, RenameNx, nullptr,
      "generic", "1.0.0", "Gives a key another name unless that name is taken"},
-    {"copy", -3, kWrite | kGrows, {1, 2, 1}, Copy, nullptr,
+    {"copy", -3, kWrite | kNamesDatabase | kGrows, {1, 2, 1}, Copy, nullptr,
      "generic", "6.2.0", "Duplicates a value under another key"},
     {"object", -2, 0, {}, nullptr, nullptr,
      "generic", "2.2.3", "Inspects how a value is stored", kObjectSubcommands},

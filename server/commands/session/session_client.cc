@@ -23,10 +23,12 @@ bool ParseSwitch(SessionCall& call, bool& value) {
   return true;
 }
 
-// Replies OK, once the other nodes have run the command too if it covers them.
-void RepeatOnOtherNodes(SessionCall& call) {
+// Replies OK, once the other nodes know of the pause too if it covers them.
+void SetPauseAndReply(SessionCall& call, const PauseState& pause) {
+  call.node.clients.Pause(pause);
   if (!call.covers_cluster()) return call.reply.Ok();
-  call.node.relay->Ask(call.node.state.index, {{call.args.begin(), call.args.end()}},
+  call.node.relay->SharePause(pause);
+  call.node.relay->Ask(call.node.state.index, {{"ping"}},
                        [answer = call.session.Defer()](const auto&) { answer(OkReply()); });
 }
 
@@ -129,13 +131,10 @@ void ClientPause(SessionCall& call) {
   if (*timeout_ms < 0) return call.reply.Error("ERR timeout is negative");
   // A timeout that overflows ends at once, as in Redis.
   const auto until_ms = AddWithoutOverflow(call.node.wall_ms(), *timeout_ms);
-  if (until_ms) call.node.clients.Pause({*until_ms, writes_only, call.covers_cluster()});
-  RepeatOnOtherNodes(call);
+  if (!until_ms) return call.reply.Ok();
+  SetPauseAndReply(call, {*until_ms, writes_only});
 }
 
-void ClientUnpause(SessionCall& call) {
-  call.node.clients.Pause({});
-  RepeatOnOtherNodes(call);
-}
+void ClientUnpause(SessionCall& call) { SetPauseAndReply(call, {}); }
 
 }  // namespace server::commands

@@ -60,7 +60,7 @@ inline constexpr Command kClientSubcommands[] = {
      "connection", "7.0.0", "Exempts this connection from maxmemory-clients"},
     {"client|no-touch", 3, kClientFlags | kPrepares, {}, nullptr, ClientNoTouch,
      "connection", "7.2.0", "Keeps this connection's commands from marking keys as used"},
-    {"client|pause", -3, kAdmin | kClientFlags | kRelayed, {}, nullptr, ClientPause,
+    {"client|pause", -3, kAdmin | kClientFlags, {}, nullptr, ClientPause,
      "connection", "3.0.0", "Holds back all commands, or writes, for some milliseconds"},
     {"client|pipeline-order", 3, kClientFlags, {}, nullptr, ClientPipelineOrder,
      "connection", "7.0.0", "Overrides the setting pipeline-order for this connection"},
@@ -76,7 +76,7 @@ inline constexpr Command kClientSubcommands[] = {
      "connection", "6.2.0", "Shows this connection's tracking options"},
     {"client|unblock", -3, kAdmin | kClientFlags | kRelayed, {}, nullptr, ClientUnblock,
      "connection", "5.0.0", "Ends another client's wait in a blocking command"},
-    {"client|unpause", 2, kAdmin | kClientFlags | kRelayed, {}, nullptr, ClientUnpause,
+    {"client|unpause", 2, kAdmin | kClientFlags, {}, nullptr, ClientUnpause,
      "connection", "6.2.0", "Ends a pause early"},
 };
 // clang-format on

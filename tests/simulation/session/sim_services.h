@@ -42,6 +42,7 @@ class SimServices final : public server::MaintenanceApi,
 
  private:
   // No other node answers.
+  void SharePause(const server::PauseState&) override {}
   void Ask(uint32_t, Question, server::RelayApi::Done done) override {
     Later(std::move(done), std::vector<std::string>());
   }

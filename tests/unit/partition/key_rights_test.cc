@@ -171,8 +171,6 @@ bool RevealsWhatItChanges(const Command& row) {
   return row.name == "xclaim" || row.name == "xautoclaim";
 }
 
-bool IsAlwaysRefused(const Command& row) { return row.handler == commands::IgnoreProducerState; }
-
 // Returns what the call did beyond the user's rights, or an empty string.
 std::string Trespass(const Command& row, const Words& words, const acl::User& user, bool& ran) {
   WatchedKeys keys(words);
@@ -219,8 +217,7 @@ void CheckKeyRights(const Command& row, const acl::User& user, RandomCalls& call
     FAIL_CHECK(fault);
     return;
   }
-  if (runs_here && has_keys && !IsAlwaysRefused(row))
-    CHECK_MESSAGE(ran, "no call succeeded: ", row.name);
+  if (runs_here && has_keys) CHECK_MESSAGE(ran, "no call succeeded: ", row.name);
 }
 
 TEST_CASE("access: no command touches a key outside the user's rights") {

@@ -83,7 +83,7 @@ class Clients {
     raft::NodeId at = 0;  // The node of the one write in flight.
   };
 
-  std::string AskLeader(const Words& words) {
+  std::string AskLeader(const sim::Words& words) {
     std::string reply;
     for (int tries = 0; tries < 10; ++tries) {
       reply = cluster_.Ask(cluster_.WaitForLeader(), words);
@@ -165,7 +165,7 @@ class Clients {
       return kind + std::to_string(cluster_.random().Below(20));
     };
     const std::string number = std::to_string(cluster_.random().Below(1000));
-    const Words choices[] = {
+    const sim::Words choices[] = {
         {"set", key("string"), std::string(cluster_.random().Below(200), 'x')},
         {"set", key("string"), number, "px", number},
         {"append", key("string"), number},
@@ -182,7 +182,7 @@ class Clients {
     };
     const size_t pick = cluster_.random().Below(std::size(choices) * 4);
     if (pick == std::size(choices) - 1 && !cluster_.random().Percent(10)) return;
-    const Words& words =
+    const sim::Words& words =
         choices[pick < std::size(choices) ? pick : pick % (std::size(choices) - 1)];
     // Another database than the registers', which must not be flushed.
     node.Submit(

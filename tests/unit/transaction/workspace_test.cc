@@ -138,6 +138,14 @@ TEST_CASE("workspace: a chain of keys does not repeat the script for each") {
   CHECK(cluster.commands["getdel"] == 1001);
 }
 
+TEST_CASE("workspace: many values that each end up copied do not repeat the script for each") {
+  TwoPartitions cluster;
+  for (int i = 1; i <= 60; ++i)
+    cluster.Prepare(WithNumbers({"rpush", "q" + std::to_string(i)}, 30, 1, std::string(100, 'x')));
+  cluster.Compare(Script("for i = 1, 60 do while r('lpop', 'q' .. i) do end end"));
+  CHECK(cluster.cost.runs < 60);
+}
+
 TEST_CASE("workspace: a waiting script that loses its locks starts again") {
   TwoPartitions cluster;
   AddChain(cluster, 100);
