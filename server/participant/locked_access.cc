@@ -53,7 +53,8 @@ class Copier {
                  .expire_at_ms = item.expire_at_ms(),
                  .access = item.access(),
                  .size = item.value_size(),
-                 .memory_bytes = item.memory_bytes()};
+                 .memory_bytes = item.memory_bytes(),
+                 .hash_seed = call_.keyspace().hash_seed()};
     if (with_value) storage::EncodeValue(item, copy.value);
     bytes_ += LoggedBytes(copy.key) + copy.value.size();
     reply_.copies.push_back(std::move(copy));

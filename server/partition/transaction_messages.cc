@@ -149,6 +149,7 @@ std::string EncodeStepReply(const StepReply& reply) {
   for (const KeyCopy& copy : reply.copies) {
     PutFields(copy.size, out);
     PutFields(copy.memory_bytes, out);
+    PutFields(copy.hash_seed, out);
   }
   return out;
 }
@@ -162,6 +163,7 @@ StepReply DecodeStepReply(const Outcome& outcome) {
       if (!decoded.extended) break;
       TakeFields(in, copy.size);
       TakeFields(in, copy.memory_bytes);
+      TakeFields(in, copy.hash_seed);
     }
     if (in.AtEnd() && IsValid(decoded)) return decoded;
   }

@@ -114,6 +114,7 @@ struct KeyCopy {
   // The extension:
   uint64_t size = 0;  // See storage::Item::value_size.
   uint64_t memory_bytes = 0;
+  uint64_t hash_seed = 0;  // The partition's, so that a cursor of SSCAN also holds for the copy.
 
   static auto Fields(auto& self) {
     return std::tie(self.database, self.key, self.type, self.expire_at_ms, self.access, self.value);

@@ -19,6 +19,7 @@
 #include "server/call/client_address.h"
 #include "server/call/client_id.h"
 #include "server/client/shard_stats.h"
+#include "server/io/system_random.h"
 #include "server/io/worker.h"
 #include "server/peer/busy_marks.h"
 #include "server/peer/peer_pulses.h"
@@ -44,7 +45,7 @@ class ClientRegistry {
     while (true) {
       ++added_;
       const uint64_t id =
-          tag == 0 ? added_ : tag << kClientCounterBits | static_cast<uint32_t>(added_);
+          tag == 0 ? added_ : tag << kClientCounterBits | static_cast<uint32_t>(offset_ + added_);
       if (addresses_.emplace(id, address).second) return id;
     }
   }
@@ -68,6 +69,8 @@ class ClientRegistry {
   std::atomic<int64_t> count_max_ = 0;
   mutable std::mutex mutex_;
   uint64_t added_ = 0;
+  // Clients of other nodes outlive a restart of this one, and may still redirect to its old ids.
+  const uint64_t offset_ = RandomBits() >> (64 - kClientCounterBits + 1);
   std::unordered_map<uint64_t, ClientAddress> addresses_;
 };
 

@@ -55,7 +55,7 @@ const OperationResult* OperationLog::Add(const KeyName& name, Operation operatio
 
 const std::string* OperationLog::FindSimilarReply(const KeyName& name) const {
   constexpr size_t kRecent = 16;
-  constexpr size_t kReplyBytesMax = 4 << 10;  // A run may use it many times.
+  constexpr size_t kReplyBytesMax = 256;  // Each wrong guess wastes work in proportion to it.
   const History& history = histories_.at(name);
   const size_t count = history.results.size();
   for (size_t i = count; i > count - std::min(count, kRecent); --i) {

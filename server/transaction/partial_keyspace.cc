@@ -123,6 +123,7 @@ void PartialKeyspace::LoadNames(int database) {
 PartialKeyspace::State PartialKeyspace::Insert(int database, const KeyCopy& copy) {
   storage::Database& into = keyspace_.database(database);
   const storage::HashedKey key = keyspace_.Hash(copy.key);
+  const uint64_t seed = copies_.has_operations ? copy.hash_seed : keyspace_.hash_seed();
   State state = State::kMissing;
   keyspace_.set_observer(nullptr);
   if (copy.value.empty()) {
@@ -130,7 +131,7 @@ PartialKeyspace::State PartialKeyspace::Insert(int database, const KeyCopy& copy
                                                               : into.Replace(key, copy.type);
     into.SetExpiry(item, key, copy.expire_at_ms)->set_access(copy.access);
     state = State::kStub;
-  } else if (auto item = storage::DecodeValue(copy.key, copy.value, keyspace_.hash_seed())) {
+  } else if (auto item = storage::DecodeValue(copy.key, copy.value, seed)) {
     into.Insert(key, item->release())->set_access(copy.access);
     state = State::kHere;
   }

@@ -16,6 +16,7 @@ namespace {
 // grow with its progress, so that many keys take few runs.
 constexpr size_t kMissingKeysMin = 1000;
 constexpr size_t kPendingOperationsMin = 100;
+constexpr size_t kCommandsAfterGuessMin = 4000;
 constexpr size_t kReportsAfterGuessMin = 20;
 constexpr size_t kGuessesPerProgress = 3;
 constexpr size_t kReplyBytesPerProgress = 32;
@@ -98,6 +99,7 @@ void Workspace::Dispatch(const Nested& nested) {
   if (way == Way::kOperation) Operate(nested);
   if (way == Way::kHere) RunHere(nested);
   has_guessed_ = lacks();
+  progress_.commands_after_guess += has_guessed_ ? 1 : 0;
   if (has_guessed_) return;
   progress_.work += 1 + (nested.reply.out().size() - begin) / kReplyBytesPerProgress;
   (void)ForEachKeyIndex(nested.command, nested.args, [this](size_t) { ++progress_.work; });
@@ -255,6 +257,7 @@ bool Workspace::IsAbandoned() {
   const uint64_t earned = kGuessesPerProgress * progress_.work;
   return !error_.empty() || missing().size() > kMissingKeysMin + earned ||
          operations_.pending_count() > kPendingOperationsMin + earned ||
+         progress_.commands_after_guess > kCommandsAfterGuessMin + earned ||
          progress_.reports_after_guess >
              kReportsAfterGuessMin + kGuessesPerProgress * progress_.reports;
 }

@@ -69,6 +69,7 @@ class Workspace final : private CommandRunner,
     uint64_t work = 0;
     uint64_t reports = 0;  // See OnProgress.
     uint64_t reports_after_guess = 0;
+    uint64_t commands_after_guess = 0;
   };
 
   void RunCommand(const Nested& nested);

@@ -45,6 +45,27 @@ class Scripts(Spanning):
         self.assertEqual(self.client.call("EVAL", script, 1, A), 3)
         self.assertEqual(self.client.call("DBSIZE"), 0)
 
+    def test_a_script_pages_through_a_large_set(self) -> None:
+        keys = [f"query:{number}" for number in range(5000)]
+        self.client.call("SADD", A, *keys)
+        self.client.call("MSET", keys[0], 1, keys[-1], 1)
+        script = ("local cursor, n = '0', 0 repeat local page = redis.call('sscan', KEYS[1], cursor, 'count', 100)"
+                  " for _, key in ipairs(page[2]) do n = n + redis.call('del', key) end"
+                  " cursor = page[1] until cursor == '0' return n")
+        self.assertEqual(self.client.call("EVAL", script, 1, A), 2)
+
+    def test_a_cursor_holds_for_the_copy_of_a_value(self) -> None:
+        self.client.call("SADD", A, *(f"member:{number}" for number in range(1000)))
+        script = ("if ARGV[2] then redis.call('sintercard', 2, unpack(KEYS)) end"
+                  " return redis.call('sscan', KEYS[1], ARGV[1])")
+        cursor, seen = b"0", set()
+        for copies in itertools.cycle(([], [1])):
+            cursor, page = self.client.call("EVAL", script, 2, A, B, cursor, *copies)
+            seen.update(page)
+            if cursor == b"0":
+                break
+        self.assertEqual(len(seen), 1000)
+
     def test_a_function_follows_a_long_chain_of_keys(self) -> None:
         self.client.call("MSET", *(word for n in range(600) for word in (f"link{n}", f"link{n + 1}")))
         self.client.call("FUNCTION", "LOAD", "#!lua name=chain\nredis.register_function('follow', function()"
