@@ -30,12 +30,12 @@ std::string ShardChannelError(const SessionCall& call, std::span<const std::stri
   return moved.empty() ? std::string(kClusterDownError) : moved;
 }
 
-struct Words {
+struct SubscriptionWords {
   std::string_view begin;
   std::string_view end;
 };
 
-constexpr Words WordsOf(ChannelKind kind) {
+constexpr SubscriptionWords WordsOf(ChannelKind kind) {
   switch (kind) {
     case ChannelKind::kPlain:
       return {"subscribe", "unsubscribe"};
