@@ -123,7 +123,7 @@ void StoreIncremented(Call& call, const storage::Item* old, const std::string& t
 // Replies with the new value and with the increment that was applied.
 template <typename Kind, typename Number = typename Kind::Number>
 void IncrementWithin(Call& call, const IncrementOptions& options, Number increment) {
-  using Limits = std::numeric_limits<Number>;
+  using NumberRange = std::numeric_limits<Number>;
   const auto invalid = [&call](std::string_view what) {
     call.reply.Error("ERR " + std::string(what) + " " + std::string(Kind::kInvalid));
   };
@@ -133,9 +133,10 @@ void IncrementWithin(Call& call, const IncrementOptions& options, Number increme
     Kind::Reply(call.reply, applied);
   };
   const std::optional<Number> lower =
-      options.lower ? Kind::Parse(*options.lower) : Limits::lowest();
+      options.lower ? Kind::Parse(*options.lower) : NumberRange::lowest();
   if (!lower) return invalid("LBOUND");
-  const std::optional<Number> upper = options.upper ? Kind::Parse(*options.upper) : Limits::max();
+  const std::optional<Number> upper =
+      options.upper ? Kind::Parse(*options.upper) : NumberRange::max();
   if (!upper) return invalid("UBOUND");
   if (*lower > *upper) return call.reply.Error("ERR LBOUND can't be greater than UBOUND");
   ExpireOption::Deadline deadline;
