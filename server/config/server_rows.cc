@@ -78,8 +78,7 @@ std::vector<Setting> ClientRows() {
        "Which key events are published, in the letters of Redis: `KEA` for nearly all, `Ex` for "
        "expiry."},
       {"databases", When::kAtStart, "16", IntegerKind{&Settings::databases, 1, kDatabasesMax},
-       "Number of databases of a single server. Keys in higher ones are kept, and reappear when it "
-       "is raised."},
+       "Number of databases. Keys in higher ones are kept, and reappear when it is raised."},
   };
 }
 

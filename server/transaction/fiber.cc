@@ -21,12 +21,8 @@ extern "C" {
 // NOLINTEND(bugprone-reserved-identifier,readability-identifier-naming)
 
 namespace server {
-namespace {
 
-constexpr size_t kStackBytes = 8 << 20;  // As a thread has. Only the pages in use take memory.
-constexpr size_t kGuardBytes = 64 << 10;
-
-struct Context {
+struct FiberContext {
   ucontext_t registers = {};
   // For the sanitizers.
   const void* bottom = nullptr;
@@ -35,12 +31,17 @@ struct Context {
   void* thread = nullptr;
 };
 
-void OnArrived(Context& here, Context& from) {
+namespace {
+
+constexpr size_t kStackBytes = 8 << 20;  // As a thread has. Only the pages in use take memory.
+constexpr size_t kGuardBytes = 64 << 10;
+
+void OnArrived(FiberContext& here, FiberContext& from) {
   if (__sanitizer_finish_switch_fiber != nullptr)
     __sanitizer_finish_switch_fiber(here.saved, &from.bottom, &from.size);
 }
 
-void Switch(Context& from, Context& to, bool returns = true) {
+void Switch(FiberContext& from, FiberContext& to, bool returns = true) {
   if (__sanitizer_start_switch_fiber != nullptr)
     __sanitizer_start_switch_fiber(returns ? &from.saved : nullptr, to.bottom, to.size);
   if (__tsan_switch_to_fiber != nullptr) {
@@ -55,8 +56,8 @@ void Switch(Context& from, Context& to, bool returns = true) {
 }  // namespace
 
 struct Fiber::Contexts {
-  Context caller;
-  Context body;
+  FiberContext caller;
+  FiberContext body;
 };
 
 std::unique_ptr<Fiber> Fiber::Create(std::function<void()> body) {
@@ -70,7 +71,7 @@ std::unique_ptr<Fiber> Fiber::Create(std::function<void()> body) {
 
 Fiber::Fiber(std::function<void()> body, void* stack)
     : body_(std::move(body)), stack_(stack), contexts_(std::make_unique<Contexts>()) {
-  Context& own = contexts_->body;
+  FiberContext& own = contexts_->body;
   const int failed = getcontext(&own.registers);
   assert(failed == 0);
   own.bottom = own.registers.uc_stack.ss_sp = stack;
