@@ -1,6 +1,6 @@
 // BullMQ jobs behind a constant backlog, as tools/bench drives them.
-//   bullmq_cost.mjs fill QUEUE WAITING PORT
-//   bullmq_cost.mjs work QUEUE WAITING JOBS PORT...
+//   bullmq_cost.mjs fill QUEUE DATABASE WAITING PORT
+//   bullmq_cost.mjs work QUEUE DATABASE WAITING JOBS PORT...
 // "work" gives each port a turn with the worker, and the next port the producer. It prints "start" and "end" around
 // the JOBS that count in each turn.
 import assert from "node:assert/strict";
@@ -8,11 +8,11 @@ import { Queue, Worker } from "bullmq";
 import Redis from "ioredis";
 
 const [action, name, ...rest] = process.argv.slice(2);
-const [waiting, ...numbers] = rest.map(Number);
+const [db, waiting, ...numbers] = rest.map(Number);
 const warmUpJobs = 20;
 const eventsKept = 10_000; // BullMQ's default.
 const data = { to: "someone@example.com", text: "x".repeat(100) };
-const connectionTo = (port) => ({ host: "127.0.0.1", port });
+const connectionTo = (port) => ({ host: "127.0.0.1", port, db });
 
 // Adding each job would take longer than the measurement, so the backlog consists of copies of a real job.
 async function fill(port) {

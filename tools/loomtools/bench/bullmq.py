@@ -2,7 +2,6 @@
 
 import argparse
 import contextlib
-import functools
 import subprocess
 from collections.abc import Iterator
 
@@ -15,15 +14,18 @@ FILE = "bullmq_cost.mjs"
 SHORT, LONG = 1000, 100_000  # Waiting jobs.
 JOBS = 200  # In one run, for each node.
 TAGGED, UNTAGGED = "with a hash tag", "without a hash tag"
+NAMES = {UNTAGGED: "mail", TAGGED: "{mail}"}
 
-Queues = dict[tuple[str, int], str]  # Names, by kind and length.
+# By kind and length: the name, the database and the length. Both lengths have the same name in different databases,
+# because the cost depends on the partitions of the queue's keys.
+Queues = dict[tuple[str, int], tuple[str, int, int]]
 
 
 def bullmq(options: argparse.Namespace, table: Table) -> None:
     applications.install_for([FILE])
     long = max(options.scaled(LONG), SHORT + 1)
-    queues = {(kind, waiting): pattern % waiting for kind, pattern in ((UNTAGGED, "mail%d"), (TAGGED, "{mail%d}"))
-              for waiting in (SHORT, long)}
+    queues = {(kind, waiting): (name, database, waiting)
+              for kind, name in NAMES.items() for database, waiting in enumerate((SHORT, long))}
     redis, program = [each for each in peers.installed().items() if each[0].startswith("Redis")][-1]
     with replicated.LoomCache(server.loomcache_path(), (*ONE_THREAD, "--save", ""), forwarding.PARTITIONS) as nodes:
         ours = _costs(options, nodes, queues)
@@ -40,19 +42,19 @@ def bullmq(options: argparse.Namespace, table: Table) -> None:
 
 
 def _costs(options: argparse.Namespace, fleet: server.Fleet, queues: Queues) -> dict[tuple[str, int], float]:
-    for (_, waiting), name in queues.items():
-        with _running("fill", name, waiting, fleet.servers[0].port):
+    for queue in queues.values():
+        with _running("fill", *queue, fleet.servers[0].port):
             pass
     jobs = max(10, int(JOBS * options.scale))
-    found = measure.interleaved(options.rounds, queues, functools.partial(_run, fleet, jobs))
+    found = measure.interleaved(options.rounds, queues, lambda _, queue: _run(fleet, jobs, queue))
     return {queue: sample["cpu_us"] for queue, sample in found.items()}
 
 
-def _run(fleet: server.Fleet, jobs: int, queue: tuple[str, int], name: str) -> measure.Sample:
+def _run(fleet: server.Fleet, jobs: int, queue: tuple[str, int, int]) -> measure.Sample:
     """Each node has the worker in turn, so it does not matter which one leads the queue's keys."""
     ports = [node.port for node in fleet.servers]
     seconds = 0.0
-    with _running("work", name, queue[1], jobs, *ports) as process:
+    with _running("work", *queue, jobs, *ports) as process:
         for line in process.stdout:
             seconds += measure.cpu_seconds(fleet) * {"start\n": -1, "end\n": 1}[line]
     return measure.Sample(cpu_us=seconds * 1e6 / (jobs * len(ports)))
