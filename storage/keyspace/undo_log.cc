@@ -10,14 +10,10 @@
 #include "storage/types/stream.h"
 
 namespace storage {
-namespace {
 
-// For objects in the arena.
-struct Destroy {
+struct DestroyInArena {
   void operator()(auto* object) const { std::destroy_at(object); }
 };
-
-}  // namespace
 
 UndoLog::UndoLog(Keyspace& keyspace)
     : keyspace_(keyspace), state_(keyspace.state_), changes_(state_.changes) {
@@ -123,7 +119,7 @@ bool UndoLog::BeforeWrite(const Key& key, Item& item, size_t offset, size_t size
 
 template <typename Value>
 void UndoLog::Attach(const Key& key, Item& item, Value& (Item::*value_of)()) {
-  std::unique_ptr<Journal<Value>, Destroy> journal(
+  std::unique_ptr<Journal<Value>, DestroyInArena> journal(
       std::pmr::polymorphic_allocator<>(&arena_).new_object<Journal<Value>>(arena_));
   (item.*value_of)().set_journal(journal.get());
   steps_.Add([at = Copy(key), value_of, journal = std::move(journal)](Keyspace&) {
