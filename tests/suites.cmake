@@ -17,7 +17,7 @@ function(loom_test name timeout)
                                           SKIP_REGULAR_EXPRESSION "\nOK \\(skipped=[0-9]+\\)\n")
   # These mostly wait, so tools/test overlaps them with each other and with the fuzzers' build. The rest run alone.
   set(overlapping unit interop fuzz upgrade "differential.(copying|as_)" "integration.(http|repair|scripts|without_log)"
-      "replicated.(failover|one_server|order|partitions|sentinel|settings|spanning|statistics|views)")
+      "replicated.(databases|failover|one_server|order|partitions|sentinel|settings|spanning|statistics|streams|views)")
   list(JOIN overlapping | overlapping)
   if(NOT name MATCHES "^(${overlapping})")
     set_tests_properties(${name} PROPERTIES PROCESSORS 3)
