@@ -220,7 +220,7 @@ TEST_CASE("scripts: the globals of Valkey and Redis 8 exist, also while a librar
       server.register_function('versions', function() return at_load end)
       server.register_function('set', function(keys) return server.call('set', keys[1], 1) end))";
   CHECK(client.Call({"FUNCTION", "LOAD", library}) == "shop");
-  CHECK(client.Call({"FCALL", "versions", "0"}) == "[loomcache, 7.0.15, 458767]");
+  CHECK(client.Call({"FCALL", "versions", "0"}) == "[loomcache, 7.4.0, 459776]");
   CHECK(client.Call({"FCALL", "set", "1", "key"}) == "OK");
   CHECK(client.Call({"FUNCTION", "LOAD", "#!lua name=early\nserver.call('ping')"})
             .find("nonexistent global variable 'call'") != std::string::npos);

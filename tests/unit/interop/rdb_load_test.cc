@@ -139,7 +139,7 @@ TEST_CASE("rdb file: an error names the offset, the key and the way out") {
   CheckRefused(LoadBytes(Rdb("\7\1j\201\x45\xe2\x52\x38\xdf\x91\x2c\3")), "ReJSON-RL; delete");
   CheckRefused(LoadBytes(Rdb("\143\101\1" + std::string(257, 'k'))), "k\"... (257 bytes)");
   CheckRefused(LoadBytes(Rdb("\376\20"), {.databases = 16}), "raise it to at least 17");
-  CheckRefused(LoadBytes(Rdb("\376\101\1")), "SWAPDB");
+  CheckRefused(LoadBytes(Rdb("\376\104\1")), "SWAPDB");
   CheckRefused(LoadBytes(Rdb("\366")), "unknown opcode 246");
   CheckRefused(LoadBytes(Rdb("\365\1x")), "function library");
   CheckRefused(LoadBytes("\x1f\x8b\x08"), "gzip; decompress");

@@ -96,7 +96,7 @@ TEST_CASE("access: ACL LOG counts what is alike, the newest first") {
     CHECK(node.Run(session, {"auth", user, "x"}).starts_with("-WRONGPASS"));
   }
   const std::string log = node.Run(session, {"acl", "log"});
-  CHECK(log.starts_with("*2\r\n*14\r\n$5\r\ncount\r\n:2\r\n$6\r\nreason\r\n$4\r\nauth\r\n"));
+  CHECK(log.starts_with("*2\r\n*20\r\n$5\r\ncount\r\n:2\r\n$6\r\nreason\r\n$4\r\nauth\r\n"));
   CHECK(node.Run(session, {"acl", "log", "reset"}) == "+OK\r\n");
   CHECK(node.Run(session, {"acl", "log"}) == "*0\r\n");
 }

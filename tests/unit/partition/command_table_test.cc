@@ -46,10 +46,11 @@ void CheckTraits(const Command& row) {
   CHECK(row.Has(kAllowSentinel) >= (row.group == "sentinel"));
   CHECK(row.Has(kAllowSubscribed) >= row.name.ends_with("subscribe"));
   CHECK(IsScript(row) == is_one_of({Verb::kRunSource, Verb::kRunDigest, Verb::kRunFunction}));
-  CHECK(row.Has(kAllKeys) ==
+  // Verbs steer the routing of clients' commands on keys.
+  CHECK((row.Has(kAllKeys) && !IsInternal(row)) ==
         is_one_of({Verb::kCountKeys, Verb::kListKeys, Verb::kScanKeys, Verb::kPickKey,
                    Verb::kFlushDatabase, Verb::kFlushAll, Verb::kSwapDatabases}));
-  if (row.Has(kBlocking)) {
+  if (row.Has(kBlocking) && row.handler != nullptr) {
     CHECK(is_one_of({Verb::kListPop, Verb::kListMove, Verb::kSortedSetPop, Verb::kStreamRead,
                      Verb::kGroupRead}));
   }

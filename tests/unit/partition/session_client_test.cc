@@ -16,7 +16,7 @@ std::vector<std::string> Lines(std::string_view bulk) {
   return lines;
 }
 
-TEST_CASE("client: a line has the fields of Redis 7.0, in their order") {
+TEST_CASE("client: a line has the fields of Redis 8.8, in their order") {
   FakeNode node;
   FakeSession& session = node.Connect(3);
   session.info.name = "bob";
@@ -24,9 +24,12 @@ TEST_CASE("client: a line has the fields of Redis 7.0, in their order") {
   const std::string line = Lines(node.Run(session, {"client", "info"}))[0];
   CHECK(line.substr(0, line.find(" tot-mem=")) ==
         "id=3 addr=127.0.0.1:50003 laddr=127.0.0.1:6379 fd=-1 name=bob age=10 idle=6 flags=N db=0 "
-        "sub=0 psub=0 ssub=0 multi=-1 qbuf=26 qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 "
-        "oll=0 omem=0");
-  CHECK(line.substr(line.find(" events=")) == " events=r cmd=get user=default redir=-1 resp=2");
+        "sub=0 psub=0 ssub=0 multi=-1 watch=0 qbuf=26 qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 "
+        "rbp=0 obl=0 oll=0 omem=0 omem-shared=0 omem-unshared=0");
+  CHECK(line.substr(line.find(" events=")) ==
+        " events=r cmd=get user=default redir=-1 resp=2 lib-name= lib-ver= io-thread=0 "
+        "tot-net-in=0 tot-net-out=0 tot-cmds=0 read-events=0 avg-pipeline-len-sum=0 "
+        "avg-pipeline-len-cnt=0");
 }
 
 TEST_CASE("client: flags and the transaction show in the line") {
@@ -111,7 +114,7 @@ TEST_CASE("client: names and library info are kept if they fit into the line") {
         "-ERR lib-ver cannot contain spaces, newlines or special characters.\r\n");
   CHECK(node.Run(session, {"client", "setinfo", "foo", "x"}) ==
         "-ERR Unrecognized option 'foo'\r\n");
-  CHECK(node.Run(session, {"client", "info"}).find(" lib-name=x\n") != std::string::npos);
+  CHECK(node.Run(session, {"client", "info"}).find(" lib-name=x lib-ver= ") != std::string::npos);
 }
 
 TEST_CASE("client: REPLY answers only when replies are on") {

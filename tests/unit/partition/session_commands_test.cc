@@ -74,11 +74,10 @@ TEST_CASE("session: HELLO switches the protocol only when all of it is right") {
   CHECK(node.Run(session, {"hello", "3", "setname", "a b"}) ==
         "-ERR Client names cannot contain spaces, newlines or special characters.\r\n");
   CHECK(session.resp_version == 2);
-  CHECK(
-      node.Run(session, {"hello", "3", "auth", "default", "z", "setname", "bob"}) ==
-      "%7\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$6\r\n7.0.15\r\n$5\r\nproto\r\n:3\r\n"
-      "$2\r\nid\r\n:7\r\n$4\r\nmode\r\n$10\r\nstandalone\r\n$4\r\nrole\r\n$6\r\nmaster\r\n"
-      "$7\r\nmodules\r\n*0\r\n");
+  CHECK(node.Run(session, {"hello", "3", "auth", "default", "z", "setname", "bob"}) ==
+        "%7\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$5\r\n7.4.0\r\n$5\r\nproto\r\n:3\r\n"
+        "$2\r\nid\r\n:7\r\n$4\r\nmode\r\n$10\r\nstandalone\r\n$4\r\nrole\r\n$6\r\nmaster\r\n"
+        "$7\r\nmodules\r\n*0\r\n");
   CHECK(session.resp_version == 3);
   CHECK(session.info.name == "bob");
 }
