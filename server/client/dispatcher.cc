@@ -151,7 +151,9 @@ inline bool Dispatcher::Admit(PreparedCommand& prepared) {
   const bool shares_partition = state_.shards > 1 && !state_.clustered();
   if (!script && (MayAskAllShards(command) || (shares_partition && command.session != nullptr)))
     script = commands::LongScriptOf(context_.services);
-  if (!script && state_.clustered() && Forwards(state_, session_) && !session_.origin.sentinel)
+  // A client that awaits replies may have sent the script itself, and is not refused for that.
+  if (!script && state_.clustered() && Forwards(state_, session_) && !session_.origin.sentinel &&
+      replies_.awaited() == 0)
     script = state_.counters.scripts.Refusing(state_.time.monotonic_ms);
   if (script && !RunsWhileBusy(command)) [[unlikely]]
     return Reject(&command, scripting::BusyError(*script));

@@ -181,7 +181,8 @@ void Forwarder::PinEarlierCalls(const Call& call) {
   for (Call& earlier : queue->second.calls) {
     if (earlier.id >= call.id) return;
     const bool uses_receipts = call.term != 0 || earlier.term != 0;
-    if (earlier.client == call.client && uses_receipts) earlier.repeatable = false;
+    if (earlier.client == call.client && (uses_receipts || MayChangeKeys(*call.command.command)))
+      earlier.repeatable = false;
   }
 }
 

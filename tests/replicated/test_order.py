@@ -61,6 +61,10 @@ def raw_replies(port: int, commands: Sequence[str]) -> list[bytes]:
     with resp.Connection(port, timeout=WAIT_SECONDS) as client:
         send(client, ["FLUSHALL", *commands, "ECHO finished"])
         replies = b"".join(itertools.takewhile(lambda line: line != b"finished\r\n", client.file))
+    # Redis 7.0 words its denials differently.
+    replies = re.sub(rb"this user has no permissions to access one of the keys used as arguments",
+                     b"No permissions to access a key", replies)
+    replies = replies.replace(b"this user has no permissions to run", b"User some has no permissions to run")
     return re.sub(rb"(?s)\$6\r\nserver\r\n.*?\$7\r\nmodules\r\n", b"", replies).splitlines()
 
 
@@ -157,9 +161,10 @@ class Order(Spanning):
                 self.assertEqual(pipeline(self.client, f"LLEN {C}", f"GET {B}"), [1, b"1"])
 
     def test_mixed_pipelines_get_the_replies_of_redis(self) -> None:
-        if not reference.is_comparable():
+        if not reference.is_comparable(reference.choose()):
             self.skipTest("no comparable redis-server")
-        redis = self.enterContext(server.redis(tempfile.mkdtemp(prefix="loomcache-order-"))).servers[0]
+        directory = tempfile.mkdtemp(prefix="loomcache-order-")
+        redis = self.enterContext(server.redis(directory, program=reference.choose())).servers[0]
         for node in redis, self.cluster.servers[0]:
             node.call("ACL", "SETUSER", "some", "on", ">secret", f"~{A}", f"~{B}", f"~{D}", "+@all", "-decr")
         for node in self.cluster.servers:

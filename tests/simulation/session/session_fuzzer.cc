@@ -233,8 +233,11 @@ void SessionFuzzer::CheckLeaks() {
   using server::ChannelKind;
   for (FuzzClient& client : clients_) client.connection().Reset();
   const auto has_commands = [](SimShard& shard) {
-    return std::ranges::any_of(shard.hosts().all(),
-                               [](const auto& host) { return !host->deferred().idle(); });
+    return std::ranges::any_of(shard.hosts().all(), [](const auto& host) {
+      if (host->partition().term() == 1) return !host->deferred().idle();
+      // A transaction's decision stays for a minute if an election kept it from being forgotten.
+      return host->deferred().MayDelayAny() || !host->partition().key_waits().empty();
+    });
   };
   for (int rounds = 0; std::ranges::any_of(rig_.server().shards(), has_commands); ++rounds) {
     if (rounds == 50) return Fail("a blocked command outlives its session");

@@ -260,6 +260,17 @@ TEST_CASE("forwarder: a read is not repeated behind a later write of its client"
   CHECK(stage.Keys() == "abca");
 }
 
+TEST_CASE("forwarder: a read is not repeated behind a write whose outcome nobody knows") {
+  Stage stage;
+  stage.Ask("get", "a");
+  stage.Ask("set", "b");
+  stage.forwarder.OnLinkBroken(2);
+  stage.leader = 3;
+  stage.forwarder.Tick(stage.now_ms);
+  CHECK(stage.told == Told{"a -UNCERTAIN", "b -UNCERTAIN"});
+  CHECK(stage.Keys() == "ab");
+}
+
 TEST_CASE("forwarder: a read without a term is not repeated behind a write with a receipt") {
   Stage stage;
   stage.Ask("get", "a");
