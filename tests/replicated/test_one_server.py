@@ -1,5 +1,6 @@
 """Clients of different nodes see one server."""
 
+import re
 import signal
 import subprocess
 
@@ -19,12 +20,15 @@ class OneServer(ThreeNodes):
                 self.refused("cluster support disabled", node, "CLUSTER", probe)
             self.assertIn(b"cluster_state:ok", node.call("CLUSTER", "STATUS"))
             self.assertEqual(len(node.call("CLUSTER", "MEMBERS").splitlines()), 3)
-        _, offset, replicas = self.leader.call("ROLE")
-        self.assertCountEqual(
-            replicas, [[b"127.0.0.1", b"%d" % node.port, b"%d" % offset] for node in (self.follower, self.other)])
-        self.assertRegex(info(self.leader)["slave1"], rf"^ip=127.0.0.1,port=\d+,state=online,offset={offset},lag=0$")
-        self.eventually(lambda: self.other.call("ROLE"),
-                        [b"slave", b"127.0.0.1", self.leader.port, b"connected", offset])
+
+        def offsets_agree() -> bool:
+            """The log may grow between the questions, for example by a fence after a link was replaced."""
+            _, offset, replicas = self.leader.call("ROLE")
+            expected = [[b"127.0.0.1", b"%d" % node.port, b"%d" % offset] for node in (self.follower, self.other)]
+            line = rf"ip=127.0.0.1,port=\d+,state=online,offset={offset},lag=0"
+            return (sorted(replicas) == sorted(expected) and bool(re.fullmatch(line, info(self.leader)["slave1"]))
+                    and self.other.call("ROLE") == [b"slave", b"127.0.0.1", self.leader.port, b"connected", offset])
+        self.eventually(offsets_agree, True)
         self.assertEqual(info(self.other)["master_link_status"], "up")
         self.assertIn(b"replica", self.other.call("HELLO"))
         self.refused("SENTINEL FAILOVER", self.other, "REPLICAOF", "NO", "ONE")
