@@ -38,11 +38,16 @@ void Tracking::Track(TrackerPtr tracker, std::function<void()> done) {
 
 void Tracking::OnChange(const KeyNotification& change, bool is_leader) {
   if (!change.all_keys) return InvalidateKey(change.readers, change.key, is_leader);
-  // The leader tells the clients whose reads it has served.
-  if (is_leader || !loop_.settings().forwards() || keys_.keys() != 0) return InvalidateAll();
-  for (const TrackerPtr& reader : keys_.broadcasts()) {
-    if (reader->node == raft::kNobody && !HearsFromLeaders(*reader)) return InvalidateAll();
-  }
+  if (is_leader || !loop_.settings().forwards()) return InvalidateAll();
+  // A follower learns of it later, and tells only the clients that depend on its replica.
+  loop_.group().OnAll([](Shard& shard) {
+    shard.clients().ForEach([&tracking = shard.tracking()](const ClientSession& session) {
+      const TrackerPtr& tracker = session.tracking.tracker;
+      if (tracker && (tracker->prefixes.empty() ? tracker->state->reads_followers.load()
+                                                : !tracking.HearsFromLeaders(*tracker)))
+        tracking.Invalidate(tracker, {});
+    });
+  });
 }
 
 // If not, a BCAST client is told when this node's replica has the change. A client that reads from

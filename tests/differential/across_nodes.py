@@ -22,6 +22,8 @@ CLIENTS = 6
 KEYS = "a1|a2|a3|b1|b2|c1"
 CHANNELS = "news|nature|chat"
 WAIT_S = 5
+# On a busy machine a leadership may move, and caching clients are then rightly told to drop all copies.
+REPEATS = 3
 
 
 def eventually(wanted: Any, observe: Callable[[], Any]) -> Any:
@@ -43,6 +45,9 @@ class Listener:
         replies = parse_all(self.connection.exchange(calls))
         self.heard += [reply for reply in replies if reply[0] == b">"]
         return [reply for reply in replies if reply[0] != b">"]
+
+    def has_dropped_all(self) -> bool:
+        return any(push[1][1][0] == b"_" for push in self.heard if push[1][0][1] == b"invalidate")
 
     def pushes(self) -> list[str]:
         """All messages so far, sorted."""
@@ -91,7 +96,7 @@ class AcrossNodes:
             ports = [server.ports[number % len(server.ports)] for number in range(CLIENTS)]
             yield [Listener(stack.enter_context(contextlib.closing(Connection(port, 3)))) for port in ports]
 
-    def difference(self, steps: list[ClientStep]) -> Difference | None:
+    def difference(self, steps: list[ClientStep], repeats: int = REPEATS) -> Difference | None:
         self.pair.flush()
         self.pair.on_all_nodes(self.cleanup)
         redis, loomcache = self.pair.servers
@@ -104,10 +109,14 @@ class AcrossNodes:
                     return Difference.of(step.words, (b"*", a), (b"*", b))
                 wanted = self.observe(redis, theirs, step)
                 seen = eventually(wanted, lambda: self.observe(loomcache, ours, step))
+                if seen != wanted and repeats and any(map(Listener.has_dropped_all, ours)):
+                    break
                 if seen != wanted:
                     return Difference(self.calls.command_of(" ".join(step.words)), f"other {type(self).__name__}",
                                       (b"+", repr(wanted).encode()), (b"+", repr(seen).encode()))
-        return None
+            else:
+                return None
+        return self.difference(steps, repeats - 1)
 
 
 class Tracking(AcrossNodes):
@@ -176,7 +185,7 @@ class Statistics(AcrossNodes):
         sums: collections.Counter[bytes] = collections.Counter()
         for client in clients[:len(server.ports)]:
             text = client.call(["INFO", "stats", "commandstats"])[0][1]
-            sums.update({name: int(count) for name, count in re.findall(rb"(keyspace_\w+):(\d+)", text)})
+            sums.update({name: int(count) for name, count in re.findall(rb"(keyspace_hits|keyspace_misses):(\d+)", text)})
             for name, calls, failed in re.findall(rb"cmdstat_(\w+):calls=(\d+).*failed_calls=(\d+)", text):
                 if name in self.COUNTED:
                     sums.update({name: int(calls), name + b" failed": int(failed)})

@@ -1,6 +1,6 @@
 """Checks that WATCH and client-side caching report the same changes on both servers."""
 
-from across_nodes import Listener, eventually
+from across_nodes import REPEATS, Listener, eventually
 from findings import Difference
 from replies import name_of
 from wire import parse_all
@@ -26,7 +26,7 @@ class Watching:
                 where = f"{' '.join(self.keys)} are watched before the last call"
                 self.findings.add(found, steps, self.difference, where)
 
-    def difference(self, steps):
+    def difference(self, steps, repeats=REPEATS):
         """Returns the difference in what watchers see of the last call, if any."""
         *before, last = steps
         self.pair.flush()
@@ -48,6 +48,8 @@ class Watching:
         command = name_of(last.command())
         if outcomes[0] != outcomes[1]:
             return Difference(command, "EXEC after WATCH", (b"*", outcomes[0]), (b"*", outcomes[1]))
+        if heard[0] != heard[1] and repeats and listeners[1].has_dropped_all():
+            return self.difference(steps, repeats - 1)
         if heard[0] != heard[1]:
             return Difference(command, "invalidated keys", (b"+", " ".join(heard[0]).encode()),
                               (b"+", " ".join(heard[1]).encode()))

@@ -141,7 +141,9 @@ TEST_CASE("blocking: who waits for several keys is served from the one that chan
   const std::string popped = "*2\r\n$1\r\nb\r\n$1\r\nx\r\n";
   CHECK(popper.Take(popped) == popped);
   const std::string read =
-      "*1\r\n*2\r\n$1\r\nt\r\n*1\r\n*2\r\n$3\r\n1-1\r\n*2\r\n$1\r\nf\r\n$1\r\nv\r\n";
+      // A reader of streams gets all that it can, as since Redis 7.2.
+      "*2\r\n*2\r\n$1\r\ns\r\n*1\r\n*2\r\n$3\r\n1-1\r\n*2\r\n$1\r\nf\r\n$1\r\nv\r\n"
+      "*2\r\n$1\r\nt\r\n*1\r\n*2\r\n$3\r\n1-1\r\n*2\r\n$1\r\nf\r\n$1\r\nv\r\n";
   CHECK(reader.Take(read) == read);
   CHECK(client.Call({"LRANGE", "a", "0", "-1"}) == "[y]");
 }
