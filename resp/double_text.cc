@@ -9,7 +9,8 @@
 namespace resp {
 
 DoubleText::DoubleText(double value) {
-  constexpr double kIntegerMax = 1LL << 62;  // Up to here, whole numbers have no exponent.
+  constexpr double kIntegerMax =
+      static_cast<double>(1LL << 62);  // Up to here, whole numbers have no exponent.
   if (std::isnan(value)) {
     Append("nan");
     return;

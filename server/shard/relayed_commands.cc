@@ -99,7 +99,7 @@ void RelayedCommands::Check(const std::vector<raft::NodeId>& reachable) {
 
 void RelayedCommands::Finish(uint64_t number) {
   auto finished = open_.extract(number);
-  if (finished) finished.mapped().done(std::move(finished.mapped().replies));
+  if (finished) finished.mapped().done(finished.mapped().replies);
 }
 
 }  // namespace server
