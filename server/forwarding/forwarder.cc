@@ -181,7 +181,9 @@ void Forwarder::PinEarlierCalls(const Call& call) {
   for (Call& earlier : queue->second.calls) {
     if (earlier.id >= call.id) return;
     const bool uses_receipts = call.term != 0 || earlier.term != 0;
-    if (earlier.client == call.client && (uses_receipts || MayChangeKeys(*call.command.command)))
+    const bool would_see_it =
+        MayChangeKeys(*call.command.command) && !MayChangeKeys(*earlier.command.command);
+    if (earlier.client == call.client && (uses_receipts || would_see_it))
       earlier.repeatable = false;
   }
 }

@@ -233,14 +233,13 @@ void SessionFuzzer::CheckLeaks() {
   using server::ChannelKind;
   for (FuzzClient& client : clients_) client.connection().Reset();
   const auto has_commands = [](SimShard& shard) {
-    return std::ranges::any_of(shard.hosts().all(), [](const auto& host) {
-      if (host->partition().term() == 1) return !host->deferred().idle();
-      // A transaction's decision stays for a minute if an election kept it from being forgotten.
-      return host->deferred().MayDelayAny() || !host->partition().key_waits().empty();
-    });
+    return std::ranges::any_of(shard.hosts().all(),
+                               [](const auto& host) { return !host->deferred().idle(); });
   };
-  for (int rounds = 0; std::ranges::any_of(rig_.server().shards(), has_commands); ++rounds) {
-    if (rounds == 50) return Fail("a blocked command outlives its session");
+  // A transaction's decision stays until it is overdue if an election kept it from being forgotten.
+  constexpr uint64_t kRoundsMax = 50 + server::kOutcomeKeptMs / 100;
+  for (uint64_t rounds = 0; std::ranges::any_of(rig_.server().shards(), has_commands); ++rounds) {
+    if (rounds == kRoundsMax) return Fail("a blocked command outlives its session");
     rig_.Run(100);
   }
   for (const auto kind : {ChannelKind::kPlain, ChannelKind::kPattern, ChannelKind::kSharded}) {

@@ -49,6 +49,9 @@ class SessionRig::Replica final : private server::HostOwner, private raft::Trans
     rig_.server_.OnGatesFailed(host, above, failure);
   }
   void OnRoleChanged(Host&) override {}
+  void OnOverdue(Host& host, const server::Overdue& transaction) override {
+    shard_.coordinator().Recover(host.id(), transaction);
+  }
   void OnReady(const std::vector<uint64_t>& waiters) override {
     for (const uint64_t waiter : waiters) shard_.OnReady(waiter);
   }
