@@ -185,7 +185,8 @@ class Statistics(AcrossNodes):
         sums: collections.Counter[bytes] = collections.Counter()
         for client in clients[:len(server.ports)]:
             text = client.call(["INFO", "stats", "commandstats"])[0][1]
-            sums.update({name: int(count) for name, count in re.findall(rb"(keyspace_hits|keyspace_misses):(\d+)", text)})
+            lookups = re.findall(rb"(keyspace_hits|keyspace_misses):(\d+)", text)
+            sums.update({name: int(count) for name, count in lookups})
             for name, calls, failed in re.findall(rb"cmdstat_(\w+):calls=(\d+).*failed_calls=(\d+)", text):
                 if name in self.COUNTED:
                     sums.update({name: int(calls), name + b" failed": int(failed)})
