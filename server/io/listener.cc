@@ -11,6 +11,8 @@
 #include <cassert>
 #include <cerrno>
 #include <cstring>
+#include <functional>
+#include <optional>
 
 #include "server/io/system_random.h"
 #include "server/logging/logging.h"
@@ -132,6 +134,32 @@ int BoundPath(const std::string& path, int permissions, std::string& error) {
   return -1;
 }
 
+// Lets one process at a time take a socket's path, or begin to listen there. Otherwise one could
+// find the path unserved, and remove it just after the other has begun to serve it. The lock is an
+// abstract socket name, which leaves no file behind. After a second it is done without.
+class PathLock {
+ public:
+  explicit PathLock(const std::string& path) : fd_(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
+    sockaddr_un address{};
+    address.sun_family = AF_UNIX;
+    const std::string name = "loomcache-" + std::to_string(std::hash<std::string>()(path));
+    name.copy(address.sun_path + 1, name.size());
+    for (int tries = 0; tries < 1000; ++tries) {
+      const int result = bind(fd_, reinterpret_cast<const sockaddr*>(&address), sizeof address);
+      if (result == 0 || errno != EADDRINUSE) return;
+      usleep(1000);
+    }
+  }
+  PathLock(const PathLock&) = delete;
+  PathLock& operator=(const PathLock&) = delete;
+  ~PathLock() {
+    if (fd_ >= 0) close(fd_);
+  }
+
+ private:
+  const int fd_;
+};
+
 // Creates an unconnected stream of the listener's type.
 Stream MakeStream(const uv_stream_t& server) {
   Stream stream;
@@ -214,6 +242,7 @@ bool Listener::Bind(EventLoop& loop, const std::vector<std::string>& hosts, cons
 std::unique_ptr<Listener> Listener::BindPath(EventLoop& loop, const std::string& path,
                                              int permissions, OnAccept on_accept,
                                              std::string& error) {
+  const PathLock lock(path);
   const int fd = BoundPath(path, permissions, error);
   if (fd < 0) return nullptr;
   std::unique_ptr<Listener> listener(new Listener(std::move(on_accept)));
@@ -232,6 +261,8 @@ std::unique_ptr<Listener> Listener::BindPath(EventLoop& loop, const std::string&
 }
 
 bool Listener::Listen(int backlog, std::string& error) {
+  std::optional<PathLock> lock;
+  if (file_) lock.emplace(file_->path());
   int result = uv_listen(server_.get(), backlog, OnConnection);
   // Linux may refuse both of two processes that call listen() at the same moment.
   for (int retries = 0; result == UV_EADDRINUSE && retries < 3; ++retries) {
