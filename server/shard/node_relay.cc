@@ -31,9 +31,8 @@ NodeRelay::NodeRelay(Shard& home, ShardOwner& node)
       roles_(home, relay_),
       commands_(home.services(), relay_) {
   home.channels().subscribers().set_on_change([this](ChannelKind kind, std::string_view name) {
-    OnHome([this, kind, own = std::string(name)] {
-      if (has_peers_) relay_.Broadcast(SubscribersMessage(kind, own));
-    });
+    OnHome(
+        [this, kind, own = std::string(name)] { relay_.Broadcast(SubscribersMessage(kind, own)); });
   });
 }
 
@@ -43,7 +42,6 @@ void NodeRelay::OnHome(std::function<void()> work) {
 
 void NodeRelay::OnFrame(raft::NodeId from, std::string_view frame) {
   OnHome([this, from, own = std::string(frame)] {
-    has_peers_ = true;
     relay_.OnFrame(from, own, home_.state().time.slow_ms());
   });
 }
@@ -81,7 +79,6 @@ void NodeRelay::UpdatePeers() {
     peers.push_back(node.id);
     if (node.call_format >= 3 && !node.suspected) answering_.push_back(node.id);
   }
-  has_peers_ = !peers.empty();
   relay_.SetPeers(peers);
   commands_.Check(answering_);
 }

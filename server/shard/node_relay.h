@@ -59,7 +59,6 @@ class NodeRelay final : public RelayApi {
   Relay relay_;
   RoleKeeper roles_;
   RelayedCommands commands_;
-  bool has_peers_ = false;
   std::vector<raft::NodeId> answering_;  // The peers that are healthy, and know relayed commands.
   std::vector<std::pair<raft::NodeId, raft::Term>> leaders_;  // The last of each partition.
   std::set<raft::NodeId> monitoring_;                         // The peers with MONITOR clients.
