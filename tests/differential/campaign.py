@@ -15,7 +15,8 @@ from forwarded import MessagesByKey, SessionsWithoutPushes, SpanningCalls, Waiti
 from messages import Messages
 from old_payloads import OldPayloads
 from payloads import Payloads
-from servers import OneRedis, Pair, Server, ThreeNodes, forwarding, replicated, resp, running
+from servers import Pair, Server, ThreeNodes, forwarding, replicated, running
+from loomtools import resp
 from sessions import Sessions
 from syntax import read_commands
 from waiting import Waiting
@@ -78,9 +79,10 @@ class Campaign:
             *lines])
 
 
-def three_nodes(options: argparse.Namespace) -> OneRedis | replicated.LoomCache | forwarding.Cluster | None:
+def three_nodes(options: argparse.Namespace) -> replicated.LoomCache | forwarding.Cluster | None:
     if options.one_redis:
-        return OneRedis(options.binary, options.one_redis)
+        settings = ["--cluster-view", "one-redis", "--save", "", "--threads", "2", "--cluster-election-wait", "10000"]
+        return replicated.LoomCache(options.binary, settings, options.one_redis)
     if options.standalone:
         return replicated.LoomCache(options.binary, ["--save", ""])
     return forwarding.Cluster(options.binary, forwarding.FOR_TESTS) if options.forward else None

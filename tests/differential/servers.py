@@ -8,12 +8,11 @@ import sys
 import tempfile
 import time
 from collections.abc import Iterator
-from typing import Any
 
 from wire import Connection, Lost, parse_all
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "tools"))
-from loomtools import forwarding, process, replicated, resp, server as nodes  # noqa: E402
+from loomtools import forwarding, process, replicated  # noqa: E402
 from loomtools.ports import free_ports  # noqa: E402
 
 
@@ -73,39 +72,10 @@ def running(program: str, *arguments: str, port: int | None = None) -> Iterator[
             server.stop()
 
 
-class OneRedis(nodes.Fleet):
-    """Three nodes with cluster-view one-redis. Starts when it is entered."""
-
-    def __init__(self, program: str, partitions: int) -> None:
-        super().__init__([], tempfile.mkdtemp(prefix="loomcache-one-redis-"))
-        base = free_ports(3)
-        self.partitions, self.ports = partitions, [base, base + 1, base + 2]
-        settings = ["--cluster-enabled", "yes", "--cluster-view", "one-redis", "--partitions", str(partitions),
-                    "--seeds", ",".join(f"127.0.0.1:{port + 10000}" for port in self.ports), "--bootstrap-expect", "3",
-                    "--save", "", "--threads", "2", "--cluster-election-wait", "10000"]
-        self.servers += [nodes.Server(f"node {port}", program, port, f"{self.directory}/{port}", settings)
-                         for port in self.ports]
-
-    def __enter__(self) -> Any:
-        with self.starting():
-            for each in self.servers:
-                each.start()
-            for each in self.servers:
-                each.wait_ready()
-            nodes.wait_until(self.is_balanced, 120, "each node leads its share of the partitions")
-            if self.partitions > 1:
-                forwarding.wait_for_transactions(self.ports)
-        return self
-
-    def is_balanced(self) -> bool:
-        led = [int(resp.info(port)["partitions_leading"]) for port in self.ports]
-        return sum(led) == self.partitions and max(led) - min(led) <= 1
-
-
 class ThreeNodes(Server):
     """A cluster that acts as one server. Each new connection goes to the next node."""
 
-    def __init__(self, fleet: OneRedis | replicated.Replicated | forwarding.Cluster) -> None:
+    def __init__(self, fleet: replicated.Replicated | forwarding.Cluster) -> None:
         super().__init__(None, fleet.ports[0])
         self.ports, self.turns = fleet.ports, itertools.cycle(fleet.ports)
         self.is_one_redis = not isinstance(fleet, forwarding.Cluster)
