@@ -12,6 +12,7 @@
 #include "server/call/replies.h"
 #include "server/commands/api/node_apis.h"
 #include "server/commands/api/services.h"
+#include "server/commands/session/session_call.h"
 #include "server/commands/setting_documents.h"
 
 namespace server::commands {
