@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "storage/keyspace/keyspace.h"
+#include "storage/keyspace/note_index.h"
 #include "storage/keyspace/undo_log.h"
 #include "storage/types/hash.h"
 
@@ -64,6 +65,8 @@ Item* Database::AddUsed(const HashedKey& key, Item* item) {
   table_.Insert(key.hash, item, /*dirty=*/true);
   if (item->expires()) expiring_.Insert(key.hash, item, /*dirty=*/false);
   if (item->fields_expire()) hashes_expiring_.Insert(key.hash, item, /*dirty=*/false);
+  if (item->has_note()) [[unlikely]]
+    notes().Add(key.hash, *item);
   return item;
 }
 
@@ -76,11 +79,18 @@ void Database::AddLoaded(uint64_t hash, Item* item) {
   table_.Insert(hash, item, /*dirty=*/false);
   if (item->expires()) expiring_.Insert(hash, item, /*dirty=*/false);
   TrackFields(hash, item);
+  if (item->has_note()) notes().Add(hash, *item);
 }
 
 Item* Database::PutString(const HashedKey& key, std::string_view value, bool keep_expiry) {
   const Lookup old = LookUp(key);
   const bool keeps = keep_expiry && old.item != nullptr;
+  if (keeps && old.item->has_note()) [[unlikely]] {
+    Note note = old.item->note();
+    note.lease = {};
+    const std::string kept = note.Pack();
+    return PutNote(PutStringAt(old, key, value, old.item->expire_at_ms()), key, kept);
+  }
   return PutStringAt(old, key, value, keeps ? old.item->expire_at_ms() : kNoExpiry);
 }
 
@@ -94,6 +104,8 @@ Item* Database::PutStringAt(const Lookup& old, const HashedKey& key, std::string
   Item* item = old.item;
   if (item == nullptr) return AddNew(key, ItemFactory::NewString(key.key, value, expire_at_ms));
 
+  if (item->has_note()) [[unlikely]]
+    PutNote(item, key, {});
   const auto slot = [&] { return old.ref ? old.ref : table_.FindItem(key.hash, item); };
   if (item->epoch_ != state_.epoch) MarkDirty(slot(), key.hash);
   state_.Touch(*item);
@@ -131,6 +143,7 @@ Item* Database::WriteString(const HashedKey& key, size_t offset, std::string_vie
   const Table::SlotRef at = ref ? ref : table_.Find(key.hash, key.key);
   if (ref) Notify(key);
   MarkDirty(at, key.hash);
+  if (item->has_note()) EndLease(item, key);
   const bool owns_buffer =
       state_.undo == nullptr || !state_.undo->BeforeWrite({this, key}, *item, offset, bytes.size());
 
@@ -194,6 +207,7 @@ void Database::Rename(const HashedKey& from, const HashedKey& to) {
   Notify(to);
   // The target's tombstone stays: the row that the moved value leaves takes precedence over it.
   if (Find(to) != nullptr) Discard(Extract(to), to.hash);
+  BeforeLeaving(from);
   Item* item = Extract(from);
   if (state_.undo != nullptr) state_.undo->BeforeMove({this, from}, {this, to}, *item);
   item->set_flag(Item::kPersisted, false);  // The flag applied to the old key.
@@ -204,6 +218,7 @@ void Database::MoveTo(Database& target, const HashedKey& key) {
   assert(target.Find(key) == nullptr);
   target.Notify(key);
   Notify(key);
+  BeforeLeaving(key);
   Item* item = Extract(key);
   if (state_.undo != nullptr) state_.undo->BeforeMove({this, key}, {&target, key}, *item);
   item->set_flag(Item::kPersisted, false);  // The flag applied to this database.
@@ -235,6 +250,8 @@ Item* Database::SetExpiry(Item* item, const HashedKey& key, int64_t expire_at_ms
   if (!had_expiry && expire_at_ms == kNoExpiry) return item;
   const Table::SlotRef ref = table_.FindItem(key.hash, item);
   MarkDirty(ref, key.hash);
+  if (expire_at_ms == Item::kHiddenExpiry) PutNote(item, key, {});  // Only Hide makes it hidden.
+  if (item->has_note()) EndLease(item, key);
   if (state_.undo != nullptr) [[unlikely]]
     state_.undo->BeforeMove({this, key}, {this, key}, *item);
   const size_t bytes_before = item->memory_bytes();
@@ -277,6 +294,8 @@ Item* Database::Remove(const Table::SlotRef& ref, uint64_t hash) {
   if (item->has_flag(Item::kPersisted)) changes_.tombstones.Add(hash, item->key());
   if (item->expires()) expiring_.Erase(expiring_.FindItem(hash, item), hash);
   if (item->fields_expire()) hashes_expiring_.Erase(hashes_expiring_.FindItem(hash, item), hash);
+  if (item->has_note()) [[unlikely]]
+    notes_->Remove(hash, *item);
   AccountItems(0, item->memory_bytes());
   table_.Erase(ref, hash);
   return item;
@@ -308,6 +327,7 @@ int64_t Database::average_expiry_ms(int64_t now_ms) const {
   int64_t count = 0;
   int64_t sum_ms = 0;
   ScanExpiring(0, kSample, [&](const Item& item) {
+    if (item.hidden()) return;
     ++count;
     sum_ms += std::clamp<int64_t>(item.expire_at_ms() - now_ms, 0, kFarMs);
   });
@@ -335,6 +355,7 @@ void Database::SwapWith(Database& other) {
     (this->*table).TakeFrom(other.*table);
     (other.*table).TakeFrom(spare);
   }
+  std::swap(notes_, other.notes_);
   std::swap(item_bytes_, other.item_bytes_);
   NoteUse();
   other.NoteUse();

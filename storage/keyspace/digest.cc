@@ -9,6 +9,7 @@
 #include <initializer_list>
 #include <string>
 
+#include "storage/keyspace/note.h"
 #include "storage/types/collections.h"
 #include "storage/types/field_deadlines.h"
 #include "storage/types/stream.h"
@@ -148,7 +149,8 @@ std::string KeyspaceDigest::ToHex() const {
 
 KeyspaceDigest Digest(int database, const Item& item) {
   const Words key = Of(item.key());
-  const Words value = HashValue(item);
+  const Words value =
+      item.has_note() ? Join(HashValue(item), Of(item.note().Encode())) : HashValue(item);
   const uint64_t whole[] = {static_cast<uint64_t>(StoredNumberOf(database)),
                             static_cast<uint64_t>(item.type()),
                             static_cast<uint64_t>(item.expire_at_ms()),

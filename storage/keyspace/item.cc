@@ -1,10 +1,12 @@
 #include "storage/keyspace/item.h"
 
+#include <algorithm>
 #include <cstdlib>
 #include <memory>
 #include <new>
 
 #include "storage/keyspace/allocation.h"
+#include "storage/keyspace/note.h"
 #include "storage/types/collections.h"
 #include "storage/types/number.h"
 #include "storage/types/stream.h"
@@ -23,7 +25,40 @@ char* Allocate(size_t bytes, bool zeros = false) {
   return static_cast<char*>(memory);
 }
 
+using NoteSize = uint16_t;
+static_assert(kTagsMax * (kTagBytesMax + 2) + 64 <= UINT16_MAX);
+
+char* NewNote(std::string_view packed) {
+  if (packed.empty()) return nullptr;
+  const auto size = static_cast<NoteSize>(packed.size());
+  char* note = Allocate(AllocationBytes(sizeof size + size));
+  std::memcpy(note, &size, sizeof size);
+  std::memcpy(note + sizeof size, packed.data(), size);
+  return note;
+}
+
 }  // namespace
+
+std::string_view Item::packed_note() const {
+  if (!has_note()) return {};
+  NoteSize size = 0;
+  std::memcpy(&size, note_pointer(), sizeof size);
+  return {note_pointer() + sizeof size, size};
+}
+
+Note Item::note() const { return Note::Unpack(packed_note()); }
+
+bool Item::is_leased(int64_t now_ms) const { return has_note() && note().lease.IsLive(now_ms); }
+
+int64_t Item::stale_until_ms() const {
+  const int64_t deadline_ms = std::max<int64_t>(expire_at_ms(), 0);
+  return deadline_ms +
+         std::min(type_ == Type::kString ? note().stale_ms : 0, INT64_MAX - deadline_ms);
+}
+
+int64_t Item::NoteEndMs() const {
+  return expires() ? std::max(stale_until_ms(), note().lease.until_ms) : kNoExpiry;
+}
 
 Hash& Item::hash() {
   assert(type_ == Type::kHash);
@@ -95,21 +130,28 @@ size_t Item::allocated_bytes() const {
 }
 
 size_t Item::memory_bytes() const {
+  const size_t bytes = allocated_bytes() + value_bytes();
+  if (has_note()) [[unlikely]]
+    return bytes + AllocationBytes(sizeof(NoteSize) + packed_note().size());
+  return bytes;
+}
+
+size_t Item::value_bytes() const {
   switch (type_) {
     case Type::kString:
-      return allocated_bytes() + (has_flag(kExternal) ? external_capacity() : 0);
+      return has_flag(kExternal) ? external_capacity() : 0;
     case Type::kList:
-      return allocated_bytes() + list().memory_bytes();
+      return list().memory_bytes();
     case Type::kSet:
-      return allocated_bytes() + set().memory_bytes();
+      return set().memory_bytes();
     case Type::kSortedSet:
-      return allocated_bytes() + sorted_set().memory_bytes();
+      return sorted_set().memory_bytes();
     case Type::kHash:
-      return allocated_bytes() + hash().memory_bytes();
+      return hash().memory_bytes();
     case Type::kStream:
-      return allocated_bytes() + stream().memory_bytes();
+      return stream().memory_bytes();
   }
-  return allocated_bytes();
+  return 0;
 }
 
 size_t Item::value_size() const {
@@ -133,7 +175,8 @@ size_t Item::value_size() const {
 Item* ItemFactory::NewShell(std::string_view key, Type type, uint8_t flags, size_t inline_bytes) {
   assert(key.size() <= UINT32_MAX);
   const size_t key_offset = Item::ExpiryOffset(type) + ((flags & Item::kExpirySlot) ? 8 : 0) +
-                            ((flags & Item::kExternal) ? 16 : 0);
+                            ((flags & Item::kExternal) ? 16 : 0) +
+                            ((flags & Item::kNoteSlot) ? 8 : 0);
   const size_t bytes = AllocationBytes(key_offset + key.size() + inline_bytes);
   Item* item = new (Allocate(bytes)) Item;
   item->type_ = type;
@@ -207,7 +250,9 @@ Item* ItemFactory::NewCollection(std::string_view key, Type type, uint64_t hash_
 Item* ItemFactory::CloneShell(const Item& item) {
   char* clone = Allocate(item.allocated_bytes());
   std::memcpy(clone, item.bytes(), item.allocated_bytes());
-  return reinterpret_cast<Item*>(clone);
+  Item* shell = reinterpret_cast<Item*>(clone);
+  if (item.has_note()) shell->set_note_pointer(NewNote(item.packed_note()));
+  return shell;
 }
 
 Item* ItemFactory::CloneSmall(const Item& item) {
@@ -246,6 +291,7 @@ void ItemFactory::FreeValue(Item* item) {
 
 void ItemFactory::Destroy(Item* item) {
   FreeValue(item);
+  if (item->has_flag(Item::kNoteSlot)) std::free(item->note_pointer());
   std::free(item);
 }
 
@@ -299,6 +345,7 @@ Item* ItemFactory::Resize(Item* item, size_t size, bool owns_buffer) {
       const auto flags = static_cast<uint8_t>(item->flags_ | Item::kExternal);
       Item* moved = NewShell(item->key(), Type::kString, flags, 0);
       if (item->has_flag(Item::kExpirySlot)) moved->set_expiry(item->expire_at_ms());
+      if (item->has_flag(Item::kNoteSlot)) moved->set_note_pointer(item->note_pointer());
       moved->epoch_ = item->epoch_;
       moved->set_access(item->access());
       moved->set_external(grown, capacity);
@@ -314,7 +361,7 @@ Item* ItemFactory::Resize(Item* item, size_t size, bool owns_buffer) {
   return item;
 }
 
-Item* ItemFactory::Reshape(Item* item, std::string_view key, bool expiry_slot) {
+Item* ItemFactory::Reshape(Item* item, std::string_view key, bool expiry_slot, bool note_slot) {
   // An inline value becomes external if the new key is too long. An external one stays external.
   const bool was_inline = item->type_ == Type::kString && !item->has_flag(Item::kExternal);
   const bool stays_inline = was_inline && key.size() <= kInlineKeyBytes;
@@ -322,11 +369,14 @@ Item* ItemFactory::Reshape(Item* item, std::string_view key, bool expiry_slot) {
   auto flags = static_cast<uint8_t>(item->flags_ & ~(Item::kExpirySlot | Item::kExternal));
   if (expiry_slot) flags = static_cast<uint8_t>(flags | Item::kExpirySlot);
   if (external) flags = static_cast<uint8_t>(flags | Item::kExternal);
+  if (note_slot) flags = static_cast<uint8_t>(flags | Item::kNoteSlot);
 
   Item* shaped = NewShell(key, item->type_, flags, stays_inline ? item->value_size_ : 0);
   shaped->epoch_ = item->epoch_;
   shaped->set_access(item->access());
   if (expiry_slot) shaped->set_expiry(item->expire_at_ms());
+  if (shaped->has_flag(Item::kNoteSlot))
+    shaped->set_note_pointer(item->has_note() ? item->note_pointer() : nullptr);
   if (item->type_ != Type::kString) {
     // This also relocates an embedded Hash, which consists of one pointer.
     shaped->Store<void*>(shaped->pointer_offset(), item->pointer());
@@ -358,6 +408,17 @@ Item* ItemFactory::WithExpiry(Item* item, int64_t expire_at_ms) {
   }
   // The slot is never removed, so setting and clearing an expiry does not move the item each time.
   item->set_expiry(expire_at_ms);
+  return item;
+}
+
+Item* ItemFactory::WithNote(Item* item, std::string_view packed) {
+  char* const note = NewNote(packed);
+  if (!item->has_flag(Item::kNoteSlot)) {
+    if (note == nullptr) return item;
+    item = Reshape(item, item->key(), item->has_flag(Item::kExpirySlot), /*note_slot=*/true);
+  }
+  std::free(item->note_pointer());
+  item->set_note_pointer(note);
   return item;
 }
 

@@ -2,8 +2,8 @@
 // collection is a pointer, except that a Hash is itself one pointer and is embedded.
 //
 // An item is one allocation, so that reading a short string costs one cache miss:
-//   header (16 bytes) | expiry i64, if it ever had one | value pointer, unless inline | key |
-//   inline value
+//   header (16 bytes) | expiry i64, if it ever had one | value pointer, unless inline |
+//   note pointer, if it ever had a note | key | inline value
 #pragma once
 
 #include <cassert>
@@ -18,6 +18,7 @@ class List;
 class Set;
 class SortedSet;
 class Stream;
+struct Note;
 
 // As in RDB's and TYPE's order; values are stored in checkpoints and never change.
 enum class Type : uint8_t {
@@ -46,6 +47,16 @@ class Item {
   bool fields_expire() const { return (flags_ & kFieldsExpire) != 0; }
   // False if neither the key nor any field can expire.
   bool may_expire() const { return (flags_ & (kExpirySlot | kFieldsExpire)) != 0; }
+
+  bool has_note() const { return has_flag(kNoteSlot) && note_pointer() != nullptr; }
+  Note note() const;  // Empty if it has none. It views the item.
+  // A hidden item holds a lease on a missing key, or a stale value. It counts as expired for all
+  // but the cache commands.
+  bool hidden() const { return has_note() && expire_at_ms() == kHiddenExpiry; }
+  bool is_leased(int64_t now_ms) const;
+  // When neither its value, fresh or stale, nor its lease is of any use. May be kNoExpiry.
+  int64_t discard_at_ms() const { return has_note() ? NoteEndMs() : expire_at_ms(); }
+  int64_t stale_until_ms() const;  // Requires expires().
 
   // Each requires the type it names.
   std::string_view string() const {
@@ -89,6 +100,7 @@ class Item {
   friend class UndoLog;
 
   static constexpr size_t kHeaderBytes = 16;
+  static constexpr int64_t kHiddenExpiry = 0;
   // A collection's pointer overlays value_size_ and ends 4 bytes after the header.
   static constexpr size_t kCollectionOffset = 12;
   enum Flag : uint8_t {
@@ -98,6 +110,7 @@ class Item {
     kPersisted = 8,   // A checkpoint may hold the key, so its deletion must leave a tombstone.
     kFieldsExpire = 16,  // See fields_expire(). The database maintains it.
     kCovered = 32,       // The active UndoLog can restore the key, whatever happens to this item.
+    kNoteSlot = 64,      // The item has a pointer to a note, which may be null.
   };
 
   // The capture epoch of the last change, or 0 if the item is clean. See KeyspaceState::epoch.
@@ -143,6 +156,13 @@ class Item {
     Store<uint64_t>(pointer_offset() + 8, capacity);
   }
   size_t allocated_bytes() const;
+  size_t value_bytes() const;
+
+  // A note is an allocation of its own:  size u16 | Note::Pack
+  char* note_pointer() const { return Load<char*>(key_offset_ - sizeof(char*)); }
+  void set_note_pointer(char* note) { Store(key_offset_ - sizeof(char*), note); }
+  std::string_view packed_note() const;
+  int64_t NoteEndMs() const;
 
   Type type_ = Type::kString;
   uint8_t flags_ = 0;
@@ -181,14 +201,16 @@ class ItemFactory {
   // unless it is changed in place. That invalidates references to an inline string or a Hash.
   static Item* Rekey(Item* item, std::string_view key);
   static Item* WithExpiry(Item* item, int64_t expire_at_ms);
+  // Takes the result of Note::Pack. The item moves only when it gets its first note.
+  static Item* WithNote(Item* item, std::string_view packed);
 
  private:
   friend class UndoLog;
 
-  static Item* CloneShell(const Item& item);  // The clone points to the same value.
+  static Item* CloneShell(const Item& item);  // The clone shares the value, but not the note.
   static Item* CloneSmall(const Item& item);  // An inline string or a packed collection.
   static Item* NewShell(std::string_view key, Type type, uint8_t flags, size_t inline_bytes);
-  static Item* Reshape(Item* item, std::string_view key, bool expiry_slot);
+  static Item* Reshape(Item* item, std::string_view key, bool expiry_slot, bool note_slot = false);
   static void FreeValue(Item* item);
 };
 

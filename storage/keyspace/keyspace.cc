@@ -58,6 +58,7 @@ void Keyspace::Clear(int index) {
   Table unused(state_.hash_seed, &state_.table_bytes);  // The main table owns the items.
   unused.TakeFrom(database.expiring_);
   unused.TakeFrom(database.hashes_expiring_);
+  database.notes_.reset();
   database.AccountItems(0, database.item_bytes_);
   database.changes_ = {.deleted = true};
 }

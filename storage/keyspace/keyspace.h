@@ -23,6 +23,11 @@
 
 namespace storage {
 
+class NoteIndex;
+struct DeleteNoteIndex {
+  void operator()(NoteIndex* index) const;
+};
+
 class Database {
  public:
   Database(const Database&) = delete;
@@ -46,8 +51,8 @@ class Database {
   void Prefetch(uint64_t hash) const { table_.Prefetch(hash); }          // The bucket.
   void PrefetchItem(uint64_t hash) const { table_.PrefetchItem(hash); }  // The item, after that.
 
-  // Creates the key or replaces its value, whatever its type was. Clears the expiry unless
-  // `keep_expiry`.
+  // Creates the key or replaces its value, whatever its type was. Clears the expiry and the note
+  // unless `keep_expiry`. This and every other change to a value, name or expiry ends a lease.
   Item* PutString(const HashedKey& key, std::string_view value, bool keep_expiry = false);
   // The same with a new expiry, in one step; cheaper than PutString and SetExpiry.
   Item* PutStringUntil(const HashedKey& key, std::string_view value, int64_t expire_at_ms);
@@ -79,12 +84,23 @@ class Database {
   // kNoExpiry clears. May move the item: use the returned pointer.
   Item* SetExpiry(Item* item, const HashedKey& key, int64_t expire_at_ms);
 
-  size_t size() const { return table_.size(); }              // Keys, expired ones included.
+  // Replaces the note. May move the item. A hidden item must keep a note.
+  Item* Annotate(Item* item, const HashedKey& key, const Note& note);
+  // Makes the key a hidden item with this note, whose `stale_ms` is a Unix time. If that is 0, the
+  // value is dropped, and the key need not exist.
+  Item* Hide(const HashedKey& key, const Note& note);
+  // Visits the keys with this tag in hash order, from `cursor` (0: the start), until `visit`
+  // returns false. Returns the next cursor, or 0 at the end. `visit` must not change the database.
+  uint64_t ScanTagged(std::string_view tag, uint64_t cursor,
+                      base::FunctionRef<bool(const Item&)> visit) const;
+  bool has_notes() const { return notes_ != nullptr; }  // False: no item has had one.
+  NoteIndex& notes();
+
+  size_t size() const { return table_.size(); }  // Keys, expired and hidden ones included.
+  size_t hidden_size() const;
   size_t expiring_size() const { return expiring_.size(); }  // Keys with an expiry.
   size_t item_bytes() const { return item_bytes_; }          // Keys and values.
-  size_t table_bytes() const {
-    return table_.memory_bytes() + expiring_.memory_bytes() + hashes_expiring_.memory_bytes();
-  }
+  size_t table_bytes() const;
   // Returns the average time to live of a sample, or 0 if no key expires.
   int64_t average_expiry_ms(int64_t now_ms) const;
 
@@ -136,6 +152,10 @@ class Database {
   void Free(Item* item);                    // At once or as garbage.
   void TrackExpiry(uint64_t hash, const Item* before, bool had_expiry, Item* after);
   void TrackFields(uint64_t hash, Item* item);
+  std::string PackFor(const Item* item, Note note);
+  Item* PutNote(Item* item, const HashedKey& key, std::string_view packed);
+  void EndLease(Item* item, const HashedKey& key);
+  void BeforeLeaving(const HashedKey& key);
   void SwapWith(Database& other);
   void NoteUse();
   void AccountItems(size_t added, size_t removed) {
@@ -149,6 +169,7 @@ class Database {
   Table table_;
   Table expiring_;         // The items of table_ that have an expiry.
   Table hashes_expiring_;  // The items of table_ that have field deadlines.
+  std::unique_ptr<NoteIndex, DeleteNoteIndex> notes_;  // Null until it is needed.
   size_t item_bytes_ = 0;
   DatabaseChanges changes_;
 };

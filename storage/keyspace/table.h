@@ -112,6 +112,13 @@ class Table {
       if (!bucket->chained()) return {};
     }
   }
+  // Visits the items that may have this hash, without touching the others.
+  void ForEachLike(uint64_t hash, const auto& visit) const {
+    if (size_ == 0) return;
+    ForEachIn(BucketOf(hash), [&](const SlotRef& ref) {
+      if (ref.bucket->fingerprints[ref.slot] == Fingerprint(hash)) visit(*ref.item());
+    });
+  }
   // Finds an item by its address. It must be in the table.
   SlotRef FindItem(uint64_t hash, const Item* item) const;
 

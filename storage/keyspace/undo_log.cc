@@ -117,6 +117,19 @@ bool UndoLog::BeforeWrite(const Key& key, Item& item, size_t offset, size_t size
   return false;
 }
 
+void UndoLog::BeforeNote(const Key& key, const Item& item) {
+  if (item.has_flag(Item::kCovered)) return;
+  steps_.Add([at = Copy(key), packed = steps_.Copy(item.packed_note()),
+              had_slot = item.has_flag(Item::kNoteSlot)](Keyspace&) {
+    at.database->PutNote(at.database->Find(at.name), at.name, packed);
+    if (had_slot) return;
+    Item* plain = at.database->Extract(at.name);
+    plain->set_flag(Item::kNoteSlot, false);
+    at.database->AddUsed(
+        at.name, ItemFactory::Reshape(plain, at.name.key, plain->has_flag(Item::kExpirySlot)));
+  });
+}
+
 template <typename Value>
 void UndoLog::Attach(const Key& key, Item& item, Value& (Item::*value_of)()) {
   std::unique_ptr<Journal<Value>, DestroyInArena> journal(
@@ -183,12 +196,14 @@ void UndoLog::BeforeClear(Database& database, const std::shared_ptr<Table>& tabl
     size_t bytes = 0;
     Table expiring;
     Table hashes_expiring;
+    std::unique_ptr<NoteIndex, DeleteNoteIndex> notes;
   };
   Uncover();  // The marks could not find their items afterwards.
   RecordChangesOf(database);
   auto indexes = std::make_unique<Indexes>(state_.hash_seed);
   indexes->expiring.TakeFrom(database.expiring_);
   indexes->hashes_expiring.TakeFrom(database.hashes_expiring_);
+  indexes->notes = std::move(database.notes_);
   steps_.Add([this, &database, table = table.get(), indexes = std::move(indexes),
               item_bytes = database.item_bytes_](Keyspace&) {
     assert(database.size() == 0);
@@ -196,6 +211,7 @@ void UndoLog::BeforeClear(Database& database, const std::shared_ptr<Table>& tabl
     database.table_.TakeFrom(*table);
     database.expiring_.TakeFrom(indexes->expiring);
     database.hashes_expiring_.TakeFrom(indexes->hashes_expiring);
+    database.notes_ = std::move(indexes->notes);
     database.AccountItems(item_bytes, 0);
   });
   disposals_.Add([this, shared = table](Keyspace&) mutable { state_.Release(shared); });

@@ -2,6 +2,7 @@
 
 #include <cstring>
 
+#include "storage/keyspace/note.h"
 #include "storage/types/collections.h"
 #include "storage/types/stream.h"
 
@@ -9,10 +10,12 @@ namespace storage {
 namespace {
 
 // A value in a checkpoint, little-endian:
-//   kind u8: the Type in the low 4 bits, kHasExpiry | expiry i64 if it has one | payload
+//   kind u8: the Type in the low 4 bits, kHasExpiry, kHasNote | expiry i64 if it has one |
+//   size varint and Note::Encode, if it has a note | payload
 // A string's payload is its bytes; a collection's is what its class writes.
 constexpr uint8_t kTypeMask = 0x0f;
 constexpr uint8_t kHasExpiry = 0x10;
+constexpr uint8_t kHasNote = 0x20;
 
 Error CorruptValue(const char* what) {
   return {.code = Code::kCorrupt, .what = std::string("checkpoint value: ") + what};
@@ -28,21 +31,40 @@ Result<ItemPtr> Adopt(std::string_view key, Type type, std::unique_ptr<Collectio
   return ItemPtr(ItemFactory::AdoptCollection(key, type, collection.release(), expire_at_ms));
 }
 
-void EncodeKindAndExpiry(const Item& item, std::string& out) {
+void EncodeHead(const Item& item, std::string& out) {
   const int64_t expire_at_ms = item.expire_at_ms();
-  const auto type = static_cast<uint8_t>(item.type());
-  if (expire_at_ms == kNoExpiry) {
-    out.push_back(static_cast<char>(type));
-  } else {
-    out.push_back(static_cast<char>(type | kHasExpiry));
+  out.push_back(static_cast<char>(static_cast<uint8_t>(item.type()) |
+                                  (item.expires() ? kHasExpiry : 0) |
+                                  (item.has_note() ? kHasNote : 0)));
+  if (item.expires())
     out.append(reinterpret_cast<const char*>(&expire_at_ms), sizeof(expire_at_ms));
-  }
+  if (item.has_note()) AppendString(out, item.note().Encode());
 }
 
 uint64_t EncodeStringPart(std::string_view bytes, uint64_t offset, std::string& out) {
   constexpr size_t kPartBytes = 64 << 10;
   out.append(bytes.substr(offset, kPartBytes));
   return offset + kPartBytes < bytes.size() ? offset + kPartBytes : 0;
+}
+
+Result<ItemPtr> DecodePayload(std::string_view key, Type type, std::string_view value,
+                              int64_t expire_at_ms, uint64_t hash_seed) {
+  switch (type) {
+    case Type::kString:
+      if (value.size() > UINT32_MAX) return tl::unexpected(CorruptValue("string too long"));
+      return ItemPtr(ItemFactory::NewString(key, value, expire_at_ms));
+    case Type::kList:
+      return Adopt(key, type, List::Decode(value), expire_at_ms);
+    case Type::kSet:
+      return Adopt(key, type, Set::Decode(value, hash_seed), expire_at_ms);
+    case Type::kSortedSet:
+      return Adopt(key, type, SortedSet::Decode(value, hash_seed), expire_at_ms);
+    case Type::kHash:
+      return Adopt(key, type, Hash::Decode(value, hash_seed), expire_at_ms);
+    case Type::kStream:
+      return Adopt(key, type, Stream::Decode(value), expire_at_ms);
+  }
+  return tl::unexpected(CorruptValue("unknown type"));
 }
 
 }  // namespace
@@ -55,7 +77,7 @@ void EncodeValue(const Item& item, std::string& out) {
 }
 
 uint64_t EncodeValuePart(const Item& item, uint64_t cursor, std::string& out) {
-  if (cursor == 0) EncodeKindAndExpiry(item, out);
+  if (cursor == 0) EncodeHead(item, out);
   switch (item.type()) {
     case Type::kString:
       break;
@@ -77,7 +99,8 @@ Result<ItemPtr> DecodeValue(std::string_view key, std::string_view value, uint64
   if (key.size() > UINT32_MAX) return tl::unexpected(CorruptValue("key too long"));
   if (value.empty()) return tl::unexpected(CorruptValue("no kind"));
   const auto kind = static_cast<uint8_t>(value[0]);
-  if ((kind & ~(kTypeMask | kHasExpiry)) != 0) return tl::unexpected(CorruptValue("unknown kind"));
+  if ((kind & ~(kTypeMask | kHasExpiry | kHasNote)) != 0)
+    return tl::unexpected(CorruptValue("unknown kind"));
   value.remove_prefix(1);
 
   int64_t expire_at_ms = kNoExpiry;
@@ -87,23 +110,16 @@ Result<ItemPtr> DecodeValue(std::string_view key, std::string_view value, uint64
     if (expire_at_ms == kNoExpiry) return tl::unexpected(CorruptValue("an expiry that is none"));
     value.remove_prefix(sizeof(expire_at_ms));
   }
-  const auto type = static_cast<Type>(kind & kTypeMask);
-  switch (type) {
-    case Type::kString:
-      if (value.size() > UINT32_MAX) return tl::unexpected(CorruptValue("string too long"));
-      return ItemPtr(ItemFactory::NewString(key, value, expire_at_ms));
-    case Type::kList:
-      return Adopt(key, type, List::Decode(value), expire_at_ms);
-    case Type::kSet:
-      return Adopt(key, type, Set::Decode(value, hash_seed), expire_at_ms);
-    case Type::kSortedSet:
-      return Adopt(key, type, SortedSet::Decode(value, hash_seed), expire_at_ms);
-    case Type::kHash:
-      return Adopt(key, type, Hash::Decode(value, hash_seed), expire_at_ms);
-    case Type::kStream:
-      return Adopt(key, type, Stream::Decode(value), expire_at_ms);
+  std::optional<std::string_view> note;
+  if ((kind & kHasNote) != 0) {
+    note = TakeString(value);
+    if (!note || note->empty() || !Note::Decode(*note))
+      return tl::unexpected(CorruptValue("malformed note"));
   }
-  return tl::unexpected(CorruptValue("unknown type"));
+  Result<ItemPtr> item =
+      DecodePayload(key, static_cast<Type>(kind & kTypeMask), value, expire_at_ms, hash_seed);
+  if (item && note) item->reset(ItemFactory::WithNote(item->release(), *note));
+  return item;
 }
 
 }  // namespace storage

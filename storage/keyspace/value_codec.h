@@ -16,7 +16,7 @@ struct ItemDeleter {
 };
 using ItemPtr = std::unique_ptr<Item, ItemDeleter>;
 
-// Appends the item's type, expiry and value; not its key.
+// Appends the item's type, expiry, note and value; not its key.
 void EncodeValue(const Item& item, std::string& out);
 // EncodeValue in parts, with the contract of storage/types/encode_parts.h.
 uint64_t EncodeValuePart(const Item& item, uint64_t cursor, std::string& out);

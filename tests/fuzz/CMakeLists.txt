@@ -29,7 +29,7 @@ function(fuzz_target name)
 endfunction()
 
 fuzz_library(resp resp/parser.cc resp/split_args.cc)
-fuzz_library(values storage/keyspace/item.cc storage/types/number.cc storage/keyspace/value_codec.cc storage/types/*.cc)
+fuzz_library(values storage/keyspace/item.cc storage/keyspace/note.cc storage/types/number.cc storage/keyspace/value_codec.cc storage/types/*.cc)
 fuzz_library(rdb storage/rdb/*.cc)
 fuzz_library(wal storage/wal/shared_log*.cc storage/wal/partition_log.cc storage/wal/tail_mark.cc storage/disk/tolerant_file.cc
              storage/disk/failpoints_off.cc server/partition/batch.cc tests/simulation/simulated_disk*.cc)
