@@ -1,13 +1,16 @@
 #include "server/call/call.h"
 
 #include <algorithm>
+#include <array>
 #include <cassert>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/random.h"
 #include "server/call/errors.h"
 #include "storage/keyspace/change_count.h"
+#include "storage/keyspace/note.h"
 #include "storage/types/field_deadlines.h"
 
 namespace server {
@@ -18,7 +21,7 @@ uint64_t Call::Random() {
 }
 
 bool Call::IsExpired(const storage::Item& item) const {
-  if (environment_.applying) return false;  // A key lives until the log says otherwise.
+  if (environment_.applying) return item.hidden();  // A key lives until the log says otherwise.
   const int64_t deadline_ms = item.expire_at_ms();
   return deadline_ms != storage::kNoExpiry && deadline_ms <= now_ms;
 }
@@ -28,18 +31,47 @@ storage::Item* Call::ExpireIfDue(int database, storage::Item* item, const storag
     return item->fields_expire() ? ExpireFieldsIfDue(database, item, key) : item;
   }
   // A stale read on a follower hides the key, and leaves it for the leader to delete.
-  if (context_.may_expire) {
-    db(database).Delete(key);
-    if (environment_.counts != nullptr) ++environment_.counts->expired;
-    if (environment_.log != nullptr) {
-      const std::string_view effect[] = {"del", key.key};
-      environment_.log->Log(database, effect);
-    }
-    if (context_.events != nullptr) {
-      context_.events->OnKeyEvent(KeyEvent::kExpired, "expired", database, key.key);
-    }
-  }
+  if (context_.may_expire || applying()) Expire(database, item, key);
   return nullptr;
+}
+
+// A stale value and a lease outlast reads. A write deletes them, and so overtakes the lease.
+void Call::Expire(int database, storage::Item* item, const storage::HashedKey& key) {
+  const bool was_hidden = item->hidden();
+  if (!context_.reads || item->discard_at_ms() <= now_ms) {
+    db(database).Delete(key);
+    const std::string_view effect[] = {"del", key.key};
+    if (environment_.log != nullptr) environment_.log->Log(database, effect);
+  } else if (!was_hidden) {
+    storage::Note note = item->note();
+    note.stale_ms = item->stale_until_ms() > now_ms ? item->stale_until_ms() : 0;
+    Hide(database, key, note);
+  }
+  if (was_hidden) return;
+  if (environment_.counts != nullptr) ++environment_.counts->expired;
+  Notify(KeyEvent::kExpired, "expired", key.key, database);
+}
+
+storage::Item* Call::FindEvenHidden(const storage::HashedKey& key) {
+  const bool reads = std::exchange(context_.reads, true);
+  storage::Item* item = Find(key);
+  context_.reads = reads;
+  if (item != nullptr) return item;
+  item = db().Find(key);
+  if (item == nullptr || !item->hidden()) return nullptr;
+  if (context_.touches) context_.keyspace.Touch(*item);
+  return item;
+}
+
+storage::Item* Call::Annotate(storage::Item* item, const storage::HashedKey& key,
+                              const storage::Note& note) {
+  LogEffect({"cache.note", key.key, note.Encode()});
+  return db().Annotate(item, key, note);
+}
+
+storage::Item* Call::Hide(int database, const storage::HashedKey& key, const storage::Note& note) {
+  LogEffectIn(database, std::array<std::string_view, 3>{"cache.hide", key.key, note.Encode()});
+  return db(database).Hide(key, note);
 }
 
 // A follower keeps expired fields until the leader logs their deletion.

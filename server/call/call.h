@@ -183,10 +183,12 @@ class Call {
     }
     return item;
   }
+  // Like Find, but returns a hidden item too. Other lookups of a write delete that.
+  storage::Item* FindEvenHidden(const storage::HashedKey& key);
   // Sets whether later lookups count as hits or misses for INFO and notifications. It is initially
   // on for read-only commands.
   void set_reads(bool reads) { reads_ = reads && environment_.counts != nullptr; }
-  // Scans use this to skip expired items. It is always false while applying.
+  // Scans use this to skip expired items. While applying, only hidden ones are.
   bool IsExpired(const storage::Item& item) const;
 
   // The result of a lookup for one type. If the key holds another type, the lookup replies
@@ -224,6 +226,11 @@ class Call {
   void LogEffect(std::initializer_list<std::string_view> command);
   void LogEffect(std::span<const std::string_view> command) { LogEffectIn(database(), command); }
   void LogEffectIn(int database, std::span<const std::string_view> command);
+
+  // Replace a key's note, and log that. See Database::Annotate and Database::Hide.
+  storage::Item* Annotate(storage::Item* item, const storage::HashedKey& key,
+                          const storage::Note& note);
+  storage::Item* Hide(int database, const storage::HashedKey& key, const storage::Note& note);
 
   // Whether all replicas can apply effects that need this feature. See also Command::needs.
   bool MayLog(Feature feature) const {
@@ -274,6 +281,7 @@ class Call {
  private:
   // Returns the item, or null if it has expired. It may delete expired fields of a hash.
   storage::Item* ExpireIfDue(int database, storage::Item* item, const storage::HashedKey& key);
+  void Expire(int database, storage::Item* item, const storage::HashedKey& key);
   storage::Item* ExpireFieldsIfDue(int database, storage::Item* item,
                                    const storage::HashedKey& key);
   // Returns null and sets wrong_type_ if the key holds another type.

@@ -77,6 +77,7 @@ enum Flag : Flags {
   kRelayed = 1ull << 50,          // Another node may run it here for its client; see RelayApi.
   kNewWrite = 1ull << 51,         // 0.1.0 can apply its effects, but could not run it as a leader.
   kNamesDatabase = 1ull << 52,    // An argument may name another database for its key.
+  kOwnEffect = 1ull << 53,        // It is in the log, but means nothing to a Redis replica.
 };
 
 // What a command does, where the engine must treat that in a way of its own.
@@ -125,6 +126,9 @@ enum class Verb : uint8_t {
   kSetIfAllAbsent,
   kStreamRead,
   kGroupRead,
+
+  kLeaseKey,  // Waits for any change of its key. It may create the key, but only hidden.
+  kHideKey,   // An effect, which a Redis replica gets as DEL.
 };
 
 // The verb takes the highest byte, so that a row can say `kWrite | kFast | Verb::kSetMove`.

@@ -17,11 +17,12 @@ enum class Feature : uint8_t {
   kTransactions,  // The ledger and the calls of transactions across partitions.
   kStreams,       // Streams that track producers, and XNACK in the log.
   kDatabases,     // Databases from 128 on.
+  kCache,         // Notes: tags, leases and stale values.
 };
 
 // By Feature. The names are on disk and on the wire, so they never change.
-inline constexpr std::string_view kFeatureNames[] = {"",        "drain",    "calls", "transactions",
-                                                     "streams", "databases"};
+inline constexpr std::string_view kFeatureNames[] = {
+    "", "drain", "calls", "transactions", "streams", "databases", "cache"};
 
 class FeatureSet {
  public:
@@ -57,7 +58,8 @@ class FeatureSet {
 // because each adopted feature bars the way back to the versions that lack it.
 inline constexpr FeatureSet kDefaultFeatures = FeatureSet::All().Without({Feature::kTransactions});
 // What an upgraded cluster adopts only once a client has tried to use it, or a setting needs it.
-inline constexpr FeatureSet kFeaturesOnDemand = {Feature::kStreams, Feature::kDatabases};
+inline constexpr FeatureSet kFeaturesOnDemand = {Feature::kStreams, Feature::kDatabases,
+                                                 Feature::kCache};
 
 // Formats the lines of an announcement or a registry that list features:
 //   features=<level>  feature-names=<name>,...

@@ -11,6 +11,7 @@ void DatabasesInfo(Call& call);
 void DescribeObject(Call& call);
 void DigestValue(Call& call);
 void AwaitKeys(Call& call);
+void SweepTag(Call& call);
 inline void RefuseStep(Call& call) { call.reply.Error("ERR A transaction step cannot be nested"); }
 inline void ConfirmFence(Call& call) { call.reply.Ok(); }
 
@@ -41,6 +42,10 @@ inline constexpr Command kFence = {
 inline constexpr Command kAwaitKeys = {
     "keys.await", -4, kBlocking | kNoTouch | kInternal, {2, -1, 2}, AwaitKeys, nullptr, "", "", ""};
 
+// Carries a SweepRequest, which is one step of CACHE.INVALIDATE.
+inline constexpr Command kSweepTag = {
+    "cache.sweep", 2, kWrite | kAllKeys | kInternal, {}, SweepTag, nullptr, "", "", ""};
+
 // Two probes that a participant answers itself. They need call format 3.
 // reply.size command...  replies how large the command's reply is, or may be if it writes.
 inline constexpr Command kReplySize = {
@@ -69,7 +74,7 @@ inline const Command* FindProbeCommand(std::string_view name) {
 
 inline const Command* FindPeerCommand(std::string_view name) {
   for (const Command* command : {&kDatabasesInfo, &kDescribeObject, &kDigestValue, &kFence,
-                                 &kAwaitKeys, &kTransactionRead, &kTransactionWrite}) {
+                                 &kAwaitKeys, &kSweepTag, &kTransactionRead, &kTransactionWrite}) {
     if (command->name == name) return command;
   }
   return nullptr;

@@ -247,6 +247,7 @@ inline DispatchOutcome Dispatcher::Run(const PreparedCommand& prepared) {
     if (context_.stats.IsLargeReply(bytes) && outcome == DispatchOutcome::kRan) [[unlikely]]
       context_.stats.OnLarge(kLargeReplyLog, command, prepared.parsed.args, bytes, session_);
   } else {
+    if (command.Has(kAllKeys)) keys_.NoteSubmittedToAll(command);
     session_commands_.Run(command, prepared.parsed.args);
   }
 

@@ -373,6 +373,11 @@ PartitionCall KeyCommands::CallFor(const Command& command, Args args) const {
   return call;
 }
 
+void KeyCommands::NoteSubmittedToAll(const Command& command) {
+  for (uint32_t partition = 0; partition < state_.partitions(); ++partition)
+    NoteSubmitted(command, partition);
+}
+
 // The log index of a submitted write is unknown, so WAIT asks the partition for its last one.
 void KeyCommands::NoteSubmitted(const Command& command, uint32_t partition) {
   if ((command.flags & (kWrite | kMayWrite)) != 0) writes_.Note(partition, 0);

@@ -42,6 +42,7 @@ class KeyCommands {
   void OnIdle() { used_leader_ = false; }
   bool used_leader() const { return used_leader_; }
   const ClientWrites& writes() const { return writes_; }
+  void NoteSubmittedToAll(const Command& command);  // For WAIT.
 
  private:
   DispatchOutcome RunInOrder(const PreparedCommand& prepared, const Destination& to);

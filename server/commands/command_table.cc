@@ -5,6 +5,7 @@
 
 #include "server/call/command.h"
 #include "server/call/numbers.h"
+#include "server/commands/cache/cache.h"
 #include "server/commands/command_info.h"
 #include "server/commands/document_keys.h"
 #include "server/commands/functions.h"
@@ -57,6 +58,7 @@ constexpr std::span<const Command> kFamilies[] = {
     kScriptCommands,
     kFunctionCommands,
     kStreamCommands,
+    kCacheCommands,
 };
 
 constexpr size_t CountRows() {

@@ -28,9 +28,11 @@ bool AwaitsElement(const Deferred& command) {
 }
 
 // A reader of a consumer group, or a wait on its behalf, wakes up when its key is deleted or
-// changes type. No other blocking command changes only groups.
+// changes type. No other blocking command changes only groups. A client that waits for a value
+// then gets the lease.
 bool WakesOnDeletion(const Command& command) {
-  return (command.flags & kKeepsWatches) != 0 || OnlyAwaits(command);
+  return (command.flags & kKeepsWatches) != 0 || OnlyAwaits(command) ||
+         command.verb() == Verb::kLeaseKey;
 }
 
 bool Concerns(const Command& command, const storage::Item* item) {

@@ -47,6 +47,11 @@ EntryScope AppendEntryCommands(const raft::Entry& entry, const CommandNames& nam
     if (database == kMarkerDatabase || IsReceipt(effect.args)) continue;
     const Command* row = FindCommand(effect.args[0]);
     const Flags flags = row != nullptr ? row->flags : 0;
+    if (row != nullptr && row->verb() == Verb::kHideKey) {
+      effect.args = {"DEL", effect.args[1]};
+    } else if ((flags & kOwnEffect) != 0) {
+      continue;
+    }
     if ((flags & kAllKeys) != 0) scope = EntryScope::kDatabases;
     if ((flags & kNewerEffect) != 0) {
       end_group();

@@ -128,6 +128,7 @@ class RdbExport {
       if (row->database == storage::kLedgerDatabase) continue;
       const auto item = storage::DecodeValue(row->key, row->value, checkpoint.info().hash_seed);
       if (!item) return tl::unexpected(item.error());
+      if ((*item)->hidden()) continue;
       if (row->database != database_) Select(row->database);
       AppendKey(**item);
       progress.keys.fetch_add(1, std::memory_order_relaxed);

@@ -24,16 +24,23 @@ bool ActiveExpiry::ExpireSome(size_t sample_keys) {
     if (database.expiring_size() == 0) continue;
     size_t seen = 0;
     size_t due = 0;
+    std::vector<std::string> noted;
     uint64_t& cursor = key_cursors_[index];
     cursor = database.ScanExpiring(cursor, sample_keys, [&](const storage::Item& item) {
       ++seen;
       if (item.expire_at_ms() > state_.wall_ms() || state_.locked().Covers(item.key())) return;
+      if (item.has_note()) {
+        if (!item.hidden() || item.discard_at_ms() <= state_.wall_ms())
+          noted.emplace_back(item.key());
+        return;
+      }
       if (due == due_.size()) due_.emplace_back();
       due_[due++].assign(item.key());
     });
     if (due > 0) DeleteDue(index, std::span(due_).first(due));
+    for (const std::string& key : noted) execution_.ExpireIfDue(index, key);  // It may be hidden.
     // Like Redis, continue while more than a tenth of a sample has expired.
-    more = more || due * 10 > seen;
+    more = more || (due + noted.size()) * 10 > seen;
   }
   return more;
 }

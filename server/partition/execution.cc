@@ -116,18 +116,21 @@ void Execution::set_savepoint(Savepoint* savepoint) {
 
 bool Execution::ExpireIfDue(int database, std::string_view key) {
   if (!state_.serving()) return false;
-  if (state_.keyspace().database(database).Find(state_.keyspace().Hash(key)) == nullptr)
-    return false;
+  const storage::Item* item =
+      state_.keyspace().database(database).Find(state_.keyspace().Hash(key));
+  if (item == nullptr) return false;
+  const bool was_hidden = item->hidden();
   Request request;
   request.database = database;
   request.caller.touches = false;
   running_ = &request;
   std::string unused;
   resp::Writer nowhere(unused, 2);
-  Call call({}, nowhere, environment_, ContextFor(request, /*flags=*/0));
+  Call call({}, nowhere, environment_, ContextFor(request, kRead));
+  call.set_reads(false);
   const bool is_due = call.Find(key) == nullptr;  // Find deletes an expired key and logs that.
   running_ = nullptr;
-  return is_due;
+  return is_due && !was_hidden;
 }
 
 void Execution::LogAsIs(int database) {

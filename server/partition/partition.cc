@@ -69,8 +69,11 @@ void Partition::Try(storage::ChangeObserver& observer, base::FunctionRef<void()>
 void Partition::OnChange(int database, const storage::HashedKey& key) {
   const auto exists = [&] { return keyspace().database(database).Find(key) != nullptr; };
   Savepoint* const savepoint = execution_.savepoint();
-  if (notifier_.Wants(KeyEvent::kNew) && !applier_.applying() && !exists()) [[unlikely]]
-    notifier_.OnKeyEvent(KeyEvent::kNew, "new", database, key.key);
+  if (notifier_.Wants(KeyEvent::kNew) && !applier_.applying() && !exists()) [[unlikely]] {
+    const Request* running = execution_.running();
+    if (running == nullptr || running->command->verb() != Verb::kLeaseKey)
+      notifier_.OnKeyEvent(KeyEvent::kNew, "new", database, key.key);
+  }
   const raft::Index index = changing_index();
   if (index != 0) gates_.hazards().Wrote(key.hash, index);
   if (notifier_.tracking() || !watches_.list().empty() || !key_waits_.empty()) [[unlikely]] {

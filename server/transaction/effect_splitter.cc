@@ -8,6 +8,7 @@
 #include "server/commands/keys/dump.h"
 #include "server/transaction/rewrites.h"
 #include "storage/keyspace/access_clock.h"
+#include "storage/keyspace/note.h"
 
 namespace server {
 namespace {
@@ -34,6 +35,7 @@ void EffectSplitter::Add(std::vector<StoredCommand> effects, const std::set<KeyN
   });
   if (!can_split) {
     for (const KeyName& name : changed) AddValue(name);
+    AddNotes(changed);
     return;
   }
   for (StoredCommand& effect : effects) {
@@ -122,6 +124,23 @@ void EffectSplitter::AddValue(const KeyName& name) {
   if (!frequency) return;
   std::vector<std::string>& restore = effects.at(restore_at).args;
   restore.insert(restore.end(), {"freq", std::to_string(*frequency)});
+}
+
+// If one key has got tags and another is gone, the partition of that one is told of the move.
+void EffectSplitter::AddNotes(const std::set<KeyName>& changed) {
+  using Words = std::vector<std::string_view>;
+  const auto find = [this](const KeyName& name) {
+    return keyspace_.database(name.first).Find(keyspace_.Hash(name.second));
+  };
+  for (const KeyName& name : changed) {
+    const storage::Item* item = find(name);
+    if (item == nullptr || !item->has_note()) continue;
+    const std::string note = item->note().Encode();
+    Log(name.first, Words{"cache.note", name.second, note});
+    for (const KeyName& other : changed) {
+      if (find(other) == nullptr) Log(other.first, Words{"cache.moved", other.second, note});
+    }
+  }
 }
 
 void EffectSplitter::Log(int database, std::span<const std::string_view> command) {

@@ -28,6 +28,27 @@ constexpr CommandDoc kKeyDocs[] = {
      .arguments = "key bit:integer [index(start:integer [end_index(end:integer [index_unit(BYTE|"
                   "BIT)@7.0.0])])]", .keys = {OneKey(1, "RO access")},
      .history = "7.0.0 New: BYTE|BIT"},
+    {.name = "cache.get",
+     .arguments = "key [LEASE=lease-ms:integer] [WAIT=wait-ms:integer] [EARLY=early-ms:integer] "
+                  "[NOSTALE]",
+     .keys = {OneKey(1, "RW access update")}},
+    {.name = "cache.hide", .arguments = "key note", .keys = {OneKey(1, "RW update")}},
+    {.name = "cache.fence", .arguments = "tag"},
+    {.name = "cache.invalidate", .complexity = "O(keys of the tag), in steps",
+     .arguments = "tag [STALE=stale-ms:integer]"},
+    {.name = "cache.moved", .arguments = "key note", .keys = {OneKey(1, "RW update")}},
+    {.name = "cache.note", .arguments = "key note", .keys = {OneKey(1, "RW update")}},
+    {.name = "cache.renew", .arguments = "key token milliseconds:integer",
+     .keys = {OneKey(1, "RW update")}},
+    {.name = "cache.set", .complexity = "O(tags)",
+     .arguments = "key value [LEASE=token] [expiration(EX=seconds:integer|PX=milliseconds:integer|"
+                  "EXAT=unix-time-seconds:unix-time|PXAT=unix-time-milliseconds:unix-time)] "
+                  "[STALE=stale-ms:integer] [TAGS=tag...]",
+     .keys = {OneKey(1, "RW update")}},
+    {.name = "cache.tag", .complexity = "O(tags)", .arguments = "key tag...",
+     .keys = {OneKey(1, "RW update")}},
+    {.name = "cache.tags", .complexity = "O(tags)", .arguments = "key",
+     .keys = {OneKey(1, "RO access")}},
     {.name = "copy", .complexity = "O(size of the value)",
      .arguments = "source:key destination:key#1 [DB=destination-db:integer] [REPLACE]",
      .keys = {OneKey(1, "RO access"), OneKey(2, "OW update")}},

@@ -27,7 +27,7 @@ bool FlushOptionsAreValid(Call& call) {
 
 void DbSize(Call& call) {
   call.ReadsWholeKeyspace();
-  call.reply.Integer(static_cast<int64_t>(call.db().size()));
+  call.reply.Integer(static_cast<int64_t>(call.db().size() - call.db().hidden_size()));
 }
 
 void Keys(Call& call) {
@@ -66,7 +66,8 @@ void RandomKey(Call& call) {
   for (int i = 0; i < kTries; ++i) {
     const storage::Item* item = call.db().Random(call.Random());
     if (item == nullptr) break;
-    if (!call.IsExpired(*item) || i + 1 == kTries) return call.reply.Bulk(item->key());
+    if (!call.IsExpired(*item) || (i + 1 == kTries && !item->hidden()))
+      return call.reply.Bulk(item->key());
   }
   call.reply.Null();
 }
@@ -92,11 +93,12 @@ std::string DescribeDatabases(const storage::Keyspace& keyspace, int64_t now_ms)
   std::string lines;
   for (const int index : keyspace.databases_in_use()) {
     const storage::Database& database = keyspace.database(index);
-    if (database.size() == 0) continue;
+    const size_t keys = database.size() - database.hidden_size();
+    const size_t expiring = database.expiring_size() - database.hidden_size();
+    if (keys == 0) continue;
     const auto ttl = static_cast<uint64_t>(database.average_expiry_ms(now_ms));
-    lines += "db" + std::to_string(index) + "=" + std::to_string(database.size()) + "," +
-             std::to_string(database.expiring_size()) + "," +
-             std::to_string(ttl * database.expiring_size()) + "\n";
+    lines += "db" + std::to_string(index) + "=" + std::to_string(keys) + "," +
+             std::to_string(expiring) + "," + std::to_string(ttl * expiring) + "\n";
     if (const size_t hashes = database.hashes_expiring_size(); hashes != 0)
       lines += "hashes" + std::to_string(index) + "=" + std::to_string(hashes) + "\n";
   }

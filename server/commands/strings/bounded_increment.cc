@@ -107,7 +107,8 @@ void StoreIncremented(Call& call, const storage::Item* old, const std::string& t
     call.LogEffect({"del", key.key});
     return call.Notify(KeyEvent::kGeneric, "del", key.key);
   }
-  storage::Item* item = call.db().PutString(key, text, /*keep_expiry=*/!options.persist);
+  storage::Item* item =
+      call.db().PutString(key, text, /*keep_expiry=*/!options.persist && !expires);
   if (expires) {
     call.db().SetExpiry(item, key, deadline_ms);
     call.LogEffect({"set", key.key, text, "pxat", Decimal(deadline_ms).view()});

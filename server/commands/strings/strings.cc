@@ -86,8 +86,8 @@ void PutUntil(Call& call, const KeyLookup& old, const storage::HashedKey& key,
 // Stores a value without a new deadline, and logs an unconditional SET.
 void PutPlain(Call& call, const KeyLookup& old, const storage::HashedKey& key,
               std::string_view value, bool keep_ttl) {
-  const bool keeps = keep_ttl && old.item != nullptr;
-  call.db().PutStringAt(old, key, value, keeps ? old.item->expire_at_ms() : storage::kNoExpiry);
+  keep_ttl ? call.db().PutString(key, value, /*keep_expiry=*/true)
+           : call.db().PutStringAt(old, key, value, storage::kNoExpiry);
   keep_ttl ? call.LogEffect({"set", key.key, value, "keepttl"})
            : call.LogEffect({"set", key.key, value});
   call.Notify(KeyEvent::kString, "set", key.key);

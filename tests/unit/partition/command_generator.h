@@ -219,6 +219,13 @@ class Generator {
       "xclaim k g a|b|c 0|20 I I ?force ?justid",
       "xclaim k g a|b|c 0 I idle n retrycount n lastid I",
       "xautoclaim k g a|b|c 0|20 0 count 3",
+      "cache.get k lease p",
+      "cache.get k lease p early p ?nostale",
+      "cache.set k v tags +m",
+      "cache.set k i px p stale p tags m",
+      "cache.set k v px p stale p",
+      "cache.tag k +m",
+      "cache.tag k +m",
   };
 
   void Expand(std::string_view token, int64_t now_ms, Words& words) {

@@ -4,6 +4,7 @@
 #include <cstdio>
 
 #include "storage/keyspace/digest.h"
+#include "storage/keyspace/note.h"
 #include "storage/types/field_deadlines.h"
 
 namespace server {
@@ -65,7 +66,8 @@ std::vector<std::string> Dump(storage::Keyspace& keyspace) {
       cursor = keyspace.database(database).Scan(cursor, 1000, [&](const storage::Item& item) {
         lines.push_back(std::to_string(database) + "/" + std::string(item.key()) + " type " +
                         std::to_string(static_cast<int>(item.type())) + " until " +
-                        std::to_string(item.expire_at_ms()) + ": " + Contents(item));
+                        std::to_string(item.expire_at_ms()) + ": " + Contents(item) +
+                        item.note().Encode());
       });
     } while (cursor != 0);
   }

@@ -12,6 +12,7 @@
 #include "server/call/call.h"
 #include "server/call/command.h"
 #include "server/call/key_positions.h"
+#include "server/call/peer_commands.h"
 #include "storage/keyspace/keyspace.h"
 
 namespace server {
@@ -93,7 +94,8 @@ class Replica {
       // A replica of Redis 7.0 skips what it does not know. That may cost it only field deadlines,
       // producers and the release of deleted entries.
       const Command& row = *FindCommand(effect.words[0]);
-      CHECK((row.since <= "7.0.0" || (row.Has(kNewerEffect) && row.name != "hsetex")));
+      CHECK((row.since <= "7.0.0" || row.Has(kOwnEffect) ||
+             (row.Has(kNewerEffect) && row.name != "hsetex")));
     }
   }
 
@@ -108,6 +110,7 @@ class Replica {
   std::string Run(const Words& words, int version, int database, bool applying, bool may_expire) {
     const std::vector<std::string_view> args(words.begin(), words.end());
     const Command* row = FindCommand(args[0]);
+    if (row == nullptr) row = commands::FindPeerCommand(args[0]);
     const bool known = row != nullptr;
     REQUIRE(known);
     if (!row->subcommands.empty()) row = FindSubcommand(*row, args[1]);
@@ -128,7 +131,8 @@ class Replica {
               {.keyspace = keyspace,
                .now_ms = logs ? now_ms : 0,
                .database = database,
-               .may_expire = may_expire});
+               .may_expire = may_expire,
+               .reads = row->Has(kRead)});
     if (row->keys.first > 0) {
       call.set_first_key(keyspace.Hash(args[static_cast<size_t>(row->keys.first)]));
     }

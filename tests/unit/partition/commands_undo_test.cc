@@ -7,6 +7,7 @@
 #include "storage/checkpoint/capture.h"
 #include "storage/keyspace/digest.h"
 #include "storage/keyspace/digest_walk.h"
+#include "storage/keyspace/note.h"
 #include "storage/keyspace/undo_log.h"
 #include "storage/keyspace/value_codec.h"
 #include "tests/unit/partition/command_generator.h"
@@ -36,13 +37,23 @@ void CheckAccounts(const storage::Keyspace& keyspace) {
     const storage::Database& database = keyspace.database(index);
     size_t expiring = 0;
     size_t hashes = 0;
+    size_t hidden = 0;
+    size_t tagged = 0;
     database.Scan(0, SIZE_MAX, [&](const storage::Item& item) {
       bytes += item.memory_bytes();
       if (item.expires()) ++expiring;
+      if (item.hidden()) ++hidden;
+      if (item.note().tags.Has("a")) ++tagged;
       if (item.type() == storage::Type::kHash && item.hash().deadlines() != nullptr) ++hashes;
     });
     REQUIRE(database.expiring_size() == expiring);
     REQUIRE(database.hashes_expiring_size() == hashes);
+    REQUIRE(database.hidden_size() == hidden);
+    database.ScanTagged("a", 0, [&tagged](const storage::Item&) {
+      --tagged;
+      return true;
+    });
+    REQUIRE(tagged == 0);
     bytes += database.table_bytes();
   }
   REQUIRE(keyspace.memory_bytes() == bytes);
@@ -148,6 +159,7 @@ void Restock(Replica& replica, Generator& generator, int database) {
       if (type == 4) run({"zadd", key, std::to_string(generator.Below(3)), member});
       if (type == 5) run({"hset", key, member, "1"});
     }
+    if (generator.Below(3) == 0) run({"cache.tag", key, "a"});
   }
 }
 

@@ -1,0 +1,39 @@
+// One step of an invalidation, which a partition's leader runs as kSweepTag. A step may be
+// repeated.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <tuple>
+
+namespace server::commands {
+
+// Where a sweep continues. All zero is the start.
+struct SweepCursor {
+  uint64_t order = 0;  // Identifies the hash seed. A leader with another one starts again.
+  uint64_t position = 0;
+
+  static auto Fields(auto& self) { return std::tie(self.order, self.position); }
+};
+
+struct SweepRequest {
+  std::string tag;
+  int64_t stale_ms = 0;   // 0: the keys are deleted.
+  uint32_t keys_max = 0;  // To look at in this step.
+  SweepCursor cursor = {};
+
+  static auto Fields(auto& self) {
+    return std::tie(self.tag, self.stale_ms, self.keys_max, self.cursor);
+  }
+};
+
+// The reply is a bulk string with these fields.
+struct SweepReply {
+  uint64_t keys = 0;
+  SweepCursor next = {};  // Its position is 0 at the end.
+  uint64_t moves = 0;     // See NoteIndex::MovesOf.
+
+  static auto Fields(auto& self) { return std::tie(self.keys, self.next, self.moves); }
+};
+
+}  // namespace server::commands
