@@ -15,6 +15,9 @@ void PrintTransactions(const sim::TransactionCounts& counts, const sim::Orphaned
   std::printf("beside them          %" PRIu64 " operations on chains, %" PRIu64
               " elements popped\n",
               counts.on_chains, counts.popped);
+  std::printf("leases and tags      %" PRIu64 " fresh reads checked, %" PRIu64
+              " invalidations, %" PRIu64 " stores refused\n",
+              counts.cache.fresh_reads, counts.cache.invalidations, counts.cache.refused_stores);
   std::printf("anomalies            %" PRIu64 "\n", counts.anomalies);
   std::printf("locks without owner  %" PRIu64 ", for %" PRId64 " ms at most; %" PRId64
               " ms while their partitions had connected leaders\n",

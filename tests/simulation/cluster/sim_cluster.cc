@@ -38,6 +38,7 @@ SimCluster::SimCluster(const Plan& plan)
       transactions_(ClientEnvironment(), random_.Next()),
       chains_(ClientEnvironment(), network_, random_.Next()),
       queues_(ClientEnvironment(), random_.Next()),
+      cache_(ClientEnvironment(), ~plan.seed),
       nemesis_({.queue = queue_,
                 .journal = journal_,
                 .plan = plan_,
@@ -145,6 +146,7 @@ RunResult SimCluster::Run() {
     if (plan_.transaction_clients > 0) {
       chains_.Start();
       queues_.Start();
+      cache_.Start();
       WatchLocks();
     }
     Audit();
@@ -160,6 +162,7 @@ RunResult SimCluster::Run() {
     transactions_.Stop();
     chains_.Stop();
     queues_.Stop();
+    cache_.Stop();
     RunUntil(queue_.now() + plan_.timeout_max + kSecond);
     if (violation_.empty() && plan_.transaction_clients > 0) SettleTransactions();
     if (violation_.empty()) Converge();
@@ -172,6 +175,7 @@ RunResult SimCluster::Run() {
                          &linearizability::ChainOperation::end));
   for (const auto& pop : queues_.history().pops)
     result.transactions.popped += pop.taken.has_value();
+  result.transactions.cache += cache_.counts();
   result.orphaned_locks = locks_.orphaned();
   result.seed = plan_.seed;
   result.violation = violation_;

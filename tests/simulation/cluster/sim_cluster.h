@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/simulation/cluster/cache_clients.h"
 #include "tests/simulation/cluster/chain_clients.h"
 #include "tests/simulation/cluster/clients.h"
 #include "tests/simulation/cluster/invariants.h"
@@ -98,6 +99,7 @@ class SimCluster final : private SimNode::World {
   TransactionClients transactions_;
   ChainClients chains_;
   QueueClients queues_;
+  CacheClients cache_;
   Nemesis nemesis_;
   Invariants invariants_;
   Liveness liveness_;

@@ -22,6 +22,7 @@ TransactionCounts& TransactionCounts::operator+=(const TransactionCounts& other)
   anomalies += other.anomalies;
   on_chains += other.on_chains;
   popped += other.popped;
+  cache += other.cache;
   return *this;
 }
 

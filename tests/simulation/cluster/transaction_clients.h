@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "tests/linearizability/transaction_workload.h"
+#include "tests/simulation/cluster/cache_counts.h"
 #include "tests/simulation/cluster/connector.h"
 
 namespace sim {
@@ -20,6 +21,7 @@ struct TransactionCounts {
   uint64_t anomalies = 0;
   uint64_t on_chains = 0;  // The operations of ChainClients that were done.
   uint64_t popped = 0;     // The elements that QueueClients have taken.
+  CacheCounts cache;
 
   TransactionCounts& operator+=(const TransactionCounts& other);
 };

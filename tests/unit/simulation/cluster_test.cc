@@ -79,6 +79,8 @@ TEST_CASE("simulation: without faults transactions succeed, and pipelines keep t
   CHECK(counts.across > 100);
   CHECK(counts.on_chains > 100);
   CHECK(counts.popped > 10);
+  CHECK(counts.cache.fresh_reads > 10);
+  CHECK(counts.cache.invalidations > 10);
   CHECK(counts.done * 10 > counts.asked * 8);
 }
 
