@@ -7,6 +7,11 @@
 
 namespace storage {
 
+void NoteIndex::MoveAccountTo(size_t& account) {
+  *std::exchange(account_, &account) -= memory_bytes_;
+  account += memory_bytes_;
+}
+
 void NoteIndex::Add(uint64_t key_hash, const Item& item) {
   const Note note = item.note();
   note.tags.ForEach([&](std::string_view tag) { keys_.Insert({HashOf(tag), key_hash}); });
@@ -80,7 +85,7 @@ void NoteIndex::Account() {
   constexpr size_t kFenceBytes = 56;
   const size_t bytes =
       keys_.memory_bytes() + serials_.size() * kSerialBytes + fences_.size() * kFenceBytes;
-  account_ += bytes - std::exchange(memory_bytes_, bytes);
+  *account_ += bytes - std::exchange(memory_bytes_, bytes);
 }
 
 }  // namespace storage

@@ -27,10 +27,12 @@ class NoteIndex {
   static constexpr size_t kFencesMax = 32768;
 
   // It tracks its memory in `account`, which must outlive it.
-  NoteIndex(uint64_t hash_seed, size_t& account) : hash_seed_(hash_seed), account_(account) {}
-  ~NoteIndex() { account_ -= memory_bytes_; }
+  NoteIndex(uint64_t hash_seed, size_t& account) : hash_seed_(hash_seed), account_(&account) {}
+  ~NoteIndex() { *account_ -= memory_bytes_; }
   NoteIndex(const NoteIndex&) = delete;
   NoteIndex& operator=(const NoteIndex&) = delete;
+
+  void MoveAccountTo(size_t& account);
 
   // The item must have a note, and keep it and its visibility between these two calls.
   void Add(uint64_t key_hash, const Item& item);
@@ -63,7 +65,7 @@ class NoteIndex {
   void Account();
 
   const uint64_t hash_seed_;
-  size_t& account_;
+  size_t* account_;
   size_t memory_bytes_ = 0;
   TagIndex keys_;
   size_t hidden_count_ = 0;

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "storage/keyspace/note_index.h"
 #include "storage/types/collections.h"
 #include "storage/types/stream.h"
 
@@ -117,8 +118,9 @@ bool UndoLog::BeforeWrite(const Key& key, Item& item, size_t offset, size_t size
   return false;
 }
 
-void UndoLog::BeforeNote(const Key& key, const Item& item) {
+void UndoLog::BeforeNote(const Key& key, Item& item) {
   if (item.has_flag(Item::kCovered)) return;
+  if (item.is_inline()) return CoverBy(ItemFactory::CloneSmall(item), key, item);
   steps_.Add([at = Copy(key), packed = steps_.Copy(item.packed_note()),
               had_slot = item.has_flag(Item::kNoteSlot)](Keyspace&) {
     at.database->PutNote(at.database->Find(at.name), at.name, packed);
@@ -204,6 +206,7 @@ void UndoLog::BeforeClear(Database& database, const std::shared_ptr<Table>& tabl
   indexes->expiring.TakeFrom(database.expiring_);
   indexes->hashes_expiring.TakeFrom(database.hashes_expiring_);
   indexes->notes = std::move(database.notes_);
+  if (indexes->notes) indexes->notes->MoveAccountTo(indexes->bytes);
   steps_.Add([this, &database, table = table.get(), indexes = std::move(indexes),
               item_bytes = database.item_bytes_](Keyspace&) {
     assert(database.size() == 0);
@@ -212,6 +215,7 @@ void UndoLog::BeforeClear(Database& database, const std::shared_ptr<Table>& tabl
     database.expiring_.TakeFrom(indexes->expiring);
     database.hashes_expiring_.TakeFrom(indexes->hashes_expiring);
     database.notes_ = std::move(indexes->notes);
+    if (database.notes_) database.notes_->MoveAccountTo(state_.table_bytes);
     database.AccountItems(item_bytes, 0);
   });
   disposals_.Add([this, shared = table](Keyspace&) mutable { state_.Release(shared); });

@@ -49,7 +49,7 @@ class UndoLog {
   void BeforeMove(const Key& from, const Key& to, Item& item);
   // Returns true if the log has taken the string's buffer, which the write outgrows.
   bool BeforeWrite(const Key& key, Item& item, size_t offset, size_t size);
-  void BeforeNote(const Key& key, const Item& item);
+  void BeforeNote(const Key& key, Item& item);
   void BeginChange(const Key& key, Item& item);
   static void EndChange(Item& item);
   // `table` is about to take the items.

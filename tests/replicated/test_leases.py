@@ -76,6 +76,7 @@ class OneServer(ThreeNodes):
         port = free_ports(1)
         node = server.Server(f"server {port}", sys.argv[1], port, f"{self.fleet.directory}/{port}", list(arguments))
         self.fleet.servers.append(node.start())
+        self.eventually(lambda: node.answers("PING"), "PONG")
         return node
 
     def test_notes_survive_in_the_checkpoint_and_in_the_log(self) -> None:

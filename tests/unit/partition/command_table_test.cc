@@ -47,12 +47,12 @@ void CheckTraits(const Command& row) {
   CHECK(row.Has(kAllowSubscribed) >= row.name.ends_with("subscribe"));
   CHECK(IsScript(row) == is_one_of({Verb::kRunSource, Verb::kRunDigest, Verb::kRunFunction}));
   // Verbs steer the routing of clients' commands on keys.
-  CHECK((row.Has(kAllKeys) && !IsInternal(row)) ==
+  CHECK((row.Has(kAllKeys) && !IsInternal(row) && row.session == nullptr) ==
         is_one_of({Verb::kCountKeys, Verb::kListKeys, Verb::kScanKeys, Verb::kPickKey,
                    Verb::kFlushDatabase, Verb::kFlushAll, Verb::kSwapDatabases}));
   if (row.Has(kBlocking) && row.handler != nullptr) {
     CHECK(is_one_of({Verb::kListPop, Verb::kListMove, Verb::kSortedSetPop, Verb::kStreamRead,
-                     Verb::kGroupRead}));
+                     Verb::kGroupRead, Verb::kLeaseKey}));
   }
   for (const Command& subcommand : row.subcommands) CheckTraits(subcommand);
 }
