@@ -18,6 +18,11 @@ bool IsSharedBroadcast(const Tracker& tracker) {
   return tracker.covers_cluster && !tracker.prefixes.empty() && !tracker.replaced.load();
 }
 
+RelayMessage InvalidationFor(const Tracker& remote, std::string_view key) {
+  return {RelayMessage::Kind::kInvalidate, RemoteClientId(remote.node, remote.client), key,
+          remote.prefixes.empty() ? "" : kByPrefix};
+}
+
 }  // namespace
 
 void Tracking::Track(TrackerPtr tracker, std::function<void()> done) {
@@ -60,20 +65,19 @@ bool Tracking::HearsFromLeaders(const Tracker& reader) const {
 void Tracking::InvalidateKey(const std::vector<TrackerPtr>& readers, const std::string& key,
                              bool is_leader) {
   for (const TrackerPtr& reader : readers) {
-    const bool by_prefix = !reader->prefixes.empty();
-    if (reader->node != raft::kNobody) {
-      if (by_prefix && !is_leader) continue;
-      Send(reader->node,
-           {RelayMessage::Kind::kInvalidate, RemoteClientId(reader->node, reader->client), key,
-            by_prefix ? kByPrefix : ""});
-    } else if (!by_prefix) {
+    const bool is_remote = reader->node != raft::kNobody;
+    if (!reader->prefixes.empty()) {
+      if (is_leader || (!is_remote && !HearsFromLeaders(*reader))) AddToBroadcast(reader, key);
+    } else if (is_remote) {
+      Send(reader->node, InvalidationFor(*reader, key));
+    } else {
       Invalidate(reader, {key});
-    } else if (is_leader || !HearsFromLeaders(*reader)) {
-      AddToBroadcast(reader, key);
     }
   }
 }
 
+// A command may change a key several times. The leader must merge these changes for remote clients
+// too, because its messages may reach the client's shard in different iterations.
 void Tracking::AddToBroadcast(const TrackerPtr& reader, const std::string& key) {
   const auto prefix = std::ranges::find_if(
       reader->prefixes, [&](const std::string& each) { return key.starts_with(each); });
@@ -83,8 +87,14 @@ void Tracking::AddToBroadcast(const TrackerPtr& reader, const std::string& key) 
 void Tracking::EndIteration() {
   invalidated_all_ = false;
   if (broadcasts_.empty()) return;
-  for (const auto& [to, keys] : std::exchange(broadcasts_, {}))
-    Invalidate(to.first, {keys.begin(), keys.end()});
+  for (const auto& [to, keys] : std::exchange(broadcasts_, {})) {
+    const TrackerPtr& reader = to.first;
+    if (reader->node == raft::kNobody) {
+      Invalidate(reader, {keys.begin(), keys.end()});
+    } else {
+      for (const std::string& key : keys) Send(reader->node, InvalidationFor(*reader, key));
+    }
+  }
 }
 
 void Tracking::Invalidate(const TrackerPtr& reader, const Keys& keys) {

@@ -90,7 +90,7 @@ class Forwarding(Case):
         for number in range(20):
             reader.call("SET", f"key:own{number}", 2)
         self.nodes[1].call("SET", "other", 1)
-        script = "for _, key in ipairs({KEYS[1], unpack(ARGV)}) do redis.call('set', key, 1) end"
+        script = "for _, key in ipairs({KEYS[1], unpack(ARGV)}) do for _ = 1, 200 do redis.call('incr', key) end end"
         self.nodes[1].call("EVAL", script, 1, *KEYS)
         self.assertEqual(self.invalidated(listener, len(KEYS)), sorted(KEYS))
         for _ in range(2):
