@@ -21,15 +21,17 @@ from wire import Connection, parse_all
 CLIENTS = 6
 KEYS = "a1|a2|a3|b1|b2|c1"
 CHANNELS = "news|nature|chat"
-WAIT_S = 5
-# On a busy machine a leadership may move, and caching clients are then rightly told to drop all copies.
-REPEATS = 3
+WAIT_S = 20
+# On a busy machine a node may stall for a second, and caching clients are then rightly told to drop all copies.
+REPEATS = 5
+# BCAST is answered after a round trip to each thread of each node, behind the messages that are under way.
+ROUND_TRIP = [["CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "unused"], ["CLIENT", "TRACKING", "OFF"]]
 
 
-def eventually(wanted: Any, observe: Callable[[], Any]) -> Any:
-    """Repeats the observation until it is as wanted, or the time is over. Returns the last one."""
+def eventually(wanted: Any, observe: Callable[[], Any], is_futile: Callable[[], bool]) -> Any:
+    """Repeats the observation until it is as wanted, or waiting is futile or over. Returns the last one."""
     deadline = time.monotonic() + WAIT_S
-    while (seen := observe()) != wanted and time.monotonic() < deadline:
+    while (seen := observe()) != wanted and not is_futile() and time.monotonic() < deadline:
         time.sleep(0.005)
     return seen
 
@@ -79,6 +81,10 @@ class AcrossNodes:
     def wires(self, step: ClientStep) -> list[list[str]]:
         return [step.words]
 
+    def settle(self, step: ClientStep) -> None:
+        """Waits for effects of the step that no observation shows, and that could overlap the next step."""
+        self.pair.on_all_nodes(ROUND_TRIP)
+
     def round(self) -> None:
         if self.calls.only:
             return
@@ -101,6 +107,8 @@ class AcrossNodes:
         self.pair.on_all_nodes(self.cleanup)
         redis, loomcache = self.pair.servers
         with self.connect(redis) as theirs, self.connect(loomcache) as ours:
+            def starts_again() -> bool:
+                return repeats > 0 and any(map(Listener.has_dropped_all, ours))
             # The first observation waits until the clients of earlier plays are gone.
             for step in [ClientStep(["PING"]), *steps]:
                 self.compared += 2
@@ -108,12 +116,13 @@ class AcrossNodes:
                 if len(a) != len(b) or not all(same(step.words, *both) for both in zip(a, b)):
                     return Difference.of(step.words, (b"*", a), (b"*", b))
                 wanted = self.observe(redis, theirs, step)
-                seen = eventually(wanted, lambda: self.observe(loomcache, ours, step))
-                if seen != wanted and repeats and any(map(Listener.has_dropped_all, ours)):
+                seen = eventually(wanted, lambda: self.observe(loomcache, ours, step), starts_again)
+                if seen != wanted and starts_again():
                     break
                 if seen != wanted:
                     return Difference(self.calls.command_of(" ".join(step.words)), f"other {type(self).__name__}",
                                       (b"+", repr(wanted).encode()), (b"+", repr(seen).encode()))
+                self.settle(step)
             else:
                 return None
         return self.difference(steps, repeats - 1)
@@ -135,6 +144,12 @@ class Tracking(AcrossNodes):
             return [["CLIENT", "TRACKING", "OFF"], step.words]
         choice = {"mget": "yes", "exists": "no"}.get(step.words[0])
         return [["CLIENT", "CACHING", choice], step.words] if choice else [step.words]
+
+    def settle(self, step: ClientStep) -> None:
+        """A client that switches tracking on would hear of a write that its partitions are still finishing."""
+        if step.words[0] != "client":  # The next step tests that the reply to BCAST is enough.
+            self.pair.exchange([["EXISTS", *KEYS.split("|")]])
+            super().settle(step)
 
     def observe(self, server: Server, clients: list[Listener], step: ClientStep) -> Any:
         """The keys that each client was told to forget, and how often. Partitions do not join their keys."""

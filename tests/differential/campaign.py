@@ -81,11 +81,11 @@ class Campaign:
 
 def three_nodes(options: argparse.Namespace) -> replicated.LoomCache | forwarding.Cluster | None:
     if options.one_redis:
-        settings = ["--cluster-view", "one-redis", "--save", "", "--threads", "2", "--cluster-election-wait", "10000"]
+        settings = ["--cluster-view", "one-redis", "--save", "", "--threads", "2", *forwarding.STEADY]
         return replicated.LoomCache(options.binary, settings, options.one_redis)
     if options.standalone:
-        return replicated.LoomCache(options.binary, ["--save", ""])
-    return forwarding.Cluster(options.binary, forwarding.FOR_TESTS) if options.forward else None
+        return replicated.LoomCache(options.binary, ["--save", "", *forwarding.STEADY])
+    return forwarding.Cluster(options.binary, [*forwarding.FOR_TESTS, *forwarding.STEADY]) if options.forward else None
 
 
 def compare(servers: list[Server], options: argparse.Namespace, spanning: bool = False) -> int:

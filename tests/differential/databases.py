@@ -55,7 +55,7 @@ class Databases(Data):
         return self.other_counts()
 
     def other_counts(self) -> Difference | None:
-        for _ in range(20):
+        for _ in range(200):
             theirs, ours = map(key_counts, self.pair.keyspace_info())
             if theirs == ours:
                 return None

@@ -7,12 +7,10 @@ from collections.abc import Callable
 from typing import Any
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "tools"))
-from loomtools import own_network, replicated, resp, server  # noqa: E402
+from loomtools import forwarding, own_network, replicated, resp, server  # noqa: E402
 
 WAIT_SECONDS = 60
-# An overloaded machine stalls a node for longer than the default timeouts. That must not move the leader that a test
-# has looked up, or make a command give up. Tests that need an election add ELECTING.
-STEADY = ("--election-timeout-ms", "20000", "--phi-acceptable-pause-ms", "20000", "--cluster-election-wait", "60000")
+STEADY = forwarding.STEADY  # Tests that need an election add ELECTING.
 ELECTING = ("--election-timeout-ms", "2000", "--phi-acceptable-pause-ms", "1500")
 
 

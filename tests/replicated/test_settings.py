@@ -71,6 +71,7 @@ class SharedSettings(ThreeNodes):
         self.expect("loglevel", "warning", "notice", "notice")
         for node in self.nodes:
             self.configure(node, "SET", "client-output-buffer-limit", f"pubsub {node.port} 0 0")
+        self.eventually(lambda: f"pubsub {third.port} " in value_on(first, "client-output-buffer-limit"), True)
         self.configure(first, "SET", "client-output-buffer-limit", "normal 9000000 0 0")
         self.assertRegex(value_on(first, "client-output-buffer-limit"), f"normal 9000000 .* pubsub {third.port} ")
 
@@ -83,7 +84,8 @@ class SharedSettings(ThreeNodes):
         self.assertEqual(value_on(joining, "timeout"), "900")
         subscriber = self.connect(joining)
         subscriber.call("SUBSCRIBE", "__keyevent@0__:new")
-        self.eventually(lambda: first.call("PUBSUB", "NUMSUB", "__keyevent@0__:new")[1], 1)
+        for node in self.nodes:  # Any of them may lead the key, and must know the new node.
+            self.eventually(lambda: node.call("PUBSUB", "NUMSUB", "__keyevent@0__:new")[1], 1)
         first.call("SET", "fresh", "1")
         self.assertEqual(subscriber.read()[2], b"fresh")
 

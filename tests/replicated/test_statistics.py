@@ -4,8 +4,9 @@ import collections
 from typing import Any
 
 from fixture import ThreeNodes, info, main, pipeline, resp, server
+from loomtools.crash.campaign import why_replicas_differ
 from spanning import A, B, C, D, NEAR_A, Spanning, transaction
-from test_views import KEYS, NODES, cluster
+from test_views import KEYS, NODES, PARTITIONS, cluster
 
 READ_TWICE = "redis.call('get', KEYS[1]) return redis.call('get', KEYS[1])"
 
@@ -167,6 +168,8 @@ class OneRedis(ThreeNodes):
             moved += str(client.read_or_error()).startswith("MOVED 0 ")
         self.assertEqual(moved, NODES - 1)
 
+        # The node's own replicas stand in for dead leaders, and learn of a commit only with the next heartbeat.
+        self.assertIsNone(why_replicas_differ(fleet, PARTITIONS))
         # Each thread keeps its own last answers, and a connection stays with its thread.
         client = self.connect(first)
         self.eventually(lambda: b"keys=40," in client.call("INFO", "keyspace"), True)

@@ -4,17 +4,21 @@ Four nodes have eight partitions, so each lacks a replica of some.
 """
 
 import contextlib
+import functools
 import signal
 import subprocess
 import sys
 import tempfile
-from collections.abc import Iterator
+import uuid
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from fixture import ELECTING, STEADY, WAIT_SECONDS, ThreeNodes, info, main, pipeline, resp, server
+from loomtools import forwarding
 from loomtools.ports import free_ports
 
 NODES = 4
+PARTITIONS = 8
 KEYS = [b"key:%d" % number for number in range(40)]
 LOOP = "while true do end"
 
@@ -26,7 +30,8 @@ def cluster(view: str, *arguments: str) -> Iterator[server.Fleet]:
     seeds = ",".join(f"127.0.0.1:{base + number + 10000}" for number in range(NODES))
     with server.Fleet([], tempfile.mkdtemp(prefix="loomcache-views-")) as fleet:
         for port in range(base, base + NODES):
-            settings = f"--cluster-enabled yes --cluster-view {view} --partitions 8 --threads 2 --seeds {seeds}".split()
+            settings = f"--cluster-enabled yes --cluster-view {view} --partitions {PARTITIONS} --threads 2".split()
+            settings += ["--seeds", seeds, "--bootstrap-expect", str(NODES)]  # Replicas would move to a late node.
             settings += ["--redis-cluster-port", str(port + NODES)] if view == "one-redis" else []
             settings += ["--busy-reply-threshold", "300", "--notify-keyspace-events", "E$", *STEADY, *arguments]
             node = server.Server(f"node {port}", sys.argv[1], port, f"{fleet.directory}/{port}", settings)
@@ -34,12 +39,37 @@ def cluster(view: str, *arguments: str) -> Iterator[server.Fleet]:
         fleet.wait_healed()
         for node in fleet.servers:
             server.wait_until(lambda: info(node)["transactions_enabled"] == "1", WAIT_SECONDS, "transactions")
+        forwarding.wait_balanced([node.port for node in fleet.servers], master_stays=view == "one-redis")
         fleet.wait_settled()
         yield fleet
 
 
+class DroppedAll(AssertionError):
+    """A client was told to drop all copies, in place of the keys."""
+
+
+def repeated_after_drop(test: Callable[..., None]) -> Callable[..., None]:
+    """A node that stalls for a second rightly makes clients drop all copies. The test then starts again."""
+    @functools.wraps(test)
+    def repeated(case: "Case", *arguments: object) -> None:
+        for _ in range(4):
+            with contextlib.suppress(DroppedAll):
+                return test(case, *arguments)
+            case.wait_in_touch()
+        test(case, *arguments)
+    return repeated
+
+
 class Case(ThreeNodes):
     nodes: list[server.Server]
+
+    def wait_in_touch(self) -> None:
+        """Waits until each node hears each other one, and has its earlier messages."""
+        channel = uuid.uuid4().hex
+        with contextlib.ExitStack() as stack:
+            for node in self.nodes:
+                stack.enter_context(resp.Connection(node.port, timeout=WAIT_SECONDS)).call("SUBSCRIBE", channel)
+            self.eventually(lambda: {node.call("PUBSUB", "NUMSUB", channel)[1] for node in self.nodes}, {NODES})
 
     def listen(self, reader: resp.Connection, node: server.Server, *options: str) -> resp.Connection:
         """Switches tracking on. Returns the connection to `node` that gets the invalidations."""
@@ -53,7 +83,9 @@ class Case(ThreeNodes):
         """The next keys, in order of their names. An order to drop all copies is no answer here."""
         keys: list[bytes] = []
         while len(keys) < count:
-            keys += listener.read()[2] or []
+            if (told := listener.read()[2]) is None:
+                raise DroppedAll(keys)
+            keys += told
         return sorted(keys)
 
     def write_all(self, node: server.Server) -> None:
@@ -69,20 +101,28 @@ class Forwarding(Case):
     def setUpClass(cls) -> None:
         cls.nodes = cls.enterClassContext(cluster(cls.VIEW)).servers
 
+    def setUp(self) -> None:
+        self.wait_in_touch()  # The script of an earlier test may have silenced a node.
+
+    @repeated_after_drop
+    def check_tracked(self, number: int, commands: list[Any]) -> None:
+        reader = self.connect(self.nodes[number])
+        listener = self.listen(reader, self.nodes[number // 2])
+        reader.socket.sendall(b"".join(map(resp.encode, commands)))
+        for _ in commands:
+            reader.read()
+        self.write_all(self.nodes[1])
+        self.assertEqual(self.invalidated(listener, len(KEYS)), sorted(KEYS))
+
     def test_every_way_of_reading_is_tracked(self) -> None:
         reads: list[Any] = [
             [("GET", key) for key in KEYS], [("MGET", *KEYS)], [("MULTI",), *(("GET", key) for key in KEYS), ("EXEC",)],
             [("EVAL", "for _, key in ipairs(ARGV) do redis.call('get', key) end", 0, *KEYS)]]
         for number, commands in enumerate(reads):
             with self.subTest(commands[0][0]):
-                reader = self.connect(self.nodes[number])
-                listener = self.listen(reader, self.nodes[number // 2])
-                reader.socket.sendall(b"".join(map(resp.encode, commands)))
-                for _ in commands:
-                    reader.read()
-                self.write_all(self.nodes[1])
-                self.assertEqual(self.invalidated(listener, len(KEYS)), sorted(KEYS))
+                self.check_tracked(number, commands)
 
+    @repeated_after_drop
     def test_prefixes_are_reported_once_by_all_leaders_but_not_to_their_writer(self) -> None:
         reader = self.connect(self.nodes[0])
         listener = self.listen(reader, self.nodes[0], "BCAST", "PREFIX", "key:", "NOLOOP")
@@ -97,6 +137,7 @@ class Forwarding(Case):
             self.write_all(self.nodes[2])
             self.assertEqual(self.invalidated(listener, len(KEYS)), sorted(KEYS))
 
+    @repeated_after_drop
     def test_only_the_reads_that_opt_in_are_tracked(self) -> None:
         reader = self.connect(self.nodes[3])
         listener = self.listen(reader, self.nodes[3], "OPTIN")
@@ -142,13 +183,16 @@ class Forwarding(Case):
     def test_no_touch_holds_at_every_leader(self) -> None:
         self.write_all(self.nodes[0])
         client = self.connect(self.nodes[1])
-        self.eventually(lambda: client.call("OBJECT", "IDLETIME", KEYS[-1]) >= 2, True)
+
+        def least_idle() -> int:
+            return int(min(client.call("OBJECT", "IDLETIME", key) for key in KEYS))
+        self.eventually(lambda: least_idle() >= 2, True)
         client.call("CLIENT", "NO-TOUCH", "ON")
         for key in KEYS:
             pipeline(client, f"GET {key.decode()}", "MULTI", f"GET {key.decode()}", "EXEC")
             client.call("EVAL", "return redis.call('get', KEYS[1])", 1, key)
         client.call("MGET", *KEYS)
-        self.assertGreaterEqual(min(client.call("OBJECT", "IDLETIME", key) for key in KEYS), 2)
+        self.assertGreaterEqual(least_idle(), 2)
 
     def test_every_node_is_busy_and_can_kill_the_script(self) -> None:
         def ping(node: server.Server) -> str:
@@ -158,9 +202,9 @@ class Forwarding(Case):
         for killer in self.nodes:
             client = self.connect(self.nodes[0])
             client.send("EVAL", LOOP, 1, KEYS[0])
-            for node in self.nodes[1:]:
+            for node in self.nodes:
                 self.eventually(lambda: ping(node), "BUSY")
-            self.refused("BUSY", killer, "FUNCTION", "KILL")
+            self.refused("^BUSY", killer, "FUNCTION", "KILL")
             self.assertEqual(killer.call("SCRIPT", "KILL"), "OK")
             self.assertIn("killed", str(client.read_or_error()))
             self.assertEqual(client.call("PING"), "PONG")
@@ -246,7 +290,7 @@ class OneRedis(Forwarding):
             self.assertCountEqual([monitor.read().split('"')[1].lower() for _ in range(2)], ["eval", "get"])
 
     def test_a_node_without_all_keys_refuses_replicas(self) -> None:
-        partial = next(node for node in self.nodes if info(node)["partitions_hosted"] != "8")
+        partial = next(node for node in self.nodes if info(node)["partitions_hosted"] != str(PARTITIONS))
         self.refused("only some of the keys", partial, "PSYNC", "?", -1)
         self.refused("other port", self.second_port(partial), "SYNC")
 
@@ -264,6 +308,9 @@ class Failures(Case):
         self.nodes[0].call("CLIENT", "PAUSE", 600_000, "WRITE")
         self.nodes[3].start().wait_ready()
         self.eventually(lambda: self.nodes[3].call("CLIENT", "LIST", "FLAGS", "O") != b"", True)
+        # A change of leader would replace the invalidation below by an order to drop all copies.
+        forwarding.wait_balanced([node.port for node in self.nodes], master_stays=True)
+        self.wait_in_touch()
         writer = self.connect(self.nodes[3])
         writer.send("SET", "late", 1)
         self.eventually(lambda: info(self.nodes[3])["blocked_clients"], "1")
@@ -271,7 +318,9 @@ class Failures(Case):
         self.assertEqual(writer.read(), "OK")
         while '"late"' not in monitor.read():
             pass
-        self.assertEqual(self.invalidated(listeners[1], 1), [b"late"])
+        while (told := listeners[1].read()[2]) is None:
+            pass
+        self.assertEqual(told, [b"late"])
 
         self.nodes[1].call("CLIENT", "PAUSE", 600_000, "WRITE")
         self.nodes[1].signal(signal.SIGSTOP)

@@ -14,6 +14,9 @@ NODES = 3
 PARTITIONS = 16
 SLOTS = 16384
 FOR_TESTS = ("--threads", "2", "--cluster-share-notifications", "yes", "--cluster-election-wait", "10000")
+# An overloaded machine stalls a node for longer than the default timeouts. That must not move the leader that a test
+# has looked up, or make a command give up.
+STEADY = ("--election-timeout-ms", "20000", "--phi-acceptable-pause-ms", "20000", "--cluster-election-wait", "60000")
 
 
 def slot_of(key: str) -> int:
