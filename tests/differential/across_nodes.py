@@ -28,7 +28,7 @@ REPEATS = 5
 ROUND_TRIP = [["CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "unused"], ["CLIENT", "TRACKING", "OFF"]]
 
 
-def eventually(wanted: Any, observe: Callable[[], Any], is_futile: Callable[[], bool] = lambda: False) -> Any:
+def eventually(wanted: Any, observe: Callable[[], Any], is_futile: Callable[[], bool]) -> Any:
     """Repeats the observation until it is as wanted, or waiting is futile or over. Returns the last one."""
     deadline = time.monotonic() + WAIT_S
     while (seen := observe()) != wanted and not is_futile() and time.monotonic() < deadline:

@@ -42,7 +42,7 @@ class Watching:
         outcomes = [parse_all(connection.exchange([["MULTI"], ["EXEC"]])) for connection in transactions]
         listeners = [Listener(connection) for connection in caches]
         heard = [listeners[0].pushes()]
-        heard.append(eventually(heard[0], listeners[1].pushes))
+        heard.append(eventually(heard[0], listeners[1].pushes, lambda: repeats > 0 and listeners[1].has_dropped_all()))
         for connection in (*transactions, *caches):
             connection.close()
         command = name_of(last.command())
