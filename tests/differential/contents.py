@@ -54,16 +54,18 @@ def differing(pair):
     theirs, ours = pair.exchange(calls)
     if theirs == ours:
         return None
-    return first_difference(known, *pair.ask(calls))
+    theirs, ours = pair.ask(calls)
+    # One server may have run a call later by a whole exchange: both when it set a deadline, and when it read it.
+    return first_difference(known, theirs, ours, 2 * pair.slowest_ms)
 
 
-def first_difference(known, theirs, ours):
+def first_difference(known, theirs, ours, lag_ms=0.0):
     for n, (key, kind) in enumerate(known):
         a, b = theirs[2 * n], ours[2 * n]
         if canonical(kind, a) != canonical(kind, b):
             return key, a, b
         a, b = theirs[2 * n + 1], ours[2 * n + 1]
         # tools/copy-from-redis slightly shortens deadlines near the largest possible time.
-        if abs(int(a[1]) - int(b[1])) > (1500 if int(a[1]) < 1 << 62 else 10_000):
+        if abs(int(a[1]) - int(b[1])) > lag_ms + (1500 if int(a[1]) < 1 << 62 else 10_000):
             return f"{key} (time to live)", a, b
     return None

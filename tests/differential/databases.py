@@ -7,7 +7,7 @@ import time
 import accepted
 from calls import Calls, Step
 from contents import differing
-from data import Data
+from data import BATCH, Data
 from findings import Difference
 from words import ANY_KEY
 
@@ -44,9 +44,11 @@ class Databases(Data):
     def difference(self, steps: list[Step]) -> Difference | None:
         self.pair.reset()
         self.pair.flush()
-        for _, found in self.differences(steps):
-            if self.changes(found.command) or not accepted.why(found.command, found.kind, found.theirs):
-                return found
+        # In one long pipeline, a cluster would fall seconds behind Redis, and so would its deadlines.
+        for at in range(0, len(steps), BATCH):
+            for _, found in self.differences(steps[at:at + BATCH]):
+                if self.changes(found.command) or not accepted.why(found.command, found.kind, found.theirs):
+                    return found
         for database in range(DATABASES):
             self.compared += 1
             self.pair.exchange([["SELECT", str(database)]])

@@ -89,6 +89,7 @@ class Pair:
 
     def __init__(self, *servers):
         self.servers, self.connections = servers, {}
+        self.slowest_ms = 0.0  # The longest exchange since the last flush.
 
     def connect(self, protocol):
         return [Connection(server.next_port(), protocol) for server in self.servers]
@@ -104,7 +105,7 @@ class Pair:
 
     def exchange_each(self, calls_of_each, protocol=2):
         """Like exchange, with different calls for each server."""
-        connections = self.both(protocol)
+        connections, began = self.both(protocol), time.monotonic()
         for connection, calls in zip(connections, calls_of_each):
             connection.send([*calls, ["PING", "=end="]])
         data = []
@@ -114,6 +115,7 @@ class Pair:
             except Lost as lost:
                 lost.port = server.port
                 raise
+        self.slowest_ms = max(self.slowest_ms, (time.monotonic() - began) * 1000)
         return data
 
     def on_all_nodes(self, calls: list[list[str]]) -> list[bytes]:
@@ -146,6 +148,7 @@ class Pair:
 
     def flush(self):
         self.exchange([["FLUSHALL"]])
+        self.slowest_ms = 0.0
 
     def reset(self):
         """Reconnects after a lost connection. Restarts the servers that have exited and returns their ports."""
