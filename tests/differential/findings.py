@@ -56,7 +56,9 @@ class Findings:
         def shows(some):
             return bool(some) and difference.is_that(find(some))
 
-        if shows(steps):
+        if not difference.command_is_guess and accepted.why(difference.command, difference.kind, difference.theirs):
+            steps = []  # The calls of an intended difference are not shown, and minimizing them takes seconds.
+        elif shows(steps):
             steps = shrink(steps, shows, seconds)
             again = find(steps)
             difference = again if difference.is_that(again) else difference

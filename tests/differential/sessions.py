@@ -101,7 +101,7 @@ def in_no_order(reply):
 
 def converse(port, protocol, steps):
     """Returns the replies by step index. Within MULTI, they all arrive after EXEC."""
-    connection = Connection(port, protocol, timeout=3)
+    connection = Connection(port, protocol)
     calls = []
     for at, step in enumerate(steps):
         calls += [step.words, ["PING", f"={at}="]]
