@@ -74,6 +74,10 @@ class Upgrade(ThreeNodes):
         self.refused("^TRYAGAIN", third, *add)
         self.eventually(lambda: third.answers(*add) is not None, True)
         self.assertEqual(first.call(*add), second.call(*add))
+        tag = ("CACHE.TAG", "astring", "t")
+        self.refused("^TRYAGAIN", third, *tag)
+        self.eventually(lambda: third.answers(*tag) is not None, True)
+        self.assertEqual(first.call("CACHE.INVALIDATE", "t"), 1)
 
     def test_high_databases_wait_for_the_last_node(self) -> None:
         fleet = self.enterContext(replicated.LoomCache(RELEASED))
