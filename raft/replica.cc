@@ -274,6 +274,12 @@ void Replica::SnapshotInstalled(const SnapshotInfo& info) {
   core_.SetMayLead(true);
 }
 
+void Replica::Unload() {
+  assert(core_.role() == Role::kFollower);
+  rebuilding_ = true;
+  core_.SetMayLead(false);
+}
+
 void Replica::Rebuilt(Index executed) {
   if (!rebuilding_) return;  // A snapshot came in the meantime.
   assert(executed <= core_.commit());

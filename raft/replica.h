@@ -138,6 +138,8 @@ class Replica {
   void SnapshotInstalled(const SnapshotInfo& info);  // The state machine now equals this snapshot.
   // After OnTruncated: the state machine reflects entries up to here, and only committed ones.
   void Rebuilt(Index executed);
+  // A follower's state machine has dropped its state. It is rebuilding, as after OnTruncated.
+  void Unload();
   void CommitAll() { core_.CommitAll(); }  // See Core. Flush applies the remaining entries.
   // Releases entries up to `up_to` from memory, until at most `bytes_max` are left. Entries stay
   // until they are stored, committed and applied; during a rebuild they need not be applied.

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "server/admin/http_server.h"
+#include "server/admin/memory_use.h"
 #include "server/config/version.h"
 #include "server/http/exposition.h"
 #include "server/io/process_memory.h"
@@ -289,6 +290,7 @@ std::string HttpServer::MetricsText(const Reports& reports) {
             static_cast<double>(shards.Sum(&ShardStats::keyspace_bytes)));
   out.Gauge("memory_max_bytes", "maxmemory; 0 is no limit.",
             static_cast<double>(settings.maxmemory));
+  AddMemoryMetrics(shards, settings, out);
   out.Gauge("clients_connected", "Clients of the Redis protocol.",
             static_cast<double>(shards.shared().clients.count()));
   out.Gauge("clients_max", "maxclients, as far as open files allow.",

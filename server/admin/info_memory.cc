@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "server/admin/info_parts.h"
+#include "server/admin/memory_use.h"
 #include "server/config/setting_table.h"
 #include "server/io/process_memory.h"
 #include "server/shard/shard.h"
@@ -94,10 +95,11 @@ std::string MemorySection(const InfoParts& parts) {
   section.Add("mem_aof_buffer", 0);  // See aof_buffer_length.
   section.Add("mem_allocator", memory.allocator);
   section.Add("mem_overhead_db_hashtable_rehashing", 0);  // A table grows without a second one.
-  section.Add("active_defrag_running", 0);
+  section.Add("active_defrag_running", shared.memory.defrag_effort.load());
   // A database that was cleared counts as one object.
   section.Add("lazyfree_pending_objects", shared.lazy_free.pending());
   section.Add("lazyfreed_objects", shared.lazy_free.freed());
+  AddProcessMemory(parts, section);
   return section.text();
 }
 

@@ -13,6 +13,7 @@
 #include <span>
 
 #include "server/admin/info_parts.h"
+#include "server/admin/memory_use.h"
 #include "server/call/replies.h"
 #include "server/config/version.h"
 #include "server/io/service_manager.h"
@@ -46,12 +47,6 @@ constexpr IdleField kIdleStats[] = {
     {"latest_fork_usec"},
     {"total_forks"},
     {"migrate_cached_sockets"},
-    {"active_defrag_hits"},
-    {"active_defrag_misses"},
-    {"active_defrag_key_hits"},
-    {"active_defrag_key_misses"},
-    {"total_active_defrag_time"},
-    {"current_active_defrag_time"},
     {"unexpected_error_replies"},
     {"dump_payload_sanitizations"},
     {"io_threaded_reads_processed"},
@@ -345,6 +340,7 @@ std::string StatsSection(const InfoParts& parts) {
   section.Add("tracking_total_items", parts.Sum(&ShardInfo::tracking_items));
   section.Add("tracking_total_prefixes", CountTrackedPrefixes(parts));
   Add(section, kIdleStats);
+  AddDefragStats(parts, section);
   section.Add("total_error_replies", parts.Sum(&ShardInfo::errors));
   section.Add("total_reads_processed", parts.Sum(&ShardInfo::reads));
   section.Add("total_writes_processed", parts.Sum(&ShardInfo::writes));

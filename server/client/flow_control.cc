@@ -24,6 +24,13 @@ constexpr size_t kInputWhileHeldMax = 1 << 20;
 // A client that has read nothing for this long probably sends everything first.
 constexpr uint64_t kStalledMs = 5000;
 
+// Under maxmemory-process, the replies of a slow client would take the memory of keys.
+size_t OutputPauseBytes(const Settings& settings) {
+  const uint64_t limit = settings.process_bytes_max();
+  return limit == 0 ? kOutputPauseBytes
+                    : std::clamp<size_t>(limit / 512, 256 << 10, kOutputPauseBytes);
+}
+
 }  // namespace
 
 bool FlowControl::MayRunMore() const {
@@ -37,8 +44,9 @@ bool FlowControl::MayRunMore() const {
 }
 
 bool FlowControl::IsTooMuchOutput(size_t queued_bytes) const {
-  return queued_bytes + sending_bytes_ >=
-         (IsTrusted(state_, session_) ? kOutputPauseBytes : kOutputPauseBytesUnauthenticated);
+  return queued_bytes + sending_bytes_ >= (IsTrusted(state_, session_)
+                                               ? OutputPauseBytes(*state_.settings)
+                                               : kOutputPauseBytesUnauthenticated);
 }
 
 size_t FlowControl::InputMax() const {
@@ -47,7 +55,8 @@ size_t FlowControl::InputMax() const {
   if (stalled_) return limit + 1;  // CheckInput then closes the session.
   // Half of the limit leaves space for one more read.
   if (status_.held()) return std::min(kInputWhileHeldMax, limit / 2);
-  return output_bytes() < kOutputPauseBytes ? 0 : std::min(kInputWhileOutputWaitsMax, limit / 2);
+  if (output_bytes() < OutputPauseBytes(*state_.settings)) return 0;
+  return std::min(kInputWhileOutputWaitsMax, limit / 2);
 }
 
 // As in Redis, the commands that are queued for EXEC count as input.

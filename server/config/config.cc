@@ -21,6 +21,23 @@ constexpr int64_t kClusterPortOffset = 10000;  // As in Redis Cluster.
 
 constexpr const char* kImmutable = "can't set immutable config";
 
+// The defaults of `profile cache`. docs/cache.md gives the reasons.
+constexpr std::pair<std::string_view, std::string_view> kCacheDefaults[] = {
+    {"maxmemory-process", "85%"},
+    {"maxmemory-policy", "allkeys-lhd"},
+    {"activedefrag", "yes"},
+    {"active-defrag-ignore-bytes", "2mb"},
+    {"active-defrag-threshold-lower", "5"},
+    {"active-defrag-threshold-upper", "30"},
+    {"appendonly", "no"},
+    {"save", ""},
+    {"rdb-save", "no"},
+    // These matter with `appendonly yes`.
+    {"appendfsync", "everysec"},
+    {"wal-segment-size", "8mb"},
+    {"checkpoint-wal-size", "64mb"},
+};
+
 tl::unexpected<ConfigError> Refuse(const std::string& why) {
   return tl::unexpected(
       ConfigError{"*** FATAL CONFIG ERROR (LoomCache " + std::string(kVersion) + ") ***\n" + why});
@@ -78,11 +95,14 @@ size_t IndexOf(const Setting& setting) {
   return static_cast<size_t>(&setting - AllSettings().data());
 }
 
-void CopyValue(const Setting& setting, const Settings& from, Settings& to) {
-  const std::string value = FormatExactly(setting, from);
+void SetValidValue(const Setting& setting, const std::string& value, Settings& to) {
   Clear(setting, to);
   const std::string fault = SetFromArguments(setting, Arguments(&value, 1), to);
-  assert(fault.empty());  // A formatted value can be read.
+  assert(fault.empty());
+}
+
+void CopyValue(const Setting& setting, const Settings& from, Settings& to) {
+  SetValidValue(setting, FormatExactly(setting, from), to);
 }
 
 bool IsDefault(const Setting& setting, const Settings& settings) {
@@ -200,6 +220,7 @@ tl::expected<void, ConfigError> Config::Settle() {
   const std::filesystem::path directory = std::filesystem::absolute(settings_.dir, ignored);
   settings_.dir = (directory / "").lexically_normal().parent_path().string();
   if (settings_.cluster_enabled) SettleCluster();
+  if (settings_.profile == Profile::kCache) UseCacheDefaults();
   settings_.appendonly_is_given = OriginOf(*FindSetting("appendonly")) != Origin::kDefault;
   if (!settings_.import_file.empty()) {
     settings_.import_file =
@@ -208,6 +229,15 @@ tl::expected<void, ConfigError> Config::Settle() {
   }
   if (const std::string fault = FaultOfSettings(settings_); !fault.empty()) return Refuse(fault);
   return {};
+}
+
+// The values remain defaults, so Rewrite leaves them out, and a shared value overrides them.
+void Config::UseCacheDefaults() {
+  for (const auto& [name, value] : kCacheDefaults) {
+    const Setting& setting = *FindSetting(name);
+    if (OriginOf(setting) == Origin::kDefault)
+      SetValidValue(setting, std::string(value), settings_);
+  }
 }
 
 // cluster-standalone and cluster-forward also choose the view. As for any setting, a later source

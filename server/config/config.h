@@ -64,6 +64,8 @@ class Config {
   // Lowers maxclients to the system's limit.
   void LimitClients(int64_t possible) { settings_.maxclients = possible; }
 
+  void SetAvailableMemory(int64_t bytes) { settings_.available_memory = bytes; }
+
   void SetMaster(std::optional<MasterAddress> master);  // REPLICAOF
 
   // Records the current users for Rewrite.
@@ -83,6 +85,7 @@ class Config {
   tl::expected<void, ConfigError> Settle();
   std::string SettleView();  // Returns the error, or an empty string.
   void SettleCluster();
+  void UseCacheDefaults();
   void WarnOfIgnored(const std::vector<const Setting*>& settings);
   Origin& OriginOf(const Setting& setting);
 

@@ -1,4 +1,5 @@
 // The settings of storage, memory and encodings.
+#include "server/config/process_values.h"
 #include "server/config/setting_rows.h"
 #include "server/config/special_values.h"
 
@@ -47,7 +48,8 @@ std::vector<Setting> StorageRows() {
        "Log written since the last checkpoint, over all partitions, that triggers the next."},
       {"wal-memory-size", When::kAnyTime, "0", MemoryKind{&Settings::wal_memory_size, 0, INT64_MAX},
        "Memory for log entries, over all partitions and besides `maxmemory`. 0 means an eighth of "
-       "`maxmemory`, from 32mb to 1gb, or 256mb without `maxmemory`."},
+       "`maxmemory`, from 32mb to 1gb, or 256mb without `maxmemory`, but at most an eighth of "
+       "`maxmemory-process`."},
       {"dbfilename", When::kAtStartHere, "dump.rdb", TextKind{&Settings::dbfilename},
        "The RDB file. Its name also separates servers that share a `dir`: with another than "
        "the default, data is in `<dir>/<name>.d`. With a new name, the server starts from that "
@@ -93,6 +95,28 @@ std::vector<Setting> MemoryRows() {
        "Idle minutes that lower a key's LFU counter by one."},
       {"hz", When::kShared, "10", IntegerKind{&Settings::hz, 0, kIntMax},
        "Searches for expired keys per second, clamped to between 1 and 500."},
+      {"maxmemory-process", When::kShared, "0", MaxmemoryProcessValue(),
+       "Resident memory of the whole process, as a size or a percentage of the container's or "
+       "machine's memory. Keys get what is left, under `maxmemory-policy`. 0 means no limit."},
+      {"activedefrag", When::kShared, "no", BoolKind{&Settings::activedefrag},
+       "Move keys and values out of half-empty pages in the background. A process at "
+       "`maxmemory-process` does so in any case."},
+      {"active-defrag-ignore-bytes", When::kShared, "100mb",
+       MemoryKind{&Settings::active_defrag_ignore_bytes, 0, INT64_MAX},
+       "Fragmentation in bytes below which `activedefrag` does not start."},
+      {"active-defrag-threshold-lower", When::kShared, "10",
+       IntegerKind{&Settings::active_defrag_threshold_lower, 0, 1000},
+       "Fragmentation in percent at which `activedefrag` starts."},
+      {"active-defrag-threshold-upper", When::kShared, "100",
+       IntegerKind{&Settings::active_defrag_threshold_upper, 0, 1000},
+       "Fragmentation in percent at which `activedefrag` works hardest."},
+      {"active-defrag-cycle-min", When::kShared, "1",
+       IntegerKind{&Settings::active_defrag_cycle_min, 1, 99},
+       "Percent of each thread's time for defragmentation at the lower threshold."},
+      {"active-defrag-cycle-max", When::kShared, "25",
+       IntegerKind{&Settings::active_defrag_cycle_max, 1, 99},
+       "The same at the upper threshold. A process that is about to exceed `maxmemory-process` "
+       "takes more."},
   };
 }
 

@@ -9,13 +9,12 @@
 namespace server {
 namespace {
 
-constexpr std::string_view kAllocation =
-    "values lie where the allocator puts them, and are not moved";
 constexpr std::string_view kAnnounced = "see cluster-announce-ip and cluster-announce-port";
 constexpr std::string_view kRdbFiles = "RDB files are always written and checked the same way";
 constexpr std::string_view kConnections = "new connections are accepted as they come";
 constexpr std::string_view kCrash = "a crash leaves what the system makes of it";
 constexpr std::string_view kDebugging = "it is for tests of Redis itself";
+constexpr std::string_view kDefragmentation = "defragmentation has steps of a fixed size";
 constexpr std::string_view kEncodings = "values have no such encoding";
 constexpr std::string_view kFailures = "nodes that fail are found by election-timeout-ms";
 constexpr std::string_view kFreeing = "large values are always freed in the background";
@@ -48,7 +47,6 @@ Setting InFiles(std::string_view name, std::string_view default_text, SettingKin
 std::span<const Setting> ForeignSettings() {  // NOLINT(readability-function-size): a table.
   static const Setting kSettings[] = {
       // Settings with only one supported value.
-      {"activedefrag", When::kAnyTime, "no", FixedKind{"no", kAllocation}},
       {"cluster-replica-no-failover", When::kAnyTime, "no",
        FixedKind{"no", "every replica may be elected: see CLUSTER DRAIN"}, kNoHelp,
        "cluster-slave-no-failover"},
@@ -65,12 +63,7 @@ std::span<const Setting> ForeignSettings() {  // NOLINT(readability-function-siz
               FixedKind{"", "certificates are checked for the dialled name or address", true}),
 
       // Without effect.
-      {"active-defrag-cycle-max", When::kShared, "25", Integer(kAllocation)},
-      {"active-defrag-cycle-min", When::kShared, "1", Integer(kAllocation)},
-      {"active-defrag-ignore-bytes", When::kShared, "100mb", Memory(kAllocation)},
-      {"active-defrag-max-scan-fields", When::kShared, "1000", Integer(kAllocation)},
-      {"active-defrag-threshold-lower", When::kShared, "10", Integer(kAllocation)},
-      {"active-defrag-threshold-upper", When::kShared, "100", Integer(kAllocation)},
+      {"active-defrag-max-scan-fields", When::kShared, "1000", Integer(kDefragmentation)},
       {"active-expire-effort", When::kShared, "1", Integer("expired keys are found as 'hz' says")},
       {"activerehashing", When::kShared, "yes", Bool("tables always grow in small steps")},
       {"always-show-logo", When::kAtStart, "no", Bool("there is no logo")},
@@ -126,7 +119,7 @@ std::span<const Setting> ForeignSettings() {  // NOLINT(readability-function-siz
        Text("key exchange is by elliptic curves, or by OpenSSL's own parameters")},
 
       // Without effect, and newer than Redis 7.0.
-      {"active-defrag-cycle-us", When::kShared, "500", Integer(kAllocation)},
+      {"active-defrag-cycle-us", When::kShared, "500", Integer(kDefragmentation)},
       {"array-slice-size", When::kShared, "4096", Integer(kEncodings)},
       {"array-sparse-kmax", When::kShared, "10", Integer(kEncodings)},
       {"array-sparse-kmin", When::kShared, "5", Integer(kEncodings)},

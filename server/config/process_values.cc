@@ -101,7 +101,9 @@ std::string ParseSourceAddress(Settings& settings, Arguments arguments) {
   return {};
 }
 
-std::string ParseMaxmemoryClients(Settings& settings, Arguments arguments) {
+// A percentage is stored as a negative number. 0 is always valid.
+template <int64_t Settings::*kField, int64_t kMegabytesMin>
+std::string ParseSizeOrShare(Settings& settings, Arguments arguments) {
   if (arguments.size() > 1) return "wrong number of arguments";
   const std::string text = arguments.empty() ? std::string() : arguments[0];
   const bool is_percentage = text.ends_with('%');
@@ -110,12 +112,15 @@ std::string ParseMaxmemoryClients(Settings& settings, Arguments arguments) {
                     : ParseMemory(text);
   if (!value || *value < 0) return "argument must be a memory or percent value";
   if (is_percentage && *value > 100) return "percentage argument must be less or equal to 100";
-  settings.maxmemory_clients = is_percentage ? -*value : *value;
+  if (!is_percentage && *value != 0 && *value < kMegabytesMin << 20)
+    return "argument must be 0, a percentage or at least " + std::to_string(kMegabytesMin) + "mb";
+  settings.*kField = is_percentage ? -*value : *value;
   return {};
 }
 
-std::string FormatMaxmemoryClients(const Settings& settings) {
-  const int64_t value = settings.maxmemory_clients;
+template <int64_t Settings::*kField>
+std::string FormatSizeOrShare(const Settings& settings) {
+  const int64_t value = settings.*kField;
   return value < 0 ? std::to_string(-value) + "%" : std::to_string(value);
 }
 
@@ -178,7 +183,13 @@ SpecialKind SourceAddressValue() {
   return {ParseSourceAddress, FormatText<&Settings::bind_source_addr>, nullptr};
 }
 SpecialKind MaxmemoryClientsValue() {
-  return {ParseMaxmemoryClients, FormatMaxmemoryClients, nullptr};
+  return {ParseSizeOrShare<&Settings::maxmemory_clients, 0>,
+          FormatSizeOrShare<&Settings::maxmemory_clients>, nullptr};
+}
+SpecialKind MaxmemoryProcessValue() {
+  // The empty process takes about half of the smallest limit.
+  return {ParseSizeOrShare<&Settings::maxmemory_process, 48>,
+          FormatSizeOrShare<&Settings::maxmemory_process>, nullptr};
 }
 SpecialKind RenamedCommandsValue() {
   // Renames accumulate over all sources, so the command line cannot re-enable a disabled command.

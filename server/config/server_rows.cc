@@ -12,6 +12,7 @@ constexpr std::string_view kLogLevels[] = {"debug", "verbose", "notice", "warnin
 constexpr std::string_view kEnableDebugCommands[] = {"no", "yes", "local"};
 constexpr std::string_view kAclPubsubDefaults[] = {"allchannels", "resetchannels"};
 constexpr std::string_view kTlsAuthClients[] = {"no", "yes", "optional"};
+constexpr std::string_view kProfiles[] = {"store", "cache"};
 constexpr std::string_view kSupervised[] = {"upstart", "systemd", "auto", "no"};
 constexpr std::string_view kSyslogFacilities[] = {"user",   "local0", "local1", "local2", "local3",
                                                   "local4", "local5", "local6", "local7"};
@@ -160,6 +161,9 @@ std::vector<Setting> TlsRows() {
 
 std::vector<Setting> ProcessRows() {
   return {
+      {"profile", When::kAtStart, "store", Enum<&Settings::profile>(kProfiles),
+       "`cache` changes the defaults of other settings: the server fits its container, evicts, and "
+       "keeps nothing on disk."},
       {"threads", When::kAtStart, "1", IntegerKind{&Settings::threads, 1, 128},
        "Number of event loops that serve clients and run their commands.", "io-threads"},
       {"io-uring", When::kAtStart, "yes", BoolKind{&Settings::io_uring},

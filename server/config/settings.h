@@ -16,6 +16,7 @@ inline constexpr int64_t kDatabasesMax = 1024;
 
 enum class AppendFsync { kEverySec, kAlways, kNo };
 enum class ClusterView { kRedisCluster, kForwarding, kOneRedis };  // What clients see.
+enum class Profile { kStore, kCache };
 enum class RdbSave { kYes, kOnCommand, kNo };
 enum class DiscoveryKind { kStatic, kEnv, kDns };
 enum class EndpointType { kIp, kHostname, kUnknown };
@@ -136,6 +137,7 @@ struct Settings {
   std::array<OutputBufferLimit, kClientClasses> client_output_buffer_limit = {};
 
   // The process.
+  Profile profile = {};
   std::string dir;
   // The names of Redis's files also separate instances that share a `dir`.
   std::string dbfilename;
@@ -179,7 +181,15 @@ struct Settings {
   int64_t maxmemory_samples = 0;
   int64_t maxmemory_eviction_tenacity = 0;  // 0 to 100: how long commands wait for eviction.
   int64_t lfu_log_factor = 0;
-  int64_t lfu_decay_time = 0;  // Minutes; 0: never.
+  int64_t lfu_decay_time = 0;     // Minutes; 0: never.
+  int64_t maxmemory_process = 0;  // Bytes; negative: a percentage of the next; 0: no limit.
+  int64_t available_memory = 0;   // Of the control group or the machine. It is not a setting.
+  bool activedefrag = false;
+  int64_t active_defrag_ignore_bytes = 0;
+  int64_t active_defrag_threshold_lower = 0;  // Percent, here and in the next three.
+  int64_t active_defrag_threshold_upper = 0;
+  int64_t active_defrag_cycle_min = 0;
+  int64_t active_defrag_cycle_max = 0;
   int64_t hash_max_listpack_entries = 0;
   int64_t hash_max_listpack_value = 0;
   int64_t list_max_listpack_size = 0;  // Entries, or -1 to -5 for 4 to 64 kB.
@@ -283,6 +293,11 @@ struct Settings {
   // The values of ignored Redis settings, by name.
   std::map<std::string, std::string, std::less<>> without_effect;
 
+  // maxmemory-process in bytes, or 0.
+  uint64_t process_bytes_max() const {
+    return static_cast<uint64_t>(
+        maxmemory_process >= 0 ? maxmemory_process : available_memory / 100 * -maxmemory_process);
+  }
   bool forwards() const { return cluster_view != ClusterView::kRedisCluster; }
   bool one_redis() const { return cluster_view == ClusterView::kOneRedis; }
 };

@@ -1,6 +1,8 @@
 // The memory usage of this process.
 #pragma once
 
+#include <array>
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -12,6 +14,7 @@ struct AllocatorMemory {
   uint64_t active = 0;     // Pages that hold allocations.
   uint64_t resident = 0;   // Active pages, and pages kept for reuse.
   uint64_t muzzy = 0;      // Unused pages that the kernel may take back at any time.
+  uint64_t dirty = 0;      // Unused pages that count as resident until they are purged.
 };
 
 uint64_t ResidentBytes();
@@ -22,5 +25,23 @@ void PurgeAllocator();  // Returns unused pages to the system.
 // threads, which do not survive a fork.
 void PurgeInBackground();
 std::string DescribeAllocator();  // Returns the allocator's own report.
+
+// Finds the allocations that are worth moving. While it lives, the calling thread has no cache of
+// allocations, so a copy fills a hole in another slab, and the original's memory is free at once.
+class SparseSlabs {
+ public:
+  SparseSlabs();
+  ~SparseSlabs();
+  SparseSlabs(const SparseSlabs&) = delete;
+  SparseSlabs& operator=(const SparseSlabs&) = delete;
+
+  // Whether the allocation is in a slab that should be emptied. Always false without jemalloc.
+  bool Contain(const void* allocation) const;
+
+ private:
+  std::array<size_t, 3> query_{};  // The allocator's number for the query's name.
+  bool can_query_ = false;
+  bool had_cache_ = false;
+};
 
 }  // namespace server

@@ -32,10 +32,10 @@ uint64_t LowestLimitAlong(std::filesystem::path folder, const std::filesystem::p
   return lowest;
 }
 
-uint64_t MachineBytes() {
+uint64_t MachineBytes(bool with_swap) {
   struct sysinfo machine {};
   if (sysinfo(&machine) != 0) return UINT64_MAX;
-  return (uint64_t{machine.totalram} + machine.totalswap) * machine.mem_unit;
+  return (uint64_t{machine.totalram} + (with_swap ? machine.totalswap : 0)) * machine.mem_unit;
 }
 
 uint64_t ResourceLimit(decltype(RLIMIT_AS) resource) {
@@ -52,7 +52,8 @@ uint64_t SpareBytes() {
   uint64_t resident_pages = 0;
   std::ifstream("/proc/self/statm") >> mapped_pages >> resident_pages;
   const auto page_bytes = static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
-  const uint64_t resident_max = std::min(MachineBytes(), ControlGroupBytesMax("/"));
+  const uint64_t resident_max =
+      std::min(MachineBytes(/*with_swap=*/true), ControlGroupBytesMax("/"));
   return std::min(Remainder(resident_max, resident_pages * page_bytes),
                   Remainder(MappedBytesMax(), mapped_pages * page_bytes));
 }
@@ -72,6 +73,10 @@ bool HasSpareMemory(uint64_t bytes) {
   if (SpareBytes() >= bytes) return true;
   PurgeAllocator();
   return SpareBytes() >= bytes;
+}
+
+uint64_t AvailableMemoryBytes() {
+  return std::min(MachineBytes(/*with_swap=*/false), ControlGroupBytesMax("/"));
 }
 
 // A line of /proc/self/cgroup is "0::/path" for version 2, and "4:memory:/path" for version 1.

@@ -10,6 +10,9 @@ namespace server {
 // several files of the kernel, so it is for large allocations only.
 bool HasSpareMemory(uint64_t bytes);
 
+// The control group's limit, or the machine's memory if that is less.
+uint64_t AvailableMemoryBytes();
+
 // Returns the lowest memory limit of this process's control group and its ancestors, or UINT64_MAX.
 // `root` holds proc and sys.
 uint64_t ControlGroupBytesMax(const std::filesystem::path& root);

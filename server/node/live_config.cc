@@ -13,6 +13,7 @@
 #include "resp/writer.h"
 #include "server/admin/http_server.h"
 #include "server/call/replies.h"
+#include "server/io/spare_memory.h"
 #include "server/io/tls_context.h"
 #include "server/logging/logging.h"
 #include "server/node/start_check.h"
@@ -119,6 +120,7 @@ void ApplyLogLevel(const Settings& settings) {
 }
 
 bool LiveConfig::Start() {
+  config_.SetAvailableMemory(static_cast<int64_t>(AvailableMemoryBytes()));
   ApplyLimits();
   (void)oom_score_.Apply(config_.settings());  // A failure is only logged, as in Redis.
   const std::string fault = ApplyRenames(config_.settings(), shards_.shared().command_names);
@@ -211,6 +213,14 @@ void LiveConfig::Commit(const Settings& before) {
 
 void LiveConfig::SetMaster(std::optional<MasterAddress> master) {
   config_.SetMaster(std::move(master));
+  Publish();
+}
+
+void LiveConfig::ReadAvailableMemory() {
+  const auto bytes = static_cast<int64_t>(AvailableMemoryBytes());
+  if (bytes == settings().available_memory) return;
+  logging::Info("the available memory has changed: bytes={}", bytes);
+  config_.SetAvailableMemory(bytes);
   Publish();
 }
 

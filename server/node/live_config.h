@@ -74,6 +74,7 @@ class LiveConfig {
   uint64_t changes() const { return changes_; }  // Rises when the two above may have changed.
 
   void SetMaster(std::optional<MasterAddress> master);
+  void ReadAvailableMemory();  // Follows a change of the container's limit.
 
  private:
   std::string SystemRefusal(const Settings& before, const Settings& now);

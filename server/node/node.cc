@@ -125,6 +125,7 @@ void Node::StopParts() {
 }
 
 void Node::OnTick(uint64_t monotonic_ms) {
+  memory_watch_.Tick(monotonic_ms);
   membership_.Tick(monotonic_ms);
   rebalancing_.Tick(monotonic_ms, stopping());
   if (NodeRelay* relay = shards_.relay()) relay->Tick();
@@ -144,7 +145,7 @@ void Node::OnTick(uint64_t monotonic_ms) {
 
 bool Node::idle() const {
   return listening_ && !loading() && !stopping() && documents_.idle() && membership_.idle() &&
-         rebalancing_.idle() && replication_->idle();
+         rebalancing_.idle() && replication_->idle() && memory_watch_.idle();
 }
 
 ListenGate::Stage Node::StartStage() const {

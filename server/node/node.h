@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "server/node/memory_watch.h"
 #include "server/node/shard_reports.h"
 #include "server/node/shard_services.h"
 #include "server/node/startup.h"
@@ -76,6 +77,7 @@ class Node final : ShardOwner, NodeStatus {
   StatsSampler sampler_;
   ReplicaReports replica_reports_;
   PeerReports peer_reports_;
+  MemoryWatch memory_watch_{live_config_, shards_};
   Probes probes_{*this, shards_};
   StartWatch start_watch_{settings_, probes_};
   std::vector<std::unique_ptr<ShardServices>> services_;  // By shard.

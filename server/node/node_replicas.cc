@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/shard/data_budget.h"
 #include "server/shard/partition_settings.h"
 #include "server/shard/shard.h"
 

@@ -12,9 +12,11 @@ void CheckpointLoader::Load(std::function<void(LoadedCheckpoint&)> done) {
   // Loaded keys count as accessed now. The executor's thread needs its own copy of the clock.
   const storage::AccessClock* clock = state_.keyspace().access_clock();
   const storage::AccessClock now = clock == nullptr ? storage::AccessClock() : *clock;
+  ++shared_->loads;
   executor_.Run([loaded, store = store_, id = state_.id(), now,
                  shared = shared_] { *loaded = Read(*store, id, now, *shared); },
                 [loaded, done = std::move(done), shared = shared_] {
+                  --shared->loads;
                   if (shared->alive) done(*loaded);
                 });
 }

@@ -28,6 +28,7 @@ class CheckpointLoader {
 
   // Requires a store. Calls `done` on this thread, unless the loader is destroyed first.
   void Load(std::function<void(LoadedCheckpoint&)> done);
+  bool busy() const { return shared_->loads != 0; }
   uint64_t loaded_keys() const { return shared_->loaded_keys.load(std::memory_order_relaxed); }
   uint64_t keys_to_load() const { return shared_->keys_to_load.load(std::memory_order_relaxed); }
 
@@ -36,7 +37,8 @@ class CheckpointLoader {
   struct Shared {
     std::atomic<uint64_t> loaded_keys = 0;
     std::atomic<uint64_t> keys_to_load = 0;
-    bool alive = true;  // Only the partition's thread uses it.
+    bool alive = true;  // Only the partition's thread uses it, and the next.
+    int loads = 0;
   };
 
   static LoadedCheckpoint Read(storage::CheckpointStore& store, storage::PartitionId id,

@@ -64,7 +64,7 @@ void CheckpointSchedule::StartIfLogIsLong() {
 
 bool CheckpointSchedule::CanStart() const {
   return saver_ && state_.started() && !suspended_ && !snapshots_.receiving() &&
-         !recovery_.rebuilding();
+         !recovery_.rebuilding() && !state_.replica().rebuilding();
 }
 
 bool CheckpointSchedule::Start() {

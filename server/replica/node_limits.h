@@ -116,6 +116,8 @@ struct NodeLimits {
   LogBudget log{0};
   JobLimit checkpoints;  // Those that the growth of the log starts.
   JobLimit snapshots;    // Those that this node sends to restore a replica.
+  // With maxmemory-process, a replica frees its keyspace before it loads the replacement.
+  std::atomic<bool> has_process_limit = false;
 
   // Call it before the first replica starts, and whenever one is added.
   void Resize(size_t log_bytes) {

@@ -90,6 +90,7 @@ void ReplicaRecovery::Rebuild() {
     rebuild_again_ = true;
     return;
   }
+  if (state_.replica().rebuilding()) snapshots_.UnloadIfLimited();
   loader_.Load([this](LoadedCheckpoint& loaded) {
     rebuilding_ = false;
     if (std::exchange(rebuild_again_, false)) return Rebuild();

@@ -17,6 +17,7 @@ Snapshots::Snapshots(HostStatus& status, Partition& partition, CheckpointSaver* 
       store_(environment.store),
       executor_(environment.executor),
       transport_(environment.transport),
+      limits_(environment.limits),
       logged_(environment.log != nullptr),
       chunk_bytes_(chunk_bytes),
       ticket_(environment.limits == nullptr ? nullptr : &environment.limits->snapshots) {}
@@ -155,9 +156,21 @@ void Snapshots::OnChunk(raft::NodeId from, const raft::SnapshotChunk& chunk) {
   receiver_->OnChunk(chunk);
 }
 
+bool Snapshots::UnloadIfLimited() {
+  if (limits_ == nullptr || !limits_->has_process_limit ||
+      state_.core().role() != raft::Role::kFollower)
+    return false;
+  saver_->Abort();
+  state_.replica().Unload();
+  auto empty = std::make_unique<storage::Keyspace>(state_.keyspace().hash_seed());
+  std::shared_ptr<storage::Keyspace> old = partition_.ReplaceKeyspace(std::move(empty));
+  executor_.Run([old = std::move(old)]() mutable { old.reset(); }, [] {});
+  return true;
+}
+
 void Snapshots::InstallReceived(const raft::SnapshotInfo& info) {
   loading_index_ = info.last.index;
-  loader_.Load([this, info](LoadedCheckpoint& loaded) {
+  loader_.Load([this, info, unloaded = UnloadIfLimited()](LoadedCheckpoint& loaded) {
     if (loading_index_ == info.last.index) loading_index_ = 0;
     // A newer transfer may have begun, and it must continue.
     if (receiver_ && receiver_->last() == info.last) receiver_.reset();
@@ -169,6 +182,10 @@ void Snapshots::InstallReceived(const raft::SnapshotInfo& info) {
       Install(std::move(loaded.keyspace), loaded.snapshot);
     } else {
       saver_->set_newest(loaded.snapshot.last);
+      if (unloaded && state_.replica().rebuilding()) {
+        partition_.ReplaceKeyspace(std::move(loaded.keyspace));
+        state_.replica().Rebuilt(loaded.snapshot.last.index);
+      }
     }
     status_.RequestFlush();
   });

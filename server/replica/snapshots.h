@@ -43,6 +43,9 @@ class Snapshots {
   // Whether a received snapshot is on disk but not yet in memory.
   bool loading() const { return loading_index_ != 0; }
   void Install(std::unique_ptr<storage::Keyspace> keyspace, const raft::SnapshotInfo& info);
+  // Under maxmemory-process, frees a follower's keyspace and returns true. The caller must then
+  // load a checkpoint: two copies of a partition may not fit.
+  bool UnloadIfLimited();
 
  private:
   bool LogReachesCheckpoint() const;
@@ -60,6 +63,7 @@ class Snapshots {
   storage::CheckpointStore* const store_;
   Executor& executor_;
   raft::Transport& transport_;
+  const NodeLimits* const limits_;
   const bool logged_;
   const size_t chunk_bytes_;
   JobLimit::Ticket ticket_;    // Held from the first request until the transfer ends.

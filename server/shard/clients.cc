@@ -2,17 +2,22 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <memory>
 
 #include "resp/split_args.h"
 #include "server/call/client_id.h"
 #include "server/commands/observing/secrets.h"
 #include "server/logging/logging.h"
+#include "server/shard/data_budget.h"
 #include "server/shard/node_relay.h"
 #include "server/shard/shard.h"
 
 namespace server {
 namespace {
+
+// maxmemory-process does not close such clients. maxclients bounds them.
+constexpr size_t kSmallClientBytes = 64 << 10;
 
 void LogClosing(const ClientSession& session) {
   const CloseReason& reason = session.status().reason();
@@ -48,7 +53,7 @@ bool Clients::Add(Stream stream, ClientOrigin origin) {
     ClientSession::Identity identity{loop_.shared().clients.Add(address, tag), address,
                                      std::move(origin)};
     return std::make_unique<Connection>(loop_, batch_.get(), context_, std::move(identity),
-                                        std::move(stream), std::move(tls));
+                                        std::move(stream), std::move(tls), throttled_);
   });
   loop_.stats().connections.Add();
   connection.Start();
@@ -102,6 +107,49 @@ void Clients::Flush() {
 
 void Clients::OnSecond() {
   connections_.ForEach([](Connection& connection) { connection.OnSecond(); });
+}
+
+void Clients::LimitMemory() {
+  const uint64_t limit = ClientBudget(loop_.settings(), loop_.shared().memory.pressure);
+  std::vector<ClientSession*> candidates;
+  uint64_t bytes = 0;
+  if (limit != 0) {
+    ForEach([&](ClientSession& session) {
+      if (session.is_replica()) return;
+      bytes += session.memory_bytes();
+      if (!session.modes.no_evict) candidates.push_back(&session);
+    });
+  }
+  ShardStats& stats = loop_.stats();
+  stats.client_bytes.Set(bytes);
+  while (!candidates.empty()) {
+    const auto largest = std::ranges::max_element(candidates, {}, &ClientSession::memory_bytes);
+    ClientSession& session = **largest;
+    const uint64_t size = session.memory_bytes();
+    stats.largest_client_bytes.Set(size);
+    if (loop_.group().Sum(&ShardStats::client_bytes) <= limit) return;
+    if (size < loop_.group().Max(&ShardStats::largest_client_bytes)) return;
+    const bool is_explicit = loop_.settings().maxmemory_clients != 0;
+    if (!is_explicit && size < kSmallClientBytes) return;
+    logging::Info("evicting client {} at {}: its {} bytes are too many for maxmemory-{}",
+                  session.id, session.origin.address, size, is_explicit ? "clients" : "process");
+    stats.evicted_clients.Add();
+    stats.client_bytes.Set(bytes -= size);
+    candidates.erase(largest);
+    session.Close();
+  }
+  stats.largest_client_bytes.Set(0);
+}
+
+void Clients::ReleaseThrottled() {
+  const bool one_only = loop_.shared().memory.pressure >= MemoryPressure::kCritical;
+  while (!throttled_.empty()) {
+    Connection* connection = connections_.Find(throttled_.front());
+    throttled_.pop_front();
+    if (connection == nullptr) continue;
+    connection->EndThrottle();
+    if (one_only) return;
+  }
 }
 
 void Clients::ServeNow() {

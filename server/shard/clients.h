@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -38,6 +39,12 @@ class Clients final : public SessionOwner, public ClientsApi {
   void Flush();
   bool has_work() const { return !yielded_.empty() || !active_.empty(); }
   void OnSecond();
+  // Closes the largest clients until the others fit ClientBudget. If another shard has the largest,
+  // it goes first.
+  void LimitMemory();
+  // Lets throttled connections read again: one in each tick while memory is critical, else all.
+  void ReleaseThrottled();
+  bool has_throttled() const { return !throttled_.empty(); }
   // While a script blocks the event loop.
   void ServeNow();
   void SetUsers(acl::UsersPtr users, bool reloaded);
@@ -81,7 +88,8 @@ class Clients final : public SessionOwner, public ClientsApi {
   SlotTable<Connection> connections_;
   std::vector<uint64_t> active_;
   std::vector<uint64_t> yielded_;
-  std::vector<char> busy_buffer_;  // The loop's read buffer holds the script's arguments.
+  std::deque<uint64_t> throttled_;  // See Connection::OnReceived.
+  std::vector<char> busy_buffer_;   // The loop's read buffer holds the script's arguments.
 };
 
 }  // namespace server

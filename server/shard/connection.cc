@@ -7,10 +7,11 @@ namespace server {
 
 Connection::Connection(ShardLoop& loop, SocketBatch* batch, const SessionContext& context,
                        ClientSession::Identity identity, Stream stream,
-                       std::unique_ptr<TlsSession> tls)
+                       std::unique_ptr<TlsSession> tls, std::deque<uint64_t>& throttled)
     : loop_(loop),
       batch_(batch),
       socket_(std::make_unique<Socket>(std::move(stream), std::move(tls), *this)),
+      all_throttled_(throttled),
       received_ms_(context.state.time.wall_ms),
       session_(context, std::move(identity)) {}
 
@@ -23,6 +24,16 @@ void Connection::OnReceived(std::string_view bytes) {
   loop_.UpdateTime();
   received_ms_ = loop_.state().time.wall_ms;
   session_.Receive(bytes);
+  // Bulk writes can outrun eviction, defragmentation and checkpoints. Small requests go on.
+  constexpr size_t kBulkBytes = 4 << 10;
+  if (bytes.size() >= kBulkBytes && loop_.shared().memory.pressure >= MemoryPressure::kCritical &&
+      !std::exchange(throttled_, true))
+    all_throttled_.push_back(session_.address.connection);
+  UpdateReading();
+}
+
+void Connection::EndThrottle() {
+  throttled_ = false;
   UpdateReading();
 }
 
@@ -70,7 +81,7 @@ size_t Connection::SendNow(std::span<const std::string_view> parts) {
 }
 
 void Connection::UpdateReading() {
-  if (!socket_ || session_.wants_input() == reading_) return;
+  if (!socket_ || (session_.wants_input() && !throttled_) == reading_) return;
   if (reading_) {
     socket_->StopReading();
     reading_ = false;

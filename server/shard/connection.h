@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <span>
 #include <string_view>
@@ -17,9 +18,11 @@ namespace server {
 
 class Connection final : public Socket::User {
  public:
-  // `batch` is null without io_uring, and `tls` for a plain connection.
+  // `batch` is null without io_uring, and `tls` for a plain connection. A connection that stops
+  // reading for lack of memory adds its number to `throttled`.
   Connection(ShardLoop& loop, SocketBatch* batch, const SessionContext& context,
-             ClientSession::Identity identity, Stream stream, std::unique_ptr<TlsSession> tls);
+             ClientSession::Identity identity, Stream stream, std::unique_ptr<TlsSession> tls,
+             std::deque<uint64_t>& throttled);
 
   ClientSession& session() { return session_; }
 
@@ -34,6 +37,7 @@ class Connection final : public Socket::User {
   // Reads and writes without the event loop, while another client's script blocks it.
   void ServeNow(std::span<char> buffer);
   void OnSecond();
+  void EndThrottle();
   // For a shutdown. The outcome of a command that meets a closed connection is unknown, so a client
   // is closed only when it is unlikely to be sending.
   void CloseIfSilent(int64_t silent_ms);
@@ -48,7 +52,9 @@ class Connection final : public Socket::User {
   ShardLoop& loop_;
   SocketBatch* const batch_;
   std::unique_ptr<Socket> socket_;  // Null once closed.
+  std::deque<uint64_t>& all_throttled_;
   int64_t received_ms_;
+  bool throttled_ = false;
   bool reading_ = false;
   bool flush_scheduled_ = false;
   ClientSession session_;

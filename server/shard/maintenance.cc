@@ -99,6 +99,21 @@ void Maintenance::CallForeign(ForeignCall call, std::function<void(ForeignOutcom
   });
 }
 
+void Maintenance::PublishMemory() {
+  uint64_t data_bytes = 0;
+  uint64_t log_bytes = 0;
+  uint64_t copying = 0;
+  for (const auto& host : hosts_.all()) {
+    if (!HasSlots(*host)) continue;
+    data_bytes += host->keyspace().memory_bytes();
+    if (host->partition().started()) log_bytes += host->core().log().window_bytes();
+    copying += host->checkpoints().running() || host->loader().busy() ? 1 : 0;
+  }
+  gauges_.data_bytes.Set(data_bytes);
+  gauges_.log_bytes.Set(log_bytes);
+  gauges_.copying.Set(copying);
+}
+
 void Maintenance::StartPacing() {
   if (!std::exchange(pacing_, true)) pace_.Every(1);
 }
@@ -138,8 +153,11 @@ bool Maintenance::AdvanceCheckpoints() {
   size_t running = 0;
   for (const auto& host : hosts_.all()) running += host->checkpoints().running() ? 1 : 0;
   if (running == 0) return false;
+  // The copies of values that have changed meanwhile are freed only as the checkpoint proceeds.
+  const bool hurries = loop_.shared().memory.pressure >= MemoryPressure::kHigh;
+  const size_t bytes = (hurries ? 4 : 1) * kSliceBytes / running;
   for (const auto& host : hosts_.all()) {
-    if (host->checkpoints().running()) host->checkpoints().Advance(kSliceBytes / running);
+    if (host->checkpoints().running()) host->checkpoints().Advance(bytes);
   }
   return true;
 }

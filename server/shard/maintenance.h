@@ -1,4 +1,5 @@
-// The background work on a shard's keys: expiry, eviction, checkpoints, verification and MIGRATE.
+// The background work on a shard's keys: expiry, eviction, defragmentation, checkpoints,
+// verification and MIGRATE.
 #pragma once
 
 #include <cstdint>
@@ -9,6 +10,7 @@
 #include <vector>
 
 #include "server/host/host_table.h"
+#include "server/shard/defrag_cycle.h"
 #include "server/shard/memory_limit.h"
 #include "server/shard/migration_client.h"
 #include "server/shard/shard_loop.h"
@@ -59,6 +61,10 @@ class Maintenance final : public MaintenanceApi {
   // Advances checkpoints and digests every millisecond until none is left.
   void StartPacing();
 
+  void PublishMemory();  // Updates the sizes in gauges().
+
+  ShardMemory& gauges() { return gauges_; }
+  DefragCycle& defrag() { return defrag_; }
   ExpiryCycle& expiry() { return expiry_; }
   MemoryLimit& memory() { return memory_; }
 
@@ -87,6 +93,8 @@ class Maintenance final : public MaintenanceApi {
   HostTable& hosts_;
   ExpiryCycle expiry_;
   MemoryLimit memory_;
+  ShardMemory gauges_;
+  DefragCycle defrag_{loop_, hosts_, gauges_};
   CheckpointRound round_;
   std::vector<std::unique_ptr<MigrationClient>> migrations_;
   Timer pace_;

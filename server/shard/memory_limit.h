@@ -29,9 +29,4 @@ class MemoryLimit {
   bool limited_ = true;  // False if no node had a limit at the last Share.
 };
 
-// maxmemory-clients
-//
-// Closes the largest clients until the others fit. If another shard has the largest, it goes first.
-void LimitClientMemory(ShardLoop& loop, Clients& clients);
-
 }  // namespace server

@@ -68,12 +68,6 @@ PartitionHost::Live LiveOptionsOf(const Settings& settings, uint32_t partitions)
           .evictions_at_once = EvictionsAtOnce(settings.maxmemory_eviction_tenacity)};
 }
 
-size_t LogMemoryOf(const Settings& settings) {
-  if (settings.wal_memory_size != 0) return static_cast<size_t>(settings.wal_memory_size);
-  if (settings.maxmemory == 0) return 256 << 20;
-  return std::clamp<size_t>(static_cast<size_t>(settings.maxmemory) / 8, 32 << 20, 1 << 30);
-}
-
 storage::EvictionPolicy EvictionOf(const Settings& settings) {
   using Order = storage::EvictionPolicy::Order;
   const auto policy = [&](Order order, bool only_expiring) {

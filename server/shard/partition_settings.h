@@ -11,7 +11,6 @@
 namespace server {
 
 PartitionHost::Live LiveOptionsOf(const Settings& settings, uint32_t partitions);
-size_t LogMemoryOf(const Settings& settings);  // wal-memory-size, or its automatic value.
 storage::EvictionPolicy EvictionOf(const Settings& settings);
 storage::SyncMode SyncModeOf(const Settings& settings);
 // The classes of KeyEvent that notify-keyspace-events publishes.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "server/logging/logging.h"
+#include "server/shard/data_budget.h"
 #include "server/shard/leadership.h"
 #include "server/shard/partition_settings.h"
 

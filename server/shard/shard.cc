@@ -149,9 +149,9 @@ void Shard::OnTick() {
     if (walks) health_.PublishStats();
     health_.CheckCoverage();
     maintenance_.memory().Share();
-    LimitClientMemory(loop_, clients_);
   }
   maintenance_.memory().Evict();
+  WatchMemory(walks);
   if (schedule_.Every(1000)) {
     clients_.OnSecond();
     health_.LogLoading();
@@ -162,6 +162,22 @@ void Shard::OnTick() {
 
   replicas_.Flush();  // Otherwise the tick's own work would count as activity.
   tick_.After(schedule_.PlanNext(now_ms, RestMs()));
+}
+
+void Shard::WatchMemory(bool walks) {
+  const bool is_short = loop_.shared().memory.pressure >= MemoryPressure::kHigh;
+  const bool is_limited = settings().maxmemory_process != 0;
+  if (is_short || schedule_.Every(100)) clients_.LimitMemory();
+  clients_.ReleaseThrottled();
+  maintenance_.defrag().Tick();
+  if (is_limited || (walks && schedule_.Every(100))) maintenance_.PublishMemory();
+  if (!schedule_.Every(1000)) return;
+  uint64_t client_bytes = 0;
+  uint64_t peer_bytes = 0;
+  clients_.ForEach([&](const ClientSession& session) { client_bytes += session.memory_bytes(); });
+  for (const LinkStatus& link : peers_.Status()) peer_bytes += link.queued_bytes;
+  maintenance_.gauges().client_bytes.Set(client_bytes);
+  maintenance_.gauges().peer_bytes.Set(peer_bytes);
 }
 
 // A script may have run for long since the clock was read; see Partition::Admit.
@@ -175,6 +191,7 @@ bool Shard::IsIdle() {
   return replicas_.idle() && router_.idle() && coordinator_.idle() &&
          call_sender_.forwarder().calls() == 0 && !log_.failed() && !state().pause.active() &&
          !maintenance_.expiry().behind() && stats().over_memory.get() == 0 && peers_.idle() &&
+         !maintenance_.defrag().running() && !clients_.has_throttled() &&
          (index() != 0 || node_.idle());
 }
 
@@ -187,6 +204,7 @@ void Shard::KeepAwake() {
 uint64_t Shard::RestMs() {
   // The failure detector, and INFO's rates of the last two seconds, need ten ticks a second.
   int64_t rest_ms = state().clustered() || schedule_.idle_ms() < 2000 ? 100 : 500;
+  if (settings().maxmemory_process != 0) rest_ms = 100;  // Other threads may fill the memory.
   if (maintenance_.expiry().has_deadlines()) rest_ms = std::min(rest_ms, 1000 / settings().hz);
   if (state().clustered()) {
     // A rest must not look like a stall, and each heartbeat interval must begin with a tick.
@@ -229,6 +247,12 @@ void Shard::SetTopology(TopologyPtr topology) {
 void Shard::ResetStats() {
   health_.PublishStats();
   command_stats_.Reset();
+  ShardMemory& gauges = maintenance_.gauges();
+  for (Counter* counter : {&gauges.defrag_hits, &gauges.defrag_misses, &gauges.defrag_key_hits,
+                           &gauges.defrag_key_misses}) {
+    counter->Reset();
+  }
+  if (index() == 0) loop_.shared().memory.defrag_ms.Reset();
 }
 
 }  // namespace server

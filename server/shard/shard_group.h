@@ -25,6 +25,7 @@
 #include "server/peer/peer_pulses.h"
 #include "server/replica/node_limits.h"
 #include "server/shard/node_events.h"
+#include "server/shard/node_memory.h"
 #include "storage/keyspace/keyspace.h"
 
 namespace server {
@@ -112,6 +113,7 @@ struct SharedState {
   BusyMarks busy;
   Bandwidth move_bandwidth;  // rebalance-bandwidth
   NodeLimits limits;
+  NodeMemory memory;
   std::atomic<bool> expires_actively = true;
   Worker checkpoint_worker{"checkpoints", /*background=*/true};
   Worker rdb_worker{"rdb", /*background=*/true};

@@ -5,12 +5,13 @@
 #include <span>
 #include <utility>
 
+#include "storage/keyspace/defragmenter.h"
 #include "storage/keyspace/value_codec.h"
 
 namespace storage {
 namespace {
 
-constexpr size_t kLargeItemBytes = 256 << 10;
+constexpr size_t kLargeItemBytes = Defragmenter::kPinnedBytes;
 
 }  // namespace
 

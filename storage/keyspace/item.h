@@ -86,6 +86,7 @@ class Item {
   friend class Database;
   friend class ItemFactory;
   friend class CaptureWalk;
+  friend class Defragmenter;
   friend class UndoLog;
 
   static constexpr size_t kHeaderBytes = 16;
@@ -183,6 +184,7 @@ class ItemFactory {
   static Item* WithExpiry(Item* item, int64_t expire_at_ms);
 
  private:
+  friend class Defragmenter;
   friend class UndoLog;
 
   static Item* CloneShell(const Item& item);  // The clone points to the same value.

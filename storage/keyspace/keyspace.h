@@ -107,6 +107,7 @@ class Database {
  private:
   friend class Keyspace;
   friend class CaptureWalk;
+  friend class Defragmenter;
   friend class KeyspaceLoader;
   friend class UndoLog;
 
@@ -201,6 +202,7 @@ class Keyspace {
 
  private:
   friend class CaptureWalk;
+  friend class Defragmenter;
   friend class KeyspaceLoader;
   friend class UndoLog;
 

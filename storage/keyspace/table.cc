@@ -5,6 +5,7 @@
 
 #include "storage/keyspace/allocation.h"
 #include "storage/keyspace/key_hash.h"
+#include "storage/types/mover.h"
 
 namespace storage {
 namespace {
@@ -299,6 +300,26 @@ void Table::RefreshDirty(uint64_t position) {
     }
   }
   infos_[first].dirty = marks != 0;
+}
+
+Table::BucketRange Table::Defragment(uint64_t position, Mover& mover) {
+  const size_t first = FirstIndex(IndexOf(position));
+  Segment* old = SegmentOf(entries_[first]);
+  if (position == SegmentAt(position).first_hash && mover.Selects(old)) {
+    Segment* moved = NewSegment();
+    *moved = *old;
+    SetSegment(first, DepthOf(entries_[first]), moved, infos_[first]);
+    FreeSegment(old);
+  }
+  const BucketRange range = BucketAt(position);
+  for (Bucket* bucket = range.bucket; bucket->chained(); bucket = bucket->next()) {
+    if (!mover.Selects(bucket->next())) continue;
+    Bucket* moved = NewBucket();
+    *moved = *bucket->next();
+    FreeBucket(bucket->next());
+    bucket->slots[Bucket::kSlots - 1] = reinterpret_cast<uint64_t>(moved);
+  }
+  return range;
 }
 
 void Table::TakeFrom(Table& other) {

@@ -22,6 +22,8 @@
 
 namespace storage {
 
+class Mover;
+
 static_assert(std::endian::native == std::endian::little, "Bucket::Matches reads bytes as a word.");
 
 struct alignas(64) Bucket {
@@ -158,6 +160,9 @@ class Table {
   uint64_t HashOf(const Item* item) const;
   // Picks an item almost uniformly. Returns null if the table is empty.
   const Item* Random(uint64_t random) const;
+  // Offers the chain of the bucket at `position`, and the segment if the bucket is its first. The
+  // table must not be empty. It invalidates all SlotRefs.
+  BucketRange Defragment(uint64_t position, Mover& mover);
 
  private:
   // Stored at the first directory entry that points to the segment.

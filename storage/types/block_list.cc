@@ -5,6 +5,7 @@
 #include <iterator>
 #include <utility>
 
+#include "storage/types/mover.h"
 #include "storage/types/size_class.h"
 
 namespace storage {
@@ -180,6 +181,14 @@ void BlockList::Erase(size_t first, size_t count) {
 
 size_t BlockList::memory_bytes() const {
   return AllocatedSize(blocks_.capacity() * sizeof(Packed)) + block_bytes_;
+}
+
+uint64_t BlockList::Defragment(uint64_t cursor, Mover& mover) {
+  constexpr size_t kBlocksPerStep = 16;
+  if (cursor == 0) mover.Elements(blocks_);
+  const size_t end = std::min(head_ + cursor + kBlocksPerStep, blocks_.size());
+  for (size_t at = head_ + cursor; at < end; ++at) blocks_[at].Defragment(mover);
+  return end == blocks_.size() ? 0 : end - head_;
 }
 
 }  // namespace storage

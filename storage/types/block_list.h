@@ -10,6 +10,8 @@
 
 namespace storage {
 
+class Mover;
+
 // The limits of a block, and of a packed list. They count bytes as Redis does, so that both convert
 // a list at the same length.
 struct BlockLimits {
@@ -41,6 +43,7 @@ class BlockList {
   void InsertBefore(size_t index, std::string_view element, BlockLimits limits);
   void Replace(size_t index, std::string_view element, BlockLimits limits);
   void Erase(size_t first, size_t count);  // At least one element, and all within the list.
+  uint64_t Defragment(uint64_t cursor, Mover& mover);  // See mover.h.
 
  private:
   Spot Find(size_t index) const;  // Its block is an index of blocks_.

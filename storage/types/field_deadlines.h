@@ -29,6 +29,7 @@ class FieldDeadlines {
   void ForEach(base::FunctionRef<void(std::string_view field, int64_t at_ms)> visit) const;
 
   size_t memory_bytes() const { return by_time_.memory_bytes(); }
+  uint64_t Defragment(uint64_t cursor, Mover& mover) { return by_time_.Defragment(cursor, mover); }
   void EncodeTo(std::string& out) const { by_time_.EncodeTo(out); }
   // Returns null for malformed input.
   static std::unique_ptr<FieldDeadlines> Decode(std::string_view bytes);

@@ -6,6 +6,7 @@
 
 #include "storage/types/field_deadlines.h"
 #include "storage/types/journal.h"
+#include "storage/types/mover.h"
 #include "storage/types/size_class.h"
 #include "storage/types/unique_check.h"
 #include "storage/types/varint.h"
@@ -320,6 +321,26 @@ std::unique_ptr<Hash> Hash::Decode(std::string_view bytes, uint64_t seed) {
   }
   hash->full()->deadlines = std::move(deadlines);
   return known && bytes.empty() ? std::move(hash) : nullptr;
+}
+
+// The cursors of the deadlines follow those of the table.
+uint64_t Hash::Defragment(uint64_t cursor, Mover& mover) {
+  constexpr uint64_t kDeadlines = uint64_t{1} << 62;
+  if (packed()) {
+    set_pointer(mover.Block(pointer(), pairs().memory_bytes()));
+    return 0;
+  }
+  if (cursor == 0) set_pointer(reinterpret_cast<char*>(mover.Object(full())) + kFullTag);
+  std::unique_ptr<FieldDeadlines>& times = full()->deadlines;
+  if (cursor < kDeadlines) {
+    cursor = full()->table.Defragment(cursor, mover, [&mover](char* node) {
+      return mover.Block(node, NodeSize(FieldOf(node).size(), ValueOf(node).size()));
+    });
+    return cursor == 0 && times ? kDeadlines : cursor;
+  }
+  if (cursor == kDeadlines) mover.Owned(times);
+  cursor = times ? times->Defragment(cursor - kDeadlines, mover) : 0;
+  return cursor == 0 ? 0 : kDeadlines + cursor;
 }
 
 }  // namespace storage

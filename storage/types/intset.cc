@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <cstring>
 
+#include "storage/types/mover.h"
 #include "storage/types/size_class.h"
 
 namespace storage {
@@ -125,5 +126,7 @@ bool IntSet::Remove(int64_t value) {
   }
   return true;
 }
+
+void IntSet::Defragment(Mover& mover) { data_ = mover.Block(data_, capacity_); }
 
 }  // namespace storage

@@ -7,6 +7,8 @@
 
 namespace storage {
 
+class Mover;
+
 class IntSet {
  public:
   IntSet() = default;
@@ -22,6 +24,7 @@ class IntSet {
   size_t memory_bytes() const { return capacity_; }
   void Clear();
   void CopyFrom(const IntSet& other);  // With the same capacity.
+  void Defragment(Mover& mover);
 
  private:
   size_t LowerBound(int64_t value) const;

@@ -6,6 +6,7 @@
 
 #include "storage/types/block_list.h"
 #include "storage/types/journal.h"
+#include "storage/types/mover.h"
 #include "storage/types/size_class.h"
 #include "storage/types/varint.h"
 
@@ -236,6 +237,15 @@ std::unique_ptr<List> List::Decode(std::string_view bytes) {
     }
   }
   return bytes.empty() ? std::move(list) : nullptr;
+}
+
+uint64_t List::Defragment(uint64_t cursor, Mover& mover) {
+  if (packed()) {
+    packed_.Defragment(mover);
+    return 0;
+  }
+  if (cursor == 0) mover.Owned(full_);
+  return full_->list.Defragment(cursor, mover);
 }
 
 }  // namespace storage

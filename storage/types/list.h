@@ -15,6 +15,7 @@
 
 namespace storage {
 
+class Mover;
 template <typename Value>
 class Journal;
 
@@ -60,6 +61,8 @@ class List {
   bool packed() const { return full_ == nullptr; }
   const char* encoding() const { return packed() ? "listpack" : "quicklist"; }
   void set_journal(Journal<List>* journal);  // See journal.h. The list must not be packed.
+
+  uint64_t Defragment(uint64_t cursor, Mover& mover);  // See mover.h.
 
   // Appends the elements for a checkpoint. Decode returns null for malformed input.
   void EncodeTo(std::string& out) const { EncodeAllParts(*this, out); }

@@ -8,6 +8,7 @@
 #include <xxhash.h>
 
 #include "base/random.h"
+#include "storage/types/mover.h"
 #include "storage/types/size_class.h"
 
 namespace storage {
@@ -279,6 +280,22 @@ uint64_t MemberTable::Scan(uint64_t cursor, size_t count,
     if (visited >= count) break;
   }
   return cursor < kEnd ? cursor : 0;
+}
+
+uint64_t MemberTable::Defragment(uint64_t cursor, Mover& mover,
+                                 base::FunctionRef<char*(char*)> move) {
+  constexpr uint64_t kEnd = uint64_t{1} << kCursorBits;
+  if (cursor == 0) mover.Elements(directory_);
+  const size_t index = IndexOf(cursor << (64 - kCursorBits));
+  const size_t bytes = SegmentBytes(directory_[index]->capacity);
+  Segment* segment = mover.Block(directory_[index], bytes);
+  Point(segment, index);
+  for (uint32_t at = 0; at < segment->capacity; ++at) {
+    const uint64_t slot = segment->slots[at];
+    if (slot != 0) segment->slots[at] = SlotOf(move(NodeOf(slot)), slot >> 48);
+  }
+  const uint64_t share = kEnd >> segment->depth;
+  return ((cursor & ~(share - 1)) + share) % kEnd;
 }
 
 }  // namespace storage

@@ -21,6 +21,8 @@
 
 namespace storage {
 
+class Mover;
+
 // A node that has left its table.
 struct FreeNode {
   void operator()(char* node) const { std::free(node); }
@@ -56,6 +58,8 @@ class MemberTable {
   // Visits about `count` nodes or more from `cursor` (0: the start). Returns the next cursor, or 0
   // at the end.
   uint64_t Scan(uint64_t cursor, size_t count, base::FunctionRef<void(char*)> visit) const;
+  // See mover.h. `move` returns a node's present address. Cursors are those of Scan.
+  uint64_t Defragment(uint64_t cursor, Mover& mover, base::FunctionRef<char*(char*)> move);
 
  private:
   struct Segment {

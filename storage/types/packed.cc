@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "storage/types/mover.h"
 #include "storage/types/size_class.h"
 
 namespace storage {
@@ -351,5 +352,7 @@ std::optional<Packed> Packed::FromRaw(std::string_view raw, size_t count, bool o
   packed.count_ = static_cast<uint32_t>(count);
   return packed;
 }
+
+void Packed::Defragment(Mover& mover) { data_ = mover.Block(data_, capacity_); }
 
 }  // namespace storage

@@ -29,6 +29,8 @@
 
 namespace storage {
 
+class Mover;
+
 // An element with a precomputed head, for searching or storing.
 class PackedElement {
  public:
@@ -110,6 +112,7 @@ class Packed {
   Packed SplitOff(Position from, size_t count);
   void Append(const Packed& other);
   Packed Clone() const;  // With the same capacity.
+  void Defragment(Mover& mover);
 
   std::string_view raw() const { return {data_ + start_, bytes_}; }
   // Returns nullopt unless `raw` is exactly `count` elements in canonical encoding. With

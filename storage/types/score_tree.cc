@@ -4,6 +4,7 @@
 #include <cassert>
 #include <iterator>
 
+#include "storage/types/mover.h"
 #include "storage/types/size_class.h"
 
 namespace storage {
@@ -288,6 +289,30 @@ void ScoreTree::ForRange(size_t first, size_t count, bool reverse,
       first = 0;
     }
   }
+}
+
+size_t ScoreTree::Defragment(size_t rank, Mover& mover,
+                             base::FunctionRef<char*(const Entry&)> move) {
+  assert(rank < size_);
+  return rank + DefragmentBelow(root_, rank, mover, move);
+}
+
+size_t ScoreTree::DefragmentBelow(Node*& node, size_t rank, Mover& mover,
+                                  base::FunctionRef<char*(const Entry&)> move) {
+  if (node->is_leaf) {
+    Leaf* leaf = mover.Object(static_cast<Leaf*>(node));
+    node = leaf;
+    if (leaf->previous != nullptr) leaf->previous->next = leaf;
+    if (leaf->next != nullptr) leaf->next->previous = leaf;
+    for (uint32_t i = 0; i < leaf->used; ++i) leaf->entries[i].node = move(leaf->entries[i]);
+    return leaf->used - rank;
+  }
+  if (rank == 0) node = mover.Object(static_cast<Inner*>(node));
+  Child* child = static_cast<Inner*>(node)->children;
+  for (; rank >= child->count; ++child) rank -= child->count;
+  const size_t passed = DefragmentBelow(child->node, rank, mover, move);
+  child->first = FirstOf(child->node);
+  return passed;
 }
 
 }  // namespace storage

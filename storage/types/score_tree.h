@@ -12,6 +12,8 @@
 
 namespace storage {
 
+class Mover;
+
 class ScoreTree {
  public:
   struct Entry {
@@ -41,6 +43,9 @@ class ScoreTree {
   void ForRange(size_t first, size_t count, bool reverse,
                 base::FunctionRef<bool(const Entry&)> visit) const;
   size_t memory_bytes() const { return memory_bytes_; }
+  // Offers the leaf that holds `rank`, which must exist, and the nodes above it. `move` returns the
+  // present address of an entry's node. Returns the rank after the leaf.
+  size_t Defragment(size_t rank, Mover& mover, base::FunctionRef<char*(const Entry&)> move);
 
  private:
   struct Node;
@@ -65,6 +70,9 @@ class ScoreTree {
   Node* InsertIntoLeaf(Leaf* leaf, const Entry& entry);
   void EraseFrom(Node* node, const Entry& entry);
   void Rebalance(Inner* inner, uint32_t at);  // The child at `at` became small.
+  // Returns the number of entries from `rank` to the end of its leaf.
+  static size_t DefragmentBelow(Node*& node, size_t rank, Mover& mover,
+                                base::FunctionRef<char*(const Entry&)> move);
 
   Node* root_ = nullptr;
   size_t size_ = 0;

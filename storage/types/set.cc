@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "storage/types/journal.h"
+#include "storage/types/mover.h"
 #include "storage/types/size_class.h"
 #include "storage/types/unique_check.h"
 #include "storage/types/varint.h"
@@ -282,6 +283,17 @@ bool Set::DecodeIntegers(std::string_view bytes, uint64_t count) {
     integers_.Add(value);
   }
   return true;
+}
+
+uint64_t Set::Defragment(uint64_t cursor, Mover& mover) {
+  if (kind() == Kind::kIntegers) integers_.Defragment(mover);
+  if (kind() == Kind::kPacked) packed_.Defragment(mover);
+  if (packed()) return 0;
+  if (cursor == 0) full_ = mover.Object(full_);
+  return full_->table.Defragment(cursor, mover, [&](char* node) {
+    const size_t size = full_->table.KeyOf(node).size();
+    return mover.Block(node, VarintSize(size) + size);
+  });
 }
 
 }  // namespace storage

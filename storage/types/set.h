@@ -48,6 +48,8 @@ class Set {
   // See journal.h. The set must not be packed.
   void set_journal(Journal<Set>* journal) { full_->journal = journal; }
 
+  uint64_t Defragment(uint64_t cursor, Mover& mover);  // See mover.h.
+
   // Appends the complete state for a checkpoint. Decode returns null for malformed input.
   void EncodeTo(std::string& out) const { EncodeAllParts(*this, out); }
   uint64_t EncodePart(uint64_t cursor, std::string& out) const;  // See encode_parts.h.

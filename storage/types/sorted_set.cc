@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "storage/types/journal.h"
+#include "storage/types/mover.h"
 #include "storage/types/packed_score.h"
 #include "storage/types/size_class.h"
 #include "storage/types/unique_check.h"
@@ -337,6 +338,28 @@ std::unique_ptr<SortedSet> SortedSet::Decode(std::string_view bytes, uint64_t se
     if (!set->SetInFull(*member, score)) return nullptr;
   }
   return bytes.empty() ? std::move(set) : nullptr;
+}
+
+// A cursor is a rank in the tree, which moves the members. The table's own cursors follow.
+uint64_t SortedSet::Defragment(uint64_t cursor, Mover& mover) {
+  constexpr uint64_t kTable = uint64_t{1} << 61;
+  if (packed()) {
+    packed_.Defragment(mover);
+    return 0;
+  }
+  if (cursor == 0) full_ = mover.Object(full_);
+  if (cursor < size()) {
+    return full_->tree.Defragment(cursor, mover, [&](const ScoreTree::Entry& entry) {
+      if (!mover.Selects(entry.node)) return entry.node;
+      const OwnedNode old(entry.node);
+      char* node = NewNode(entry.member(), ScoreOf(entry.node));
+      full_->table.Replace(entry.node, node, full_->table.Hash(entry.member()));
+      return node;
+    });
+  }
+  cursor = std::max(cursor, kTable) - kTable;
+  cursor = full_->table.Defragment(cursor, mover, [](char* node) { return node; });
+  return cursor == 0 ? 0 : kTable + cursor;
 }
 
 }  // namespace storage

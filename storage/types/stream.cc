@@ -4,6 +4,8 @@
 #include <cassert>
 #include <utility>
 
+#include "storage/types/mover.h"
+
 namespace storage {
 
 void Stream::Append(StreamId id, Pairs pairs, const StreamLimits& limits) {
@@ -265,6 +267,14 @@ StreamProducers& Stream::TrackProducers() {
 void Stream::ForgetProducers() {
   assert(journal_ == nullptr);
   producers_.reset();
+}
+
+uint64_t Stream::Defragment(uint64_t cursor, Mover& mover) {
+  constexpr size_t kBlocksPerStep = 16;
+  if (cursor == 0) mover.Elements(blocks_);
+  const size_t end = std::min(head_ + cursor + kBlocksPerStep, blocks_.size());
+  for (size_t at = head_ + cursor; at < end; ++at) blocks_[at].Defragment(mover);
+  return end == blocks_.size() ? 0 : end - head_;
 }
 
 }  // namespace storage

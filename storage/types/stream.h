@@ -88,6 +88,8 @@ class Stream {
   uint64_t EncodePart(uint64_t cursor, std::string& out) const;  // See encode_parts.h.
   static std::unique_ptr<Stream> Decode(std::string_view bytes);
   bool DecodeFrom(std::string_view bytes);  // Decodes into this stream, which must be new.
+  // See mover.h. Only the entries move; consumer groups point to the stream itself.
+  uint64_t Defragment(uint64_t cursor, Mover& mover);
 
  private:
   size_t BlockFor(StreamId id) const;  // The first block that ends at or after `id`, or the end.

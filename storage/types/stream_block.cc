@@ -4,6 +4,7 @@
 #include <cassert>
 #include <cstring>
 
+#include "storage/types/mover.h"
 #include "storage/types/size_class.h"
 #include "storage/types/stream_text.h"
 #include "storage/types/varint.h"
@@ -304,5 +305,7 @@ bool StreamBlock::EntriesAreValid() const {
   }
   return entries == size_;
 }
+
+void StreamBlock::Defragment(Mover& mover) { mover.Elements(bytes_); }
 
 }  // namespace storage

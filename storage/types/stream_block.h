@@ -24,6 +24,8 @@
 
 namespace storage {
 
+class Mover;
+
 // A view of one entry, valid until the next change to the stream.
 class StreamEntry {
  public:
@@ -84,6 +86,8 @@ class StreamBlock {
   }
   // Takes back an Erase of these bytes, which began `offset` bytes after begin().
   void Reinsert(size_t offset, std::string_view bytes, size_t entries);
+
+  void Defragment(Mover& mover);
 
   void EncodeTo(std::string& out) const;
   // Consumes the output of EncodeTo from `bytes`. Returns false if it is malformed.

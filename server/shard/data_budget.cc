@@ -1,0 +1,48 @@
+#include "server/shard/data_budget.h"
+
+#include <algorithm>
+
+#include "server/shard/shard.h"
+
+namespace server {
+namespace {
+
+// 0 means no limit.
+uint64_t LowerLimit(uint64_t one, uint64_t other) {
+  return one == 0 || other == 0 ? one + other : std::min(one, other);
+}
+
+}  // namespace
+
+uint64_t DataBudget(const ShardGroup& group, const Settings& settings) {
+  return LowerLimit(static_cast<uint64_t>(settings.maxmemory),
+                    group.shared().memory.data_budget.load(std::memory_order_relaxed));
+}
+
+size_t LogMemoryOf(const Settings& settings) {
+  if (settings.wal_memory_size != 0) return static_cast<size_t>(settings.wal_memory_size);
+  const uint64_t process = settings.process_bytes_max();
+  const uint64_t basis = LowerLimit(static_cast<uint64_t>(settings.maxmemory), process);
+  if (basis == 0) return 256 << 20;
+  return LowerLimit(std::clamp<uint64_t>(basis / 8, 32 << 20, 1 << 30), process / 8);
+}
+
+uint64_t ClientBudget(const Settings& settings, MemoryPressure pressure) {
+  constexpr uint64_t kLeast = 128 << 10;  // As in Redis. With less, no client could raise it again.
+  const int64_t clients = settings.maxmemory_clients;
+  auto limit = static_cast<uint64_t>(clients >= 0 ? clients : settings.maxmemory / 100 * -clients);
+  const uint64_t process = settings.process_bytes_max();
+  if (limit == 0) limit = process / 4;
+  // Eviction has not made room in time.
+  if (pressure == MemoryPressure::kOver) limit = LowerLimit(limit, process / 16);
+  return limit == 0 ? 0 : std::max(limit, kLeast);
+}
+
+uint64_t SumOverShards(const ShardGroup& group, Counter ShardMemory::*counter,
+                       uint64_t (Counter::*read)() const) {
+  uint64_t sum = 0;
+  for (const auto& shard : group) sum += ((shard->maintenance().gauges().*counter).*read)();
+  return sum;
+}
+
+}  // namespace server

@@ -1,0 +1,36 @@
+// What a node and its shards tell each other about memory. Any thread may read it.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+
+#include "server/client/shard_stats.h"
+#include "server/shard/process_budget.h"
+
+namespace server {
+
+// The home shard writes it; see MemoryWatch.
+struct NodeMemory {
+  std::atomic<uint64_t> data_budget = 0;  // What maxmemory-process leaves for keys. 0: no limit.
+  std::atomic<MemoryPressure> pressure = MemoryPressure::kNone;
+  std::atomic<uint64_t> defrag_pass = 0;  // See DefragSchedule, also for the next.
+  std::atomic<uint32_t> defrag_effort = 0;
+  Counter defrag_ms;          // The time during which passes were running.
+  Counter current_defrag_ms;  // The same since the last pause between passes.
+};
+
+// One shard writes it.
+struct ShardMemory {
+  Counter data_bytes;    // The keyspaces of its partitions.
+  Counter log_bytes;     // Log entries in memory.
+  Counter client_bytes;  // Updated once a second, like the next.
+  Counter peer_bytes;
+  Counter copying;  // Partitions that write or load a checkpoint.
+  Counter defrag_pass_done;
+  Counter defrag_hits;  // Allocations that were moved.
+  Counter defrag_misses;
+  Counter defrag_key_hits;  // Keys of which an allocation was moved.
+  Counter defrag_key_misses;
+};
+
+}  // namespace server

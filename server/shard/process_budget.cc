@@ -1,0 +1,42 @@
+#include "server/shard/process_budget.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace server {
+
+MemoryPressure ProcessBudget::PressureOf(uint64_t limit, uint64_t resident) {
+  const uint64_t target = TargetOf(limit);
+  const uint64_t step = (limit - target) / 2;
+  if (resident > limit) return MemoryPressure::kOver;
+  if (resident > target + step) return MemoryPressure::kCritical;
+  if (resident > target) return MemoryPressure::kHigh;
+  return resident > target - step ? MemoryPressure::kNear : MemoryPressure::kNone;
+}
+
+// Eviction leaves holes, and the process shrinks only when defragmentation has closed them. To
+// charge the holes at once would therefore evict everything. The budget stays between two bounds,
+// one with the holes and one without, and sinks slowly while the process is too large.
+uint64_t ProcessBudget::Update(const Sample& sample) {
+  constexpr int64_t kSinkMs = 2000;  // The budget sinks by the excess in this time.
+  const auto elapsed_ms = static_cast<int64_t>(
+      std::min<uint64_t>(sample.now_ms - std::exchange(updated_ms_, sample.now_ms), 100));
+  const auto target = static_cast<int64_t>(TargetOf(sample.limit));
+  const auto data = static_cast<int64_t>(sample.data);
+  const int64_t excess = static_cast<int64_t>(sample.resident) - target;
+  const int64_t with_waste = data - excess;
+  const int64_t without_waste = with_waste + static_cast<int64_t>(sample.waste);
+
+  if (excess > 0 && !sample.freeing) {
+    const bool is_critical = PressureOf(sample.limit, sample.resident) >= MemoryPressure::kCritical;
+    // New values may not fit into the holes, so growth stops. A nearly empty keyspace is not the
+    // cause, and may grow.
+    if (is_critical) bytes_ = std::min(bytes_, std::max(data, target / 16));
+    bytes_ -= std::min(excess, target / 16) * elapsed_ms / kSinkMs;
+  }
+  if (!sample.copying && !sample.freeing) bytes_ = std::min(bytes_, without_waste);
+  bytes_ = std::max({bytes_, with_waste, int64_t{1}});
+  return static_cast<uint64_t>(bytes_);
+}
+
+}  // namespace server

@@ -1,0 +1,44 @@
+// Decides how much of maxmemory-process the keys may take (docs/internals/process-memory.md). It
+// reads no clock and no file.
+#pragma once
+
+#include <cstdint>
+
+namespace server {
+
+// How close the resident memory is to the limit.
+enum class MemoryPressure : uint8_t {
+  kNone,
+  kNear,      // Fragmentation now takes memory from the keys.
+  kHigh,      // Above the target.
+  kCritical,  // Half of the way from the target to the limit.
+  kOver,
+};
+
+class ProcessBudget {
+ public:
+  struct Sample {
+    uint64_t now_ms = 0;
+    uint64_t limit = 0;  // Not 0.
+    uint64_t resident = 0;
+    uint64_t data = 0;   // Keys and values.
+    uint64_t waste = 0;  // Fragmentation, and free pages that are still resident.
+    // Values are in memory that `data` lacks: a checkpoint is being loaded, or keeps copies of
+    // deleted values. Eviction would not help.
+    bool copying = false;
+    bool freeing = false;  // Deleted values are being freed in the background.
+  };
+
+  // The resident memory at which a full server settles.
+  static uint64_t TargetOf(uint64_t limit) { return limit - limit / 16; }
+  static MemoryPressure PressureOf(uint64_t limit, uint64_t resident);
+
+  // Returns the bytes that the keys may take, at least 1.
+  uint64_t Update(const Sample& sample);
+
+ private:
+  int64_t bytes_ = 0;
+  uint64_t updated_ms_ = 0;
+};
+
+}  // namespace server

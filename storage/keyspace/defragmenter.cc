@@ -1,0 +1,100 @@
+#include "storage/keyspace/defragmenter.h"
+
+#include <algorithm>
+
+#include "storage/types/collections.h"
+#include "storage/types/stream.h"
+
+namespace storage {
+namespace {
+
+constexpr size_t kTablesPerDatabase = 3;
+
+}  // namespace
+
+bool Defragmenter::Step(Keyspace& keyspace, Mover& mover) {
+  if (keyspace.state_.undo != nullptr) return false;  // An undo log points to items and values.
+  if (!unfinished_.empty()) {
+    Unfinished& value = unfinished_.back();
+    Item* item = keyspace.database(database_).Find(keyspace.Hash(value.key));
+    value.cursor = item == nullptr ? 0 : MoveValue(*item, value.cursor, mover);
+    if (value.cursor == 0) unfinished_.pop_back();
+    return true;
+  }
+  if (table_ == kTablesPerDatabase) {
+    const std::span<const int> databases = keyspace.databases_in_use();
+    const auto next = std::ranges::upper_bound(databases, database_);
+    if (next == databases.end()) return false;
+    database_ = *next;
+    table_ = 0;
+  }
+  StepInTable(keyspace.database(database_), mover);
+  return true;
+}
+
+void Defragmenter::StepInTable(Database& database, Mover& mover) {
+  constexpr int kBucketsPerStep = 4;
+  Table* const tables[kTablesPerDatabase] = {&database.table_, &database.expiring_,
+                                             &database.hashes_expiring_};
+  Table& table = *tables[table_];
+  if (table.size() == 0) position_ = 0;
+  for (int i = 0; i < kBucketsPerStep && table.size() != 0; ++i) {
+    const Table::BucketRange range = table.Defragment(position_, mover);
+    position_ = range.next_hash;
+    if (table_ == 0) {
+      Table::PrefetchItemsOf(table.BucketAt(position_).bucket);
+      Table::ForEachIn(range.bucket,
+                       [&](const Table::SlotRef& ref) { MoveItem(database, ref, mover); });
+    }
+    if (position_ == 0) break;
+  }
+  if (position_ == 0) ++table_;
+}
+
+void Defragmenter::MoveItem(Database& database, const Table::SlotRef& ref, Mover& mover) {
+  Mover::Counts& counts = mover.counts();
+  const uint64_t hits_before = counts.hits;
+  Item* item = ref.item();
+  if (const uint64_t cursor = MoveValue(*item, 0, mover); cursor != 0)
+    unfinished_.push_back({std::string(item->key()), cursor});
+
+  const bool is_pinned = database.state_.capture != nullptr && item->memory_bytes() >= kPinnedBytes;
+  if (!is_pinned && mover.Selects(item)) {
+    Item* moved = ItemFactory::CloneShell(*item);
+    ref.Replace(moved);
+    const uint64_t hash = item->may_expire() ? database.table_.HashOf(item) : 0;
+    if (item->expires()) database.expiring_.FindItem(hash, item).Replace(moved);
+    if (item->fields_expire()) database.hashes_expiring_.FindItem(hash, item).Replace(moved);
+    std::free(item);
+  }
+  ++(counts.hits != hits_before ? counts.key_hits : counts.key_misses);
+}
+
+uint64_t Defragmenter::MoveValue(Item& item, uint64_t cursor, Mover& mover) {
+  const auto move = [&](auto& collection) {
+    auto* moved = cursor == 0 ? mover.Object(&collection) : &collection;
+    item.Store<void*>(item.pointer_offset(), moved);
+    return moved->Defragment(cursor, mover);
+  };
+  switch (item.type()) {
+    case Type::kString:
+      if (item.has_flag(Item::kExternal)) {
+        const size_t capacity = item.external_capacity();
+        item.set_external(mover.Block(static_cast<char*>(item.pointer()), capacity), capacity);
+      }
+      break;
+    case Type::kList:
+      return move(item.list());
+    case Type::kSet:
+      return move(item.set());
+    case Type::kSortedSet:
+      return move(item.sorted_set());
+    case Type::kHash:
+      return item.hash().Defragment(cursor, mover);
+    case Type::kStream:
+      return item.stream().Defragment(cursor, mover);
+  }
+  return 0;
+}
+
+}  // namespace storage

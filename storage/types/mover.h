@@ -1,0 +1,82 @@
+// Moves allocations for defragmentation, if the caller's predicate selects them. Contents, sizes
+// and the order of iteration stay the same.
+//
+// A collection's `Defragment(cursor, mover)` offers about a hundred of its allocations, from
+// `cursor` on, which is 0 at first. It returns the next cursor, or 0 at the end. The collection may
+// change between two calls; some allocations are then left out or offered twice.
+#pragma once
+
+#include <cstdint>
+#include <cstdlib>
+#include <cstring>
+#include <memory>
+#include <new>
+#include <utility>
+
+#include "base/function_ref.h"
+
+namespace storage {
+
+class Mover {
+ public:
+  struct Counts {
+    uint64_t hits = 0;  // Allocations that were moved.
+    uint64_t misses = 0;
+    uint64_t key_hits = 0;
+    uint64_t key_misses = 0;
+  };
+
+  // `selects` must outlive the mover.
+  explicit Mover(base::FunctionRef<bool(const void*)> selects) : selects_(selects) {}
+
+  // If it returns true, the caller moves the allocation.
+  bool Selects(const void* allocation) {
+    if (allocation == nullptr) return false;
+    const bool selected = selects_(allocation);
+    ++(selected ? counts_.hits : counts_.misses);
+    return selected;
+  }
+
+  // For `bytes` from malloc. These functions return the present address.
+  template <typename T>
+  [[nodiscard]] T* Block(T* block, size_t bytes) {
+    if (!Selects(block)) return block;
+    void* moved = std::malloc(bytes);
+    if (moved == nullptr) return block;
+    std::memcpy(moved, static_cast<const void*>(block), bytes);
+    std::free(block);
+    return static_cast<T*>(moved);
+  }
+
+  // For an object from `new`. It is copied as bytes, so nothing may point into it.
+  template <typename T>
+  [[nodiscard]] T* Object(T* object) {
+    if (!Selects(object)) return object;
+    void* moved = ::operator new(sizeof(T));
+    std::memcpy(moved, static_cast<const void*>(object), sizeof(T));
+    ::operator delete(object);
+    return std::launder(static_cast<T*>(moved));
+  }
+  template <typename T>
+  void Owned(std::unique_ptr<T>& object) {
+    object.reset(Object(object.release()));
+  }
+
+  // Moves the array of a vector, and keeps its capacity.
+  template <typename Vector>
+  void Elements(Vector& vector) {
+    if (vector.capacity() == 0 || !Selects(vector.data())) return;
+    Vector moved(vector.get_allocator());
+    moved.reserve(vector.capacity());
+    for (auto& element : vector) moved.push_back(std::move(element));
+    vector.swap(moved);
+  }
+
+  Counts& counts() { return counts_; }
+
+ private:
+  base::FunctionRef<bool(const void*)> selects_;
+  Counts counts_;
+};
+
+}  // namespace storage
