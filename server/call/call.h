@@ -176,7 +176,7 @@ class Call {
     if (environment_.gate != nullptr) environment_.gate->OnRead(database, key);
     storage::Item* item = db(database).Find(key);
     if (item != nullptr && item->may_expire()) item = ExpireIfDue(database, item, key);
-    if (item != nullptr && context_.touches) context_.keyspace.Touch(*item);
+    if (item != nullptr && context_.touches) context_.keyspace.Touch(*item, database);
     if (reads_) {
       ++(item != nullptr ? environment_.counts->hits : environment_.counts->misses);
       if (item == nullptr) Notify(KeyEvent::kKeyMiss, "keymiss", key.key, database);

@@ -57,6 +57,37 @@ void DecodeLost(std::string_view text, std::vector<LostReplica>& lost) {
   });
 }
 
+// A warmth is written as an unsigned number, with its sign in the lowest bit.
+void DecodeMemory(std::string_view text, std::vector<ReplicaMemory>& replicas) {
+  static constexpr uint64_t kBytesMax = uint64_t{1} << 44;  // Sums must not overflow.
+  replicas.clear();
+  ForEachRow<3 + 2 * storage::MemoryLayers().size()>(text, [&](const auto& row) {
+    ReplicaMemory replica{static_cast<uint32_t>(row[0]), row[1] != 0, std::min(row[2], kBytesMax)};
+    for (size_t i = 0; i < replica.layers.size(); ++i) {
+      const uint64_t warmth = row[3 + 2 * i];
+      replica.layers[i] = {static_cast<int64_t>(warmth % 2 == 0 ? warmth / 2 : ~(warmth / 2)),
+                           std::min(row[4 + 2 * i], kBytesMax)};
+    }
+    replicas.push_back(replica);
+  });
+}
+
+std::string MemoryText(const MemoryShares& memory) {
+  if (memory == MemoryShares()) return "";
+  std::string text = "memory-budget=" + std::to_string(memory.budget) + "\nmemory=";
+  for (const ReplicaMemory& replica : memory.replicas) {
+    text += std::to_string(replica.partition) + (replica.leads ? ":1:" : ":0:") +
+            std::to_string(replica.bytes);
+    for (const storage::MemoryLayer& layer : replica.layers) {
+      const uint64_t doubled = static_cast<uint64_t>(layer.warmth) * 2;
+      text += ":" + std::to_string(layer.warmth < 0 ? ~doubled : doubled) + ":" +
+              std::to_string(layer.bytes);
+    }
+    text += ',';
+  }
+  return text + "\n";
+}
+
 // Returns nullopt if the list is malformed or too long.
 std::optional<std::vector<raft::NodeId>> DecodeVoters(std::string_view text) {
   std::vector<raft::NodeId> voters;
@@ -142,7 +173,8 @@ std::string Encode(const Announcement& announcement) {
             VotersText(what.members.voters) + ":" + VotersText(what.members.outgoing) + ",";
   }
   text += "\nunfit=" + std::string(WordOf(announcement.unfit)) +
-          "\nmemory-level=" + std::to_string(announcement.memory_level) + "\n";
+          "\nmemory-level=" + std::to_string(announcement.memory_level) + "\n" +
+          MemoryText(announcement.memory);
   const auto names = [&text](std::string_view key, const std::vector<std::string>& list) {
     text.append(key).append("=");
     for (const std::string& name : list) text += name + ",";
@@ -198,6 +230,9 @@ std::optional<Announcement> DecodeAnnouncement(std::string_view text) {
     if (key == "memory-level") {
       announcement.memory_level = base::ParseNumber<uint64_t>(value).value_or(0);
     }
+    if (key == "memory-budget")
+      announcement.memory.budget = base::ParseNumber<uint64_t>(value).value_or(0);
+    if (key == "memory") DecodeMemory(value, announcement.memory.replicas);
     if (key == "forget") DecodeNames(value, announcement.forget);
     if (key == "drain") DecodeNames(value, announcement.drain);
     if (key == "undrain") DecodeNames(value, announcement.undrain);

@@ -5,7 +5,8 @@
 //   cluster=<40 hex or empty>  node=<40 hex>  ip=  hostname=  zone=
 //   port=7001  tls-port=  bus-port=17001  sentinel-port=  election-timeout-ms=500
 //   registry=<revision>  documents=<revision>  replicas=<count>
-//   unfit=<reason or no>  memory-level=<bytes>
+//   unfit=<reason or no>  memory-level=<bytes>  memory-budget=<bytes>
+//   memory=<partition>:<leads>:<bytes>:<warmth>:<bytes of that layer>:<three more layers>,...
 //   leads=<partition>:<term>:<settled>,...
 //   lost=<partition>:<generation>:<last term>:<last index>,...
 //   stranded=<partition>:<generation>:<last term>:<last index>:<voter>+...:<outgoing voter>+...,...
@@ -21,6 +22,7 @@
 
 #include "discovery/endpoint.h"
 #include "server/call/features.h"
+#include "server/cluster/memory_shares.h"
 #include "server/commands/cluster/topology.h"
 #include "server/replica/replica_id.h"
 #include "server/replica/stranded.h"
@@ -92,6 +94,7 @@ struct Announcement {
   std::vector<StrandedReplica> stranded;
   Unfit unfit = Unfit::kNo;
   uint64_t memory_level = 0;        // See ClusterNode.
+  MemoryShares memory;              // Empty while no node has a limit.
   std::vector<std::string> forget;  // Pending operator requests, by node name.
   std::vector<std::string> drain;
   std::vector<std::string> undrain;

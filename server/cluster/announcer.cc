@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "server/cluster/memory_plan.h"
+
 namespace server {
 
 void Announcer::Announce(const std::optional<Registry>& registry) {
@@ -28,6 +30,11 @@ void Announcer::Announce(const std::optional<Registry>& registry) {
   events_.announce(announcement_);
 }
 
+bool Announcer::SetMemory(const MemoryShares& memory) {
+  memory_ = memory;
+  return DiffersMuch(announcement_.memory, memory_);
+}
+
 void Announcer::DescribeSelf() {
   const ClusterNode& self = nodes_.self();
   announcement_.features = events_.features;
@@ -44,6 +51,7 @@ void Announcer::DescribeSelf() {
   announcement_.zone = self.zone;
   announcement_.unfit = self.unfit;
   announcement_.memory_level = self.memory_level;
+  announcement_.memory = memory_;
   announcement_.election_timeout_ms = static_cast<uint64_t>(settings_.election_timeout_ms);
 }
 

@@ -24,6 +24,8 @@ class Announcer {
         events_(events) {}
 
   void Announce(const std::optional<Registry>& registry);
+  // Returns true if it differs much from what was last announced.
+  bool SetMemory(const MemoryShares& memory);
 
  private:
   void DescribeSelf();
@@ -36,6 +38,7 @@ class Announcer {
   const OperatorRequests& requests_;
   const ClusterEvents& events_;
   Announcement announcement_;
+  MemoryShares memory_;
   uint64_t leaders_version_ = 0;  // The version that announcement_.leads was computed from.
 };
 

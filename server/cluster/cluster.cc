@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "server/cluster/absent_members.h"
+#include "server/cluster/memory_level.h"
 #include "server/logging/logging.h"
 #include "storage/keyspace/database_numbers.h"
 
@@ -230,8 +231,15 @@ void Cluster::SetUnfit(Unfit unfit) {
   topology_changed_ = announce_soon_ = true;
 }
 
-void Cluster::SetMemoryLevel(uint64_t bytes) {
-  if (nodes_.SetMemoryLevel(bytes)) topology_changed_ = true;
+void Cluster::SetMemory(const MemoryShares& memory) {
+  if (announcer_.SetMemory(memory)) announce_soon_ = true;
+  const bool has_old_peer = std::ranges::any_of(nodes_.entries(), [](const auto& named) {
+    return named.second.node.connected && named.second.node.call_format < 3;
+  });
+  const uint64_t level = has_old_peer ? MemoryLevel(memory) : memory.budget;
+  const uint64_t rounded =
+      memory.budget == 0 ? 0 : RoundedMemoryLevel(level, nodes_.self().memory_level);
+  if (nodes_.SetMemoryLevel(rounded)) topology_changed_ = true;
 }
 
 bool Cluster::KnowsLeaders() const {

@@ -78,7 +78,7 @@ class Cluster {
   // Announces this node's Fitness. An unfit node hands its leaderships over to fitter peers.
   void SetUnfit(Unfit unfit);
   // Sets the largest partition size that this node allows. The next announcement carries it.
-  void SetMemoryLevel(uint64_t bytes);
+  void SetMemory(const MemoryShares& memory);
   // Makes the next tick send an announcement.
   void AnnounceSoon() { announce_soon_ = true; }
 

@@ -1,27 +1,33 @@
 #include "server/cluster/memory_level.h"
 
 #include <algorithm>
+#include <span>
 
 namespace server {
 namespace {
 
 // Returns the memory in use if every partition were evicted down to `level`.
-uint64_t BytesAt(std::span<const PartitionMemory> partitions, uint64_t level) {
+uint64_t BytesAt(std::span<const ReplicaMemory> partitions, uint64_t level) {
   uint64_t sum = 0;
-  for (const PartitionMemory& partition : partitions) {
-    sum += std::max(partition.fixed_bytes, std::min(partition.bytes, level));
+  for (const ReplicaMemory& partition : partitions) {
+    uint64_t fixed_bytes = partition.bytes;
+    for (const storage::MemoryLayer& layer : partition.layers)
+      fixed_bytes -= std::min(fixed_bytes, layer.bytes);
+    sum += std::max(fixed_bytes, std::min(partition.bytes, level));
   }
   return sum;
 }
 
 }  // namespace
 
-uint64_t MemoryLevel(std::span<const PartitionMemory> partitions, uint64_t maxmemory) {
+uint64_t MemoryLevel(const MemoryShares& memory) {
+  const std::span<const ReplicaMemory> partitions = memory.replicas;
+  const uint64_t maxmemory = memory.budget;
   if (partitions.empty()) return maxmemory;
   const uint64_t used = BytesAt(partitions, UINT64_MAX);
   if (used <= maxmemory) {
     uint64_t largest = 0;
-    for (const PartitionMemory& partition : partitions) {
+    for (const ReplicaMemory& partition : partitions) {
       largest = std::max(largest, partition.bytes);
     }
     return largest + (maxmemory - used) / partitions.size();

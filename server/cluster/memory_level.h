@@ -1,22 +1,18 @@
-// How a node's maxmemory is shared by the partitions that it holds.
+// How a node's budget is shared while a peer runs 0.1.0, which does not know memory_plan.h.
 //
-// Only a partition's leader can evict, and it may be on another node. Each node therefore announces
-// its memory level: the largest partition size that it allows. A leader keeps its partition within
-// the lowest level of its replicas' nodes, so no node exceeds its maxmemory. The level is as high
-// as possible, so large partitions can use the memory that small ones do not need.
+// Each node announces its memory level: the largest partition size that it allows. A leader keeps
+// its partition within the lowest level of its replicas' nodes. Without such a peer, a node's level
+// is its whole budget.
 #pragma once
 
 #include <cstdint>
-#include <span>
+
+#include "server/cluster/memory_shares.h"
 
 namespace server {
 
-struct PartitionMemory {
-  uint64_t bytes = 0;
-  uint64_t fixed_bytes = 0;  // The part of `bytes` that eviction cannot free.
-};
-
-uint64_t MemoryLevel(std::span<const PartitionMemory> partitions, uint64_t maxmemory);
+// The highest level at which the node's replicas fit its budget.
+uint64_t MemoryLevel(const MemoryShares& memory);
 
 // Returns the level to announce. It stays at `before` while that is close enough, because every
 // change is sent to all nodes.

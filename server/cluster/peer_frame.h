@@ -30,9 +30,10 @@ enum class PeerFrame : uint8_t {
   kBusy = 17,
   kBatch = 18,  // See command_batch.h for these two. They need call format 3.
   kBatchResults = 19,
-  kKillScript = 20,  // serial u64. It answers a kBusy frame on the same connection.
-  kCounts = 21,      // See remote_counts.cc. It needs call format 3, like the next.
-  kLogSync = 22,     // See sync_requests.cc.
+  kKillScript = 20,   // serial u64. It answers a kBusy frame on the same connection.
+  kCounts = 21,       // See remote_counts.cc. It needs call format 3, like the next.
+  kLogSync = 22,      // See sync_requests.cc.
+  kAccessHints = 23,  // See access_hints.cc. It needs call format 3.
 };
 
 }  // namespace server

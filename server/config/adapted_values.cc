@@ -23,10 +23,7 @@ struct Replacement {
   std::string_view used;
   std::string_view why;
 };
-constexpr std::string_view kNoModificationTimes = "times of modification are not kept";
 constexpr Replacement kReplacements[] = {
-    {"maxmemory-policy", "volatile-lrm", "volatile-lru", kNoModificationTimes},
-    {"maxmemory-policy", "allkeys-lrm", "allkeys-lru", kNoModificationTimes},
     // This meant standard output until Redis 2.8, and container setups still intend that.
     {"logfile", "stdout", "", "this is standard output, and no file of that name"},
 };

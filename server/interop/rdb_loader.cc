@@ -238,13 +238,13 @@ void RdbLoader::ReadAux() {
 void RdbLoader::SetIdle(uint64_t seconds) {
   // The clock has 24 bits. A key at its limit would soon wrap around and look new.
   constexpr uint64_t kIdleSecondsMax = 0xf00000;
-  if (options_.access_clock.counts) return;
+  if (options_.access_clock.counts()) return;
   const auto idle = static_cast<uint32_t>(std::min(seconds, kIdleSecondsMax));
   access_ = (options_.access_clock.OfNew() - idle) & 0xffffff;
 }
 
 void RdbLoader::SetFrequency(uint8_t counter) {
-  if (options_.access_clock.counts) access_ = (access_ & 0xffff00) | counter;
+  if (options_.access_clock.counts()) access_ = options_.access_clock.WithFrequency(counter);
 }
 
 void RdbLoader::Warn(std::string warning) {

@@ -107,17 +107,6 @@ Unfit NodeLoad::UpdateFitness(uint64_t now_ms, bool stopping) {
                                   .iteration_ms = shards_.Max(&ShardStats::iteration_ms) / excuse});
 }
 
-void NodeLoad::OnMemory(size_t shard, std::vector<PartitionMemory> partitions) {
-  memory_.resize(shards_.size());
-  memory_[shard] = std::move(partitions);
-  if (shard != 0) return;  // One update for each round of reports is enough.
-  std::vector<PartitionMemory> all;
-  for (const auto& own : memory_) all.insert(all.end(), own.begin(), own.end());
-  const auto maxmemory = static_cast<uint64_t>(settings_.maxmemory);
-  memory_level_ =
-      maxmemory == 0 ? 0 : RoundedMemoryLevel(MemoryLevel(all, maxmemory), memory_level_);
-}
-
 bool Membership::Start() {
   if (!addresses_.Start(storage_.self())) return false;
   const storage::NodeMeta& meta = storage_.meta();
@@ -183,12 +172,6 @@ void Membership::OnAnnouncement(const Announcement& announcement, const std::str
   if (cluster_) cluster_->OnAnnouncement(announcement, shards_[0].state().time.wall_ms, from);
   if (IsMember(announcement.node))
     documents_.OnAnnounced(*NodeIdOf(announcement.node), announcement.documents);
-}
-
-void Membership::OnMemory(size_t shard, std::vector<PartitionMemory> partitions) {
-  if (!cluster_) return;
-  load_.OnMemory(shard, std::move(partitions));
-  cluster_->SetMemoryLevel(load_.memory_level());
 }
 
 void Membership::OnDocumentsKnown() {

@@ -10,7 +10,6 @@
 
 #include "server/cluster/cluster.h"
 #include "server/cluster/fitness.h"
-#include "server/cluster/memory_level.h"
 #include "server/http/readiness.h"
 #include "server/node/node_documents.h"
 #include "server/node/node_replicas.h"
@@ -45,21 +44,16 @@ class ElectionHold {
   uint64_t end_ms_ = 0;
 };
 
-// Combines the shards' measurements into the fitness and the memory level that the node announces.
+// Combines the shards' measurements into the fitness that the node announces.
 class NodeLoad {
  public:
-  NodeLoad(const Settings& settings, ShardGroup& shards) : settings_(settings), shards_(shards) {}
+  explicit NodeLoad(ShardGroup& shards) : shards_(shards) {}
 
   Unfit UpdateFitness(uint64_t now_ms, bool stopping);
-  void OnMemory(size_t shard, std::vector<PartitionMemory> partitions);
-  uint64_t memory_level() const { return memory_level_; }
 
  private:
-  const Settings& settings_;
   ShardGroup& shards_;
   Fitness fitness_;
-  std::vector<std::vector<PartitionMemory>> memory_;  // The last report of each shard.
-  uint64_t memory_level_ = 0;
 };
 
 class Membership {
@@ -81,7 +75,6 @@ class Membership {
   bool idle() const;
 
   void OnAnnouncement(const Announcement& announcement, const std::string& from);
-  void OnMemory(size_t shard, std::vector<PartitionMemory> partitions);
   void OnDocumentsKnown();
   void OnDocumentsChanged();
 
@@ -117,7 +110,7 @@ class Membership {
   ElectionHold election_hold_{settings_, shards_, storage_};
   PeerAddresses addresses_{settings_, shards_};
   PeerLiveness liveness_{settings_, shards_};
-  NodeLoad load_{settings_, shards_};
+  NodeLoad load_{shards_};
   std::unique_ptr<Cluster> cluster_;
   TopologyPtr topology_;  // The last one from cluster_, or null.
   bool all_groups_led_ = false;

@@ -187,10 +187,8 @@ NodeServices Node::ServicesFor(Shard& /*shard*/) {
   return services_.emplace_back(std::make_unique<ShardServices>(parts, index))->all();
 }
 
-void Node::OnMemory(size_t shard, std::vector<PartitionMemory> partitions) {
-  shards_.On(0, [this, shard, partitions = std::move(partitions)](Shard&) mutable {
-    membership_.OnMemory(shard, std::move(partitions));
-  });
+void Node::OnMemory(const MemoryShares& shares) {
+  if (Cluster* cluster = membership_.cluster()) cluster->SetMemory(shares);
 }
 
 void Node::MarkLog(uint32_t log, bool failed) {

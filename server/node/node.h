@@ -35,7 +35,7 @@ class Node final : ShardOwner, NodeStatus {
   // ShardOwner
   NodeServices ServicesFor(Shard& shard) override;
   bool formed() const override { return membership_.formed(); }
-  void OnMemory(size_t shard, std::vector<PartitionMemory> partitions) override;
+  void OnMemory(const MemoryShares& shares) override;
   void MarkLog(uint32_t log, bool failed) override;
   void OnFatal(const std::string& what) override;
   void OnTick(uint64_t monotonic_ms) override;

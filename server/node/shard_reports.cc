@@ -15,8 +15,12 @@ constexpr size_t kForeignNodesMax = 1000;
 
 void PeerReports::OnAnnouncement(const std::shared_ptr<const Announcement>& announcement,
                                  const std::string& from) {
-  shards_.On(
-      0, [this, announcement, from](Shard&) { membership_.OnAnnouncement(*announcement, from); });
+  shards_.On(0, [this, announcement, from](Shard& home) {
+    membership_.OnAnnouncement(*announcement, from);
+    const std::optional<raft::NodeId> node = NodeIdOf(announcement->node);
+    if (node && home.state().topology->Find(*node) != nullptr)
+      shards_.shared().memory_board.SetPeer(*node, {announcement, &announcement->memory});
+  });
 }
 
 void PeerReports::OnReached(const Announcement& announcement, const std::string& host) {

@@ -212,7 +212,7 @@ StepReply ReadLocked(Partition& partition, const LockHolder& holder, const LockR
     storage::Item* item = call.db(wanted.database).Find(call.Hash(wanted.key));
     if (item == nullptr) continue;
     copier.Add(wanted.database, *item, copier.SendsValue(*item, wanted.whole));
-    if (holder.caller.touches) partition.keyspace().Touch(*item);
+    if (holder.caller.touches) partition.keyspace().Touch(*item, wanted.database);
   }
   if (!copier.fits()) {
     return {.status = StepReply::Status::kFailed,

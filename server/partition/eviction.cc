@@ -1,5 +1,6 @@
 #include "server/partition/eviction.h"
 
+#include <algorithm>
 #include <string_view>
 
 namespace server {
@@ -9,28 +10,66 @@ void Eviction::SetPolicy(const storage::EvictionPolicy& policy, size_t keys_at_o
   if (policy == policy_) return;
   policy_ = policy;
   evictor_.Forget();
+  survey_credit_bytes_ = -1;
 }
 
 // Like Redis, it may stop while still over the limit, to bound the latency of a command.
 bool Eviction::EvictSome() {
   if (state_.paused()) return true;  // As in Redis: data does not grow during a pause.
   if (!state_.CanPropose()) return false;
+  if (on_limit_) on_limit_();
   for (size_t evicted = 0; over_memory(); ++evicted) {
     if (evicted == keys_at_once_ && evicted != 0) return true;
-    const auto victim = evictor_.Next(state_.keyspace(), policy_, state_.random_state());
-    if (!victim) return false;
-    if (state_.locked().Covers(victim->key.key)) return true;  // The next call continues.
-    Evict(*victim);
+    const Outcome outcome = EvictOne();
+    if (outcome == Outcome::kNoKey) return allowance_.others_make_room;
+    if (outcome == Outcome::kLocked) return true;  // The next call continues.
   }
   return true;
 }
 
-void Eviction::Evict(const storage::Evictor::Victim& victim) {
-  const std::string_view effect[] = {"del", victim.key.key};
-  entry_.Add(victim.database, effect);
-  state_.keyspace().database(victim.database).Delete(victim.key);
-  notifier_.OnKeyEvent(KeyEvent::kEvicted, "evicted", victim.database, victim.key.key);
-  ++state_.key_counts().evicted;
+bool Eviction::CutSome() {
+  constexpr int kKeysMax = 64;
+  if (state_.paused() || !state_.CanPropose()) return false;
+  for (int i = 0; i < kKeysMax && allowance_.cut != 0; ++i) {
+    const uint64_t before = state_.keyspace().memory_bytes();
+    const Outcome outcome = EvictOne();
+    if (outcome == Outcome::kNoKey) allowance_.cut = 0;
+    if (outcome != Outcome::kEvicted) return false;
+    const uint64_t freed = before - std::min(before, state_.keyspace().memory_bytes());
+    allowance_.cut -= std::min(allowance_.cut, freed);
+    allowance_.bytes_max -= std::min(allowance_.bytes_max, freed);
+  }
+  return true;
+}
+
+storage::MemoryLayers Eviction::Survey() {
+  const storage::MemoryLayers layers =
+      storage::Evictor::Survey(state_.keyspace(), policy_, state_.random_state());
+  survey_credit_bytes_ = static_cast<int64_t>(layers.front().bytes / 4);
+  return layers;
+}
+
+Eviction::Outcome Eviction::EvictOne() {
+  storage::Keyspace& keyspace = state_.keyspace();
+  const auto victim = evictor_.Next(keyspace, policy_, state_.random_state());
+  if (!victim) {
+    if (survey_credit_bytes_ > 0) survey_credit_bytes_ = -1;  // The survey has promised more.
+    return Outcome::kNoKey;
+  }
+  if (state_.locked().Covers(victim->key.key)) return Outcome::kLocked;
+  const std::string_view effect[] = {"del", victim->key.key};
+  entry_.Add(victim->database, effect);
+  const auto before = static_cast<int64_t>(keyspace.memory_bytes());
+  keyspace.database(victim->database).Delete(victim->key);
+  survey_credit_bytes_ -= before - static_cast<int64_t>(keyspace.memory_bytes());
+  if (victim->expired) {
+    notifier_.OnKeyEvent(KeyEvent::kExpired, "expired", victim->database, victim->key.key);
+    ++state_.key_counts().expired;
+  } else {
+    notifier_.OnKeyEvent(KeyEvent::kEvicted, "evicted", victim->database, victim->key.key);
+    ++state_.key_counts().evicted;
+  }
+  return Outcome::kEvicted;
 }
 
 }  // namespace server

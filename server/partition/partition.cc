@@ -30,6 +30,7 @@ std::unique_ptr<storage::Keyspace> Partition::ReplaceKeyspace(
   applier_.OnGap();
   digests_.DropTask();
   loaded->set_access_clock(keyspace().access_clock());
+  loaded->access().set_density(keyspace().access().density());
   state_.SwapKeyspace(loaded);
   keyspace().set_observer(this);
   eviction_.OnKeyspaceReplaced();

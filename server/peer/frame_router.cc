@@ -47,6 +47,7 @@ void FrameRouter::OnFrame(const std::string& from, raft::NodeId from_id,
     case PeerFrame::kBatchResults:
     case PeerFrame::kCounts:
     case PeerFrame::kLogSync:
+    case PeerFrame::kAccessHints:
     case PeerFrame::kPublish:
     case PeerFrame::kRelay:
       return env_.inbox.OnClientFrame(from_id, static_cast<PeerFrame>(frame.header.kind),

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "server/host/host_table.h"
+#include "server/shard/access_hints.h"
 #include "server/shard/defrag_cycle.h"
 #include "server/shard/memory_limit.h"
 #include "server/shard/migration_client.h"
@@ -67,6 +68,7 @@ class Maintenance final : public MaintenanceApi {
   DefragCycle& defrag() { return defrag_; }
   ExpiryCycle& expiry() { return expiry_; }
   MemoryLimit& memory() { return memory_; }
+  AccessHints& hints() { return hints_; }
 
  private:
   // The state of CheckpointAll.
@@ -93,6 +95,7 @@ class Maintenance final : public MaintenanceApi {
   HostTable& hosts_;
   ExpiryCycle expiry_;
   MemoryLimit memory_;
+  AccessHints hints_;
   ShardMemory gauges_;
   DefragCycle defrag_{loop_, hosts_, gauges_};
   CheckpointRound round_;

@@ -1,39 +1,73 @@
 #include "server/shard/memory_limit.h"
 
 #include <algorithm>
-#include <cstdint>
-#include <functional>
+#include <memory>
 #include <utility>
-#include <vector>
 
-#include "server/logging/logging.h"
-#include "server/shard/partition_settings.h"
+#include "server/shard/data_budget.h"
+#include "server/shard/shard.h"
 
 namespace server {
 namespace {
 
-// The memory that eviction can never free.
-uint64_t FixedBytes(const storage::Keyspace& keyspace, const storage::EvictionPolicy& policy) {
-  if (policy.order == storage::EvictionPolicy::Order::kNone) return keyspace.memory_bytes();
-  if (!policy.only_expiring || keyspace.size() == 0) return 0;
-  size_t persistent = 0;
-  for (const int index : keyspace.databases_in_use()) {
-    const storage::Database& database = keyspace.database(index);
-    persistent += database.size() - database.expiring_size();
-  }
-  return static_cast<uint64_t>(static_cast<double>(keyspace.memory_bytes()) *
-                               static_cast<double>(persistent) /
-                               static_cast<double>(keyspace.size()));
+constexpr uint64_t kEvictionPerTickNs = 2'000'000;  // In a tick of 10 ms.
+constexpr uint64_t kEvictionPerCommandNs = 500'000;
+
+// True if one command has taken the partition far beyond its limit.
+bool IsFarOver(const Partition& partition, uint64_t limit, const PartitionPlan& plan) {
+  const uint64_t bytes = partition.keyspace().memory_bytes();
+  return bytes > limit && bytes - limit > static_cast<uint64_t>(plan.reserve / 4);
 }
 
 }  // namespace
 
-uint64_t MemoryMaxOf(const ShardState& state, const PartitionHost& host) {
-  const auto maxmemory = static_cast<uint64_t>(state.settings->maxmemory);
+void MemoryLimit::OnOpened(PartitionHost& host) {
+  AccountOf(host) = {};
+  Eviction& eviction = host.partition().eviction();
+  eviction.set_on_limit([this, &host] { OnLimitReached(host); });
+  // With a limit of 0, the first write asks for a plan.
+  eviction.SetAllowance({.bytes_max = UsesPlan() ? 0 : FixedLimitOf(host)});
+}
+
+void MemoryLimit::Tick() {
+  // A plan takes time in proportion to the number of partitions.
+  const uint64_t interval_ms = tight_ ? loop_.state().partitions() / 16 : 100;
+  const bool is_due = loop_.monotonic_ms() - shared_ms_ >= std::min<uint64_t>(interval_ms, 100);
+  if (is_due || (limited_ && !loop_.state().clustered())) Share();
+  Evict(kEvictionPerTickNs);
+}
+
+void MemoryLimit::Share() {
+  const ShardState& state = loop_.state();
+  shared_ms_ = loop_.monotonic_ms();
+  const bool was_limited = limited_;
+  limited_ = DataBudget(loop_.group(), loop_.settings()) != 0 ||
+             std::ranges::any_of(state.topology->nodes,
+                                 [](const ClusterNode& node) { return node.memory_level != 0; });
+  if (limited_ || loop_.access_clock().kind == storage::AccessClock::Kind::kDensity) CountKeys();
+  if (!limited_ && !was_limited) return;
+  if (state.clustered()) Report();
+  if (UsesPlan()) return Plan(nullptr);
+  tight_ = false;
+  for (const auto& host : hosts_.all()) {
+    if (!HasSlots(*host)) continue;
+    AccountOf(*host).plan = {};
+    host->partition().eviction().SetAllowance({.bytes_max = FixedLimitOf(*host)});
+  }
+}
+
+bool MemoryLimit::UsesPlan() const {
+  const ShardState& state = loop_.state();
+  return limited_ && state.clustered() && state.partitions() > 1 && !state.settings->replicaof &&
+         state.topology->PeersAreCurrent();
+}
+
+uint64_t MemoryLimit::FixedLimitOf(const PartitionHost& host) const {
+  const ShardState& state = loop_.state();
   if (state.settings->replicaof) return UINT64_MAX;  // The master evicts.
-  if (!state.clustered()) return maxmemory == 0 ? UINT64_MAX : maxmemory;
-  uint64_t least = UINT64_MAX;
-  if (!host.partition().started()) return least;
+  const uint64_t budget = DataBudget(loop_.group(), loop_.settings());
+  uint64_t least = budget == 0 ? UINT64_MAX : budget;
+  if (!state.clustered() || !host.partition().started()) return least;
   const raft::Configuration& members = host.core().configuration();
   for (const auto* ids : {&members.voters, &members.outgoing, &members.learners}) {
     for (const raft::NodeId id : *ids) {
@@ -44,40 +78,144 @@ uint64_t MemoryMaxOf(const ShardState& state, const PartitionHost& host) {
   return least;
 }
 
-void MemoryLimit::Share() {
-  const ShardState& state = loop_.state();
-  const bool has_limit = state.settings->maxmemory != 0;
-  const bool was_limited = limited_;
-  limited_ = has_limit || std::ranges::any_of(state.topology->nodes, [](const ClusterNode& node) {
-               return node.memory_level != 0;
-             });
-  if (!limited_ && !was_limited) return;
-
-  std::vector<PartitionMemory> partitions;
-  const storage::EvictionPolicy policy = EvictionOf(*state.settings);
-  for (const auto& host : hosts_.all()) {
-    if (!HasSlots(*host)) continue;
-    host->partition().eviction().set_memory_max(MemoryMaxOf(state, *host));
-    const storage::Keyspace& keyspace = host->keyspace();
-    if (has_limit) partitions.push_back({keyspace.memory_bytes(), FixedBytes(keyspace, policy)});
-  }
-  if (state.clustered()) node_.OnMemory(state.index, std::move(partitions));
+MemoryLimit::Account& MemoryLimit::AccountOf(const PartitionHost& host) {
+  if (host.id() >= accounts_.size()) accounts_.resize(host.id() + 1);
+  return accounts_[host.id()];
 }
 
-void MemoryLimit::Evict() {
-  constexpr uint64_t kBudgetNs = 2'000'000;  // In a tick of 10 ms.
+void MemoryLimit::CountKeys() {
+  storage::HitDensity::Population population;
+  if (loop_.access_clock().kind == storage::AccessClock::Kind::kDensity) {
+    for (const auto& host : hosts_.all()) {
+      if (!HasSlots(*host)) continue;
+      const size_t keys = host->keyspace().size();
+      population.keys += keys;
+      if (!host->partition().serving()) continue;
+      population.led_keys += keys;
+      population.led_bytes += host->keyspace().memory_bytes();
+    }
+  }
+  loop_.hit_density().SetPopulation(population);
+  loop_.hit_density().SetTime(loop_.monotonic_ms());
+}
+
+// Keys also cool while nothing happens to their partition. Those surveys pause while no partition
+// changes its size, so that an idle node has nothing new to announce.
+void MemoryLimit::Report() {
+  constexpr uint64_t kSurveyIntervalMs = 500;
+  const uint64_t now_ms = loop_.monotonic_ms();
+  size_t refreshes_left = now_ms - changed_ms_ <= 2 * kSurveyIntervalMs ? 32 : 0;
+  std::vector<ReplicaMemory> replicas;
+  for (const auto& host : hosts_.all()) {
+    if (!limited_ || !HasSlots(*host)) continue;
+    Partition& partition = host->partition();
+    Account& account = AccountOf(*host);
+    ReplicaMemory& surveyed = account.surveyed;
+    const uint64_t bytes = partition.keyspace().memory_bytes();
+    const uint64_t moved = std::max(bytes, surveyed.bytes) - std::min(bytes, surveyed.bytes);
+    const bool refreshes = refreshes_left > 0 && now_ms - account.surveyed_ms >= kSurveyIntervalMs;
+    if (refreshes) --refreshes_left;
+    if (refreshes || moved > bytes / 16 || surveyed.leads != partition.serving() ||
+        partition.eviction().survey_is_outdated()) {
+      surveyed = {host->id(), partition.serving(), bytes, partition.eviction().Survey()};
+      account.surveyed_ms = now_ms;
+    }
+    replicas.push_back({host->id(), surveyed.leads, bytes, surveyed.layers});
+  }
+  MemoryBoard& board = loop_.shared().memory_board;
+  board.SetShard(loop_.index(), std::move(replicas));
+  own_ = {DataBudget(loop_.group(), loop_.settings()), board.OwnReplicas()};
+  uint64_t bytes = own_.budget;
+  for (const ReplicaMemory& replica : own_.replicas) bytes += replica.bytes;
+  if (std::exchange(reported_bytes_, bytes) != bytes) changed_ms_ = now_ms;
+  if (loop_.index() == 0) node_.OnMemory(own_);
+}
+
+void MemoryLimit::Plan(const PartitionHost* asker) {
+  const Topology& topology = *loop_.state().topology;
+  std::vector<std::shared_ptr<const MemoryShares>> peers;
+  std::vector<const MemoryShares*> nodes = {&own_};
+  for (const ClusterNode& node : topology.nodes) {
+    if (node.id == topology.self || !node.connected) continue;
+    if (auto shares = loop_.shared().memory_board.Peer(node.id))
+      nodes.push_back(peers.emplace_back(std::move(shares)).get());
+  }
+  const std::vector<PartitionPlan> plans = PlanMemory(nodes, loop_.state().partitions());
+  tight_ = std::ranges::any_of(
+      plans, [](const PartitionPlan& plan) { return plan.room < 16 * plan.reserve; });
+  for (const auto& host : hosts_.all()) {
+    if (host->id() < plans.size()) Apply(plans[host->id()], *host, host.get() == asker);
+  }
+}
+
+// While a node has no room, its partitions must not grow: each write evicts from its own partition.
+// One large value is exempt, because it would evict its partition and then itself.
+void MemoryLimit::Apply(const PartitionPlan& plan, PartitionHost& host, bool has_asked) {
+  Partition& partition = host.partition();
+  Account& account = AccountOf(host);
+  account.plan = plan;
+  const uint64_t bytes = partition.keyspace().memory_bytes();
+  const uint64_t before = partition.eviction().allowance().bytes_max;
+  uint64_t limit = bytes;
+  if (plan.growth == UINT64_MAX) {
+    limit = UINT64_MAX;
+  } else if (plan.hopeless) {
+    limit = 0;
+  } else if (plan.room > 0 || before == 0 || !partition.serving()) {
+    account.overdrawn = false;
+    limit += plan.growth + (has_asked && plan.room > 0 ? static_cast<uint64_t>(plan.room) / 4 : 0);
+  } else if (!IsFarOver(partition, before, plan) || std::exchange(account.overdrawn, true)) {
+    limit = std::min(before, bytes);
+  }
+  partition.eviction().SetAllowance(
+      {.bytes_max = limit, .cut = plan.cut, .others_make_room = !plan.hopeless});
+}
+
+// Lets a partition grow at the cost of colder ones, as fast as its clients write.
+void MemoryLimit::OnLimitReached(PartitionHost& host) {
+  if (!UsesPlan()) return;
+  Partition& partition = host.partition();
+  const Account& account = AccountOf(host);
+  const uint64_t limit = partition.eviction().allowance().bytes_max;
+  const bool may_overdraw =
+      !account.plan.hopeless && !account.overdrawn && IsFarOver(partition, limit, account.plan);
+  if (account.plan.room <= account.plan.reserve / 4 && !may_overdraw) return;
+  Report();
+  Plan(&host);
+  if (!tight_) return;
+  Evict(kEvictionPerCommandNs);
+  // Other threads plan in every tick. They are woken only if that has not been enough.
+  if (AccountOf(host).plan.room > AccountOf(host).plan.reserve * 3 / 4) return;
+  for (const auto& shard : loop_.group()) {
+    if (shard->index() == loop_.index() || shard->maintenance().memory().woken_.exchange(true))
+      continue;
+    shard->Post([&memory = shard->maintenance().memory()] {
+      memory.woken_ = false;
+      memory.Share();
+      memory.Evict(kEvictionPerCommandNs);
+    });
+  }
+}
+
+void MemoryLimit::Evict(uint64_t duration_ns) {
   if (loop_.state().pause.active()) return;
   if (!limited_) return loop_.stats().over_memory.Set(0);
-  const uint64_t deadline_ns = ReadMonotonicNs() + kBudgetNs;
+  const uint64_t deadline_ns = ReadMonotonicNs() + duration_ns;
+  const bool uses_plan = UsesPlan();
   bool still_over = false;
   for (const auto& host : hosts_.all()) {
     Partition& partition = host->partition();
-    if (!partition.serving() || !partition.eviction().over_memory()) continue;
-    while (partition.eviction().over_memory() && ReadMonotonicNs() < deadline_ns &&
-           partition.eviction().EvictSome()) {
+    if (!HasSlots(*host) || !partition.serving() || partition.execution().running() != nullptr)
+      continue;
+    Eviction& eviction = partition.eviction();
+    const auto has_work = [&] {
+      return uses_plan ? eviction.allowance().cut != 0 : eviction.over_memory();
+    };
+    if (has_work()) hosts_.Activate(*host);
+    while (has_work() && ReadMonotonicNs() < deadline_ns &&
+           (uses_plan ? eviction.CutSome() : eviction.EvictSome())) {
     }
-    hosts_.Activate(*host);
-    still_over = still_over || partition.eviction().over_memory();
+    still_over = still_over || has_work() || AccountOf(*host).plan.room < 0;
   }
   loop_.stats().over_memory.Set(still_over ? 1 : 0);
 }

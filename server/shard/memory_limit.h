@@ -1,32 +1,63 @@
-// maxmemory: gives each partition its share, and evicts what commands have not evicted.
+// Keeps a shard's partitions within the budgets of the nodes that hold them, and evicts what
+// commands have not evicted (docs/internals/memory.md).
+//
+// Several partitions share a budget by a plan (cluster/memory_plan.h). A single partition has a
+// fixed limit, and so has each partition while a peer runs 0.1.0 (cluster/memory_level.h).
 #pragma once
 
+#include <atomic>
 #include <cstdint>
+#include <vector>
 
+#include "server/cluster/memory_plan.h"
 #include "server/host/host_table.h"
-#include "server/shard/clients.h"
 #include "server/shard/shard_loop.h"
 
 namespace server {
-
-// In a cluster, the node with the least memory among the partition's replicas decides.
-uint64_t MemoryMaxOf(const ShardState& state, const PartitionHost& host);
 
 class MemoryLimit {
  public:
   MemoryLimit(ShardLoop& loop, HostTable& hosts, ShardOwner& node)
       : loop_(loop), hosts_(hosts), node_(node) {}
 
-  // Updates the partitions' limits, and reports their sizes to the node.
+  void OnOpened(PartitionHost& host);
+  // Updates the partitions' limits, and the node's report to its peers.
   void Share();
-  // Needed when the limit was lowered, or when other partitions have grown.
-  void Evict();
+  void Tick();
+
+  // Whether any node has a budget.
+  bool limited() const { return limited_; }
 
  private:
+  struct Account {
+    ReplicaMemory surveyed;
+    uint64_t surveyed_ms = 0;
+    PartitionPlan plan;
+    bool overdrawn = false;  // It has stored a large value since its nodes last had room.
+  };
+
+  bool UsesPlan() const;
+  uint64_t FixedLimitOf(const PartitionHost& host) const;
+  Account& AccountOf(const PartitionHost& host);
+  void CountKeys();
+  void Report();
+  // `asker` is the partition that has reached its limit, if any.
+  void Plan(const PartitionHost* asker);
+  void Apply(const PartitionPlan& plan, PartitionHost& host, bool has_asked);
+  void OnLimitReached(PartitionHost& host);
+  void Evict(uint64_t duration_ns);
+
   ShardLoop& loop_;
   HostTable& hosts_;
   ShardOwner& node_;
-  bool limited_ = true;  // False if no node had a limit at the last Share.
+  bool limited_ = true;
+  bool tight_ = false;  // The last plan left little room.
+  uint64_t shared_ms_ = 0;
+  uint64_t reported_bytes_ = 0;
+  uint64_t changed_ms_ = 0;  // When reported_bytes_ last changed.
+  MemoryShares own_;
+  std::atomic<bool> woken_ = false;  // Another shard has posted a call of Share.
+  std::vector<Account> accounts_;    // By partition.
 };
 
 }  // namespace server

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "server/cluster/memory_level.h"
+#include "server/cluster/memory_shares.h"
 #include "server/commands/api/services.h"
 #include "server/peer/peer_events.h"
 #include "server/replica/stranded.h"
@@ -36,8 +36,6 @@ class ShardOwner {
   // Called while `shard` is being constructed, so it may only store the reference.
   virtual NodeServices ServicesFor(Shard& shard) = 0;
   virtual bool formed() const = 0;  // The node is a member of a cluster.
-  // The memory of a shard's partitions, for maxmemory in a cluster.
-  virtual void OnMemory(size_t shard, std::vector<PartitionMemory> partitions) = 0;
   // Records for the next start that a log has failed, or was re-created.
   virtual void MarkLog(uint32_t log, bool failed) = 0;
   // Ends the process, because it can promise nothing any more.
@@ -45,6 +43,7 @@ class ShardOwner {
 
   // Only the home shard calls these.
   virtual void OnTick(uint64_t monotonic_ms) = 0;
+  virtual void OnMemory(const MemoryShares& shares) = 0;  // For the announcements.
   // True if a tick every 100 ms is enough. Any event can end that, so ask after each iteration. It
   // takes constant time.
   virtual bool idle() const = 0;

@@ -6,6 +6,7 @@
 #include "server/commands/session/client_view.h"
 #include "server/config/setting_table.h"
 #include "server/logging/logging.h"
+#include "server/shard/partition_settings.h"
 #include "server/shard/shard.h"
 
 namespace server {
@@ -252,7 +253,7 @@ void NodeRelay::ShareWithOldNodes(const std::vector<std::pair<std::string, std::
   for (const ClusterNode& node : home_.state().topology->nodes) {
     for (const auto& [name, value] : pairs) {
       if (node.call_format < 3 && IsSharedSetting(name))
-        relay_.Send(node.id, {RelayKind::kSetting, 0, name, value});
+        relay_.Send(node.id, {RelayKind::kSetting, 0, name, ValueForOldNodes(name, value)});
     }
   }
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "base/ascii.h"
 #include "server/config/notify_events.h"
 
 namespace server {
@@ -77,7 +78,10 @@ storage::EvictionPolicy EvictionOf(const Settings& settings) {
   };
   switch (settings.maxmemory_policy) {
     case MaxmemoryPolicy::kVolatileLru:
+    case MaxmemoryPolicy::kVolatileLrm:
       return policy(Order::kIdle, true);
+    case MaxmemoryPolicy::kVolatileLhd:
+      return policy(Order::kDensity, true);
     case MaxmemoryPolicy::kVolatileLfu:
       return policy(Order::kFrequency, true);
     case MaxmemoryPolicy::kVolatileRandom:
@@ -85,7 +89,10 @@ storage::EvictionPolicy EvictionOf(const Settings& settings) {
     case MaxmemoryPolicy::kVolatileTtl:
       return policy(Order::kExpiry, true);
     case MaxmemoryPolicy::kAllkeysLru:
+    case MaxmemoryPolicy::kAllkeysLrm:
       return policy(Order::kIdle, false);
+    case MaxmemoryPolicy::kAllkeysLhd:
+      return policy(Order::kDensity, false);
     case MaxmemoryPolicy::kAllkeysLfu:
       return policy(Order::kFrequency, false);
     case MaxmemoryPolicy::kAllkeysRandom:
@@ -94,6 +101,24 @@ storage::EvictionPolicy EvictionOf(const Settings& settings) {
       break;
   }
   return {};
+}
+
+storage::AccessClock::Kind AccessKindOf(const Settings& settings) {
+  using Kind = storage::AccessClock::Kind;
+  using Order = storage::EvictionPolicy::Order;
+  const MaxmemoryPolicy policy = settings.maxmemory_policy;
+  if (policy == MaxmemoryPolicy::kAllkeysLrm || policy == MaxmemoryPolicy::kVolatileLrm)
+    return Kind::kModification;
+  const Order order = EvictionOf(settings).order;
+  if (order == Order::kFrequency) return Kind::kFrequency;
+  return order == Order::kDensity ? Kind::kDensity : Kind::kRecency;
+}
+
+std::string_view ValueForOldNodes(std::string_view setting, std::string_view value) {
+  if (!base::EqualsIgnoreCase(setting, "maxmemory-policy")) return value;
+  const auto is = [value](std::string_view name) { return base::EqualsIgnoreCase(value, name); };
+  if (is("allkeys-lhd") || is("allkeys-lrm")) return "allkeys-lru";
+  return is("volatile-lhd") || is("volatile-lrm") ? "volatile-lru" : value;
 }
 
 storage::SyncMode SyncModeOf(const Settings& settings) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string_view>
 
 #include "server/commands/api/shard_state.h"
 #include "server/config/settings.h"
@@ -12,6 +13,9 @@ namespace server {
 
 PartitionHost::Live LiveOptionsOf(const Settings& settings, uint32_t partitions);
 storage::EvictionPolicy EvictionOf(const Settings& settings);
+storage::AccessClock::Kind AccessKindOf(const Settings& settings);
+// Replaces the eviction policies that 0.1.0 lacks with LRU.
+std::string_view ValueForOldNodes(std::string_view setting, std::string_view value);
 storage::SyncMode SyncModeOf(const Settings& settings);
 // The classes of KeyEvent that notify-keyspace-events publishes.
 uint16_t EventClassesOf(const Settings& settings);

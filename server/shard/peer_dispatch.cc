@@ -112,6 +112,8 @@ void PeerDispatch::OnClientFrame(raft::NodeId from, PeerFrame kind, uint32_t par
     shard_.counts().OnFrame(payload);
   } else if (kind == PeerFrame::kLogSync) {
     shard_.sync_requests().OnFrame(from, payload);
+  } else if (kind == PeerFrame::kAccessHints) {
+    AccessHints::OnFrame(shard_, payload);
   } else if (kind == PeerFrame::kRelay) {
     group.relay()->OnFrame(from, payload);
   } else if (kind == PeerFrame::kBatch || kind == PeerFrame::kBatchResults) {

@@ -34,7 +34,7 @@ void ReplicaDispatch::OnOpened(PartitionHost& host) {
   Partition& partition = host.partition();
   partition.notifier().set_tracked_keys(&shard_.tracking().keys());
   partition.applier().set_receipt_sender(shard_.call_sender().forwarder().sender());
-  partition.eviction().set_memory_max(MemoryMaxOf(loop_.state(), host));
+  shard_.maintenance().memory().OnOpened(host);
 }
 
 // Checkpoints and digests begin only in iterations that flush their partition.

@@ -63,6 +63,7 @@ void Replicas::Add(const PartitionHost::Options& options, const Files& files, bo
   PartitionHost& host = hosts_.Add(std::make_unique<PartitionHost>(options, environment));
   host.state().FollowTime(loop_.state().time);
   host.keyspace().set_access_clock(&loop_.access_clock());
+  host.keyspace().access().set_density(&loop_.hit_density());
   host.load_began_ms = loop_.monotonic_ms();
   host.ready_mark = !at_start;
   ApplySettings(host);

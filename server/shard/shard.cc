@@ -148,9 +148,9 @@ void Shard::OnTick() {
   if (schedule_.Every(100)) {
     if (walks) health_.PublishStats();
     health_.CheckCoverage();
-    maintenance_.memory().Share();
+    maintenance_.hints().Send(*this);
   }
-  maintenance_.memory().Evict();
+  maintenance_.memory().Tick();
   WatchMemory(walks);
   if (schedule_.Every(1000)) {
     clients_.OnSecond();

@@ -24,6 +24,7 @@
 #include "server/peer/busy_marks.h"
 #include "server/peer/peer_pulses.h"
 #include "server/replica/node_limits.h"
+#include "server/shard/memory_board.h"
 #include "server/shard/node_events.h"
 #include "server/shard/node_memory.h"
 #include "storage/keyspace/keyspace.h"
@@ -112,6 +113,7 @@ struct SharedState {
   PeerPulses pulses;
   BusyMarks busy;
   Bandwidth move_bandwidth;  // rebalance-bandwidth
+  MemoryBoard memory_board;
   NodeLimits limits;
   NodeMemory memory;
   std::atomic<bool> expires_actively = true;

@@ -1,5 +1,7 @@
 #include "server/shard/shard_loop.h"
 
+#include "server/shard/partition_settings.h"
+
 namespace server {
 
 ShardLoop::ShardLoop(ShardGroup& group, ShardState state, std::function<void()> on_stalled)
@@ -15,9 +17,7 @@ ShardLoop::ShardLoop(ShardGroup& group, ShardState state, std::function<void()> 
 }
 
 void ShardLoop::SetSettings(std::shared_ptr<const Settings> settings) {
-  const MaxmemoryPolicy policy = settings->maxmemory_policy;
-  access_clock_.counts =
-      policy == MaxmemoryPolicy::kAllkeysLfu || policy == MaxmemoryPolicy::kVolatileLfu;
+  access_clock_.kind = AccessKindOf(*settings);
   access_clock_.log_factor = settings->lfu_log_factor;
   access_clock_.decay_minutes = settings->lfu_decay_time;
   state_.settings = std::move(settings);
@@ -30,7 +30,7 @@ void ShardLoop::UpdateTime() {
   state_.time.monotonic_ms = state_.monotonic_ns / 1'000'000;
   const bool busy = shared().busy.busy(monotonic_ms());
   state_.time.excused_ms = monotonic_ms() - slow_clock_.Advance(state_.monotonic_ns, busy);
-  access_clock_.SetTime(state_.time.wall_ms);
+  access_clock_.SetTime(state_.time.wall_ms, hit_density_.now());
   const auto stall_ms = static_cast<uint64_t>(settings().election_timeout_ms) / 2;
   if (before_ms != 0 && monotonic_ms() - before_ms > stall_ms) [[unlikely]]
     on_stalled_();

@@ -17,6 +17,7 @@
 #include "server/replica/executor.h"
 #include "server/shard/shard_group.h"
 #include "storage/keyspace/access_clock.h"
+#include "storage/keyspace/hit_density.h"
 
 namespace server {
 
@@ -75,6 +76,7 @@ class ShardLoop final : public Scheduler {
   uint64_t monotonic_ms() const { return state_.time.monotonic_ms; }
   ShardStats& stats() { return stats_; }
   const storage::AccessClock& access_clock() const { return access_clock_; }
+  storage::HitDensity& hit_density() { return hit_density_; }
   ShardGroup& group() { return group_; }
   SharedState& shared() { return group_.shared(); }
   EventLoop& events() { return events_; }
@@ -90,6 +92,7 @@ class ShardLoop final : public Scheduler {
   SlowClock slow_clock_;
   ShardStats stats_;
   storage::AccessClock access_clock_;
+  storage::HitDensity hit_density_;
   const std::function<void()> on_stalled_;
   std::shared_ptr<const TlsContext> tls_;
   EventLoop events_;

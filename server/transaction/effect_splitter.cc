@@ -19,7 +19,7 @@ bool IsMove(const Command& row) {
 // Returns the item's LFU counter, unless a new key would get the same.
 std::optional<uint32_t> FrequencyToKeep(const storage::AccessClock* clock,
                                         const storage::Item& item) {
-  if (clock == nullptr || !clock->counts) return std::nullopt;
+  if (clock == nullptr || !clock->counts()) return std::nullopt;
   const uint32_t frequency = clock->Frequency(item.access());
   if (frequency == storage::AccessClock::kCounterOfNew) return std::nullopt;
   return frequency;

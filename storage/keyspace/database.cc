@@ -51,7 +51,7 @@ void Database::NoteUse() {
 }
 
 Item* Database::AddNew(const HashedKey& key, Item* item) {
-  if (state_.access != nullptr) item->set_access(state_.access->OfNew());
+  state_.access.OnAdded(*item, key.hash);
   if (state_.undo != nullptr) [[unlikely]]
     state_.undo->OnAdded(*this, key, *item);
   return AddUsed(key, item);
@@ -69,7 +69,7 @@ Item* Database::AddUsed(const HashedKey& key, Item* item) {
 
 void Database::AddLoaded(uint64_t hash, Item* item) {
   item->epoch_ = 0;
-  if (state_.access != nullptr) item->set_access(state_.access->OfNew());
+  state_.access.OnLoaded(*item);
   item->set_flag(Item::kPersisted, true);
   if (!in_use_) NoteUse();
   AccountItems(item->memory_bytes(), 0);
@@ -96,7 +96,7 @@ Item* Database::PutStringAt(const Lookup& old, const HashedKey& key, std::string
 
   const auto slot = [&] { return old.ref ? old.ref : table_.FindItem(key.hash, item); };
   if (item->epoch_ != state_.epoch) MarkDirty(slot(), key.hash);
-  state_.Touch(*item);
+  state_.access.OnOverwritten(*item);
   const bool had_expiry = item->expires();
   const bool expiry_fits = expire_at_ms == kNoExpiry || item->has_flag(Item::kExpirySlot);
   const bool is_kept = state_.undo != nullptr && !item->has_flag(Item::kCovered);
@@ -131,6 +131,7 @@ Item* Database::WriteString(const HashedKey& key, size_t offset, std::string_vie
   const Table::SlotRef at = ref ? ref : table_.Find(key.hash, key.key);
   if (ref) Notify(key);
   MarkDirty(at, key.hash);
+  state_.access.OnModified(*item);
   const bool owns_buffer =
       state_.undo == nullptr || !state_.undo->BeforeWrite({this, key}, *item, offset, bytes.size());
 
@@ -167,6 +168,7 @@ Item* Database::Replace(const HashedKey& key, Type type) {
   Discard(Remove(ref, key.hash), key.hash);
   Item* item = AddNew(key, ItemFactory::NewCollection(key.key, type, state_.hash_seed));
   item->set_access(access);
+  state_.access.OnModified(*item);
   return item;
 }
 
@@ -197,6 +199,7 @@ void Database::Rename(const HashedKey& from, const HashedKey& to) {
   Item* item = Extract(from);
   if (state_.undo != nullptr) state_.undo->BeforeMove({this, from}, {this, to}, *item);
   item->set_flag(Item::kPersisted, false);  // The flag applied to the old key.
+  state_.access.OnModified(*item);
   AddUsed(to, ItemFactory::Rekey(item, to.key));
 }
 
@@ -207,6 +210,7 @@ void Database::MoveTo(Database& target, const HashedKey& key) {
   Item* item = Extract(key);
   if (state_.undo != nullptr) state_.undo->BeforeMove({this, key}, {&target, key}, *item);
   item->set_flag(Item::kPersisted, false);  // The flag applied to this database.
+  state_.access.OnModified(*item);
   target.AddUsed(key, item);
 }
 
@@ -222,6 +226,7 @@ void Database::EndChange(Item* item, const HashedKey& key) {
   if (state_.undo != nullptr) [[unlikely]]
     UndoLog::EndChange(*item);
   AccountItems(item->memory_bytes(), 0);
+  state_.access.OnModified(*item);
   TrackFields(key.hash, item);
   // A stream may be empty.
   const bool stays = item->type() == Type::kString || item->type() == Type::kStream;
@@ -241,6 +246,7 @@ Item* Database::SetExpiry(Item* item, const HashedKey& key, int64_t expire_at_ms
   Item* after = ItemFactory::WithExpiry(item, expire_at_ms);
   AccountItems(after->memory_bytes(), bytes_before);
   ref.Replace(after);
+  state_.access.OnModified(*after);
   TrackExpiry(key.hash, item, had_expiry, after);
   if (after->fields_expire()) hashes_expiring_.FindItem(key.hash, item).Replace(after);
   return after;

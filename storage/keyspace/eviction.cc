@@ -1,12 +1,16 @@
 #include "storage/keyspace/eviction.h"
 
 #include <algorithm>
+#include <cmath>
 #include <utility>
 
 namespace storage {
 namespace {
 
 using Order = EvictionPolicy::Order;
+
+// After this many samples with only leased keys, one of those is evicted.
+constexpr int kLeasedSamplesMax = 16;
 
 uint64_t NextRandom(uint64_t& state) {
   state = state * 6364136223846793005u + 1442695040888963407u;
@@ -17,11 +21,8 @@ int64_t MarkOf(Order order, const Item& item) {
   return order == Order::kExpiry ? item.expire_at_ms() : int64_t{item.access()};
 }
 
-// Keys with a greater result are evicted first.
-int64_t EvictionScore(Order order, int64_t mark, const AccessClock& clock) {
-  if (order == Order::kExpiry) return -mark;
-  const auto access = static_cast<uint32_t>(mark);
-  return order == Order::kIdle ? clock.IdleSeconds(access) : -int64_t{clock.Frequency(access)};
+bool IsUseless(const Item& item, int64_t now_ms) {
+  return item.expires() && item.discard_at_ms() <= now_ms;
 }
 
 // Visits about `count` keys from a random cursor. There must be at least one key. Hash order is
@@ -46,13 +47,65 @@ size_t SizeOf(const Database& database, bool only_expiring) {
   return only_expiring ? database.expiring_size() : database.size();
 }
 
+// Divides a sorted sample into layers. The coldest are thin, because eviction works on them.
+MemoryLayers LayersOf(std::span<const MemoryLayer> sample, uint64_t bytes) {
+  constexpr size_t kEndSixteenths[] = {1, 4, 8, 16};
+  MemoryLayers layers;
+  size_t next = 0;
+  for (size_t i = 0; i < layers.size(); ++i) {
+    const size_t end = (sample.size() * kEndSixteenths[i] + 15) / 16;
+    for (; next < end; ++next) layers[i].bytes += sample[next].bytes;
+    // The last layer has what the sample has missed, such as one large value.
+    layers[i].bytes = i + 1 == layers.size() ? bytes : std::min(layers[i].bytes, bytes);
+    layers[i].warmth = sample[end - 1].warmth;
+    bytes -= layers[i].bytes;
+  }
+  return layers;
+}
+
 }  // namespace
 
-std::optional<Evictor::Victim> Evictor::Next(const Keyspace& keyspace, const EvictionPolicy& policy,
+// Orders keys: the one with the lowest worth goes first.
+class Evictor::Scale {
+ public:
+  Scale(const Keyspace& keyspace, Order order)
+      : clock_(*keyspace.access_clock()), density_(keyspace.access().density()), order_(order) {}
+
+  // For all orders but kDensity.
+  double WorthOfMark(int64_t mark) const {
+    const auto access = static_cast<uint32_t>(mark);
+    if (order_ == Order::kIdle) return -static_cast<double>(clock_.IdleSeconds(access));
+    if (order_ == Order::kFrequency) return clock_.Frequency(access);
+    return order_ == Order::kExpiry ? static_cast<double>(mark) : 0;
+  }
+  double WorthOf(const Item& item) const {
+    constexpr size_t kTableBytes = 16;
+    if (order_ != Order::kDensity) return WorthOfMark(MarkOf(order_, item));
+    return density_->Worth({item.access()}, item.memory_bytes() + kTableBytes);
+  }
+  // Unlike the worth, it does not depend on the thread that computes it.
+  int64_t WarmthOf(const Item& item) const {
+    if (IsUseless(item, clock_.wall_ms())) return INT64_MIN;
+    if (order_ == Order::kExpiry) return item.expire_at_ms();
+    if (order_ == Order::kIdle) return clock_.wall_ms() / 1000 - clock_.IdleSeconds(item.access());
+    if (order_ != Order::kDensity) return static_cast<int64_t>(WorthOf(item));
+    const double hits_per_byte_second = WorthOf(item) * density_->ticks_per_second();
+    return std::lround(8 * std::log2(std::max(hits_per_byte_second, 1e-60)));
+  }
+
+ private:
+  const AccessClock& clock_;
+  const HitDensity* density_;
+  const Order order_;
+};
+
+std::optional<Evictor::Victim> Evictor::Next(Keyspace& keyspace, const EvictionPolicy& policy,
                                              uint64_t& random) {
+  if (const std::optional<Victim> victim = NextExpired(keyspace)) return victim;
   if (policy.order == Order::kNone) return std::nullopt;
   if (policy.order == Order::kRandom) return NextAtRandom(keyspace, policy.only_expiring, random);
-  while (Sample(keyspace, policy, random)) {
+  const int64_t now_ms = keyspace.access_clock()->wall_ms();
+  for (int round = 0; Sample(keyspace, policy, round < kLeasedSamplesMax, random); ++round) {
     while (!pool_.empty()) {
       taken_ = std::move(pool_.back());
       pool_.pop_back();
@@ -60,10 +113,51 @@ std::optional<Evictor::Victim> Evictor::Next(const Keyspace& keyspace, const Evi
       const Item* item = keyspace.database(taken_.database).Find(key);
       // Skip a key that was deleted or accessed since it was sampled.
       if (item == nullptr || MarkOf(policy.order, *item) != taken_.mark) continue;
-      return Victim{taken_.database, key};
+      if (policy.only_expiring && !item->expires()) continue;
+      if (round < kLeasedSamplesMax && item->is_leased(now_ms)) continue;
+      if (policy.order == Order::kDensity)
+        keyspace.access().density()->OnEvicted(key.hash, {item->access()});
+      return Victim{taken_.database, key, IsUseless(*item, now_ms)};
     }
   }
   return std::nullopt;
+}
+
+// Searches that find nothing become rarer, so that they cost little where no key has expired.
+std::optional<Evictor::Victim> Evictor::NextExpired(const Keyspace& keyspace) {
+  constexpr size_t kPauseMax = 32;
+  if (expired_.empty()) {
+    if (calls_to_search_ > 0) {
+      --calls_to_search_;
+      return std::nullopt;
+    }
+    FindExpired(keyspace);
+    search_pause_ = expired_.empty() ? std::min(search_pause_ + 1, kPauseMax) : 0;
+    calls_to_search_ = search_pause_ - std::min<size_t>(search_pause_, 4);
+  }
+  while (!expired_.empty()) {
+    taken_ = std::move(expired_.back());
+    expired_.pop_back();
+    const HashedKey key = keyspace.Hash(taken_.key);
+    const Item* item = keyspace.database(taken_.database).Find(key);
+    if (item != nullptr && IsUseless(*item, keyspace.access_clock()->wall_ms()))
+      return Victim{taken_.database, key, true};
+  }
+  return std::nullopt;
+}
+
+void Evictor::FindExpired(const Keyspace& keyspace) {
+  const size_t count = search_pause_ < 4 ? 64 : 16;
+  for (const int index : keyspace.databases_in_use()) {
+    const Database& database = keyspace.database(index);
+    if (database.expiring_size() == 0) continue;
+    const int64_t now_ms = keyspace.access_clock()->wall_ms();
+    uint64_t& cursor = CursorsOf(index).expired;
+    cursor = database.ScanExpiring(cursor, count, [&](const Item& item) {
+      if (IsUseless(item, now_ms))
+        expired_.push_back({.key = std::string(item.key()), .database = index});
+    });
+  }
 }
 
 // Samples about `count` adjacent keys. Each key must be equally likely to come first. Otherwise
@@ -81,63 +175,136 @@ void Evictor::Draw(const Database& database, bool only_expiring, size_t count, u
   std::rotate(drawn_.begin(), drawn_.begin() + first, drawn_.end());
 }
 
+// Continues where the last sample ended. Every key is then examined at regular intervals, which
+// finds the coldest ones sooner than random samples do.
+void Evictor::Sweep(const Database& database, bool only_expiring, size_t count, uint64_t& cursor) {
+  const auto take = [this](const Item& item) { drawn_.push_back(&item); };
+  drawn_.clear();
+  while (drawn_.empty()) {
+    cursor = only_expiring ? database.ScanExpiring(cursor, count, take)
+                           : database.Scan(cursor, count, take);
+  }
+}
+
 std::optional<Evictor::Victim> Evictor::NextAtRandom(const Keyspace& keyspace, bool only_expiring,
                                                      uint64_t& random) {
   const std::span<const int> databases = keyspace.databases_in_use();
-  for (size_t i = 0; i < databases.size(); ++i) {
+  const int64_t now_ms = keyspace.access_clock()->wall_ms();
+  int leased = 0;
+  for (size_t empty = 0; empty < databases.size();) {
     next_database_ = (next_database_ + 1) % databases.size();
     const int index = databases[next_database_];
     const Database& database = keyspace.database(index);
-    if (SizeOf(database, only_expiring) == 0) continue;
+    empty = SizeOf(database, only_expiring) == 0 ? empty + 1 : 0;
+    if (empty != 0) continue;
     Draw(database, only_expiring, 1, random);
-    taken_.key = drawn_.front()->key();
-    return Victim{index, keyspace.Hash(taken_.key)};
+    const Item& item = *drawn_.front();
+    if (item.is_leased(now_ms) && ++leased <= kLeasedSamplesMax) continue;
+    taken_.key = item.key();
+    return Victim{index, keyspace.Hash(taken_.key), IsUseless(item, now_ms)};
   }
   return std::nullopt;
 }
 
-// Returns false if no key can be evicted.
-bool Evictor::Sample(const Keyspace& keyspace, const EvictionPolicy& policy, uint64_t& random) {
+// Returns false if no key can be evicted. Order::kDensity takes twice the policy's samples.
+bool Evictor::Sample(Keyspace& keyspace, const EvictionPolicy& policy, bool spares_leased,
+                     uint64_t& random) {
+  const Scale scale(keyspace, policy.order);
+  const bool learns = policy.order == Order::kDensity;
+  const float ticks = learns ? keyspace.access().OnSample(policy.only_expiring) : 0;
+  const int64_t now_ms = keyspace.access_clock()->wall_ms();
+  if (!learns) {
+    for (Candidate& candidate : pool_) candidate.worth = scale.WorthOfMark(candidate.mark);
+  }
   bool any = false;
   for (const int index : keyspace.databases_in_use()) {
     const Database& database = keyspace.database(index);
-    if (SizeOf(database, policy.only_expiring) == 0) continue;
+    const size_t keys = SizeOf(database, policy.only_expiring);
+    if (keys == 0) continue;
     any = true;
-    Draw(database, policy.only_expiring, policy.samples, random);
-    for (const Item* item : drawn_) Offer(keyspace, policy.order, index, *item);
+    if (learns) {
+      Sweep(database, policy.only_expiring, 2 * policy.samples, CursorsOf(index).sample);
+    } else {
+      Draw(database, policy.only_expiring, policy.samples, random);
+    }
+    const float key_ticks = ticks * static_cast<float>(keys) / static_cast<float>(drawn_.size());
+    for (const Item* item : drawn_) {
+      if (key_ticks > 0) keyspace.access().density()->OnSampled({item->access()}, key_ticks);
+      const double worth = scale.WorthOf(*item);
+      if (pool_.size() == kPoolMax && worth >= pool_.front().worth) continue;
+      if (spares_leased && item->is_leased(now_ms)) continue;
+      Offer(keyspace, index, *item, MarkOf(policy.order, *item), worth);
+    }
   }
   return any;
 }
 
-void Evictor::Offer(const Keyspace& keyspace, Order order, int database, const Item& item) {
-  const AccessClock& clock = *keyspace.access_clock();
-  const int64_t mark = MarkOf(order, item);
-  const int64_t worth = EvictionScore(order, mark, clock);
-  const auto position = std::find_if(pool_.begin(), pool_.end(), [&](const Candidate& candidate) {
-    return EvictionScore(order, candidate.mark, clock) >= worth;
-  });
-  const bool full = pool_.size() == kPoolMax;
-  if (full && position == pool_.begin()) return;
-  const uint64_t hash = keyspace.Hash(item.key()).hash;
+// If the pool is full, the item must be worth less than its first candidate.
+void Evictor::Offer(const Keyspace& keyspace, int database, const Item& item, int64_t mark,
+                    double worth) {
   const auto is_same = [&](const Candidate& candidate) {
-    return candidate.hash == hash && candidate.database == database && candidate.key == item.key();
+    return candidate.mark == mark && candidate.database == database && candidate.key == item.key();
   };
-  if (std::any_of(pool_.begin(), pool_.end(), is_same)) return;
+  if (std::ranges::any_of(pool_, is_same)) return;
+  auto to =
+      std::ranges::find_if(pool_, [&](const Candidate& other) { return other.worth <= worth; });
   // Drop the worst candidate and reuse its string.
   Candidate fresh;
-  auto to = position;
-  if (full) {
+  if (pool_.size() == kPoolMax) {
     fresh = std::move(pool_.front());
-    std::move(pool_.begin() + 1, position, pool_.begin());
-    to = position - 1;
+    to = std::move(pool_.begin() + 1, to, pool_.begin());
   } else {
-    to = pool_.insert(position, Candidate());
+    to = pool_.insert(to, Candidate());
   }
   fresh.key.assign(item.key());
-  fresh.hash = hash;
+  fresh.hash = keyspace.Hash(item.key()).hash;
   fresh.database = database;
   fresh.mark = mark;
+  fresh.worth = worth;
   *to = std::move(fresh);
+}
+
+Evictor::Cursors& Evictor::CursorsOf(int database) {
+  const auto index = static_cast<size_t>(database);
+  if (index >= cursors_.size()) cursors_.resize(index + 1);
+  return cursors_[index];
+}
+
+MemoryLayers Evictor::Survey(const Keyspace& keyspace, const EvictionPolicy& policy,
+                             uint64_t& random) {
+  constexpr size_t kSampleKeys = 64;
+  if (policy.order == Order::kNone) return {};
+  size_t keys = 0;
+  for (const int index : keyspace.databases_in_use())
+    keys += SizeOf(keyspace.database(index), policy.only_expiring);
+  if (keys == 0) return {};
+
+  const Scale scale(keyspace, policy.order);
+  std::vector<MemoryLayer> sample;
+  uint64_t bytes = 0;
+  for (const int index : keyspace.databases_in_use()) {
+    const Database& database = keyspace.database(index);
+    const size_t size = SizeOf(database, policy.only_expiring);
+    if (size == 0) continue;
+    const size_t first = sample.size();
+    const size_t table_bytes = database.table_bytes() / database.size();
+    const size_t count = (kSampleKeys * size + keys - 1) / keys;
+    // A visit ends at the end of the table. In a small table, a key may be sampled twice.
+    while (sample.size() - first < std::min(count, size)) {
+      VisitSome(database, policy.only_expiring, count, random, [&](const Item& item) {
+        sample.push_back({scale.WarmthOf(item), item.memory_bytes() + table_bytes});
+      });
+    }
+    uint64_t estimated_bytes = 0;
+    for (MemoryLayer& key : std::span(sample).subspan(first)) {
+      key.bytes = key.bytes * size / (sample.size() - first);
+      estimated_bytes += key.bytes;
+    }
+    const uint64_t all_bytes = database.item_bytes() + database.table_bytes();
+    bytes += size == database.size() ? all_bytes : std::min(estimated_bytes, all_bytes);
+  }
+  std::ranges::sort(sample, {}, &MemoryLayer::warmth);
+  return LayersOf(sample, bytes);
 }
 
 }  // namespace storage

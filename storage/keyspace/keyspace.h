@@ -196,9 +196,11 @@ class Keyspace {
   void set_observer(ChangeObserver* observer) { state_.observer = observer; }
   // The clock records accesses for eviction and must outlive this. Writing a whole value is an
   // access.
-  void set_access_clock(const AccessClock* clock) { state_.access = clock; }
-  const AccessClock* access_clock() const { return state_.access; }
-  void Touch(Item& item) { state_.Touch(item); }
+  void set_access_clock(const AccessClock* clock) { state_.access.set_clock(clock); }
+  const AccessClock* access_clock() const { return state_.access.clock(); }
+  AccessRecorder& access() { return state_.access; }
+  const AccessRecorder& access() const { return state_.access; }
+  void Touch(Item& item, int database = 0) { state_.access.OnFound(item, database); }
 
  private:
   friend class CaptureWalk;

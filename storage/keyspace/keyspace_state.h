@@ -6,7 +6,7 @@
 #include <memory>
 #include <vector>
 
-#include "storage/keyspace/access_clock.h"
+#include "storage/keyspace/access_recorder.h"
 #include "storage/keyspace/database_numbers.h"
 #include "storage/keyspace/item.h"
 #include "storage/keyspace/table.h"
@@ -82,12 +82,7 @@ struct KeyspaceState {
   ChangeObserver* observer = nullptr;
   UndoLog* undo = nullptr;
   std::unique_ptr<Garbage> garbage;
-  const AccessClock* access = nullptr;  // Null if accesses are not recorded.
-  uint64_t access_random = 1;           // Generator state, used only by `access`.
-
-  void Touch(Item& item) {
-    if (access != nullptr) access->Touch(item, access_random);
-  }
+  AccessRecorder access;
 
   // Each capture begins a new epoch, and an item carries the epoch of its last change. An item of
   // an earlier epoch is dirty until the capture reads it and sets 0 (clean). This distinguishes

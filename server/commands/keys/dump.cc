@@ -56,15 +56,14 @@ std::optional<RestoreOptions> ParseRestoreOptions(Call& call) {
   return options;
 }
 
-// Restores the key's LRU or LFU state. It is not part of the data, so it is not logged.
+// Restores the key's idle time or frequency. It is not part of the data, so it is not logged.
 void SetAccess(Call& call, storage::Item& item, const RestoreOptions& options) {
   const storage::AccessClock* clock = call.keyspace().access_clock();
   if (clock == nullptr) return;
-  const uint32_t now = clock->OfNew();
-  if (clock->counts && options.counter) {
-    item.set_access((now & 0xffff00) | static_cast<uint32_t>(*options.counter));
-  } else if (!clock->counts && options.idle_s) {
-    item.set_access((now - static_cast<uint32_t>(*options.idle_s)) & 0xffffff);
+  if (clock->counts() && options.counter) {
+    item.set_access(clock->WithFrequency(static_cast<uint32_t>(*options.counter)));
+  } else if (!clock->counts() && options.idle_s) {
+    item.set_access((clock->OfNew() - static_cast<uint32_t>(*options.idle_s)) & 0xffffff);
   }
 }
 

@@ -231,7 +231,7 @@ void ObjectFreq(Call& call) {
   const storage::Item* item = call.Find(call.args[2]);
   if (item == nullptr) return call.reply.Null();
   const storage::AccessClock* clock = call.keyspace().access_clock();
-  if (clock == nullptr || !clock->counts) {
+  if (clock == nullptr || !clock->counts()) {
     return call.reply.Error(
         "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note "
         "that when switching between policies at runtime LRU and LFU data will take some time to "
@@ -245,7 +245,11 @@ void ObjectIdleTime(Call& call) {
   const storage::Item* item = call.Find(call.args[2]);
   if (item == nullptr) return call.reply.Null();
   const storage::AccessClock* clock = call.keyspace().access_clock();
-  if (clock != nullptr && clock->counts) {
+  if (clock != nullptr && clock->kind == storage::AccessClock::Kind::kDensity) {
+    return call.reply.Error(
+        "ERR An LHD maxmemory policy is selected, idle time not tracked. Use OBJECT FREQ.");
+  }
+  if (clock != nullptr && clock->counts()) {
     return call.reply.Error(
         "ERR An LFU maxmemory policy is selected, idle time not tracked. Please note that when "
         "switching between policies at runtime LRU and LFU data will take some time to adjust.");

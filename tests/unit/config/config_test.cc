@@ -208,7 +208,7 @@ TEST_CASE("config: a fault is refused with its file and line") {
         "Invalid client class specified in buffer limit configuration.");
   CHECK(error("seeds a:1,b") == "seed 'b' is not host:port");
   CHECK(error("seeds ::1:7000") == "seed '::1:7000' is not host:port");
-  CHECK(Contains(error("maxmemory-policy lru"), "volatile-ttl, allkeys-lru"));
+  CHECK(Contains(error("maxmemory-policy lru"), "volatile-lhd, allkeys-lru"));
   CHECK(error("activedefrag maybe") ==
         "only 'no' is accepted: values lie where the allocator puts them, and are not moved");
   CHECK(error("repl-backlog-size x") == not_memory);

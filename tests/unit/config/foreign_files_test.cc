@@ -144,16 +144,15 @@ TEST_CASE("foreign files: a setting without effect is named once, with the reaso
 
 TEST_CASE("foreign files: values that Redis takes and this server does not have are replaced") {
   const Config config = FromText(
-      "maxmemory-policy allkeys-lrm\ndatabases 5000\nproto-max-bulk-len 3gb\n"
+      "databases 5000\nproto-max-bulk-len 3gb\n"
       "tls-protocols \"TLSv1.1 TLSv1.2\"\nnotify-keyspace-events KEAo\nio-threads 200\n");
-  CHECK(ValueOf(config, "maxmemory-policy") == "allkeys-lru");
   CHECK(ValueOf(config, "databases") == "1024");
   CHECK(ValueOf(config, "proto-max-bulk-len") == "2147483647");
   CHECK(ValueOf(config, "tls-protocols") == "TLSv1.2");
   CHECK(ValueOf(config, "notify-keyspace-events") == "AKE");
   CHECK(ValueOf(config, "threads") == "128");
   const std::string warnings = AllWarnings(config);
-  CHECK(std::ranges::count(warnings, '\n') == 6);
+  CHECK(std::ranges::count(warnings, '\n') == 5);
   CHECK(warnings.find("'databases 5000' is taken as '1024': more is not supported") !=
         std::string::npos);
   CHECK(FaultOfText("tls-protocols TLSv1\n").find("is not one of") != std::string::npos);

@@ -73,7 +73,7 @@ TEST_CASE("rdb file: idle time and frequency apply to the next key only") {
   RedisData data = Loaded(LoadBytes(file, {.access_clock = clock}));
   CHECK(clock.IdleSeconds(ItemOf(data, "a").access()) == 40);
   CHECK(clock.IdleSeconds(ItemOf(data, "b").access()) == 0);
-  clock.counts = true;
+  clock.kind = storage::AccessClock::Kind::kFrequency;
   data = Loaded(LoadBytes(file, {.access_clock = clock}));
   CHECK(clock.Frequency(ItemOf(data, "a").access()) == 63);
   CHECK(clock.Frequency(ItemOf(data, "b").access()) == 5);

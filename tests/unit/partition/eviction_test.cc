@@ -16,7 +16,7 @@ struct Leader {
     REQUIRE(partition().serving());
     partition().keyspace().set_access_clock(&clock);
     partition().eviction().SetPolicy(policy, keys_at_once);
-    partition().eviction().set_memory_max(kMemoryMax);
+    partition().eviction().SetAllowance({.bytes_max = kMemoryMax});
   }
   Partition& partition() { return node.host->partition(); }
   // Writes `keys` new keys and returns how many were refused.
@@ -67,7 +67,7 @@ TEST_CASE("maxmemory: a volatile policy leaves keys without an expiry, and refus
 TEST_CASE("maxmemory: a command does not wait for more than a few keys to go") {
   Leader leader({.order = Order::kIdle}, /*keys_at_once=*/10);
   leader.Fill(5000);
-  leader.partition().eviction().set_memory_max(kMemoryMax / 4);
+  leader.partition().eviction().SetAllowance({.bytes_max = kMemoryMax / 4});
   const uint64_t before = leader.partition().state().key_counts().evicted;
   CHECK(leader.Fill(1) == 0);
   // A deferred command is admitted twice.
@@ -82,7 +82,8 @@ TEST_CASE("maxmemory: evicted keys have changed for those who watch them") {
   leader.node.Submit({"SET", "watched", "v"});
   auto watcher = std::make_shared<WatchState>();
   leader.partition().watches().Watch(0, "watched", watcher);
-  leader.partition().eviction().set_memory_max(leader.partition().keyspace().memory_bytes() - 1);
+  leader.partition().eviction().SetAllowance(
+      {.bytes_max = leader.partition().keyspace().memory_bytes() - 1});
   CHECK(leader.partition().eviction().EvictSome());
   CHECK(watcher->dirty.load());
   leader.node.host->Flush();

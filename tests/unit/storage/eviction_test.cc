@@ -12,7 +12,7 @@ using Order = EvictionPolicy::Order;
 
 struct Store {
   explicit Store(bool counts = false) : keyspace(1) {
-    clock.counts = counts;
+    clock.kind = counts ? AccessClock::Kind::kFrequency : AccessClock::Kind::kRecency;
     clock.SetTime(now_ms);
     keyspace.set_access_clock(&clock);
   }

@@ -1,0 +1,25 @@
+// What a node tells its peers about its memory, for memory_plan.h.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "storage/keyspace/memory_layers.h"
+
+namespace server {
+
+struct ReplicaMemory {
+  uint32_t partition = 0;
+  bool leads = false;
+  uint64_t bytes = 0;
+  storage::MemoryLayers layers = {};
+  bool operator==(const ReplicaMemory&) const = default;
+};
+
+struct MemoryShares {
+  uint64_t budget = 0;  // For all its replicas together. 0 means no limit.
+  std::vector<ReplicaMemory> replicas;
+  bool operator==(const MemoryShares&) const = default;
+};
+
+}  // namespace server

@@ -1,0 +1,44 @@
+#include "storage/keyspace/access_recorder.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/little_endian.h"
+#include "storage/keyspace/keyspace.h"
+
+namespace storage {
+
+std::string AccessRecorder::TakeHints(size_t bytes_max) {
+  hint_bytes_max_ = bytes_max;
+  return std::exchange(hints_, {});
+}
+
+// A hint, little-endian:
+//   database u16 | AccessClock::HistoryOf u8 | key size u16 | key
+void AccessRecorder::AddHint(const Item& item, int database, uint32_t before) {
+  constexpr int kFineTimeBits = 6;  // Under LHD, a hot key's bits change with every tick.
+  const bool is_minor =
+      clock_->kind == AccessClock::Kind::kDensity && (before ^ item.access()) >> kFineTimeBits == 0;
+  if (is_minor || item.key().size() > UINT16_MAX) return;
+  base::PutInteger(static_cast<uint16_t>(database), hints_);
+  base::PutInteger(clock_->HistoryOf(item.access()), hints_);
+  base::PutInteger(static_cast<uint16_t>(item.key().size()), hints_);
+  hints_ += item.key();
+}
+
+void ApplyAccessHints(std::string_view hints, Keyspace& keyspace) {
+  const AccessClock* clock = keyspace.access_clock();
+  if (clock == nullptr || clock->kind == AccessClock::Kind::kModification) return;
+  base::Reader in(hints);
+  while (!in.AtEnd()) {
+    const int database = in.Take<uint16_t>();
+    const auto history = in.Take<uint8_t>();
+    const std::string_view key = in.TakeBytes(in.Take<uint16_t>());
+    if (!in.ok()) return;
+    if (!std::ranges::binary_search(keyspace.databases_in_use(), database)) continue;
+    if (Item* item = keyspace.database(database).Find(keyspace.Hash(key)))
+      item->set_access(clock->WithHistory(history));
+  }
+}
+
+}  // namespace storage

@@ -1,0 +1,85 @@
+// Keeps the access bits of one keyspace's items up to date, in the way that the eviction policy
+// needs. Without a clock it records nothing.
+//
+// Followers see no reads. A leader therefore collects hints about the keys that were read, and its
+// followers apply them. Hints are no part of the data, and may be lost.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "storage/keyspace/access_clock.h"
+#include "storage/keyspace/hit_density.h"
+#include "storage/keyspace/item.h"
+
+namespace storage {
+
+class Keyspace;
+
+class AccessRecorder {
+ public:
+  // Both must outlive their use here. Only a partition's own keyspace has a HitDensity.
+  void set_clock(const AccessClock* clock) { clock_ = clock; }
+  void set_density(HitDensity* density) { density_ = density; }
+  const AccessClock* clock() const { return clock_; }
+  HitDensity* density() const { return density_; }
+
+  void OnAdded(Item& item, uint64_t hash) {
+    if (clock_ != nullptr)
+      item.set_access(learns() ? density_->OnAdded(hash).bits : clock_->OfNew());
+  }
+  void OnLoaded(Item& item) const {
+    if (clock_ != nullptr) item.set_access(clock_->OfNew());
+  }
+  // A command has looked the item up.
+  void OnFound(Item& item, int database) {
+    if (clock_ == nullptr || clock_->kind == AccessClock::Kind::kModification) return;
+    const uint32_t before = item.access();
+    const uint32_t after = Used(item);
+    if (after == before) return;  // Avoid memory writes on reads.
+    item.set_access(after);
+    if (hints_.size() < hint_bytes_max_) AddHint(item, database, before);
+  }
+  void OnOverwritten(Item& item) {
+    if (clock_ != nullptr) item.set_access(Used(item));
+  }
+  // The item changes in place, after a lookup.
+  void OnModified(Item& item) const {
+    if (clock_ != nullptr && clock_->kind == AccessClock::Kind::kModification)
+      item.set_access(clock_->OfNew());
+  }
+
+  // Eviction takes a sample of all keys, or of those with a deadline. Returns the ticks that the
+  // sample stands for. Requires a HitDensity.
+  float OnSample(bool only_expiring) {
+    observes_all_ = !only_expiring;
+    return observation_.OnSample(density_->now());
+  }
+
+  // Returns the hints since the last call, and collects about `bytes_max` until the next.
+  std::string TakeHints(size_t bytes_max);
+
+ private:
+  bool learns() const { return clock_->kind == AccessClock::Kind::kDensity && density_ != nullptr; }
+  uint32_t Used(const Item& item) {
+    if (!learns()) return clock_->Used(item.access(), random_);
+    const bool observed = observation_.active(density_->now()) && (observes_all_ || item.expires());
+    return density_->OnHit({item.access()}, observed).bits;
+  }
+  void AddHint(const Item& item, int database, uint32_t before);
+
+  const AccessClock* clock_ = nullptr;
+  HitDensity* density_ = nullptr;
+  uint64_t random_ = 1;
+  HitDensity::Observation observation_;
+  bool observes_all_ = true;
+  size_t hint_bytes_max_ = 0;
+  std::string hints_;
+};
+
+// Applies the result of another replica's TakeHints. The bytes are untrusted.
+void ApplyAccessHints(std::string_view hints, Keyspace& keyspace);
+
+}  // namespace storage
