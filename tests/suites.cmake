@@ -61,8 +61,8 @@ if(NOT LOOM_SANITIZE)  # A sanitizer's own memory would count.
   loom_test(nightly.memory 7200 ${memory_check})
 endif()
 
-foreach(area busy databases failover leases one_server order partitions sentinel settings spanning spanning_scripts
-        statistics streams views)
+foreach(area busy databases eviction failover leases one_server order partitions sentinel settings spanning
+        spanning_scripts statistics streams views)
   loom_test(replicated.${area} 300 ${python} tests/replicated/test_${area}.py ${server})
 endforeach()
 loom_test(nightly.busy 3600 ${python} tests/replicated/test_busy.py ${server} --full)

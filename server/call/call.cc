@@ -59,7 +59,9 @@ storage::Item* Call::FindEvenHidden(const storage::HashedKey& key) {
   if (item != nullptr) return item;
   item = db().Find(key);
   if (item == nullptr || !item->hidden()) return nullptr;
-  if (context_.touches) context_.keyspace.Touch(*item);
+  // A lease without a value is no hit. Otherwise storing the value would count as a second use.
+  if (context_.touches && item->value_size() != 0)
+    context_.keyspace.Touch(*item, context_.database);
   return item;
 }
 

@@ -79,7 +79,9 @@ void PlanFor(const MemoryShares& node, std::span<const ReplicaMemory> known,
     const auto free_bytes = static_cast<uint64_t>(std::max<int64_t>(room, 0));
     plan.growth = std::min(plan.growth, free_bytes / (2 * held.size()));
     plan.cut = std::max(plan.cut, cuts[partition]);
-    plan.hopeless = plan.hopeless || room + static_cast<int64_t>(found) < 0;
+    const int64_t room_after = room + static_cast<int64_t>(found);
+    plan.restores_reserve = plan.restores_reserve && room_after >= reserve;
+    plan.hopeless = plan.hopeless || room_after < 0;
   }
 }
 

@@ -21,6 +21,7 @@ struct PartitionPlan {
   int64_t reserve = 0;
   uint64_t growth = UINT64_MAX;  // The partition's part of the room.
   uint64_t cut = 0;              // The bytes to evict from it.
+  bool restores_reserve = true;  // There is enough to evict.
   bool hopeless = false;         // A node exceeds its budget whatever is evicted.
 };
 

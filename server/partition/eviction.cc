@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <string_view>
 
+#include "base/random.h"
+
 namespace server {
 
 void Eviction::SetPolicy(const storage::EvictionPolicy& policy, size_t keys_at_once) {
@@ -32,7 +34,12 @@ bool Eviction::CutSome() {
   if (state_.paused() || !state_.CanPropose()) return false;
   for (int i = 0; i < kKeysMax && allowance_.cut != 0; ++i) {
     const uint64_t before = state_.keyspace().memory_bytes();
-    const Outcome outcome = EvictOne();
+    // A cut of less than a key is rounded at random, or every partition would give up a whole one.
+    const uint64_t key_bytes = before / std::max<size_t>(state_.keyspace().size(), 1);
+    const bool is_rounded_off =
+        allowance_.cut < key_bytes &&
+        base::NextRandom(state_.random_state()) % key_bytes >= allowance_.cut;
+    const Outcome outcome = is_rounded_off ? Outcome::kNoKey : EvictOne();
     if (outcome == Outcome::kNoKey) allowance_.cut = 0;
     if (outcome != Outcome::kEvicted) return false;
     const uint64_t freed = before - std::min(before, state_.keyspace().memory_bytes());
@@ -62,6 +69,7 @@ Eviction::Outcome Eviction::EvictOne() {
   const auto before = static_cast<int64_t>(keyspace.memory_bytes());
   keyspace.database(victim->database).Delete(victim->key);
   survey_credit_bytes_ -= before - static_cast<int64_t>(keyspace.memory_bytes());
+  if (victim->hidden) return Outcome::kEvicted;  // Clients already know that the key is gone.
   if (victim->expired) {
     notifier_.OnKeyEvent(KeyEvent::kExpired, "expired", victim->database, victim->key.key);
     ++state_.key_counts().expired;

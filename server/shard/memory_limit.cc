@@ -168,15 +168,18 @@ void MemoryLimit::Apply(const PartitionPlan& plan, PartitionHost& host, bool has
     limit = std::min(before, bytes);
   }
   partition.eviction().SetAllowance(
-      {.bytes_max = limit, .cut = plan.cut, .others_make_room = !plan.hopeless});
+      {.bytes_max = limit, .cut = plan.cut, .others_make_room = plan.restores_reserve});
 }
 
 // Lets a partition grow at the cost of colder ones, as fast as its clients write.
 void MemoryLimit::OnLimitReached(PartitionHost& host) {
-  if (!UsesPlan()) return;
   Partition& partition = host.partition();
-  const Account& account = AccountOf(host);
   const uint64_t limit = partition.eviction().allowance().bytes_max;
+  if (!UsesPlan()) {
+    if (limit == 0) Share();  // It is left from a plan, or from OnOpened.
+    return;
+  }
+  const Account& account = AccountOf(host);
   const bool may_overdraw =
       !account.plan.hopeless && !account.overdrawn && IsFarOver(partition, limit, account.plan);
   if (account.plan.room <= account.plan.reserve / 4 && !may_overdraw) return;

@@ -117,7 +117,7 @@ std::optional<Evictor::Victim> Evictor::Next(Keyspace& keyspace, const EvictionP
       if (round < kLeasedSamplesMax && item->is_leased(now_ms)) continue;
       if (policy.order == Order::kDensity)
         keyspace.access().density()->OnEvicted(key.hash, {item->access()});
-      return Victim{taken_.database, key, IsUseless(*item, now_ms)};
+      return Victim{taken_.database, key, IsUseless(*item, now_ms), item->hidden()};
     }
   }
   return std::nullopt;
@@ -141,7 +141,7 @@ std::optional<Evictor::Victim> Evictor::NextExpired(const Keyspace& keyspace) {
     const HashedKey key = keyspace.Hash(taken_.key);
     const Item* item = keyspace.database(taken_.database).Find(key);
     if (item != nullptr && IsUseless(*item, keyspace.access_clock()->wall_ms()))
-      return Victim{taken_.database, key, true};
+      return Victim{taken_.database, key, true, item->hidden()};
   }
   return std::nullopt;
 }
@@ -201,7 +201,7 @@ std::optional<Evictor::Victim> Evictor::NextAtRandom(const Keyspace& keyspace, b
     const Item& item = *drawn_.front();
     if (item.is_leased(now_ms) && ++leased <= kLeasedSamplesMax) continue;
     taken_.key = item.key();
-    return Victim{index, keyspace.Hash(taken_.key), IsUseless(item, now_ms)};
+    return Victim{index, keyspace.Hash(taken_.key), IsUseless(item, now_ms), item.hidden()};
   }
   return std::nullopt;
 }

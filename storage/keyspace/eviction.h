@@ -32,6 +32,7 @@ class Evictor {
     int database = 0;
     HashedKey key;  // Valid until the next call.
     bool expired = false;
+    bool hidden = false;  // See Item::hidden.
   };
 
   // Drops the candidates. Call it when the policy or the keyspace changes.

@@ -12,7 +12,7 @@ constexpr uint32_t kTurnover = HitDensity::kTurnoverTicks;
 
 // The first age of a range; the inverse of AgeIndex.
 constexpr double FirstAge(size_t index) {
-  return static_cast<double>(index < 4 ? index : (2 + index % 2) << (index / 2 - 1));
+  return static_cast<double>(index < 4 ? index : (4 + index % 4) << (index / 4 - 1));
 }
 
 constexpr double WidthOf(size_t index) { return FirstAge(index + 1) - FirstAge(index); }
@@ -20,7 +20,7 @@ constexpr double WidthOf(size_t index) { return FirstAge(index + 1) - FirstAge(i
 // The chance of a hit within a range of ages, before anything is known. It orders keys by uses
 // divided by age.
 double AssumedChance(size_t uses, size_t index) {
-  return std::min(0.5, 0.1 * static_cast<double>(uses + 1) * WidthOf(index) /
+  return std::min(0.5, 0.2 * static_cast<double>(uses + 1) * WidthOf(index) /
                            (FirstAge(index) + kTurnover / 16.0));
 }
 
@@ -44,7 +44,7 @@ float HitDensity::Observation::OnSample(uint32_t now) {
 }
 
 void HitDensity::SetPopulation(const Population& population) {
-  constexpr size_t kBytesPerSlot = 128;  // The table takes 3 % unless the keys are very small.
+  constexpr size_t kBytesPerSlot = 100;  // The table takes 4 % unless the keys are very small.
   keys_ = population.keys;
   const size_t slots = std::clamp(population.led_bytes / kBytesPerSlot, population.led_keys,
                                   3 * population.led_keys);
@@ -113,12 +113,12 @@ void HitDensity::OnEvicted(uint64_t hash, UseMark mark) {
   if (++evictions_ < evictions_to_learn_) return;
   Learn();
   evictions_to_learn_ =
-      std::min(2 * evictions_to_learn_, std::clamp<size_t>(keys_ / 4, 1024, 16384));
+      std::min(2 * evictions_to_learn_, std::clamp<size_t>(keys_ / 4, 2048, 16384));
 }
 
 // A class with few observations borrows from the classes with the same number of uses.
 void HitDensity::Learn() {
-  constexpr double kMemoryTurnovers = 12;
+  constexpr double kMemoryTurnovers = 20;
   const double turnovers = static_cast<double>(std::exchange(evictions_, 0)) /
                            static_cast<double>(std::max(keys_, kScaleKeysMin));
   const double kept = std::max(1 - turnovers / kMemoryTurnovers, 0.9);
@@ -131,10 +131,10 @@ void HitDensity::Learn() {
         sum.hits += cells_[first + gap][age].hits;
         sum.exposure += cells_[first + gap][age].exposure;
       }
-      const double common = Blend(sum.hits, sum.exposure, age, AssumedChance(uses, age), 16);
+      const double common = Blend(sum.hits, sum.exposure, age, AssumedChance(uses, age), 128);
       for (size_t gap = 0; gap < UseMark::kGaps; ++gap) {
         Cell& cell = cells_[first + gap][age];
-        chances[gap][age] = Blend(cell.hits, cell.exposure, age, common, 32);
+        chances[gap][age] = Blend(cell.hits, cell.exposure, age, common, 256);
         cell = {cell.hits * kept, cell.exposure * kept};
       }
     }
@@ -144,7 +144,7 @@ void HitDensity::Learn() {
 
 // A key need not stay until its hit. Its density is that of the best age at which to give up.
 void HitDensity::SetDensities(size_t key_class, const Rates& chances) {
-  constexpr size_t kRangesAhead = 12;
+  constexpr size_t kRangesAhead = 20;
   for (size_t age = AgeIndex(kYoungTicks); age < kAges; ++age) {
     // On average, a key is in the middle of its range.
     double hits = chances[age] / 2;

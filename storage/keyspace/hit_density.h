@@ -10,6 +10,7 @@
 // of one thread, so that many small partitions learn as fast as one large one.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <bit>
 #include <cstddef>
@@ -81,7 +82,7 @@ class HitDensity {
 
  private:
   static constexpr int kFractionBits = 32;
-  static constexpr size_t kAges = size_t{2} * UseMark::kTimeBits;
+  static constexpr size_t kAges = 64;
   static constexpr uint32_t kYoungTicks = 8;
   static constexpr float kYoungWorth = 1;
 
@@ -91,11 +92,10 @@ class HitDensity {
   };
   using Rates = std::array<double, kAges>;
 
-  // Two ranges for each power of two.
+  // Four ranges for each power of two. The last range also has all higher ages.
   static size_t AgeIndex(uint32_t age) {
-    if (age < 4) return age;
-    const auto shift = static_cast<uint32_t>(std::bit_width(age)) - 2;
-    return 2 * shift + (age >> shift);
+    const auto shift = static_cast<uint32_t>(std::bit_width(age | 4)) - 3;
+    return std::min<size_t>(4 * shift + (age >> shift), kAges - 1);
   }
 
   void Advance(uint64_t step) {

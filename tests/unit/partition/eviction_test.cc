@@ -77,6 +77,21 @@ TEST_CASE("maxmemory: a command does not wait for more than a few keys to go") {
   leader.node.host->Flush();
 }
 
+TEST_CASE("maxmemory: a partition asks for room before it evicts, and gives up its cut") {
+  Leader leader({.order = Order::kIdle});
+  Eviction& eviction = leader.partition().eviction();
+  eviction.set_on_limit([&eviction] { eviction.SetAllowance({.bytes_max = 2 * kMemoryMax}); });
+  leader.Fill(10'000);
+  CHECK(leader.partition().state().key_counts().evicted == 0);
+  const uint64_t before = leader.partition().keyspace().memory_bytes();
+  eviction.SetAllowance({.bytes_max = before, .cut = 50'000});
+  while (eviction.allowance().cut != 0 && eviction.CutSome()) {
+  }
+  CHECK(before - leader.partition().keyspace().memory_bytes() > 49'000);
+  CHECK(eviction.allowance().bytes_max == leader.partition().keyspace().memory_bytes());
+  leader.node.host->Flush();
+}
+
 TEST_CASE("maxmemory: evicted keys have changed for those who watch them") {
   Leader leader({.order = Order::kRandom});
   leader.node.Submit({"SET", "watched", "v"});

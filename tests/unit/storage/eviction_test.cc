@@ -5,6 +5,8 @@
 #include <set>
 #include <string>
 
+#include "storage/keyspace/note.h"
+
 namespace storage {
 namespace {
 
@@ -124,6 +126,86 @@ TEST_CASE("eviction: without a policy nothing goes") {
   Store store;
   store.Put("a");
   CHECK(store.Evict({}).empty());
+}
+
+TEST_CASE("eviction: expired keys go before live ones under every policy") {
+  for (const Order order : {Order::kNone, Order::kIdle, Order::kFrequency, Order::kRandom}) {
+    Store store;
+    for (int i = 0; i < 1000; ++i) store.Put("live" + std::to_string(i));
+    store.Pass(60'000);
+    for (int i = 0; i < 1000; ++i)
+      store.Put((i % 10 == 0 ? "expired" : "later") + std::to_string(i), 0,
+                store.now_ms + (i % 10 == 0 ? 1 : 9000));
+    store.Pass(1);
+    for (int i = 0; i < 80; ++i) REQUIRE(store.Evict({.order = order}).starts_with("expired"));
+  }
+}
+
+TEST_CASE("eviction: a leased key goes last") {
+  for (const Order order : {Order::kIdle, Order::kRandom}) {
+    Store store;
+    store.keyspace.database(0).Hide(store.keyspace.Hash("leased"),
+                                    {.lease = {1, store.now_ms + 90'000}});
+    store.Pass(60'000);
+    for (int i = 0; i < 20; ++i) store.Put(std::to_string(i));
+    for (int i = 0; i < 20; ++i) REQUIRE(store.Evict({.order = order}) != "leased");
+    CHECK(store.Evict({.order = order}) == "leased");
+  }
+}
+
+TEST_CASE("eviction: under LRM only a change keeps a key") {
+  Store store;
+  store.clock.kind = AccessClock::Kind::kModification;
+  Database& database = store.keyspace.database(0);
+  for (const char* key : {"set", "appended", "expiring", "read"}) {
+    store.Put(key);
+    store.Pass(5000);
+  }
+  store.Put("set");
+  database.WriteString(store.keyspace.Hash("appended"), 1, "w");
+  const HashedKey expiring = store.keyspace.Hash("expiring");
+  database.SetExpiry(database.Find(expiring), expiring, store.now_ms + 9000);
+  store.Pass(5000);
+  store.keyspace.Touch(*database.Find(store.keyspace.Hash("read")));
+  CHECK(store.Evict({.order = Order::kIdle, .samples = 100}) == "read");
+}
+
+TEST_CASE("eviction: a follower learns of reads from hints, and survives broken ones") {
+  Store leader;
+  Store follower;
+  CHECK(leader.keyspace.access().TakeHints(100).empty());
+  for (Store* store : {&leader, &follower}) {
+    store->Put("read", 3);
+    store->Pass(5000);
+    store->Put("unread", 3);
+    store->Pass(5000);
+  }
+  leader.keyspace.Touch(*leader.keyspace.database(3).Find(leader.keyspace.Hash("read")), 3);
+  const std::string hints = leader.keyspace.access().TakeHints(100);
+  for (size_t size = 0; size <= hints.size(); ++size)
+    ApplyAccessHints(hints.substr(0, size), follower.keyspace);
+  CHECK(follower.Evict({.order = Order::kIdle, .samples = 100}) == "unread");
+}
+
+TEST_CASE("eviction: a survey finds the cold part of a keyspace, and what may not go") {
+  Store store;
+  const int64_t cold_s = store.now_ms / 1000;
+  for (int i = 0; i < 2000; ++i) {
+    if (i == 700) store.Pass(60'000);
+    store.Put(std::to_string(i), 0, i % 2 == 0 ? kNoExpiry : INT64_MAX);
+  }
+  const auto total = [](const MemoryLayers& layers) {
+    return layers[0].bytes + layers[1].bytes + layers[2].bytes + layers[3].bytes;
+  };
+  const MemoryLayers all = Evictor::Survey(store.keyspace, {.order = Order::kIdle}, store.random);
+  CHECK(all.front().warmth == cold_s);
+  CHECK(all.back().warmth == cold_s + 60);
+  CHECK(total(all) == store.keyspace.memory_bytes());
+  const MemoryLayers expiring =
+      Evictor::Survey(store.keyspace, {.order = Order::kIdle, .only_expiring = true}, store.random);
+  CHECK(total(expiring) > total(all) * 4 / 10);
+  CHECK(total(expiring) < total(all) * 7 / 10);
+  CHECK(total(Evictor::Survey(store.keyspace, {}, store.random)) == 0);
 }
 
 }  // namespace storage
