@@ -11,6 +11,9 @@ using Order = EvictionPolicy::Order;
 
 // After this many samples with only leased keys, one of those is evicted.
 constexpr int kLeasedSamplesMax = 16;
+// Under LHD a candidate keeps the worth that it had when it was sampled. In a keyspace this small,
+// it would stay in the pool for much of its life.
+constexpr size_t kSmallKeyspaceKeys = 32;
 
 uint64_t NextRandom(uint64_t& state) {
   state = state * 6364136223846793005u + 1442695040888963407u;
@@ -180,7 +183,7 @@ void Evictor::Draw(const Database& database, bool only_expiring, size_t count, u
 void Evictor::Sweep(const Database& database, bool only_expiring, size_t count, uint64_t& cursor) {
   const auto take = [this](const Item& item) { drawn_.push_back(&item); };
   drawn_.clear();
-  while (drawn_.empty()) {
+  while (drawn_.size() < std::min(count, SizeOf(database, only_expiring))) {
     cursor = only_expiring ? database.ScanExpiring(cursor, count, take)
                            : database.Scan(cursor, count, take);
   }
@@ -215,6 +218,8 @@ bool Evictor::Sample(Keyspace& keyspace, const EvictionPolicy& policy, bool spar
   const int64_t now_ms = keyspace.access_clock()->wall_ms();
   if (!learns) {
     for (Candidate& candidate : pool_) candidate.worth = scale.WorthOfMark(candidate.mark);
+  } else if (keyspace.size() <= kSmallKeyspaceKeys) {
+    pool_.clear();
   }
   bool any = false;
   for (const int index : keyspace.databases_in_use()) {
