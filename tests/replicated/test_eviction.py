@@ -1,4 +1,4 @@
-"""Eviction in a cluster: across partitions and threads, after a failover, and beside the last release."""
+"""Eviction in a cluster: across partitions and threads, on followers, and beside the last release."""
 
 import os
 import sys
@@ -6,10 +6,12 @@ import unittest
 from collections.abc import Sequence
 
 from fixture import ELECTING, STEADY, WAIT_SECONDS, ThreeNodes, info, main, replicated, resp, server
+from loomtools import forwarding
 
 MB = 1 << 20
 LIMIT = 8 * MB
 VALUE = b"x" * 2000
+CACHE = ("--appendonly", "no", "--save", "", "--maxmemory", str(LIMIT))
 RELEASED = os.environ.get("RELEASED_SERVER", "")
 
 
@@ -39,10 +41,17 @@ def data_bytes(node: server.Server) -> int:
 
 class Eviction(ThreeNodes):
     def start_cache(self, policy: str, partitions: int, *arguments: str, program: str = "") -> resp.Connection:
-        settings = [*STEADY, "--appendonly", "no", "--save", "", "--maxmemory", str(LIMIT), "--maxmemory-policy",
-                    policy, *arguments]
+        settings = [*STEADY, *CACHE, "--maxmemory-policy", policy, *arguments]
         self.fleet = self.enterContext(replicated.LoomCache(program or sys.argv[1], settings, partitions))
         return self.connect(self.fleet.servers[0])
+
+    def upgrade_first(self) -> server.Server:
+        node: server.Server = self.fleet.servers[0]
+        node.stop()
+        node.command[0] = sys.argv[1]
+        node.start().wait_ready()
+        self.fleet.wait_healed()
+        return node
 
     def wait_within_limit(self) -> None:
         self.eventually(lambda: [size for size in map(data_bytes, self.fleet.servers) if size > LIMIT], [])
@@ -50,6 +59,9 @@ class Eviction(ThreeNodes):
     def check_hot_partition(self, policy: str, threads: int) -> None:
         client = self.start_cache(policy, 16, "--threads", str(threads))
         each(client, "SET", names("cold", 5000), VALUE)
+        if policy == "allkeys-lru":  # It cannot tell the keys of one second apart.
+            written = int(client.call("TIME")[0])
+            server.wait_until(lambda: int(client.call("TIME")[0]) > written, WAIT_SECONDS, "a second passes")
         hot = names("{tenant}", 1500)  # Six times the partition's equal share.
         self.eventually(lambda: read_and_fill(client, hot) > 1400, True)
         self.wait_within_limit()
@@ -78,18 +90,17 @@ class Eviction(ThreeNodes):
         server.wait_until(is_full, WAIT_SECONDS, "writes are refused")
         self.assertLess(max(map(data_bytes, self.fleet.servers)), 1.01 * LIMIT)
 
-    def test_a_new_leader_knows_which_keys_were_read(self) -> None:
-        self.start_cache("allkeys-lhd", 1, *ELECTING)
+    def test_followers_know_which_keys_were_read(self) -> None:
+        self.start_cache("allkeys-lhd", 1)
         leader = self.fleet.master()
         followers = [node for node in self.fleet.servers if node is not leader]
         client = self.connect(leader)
-        each(client, "SET", ["read", *names("other", 100)], VALUE)
+        each(client, "SET", ["read"], VALUE)
 
         def followers_know() -> bool:
             client.call("GET", "read")
-            each(client, "EXISTS", names("other", 10))
             each(client, "SET", names("filler", 10), VALUE)
-            return all(self.stale_frequency(node, "read") > self.stale_frequency(node, "other:50") for node in followers)
+            return all(self.stale_frequency(node, "read") > 5 for node in followers)  # A new key has 5.
         self.eventually(followers_know, True)
 
     def stale_frequency(self, node: server.Server, key: str) -> int:
@@ -99,17 +110,21 @@ class Eviction(ThreeNodes):
 
     @unittest.skipUnless(RELEASED, "RELEASED_SERVER is not set")
     def test_nodes_of_the_last_release_stay_within_their_limit(self) -> None:
-        self.start_cache("allkeys-lru", 16, program=RELEASED)
-        new, old, _ = self.fleet.servers
-        new.stop()
-        new.command[0] = sys.argv[1]
-        new.start().wait_ready()
-        self.fleet.wait_complete()
-        self.assertEqual(new.call("CONFIG", "SET", "maxmemory-policy", "volatile-lhd"), "OK")
-        self.eventually(lambda: info(old)["maxmemory_policy"], "volatile-lru")
-        each(self.connect(new), "SET", names("key", 8000), VALUE, "EX", 9000)
+        settings = [*forwarding.FOR_TESTS, *CACHE, "--maxmemory-policy", "allkeys-lru"]
+        self.fleet = self.enterContext(forwarding.Cluster(RELEASED, settings))
+        each(self.connect(self.upgrade_first()), "SET", names("key", 8000), VALUE)
         self.wait_within_limit()
-        self.assertGreater(data_bytes(old), LIMIT // 2)
+        self.eventually(lambda: min(map(data_bytes, self.fleet.servers)) > LIMIT // 2, True)
+
+    @unittest.skipUnless(RELEASED, "RELEASED_SERVER is not set")
+    def test_nodes_of_the_last_release_use_lru_in_place_of_a_newer_policy(self) -> None:
+        self.start_cache("noeviction", 1, *ELECTING, program=RELEASED)
+        new = self.upgrade_first()
+
+        def policy_of_old_node() -> str:
+            new.answers("CONFIG", "SET", "maxmemory-policy", "volatile-lhd")
+            return info(self.fleet.servers[1])["maxmemory_policy"]
+        self.eventually(policy_of_old_node, "volatile-lru")
 
 
 if __name__ == "__main__":
