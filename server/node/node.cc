@@ -125,6 +125,7 @@ void Node::StopParts() {
 }
 
 void Node::OnTick(uint64_t monotonic_ms) {
+  memory_watch_.Tick(monotonic_ms);
   membership_.Tick(monotonic_ms);
   rebalancing_.Tick(monotonic_ms, stopping());
   if (NodeRelay* relay = shards_.relay()) relay->Tick();
@@ -144,7 +145,7 @@ void Node::OnTick(uint64_t monotonic_ms) {
 
 bool Node::idle() const {
   return listening_ && !loading() && !stopping() && documents_.idle() && membership_.idle() &&
-         rebalancing_.idle() && replication_->idle();
+         rebalancing_.idle() && replication_->idle() && memory_watch_.idle();
 }
 
 ListenGate::Stage Node::StartStage() const {
@@ -186,10 +187,8 @@ NodeServices Node::ServicesFor(Shard& /*shard*/) {
   return services_.emplace_back(std::make_unique<ShardServices>(parts, index))->all();
 }
 
-void Node::OnMemory(size_t shard, std::vector<PartitionMemory> partitions) {
-  shards_.On(0, [this, shard, partitions = std::move(partitions)](Shard&) mutable {
-    membership_.OnMemory(shard, std::move(partitions));
-  });
+void Node::OnMemory(const MemoryShares& shares) {
+  if (Cluster* cluster = membership_.cluster()) cluster->SetMemory(shares);
 }
 
 void Node::MarkLog(uint32_t log, bool failed) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "base/ascii.h"
 #include "server/config/notify_events.h"
 
 namespace server {
@@ -68,12 +69,6 @@ PartitionHost::Live LiveOptionsOf(const Settings& settings, uint32_t partitions)
           .evictions_at_once = EvictionsAtOnce(settings.maxmemory_eviction_tenacity)};
 }
 
-size_t LogMemoryOf(const Settings& settings) {
-  if (settings.wal_memory_size != 0) return static_cast<size_t>(settings.wal_memory_size);
-  if (settings.maxmemory == 0) return 256 << 20;
-  return std::clamp<size_t>(static_cast<size_t>(settings.maxmemory) / 8, 32 << 20, 1 << 30);
-}
-
 storage::EvictionPolicy EvictionOf(const Settings& settings) {
   using Order = storage::EvictionPolicy::Order;
   const auto policy = [&](Order order, bool only_expiring) {
@@ -83,7 +78,10 @@ storage::EvictionPolicy EvictionOf(const Settings& settings) {
   };
   switch (settings.maxmemory_policy) {
     case MaxmemoryPolicy::kVolatileLru:
+    case MaxmemoryPolicy::kVolatileLrm:
       return policy(Order::kIdle, true);
+    case MaxmemoryPolicy::kVolatileLhd:
+      return policy(Order::kDensity, true);
     case MaxmemoryPolicy::kVolatileLfu:
       return policy(Order::kFrequency, true);
     case MaxmemoryPolicy::kVolatileRandom:
@@ -91,7 +89,10 @@ storage::EvictionPolicy EvictionOf(const Settings& settings) {
     case MaxmemoryPolicy::kVolatileTtl:
       return policy(Order::kExpiry, true);
     case MaxmemoryPolicy::kAllkeysLru:
+    case MaxmemoryPolicy::kAllkeysLrm:
       return policy(Order::kIdle, false);
+    case MaxmemoryPolicy::kAllkeysLhd:
+      return policy(Order::kDensity, false);
     case MaxmemoryPolicy::kAllkeysLfu:
       return policy(Order::kFrequency, false);
     case MaxmemoryPolicy::kAllkeysRandom:
@@ -100,6 +101,24 @@ storage::EvictionPolicy EvictionOf(const Settings& settings) {
       break;
   }
   return {};
+}
+
+storage::AccessClock::Kind AccessKindOf(const Settings& settings) {
+  using Kind = storage::AccessClock::Kind;
+  using Order = storage::EvictionPolicy::Order;
+  const MaxmemoryPolicy policy = settings.maxmemory_policy;
+  if (policy == MaxmemoryPolicy::kAllkeysLrm || policy == MaxmemoryPolicy::kVolatileLrm)
+    return Kind::kModification;
+  const Order order = EvictionOf(settings).order;
+  if (order == Order::kFrequency) return Kind::kFrequency;
+  return order == Order::kDensity ? Kind::kDensity : Kind::kRecency;
+}
+
+std::string_view ValueForOldNodes(std::string_view setting, std::string_view value) {
+  if (!base::EqualsIgnoreCase(setting, "maxmemory-policy")) return value;
+  const auto is = [value](std::string_view name) { return base::EqualsIgnoreCase(value, name); };
+  if (is("allkeys-lhd") || is("allkeys-lrm")) return "allkeys-lru";
+  return is("volatile-lhd") || is("volatile-lrm") ? "volatile-lru" : value;
 }
 
 storage::SyncMode SyncModeOf(const Settings& settings) {

@@ -24,7 +24,9 @@
 #include "server/peer/busy_marks.h"
 #include "server/peer/peer_pulses.h"
 #include "server/replica/node_limits.h"
+#include "server/shard/memory_board.h"
 #include "server/shard/node_events.h"
+#include "server/shard/node_memory.h"
 #include "storage/keyspace/keyspace.h"
 
 namespace server {
@@ -111,7 +113,9 @@ struct SharedState {
   PeerPulses pulses;
   BusyMarks busy;
   Bandwidth move_bandwidth;  // rebalance-bandwidth
+  MemoryBoard memory_board;
   NodeLimits limits;
+  NodeMemory memory;
   std::atomic<bool> expires_actively = true;
   Worker checkpoint_worker{"checkpoints", /*background=*/true};
   Worker rdb_worker{"rdb", /*background=*/true};

@@ -97,6 +97,7 @@ class Item {
   friend class Database;
   friend class ItemFactory;
   friend class CaptureWalk;
+  friend class Defragmenter;
   friend class UndoLog;
 
   static constexpr size_t kHeaderBytes = 16;
@@ -205,6 +206,7 @@ class ItemFactory {
   static Item* WithNote(Item* item, std::string_view packed);
 
  private:
+  friend class Defragmenter;
   friend class UndoLog;
 
   static Item* CloneShell(const Item& item);  // The clone shares the value, but not the note.

@@ -1,0 +1,131 @@
+"""Eviction in a cluster: across partitions and threads, on followers, and beside the last release."""
+
+import os
+import sys
+import unittest
+from collections.abc import Sequence
+
+from fixture import ELECTING, STEADY, WAIT_SECONDS, ThreeNodes, info, main, replicated, resp, server
+from loomtools import forwarding
+
+MB = 1 << 20
+LIMIT = 8 * MB
+VALUE = b"x" * 2000
+CACHE = ("--appendonly", "no", "--save", "", "--maxmemory", str(LIMIT))
+RELEASED = os.environ.get("RELEASED_SERVER", "")
+
+
+def names(prefix: str, count: int) -> list[str]:
+    return [f"{prefix}:{number}" for number in range(count)]
+
+
+def each(client: resp.Connection, command: str, keys: Sequence[str], *rest: object) -> list[object]:
+    replies = []
+    for first in range(0, len(keys), 50):
+        batch = keys[first:first + 50]
+        client.socket.sendall(b"".join(resp.encode((command, key, *rest)) for key in batch))
+        replies += [client.read() for _ in batch]
+    return replies
+
+
+def read_and_fill(client: resp.Connection, keys: Sequence[str]) -> int:
+    """Returns the hits."""
+    missing = [key for key, size in zip(keys, each(client, "STRLEN", keys)) if size == 0]
+    each(client, "SET", missing, VALUE)
+    return len(keys) - len(missing)
+
+
+def data_bytes(node: server.Server) -> int:
+    return int(info(node)["used_memory_dataset"])
+
+
+class Eviction(ThreeNodes):
+    def start_cache(self, policy: str, partitions: int, *arguments: str, program: str = "") -> resp.Connection:
+        settings = [*STEADY, *CACHE, "--maxmemory-policy", policy, *arguments]
+        self.fleet = self.enterContext(replicated.LoomCache(program or sys.argv[1], settings, partitions))
+        return self.connect(self.fleet.servers[0])
+
+    def upgrade_first(self) -> server.Server:
+        node: server.Server = self.fleet.servers[0]
+        node.stop()
+        node.command[0] = sys.argv[1]
+        node.start().wait_ready()
+        self.fleet.wait_healed()
+        return node
+
+    def wait_within_limit(self) -> None:
+        self.eventually(lambda: [size for size in map(data_bytes, self.fleet.servers) if size > LIMIT], [])
+
+    def check_hot_partition(self, policy: str, threads: int) -> None:
+        client = self.start_cache(policy, 16, "--threads", str(threads))
+        each(client, "SET", names("cold", 5000), VALUE)
+        if policy == "allkeys-lru":  # It cannot tell the keys of one second apart.
+            written = int(client.call("TIME")[0])
+            server.wait_until(lambda: int(client.call("TIME")[0]) > written, WAIT_SECONDS, "a second passes")
+        hot = names("{tenant}", 1500)  # Six times the partition's equal share.
+        self.eventually(lambda: read_and_fill(client, hot) > 1400, True)
+        self.wait_within_limit()
+        self.assertEqual(client.call("SET", "large", b"x" * MB), "OK")
+        self.wait_within_limit()
+        self.assertEqual(client.call("STRLEN", "large"), MB)
+
+    def test_a_hot_partition_and_a_large_value_displace_cold_keys(self) -> None:
+        self.check_hot_partition("allkeys-lru", threads=1)
+
+    def test_they_do_so_across_threads_under_lhd(self) -> None:
+        self.check_hot_partition("allkeys-lhd", threads=4)
+
+    def test_without_a_policy_one_partition_may_fill_the_node_and_no_more(self) -> None:
+        client = self.start_cache("noeviction", 16)
+        keys = iter(names("{tenant}", 100_000))
+
+        def is_full() -> bool:
+            try:
+                for _ in range(200):
+                    client.call("SET", next(keys), VALUE)
+            except resp.ReplyError as error:
+                self.assertRegex(str(error), "^OOM")
+                return max(map(data_bytes, self.fleet.servers)) > 0.95 * LIMIT
+            return False
+        server.wait_until(is_full, WAIT_SECONDS, "writes are refused")
+        self.assertLess(max(map(data_bytes, self.fleet.servers)), 1.01 * LIMIT)
+
+    def test_followers_know_which_keys_were_read(self) -> None:
+        self.start_cache("allkeys-lhd", 1)
+        leader = self.fleet.master()
+        followers = [node for node in self.fleet.servers if node is not leader]
+        client = self.connect(leader)
+        each(client, "SET", ["read"], VALUE)
+
+        def followers_know() -> bool:
+            client.call("GET", "read")
+            each(client, "SET", names("filler", 10), VALUE)
+            return all(self.stale_frequency(node, "read") > 5 for node in followers)  # A new key has 5.
+        self.eventually(followers_know, True)
+
+    def stale_frequency(self, node: server.Server, key: str) -> int:
+        with resp.Connection(node.port, timeout=WAIT_SECONDS) as client:
+            client.call("READONLY")
+            return int(client.call("OBJECT", "FREQ", key) or 0)
+
+    @unittest.skipUnless(RELEASED, "RELEASED_SERVER is not set")
+    def test_nodes_of_the_last_release_stay_within_their_limit(self) -> None:
+        settings = [*forwarding.FOR_TESTS, *CACHE, "--maxmemory-policy", "allkeys-lru"]
+        self.fleet = self.enterContext(forwarding.Cluster(RELEASED, settings))
+        each(self.connect(self.upgrade_first()), "SET", names("key", 8000), VALUE)
+        self.wait_within_limit()
+        self.eventually(lambda: min(map(data_bytes, self.fleet.servers)) > LIMIT // 2, True)
+
+    @unittest.skipUnless(RELEASED, "RELEASED_SERVER is not set")
+    def test_nodes_of_the_last_release_use_lru_in_place_of_a_newer_policy(self) -> None:
+        self.start_cache("noeviction", 1, *ELECTING, program=RELEASED)
+        new = self.upgrade_first()
+
+        def policy_of_old_node() -> str:
+            new.answers("CONFIG", "SET", "maxmemory-policy", "volatile-lhd")
+            return info(self.fleet.servers[1])["maxmemory_policy"]
+        self.eventually(policy_of_old_node, "volatile-lru")
+
+
+if __name__ == "__main__":
+    main()
