@@ -231,6 +231,10 @@ def settings(m):
             yield "pods do not know their names"
     elif replicas != 1:
         yield "pods that are no cluster have a Service in common"
+    if given["maxmemory"] == "0":
+        if given.get("profile") != "cache":
+            yield "nothing limits the memory"
+        return
     memory = {"mb": 2**20, "gb": 2**30}
     maximum = int(given["maxmemory"][:-2]) * memory[given["maxmemory"][-2:]]
     limit = m.container["resources"]["limits"]["memory"]

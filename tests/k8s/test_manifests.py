@@ -15,7 +15,8 @@ import render
 import rules
 import schema
 
-FOLDERS = {name: os.path.join(image.ROOT, "k8s", "overlays", name) for name in ("single", "ha", "dev", "replicated")}
+FOLDERS = {name: os.path.join(image.ROOT, "k8s", "overlays", name)
+           for name in ("single", "ha", "dev", "replicated", "cache")}
 for FOLDER in ("everything", "prefixed", "replicated-tls"):
     FOLDERS[FOLDER] = os.path.join(os.path.dirname(os.path.abspath(__file__)), FOLDER)
 
@@ -62,6 +63,7 @@ class Overlays(unittest.TestCase):
                   "ConfigMap"}
         self.assertEqual(kinds["single"], always)
         self.assertEqual(kinds["ha"], always)
+        self.assertEqual(kinds["cache"], always)
         self.assertEqual(kinds["dev"], always | {"Secret", "Ingress"})
         self.assertEqual(kinds["everything"], always | {"Ingress", "ServiceMonitor", "PrometheusRule"})
 
@@ -199,6 +201,7 @@ MUTATIONS = (
      "bootstrap-expect is not the number of replicas"),
     ("asks for another Service", lambda t: configured(t).update(LOOMCACHE_DISCOVERY_DNS_SERVICE="loomcache"),
      "discovery-dns-service is not"),
+    ("no memory limit", lambda t: configured(t).update(LOOMCACHE_MAXMEMORY="0"), "nothing limits the memory"),
     ("too much memory", lambda t: configured(t).update(LOOMCACHE_MAXMEMORY="7gb"), "maxmemory 7gb leaves"),
     ("service links", lambda t: pod(t).pop("enableServiceLinks"), "enableServiceLinks is not false"),
     ("token", lambda t: pod(t).pop("automountServiceAccountToken"), "automountServiceAccountToken"),

@@ -275,6 +275,14 @@ class Formed(unittest.TestCase):
         for pod in pods:
             pod.stop()
 
+    def test_cache_pods_evict_within_their_memory_and_answer_for_each_other(self) -> None:
+        pods = self.form("cache")
+        for count, pod in enumerate(pods, 1):
+            with pod.connect() as connection:
+                self.assertEqual(connection.call("CONFIG", "GET", "maxmemory-policy")[1], b"allkeys-lhd")
+                self.assertNotIn(b"maxmemory_process:0\r", connection.call("INFO", "memory"))
+                self.assertEqual(connection.call("INCR", "visits"), count)
+
     def test_replicated_pods_are_one_redis_whose_sentinels_name_a_pod(self) -> None:
         pods = self.form("replicated")
         for count, pod in enumerate(pods, 1):
