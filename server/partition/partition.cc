@@ -30,6 +30,7 @@ std::unique_ptr<storage::Keyspace> Partition::ReplaceKeyspace(
   applier_.OnGap();
   digests_.DropTask();
   loaded->set_access_clock(keyspace().access_clock());
+  loaded->access().set_density(keyspace().access().density());
   state_.SwapKeyspace(loaded);
   keyspace().set_observer(this);
   eviction_.OnKeyspaceReplaced();
@@ -69,8 +70,11 @@ void Partition::Try(storage::ChangeObserver& observer, base::FunctionRef<void()>
 void Partition::OnChange(int database, const storage::HashedKey& key) {
   const auto exists = [&] { return keyspace().database(database).Find(key) != nullptr; };
   Savepoint* const savepoint = execution_.savepoint();
-  if (notifier_.Wants(KeyEvent::kNew) && !applier_.applying() && !exists()) [[unlikely]]
-    notifier_.OnKeyEvent(KeyEvent::kNew, "new", database, key.key);
+  if (notifier_.Wants(KeyEvent::kNew) && !applier_.applying() && !exists()) [[unlikely]] {
+    const Request* running = execution_.running();
+    if (running == nullptr || running->command->verb() != Verb::kLeaseKey)
+      notifier_.OnKeyEvent(KeyEvent::kNew, "new", database, key.key);
+  }
   const raft::Index index = changing_index();
   if (index != 0) gates_.hazards().Wrote(key.hash, index);
   if (notifier_.tracking() || !watches_.list().empty() || !key_waits_.empty()) [[unlikely]] {

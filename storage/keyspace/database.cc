@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "storage/keyspace/keyspace.h"
+#include "storage/keyspace/note_index.h"
 #include "storage/keyspace/undo_log.h"
 #include "storage/types/hash.h"
 
@@ -51,7 +52,7 @@ void Database::NoteUse() {
 }
 
 Item* Database::AddNew(const HashedKey& key, Item* item) {
-  if (state_.access != nullptr) item->set_access(state_.access->OfNew());
+  state_.access.OnAdded(*item, key.hash);
   if (state_.undo != nullptr) [[unlikely]]
     state_.undo->OnAdded(*this, key, *item);
   return AddUsed(key, item);
@@ -64,23 +65,32 @@ Item* Database::AddUsed(const HashedKey& key, Item* item) {
   table_.Insert(key.hash, item, /*dirty=*/true);
   if (item->expires()) expiring_.Insert(key.hash, item, /*dirty=*/false);
   if (item->fields_expire()) hashes_expiring_.Insert(key.hash, item, /*dirty=*/false);
+  if (item->has_note()) [[unlikely]]
+    notes().Add(key.hash, *item);
   return item;
 }
 
 void Database::AddLoaded(uint64_t hash, Item* item) {
   item->epoch_ = 0;
-  if (state_.access != nullptr) item->set_access(state_.access->OfNew());
+  state_.access.OnLoaded(*item);
   item->set_flag(Item::kPersisted, true);
   if (!in_use_) NoteUse();
   AccountItems(item->memory_bytes(), 0);
   table_.Insert(hash, item, /*dirty=*/false);
   if (item->expires()) expiring_.Insert(hash, item, /*dirty=*/false);
   TrackFields(hash, item);
+  if (item->has_note()) notes().Add(hash, *item);
 }
 
 Item* Database::PutString(const HashedKey& key, std::string_view value, bool keep_expiry) {
   const Lookup old = LookUp(key);
   const bool keeps = keep_expiry && old.item != nullptr;
+  if (keeps && old.item->has_note()) [[unlikely]] {
+    Note note = old.item->note();
+    note.lease = {};
+    const std::string kept = note.Pack();
+    return PutNote(PutStringAt(old, key, value, old.item->expire_at_ms()), key, kept);
+  }
   return PutStringAt(old, key, value, keeps ? old.item->expire_at_ms() : kNoExpiry);
 }
 
@@ -94,9 +104,11 @@ Item* Database::PutStringAt(const Lookup& old, const HashedKey& key, std::string
   Item* item = old.item;
   if (item == nullptr) return AddNew(key, ItemFactory::NewString(key.key, value, expire_at_ms));
 
+  if (item->has_note()) [[unlikely]]
+    PutNote(item, key, {});
   const auto slot = [&] { return old.ref ? old.ref : table_.FindItem(key.hash, item); };
   if (item->epoch_ != state_.epoch) MarkDirty(slot(), key.hash);
-  state_.Touch(*item);
+  state_.access.OnOverwritten(*item);
   const bool had_expiry = item->expires();
   const bool expiry_fits = expire_at_ms == kNoExpiry || item->has_flag(Item::kExpirySlot);
   const bool is_kept = state_.undo != nullptr && !item->has_flag(Item::kCovered);
@@ -131,6 +143,8 @@ Item* Database::WriteString(const HashedKey& key, size_t offset, std::string_vie
   const Table::SlotRef at = ref ? ref : table_.Find(key.hash, key.key);
   if (ref) Notify(key);
   MarkDirty(at, key.hash);
+  state_.access.OnModified(*item);
+  if (item->has_note()) EndLease(item, key);
   const bool owns_buffer =
       state_.undo == nullptr || !state_.undo->BeforeWrite({this, key}, *item, offset, bytes.size());
 
@@ -167,6 +181,7 @@ Item* Database::Replace(const HashedKey& key, Type type) {
   Discard(Remove(ref, key.hash), key.hash);
   Item* item = AddNew(key, ItemFactory::NewCollection(key.key, type, state_.hash_seed));
   item->set_access(access);
+  state_.access.OnModified(*item);
   return item;
 }
 
@@ -194,9 +209,11 @@ void Database::Rename(const HashedKey& from, const HashedKey& to) {
   Notify(to);
   // The target's tombstone stays: the row that the moved value leaves takes precedence over it.
   if (Find(to) != nullptr) Discard(Extract(to), to.hash);
+  BeforeLeaving(from);
   Item* item = Extract(from);
   if (state_.undo != nullptr) state_.undo->BeforeMove({this, from}, {this, to}, *item);
   item->set_flag(Item::kPersisted, false);  // The flag applied to the old key.
+  state_.access.OnModified(*item);
   AddUsed(to, ItemFactory::Rekey(item, to.key));
 }
 
@@ -204,9 +221,11 @@ void Database::MoveTo(Database& target, const HashedKey& key) {
   assert(target.Find(key) == nullptr);
   target.Notify(key);
   Notify(key);
+  BeforeLeaving(key);
   Item* item = Extract(key);
   if (state_.undo != nullptr) state_.undo->BeforeMove({this, key}, {&target, key}, *item);
   item->set_flag(Item::kPersisted, false);  // The flag applied to this database.
+  state_.access.OnModified(*item);
   target.AddUsed(key, item);
 }
 
@@ -222,6 +241,7 @@ void Database::EndChange(Item* item, const HashedKey& key) {
   if (state_.undo != nullptr) [[unlikely]]
     UndoLog::EndChange(*item);
   AccountItems(item->memory_bytes(), 0);
+  state_.access.OnModified(*item);
   TrackFields(key.hash, item);
   // A stream may be empty.
   const bool stays = item->type() == Type::kString || item->type() == Type::kStream;
@@ -235,12 +255,15 @@ Item* Database::SetExpiry(Item* item, const HashedKey& key, int64_t expire_at_ms
   if (!had_expiry && expire_at_ms == kNoExpiry) return item;
   const Table::SlotRef ref = table_.FindItem(key.hash, item);
   MarkDirty(ref, key.hash);
+  if (expire_at_ms == Item::kHiddenExpiry) PutNote(item, key, {});  // Only Hide makes it hidden.
+  if (item->has_note()) EndLease(item, key);
   if (state_.undo != nullptr) [[unlikely]]
     state_.undo->BeforeMove({this, key}, {this, key}, *item);
   const size_t bytes_before = item->memory_bytes();
   Item* after = ItemFactory::WithExpiry(item, expire_at_ms);
   AccountItems(after->memory_bytes(), bytes_before);
   ref.Replace(after);
+  state_.access.OnModified(*after);
   TrackExpiry(key.hash, item, had_expiry, after);
   if (after->fields_expire()) hashes_expiring_.FindItem(key.hash, item).Replace(after);
   return after;
@@ -277,6 +300,8 @@ Item* Database::Remove(const Table::SlotRef& ref, uint64_t hash) {
   if (item->has_flag(Item::kPersisted)) changes_.tombstones.Add(hash, item->key());
   if (item->expires()) expiring_.Erase(expiring_.FindItem(hash, item), hash);
   if (item->fields_expire()) hashes_expiring_.Erase(hashes_expiring_.FindItem(hash, item), hash);
+  if (item->has_note()) [[unlikely]]
+    notes_->Remove(hash, *item);
   AccountItems(0, item->memory_bytes());
   table_.Erase(ref, hash);
   return item;
@@ -308,6 +333,7 @@ int64_t Database::average_expiry_ms(int64_t now_ms) const {
   int64_t count = 0;
   int64_t sum_ms = 0;
   ScanExpiring(0, kSample, [&](const Item& item) {
+    if (item.hidden()) return;
     ++count;
     sum_ms += std::clamp<int64_t>(item.expire_at_ms() - now_ms, 0, kFarMs);
   });
@@ -335,6 +361,7 @@ void Database::SwapWith(Database& other) {
     (this->*table).TakeFrom(other.*table);
     (other.*table).TakeFrom(spare);
   }
+  std::swap(notes_, other.notes_);
   std::swap(item_bytes_, other.item_bytes_);
   NoteUse();
   other.NoteUse();
