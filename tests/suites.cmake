@@ -58,6 +58,7 @@ if(NOT LOOM_SANITIZE)  # A sanitizer's own memory would count.
   set(memory_check ${python} tests/integration/memory_check.py ${server})
   loom_test(integration.memory 600 ${memory_check} --maxmemory-mb 16 --write-mb 200 --value-bytes 16000
             --partitions 16 --peer killed)
+  loom_test(integration.process_memory 900 ${python} tests/integration/test_process_memory.py ${server})
   loom_test(nightly.memory 7200 ${memory_check})
 endif()
 

@@ -70,8 +70,12 @@ void FullSync::Export(const RdbWorker::ReadersPtr& readers) {
 }
 
 int64_t UnsentBytesMax(const Settings& settings) {
-  const int64_t limit = settings.client_output_buffer_limit[kReplicaClient].hard_bytes;
-  return limit == 0 ? INT64_MAX : std::max(limit, settings.repl_backlog_size);
+  int64_t limit = settings.client_output_buffer_limit[kReplicaClient].hard_bytes;
+  if (limit == 0) limit = INT64_MAX;
+  // A replica that has stopped must not evict the keys.
+  if (const auto process = static_cast<int64_t>(settings.process_bytes_max()); process != 0)
+    limit = std::min(limit, process / 8);
+  return std::max(limit, settings.repl_backlog_size);
 }
 
 ReplicaLink::ReplicaLink(RdbWorker& worker, SyncRequest request, std::function<void()> on_ready)

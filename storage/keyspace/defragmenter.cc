@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "storage/keyspace/note_index.h"
 #include "storage/types/collections.h"
 #include "storage/types/stream.h"
 
@@ -22,11 +23,16 @@ bool Defragmenter::Step(Keyspace& keyspace, Mover& mover) {
     return true;
   }
   if (table_ == kTablesPerDatabase) {
+    if (Database& database = keyspace.database(database_); tags_ && database.has_notes()) {
+      tags_ = database.notes().keys_.Defragment(*tags_, mover);
+      return true;
+    }
     const std::span<const int> databases = keyspace.databases_in_use();
     const auto next = std::ranges::upper_bound(databases, database_);
     if (next == databases.end()) return false;
     database_ = *next;
     table_ = 0;
+    tags_.emplace();
   }
   StepInTable(keyspace.database(database_), mover);
   return true;
@@ -57,10 +63,15 @@ void Defragmenter::MoveItem(Database& database, const Table::SlotRef& ref, Mover
   Item* item = ref.item();
   if (const uint64_t cursor = MoveValue(*item, 0, mover); cursor != 0)
     unfinished_.push_back({std::string(item->key()), cursor});
+  if (item->has_note()) {
+    const std::string_view note = item->packed_note();
+    const auto bytes = static_cast<size_t>(note.data() - item->note_pointer()) + note.size();
+    item->set_note_pointer(mover.Block(item->note_pointer(), bytes));
+  }
 
   const bool is_pinned = database.state_.capture != nullptr && item->memory_bytes() >= kPinnedBytes;
   if (!is_pinned && mover.Selects(item)) {
-    Item* moved = ItemFactory::CloneShell(*item);
+    auto* moved = static_cast<Item*>(Mover::Copy(item, item->allocated_bytes()));
     ref.Replace(moved);
     const uint64_t hash = item->may_expire() ? database.table_.HashOf(item) : 0;
     if (item->expires()) database.expiring_.FindItem(hash, item).Replace(moved);

@@ -5,10 +5,12 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "storage/keyspace/keyspace.h"
+#include "storage/keyspace/tag_index.h"
 #include "storage/types/mover.h"
 
 namespace storage {
@@ -36,7 +38,8 @@ class Defragmenter {
   int database_ = 0;
   size_t table_ = 0;  // The keys come first, then the tables of deadlines.
   uint64_t position_ = 0;
-  std::vector<Unfinished> unfinished_;  // In `database_`.
+  std::optional<TagIndex::Pair> tags_ = TagIndex::Pair();  // The index of tags comes last.
+  std::vector<Unfinished> unfinished_;                     // In `database_`.
 };
 
 }  // namespace storage

@@ -206,7 +206,6 @@ class ItemFactory {
   static Item* WithNote(Item* item, std::string_view packed);
 
  private:
-  friend class Defragmenter;
   friend class UndoLog;
 
   static Item* CloneShell(const Item& item);  // The clone shares the value, but not the note.

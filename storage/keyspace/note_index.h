@@ -53,6 +53,8 @@ class NoteIndex {
   uint64_t MovesOf(std::string_view tag) const { return moves_[HashOf(tag) % moves_.size()]; }
 
  private:
+  friend class Defragmenter;
+
   struct PastFence {
     uint64_t tag;
     uint64_t serial;

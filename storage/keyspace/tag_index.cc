@@ -6,6 +6,8 @@
 #include <optional>
 #include <utility>
 
+#include "storage/types/mover.h"
+
 namespace storage {
 namespace {
 
@@ -49,6 +51,13 @@ void TagIndex::Scan(const Pair& first, base::FunctionRef<bool(uint64_t key)> vis
       if (std::exchange(last, pair->key) != pair->key && !visit(pair->key)) return;
     }
   }
+}
+
+std::optional<TagIndex::Pair> TagIndex::Defragment(const Pair& bound, Mover& mover) {
+  auto block = blocks_.lower_bound(bound);
+  if (block == blocks_.end()) return std::nullopt;
+  mover.Elements(block->second);
+  return ++block == blocks_.end() ? std::nullopt : std::optional(block->first);
 }
 
 size_t TagIndex::memory_bytes() const {

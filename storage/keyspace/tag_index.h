@@ -8,11 +8,14 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "base/function_ref.h"
 
 namespace storage {
+
+class Mover;
 
 class TagIndex {
  public:
@@ -27,6 +30,9 @@ class TagIndex {
   // Visits the key hashes of `first.tag` from `first.key` on, in order and each once, until `visit`
   // returns false.
   void Scan(const Pair& first, base::FunctionRef<bool(uint64_t key)> visit) const;
+
+  // Offers the first block from `bound` on. Returns the bound of the next, if there is one.
+  std::optional<Pair> Defragment(const Pair& bound, Mover& mover);
 
   size_t memory_bytes() const;
 

@@ -37,13 +37,17 @@ class Mover {
     return selected;
   }
 
+  static void* Copy(const void* block, size_t bytes) {
+    void* copy = std::malloc(bytes);
+    if (copy == nullptr) std::abort();  // As everywhere in the keyspace.
+    return std::memcpy(copy, block, bytes);
+  }
+
   // For `bytes` from malloc. These functions return the present address.
   template <typename T>
   [[nodiscard]] T* Block(T* block, size_t bytes) {
     if (!Selects(block)) return block;
-    void* moved = std::malloc(bytes);
-    if (moved == nullptr) return block;
-    std::memcpy(moved, static_cast<const void*>(block), bytes);
+    void* moved = Copy(block, bytes);
     std::free(block);
     return static_cast<T*>(moved);
   }

@@ -259,6 +259,7 @@ void SimNode::AddPartition(uint32_t partition, raft::NodeId own,
                    .transport = *added.transport,
                    .limits = limits}));
   limits_.Resize(plan.log_memory_bytes);
+  limits_.has_process_limit = plan.seed % 2 == 1;
   added.host->checkpoints().on_ended = [this](auto&, const auto&) { RefuseWrites(); };
   by_partition_[IndexOf(partition)] = &added;
   host_ticks_.Add(*added.host);

@@ -114,18 +114,18 @@ TEST_CASE("foreign files: a single server names the settings that only a cluster
 TEST_CASE("foreign files: a setting without effect is named once, with the reason") {
   Config config = FromText(
       "shutdown-timeout 5\nshutdown-timeout 6\nslave-ignore-maxmemory no\nrepl-diskless-sync "
-      "yes\nactivedefrag yes\n"
+      "yes\ncluster-replica-no-failover yes\n"
       "repl-diskless-load swapdb\nsearch-timeout 500\njson.max-path-limit 1\n");
   const std::vector<std::string> warnings = config.TakeWarnings();
   CHECK(warnings ==
         std::vector<std::string>{
-            "'activedefrag yes' has no effect: values lie where the allocator puts them, and are "
-            "not moved",
+            "'cluster-replica-no-failover yes' has no effect: every replica may be elected: see "
+            "CLUSTER DRAIN",
             "'search-timeout' has no effect: modules are not supported",
             "'json.max-path-limit' has no effect: modules are not supported",
             "'repl-diskless-load', 'replica-ignore-maxmemory', 'shutdown-timeout' have no effect: "
             "Redis's replication protocol has no such option here"});
-  CHECK(ValueOf(config, "activedefrag") == "no");  // The effective value.
+  CHECK(ValueOf(config, "cluster-replica-no-failover") == "no");  // The effective value.
 
   const auto set = [&](std::string_view name, std::string_view value) {
     const auto result = config.Set(std::vector<std::string_view>{name, value});
@@ -135,7 +135,8 @@ TEST_CASE("foreign files: a setting without effect is named once, with the reaso
   CHECK(config.TakeWarnings().empty());
   CHECK(set("repl-diskless-sync-delay", "7") == "OK");
   CHECK(config.TakeWarnings().size() == 1);
-  CHECK(set("activedefrag", "yes").find("only 'no' is accepted") != std::string::npos);
+  CHECK(set("cluster-replica-no-failover", "yes").find("only 'no' is accepted") !=
+        std::string::npos);
   CHECK(set("lookahead", "5") == "OK");
   CHECK(ValueOf(config, "lookahead") == "5");
   CHECK(set("tls-auth-clients-user", "CN").find("only 'off' is accepted") != std::string::npos);
