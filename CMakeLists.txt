@@ -35,7 +35,7 @@ include(tools/cmake/targets.cmake)
 # Each library links only what it may include. Ninja compiles in this order, so the largest come
 # first: otherwise one core finishes them while the others are idle.
 loom_library(loom_commands SOURCES server/commands/*.cc server/commands/*/*.cc
-             PRECOMPILE server/call/call.h LINK loom_replica loom_scripting loom_http)
+             PRECOMPILE server/call/call.h LINK loom_replica loom_scripting loom_http loom_sampling)
 loom_library(loom_shard SOURCES server/shard/*.cc PRECOMPILE server/client/session_context.h
              LINK loom_client loom_peer)
 loom_library(loom_node SOURCES server/node/*.cc LINK loom_admin loom_psync)
@@ -57,6 +57,7 @@ loom_library(loom_host SOURCES server/host/*.cc LINK loom_replica loom_participa
 loom_library(loom_participant SOURCES server/participant/*.cc LINK loom_partition)
 loom_library(loom_forwarding SOURCES server/forwarding/*.cc LINK loom_partition)
 loom_library(loom_notification SOURCES server/notification/*.cc LINK loom_call loom_raft)
+loom_library(loom_sampling SOURCES server/sampling/*.cc LINK loom_call)
 loom_library(loom_scripting SOURCES server/scripting/*.cc LINK loom_call)
 target_link_libraries(loom_scripting PRIVATE loom_lua)
 loom_library(loom_io SOURCES server/io/*.cc

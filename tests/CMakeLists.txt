@@ -46,6 +46,7 @@ target_compile_definitions(
   discovery_test PRIVATE LOOM_ARRIVALS="${CMAKE_CURRENT_SOURCE_DIR}/unit/discovery/arrivals")
 loom_unit_test(config LINK loom_config)
 loom_unit_test(acl LINK loom_acl)
+loom_unit_test(sampling LINK loom_sampling)
 loom_unit_test(partition SOURCES simulation/partition_*.cc PRECOMPILE server/partition/partition.h
                LINK loom_simulated loom_host loom_forwarding)
 loom_unit_test(transaction LINK loom_simulated loom_transaction loom_host loom_forwarding loom_interop)

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "server/admin/http_server.h"
+#include "server/admin/key_metrics.h"
 #include "server/config/version.h"
 #include "server/http/exposition.h"
 #include "server/io/process_memory.h"
@@ -301,6 +302,9 @@ std::string HttpServer::MetricsText(const Reports& reports) {
     out.Counter(total.name, total.help, sum);
   }
   Databases(reports, out);
+  KeyReport keys;
+  for (const auto& report : reports) keys.Add(report->keys);
+  WriteKeyMetrics(keys, out);
   Commands(reports, out);
   Logs(reports, out);
   Transactions(reports, out);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/sampling/key_sampler.h"
 #include "server/shard/shard.h"
 
 namespace server {
@@ -80,6 +81,7 @@ ShardReport ReportOf(Shard& shard, ReportKind kind) {
   report.transactions = TransactionStatusOf(shard);
   report.links = shard.peers().Status();
   report.traffic = shard.peers().traffic();
+  report.keys = shard.command_stats().observations().keys->Report(Topic::kMetrics);
   return report;
 }
 

@@ -17,6 +17,7 @@
 #include "server/commands/observing/histogram.h"
 #include "server/commands/observing/observations.h"
 #include "server/http/readiness.h"
+#include "server/sampling/key_report.h"
 #include "storage/wal/shared_log.h"
 
 namespace server {
@@ -61,6 +62,7 @@ struct ShardReport {
   std::vector<LinkStatus> links;
   std::map<raft::NodeId, PeerTraffic> traffic;
   uint64_t checkpoint_failed = 0;  // Partitions whose last checkpoint failed.
+  KeyReport keys;                  // See Topic::kMetrics.
 };
 
 class Shard;

@@ -20,6 +20,7 @@
 #include "server/call/command_runner.h"
 #include "server/call/features.h"
 #include "server/call/key_event.h"
+#include "server/call/key_tap.h"
 #include "storage/keyspace/keyspace.h"
 #include "storage/types/collections.h"
 
@@ -110,6 +111,7 @@ class Call {
     // encoding (XTRIM ~) must log that result.
     const storage::Thresholds* thresholds = &storage::kDefaultThresholds;
     int databases = storage::kDatabases;  // The number of databases that commands may name.
+    KeyTap* tap = nullptr;                // Null: nothing is sampled.
   };
 
   // The part that may differ between commands.
@@ -177,6 +179,8 @@ class Call {
     storage::Item* item = db(database).Find(key);
     if (item != nullptr && item->may_expire()) item = ExpireIfDue(database, item, key);
     if (item != nullptr && context_.touches) context_.keyspace.Touch(*item);
+    if (environment_.tap != nullptr)
+      environment_.tap->OnFind(database, key, item, reads_, context_.may_expire);
     if (reads_) {
       ++(item != nullptr ? environment_.counts->hits : environment_.counts->misses);
       if (item == nullptr) Notify(KeyEvent::kKeyMiss, "keymiss", key.key, database);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "resp/reply_size.h"
+#include "server/sampling/key_sampler.h"
 
 namespace server {
 namespace {
@@ -16,13 +17,19 @@ bool RepeatsError(const Command& command, std::string_view reply, std::string_vi
 }  // namespace
 
 CommandStats::CommandStats(const ShardState& state, ShardStats& counters)
-    : state_(state), counters_(counters) {
+    : state_(state),
+      counters_(counters),
+      key_sampler_(std::make_unique<KeySampler>(state.time.wall_ms, state.shards)) {
+  observations_.keys = key_sampler_.get();
   OnSettings();
 }
+
+CommandStats::~CommandStats() = default;
 
 // A threshold of -1 becomes the largest size.
 void CommandStats::OnSettings() {
   timer_.SetSettings(*state_.settings);
+  key_sampler_->SetPrefixes(state_.settings->report_prefixes);
   large_request_bytes_ = static_cast<size_t>(state_.settings->commandlog_request_larger_than);
   large_reply_bytes_ = static_cast<size_t>(state_.settings->commandlog_reply_larger_than);
 }
@@ -41,6 +48,7 @@ void CommandStats::Reset() {
   }
   observations_.command_times.Reset();
   observations_.errors.clear();
+  key_sampler_->ResetCounts();
 }
 
 void CommandStats::CountError(std::string_view reply) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,6 +18,7 @@ namespace server {
 class CommandStats {
  public:
   CommandStats(const ShardState& state, ShardStats& counters);
+  ~CommandStats();
 
   void OnSettings();
   void Reset();  // CONFIG RESETSTAT
@@ -67,6 +69,7 @@ class CommandStats {
   CommandTimer timer_;
   size_t large_request_bytes_ = SIZE_MAX;
   size_t large_reply_bytes_ = SIZE_MAX;
+  std::unique_ptr<KeySampler> key_sampler_;
   Observations observations_;
   Histogram gate_times_;
   std::vector<CommandStat> before_reset_;

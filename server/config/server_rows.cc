@@ -1,6 +1,7 @@
 // The settings of listeners, clients, access, the process and its messages.
 #include "server/config/notify_events.h"
 #include "server/config/process_values.h"
+#include "server/config/report_prefixes.h"
 #include "server/config/setting_rows.h"
 #include "server/config/special_values.h"
 
@@ -229,6 +230,9 @@ std::vector<Setting> LoggingRows() {
        "Keep a histogram of each command's run time."},
       {"latency-tracking-info-percentiles", When::kShared, "50 99 99.9", PercentilesValue(),
        "Percentiles that `INFO latencystats` shows."},
+      {"report-prefixes", When::kShared, "", ReportPrefixesValue(),
+       "Up to 32 key prefixes that get their own metrics, and their own rows in `CACHE.REPORT "
+       "PREFIXES`."},
   };
 }
 

@@ -169,6 +169,7 @@ struct Settings {
   int64_t latency_monitor_threshold = 0;  // Milliseconds; 0 is off.
   bool latency_tracking = false;          // Reports command latencies.
   std::vector<double> latency_tracking_info_percentiles;
+  std::vector<std::string> report_prefixes;
   EnableDebugCommand enable_debug_command = {};
   int64_t tracking_table_max_keys = 0;  // 0: no limit.
   int64_t databases = 0;                // How many databases clients may SELECT.

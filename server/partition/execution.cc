@@ -55,6 +55,24 @@ inline Call::Context Execution::ContextFor(const Request& request, Flags flags) 
           .user = request.caller.rights.get()};
 }
 
+inline void Execution::AfterHandler(Flags flags) {
+  added_flags_ = 0;
+  if (environment_.tap != nullptr)
+    environment_.tap->AfterHandler(state_.keyspace(), (flags & kWrite) != 0);
+}
+
+[[gnu::noinline]] void Execution::RunSampled(const Request& request, Call& call) {
+  const size_t begin = call.reply.out().size();
+  environment_.tap->BeginCommand();
+  request.command->handler(call);
+  const std::string_view out = call.reply.out();
+  environment_.tap->EndCommand({.command = *request.command,
+                                .args = request.args,
+                                .database = request.database,
+                                .request_bytes = request.raw.size(),
+                                .reply = out.substr(std::min(begin, out.size()))});
+}
+
 Gate Execution::Execute(const Request& request, resp::Writer& reply) {
   const Flags flags = request.command->flags;
   if ((flags & kWrite) != 0) {
@@ -63,6 +81,8 @@ Gate Execution::Execute(const Request& request, resp::Writer& reply) {
       reply.Error(commands::kTooMuchAtOnce);
       return {};
     }
+    if (bytes >= KeyTap::kLargeWriteBytes && environment_.tap != nullptr) [[unlikely]]
+      environment_.tap->OnLargeWrite();
   }
   running_ = &request;
   wrote_ = false;
@@ -74,8 +94,12 @@ Gate Execution::Execute(const Request& request, resp::Writer& reply) {
   Call call(request.args, reply, environment_, ContextFor(request, flags));
   if (request.first_key) call.set_first_key(*request.first_key);
   const size_t queued = notifier_.size();
-  request.command->handler(call);
-  added_flags_ = 0;
+  if (environment_.tap != nullptr && environment_.tap->IsDue()) [[unlikely]] {
+    RunSampled(request, call);
+  } else {
+    request.command->handler(call);
+  }
+  AfterHandler(flags);
   // Without a write the open entry may never be proposed. Events such as a key miss then wait for
   // the data that the command has read.
   if (!wrote_ && notifier_.size() > queued) [[unlikely]]
@@ -103,6 +127,7 @@ void Execution::ApplyEffect(const Request& effect) {
       effect.args, nowhere, applying,
       {.keyspace = state_.keyspace(), .now_ms = state_.wall_ms(), .database = effect.database});
   effect.command->handler(call);
+  AfterHandler(kWrite);
   LogAsIs(effect.database);
   running_ = nullptr;
   notifier_.set_event_classes(event_classes);
@@ -126,6 +151,7 @@ bool Execution::ExpireIfDue(int database, std::string_view key) {
   resp::Writer nowhere(unused, 2);
   Call call({}, nowhere, environment_, ContextFor(request, /*flags=*/0));
   const bool is_due = call.Find(key) == nullptr;  // Find deletes an expired key and logs that.
+  AfterHandler(/*flags=*/0);
   running_ = nullptr;
   return is_due;
 }
@@ -156,7 +182,7 @@ void Execution::RunNested(const Command& command, std::span<const std::string_vi
   const uint64_t began = ReadTicks();
   Call call(args, reply, environment_, ContextFor(request, command.flags));
   command.handler(call);
-  added_flags_ = 0;
+  AfterHandler(command.flags);
   running_ = outer;
   OnNested(command, ReadTicks() - began, std::string_view(reply.out()).substr(begin));
   if (request.caller.tracker != nullptr) notifier_.TrackReads(request);

@@ -35,6 +35,17 @@ class Execution final : private CommandRunner, private EffectLog {
   // Deletes the key if it has expired. Returns false if it is live or was already absent.
   bool ExpireIfDue(int database, std::string_view key);
 
+  // `tap` must outlive this. It sees the commands that run here, and their changes.
+  void set_tap(KeyTap& tap) { environment_.tap = &tap; }
+  void OnChange(int database, const storage::HashedKey& key) {
+    KeyTap* const tap = environment_.tap;
+    if (tap != nullptr && tap->Wants(key) && running_ != nullptr) [[unlikely]]
+      tap->NoteChange(database, key);
+  }
+  void OnClear(int database) {
+    if (environment_.tap != nullptr && running_ != nullptr) environment_.tap->OnClear(database);
+  }
+
   const Request* running() const { return running_; }  // Null between commands.
   Flags running_flags() const {
     const bool has_row = running_ != nullptr && running_->command != nullptr;
@@ -71,6 +82,8 @@ class Execution final : private CommandRunner, private EffectLog {
   scripting::Engine* scripts() override { return services_.scripts(); }
 
   Call::Context ContextFor(const Request& request, Flags flags);
+  void RunSampled(const Request& request, Call& call);
+  void AfterHandler(Flags flags);
 
   PartitionState& state_;
   OpenEntry& entry_;

@@ -73,6 +73,7 @@ void Partition::OnChange(int database, const storage::HashedKey& key) {
     notifier_.OnKeyEvent(KeyEvent::kNew, "new", database, key.key);
   const raft::Index index = changing_index();
   if (index != 0) gates_.hazards().Wrote(key.hash, index);
+  execution_.OnChange(database, key);
   if (notifier_.tracking() || !watches_.list().empty() || !key_waits_.empty()) [[unlikely]] {
     const Request* running = execution_.running();
     const Flags flags = execution_.running_flags();
@@ -99,6 +100,7 @@ void Partition::OnClear(int database) {
   key_waits_.DatabaseChanged(database, exists);
   if (notifier_.tracking()) notifier_.InvalidateAll(index, database);
   if (!watches_.list().empty()) watches_.list().DatabaseCleared(database, exists);
+  execution_.OnClear(database);
 }
 
 }  // namespace server

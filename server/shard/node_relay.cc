@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/little_endian.h"
 #include "base/parse_number.h"
 #include "server/commands/session/client_view.h"
 #include "server/config/setting_table.h"
@@ -14,6 +15,7 @@ namespace {
 using RelayKind = RelayMessage::Kind;
 
 constexpr uint64_t kOffsetEveryMs = Relay::kSilenceMsMax / 4;
+constexpr uint64_t kNoStream = 0;                      // Relay numbers its streams from 1.
 constexpr std::string_view kChannelKindCodes = "cps";  // In the order of ChannelKind.
 
 }  // namespace
@@ -29,7 +31,8 @@ NodeRelay::NodeRelay(Shard& home, ShardOwner& node)
                             .received = std::bind_front(&NodeRelay::OnMessage, this),
                             .reset = std::bind_front(&NodeRelay::OnReset, this)}),
       roles_(home, relay_),
-      commands_(home.services(), relay_) {
+      commands_(home.services(), std::bind_front(&Relay::Send, &relay_)),
+      lone_commands_(home.services(), std::bind_front(&NodeRelay::SendAlone, this)) {
   home.channels().subscribers().set_on_change([this](ChannelKind kind, std::string_view name) {
     OnHome(
         [this, kind, own = std::string(name)] { relay_.Broadcast(SubscribersMessage(kind, own)); });
@@ -42,17 +45,44 @@ void NodeRelay::OnHome(std::function<void()> work) {
 
 void NodeRelay::OnFrame(raft::NodeId from, std::string_view frame) {
   OnHome([this, from, own = std::string(frame)] {
+    if (base::Reader(own).Take<uint64_t>() == kNoStream) return OnLoneFrame(from, own);
     relay_.OnFrame(from, own, home_.state().time.slow_ms());
   });
+}
+
+// A question or answer outside of the streams, which only some nodes have. Little-endian:
+//   kNoStream u64 | kind u8 | number u64 | name: length u32, bytes | value
+void NodeRelay::SendAlone(raft::NodeId to, const RelayMessage& message) {
+  std::string frame;
+  base::PutInteger(kNoStream, frame);
+  base::PutInteger(static_cast<uint8_t>(message.kind), frame);
+  base::PutInteger(message.number, frame);
+  base::PutInteger(static_cast<uint32_t>(message.name.size()), frame);
+  frame.append(message.name).append(message.value);
+  home_.peers().Send(to, PeerFrame::kRelay, frame);
+}
+
+void NodeRelay::OnLoneFrame(raft::NodeId from, std::string_view frame) {
+  base::Reader in(frame);
+  in.TakeBytes(sizeof kNoStream);
+  const RelayMessage message{.kind = static_cast<RelayKind>(in.Take<uint8_t>()),
+                             .number = in.Take<uint64_t>(),
+                             .name = in.TakeBytes(in.Take<uint32_t>()),
+                             .value = in.TakeBytes(in.rest())};
+  if (!in.ok()) return;
+  if (message.kind == RelayKind::kQuestion) lone_commands_.OnQuestion(from, message);
+  if (message.kind == RelayKind::kAnswer) lone_commands_.OnAnswer(from, message);
 }
 
 void NodeRelay::Ask(uint32_t shard, Question question, Done done) {
   OnHome([this, shard, question = std::move(question), done = std::move(done)] {
     ShareMonitors();
     UpdatePeers();  // The node may just have begun to forward.
-    commands_.Ask(answering_, question, [this, shard, done](std::vector<std::string> replies) {
+    const auto answer = [this, shard, done](std::vector<std::string> replies) {
       home_.group().On(shard, [done, replies = std::move(replies)](Shard&) { done(replies); });
-    });
+    };
+    if (question.to_all_nodes) return lone_commands_.Ask(healthy_, question, answer);
+    commands_.Ask(answering_, question, answer);
   });
 }
 
@@ -72,15 +102,19 @@ void NodeRelay::UpdatePeers() {
   const Topology& topology = *home_.state().topology;
   if (!topology.formed) return;
   std::vector<raft::NodeId> peers;
+  healthy_.clear();
   answering_.clear();
   for (const ClusterNode& node : topology.nodes) {
     if (node.id == topology.self || !node.connected) continue;
+    const bool answers = node.call_format >= 3 && !node.suspected;
+    if (answers) healthy_.push_back(node.id);
     if (!node.forwards && !home_.settings().forwards()) continue;
     peers.push_back(node.id);
-    if (node.call_format >= 3 && !node.suspected) answering_.push_back(node.id);
+    if (answers) answering_.push_back(node.id);
   }
   relay_.SetPeers(peers);
   commands_.Check(answering_);
+  lone_commands_.Check(healthy_);
 }
 
 void NodeRelay::Tick() {

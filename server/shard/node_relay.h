@@ -42,6 +42,8 @@ class NodeRelay final : public RelayApi {
  private:
   void OnHome(std::function<void()> work);
   void UpdatePeers();
+  void SendAlone(raft::NodeId to, const RelayMessage& message);
+  void OnLoneFrame(raft::NodeId from, std::string_view frame);
   void OnStarted(raft::NodeId to);
   void OnMessage(raft::NodeId from, const RelayMessage& message);
   void OnReset(raft::NodeId from);
@@ -59,7 +61,9 @@ class NodeRelay final : public RelayApi {
   Relay relay_;
   RoleKeeper roles_;
   RelayedCommands commands_;
-  std::vector<raft::NodeId> answering_;  // The peers that are healthy, and know relayed commands.
+  RelayedCommands lone_commands_;        // Those with Question::to_all_nodes.
+  std::vector<raft::NodeId> healthy_;    // The peers that are healthy, and know relayed commands.
+  std::vector<raft::NodeId> answering_;  // Those of them that have a stream.
   std::vector<std::pair<raft::NodeId, raft::Term>> leaders_;  // The last of each partition.
   std::set<raft::NodeId> monitoring_;                         // The peers with MONITOR clients.
   bool has_monitors_ = false;                                 // As the peers were told.

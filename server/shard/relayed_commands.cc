@@ -59,7 +59,7 @@ void RelayedCommands::Ask(const std::vector<raft::NodeId>& nodes,
   const std::string args = JoinRelayTexts(question.args);
   ++last_number_;
   for (const raft::NodeId node : nodes)
-    relay_.Send(node, {RelayMessage::Kind::kQuestion, last_number_, client, args});
+    send_(node, {RelayMessage::Kind::kQuestion, last_number_, client, args});
   open_[last_number_] = {.missing = {nodes.begin(), nodes.end()},
                          .replies = {},
                          .deadline_ms = services_.state.time.slow_ms() + kAnswerTimeoutMs,
@@ -68,7 +68,7 @@ void RelayedCommands::Ask(const std::vector<raft::NodeId>& nodes,
 
 void RelayedCommands::OnQuestion(raft::NodeId from, const RelayMessage& message) {
   const auto answer = [this, from, number = message.number](const std::string& reply) {
-    relay_.Send(from, {RelayMessage::Kind::kAnswer, number, {}, reply});
+    send_(from, {RelayMessage::Kind::kAnswer, number, {}, reply});
   };
   const std::vector<std::string> texts = SplitRelayTexts(message.value);
   const std::vector<std::string_view> args(texts.begin(), texts.end());

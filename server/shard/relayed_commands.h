@@ -3,10 +3,12 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "server/cluster/relay.h"
@@ -16,7 +18,9 @@ namespace server {
 
 class RelayedCommands {
  public:
-  RelayedCommands(Services& services, Relay& relay) : services_(services), relay_(relay) {}
+  using Send = std::function<void(raft::NodeId to, const RelayMessage& message)>;
+
+  RelayedCommands(Services& services, Send send) : services_(services), send_(std::move(send)) {}
 
   // `done` gets the replies that have arrived once all `nodes` have answered, or after a timeout.
   void Ask(const std::vector<raft::NodeId>& nodes, const RelayApi::Question& question,
@@ -37,7 +41,7 @@ class RelayedCommands {
   void Finish(uint64_t number);
 
   Services& services_;
-  Relay& relay_;
+  const Send send_;
   std::map<uint64_t, Open> open_;
   uint64_t last_number_ = 0;
 };

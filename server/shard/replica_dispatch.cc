@@ -7,6 +7,7 @@
 #include "server/io/spare_memory.h"
 #include "server/logging/logging.h"
 #include "server/partition/refusals.h"
+#include "server/sampling/key_sampler.h"
 #include "server/shard/memory_limit.h"
 #include "server/shard/shard.h"
 
@@ -21,7 +22,13 @@ bool HasLargeBacklog(const PartitionState& state) {
 }  // namespace
 
 ReplicaDispatch::ReplicaDispatch(Shard& shard, ReplicaEvents& node)
-    : shard_(shard), loop_(shard.loop()), node_(node) {}
+    : shard_(shard), loop_(shard.loop()), node_(node) {
+  shard.command_stats().observations().keys->set_keyspaces([&shard](KeyspaceVisitor visit) {
+    for (const auto& host : shard.hosts().all()) {
+      if (HasSlots(*host) && host->partition().serving()) visit(host->keyspace());
+    }
+  });
+}
 
 void ReplicaDispatch::OnOpened(PartitionHost& host) {
   host.checkpoints().on_ended = [this](PartitionHost& ended,
@@ -32,6 +39,7 @@ void ReplicaDispatch::OnOpened(PartitionHost& host) {
   };
   if (!HasSlots(host)) return;
   Partition& partition = host.partition();
+  partition.execution().set_tap(*shard_.command_stats().observations().keys);
   partition.notifier().set_tracked_keys(&shard_.tracking().keys());
   partition.applier().set_receipt_sender(shard_.call_sender().forwarder().sender());
   partition.eviction().set_memory_max(MemoryMaxOf(loop_.state(), host));

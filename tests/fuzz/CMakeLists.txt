@@ -55,7 +55,7 @@ target_compile_options(harness PRIVATE -O0 -fno-sanitize=fuzzer-no-link,undefine
 set(plain_libraries)
 foreach(folder server/commands server/partition server/scripting server/call server/config server/acl
                server/notification server/participant server/forwarding server/replica server/host
-               server/transaction server/http storage raft resp discovery)
+               server/transaction server/sampling server/http storage raft resp discovery)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE ${root} ${root}/${folder}/*.cc)
   list(FILTER sources EXCLUDE REGEX "/(session|rdb)/|/(unwritable_store|failpoints_on|checkpoint_store(_database|_writer)?).cc$")
   string(MAKE_C_IDENTIFIER plain_${folder} name)

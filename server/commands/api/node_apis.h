@@ -130,7 +130,8 @@ class RelayApi {
  public:
   struct Question {
     std::vector<std::string> args;
-    uint64_t client = 0;  // The id of the client that asks.
+    uint64_t client = 0;        // The id of the client that asks.
+    bool to_all_nodes = false;  // Also where no node forwards. It may overtake relayed state.
   };
   // Gets the RESP2 replies of the nodes that can be reached, in any order.
   using Done = std::function<void(const std::vector<std::string>& replies)>;

@@ -17,6 +17,7 @@
 
 namespace server {
 
+class KeySampler;
 struct Settings;
 
 // Call counts and execution times per command on one shard.
@@ -89,6 +90,7 @@ struct Observations {
   std::array<CommandLog, 3> logs;  // By LogKind.
   LatencyEvents latencies;
   ErrorCounts errors;
+  KeySampler* keys = nullptr;  // CommandStats owns it.
 };
 
 }  // namespace server

@@ -7,6 +7,7 @@
 
 #include "server/call/command.h"
 #include "server/commands/cluster/cluster_commands.h"
+#include "server/commands/observing/key_reports.h"
 #include "server/commands/observing/memory.h"
 #include "server/commands/roles/sentinel.h"
 #include "server/commands/session/session_acl.h"
@@ -31,10 +32,11 @@ constexpr auto JoinRows(const Command (&... families)[kSizes]) {
   return rows;
 }
 
-inline constexpr auto kSessionRows = JoinRows(
-    kConnectionCommands, kClientCommands, kAclCommands, kTransactionCommands, kServerCommands,
-    kConfigCommands, kPubSubCommands, kMemoryCommands, kSlowLogCommands, kLatencyCommands,
-    kReplacedCommands, kReplicationCommands, kClusterCommands, kSentinelCommands);
+inline constexpr auto kSessionRows =
+    JoinRows(kConnectionCommands, kClientCommands, kAclCommands, kTransactionCommands,
+             kServerCommands, kConfigCommands, kPubSubCommands, kMemoryCommands, kSlowLogCommands,
+             kLatencyCommands, kReplacedCommands, kReplicationCommands, kClusterCommands,
+             kSentinelCommands, kKeyReportCommands);
 
 inline constexpr std::span<const Command> kSessionCommands = kSessionRows;
 

@@ -1,0 +1,131 @@
+#include "server/commands/observing/gather_keys.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "base/little_endian.h"
+#include "server/call/replies.h"
+#include "server/commands/observing/key_reports.h"
+#include "server/commands/observing/observations.h"
+#include "server/sampling/key_sampler.h"
+
+namespace server {
+namespace {
+
+using SampleAction = SampleRequest::Action;
+using NodeKeyReports = std::map<raft::NodeId, KeyReport>;
+
+// cache.sample <topic u8 | action u8> <a KeyReport with the options>
+RelayApi::Question QuestionFor(const SampleRequest& request) {
+  KeyReport carrier;
+  carrier.tracking = TrackingResult{.options = request.options};
+  const std::string what = {static_cast<char>(request.topic), static_cast<char>(request.action)};
+  return {.args = {"cache.sample", what, carrier.Encode()}, .to_all_nodes = true};
+}
+
+std::optional<SampleRequest> ParseSampleRequest(std::span<const std::string_view> args) {
+  base::Reader what(args[1]);
+  const auto topic = static_cast<Topic>(what.Take<uint8_t>());
+  const auto action = static_cast<SampleAction>(what.Take<uint8_t>());
+  const std::optional<KeyReport> carrier = KeyReport::Decode(args[2]);
+  if (!what.AtEnd() || topic > Topic::kTracking || action > SampleAction::kResetTracking ||
+      !carrier || !carrier->tracking || carrier->tracking->options.sample_ratio == 0)
+    return std::nullopt;
+  return SampleRequest{topic, action, carrier->tracking->options};
+}
+
+// The answer is a bulk string:  node u64 | KeyReport
+std::string SampleAnswerOf(raft::NodeId node, const KeyReport& report) {
+  std::string payload;
+  base::PutInteger(node, payload);
+  std::string reply;
+  resp::Writer(reply, 2).Bulk(payload + report.Encode());
+  return reply;
+}
+
+void AddSampleAnswer(std::string_view reply, NodeKeyReports& parts) {
+  if (!reply.starts_with('$') || !reply.ends_with("\r\n")) return;
+  reply.remove_suffix(2);
+  base::Reader in(reply.substr(reply.find('\n') + 1));
+  const auto node = in.Take<raft::NodeId>();
+  std::optional<KeyReport> report = KeyReport::Decode(in.TakeBytes(in.rest()));
+  if (report) parts.emplace(node, std::move(*report));
+}
+
+void GatherFromShards(Services& services, const SampleRequest& request,
+                      std::function<void(KeyReport)> done) {
+  auto parts = std::make_shared<std::vector<KeyReport>>(services.state.shards);
+  services.reports.Observe(
+      [parts, request](size_t shard, Observations& own) {
+        KeySampler& sampler = *own.keys;
+        if (request.action == SampleAction::kStartTracking)
+          sampler.StartTracking(request.options, /*counts_process=*/shard == 0);
+        if (request.action == SampleAction::kStopTracking) sampler.StopTracking();
+        if (request.action == SampleAction::kResetTracking) sampler.ResetTracking();
+        (*parts)[shard] = sampler.Report(request.topic);
+      },
+      [parts, done = std::move(done)] {
+        KeyReport sum;
+        for (const KeyReport& part : *parts) sum.Add(part);
+        done(std::move(sum));
+      });
+}
+
+ClusterKeyReport JoinNodes(const Topology& topology, const NodeKeyReports& parts) {
+  ClusterKeyReport report;
+  for (const auto& [node, part] : parts) report.sum.Add(part);
+  report.nodes = std::max<size_t>(topology.nodes.size(), 1);
+  const std::optional<TrackingResult>& session = report.sum.tracking;
+  const auto takes_part = [&session](const std::optional<TrackingResult>& own) {
+    return !session || (own && own->options.start_ms == session->options.start_ms);
+  };
+  for (const ClusterNode& node : topology.nodes) {
+    const auto part = parts.find(node.id);
+    if (part == parts.end() || !takes_part(part->second.tracking))
+      report.missing_nodes.push_back(node.name);
+  }
+  return report;
+}
+
+}  // namespace
+
+void GatherKeyReport(Services& services, const SampleRequest& request,
+                     std::function<void(ClusterKeyReport)> done) {
+  GatherFromShards(services, request, [&services, request, done = std::move(done)](KeyReport own) {
+    if (services.relay == nullptr) return done({std::move(own), 1, {}});
+    services.relay->Ask(services.state.index, QuestionFor(request),
+                        [&services, own, done](const std::vector<std::string>& replies) {
+                          NodeKeyReports parts = {{services.topology()->self, own}};
+                          for (const std::string& reply : replies) AddSampleAnswer(reply, parts);
+                          done(JoinNodes(*services.topology(), parts));
+                        });
+  });
+}
+
+void HideForbiddenNames(const acl::User* user, const Command& command, KeyReport& report) {
+  if (user == nullptr) return;
+  const auto is_forbidden = [&](const Tally& tally) {
+    const std::string_view args[] = {command.name, command.name, tally.name};
+    const acl::KeyUse use[] = {{.index = 2, .access = acl::kReads}};
+    const acl::Attempt attempt{user->commands().IdOf(command), args, use};
+    // A pattern may allow the beginning of a name, and not the whole.
+    if (tally.is_cut) return !user->AllowsWithAllKeys(attempt, acl::kReads);
+    return user->Check(attempt).denied != acl::Denied::kNo;
+  };
+  for (std::vector<Tally>* rows : {&report.hot, &report.large, &report.prefixes})
+    std::erase_if(*rows, is_forbidden);
+  if (!report.tracking) return;
+  std::erase_if(report.tracking->by_cpu, is_forbidden);
+  std::erase_if(report.tracking->by_net, is_forbidden);
+}
+
+void commands::AnswerSampleRequest(SessionCall& call) {
+  const std::optional<SampleRequest> request = ParseSampleRequest(call.args);
+  if (!request) return call.reply.Error(kNotUpgradedError);
+  GatherFromShards(call.node, *request,
+                   [answer = call.session.Defer(), self = call.node.topology()->self](
+                       const KeyReport& report) { answer(SampleAnswerOf(self, report)); });
+}
+
+}  // namespace server

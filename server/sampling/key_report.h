@@ -1,0 +1,102 @@
+// What samples tell about the keys of a shard, a node or a cluster, as plain values. The reports of
+// the parts add up to that of the whole.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace server {
+
+// Each fills its part of a KeyReport.
+enum class Topic : uint8_t {
+  kMisses,
+  kHot,
+  kLarge,
+  kPrefixes,
+  kTracking,
+  kMetrics,  // The misses, and the prefixes of report-prefixes with counts that never fall.
+};
+
+// The sizes for which misses are estimated, relative to the present one.
+inline constexpr std::array kSizeFactors = {0.125, 0.25, 0.375, 0.5, 0.75, 1.0, 1.25,
+                                            1.5,   2.0,  3.0,   4.0, 6.0,  8.0};
+
+// Older reads count less, so the counts are not whole numbers.
+struct MissEstimate {
+  double lookups = 0;
+  double misses = 0;
+  double sampled = 0;  // The lookups that the estimate rests on.
+  double bytes = 0;    // The present size, as maxmemory counts it.
+  std::array<double, kSizeFactors.size()> misses_at = {};
+
+  bool has_curve() const { return sampled > 0 && lookups > 0; }
+};
+
+// The estimates for one key or prefix.
+struct Tally {
+  static constexpr size_t kNameBytesMax = 1024;
+
+  std::string name;
+  int database = 0;
+  bool is_cut = false;  // The name is only the beginning of a longer key.
+  double rank = 0;      // Requests, bytes or microseconds: what its list is ordered by.
+  double per_second = 0;
+  double hits = 0;
+  double misses = 0;
+  double keys = 0;
+  double bytes = 0;
+};
+
+// The arguments of HOTKEYS START.
+struct TrackingOptions {
+  int64_t start_ms = 0;  // Unix time. It identifies the session.
+  bool by_cpu = false;
+  bool by_net = false;
+  uint32_t count = 10;
+  int64_t duration_ms = 0;  // 0: until it is stopped.
+  uint32_t sample_ratio = 1;
+  std::vector<uint16_t> slots = {};  // In ascending order. Empty: all.
+};
+
+struct TrackingResult {
+  struct Cost {
+    double micros = 0;
+    double bytes = 0;
+  };
+
+  TrackingOptions options;
+  bool active = false;
+  int64_t elapsed_ms = 0;
+  Cost all = {};       // The commands with keys,
+  Cost selected = {};  // those of them in the selected slots,
+  Cost sampled = {};   // and the sample of these.
+  double user_ms = 0;  // The CPU time of the processes.
+  double system_ms = 0;
+  std::vector<Tally> by_cpu = {};
+  std::vector<Tally> by_net = {};
+};
+
+struct KeyReport {
+  static constexpr size_t kRowsMax = 64;  // What a client may ask for.
+
+  MissEstimate misses;
+  double requests = 0;  // For all keys, counted like those of `hot`.
+  double keys = 0;
+  double sampled_keys = 0;  // Those that were inspected for this report.
+  // The highest rank first.
+  std::vector<Tally> hot;
+  std::vector<Tally> large;
+  std::vector<Tally> prefixes;
+  std::optional<TrackingResult> tracking;  // Of two sessions, the later one remains.
+
+  void Add(const KeyReport& other);
+
+  std::string Encode() const;
+  static std::optional<KeyReport> Decode(std::string_view bytes);
+};
+
+}  // namespace server
