@@ -9,8 +9,9 @@ namespace {
 constexpr std::string_view kAppendFsyncs[] = {"everysec", "always", "no"};
 constexpr std::string_view kRdbSaves[] = {"yes", "on-command", "no"};
 constexpr std::string_view kMaxmemoryPolicies[] = {
-    "volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl",
-    "allkeys-lru",  "allkeys-lfu",  "allkeys-random",  "noeviction"};
+    "volatile-lru",   "volatile-lfu", "volatile-random", "volatile-ttl",
+    "volatile-lrm",   "volatile-lhd", "allkeys-lru",     "allkeys-lfu",
+    "allkeys-random", "allkeys-lrm",  "allkeys-lhd",     "noeviction"};
 
 }  // namespace
 

@@ -28,9 +28,13 @@ enum class MaxmemoryPolicy {
   kVolatileLfu,
   kVolatileRandom,
   kVolatileTtl,
+  kVolatileLrm,
+  kVolatileLhd,
   kAllkeysLru,
   kAllkeysLfu,
   kAllkeysRandom,
+  kAllkeysLrm,
+  kAllkeysLhd,
   kNoEviction
 };
 enum class EnableDebugCommand { kNo, kYes, kLocal };

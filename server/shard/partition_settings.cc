@@ -83,6 +83,8 @@ storage::EvictionPolicy EvictionOf(const Settings& settings) {
   };
   switch (settings.maxmemory_policy) {
     case MaxmemoryPolicy::kVolatileLru:
+    case MaxmemoryPolicy::kVolatileLrm:
+    case MaxmemoryPolicy::kVolatileLhd:
       return policy(Order::kIdle, true);
     case MaxmemoryPolicy::kVolatileLfu:
       return policy(Order::kFrequency, true);
@@ -91,6 +93,8 @@ storage::EvictionPolicy EvictionOf(const Settings& settings) {
     case MaxmemoryPolicy::kVolatileTtl:
       return policy(Order::kExpiry, true);
     case MaxmemoryPolicy::kAllkeysLru:
+    case MaxmemoryPolicy::kAllkeysLrm:
+    case MaxmemoryPolicy::kAllkeysLhd:
       return policy(Order::kIdle, false);
     case MaxmemoryPolicy::kAllkeysLfu:
       return policy(Order::kFrequency, false);
