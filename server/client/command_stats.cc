@@ -29,7 +29,7 @@ CommandStats::~CommandStats() = default;
 // A threshold of -1 becomes the largest size.
 void CommandStats::OnSettings() {
   timer_.SetSettings(*state_.settings);
-  key_sampler_->SetPrefixes(state_.settings->report_prefixes);
+  key_sampler_->SetSettings(*state_.settings);
   large_request_bytes_ = static_cast<size_t>(state_.settings->commandlog_request_larger_than);
   large_reply_bytes_ = static_cast<size_t>(state_.settings->commandlog_reply_larger_than);
 }

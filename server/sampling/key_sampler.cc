@@ -45,6 +45,12 @@ KeySampler::KeySampler(const int64_t& wall_ms, size_t shards)
       sampled_keys_max_(std::max(kSampledKeysOfNode / shards, kSampledKeysMin)),
       curve_(kCurveBytesOfNode / shards) {}
 
+void KeySampler::SetSettings(const Settings& settings) {
+  prefixes_.Configure(settings.report_prefixes);
+  curve_.set_learns(settings.maxmemory_policy == MaxmemoryPolicy::kAllkeysLhd ||
+                    settings.maxmemory_policy == MaxmemoryPolicy::kVolatileLhd);
+}
+
 void KeySampler::BeginCommand() {
   if (gap_left_ == 0) {
     Age();
@@ -199,7 +205,7 @@ KeyReport KeySampler::Report(Topic topic) {
   Age();
   KeyReport report;
   const KeySurvey::Totals totals = survey_.Measure();
-  report.keys = static_cast<double>(totals.keys);
+  report.keys = static_cast<double>(totals.keys - totals.hidden_keys);
   if (topic == Topic::kMisses || topic == Topic::kMetrics) {
     curve_.AddLookups(std::exchange(hits_, 0), std::exchange(misses_, 0));
     curve_.set_held_bytes(totals.item_bytes);
@@ -225,6 +231,7 @@ KeyReport KeySampler::Report(Topic topic) {
   } else if (topic == Topic::kTracking && tracker_) {
     report.tracking = tracker_->Result(wall_ms_);
   }
+  report.sampled_keys = std::min(report.sampled_keys, report.keys);
   KeyReport ordered;
   ordered.Add(report);
   return ordered;

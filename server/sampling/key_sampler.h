@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "server/call/key_tap.h"
+#include "server/config/settings.h"
 #include "server/sampling/cost_tracker.h"
 #include "server/sampling/key_survey.h"
 #include "server/sampling/miss_curve.h"
@@ -40,7 +41,7 @@ class KeySampler final : public KeyTap {
   KeySampler(const int64_t& wall_ms, size_t shards);
 
   void set_keyspaces(LedKeyspaces keyspaces) { survey_.set_keyspaces(std::move(keyspaces)); }
-  void SetPrefixes(const std::vector<std::string>& prefixes) { prefixes_.Configure(prefixes); }
+  void SetSettings(const Settings& settings);
   void ResetCounts();  // CONFIG RESETSTAT
   KeyReport Report(Topic topic);
 

@@ -28,6 +28,7 @@ KeySurvey::Totals KeySurvey::Measure() const {
     totals.memory_bytes += keyspace.memory_bytes();
     for (const int index : keyspace.databases_in_use()) {
       totals.keys += keyspace.database(index).size();
+      totals.hidden_keys += keyspace.database(index).hidden_size();
       totals.item_bytes += keyspace.database(index).item_bytes();
     }
   });

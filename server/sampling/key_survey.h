@@ -21,6 +21,7 @@ class KeySurvey {
  public:
   struct Totals {
     size_t keys = 0;
+    size_t hidden_keys = 0;  // They are among `keys`.
     size_t item_bytes = 0;
     size_t memory_bytes = 0;  // Including the tables.
   };

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 #include <cmath>
+#include <utility>
 
 namespace server {
 namespace {
@@ -164,20 +165,50 @@ void MissCurve::PassTime(int64_t elapsed_ms) {
   period_ms_ = period_events_ = 0;
 }
 
+// LHD keeps a part of a loop that is too large, whereas LRU misses all of it. So LHD has no cliffs,
+// and its curve resembles the convex hull of LRU's (Beckmann and Sanchez, "Talus", HPCA 2015).
+double MissCurve::AvoidableAt(double size) const {
+  constexpr size_t kStepsPerOctave = 4;
+  double least = ReusesBelow(size);
+  if (!learns_) return least;
+  std::array<std::pair<double, double>, 6 * kStepsPerOctave> smaller;
+  for (size_t i = 0; i < smaller.size(); ++i) {
+    const double low = size * std::exp2(-static_cast<double>(i + 1) / kStepsPerOctave);
+    smaller[i] = {low, ReusesBelow(low)};
+  }
+  for (size_t i = 1; i <= 4 * kStepsPerOctave; ++i) {
+    const double high = size * std::exp2(static_cast<double>(i) / kStepsPerOctave);
+    const double at_high = ReusesBelow(high);
+    for (const auto& [low, at_low] : smaller)
+      least = std::min(least, at_low + (at_high - at_low) * (size - low) / (high - low));
+  }
+  return least;
+}
+
 MissEstimate MissCurve::Estimate() const {
+  constexpr double kUsualShareOfLhd = 0.87;  // Of the avoidable misses of LRU, on real traces.
   const Counts& counts = counts_;
   MissEstimate estimate{
       .lookups = counts.lookups, .misses = counts.misses, .sampled = counts.sampled};
   if (counts.lookups <= 0) return estimate;
-  // Ratios of small counts are noise. This draws them towards 1.
-  const double damping = counts.lookups / 200;
-  const double sampling_bias = (counts.misses + damping) / (counts.sampled_misses + damping);
+  // Ratios of small counts are noise, so each is drawn towards its usual value.
+  const auto ratio = [](double part, double whole, double usual, double damping) {
+    return (part + usual * damping) / (whole + damping);
+  };
+  const double held = std::max(held_bytes_, 1.0);
   const double unavoidable = std::min(counts.unavoidable, counts.sampled_misses);
-  const double policy =
-      (counts.sampled_misses - unavoidable + damping) / (counts.avoidable + damping);
+  const double real = counts.sampled_misses - unavoidable;
+  const double now = AvoidableAt(held);
+  const double modelled = counts.avoidable * ratio(now, ReusesBelow(held), 1, 1);
+  const double policy = ratio(real, modelled, learns_ ? kUsualShareOfLhd : 1, counts.lookups / 20);
+  const double unexplained = real - policy * modelled;
+  const double sampling = ratio(counts.misses, counts.sampled_misses, 1, counts.lookups / 1000);
+  double most = counts.lookups;
   for (size_t i = 0; i < kSizeFactors.size(); ++i) {
-    const double avoidable = policy * ReusesBelow(kSizeFactors[i] * held_bytes_);
-    estimate.misses_at[i] = std::min(sampling_bias * (unavoidable + avoidable), counts.lookups);
+    const double then = AvoidableAt(kSizeFactors[i] * held);
+    const double avoidable = policy * then + unexplained * std::min(ratio(then, now, 1, 1e-9), 1.0);
+    most = std::min(most, sampling * (unavoidable + std::max(avoidable, 0.0)));
+    estimate.misses_at[i] = most;
   }
   return estimate;
 }

@@ -44,13 +44,14 @@ class MissCurve {
   // The real cache: the reads of all keys since the last call, and the size of its values.
   void AddLookups(uint64_t hits, uint64_t misses);
   void set_held_bytes(size_t bytes) { held_bytes_ = static_cast<double>(bytes); }
+  void set_learns(bool learns) { learns_ = learns; }  // Its policy is LHD.
 
   void PassTime(int64_t elapsed_ms);
   void ResetCounts() { counts_ = {}; }
   MissEstimate Estimate() const;  // Without `bytes`.
 
  private:
-  // A sampled read or write costs some 50 ns. The burst covers a short trace in full.
+  // A sampled read or write costs some 50 ns.
   static constexpr int64_t kEventsPerSecond = 20'000;
   static constexpr int64_t kEventsInBurst = 1 << 18;
   static constexpr size_t kBucketsPerOctave = 8;
@@ -72,11 +73,13 @@ class MissCurve {
   void Lower(double share);
   void CountReuse(double depth);
   double ReusesBelow(double depth) const;
+  double AvoidableAt(double size) const;
 
   KeyStack stack_;
   uint32_t threshold_ = UINT32_MAX;
   double weight_ = 1;  // The keys that a sampled one stands for.
   double held_bytes_ = 0;
+  bool learns_ = false;
   bool has_deadlines_ = false;
   int64_t credit_ = kEventsInBurst;
   int64_t period_ms_ = 0;  // Since the threshold was last changed or reviewed.

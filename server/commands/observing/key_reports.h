@@ -22,15 +22,15 @@ void AnswerSampleRequest(SessionCall& call);
 // clang-format off
 inline constexpr Command kCacheReportSubcommands[] = {
     {"cache.report|help", 2, kLoading | kStale, {}, nullptr, Help,
-     "server", "7.4.0", "Lists the subcommands"},
+     "server", "", "Lists the subcommands"},
     {"cache.report|hot", -2, kAdmin | kNoScript, {}, nullptr, ReportHot,
-     "server", "7.4.0", "Lists the keys with the most recent requests"},
+     "server", "", "Lists the keys with the most recent requests"},
     {"cache.report|large", -2, kAdmin | kNoScript, {}, nullptr, ReportLarge,
-     "server", "7.4.0", "Lists the largest keys that samples have found"},
+     "server", "", "Lists the largest keys that samples have found"},
     {"cache.report|misses", 2, kAdmin | kNoScript, {}, nullptr, ReportMisses,
-     "server", "7.4.0", "Estimates the miss ratio with less and with more memory"},
+     "server", "", "Estimates the miss ratio with less and with more memory"},
     {"cache.report|prefixes", -2, kAdmin | kNoScript, {}, nullptr, ReportPrefixes,
-     "server", "7.4.0", "Estimates the hits, misses, keys and bytes of each key prefix"},
+     "server", "", "Estimates the hits, misses, keys and bytes of each key prefix"},
 };
 
 inline constexpr Command kHotKeysSubcommands[] = {
@@ -48,10 +48,10 @@ inline constexpr Command kHotKeysSubcommands[] = {
 
 inline constexpr Command kKeyReportCommands[] = {
     {"cache.report", -2, 0, {}, nullptr, nullptr,
-     "server", "7.4.0", "Reports on misses and keys, from samples", kCacheReportSubcommands},
+     "server", "", "Reports on misses and keys, from samples", kCacheReportSubcommands},
     // See gather_keys.h.
     {"cache.sample", 3, kInternal | kRelayed, {}, nullptr, AnswerSampleRequest,
-     "server", "7.4.0", "Internal: returns this node's part of a report on keys"},
+     "server", "", "Internal: returns this node's part of a report on keys"},
     {"hotkeys", -2, 0, {}, nullptr, nullptr,
      "server", "8.6.0", "Measures which keys cost the most", kHotKeysSubcommands},
 };
