@@ -53,6 +53,7 @@ loom_test(integration.metrics 120 ${python} tests/integration/metrics_check.py -
 loom_test(integration.info 120 ${python} tests/integration/info_check.py --binary ${server})
 loom_test(integration.pods 300 tools/pods check --preset ${preset} --relaxed)
 loom_test(integration.without_log 600 ${python} tests/integration/test_without_log.py ${server})
+loom_test(integration.key_reports 600 ${python} tests/integration/test_key_reports.py ${server})
 loom_test(integration.io_uring 300 ${python} tests/integration/test_io_uring.py ${server})
 if(NOT LOOM_SANITIZE)  # A sanitizer's own memory would count.
   set(memory_check ${python} tests/integration/memory_check.py ${server})

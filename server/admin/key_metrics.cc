@@ -23,7 +23,6 @@ void WriteKeyMetrics(const KeyReport& report, http::Exposition& out) {
     for (const Tally& row : report.prefixes)
       out.Sample(std::round(row.*figure), {{"prefix", row.name}});
   };
-  if (report.prefixes.empty()) return;
   family(Kind::kCounter, "prefix_hits_total", "Estimated hits of a prefix of report-prefixes.",
          &Tally::hits);
   family(Kind::kCounter, "prefix_misses_total", "Its estimated misses.", &Tally::misses);

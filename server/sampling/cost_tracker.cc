@@ -7,7 +7,6 @@
 #include <tuple>
 #include <utility>
 
-#include "base/parse_number.h"
 #include "base/random.h"
 #include "discovery/slots.h"
 #include "server/call/key_positions.h"
@@ -34,13 +33,6 @@ size_t RequestBytesOf(const KeyTap::FinishedCommand& finished) {
   size_t bytes = header(finished.args.size());
   for (const std::string_view arg : finished.args) bytes += header(arg.size()) + arg.size() + 2;
   return bytes;
-}
-
-// Of a borrowed value, the reply has only the header (resp::Writer::Borrow).
-size_t ReplyBytesOf(std::string_view reply) {
-  if (!reply.starts_with('$') || reply.find('\r') + 2 != reply.size()) return reply.size();
-  const auto borrowed = base::ParseNumber<size_t>(reply.substr(1, reply.size() - 3));
-  return reply.size() + (borrowed ? *borrowed + 2 : 0);
 }
 
 }  // namespace
@@ -71,7 +63,7 @@ void CostTracker::Stop(int64_t now_ms) {
   if (IsActive(now_ms)) result_.active = false;
 }
 
-void CostTracker::Add(const KeyTap::FinishedCommand& finished, uint64_t ticks) {
+void CostTracker::Add(const KeyTap::FinishedCommand& finished, uint64_t ticks, size_t reply_bytes) {
   const TrackingOptions& options = result_.options;
   size_t keys = 0;
   const auto is_selected = [&options](std::string_view key) {
@@ -84,7 +76,7 @@ void CostTracker::Add(const KeyTap::FinishedCommand& finished, uint64_t ticks) {
     selected_keys += is_selected(key) ? 1 : 0;
   });
   if (!is_sound || keys == 0) return;
-  const size_t bytes = RequestBytesOf(finished) + ReplyBytesOf(finished.reply);
+  const size_t bytes = RequestBytesOf(finished) + reply_bytes;
   const TrackingResult::Cost each{static_cast<double>(ticks) / static_cast<double>(keys),
                                   static_cast<double>(bytes) / static_cast<double>(keys)};
   const auto charge = [&each](TrackingResult::Cost& sum, size_t count) {

@@ -19,7 +19,7 @@ class CostTracker {
   void Stop(int64_t now_ms);
 
   // The command's keys share its cost equally. `ticks` are those of ReadTicks.
-  void Add(const KeyTap::FinishedCommand& finished, uint64_t ticks);
+  void Add(const KeyTap::FinishedCommand& finished, uint64_t ticks, size_t reply_bytes);
   TrackingResult Result(int64_t now_ms);
 
  private:

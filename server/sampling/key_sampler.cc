@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <numbers>
 
+#include "base/parse_number.h"
 #include "base/random.h"
 #include "server/call/key_positions.h"
 #include "server/call/ticks.h"
@@ -17,6 +18,13 @@ constexpr size_t kSampledKeysMin = 2048;
 
 MissCurve::Value CurveValueOf(const storage::Item& item) {
   return {.bytes = item.memory_bytes(), .deadline_ms = item.expire_at_ms()};
+}
+
+// Of a borrowed value, the reply has only the header (resp::Writer::Borrow).
+size_t ReplyBytesOf(std::string_view reply) {
+  if (!reply.starts_with('$') || reply.find('\r') + 2 != reply.size()) return reply.size();
+  const auto borrowed = base::ParseNumber<size_t>(reply.substr(1, reply.size() - 3));
+  return reply.size() + (borrowed ? *borrowed + 2 : 0);
 }
 
 }  // namespace
@@ -61,8 +69,25 @@ void KeySampler::BeginCommand() {
 }
 
 void KeySampler::EndCommand(const FinishedCommand& finished) {
+  CountCommand(finished, tracker_ ? ReadTicks() - began_ticks_ : 0, ReplyBytesOf(finished.reply));
+}
+
+void KeySampler::AddCoordinated(const HeldUses& uses) {
+  for (const HeldUses::Use& use : uses.all()) {
+    if (!IsDue()) continue;
+    BeginCommand();
+    for (const auto& [key, hits, misses] : use.lookups) {
+      if (weight_ * hits != 0) prefixes_.AddLookup(key, true, static_cast<double>(weight_ * hits));
+      if (weight_ * misses != 0)
+        prefixes_.AddLookup(key, false, static_cast<double>(weight_ * misses));
+    }
+    CountCommand({*use.command, use.args, use.database, 0, {}}, use.ticks, use.reply_bytes);
+  }
+}
+
+void KeySampler::CountCommand(const FinishedCommand& finished, uint64_t ticks, size_t reply_bytes) {
   const bool tracks = tracker_ && tracker_->IsActive(wall_ms_);
-  if (tracks) tracker_->Add(finished, ReadTicks() - began_ticks_);
+  if (tracks) tracker_->Add(finished, ticks, reply_bytes);
   if (weight_ != 0) {
     (void)ForEachKey(finished.command, finished.args, [&](std::string_view key) {
       hot_.Add(finished.database, key, weight_);

@@ -13,6 +13,7 @@
 #include "server/call/key_tap.h"
 #include "server/config/settings.h"
 #include "server/sampling/cost_tracker.h"
+#include "server/sampling/held_uses.h"
 #include "server/sampling/key_survey.h"
 #include "server/sampling/miss_curve.h"
 #include "server/sampling/prefix_counts.h"
@@ -44,6 +45,8 @@ class KeySampler final : public KeyTap {
   void SetSettings(const Settings& settings);
   void ResetCounts();  // CONFIG RESETSTAT
   KeyReport Report(Topic topic);
+  // They count for the hot keys, the prefixes and HOTKEYS. The miss curve sees only their writes.
+  void AddCoordinated(const HeldUses& uses);
 
   // HOTKEYS. One shard of a node has `counts_process`.
   void StartTracking(const TrackingOptions& options, bool counts_process);
@@ -68,6 +71,7 @@ class KeySampler final : public KeyTap {
                   bool counted, bool leads) override;
   void SettleNotes(const storage::Keyspace& keyspace, bool writes) override;
 
+  void CountCommand(const FinishedCommand& finished, uint64_t ticks, size_t reply_bytes);
   void UpdateThreshold() { threshold_ = weight_ != 0 ? UINT32_MAX : curve_.threshold(); }
   void UpdateHeldBytes();
   void Age();

@@ -50,7 +50,8 @@ Shard::Shard(ShardGroup& group, ShardState state, const NodeEvents& node)
                         [this](uint64_t delay_ms) {
                           loop_.After(static_cast<int64_t>(delay_ms),
                                       [this] { coordinator_.Tick(); });
-                        }}),
+                        },
+                    .sampler = command_stats_.observations().keys}),
       clients_(loop_, session_context_,
                {.on_closed = [this](const Session& session) { OnClientClosed(session); },
                 .on_progress = [this] { exchange_.Flush(); }}),

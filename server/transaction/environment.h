@@ -15,6 +15,8 @@
 
 namespace server {
 
+class KeySampler;
+
 // The settings for commands that run in a Workspace.
 struct WorkspaceOptions {
   storage::Thresholds thresholds = {};
@@ -42,6 +44,7 @@ struct CoordinatorEnvironment {
   std::function<bool(uint32_t partition)> leads = nullptr;
   // Optional. Calls Coordinator::Tick after a time that may be shorter than its usual interval.
   std::function<void(uint64_t delay_ms)> tick_after = nullptr;
+  KeySampler* sampler = nullptr;  // Optional.
 
   uint32_t PartitionOf(std::string_view key) const {
     return map.PartitionOf(discovery::SlotOf(key));

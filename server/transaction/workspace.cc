@@ -8,6 +8,7 @@
 #include "server/call/ticks.h"
 #include "server/partition/batch.h"
 #include "server/partition/errors.h"
+#include "server/sampling/key_sampler.h"
 
 namespace server {
 namespace {
@@ -55,6 +56,7 @@ std::string Workspace::Run() {
     const uint64_t began = ReadTicks();
     RunCommand({*step.command, step.views(), step.database, reply});
     ticks_ = ReadTicks() - began;
+    uses_.Add({step.command, step.views(), step.database, ticks_, out.size()});
     return out;
   }
   const auto has_reply = [](const PartitionCall::Step& step) { return !WatchTokenOf(step); };
@@ -64,7 +66,10 @@ std::string Workspace::Run() {
       out += step.reply;
     } else if (has_reply(step) && !IsAbandoned()) {
       const size_t begin = out.size();
+      const uint64_t began = ReadTicks();
       RunNested(*step.command, step.views(), step.database, reply);
+      uses_.Add(
+          {step.command, step.views(), step.database, ReadTicks() - began, out.size() - begin});
       env_.services.LimitReplies(reply, begin);
     }
   }
@@ -80,7 +85,10 @@ void Workspace::RunNested(const Command& command, std::span<const std::string_vi
 }
 
 void Workspace::RunCommand(const Nested& nested) {
+  const KeyCounts before = counts_;
   Dispatch(nested);
+  uses_.AddLookups(nested.command, nested.args, counts_.hits - before.hits,
+                   counts_.misses - before.misses);
   if (!call_.caller.tracker || !nested.command.Has(kRead) || IsScript(nested.command)) return;
   (void)ForEachKey(nested.command, nested.args,
                    [this](std::string_view key) { splitter_.OnRead(key); });
@@ -232,6 +240,7 @@ void Workspace::Publish() {
   messages_.Publish();
   ran_.Report(env_.services);
   env_.services.OnLookups(counts_.hits, counts_.misses);
+  if (env_.sampler != nullptr) env_.sampler->AddCoordinated(uses_);
   if (call_.transaction) return;
   const std::vector<std::string_view> args = call_.steps.front().views();
   Request request;

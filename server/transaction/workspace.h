@@ -17,6 +17,7 @@
 #include "server/call/errors.h"
 #include "server/partition/held_counts.h"
 #include "server/partition/held_messages.h"
+#include "server/sampling/held_uses.h"
 #include "server/transaction/effect_splitter.h"
 #include "server/transaction/key_fetcher.h"
 
@@ -125,6 +126,7 @@ class Workspace final : private CommandRunner,
   EffectSplitter splitter_;
   HeldMessages messages_;
   HeldCounts ran_;
+  HeldUses uses_;
   uint64_t ticks_ = 0;
   Progress progress_;
   bool has_guessed_ = false;
