@@ -3,8 +3,8 @@
 
 #include <array>
 
+#include "server/admin/http_metrics_keys.h"
 #include "server/admin/http_server.h"
-#include "server/admin/key_metrics.h"
 #include "server/config/version.h"
 #include "server/http/exposition.h"
 #include "server/io/process_memory.h"

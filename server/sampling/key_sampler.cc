@@ -209,20 +209,32 @@ void KeySampler::StopTracking() {
   if (tracker_) tracker_->Stop(wall_ms_);
 }
 
-void KeySampler::AddStoredPrefixes(KeyReport& report, bool only_configured) {
+void KeySampler::AddRecentPrefixes(KeyReport& report) {
   TopNames stored(2 * KeyReport::kRowsMax);
   const size_t taken =
       survey_.Sample(sampled_keys_max_, wall_ms_, [&](const storage::Item& item, double weight) {
-        const std::string_view prefix = prefixes_.PrefixOf(item.key());
-        if (only_configured && std::ranges::count(prefixes_.totals(), prefix, &Tally::name) == 0)
-          return;
         const double bytes = weight * static_cast<double>(item.memory_bytes());
-        Tally& tally = stored.Add(0, prefix, bytes);
+        Tally& tally = stored.Add(0, prefixes_.PrefixOf(item.key()), bytes);
         tally.keys += weight;
         tally.bytes += bytes;
       });
   report.sampled_keys = static_cast<double>(taken);
+  report.prefixes = prefixes_.recent().tallies();
   for (Tally& tally : stored.tallies()) report.prefixes.push_back(std::move(tally));
+}
+
+void KeySampler::AddConfiguredPrefixes(KeyReport& report, const KeySurvey::Totals& totals) {
+  report.prefixes = prefixes_.totals();
+  if (report.prefixes.size() == 1) {
+    report.prefixes.front().keys = report.keys;
+    report.prefixes.front().bytes = static_cast<double>(totals.item_bytes);
+    return;
+  }
+  survey_.Sample(sampled_keys_max_, wall_ms_, [&](const storage::Item& item, double weight) {
+    Tally& tally = report.prefixes[prefixes_.TotalOf(item.key())];
+    tally.keys += weight;
+    tally.bytes += weight * static_cast<double>(item.memory_bytes());
+  });
 }
 
 // KeyReport::Add joins and orders the rows.
@@ -237,12 +249,10 @@ KeyReport KeySampler::Report(Topic topic) {
     report.misses = curve_.Estimate();
     report.misses.bytes = static_cast<double>(totals.memory_bytes);
   }
-  if (topic == Topic::kMetrics && !prefixes_.totals().empty()) {
-    report.prefixes = prefixes_.totals();
-    AddStoredPrefixes(report, /*only_configured=*/true);
+  if (topic == Topic::kMetrics) {
+    AddConfiguredPrefixes(report, totals);
   } else if (topic == Topic::kPrefixes) {
-    report.prefixes = prefixes_.recent().tallies();
-    AddStoredPrefixes(report, /*only_configured=*/false);
+    AddRecentPrefixes(report);
   } else if (topic == Topic::kHot) {
     const double window_ms = window_ms_ + static_cast<double>(wall_ms_ - aged_ms_);
     report.requests = requests_;

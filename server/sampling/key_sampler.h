@@ -75,7 +75,8 @@ class KeySampler final : public KeyTap {
   void UpdateThreshold() { threshold_ = weight_ != 0 ? UINT32_MAX : curve_.threshold(); }
   void UpdateHeldBytes();
   void Age();
-  void AddStoredPrefixes(KeyReport& report, bool only_configured);
+  void AddRecentPrefixes(KeyReport& report);
+  void AddConfiguredPrefixes(KeyReport& report, const KeySurvey::Totals& totals);
 
   const int64_t& wall_ms_;
   const size_t sampled_keys_max_;

@@ -22,12 +22,13 @@ class PrefixCounts {
   void AddLookup(std::string_view key, bool hit, double weight);
 
   TopNames& recent() { return recent_; }
-  // Those of the configured prefixes.
+  // Those of the configured prefixes, and last of the empty one, which stands for all other keys.
   const std::vector<Tally>& totals() const { return totals_; }
+  size_t TotalOf(std::string_view key) const;  // An index into them.
 
  private:
   TopNames recent_{2 * KeyReport::kRowsMax};
-  std::vector<Tally> totals_;  // The longest prefix first.
+  std::vector<Tally> totals_ = {Tally()};  // The longest prefix first.
 };
 
 }  // namespace server

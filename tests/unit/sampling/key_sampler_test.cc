@@ -158,7 +158,7 @@ TEST_CASE("sampler: a configured prefix goes before the first colon, and only it
   shard.sampler.ResetCounts();
   shard.sampler.SetSettings(settings);
   const std::vector<Tally> metrics = shard.sampler.Report(Topic::kMetrics).prefixes;
-  CHECK(NamesOf(metrics) == std::vector<std::string>{"app:user:", "app:"});
+  CHECK(NamesOf(metrics) == std::vector<std::string>{"app:user:", "", "app:"});
   CHECK(metrics.front().misses == 2);
 }
 

@@ -1,4 +1,4 @@
-#include "server/admin/key_metrics.h"
+#include "server/admin/http_metrics_keys.h"
 
 #include <cmath>
 
@@ -23,7 +23,8 @@ void WriteKeyMetrics(const KeyReport& report, http::Exposition& out) {
     for (const Tally& row : report.prefixes)
       out.Sample(std::round(row.*figure), {{"prefix", row.name}});
   };
-  family(Kind::kCounter, "prefix_hits_total", "Estimated hits of a prefix of report-prefixes.",
+  family(Kind::kCounter, "prefix_hits_total",
+         "Estimated hits of a prefix of report-prefixes; the empty one is all other keys.",
          &Tally::hits);
   family(Kind::kCounter, "prefix_misses_total", "Its estimated misses.", &Tally::misses);
   family(Kind::kGauge, "prefix_keys", "Its estimated keys in the partitions that this node leads.",
