@@ -118,8 +118,11 @@ class ThreeNodes(unittest.TestCase):
 
     @contextlib.contextmanager
     def started(self, *arguments: str) -> Iterator[None]:
-        with forwarding.Cluster(sys.argv[1], ["--threads", "2", "--appendonly", "no", *arguments]) as cluster:
-            self.nodes = cluster.servers
+        cluster = forwarding.Cluster(sys.argv[1], ["--threads", "2", "--appendonly", "no", *arguments])
+        with server.Fleet(cluster.servers, cluster.directory) as fleet:
+            self.nodes = [node.start() for node in fleet.servers]
+            for node in self.nodes:
+                node.wait_ready()
             yield
 
     def run_at_leader(self, *command: object) -> None:
@@ -142,6 +145,7 @@ class ThreeNodes(unittest.TestCase):
         server.wait_until(has_all, 120, f"{node.name} reports on all keys")
 
     def fill(self) -> None:
+        """Only a leader's reads make a curve, and each key is larger than the one before it."""
         for index, key in enumerate(self.KEYS):
             self.run_at_leader("SET", key, "x" * int(100 * 1.6 ** index))
             for _ in range(8):
