@@ -158,7 +158,7 @@ void KeySampler::SettleNotes(const storage::Keyspace& keyspace, bool writes) {
 // %.
 void KeySampler::UpdateHeldBytes() {
   const KeySurvey::Totals totals = survey_.Measure();
-  curve_.set_held_bytes(totals.item_bytes);
+  curve_.SetHeldBytes(totals.item_bytes);
   events_until_measuring_ = std::min<size_t>(totals.keys / 100, 64);
 }
 
@@ -245,7 +245,7 @@ KeyReport KeySampler::Report(Topic topic) {
   report.keys = static_cast<double>(totals.keys - totals.hidden_keys);
   if (topic == Topic::kMisses || topic == Topic::kMetrics) {
     curve_.AddLookups(std::exchange(hits_, 0), std::exchange(misses_, 0));
-    curve_.set_held_bytes(totals.item_bytes);
+    curve_.SetHeldBytes(totals.item_bytes);
     report.misses = curve_.Estimate();
     report.misses.bytes = static_cast<double>(totals.memory_bytes);
   }

@@ -82,6 +82,7 @@ void MissCurve::OnRead(Key key, const std::optional<Value>& found, int64_t now_m
     stack_.Push(*entry, found->bytes);
   } else if (entry != nullptr && entry->bytes != 0) {
     entry->refilling = found ? 0 : 1;
+    if (!found) room_bytes_ = held_bytes_;
     const size_t own = found ? found->bytes : entry->bytes;
     // The key stands only for itself, whereas each one above it stands for many.
     const auto old = static_cast<double>(entry->bytes);
@@ -129,8 +130,13 @@ void MissCurve::AddLookups(uint64_t hits, uint64_t misses) {
   counts_.misses += static_cast<double>(misses);
 }
 
+void MissCurve::SetHeldBytes(size_t bytes) {
+  held_bytes_ = static_cast<double>(bytes);
+  room_bytes_ = std::max(room_bytes_, held_bytes_);
+}
+
 void MissCurve::CountReuse(double depth) {
-  if (depth > held_bytes_) counts_.avoidable += weight_;
+  if (depth > room_bytes_) counts_.avoidable += weight_;
   const auto bucket = static_cast<size_t>(RoughLog2(std::max(depth, 1.0)) * kBucketsPerOctave);
   counts_.by_depth[std::min(bucket, kBuckets - 1)] += weight_;
 }

@@ -43,7 +43,7 @@ class MissCurve {
 
   // The real cache: the reads of all keys since the last call, and the size of its values.
   void AddLookups(uint64_t hits, uint64_t misses);
-  void set_held_bytes(size_t bytes) { held_bytes_ = static_cast<double>(bytes); }
+  void SetHeldBytes(size_t bytes);
   void set_learns(bool learns) { learns_ = learns; }  // Its policy is LHD.
 
   void PassTime(int64_t elapsed_ms);
@@ -79,6 +79,8 @@ class MissCurve {
   uint32_t threshold_ = UINT32_MAX;
   double weight_ = 1;  // The keys that a sampled one stands for.
   double held_bytes_ = 0;
+  // The most that it has held since it was last seen to be full. Deletions do not shrink a cache.
+  double room_bytes_ = 0;
   bool learns_ = false;
   bool has_deadlines_ = false;
   int64_t credit_ = kEventsInBurst;

@@ -24,7 +24,7 @@ class LruCache {
     const auto found = items_.find(key);
     const bool hit = found != items_.end();
     curve.AddLookups(hit ? 1 : 0, hit ? 0 : 1);
-    curve.set_held_bytes(bytes_);
+    curve.SetHeldBytes(bytes_);
     ++reads_;
     if (hit) {
       order_.splice(order_.begin(), order_, found->second.position);
@@ -46,7 +46,7 @@ class LruCache {
 
   double miss_ratio() const { return misses_ / reads_; }
   double EstimateFor(double capacity) {
-    curve.set_held_bytes(capacity_);
+    curve.SetHeldBytes(capacity_);
     const auto* factor = std::ranges::find(kSizeFactors, capacity / static_cast<double>(capacity_));
     REQUIRE(factor != kSizeFactors.end());
     const MissEstimate estimate = curve.Estimate();
@@ -159,11 +159,19 @@ TEST_CASE("miss curve: it follows a workload that changes") {
 }
 
 TEST_CASE("miss curve: a policy that learns gains a part of a loop that does not fit") {
-  LruCache cache(10'000);
-  for (uint64_t i = 0; i < 20'000; ++i) cache.Read(i % 380, 100);
-  cache.curve.set_learns(true);
-  CHECK(cache.EstimateFor(20'000) < 0.7);
-  CHECK(cache.EstimateFor(20'000) > 0.4);
+  MissCurve curve(1 << 20);
+  curve.set_learns(true);
+  curve.SetHeldBytes(10'000);
+  for (uint64_t i = 0; i < 40'000; ++i) {
+    const MissCurve::Key key{0, base::MixBits(i % 400)};
+    const bool hit = i >= 400 && i % 400 < 100;
+    curve.AddLookups(hit ? 1 : 0, hit ? 0 : 1);
+    curve.OnRead(key, hit ? std::optional(MissCurve::Value{100}) : std::nullopt, 1);
+    if (!hit) curve.OnWrite(key, {100}, 1);
+  }
+  const auto doubled =
+      static_cast<size_t>(std::ranges::find(kSizeFactors, 2.0) - kSizeFactors.begin());
+  CHECK(curve.Estimate().misses_at[doubled] / 40'000 == doctest::Approx(0.5).epsilon(0.05));
 }
 
 TEST_CASE("miss curve: a flush makes misses at every size, in its database only") {
@@ -177,7 +185,7 @@ TEST_CASE("miss curve: a flush makes misses at every size, in its database only"
 
 TEST_CASE("miss curve: a new leader does not take its stored keys for misses") {
   MissCurve curve(1 << 20);
-  curve.set_held_bytes(100'000);
+  curve.SetHeldBytes(100'000);
   for (uint64_t key = 0; key < 1000; ++key)
     curve.OnRead({0, base::MixBits(key)}, MissCurve::Value{100}, 1);
   curve.AddLookups(1000, 0);
