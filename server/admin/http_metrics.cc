@@ -3,6 +3,7 @@
 
 #include <array>
 
+#include "server/admin/http_metrics_keys.h"
 #include "server/admin/http_server.h"
 #include "server/admin/memory_use.h"
 #include "server/config/version.h"
@@ -303,6 +304,9 @@ std::string HttpServer::MetricsText(const Reports& reports) {
     out.Counter(total.name, total.help, sum);
   }
   Databases(reports, out);
+  KeyReport keys;
+  for (const auto& report : reports) keys.Add(report->keys);
+  WriteKeyMetrics(keys, out);
   Commands(reports, out);
   Logs(reports, out);
   Transactions(reports, out);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/sampling/key_sampler.h"
 #include "server/shard/shard.h"
 
 namespace server {
@@ -68,8 +69,8 @@ ShardReport ReportOf(Shard& shard, ReportKind kind) {
     for (const int index : keyspace.databases_in_use()) {
       const storage::Database& database = keyspace.database(index);
       if (database.size() == 0) continue;
-      report.databases[index].keys += database.size();
-      report.databases[index].expiring += database.expiring_size();
+      report.databases[index].keys += database.size() - database.hidden_size();
+      report.databases[index].expiring += database.expiring_size() - database.hidden_size();
     }
   }
   report.commands = shard.command_stats().before_reset();
@@ -80,6 +81,7 @@ ShardReport ReportOf(Shard& shard, ReportKind kind) {
   report.transactions = TransactionStatusOf(shard);
   report.links = shard.peers().Status();
   report.traffic = shard.peers().traffic();
+  report.keys = shard.command_stats().observations().keys->Report(Topic::kMetrics);
   return report;
 }
 
