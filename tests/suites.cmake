@@ -16,7 +16,7 @@ function(loom_test name timeout)
   set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT ${timeout} SKIP_RETURN_CODE 77
                                           SKIP_REGULAR_EXPRESSION "\nOK \\(skipped=[0-9]+\\)\n")
   # These mostly wait, so tools/test overlaps them with each other and with the fuzzers' build. The rest run alone.
-  set(overlapping unit interop fuzz upgrade "differential.(copying|as_)" "integration.(http|repair|scripts|without_log)"
+  set(overlapping unit interop fuzz upgrade "differential.(copying|as_)" "integration.(helpers|http|repair|scripts|without_log)"
       "replicated.(databases|failover|one_server|order|partitions|sentinel|settings|spanning|statistics|streams|views)")
   list(JOIN overlapping | overlapping)
   if(NOT name MATCHES "^(${overlapping})")
@@ -49,6 +49,8 @@ loom_test(integration.client_filters 120 ${python} tests/integration/test_client
 loom_test(integration.ports 60 ${python} tests/integration/test_ports.py)
 loom_test(integration.check_config 120 ${python} tests/integration/check_config.py ${server})
 loom_test(integration.redis_py 300 tools/clients --preset ${preset})
+loom_test(integration.helpers 600 ${python} tests/helpers/test_helpers.py ${server})
+loom_test(integration.http_leases 600 ${python} tests/helpers/test_http.py ${server})
 loom_test(integration.metrics 120 ${python} tests/integration/metrics_check.py --binary ${server})
 loom_test(integration.info 120 ${python} tests/integration/info_check.py --binary ${server})
 loom_test(integration.pods 300 tools/pods check --preset ${preset} --relaxed)

@@ -50,6 +50,9 @@ class Installed(unittest.TestCase):
             self.assertIn(program, self.call(program, "--help"))
             self.assertIn(".SH NAME", self.call("zcat", self.prefix / f"share/man/man1/{program}.1.gz"))
 
+    def test_the_helpers_for_applications_are_installed(self) -> None:
+        self.assertEqual(sorted(os.listdir(self.prefix / "share/loomcache/helpers")), ["loomcache.mjs", "loomcache.py"])
+
     def test_the_configuration_is_valid_with_its_examples(self) -> None:
         self.configuration.write_text(re.sub(r"(?m)^#(?=[a-z])", "", self.configuration.read_text()))
         self.assertIn("valid", self.call("loomcache", "--check-config", self.configuration, "--dir", ".",

@@ -70,11 +70,12 @@ def wait_for_transactions(ports: Sequence[int]) -> None:
 class Cluster(server.Fleet):
     """Starts when it is entered. HTTP ports follow `ports`."""
 
-    def __init__(self, program: str, arguments: Sequence[str] = ()) -> None:
+    def __init__(self, program: str, arguments: Sequence[str] = (), forwards: bool = True) -> None:
         super().__init__([], tempfile.mkdtemp(prefix="loomcache-forwarding-"))
         base = free_ports(2 * NODES)
         self.ports = list(range(base, base + NODES))
-        settings = ["--cluster-enabled", "yes", "--cluster-forward", "yes", "--partitions", str(PARTITIONS),
+        settings = ["--cluster-enabled", "yes", "--cluster-forward", "yes" if forwards else "no",
+                    "--partitions", str(PARTITIONS),
                     "--seeds", ",".join(f"127.0.0.1:{port + 10000}" for port in self.ports),
                     "--bootstrap-expect", str(NODES), "--save", "", *arguments]
         for port in self.ports:

@@ -7,6 +7,7 @@ install(PROGRAMS ${tools}/cluster DESTINATION bin RENAME loomcache-cluster)
 install(PROGRAMS ${tools}/copy-from-redis DESTINATION bin RENAME loomcache-copy-from-redis)
 install(FILES ${tools}/loomtools/__init__.py DESTINATION share/loomcache/loomtools)
 install(DIRECTORY ${tools}/loomtools/copying DESTINATION share/loomcache/loomtools PATTERN __pycache__ EXCLUDE)
+install(FILES ${tools}/helpers/loomcache.py ${tools}/helpers/loomcache.mjs DESTINATION share/loomcache/helpers)
 
 install(FILES sysusers.conf DESTINATION lib/sysusers.d RENAME loomcache.conf)
 foreach(program loomcache loomcache-cluster loomcache-copy-from-redis loomcache-inspect)

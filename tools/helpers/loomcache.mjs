@@ -1,0 +1,346 @@
+// Leases and tags of LoomCache on node-redis or ioredis. Copy this file into your project.
+//
+//   const cache = new Cache(client);  // A connected client, for one server or for a cluster.
+//   const user = await cache.getOrCompute("user:7", 60, ["users"], () => loadUser(7));
+//   await cache.invalidate("users");
+//
+// All times in the interface are in seconds. See docs/stampedes.md.
+// @ts-check
+
+const RETRY_PAUSE_MS = 50;
+const FIRST_ATTEMPT_MS = 1000;
+const WAIT_SLICE_MS = 5000;
+const WAITING_CONNECTIONS_MAX = 16;
+const TAGS_MAX = 64;
+const TAG_BYTES_MAX = 256;
+
+/** @typedef {{value: string | null, token: string | null}} Reply */
+/** @typedef {{stringify(value: any): string, parse(text: string): any}} Serializer */
+
+/** Another caller has been computing the value for longer than the timeout. */
+export class WaitTimeout extends Error {}
+
+export class Cache {
+  #link;
+  #leaseMs;
+  #timeoutMs;
+  #serializer;
+  /** @type {Map<string, Promise<unknown>>} */
+  #waits = new Map();
+
+  /**
+   * @param {object} client Its options must name the database, because waits use copies of it.
+   * @param {object} [options]
+   * @param {number} [options.lease] How long other callers wait for a process that has died.
+   * @param {number} [options.timeout] Limits the wait for another caller's value, and the retries in a failover.
+   * @param {Serializer} [options.serializer]
+   */
+  constructor(client, options = {}) {
+    const { lease = 10, timeout = 30, serializer = JSON } = options;
+    this.#link = linkTo(client);
+    this.#leaseMs = milliseconds("lease", lease);
+    this.#timeoutMs = milliseconds("timeout", timeout);
+    this.#serializer = serializer;
+  }
+
+  /**
+   * Returns the key's value. On a miss, one caller among all clients runs `compute` and stores its result.
+   * A result that a write or an invalidation has overtaken is returned to its caller, but not stored.
+   *
+   * @template T
+   * @param {string} key
+   * @param {number | null} ttl With null the value does not expire.
+   * @param {string[]} tags
+   * @param {() => T | Promise<T>} compute
+   * @param {object} [options]
+   * @param {number} [options.stale] For this long after its expiry, other callers get the old value instead of waiting.
+   * @param {number} [options.early] This long before its expiry, one caller refreshes the value.
+   * @param {boolean} [options.acceptStale]
+   * @returns {Promise<T>}
+   */
+  async getOrCompute(key, ttl, tags, compute, options = {}) {
+    const { stale = 0, early = 0, acceptStale = true } = options;
+    const setOptions = storeOptions(ttl, stale, tags);
+    const name = this.#link.prefix + key;
+    const readOptions = [...timeOption("EARLY", early), ...(acceptStale ? [] : ["NOSTALE"])];
+    const { value, token } = await this.#read(name, readOptions);
+    if (token === null) return this.#serializer.parse(/** @type {string} */ (value));
+
+    const renew = ["CACHE.RENEW", name, token, String(this.#leaseMs)];
+    const renewal = setInterval(() => this.#call(renew, Date.now() + this.#leaseMs).catch(ignore), this.#leaseMs / 4);
+    try {
+      const result = await compute();
+      const text = this.#serializer.stringify(result);
+      if (typeof text !== "string") throw new TypeError(`the value of ${key} cannot be serialized`);
+      await this.#call(["CACHE.SET", name, text, "LEASE", token, ...setOptions], this.#deadline()).catch((error) => {
+        if (!isTransient(error)) throw error; // The value is good even if the cache is unreachable.
+      });
+      return result;
+    } catch (error) {
+      await this.#release(name, token);
+      throw error;
+    } finally {
+      clearInterval(renewal);
+    }
+  }
+
+  /**
+   * Deletes the keys with this tag, or marks them stale for `stale` seconds. Returns their number.
+   * After a failover the number may be too low, because an interrupted attempt does not count.
+   *
+   * @param {string} tag
+   * @param {{stale?: number}} [options]
+   * @returns {Promise<number>}
+   */
+  async invalidate(tag, options = {}) {
+    const command = ["CACHE.INVALIDATE", tag, ...timeOption("STALE", options.stale ?? 0)];
+    return Number(await this.#retry(this.#deadline(), () => within(this.#timeoutMs, this.#link.sendToAny(command))));
+  }
+
+  #deadline() {
+    return Date.now() + this.#timeoutMs;
+  }
+
+  /**
+   * Repeats an attempt during a failover, which is safe for all commands of this class.
+   *
+   * @param {number} deadline
+   * @param {(failures: number) => Promise<unknown>} attempt
+   */
+  async #retry(deadline, attempt) {
+    for (let failures = 0; ; ++failures) {
+      try {
+        return await attempt(failures);
+      } catch (error) {
+        if (!isTransient(error) || this.#link.isClosed() || Date.now() >= deadline) throw error;
+      }
+      await pause();
+    }
+  }
+
+  /**
+   * Each attempt has a time limit, because the libraries queue the commands for a dead node.
+   *
+   * @param {string[]} command Its first argument is the key.
+   * @param {number} deadline
+   * @param {(reply: unknown) => void} [onLate] Gets the reply to an abandoned attempt.
+   */
+  #call(command, deadline, onLate) {
+    return this.#retry(deadline, (failures) => {
+      const limitMs = Math.max(FIRST_ATTEMPT_MS, Math.min(FIRST_ATTEMPT_MS * (failures + 1), deadline - Date.now()));
+      return within(limitMs, this.#link.send(command, failures > 0), onLate);
+    });
+  }
+
+  /**
+   * If the release fails, the lease lapses.
+   *
+   * @param {string} key
+   * @param {string | null} token
+   */
+  async #release(key, token) {
+    if (token !== null) await this.#call(["CACHE.RENEW", key, token, "0"], 0).catch(ignore);
+  }
+
+  /**
+   * Returns a reply with a value, a token or both.
+   *
+   * @param {string} key
+   * @param {string[]} options
+   * @returns {Promise<Reply>}
+   */
+  async #read(key, options) {
+    const deadline = this.#deadline();
+    const command = ["CACHE.GET", key, "LEASE", String(this.#leaseMs), ...options];
+    const releaseLate = (/** @type {unknown} */ late) => this.#release(key, parseReply(late).token);
+    for (;;) {
+      const reply = parseReply(await this.#call(command, deadline, releaseLate));
+      if (reply.value !== null || reply.token !== null) return reply;
+      if (Date.now() >= deadline) throw new WaitTimeout(`another caller is still computing ${key}`);
+      const token = await this.#wait(key, command, Math.max(1, Math.min(WAIT_SLICE_MS, deadline - Date.now())));
+      if (token !== null) return { value: null, token };
+    }
+  }
+
+  /**
+   * Returns the token if the lease passes to this caller. One caller for each key waits on the server. The others ask
+   * again afterwards, because a shared reply could predate an invalidation that they have seen.
+   *
+   * @param {string} key
+   * @param {string[]} command
+   * @param {number} waitMs
+   */
+  async #wait(key, command, waitMs) {
+    const first = this.#waits.get(key);
+    if (first !== undefined || this.#waits.size >= WAITING_CONNECTIONS_MAX) {
+      await within(waitMs, first ?? pause()).catch(ignore);
+      return null;
+    }
+    const own = this.#waitOnServer(command, waitMs).finally(() => this.#waits.delete(key));
+    this.#waits.set(key, own);
+    return own;
+  }
+
+  /**
+   * Uses a connection of its own, because the server answers nothing else on a connection that waits.
+   *
+   * @param {string[]} command
+   * @param {number} waitMs
+   */
+  async #waitOnServer(command, waitMs) {
+    const copy = this.#link.duplicate();
+    try {
+      await within(FIRST_ATTEMPT_MS, copy.connect());
+      return parseReply(await within(waitMs + FIRST_ATTEMPT_MS, copy.send([...command, "WAIT", String(waitMs)]))).token;
+    } catch {
+      await pause(); // The caller asks again on the shared connection, which reports lasting errors.
+      return null;
+    } finally {
+      copy.close();
+    }
+  }
+}
+
+/**
+ * What differs between the libraries.
+ *
+ * @typedef {object} Link
+ * @property {string} prefix The client's key prefix, which it does not add to commands that it does not know.
+ * @property {(command: string[], isRetry?: boolean) => Promise<unknown>} send To the leader of the first argument.
+ * @property {(command: string[]) => Promise<unknown>} sendToAny
+ * @property {() => Link} duplicate
+ * @property {() => Promise<unknown>} connect
+ * @property {() => void} close
+ * @property {() => boolean} isClosed
+ */
+
+/** @type {(client: any) => Link} */
+function linkTo(client) {
+  if (typeof client?.duplicate !== "function") throw new TypeError("expected a client of node-redis or ioredis");
+  return typeof client.callBuffer === "function" ? ioredisLink(client) : nodeRedisLink(client);
+}
+
+/** @type {(client: any) => Link} */
+function nodeRedisLink(client) {
+  const isCluster = typeof client.nodeClient === "function";
+  let connecting = Promise.resolve();
+  const close = () => {
+    if (client.isOpen) Promise.resolve(client.destroy ? client.destroy() : client.disconnect()).catch(ignore);
+  };
+  return {
+    prefix: client.options?.keyPrefix ?? "",
+    // The library learns of a new leader only from MOVED, so a retry goes to any node.
+    send: (command, isRetry) =>
+      isCluster ? client.sendCommand(isRetry ? undefined : command[1], false, command) : client.sendCommand(command),
+    async sendToAny(command) {
+      if (!isCluster) return client.sendCommand(command);
+      const ready = client.masters.find((/** @type {any} */ node) => node.client?.isReady);
+      return (await client.nodeClient(ready ?? client.getRandomNode())).sendCommand(command);
+    },
+    duplicate: () => nodeRedisLink(client.duplicate().on("error", ignore)),
+    connect: () => (connecting = client.connect()),
+    close() {
+      close();
+      connecting.then(close, ignore);
+    },
+    isClosed: () => !client.isOpen,
+  };
+}
+
+/** @type {(client: any) => Link} */
+function ioredisLink(client) {
+  const library = "ioredis"; // Not a literal in import(), so that bundlers and type checkers do not require it.
+  return {
+    prefix: client.options.keyPrefix ?? "",
+    async send([name, ...args]) {
+      if (!client.isCluster) return client.call(name, ...args);
+      const { Command } = await import(library);
+      const command = new Command(name, args, { replyEncoding: "utf8" });
+      command.getKeys = () => [args[0]]; // The library finds the keys only of the commands that it knows.
+      return client.sendCommand(command);
+    },
+    sendToAny: (command) => client.call(...command),
+    duplicate() {
+      const options = { lazyConnect: true };
+      const copy = client.isCluster ? client.duplicate([], options) : client.duplicate(options);
+      return ioredisLink(copy.on("error", ignore));
+    },
+    connect: () => client.connect(),
+    close: () => client.disconnect(),
+    isClosed: () => client.status === "end",
+  };
+}
+
+/**
+ * Whether a failover can cause this error. Errors of the server begin with a code in capitals.
+ *
+ * @param {unknown} error
+ */
+function isTransient(error) {
+  if (!(error instanceof Error) || error instanceof TypeError) return false;
+  const code = /^[A-Z]+(?= )/.exec(error.message)?.[0];
+  return code === undefined || /^(CLUSTERDOWN|LOADING|MOVED|READONLY|TRYAGAIN|UNBLOCKED|UNCERTAIN)$/.test(code);
+}
+
+/** @type {(reply: any) => Reply} */
+function parseReply(reply) {
+  return { value: reply?.[1]?.toString() ?? null, token: reply?.[2]?.toString() ?? null };
+}
+
+/**
+ * The options of CACHE.SET. Bad ones are refused here, before they cost a computation.
+ *
+ * @param {number | null} ttl
+ * @param {number} stale
+ * @param {string[]} tags
+ */
+function storeOptions(ttl, stale, tags) {
+  if (!Array.isArray(tags) || tags.some((tag) => typeof tag !== "string")) {
+    throw new TypeError("tags must be an array of strings");
+  }
+  const names = [...new Set(tags)];
+  if (names.length > TAGS_MAX || names.some((tag) => !tag || new TextEncoder().encode(tag).length > TAG_BYTES_MAX)) {
+    throw new RangeError(`a key has at most ${TAGS_MAX} tags of 1 to ${TAG_BYTES_MAX} bytes`);
+  }
+  if (stale && ttl === null) throw new RangeError("stale needs a ttl");
+  return [
+    ...(ttl === null ? [] : ["PX", String(milliseconds("ttl", ttl))]),
+    ...timeOption("STALE", stale),
+    ...(names.length > 0 ? ["TAGS", ...names] : []),
+  ];
+}
+
+/** @type {(name: string, seconds: number) => string[]} */
+function timeOption(name, seconds) {
+  return seconds === 0 ? [] : [name, String(milliseconds(name.toLowerCase(), seconds))];
+}
+
+/** @type {(name: string, seconds: number) => number} */
+function milliseconds(name, seconds) {
+  if (!Number.isFinite(seconds) || seconds <= 0) throw new RangeError(`${name} must be a positive number of seconds`);
+  return Math.ceil(seconds * 1000);
+}
+
+/**
+ * Rejects after `limitMs`. A later result goes to `onLate`.
+ *
+ * @param {number} limitMs
+ * @param {Promise<unknown>} promise
+ * @param {(result: unknown) => void} [onLate]
+ * @returns {Promise<unknown>}
+ */
+function within(limitMs, promise, onLate = ignore) {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(() => {
+      reject(new Error("the server did not answer in time"));
+      promise.then(onLate, ignore);
+    }, limitMs);
+    promise.then(resolve, reject).finally(() => clearTimeout(timer));
+  });
+}
+
+function pause() {
+  return new Promise((resolve) => setTimeout(resolve, RETRY_PAUSE_MS));
+}
+
+function ignore() {}

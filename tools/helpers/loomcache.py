@@ -1,0 +1,340 @@
+"""Leases and tags of LoomCache on redis-py, and a cache back end for Django. Copy this file into your project.
+
+    cache = Cache(redis.Redis())   # or redis.RedisCluster(...)
+    user = cache.get_or_compute("user:7", 60, ["users"], lambda: load_user(7))
+    cache.invalidate("users")
+
+All times are in seconds. See docs/stampedes.md.
+"""
+
+import contextlib
+import json
+import math
+import pickle
+import re
+import threading
+import time
+from collections.abc import Callable, Iterable, Iterator
+from functools import cached_property
+from typing import Any, NamedTuple, Optional, Union
+
+import redis
+from redis import exceptions
+from redis.cluster import RedisCluster
+
+_RETRY_PAUSE_S = 0.05
+_WAIT_SLICE_S = 1.0
+_TAGS_MAX = 64
+_TAG_BYTES_MAX = 256
+_FAILURES = (exceptions.RedisError, exceptions.RedisClusterException)
+
+Text = Union[str, bytes]
+
+
+class WaitTimeout(TimeoutError):
+    """Another caller has been computing the value for longer than the timeout."""
+
+
+class _Reply(NamedTuple):
+    state: Text
+    value: Optional[Text]
+    token: Optional[Text]
+
+    @property
+    def must_wait(self) -> bool:
+        return self.value is None and self.token is None
+
+
+def _milliseconds(name: str, seconds: float) -> int:
+    if not 0 < seconds < math.inf:
+        raise ValueError(f"{name} must be a positive number of seconds")
+    return math.ceil(seconds * 1000)
+
+
+def _store_options(ttl: Optional[float], stale: float, tags: Iterable[Text]) -> list[object]:
+    """The options of CACHE.SET. Bad ones are refused here, before they cost a computation."""
+    if isinstance(tags, (str, bytes)):
+        raise TypeError("tags must be a list of strings, not one string")
+    names = list(dict.fromkeys(tag if isinstance(tag, bytes) else str.encode(tag) for tag in tags))
+    if len(names) > _TAGS_MAX or not all(0 < len(name) <= _TAG_BYTES_MAX for name in names):
+        raise ValueError(f"a key has at most {_TAGS_MAX} tags of 1 to {_TAG_BYTES_MAX} bytes")
+    if stale and ttl is None:
+        raise ValueError("stale needs a ttl")
+    return [*(() if ttl is None else ("PX", _milliseconds("ttl", ttl))),
+            *(("STALE", _milliseconds("stale", stale)) if stale else ()),
+            *(("TAGS", *names) if names else ())]
+
+
+def _is_transient(error: Exception) -> bool:
+    """Whether a failover can cause this error."""
+    if isinstance(error, (exceptions.AuthenticationError, exceptions.NoPermissionError)):
+        return False
+    return (isinstance(error, (exceptions.ConnectionError, exceptions.TimeoutError, exceptions.ClusterError,
+                               exceptions.RedisClusterException, exceptions.TryAgainError, exceptions.ReadOnlyError))
+            or str(error).startswith(("UNCERTAIN", "UNBLOCKED", "TRYAGAIN", "CLUSTERDOWN")))
+
+
+class Cache:
+    """Threads may share it.
+
+    `lease` is how long other callers wait for a process that has died. `timeout` limits the wait for another caller's
+    value, and the retries during a failover. `serializer` has `dumps` and `loads`, as the module pickle does.
+    """
+
+    def __init__(self, client: Any, *, lease: float = 10, timeout: float = 30, serializer: Any = json) -> None:
+        if getattr(client, "connection", None) is not None:  # A wait would block a single_connection_client.
+            client = redis.Redis(connection_pool=client.connection_pool)
+        self._client = client
+        self._lease_ms = _milliseconds("lease", lease)
+        self._timeout_s = _milliseconds("timeout", timeout) / 1000
+        self._serializer = serializer
+        self._is_cluster = isinstance(client, RedisCluster)
+        settings = client.get_connection_kwargs() if self._is_cluster else client.connection_pool.connection_kwargs
+        self._wait_slice_s = min(_WAIT_SLICE_S, (settings.get("socket_timeout") or math.inf) / 2)
+        self._waits: dict[Text, threading.Event] = {}
+
+    def get_or_compute(self, key: Text, ttl: Optional[float], tags: Iterable[Text], function: Callable[[], Any], *,
+                       stale: float = 0, early: float = 0, accept_stale: bool = True) -> Any:
+        """Returns the key's value. On a miss, one caller among all clients runs `function` and stores its result.
+
+        With a `ttl` of None the value does not expire. For `stale` seconds after its expiry, the other callers get
+        the old value instead of waiting. In the last `early` seconds before it, one caller refreshes the value.
+        A result that a write or an invalidation has overtaken is returned to its caller, but not stored.
+        """
+        options = _store_options(ttl, stale, tags)
+        reply = self._read(key, [*(("EARLY", _milliseconds("early", early)) if early else ()),
+                                 *(() if accept_stale else ("NOSTALE",))])
+        if reply.token is None:
+            return self._serializer.loads(reply.value)
+        with self._holding(key, reply.token):
+            value = function()
+            data = self._serializer.dumps(value)
+            try:
+                self._call(self._deadline(), "CACHE.SET", key, data, "LEASE", reply.token, *options)
+            except _FAILURES as error:
+                if not _is_transient(error):  # The value is good even if the cache is unreachable.
+                    raise
+        return value
+
+    def invalidate(self, tag: Text, *, stale: float = 0) -> int:
+        """Deletes the keys with this tag, or marks them stale for `stale` seconds. Returns their number.
+
+        After a failover the number may be too low, because an interrupted attempt does not count.
+        """
+        routing = {"target_nodes": RedisCluster.RANDOM} if self._is_cluster else {}
+        options = ("STALE", _milliseconds("stale", stale)) if stale else ()
+        return int(self._call(self._deadline(), "CACHE.INVALIDATE", tag, *options, **routing))
+
+    def _deadline(self) -> float:
+        return time.monotonic() + self._timeout_s
+
+    def _call(self, deadline: float, *command: object, **routing: object) -> Any:
+        """Repeats the command during a failover, which is safe for all commands of this class."""
+        while True:
+            try:
+                return self._client.execute_command(*command, **routing)
+            except _FAILURES as error:
+                if not _is_transient(error) or time.monotonic() >= deadline:
+                    raise
+            time.sleep(_RETRY_PAUSE_S)
+
+    def _read(self, key: Text, options: list[object]) -> _Reply:
+        """Returns a reply with a value, a token or both."""
+        deadline = self._deadline()
+        command = ("CACHE.GET", key, "LEASE", self._lease_ms, *options)
+        while True:
+            reply = _Reply(*self._call(deadline, *command))
+            if reply.must_wait:
+                reply = self._wait(key, command, deadline) or reply
+            if not reply.must_wait:
+                return reply
+            if time.monotonic() >= deadline:
+                raise WaitTimeout(f"another caller is still computing {key!r}")
+
+    def _wait(self, key: Text, command: tuple[object, ...], deadline: float) -> Optional[_Reply]:
+        """One thread for each key waits on the server, so that waiters do not drain the connection pool.
+
+        The other threads ask again afterwards. A shared reply could predate an invalidation that they have seen.
+        """
+        seconds = max(0.001, min(self._wait_slice_s, deadline - time.monotonic()))
+        own = threading.Event()
+        first = self._waits.setdefault(key, own)
+        if first is not own:
+            first.wait(seconds)
+            return None
+        try:
+            reply = self._call(deadline, *command, "WAIT", _milliseconds("wait", seconds))
+            return _Reply(*reply) if reply else None
+        finally:
+            del self._waits[key]
+            own.set()
+
+    @contextlib.contextmanager
+    def _holding(self, key: Text, token: Text) -> Iterator[None]:
+        """Renews the lease while the block runs, and releases it if the block raises."""
+        done = threading.Event()
+
+        def renew() -> None:
+            while not done.wait(self._lease_ms / 4000):
+                with contextlib.suppress(*_FAILURES):  # The next round tries again.
+                    if not self._call(time.monotonic() + self._lease_ms / 1000, "CACHE.RENEW", key, token,
+                                      self._lease_ms):
+                        return
+
+        try:
+            threading.Thread(target=renew, name="loomcache-lease", daemon=True).start()
+            yield
+        except BaseException:
+            with contextlib.suppress(*_FAILURES):  # The lease then lapses.
+                self._client.execute_command("CACHE.RENEW", key, token, 0)
+            raise
+        finally:
+            done.set()
+
+
+class _Pickled:
+    """Django's format: an integer is stored as its digits, so that INCRBY works, and anything else as a pickle."""
+
+    def dumps(self, value: Any) -> Union[int, bytes]:
+        return value if type(value) is int else pickle.dumps(value, pickle.HIGHEST_PROTOCOL)
+
+    def loads(self, data: bytes) -> Any:
+        return pickle.loads(data) if data.startswith(pickle.PROTO) else int(data)
+
+
+try:
+    from django.core.cache.backends.base import DEFAULT_TIMEOUT, BaseCache
+    from django.utils.module_loading import import_string
+except ImportError:
+    pass
+else:
+    class DjangoCache(BaseCache):
+        """Replaces Django's RedisCache, and reads what that has stored. `set` and `get_or_set` also take tags.
+
+        OPTIONS are those of RedisCache, `lease` and `wait` (the timeout of Cache), and `cluster` for RedisCluster.
+        """
+
+        def __init__(self, location: Union[str, list[str]], params: dict[str, Any]) -> None:
+            super().__init__(params)
+            self._urls = re.split("[;,]", location) if isinstance(location, str) else location
+            self._options = dict(params.get("OPTIONS", {}))
+            for name in ("serializer", "pool_class", "parser_class"):
+                if isinstance(self._options.get(name), str):
+                    self._options[name] = import_string(self._options[name])
+            serializer = self._options.pop("serializer", None) or _Pickled
+            self._serializer: Any = serializer() if callable(serializer) else serializer
+            self._times = {"lease": self._options.pop("lease", 10), "timeout": self._options.pop("wait", 30)}
+
+        @cached_property
+        def client(self) -> Any:
+            """Django lists the master first. The other servers are its replicas, which could serve old values."""
+            options = dict(self._options)
+            if not options.pop("cluster", False):
+                pool = options.pop("pool_class", None) or redis.ConnectionPool
+                return redis.Redis(connection_pool=pool.from_url(self._urls[0], **options))
+            for url in self._urls[:-1]:
+                with contextlib.suppress(*_FAILURES):
+                    return RedisCluster.from_url(url, **options)
+            return RedisCluster.from_url(self._urls[-1], **options)
+
+        @cached_property
+        def _cache(self) -> Cache:
+            return Cache(self.client, serializer=self._serializer, **self._times)
+
+        def _key(self, key: Any, version: Optional[int]) -> str:
+            name: str = self.make_key(key, version=version)
+            self.validate_key(name)
+            return name
+
+        def get_backend_timeout(self, timeout: Any = DEFAULT_TIMEOUT) -> Optional[int]:
+            """Whole seconds. None never expires, and 0 has expired."""
+            seconds = self.default_timeout if timeout is DEFAULT_TIMEOUT else timeout
+            return None if seconds is None else max(int(seconds), 0)
+
+        def get(self, key: Any, default: Any = None, version: Optional[int] = None) -> Any:
+            data = self.client.get(self._key(key, version))
+            return default if data is None else self._serializer.loads(data)
+
+        def set(self, key: Any, value: Any, timeout: Any = DEFAULT_TIMEOUT, version: Optional[int] = None, *,
+                tags: Iterable[Text] = ()) -> None:
+            self._store(self.client, self._key(key, version), value, self.get_backend_timeout(timeout), tags)
+
+        def _store(self, target: Any, name: str, value: Any, ttl: Optional[int], tags: Iterable[Text] = ()) -> None:
+            if ttl == 0:
+                target.delete(name)
+            else:
+                target.execute_command("CACHE.SET" if tags else "SET", name, self._serializer.dumps(value),
+                                       *_store_options(ttl, 0, tags))
+
+        def add(self, key: Any, value: Any, timeout: Any = DEFAULT_TIMEOUT, version: Optional[int] = None) -> bool:
+            name, ttl = self._key(key, version), self.get_backend_timeout(timeout)
+            if ttl == 0:
+                return not self.client.exists(name)
+            return bool(self.client.set(name, self._serializer.dumps(value), ex=ttl, nx=True))
+
+        def get_or_set(self, key: Any, default: Any, timeout: Any = DEFAULT_TIMEOUT, version: Optional[int] = None, *,
+                       tags: Iterable[Text] = (), stale: float = 0, early: float = 0) -> Any:
+            """One caller among all processes calls `default`. So does a caller whose wait times out, for itself."""
+            has_computed = False
+
+            def compute() -> Any:
+                nonlocal has_computed
+                has_computed = True
+                return default() if callable(default) else default
+
+            ttl = self.get_backend_timeout(timeout)
+            if ttl == 0:
+                data = self.client.get(self._key(key, version))
+                return compute() if data is None else self._serializer.loads(data)
+            try:
+                value = self._cache.get_or_compute(self._key(key, version), ttl, tags, compute, stale=stale,
+                                                   early=early)
+            except WaitTimeout:
+                if has_computed:  # `default` itself has waited for another key.
+                    raise
+                return compute()
+            if has_computed:  # As in Django, a value that was written during the computation wins.
+                with contextlib.suppress(*_FAILURES):
+                    return self.get(key, value, version)
+            return value
+
+        def invalidate(self, tag: Text, *, stale: float = 0) -> int:
+            """See Cache.invalidate. KEY_PREFIX and VERSION do not apply to tags."""
+            return self._cache.invalidate(tag, stale=stale)
+
+        def touch(self, key: Any, timeout: Any = DEFAULT_TIMEOUT, version: Optional[int] = None) -> bool:
+            name, ttl = self._key(key, version), self.get_backend_timeout(timeout)
+            return bool(self.client.persist(name) if ttl is None else self.client.expire(name, ttl))
+
+        def delete(self, key: Any, version: Optional[int] = None) -> bool:
+            return bool(self.client.delete(self._key(key, version)))
+
+        def has_key(self, key: Any, version: Optional[int] = None) -> bool:
+            return bool(self.client.exists(self._key(key, version)))
+
+        def incr(self, key: Any, delta: int = 1, version: Optional[int] = None) -> int:
+            name = self._key(key, version)
+            if not self.client.exists(name):
+                raise ValueError(f"Key '{name}' not found.")
+            return int(self.client.incrby(name, delta))
+
+        def get_many(self, keys: Iterable[Any], version: Optional[int] = None) -> dict[Any, Any]:
+            by_name = {self._key(key, version): key for key in keys}
+            read = getattr(self.client, "mget_nonatomic", self.client.mget)
+            found = zip(by_name.values(), read(list(by_name)) if by_name else ())
+            return {key: self._serializer.loads(data) for key, data in found if data is not None}
+
+        def set_many(self, data: dict[Any, Any], timeout: Any = DEFAULT_TIMEOUT,
+                     version: Optional[int] = None) -> list[Any]:
+            pipeline = self.client.pipeline()
+            for key, value in data.items():
+                self._store(pipeline, self._key(key, version), value, self.get_backend_timeout(timeout))
+            pipeline.execute()
+            return []
+
+        def delete_many(self, keys: Iterable[Any], version: Optional[int] = None) -> None:
+            if names := [self._key(key, version) for key in keys]:
+                self.client.delete(*names)
+
+        def clear(self) -> bool:
+            return bool(self.client.flushdb())
