@@ -1,5 +1,6 @@
 """The helpers for Python, Django and Node against a server and a cluster."""
 
+import asyncio
 import contextlib
 import logging
 import pathlib
@@ -215,6 +216,13 @@ class Single(Servers):
         self.assertEqual([cache.invalidate(self.tag), cache.get_many(["page", "row"])], [2, {}])
         self.assertEqual(cache.get_or_set("row", lambda: cache.set("row", "written") or "computed"), "written")
         self.assertEqual([cache.get_or_set("brief", 5, 0), "brief" in cache], [5, False])
+
+    def test_django_keeps_tags_in_coroutines_and_across_versions(self) -> None:
+        async def use(cache: Any) -> list[object]:
+            await cache.aset("row", 1, tags=[self.tag])
+            return [await cache.aget_or_set("count", lambda: 1, tags=[self.tag]), await cache.aincr("count"),
+                    await cache.aincr_version("count"), cache.get("count", version=2), cache.invalidate(self.tag)]
+        self.assertEqual(asyncio.run(use(self.django())), [1, 2, 2, 2, 2])
 
     def test_node(self) -> None:
         if not has_node_libraries():

@@ -203,6 +203,7 @@ class _Pickled:
 
 
 try:
+    from asgiref.sync import sync_to_async
     from django.core.cache.backends.base import DEFAULT_TIMEOUT, BaseCache
     from django.utils.module_loading import import_string
 except ImportError:
@@ -318,6 +319,17 @@ else:
                 raise ValueError(f"Key '{name}' not found.")
             return int(self.client.incrby(name, delta))
 
+        def incr_version(self, key: Any, delta: int = 1, version: Optional[int] = None) -> int:
+            """Unlike the inherited method, it keeps the tags."""
+            old: int = self.version if version is None else version
+            name = self._key(key, old)
+            tags, data = self.client.execute_command("CACHE.TAGS", name), self.client.get(name)
+            if data is None:
+                raise ValueError(f"Key '{key}' not found")
+            self.set(key, self._serializer.loads(data), version=old + delta, tags=tags)
+            self.client.delete(name)
+            return old + delta
+
         def get_many(self, keys: Iterable[Any], version: Optional[int] = None) -> dict[Any, Any]:
             by_name = {self._key(key, version): key for key in keys}
             read = getattr(self.client, "mget_nonatomic", self.client.mget)
@@ -338,3 +350,18 @@ else:
 
         def clear(self) -> bool:
             return bool(self.client.flushdb())
+
+        # The inherited coroutines would take no lease and drop the tags.
+
+        async def aget_or_set(self, *arguments: Any, **options: Any) -> Any:
+            """A wait must not block the thread that Django's other synchronous calls share."""
+            return await sync_to_async(self.get_or_set, thread_sensitive=False)(*arguments, **options)
+
+        async def aset(self, *arguments: Any, **options: Any) -> None:
+            await sync_to_async(self.set)(*arguments, **options)
+
+        async def aincr(self, *arguments: Any, **options: Any) -> Any:
+            return await sync_to_async(self.incr)(*arguments, **options)
+
+        async def aincr_version(self, *arguments: Any, **options: Any) -> Any:
+            return await sync_to_async(self.incr_version)(*arguments, **options)
