@@ -271,5 +271,6 @@ if __name__ == "__main__":
         subprocess.run(["npm", "install", "--silent", "--no-audit", "--no-fund", "--no-package-lock"], cwd=NODE_FOLDER,
                        check=True)
     logging.getLogger("redis.cluster").disabled = True  # It logs each redirection with a stack trace.
+    sys.unraisablehook = lambda _: None  # So do the destructors of redis-py 4.3 after a failover.
     settings.configure()
     fleets.main()

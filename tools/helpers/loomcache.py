@@ -26,7 +26,9 @@ _RETRY_PAUSE_S = 0.05
 _WAIT_SLICE_S = 1.0
 _TAGS_MAX = 64
 _TAG_BYTES_MAX = 256
-_FAILURES = (exceptions.RedisError, exceptions.RedisClusterException)
+# RedisCluster raises IndexError for a slot whose leader it does not know.
+_LAYOUT_FAILURES = (exceptions.RedisClusterException, IndexError)
+_FAILURES = (exceptions.RedisError, *_LAYOUT_FAILURES)
 
 Text = Union[str, bytes]
 
@@ -70,7 +72,7 @@ def _is_transient(error: Exception) -> bool:
     if isinstance(error, (exceptions.AuthenticationError, exceptions.NoPermissionError)):
         return False
     return (isinstance(error, (exceptions.ConnectionError, exceptions.TimeoutError, exceptions.ClusterError,
-                               exceptions.RedisClusterException, exceptions.TryAgainError, exceptions.ReadOnlyError))
+                               exceptions.TryAgainError, exceptions.ReadOnlyError, *_LAYOUT_FAILURES))
             or str(error).startswith(("UNCERTAIN", "UNBLOCKED", "TRYAGAIN", "CLUSTERDOWN")))
 
 
@@ -136,7 +138,16 @@ class Cache:
             except _FAILURES as error:
                 if not _is_transient(error) or time.monotonic() >= deadline:
                     raise
+                if self._is_cluster and isinstance(error, _LAYOUT_FAILURES):
+                    self._find_leaders()
             time.sleep(_RETRY_PAUSE_S)
+
+    def _find_leaders(self) -> None:
+        """redis-py 4.3 drops its client for a dead node, and then fails whenever it reads the cluster's layout."""
+        with contextlib.suppress(*_FAILURES):
+            for node in list(self._client.nodes_manager.startup_nodes.values()):
+                self._client.get_redis_connection(node)
+            self._client.nodes_manager.initialize()
 
     def _read(self, key: Text, options: list[object]) -> _Reply:
         """Returns a reply with a value, a token or both."""

@@ -72,6 +72,7 @@ class Cluster(server.Fleet):
 
     def __init__(self, program: str, arguments: Sequence[str] = (), forwards: bool = True) -> None:
         super().__init__([], tempfile.mkdtemp(prefix="loomcache-forwarding-"))
+        self.forwards = forwards
         base = free_ports(2 * NODES)
         self.ports = list(range(base, base + NODES))
         settings = ["--cluster-enabled", "yes", "--cluster-forward", "yes" if forwards else "no",
@@ -87,7 +88,8 @@ class Cluster(server.Fleet):
             for each in self.servers:
                 each.start()
             self.wait_complete()
-            wait_for_transactions(self.ports)
+            if self.forwards:
+                wait_for_transactions(self.ports)
         return self
 
     def wait_complete(self) -> None:
