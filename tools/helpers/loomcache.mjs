@@ -119,17 +119,30 @@ export class Cache {
   }
 
   /**
-   * Each attempt has a time limit, because the libraries queue the commands for a dead node.
+   * The libraries queue the commands for a dead node, so a slow attempt is repeated. The first reply counts.
    *
    * @param {string[]} command Its first argument is the key.
    * @param {number} deadline
-   * @param {(reply: unknown) => void} [onLate] Gets the reply to an abandoned attempt.
+   * @param {(reply: unknown) => void} [onUnused] Gets the other replies.
    */
-  #call(command, deadline, onLate) {
-    return this.#retry(deadline, (failures) => {
-      const limitMs = Math.max(FIRST_ATTEMPT_MS, Math.min(FIRST_ATTEMPT_MS * (failures + 1), deadline - Date.now()));
-      return within(limitMs, this.#link.send(command, failures > 0), onLate);
-    });
+  async #call(command, deadline, onUnused = ignore) {
+    /** @type {((reply: unknown) => void) | null} */
+    let answer = null;
+    const first = new Promise((resolve) => (answer = resolve));
+    const onReply = (/** @type {unknown} */ reply) => {
+      (answer ?? onUnused)(reply);
+      answer = null;
+      return first;
+    };
+    try {
+      return await this.#retry(deadline, (failures) => {
+        if (answer === null) return first;
+        const limitMs = Math.max(FIRST_ATTEMPT_MS, Math.min(FIRST_ATTEMPT_MS * (failures + 1), deadline - Date.now()));
+        return within(limitMs, Promise.race([first, this.#link.send(command, failures > 0).then(onReply)]));
+      });
+    } finally {
+      answer = null;
+    }
   }
 
   /**
@@ -152,9 +165,9 @@ export class Cache {
   async #read(key, options) {
     const deadline = this.#deadline();
     const command = ["CACHE.GET", key, "LEASE", String(this.#leaseMs), ...options];
-    const releaseLate = (/** @type {unknown} */ late) => this.#release(key, parseReply(late).token);
+    const releaseUnused = (/** @type {unknown} */ unused) => this.#release(key, parseReply(unused).token);
     for (;;) {
-      const reply = parseReply(await this.#call(command, deadline, releaseLate));
+      const reply = parseReply(await this.#call(command, deadline, releaseUnused));
       if (reply.value !== null || reply.token !== null) return reply;
       if (Date.now() >= deadline) throw new WaitTimeout(`another caller is still computing ${key}`);
       const token = await this.#wait(key, command, Math.max(1, Math.min(WAIT_SLICE_MS, deadline - Date.now())));
@@ -191,7 +204,7 @@ export class Cache {
     const copy = this.#link.duplicate();
     try {
       await within(FIRST_ATTEMPT_MS, copy.connect());
-      return parseReply(await within(waitMs + FIRST_ATTEMPT_MS, copy.send([...command, "WAIT", String(waitMs)]))).token;
+      return parseReply(await within(waitMs + WAIT_SLICE_MS, copy.send([...command, "WAIT", String(waitMs)]))).token;
     } catch {
       await pause(); // The caller asks again on the shared connection, which reports lasting errors.
       return null;
@@ -322,19 +335,15 @@ function milliseconds(name, seconds) {
 }
 
 /**
- * Rejects after `limitMs`. A later result goes to `onLate`.
+ * Rejects after `limitMs`.
  *
  * @param {number} limitMs
  * @param {Promise<unknown>} promise
- * @param {(result: unknown) => void} [onLate]
  * @returns {Promise<unknown>}
  */
-function within(limitMs, promise, onLate = ignore) {
+function within(limitMs, promise) {
   return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => {
-      reject(new Error("the server did not answer in time"));
-      promise.then(onLate, ignore);
-    }, limitMs);
+    const timer = setTimeout(() => reject(new Error("the server did not answer in time")), limitMs);
     promise.then(resolve, reject).finally(() => clearTimeout(timer));
   });
 }

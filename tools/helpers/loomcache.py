@@ -123,18 +123,19 @@ class Cache:
 
         After a failover the number may be too low, because an interrupted attempt does not count.
         """
-        routing = {"target_nodes": RedisCluster.RANDOM} if self._is_cluster else {}
         options = ("STALE", _milliseconds("stale", stale)) if stale else ()
-        return int(self._call(self._deadline(), "CACHE.INVALIDATE", tag, *options, **routing))
+        return int(self._call(self._deadline(), "CACHE.INVALIDATE", tag, *options, has_key=False))
 
     def _deadline(self) -> float:
         return time.monotonic() + self._timeout_s
 
-    def _call(self, deadline: float, *command: object, **routing: object) -> Any:
+    def _call(self, deadline: float, *command: object, has_key: bool = True) -> Any:
         """Repeats the command during a failover, which is safe for all commands of this class."""
         while True:
             try:
-                return self._client.execute_command(*command, **routing)
+                if self._is_cluster and not has_key:
+                    return self._client.execute_command(*command, target_nodes=self._client.get_random_node())
+                return self._client.execute_command(*command)
             except _FAILURES as error:
                 if not _is_transient(error) or time.monotonic() >= deadline:
                     raise
