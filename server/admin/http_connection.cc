@@ -36,6 +36,11 @@ void LocalClient::Call(const std::vector<std::string>& command, Done done) {
   if (!socket_->Write(std::move(bytes), 0, [](bool) {})) Disconnect();
 }
 
+void LocalClient::Wait(const std::vector<std::string>& command, Done done) {
+  waits_ = true;
+  Call(command, std::move(done));
+}
+
 void LocalClient::OnReceived(std::string_view bytes) {
   reader_.Feed(bytes);
   if (reader_.broken()) return Disconnect();
@@ -49,6 +54,7 @@ void LocalClient::Disconnect() {
 }
 
 void LocalClient::Finish(std::optional<http::Reply> reply) {
+  waits_ = false;
   if (const Done done = std::exchange(done_, nullptr)) done(std::move(reply));
 }
 
@@ -72,6 +78,12 @@ bool HttpConnection::Start() {
 void HttpConnection::Close() {
   *self_ = nullptr;
   socket_.reset();
+  AbandonWait();
+}
+
+// If a client that has left got the lease, the other waiters would have to wait until it lapses.
+void HttpConnection::AbandonWait() {
+  if (waits_for_lease()) commands_->Disconnect();
 }
 
 void HttpConnection::OnReceived(std::string_view bytes) {
@@ -83,6 +95,7 @@ void HttpConnection::OnReceived(std::string_view bytes) {
 void HttpConnection::OnEnded(Socket::End end) {
   if (end == Socket::End::kBroken) return Close();
   conversation_.OnEnd(loop_.now_ms());
+  AbandonWait();
   Pump();
 }
 
@@ -116,6 +129,7 @@ void HttpConnection::Abort(int status, const std::string& what) {
 void HttpConnection::Leave(uint64_t idle_ms) {
   if (closed()) return;
   conversation_.BeLast();
+  AbandonWait();
   if (!conversation_.idle() || loop_.now_ms() - conversation_.since_ms() < idle_ms) return;
   // A delayed event loop may not have read the client's last bytes yet.
   if (!socket_->HasUnreadInput()) Close();

@@ -35,17 +35,21 @@ class LocalClient final : public Socket::User {
   // Requires connected() and not busy(). Calls `done` once, possibly before returning, unless the
   // client is destroyed first. `done` may destroy it.
   void Call(const std::vector<std::string>& command, Done done);
+  // The same for a command that waits for another client's lease.
+  void Wait(const std::vector<std::string>& command, Done done);
+  bool waits() const { return waits_; }
+  void Disconnect();  // A running command gets no reply.
 
  private:
   LocalClient() = default;
   void OnReceived(std::string_view bytes) override;
   void OnEnded(Socket::End) override { Disconnect(); }
-  void Disconnect();
   void Finish(std::optional<http::Reply> reply);
 
   std::unique_ptr<Socket> socket_;
   http::ReplyReader reader_;
   Done done_;
+  bool waits_ = false;
 };
 
 class HttpConnection final : private http::Conversation::Handler, public Socket::User {
@@ -84,6 +88,7 @@ class HttpConnection final : private http::Conversation::Handler, public Socket:
   // The client that runs this connection's commands. Null until a request needs it.
   std::unique_ptr<LocalClient>& commands() { return commands_; }
   bool runs_command() const { return commands_ && commands_->busy(); }
+  bool waits_for_lease() const { return commands_ && commands_->waits(); }
 
   // Reserves memory for the pending response until it is delivered.
   void Expect(uint64_t answer_bytes) { expected_bytes_ = answer_bytes; }
@@ -96,6 +101,7 @@ class HttpConnection final : private http::Conversation::Handler, public Socket:
   int64_t UnixTime() override;
   void OnReceived(std::string_view bytes) override;
   void OnEnded(Socket::End end) override;
+  void AbandonWait();
   void Pump();
   bool Send();
   void UpdateSocket();

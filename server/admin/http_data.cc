@@ -1,4 +1,4 @@
-// HTTP data access: /v1/keys/<key>. This file authorizes and runs the requests that
+// HTTP data access: keys, leases and tags. This file authorizes and runs the requests that
 // http/key_request.h parses.
 #include "server/admin/http_server.h"
 #include "server/call/access.h"
@@ -10,10 +10,12 @@
 namespace server {
 namespace {
 
-http::Response ResponseFor(const http::HttpError& error) {
+http::Response ResponseFor(const http::Request& request, const http::HttpError& error) {
   http::Response response = http::TextResponse(error.status, error.what);
   if (error.status == 415) response.headers.push_back({"Accept-Encoding", "identity"});
-  if (error.status == 405) response.headers.push_back({"Allow", "GET, HEAD, PUT, DELETE"});
+  if (const auto resource = http::ResourceOf(request.path); resource && error.status == 405) {
+    response.headers.push_back({"Allow", std::string(http::MethodsOf(*resource))});
+  }
   return response;
 }
 
@@ -46,7 +48,7 @@ bool IsProtectedFrom(const HttpConnection& client, const http::Request& head) {
 }  // namespace
 
 bool HttpServer::IsForKeys(const http::Request& request) {
-  return request.path.starts_with(http::kKeysPath);
+  return http::ResourceOf(request.path).has_value();
 }
 
 std::optional<http::Response> HttpServer::RefuseKeys(const HttpConnection& client,
@@ -69,7 +71,7 @@ std::optional<http::Response> HttpServer::RefuseKeys(const HttpConnection& clien
   }
   if (node_.stopping()) return ShuttingDown();
   const auto parsed = http::ParseKeyRequest(head);
-  if (!parsed) return ResponseFor(parsed.error());
+  if (!parsed) return ResponseFor(head, parsed.error());
   return std::nullopt;
 }
 
@@ -78,7 +80,8 @@ void HttpServer::OnKeys(HttpConnection& client, http::Request request, Answer an
   if (node_.stopping()) return answer(ShuttingDown());  // It may have begun after RefuseKeys.
   if (!CanRunCommand()) return answer(RetryLater("too many keys are being asked for"));
   auto parsed = http::ParseKeyRequest(request);
-  if (!parsed) return answer(ResponseFor(parsed.error()));
+  if (!parsed) return answer(ResponseFor(request, parsed.error()));
+  parsed->lists_tags = home_.state().features.Has(Feature::kCache);
   if (request.body.size() > static_cast<uint64_t>(settings.proto_max_bulk_len)) {
     return answer(http::TextResponse(413, "the value is larger than proto-max-bulk-len"));
   }
@@ -107,10 +110,18 @@ void HttpServer::Run(HttpConnection& client, const http::KeyRequest& key, std::s
                      Answer answer) {
   const bool is_large = value.size() > http::kValueAtOnceBytes;
   const std::vector<std::string> command = http::CommandFor(key, std::move(value));
-  client.commands()->Call(command, [=, this, &client](std::optional<http::Reply> reply) {
+  auto done = [=, this, &client](std::optional<http::Reply> reply) {
     // The server side keeps its input buffer until the next command, which may be far off.
     if (is_large) client.commands().reset();
     if (!reply) return answer(http::LostResponse(key.method));
+    const bool may_wait = key.cache.wait_ms > 0 && !key.waits;
+    if (may_wait && http::IsLeasedElsewhere(key, *reply) && CanWait(client)) {
+      client.Expect(0);
+      http::KeyRequest waiting = key;
+      waiting.waits = true;
+      waiting.whole = false;
+      return Run(client, waiting, {}, answer);
+    }
     const uint64_t left_out = http::BytesLeftOut(key, *reply);
     if (left_out == 0) return answer(http::ResponseFor(key, std::move(*reply)));
     // The value counts twice, because it is copied from one buffer to the next.
@@ -120,8 +131,12 @@ void HttpServer::Run(HttpConnection& client, const http::KeyRequest& key, std::s
     client.Expect(2 * left_out);
     http::KeyRequest whole = key;
     whole.whole = true;
+    whole.waits = false;
+    if (key.waits) whole.cache.wait_ms = 0;  // A request waits only once.
     Run(client, whole, {}, answer);
-  });
+  };
+  if (key.waits) return client.commands()->Wait(command, std::move(done));
+  client.commands()->Call(command, std::move(done));
 }
 
 }  // namespace server

@@ -20,6 +20,8 @@ http::Response Refusal(int status, const std::string& text) {
 
 // The rest of kConnectionsMax stays available to probes while commands wait for their leaders.
 constexpr size_t kCommandsMax = 192;
+// The rest of kCommandsMax stays available to the clients that the waiters wait for.
+constexpr size_t kLeaseWaitersMax = 128;
 constexpr size_t kHeldBytesMax = 256 << 20;  // Requests and responses of all connections.
 
 void CheckJson(const http::ReadyCheck& check, http::JsonWriter& json) {
@@ -188,6 +190,13 @@ bool HttpServer::CanRunCommand() const {
   return std::count_if(connections_.begin(), connections_.end(), [](const auto& connection) {
            return connection->runs_command();
          }) < static_cast<std::ptrdiff_t>(kCommandsMax);
+}
+
+bool HttpServer::CanWait(const HttpConnection& client) const {
+  if (node_.stopping() || client.closed() || client.conversation().input_ended()) return false;
+  return std::ranges::count_if(connections_, [](const auto& connection) {
+           return connection->waits_for_lease();
+         }) < static_cast<std::ptrdiff_t>(kLeaseWaitersMax);
 }
 
 // The node is alive if every shard answers a message. Disks, peers and leaders do not count,

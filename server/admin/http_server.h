@@ -58,6 +58,7 @@ class HttpServer {
   void LimitRequests();
   bool CanBufferAnswer(uint64_t bytes) const;
   bool CanRunCommand() const;
+  bool CanWait(const HttpConnection& client) const;
 
   void Livez(const http::Request& request, Answer answer);
   void Readyz(const http::Request& request, Answer answer);

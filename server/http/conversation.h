@@ -97,6 +97,7 @@ class Conversation {
   // briefly. Closing with unread input would reset the connection and could discard the response.
   bool wants_shutdown() const { return state_ == State::kLingering; }
   bool closed() const { return state_ == State::kClosed; }  // The caller must close the socket.
+  bool input_ended() const { return ended_; }
   bool idle() const { return state_ == State::kIdle; }
   // Whether the client must act next: send a request, read the response or close.
   bool waits_for_client() const { return state_ != State::kHandling; }

@@ -117,8 +117,10 @@ std::string FormatResponse(const Response& response, const Delivery& delivery) {
   out += ReasonOf(response.status);
   out += "\r\nDate: " + FormatDate(delivery.unix_s) + "\r\n";
   bool has_tag = false;
+  bool has_cache_control = false;
   for (const Header& header : response.headers) {
     has_tag = has_tag || header.name == "ETag";
+    has_cache_control = has_cache_control || header.name == "Cache-Control";
     out += header.name;
     out += ": ";
     for (const char c : header.value) out += c == '\r' || c == '\n' || c == '\0' ? ' ' : c;
@@ -129,7 +131,9 @@ std::string FormatResponse(const Response& response, const Delivery& delivery) {
            "\r\n";
   }
   // A cached response may be stale immediately. An ETag lets the cache revalidate it.
-  out += has_tag ? "Cache-Control: no-cache\r\n" : "Cache-Control: no-store\r\n";
+  if (!has_cache_control) {
+    out += has_tag ? "Cache-Control: no-cache\r\n" : "Cache-Control: no-store\r\n";
+  }
   if (delivery.close) {
     out += "Connection: close\r\n";
   } else if (delivery.keep_alive) {

@@ -8,6 +8,7 @@
 #include "server/call/errors.h"
 #include "server/call/peer_commands.h"
 #include "server/commands/cache/tags.h"
+#include "server/commands/http_keys.h"
 #include "server/partition/field_codec.h"
 #include "storage/keyspace/note_index.h"
 
@@ -47,6 +48,7 @@ uint64_t InvalidateKeys(Call& call, const std::vector<std::string>& keys, int64_
     if (!was_hidden) call.Notify(KeyEvent::kGeneric, "del", name);
   }
   if (deletion.size() > 1) call.LogEffect(deletion);
+  for (const std::string& name : keys) InvalidateContentType(call, name);
   return fresh;
 }
 

@@ -40,6 +40,77 @@ std::string HeaderOf(const Response& response, const std::string& name) {
   return "(none)";
 }
 
+using Words = std::vector<std::string>;
+
+Words CommandOf(const Request& request) {
+  const auto parsed = ParseKeyRequest(request);
+  REQUIRE(parsed);
+  return CommandFor(*parsed, "v");
+}
+
+TEST_CASE("http data: only cache options lead to commands that version 0.1 does not know") {
+  CHECK(CommandOf(At(Method::kPut, "/v1/keys/a}", {{"cache-control", "max-age=5"}})) ==
+        Words{"http.put", "a}", "a}", "v", "", "0", "", ""});
+  CHECK(CommandOf(At(Method::kGet, "/v1/keys/a}", {{"cache-control", "no-cache"}})) ==
+        Words{"http.get", "a}", "a}", "262144", "", ""});
+  CHECK(CommandOf(At(Method::kPut, "/v1/keys/a}",
+                     {{"cache-control", "public, Max-Age=5"},
+                      {"cache-control", "stale-while-revalidate=\"7\""},
+                      {"surrogate-key", "a  b%20c"},
+                      {"surrogate-key", "a\td,e"},
+                      {"x-lease", "1f"}})) ==
+        Words{"http.store", "a}", "a}", "v", "", "5000", "", "", "1f", "7000", "a", "b c", "d,e"});
+  CHECK(CommandOf(At(Method::kHead, "/v1/keys/a}", {}, "lease=2&early=3&wait=4")) ==
+        Words{"http.lease", "a}", "a}", "0", "", "2000", "0", "3000", "1"});
+  CHECK(CommandOf(At(Method::kDelete, "/v1/tags/b%20c", {}, "stale=9")) ==
+        Words{"cache.invalidate", "b c", "stale", "9000"});
+}
+
+TEST_CASE("http data: bad cache options are refused") {
+  const auto status = [](const Request& request) {
+    const auto parsed = ParseKeyRequest(request);
+    return parsed ? 0 : parsed.error().status;
+  };
+  for (const char* query : {"lease=0", "lease=3601", "lease=x", "lease=1&wait=61", "wait=1",
+                            "early=1", "lease=1&early=-1"}) {
+    CAPTURE(query);
+    CHECK(status(At(Method::kGet, "/v1/keys/k", {}, query)) == 400);
+  }
+  std::string many;
+  for (int i = 0; i < 65; ++i) many += " " + std::to_string(i);
+  for (const Header& header :
+       std::vector<Header>{{"surrogate-key", many},
+                           {"surrogate-key", std::string(257, 'x')},
+                           {"surrogate-key", "100%"},
+                           {"x-lease", ""},
+                           {"cache-control", "stale-while-revalidate=1"},
+                           {"cache-control", "max-age=1, stale-while-revalidate"}}) {
+    CAPTURE(header.value);
+    CHECK(status(At(Method::kPut, "/v1/keys/k", {header})) == 400);
+  }
+  CHECK(status(At(Method::kGet, "/v1/keys/k", {{"if-match", "*"}}, "lease=1")) == 400);
+  CHECK(status(At(Method::kPut, "/v1/leases/k", {{"x-lease", "1"}})) == 400);
+  CHECK(status(At(Method::kDelete, "/v1/leases/k")) == 400);
+  CHECK(status(At(Method::kGet, "/v1/leases/k")) == 405);
+  CHECK(status(At(Method::kPut, "/v1/tags/t")) == 405);
+  CHECK(status(At(Method::kDelete, "/v1/tags/")) == 400);
+  CHECK(status(At(Method::kDelete, "/v1/tags/t", {}, "stale=0")) == 400);
+}
+
+TEST_CASE("http data: a tag of any bytes fits into Surrogate-Key, and reads back") {
+  std::string tag;
+  for (int byte = 0; byte < 256; ++byte) tag += static_cast<char>(byte);
+  const std::string encoded = EncodeTag(tag);
+  CHECK(IsFieldText(encoded));
+  CHECK(encoded.find_first_of(" \t") == std::string::npos);
+  CHECK(ParseTag(encoded).value_or("") == tag);
+}
+
+TEST_CASE("http data: an interrupted purge does not claim that nothing was done") {
+  CHECK(ResponseFor({.resource = Resource::kTag}, Error("TRYAGAIN incomplete")).status == 504);
+  CHECK(ResponseFor({.resource = Resource::kTag}, Error("NOPERM no")).status == 403);
+}
+
 TEST_CASE("http data: a key's note lies in its slot, whatever its bytes") {
   for (const std::string& key :
        {std::string("k"), std::string("a b/c"), std::string("{tag}k"), std::string("k{tag}"),
