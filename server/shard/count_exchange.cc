@@ -40,7 +40,9 @@ void CountExchange::EndCall(const PartitionCall& call, std::string_view reply,
   shard_.command_stats().EndRemote(is_script ? reply : std::string_view());
 
   const bool begins_to_wait = block != nullptr && !block->keys.empty() && block->changed == nullptr;
-  if (!begins_to_wait || IsInternal(*call.strictest())) return;
+  if (!begins_to_wait) return;
+  // Of the internal commands, only those of HTTP wait for a client of their own.
+  if (IsInternal(*call.strictest()) && call.strictest()->granted_as.empty()) return;
   const raft::NodeId node = call.caller.counted_by;
   unsent_[node].blocked.push_back(
       {RemoteClientId(node, call.caller.client), block->timeout_ms != 0});
