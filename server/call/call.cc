@@ -1,7 +1,6 @@
 #include "server/call/call.h"
 
 #include <algorithm>
-#include <array>
 #include <cassert>
 #include <string>
 #include <utility>
@@ -9,8 +8,8 @@
 
 #include "base/random.h"
 #include "server/call/errors.h"
+#include "server/call/notes.h"
 #include "storage/keyspace/change_count.h"
-#include "storage/keyspace/note.h"
 #include "storage/types/field_deadlines.h"
 
 namespace server {
@@ -31,12 +30,8 @@ storage::Item* Call::ExpireIfDue(int database, storage::Item* item, const storag
     return item->fields_expire() ? ExpireFieldsIfDue(database, item, key) : item;
   }
   // A stale read on a follower hides the key, and leaves it for the leader to delete.
-  if (context_.may_expire || applying()) Expire(database, item, key);
-  return nullptr;
-}
-
-// A stale value and a lease outlast reads. A write deletes them, and so overtakes the lease.
-void Call::Expire(int database, storage::Item* item, const storage::HashedKey& key) {
+  if (!context_.may_expire && !applying()) return nullptr;
+  // A stale value and a lease outlast reads. A write deletes them, and so overtakes the lease.
   const bool was_hidden = item->hidden();
   if (!context_.reads || item->discard_at_ms() <= now_ms) {
     db(database).Delete(key);
@@ -45,11 +40,12 @@ void Call::Expire(int database, storage::Item* item, const storage::HashedKey& k
   } else if (!was_hidden) {
     storage::Note note = item->note();
     note.stale_ms = item->stale_until_ms() > now_ms ? item->stale_until_ms() : 0;
-    Hide(database, key, note);
+    Hide(*this, database, key, note);
   }
-  if (was_hidden) return;
+  if (was_hidden) return nullptr;
   if (environment_.counts != nullptr) ++environment_.counts->expired;
   Notify(KeyEvent::kExpired, "expired", key.key, database);
+  return nullptr;
 }
 
 storage::Item* Call::FindEvenHidden(const storage::HashedKey& key) {
@@ -63,17 +59,6 @@ storage::Item* Call::FindEvenHidden(const storage::HashedKey& key) {
   if (context_.touches && item->value_size() != 0)
     context_.keyspace.Touch(*item, context_.database);
   return item;
-}
-
-storage::Item* Call::Annotate(storage::Item* item, const storage::HashedKey& key,
-                              const storage::Note& note) {
-  LogEffect({"cache.note", key.key, note.Encode()});
-  return db().Annotate(item, key, note);
-}
-
-storage::Item* Call::Hide(int database, const storage::HashedKey& key, const storage::Note& note) {
-  LogEffectIn(database, std::array<std::string_view, 3>{"cache.hide", key.key, note.Encode()});
-  return db(database).Hide(key, note);
 }
 
 // A follower keeps expired fields until the leader logs their deletion.

@@ -231,11 +231,6 @@ class Call {
   void LogEffect(std::span<const std::string_view> command) { LogEffectIn(database(), command); }
   void LogEffectIn(int database, std::span<const std::string_view> command);
 
-  // Replace a key's note, and log that. See Database::Annotate and Database::Hide.
-  storage::Item* Annotate(storage::Item* item, const storage::HashedKey& key,
-                          const storage::Note& note);
-  storage::Item* Hide(int database, const storage::HashedKey& key, const storage::Note& note);
-
   // Whether all replicas can apply effects that need this feature. See also Command::needs.
   bool MayLog(Feature feature) const {
     return environment_.log == nullptr || environment_.log->features().Has(feature);
@@ -285,7 +280,6 @@ class Call {
  private:
   // Returns the item, or null if it has expired. It may delete expired fields of a hash.
   storage::Item* ExpireIfDue(int database, storage::Item* item, const storage::HashedKey& key);
-  void Expire(int database, storage::Item* item, const storage::HashedKey& key);
   storage::Item* ExpireFieldsIfDue(int database, storage::Item* item,
                                    const storage::HashedKey& key);
   // Returns null and sets wrong_type_ if the key holds another type.

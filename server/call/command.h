@@ -78,6 +78,7 @@ enum Flag : Flags {
   kNewWrite = 1ull << 51,         // 0.1.0 can apply its effects, but could not run it as a leader.
   kNamesDatabase = 1ull << 52,    // An argument may name another database for its key.
   kOwnEffect = 1ull << 53,        // It is in the log, but means nothing to a Redis replica.
+  kMayGrow = 1ull << 54,          // Keys are evicted before it, but only its handler may refuse it.
 };
 
 // What a command does, where the engine must treat that in a way of its own.

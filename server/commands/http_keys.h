@@ -56,7 +56,8 @@ inline constexpr Command kHttpCommands[] = {
     // Replies with the state as CACHE.GET does, the token or nil, and the reply of http.get. Replies
     // nil if there is neither a value nor a token. No lease is taken if the value is left out
     // because of its size, since the caller asks again.
-    {"http.lease", 9, kCacheWrite | kBlocking | kInternal | Verb::kLeaseKey, {1, 2, 1}, HttpLease,
+    {"http.lease", 9, kCacheWrite | kMayGrow | kBlocking | kInternal | Verb::kLeaseKey, {1, 2, 1},
+     HttpLease,
      nullptr, "generic", "", "Internal: reads or leases a key for an HTTP request", {},
      Feature::kNone, "cache.get"},
     // Replies as http.put does. The status is -3 if the token is neither empty nor valid.

@@ -15,6 +15,7 @@
 #include "server/partition/command_batch.h"
 #include "server/partition/errors.h"
 #include "server/partition/key_prefetcher.h"
+#include "storage/keyspace/note_index.h"
 #include "storage/keyspace/value_codec.h"
 
 namespace server {
@@ -55,8 +56,12 @@ class Copier {
                  .size = item.value_size(),
                  .memory_bytes = item.memory_bytes(),
                  .hash_seed = call_.keyspace().hash_seed()};
+    if (item.has_note()) {
+      copy.note = item.note().Encode();
+      copy.is_fenced = call_.db(database).notes().IsOvertakenByAnyTag(item.note().lease);
+    }
     if (with_value) storage::EncodeValue(item, copy.value);
-    bytes_ += LoggedBytes(copy.key) + copy.value.size();
+    bytes_ += LoggedBytes(copy.key) + copy.value.size() + copy.note.size();
     reply_.copies.push_back(std::move(copy));
   }
 

@@ -4,6 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include "storage/keyspace/note.h"
+
 namespace server {
 
 TrialResult TrialRunner::Run(const Trial& trial) {
@@ -78,6 +80,7 @@ void TrialRunner::Operate(const Operation& operation) {
   result_.type = item->type();
   result_.expire_at_ms = item->expire_at_ms();
   result_.access = item->access();
+  if (item->has_note()) result_.note = item->note().Encode();
 }
 
 storage::Item* TrialRunner::FindItem() {

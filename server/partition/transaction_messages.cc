@@ -124,7 +124,9 @@ size_t StepReply::value_bytes() const {
   return bytes;
 }
 
-size_t OperationResult::bytes() const { return sizeof *this + reply.size() + BytesOf(effects); }
+size_t OperationResult::bytes() const {
+  return sizeof *this + reply.size() + note.size() + BytesOf(effects);
+}
 
 PartitionCall CallOf(const StepRequest& request) {
   std::string message;
@@ -150,6 +152,8 @@ std::string EncodeStepReply(const StepReply& reply) {
     PutFields(copy.size, out);
     PutFields(copy.memory_bytes, out);
     PutFields(copy.hash_seed, out);
+    PutFields(copy.note, out);
+    PutFields(copy.is_fenced, out);
   }
   return out;
 }
@@ -164,6 +168,8 @@ StepReply DecodeStepReply(const Outcome& outcome) {
       TakeFields(in, copy.size);
       TakeFields(in, copy.memory_bytes);
       TakeFields(in, copy.hash_seed);
+      TakeFields(in, copy.note);
+      TakeFields(in, copy.is_fenced);
     }
     if (in.AtEnd() && IsValid(decoded)) return decoded;
   }

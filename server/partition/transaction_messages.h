@@ -115,6 +115,8 @@ struct KeyCopy {
   uint64_t size = 0;  // See storage::Item::value_size.
   uint64_t memory_bytes = 0;
   uint64_t hash_seed = 0;  // The partition's, so that a cursor of SSCAN also holds for the copy.
+  std::string note = {};   // See storage::Note::Encode.
+  bool is_fenced = false;  // Some tag was invalidated since its lease was granted.
 
   static auto Fields(auto& self) {
     return std::tie(self.database, self.key, self.type, self.expire_at_ms, self.access, self.value);
@@ -163,11 +165,12 @@ struct OperationResult {
   storage::Type type = storage::Type::kString;
   int64_t expire_at_ms = storage::kNoExpiry;
   uint32_t access = 0;
+  std::string note;
 
   size_t bytes() const;  // An estimate.
   static auto Fields(auto& self) {
     return std::tie(self.reply, self.effects, self.events, self.hits, self.misses, self.exists,
-                    self.type, self.expire_at_ms, self.access);
+                    self.type, self.expire_at_ms, self.access, self.note);
   }
 };
 

@@ -35,7 +35,7 @@ void EffectSplitter::Add(std::vector<StoredCommand> effects, const std::set<KeyN
   });
   if (!can_split) {
     for (const KeyName& name : changed) AddValue(name);
-    AddNotes(changed);
+    AddNotes(changed, effects);
     return;
   }
   for (StoredCommand& effect : effects) {
@@ -126,19 +126,20 @@ void EffectSplitter::AddValue(const KeyName& name) {
   restore.insert(restore.end(), {"freq", std::to_string(*frequency)});
 }
 
-// If one key has got tags and another is gone, the partition of that one is told of the move.
-void EffectSplitter::AddNotes(const std::set<KeyName>& changed) {
+// A note may have come from any key that the effects name, so each of those counts a move.
+void EffectSplitter::AddNotes(const std::set<KeyName>& changed,
+                              const std::vector<StoredCommand>& effects) {
   using Words = std::vector<std::string_view>;
-  const auto find = [this](const KeyName& name) {
-    return keyspace_.database(name.first).Find(keyspace_.Hash(name.second));
-  };
-  for (const KeyName& name : changed) {
-    const storage::Item* item = find(name);
+  for (const auto& [database, key] : changed) {
+    const storage::Item* item = keyspace_.database(database).Find(keyspace_.Hash(key));
     if (item == nullptr || !item->has_note()) continue;
     const std::string note = item->note().Encode();
-    Log(name.first, Words{"cache.note", name.second, note});
-    for (const KeyName& other : changed) {
-      if (find(other) == nullptr) Log(other.first, Words{"cache.moved", other.second, note});
+    Log(database, Words{"cache.note", key, note});
+    Log(database, Words{"cache.moved", key, note});
+    for (const StoredCommand& effect : effects) {
+      (void)ForEachKey(*effect.row(), effect.views(), [&](std::string_view named) {
+        Log(effect.database, Words{"cache.moved", named, note});
+      });
     }
   }
 }

@@ -48,7 +48,7 @@ class EffectSplitter final : private EffectLog {
   std::optional<uint32_t> PartitionOf(const StoredCommand& effect) const;
   void AddMove(const StoredCommand& effect, std::string_view reply);
   void AddValue(const KeyName& name);
-  void AddNotes(const std::set<KeyName>& changed);
+  void AddNotes(const std::set<KeyName>& changed, const std::vector<StoredCommand>& effects);
   void AddTo(uint32_t partition, StoredCommand effect);
 
   const CoordinatorEnvironment& env_;

@@ -6,6 +6,7 @@
 #include "server/call/key_positions.h"
 #include "server/commands/docs/command_doc.h"
 #include "server/transaction/rewrites.h"
+#include "storage/keyspace/note.h"
 #include "storage/keyspace/value_codec.h"
 
 namespace server {
@@ -107,7 +108,8 @@ PartialKeyspace::State PartialKeyspace::Load(int database, std::string_view key)
   if (state != State::kStub) return state;
   // Commands take an expired stub for absent, and a deleted one has no value elsewhere.
   const storage::Item* stub = keyspace_.database(database).Find(keyspace_.Hash(key));
-  if (stub == nullptr || (stub->expires() && stub->expire_at_ms() <= now_ms_)) state = State::kHere;
+  if (stub == nullptr || (stub->expires() && stub->discard_at_ms() <= now_ms_))
+    state = State::kHere;
   return state;
 }
 
@@ -124,15 +126,21 @@ PartialKeyspace::State PartialKeyspace::Insert(int database, const KeyCopy& copy
   storage::Database& into = keyspace_.database(database);
   const storage::HashedKey key = keyspace_.Hash(copy.key);
   const uint64_t seed = copies_.has_operations ? copy.hash_seed : keyspace_.hash_seed();
+  const storage::Note note = storage::Note::Decode(copy.note).value_or(storage::Note());
   State state = State::kMissing;
   keyspace_.set_observer(nullptr);
   if (copy.value.empty()) {
     storage::Item* item = copy.type == storage::Type::kString ? into.PutString(key, "")
                                                               : into.Replace(key, copy.type);
-    into.SetExpiry(item, key, copy.expire_at_ms)->set_access(copy.access);
+    item = into.SetExpiry(item, key, copy.expire_at_ms);
+    into.Annotate(item, key, note)->set_access(copy.access);
     state = State::kStub;
   } else if (auto item = storage::DecodeValue(copy.key, copy.value, seed)) {
-    into.Insert(key, item->release())->set_access(copy.access);
+    storage::Item* whole = into.Insert(key, item->release());
+    // A decoded lease stores no tags. One that is granted anew does.
+    if (note.lease.token != 0 && !copy.is_fenced)
+      whole = into.Annotate(into.Annotate(whole, key, {}), key, note);
+    whole->set_access(copy.access);
     state = State::kHere;
   }
   keyspace_.set_observer(&observer_);
@@ -153,8 +161,14 @@ void PartialKeyspace::OnOperated(int database, std::string_view key,
     keyspace_.set_observer(nullptr);
     in.Delete(hashed);
     keyspace_.set_observer(&observer_);
-  } else if (stub->type() != result.type || stub->expire_at_ms() != result.expire_at_ms) {
-    Insert(database, {database, std::string(key), result.type, result.expire_at_ms, result.access});
+  } else if (stub->type() != result.type || stub->expire_at_ms() != result.expire_at_ms ||
+             stub->note().Encode() != result.note) {
+    Insert(database, {.database = database,
+                      .key = std::string(key),
+                      .type = result.type,
+                      .expire_at_ms = result.expire_at_ms,
+                      .access = result.access,
+                      .note = result.note});
   }
 }
 

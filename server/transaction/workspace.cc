@@ -292,7 +292,8 @@ void Workspace::OnKeyEvent(KeyEvent kind, std::string_view event, int database,
 void Workspace::OnChange(int database, const storage::HashedKey& key) {
   if (running_ == nullptr) return;  // The splitter rewrites a value.
   changed_.emplace(database, key.key);
-  if (keys_.keyspace().database(database).Find(key) == nullptr)
+  if (running_->command.verb() != Verb::kLeaseKey &&
+      keys_.keyspace().database(database).Find(key) == nullptr)
     OnKeyEvent(KeyEvent::kNew, "new", database, key.key);
 }
 

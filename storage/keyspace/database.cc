@@ -227,6 +227,7 @@ void Database::MoveTo(Database& target, const HashedKey& key) {
   item->set_flag(Item::kPersisted, false);  // The flag applied to this database.
   state_.access.OnModified(*item);
   target.AddUsed(key, item);
+  if (item->has_note()) target.notes().CountMove(item->note().tags);
 }
 
 void Database::BeginChange(Item* item, const HashedKey& key) {

@@ -11,7 +11,7 @@ namespace storage {
 void DeleteNoteIndex::operator()(NoteIndex* index) const { delete index; }
 
 NoteIndex& Database::notes() {
-  if (!notes_) notes_.reset(new NoteIndex(state_.hash_seed, state_.table_bytes));
+  if (!notes_) notes_.reset(new NoteIndex(state_.hash_seed, index_, state_.table_bytes));
   return *notes_;
 }
 

@@ -1,11 +1,15 @@
 #include "storage/keyspace/note_index.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "storage/keyspace/key_hash.h"
 
 namespace storage {
+
+NoteIndex::NoteIndex(uint64_t hash_seed, int database, size_t& account)
+    : hash_seed_(hash_seed),
+      id_(KeyHash({}, hash_seed) + static_cast<uint64_t>(database)),
+      account_(&account) {}
 
 void NoteIndex::MoveAccountTo(size_t& account) {
   *std::exchange(account_, &account) -= memory_bytes_;
@@ -39,52 +43,35 @@ void NoteIndex::Scan(std::string_view tag, uint64_t first_key_hash,
 }
 
 void NoteIndex::Fence(std::string_view tag) {
-  const uint64_t hash = HashOf(tag);
-  const auto [fence, is_new] = fences_.try_emplace(hash, last_serial_);
-  if (is_new) fence_order_.push_back({hash, last_serial_});
-  fence->second = last_serial_;
+  fences_.Add(HashOf(tag), last_serial_);
   DropOldFences();
   Account();
 }
 
 bool NoteIndex::IsOvertaken(const Lease& lease, const Tags& tags) const {
-  if (tags.empty()) return false;
-  bool overtaken = lease.serial <= dropped_serial_;
+  bool overtaken = false;
   tags.ForEach([&](std::string_view tag) {
-    const auto fence = fences_.find(HashOf(tag));
-    overtaken = overtaken || (fence != fences_.end() && lease.serial <= fence->second);
+    if (lease.serial <= fences_.LastOf(HashOf(tag))) overtaken = true;
   });
   return overtaken;
 }
 
 void NoteIndex::CountMove(const Tags& tags) {
-  tags.ForEach([this](std::string_view tag) { ++moves_[HashOf(tag) % moves_.size()]; });
+  tags.ForEach([this](std::string_view tag) { moves_.Add(HashOf(tag), moves_.last() + 1); });
+  Account();
 }
 
 uint64_t NoteIndex::HashOf(std::string_view tag) const { return KeyHash(tag, hash_seed_); }
 
-// An undo may bring back a lease whose fences are gone, so `dropped_serial_` never decreases.
+// If an undo brings back a lease whose fences are gone, every tag overtakes it.
 void NoteIndex::DropOldFences() {
-  const uint64_t oldest = serials_.empty() ? UINT64_MAX : *serials_.begin();
-  while (!fence_order_.empty() &&
-         (fence_order_.front().serial < oldest || fence_order_.size() > kFencesMax)) {
-    const PastFence first = fence_order_.front();
-    fence_order_.pop_front();
-    const auto fence = fences_.find(first.tag);
-    if (fence->second != first.serial) {
-      fence_order_.push_back({first.tag, fence->second});  // The tag was invalidated again.
-    } else {
-      dropped_serial_ = std::max(dropped_serial_, first.serial);
-      fences_.erase(fence);
-    }
-  }
+  fences_.ForgetBefore(serials_.empty() ? UINT64_MAX : *serials_.begin());
 }
 
 void NoteIndex::Account() {
   constexpr size_t kSerialBytes = 48;
-  constexpr size_t kFenceBytes = 56;
-  const size_t bytes =
-      keys_.memory_bytes() + serials_.size() * kSerialBytes + fences_.size() * kFenceBytes;
+  const size_t bytes = keys_.memory_bytes() + serials_.size() * kSerialBytes +
+                       fences_.memory_bytes() + moves_.memory_bytes();
   *account_ += bytes - std::exchange(memory_bytes_, bytes);
 }
 

@@ -7,16 +7,14 @@
 // its own from the log, and a lease from a checkpoint counts as overtaken by every tag.
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <set>
 #include <string_view>
-#include <unordered_map>
 
 #include "storage/keyspace/item.h"
 #include "storage/keyspace/note.h"
+#include "storage/keyspace/recent_tags.h"
 #include "storage/keyspace/tag_index.h"
 
 namespace storage {
@@ -26,8 +24,8 @@ class NoteIndex {
   // Beyond this many fences, the oldest leases count as overtaken by every tag.
   static constexpr size_t kFencesMax = 32768;
 
-  // It tracks its memory in `account`, which must outlive it.
-  NoteIndex(uint64_t hash_seed, size_t& account) : hash_seed_(hash_seed), account_(&account) {}
+  // It tracks its memory in `account`, which must outlive it. `database` is its first owner.
+  NoteIndex(uint64_t hash_seed, int database, size_t& account);
   ~NoteIndex() { *account_ -= memory_bytes_; }
   NoteIndex(const NoteIndex&) = delete;
   NoteIndex& operator=(const NoteIndex&) = delete;
@@ -41,6 +39,8 @@ class NoteIndex {
   size_t hidden_count() const { return hidden_count_; }
   size_t lease_count() const { return lease_count_; }  // Lapsed ones included.
   size_t memory_bytes() const { return memory_bytes_; }
+  // Another index has another id, and the positions and moves of this one mean nothing there.
+  uint64_t id() const { return id_; }
   // See TagIndex::Scan.
   void Scan(std::string_view tag, uint64_t first_key_hash,
             base::FunctionRef<bool(uint64_t key_hash)> visit) const;
@@ -48,25 +48,25 @@ class NoteIndex {
   uint64_t NextSerial() { return ++last_serial_; }
   void Fence(std::string_view tag);
   bool IsOvertaken(const Lease& lease, const Tags& tags) const;
+  bool IsOvertakenByAnyTag(const Lease& lease) const { return lease.serial <= fences_.last(); }
 
-  // A renamed key may slip past a running invalidation, which therefore starts again if the count
-  // for its tag has changed. Tags share counters.
+  // A key that is renamed or copied may slip past a running invalidation. Such moves are numbered,
+  // both where the key leaves and where it arrives.
   void CountMove(const Tags& tags);
-  uint64_t MovesOf(std::string_view tag) const { return moves_[HashOf(tag) % moves_.size()]; }
+  uint64_t last_move() const { return moves_.last(); }
+  uint64_t LastMoveOf(std::string_view tag) const { return moves_.LastOf(HashOf(tag)); }
 
  private:
   friend class Defragmenter;
 
-  struct PastFence {
-    uint64_t tag;
-    uint64_t serial;
-  };
+  static constexpr size_t kMovesMax = 8192;
 
   uint64_t HashOf(std::string_view tag) const;
   void DropOldFences();
   void Account();
 
   const uint64_t hash_seed_;
+  const uint64_t id_;
   size_t* account_;
   size_t memory_bytes_ = 0;
   TagIndex keys_;
@@ -74,10 +74,8 @@ class NoteIndex {
   size_t lease_count_ = 0;
   std::set<uint64_t> serials_;  // Of the leases that have one.
   uint64_t last_serial_ = 0;
-  std::unordered_map<uint64_t, uint64_t> fences_;  // From a tag to its newest fence.
-  std::deque<PastFence> fence_order_;
-  uint64_t dropped_serial_ = 0;  // Of the newest fence that was dropped.
-  std::array<uint64_t, 64> moves_ = {};
+  RecentTags fences_{kFencesMax};
+  RecentTags moves_{kMovesMax};
 };
 
 }  // namespace storage

@@ -5,14 +5,14 @@ import tempfile
 
 from fixture import ELECTING, ThreeNodes, info, main, pipeline, resp, server
 from loomtools.ports import free_ports
-from spanning import A, B, C, Spanning, transaction
+from spanning import A, B, C, D, Spanning, transaction
 
 HOUR_MS = 3_600_000
 WAIT = ("LEASE", HOUR_MS, "WAIT", HOUR_MS)
 
 
 def fill(client: resp.Connection, count: int, prefix: str = "key") -> None:
-    pipeline(client, *(f"CACHE.SET {prefix}:{number} v TAGS t" for number in range(count)))
+    pipeline(client, *(f"CACHE.SET {prefix}:{number} v TAGS 1 t" for number in range(count)))
 
 
 class Partitions(Spanning):
@@ -21,17 +21,17 @@ class Partitions(Spanning):
         self.assertIsNone(self.second.call("CACHE.GET", A, "WAIT", 1))
         waiters = [self.block(node, "CACHE.GET", A, *WAIT) for node in self.cluster.servers]
         self.assertEqual(self.third.call("CACHE.INVALIDATE", "t"), 0)
-        self.assertIsNone(self.second.call("CACHE.SET", A, "old", "LEASE", token, "TAGS", "t"))
+        self.assertIsNone(self.second.call("CACHE.SET", A, "old", "LEASE", token, "TAGS", 1, "t"))
         token = waiters[0].read()[2]
         self.assertEqual(self.second.call("CACHE.RENEW", A, token, 1), 1)  # Its holder dies.
         token = waiters[1].read()[2]
-        self.assertEqual(self.third.call("CACHE.SET", A, "new", "LEASE", token, "TAGS", "t"), "OK")
+        self.assertEqual(self.third.call("CACHE.SET", A, "new", "LEASE", token, "TAGS", 1, "t"), "OK")
         self.assertEqual(waiters[2].read(), [b"fresh", b"new", None])
 
     def test_an_invalidation_covers_all_partitions_of_its_database_in_pipeline_order(self) -> None:
         fill(self.client, 2000)
-        self.assertEqual(pipeline(self.third, "SELECT 1", "CACHE.SET other v TAGS t"), ["OK", "OK"])
-        self.assertEqual(pipeline(self.second, f"CACHE.SET {A} v TAGS t", "CACHE.INVALIDATE t", f"GET {A}", "DBSIZE"),
+        self.assertEqual(pipeline(self.third, "SELECT 1", "CACHE.SET other v TAGS 1 t"), ["OK", "OK"])
+        self.assertEqual(pipeline(self.second, f"CACHE.SET {A} v TAGS 1 t", "CACHE.INVALIDATE t", f"GET {A}", "DBSIZE"),
                          ["OK", 2001, None, 0])
         self.assertEqual(self.third.call("DBSIZE"), 1)
 
@@ -58,6 +58,23 @@ class Partitions(Spanning):
         self.assertEqual(self.third.call("EVAL", script, 2, B, C), [0, 1])
         self.assertEqual(self.client.call("GET", C), b"1")
 
+    def test_notes_of_large_values_and_leases_work_in_a_workspace(self) -> None:
+        large = "v" * 9000
+        move = f"RENAME {B} {C}", f"RENAME {C} {B}"
+        pipeline(self.client, f"SET {B} 1", f"CACHE.SET {A} {large} TAGS 1 t")
+        transaction(self.second, f"MSETEX 1 {A} {large} KEEPTTL", f"CACHE.TAG {A} u", *move)
+        self.assertEqual(self.client.call("CACHE.INVALIDATE", "t", "STALE", HOUR_MS), 1)
+        token = self.client.call("CACHE.GET", A, *WAIT)[2].decode()
+        self.assertEqual(transaction(self.second, f"GET {A}", f"CACHE.GET {A}", *move)[:2],
+                         [None, [b"stale", large.encode(), None]])
+        for _ in "large", "missing":
+            self.assertEqual(transaction(self.third, f"CACHE.SET {A} v LEASE {token} TAGS 1 t", *move)[0], "OK")
+            self.assertEqual(self.client.call("COPY", A, D), 1)
+            self.assertEqual(self.client.call("CACHE.INVALIDATE", "t"), 2)
+            token = self.client.call("CACHE.GET", A, *WAIT)[2].decode()
+        self.client.call("CACHE.INVALIDATE", "t")
+        self.assertIsNone(transaction(self.third, f"CACHE.SET {A} v LEASE {token} TAGS 1 t", *move)[0])
+
     def test_a_lease_does_not_break_a_watch_for_good(self) -> None:
         self.client.call("CACHE.GET", A, *WAIT)
         self.second.call("WATCH", A)
@@ -81,7 +98,7 @@ class OneServer(ThreeNodes):
 
     def test_notes_survive_in_the_checkpoint_and_in_the_log(self) -> None:
         fill(self.client, 10)
-        pipeline(self.client, "CACHE.SET stale old TAGS u", f"CACHE.INVALIDATE u STALE {HOUR_MS}", "SAVE")
+        pipeline(self.client, "CACHE.SET stale old TAGS 1 u", f"CACHE.INVALIDATE u STALE {HOUR_MS}", "SAVE")
         fill(self.client, 10, "later")
         token = self.client.call("CACHE.GET", "stale", *WAIT)[2]
         self.node.kill()
@@ -89,7 +106,7 @@ class OneServer(ThreeNodes):
         self.eventually(lambda: self.node.answers("DBSIZE"), 20)
         self.assertEqual(self.node.call("CACHE.GET", "stale"), [b"stale", b"old", None])
         self.assertEqual(self.node.call("CACHE.INVALIDATE", "t"), 20)
-        self.assertEqual(self.node.call("CACHE.SET", "stale", "new", "LEASE", token, "TAGS", "u"), "OK")
+        self.assertEqual(self.node.call("CACHE.SET", "stale", "new", "LEASE", token, "TAGS", 1, "u"), "OK")
 
     def test_an_unread_key_expires_once_and_a_lease_is_no_event(self) -> None:
         listener = self.connect(self.node)
@@ -102,12 +119,25 @@ class OneServer(ThreeNodes):
                          [(b"new", b"k"), (b"expired", b"k"), (b"new", b"last")])
 
     def test_a_redis_replica_gets_ordinary_values(self) -> None:
-        pipeline(self.client, "CACHE.SET early v TAGS t", "CACHE.SET stale v TAGS u", f"CACHE.GET leased LEASE {HOUR_MS}",
+        pipeline(self.client, "CACHE.SET early v TAGS 1 t", "CACHE.SET stale v TAGS 1 u", f"CACHE.GET leased LEASE {HOUR_MS}",
                  f"CACHE.INVALIDATE u STALE {HOUR_MS}")
         replica = self.launch("--replicaof", "127.0.0.1", str(self.node.port))
         self.eventually(lambda: replica.answers("DBSIZE"), 1)
-        pipeline(self.client, "CACHE.SET late v TAGS u", f"CACHE.INVALIDATE t STALE {HOUR_MS}", "CACHE.GET other")
+        pipeline(self.client, "CACHE.SET late v TAGS 1 u", f"CACHE.INVALIDATE t STALE {HOUR_MS}", "CACHE.GET other")
         self.eventually(lambda: (replica.call("KEYS", "*"), replica.call("DBSIZE")), ([b"late"], 1))
+
+    def test_a_full_cache_answers_hits_and_evicts_for_a_lease_if_it_may(self) -> None:
+        for number in range(30):
+            self.client.call("SET", number, "v" * 100_000)
+        self.client.call("CONFIG", "SET", "maxmemory", "2mb")
+        self.assertEqual(self.client.call("CACHE.GET", 0)[0], b"fresh")
+        self.refused("^OOM", self.client, "CACHE.GET", "missing")
+        self.client.call("CONFIG", "SET", "maxmemory-policy", "volatile-ttl")
+        self.client.call("CONFIG", "SET", "maxmemory", "4mb")
+        token = self.client.call("CACHE.GET", "missing", *WAIT)[2]
+        for number in range(30, 60):
+            self.client.call("SET", number, "v" * 100_000, "EX", 10 * HOUR_MS)
+        self.assertEqual(self.client.call("CACHE.SET", "missing", "v", "LEASE", token), "OK")
 
     def test_an_invalidation_is_refused_where_it_cannot_take_steps(self) -> None:
         self.refused("not allowed from script", self.client, "EVAL", "return redis.call('cache.invalidate', 't')", 0)
@@ -128,8 +158,8 @@ class Failover(ThreeNodes):
         self.wait_blocked(1)
         self.leader.kill()
         self.eventually(lambda: self.follower.answers("SET", "k", 1), "OK")
-        self.assertIsNone(client.call("CACHE.SET", "overtaken", "old", "LEASE", overtaken, "TAGS", "u"))
-        self.assertEqual(client.call("CACHE.SET", "kept", "v", "LEASE", kept, "TAGS", "t"), "OK")
+        self.assertIsNone(client.call("CACHE.SET", "overtaken", "old", "LEASE", overtaken, "TAGS", 1, "u"))
+        self.assertEqual(client.call("CACHE.SET", "kept", "v", "LEASE", kept, "TAGS", 1, "t"), "OK")
         self.assertEqual(waiter.read(), [b"fresh", b"v", None])
         self.assertEqual(self.other.call("CACHE.INVALIDATE", "t"), 11)
 

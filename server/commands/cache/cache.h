@@ -16,15 +16,16 @@ void CacheInvalidate(SessionCall& call);
 void ApplyNote(Call& call);   // cache.note key note
 void ApplyHide(Call& call);   // cache.hide key note
 void ApplyFence(Call& call);  // cache.fence tag
-void ApplyMoved(Call& call);  // cache.moved key note: RENAME has taken it to another partition
+void ApplyMoved(Call& call);  // cache.moved key note: it has come from or gone to another partition
 
 inline constexpr Flags kCacheWrite = kWrite | kNewWrite;
 inline constexpr Flags kCacheEffect = kWrite | kInternal | kOwnEffect;
 
 // clang-format off
 inline constexpr Command kCacheCommands[] = {
-    {"cache.get", -2, kCacheWrite | kBlocking | kNoScript | Verb::kLeaseKey, {1, 1, 1}, CacheGet,
-     nullptr, "string", "", "Returns a value, or a lease to compute it, or waits for its holder"},
+    {"cache.get", -2, kCacheWrite | kMayGrow | kBlocking | kNoScript | Verb::kLeaseKey, {1, 1, 1},
+     CacheGet, nullptr,
+     "string", "", "Returns a value, or a lease to compute it, or waits for its holder"},
     {"cache.set", -3, kCacheWrite | kGrows | kNoScript, {1, 1, 1}, CacheSet, nullptr,
      "string", "", "Stores a value with its tags, unless its lease was overtaken"},
     {"cache.renew", 4, kCacheWrite | kFast | kNoScript, {1, 1, 1}, CacheRenew, nullptr,
@@ -43,7 +44,7 @@ inline constexpr Command kCacheCommands[] = {
     {"cache.fence", 2, kCacheEffect, {}, ApplyFence, nullptr,
      "generic", "", "Internal: keeps the present leases from storing a tag"},
     {"cache.moved", 3, kCacheEffect, {1, 1, 1}, ApplyMoved, nullptr,
-     "generic", "", "Internal: counts a tagged key that has left the partition"},
+     "generic", "", "Internal: counts a tagged key that was renamed or copied"},
 };
 // clang-format on
 

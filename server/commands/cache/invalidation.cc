@@ -28,24 +28,23 @@ std::optional<SweepReply> SweepReplyIn(std::string_view bulk) {
   return DecodeFields<SweepReply>(bulk.substr(begin, bulk.size() - begin - 2));
 }
 
-// It goes on if its client disconnects.
+// A key that is renamed or copied during a sweep may go to where the sweep has been. So if any
+// partition knows of a move with the tag, all are asked afterwards whether one has happened since
+// their first step, and are then swept again. It all goes on if the client disconnects.
 class Invalidation : public std::enable_shared_from_this<Invalidation> {
  public:
   Invalidation(SessionCall& call, int64_t stale_ms)
       : node_(call.node),
-        request_{.tag = std::string(call.args[1]),
-                 .stale_ms = stale_ms,
-                 .keys_max = std::max(kKeysAtOnce / node_.state.partitions(), kStepKeysMin)},
+        tag_(call.args[1]),
+        stale_ms_(stale_ms),
         database_(call.session.database),
         caller_{.forwards = true, .rights = call.session.login.rights},
-        moves_(node_.state.partitions()),
+        first_replies_(node_.state.partitions()),
         answer_(call.session.Defer()) {}
 
-  void StartPass() {
-    ++passes_;
-    has_moved_ = false;
-    sweeping_ = moves_.size();
-    for (uint32_t partition = 0; partition < moves_.size(); ++partition) Send({partition});
+  void Sweep() {
+    ++sweeps_;
+    StartRound(std::max(kKeysAtOnce / node_.state.partitions(), kStepKeysMin));
   }
 
  private:
@@ -53,7 +52,7 @@ class Invalidation : public std::enable_shared_from_this<Invalidation> {
   static constexpr uint32_t kStepKeysMin = 16;
   static constexpr int64_t kPauseMs = 1;  // Between steps, for the other clients.
   static constexpr int kTriesMax = 3;     // Each waits for an election.
-  static constexpr int kPassesMax = 32;
+  static constexpr int kSweepsMax = 32;
 
   struct Step {
     uint32_t partition = 0;
@@ -61,9 +60,16 @@ class Invalidation : public std::enable_shared_from_this<Invalidation> {
     int tries = 1;
   };
 
+  void StartRound(uint32_t keys_max) {
+    keys_max_ = keys_max;
+    saw_moves_ = false;
+    unfinished_ = first_replies_.size();
+    for (uint32_t partition = 0; partition < first_replies_.size(); ++partition) Send({partition});
+  }
+
   void Send(const Step& step) {
-    request_.cursor = step.cursor;
-    PartitionCall call = PeerCallOf(kSweepTag, EncodeFields(request_));
+    PartitionCall call =
+        PeerCallOf(kSweepTag, EncodeFields(SweepRequest{tag_, stale_ms_, keys_max_, step.cursor}));
     call.steps.front().database = database_;
     SetCaller(call, caller_, /*may_span=*/false);
     Deferred command = DeferredOf(std::move(call), /*slot=*/0);
@@ -83,8 +89,8 @@ class Invalidation : public std::enable_shared_from_this<Invalidation> {
         outcome.status == Outcome::Status::kReplied || outcome.status == Outcome::Status::kRefused;
     if (reply) {
       keys_ += reply->keys;
+      if (MayHaveMoved(step, *reply)) saw_moves_ = true;
       if (reply->next.position != 0) return SendSoon({step.partition, reply->next});
-      if (std::exchange(moves_[step.partition], reply->moves) != reply->moves) has_moved_ = true;
     } else if (!is_final && step.tries < kTriesMax) {
       return SendSoon({step.partition, step.cursor, step.tries + 1});
     } else {
@@ -93,26 +99,36 @@ class Invalidation : public std::enable_shared_from_this<Invalidation> {
               ? outcome.reply
               : ErrorReply("TRYAGAIN The invalidation is incomplete: a partition did not answer");
     }
-    if (--sweeping_ == 0) EndPass();
+    if (--unfinished_ == 0) EndRound();
   }
 
-  // A key that was renamed during the pass may have gone to where the sweep had been already.
-  void EndPass() {
+  bool MayHaveMoved(const Step& step, const SweepReply& reply) {
+    SweepReply& first = first_replies_[step.partition];
+    if (keys_max_ == 0)
+      return reply.next.index_id != first.next.index_id || reply.last_move_of_tag > first.last_move;
+    if (step.cursor.position == 0) first = reply;
+    return reply.last_move_of_tag != 0;
+  }
+
+  void EndRound() {
     if (!error_.empty()) return answer_(error_);
-    if (!has_moved_) return answer_(":" + std::to_string(keys_) + "\r\n");
-    if (passes_ < kPassesMax) return StartPass();
+    if (!saw_moves_) return answer_(":" + std::to_string(keys_) + "\r\n");
+    if (keys_max_ != 0) return StartRound(/*keys_max=*/0);
+    if (sweeps_ < kSweepsMax) return Sweep();
     answer_(ErrorReply("TRYAGAIN The invalidation is incomplete: its keys keep being renamed"));
   }
 
   Services& node_;
-  SweepRequest request_;
+  const std::string tag_;
+  const int64_t stale_ms_;
   const int database_;
   const Caller caller_;
-  std::vector<uint64_t> moves_;  // By partition, at the end of its last sweep.
+  std::vector<SweepReply> first_replies_;  // Of the last sweep, by partition.
   const std::function<void(std::string)> answer_;
-  size_t sweeping_ = 0;
-  int passes_ = 0;
-  bool has_moved_ = false;
+  uint32_t keys_max_ = 0;  // 0: this round only asks for moves.
+  size_t unfinished_ = 0;
+  int sweeps_ = 0;
+  bool saw_moves_ = false;
   uint64_t keys_ = 0;
   std::string error_;
 };
@@ -128,7 +144,7 @@ void CacheInvalidate(SessionCall& call) {
   } else if (call.args.size() != 2) {
     return call.reply.Error(kSyntaxError);
   }
-  if (stale_ms) std::make_shared<Invalidation>(call, *stale_ms)->StartPass();
+  if (stale_ms) std::make_shared<Invalidation>(call, *stale_ms)->Sweep();
 }
 
 }  // namespace server::commands

@@ -1,6 +1,7 @@
 #include "server/commands/cache/leases.h"
 
 #include "server/call/errors.h"
+#include "server/call/notes.h"
 #include "server/call/numbers.h"
 #include "server/commands/cache/cache.h"
 #include "server/commands/cache/tags.h"
@@ -29,15 +30,24 @@ ValueState StateOf(const Call& call, const storage::Item* item) {
   return item->stale_until_ms() > call.now_ms ? ValueState::kStale : ValueState::kMiss;
 }
 
+// Returns false after an error reply.
+bool HasRoomForKey(Call& call) {
+  CommandRunner* const runner = call.runner();
+  const std::string_view refusal = runner != nullptr ? runner->RefusalOf(*FindCommand("set")) : "";
+  if (!refusal.empty()) call.reply.Error(refusal);
+  return refusal.empty();
+}
+
 // `item` is null for a missing key. Returns the item, or null if nothing is left of it.
 storage::Item* PutLease(Call& call, const storage::HashedKey& key, storage::Item* item,
                         const storage::Lease& lease) {
   const ValueState state = StateOf(call, item);
   storage::Note note = item != nullptr ? item->note() : storage::Note();
   note.lease = lease;
-  if (state == ValueState::kFresh) return call.Annotate(item, key, note);
+  if (state == ValueState::kFresh) return Annotate(call, item, key, note);
   if (state == ValueState::kMiss) note.stale_ms = 0;
-  if (state == ValueState::kStale || lease.token != 0) return call.Hide(call.database(), key, note);
+  if (state == ValueState::kStale || lease.token != 0)
+    return Hide(call, call.database(), key, note);
   call.db().Delete(key);
   call.LogEffect({"del", key.key});
   return nullptr;
@@ -82,12 +92,17 @@ std::optional<StoreOptions> ParseStoreOptions(Call& call, std::string& tags) {
   };
   StoreOptions options;
   ExpireOption expire;
-  for (size_t i = 3; i < call.args.size() && tags.empty(); i += 2) {
+  for (size_t i = 3; i < call.args.size(); i += 2) {
     if (i + 1 == call.args.size()) return fail(kSyntaxError);
     const std::string_view name = call.args[i];
     if (EqualsIgnoreCase(name, "tags")) {
-      const std::string_view why = AddTags(call.args.subspan(i + 1), tags);
+      const auto rest = call.args.subspan(i + 2);
+      const int64_t count = ParseInteger(call.args[i + 1]).value_or(-1);
+      if (count < 0 || count > std::ssize(rest))
+        return fail("ERR TAGS needs the number of tags, and then that many tags");
+      const std::string_view why = AddTags(rest.first(static_cast<size_t>(count)), tags);
       if (!why.empty()) return fail(why);
+      i += static_cast<size_t>(count);
     } else if (EqualsIgnoreCase(name, "lease")) {
       options.token = call.args[i + 1];
     } else if (EqualsIgnoreCase(name, "stale")) {
@@ -126,14 +141,10 @@ std::optional<LeasedValue> AcquireLease(Call& call, const storage::HashedKey& ke
       !is_fresh || (item->expires() && item->expire_at_ms() - call.now_ms < options.early_ms);
   if (is_due && (item == nullptr || !item->is_leased(call.now_ms))) {
     if (!call.Require(Feature::kCache)) return std::nullopt;
-    if (call.db().notes().lease_count() < kLeasesMax) {
-      const storage::Lease lease{call.Random() | 1, call.now_ms + options.lease_ms};
-      item = PutLease(call, key, item, lease);
-      found.token = TokenText(lease.token);
-    } else if (!is_fresh) {
-      call.reply.Error("TRYAGAIN This partition has 100000 leases already");
-      return std::nullopt;
-    }
+    if (item == nullptr && !HasRoomForKey(call)) return std::nullopt;
+    const storage::Lease lease{call.Random() | 1, call.now_ms + options.lease_ms};
+    item = PutLease(call, key, item, lease);
+    found.token = TokenText(lease.token);
   }
   if (found.state == ValueState::kStale && !options.takes_stale) found.state = ValueState::kMiss;
   if (found.state != ValueState::kMiss) {
@@ -179,7 +190,7 @@ bool StoreValue(Call& call, const storage::HashedKey& key, std::string_view valu
     call.LogEffect({"set", key.key, value, "pxat", Decimal(options.deadline_ms).view()});
   }
   if (options.stale_ms != 0 || !options.tags.empty())
-    call.Annotate(item, key, {.stale_ms = options.stale_ms, .tags = options.tags});
+    Annotate(call, item, key, {.stale_ms = options.stale_ms, .tags = options.tags});
   call.Notify(KeyEvent::kString, "set", key.key);
   if (options.deadline_ms != storage::kNoExpiry) call.Notify(KeyEvent::kGeneric, "expire", key.key);
   return true;

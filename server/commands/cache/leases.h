@@ -12,7 +12,6 @@
 namespace server::commands {
 
 inline constexpr int64_t kLeaseMsMax = 3'600'000;
-inline constexpr size_t kLeasesMax = 100'000;  // In one database of one partition.
 
 struct LeaseOptions {
   int64_t lease_ms = 10'000;
@@ -29,8 +28,8 @@ struct LeasedValue {
   std::string token = {};               // Hexadecimal. Empty unless the caller has got the lease.
 };
 
-// Returns nullopt after an error reply, or if the call has blocked. Its row needs kBlocking and
-// Verb::kLeaseKey.
+// Returns nullopt after an error reply, or if the call has blocked. Its row needs kMayGrow,
+// kBlocking and Verb::kLeaseKey.
 std::optional<LeasedValue> AcquireLease(Call& call, const storage::HashedKey& key,
                                         const LeaseOptions& options);
 

@@ -6,6 +6,7 @@
 
 #include "server/acl/user.h"
 #include "server/call/errors.h"
+#include "server/call/notes.h"
 #include "server/call/peer_commands.h"
 #include "server/commands/cache/tags.h"
 #include "server/commands/http_keys.h"
@@ -40,7 +41,7 @@ uint64_t InvalidateKeys(Call& call, const std::vector<std::string>& keys, int64_
     const bool was_hidden = item.hidden();
     if (!call.IsExpired(item)) ++fresh;
     if (const int64_t until_ms = StaleUntilMs(call, item, stale_ms); until_ms > call.now_ms) {
-      call.Hide(call.database(), key, {.stale_ms = until_ms, .tags = item.note().tags});
+      Hide(call, call.database(), key, {.stale_ms = until_ms, .tags = item.note().tags});
     } else {
       call.db().Delete(key);
       deletion.push_back(name);
@@ -64,9 +65,11 @@ void SweepTag(Call& call) {
   if (!call.db().has_notes()) return call.reply.Bulk(EncodeFields(reply));
 
   storage::NoteIndex& notes = call.db().notes();
-  reply.next.order = call.keyspace().Hash({}).hash;
-  const uint64_t position =
-      request->cursor.order == reply.next.order ? request->cursor.position : 0;
+  reply.next.index_id = notes.id();
+  reply.last_move = notes.last_move();
+  reply.last_move_of_tag = notes.LastMoveOf(request->tag);
+  if (request->keys_max == 0) return call.reply.Bulk(EncodeFields(reply));
+  const uint64_t position = request->cursor.index_id == notes.id() ? request->cursor.position : 0;
   if (position == 0 && notes.lease_count() > 0) {
     notes.Fence(request->tag);
     call.LogEffect({"cache.fence", request->tag});
@@ -81,7 +84,6 @@ void SweepTag(Call& call) {
         return ++seen < request->keys_max && bytes < kStepBytesMax;
       });
   reply.keys = InvalidateKeys(call, keys, request->stale_ms);
-  reply.moves = notes.MovesOf(request->tag);
   call.reply.Bulk(EncodeFields(reply));
 }
 

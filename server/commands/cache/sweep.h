@@ -10,16 +10,16 @@ namespace server::commands {
 
 // Where a sweep continues. All zero is the start.
 struct SweepCursor {
-  uint64_t order = 0;  // Identifies the hash seed. A leader with another one starts again.
+  uint64_t index_id = 0;  // See NoteIndex::id. With another index, the sweep starts again.
   uint64_t position = 0;
 
-  static auto Fields(auto& self) { return std::tie(self.order, self.position); }
+  static auto Fields(auto& self) { return std::tie(self.index_id, self.position); }
 };
 
 struct SweepRequest {
   std::string tag;
   int64_t stale_ms = 0;   // 0: the keys are deleted.
-  uint32_t keys_max = 0;  // To look at in this step.
+  uint32_t keys_max = 0;  // To look at in this step. 0: it only asks for the moves.
   SweepCursor cursor = {};
 
   static auto Fields(auto& self) {
@@ -30,10 +30,13 @@ struct SweepRequest {
 // The reply is a bulk string with these fields.
 struct SweepReply {
   uint64_t keys = 0;
-  SweepCursor next = {};  // Its position is 0 at the end.
-  uint64_t moves = 0;     // See NoteIndex::MovesOf.
+  SweepCursor next = {};   // Its position is 0 at the end.
+  uint64_t last_move = 0;  // See NoteIndex::CountMove.
+  uint64_t last_move_of_tag = 0;
 
-  static auto Fields(auto& self) { return std::tie(self.keys, self.next, self.moves); }
+  static auto Fields(auto& self) {
+    return std::tie(self.keys, self.next, self.last_move, self.last_move_of_tag);
+  }
 };
 
 }  // namespace server::commands

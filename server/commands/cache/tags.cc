@@ -1,6 +1,7 @@
 #include "server/commands/cache/tags.h"
 
 #include "server/call/call.h"
+#include "server/call/notes.h"
 #include "server/call/numbers.h"
 #include "server/commands/cache/cache.h"
 #include "storage/keyspace/note.h"
@@ -49,7 +50,7 @@ void CacheTag(Call& call) {
   if (!why.empty()) return call.reply.Error(why);
   note.tags = storage::Tags(tags);
   const size_t added = note.tags.size() - before;
-  if (added > 0) call.Annotate(item, key, note);
+  if (added > 0) Annotate(call, item, key, note);
   call.reply.Integer(static_cast<int64_t>(added));
 }
 

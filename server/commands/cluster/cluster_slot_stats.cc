@@ -96,8 +96,9 @@ constexpr Command kCountSlots = {"cluster|slot-stats", 1, kRead, {}, nullptr, nu
 Gate CountKeysBySlot(Partition& partition, std::vector<int64_t>& counts) {
   const storage::Keyspace& keyspace = partition.keyspace();
   for (const int index : keyspace.databases_in_use()) {
-    keyspace.database(index).Scan(
-        0, SIZE_MAX, [&](const storage::Item& item) { ++counts[discovery::SlotOf(item.key())]; });
+    keyspace.database(index).Scan(0, SIZE_MAX, [&](const storage::Item& item) {
+      if (!item.hidden()) ++counts[discovery::SlotOf(item.key())];
+    });
   }
   return {};
 }

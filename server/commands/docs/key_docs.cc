@@ -43,7 +43,7 @@ constexpr CommandDoc kKeyDocs[] = {
     {.name = "cache.set", .complexity = "O(tags)",
      .arguments = "key value [LEASE=token] [expiration(EX=seconds:integer|PX=milliseconds:integer|"
                   "EXAT=unix-time-seconds:unix-time|PXAT=unix-time-milliseconds:unix-time)] "
-                  "[STALE=stale-ms:integer] [TAGS=tag...]",
+                  "[STALE=stale-ms:integer] [TAGS=tags(numtags:integer tag...)]",
      .keys = {OneKey(1, "RW update")}},
     {.name = "cache.tag", .complexity = "O(tags)", .arguments = "key tag...",
      .keys = {OneKey(1, "RW update")}},

@@ -88,9 +88,10 @@ void DigestKeys(Call& call) {
   call.ReadsWholeKeyspace();
   std::string all;
   for (const int index : call.keyspace().databases_in_use()) {
-    if (call.db(index).size() == 0) continue;
+    if (call.db(index).size() == call.db(index).hidden_size()) continue;
     Sha1Digest sum = {};
     call.db(index).Scan(0, SIZE_MAX, [&](const storage::Item& item) {
+      if (item.hidden()) return;
       Sha1Digest digest = {};
       MixIn(digest, item.key());
       AddValue(digest, item);
@@ -172,7 +173,7 @@ void DigestValue(Call& call) {
   call.ReadsWholeKeyspace();
   Sha1Digest digest = {};
   const storage::Item* item = call.db().Find(call.Hash(call.args[1]));
-  if (item != nullptr) AddValue(digest, *item);
+  if (item != nullptr && !item->hidden()) AddValue(digest, *item);
   call.reply.Simple(HexOf(digest));
 }
 

@@ -10,6 +10,7 @@
 #include "server/call/numbers.h"
 #include "server/commands/count_as.h"
 #include "server/commands/type_name.h"
+#include "storage/keyspace/note_index.h"
 #include "storage/types/field_deadlines.h"
 #include "storage/types/stream.h"
 
@@ -24,11 +25,12 @@ int64_t CountPresent(Call& call) {
   return present;
 }
 
-// A copy of an item's value and expiry. COPY needs it, because any change of a database invalidates
-// the source item.
+// A copy of an item's value, expiry and note. COPY needs it, because any change of a database
+// invalidates the source item.
 struct Contents {
   Contents(Call& call, storage::Item& from)
       : type(from.type()), expire_at_ms(from.expire_at_ms()), limits(call.thresholds()) {
+    note = storage::Note{.stale_ms = from.note().stale_ms, .tags = from.note().tags}.Encode();
     // As in Redis, a copy keeps the original's encoding, even if its members would fit a smaller
     // one.
     const std::string_view encoding = from.encoding();
@@ -75,6 +77,7 @@ struct Contents {
   int64_t expire_at_ms;
   storage::Thresholds limits;  // The encoding thresholds for the copy.
   bool grown = false;          // The string was modified in place.
+  std::string note;            // Without a lease.
   storage::List list;
   std::vector<std::string> first;   // The string, members or fields; a stream, encoded.
   std::vector<std::string> second;  // Values of a hash.
@@ -105,6 +108,7 @@ void Fill(storage::Item& item, Contents contents) {
 
 void Put(storage::Database& database, const storage::HashedKey& key, Contents contents) {
   const int64_t expire_at_ms = contents.expire_at_ms;
+  const std::string note = std::move(contents.note);
   storage::Item* item = nullptr;
   if (contents.type == storage::Type::kString) {
     item = contents.grown ? database.WriteString(key, 0, contents.first[0])
@@ -115,7 +119,10 @@ void Put(storage::Database& database, const storage::HashedKey& key, Contents co
     Fill(*item, std::move(contents));
     database.EndChange(item, key);
   }
-  if (expire_at_ms != storage::kNoExpiry) database.SetExpiry(item, key, expire_at_ms);
+  if (expire_at_ms != storage::kNoExpiry) item = database.SetExpiry(item, key, expire_at_ms);
+  if (note.empty()) return;
+  database.notes().CountMove(
+      database.Annotate(item, key, storage::Note::Unpack(note))->note().tags);
 }
 
 void RenameKey(Call& call, const storage::HashedKey& from, const storage::HashedKey& to) {
@@ -205,6 +212,8 @@ void Copy(Call& call) {
     if (!replace) return call.reply.Integer(0);
     call.db(target).Delete(to);
   }
+  if (!contents.note.empty())
+    call.db().notes().CountMove(storage::Note::Unpack(contents.note).tags);
   Put(call.db(target), to, std::move(contents));
   call.LogAsIs();
   call.Notify(KeyEvent::kGeneric, "copy_to", to.key, target);

@@ -69,7 +69,13 @@ void RandomKey(Call& call) {
     if (!call.IsExpired(*item) || (i + 1 == kTries && !item->hidden()))
       return call.reply.Bulk(item->key());
   }
-  call.reply.Null();
+  const storage::Item* any = nullptr;
+  for (uint64_t cursor = 0; any == nullptr && call.db().size() > call.db().hidden_size();) {
+    cursor = call.db().Scan(cursor, kTries, [&any](const storage::Item& item) {
+      if (!item.hidden()) any = &item;
+    });
+  }
+  any != nullptr ? call.reply.Bulk(any->key()) : call.reply.Null();
 }
 
 void FlushDb(Call& call) {

@@ -242,21 +242,21 @@ void GetEx(Call& call) {
 
   call.set_reads(true);
   const storage::HashedKey key = call.Hash(call.args[1]);
-  const Call::FoundString found = call.FindString(key);
-  if (!found.ok) return;
-  if (found.item == nullptr) return call.reply.Null();
+  storage::Item* const item = call.FindEvenHidden(key);  // A miss does not end a lease.
+  if (item == nullptr || item->hidden()) return call.reply.Null();
+  if (item->type() != storage::Type::kString) return call.reply.Error(kWrongType);
 
   ExpireOption::Deadline deadline;
   if (expire.given()) {
     deadline = expire.DeadlineMs(call.now_ms, "getex");
     if (!deadline.error.empty()) return call.reply.Error(deadline.error);
   }
-  call.reply.Bulk(found.value);
+  call.reply.Bulk(item->string());
 
   if (expire.given()) {
-    ExpireKeyAt(call, found.item, key, deadline.at_ms);
-  } else if (persist && found.item->expire_at_ms() != storage::kNoExpiry) {
-    call.db().SetExpiry(found.item, key, storage::kNoExpiry);
+    ExpireKeyAt(call, item, key, deadline.at_ms);
+  } else if (persist && item->expire_at_ms() != storage::kNoExpiry) {
+    call.db().SetExpiry(item, key, storage::kNoExpiry);
     call.LogEffect({"persist", key.key});
     call.Notify(KeyEvent::kGeneric, "persist", key.key);
   }

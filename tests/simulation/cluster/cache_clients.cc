@@ -54,8 +54,8 @@ void CacheClients::Read() {
 void CacheClients::Store(size_t group, const std::string& key, const std::string& token) {
   if (random_.Percent(5)) return;
   const Words command = {
-      "CACHE.SET", key,    std::to_string(version_), "LEASE", token, "PX", "2000", "STALE",
-      "1000",      "TAGS", TagOfGroup(group),        "all"};
+      "CACHE.SET", key, std::to_string(version_), "LEASE", token, "PX", "2000", "STALE", "1000",
+      "TAGS",      "2", TagOfGroup(group),        "all"};
   connector_.After(random_.Percent(70) ? 20 * kMillisecond : kSecond, [this, command] {
     Send(command, [this](const Reply& reply) {
       if (reply.kind == Reply::Kind::kNil) ++counts_.refused_stores;
@@ -81,7 +81,9 @@ void CacheClients::Invalidate() {
 void CacheClients::Rename() {
   const size_t group = random_.Below(kGroups);
   const std::string from = AnyKeyOf(group);
-  Send({"RENAME", from, AnyKeyOf(group)}, [](const Reply&) {});
+  const std::string to = AnyKeyOf(group);
+  Send(random_.Percent(50) ? Words{"RENAME", from, to} : Words{"COPY", from, to, "REPLACE"},
+       [](const Reply&) {});
 }
 
 std::string CacheClients::AnyKeyOf(size_t group) {

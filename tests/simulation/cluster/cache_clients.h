@@ -1,7 +1,8 @@
 // Clients that cache a database's version under leases and tags, through any node.
 //
 // A writer raises the version and invalidates a tag. Once that has returned, no read may get an
-// older version as fresh from a key with that tag, also while such keys are being renamed.
+// older version as fresh from a key with that tag, also while such keys are being renamed or
+// copied.
 #pragma once
 
 #include <array>

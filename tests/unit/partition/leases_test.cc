@@ -71,6 +71,7 @@ TEST_CASE("leases: one caller gets the token, and the key does not exist until i
   TakingTurns cache;
   CHECK(cache.Get() == "miss - +");
   CHECK(cache.Run({"get", "k"}) == "$-1\r\n");
+  CHECK(cache.Run({"getex", "k", "ex", "9"}) == "$-1\r\n");
   CHECK(cache.Run({"dbsize"}) == ":0\r\n");
   CHECK(cache.Run({"keys", "*"}) == "*0\r\n");
   CHECK(cache.Run({"randomkey"}) == "$-1\r\n");
@@ -80,6 +81,13 @@ TEST_CASE("leases: one caller gets the token, and the key does not exist until i
   CHECK(cache.Get() == "fresh new -");
   CHECK(!cache.Store());
   CHECK(!cache.leader().keyspace.database(0).Find(cache.leader().keyspace.Hash("k"))->has_note());
+}
+
+TEST_CASE("leases: RANDOMKEY finds the one key among many leases") {
+  Replica leader(1);
+  for (int i = 0; i < 2000; ++i) leader.Lead({"cache.get", std::to_string(i)});
+  leader.Lead({"set", "k", "v"});
+  CHECK(leader.Lead({"randomkey"}) == "$1\r\nk\r\n");
 }
 
 TEST_CASE("leases: a lease that lapses or is released goes to the next caller") {
@@ -132,7 +140,7 @@ TEST_CASE("leases: one reader refreshes early, and only CACHE.GET sees the stale
   CHECK(cache.Get({"nostale"}) == "miss - -");
   cache.Pass(100);
   CHECK(cache.Get() == "miss - -");
-  CHECK(cache.Store({"tags", "t"}));
+  CHECK(cache.Store({"tags", "1", "t"}));
 }
 
 TEST_CASE("tags: an invalidation overtakes earlier leases that store its tag, and no others") {
@@ -140,16 +148,16 @@ TEST_CASE("tags: an invalidation overtakes earlier leases that store its tag, an
   cache.Get();
   cache.Invalidate("a");
   cache.Run({"cache.renew", "k", cache.token, "5000"});
-  CHECK(!cache.Store({"tags", "b", "a"}));
+  CHECK(!cache.Store({"tags", "2", "b", "a"}));
   CHECK(cache.Get() == "miss - +");
   cache.Invalidate("b");
   cache.Get({}, "another");
-  CHECK(cache.Run({"cache.set", "another", "v", "lease", cache.token, "tags", "a", "b"}) ==
+  CHECK(cache.Run({"cache.set", "another", "v", "lease", cache.token, "tags", "2", "a", "b"}) ==
         "+OK\r\n");
   cache.Run({"del", "k"});
   cache.Get();
   cache.Invalidate("c");
-  CHECK(cache.Store({"tags", "a", "b"}));
+  CHECK(cache.Store({"tags", "2", "a", "b"}));
 }
 
 TEST_CASE("tags: a lease whose fences are unknown stores no tag") {
@@ -163,16 +171,16 @@ TEST_CASE("tags: a lease whose fences are unknown stores no tag") {
   SUBCASE("after an undo") {
     storage::UndoLog undo(keyspace);
     cache.leader().Lead({"del", "k"});
-    cache.leader().Lead({"cache.set", "x", "v", "tags", "t"});
+    cache.leader().Lead({"cache.set", "x", "v", "tags", "1", "t"});
     undo.Undo();
     cache.leader().log.Take();
-    CHECK(!cache.Store({"tags", "a"}));
+    CHECK(!cache.Store({"tags", "1", "a"}));
   }
   SUBCASE("after too many invalidations") {
     for (size_t i = 0; i < storage::NoteIndex::kFencesMax; ++i)
       database.notes().Fence(std::to_string(i));
     CHECK(database.notes().memory_bytes() < 2 << 20);
-    CHECK(!cache.Store({"tags", "a"}));
+    CHECK(!cache.Store({"tags", "1", "a"}));
   }
   SUBCASE("after a checkpoint") {
     std::string row;
@@ -181,7 +189,8 @@ TEST_CASE("tags: a lease whose fences are unknown stores no tag") {
     loaded.keyspace.database(0).Insert(loaded.keyspace.Hash("k"),
                                        storage::DecodeValue("k", row, 3)->release());
     CHECK(loaded.Lead({"cache.renew", "k", cache.token, "100"}) == ":1\r\n");
-    CHECK(loaded.Lead({"cache.set", "k", "v", "lease", cache.token, "tags", "a"}) == "$-1\r\n");
+    CHECK(loaded.Lead({"cache.set", "k", "v", "lease", cache.token, "tags", "1", "a"}) ==
+          "$-1\r\n");
   }
 }
 
@@ -189,7 +198,7 @@ TEST_CASE("tags: they stay while the deadline would, and go with their key") {
   TakingTurns cache;
   const size_t empty_bytes = cache.leader().keyspace.database(0).table_bytes();
   for (const std::string key : {"kept", "replaced", "expired", "renamed", "copied"})
-    cache.Run({"cache.set", key, "1", "px", key == "expired" ? "1" : "1000", "tags", "t"});
+    cache.Run({"cache.set", key, "1", "px", key == "expired" ? "1" : "1000", "tags", "1", "t"});
   cache.Run({"hset", "hash", "f", "v"});
   CHECK(cache.Run({"cache.tag", "hash", "t", "u", "t"}) == ":2\r\n");
   cache.Run({"hset", "hash", "g", "v"});
@@ -202,19 +211,20 @@ TEST_CASE("tags: they stay while the deadline would, and go with their key") {
   cache.Run({"get", "expired"});
   CHECK(cache.Run({"cache.tags", "hash"}) == "*2\r\n$1\r\nt\r\n$1\r\nu\r\n");
   const commands::SweepReply swept = cache.Sweep({"t", 0, 1000});
-  CHECK(swept.keys == 4);
-  CHECK(swept.moves == 1);
-  CHECK(cache.Run({"exists", "replaced", "copy"}) == ":2\r\n");
-  CHECK(cache.Run({"dbsize"}) == ":2\r\n");
-  CHECK(cache.leader().keyspace.database(0).notes().memory_bytes() == 0);
+  CHECK(swept.keys == 5);
+  CHECK(swept.last_move_of_tag == swept.last_move);
+  CHECK(swept.last_move != 0);
+  CHECK(cache.Sweep({"u", 0, 0}).last_move_of_tag == 0);
+  CHECK(cache.Run({"keys", "*"}) == "*1\r\n$8\r\nreplaced\r\n");
+  CHECK(cache.leader().keyspace.database(0).notes().memory_bytes() < 100);
   cache.Run({"flushall"});
   CHECK(cache.leader().keyspace.memory_bytes() == empty_bytes);
 }
 
 TEST_CASE("tags: marking keys stale keeps strings on offer, but not beyond their own time") {
   TakingTurns cache;
-  cache.Run({"cache.set", "k", "old", "tags", "t", "u"});
-  cache.Run({"cache.set", "short", "old", "px", "10", "tags", "t"});
+  cache.Run({"cache.set", "k", "old", "tags", "2", "t", "u"});
+  cache.Run({"cache.set", "short", "old", "px", "10", "tags", "1", "t"});
   cache.Run({"sadd", "set", "m"});
   cache.Run({"cache.tag", "set", "t"});
   CHECK(cache.Invalidate("t", 100) == 3);
@@ -229,7 +239,7 @@ TEST_CASE("tags: marking keys stale keeps strings on offer, but not beyond their
 
 TEST_CASE("tags: a sweep misses no key, although each leader has its own order") {
   TakingTurns cache;
-  for (int i = 0; i < 100; ++i) cache.Run({"cache.set", std::to_string(i), "v", "tags", "t"});
+  for (int i = 0; i < 100; ++i) cache.Run({"cache.set", std::to_string(i), "v", "tags", "1", "t"});
   commands::SweepReply last;
   uint64_t keys = 0;
   for (int step = 0; step == 0 || last.next.position != 0; ++step) {
@@ -243,15 +253,17 @@ TEST_CASE("tags: a sweep misses no key, although each leader has its own order")
 
 TEST_CASE("leases: bad input is refused and changes nothing") {
   TakingTurns cache;
-  cache.Run({"cache.set", "k", "v", "tags", "first"});
+  cache.Run({"cache.set", "k", "v", "tags", "1", "first"});
   cache.Run({"rpush", "list", "v"});
   Words many = {"cache.tag", "k"};
   for (size_t i = 0; i < storage::kTagsMax; ++i) many.push_back(std::to_string(i));
   const std::pair<Words, std::string> cases[] = {
       {many, "at most 64 tags"},
       {{"cache.tag", "k", "good", ""}, "1 to 256 bytes"},
-      {{"cache.set", "k", "w", "tags", std::string(257, 't')}, "1 to 256 bytes"},
+      {{"cache.set", "k", "w", "tags", "1", std::string(257, 't')}, "1 to 256 bytes"},
       {{"cache.set", "k", "w", "tags"}, "syntax"},
+      {{"cache.set", "k", "w", "tags", "t", "ex", "10"}, "number of tags"},
+      {{"cache.set", "k", "w", "tags", "2", "t"}, "number of tags"},
       {{"cache.set", "k", "w", "stale", "5"}, "needs an expiry"},
       {{"cache.set", "k", "w", "ex", "0"}, "invalid expire time"},
       {{"cache.set", "k", "w", "ex", "1", "px", "1"}, "syntax"},
@@ -273,7 +285,7 @@ TEST_CASE("leases: nothing is logged before the cluster has adopted the feature"
   leader.Lead({"set", "k", "v"});
   leader.log.Take();
   const Words calls[] = {
-      {"cache.get", "none"}, {"cache.set", "k", "w", "tags", "t"}, {"cache.tag", "k", "t"}};
+      {"cache.get", "none"}, {"cache.set", "k", "w", "tags", "1", "t"}, {"cache.tag", "k", "t"}};
   for (const Words& words : calls) CHECK(leader.Lead(words).starts_with("-TRYAGAIN"));
   leader.Lead({"cache.sweep", EncodeFields(commands::SweepRequest{"t", 0, 9})});
   CHECK(leader.log.Take().empty());
