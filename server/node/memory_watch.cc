@@ -1,5 +1,7 @@
 #include "server/node/memory_watch.h"
 
+#include <sys/prctl.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -25,7 +27,10 @@ void MemoryWatch::Tick(uint64_t now_ms) {
   if (settings.maxmemory_process < 0 && now_ms / 2000 != ticked_ms_ / 2000)
     config_.ReadAvailableMemory();
   const uint64_t limit = settings.process_bytes_max();
-  shards_.shared().limits.has_process_limit = limit != 0;
+  if (shards_.shared().limits.has_process_limit.exchange(limit != 0) != (limit != 0)) {
+    // With huge pages, touching one byte may take 2 MB, and purging a part of one frees nothing.
+    prctl(PR_SET_THP_DISABLE, limit != 0 ? 1UL : 0UL, 0UL, 0UL, 0UL);
+  }
   if (limit != 0) {
     UpdateBudget(now_ms, limit);
   } else {

@@ -32,9 +32,9 @@ uint64_t ClientBudget(const Settings& settings, MemoryPressure pressure) {
   const int64_t clients = settings.maxmemory_clients;
   auto limit = static_cast<uint64_t>(clients >= 0 ? clients : settings.maxmemory / 100 * -clients);
   const uint64_t process = settings.process_bytes_max();
-  if (limit == 0) limit = process / 4;
+  if (limit == 0) limit = process / 8;
   // Eviction has not made room in time.
-  if (pressure == MemoryPressure::kOver) limit = LowerLimit(limit, process / 16);
+  if (pressure == MemoryPressure::kOver) limit = LowerLimit(limit, process / 32);
   return limit == 0 ? 0 : std::max(limit, kLeast);
 }
 

@@ -165,12 +165,14 @@ void Shard::OnTick() {
 }
 
 void Shard::WatchMemory(bool walks) {
-  const bool is_short = loop_.shared().memory.pressure >= MemoryPressure::kHigh;
-  const bool is_limited = settings().maxmemory_process != 0;
+  // A walk over the clients in each tick is worth its time only if their buffers may matter.
+  const uint64_t limit = settings().process_bytes_max();
+  const bool is_short = loop_.shared().memory.pressure >= MemoryPressure::kHigh ||
+                        (limit != 0 && stats().client_bytes.get() > limit / 64);
   if (is_short || schedule_.Every(100)) clients_.LimitMemory();
   clients_.ReleaseThrottled();
   maintenance_.defrag().Tick();
-  if (is_limited || (walks && schedule_.Every(100))) maintenance_.PublishMemory();
+  if (limit != 0 || (walks && schedule_.Every(100))) maintenance_.PublishMemory();
   if (!schedule_.Every(1000)) return;
   uint64_t client_bytes = 0;
   uint64_t peer_bytes = 0;

@@ -94,8 +94,8 @@ TEST_CASE("process budget: the log and the clients get shares of the limit") {
   CHECK(ClientBudget(settings, MemoryPressure::kNone) == 0);
   settings.maxmemory_process = 128 * kMb;
   CHECK(LogMemoryOf(settings) == 16 * kMb);
-  CHECK(ClientBudget(settings, MemoryPressure::kCritical) == 32 * kMb);
-  CHECK(ClientBudget(settings, MemoryPressure::kOver) == 8 * kMb);
+  CHECK(ClientBudget(settings, MemoryPressure::kCritical) == 16 * kMb);
+  CHECK(ClientBudget(settings, MemoryPressure::kOver) == 4 * kMb);
   settings.maxmemory_clients = 64 * kMb;
   CHECK(ClientBudget(settings, MemoryPressure::kNone) == 64 * kMb);
 }
