@@ -14,12 +14,18 @@ bool RepeatsError(const Command& command, std::string_view reply, std::string_vi
   return command.Has(kNoMandatoryKeys) && !nested.empty() && reply.starts_with(nested);
 }
 
+size_t ShardsWithKeys(const ShardState& state) {
+  const Settings& settings = *state.settings;
+  if (!settings.cluster_enabled) return 1;
+  return std::clamp<size_t>(static_cast<size_t>(settings.partitions), 1, state.shards);
+}
+
 }  // namespace
 
 CommandStats::CommandStats(const ShardState& state, ShardStats& counters)
     : state_(state),
       counters_(counters),
-      key_sampler_(std::make_unique<KeySampler>(state.time.wall_ms, state.shards)) {
+      key_sampler_(std::make_unique<KeySampler>(state.time.wall_ms, ShardsWithKeys(state))) {
   observations_.keys = key_sampler_.get();
   OnSettings();
 }
