@@ -118,6 +118,19 @@ const checks = {
     assert.equal(await client.get(key), '"slow"');
   },
 
+  async "a full server does not keep a value from its caller"(key) {
+    if (mode === "cluster") return;
+    const limit = (size) => {
+      const command = ["CONFIG", "SET", "maxmemory", size];
+      return library === "ioredis" ? client.call(...command) : client.sendCommand(command);
+    };
+    await client.set(`${key}:filler`, "x".repeat(100_000));
+    assert.equal(await cache.getOrCompute(key, 600, [], () => limit("1")), "OK");
+    assert.equal(await cache.getOrCompute(key, 600, [], () => "again"), "again");
+    await limit("0");
+    assert.equal(await client.get(key), null);
+  },
+
   async "the key prefix of ioredis applies"(key) {
     if (library !== "ioredis") return;
     await new Cache(await connect({ keyPrefix: "app:" }), PATIENT).getOrCompute(key, 600, [], () => 1);

@@ -46,6 +46,7 @@ export class Cache {
   /**
    * Returns the key's value. On a miss, one caller among all clients runs `compute` and stores its result.
    * A result that a write or an invalidation has overtaken is returned to its caller, but not stored.
+   * Neither is one that a full server refuses.
    *
    * @template T
    * @param {string} key
@@ -63,7 +64,9 @@ export class Cache {
     const setOptions = storeOptions(ttl, stale, tags);
     const name = this.#link.prefix + key;
     const readOptions = [...timeOption("EARLY", early), ...(acceptStale ? [] : ["NOSTALE"])];
-    const { value, token } = await this.#read(name, readOptions);
+    const reply = await this.#read(name, readOptions).catch((error) => (isFull(error) ? null : Promise.reject(error)));
+    if (reply === null) return compute();
+    const { value, token } = reply;
     if (token === null) return this.#serializer.parse(/** @type {string} */ (value));
 
     const renew = ["CACHE.RENEW", name, token, String(this.#leaseMs)];
@@ -72,8 +75,10 @@ export class Cache {
       const result = await compute();
       const text = this.#serializer.stringify(result);
       if (typeof text !== "string") throw new TypeError(`the value of ${key} cannot be serialized`);
-      await this.#call(["CACHE.SET", name, text, "LEASE", token, ...setOptions], this.#deadline()).catch((error) => {
-        if (!isTransient(error)) throw error; // The value is good even if the cache is unreachable.
+      const store = ["CACHE.SET", name, text, "LEASE", token, ...setOptions];
+      await this.#call(store, this.#deadline()).catch(async (error) => {
+        if (isFull(error)) await this.#release(name, token);
+        else if (!isTransient(error)) throw error; // The value is good even if the cache is unreachable.
       });
       return result;
     } catch (error) {
@@ -295,6 +300,11 @@ function isTransient(error) {
   return code === undefined || /^(CLUSTERDOWN|LOADING|MOVED|READONLY|TRYAGAIN|UNBLOCKED|UNCERTAIN)$/.test(code);
 }
 
+/** @type {(error: unknown) => boolean} */
+function isFull(error) {
+  return error instanceof Error && error.message.startsWith("OOM ");
+}
+
 /** @type {(reply: any) => Reply} */
 function parseReply(reply) {
   return { value: reply?.[1]?.toString() ?? null, token: reply?.[2]?.toString() ?? null };
@@ -319,7 +329,7 @@ function storeOptions(ttl, stale, tags) {
   return [
     ...(ttl === null ? [] : ["PX", String(milliseconds("ttl", ttl))]),
     ...timeOption("STALE", stale),
-    ...(names.length > 0 ? ["TAGS", ...names] : []),
+    ...(names.length > 0 ? ["TAGS", String(names.length), ...names] : []),
   ];
 }
 

@@ -64,7 +64,7 @@ def _store_options(ttl: Optional[float], stale: float, tags: Iterable[Text]) -> 
         raise ValueError("stale needs a ttl")
     return [*(() if ttl is None else ("PX", _milliseconds("ttl", ttl))),
             *(("STALE", _milliseconds("stale", stale)) if stale else ()),
-            *(("TAGS", *names) if names else ())]
+            *(("TAGS", len(names), *names) if names else ())]
 
 
 def _is_transient(error: Exception) -> bool:
@@ -74,6 +74,11 @@ def _is_transient(error: Exception) -> bool:
     return (isinstance(error, (exceptions.ConnectionError, exceptions.TimeoutError, exceptions.ClusterError,
                                exceptions.TryAgainError, exceptions.ReadOnlyError, *_LAYOUT_FAILURES))
             or str(error).startswith(("UNCERTAIN", "UNBLOCKED", "TRYAGAIN", "CLUSTERDOWN")))
+
+
+def _is_full(error: Exception) -> bool:
+    """Newer versions of redis-py have a class for this error, and remove its code."""
+    return str(error).startswith("OOM") or isinstance(error, getattr(exceptions, "OutOfMemoryError", ()))
 
 
 class Cache:
@@ -102,10 +107,16 @@ class Cache:
         With a `ttl` of None the value does not expire. For `stale` seconds after its expiry, the other callers get
         the old value instead of waiting. In the last `early` seconds before it, one caller refreshes the value.
         A result that a write or an invalidation has overtaken is returned to its caller, but not stored.
+        Neither is one that a full server refuses.
         """
         options = _store_options(ttl, stale, tags)
-        reply = self._read(key, [*(("EARLY", _milliseconds("early", early)) if early else ()),
-                                 *(() if accept_stale else ("NOSTALE",))])
+        try:
+            reply = self._read(key, [*(("EARLY", _milliseconds("early", early)) if early else ()),
+                                     *(() if accept_stale else ("NOSTALE",))])
+        except exceptions.ResponseError as error:
+            if not _is_full(error):
+                raise
+            return function()
         if reply.token is None:
             return self._serializer.loads(reply.value)
         with self._holding(key, reply.token):
@@ -114,7 +125,9 @@ class Cache:
             try:
                 self._call(self._deadline(), "CACHE.SET", key, data, "LEASE", reply.token, *options)
             except _FAILURES as error:
-                if not _is_transient(error):  # The value is good even if the cache is unreachable.
+                if _is_full(error):
+                    self._release(key, reply.token)
+                elif not _is_transient(error):  # The value is good even if the cache is unreachable.
                     raise
         return value
 
@@ -181,6 +194,10 @@ class Cache:
             del self._waits[key]
             own.set()
 
+    def _release(self, key: Text, token: Text) -> None:
+        with contextlib.suppress(*_FAILURES):  # The lease then lapses.
+            self._client.execute_command("CACHE.RENEW", key, token, 0)
+
     @contextlib.contextmanager
     def _holding(self, key: Text, token: Text) -> Iterator[None]:
         """Renews the lease while the block runs, and releases it if the block raises."""
@@ -197,8 +214,7 @@ class Cache:
             threading.Thread(target=renew, name="loomcache-lease", daemon=True).start()
             yield
         except BaseException:
-            with contextlib.suppress(*_FAILURES):  # The lease then lapses.
-                self._client.execute_command("CACHE.RENEW", key, token, 0)
+            self._release(key, token)
             raise
         finally:
             done.set()

@@ -21,7 +21,7 @@ def _others(fleet: server.Fleet, seconds: float) -> measure.Sample:
 def _fill(fleet: server.Fleet, keys: int) -> None:
     """Also waits for the checkpoints that the writes cause."""
     measure.bench_client(fleet.nodes(), requests=keys, keys=keys, sequential=1, pipeline=256, connections=3,
-                         commands=f"CACHE.SET __key__ __value__ TAGS {TAG}")
+                         commands=f"CACHE.SET __key__ __value__ TAGS 1 {TAG}")
 
     def is_idle() -> bool:
         before = measure.cpu_seconds(fleet)

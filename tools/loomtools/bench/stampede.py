@@ -102,7 +102,7 @@ class Crowd:
 
     async def store(self, client: Client, ttl_ms: int, *options: object) -> None:
         if self.uses_leases:
-            await client.call("CACHE.SET", KEY, VALUE, "PX", ttl_ms, *options, "TAGS", TAG)
+            await client.call("CACHE.SET", KEY, VALUE, "PX", ttl_ms, *options, "TAGS", 1, TAG)
         else:
             await client.call("SET", KEY, VALUE, "PX", ttl_ms)
 
