@@ -120,12 +120,14 @@ const checks = {
 
   async "a full server does not keep a value from its caller"(key) {
     if (mode === "cluster") return;
-    const limit = (size) => {
+    const isFull = () => client.set(`${key}:filler`, "x".repeat(10_000)).then(() => false, () => true);
+    async function limit(size) {
       const command = ["CONFIG", "SET", "maxmemory", size];
-      return library === "ioredis" ? client.call(...command) : client.sendCommand(command);
-    };
-    await client.set(`${key}:filler`, "x".repeat(100_000));
-    assert.equal(await cache.getOrCompute(key, 600, [], () => limit("1")), "OK");
+      await (library === "ioredis" ? client.call(...command) : client.sendCommand(command));
+      while ((await isFull()) !== (size !== "0")) await sleep(10);
+      return "first";
+    }
+    assert.equal(await cache.getOrCompute(key, 600, [], () => limit("1")), "first");
     assert.equal(await cache.getOrCompute(key, 600, [], () => "again"), "again");
     await limit("0");
     assert.equal(await client.get(key), null);

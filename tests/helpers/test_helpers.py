@@ -166,18 +166,6 @@ class Single(Servers):
         holder.result()
         self.assertEqual(self.client.get(self.key), b'"slow"')
 
-    def test_a_full_server_does_not_keep_a_value_from_its_caller(self) -> None:
-        def limit(size: int) -> int:
-            for node in self.fleet.servers:
-                node.call("CONFIG", "SET", "maxmemory", size)
-            return size
-        self.addCleanup(limit, 0)
-        self.client.set(f"{{{self.key}}}:filler", "x" * 100_000)
-        self.cache = Cache(self.client, lease=3600, timeout=WAIT_S)
-        self.assertEqual(self.cache.get_or_compute(self.key, 600, [], lambda: limit(1)), 1)
-        self.assertEqual(self.cache.get_or_compute(self.key, 600, [], lambda: "again"), "again")
-        self.assertIsNone(self.client.get(self.key))
-
     def test_bad_arguments_cost_no_computation(self) -> None:
         for ttl, tags in ((0, []), (-1, []), (1, "tag"), (1, [""]), (1, [7]), (1, ["x" * 257]),
                           (1, map(str, range(65)))):
@@ -246,6 +234,22 @@ class Single(Servers):
 
 class Cluster(Single):
     mode = "cluster"
+
+
+class Full(Servers):
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.fleet = cls.enterClassContext(fleets.single())
+
+    def test_a_full_server_does_not_keep_a_value_from_its_caller(self) -> None:
+        def fill() -> str:
+            self.client.config_set("maxmemory", 1)
+            eventually(lambda: self.fleet.servers[0].answers("SET", "filler", "x" * 10_000) is None, "OOM")
+            return "first"
+        self.cache = Cache(self.client, lease=3600, timeout=WAIT_S)
+        self.assertEqual(self.cache.get_or_compute(self.key, 600, [], fill), "first")
+        self.assertEqual(self.cache.get_or_compute(self.key, 600, [], lambda: "again"), "again")
+        self.assertIsNone(self.client.get(self.key))
 
 
 class Failover(Servers):
