@@ -118,6 +118,21 @@ const checks = {
     assert.equal(await client.get(key), '"slow"');
   },
 
+  async "a full server does not keep a value from its caller"(key) {
+    if (mode === "cluster") return;
+    const isFull = () => client.set(`${key}:filler`, "x".repeat(10_000)).then(() => false, () => true);
+    async function limit(size) {
+      const command = ["CONFIG", "SET", "maxmemory", size];
+      await (library === "ioredis" ? client.call(...command) : client.sendCommand(command));
+      while ((await isFull()) !== (size !== "0")) await sleep(10);
+      return "first";
+    }
+    assert.equal(await cache.getOrCompute(key, 600, [], () => limit("1")), "first");
+    assert.equal(await cache.getOrCompute(key, 600, [], () => "again"), "again");
+    await limit("0");
+    assert.equal(await client.get(key), null);
+  },
+
   async "the key prefix of ioredis applies"(key) {
     if (library !== "ioredis") return;
     await new Cache(await connect({ keyPrefix: "app:" }), PATIENT).getOrCompute(key, 600, [], () => 1);

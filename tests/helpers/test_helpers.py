@@ -236,6 +236,22 @@ class Cluster(Single):
     mode = "cluster"
 
 
+class Full(Servers):
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.fleet = cls.enterClassContext(fleets.single())
+
+    def test_a_full_server_does_not_keep_a_value_from_its_caller(self) -> None:
+        def fill() -> str:
+            self.client.config_set("maxmemory", 1)
+            eventually(lambda: self.fleet.servers[0].answers("SET", "filler", "x" * 10_000) is None, "OOM")
+            return "first"
+        self.cache = Cache(self.client, lease=3600, timeout=WAIT_S)
+        self.assertEqual(self.cache.get_or_compute(self.key, 600, [], fill), "first")
+        self.assertEqual(self.cache.get_or_compute(self.key, 600, [], lambda: "again"), "again")
+        self.assertIsNone(self.client.get(self.key))
+
+
 class Failover(Servers):
     mode = "cluster"
 
