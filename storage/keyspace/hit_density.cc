@@ -125,16 +125,27 @@ void HitDensity::Learn() {
   for (size_t uses = 0; uses <= UseMark::kUsesMax; ++uses) {
     std::array<Rates, UseMark::kGaps> chances = {};
     const size_t first = uses * UseMark::kGaps;
-    for (size_t age = 0; age < kAges; ++age) {
-      Cell sum;
+    std::array<Cell, kAges> sums = {};
+    double hits = 0;
+    double assumed_hits = 0;
+    for (size_t age = AgeIndex(kYoungTicks); age < kAges; ++age) {
       for (size_t gap = 0; gap < UseMark::kGaps; ++gap) {
-        sum.hits += cells_[first + gap][age].hits;
-        sum.exposure += cells_[first + gap][age].exposure;
+        sums[age].hits += cells_[first + gap][age].hits;
+        sums[age].exposure += cells_[first + gap][age].exposure;
       }
-      const double common = Blend(sum.hits, sum.exposure, age, AssumedChance(uses, age), 128);
+      hits += sums[age].hits;
+      assumed_hits += sums[age].exposure / WidthOf(age) * AssumedChance(uses, age);
+    }
+    // Almost no hits, as in a bulk load, say that these keys are worth little, but not which ages
+    // are better. Without this, the oldest keys would stay, because the least is known about them.
+    const double scale = std::min(1.0, 16 * (hits + 1) / (assumed_hits + 1));
+    for (size_t age = AgeIndex(kYoungTicks); age < kAges; ++age) {
+      const Cell& sum = sums[age];
+      const double common =
+          Blend(sum.hits, sum.exposure, age, scale * AssumedChance(uses, age), 128 / scale);
       for (size_t gap = 0; gap < UseMark::kGaps; ++gap) {
         Cell& cell = cells_[first + gap][age];
-        chances[gap][age] = Blend(cell.hits, cell.exposure, age, common, 256);
+        chances[gap][age] = Blend(cell.hits, cell.exposure, age, common, 256 / scale);
         cell = {cell.hits * kept, cell.exposure * kept};
       }
     }

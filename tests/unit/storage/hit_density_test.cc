@@ -96,6 +96,14 @@ TEST_CASE("lhd: keys that were popular once make way") {
   CHECK(hits.lhd >= hits.lru - 2);
 }
 
+TEST_CASE("lhd: after a bulk load, new keys displace the loaded ones") {
+  FillingCache cache(EvictionPolicy::Order::kDensity);
+  for (int i = 0; i < 5000; ++i) cache.Hits(1000 + i);
+  int hits = 0;
+  for (int i = 0; i < 400; ++i) hits += cache.Hits(i % 200) ? 1 : 0;
+  CHECK(hits > 190);
+}
+
 TEST_CASE("lhd: a large value does not evict itself") {
   FillingCache cache(EvictionPolicy::Order::kDensity);
   for (int i = 0; i < 2000; ++i) cache.Hits(cache.Random(600));
