@@ -92,8 +92,14 @@ class Evictor::Scale {
     if (order_ == Order::kExpiry) return item.expire_at_ms();
     if (order_ == Order::kIdle) return clock_.wall_ms() / 1000 - clock_.IdleSeconds(item.access());
     if (order_ != Order::kDensity) return static_cast<int64_t>(WorthOf(item));
-    const double hits_per_byte_second = WorthOf(item) * density_->ticks_per_second();
-    return std::lround(8 * std::log2(std::max(hits_per_byte_second, 1e-60)));
+    // What threads have learned does not compare: one that has evicted nothing knows nothing, and
+    // would never look cold enough to begin. This is the order that all of them start from.
+    const UseMark mark{item.access()};
+    const uint32_t age = mark.AgeAt(density_->now());
+    if (age < HitDensity::kTurnoverTicks / 64) return INT64_MAX;
+    const double seconds = (age + HitDensity::kTurnoverTicks / 16.0) / density_->ticks_per_second();
+    const auto bytes = static_cast<double>(item.memory_bytes());
+    return std::lround(8 * std::log2((mark.uses() + 1) / (seconds * bytes)));
   }
 
  private:

@@ -53,13 +53,15 @@ void HitDensity::SetPopulation(const Population& population) {
 }
 
 void HitDensity::SetTime(uint64_t monotonic_ms) {
-  constexpr uint64_t kIntervalMs = 250;
+  constexpr uint64_t kIntervalMs = 20;
   const uint64_t elapsed_ms = monotonic_ms - measured_ms_;
   if (elapsed_ms < kIntervalMs) return;
   const float ticks = static_cast<float>(time_ - std::exchange(measured_time_, time_)) * 0x1p-32F;
   const float seconds = static_cast<float>(elapsed_ms) / 1000;
-  const float weight = std::min(seconds / 4, 1.0F);
-  ticks_per_second_ += weight * (std::max(ticks / seconds, 1e-6F) - ticks_per_second_);
+  const float rate = std::max(ticks / seconds, 1e-6F);
+  // It rises fast, or the keys that a burst adds would look old.
+  const float weight = std::min(seconds / (rate > ticks_per_second_ ? 0.2F : 2.0F), 1.0F);
+  ticks_per_second_ = (1 - weight) * ticks_per_second_ + weight * rate;
   measured_ms_ = monotonic_ms;
 }
 
