@@ -16,6 +16,7 @@ constexpr size_t kNameDigits = 40;
 constexpr size_t kListMax = kControlGroup + 1;  // All partitions and the control group.
 constexpr size_t kNamesMax = 1000;
 constexpr size_t kKnowsMax = 64;
+constexpr uint64_t kReplicaBytesMax = uint64_t{1} << 44;  // Sums must not overflow.
 
 bool IsName(std::string_view text) {
   return text.size() == kNameDigits && std::all_of(text.begin(), text.end(), [](char c) {
@@ -59,14 +60,14 @@ void DecodeLost(std::string_view text, std::vector<LostReplica>& lost) {
 
 // A warmth is written as an unsigned number, with its sign in the lowest bit.
 void DecodeMemory(std::string_view text, std::vector<ReplicaMemory>& replicas) {
-  static constexpr uint64_t kBytesMax = uint64_t{1} << 44;  // Sums must not overflow.
   replicas.clear();
   ForEachRow<3 + 2 * storage::MemoryLayers().size()>(text, [&](const auto& row) {
-    ReplicaMemory replica{static_cast<uint32_t>(row[0]), row[1] != 0, std::min(row[2], kBytesMax)};
+    ReplicaMemory replica{static_cast<uint32_t>(row[0]), row[1] != 0,
+                          std::min(row[2], kReplicaBytesMax)};
     for (size_t i = 0; i < replica.layers.size(); ++i) {
       const uint64_t warmth = row[3 + 2 * i];
       replica.layers[i] = {static_cast<int64_t>(warmth % 2 == 0 ? warmth / 2 : ~(warmth / 2)),
-                           std::min(row[4 + 2 * i], kBytesMax)};
+                           std::min(row[4 + 2 * i], kReplicaBytesMax)};
     }
     replicas.push_back(replica);
   });
