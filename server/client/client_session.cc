@@ -24,7 +24,7 @@ ClientSession::ClientSession(const SessionContext& context, Identity identity)
       replies_(context, *this, status_),
       flow_(context.state, context.stats.counters(), *this, status_, replies_),
       dispatcher_(context, *this, status_, replies_),
-      pipeline_(context, *this, status_, dispatcher_) {
+      pipeline_(context, *this, status_, dispatcher_, flow_) {
   const ShardState& state = context.state;
   id = identity.id;
   address = identity.address;

@@ -28,7 +28,8 @@ constexpr uint64_t kStalledMs = 5000;
 size_t OutputPauseBytes(const Settings& settings) {
   const uint64_t limit = settings.process_bytes_max();
   return limit == 0 ? kOutputPauseBytes
-                    : std::clamp<size_t>(limit / 512, 256 << 10, kOutputPauseBytes);
+                    : std::clamp<size_t>(limit / 512, FlowControl::kOutputPauseBytesMin,
+                                         kOutputPauseBytes);
 }
 
 }  // namespace

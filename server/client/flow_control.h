@@ -12,6 +12,8 @@ namespace server {
 
 class FlowControl {
  public:
+  static constexpr size_t kOutputPauseBytesMin = 256 << 10;  // Of an authenticated client.
+
   FlowControl(const ShardState& state, ShardStats& counters, Session& session,
               SessionStatus& status, const Replies& replies)
       : state_(state), counters_(counters), session_(session), status_(status), replies_(replies) {}
@@ -19,6 +21,11 @@ class FlowControl {
   bool MayRunMore() const;
   // Whether that much output in the queue, and what waits for the socket, should stop commands.
   bool IsTooMuchOutput(size_t queued_bytes) const;
+  // Whether large replies should stop a batch of commands in its middle.
+  bool EndsBatch() const {
+    const size_t queued_bytes = replies_.queue().size();
+    return queued_bytes >= kOutputPauseBytesMin && IsTooMuchOutput(queued_bytes);
+  }
   // How much input is buffered while no commands run.
   size_t InputMax() const;
   void CheckInput(size_t input_bytes);

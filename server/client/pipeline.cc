@@ -143,7 +143,7 @@ inline size_t Pipeline::DispatchBatch() {
   const bool timed = size_ > 1;
   uint64_t since = timed ? ReadTicks() : 0;
   for (size_t i = 0; i < size_; ++i) {
-    if (status_.ended() || status_.held()) return i;
+    if (status_.ended() || status_.held() || (i > 0 && flow_.EndsBatch())) return i;
     PreparedCommand& prepared = batch_[i];
     prepared.outcome = dispatcher_.Dispatch(prepared);
     if (prepared.outcome == DispatchOutcome::kPostponed) return i;

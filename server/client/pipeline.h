@@ -9,17 +9,19 @@
 #include <vector>
 
 #include "server/client/dispatcher.h"
+#include "server/client/flow_control.h"
 
 namespace server {
 
 class Pipeline {
  public:
   Pipeline(const SessionContext& context, Session& session, SessionStatus& status,
-           Dispatcher& dispatcher)
+           Dispatcher& dispatcher, const FlowControl& flow)
       : context_(context),
         session_(session),
         status_(status),
         dispatcher_(dispatcher),
+        flow_(flow),
         parser_({}) {}
 
   // The bytes must stay valid until Suspend.
@@ -51,6 +53,7 @@ class Pipeline {
   Session& session_;
   SessionStatus& status_;
   Dispatcher& dispatcher_;
+  const FlowControl& flow_;
   resp::Parser parser_;
   std::vector<PreparedCommand> batch_;  // Reused; the first `size_` are valid.
   size_t size_ = 0;
