@@ -14,10 +14,9 @@
 #include "server/logging/logging.h"
 
 #ifdef LOOM_JEMALLOC
-// Freed pages count against a container's limit, and by default stay for ten seconds. By
-// default an allocation of 16 KiB or more also takes an extra page. The environment variable
-// MALLOC_CONF overrides this.
-const char* malloc_conf = "dirty_decay_ms:1000,cache_oblivious:false";
+// Freed pages count against a container's limit, and by default stay for ten seconds. The
+// environment variable MALLOC_CONF overrides this.
+const char* malloc_conf = "dirty_decay_ms:1000";
 #endif
 
 namespace server {

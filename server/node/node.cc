@@ -205,9 +205,9 @@ bool Node::AdoptSetting(const std::string& name, const std::string& value) {
 
 NodeSummary Node::Summary() const {
   return {.id = storage_.node_id(),
-          .config_file = config_file_,
-          .started_s = started_s_,
-          .uptime_s = std::time(nullptr) - started_s_,
+          .config_file = start_.config_file,
+          .started_s = start_.time_s,
+          .uptime_s = std::time(nullptr) - start_.time_s,
           .certificate_expires_s = certificates_.expires_s(),
           .saves = saves_.status(),
           .registry = membership_.registry_status()};

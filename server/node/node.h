@@ -61,8 +61,11 @@ class Node final : ShardOwner, NodeStatus {
 
   Config config_;
   const Settings& settings_ = config_.settings();
-  const std::string config_file_ = config_.file();  // A copy that any thread may read.
-  const int64_t started_s_ = std::time(nullptr);
+  struct Start {
+    std::string config_file;  // A copy that any thread may read.
+    int64_t time_s;
+  };
+  const Start start_{config_.file(), std::time(nullptr)};
   Takeover takeover_;
   NodeStorage storage_;
   Certificates certificates_;

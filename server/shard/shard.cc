@@ -9,6 +9,30 @@
 #include "server/shard/partition_settings.h"
 
 namespace server {
+namespace {
+
+void PublishBuffers(Shard& shard) {
+  uint64_t client_bytes = 0;
+  uint64_t peer_bytes = 0;
+  shard.clients().ForEach([&](const ClientSession& each) { client_bytes += each.memory_bytes(); });
+  for (const LinkStatus& link : shard.peers().Status()) peer_bytes += link.queued_bytes;
+  shard.maintenance().gauges().client_bytes.Set(client_bytes);
+  shard.maintenance().gauges().peer_bytes.Set(peer_bytes);
+}
+
+void WatchMemory(Shard& shard, const TickSchedule& schedule, bool walks) {
+  // A walk over the clients in each tick is worth its time only if their buffers may matter.
+  const uint64_t limit = shard.settings().process_bytes_max();
+  const bool is_short = shard.group().shared().memory.pressure >= MemoryPressure::kHigh ||
+                        (limit != 0 && shard.stats().client_bytes.get() > limit / 64);
+  if (is_short || schedule.Every(100)) shard.clients().LimitMemory();
+  shard.clients().ReleaseThrottled();
+  shard.maintenance().defrag().Tick();
+  if (limit != 0 || (walks && schedule.Every(100))) shard.maintenance().PublishMemory();
+  if (schedule.Every(1000)) PublishBuffers(shard);
+}
+
+}  // namespace
 
 Shard::Shard(ShardGroup& group, ShardState state, const NodeEvents& node)
     : node_(node.owner),
@@ -151,7 +175,7 @@ void Shard::OnTick() {
     maintenance_.hints().Send(*this);
   }
   maintenance_.memory().Tick();
-  WatchMemory(walks);
+  WatchMemory(*this, schedule_, walks);
   if (schedule_.Every(1000)) {
     clients_.OnSecond();
     health_.LogLoading();
@@ -162,24 +186,6 @@ void Shard::OnTick() {
 
   replicas_.Flush();  // Otherwise the tick's own work would count as activity.
   tick_.After(schedule_.PlanNext(now_ms, RestMs()));
-}
-
-void Shard::WatchMemory(bool walks) {
-  // A walk over the clients in each tick is worth its time only if their buffers may matter.
-  const uint64_t limit = settings().process_bytes_max();
-  const bool is_short = loop_.shared().memory.pressure >= MemoryPressure::kHigh ||
-                        (limit != 0 && stats().client_bytes.get() > limit / 64);
-  if (is_short || schedule_.Every(100)) clients_.LimitMemory();
-  clients_.ReleaseThrottled();
-  maintenance_.defrag().Tick();
-  if (limit != 0 || (walks && schedule_.Every(100))) maintenance_.PublishMemory();
-  if (!schedule_.Every(1000)) return;
-  uint64_t client_bytes = 0;
-  uint64_t peer_bytes = 0;
-  clients_.ForEach([&](const ClientSession& session) { client_bytes += session.memory_bytes(); });
-  for (const LinkStatus& link : peers_.Status()) peer_bytes += link.queued_bytes;
-  maintenance_.gauges().client_bytes.Set(client_bytes);
-  maintenance_.gauges().peer_bytes.Set(peer_bytes);
 }
 
 // A script may have run for long since the clock was read; see Partition::Admit.

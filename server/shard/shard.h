@@ -77,7 +77,6 @@ class Shard {
  private:
   bool EndIteration();
   void OnTick();
-  void WatchMemory(bool walks);
   void SubmitStep(uint32_t partition, Deferred step);
   bool IsIdle();
   void KeepAwake();

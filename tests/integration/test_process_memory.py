@@ -7,6 +7,7 @@ import signal
 import sys
 import tempfile
 import unittest
+import urllib.request
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "tools"))
 from loomtools import forwarding, memory_load, resp, server  # noqa: E402
@@ -92,6 +93,12 @@ class ProcessMemory(unittest.TestCase):
         writer.connection.call("CONFIG", "SET", "activedefrag", "yes")
         server.wait_until(lambda: max(holes()) < 6 * MB, 120, "all nodes have closed them")
         self.assertEqual(writer.connection.call("MGET", *keys[::8]), values)
+        with urllib.request.urlopen(f"http://127.0.0.1:{cluster.ports[0] + forwarding.NODES}/metrics") as page:
+            metrics = page.read().decode()
+        self.assertRegex(metrics, r'loomcache_memory_use_bytes{use="data"} [1-9]')
+        for name in ("loomcache_defrag_moves_total", "loomcache_memory_process_max_bytes",
+                     "loomcache_memory_data_max_bytes"):
+            self.assertRegex(metrics, rf"\n{name} [1-9]")
 
     def test_a_follower_never_holds_its_old_keys_beside_a_snapshot(self) -> None:
         cluster = self.enterContext(forwarding.Cluster(

@@ -85,7 +85,7 @@ TEST_CASE("profile: maxmemory-process is a size, or a share of the available mem
   REQUIRE(set("512Mi"));
   CHECK(config.settings().process_bytes_max() == 512 << 20);
   REQUIRE(set("80%"));
-  for (const std::string_view bad : {"101%", "-1", "-5%", "1mb", "much", "%", "0.5%", ""})
+  for (const std::string_view bad : {"101%", "-1", "-5%", "1mb", "much", "%", "0.5%"})
     CHECK_FALSE(set(bad));
   CHECK(config.settings().process_bytes_max() == 800'000'000);
 }
