@@ -135,7 +135,7 @@ void VisitReportFields(Report& report, Codec& codec) {
   };
   fields(report.misses.lookups, report.misses.misses, report.misses.sampled, report.misses.bytes);
   for (auto& misses : report.misses.misses_at) fields(misses);
-  fields(report.requests, report.keys, report.sampled_keys);
+  fields(report.requests, report.partitions, report.keys, report.sampled_keys);
   for (auto* rows : {&report.hot, &report.large, &report.prefixes}) tallies(*rows);
   codec.Presence(report.tracking);
   if (!report.tracking) return;
@@ -160,6 +160,7 @@ void KeyReport::Add(const KeyReport& other) {
   misses.bytes += other.misses.bytes;
   for (size_t i = 0; i < kSizeFactors.size(); ++i) misses.misses_at[i] += other.misses.misses_at[i];
   requests += other.requests;
+  partitions += other.partitions;
   keys += other.keys;
   sampled_keys += other.sampled_keys;
   AddRows(hot, other.hot);

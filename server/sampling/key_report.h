@@ -84,7 +84,8 @@ struct KeyReport {
   static constexpr size_t kRowsMax = 64;  // What a client may ask for.
 
   MissEstimate misses;
-  double requests = 0;  // For all keys, counted like those of `hot`.
+  double requests = 0;    // For all keys, counted like those of `hot`.
+  double partitions = 0;  // Those whose leaders have counted their keys.
   double keys = 0;
   double sampled_keys = 0;  // Those that were inspected for this report.
   // The highest rank first.

@@ -242,6 +242,7 @@ KeyReport KeySampler::Report(Topic topic) {
   Age();
   KeyReport report;
   const KeySurvey::Totals totals = survey_.Measure();
+  report.partitions = static_cast<double>(totals.partitions);
   report.keys = static_cast<double>(totals.keys - totals.hidden_keys);
   if (topic == Topic::kMisses || topic == Topic::kMetrics) {
     curve_.AddLookups(std::exchange(hits_, 0), std::exchange(misses_, 0));

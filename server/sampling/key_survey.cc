@@ -25,6 +25,7 @@ const storage::Item* FindByHash(const storage::Keyspace& keyspace, const Tally& 
 KeySurvey::Totals KeySurvey::Measure() const {
   Totals totals;
   keyspaces_([&totals](const storage::Keyspace& keyspace) {
+    ++totals.partitions;
     totals.memory_bytes += keyspace.memory_bytes();
     for (const int index : keyspace.databases_in_use()) {
       totals.keys += keyspace.database(index).size();

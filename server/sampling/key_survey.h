@@ -20,6 +20,7 @@ using LedKeyspaces = std::function<void(KeyspaceVisitor)>;
 class KeySurvey {
  public:
   struct Totals {
+    size_t partitions = 0;
     size_t keys = 0;
     size_t hidden_keys = 0;  // They are among `keys`.
     size_t item_bytes = 0;

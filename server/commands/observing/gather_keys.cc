@@ -85,6 +85,8 @@ ClusterKeyReport JoinNodes(const Topology& topology, const NodeKeyReports& parts
     if (part == parts.end() || !takes_part(part->second.tracking))
       report.missing_nodes.push_back(node.name);
   }
+  report.is_complete = topology.formed && report.missing_nodes.empty() &&
+                       report.sum.partitions == static_cast<double>(topology.partitions.size());
   return report;
 }
 

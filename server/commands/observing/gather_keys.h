@@ -25,6 +25,7 @@ struct ClusterKeyReport {
   // The names of those that `sum` lacks. They did not answer in time, run 0.1.0, or have no part in
   // the HOTKEYS session.
   std::vector<std::string> missing_nodes;
+  bool is_complete = true;  // No node is missing, and each partition had one leader.
 };
 
 // `done` runs on the calling shard.

@@ -54,7 +54,7 @@ void WriteMissingNodes(const ClusterKeyReport& report, resp::Writer& reply) {
 // Opens the map of a CACHE.REPORT, whose caller writes `fields` more.
 void BeginKeyReport(const ClusterKeyReport& report, size_t fields, resp::Writer& reply) {
   reply.Map(3 + fields);
-  WriteFigure("complete", report.missing_nodes.empty() ? 1 : 0, reply);
+  WriteFigure("complete", report.is_complete ? 1 : 0, reply);
   WriteFigure("nodes", static_cast<double>(report.nodes), reply);
   WriteMissingNodes(report, reply);
 }
