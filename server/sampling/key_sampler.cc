@@ -159,7 +159,7 @@ void KeySampler::SettleNotes(const storage::Keyspace& keyspace, bool writes) {
 void KeySampler::UpdateHeldBytes() {
   const KeySurvey::Totals totals = survey_.Measure();
   curve_.SetHeldBytes(totals.item_bytes);
-  events_until_measuring_ = std::min<size_t>(totals.keys / 100, 64);
+  events_until_measuring_ = std::max(std::min<size_t>(totals.keys / 100, 64), totals.partitions);
 }
 
 // Runs only in sampled commands and reports, so an idle server does nothing.
