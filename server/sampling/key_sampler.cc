@@ -159,7 +159,7 @@ void KeySampler::SettleNotes(const storage::Keyspace& keyspace, bool writes) {
 void KeySampler::UpdateHeldBytes() {
   const KeySurvey::Totals totals = survey_.Measure();
   curve_.SetHeldBytes(totals.item_bytes);
-  events_until_measuring_ = std::min<size_t>(totals.keys / 100, 64);
+  events_until_measuring_ = std::max(std::min<size_t>(totals.keys / 100, 64), totals.partitions);
 }
 
 // Runs only in sampled commands and reports, so an idle server does nothing.
@@ -242,6 +242,7 @@ KeyReport KeySampler::Report(Topic topic) {
   Age();
   KeyReport report;
   const KeySurvey::Totals totals = survey_.Measure();
+  report.partitions = static_cast<double>(totals.partitions);
   report.keys = static_cast<double>(totals.keys - totals.hidden_keys);
   if (topic == Topic::kMisses || topic == Topic::kMetrics) {
     curve_.AddLookups(std::exchange(hits_, 0), std::exchange(misses_, 0));
