@@ -18,7 +18,7 @@ from .table import Table
 CLIENTS = 500
 PAUSE_S = 0.1  # Between a client's requests.
 QUERY_S = 0.05
-WINDOW_S = 0.5  # The latencies are those of the requests that begin in this time, or before these have all ended.
+WINDOW_S = 0.5  # Latencies are measured for this long after an event, and until the running requests have ended.
 RETRY_S = 0.02
 KEY = "hot"
 TAG = "table"
