@@ -13,6 +13,19 @@
 #include "storage/types/field_deadlines.h"
 
 namespace server {
+namespace {
+
+template <typename Value>
+Call::Found<Value> FindCollection(Call& call, const storage::HashedKey& key, storage::Type type,
+                                  Value& (storage::Item::*value_of)()) {
+  storage::Item* item = call.Find(key);
+  if (item == nullptr) return {};
+  if (item->type() == type) return {.item = item, .value = &(item->*value_of)()};
+  call.reply.Error(commands::kWrongType);
+  return {.ok = false};
+}
+
+}  // namespace
 
 uint64_t Call::Random() {
   assert(environment_.random != nullptr);
@@ -99,42 +112,25 @@ Call::FoundString Call::FindString(const storage::HashedKey& key) {
 }
 
 Call::Found<storage::Hash> Call::FindHash(const storage::HashedKey& key) {
-  storage::Item* item = FindTyped(key, storage::Type::kHash);
-  if (item == nullptr) return {.ok = !wrong_type_};
-  return {.ok = true, .item = item, .value = &item->hash()};
+  return FindCollection<storage::Hash>(*this, key, storage::Type::kHash, &storage::Item::hash);
 }
 
 Call::Found<storage::List> Call::FindList(const storage::HashedKey& key) {
-  storage::Item* item = FindTyped(key, storage::Type::kList);
-  if (item == nullptr) return {.ok = !wrong_type_};
-  return {.ok = true, .item = item, .value = &item->list()};
+  return FindCollection<storage::List>(*this, key, storage::Type::kList, &storage::Item::list);
 }
 
 Call::Found<storage::Set> Call::FindSet(const storage::HashedKey& key) {
-  storage::Item* item = FindTyped(key, storage::Type::kSet);
-  if (item == nullptr) return {.ok = !wrong_type_};
-  return {.ok = true, .item = item, .value = &item->set()};
+  return FindCollection<storage::Set>(*this, key, storage::Type::kSet, &storage::Item::set);
 }
 
 Call::Found<storage::Stream> Call::FindStream(const storage::HashedKey& key) {
-  storage::Item* item = FindTyped(key, storage::Type::kStream);
-  if (item == nullptr) return {.ok = !wrong_type_};
-  return {.ok = true, .item = item, .value = &item->stream()};
+  return FindCollection<storage::Stream>(*this, key, storage::Type::kStream,
+                                         &storage::Item::stream);
 }
 
 Call::Found<storage::SortedSet> Call::FindSortedSet(const storage::HashedKey& key) {
-  storage::Item* item = FindTyped(key, storage::Type::kSortedSet);
-  if (item == nullptr) return {.ok = !wrong_type_};
-  return {.ok = true, .item = item, .value = &item->sorted_set()};
-}
-
-storage::Item* Call::FindTyped(const storage::HashedKey& key, storage::Type type) {
-  wrong_type_ = false;
-  storage::Item* item = Find(key);
-  if (item == nullptr || item->type() == type) return item;
-  reply.Error(commands::kWrongType);
-  wrong_type_ = true;
-  return nullptr;
+  return FindCollection<storage::SortedSet>(*this, key, storage::Type::kSortedSet,
+                                            &storage::Item::sorted_set);
 }
 
 void Call::LogEffect(std::initializer_list<std::string_view> command) {

@@ -282,14 +282,11 @@ class Call {
   storage::Item* ExpireIfDue(int database, storage::Item* item, const storage::HashedKey& key);
   storage::Item* ExpireFieldsIfDue(int database, storage::Item* item,
                                    const storage::HashedKey& key);
-  // Returns null and sets wrong_type_ if the key holds another type.
-  storage::Item* FindTyped(const storage::HashedKey& key, storage::Type type);
 
   const Environment& environment_;
   Context context_;
   storage::HashedKey first_key_;
   bool reads_ = false;
-  bool wrong_type_ = false;
 };
 
 // Brackets an in-place change to a collection. As in Redis, a collection that becomes empty is

@@ -119,8 +119,8 @@ class OneServer(ThreeNodes):
                          [(b"new", b"k"), (b"expired", b"k"), (b"new", b"last")])
 
     def test_a_redis_replica_gets_ordinary_values(self) -> None:
-        pipeline(self.client, "CACHE.SET early v TAGS 1 t", "CACHE.SET stale v TAGS 1 u", f"CACHE.GET leased LEASE {HOUR_MS}",
-                 f"CACHE.INVALIDATE u STALE {HOUR_MS}")
+        pipeline(self.client, "CACHE.SET early v TAGS 1 t", "CACHE.SET stale v TAGS 1 u",
+                 f"CACHE.GET leased LEASE {HOUR_MS}", f"CACHE.INVALIDATE u STALE {HOUR_MS}")
         replica = self.launch("--replicaof", "127.0.0.1", str(self.node.port))
         self.eventually(lambda: replica.answers("DBSIZE"), 1)
         pipeline(self.client, "CACHE.SET late v TAGS 1 u", f"CACHE.INVALIDATE t STALE {HOUR_MS}", "CACHE.GET other")

@@ -13,18 +13,18 @@
 namespace server {
 namespace {
 
-using SampleAction = SampleRequest::Action;
+using SampleAction = ReportRequest::Action;
 using NodeKeyReports = std::map<raft::NodeId, KeyReport>;
 
 // cache.sample <topic u8 | action u8> <a KeyReport with the options>
-RelayApi::Question QuestionFor(const SampleRequest& request) {
+RelayApi::Question QuestionFor(const ReportRequest& request) {
   KeyReport carrier;
   carrier.tracking = TrackingResult{.options = request.options};
   const std::string what = {static_cast<char>(request.topic), static_cast<char>(request.action)};
   return {.args = {"cache.sample", what, carrier.Encode()}, .to_all_nodes = true};
 }
 
-std::optional<SampleRequest> ParseSampleRequest(std::span<const std::string_view> args) {
+std::optional<ReportRequest> ParseReportRequest(std::span<const std::string_view> args) {
   base::Reader what(args[1]);
   const auto topic = static_cast<Topic>(what.Take<uint8_t>());
   const auto action = static_cast<SampleAction>(what.Take<uint8_t>());
@@ -32,7 +32,7 @@ std::optional<SampleRequest> ParseSampleRequest(std::span<const std::string_view
   if (!what.AtEnd() || topic > Topic::kTracking || action > SampleAction::kResetTracking ||
       !carrier || !carrier->tracking || carrier->tracking->options.sample_ratio == 0)
     return std::nullopt;
-  return SampleRequest{topic, action, carrier->tracking->options};
+  return ReportRequest{topic, action, carrier->tracking->options};
 }
 
 // The answer is a bulk string:  node u64 | KeyReport
@@ -53,7 +53,7 @@ void AddSampleAnswer(std::string_view reply, NodeKeyReports& parts) {
   if (report) parts.emplace(node, std::move(*report));
 }
 
-void GatherFromShards(Services& services, const SampleRequest& request,
+void GatherFromShards(Services& services, const ReportRequest& request,
                       std::function<void(KeyReport)> done) {
   auto parts = std::make_shared<std::vector<KeyReport>>(services.state.shards);
   services.reports.Observe(
@@ -92,7 +92,7 @@ ClusterKeyReport JoinNodes(const Topology& topology, const NodeKeyReports& parts
 
 }  // namespace
 
-void GatherKeyReport(Services& services, const SampleRequest& request,
+void GatherKeyReport(Services& services, const ReportRequest& request,
                      std::function<void(ClusterKeyReport)> done) {
   GatherFromShards(services, request, [&services, request, done = std::move(done)](KeyReport own) {
     if (services.relay == nullptr) return done({std::move(own), 1, {}});
@@ -122,8 +122,8 @@ void HideForbiddenNames(const acl::User* user, const Command& command, KeyReport
   std::erase_if(report.tracking->by_net, is_forbidden);
 }
 
-void commands::AnswerSampleRequest(SessionCall& call) {
-  const std::optional<SampleRequest> request = ParseSampleRequest(call.args);
+void commands::AnswerReportRequest(SessionCall& call) {
+  const std::optional<ReportRequest> request = ParseReportRequest(call.args);
   if (!request) return call.reply.Error(kNotUpgradedError);
   GatherFromShards(call.node, *request,
                    [answer = call.session.Defer(), self = call.node.topology()->self](

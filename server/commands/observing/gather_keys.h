@@ -11,7 +11,7 @@
 
 namespace server {
 
-struct SampleRequest {
+struct ReportRequest {
   enum class Action : uint8_t { kNone, kStartTracking, kStopTracking, kResetTracking };
 
   Topic topic = Topic::kMisses;
@@ -29,7 +29,7 @@ struct ClusterKeyReport {
 };
 
 // `done` runs on the calling shard.
-void GatherKeyReport(Services& services, const SampleRequest& request,
+void GatherKeyReport(Services& services, const ReportRequest& request,
                      std::function<void(ClusterKeyReport)> done);
 
 // Removes the keys and prefixes that `user` may not read through `command`. Null is unrestricted.

@@ -19,7 +19,7 @@ namespace server::commands {
 namespace {
 
 using KeyReportWriter = std::function<void(const ClusterKeyReport&, resp::Writer&)>;
-using TrackingAction = SampleRequest::Action;
+using TrackingAction = ReportRequest::Action;
 
 void ReplyWithKeyReport(SessionCall& call, Topic topic, KeyReportWriter write) {
   GatherKeyReport(
@@ -229,13 +229,13 @@ void WriteTracking(const ClusterKeyReport& report, resp::Writer& reply) {
 // Asks all nodes for their session, and then has them act on it. `decide` may complete the request,
 // or return a reply instead.
 using TrackingDecision =
-    std::function<std::string(const std::optional<TrackingResult>& session, SampleRequest& next)>;
+    std::function<std::string(const std::optional<TrackingResult>& session, ReportRequest& next)>;
 
 void ChangeTracking(SessionCall& call, TrackingAction action, TrackingDecision decide) {
   GatherKeyReport(call.node, {Topic::kTracking},
                   [&node = call.node, action, decide = std::move(decide),
                    answer = call.session.Defer()](const ClusterKeyReport& report) {
-                    SampleRequest next{Topic::kTracking, action};
+                    ReportRequest next{Topic::kTracking, action};
                     std::string instead = decide(report.sum.tracking, next);
                     if (!instead.empty()) return answer(std::move(instead));
                     GatherKeyReport(node, next,
@@ -330,7 +330,7 @@ void HotKeysGet(SessionCall& call) { ReplyWithKeyReport(call, Topic::kTracking, 
 void HotKeysStart(SessionCall& call) {
   ChangeTracking(call, TrackingAction::kStartTracking,
                  [options = TrackingParser(call).Parse(), now_ms = call.node.wall_ms()](
-                     const std::optional<TrackingResult>& session, SampleRequest& next) {
+                     const std::optional<TrackingResult>& session, ReportRequest& next) {
                    if (session && session->active)
                      return ErrorReply("ERR hotkey tracking session already in progress");
                    if (!options) return ErrorReply(options.error());
@@ -346,7 +346,7 @@ void HotKeysStop(SessionCall& call) {
   std::string null;
   resp::Writer(null, call.reply.version()).Null();
   ChangeTracking(call, TrackingAction::kStopTracking,
-                 [null](const std::optional<TrackingResult>& session, SampleRequest&) {
+                 [null](const std::optional<TrackingResult>& session, ReportRequest&) {
                    return session && session->active ? std::string() : null;
                  });
 }
@@ -354,7 +354,7 @@ void HotKeysStop(SessionCall& call) {
 void HotKeysReset(SessionCall& call) {
   ChangeTracking(
       call, TrackingAction::kResetTracking,
-      [](const std::optional<TrackingResult>& session, SampleRequest&) {
+      [](const std::optional<TrackingResult>& session, ReportRequest&) {
         if (!session || !session->active) return std::string();
         return ErrorReply("ERR hotkey tracking session in progress, stop tracking first");
       });

@@ -17,7 +17,7 @@ void HotKeysReset(SessionCall& call);
 void HotKeysStart(SessionCall& call);
 void HotKeysStop(SessionCall& call);
 
-void AnswerSampleRequest(SessionCall& call);
+void AnswerReportRequest(SessionCall& call);
 
 // clang-format off
 inline constexpr Command kCacheReportSubcommands[] = {
@@ -50,7 +50,7 @@ inline constexpr Command kKeyReportCommands[] = {
     {"cache.report", -2, 0, {}, nullptr, nullptr,
      "server", "", "Reports on misses and keys, from samples", kCacheReportSubcommands},
     // See gather_keys.h.
-    {"cache.sample", 3, kInternal | kRelayed, {}, nullptr, AnswerSampleRequest,
+    {"cache.sample", 3, kInternal | kRelayed, {}, nullptr, AnswerReportRequest,
      "server", "", "Internal: returns this node's part of a report on keys"},
     {"hotkeys", -2, 0, {}, nullptr, nullptr,
      "server", "8.6.0", "Measures which keys cost the most", kHotKeysSubcommands},

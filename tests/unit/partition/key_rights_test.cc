@@ -235,7 +235,8 @@ TEST_CASE("access: no command touches a key outside the user's rights") {
   for (const Command* row : AllCommands()) {
     CHECK((CommandNames().Find(row->name) == nullptr) == IsInternal(*row));
     if (IsInternal(*row)) continue;
-    if ((row->flags & kAllKeys) != 0) {
+    // CACHE.INVALIDATE checks each key at its partition. See tests/replicated/test_leases.py.
+    if (row->Has(kAllKeys) && row->session == nullptr) {
       whole_keyspace.insert(row->name);
     } else if (row->subcommands.empty()) {
       CheckKeyRights(*row, *user, calls);
