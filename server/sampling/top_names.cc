@@ -36,13 +36,15 @@ void TopNames::DropLowerHalf() {
 }
 
 void TopNames::Fade(double factor) {
-  constexpr double kRankMin = 0.25;
   dropped_max_ *= factor;
   for (auto& [hash, row] : rows_) {
     for (double* figure : {&row.head_start, &row.tally.rank, &row.tally.hits, &row.tally.misses})
       *figure *= factor;
   }
-  std::erase_if(rows_, [](const auto& row) { return row.second.tally.rank < kRankMin; });
+  std::erase_if(rows_, [](const auto& row) {
+    constexpr double kRankMin = 0.25;
+    return row.second.tally.rank < kRankMin;
+  });
 }
 
 void TopNames::Clear() {
