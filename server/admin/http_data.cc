@@ -70,7 +70,7 @@ std::optional<http::Response> HttpServer::RefuseKeys(const HttpConnection& clien
     return http::ErrorResponse("WRONGPASS invalid username-password pair or user is disabled.");
   }
   if (node_.stopping()) return ShuttingDown();
-  const auto parsed = http::ParseKeyRequest(head);
+  const auto parsed = http::ParseKeyRequest(head, home_.settings().http_tags);
   if (!parsed) return ResponseFor(head, parsed.error());
   return std::nullopt;
 }
@@ -79,7 +79,7 @@ void HttpServer::OnKeys(HttpConnection& client, http::Request request, Answer an
   const Settings& settings = home_.settings();
   if (node_.stopping()) return answer(ShuttingDown());  // It may have begun after RefuseKeys.
   if (!CanRunCommand()) return answer(RetryLater("too many keys are being asked for"));
-  auto parsed = http::ParseKeyRequest(request);
+  auto parsed = http::ParseKeyRequest(request, settings.http_tags);
   if (!parsed) return answer(ResponseFor(request, parsed.error()));
   parsed->lists_tags = home_.state().features.Has(Feature::kCache);
   if (request.body.size() > static_cast<uint64_t>(settings.proto_max_bulk_len)) {

@@ -29,6 +29,7 @@ constexpr std::pair<std::string_view, std::string_view> kCacheDefaults[] = {
     {"active-defrag-ignore-bytes", "2mb"},
     {"active-defrag-threshold-lower", "5"},
     {"active-defrag-threshold-upper", "30"},
+    {"http-tags", "yes"},
     {"appendonly", "no"},
     {"save", ""},
     {"rdb-save", "no"},

@@ -48,6 +48,9 @@ std::vector<Setting> NetworkRows() {
        "`http-port`."},
       {"http-data", When::kAnyTime, "no", BoolKind{&Settings::http_data},
        "Serve keys at `/v1/keys/`. Needs `http-port`."},
+      {"http-tags", When::kAnyTime, "no", BoolKind{&Settings::http_tags},
+       "With `http-data`: honour `Surrogate-Key` and `stale-while-revalidate`, and purge at "
+       "`/v1/tags/`."},
   };
 }
 

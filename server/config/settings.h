@@ -107,6 +107,7 @@ struct Settings {
   std::vector<std::string> http_bind;  // As `bind`.
   bool http_tls = false;
   bool http_data = false;
+  bool http_tags = false;
 
   // TLS. Files are PEM. An empty string means unset.
   int64_t tls_port = 0;  // 0: none.

@@ -13,6 +13,7 @@ namespace {
 constexpr int64_t kTtlSecondsMax = 100LL * 366 * 86400;
 constexpr int64_t kLeaseSecondsMax = 3600;
 constexpr int64_t kWaitSecondsMax = 60;  // A waiter occupies one of few connections.
+constexpr size_t kTokenBytes = 16;
 constexpr size_t kTagsMax = 64;
 constexpr size_t kTagBytesMax = 256;
 constexpr std::string_view kStaleDirective = "stale-while-revalidate";
@@ -76,14 +77,12 @@ tl::expected<std::vector<std::string>, HttpError> SurrogateKeys(const Request& r
 ParsedOptions ParseReadOptions(const Request& request) {
   const auto lease_ms = Duration(request, "lease", 1, kLeaseSecondsMax);
   if (!lease_ms) return tl::unexpected(lease_ms.error());
+  if (*lease_ms == 0) return CacheOptions();
   const auto wait_ms = Duration(request, "wait", 0, kWaitSecondsMax);
   if (!wait_ms) return tl::unexpected(wait_ms.error());
   const auto early_ms = Duration(request, "early", 0, kTtlSecondsMax);
   if (!early_ms) return tl::unexpected(early_ms.error());
-  if (*lease_ms == 0 && (*wait_ms > 0 || *early_ms > 0)) {
-    return BadOption("wait and early need a lease");
-  }
-  if (*lease_ms > 0 && request.Find("if-match")) {
+  if (request.Find("if-match")) {
     return BadOption("If-Match cannot be combined with a lease");
   }
   return CacheOptions{.lease_ms = *lease_ms,
@@ -92,16 +91,20 @@ ParsedOptions ParseReadOptions(const Request& request) {
                       .accepts_stale = !Directive(request, "no-cache")};
 }
 
-ParsedOptions ParseStoreOptions(const Request& request) {
+ParsedOptions ParseStoreOptions(const Request& request, bool has_tags) {
   CacheOptions options;
+  // Storing without the check of a lease could bring old data back.
+  if (const auto token = request.Find("x-lease")) {
+    if (token->empty()) return BadOption("X-Lease is empty");
+    options.token = *token;
+  } else if (FindParameter(request.query, "lease").value_or("").size() == kTokenBytes) {
+    return BadOption("the token of a lease belongs in the header X-Lease");
+  } else if (!has_tags) {
+    return options;  // Version 0.1 ignores the other headers, so its clients may send any.
+  }
   auto tags = SurrogateKeys(request);
   if (!tags) return tl::unexpected(tags.error());
   options.tags = std::move(*tags);
-  if (const auto token = request.Find("x-lease")) {
-    // Storing without the check could bring old data back.
-    if (token->empty()) return BadOption("X-Lease is empty");
-    options.token = *token;
-  }
   if (const auto stale = Directive(request, kStaleDirective)) {
     const std::optional<int64_t> stale_ms = SecondsAsMs(*stale, 0, kTtlSecondsMax);
     if (!stale_ms) return BadOption("stale-while-revalidate is a number of seconds");
@@ -126,11 +129,11 @@ ParsedOptions ParsePurgeOptions(const Request& request) {
   return CacheOptions{.stale_ms = *stale_ms};
 }
 
-tl::expected<int64_t, HttpError> ParseTtl(const Request& request) {
+tl::expected<int64_t, HttpError> ParseTtl(const Request& request, const CacheOptions& options) {
   std::optional<std::string> ttl(FindParameter(request.query, "ttl"));
   if (!ttl) ttl = request.Find("x-ttl");
   // Alone, max-age is ignored. Clients of version 0.1 send it without asking for an expiry.
-  if (!ttl && Directive(request, kStaleDirective)) {
+  if (!ttl && options.stale_ms > 0) {
     ttl = Directive(request, "max-age");
     if (!ttl) return BadOption("stale-while-revalidate needs a time to live");
   }

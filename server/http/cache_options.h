@@ -26,12 +26,12 @@ using ParsedOptions = tl::expected<CacheOptions, HttpError>;
 
 // Each reads only the options of its kind of request.
 ParsedOptions ParseReadOptions(const Request& request);
-ParsedOptions ParseStoreOptions(const Request& request);
+ParsedOptions ParseStoreOptions(const Request& request, bool has_tags);
 ParsedOptions ParseRenewalOptions(const Request& request);  // DELETE renews for 0 ms.
 ParsedOptions ParsePurgeOptions(const Request& request);
 
 // Returns the time to live of a PUT in milliseconds, or 0 if it has none.
-tl::expected<int64_t, HttpError> ParseTtl(const Request& request);
+tl::expected<int64_t, HttpError> ParseTtl(const Request& request, const CacheOptions& options);
 
 // Decodes a tag of a path or of Surrogate-Key.
 tl::expected<std::string, HttpError> ParseTag(std::string_view encoded);

@@ -190,11 +190,12 @@ bool Allows(Resource resource, Method method) {
   return method == Method::kDelete || (resource == Resource::kLease && method == Method::kPut);
 }
 
-ParsedOptions OptionsOf(Resource resource, const Request& request) {
+ParsedOptions OptionsOf(Resource resource, const Request& request, bool has_tags) {
   if (resource == Resource::kTag) return ParsePurgeOptions(request);
   if (resource == Resource::kLease) return ParseRenewalOptions(request);
   if (request.method == Method::kDelete) return CacheOptions();
-  return request.method == Method::kPut ? ParseStoreOptions(request) : ParseReadOptions(request);
+  if (request.method != Method::kPut) return ParseReadOptions(request);
+  return ParseStoreOptions(request, has_tags);
 }
 
 tl::expected<std::string, HttpError> ParseKey(std::string_view encoded) {
@@ -220,7 +221,7 @@ tl::expected<KeyRequest, HttpError> ParsePut(const Request& request, KeyRequest 
   }
   parsed.content_encoding = *codings;
   if (request.Find("content-range")) return Failure(HttpError{.what = "values are put as a whole"});
-  const auto ttl_ms = ParseTtl(request);
+  const auto ttl_ms = ParseTtl(request, parsed.cache);
   if (!ttl_ms) return Failure(ttl_ms.error());
   parsed.ttl_ms = *ttl_ms;
   return parsed;
@@ -305,7 +306,7 @@ std::string_view MethodsOf(Resource resource) {
   return resource == Resource::kLease ? "PUT, DELETE" : "DELETE";
 }
 
-tl::expected<KeyRequest, HttpError> ParseKeyRequest(const Request& request) {
+tl::expected<KeyRequest, HttpError> ParseKeyRequest(const Request& request, bool has_tags) {
   const std::optional<Resource> resource = ResourceOf(request.path);
   if (!resource) return Failure(HttpError{.status = 404, .what = "there is nothing here"});
   if (!Allows(*resource, request.method)) {
@@ -315,7 +316,9 @@ tl::expected<KeyRequest, HttpError> ParseKeyRequest(const Request& request) {
       std::string_view(request.path).substr(kResourcePaths[static_cast<size_t>(*resource)].size());
   auto name = *resource == Resource::kTag ? ParseTag(encoded) : ParseKey(encoded);
   if (!name) return Failure(name.error());
-  ParsedOptions options = OptionsOf(*resource, request);
+  if (*resource == Resource::kTag && !has_tags)
+    return Failure(HttpError{.status = 403, .what = "purging needs the setting http-tags"});
+  ParsedOptions options = OptionsOf(*resource, request, has_tags);
   if (!options) return Failure(options.error());
   KeyRequest parsed{.resource = *resource,
                     .method = request.method,

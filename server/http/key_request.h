@@ -62,7 +62,8 @@ struct KeyRequest {
 };
 
 // Uses only the head, so it can be called before the body arrives.
-tl::expected<KeyRequest, HttpError> ParseKeyRequest(const Request& request);
+// `has_tags` is the setting http-tags.
+tl::expected<KeyRequest, HttpError> ParseKeyRequest(const Request& request, bool has_tags = true);
 
 // Returns the command's arguments. `value` is the body of a PUT.
 std::vector<std::string> CommandFor(const KeyRequest& request, std::string value);

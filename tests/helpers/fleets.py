@@ -13,7 +13,7 @@ from loomtools.ports import free_ports  # noqa: E402
 
 WAIT_S = 120
 NODES = forwarding.NODES
-SETTINGS = ("--http-data", "yes", "--threads", "1", "--save", "")
+SETTINGS = ("--http-data", "yes", "--http-tags", "yes", "--threads", "1", "--save", "")
 # An overloaded machine stalls a node for longer than the default timeouts. Only tests of failovers want an election.
 STEADY = ("--election-timeout-ms", "20000", "--phi-acceptable-pause-ms", "20000", "--cluster-election-wait", "60000")
 ELECTING = ("--election-timeout-ms", "2000", "--phi-acceptable-pause-ms", "1500", "--cluster-election-wait", "60000")

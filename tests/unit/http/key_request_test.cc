@@ -48,6 +48,19 @@ Words CommandOf(const Request& request) {
   return CommandFor(*parsed, "v");
 }
 
+TEST_CASE("keys: without http-tags, the requests of version 0.1 mean what they did") {
+  const std::vector<Header> headers = {{"cache-control", "max-age=60, stale-while-revalidate=30"},
+                                       {"surrogate-key", "sale-50%"}};
+  const auto put = ParseKeyRequest(At(Method::kPut, "/v1/keys/k", headers), /*has_tags=*/false);
+  REQUIRE(put);
+  CHECK(put->ttl_ms == 0);
+  CHECK(put->cache.stale_ms == 0);
+  CHECK(put->cache.tags.empty());
+  CHECK(ParseKeyRequest(At(Method::kGet, "/v1/keys/k", {}, "wait=x&early=1"), false));
+  CHECK(ParseKeyRequest(At(Method::kDelete, "/v1/tags/t"), false).error().status == 403);
+  CHECK(!ParseKeyRequest(At(Method::kPut, "/v1/keys/k", {}, "lease=5f0c9e1ab2d47731"), false));
+}
+
 TEST_CASE("http data: only cache options lead to commands that version 0.1 does not know") {
   CHECK(CommandOf(At(Method::kPut, "/v1/keys/a}", {{"cache-control", "max-age=5"}})) ==
         Words{"http.put", "a}", "a}", "v", "", "0", "", ""});
@@ -71,8 +84,8 @@ TEST_CASE("http data: bad cache options are refused") {
     const auto parsed = ParseKeyRequest(request);
     return parsed ? 0 : parsed.error().status;
   };
-  for (const char* query : {"lease=0", "lease=3601", "lease=x", "lease=1&wait=61", "wait=1",
-                            "early=1", "lease=1&early=-1"}) {
+  for (const char* query :
+       {"lease=0", "lease=3601", "lease=x", "lease=1&wait=61", "lease=1&early=-1"}) {
     CAPTURE(query);
     CHECK(status(At(Method::kGet, "/v1/keys/k", {}, query)) == 400);
   }
