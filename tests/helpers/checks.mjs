@@ -143,6 +143,8 @@ const checks = {
     for (const [ttl, tags] of [[0, []], [undefined, []], [1, "tag"], [1, [""]], [1, [7]], [1, ["ü".repeat(129)]]]) {
       await assert.rejects(cache.getOrCompute(key, ttl, tags, unexpected), /^(Type|Range)Error/);
     }
+    await assert.rejects(cache.getOrCompute({ id: 1 }, 1, [], unexpected), /key must be a string/);
+    await assert.rejects(cache.invalidate("users", "posts"), /options must be an object/);
     await assert.rejects(cache.getOrCompute(key, 1, [], () => undefined), /cannot be serialized/);
     assert.equal(await cache.getOrCompute(key, 600, [], () => "released"), "released");
     await (client.lpush ?? client.lPush).call(client, `${key}:list`, "x");

@@ -60,6 +60,7 @@ export class Cache {
    * @returns {Promise<T>}
    */
   async getOrCompute(key, ttl, tags, compute, options = {}) {
+    checkArguments("key", key, options);
     const { stale = 0, early = 0, acceptStale = true } = options;
     const setOptions = storeOptions(ttl, stale, tags);
     const name = this.#link.prefix + key;
@@ -98,6 +99,7 @@ export class Cache {
    * @returns {Promise<number>}
    */
   async invalidate(tag, options = {}) {
+    checkArguments("tag", tag, options);
     const command = ["CACHE.INVALIDATE", tag, ...timeOption("STALE", options.stale ?? 0)];
     return Number(await this.#retry(this.#deadline(), () => within(this.#timeoutMs, this.#link.sendToAny(command))));
   }
@@ -308,6 +310,18 @@ function isFull(error) {
 /** @type {(reply: any) => Reply} */
 function parseReply(reply) {
   return { value: reply?.[1]?.toString() ?? null, token: reply?.[2]?.toString() ?? null };
+}
+
+/**
+ * All objects would share one key, and a second tag would be ignored.
+ *
+ * @param {string} what
+ * @param {unknown} name
+ * @param {unknown} options
+ */
+function checkArguments(what, name, options) {
+  if (typeof name !== "string") throw new TypeError(`the ${what} must be a string`);
+  if (typeof options !== "object" || options === null) throw new TypeError("the options must be an object");
 }
 
 /**

@@ -15,6 +15,7 @@ import re
 import threading
 import time
 from collections.abc import Callable, Iterable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from functools import cached_property
 from typing import Any, NamedTuple, Optional, Union
 
@@ -382,8 +383,13 @@ else:
         # The inherited coroutines would take no lease and drop the tags.
 
         async def aget_or_set(self, *arguments: Any, **options: Any) -> Any:
-            """A wait must not block the thread that Django's other synchronous calls share."""
-            return await sync_to_async(self.get_or_set, thread_sensitive=False)(*arguments, **options)
+            """A wait gets a thread of its own, because it would starve the other calls of a shared pool."""
+            executor = ThreadPoolExecutor(1)
+            try:
+                call = sync_to_async(self.get_or_set, thread_sensitive=False, executor=executor)
+                return await call(*arguments, **options)
+            finally:
+                executor.shutdown(wait=False)
 
         async def aset(self, *arguments: Any, **options: Any) -> None:
             await sync_to_async(self.set)(*arguments, **options)
