@@ -57,6 +57,7 @@ bool HasNote(const Call& call) { return call.args[1] != call.args[2]; }
 // Returns the stored content type if it belongs to the value with this tag.
 std::string_view TypeFor(Call& call, const std::string& tag) {
   if (!HasNote(call)) return {};
+  call.set_reads(false);  // It is neither a hit nor a miss.
   const storage::Item* note = call.Find(call.args[2]);
   if (note == nullptr || note->type() != storage::Type::kString) return {};
   const std::string_view text = note->string();
@@ -180,7 +181,6 @@ void HttpGet(Call& call) {
 }
 
 void HttpLease(Call& call) {
-  constexpr std::string_view kStateNames[] = {"fresh", "stale", "miss"};
   const std::optional<LeaseOptions> options = HttpLeaseOptions(call);
   if (!options) return;
   const storage::HashedKey key = call.Hash(call.args[1]);
@@ -191,7 +191,7 @@ void HttpLease(Call& call) {
   if (!found) return;
   if (found->item == nullptr && found->token.empty()) return call.reply.Null();
   call.reply.Array(3);
-  call.reply.Bulk(kStateNames[static_cast<size_t>(found->state)]);
+  call.reply.Bulk(found->state_name());
   found->token.empty() ? call.reply.Null() : call.reply.Bulk(found->token);
   if (found->item == nullptr) {
     call.reply.Array(1);

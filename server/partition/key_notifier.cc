@@ -21,7 +21,8 @@ void KeyNotifier::OnKeyEvent(KeyEvent kind, std::string_view event, int database
 
 // This runs after the command, so that the command's own changes do not invalidate its reads.
 void KeyNotifier::TrackReads(const Request& request) {
-  if (tracked_keys_ == nullptr || (request.command->flags & kRead) == 0) return;
+  const bool reads = request.command->Has(kRead) || request.command->verb() == Verb::kLeaseKey;
+  if (tracked_keys_ == nullptr || !reads) return;
   (void)ForEachKey(*request.command, request.args, [&](std::string_view key) {
     tracked_keys_->Remember(key, request.caller.tracker);
   });

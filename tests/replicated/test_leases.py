@@ -75,6 +75,19 @@ class Partitions(Spanning):
         self.client.call("CACHE.INVALIDATE", "t")
         self.assertIsNone(transaction(self.third, f"CACHE.SET {A} v LEASE {token} TAGS 1 t", *move)[0])
 
+    def test_a_tracking_client_hears_of_an_invalidation(self) -> None:
+        listener = self.connect(self.cluster.servers[0])
+        self.client.call("CLIENT", "TRACKING", "ON", "REDIRECT", listener.call("CLIENT", "ID"))
+        listener.call("SUBSCRIBE", "__redis__:invalidate")
+        keys = {key.encode() for key in (A, B, C, D)}
+        for key in keys:
+            self.second.call("CACHE.SET", key, "v", "TAGS", 1, "t")
+            self.client.call("CACHE.GET", key)
+        self.second.call("CACHE.INVALIDATE", "t", "STALE", HOUR_MS)
+        while keys:
+            keys -= set(listener.read()[2] or [])
+        self.assertIsNone(self.client.call("GET", A))
+
     def test_a_lease_does_not_break_a_watch_for_good(self) -> None:
         self.client.call("CACHE.GET", A, *WAIT)
         self.second.call("WATCH", A)

@@ -197,13 +197,12 @@ bool StoreValue(Call& call, const storage::HashedKey& key, std::string_view valu
 }
 
 void CacheGet(Call& call) {
-  constexpr std::string_view kStateNames[] = {"fresh", "stale", "miss"};
   const std::optional<LeaseOptions> options = ParseLeaseOptions(call);
   if (!options) return;
   const std::optional<LeasedValue> found = AcquireLease(call, call.Hash(call.args[1]), *options);
   if (!found) return;
   call.reply.Array(3);
-  call.reply.Bulk(kStateNames[static_cast<size_t>(found->state)]);
+  call.reply.Bulk(found->state_name());
   found->item != nullptr ? call.reply.Bulk(found->item->string()) : call.reply.Null();
   found->token.empty() ? call.reply.Null() : call.reply.Bulk(found->token);
 }

@@ -26,6 +26,11 @@ struct LeasedValue {
   State state = State::kMiss;
   const storage::Item* item = nullptr;  // Null with kMiss.
   std::string token = {};               // Hexadecimal. Empty unless the caller has got the lease.
+
+  std::string_view state_name() const {
+    if (state == State::kMiss) return "miss";
+    return state == State::kFresh ? "fresh" : "stale";
+  }
 };
 
 // Returns nullopt after an error reply, or if the call has blocked. Its row needs kMayGrow,

@@ -107,14 +107,21 @@ void StoreIncremented(Call& call, const storage::Item* old, const std::string& t
     call.LogEffect({"del", key.key});
     return call.Notify(KeyEvent::kGeneric, "del", key.key);
   }
-  storage::Item* item =
-      call.db().PutString(key, text, /*keep_expiry=*/!options.persist && !expires);
-  if (expires) {
+  storage::Item* item = call.db().PutString(key, text, /*keep_expiry=*/true);
+  if (item->has_note() && (expires || options.persist)) {
+    // A plain SET would drop the tags.
+    call.db().SetExpiry(item, key, expires ? deadline_ms : storage::kNoExpiry);
+    call.LogEffect({"set", key.key, text, "keepttl"});
+    expires ? call.LogEffect({"pexpireat", key.key, Decimal(deadline_ms).view()})
+            : call.LogEffect({"persist", key.key});
+  } else if (expires) {
     call.db().SetExpiry(item, key, deadline_ms);
     call.LogEffect({"set", key.key, text, "pxat", Decimal(deadline_ms).view()});
+  } else if (options.persist) {
+    call.db().SetExpiry(item, key, storage::kNoExpiry);
+    call.LogEffect({"set", key.key, text});
   } else {
-    options.persist ? call.LogEffect({"set", key.key, text})
-                    : call.LogEffect({"set", key.key, text, "keepttl"});
+    call.LogEffect({"set", key.key, text, "keepttl"});
   }
   call.Notify(KeyEvent::kString, event, key.key);
   if (expires) call.Notify(KeyEvent::kGeneric, "expire", key.key);

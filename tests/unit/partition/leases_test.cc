@@ -203,6 +203,7 @@ TEST_CASE("tags: they stay while the deadline would, and go with their key") {
   CHECK(cache.Run({"cache.tag", "hash", "t", "u", "t"}) == ":2\r\n");
   cache.Run({"hset", "hash", "g", "v"});
   cache.Run({"incr", "kept"});
+  cache.Run({"increx", "kept", "ex", "50"});
   cache.Run({"append", "kept", std::string(1000, '0')});
   cache.Run({"set", "replaced", "2"});
   cache.Run({"rename", "renamed", "moved"});
