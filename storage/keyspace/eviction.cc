@@ -1,6 +1,7 @@
 #include "storage/keyspace/eviction.h"
 
 #include <algorithm>
+#include <array>
 #include <cmath>
 #include <utility>
 
@@ -14,6 +15,18 @@ constexpr int kLeasedSamplesMax = 16;
 // Under LHD a candidate keeps the worth that it had when it was sampled. In a keyspace this small,
 // it would stay in the pool for much of its life.
 constexpr size_t kSmallKeyspaceKeys = 32;
+constexpr size_t kDensityPoolMax = 4;
+
+// The two items of a sample that are worth the least.
+struct Lowest {
+  void Add(const Item* item, double worth) {
+    if (worth >= two[1].second) return;
+    two[1] = {item, worth};
+    if (worth < two[0].second) std::swap(two[0], two[1]);
+  }
+
+  std::array<std::pair<const Item*, double>, 2> two = {{{nullptr, HUGE_VAL}, {nullptr, HUGE_VAL}}};
+};
 
 uint64_t NextRandom(uint64_t& state) {
   state = state * 6364136223846793005u + 1442695040888963407u;
@@ -238,15 +251,24 @@ bool Evictor::Sample(Keyspace& keyspace, const EvictionPolicy& policy, bool spar
     } else {
       Draw(database, policy.only_expiring, policy.samples, random);
     }
+    const auto offer = [&](const Item* item, double worth) {
+      if (pool_.size() < kPoolMax || worth < pool_.front().worth)
+        Offer(keyspace, index, *item, MarkOf(policy.order, *item), worth);
+    };
     const float key_ticks = ticks * static_cast<float>(keys) / static_cast<float>(drawn_.size());
+    Lowest lowest;
     for (const Item* item : drawn_) {
       if (key_ticks > 0) keyspace.access().density()->OnSampled({item->access()}, key_ticks);
-      const double worth = scale.WorthOf(*item);
-      if (pool_.size() == kPoolMax && worth >= pool_.front().worth) continue;
-      if (spares_leased && item->is_leased(now_ms)) continue;
-      Offer(keyspace, index, *item, MarkOf(policy.order, *item), worth);
+      if (spares_leased && item->has_note() && item->is_leased(now_ms)) continue;
+      learns ? lowest.Add(item, scale.WorthOf(*item)) : offer(item, scale.WorthOf(*item));
+    }
+    for (const auto& [item, worth] : lowest.two) {
+      if (item != nullptr) offer(item, worth);
     }
   }
+  // Moving candidates is the largest cost, and LHD's worths are too rough for a longer pool.
+  if (learns && pool_.size() > kDensityPoolMax)
+    pool_.erase(pool_.begin(), pool_.end() - kDensityPoolMax);
   return any;
 }
 

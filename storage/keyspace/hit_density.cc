@@ -157,19 +157,30 @@ void HitDensity::Learn() {
 
 // A key need not stay until its hit. Its density is that of the best age at which to give up.
 void HitDensity::SetDensities(size_t key_class, const Rates& chances) {
-  constexpr size_t kRangesAhead = 20;
-  for (size_t age = AgeIndex(kYoungTicks); age < kAges; ++age) {
-    // On average, a key is in the middle of its range.
-    double hits = chances[age] / 2;
-    double ticks = WidthOf(age) / 2 * (1 - hits / 2);
-    double best = hits / ticks;
-    for (size_t later = age + 1; later < std::min(age + kRangesAhead, kAges); ++later) {
-      const double waiting = 1 - hits;
-      hits += waiting * chances[later];
-      ticks += waiting * WidthOf(later) * (1 - chances[later] / 2);
-      best = std::max(best, hits / ticks);
+  // Going backwards, a key that enters a range waits for the next too if that raises its density.
+  // Ranges that it would wait through together are merged, as in isotonic regression.
+  struct Wait {
+    double stays;  // The chance that there is no hit.
+    double ticks;
+  };
+  std::array<Wait, kAges> later = {};
+  size_t count = 0;
+  const auto extended = [&later](Wait wait, size_t& left) {
+    for (; left > 0; --left) {
+      const Wait& next = later[left - 1];
+      if ((1 - next.stays) * wait.ticks < (1 - wait.stays) * next.ticks) break;
+      wait = {wait.stays * next.stays, wait.ticks + wait.stays * next.ticks};
     }
-    densities_[key_class][age] = static_cast<float>(best);
+    return wait;
+  };
+  for (size_t age = kAges - 1; age >= AgeIndex(kYoungTicks); --age) {
+    // On average, a key is in the middle of its range.
+    size_t left = count;
+    const Wait half =
+        extended({1 - chances[age] / 2, WidthOf(age) / 2 * (1 - chances[age] / 4)}, left);
+    densities_[key_class][age] = static_cast<float>((1 - half.stays) / half.ticks);
+    const Wait whole = extended({1 - chances[age], WidthOf(age) * (1 - chances[age] / 2)}, count);
+    later[count++] = whole;
   }
 }
 
