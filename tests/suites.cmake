@@ -16,7 +16,7 @@ function(loom_test name timeout)
   set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT ${timeout} SKIP_RETURN_CODE 77
                                           SKIP_REGULAR_EXPRESSION "\nOK \\(skipped=[0-9]+\\)\n")
   # These mostly wait, so tools/test overlaps them with each other and with the fuzzers' build. The rest run alone.
-  set(overlapping unit interop fuzz upgrade "differential.(copying|as_)" "integration.(http|repair|scripts|without_log)"
+  set(overlapping unit interop fuzz upgrade "differential.(copying|as_)" "integration.(helpers|http|repair|scripts|without_log)"
       "replicated.(databases|failover|leases|one_server|order|partitions|sentinel|settings|spanning|statistics|streams|views)")
   list(JOIN overlapping | overlapping)
   if(NOT name MATCHES "^(${overlapping})")
@@ -49,15 +49,19 @@ loom_test(integration.client_filters 120 ${python} tests/integration/test_client
 loom_test(integration.ports 60 ${python} tests/integration/test_ports.py)
 loom_test(integration.check_config 120 ${python} tests/integration/check_config.py ${server})
 loom_test(integration.redis_py 300 tools/clients --preset ${preset})
+loom_test(integration.helpers 600 ${python} tests/helpers/test_helpers.py ${server})
+loom_test(integration.http_leases 600 ${python} tests/helpers/test_http.py ${server})
 loom_test(integration.metrics 120 ${python} tests/integration/metrics_check.py --binary ${server})
 loom_test(integration.info 120 ${python} tests/integration/info_check.py --binary ${server})
 loom_test(integration.pods 300 tools/pods check --preset ${preset} --relaxed)
 loom_test(integration.without_log 600 ${python} tests/integration/test_without_log.py ${server})
+loom_test(integration.key_reports 600 ${python} tests/integration/test_key_reports.py ${server})
 loom_test(integration.io_uring 300 ${python} tests/integration/test_io_uring.py ${server})
 if(NOT LOOM_SANITIZE)  # A sanitizer's own memory would count.
   set(memory_check ${python} tests/integration/memory_check.py ${server})
   loom_test(integration.memory 600 ${memory_check} --maxmemory-mb 16 --write-mb 200 --value-bytes 16000
             --partitions 16 --peer killed)
+  loom_test(integration.process_memory 900 ${python} tests/integration/test_process_memory.py ${server})
   loom_test(nightly.memory 7200 ${memory_check})
 endif()
 

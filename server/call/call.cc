@@ -1,7 +1,6 @@
 #include "server/call/call.h"
 
 #include <algorithm>
-#include <array>
 #include <cassert>
 #include <string>
 #include <utility>
@@ -9,11 +8,24 @@
 
 #include "base/random.h"
 #include "server/call/errors.h"
+#include "server/call/notes.h"
 #include "storage/keyspace/change_count.h"
-#include "storage/keyspace/note.h"
 #include "storage/types/field_deadlines.h"
 
 namespace server {
+namespace {
+
+template <typename Value>
+Call::Found<Value> FindCollection(Call& call, const storage::HashedKey& key, storage::Type type,
+                                  Value& (storage::Item::*value_of)()) {
+  storage::Item* item = call.Find(key);
+  if (item == nullptr) return {};
+  if (item->type() == type) return {.item = item, .value = &(item->*value_of)()};
+  call.reply.Error(commands::kWrongType);
+  return {.ok = false};
+}
+
+}  // namespace
 
 uint64_t Call::Random() {
   assert(environment_.random != nullptr);
@@ -31,12 +43,8 @@ storage::Item* Call::ExpireIfDue(int database, storage::Item* item, const storag
     return item->fields_expire() ? ExpireFieldsIfDue(database, item, key) : item;
   }
   // A stale read on a follower hides the key, and leaves it for the leader to delete.
-  if (context_.may_expire || applying()) Expire(database, item, key);
-  return nullptr;
-}
-
-// A stale value and a lease outlast reads. A write deletes them, and so overtakes the lease.
-void Call::Expire(int database, storage::Item* item, const storage::HashedKey& key) {
+  if (!context_.may_expire && !applying()) return nullptr;
+  // A stale value and a lease outlast reads. A write deletes them, and so overtakes the lease.
   const bool was_hidden = item->hidden();
   if (!context_.reads || item->discard_at_ms() <= now_ms) {
     db(database).Delete(key);
@@ -45,11 +53,12 @@ void Call::Expire(int database, storage::Item* item, const storage::HashedKey& k
   } else if (!was_hidden) {
     storage::Note note = item->note();
     note.stale_ms = item->stale_until_ms() > now_ms ? item->stale_until_ms() : 0;
-    Hide(database, key, note);
+    Hide(*this, database, key, note);
   }
-  if (was_hidden) return;
+  if (was_hidden) return nullptr;
   if (environment_.counts != nullptr) ++environment_.counts->expired;
   Notify(KeyEvent::kExpired, "expired", key.key, database);
+  return nullptr;
 }
 
 storage::Item* Call::FindEvenHidden(const storage::HashedKey& key) {
@@ -63,17 +72,6 @@ storage::Item* Call::FindEvenHidden(const storage::HashedKey& key) {
   if (context_.touches && item->value_size() != 0)
     context_.keyspace.Touch(*item, context_.database);
   return item;
-}
-
-storage::Item* Call::Annotate(storage::Item* item, const storage::HashedKey& key,
-                              const storage::Note& note) {
-  LogEffect({"cache.note", key.key, note.Encode()});
-  return db().Annotate(item, key, note);
-}
-
-storage::Item* Call::Hide(int database, const storage::HashedKey& key, const storage::Note& note) {
-  LogEffectIn(database, std::array<std::string_view, 3>{"cache.hide", key.key, note.Encode()});
-  return db(database).Hide(key, note);
 }
 
 // A follower keeps expired fields until the leader logs their deletion.
@@ -114,42 +112,25 @@ Call::FoundString Call::FindString(const storage::HashedKey& key) {
 }
 
 Call::Found<storage::Hash> Call::FindHash(const storage::HashedKey& key) {
-  storage::Item* item = FindTyped(key, storage::Type::kHash);
-  if (item == nullptr) return {.ok = !wrong_type_};
-  return {.ok = true, .item = item, .value = &item->hash()};
+  return FindCollection<storage::Hash>(*this, key, storage::Type::kHash, &storage::Item::hash);
 }
 
 Call::Found<storage::List> Call::FindList(const storage::HashedKey& key) {
-  storage::Item* item = FindTyped(key, storage::Type::kList);
-  if (item == nullptr) return {.ok = !wrong_type_};
-  return {.ok = true, .item = item, .value = &item->list()};
+  return FindCollection<storage::List>(*this, key, storage::Type::kList, &storage::Item::list);
 }
 
 Call::Found<storage::Set> Call::FindSet(const storage::HashedKey& key) {
-  storage::Item* item = FindTyped(key, storage::Type::kSet);
-  if (item == nullptr) return {.ok = !wrong_type_};
-  return {.ok = true, .item = item, .value = &item->set()};
+  return FindCollection<storage::Set>(*this, key, storage::Type::kSet, &storage::Item::set);
 }
 
 Call::Found<storage::Stream> Call::FindStream(const storage::HashedKey& key) {
-  storage::Item* item = FindTyped(key, storage::Type::kStream);
-  if (item == nullptr) return {.ok = !wrong_type_};
-  return {.ok = true, .item = item, .value = &item->stream()};
+  return FindCollection<storage::Stream>(*this, key, storage::Type::kStream,
+                                         &storage::Item::stream);
 }
 
 Call::Found<storage::SortedSet> Call::FindSortedSet(const storage::HashedKey& key) {
-  storage::Item* item = FindTyped(key, storage::Type::kSortedSet);
-  if (item == nullptr) return {.ok = !wrong_type_};
-  return {.ok = true, .item = item, .value = &item->sorted_set()};
-}
-
-storage::Item* Call::FindTyped(const storage::HashedKey& key, storage::Type type) {
-  wrong_type_ = false;
-  storage::Item* item = Find(key);
-  if (item == nullptr || item->type() == type) return item;
-  reply.Error(commands::kWrongType);
-  wrong_type_ = true;
-  return nullptr;
+  return FindCollection<storage::SortedSet>(*this, key, storage::Type::kSortedSet,
+                                            &storage::Item::sorted_set);
 }
 
 void Call::LogEffect(std::initializer_list<std::string_view> command) {

@@ -20,6 +20,7 @@
 #include "server/call/command_runner.h"
 #include "server/call/features.h"
 #include "server/call/key_event.h"
+#include "server/call/key_tap.h"
 #include "storage/keyspace/keyspace.h"
 #include "storage/types/collections.h"
 
@@ -110,6 +111,7 @@ class Call {
     // encoding (XTRIM ~) must log that result.
     const storage::Thresholds* thresholds = &storage::kDefaultThresholds;
     int databases = storage::kDatabases;  // The number of databases that commands may name.
+    KeyTap* tap = nullptr;                // Null: nothing is sampled.
   };
 
   // The part that may differ between commands.
@@ -177,6 +179,8 @@ class Call {
     storage::Item* item = db(database).Find(key);
     if (item != nullptr && item->may_expire()) item = ExpireIfDue(database, item, key);
     if (item != nullptr && context_.touches) context_.keyspace.Touch(*item, database);
+    if (environment_.tap != nullptr)
+      environment_.tap->OnFind(database, key, item, reads_, context_.may_expire);
     if (reads_) {
       ++(item != nullptr ? environment_.counts->hits : environment_.counts->misses);
       if (item == nullptr) Notify(KeyEvent::kKeyMiss, "keymiss", key.key, database);
@@ -227,11 +231,6 @@ class Call {
   void LogEffect(std::span<const std::string_view> command) { LogEffectIn(database(), command); }
   void LogEffectIn(int database, std::span<const std::string_view> command);
 
-  // Replace a key's note, and log that. See Database::Annotate and Database::Hide.
-  storage::Item* Annotate(storage::Item* item, const storage::HashedKey& key,
-                          const storage::Note& note);
-  storage::Item* Hide(int database, const storage::HashedKey& key, const storage::Note& note);
-
   // Whether all replicas can apply effects that need this feature. See also Command::needs.
   bool MayLog(Feature feature) const {
     return environment_.log == nullptr || environment_.log->features().Has(feature);
@@ -281,17 +280,13 @@ class Call {
  private:
   // Returns the item, or null if it has expired. It may delete expired fields of a hash.
   storage::Item* ExpireIfDue(int database, storage::Item* item, const storage::HashedKey& key);
-  void Expire(int database, storage::Item* item, const storage::HashedKey& key);
   storage::Item* ExpireFieldsIfDue(int database, storage::Item* item,
                                    const storage::HashedKey& key);
-  // Returns null and sets wrong_type_ if the key holds another type.
-  storage::Item* FindTyped(const storage::HashedKey& key, storage::Type type);
 
   const Environment& environment_;
   Context context_;
   storage::HashedKey first_key_;
   bool reads_ = false;
-  bool wrong_type_ = false;
 };
 
 // Brackets an in-place change to a collection. As in Redis, a collection that becomes empty is

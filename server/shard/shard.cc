@@ -9,6 +9,30 @@
 #include "server/shard/partition_settings.h"
 
 namespace server {
+namespace {
+
+void PublishBuffers(Shard& shard) {
+  uint64_t client_bytes = 0;
+  uint64_t peer_bytes = 0;
+  shard.clients().ForEach([&](const ClientSession& each) { client_bytes += each.memory_bytes(); });
+  for (const LinkStatus& link : shard.peers().Status()) peer_bytes += link.queued_bytes;
+  shard.maintenance().gauges().client_bytes.Set(client_bytes);
+  shard.maintenance().gauges().peer_bytes.Set(peer_bytes);
+}
+
+void WatchMemory(Shard& shard, const TickSchedule& schedule, bool walks) {
+  // A walk over the clients in each tick is worth its time only if their buffers may matter.
+  const uint64_t limit = shard.settings().process_bytes_max();
+  const bool is_short = shard.group().shared().memory.pressure >= MemoryPressure::kHigh ||
+                        (limit != 0 && shard.stats().client_bytes.get() > limit / 64);
+  if (is_short || schedule.Every(100)) shard.clients().LimitMemory();
+  shard.clients().ReleaseThrottled();
+  shard.maintenance().defrag().Tick();
+  if (limit != 0 || (walks && schedule.Every(100))) shard.maintenance().PublishMemory();
+  if (schedule.Every(1000)) PublishBuffers(shard);
+}
+
+}  // namespace
 
 Shard::Shard(ShardGroup& group, ShardState state, const NodeEvents& node)
     : node_(node.owner),
@@ -50,7 +74,8 @@ Shard::Shard(ShardGroup& group, ShardState state, const NodeEvents& node)
                         [this](uint64_t delay_ms) {
                           loop_.After(static_cast<int64_t>(delay_ms),
                                       [this] { coordinator_.Tick(); });
-                        }}),
+                        },
+                    .sampler = command_stats_.observations().keys}),
       clients_(loop_, session_context_,
                {.on_closed = [this](const Session& session) { OnClientClosed(session); },
                 .on_progress = [this] { exchange_.Flush(); }}),
@@ -151,7 +176,7 @@ void Shard::OnTick() {
     maintenance_.hints().Send(*this);
   }
   maintenance_.memory().Tick();
-  WatchMemory(walks);
+  WatchMemory(*this, schedule_, walks);
   if (schedule_.Every(1000)) {
     clients_.OnSecond();
     health_.LogLoading();
@@ -162,22 +187,6 @@ void Shard::OnTick() {
 
   replicas_.Flush();  // Otherwise the tick's own work would count as activity.
   tick_.After(schedule_.PlanNext(now_ms, RestMs()));
-}
-
-void Shard::WatchMemory(bool walks) {
-  const bool is_short = loop_.shared().memory.pressure >= MemoryPressure::kHigh;
-  const bool is_limited = settings().maxmemory_process != 0;
-  if (is_short || schedule_.Every(100)) clients_.LimitMemory();
-  clients_.ReleaseThrottled();
-  maintenance_.defrag().Tick();
-  if (is_limited || (walks && schedule_.Every(100))) maintenance_.PublishMemory();
-  if (!schedule_.Every(1000)) return;
-  uint64_t client_bytes = 0;
-  uint64_t peer_bytes = 0;
-  clients_.ForEach([&](const ClientSession& session) { client_bytes += session.memory_bytes(); });
-  for (const LinkStatus& link : peers_.Status()) peer_bytes += link.queued_bytes;
-  maintenance_.gauges().client_bytes.Set(client_bytes);
-  maintenance_.gauges().peer_bytes.Set(peer_bytes);
 }
 
 // A script may have run for long since the clock was read; see Partition::Admit.

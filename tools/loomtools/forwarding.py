@@ -14,6 +14,9 @@ NODES = 3
 PARTITIONS = 16
 SLOTS = 16384
 FOR_TESTS = ("--threads", "2", "--cluster-share-notifications", "yes", "--cluster-election-wait", "10000")
+# An overloaded machine stalls a node for longer than the default timeouts. That must not move the leader that a test
+# has looked up, or make a command give up.
+STEADY = ("--election-timeout-ms", "20000", "--phi-acceptable-pause-ms", "20000", "--cluster-election-wait", "60000")
 
 
 def slot_of(key: str) -> int:
@@ -70,11 +73,13 @@ def wait_for_transactions(ports: Sequence[int]) -> None:
 class Cluster(server.Fleet):
     """Starts when it is entered. HTTP ports follow `ports`."""
 
-    def __init__(self, program: str, arguments: Sequence[str] = ()) -> None:
+    def __init__(self, program: str, arguments: Sequence[str] = (), forwards: bool = True) -> None:
         super().__init__([], tempfile.mkdtemp(prefix="loomcache-forwarding-"))
+        self.forwards = forwards
         base = free_ports(2 * NODES)
         self.ports = list(range(base, base + NODES))
-        settings = ["--cluster-enabled", "yes", "--cluster-forward", "yes", "--partitions", str(PARTITIONS),
+        settings = ["--cluster-enabled", "yes", "--cluster-forward", "yes" if forwards else "no",
+                    "--partitions", str(PARTITIONS),
                     "--seeds", ",".join(f"127.0.0.1:{port + 10000}" for port in self.ports),
                     "--bootstrap-expect", str(NODES), "--save", "", *arguments]
         for port in self.ports:
@@ -86,7 +91,8 @@ class Cluster(server.Fleet):
             for each in self.servers:
                 each.start()
             self.wait_complete()
-            wait_for_transactions(self.ports)
+            if self.forwards:
+                wait_for_transactions(self.ports)
         return self
 
     def wait_complete(self) -> None:

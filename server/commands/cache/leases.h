@@ -12,7 +12,6 @@
 namespace server::commands {
 
 inline constexpr int64_t kLeaseMsMax = 3'600'000;
-inline constexpr size_t kLeasesMax = 100'000;  // In one database of one partition.
 
 struct LeaseOptions {
   int64_t lease_ms = 10'000;
@@ -27,10 +26,15 @@ struct LeasedValue {
   State state = State::kMiss;
   const storage::Item* item = nullptr;  // Null with kMiss.
   std::string token = {};               // Hexadecimal. Empty unless the caller has got the lease.
+
+  std::string_view state_name() const {
+    if (state == State::kMiss) return "miss";
+    return state == State::kFresh ? "fresh" : "stale";
+  }
 };
 
-// Returns nullopt after an error reply, or if the call has blocked. Its row needs kBlocking and
-// Verb::kLeaseKey.
+// Returns nullopt after an error reply, or if the call has blocked. Its row needs kMayGrow,
+// kBlocking and Verb::kLeaseKey.
 std::optional<LeasedValue> AcquireLease(Call& call, const storage::HashedKey& key,
                                         const LeaseOptions& options);
 

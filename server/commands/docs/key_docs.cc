@@ -43,7 +43,7 @@ constexpr CommandDoc kKeyDocs[] = {
     {.name = "cache.set", .complexity = "O(tags)",
      .arguments = "key value [LEASE=token] [expiration(EX=seconds:integer|PX=milliseconds:integer|"
                   "EXAT=unix-time-seconds:unix-time|PXAT=unix-time-milliseconds:unix-time)] "
-                  "[STALE=stale-ms:integer] [TAGS=tag...]",
+                  "[STALE=stale-ms:integer] [TAGS=tags(numtags:integer tag...)]",
      .keys = {OneKey(1, "RW update")}},
     {.name = "cache.tag", .complexity = "O(tags)", .arguments = "key tag...",
      .keys = {OneKey(1, "RW update")}},
@@ -91,7 +91,9 @@ constexpr CommandDoc kKeyDocs[] = {
      .deprecated_since = "6.2.0", .replaced_by = "SET GET"},
     {.name = "http.delete"},
     {.name = "http.get"},
+    {.name = "http.lease"},
     {.name = "http.put"},
+    {.name = "http.store"},
     {.name = "incr", .arguments = "key", .keys = {OneKey(1, "RW access update")}},
     {.name = "incrby", .arguments = "key increment:integer",
      .keys = {OneKey(1, "RW access update")}},
