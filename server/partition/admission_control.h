@@ -32,6 +32,7 @@ class AdmissionControl {
   // See Partition::Admit. `nested` means that another command is running, which rules out sealing
   // and eviction.
   Admission Admit(const Command& command, bool stale, uint64_t monotonic_ms, bool nested);
+  bool CannotHold(size_t bytes) const { return eviction_.CannotHold(bytes); }
 
   // min-replicas-to-write
   void set_replicas_min(int64_t replicas) { replicas_min_ = replicas; }

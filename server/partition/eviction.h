@@ -31,6 +31,14 @@ class Eviction {
   // EvictSome calls it first. It may change the allowance and call CutSome.
   void set_on_limit(std::function<void()> on_limit) { on_limit_ = std::move(on_limit); }
 
+  // The budget of this node, or 0 for none.
+  void set_budget(uint64_t bytes) { budget_ = bytes; }
+  // True if storing that much would evict every key, and then the value itself.
+  bool CannotHold(size_t bytes) const {
+    return budget_ != 0 && bytes > budget_ &&
+           policy_.order != storage::EvictionPolicy::Order::kNone;
+  }
+
   bool over_memory() const { return state_.keyspace().memory_bytes() > allowance_.bytes_max; }
   // Call it on a leader that is over its limit. Returns false if no room can be made.
   bool EvictSome();
@@ -50,6 +58,7 @@ class Eviction {
   OpenEntry& entry_;
   KeyNotifier& notifier_;
   Allowance allowance_;
+  uint64_t budget_ = 0;
   std::function<void()> on_limit_;
   storage::EvictionPolicy policy_;
   size_t keys_at_once_ = 0;

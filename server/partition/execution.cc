@@ -81,8 +81,15 @@ Gate Execution::Execute(const Request& request, resp::Writer& reply) {
       reply.Error(commands::kTooMuchAtOnce);
       return {};
     }
-    if (bytes >= KeyTap::kLargeWriteBytes && environment_.tap != nullptr) [[unlikely]]
-      environment_.tap->OnLargeWrite();
+    if (bytes >= KeyTap::kLargeWriteBytes) [[unlikely]] {
+      // Under a limit of a few bytes, an admitted transaction still runs as in Redis.
+      constexpr size_t kRefusedBytesMin = 1 << 20;
+      if (bytes >= kRefusedBytesMin && (flags & kGrows) != 0 && admission_.CannotHold(bytes)) {
+        reply.Error(kOutOfMemoryError);
+        return {};
+      }
+      if (environment_.tap != nullptr) environment_.tap->OnLargeWrite();
+    }
   }
   running_ = &request;
   wrote_ = false;

@@ -46,6 +46,11 @@ void MemoryLimit::Share() {
                                  [](const ClusterNode& node) { return node.memory_level != 0; });
   if (limited_ || loop_.access_clock().kind == storage::AccessClock::Kind::kDensity) CountKeys();
   if (!limited_ && !was_limited) return;
+  const uint64_t budget =
+      state.settings->replicaof ? 0 : DataBudget(loop_.group(), loop_.settings());
+  for (const auto& host : hosts_.all()) {
+    if (HasSlots(*host)) host->partition().eviction().set_budget(budget);
+  }
   if (state.clustered()) Report();
   if (UsesPlan()) return Plan(nullptr);
   tight_ = false;

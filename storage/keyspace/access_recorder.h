@@ -27,8 +27,11 @@ class AccessRecorder {
   HitDensity* density() const { return density_; }
 
   void OnAdded(Item& item, uint64_t hash) {
-    if (clock_ != nullptr)
-      item.set_access(learns() ? density_->OnAdded(hash).bits : clock_->OfNew());
+    if (learns()) {
+      item.set_access(density_->OnGrown(density_->OnAdded(hash), item.memory_bytes()).bits);
+    } else {
+      OnLoaded(item);
+    }
   }
   void OnLoaded(Item& item) const {
     if (clock_ != nullptr) item.set_access(clock_->OfNew());
@@ -50,6 +53,25 @@ class AccessRecorder {
     if (clock_ != nullptr && clock_->kind == AccessClock::Kind::kModification)
       item.set_access(clock_->OfNew());
   }
+  // A change in place reports the item's size before and after it. Two changes may overlap.
+  void BeforeResize(size_t bytes) {
+    if (learns()) growth_bytes_ -= static_cast<int64_t>(bytes);
+  }
+  void AfterResize(Item& item, size_t bytes) {
+    if (!learns()) return;
+    growth_bytes_ += static_cast<int64_t>(bytes);
+    if (growth_bytes_ <= 0) return;
+    item.set_access(density_->OnGrown({item.access()}, static_cast<size_t>(growth_bytes_)).bits);
+    growth_bytes_ = 0;
+  }
+  // Gives a key that has just been added the history of the hidden item that it replaces.
+  void Inherit(Item& item, uint32_t access) const {
+    if (learns()) {
+      item.set_access(UseMark::Of(UseMark{access}.key_class(), density_->now()).bits);
+    } else if (clock_ != nullptr && clock_->counts()) {
+      item.set_access(access);
+    }
+  }
 
   // Eviction takes a sample of all keys, or of those with a deadline. Returns the ticks that the
   // sample stands for. Requires a HitDensity.
@@ -62,7 +84,9 @@ class AccessRecorder {
   std::string TakeHints(size_t bytes_max);
 
  private:
-  bool learns() const { return clock_->kind == AccessClock::Kind::kDensity && density_ != nullptr; }
+  bool learns() const {
+    return clock_ != nullptr && clock_->kind == AccessClock::Kind::kDensity && density_ != nullptr;
+  }
   uint32_t Used(const Item& item) {
     if (!learns()) return clock_->Used(item.access(), random_);
     const bool observed = observation_.active(density_->now()) && (observes_all_ || item.expires());
@@ -75,6 +99,7 @@ class AccessRecorder {
   uint64_t random_ = 1;
   HitDensity::Observation observation_;
   bool observes_all_ = true;
+  int64_t growth_bytes_ = 0;
   size_t hint_bytes_max_ = 0;
   std::string hints_;
 };

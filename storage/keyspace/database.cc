@@ -51,6 +51,13 @@ void Database::NoteUse() {
     used.insert(next, index_);
 }
 
+void Database::AccountResize(Item& item, size_t bytes_before) {
+  const size_t bytes = item.memory_bytes();
+  AccountItems(bytes, bytes_before);
+  state_.access.BeforeResize(bytes_before);
+  state_.access.AfterResize(item, bytes);
+}
+
 Item* Database::AddNew(const HashedKey& key, Item* item) {
   state_.access.OnAdded(*item, key.hash);
   if (state_.undo != nullptr) [[unlikely]]
@@ -122,7 +129,7 @@ Item* Database::PutStringAt(const Lookup& old, const HashedKey& key, std::string
   fresh->epoch_ = item->epoch_;
   fresh->set_access(item->access());
   fresh->set_flag(Item::kPersisted, item->has_flag(Item::kPersisted));
-  AccountItems(fresh->memory_bytes(), item->memory_bytes());
+  AccountResize(*fresh, item->memory_bytes());
   slot().Replace(fresh);
   TrackExpiry(key.hash, item, had_expiry, fresh);
   if (item->fields_expire()) {
@@ -156,7 +163,7 @@ Item* Database::WriteString(const HashedKey& key, size_t offset, std::string_vie
   if (!bytes.empty()) {
     std::memcpy(ItemFactory::MutableString(item) + offset, bytes.data(), bytes.size());
   }
-  AccountItems(item->memory_bytes(), bytes_before);
+  AccountResize(*item, bytes_before);
   if (item != before) {
     at.Replace(item);
     TrackExpiry(key.hash, before, expires, item);
@@ -235,13 +242,17 @@ void Database::BeginChange(Item* item, const HashedKey& key) {
   if (item->epoch_ != state_.epoch) MarkDirty(table_.FindItem(key.hash, item), key.hash);
   if (state_.undo != nullptr) [[unlikely]]
     state_.undo->BeginChange({this, key}, *item);
-  AccountItems(0, item->memory_bytes());
+  const size_t bytes = item->memory_bytes();
+  AccountItems(0, bytes);
+  state_.access.BeforeResize(bytes);
 }
 
 void Database::EndChange(Item* item, const HashedKey& key) {
   if (state_.undo != nullptr) [[unlikely]]
     UndoLog::EndChange(*item);
-  AccountItems(item->memory_bytes(), 0);
+  const size_t bytes = item->memory_bytes();
+  AccountItems(bytes, 0);
+  state_.access.AfterResize(*item, bytes);
   state_.access.OnModified(*item);
   TrackFields(key.hash, item);
   // A stream may be empty.

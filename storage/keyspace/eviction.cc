@@ -15,18 +15,34 @@ constexpr int kLeasedSamplesMax = 16;
 // Under LHD a candidate keeps the worth that it had when it was sampled. In a keyspace this small,
 // it would stay in the pool for much of its life.
 constexpr size_t kSmallKeyspaceKeys = 32;
-constexpr size_t kDensityPoolMax = 4;
 
-// The two items of a sample that are worth the least.
-struct Lowest {
-  void Add(const Item* item, double worth) {
-    if (worth >= two[1].second) return;
-    two[1] = {item, worth};
-    if (worth < two[0].second) std::swap(two[0], two[1]);
+// Redis's EVPOOL_SIZE. Moving candidates is costly, and LHD gains nothing from as many.
+size_t PoolSizeOf(const Keyspace& keyspace) {
+  return keyspace.access_clock()->kind == AccessClock::Kind::kDensity ? 4 : 16;
+}
+
+// Every other key of a sample is enough to learn from.
+void Observe(std::span<const Item* const> sample, float key_ticks, HitDensity& density) {
+  if (key_ticks == 0) return;
+  const size_t count = (sample.size() + 1) / 2;
+  for (size_t i = 0; i < count; ++i)
+    density.OnSampled({sample[2 * i]->access()}, key_ticks / static_cast<float>(count));
+}
+
+using Rated = std::pair<const Item*, float>;
+
+std::array<Rated, 2> LowestTwo(std::span<const Item* const> sample, const HitDensity& density) {
+  constexpr size_t kTableBytes = 16;
+  Rated first = {nullptr, HUGE_VALF};
+  Rated second = first;
+  for (const Item* item : sample) {
+    const float worth = density.Worth({item->access()}, item->memory_bytes() + kTableBytes);
+    if (worth >= second.second) continue;
+    second = {item, worth};
+    if (worth < first.second) std::swap(first, second);
   }
-
-  std::array<std::pair<const Item*, double>, 2> two = {{{nullptr, HUGE_VAL}, {nullptr, HUGE_VAL}}};
-};
+  return {first, second};
+}
 
 uint64_t NextRandom(uint64_t& state) {
   state = state * 6364136223846793005u + 1442695040888963407u;
@@ -87,18 +103,14 @@ class Evictor::Scale {
   Scale(const Keyspace& keyspace, Order order)
       : clock_(*keyspace.access_clock()), density_(keyspace.access().density()), order_(order) {}
 
-  // For all orders but kDensity.
+  // These two are for all orders but kDensity.
   double WorthOfMark(int64_t mark) const {
     const auto access = static_cast<uint32_t>(mark);
     if (order_ == Order::kIdle) return -static_cast<double>(clock_.IdleSeconds(access));
     if (order_ == Order::kFrequency) return clock_.Frequency(access);
     return order_ == Order::kExpiry ? static_cast<double>(mark) : 0;
   }
-  double WorthOf(const Item& item) const {
-    constexpr size_t kTableBytes = 16;
-    if (order_ != Order::kDensity) return WorthOfMark(MarkOf(order_, item));
-    return density_->Worth({item.access()}, item.memory_bytes() + kTableBytes);
-  }
+  double WorthOf(const Item& item) const { return WorthOfMark(MarkOf(order_, item)); }
   // Unlike the worth, it does not depend on the thread that computes it.
   int64_t WarmthOf(const Item& item) const {
     if (IsUseless(item, clock_.wall_ms())) return INT64_MIN;
@@ -236,7 +248,10 @@ bool Evictor::Sample(Keyspace& keyspace, const EvictionPolicy& policy, bool spar
   const float ticks = learns ? keyspace.access().OnSample(policy.only_expiring) : 0;
   const int64_t now_ms = keyspace.access_clock()->wall_ms();
   if (!learns) {
-    for (Candidate& candidate : pool_) candidate.worth = scale.WorthOfMark(candidate.mark);
+    // Worths change only when the clock's second or minute does.
+    if (!pool_.empty() && pool_.front().worth != scale.WorthOfMark(pool_.front().mark)) {
+      for (Candidate& candidate : pool_) candidate.worth = scale.WorthOfMark(candidate.mark);
+    }
   } else if (keyspace.size() <= kSmallKeyspaceKeys) {
     pool_.clear();
   }
@@ -246,51 +261,51 @@ bool Evictor::Sample(Keyspace& keyspace, const EvictionPolicy& policy, bool spar
     const size_t keys = SizeOf(database, policy.only_expiring);
     if (keys == 0) continue;
     any = true;
+    const auto offer = [&](const Item& item, double worth) {
+      if (pool_.size() < PoolSizeOf(keyspace) || worth < pool_.front().worth)
+        Offer(keyspace, index, item, MarkOf(policy.order, item), worth);
+    };
+    const auto spared = [&](const Item* item) {
+      return item->has_note() && item->is_leased(now_ms);
+    };
     if (learns) {
       Sweep(database, policy.only_expiring, 2 * policy.samples, CursorsOf(index).sample);
+      Observe(drawn_, ticks * static_cast<float>(keys), *keyspace.access().density());
     } else {
       Draw(database, policy.only_expiring, policy.samples, random);
     }
-    const auto offer = [&](const Item* item, double worth) {
-      if (pool_.size() < kPoolMax || worth < pool_.front().worth)
-        Offer(keyspace, index, *item, MarkOf(policy.order, *item), worth);
-    };
-    const float key_ticks = ticks * static_cast<float>(keys) / static_cast<float>(drawn_.size());
-    Lowest lowest;
-    for (const Item* item : drawn_) {
-      if (key_ticks > 0) keyspace.access().density()->OnSampled({item->access()}, key_ticks);
-      if (spares_leased && item->has_note() && item->is_leased(now_ms)) continue;
-      learns ? lowest.Add(item, scale.WorthOf(*item)) : offer(item, scale.WorthOf(*item));
-    }
-    for (const auto& [item, worth] : lowest.two) {
-      if (item != nullptr) offer(item, worth);
+    if (spares_leased) std::erase_if(drawn_, spared);
+    if (learns) {
+      for (const auto& [item, worth] : LowestTwo(drawn_, *keyspace.access().density())) {
+        if (item != nullptr) offer(*item, worth);
+      }
+    } else {
+      for (const Item* item : drawn_) offer(*item, scale.WorthOf(*item));
     }
   }
-  // Moving candidates is the largest cost, and LHD's worths are too rough for a longer pool.
-  if (learns && pool_.size() > kDensityPoolMax)
-    pool_.erase(pool_.begin(), pool_.end() - kDensityPoolMax);
   return any;
 }
 
 // If the pool is full, the item must be worth less than its first candidate.
 void Evictor::Offer(const Keyspace& keyspace, int database, const Item& item, int64_t mark,
                     double worth) {
+  const uint64_t hash = keyspace.Hash(item.key()).hash;
   const auto is_same = [&](const Candidate& candidate) {
-    return candidate.mark == mark && candidate.database == database && candidate.key == item.key();
+    return candidate.hash == hash && candidate.database == database && candidate.key == item.key();
   };
   if (std::ranges::any_of(pool_, is_same)) return;
   auto to =
       std::ranges::find_if(pool_, [&](const Candidate& other) { return other.worth <= worth; });
   // Drop the worst candidate and reuse its string.
   Candidate fresh;
-  if (pool_.size() == kPoolMax) {
+  if (pool_.size() >= PoolSizeOf(keyspace)) {
     fresh = std::move(pool_.front());
     to = std::move(pool_.begin() + 1, to, pool_.begin());
   } else {
     to = pool_.insert(to, Candidate());
   }
   fresh.key.assign(item.key());
-  fresh.hash = keyspace.Hash(item.key()).hash;
+  fresh.hash = hash;
   fresh.database = database;
   fresh.mark = mark;
   fresh.worth = worth;

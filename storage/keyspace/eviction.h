@@ -56,7 +56,6 @@ class Evictor {
     uint64_t sample = 0;
   };
   class Scale;
-  static constexpr size_t kPoolMax = 16;  // Redis's EVPOOL_SIZE.
 
   std::optional<Victim> NextExpired(const Keyspace& keyspace);
   void FindExpired(const Keyspace& keyspace);

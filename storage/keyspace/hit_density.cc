@@ -46,6 +46,9 @@ float HitDensity::Observation::OnSample(uint32_t now) {
 void HitDensity::SetPopulation(const Population& population) {
   constexpr size_t kBytesPerSlot = 100;  // The table takes 4 % unless the keys are very small.
   keys_ = population.keys;
+  key_bytes_ = population.led_keys == 0
+                   ? SIZE_MAX
+                   : std::max<size_t>(population.led_bytes / population.led_keys, 1);
   const size_t slots = std::clamp(population.led_bytes / kBytesPerSlot, population.led_keys,
                                   3 * population.led_keys);
   if (keys_ != 0) slots_per_key_ = static_cast<double>(slots) / static_cast<double>(keys_);
@@ -87,6 +90,12 @@ UseMark HitDensity::Used(UseMark mark, uint32_t age) const {
   // Bits that another policy has left mostly look this old.
   const uint32_t uses = age < kTurnover * 64 ? mark.uses() + 1 : 1;
   return UseMark::Of(UseMark::ClassOf(uses, gap), now());
+}
+
+UseMark HitDensity::AfterLargeGrowth(UseMark mark, size_t bytes) {
+  const size_t keys = std::max(keys_, kScaleKeysMin);
+  time_ += (uint64_t{kTurnover} << kFractionBits) / keys * std::min(bytes / key_bytes_, keys);
+  return UseMark::Of(mark.key_class(), now());
 }
 
 // Where nearly all requests hit, hits count less, so that ages still fit their bits.

@@ -55,7 +55,7 @@ class HitDensity {
   void SetTime(uint64_t monotonic_ms);
   float ticks_per_second() const { return ticks_per_second_; }
 
-  // These two return the key's new mark.
+  // These three return the key's new mark.
   UseMark OnAdded(uint64_t hash);
   UseMark OnHit(UseMark mark, bool observed) {
     Advance(hit_step_);
@@ -63,6 +63,11 @@ class HitDensity {
     if (age == 0) return mark;  // Also the second lookup by one command.
     if (observed) ++cells_[mark.key_class()][AgeIndex(age)].hits;
     return Used(mark, age);
+  }
+  // A key has grown by `bytes`. If that displaces many keys, time passes as if they had been added.
+  // Otherwise the young keys, which go last, could fill the memory.
+  UseMark OnGrown(UseMark mark, size_t bytes) {
+    return bytes / kLargeKeys < key_bytes_ ? mark : AfterLargeGrowth(mark, bytes);
   }
   // `key_ticks` is the number of keys that the sampled one stands for, times Observation's ticks.
   void OnSampled(UseMark mark, float key_ticks) {
@@ -84,6 +89,7 @@ class HitDensity {
   static constexpr int kFractionBits = 32;
   static constexpr size_t kAges = 64;
   static constexpr uint32_t kYoungTicks = 8;
+  static constexpr size_t kLargeKeys = 4;
   static constexpr float kYoungWorth = 1;
 
   struct Cell {
@@ -103,6 +109,7 @@ class HitDensity {
     if (--requests_to_pace_ == 0) Pace();
   }
   UseMark Used(UseMark mark, uint32_t age) const;
+  UseMark AfterLargeGrowth(UseMark mark, size_t bytes);
   void Pace();
   size_t WantedSlots() const;
   void Learn();
@@ -112,6 +119,7 @@ class HitDensity {
   uint64_t hit_step_ = 0;
   double hit_weight_ = 1;  // How far a hit advances the time, compared with an addition.
   size_t keys_ = 0;
+  size_t key_bytes_ = SIZE_MAX;  // The average.
   double slots_per_key_ = 2;
   size_t pace_requests_ = 1;  // From one call of Pace to the next.
   size_t requests_to_pace_ = 1;

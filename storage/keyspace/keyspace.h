@@ -159,6 +159,7 @@ class Database {
   void BeforeLeaving(const HashedKey& key);
   void SwapWith(Database& other);
   void NoteUse();
+  void AccountResize(Item& item, size_t bytes_before);
   void AccountItems(size_t added, size_t removed) {
     item_bytes_ += added - removed;
     state_.item_bytes += added - removed;

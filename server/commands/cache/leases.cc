@@ -180,10 +180,7 @@ bool StoreValue(Call& call, const storage::HashedKey& key, std::string_view valu
       hidden != nullptr && hidden->hidden() ? std::optional(hidden->access()) : std::nullopt;
   (void)call.Find(key);  // Deletes a hidden item.
   storage::Item* item = call.db().PutStringUntil(key, value, options.deadline_ms);
-  if (history) {
-    item->set_access(*history);
-    call.keyspace().access().OnModified(*item);
-  }
+  if (history) call.keyspace().access().Inherit(*item, *history);
   if (options.deadline_ms == storage::kNoExpiry) {
     call.LogEffect({"set", key.key, value});
   } else {

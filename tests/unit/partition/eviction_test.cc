@@ -92,6 +92,15 @@ TEST_CASE("maxmemory: a partition asks for room before it evicts, and gives up i
   leader.node.host->Flush();
 }
 
+TEST_CASE("maxmemory: a value above the whole budget is refused, and evicts nothing") {
+  Leader leader({.order = Order::kIdle});
+  leader.partition().eviction().set_budget(kMemoryMax);
+  leader.Fill(10);
+  CHECK(leader.node.Submit({"SET", "k", std::string(kMemoryMax, 'v')})->starts_with("-OOM"));
+  leader.Fill(1);
+  CHECK(leader.partition().keyspace().size() == 11);
+}
+
 TEST_CASE("maxmemory: evicted keys have changed for those who watch them") {
   Leader leader({.order = Order::kRandom});
   leader.node.Submit({"SET", "watched", "v"});

@@ -104,6 +104,18 @@ TEST_CASE("lhd: after a bulk load, new keys displace the loaded ones") {
   CHECK(hits > 190);
 }
 
+TEST_CASE("lhd: large values that are never read do not displace the keys that are") {
+  FillingCache cache(EvictionPolicy::Order::kDensity);
+  for (int i = 0; i < 1000; ++i) cache.Hits(1000 + i);
+  for (int i = 0; i < 400; ++i) cache.Hits(i % 100);
+  const size_t keys = cache.keyspace.size();
+  cache.density.SetPopulation({keys, keys, cache.keyspace.memory_bytes()});
+  for (int i = 0; i < 30; ++i) cache.Hits(5000 + i, FillingCache::kBytesMax / 8);
+  int hits = 0;
+  for (int i = 0; i < 100; ++i) hits += cache.Hits(i) ? 1 : 0;
+  CHECK(hits > 90);
+}
+
 TEST_CASE("lhd: a large value does not evict itself") {
   FillingCache cache(EvictionPolicy::Order::kDensity);
   for (int i = 0; i < 2000; ++i) cache.Hits(cache.Random(600));
