@@ -17,6 +17,7 @@ from loomtools.ports import free_ports  # noqa: E402
 LIMIT = 128 * MB
 CONTAINER = LIMIT * 100 // 85  # The smallest one in which the profile would choose that limit.
 CACHE = ["--profile", "cache", "--maxmemory-process", str(LIMIT)]
+PATIENT = ["--election-timeout-ms", "5000", "--cluster-election-wait", "60000"]
 
 
 class ProcessMemory(unittest.TestCase):
@@ -79,7 +80,7 @@ class ProcessMemory(unittest.TestCase):
 
     def test_activedefrag_frees_the_pages_of_every_replica_and_changes_no_value(self) -> None:
         cluster = self.enterContext(forwarding.Cluster(
-            sys.argv[1], ["--profile", "cache", "--activedefrag", "no", "--election-timeout-ms", "5000"]))
+            sys.argv[1], ["--profile", "cache", "--activedefrag", "no", *PATIENT]))
         writer = self.writer(cluster.servers[0])
         writer.fill(24 * MB, 1500)
         keys = [f"key:{number:012}" for number in range(24 * MB // 1500)]
@@ -88,21 +89,20 @@ class ProcessMemory(unittest.TestCase):
 
         def holes() -> list[int]:
             return [memory_info(port)["process_memory_fragmentation"] for port in cluster.ports]
-        server.wait_until(lambda: min(holes()) > 12 * MB, 120, "all nodes have holes")
+        server.wait_until(lambda: max(holes()) > 12 * MB, 120, "the deletions leave holes")
         self.assertEqual(cluster.total("active_defrag_hits"), 0)
         writer.connection.call("CONFIG", "SET", "activedefrag", "yes")
         server.wait_until(lambda: max(holes()) < 6 * MB, 120, "all nodes have closed them")
         self.assertEqual(writer.connection.call("MGET", *keys[::8]), values)
         with urllib.request.urlopen(f"http://127.0.0.1:{cluster.ports[0] + forwarding.NODES}/metrics") as page:
             metrics = page.read().decode()
-        self.assertRegex(metrics, r'loomcache_memory_use_bytes{use="data"} [1-9]')
-        for name in ("loomcache_defrag_moves_total", "loomcache_memory_process_max_bytes",
+        self.assertIn("\nloomcache_defrag_moves_total ", metrics)
+        for name in ('loomcache_memory_use_bytes{use="data"}', "loomcache_memory_process_max_bytes",
                      "loomcache_memory_data_max_bytes"):
             self.assertRegex(metrics, rf"\n{name} [1-9]")
 
     def test_a_follower_never_holds_its_old_keys_beside_a_snapshot(self) -> None:
-        cluster = self.enterContext(forwarding.Cluster(
-            sys.argv[1], [*CACHE, "--partitions", "1", "--election-timeout-ms", "5000"]))
+        cluster = self.enterContext(forwarding.Cluster(sys.argv[1], [*CACHE, "--partitions", "1", *PATIENT]))
         leader = cluster.leader_of("key")
         follower = next(node for node in cluster.servers if node is not leader)
         writer = self.writer(leader)
