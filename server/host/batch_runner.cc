@@ -53,6 +53,11 @@ void BatchRunner::Run(raft::NodeId from, std::string_view bytes, bool may_run) {
   may_run_ = may_run;
   last_name_ = {};
   last_named_ = nullptr;
+  // Each slow client may hold one batch's results, in several copies.
+  const uint64_t limit = env_.process_bytes_max ? env_.process_bytes_max() : 0;
+  result_bytes_max_ = limit == 0
+                          ? kResultBytesMax
+                          : std::clamp<size_t>(limit / 1024, kKeptResultBytesMax, kResultBytesMax);
   result_bytes_ = 0;
   results_.clear();
   PutBatchHeader(header_, results_);
@@ -155,7 +160,7 @@ BatchResult::Status BatchRunner::Admit(const Parsed& next, const Client& client,
                                        std::string_view& refusal) {
   if (client.fate != Fate::kRan) return client.fate;
   if (next.command == nullptr) return Fate::kDeclined;
-  if (result_bytes_ > kResultBytesMax) return Fate::kSkipped;
+  if (result_bytes_ > result_bytes_max_) return Fate::kSkipped;
   Partition& partition = next.host->partition();
   const bool is_congested =
       header_.sender.remote() && partition.gates().held_reply_bytes() > kReplyBytesWaitingMax;

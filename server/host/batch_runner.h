@@ -28,6 +28,8 @@ class BatchRunner {
     std::function<void(const Request& request, uint64_t ticks)> on_timed;
     // Gets the hits and misses of another node's batch, before its results leave. May be empty.
     std::function<void(raft::NodeId node, const KeyCounts& lookups)> on_lookups = {};
+    // Returns maxmemory-process in bytes, or 0. May be empty.
+    std::function<uint64_t()> process_bytes_max = {};
   };
 
   explicit BatchRunner(Environment env) : env_(std::move(env)) {}
@@ -89,6 +91,7 @@ class BatchRunner {
   Request request_;
   uint64_t request_client_ = 0;  // The number of the client whose Caller request_ has.
   std::string results_;
+  size_t result_bytes_max_ = 0;
   size_t result_bytes_ = 0;  // Includes the held ones.
   KeyCounts lookups_;        // Those of a remote sender.
   std::vector<Held> held_;

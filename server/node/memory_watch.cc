@@ -76,10 +76,11 @@ void MemoryWatch::UpdateBudget(uint64_t now_ms, uint64_t limit) {
                       .freeing = shared.lazy_free.pending() != 0});
   shared.memory.data_budget = budget;
   shared.memory.pressure = ProcessBudget::PressureOf(limit, resident);
-  if (resident <= limit || (warned_ms_ != 0 && now_ms - warned_ms_ < kWarnEveryMs)) return;
+  const bool is_short = resident > limit || budget < limit / 4;
+  if (!is_short || (warned_ms_ != 0 && now_ms - warned_ms_ < kWarnEveryMs)) return;
   warned_ms_ = now_ms;
-  logging::Warn("the process exceeds maxmemory-process: resident={} limit={} data={}", resident,
-                limit, data);
+  logging::Warn("memory is short, see INFO memory: resident={} maxmemory-process={} data={}",
+                resident, limit, data);
 }
 
 void MemoryWatch::UpdateDefrag(uint64_t now_ms) {

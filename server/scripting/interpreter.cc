@@ -93,6 +93,7 @@ void Interpreter::Run(scripting::Run& run, int function, std::span<const std::st
     state_->random.Seed(static_cast<int32_t>(base::NextRandom(repetition->random)));
   lua_State* lua = state_->lua.get();
   assert(lua_gettop(lua) == 0);
+  const size_t bytes_before = state_->memory.used();
   lua_pushcfunction(lua, DescribeError);
   int arguments = 0;
   if (kind_ == Kind::kScript) {
@@ -123,7 +124,9 @@ void Interpreter::Run(scripting::Run& run, int function, std::span<const std::st
   run_ = nullptr;
   state_->memory.set_runner(nullptr);
   if (std::exchange(takes_long_, false)) host_->OnEnded();
-  if (state_->memory.TakeNeedsCollection()) lua_gc(lua, LUA_GCCOLLECT, 0);
+  // Lua collects only while scripts run, so the garbage of a large one might stay for ever.
+  const bool has_grown = state_->memory.used() > bytes_before + bytes_before / 4 + (1 << 20);
+  if (state_->memory.TakeNeedsCollection() || has_grown) lua_gc(lua, LUA_GCCOLLECT, 0);
   // Collect incrementally, to avoid one long pause.
   constexpr int kRunsPerStep = 50;
   if (++runs_ % kRunsPerStep == 0) lua_gc(lua, LUA_GCSTEP, kRunsPerStep);

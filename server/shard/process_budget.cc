@@ -29,13 +29,14 @@ uint64_t ProcessBudget::Update(const Sample& sample) {
 
   if (excess > 0 && !sample.freeing) {
     const bool is_critical = PressureOf(sample.limit, sample.resident) >= MemoryPressure::kCritical;
-    // New values may not fit into the holes, so growth stops. A nearly empty keyspace is not the
-    // cause, and may grow.
-    if (is_critical) bytes_ = std::min(bytes_, std::max(data, target / 16));
+    // New values may not fit into the holes, so growth stops. While a replica is being loaded,
+    // `data` is too low for that, and its leader would evict.
+    if (is_critical && !sample.copying) bytes_ = std::min(bytes_, data);
     bytes_ -= std::min(excess, target / 16) * elapsed_ms / kSinkMs;
   }
   if (!sample.copying && !sample.freeing) bytes_ = std::min(bytes_, without_waste);
-  bytes_ = std::max({bytes_, with_waste, int64_t{1}});
+  // Keys are not the cause below this, and one node's trouble must not empty the cluster.
+  bytes_ = std::max({bytes_, with_waste, target / 8 + 1});
   return static_cast<uint64_t>(bytes_);
 }
 

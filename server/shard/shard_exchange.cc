@@ -39,7 +39,8 @@ ShardExchange::ShardExchange(ShardLoop& loop, HostTable& hosts, Peers& peers, co
                .on_lookups =
                    [&counts](raft::NodeId node, const KeyCounts& lookups) {
                      counts.AddLookups(node, lookups.hits, lookups.misses);
-                   }}) {}
+                   },
+               .process_bytes_max = [&loop] { return loop.settings().process_bytes_max(); }}) {}
 
 ShardExchange::~ShardExchange() = default;
 

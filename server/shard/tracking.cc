@@ -137,7 +137,10 @@ void Tracking::InvalidateAllOnNode(raft::NodeId listener_node) {
 
 // Each shard with keys has an equal share. A key that is dropped from the table is invalidated.
 void Tracking::EnforceLimit() {
-  const auto limit = static_cast<uint64_t>(loop_.settings().tracking_table_max_keys);
+  constexpr uint64_t kProcessBytesPerKey = 4096;  // The table then takes about a twentieth.
+  auto limit = static_cast<uint64_t>(loop_.settings().tracking_table_max_keys);
+  if (const uint64_t fit = loop_.settings().process_bytes_max() / kProcessBytesPerKey; fit != 0)
+    limit = limit == 0 ? fit : std::min(limit, fit);
   if (limit == 0) return;
   const size_t sharing = loop_.state().clustered() ? loop_.state().shards : 1;
   while (keys_.keys() > std::max<uint64_t>(limit / sharing, 1)) {

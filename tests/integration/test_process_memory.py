@@ -58,6 +58,16 @@ class ProcessMemory(unittest.TestCase):
         files = pathlib.Path(node.directory).rglob("*")
         self.assertLess(sum(file.stat().st_size for file in files if file.name != "reserve"), MB)
 
+    def test_garbage_of_scripts_and_tracked_keys_leave_the_memory_to_the_keys(self) -> None:
+        node = self.start(*CACHE)
+        client = self.enterContext(resp.Connection(node.port, timeout=120))
+        client.call("EVAL", "local t = {} for i = 1, 30 do t[i] = string.rep('x', 1000000) .. i end return 1", 0)
+        self.assertLess(memory_info(node.port)["used_memory_lua"], 8 * MB)
+        client.call("CLIENT", "TRACKING", "on")
+        client.call("MGET", *range(40000))
+        server.wait_until(lambda: memory_info(node.port)["tracking_total_keys"] == LIMIT // 4096, 120,
+                          "the table of tracked keys shrinks")
+
     def test_without_eviction_it_answers_oom_until_keys_are_deleted(self) -> None:
         node = self.start(*CACHE, "--maxmemory-policy", "noeviction", "--activedefrag", "no")
         writer = self.writer(node)

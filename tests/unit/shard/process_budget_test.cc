@@ -69,6 +69,18 @@ TEST_CASE("process budget: the copies of a checkpoint do not evict the rest") {
   CHECK(process.sample.data > 430 * kMb);
 }
 
+TEST_CASE("process budget: it stays while a replica is unloaded, and never falls to nothing") {
+  ModelProcess process;
+  process.Run(1);
+  process.other += std::exchange(process.sample.data, 0) + 30 * kMb;
+  process.sample.copying = true;
+  process.Run(10);
+  CHECK(process.bytes > 440 * kMb);
+  process.sample.copying = false;
+  process.Run(10);
+  CHECK(process.bytes == 60 * kMb + 1);
+}
+
 TEST_CASE("process budget: holes that stay are charged in the end") {
   ModelProcess process;
   process.Run(1);
