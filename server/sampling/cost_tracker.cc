@@ -37,6 +37,14 @@ size_t RequestBytesOf(const KeyTap::FinishedCommand& finished) {
 
 }  // namespace
 
+void ForEachClientKey(const KeyTap::FinishedCommand& finished,
+                      base::FunctionRef<void(std::string_view)> visit) {
+  bool is_first = true;
+  (void)ForEachKey(finished.command, finished.args, [&](std::string_view key) {
+    if (std::exchange(is_first, false) || !IsInternal(finished.command)) visit(key);
+  });
+}
+
 CostTracker::CostTracker(const TrackingOptions& options, bool counts_process, int64_t now_ms)
     : result_{.options = options, .active = true},
       counts_process_(counts_process),
@@ -71,11 +79,11 @@ void CostTracker::Add(const KeyTap::FinishedCommand& finished, uint64_t ticks, s
            std::ranges::binary_search(options.slots, discovery::SlotOf(key));
   };
   size_t selected_keys = 0;
-  const bool is_sound = ForEachKey(finished.command, finished.args, [&](std::string_view key) {
+  ForEachClientKey(finished, [&](std::string_view key) {
     ++keys;
     selected_keys += is_selected(key) ? 1 : 0;
   });
-  if (!is_sound || keys == 0) return;
+  if (keys == 0) return;
   const size_t bytes = RequestBytesOf(finished) + reply_bytes;
   const TrackingResult::Cost each{static_cast<double>(ticks) / static_cast<double>(keys),
                                   static_cast<double>(bytes) / static_cast<double>(keys)};
@@ -87,7 +95,7 @@ void CostTracker::Add(const KeyTap::FinishedCommand& finished, uint64_t ticks, s
   charge(result_.selected, selected_keys);
   if (base::NextRandom(random_) % options.sample_ratio != 0) return;
   charge(result_.sampled, selected_keys);
-  (void)ForEachKey(finished.command, finished.args, [&](std::string_view key) {
+  ForEachClientKey(finished, [&](std::string_view key) {
     if (!is_selected(key)) return;
     if (options.by_cpu) by_cpu_.Add(0, key, each.micros);
     if (options.by_net) by_net_.Add(0, key, each.bytes);

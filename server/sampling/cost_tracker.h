@@ -3,11 +3,18 @@
 
 #include <chrono>
 #include <cstdint>
+#include <string_view>
 
+#include "base/function_ref.h"
 #include "server/call/key_tap.h"
 #include "server/sampling/top_names.h"
 
 namespace server {
+
+// Visits the keys that the client has named. The node derives the further keys of an HTTP command
+// from the first.
+void ForEachClientKey(const KeyTap::FinishedCommand& finished,
+                      base::FunctionRef<void(std::string_view)> visit);
 
 class CostTracker {
  public:

@@ -7,7 +7,6 @@
 
 #include "base/parse_number.h"
 #include "base/random.h"
-#include "server/call/key_positions.h"
 #include "server/call/ticks.h"
 
 namespace server {
@@ -89,7 +88,7 @@ void KeySampler::CountCommand(const FinishedCommand& finished, uint64_t ticks, s
   const bool tracks = tracker_ && tracker_->IsActive(wall_ms_);
   if (tracks) tracker_->Add(finished, ticks, reply_bytes);
   if (weight_ != 0) {
-    (void)ForEachKey(finished.command, finished.args, [&](std::string_view key) {
+    ForEachClientKey(finished, [&](std::string_view key) {
       hot_.Add(finished.database, key, weight_);
       requests_ += weight_;
     });
@@ -154,8 +153,7 @@ void KeySampler::SettleNotes(const storage::Keyspace& keyspace, bool writes) {
   UpdateThreshold();
 }
 
-// Measuring visits every partition, so it is done only as often as the size may have changed by 1
-// %.
+// Measuring visits every partition, so it waits until the size may have changed by a hundredth.
 void KeySampler::UpdateHeldBytes() {
   const KeySurvey::Totals totals = survey_.Measure();
   curve_.SetHeldBytes(totals.item_bytes);
@@ -267,7 +265,6 @@ KeyReport KeySampler::Report(Topic topic) {
   } else if (topic == Topic::kTracking && tracker_) {
     report.tracking = tracker_->Result(wall_ms_);
   }
-  report.sampled_keys = std::min(report.sampled_keys, report.keys);
   KeyReport ordered;
   ordered.Add(report);
   return ordered;

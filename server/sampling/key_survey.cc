@@ -56,16 +56,18 @@ size_t KeySurvey::SampleDatabase(const storage::Keyspace& keyspace, int database
   count = std::min(count, table.size());
   const double weight = static_cast<double>(table.size()) / static_cast<double>(count);
   uint64_t cursor = base::NextRandom(random_) / storage::Database::HashAt(1);
+  size_t hidden = 0;
   for (size_t left = count; left > 0;) {
     cursor = table.Scan(cursor, left, [&](const storage::Item& item) {
       if (left == 0) return;
       --left;
+      hidden += item.hidden() ? 1 : 0;
       if (!IsVisible(item, now_ms)) return;
       Offer(keyspace, database, item);
       visit(item, weight);
     });
   }
-  return count;
+  return count - hidden;
 }
 
 void KeySurvey::Walk(size_t count) {

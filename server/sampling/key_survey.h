@@ -32,7 +32,8 @@ class KeySurvey {
   void set_keyspaces(LedKeyspaces keyspaces) { keyspaces_ = std::move(keyspaces); }
 
   Totals Measure() const;
-  // Inspects about `count` keys, and visits those that clients can see. Returns how many it took.
+  // Inspects about `count` keys, and visits those that clients can see. Returns how many it took,
+  // without hidden items.
   size_t Sample(size_t count, int64_t now_ms, ItemVisitor visit);
   // Inspects the next `count` keys of a walk over all of them.
   void Walk(size_t count);

@@ -68,7 +68,7 @@ class OneServer(unittest.TestCase):
         self.assertEqual({name: (row["hits"], row["misses"], row["keys"]) for name, row in rows.items()},
                          {b"script:": (1, 0, 1), b"leased:": (0, 1, 0)})
         self.assertEqual(column(self.report("LARGE"), "keys", "key"), [b"script:1"])
-        self.assertEqual(self.metrics()['loomcache_keys{db="0"}'], 1)
+        self.assertEqual((self.report("LARGE")["sampled-keys"], self.metrics()['loomcache_keys{db="0"}']), (1, 1))
 
     def test_a_user_sees_only_the_names_that_it_may_read(self) -> None:
         self.call("ACL", "SETUSER", "joe", "on", ">secret", "+@all", "~own:*", "%W~drop:*", "~cut:*a")
@@ -92,6 +92,11 @@ class OneServer(unittest.TestCase):
                           for name in ("hits_total", "misses_total", "keys")], [1, 2, 1])
         self.assertEqual(metrics['loomcache_prefix_bytes{prefix="unused:"}'], 0)
         self.assertEqual([name for name in metrics if "private" in name], [])
+
+    def test_an_http_request_counts_for_its_own_key_only(self) -> None:
+        self.call("SET", "k", "v")
+        urllib.request.urlopen(f"http://127.0.0.1:{self.port + 1}/keys/k", timeout=60).close()
+        self.assertEqual(column(self.report("HOT"), "keys", "key"), [b"k"])
 
     def test_hotkeys_counts_a_large_reply_in_full(self) -> None:
         self.call("SET", "k", "x" * 1_000_000)
@@ -156,8 +161,8 @@ class ThreeNodes(unittest.TestCase):
         result: dict[str, Any] = {}
 
         def is_whole() -> bool:
-            self.nodes[0].call("HOTKEYS", "STOP", timeout=60)
             with contextlib.suppress(resp.ReplyError):
+                self.nodes[0].call("HOTKEYS", "STOP", timeout=60)
                 self.nodes[0].call("HOTKEYS", "START", "METRICS", 1, "NET", "COUNT", 64, *options, timeout=60)
                 for key in self.KEYS:
                     self.run_at_leader("STRLEN", key)
@@ -201,6 +206,9 @@ class ThreeNodes(unittest.TestCase):
                 self.assertEqual(report["complete"], 0)
                 self.assertIn(name, report["missing-nodes"])
                 self.assertIn(name, fields(self.nodes[0].call("HOTKEYS", "GET", timeout=120)[0])["missing-nodes"])
+                self.nodes[0].call("HOTKEYS", "START", "METRICS", 1, "CPU", timeout=120)
+                with self.assertRaisesRegex(resp.ReplyError, "only on the nodes that answered"):
+                    self.nodes[0].call("HOTKEYS", "STOP", timeout=120)
             finally:
                 silent.kill()
 

@@ -226,6 +226,13 @@ void WriteTracking(const ClusterKeyReport& report, resp::Writer& reply) {
   if (is_partial) WriteMissingNodes(report, reply);
 }
 
+// A node that misses the start is named in the result. One that misses the end goes on measuring.
+std::string TrackingOutcome(TrackingAction action, const ClusterKeyReport& after) {
+  if (action == TrackingAction::kStartTracking || after.silent_nodes == 0) return OkReply();
+  return ErrorReply("ERR done only on the nodes that answered; repeat it when the other " +
+                    std::to_string(after.silent_nodes) + " are back");
+}
+
 // Asks all nodes for their session, and then has them act on it. `decide` may complete the request,
 // or return a reply instead.
 using TrackingDecision =
@@ -238,8 +245,9 @@ void ChangeTracking(SessionCall& call, TrackingAction action, TrackingDecision d
                     ReportRequest next{Topic::kTracking, action};
                     std::string instead = decide(report.sum.tracking, next);
                     if (!instead.empty()) return answer(std::move(instead));
-                    GatherKeyReport(node, next,
-                                    [answer](const ClusterKeyReport&) { answer(OkReply()); });
+                    GatherKeyReport(node, next, [answer, action](const ClusterKeyReport& after) {
+                      answer(TrackingOutcome(action, after));
+                    });
                   });
 }
 
