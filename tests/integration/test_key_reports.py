@@ -28,7 +28,8 @@ class OneServer(unittest.TestCase):
     def setUp(self) -> None:
         directory, self.port = tempfile.mkdtemp(prefix="loomcache-reports-"), free_ports(2)
         self.server = server.Server("server", sys.argv[1], self.port, directory, [
-            "--save", "", "--appendonly", "no", "--threads", "2", "--http-port", str(self.port + 1)])
+            "--save", "", "--appendonly", "no", "--threads", "2", "--http-data", "yes",
+            "--http-port", str(self.port + 1)])
         self.enterContext(server.Fleet([self.server], directory))
         self.server.start().wait_ready()
         self.call = self.enterContext(resp.Connection(self.port, timeout=60)).call
@@ -95,7 +96,7 @@ class OneServer(unittest.TestCase):
 
     def test_an_http_request_counts_for_its_own_key_only(self) -> None:
         self.call("SET", "k", "v")
-        urllib.request.urlopen(f"http://127.0.0.1:{self.port + 1}/keys/k", timeout=60).close()
+        urllib.request.urlopen(f"http://127.0.0.1:{self.port + 1}/v1/keys/k", timeout=60).close()
         self.assertEqual(column(self.report("HOT"), "keys", "key"), [b"k"])
 
     def test_hotkeys_counts_a_large_reply_in_full(self) -> None:
