@@ -161,7 +161,9 @@ std::string AofReplay::Execute() {
   const Verb verb = command->verb();
   // Redis logs PFCOUNT because it updates the cached cardinality.
   const bool writes = command->Has(kWrite) || (command->Has(kRead) && command->Has(kMayReplicate));
-  if (writes && command->handler != nullptr) return CallHandler(*command);
+  // A lease is no data, and no Redis logs one.
+  if (writes && command->handler != nullptr && verb != Verb::kLeaseKey)
+    return CallHandler(*command);
   if (verb == Verb::kManageFunctions)
     return FailsWith(ApplyFunctionCommand(args_, data_.libraries));
   if ((verb == Verb::kRunSource || verb == Verb::kRunDigest) && command->Has(kMayWrite)) {
