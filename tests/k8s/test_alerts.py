@@ -54,6 +54,7 @@ CASES: list[tuple[str, dict[str, str]]] = [
     ("SlowDisk", {"loomcache_wal_sync_seconds_count": "0+10x60"}),
     ("VolumeFilling", {"kubelet_volume_stats_available_bytes" + CLAIM: "10x60"}),
     ("MemoryFull", {"loomcache_memory_max_bytes": "100x60"}),
+    ("MemoryFull", {"loomcache_memory_data_max_bytes": "100x60"}),
     ("TooManyClients", {"loomcache_clients_connected": "95x60"}),
     ("CertificateExpiring", {"loomcache_tls_certificate_expiry_timestamp_seconds": "90000x60"}),
 ]

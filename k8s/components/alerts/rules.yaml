@@ -115,15 +115,16 @@ spec:
             description: Enlarge the claim. A node with a full disk refuses writes.
         - alert: LoomCacheMemoryFull
           expr: >-
-            loomcache_memory_dataset_bytes / (loomcache_memory_max_bytes > 0) > 0.9 unless
+            loomcache_memory_dataset_bytes /
+            (loomcache_memory_data_max_bytes > 0 or loomcache_memory_max_bytes > 0) > 0.9 unless
             increase(loomcache_evicted_keys_total[1h]) > 0
           for: 10m
           labels:
             severity: warning
           annotations:
-            summary: Data takes over 90 % of maxmemory, and nothing is being evicted.
+            summary: Data takes over 90 % of the memory that it may use, and nothing is being evicted.
             description: >-
-              Raise maxmemory and the memory limit, add nodes, or choose a maxmemory-policy that evicts.
+              Raise maxmemory or maxmemory-process and the memory limit, add nodes, or choose a maxmemory-policy that evicts.
         - alert: LoomCacheTooManyClients
           expr: loomcache_clients_connected / loomcache_clients_max > 0.9
           for: 5m
