@@ -33,7 +33,8 @@ class Manual:
         rows = re.findall(r'\.name = "([^"]+)"', self._read("server/commands/docs/*_docs.cc"))
         self.commands = {name.upper().replace("|", " ") for name in rows}
         self.containers = {name.split()[0] for name in self.commands if " " in name}
-        self.metrics = set(re.findall(r'"([a-z_]+)"', self._read("server/admin/http_metrics*.cc")))
+        metrics = self._read("server/admin/http_metrics*.cc", "server/admin/memory_use.cc")
+        self.metrics = set(re.findall(r'"([a-z_]+)"', metrics))
         # Adjacent string literals are joined, as the compiler does.
         self.product = re.sub(r'"\s+"', "", self._read("server/**/*", "storage/**/*", "raft/**/*", "discovery/*"))
         others = self._read("tools/**/*", "k8s/**/*", "tests/**/*.cc", "tests/**/*.h", "tests/**/*.toml", "CMake*",
