@@ -133,6 +133,7 @@ void HitDensity::Learn() {
   const double turnovers = static_cast<double>(std::exchange(evictions_, 0)) /
                            static_cast<double>(std::max(keys_, kScaleKeysMin));
   const double kept = std::max(1 - turnovers / kMemoryTurnovers, 0.9);
+  double scale = 0;
   for (size_t uses = 0; uses <= UseMark::kUsesMax; ++uses) {
     std::array<Rates, UseMark::kGaps> chances = {};
     const size_t first = uses * UseMark::kGaps;
@@ -149,7 +150,8 @@ void HitDensity::Learn() {
     }
     // Almost no hits, as in a bulk load, say that these keys are worth little, but not which ages
     // are better. Without this, the oldest keys would stay, because the least is known about them.
-    const double scale = std::min(1.0, 16 * (hits + 1) / (assumed_hits + 1));
+    // More uses never lower the scale, or a pause in the reads would condemn the hot keys.
+    scale = std::clamp(16 * (hits + 1) / (assumed_hits + 1), scale, 1.0);
     for (size_t age = AgeIndex(kYoungTicks); age < kAges; ++age) {
       const Cell& sum = sums[age];
       const double common =
