@@ -329,6 +329,9 @@ class Commands(Spanning):
             self.refused("^OOM", client, "EVAL", TRANSFER, 2, C, NEAR_A, 1)
             self.assertEqual(client.call("EVAL", "return redis.call('sunion', KEYS[1], KEYS[2])[2] and 2", 2, A, B), 2)
         self.assertEqual(self.client.call("DEL", A, B, C, D), 2)
+        # The other leaders learn of the limit later. They must not begin to apply it in the next test.
+        for key in everywhere[::2]:
+            self.eventually(lambda: str(refusal(full, "SET", key, 1))[:3], "OOM")
 
     def test_a_key_does_not_expire_in_the_middle_of_a_script(self) -> None:
         slow = (f"{NOW} local before, began = redis.call('incr', KEYS[1]), now() while now() < began + 150 do end"
