@@ -1,46 +1,107 @@
-// Slots to partitions: N contiguous ranges whose sizes differ by one slot at most.
+// Which partition owns each slot, and which slots are about to change their owner
+// (docs/internals/slots.md).
 #pragma once
 
 #include <cassert>
 #include <cstdint>
+#include <memory>
+#include <optional>
+#include <vector>
 
+#include "discovery/slot_set.h"
 #include "discovery/slots.h"
 
 namespace discovery {
 
-// A value; copy it freely. The number of partitions is fixed when the cluster is created.
+// Numbers the changes of a map. A partition's epoch is that of the last move that has changed its
+// slots, or 0. So two maps that agree on a partition's epoch agree on its slots.
+using SlotEpoch = uint32_t;
+
+struct SlotMove {
+  SlotEpoch epoch = 0;
+  uint32_t from = 0;
+  uint32_t to = 0;
+  SlotSet slots = {};
+  bool operator==(const SlotMove&) const = default;
+};
+
+// A value that is cheap to copy. Partition ids have no gaps: a new partition takes the next id, and
+// only the last one is retired. References that it returns are valid until it changes.
 class PartitionMap {
  public:
+  struct Share {
+    SlotEpoch epoch = 0;
+    SlotSet slots = {};
+    bool operator==(const Share&) const = default;
+  };
+  // Everything that a map consists of.
+  struct Contents {
+    std::vector<Share> shares = {};  // By id. Retired partitions keep theirs, without slots.
+    uint32_t groups = 0;
+    SlotEpoch last_epoch = 0;
+    std::vector<SlotMove> moves = {};
+    bool operator==(const Contents&) const = default;
+  };
+
+  // The map of a new cluster: contiguous ranges whose sizes differ by one slot at most.
   // `partitions` is between 1 and kSlots.
-  explicit constexpr PartitionMap(uint32_t partitions) : partitions_(partitions) {
-    assert(partitions >= 1);
-    assert(partitions <= kSlots);
+  explicit PartitionMap(uint32_t partitions = 1);
+  // Returns nullopt unless each slot has one owner and the moves are possible.
+  static std::optional<PartitionMap> From(Contents contents);
+  const Contents& contents() const { return table_->contents; }
+  bool operator==(const PartitionMap& other) const {
+    return table_ == other.table_ || contents() == other.contents();
   }
 
-  constexpr uint32_t partitions() const { return partitions_; }
-
-  constexpr uint32_t PartitionOf(uint16_t slot) const {
+  uint32_t PartitionOf(uint16_t slot) const {
     assert(slot < kSlots);
-    return slot * partitions_ / kSlots;  // A multiplication and a shift.
+    return owners_[slot];
+  }
+  // The partitions from this id on own no slots.
+  uint32_t partitions() const { return partitions_; }
+  // Also counts those that wait for their first slots, or for their retirement.
+  uint32_t groups() const { return contents().groups; }
+  bool IsRetired(uint32_t partition) const {
+    return partition >= groups() && partition < contents().shares.size();
   }
 
-  constexpr uint16_t FirstSlot(uint32_t partition) const {
-    assert(partition < partitions_);
-    return static_cast<uint16_t>(Begin(partition));
-  }
+  // These four accept any id.
+  const SlotSet& SlotsOf(uint32_t partition) const { return ShareOf(partition).slots; }
+  SlotEpoch EpochOf(uint32_t partition) const { return ShareOf(partition).epoch; }
+  uint16_t FirstSlot(uint32_t partition) const;  // 0 if it has none.
+  uint16_t LastSlot(uint32_t partition) const;   // Likewise. Slots in between may belong to others.
 
-  constexpr uint16_t LastSlot(uint32_t partition) const {
-    assert(partition < partitions_);
-    return static_cast<uint16_t>(Begin(partition + 1) - 1);
-  }
+  // Rises whenever a slot changes its owner.
+  uint64_t version() const { return version_; }
+  // Rises with each planned move and each new group. 0: the map is that of a new cluster.
+  SlotEpoch last_epoch() const { return contents().last_epoch; }
+  // The planned moves that are not complete. A partition takes part in one at most.
+  const std::vector<SlotMove>& moves() const { return contents().moves; }
+  const SlotMove* MoveOf(uint32_t partition) const;
+
+  uint32_t AddGroup();     // Returns its id.
+  void RetireLastGroup();  // It must have neither slots nor a move.
+  // `from` must own the slots, and both partitions must be free of moves.
+  SlotEpoch Plan(uint32_t from, uint32_t to, SlotSet slots);
+  bool Complete(SlotEpoch epoch);  // Returns false if no such move is planned.
 
  private:
-  // The least slot s for which s * partitions / kSlots reaches `partition`.
-  constexpr uint32_t Begin(uint32_t partition) const {
-    return (partition * kSlots + partitions_ - 1) / partitions_;
-  }
+  struct Table {
+    Contents contents;
+    std::vector<uint16_t> owners;
+    Share nothing = {};
+  };
 
-  uint32_t partitions_;
+  const Share& ShareOf(uint32_t partition) const {
+    const std::vector<Share>& shares = contents().shares;
+    return partition < shares.size() ? shares[partition] : table_->nothing;
+  }
+  void Set(Contents contents);
+
+  std::shared_ptr<const Table> table_;
+  const uint16_t* owners_ = nullptr;  // These follow from table_, and each command reads them.
+  uint32_t partitions_ = 0;
+  uint64_t version_ = 0;
 };
 
 }  // namespace discovery

@@ -69,8 +69,8 @@ ShardReport ReportOf(Shard& shard, ReportKind kind) {
     for (const int index : keyspace.databases_in_use()) {
       const storage::Database& database = keyspace.database(index);
       if (database.size() == 0) continue;
-      report.databases[index].keys += database.size() - database.hidden_size();
-      report.databases[index].expiring += database.expiring_size() - database.hidden_size();
+      report.databases[index].keys += database.Visible().keys;
+      report.databases[index].expiring += database.Visible().expiring;
     }
   }
   report.commands = shard.command_stats().before_reset();

@@ -103,7 +103,7 @@ MemoryReport DescribeMemory(Shard& shard) {
       const storage::Database& database = keyspace.database(index);
       if (database.size() == 0 || !HasSlots(*host)) continue;
       MemoryReport::DatabaseTables& sum = report.databases[index];
-      sum.keys += database.size() - database.hidden_size();
+      sum.keys += database.Visible().keys;
       // Both tables are of one kind, so divide their bytes by their numbers of entries.
       const uint64_t expires = database.table_bytes() * database.expiring_size() /
                                (database.size() + database.expiring_size());

@@ -34,6 +34,7 @@ uint64_t Call::Random() {
 
 bool Call::IsExpired(const storage::Item& item) const {
   if (environment_.applying) return item.hidden();  // A key lives until the log says otherwise.
+  if (context_.keyspace.IsForeign(item.key())) return true;
   const int64_t deadline_ms = item.expire_at_ms();
   return deadline_ms != storage::kNoExpiry && deadline_ms <= now_ms;
 }

@@ -192,7 +192,7 @@ class Call {
   // Sets whether later lookups count as hits or misses for INFO and notifications. It is initially
   // on for read-only commands.
   void set_reads(bool reads) { reads_ = reads && environment_.counts != nullptr; }
-  // Scans use this to skip expired items. While applying, only hidden ones are.
+  // Scans use this to skip expired and foreign items. While applying, only hidden ones count.
   bool IsExpired(const storage::Item& item) const;
 
   // The result of a lookup for one type. If the key holds another type, the lookup replies

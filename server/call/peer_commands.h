@@ -60,6 +60,10 @@ inline constexpr Command kTransactionRead = {
 inline constexpr Command kTransactionWrite = {
     "transaction.write", 2, kMayWrite | kInternal, {}, RefuseStep, nullptr, "", "", ""};
 
+// Carries a SlotChunk.
+inline constexpr Command kSlotChunk = {
+    "slots.chunk", 2, kMayWrite | kInternal, {}, RefuseStep, nullptr, "", "", ""};
+
 inline bool IsTransactionStep(const Command& command) {
   return &command == &kTransactionRead || &command == &kTransactionWrite;
 }
@@ -73,8 +77,9 @@ inline const Command* FindProbeCommand(std::string_view name) {
 }
 
 inline const Command* FindPeerCommand(std::string_view name) {
-  for (const Command* command : {&kDatabasesInfo, &kDescribeObject, &kDigestValue, &kFence,
-                                 &kAwaitKeys, &kSweepTag, &kTransactionRead, &kTransactionWrite}) {
+  for (const Command* command :
+       {&kDatabasesInfo, &kDescribeObject, &kDigestValue, &kFence, &kAwaitKeys, &kSweepTag,
+        &kTransactionRead, &kTransactionWrite, &kSlotChunk}) {
     if (command->name == name) return command;
   }
   return nullptr;

@@ -9,14 +9,43 @@
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
 #include "server/call/ticks.h"
+#include "server/commands/api/rerouting.h"
 #include "server/partition/errors.h"
 #include "server/partition/partition_call.h"
+#include "server/transaction/key_split.h"
 #include "server/transaction/merge_replies.h"
 
 namespace server {
 namespace {
 
-using Answer = std::function<void(std::string)>;
+struct CommandPart {
+  uint32_t partition = 0;
+  Deferred command;  // RunParts sets its answer.
+};
+
+// `join` gets the replies in the order of the parts.
+void RunParts(Services& services, std::vector<CommandPart> parts, const OnOutcome& answer,
+              std::function<std::string(std::vector<std::string> replies)> join) {
+  struct Gathering {
+    std::vector<std::string> replies;
+    size_t missing;
+    OnOutcome answer;
+    std::function<std::string(std::vector<std::string>)> join;
+    bool is_misrouted = false;
+  };
+  const auto all = std::make_shared<Gathering>(
+      Gathering{std::vector<std::string>(parts.size()), parts.size(), answer, std::move(join)});
+  for (size_t i = 0; i < parts.size(); ++i) {
+    parts[i].command.answer = [all, i](Outcome outcome) {
+      all->is_misrouted = all->is_misrouted || outcome.status == Outcome::Status::kMisrouted;
+      all->replies[i] = std::move(outcome.reply);
+      if (--all->missing > 0) return;
+      all->answer(all->is_misrouted ? Outcome::Misrouted()
+                                    : Outcome::Recognize(all->join(std::move(all->replies))));
+    };
+    SubmitByMap(services, parts[i].partition, std::move(parts[i].command));
+  }
+}
 
 constexpr int kScanPartitionBits = 14;
 static_assert(discovery::kSlots <= 1 << kScanPartitionBits);
@@ -25,7 +54,7 @@ static_assert(discovery::kSlots <= 1 << kScanPartitionBits);
 std::vector<uint32_t> AskedPartitions(const Services& services, const Caller& caller) {
   const Topology& topology = *services.topology();
   std::vector<uint32_t> asked;
-  for (uint32_t id = 0; id < topology.partitions.size(); ++id) {
+  for (uint32_t id = 0; id < services.state.partitions() && id < topology.partitions.size(); ++id) {
     const bool led = topology.partitions[id].leader == topology.self;
     if (led || caller.IsForwarded(services.settings().forwards())) asked.push_back(id);
   }
@@ -54,7 +83,7 @@ std::string RewriteScanReply(std::string_view reply, uint32_t partition,
   return ScanReply(0, elements);
 }
 
-void Scan(Services& services, PartitionCall call, Answer answer) {
+void Scan(Services& services, PartitionCall call, const OnOutcome& answer) {
   std::vector<std::string>& args = call.steps.front().args;
   const std::vector<uint32_t> asked = AskedPartitions(services, call.caller);
   const uint32_t partitions = services.state.partitions();
@@ -68,14 +97,13 @@ void Scan(Services& services, PartitionCall call, Answer answer) {
       break;
     }
   }
-  if (cursor && partition == partitions) return answer(ScanReply(0, "*0\r\n"));
+  if (cursor && partition == partitions) return answer(Outcome::Replied(ScanReply(0, "*0\r\n")));
   if (cursor) args[1] = std::to_string(partition == at.partition ? at.inner : 0);
   if (partition == partitions) partition = 0;  // Any partition can refuse the malformed cursor.
-  Deferred deferred = DeferredOf(std::move(call), /*slot=*/0);
-  deferred.answer = [partition, asked, partitions, answer](const Outcome& outcome) {
-    answer(RewriteScanReply(outcome.reply, partition, asked, partitions));
-  };
-  services.partitions.Submit(partition, std::move(deferred));
+  RunParts(services, {{partition, DeferredOf(std::move(call), /*slot=*/0)}}, answer,
+           [partition, asked, partitions](const std::vector<std::string>& replies) {
+             return RewriteScanReply(replies[0], partition, asked, partitions);
+           });
 }
 
 // Repeating a partial swap cannot complete it, so it starts only if every leader can take part.
@@ -89,19 +117,27 @@ std::string_view WhyNoSwap(const Topology& topology) {
   return {};
 }
 
-void SwapDatabases(Services& services, const PartitionCall& call, const Answer& answer) {
+void SwapDatabases(Services& services, const PartitionCall& call, const OnOutcome& answer) {
   const std::string_view why = WhyNoSwap(*services.topology());
-  if (!why.empty()) return answer(commands::ErrorReply(why));
+  if (!why.empty()) return answer(Outcome::Recognize(commands::ErrorReply(why)));
   Deferred swap = DeferredOf(call, /*slot=*/0);
   swap.caller.forwards = true;
   std::vector<CommandPart> parts;
   for (uint32_t partition = 0; partition < services.state.partitions(); ++partition) {
     parts.push_back({partition, swap});
   }
-  RunParts(services, std::move(parts),
-           [command = swap.command, answer](const std::vector<std::string>& replies) {
-             answer(MergeReplies(*command, replies));
+  RunParts(services, std::move(parts), answer,
+           [command = swap.command](const std::vector<std::string>& replies) {
+             return MergeReplies(*command, replies);
            });
+}
+
+// A node without keys answers as an empty one.
+std::string ReplyWithoutKeys(const Command& command, int resp_version) {
+  if (command.verb() == Verb::kCountKeys) return ":0\r\n";
+  if (command.verb() == Verb::kListKeys) return "*0\r\n";
+  if (command.verb() == Verb::kPickKey) return resp_version == 3 ? "_\r\n" : "$-1\r\n";
+  return "+OK\r\n";
 }
 
 }  // namespace
@@ -119,48 +155,41 @@ ScanCursor ScanCursor::Decode(uint64_t cursor, uint32_t partitions) {
           .partition = static_cast<uint32_t>(cursor % partitions)};
 }
 
-void RunParts(Services& services, std::vector<CommandPart> parts,
-              std::function<void(std::vector<std::string> replies)> done) {
-  struct Gathering {
-    std::vector<std::string> replies;
-    size_t missing;
-    std::function<void(std::vector<std::string>)> done;
-  };
-  auto gathering = std::make_shared<Gathering>(
-      Gathering{std::vector<std::string>(parts.size()), parts.size(), std::move(done)});
-  for (size_t i = 0; i < parts.size(); ++i) {
-    parts[i].command.answer = [gathering, i](Outcome outcome) {
-      gathering->replies[i] = std::move(outcome.reply);
-      if (--gathering->missing == 0) gathering->done(std::move(gathering->replies));
-    };
-    services.partitions.Submit(parts[i].partition, std::move(parts[i].command));
+void RunKeyByKey(Services& services, const PartitionCall& call, const OnOutcome& answer) {
+  const PartitionCall::Step& step = call.steps.front();
+  const std::vector<std::string_view> args = step.views();
+  std::vector<CommandPart> parts;
+  std::vector<std::vector<size_t>> positions;
+  for (KeyPart& part : SplitKeys(*step.command, args, services.state.partition_map)) {
+    PartitionCall its = CallOf(*step.command, part.args, step.database, call.caller.resp_version);
+    SetCaller(its, call.caller, /*may_span=*/false);
+    parts.push_back({part.partition, DeferredOf(std::move(its), /*slot=*/0)});
+    positions.push_back(std::move(part.positions));
   }
+  RunParts(services, std::move(parts), answer,
+           [command = step.command, positions = std::move(positions)](const auto& replies) {
+             return JoinReplies(*command, positions, replies);
+           });
 }
 
-void FanOut(Services& services, PartitionCall call, Answer answer) {
+void FanOut(Services& services, PartitionCall call, const OnOutcome& answer) {
   const Command& command = *call.steps.front().command;
-  if (command.verb() == Verb::kScanKeys) return Scan(services, std::move(call), std::move(answer));
+  if (command.verb() == Verb::kScanKeys) return Scan(services, std::move(call), answer);
   if (command.verb() == Verb::kSwapDatabases) return SwapDatabases(services, call, answer);
   const std::vector<uint32_t> asked = AskedPartitions(services, call.caller);
-  if (asked.empty()) {
-    // A node without keys answers as an empty one.
-    if (command.verb() == Verb::kCountKeys) return answer(":0\r\n");
-    if (command.verb() == Verb::kListKeys) return answer("*0\r\n");
-    if (command.verb() == Verb::kPickKey)
-      return answer(call.caller.resp_version == 3 ? "_\r\n" : "$-1\r\n");
-    return answer("+OK\r\n");
-  }
+  if (asked.empty())
+    return answer(Outcome::Replied(ReplyWithoutKeys(command, call.caller.resp_version)));
   std::vector<CommandPart> parts;
   for (const uint32_t partition : asked) {
     parts.push_back({partition, DeferredOf(call, /*slot=*/0)});
   }
-  RunParts(services, std::move(parts),
-           [&command, answer,
+  RunParts(services, std::move(parts), answer,
+           [&command,
             seed = services.state.monotonic_ns ^ ReadTicks()](std::vector<std::string> replies) {
              // The first reply with a key wins, so RANDOMKEY shuffles them.
              if (command.verb() == Verb::kPickKey)
                std::ranges::shuffle(replies, std::mt19937_64(seed));
-             answer(MergeReplies(command, replies));
+             return MergeReplies(command, replies);
            });
 }
 

@@ -14,7 +14,11 @@ namespace server {
 
 // Runs DBSIZE, KEYS, SCAN, RANDOMKEY, FLUSHALL or FLUSHDB on each partition that this node leads,
 // as Redis Cluster does, or on all if it forwards. SWAPDB always runs on all. `call` has one step.
-void FanOut(Services& services, PartitionCall call, std::function<void(std::string reply)> answer);
+// If any part is misrouted, so is the whole.
+void FanOut(Services& services, PartitionCall call, const OnOutcome& answer);
+
+// Runs a kEachKey command in each of its partitions, not atomically. `call` has one step.
+void RunKeyByKey(Services& services, const PartitionCall& call, const OnOutcome& answer);
 
 // Where a scan of a cluster continues. Its number is below 2^53, because clients keep it in a
 // double.
@@ -26,14 +30,5 @@ struct ScanCursor {
   uint64_t Encode(uint32_t partitions) const;
   static ScanCursor Decode(uint64_t cursor, uint32_t partitions);
 };
-
-struct CommandPart {
-  uint32_t partition = 0;
-  Deferred command;  // RunParts sets its answer.
-};
-
-// `done` gets the replies in the order of the parts.
-void RunParts(Services& services, std::vector<CommandPart> parts,
-              std::function<void(std::vector<std::string> replies)> done);
 
 }  // namespace server

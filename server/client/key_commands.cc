@@ -8,6 +8,7 @@
 #include "server/client/fan_out.h"
 #include "server/client/keyless_script.h"
 #include "server/client/transaction_plan.h"
+#include "server/commands/api/rerouting.h"
 #include "server/partition/command_batch.h"
 #include "server/partition/partition_call.h"
 #include "server/partition/refusals.h"
@@ -273,7 +274,7 @@ DispatchOutcome KeyCommands::Fail(std::string_view error) {
 
 DispatchOutcome KeyCommands::RunLater(const PreparedCommand& prepared, const Destination& to) {
   const Command& command = *prepared.command;
-  Deferred deferred = DeferredOf(CallFor(command, prepared.parsed.args), to.slot);
+  Deferred deferred = DeferredOf(CallFor(command, prepared.parsed.args, to.partition), to.slot);
   deferred.answer = replies_.Defer(command, deferred.call);
   Submit(to, std::move(deferred));
   return DispatchOutcome::kSubmitted;
@@ -299,9 +300,8 @@ void KeyCommands::Submit(const Destination& to, Deferred command) {
 }
 
 DispatchOutcome KeyCommands::RunBlocking(const Command& command, Args args, const Destination& to) {
-  PartitionCall call = CallFor(command, args);
-  if (state_.clustered() && Forwards(state_, session_))
-    call.began_ms = static_cast<int64_t>(state_.time.monotonic_ms);
+  PartitionCall call = CallFor(command, args, to.partition);
+  if (state_.clustered()) call.began_ms = static_cast<int64_t>(state_.time.monotonic_ms);
   Deferred deferred = DeferredOf(std::move(call), to.slot);
   session_.key_wait = deferred.wait = std::make_shared<KeyWait>();
   // A client that may have left gets one attempt. An element that it waited for would be lost.
@@ -313,8 +313,16 @@ DispatchOutcome KeyCommands::RunBlocking(const Command& command, Args args, cons
 
 void KeyCommands::SubmitBlocking(const Destination& to, const Deferred& command) {
   Deferred attempt = command;
-  attempt.answer = status_.lifetime().Guard([this, to, command](Outcome outcome) {
-    if (!command.call->began_ms || outcome.status != Outcome::Status::kRoleChanged)
+  const uint64_t version = state_.partition_map.version();
+  attempt.answer = status_.lifetime().Guard([this, to, command, version](Outcome outcome) {
+    if (outcome.status == Outcome::Status::kMisrouted) {
+      return AwaitNextMap(context_.services, version,
+                          status_.lifetime().Guard([this, to, command](bool changed) {
+                            changed ? SubmitBlocking(to, command)
+                                    : replies_.OnUnblocked(*command.call, Outcome::WithoutMap());
+                          }));
+    }
+    if (!command.caller.any_slot || outcome.status != Outcome::Status::kRoleChanged)
       return replies_.OnUnblocked(*command.call, std::move(outcome));
     // The command waits at the next leader, once the partition has finished changing its role.
     context_.services.scheduler.Defer(
@@ -326,27 +334,28 @@ void KeyCommands::SubmitBlocking(const Destination& to, const Deferred& command)
 DispatchOutcome KeyCommands::RunWithoutKeys(const Command& script, Args args,
                                             const Destination& to) {
   NoteSubmitted(script, to.partition);
-  Deferred deferred = DeferredOf(CallFor(script, args), to.slot);
-  deferred.answer = replies_.Defer(script, deferred.call);
-  RunKeylessScript(context_.services, deferred, to.partition);
+  const Deferred deferred = DeferredOf(CallFor(script, args, to.partition), to.slot);
+  const auto attempt = [&services = context_.services, deferred](OnOutcome answer) {
+    Deferred copy = deferred;
+    copy.answer = std::move(answer);
+    RunKeylessScript(services, copy, services.state.partition_map.PartitionOf(copy.slot));
+  };
+  UntilRouted(context_.services, attempt, replies_.Defer(script, deferred.call));
   // The script may move to another partition, where later commands must not arrive first.
   if (replies_.awaited() > 0) status_.Add(Hold::kDrain);
   return DispatchOutcome::kSubmitted;
 }
 
 DispatchOutcome KeyCommands::RunByKey(const Command& command, Args args) {
-  std::vector<CommandPart> parts;
-  std::vector<std::vector<size_t>> positions;
-  for (KeyPart& part : SplitKeys(command, args, state_.partition_map)) {
-    NoteSubmitted(command, part.partition);
-    parts.push_back({part.partition, DeferredOf(CallFor(command, part.args), /*slot=*/0)});
-    positions.push_back(std::move(part.positions));
+  if (MayChangeKeys(command)) {
+    for (const KeyPart& part : SplitKeys(command, args, state_.partition_map))
+      NoteSubmitted(command, part.partition);
   }
-  RunParts(context_.services, std::move(parts),
-           [&command, positions = std::move(positions),
-            answer = replies_.Defer(command)](const std::vector<std::string>& replies) {
-             answer(Outcome::Recognize(JoinReplies(command, positions, replies)));
-           });
+  const auto attempt = [&services = context_.services,
+                        call = CallFor(command, args, /*partition=*/0)](const OnOutcome& answer) {
+    RunKeyByKey(services, call, answer);
+  };
+  UntilRouted(context_.services, attempt, replies_.Defer(command));
   return DispatchOutcome::kSubmitted;
 }
 
@@ -361,15 +370,19 @@ DispatchOutcome KeyCommands::RunOnAllPartitions(const Command& command, Args arg
   call.caller.redirects = session_.origin.redis_cluster ||
                           (command.verb() == Verb::kCountKeys && session_.expects.own_keys);
   const OnOutcome answer = replies_.Defer(command, std::make_shared<const PartitionCall>(call));
-  FanOut(context_.services, std::move(call),
-         [answer](std::string reply) { answer(Outcome::Recognize(std::move(reply))); });
+  const auto attempt = [&services = context_.services, call = std::move(call)](
+                           const OnOutcome& done) { FanOut(services, call, done); };
+  UntilRouted(context_.services, attempt, answer);
+  // A repetition must not follow the client's later commands.
+  if (state_.features.Has(Feature::kSlots) && replies_.awaited() > 0) status_.Add(Hold::kDrain);
   return DispatchOutcome::kSubmitted;
 }
 
-PartitionCall KeyCommands::CallFor(const Command& command, Args args) const {
+PartitionCall KeyCommands::CallFor(const Command& command, Args args, uint32_t partition) const {
   PartitionCall call = CallOf(command, args, session_.database, session_.resp_version);
   SetCaller(call, CallerOf(state_, session_, MayReadStale(command)),
             MaySpan(state_, ScopeOf(state_, session_)));
+  call.caller.slot_epoch = state_.partition_map.EpochOf(partition);
   return call;
 }
 

@@ -65,7 +65,7 @@ class KeyCommands {
   DispatchOutcome RunByKey(const Command& command, Args args);
   DispatchOutcome RunOnAllPartitions(const Command& command, Args args);
   DispatchOutcome RunAcross(const PreparedCommand& prepared, const Destination& to);
-  PartitionCall CallFor(const Command& command, Args args) const;
+  PartitionCall CallFor(const Command& command, Args args, uint32_t partition) const;
   void NoteSubmitted(const Command& command, uint32_t partition);
 
   const SessionContext& context_;

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "server/commands/api/rerouting.h"
 #include "server/partition/partition_call.h"
 
 namespace server {
@@ -29,7 +30,7 @@ void RunKeylessScript(Services& services, const Deferred& script, uint32_t parti
     again.slot = **wanted;
     RunKeylessScript(services, again, next, moves_left - 1);
   };
-  services.partitions.Submit(partition, std::move(attempt));
+  SubmitByMap(services, partition, std::move(attempt));
 }
 
 }  // namespace server

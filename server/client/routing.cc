@@ -2,6 +2,7 @@
 
 #include "server/call/key_positions.h"
 #include "server/partition/errors.h"
+#include "server/partition/partition_call.h"
 
 namespace server {
 
@@ -57,6 +58,33 @@ Route RouteOf(const ShardState& state, const HostTable& hosts, const Session& se
   return {!to->has_keys && scope != KeyScope::kAll ? Route::Kind::kKeylessScript
                                                    : Route::Kind::kPartition,
           *to};
+}
+
+std::optional<Destination> Reroute(const ShardState& state, const HostTable& hosts,
+                                   const Session& session, Destination before, Deferred& command) {
+  const discovery::PartitionMap& map = state.partition_map;
+  const KeyScope scope = ScopeOf(state, session);
+  Destination to = before;
+  if (command.call) {
+    to = {};
+    PartitionCall call = *command.call;
+    for (const PartitionCall::Step& step : call.steps) {
+      if (step.command == nullptr) continue;
+      const auto its = DestinationOf(state, hosts, scope, *step.command, step.views());
+      if (!its || (step.command->Has(kAllKeys) && scope == KeyScope::kSlot)) return std::nullopt;
+      const bool spans = to.spans || its->spans ||
+                         (to.has_keys && its->has_keys && its->partition != to.partition);
+      if (!to.has_keys) to = *its;
+      to.spans = spans;
+    }
+    call.may_span = MaySpan(state, scope) && call.has_script();
+    command.call = std::make_shared<const PartitionCall>(std::move(call));
+  }
+  to.partition = to.has_keys ? map.PartitionOf(to.slot) : OwnPartition(state, hosts);
+  if (to.spans && !MaySpan(state, scope)) return std::nullopt;
+  command.slot = to.slot;
+  SetSlotEpoch(command, map.EpochOf(to.partition));
+  return to;
 }
 
 std::string_view ClusterRefusal(const ShardState& state, const Session& session,

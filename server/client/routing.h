@@ -94,6 +94,11 @@ std::optional<Destination> DestinationOf(const ShardState& state, const HostTabl
 Route RouteOf(const ShardState& state, const HostTable& hosts, const Session& session,
               const Command& command, Args args);
 
+// Routes a command again, whose partition has had other slots. It sets the command's epoch. Returns
+// nullopt if its keys may no longer be combined.
+std::optional<Destination> Reroute(const ShardState& state, const HostTable& hosts,
+                                   const Session& session, Destination before, Deferred& command);
+
 // The error for a command while the cluster is unformed or down; empty if it may run.
 std::string_view ClusterRefusal(const ShardState& state, const Session& session,
                                 const Command& command);

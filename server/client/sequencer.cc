@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "resp/reply_size.h"
+#include "server/commands/api/rerouting.h"
 #include "server/partition/partition_call.h"
 #include "server/transaction/coordinator.h"
 
@@ -26,6 +27,8 @@ bool IsUndoableScript(const Deferred& command) {
   return command.call && command.call->may_span && !command.call->transaction;
 }
 
+Outcome CrossSlotOutcome() { return Outcome::Of(Outcome::Status::kRefused, kCrossSlotError); }
+
 }  // namespace
 
 bool Sequencer::orders_all() const {
@@ -41,7 +44,7 @@ bool Sequencer::HasEarlier(size_t own_reservations) const {
 }
 
 bool Sequencer::MayStart(const Destination& to, bool stale, size_t own_reservations) {
-  if (exclusive_ > 0) return false;
+  if (exclusive_ > 0 || AwaitsMisrouted()) return false;
   if (to.spans) return !HasEarlier(own_reservations);
   if (stale || to.partition == partition_) return true;
   if (HasEarlier(own_reservations) && orders_all()) return false;
@@ -112,14 +115,71 @@ void Sequencer::Add(const Destination& to, Deferred command) {
                         CommandRun::Fits(*command.command, command.bytes);
   plain_calls_ = is_plain ? plain_calls_ + 1 : 0;
   const size_t reservations = command.wait ? 0 : 1;
-  if (waiting_.empty() && MayStart(to, IsStaleRead(command), reservations))
-    return Start({to, std::move(command)});
-  waiting_.push_back({.call = {to, std::move(command)}});
+  WaitingCall call{to, std::move(command)};
+  if (!FollowMap(call)) return call.command.answer(CrossSlotOutcome());
+  if (waiting_.empty() && MayStart(call.to, IsStaleRead(call.command), reservations))
+    return Start(std::move(call));
+  waiting_.push_back({.call = std::move(call)});
   reserved_ += reservations;
   status_.Activate();  // EXEC may come after the replies to WATCH, and then no other event follows.
 }
 
+// Returns false if the call's keys may no longer be combined.
+bool Sequencer::FollowMap(WaitingCall& call) {
+  if (call.to.spans || call.command.caller.slot_epoch == map().EpochOf(call.to.partition))
+    return true;
+  const auto to = Reroute(context_.state, context_.hosts, session_, call.to, call.command);
+  if (!to) return false;
+  call.to = *to;
+  if (!to->spans && MayChangeKeys(*call.command.command)) writes_.Note(to->partition, 0);
+  return true;
+}
+
+void Sequencer::Send(WaitingCall call) {
+  const uint32_t partition = call.to.partition;
+  if (call.command.wait || !context_.state.clustered())
+    return context_.services.partitions.Submit(partition, std::move(call.command));
+  OnOutcome answer = std::exchange(call.command.answer, nullptr);
+  Deferred attempt = call.command;
+  call.command.answer = std::move(answer);
+  ++sent_;
+  attempt.answer = [this, alive = status_.lifetime().token(), number = ++last_sent_,
+                    kept = std::make_shared<WaitingCall>(std::move(call))](Outcome outcome) {
+    if (alive && outcome.status == Outcome::Status::kMisrouted)
+      return OnMisrouted(number, std::move(*kept));
+    if (alive && --sent_ == misrouted_.size() && !(misrouted_.empty() && waiting_.empty()))
+      status_.Activate();
+    kept->command.answer(std::move(outcome));
+  };
+  context_.services.partitions.Submit(partition, std::move(attempt));
+}
+
+// The call must count in sent_.
+void Sequencer::OnMisrouted(uint64_t number, WaitingCall call) {
+  if (misrouted_.empty()) {
+    AwaitNextMap(context_.services, sent_version_, status_.lifetime().Guard([this](bool changed) {
+      lacks_map_ = !changed && !misrouted_.empty();
+      status_.Activate();
+    }));
+  }
+  misrouted_.emplace(number, std::move(call));
+  status_.Activate();
+}
+
+void Sequencer::ResendMisrouted() {
+  if (misrouted_.size() < sent_ || (map().version() == sent_version_ && !lacks_map_)) return;
+  auto calls = std::exchange(misrouted_, {});
+  sent_ = 0;
+  if (std::exchange(lacks_map_, false)) {
+    for (const auto& [number, call] : calls) call.command.answer(Outcome::WithoutMap());
+  } else {
+    for (auto last = calls.rbegin(); last != calls.rend(); ++last) PutBack(std::move(last->second));
+  }
+}
+
 void Sequencer::Continue(bool output_is_full) {
+  if (!misrouted_.empty()) [[unlikely]]
+    ResendMisrouted();
   while (!waiting_.empty() && !status_.closed()) {
     (void)replies_.queue().Ready();  // Opens the gates that have committed.
     Waiting& first = waiting_.front();
@@ -129,6 +189,10 @@ void Sequencer::Continue(bool output_is_full) {
       const bool waits = ignores_gates ? replies_.awaited() > reserved_ : HasEarlier(reserved_);
       if (exclusive_ == 0 && !output_is_full && !waits) StartRound(first);
       return;
+    }
+    if (!FollowMap(first.call)) {
+      TakeFirstCall().command.answer(CrossSlotOutcome());
+      continue;
     }
     if (!MayStart(first.call.to, IsStaleRead(first.call.command), reserved_)) return;
     WaitingCall call = TakeFirstCall();
@@ -177,8 +241,8 @@ void Sequencer::PutBack(WaitingCall call) {
 void Sequencer::Start(WaitingCall call) {
   Deferred& command = call.command;
   if (call.to.spans) return StartAcross(std::move(command));
-  if (command.call && command.call->may_span) return StartScript(call.to, std::move(command));
-  context_.services.partitions.Submit(call.to.partition, std::move(command));
+  sent_version_ = map().version();
+  command.call&& command.call->may_span ? StartScript(std::move(call)) : Send(std::move(call));
 }
 
 void Sequencer::StartAcross(Deferred command) {
@@ -196,22 +260,27 @@ void Sequencer::StartAcross(Deferred command) {
 
 // A script may turn out to need other partitions, or to meet a lock, and then starts again. Later
 // commands wait for that.
-void Sequencer::StartScript(const Destination& to, Deferred script) {
+void Sequencer::StartScript(WaitingCall script) {
   ++exclusive_;
-  script.answer = status_.lifetime().Guard(
-      [=, this, call = script.call, answer = std::move(script.answer)](Outcome outcome) {
-        --exclusive_;
-        if (outcome.status != Outcome::Status::kSpans) return answer(std::move(outcome));
-        Destination next{.spans = true};
-        if (outcome.slot && !to.has_keys) {
-          next = {context_.state.partition_map.PartitionOf(*outcome.slot), *outcome.slot, true};
-          writes_.Note(next.partition, 0);
-        }
-        Deferred again = DeferredOf(*call, next.slot);
-        again.answer = answer;
-        PutBack({next, std::move(again)});
-      });
-  context_.services.partitions.Submit(to.partition, std::move(script));
+  const uint32_t partition = script.to.partition;
+  Deferred attempt = script.command;
+  attempt.answer = status_.lifetime().Guard([this, script = std::move(script)](Outcome outcome) {
+    --exclusive_;
+    if (outcome.status == Outcome::Status::kMisrouted) {
+      ++sent_;
+      return OnMisrouted(++last_sent_, script);
+    }
+    if (outcome.status != Outcome::Status::kSpans) return script.command.answer(std::move(outcome));
+    WaitingCall again{{.spans = true}, script.command};
+    if (outcome.slot && !script.to.has_keys) {
+      again.to = {map().PartitionOf(*outcome.slot), *outcome.slot, true};
+      again.command.slot = *outcome.slot;
+      SetSlotEpoch(again.command, map().EpochOf(again.to.partition));
+      writes_.Note(again.to.partition, 0);
+    }
+    PutBack(std::move(again));
+  });
+  context_.services.partitions.Submit(partition, std::move(attempt));
 }
 
 // Whether the first waiting command is a script that can share a call with this one.
@@ -246,12 +315,18 @@ void Sequencer::StartScripts(WaitingCall first) {
         OnScriptsEnded(scripts, outcome);
       });
   ++exclusive_;
+  sent_version_ = map().version();
   context_.services.partitions.Submit(to.partition, std::move(all));
 }
 
 void Sequencer::OnScriptsEnded(std::vector<WaitingCall> scripts, const Outcome& outcome) {
   using enum Outcome::Status;
   --exclusive_;
+  if (outcome.status == kMisrouted) {
+    sent_ += scripts.size();
+    for (WaitingCall& script : scripts) OnMisrouted(++last_sent_, std::move(script));
+    return;
+  }
   std::vector<Outcome> outcomes;
   if (outcome.status == kReplied && !outcome.is_error()) {
     std::string_view rest = outcome.reply;

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <list>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -23,7 +24,7 @@ class Sequencer {
       : context_(context), session_(session), status_(status), replies_(replies), writes_(writes) {}
 
   // No command waits here, and none runs that later ones must wait for.
-  bool idle() const { return waiting_.empty() && exclusive_ == 0; }
+  bool idle() const { return waiting_.empty() && exclusive_ == 0 && !AwaitsMisrouted(); }
   // Whether the order holds across partitions: pipeline-order connection.
   bool orders_all() const;
 
@@ -56,6 +57,15 @@ class Sequencer {
     bool takes_units() const;
   };
 
+  // Whether earlier calls may come back, and would then have to run before the next command.
+  bool AwaitsMisrouted() const {
+    return sent_ != 0 && (!misrouted_.empty() || sent_version_ != map().version());
+  }
+  const discovery::PartitionMap& map() const { return context_.state.partition_map; }
+  bool FollowMap(WaitingCall& call);
+  void Send(WaitingCall call);
+  void OnMisrouted(uint64_t number, WaitingCall call);
+  void ResendMisrouted();
   bool HasEarlier(size_t own_reservations) const;
   bool MayStart(const Destination& to, bool stale, size_t own_reservations);
   void ReserveInRun(bool stale);
@@ -65,7 +75,7 @@ class Sequencer {
   void PutBack(WaitingCall call);
   void Start(WaitingCall call);
   void StartAcross(Deferred command);
-  void StartScript(const Destination& to, Deferred script);
+  void StartScript(WaitingCall script);
   bool MayPipeline(const WaitingCall& script) const;
   void StartScripts(WaitingCall first);
   void OnScriptsEnded(std::vector<WaitingCall> scripts, const Outcome& outcome);
@@ -81,6 +91,14 @@ class Sequencer {
   size_t exclusive_ = 0;        // Running commands that all later ones must wait for.
   size_t plain_calls_ = 0;      // The last calls, as far as a run could have held them.
   uint32_t partition_ = 0;      // Of the other unanswered commands, if orders_all().
+
+  // The calls that one partition has been sent, other than blocking ones. A partition whose slots
+  // have changed returns a call and all later ones.
+  size_t sent_ = 0;            // Those without a reply, and those in misrouted_.
+  uint64_t sent_version_ = 0;  // Of the map that has routed them.
+  uint64_t last_sent_ = 0;
+  std::map<uint64_t, WaitingCall> misrouted_;  // In the order in which they were sent.
+  bool lacks_map_ = false;                     // The next map has not come in time.
 };
 
 }  // namespace server

@@ -13,6 +13,7 @@
 #include "server/call/access.h"
 #include "server/client/transaction_plan.h"
 #include "server/client/user_checks.h"
+#include "server/commands/api/rerouting.h"
 #include "server/commands/session/session_transaction.h"
 #include "server/partition/partition_call.h"
 #include "server/transaction/command_list.h"
@@ -62,6 +63,7 @@ class Transaction final : public TransactionSession,
   const std::shared_ptr<WatchState> watch_;
   const std::vector<WatchedKey> watched_;
   const std::optional<bool> caching_;
+  const discovery::SlotEpoch slot_epoch_;  // Under which the plan was routed.
   const int database_before_;
   int database_after_ = 0;
 
@@ -85,6 +87,7 @@ Transaction::Transaction(const SessionContext& context, SessionStatus& status,
       watch_(std::exchange(session_.multi.watch, nullptr)),
       watched_(std::exchange(session_.multi.watched, {})),
       caching_(session_.tracking.caching),
+      slot_epoch_(context.state.partition_map.EpochOf(plan_.destination().partition)),
       database_before_(session_.database),
       replies_(plan_.uses_session() ? plan_.size() : 0) {
   session_.multi.Discard();
@@ -159,7 +162,7 @@ void Transaction::CheckAdmission(std::function<void()> proceed) {
   check.answer = [self = shared_from_this(), proceed = std::move(proceed)](Outcome outcome) {
     outcome.reply == commands::OkReply() ? proceed() : self->OnReply(std::move(outcome));
   };
-  context_.services.partitions.Submit(plan_.destination().partition, std::move(check));
+  SubmitToSlot(context_.services, check);
 }
 
 // Runs one command at a time, because each may depend on the one before.
@@ -236,6 +239,7 @@ void Transaction::RunOnPartition() {
   const ShardState& state = context_.state;
   Caller caller = CallerOf(state, session_, stale);
   caller.tracker = session_.tracking.ForReads(caching_);
+  caller.slot_epoch = slot_epoch_;
   SetCaller(call, std::move(caller), !watch_ && MaySpan(state, ScopeOf(state, session_)));
   Deferred deferred = DeferredOf(std::move(call), to.slot);
   deferred.command = strictest;

@@ -55,7 +55,8 @@ std::string_view TransactionPlan::Route(const KeyCommands& keys, KeyScope scope,
     Destination its;
     if (const std::string_view error = keys.Locate(*queued.command, args, its); !error.empty())
       return error;
-    spans = spans || its.spans ||
+    // The command may have been queued while there was one partition.
+    spans = spans || its.spans || (queued.command->Has(kAllKeys) && state_.partitions() > 1) ||
             (to_.has_keys && its.has_keys && !MayCombine(scope, map, its.slot, to_.slot));
     if (!to_.has_keys) to_ = its;
   }

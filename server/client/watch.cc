@@ -8,20 +8,23 @@
 #include <utility>
 
 #include "server/client/routing.h"
+#include "server/commands/api/rerouting.h"
 #include "server/commands/api/services.h"
 #include "server/partition/partition_call.h"
 
 namespace server {
 namespace {
 
-// Answers a WATCH once all its keys are watched.
+// Answers a WATCH once all its keys are watched. A key whose slot has just moved counts as changed,
+// because a second attempt to watch it could follow the client's read.
 struct WatchReply {
   size_t missing = 0;
   std::string error;
   std::function<void(std::string)> answer;
 
   void OnReply(const Outcome& outcome) {
-    if (error.empty() && outcome.is_error()) error = outcome.reply;
+    if (error.empty() && outcome.is_error() && outcome.status != Outcome::Status::kMisrouted)
+      error = outcome.reply;
     if (--missing == 0) answer(error.empty() ? "+OK\r\n" : std::move(error));
   }
 };
@@ -37,7 +40,10 @@ Deferred WatchLocally(const SessionCall& call, const WatchedKey& key,
     resp::Writer(out, 2).Ok();
     return Gate{};
   };
-  deferred.answer = [result](const Outcome& outcome) { result->OnReply(outcome); };
+  deferred.answer = [result, watch = call.session.multi.watch](const Outcome& outcome) {
+    if (outcome.status == Outcome::Status::kMisrouted) watch->dirty.store(true);
+    result->OnReply(outcome);
+  };
   return deferred;
 }
 
@@ -53,7 +59,9 @@ Deferred WatchOnLeader(const SessionCall& call, const WatchedKey& key,
   Deferred deferred = DeferredOf(std::move(question), /*slot=*/0);
   deferred.answer = [result, state = key.state](Outcome outcome) {
     result->OnReply(outcome);
-    state->reply = std::move(outcome.reply);
+    // No watch has the token 0.
+    state->reply =
+        outcome.status == Outcome::Status::kMisrouted ? ":0\r\n" : std::move(outcome.reply);
     if (state->on_reply) std::exchange(state->on_reply, nullptr)();
   };
   return deferred;
@@ -81,7 +89,7 @@ void WatchKeys(SessionCall& call, Coordinator& coordinator) {
     deferred.caller.encrypted = session.origin.encrypted;
     deferred.slot = state.clustered() ? discovery::SlotOf(arg) : uint16_t{0};
     const uint32_t partition = state.partition_map.PartitionOf(deferred.slot);
-    call.node.partitions.Submit(partition, std::move(deferred));
+    SubmitByMap(call.node, partition, std::move(deferred));
   }
 }
 

@@ -111,6 +111,7 @@ void Cluster::FormIfAgreed(const std::optional<Registry>& agreed) {
 void Cluster::OnRegistryChanged() {
   const Registry& adopted = *registry();
   leaders_.SetRegistry(adopted);
+  map_ = discovery::PartitionMap(static_cast<uint32_t>(adopted.placements.size()));
   nodes_.OnRegistryChanged();
   topology_changed_ = announce_soon_ = true;
   logging::Info("cluster {} revision={} nodes={} partitions={}", adopted.cluster_id,
@@ -134,6 +135,7 @@ void Cluster::PublishTopology() {
     topology->nodes.push_back(entry.node);
   }
   topology->partitions = leaders_.partitions();
+  topology->map = map_;
   topology->control = leaders_.control();
   // Hide a suspected leader, so that commands wait until it returns or another is elected.
   const auto hide_suspected = [&](PartitionPlacement& group) {

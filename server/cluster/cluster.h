@@ -114,6 +114,7 @@ class Cluster {
   ControlLoop control_;
   LeaderBalancer balancer_;
   Announcer announcer_;
+  discovery::PartitionMap map_;
   uint64_t now_ms_ = 0;
   uint64_t last_round_ms_ = 0;
   bool topology_changed_ = true;

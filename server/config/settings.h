@@ -255,7 +255,13 @@ struct Settings {
   std::string pod_namespace;
   int64_t bootstrap_expect = 0;  // Never 0 in a cluster: the number of seeds unless set.
   int64_t partitions = 0;
+  bool partitions_auto = false;    // The cluster chooses their number.
+  int64_t partition_size_max = 0;  // Bytes.
   int64_t replication_factor = 0;
+  std::vector<std::string> cluster_join;  // Members that a new node asks for admission.
+  bool cluster_allow_join = false;
+  int64_t heal_after = 0;  // Seconds; 0: never.
+  bool heal_with_misses = false;
   std::string node_zone;
   std::string cluster_announce_ip;
   std::string cluster_announce_hostname;  // With DNS discovery, defaults to the pod's name.

@@ -14,14 +14,13 @@ namespace {
 
 // A call, little-endian:
 //   flags u8 (1 transaction, 2 stale, 4 user, 8 origin, 16 may span, 32 client,
-//   64 pipeline) | RESP version u8 | with 4: user's name | with 8: origin | with 32: client u64 |
-//   steps u32 | each step
-//   origin: term u64 | client u64 | waited_ms u64 | touches u8 | tracks u8 | no_loop u8
-//   step: kind u8 | 0, a reply: length u32, bytes | 1, a command: database u8, count u32 of
-//   arguments, each: length u32, bytes | 2, a watched key: database u8, key, reply |
-//   3, a script for the node: count u8 of sources, each: length u32, bytes |
-//   4, replicas that hold the log: its index in digits, with a length u32. Nodes that do not know
-//   a kind answer kUnknownCallError.
+//   64 pipeline, 128 slot epoch) | RESP version u8 | with 4: user's name | with 8: origin | with
+//   32: client u64 | with 128: slot epoch u32 | steps u32 | each step origin: term u64 | client u64
+//   | waited_ms u64 | touches u8 | tracks u8 | no_loop u8 step: kind u8 | 0, a reply: length u32,
+//   bytes | 1, a command: database u8, count u32 of arguments, each: length u32, bytes | 2, a
+//   watched key: database u8, key, reply | 3, a script for the node: count u8 of sources, each:
+//   length u32, bytes | 4, replicas that hold the log: its index in digits, with a length u32.
+//   Nodes that do not know a kind answer kUnknownCallError.
 constexpr uint8_t kTransactionFlag = 1;
 constexpr uint8_t kStaleFlag = 2;
 constexpr uint8_t kUserFlag = 4;
@@ -29,6 +28,7 @@ constexpr uint8_t kOriginFlag = 8;
 constexpr uint8_t kMaySpanFlag = 16;  // Needs Feature::kTransactions.
 constexpr uint8_t kClientFlag = 32;   // Needs call format 3, like the next.
 constexpr uint8_t kPipelineFlag = 64;
+constexpr uint8_t kSlotEpochFlag = 128;  // Needs Feature::kSlots. Without it the epoch is 0.
 enum class StepKind : uint8_t { kReply, kCommand, kWatch, kScript, kReplicas };
 
 // An outcome is its reply, and an error's text implies the status. Or it begins with one of these
@@ -36,6 +36,7 @@ enum class StepKind : uint8_t { kReply, kCommand, kWatch, kScript, kReplicas };
 constexpr char kOwnErrorMark = 1;  // The command ran and returned the error that follows.
 constexpr char kResolvedMark = 2;  // The encoded call follows.
 constexpr char kSpansMark = 3;     // The digits of the slot follow, if there is one.
+constexpr char kMisroutedMark = 4;
 
 void PutOrigin(const CallOrigin& origin, std::string& out) {
   if (origin.only_client) return base::PutInteger(origin.client, out);
@@ -116,10 +117,11 @@ void Encode(const PartitionCall& call, const std::optional<CallOrigin>& origin, 
   out.push_back(static_cast<char>(
       (call.transaction ? kTransactionFlag : 0) | (call.caller.stale ? kStaleFlag : 0) |
       (call.user.empty() ? 0 : kUserFlag) | origin_flag | (call.may_span ? kMaySpanFlag : 0) |
-      (call.pipeline ? kPipelineFlag : 0)));
+      (call.pipeline ? kPipelineFlag : 0) | (call.caller.slot_epoch != 0 ? kSlotEpochFlag : 0)));
   out.push_back(static_cast<char>(call.caller.resp_version));
   if (!call.user.empty()) PutBytes(call.user, out);
   if (origin) PutOrigin(*origin, out);
+  if (call.caller.slot_epoch != 0) base::PutInteger(call.caller.slot_epoch, out);
   base::PutInteger(static_cast<uint32_t>(call.steps.size()), out);
   for (const PartitionCall::Step& step : call.steps) {
     if (step.command == nullptr) {
@@ -167,8 +169,9 @@ std::optional<PartitionCall> DecodePartitionCall(std::string_view bytes) {
     if (call.origin) return std::nullopt;
     call.origin = {.client = in.Take<uint64_t>(), .only_client = true};
   }
+  if ((flags & kSlotEpochFlag) != 0) call.caller.slot_epoch = in.Take<discovery::SlotEpoch>();
   const auto count = in.Take<uint32_t>();
-  if (!in.ok() || flags >= 2 * kPipelineFlag) return std::nullopt;
+  if (!in.ok()) return std::nullopt;
   if (call.caller.resp_version != 2 && call.caller.resp_version != 3) return std::nullopt;
   if (!call.transaction && count != 1) return std::nullopt;
   for (uint32_t i = 0; i < count; ++i) {
@@ -190,6 +193,7 @@ std::string EncodeOutcome(Outcome outcome, bool has_origin) {
   if (outcome.status == Outcome::Status::kResolved) return kResolvedMark + outcome.reply;
   if (outcome.status == Outcome::Status::kSpans)
     return kSpansMark + (outcome.slot ? std::to_string(*outcome.slot) : "");
+  if (outcome.status == Outcome::Status::kMisrouted) return {kMisroutedMark};
   // A script may return any error, even MOVED.
   if (has_origin && outcome.status == Outcome::Status::kReplied && outcome.is_error())
     return kOwnErrorMark + outcome.reply;
@@ -200,6 +204,7 @@ Outcome DecodeOutcome(std::string_view bytes) {
   if (bytes.starts_with(kOwnErrorMark)) return Outcome::Replied(std::string(bytes.substr(1)));
   if (bytes.starts_with(kResolvedMark))
     return {Outcome::Status::kResolved, std::string(bytes.substr(1))};
+  if (bytes.starts_with(kMisroutedMark)) return Outcome::Misrouted();
   if (bytes.starts_with(kSpansMark))
     return {.status = Outcome::Status::kSpans,
             .slot = base::ParseNumber<uint16_t>(bytes.substr(1))};

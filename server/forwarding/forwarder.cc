@@ -161,7 +161,7 @@ void Forwarder::OnReply(uint32_t partition, const CallHeader& header, Outcome ou
 
 void Forwarder::Complete(Call& call, Outcome outcome) {
   assert(call.state != State::kIdle);  // Only a call that was sent has an outcome.
-  PinEarlierCalls(call);
+  if (outcome.status != Outcome::Status::kMisrouted) PinEarlierCalls(call);
   Release(call);
   const OnOutcome answer = std::move(call.command.answer);
   const uint64_t id = call.id;

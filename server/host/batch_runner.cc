@@ -166,7 +166,8 @@ BatchResult::Status BatchRunner::Admit(const Parsed& next, const Client& client,
       header_.sender.remote() && partition.gates().held_reply_bytes() > kReplyBytesWaitingMax;
   const bool must_wait =
       next.host->deferred().MayDelay(*next.command, next.parsed.args, client.caller.client);
-  if (is_congested || must_wait) return Fate::kDeclined;
+  const bool is_misrouted = next.item.slot_epoch != partition.state().slot_record().epoch;
+  if (is_congested || must_wait || is_misrouted) return Fate::kDeclined;
   const Admission admission =
       partition.Admit(*next.command, client.caller.stale, partition.monotonic_ms());
   refusal = RefusalText(admission);

@@ -221,6 +221,17 @@ void BlockedCalls::Tick(uint64_t monotonic_ms) {
   }
 }
 
+void BlockedCalls::EndMisrouted() {
+  const auto is_owned = [this](const std::string& key) {
+    return partition_.state().Owns(discovery::SlotOf(key));
+  };
+  for (auto entry = blocked_.begin(); entry != blocked_.end();) {
+    const auto here = entry++;
+    if (!std::ranges::all_of(ClaimOf(here->second.command).keys, is_owned))
+      Take(here).answer(Outcome::Misrouted());
+  }
+}
+
 void BlockedCalls::EndAll(bool stale_too) {
   for (auto entry = blocked_.begin(); entry != blocked_.end();) {
     const auto here = entry++;

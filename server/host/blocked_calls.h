@@ -48,6 +48,7 @@ class BlockedCalls {
   }
   // Ends all commands with `error`. READONLY reads stay blocked unless `stale_too` is set.
   void EndAll(bool stale_too);
+  void EndMisrouted();  // Ends the commands with a key that the partition has lost.
 
  private:
   struct Blocked {

@@ -5,7 +5,9 @@
 #include <utility>
 
 #include "server/call/peer_commands.h"
+#include "server/host/slot_receiver.h"
 #include "server/partition/errors.h"
+#include "server/partition/field_codec.h"
 #include "server/partition/partition_call.h"
 #include "server/partition/refusals.h"
 
@@ -16,6 +18,13 @@ namespace {
 bool NamesOnlyPartitionsBelow(uint32_t count, const StepRequest& request) {
   return request.decider < count &&
          std::ranges::all_of(request.prepared, [count](uint32_t each) { return each < count; });
+}
+
+// The others address the partition whatever its slots are. A transaction's step depends on them if
+// it locks.
+bool DependsOnSlots(const Command& command) {
+  return &command != &commands::kFence && &command != &commands::kCountReplicas &&
+         &command != &commands::kSlotChunk && !commands::IsTransactionStep(command);
 }
 
 }  // namespace
@@ -38,6 +47,9 @@ DeferredCommands::DeferredCommands(HostStatus& status, Partition& partition, Gat
 Admission DeferredCommands::Admit(const Deferred& command) {
   const Admission admission =
       partition_.Admit(*command.command, command.caller.stale, partition_.monotonic_ms());
+  // The sender has learned of a move before this node.
+  if (admission == Admission::kYes && command.caller.slot_epoch > slot_epoch())
+    return Admission::kNoLeader;
   const bool nowhere = admission == Admission::kMoved &&
                        status_.owner()
                            .MovedError(command.slot, partition_.leader(), command.caller.encrypted)
@@ -79,6 +91,9 @@ void DeferredCommands::Run(Deferred command, bool has_waited) {
       return command.answer(RefusalOutcome(admission));
   }
   if (commands::IsTransactionStep(*command.command)) return RunStep(std::move(command), has_waited);
+  if (command.command == &commands::kSlotChunk) return RunChunk(std::move(command));
+  if (command.caller.slot_epoch != slot_epoch() && DependsOnSlots(*command.command))
+    return command.answer(Outcome::Misrouted());
   if (!has_waited && lock_queue_.Delay(command, partition_.slow_ms())) return;
   // DEBUG OBJECT in a transaction nests this call. Blocked clients are served after the
   // transaction.
@@ -99,10 +114,15 @@ void DeferredCommands::Run(Deferred command, bool has_waited) {
 
 void DeferredCommands::RunStep(Deferred command, bool has_waited) {
   std::optional<StepRequest> request = StepRequestOf(*command.call);
-  if (!request || !NamesOnlyPartitionsBelow(partition_.options().partitions, *request))
-    return command.answer(Outcome::Of(Outcome::Status::kUnsupported));
+  const discovery::PartitionMap& map = partition_.state().map();
+  if (!request) return command.answer(Outcome::Of(Outcome::Status::kUnsupported));
+  if (!NamesOnlyPartitionsBelow(map.groups(), *request))  // This node may not know them yet.
+    return command.answer(Outcome::Of(Outcome::Status::kNotExecuted));
   using Kind = StepRequest::Kind;
   const Kind kind = request->kind;
+  const bool locks = kind == Kind::kLock || kind == Kind::kLockAndPrepare;
+  if (locks && command.caller.slot_epoch != slot_epoch())
+    return command.answer(Outcome::Misrouted());
   const bool may_wait = kind == Kind::kLock && !has_waited;
   if (may_wait && lock_queue_.Delay(command, *request, partition_.slow_ms())) return;
   if (kind == Kind::kLockAndPrepare && !lock_queue_.IsFreeFor(*request))
@@ -113,6 +133,16 @@ void DeferredCommands::RunStep(Deferred command, bool has_waited) {
   replies_.AnswerWhenOpen(gate, std::move(outcome), std::move(command.answer));
   blocked_.OnUnlocked(kind == Kind::kRead || kind == Kind::kCommit || kind == Kind::kFinish);
   ServeBlocked();
+}
+
+void DeferredCommands::RunChunk(Deferred command) {
+  std::optional<SlotChunk> chunk;
+  if (!command.call->transaction) chunk = DecodeFields<SlotChunk>(command.call->steps[0].args[1]);
+  if (!chunk || !partition_.CanPropose())
+    return command.answer(Outcome::Of(Outcome::Status::kUnsupported));
+  Outcome outcome;
+  const Gate gate = ReceiveChunk(partition_, std::move(*chunk), outcome.reply);
+  replies_.AnswerWhenOpen(gate, std::move(outcome), std::move(command.answer));
 }
 
 void DeferredCommands::ServeUnlocked() {

@@ -59,6 +59,7 @@ class DeferredCommands {
 
   void Tick(uint64_t monotonic_ms);
   void OnRoleChanged();
+  void OnSlotsChanged() { blocked_.EndMisrouted(); }  // In the node's map.
   // Unblocks all blocked clients and returns the commands that have not run.
   std::vector<Deferred> Close();
 
@@ -66,6 +67,8 @@ class DeferredCommands {
   Admission Admit(const Deferred& command);
   void Run(Deferred command, bool has_waited = false);
   void RunStep(Deferred command, bool has_waited);
+  void RunChunk(Deferred command);
+  discovery::SlotEpoch slot_epoch() const { return partition_.state().slot_record().epoch; }
   void RequeueLockWaiters();
   void ExpireWaiting();
 

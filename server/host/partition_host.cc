@@ -42,7 +42,9 @@ PartitionHost::PartitionHost(const Options& options, const Environment& environm
       leader_watch_(status_, partition_.state()),
       replies_(status_, partition_),
       deferred_(status_, partition_, replies_, options),
-      driver_(status_, partition_, saver_.get(), retention_, snapshots_, recovery_, deferred_) {}
+      driver_(status_, partition_, saver_.get(), retention_, snapshots_, recovery_, deferred_),
+      slots_({status_, partition_, replies_, deferred_},
+             {options.slot_slice_bytes, options.slot_slice_bytes / 8}) {}
 
 void PartitionHost::Load() {
   recovery_.Load([this](const raft::Replica::Restored& restored) {
@@ -62,6 +64,15 @@ void PartitionHost::SetLive(const Live& live) {
   partition_.gates().set_reads_by_round(live.reads_by_round);
   state().set_thresholds(live.thresholds);
   partition_.eviction().SetPolicy(live.eviction, live.evictions_at_once);
+}
+
+void PartitionHost::SetMap(const discovery::PartitionMap& map) {
+  const bool has_new_slots = map.EpochOf(id()) != state().map().EpochOf(id());
+  partition_.SetMap(map);
+  if (has_new_slots) deferred_.OnSlotsChanged();
+  if (!partition_.started() || (slots_.idle() && !has_new_slots)) return;
+  status_.set_quiet(false);
+  status_.RequestFlush();
 }
 
 std::vector<Deferred> PartitionHost::Close() {
@@ -109,7 +120,7 @@ bool PartitionHost::HasNothingToWaitFor() const {
   return HasStableLeader(state()) && membership_.idle() && partition_.idle() && deferred_.idle() &&
          !snapshots_.transferring() && !snapshots_.checkpoint_wanted() && !checkpoints_.running() &&
          !checkpoints_.waiting() && !recovery_.rebuilding() && !verifier_.running() &&
-         !verifier_.digesting();
+         !verifier_.digesting() && (slots_.idle() || !state().IsLeader());
 }
 
 bool PartitionHost::TickQuietly(uint64_t monotonic_ms) {
@@ -122,11 +133,12 @@ bool PartitionHost::TickQuietly(uint64_t monotonic_ms) {
 bool PartitionHost::WantsTick(uint64_t monotonic_ms) const {
   if (!partition_.started() || deferred_.WantsTick(monotonic_ms) || snapshots_.transferring())
     return true;
-  return core().WantsTick(monotonic_ms);
+  return core().WantsTick(monotonic_ms) || (state().serving() && !slots_.idle());
 }
 
 void PartitionHost::Flush() {
   deferred_.ServeBlocked();  // Applied entries may unblock READONLY clients on a follower.
+  slots_.Continue();
   deferred_.ServeUnlocked();
   driver_.Flush();
   // The replica may have been told to hand over or to suspect its leader.

@@ -13,6 +13,7 @@
 #include "server/host/deferred_commands.h"
 #include "server/host/gated_replies.h"
 #include "server/host/raft_driver.h"
+#include "server/host/slot_keeper.h"
 #include "server/partition/partition.h"
 #include "server/replica/checkpoint_loader.h"
 #include "server/replica/checkpoint_schedule.h"
@@ -41,6 +42,7 @@ class PartitionHost final : private PartitionOwner {
   // then.
   void Load();
   void SetLive(const Live& live);
+  void SetMap(const discovery::PartitionMap& map);  // The node's. The control group needs none.
   // Call it before destruction. Gated replies become UNCERTAIN. Returns the commands that have not
   // run, so that they can run elsewhere.
   std::vector<Deferred> Close();
@@ -70,6 +72,7 @@ class PartitionHost final : private PartitionOwner {
   const GroupMembership& membership() const { return membership_; }
   DeferredCommands& deferred() { return deferred_; }
   const DeferredCommands& deferred() const { return deferred_; }
+  const SlotKeeper& slots() const { return slots_; }
   GatedReplies& replies() { return replies_; }
   CheckpointLoader& loader() { return loader_; }
   const CheckpointLoader& loader() const { return loader_; }
@@ -137,6 +140,7 @@ class PartitionHost final : private PartitionOwner {
   GatedReplies replies_;
   DeferredCommands deferred_;
   RaftDriver driver_;
+  SlotKeeper slots_;
 };
 
 }  // namespace server

@@ -253,12 +253,10 @@ bool Membership::Save(const Registry& registry) {
 
 // Cluster's constructor calls this too, while cluster_ is still null.
 void Membership::Adopt(const Registry& registry) {
-  const discovery::PartitionMap map(static_cast<uint32_t>(registry.placements.size()));
   if (!formed_) WarnOfIgnoredSettings(settings_, registry);
   formed_ = true;
   registry_revision_ = registry.revision;
-  shards_.OnAll([map, id = registry.cluster_id, features = registry.features](Shard& shard) {
-    shard.state().partition_map = map;
+  shards_.OnAll([id = registry.cluster_id, features = registry.features](Shard& shard) {
     shard.state().features = features;
     shard.peers().SetCluster(id);
     shard.peers().RequireFeatures(features);

@@ -104,7 +104,6 @@ PartitionHost::Options NodeReplicas::OptionsOf(storage::PartitionId id, raft::No
       !founders.empty() && founders.front() == options.partition.raft.id;
   options.partition.hash_seed = random_seed_ * (2 * uint64_t{id} + 1);
   options.partition.random_seed = ~options.partition.raft.seed;
-  options.partition.partitions = partitions_;
   static_assert(kDatabasesMax <= storage::kDatabases);
   options.partition.databases = static_cast<int>(settings_.databases);
   options.partition.clustered = settings_.cluster_enabled;

@@ -19,6 +19,7 @@ struct LockHolder {
   uint64_t ticket = 0;  // Differs for each grant, so it proves that the locks were never lost.
   // Set once it is prepared. Until then its locks may be revoked at any time.
   std::optional<uint32_t> decider = {};
+  discovery::SlotEpoch decider_epoch = 0;
   int64_t locked_ms = 0;  // Unix time. Its commands run as of this time.
   uint64_t since_ms = 0;  // Monotonic.
   uint64_t due_ms = 0;    // By the slow clock.

@@ -132,8 +132,10 @@ StepReply Participant::Prepare(StepRequest request) {
   LockHolder* holder = locks_.Find(request.id, request.ticket);
   if (holder == nullptr) return AbortedStep();
   holder->decider = request.decider;
+  holder->decider_epoch = request.decider_epoch;
   holder->due_ms = partition_.slow_ms() + holder->lease_ms;
   LedgerRecord record{.decider = request.decider,
+                      .decider_epoch = request.decider_epoch,
                       .locked_ms = holder->locked_ms,
                       .claim = std::move(holder->claim),
                       .work = std::move(request.work)};
@@ -238,6 +240,7 @@ void Participant::OnRoleChanged() {
     locks_.Add({.id = id,
                 .claim = std::move(record.claim),
                 .decider = record.decider,
+                .decider_epoch = record.decider_epoch,
                 .locked_ms = record.locked_ms,
                 .since_ms = now_ms,
                 .due_ms = partition_.slow_ms(),
@@ -253,7 +256,8 @@ std::vector<Overdue> Participant::Tick() {
     LockHolder& holder = next++->second;
     if (now_ms < holder.due_ms) continue;
     holder.due_ms = now_ms + kResolveEveryMs;
-    holder.decider ? overdue.push_back({holder.id, holder.decider, {}}) : locks_.Release(holder.id);
+    holder.decider ? overdue.push_back({holder.id, holder.decider, {}, holder.decider_epoch})
+                   : locks_.Release(holder.id);
   }
   for (auto& [id, due_ms] : outcomes_) {
     if (now_ms < due_ms) continue;
@@ -261,6 +265,12 @@ std::vector<Overdue> Participant::Tick() {
     overdue.push_back({id, std::nullopt, ledger_.Find(id)->prepared});
   }
   return overdue;
+}
+
+bool Participant::HasPreparedFor(uint64_t duration_ms) const {
+  return std::ranges::any_of(locks_.holders(), [&](const auto& each) {
+    return each.second.decider && each.second.since_ms + duration_ms <= partition_.monotonic_ms();
+  });
 }
 
 void Participant::AddCountsTo(LockCounts& counts) const {

@@ -37,6 +37,8 @@ class Participant {
 
   LockTable& locks() { return locks_; }
   const LockTable& locks() const { return locks_; }
+  // Whether a prepared transaction has held its locks for that long.
+  bool HasPreparedFor(uint64_t duration_ms) const;
   void AddCountsTo(LockCounts& counts) const;
 
  private:

@@ -6,6 +6,14 @@
 
 namespace server {
 
+namespace {
+
+bool MustStay(PartitionState& state, const storage::Item& item) {
+  return state.locked().Covers(item.key()) || state.keyspace().IsForeign(item.key());
+}
+
+}  // namespace
+
 bool ActiveExpiry::MayExpire() const {
   if (!state_.serving() || !state_.expires_keys()) return false;
   for (const int index : state_.keyspace().databases_in_use()) {
@@ -28,7 +36,7 @@ bool ActiveExpiry::ExpireSome(size_t sample_keys) {
     uint64_t& cursor = key_cursors_[index];
     cursor = database.ScanExpiring(cursor, sample_keys, [&](const storage::Item& item) {
       ++seen;
-      if (item.expire_at_ms() > state_.wall_ms() || state_.locked().Covers(item.key())) return;
+      if (item.expire_at_ms() > state_.wall_ms() || MustStay(state_, item)) return;
       if (item.has_note()) {
         if (!item.hidden() || item.discard_at_ms() <= state_.wall_ms())
           noted.emplace_back(item.key());
@@ -51,8 +59,7 @@ bool ActiveExpiry::ExpireSomeFields(int index, size_t sample_keys) {
   uint64_t& cursor = field_cursors_[index];
   const auto visit = [&](const storage::Item& item) {
     ++seen;
-    if (item.hash().deadlines()->first() > state_.wall_ms() || state_.locked().Covers(item.key()))
-      return;
+    if (item.hash().deadlines()->first() > state_.wall_ms() || MustStay(state_, item)) return;
     if (due == due_.size()) due_.emplace_back();
     due_[due++].assign(item.key());
   };

@@ -26,13 +26,15 @@ Admission AdmissionControl::Admit(const Command& command, bool stale, uint64_t m
     // A follower holds only committed state, unless it is a former leader that awaits a rebuild. A
     // learner's data may be arbitrarily old.
     if (stale && (command.flags & kWrite) == 0 && !state_.IsLeader() && !replica.rebuilding() &&
-        replica.core().configuration().IsVoter(state_.options().raft.id)) {
+        state_.in_step() && replica.core().configuration().IsVoter(state_.options().raft.id)) {
       return Admission::kYes;
     }
     const raft::NodeId leader = replica.core().leader();
     const bool elsewhere = leader != raft::kNobody && leader != state_.options().raft.id;
     return elsewhere ? Admission::kMoved : Admission::kNoLeader;
   }
+  if (!state_.in_step()) [[unlikely]]
+    return Admission::kNoLeader;
   if ((command.flags & kWrite) != 0) {
     if (!replica.CanPropose()) return Admission::kNoLeader;
     if (writes_refused_ != Admission::kYes) [[unlikely]]

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <memory>
 
+#include "discovery/partition_map.h"
 #include "raft/core/types.h"
 #include "server/acl/user.h"
 #include "server/call/tracker.h"
@@ -27,6 +28,8 @@ struct Caller {
   bool remote = false;     // It belongs to another node, which retries by itself.
   bool encrypted = false;  // MOVED must name the TLS port.
   bool tracks = false;     // CLIENT TRACKING is on, so NOLOOP needs `client` with each write.
+  // The partition's epoch in the map that has routed the command. It runs only in that epoch.
+  discovery::SlotEpoch slot_epoch = 0;
   // The node that has sent the command and keeps its statistics. kNobody: they stay here.
   raft::NodeId counted_by = raft::kNobody;
   std::shared_ptr<const Tracker> tracker = nullptr;   // Set if its reads are tracked.

@@ -12,6 +12,7 @@ constexpr uint8_t kCallerTag = 255;
 
 struct [[gnu::packed]] CommandHead {
   uint16_t partition;
+  uint32_t slot_epoch;
   uint32_t index;
   uint32_t size;
 };
@@ -48,8 +49,8 @@ void PutBatchCaller(const Caller& caller, BatchWants wants, std::string& out) {
 
 void PutBatchCommand(const BatchCommand& command, std::string& out) {
   PutDatabase(command.database, out);
-  base::PutInteger(CommandHead{static_cast<uint16_t>(command.partition), command.index,
-                               static_cast<uint32_t>(command.raw.size())},
+  base::PutInteger(CommandHead{static_cast<uint16_t>(command.partition), command.slot_epoch,
+                               command.index, static_cast<uint32_t>(command.raw.size())},
                    out);
   out += command.raw;
 }
@@ -72,7 +73,7 @@ BatchWants TakeBatchCaller(base::Reader& in, Caller& caller) {
 BatchCommand TakeBatchCommand(base::Reader& in) {
   const int database = TakeDatabase(in);
   const auto head = in.Take<CommandHead>();
-  return {head.index, head.partition, database, in.TakeBytes(head.size)};
+  return {head.index, head.partition, database, in.TakeBytes(head.size), head.slot_epoch};
 }
 
 size_t BeginBatchResult(std::string& out) {

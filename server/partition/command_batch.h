@@ -67,13 +67,15 @@ struct BatchCommand {
   uint32_t index = 0;  // Its position in the sender's batch.
   uint32_t partition = 0;
   int database = 0;
-  std::string_view raw = {};  // A RESP array of bulk strings.
+  std::string_view raw = {};            // A RESP array of bulk strings.
+  discovery::SlotEpoch slot_epoch = 0;  // See Caller.
 };
 
 // The commands:  header | (caller | command)*
 //   caller:   255 u8 | client u64 | RESP version u8 | stale u8 | touches u8 | any_slot u8 |
 //             wants u8
-//   command:  database (database_field.h) | partition u16 | index u32 | size u32 | raw
+//   command:  database (database_field.h) | partition u16 | slot epoch u32 | index u32 |
+//             size u32 | raw
 void PutBatchCaller(const Caller& caller, BatchWants wants, std::string& out);
 void PutBatchCommand(const BatchCommand& command, std::string& out);
 

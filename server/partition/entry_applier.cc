@@ -67,10 +67,11 @@ class EffectsAhead {
 }  // namespace
 
 EntryApplier::EntryApplier(PartitionState& state, const Gates& gates, Digests& digests,
-                           PartitionOwner& owner)
+                           SlotEditor& slots, PartitionOwner& owner)
     : state_(state),
       gates_(gates),
       digests_(digests),
+      slots_(slots),
       owner_(owner),
       environment_{.applying = true, .thresholds = &state.thresholds()} {}
 
@@ -89,6 +90,10 @@ void EntryApplier::Apply(const raft::Entry& entry) {
     }
     if (database == kMarkerDatabase && args[0] == kLedgerMarker) {
       ApplyLedgerMarker(args, state_.keyspace());
+      continue;
+    }
+    if (database == kMarkerDatabase && args[0] == kSlotsMarker) {
+      slots_.Apply(args, uncommitted_index_);
       continue;
     }
     if (database == kMarkerDatabase) {

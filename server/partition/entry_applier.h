@@ -11,12 +11,14 @@
 #include "server/partition/partition_owner.h"
 #include "server/partition/partition_state.h"
 #include "server/partition/receipts.h"
+#include "server/partition/slot_editor.h"
 
 namespace server {
 
 class EntryApplier {
  public:
-  EntryApplier(PartitionState& state, const Gates& gates, Digests& digests, PartitionOwner& owner);
+  EntryApplier(PartitionState& state, const Gates& gates, Digests& digests, SlotEditor& slots,
+               PartitionOwner& owner);
 
   void Apply(const raft::Entry& entry);
   bool applying() const { return applying_; }
@@ -34,6 +36,7 @@ class EntryApplier {
   PartitionState& state_;
   const Gates& gates_;
   Digests& digests_;
+  SlotEditor& slots_;
   PartitionOwner& owner_;
   const Call::Environment environment_;
   bool applying_ = false;

@@ -32,6 +32,8 @@ inline constexpr std::string_view kMasterDownError =
     "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.";
 inline constexpr std::string_view kNotExecutedError =
     "TRYAGAIN The command was not executed: leadership moved before it was committed";
+inline constexpr std::string_view kSlotsMovedError =
+    "TRYAGAIN The command was not executed: slots have moved, and this node does not know where";
 inline constexpr std::string_view kLockedError =
     "TRYAGAIN The command was not executed: another transaction holds its keys";
 inline constexpr std::string_view kAttemptsFailedError =

@@ -50,15 +50,24 @@ bool Eviction::CutSome() {
 }
 
 storage::MemoryLayers Eviction::Survey() {
+  // A partition without slots has only foreign keys, which it cannot give up.
+  const bool has_slots = !state_.map().SlotsOf(state_.id()).empty();
   const storage::MemoryLayers layers =
-      storage::Evictor::Survey(state_.keyspace(), policy_, state_.random_state());
+      has_slots || state_.map().last_epoch() == 0
+          ? storage::Evictor::Survey(state_.keyspace(), policy_, state_.random_state())
+          : storage::MemoryLayers();
   survey_credit_bytes_ = static_cast<int64_t>(layers.front().bytes / 4);
   return layers;
 }
 
 Eviction::Outcome Eviction::EvictOne() {
   storage::Keyspace& keyspace = state_.keyspace();
-  const auto victim = evictor_.Next(keyspace, policy_, state_.random_state());
+  const auto next = [&] { return evictor_.Next(keyspace, policy_, state_.random_state()); };
+  auto victim = next();
+  constexpr int kForeignKeysMax = 32;
+  for (int skipped = 0; victim && keyspace.IsForeign(victim->key.key); victim = next()) {
+    if (++skipped == kForeignKeysMax) return Outcome::kLocked;
+  }
   if (!victim) {
     if (survey_credit_bytes_ > 0) survey_credit_bytes_ = -1;  // The survey has promised more.
     return Outcome::kNoKey;

@@ -14,8 +14,9 @@
 namespace server {
 namespace {
 
-KeyScope KeyScopeOf(const PartitionOptions& options, bool any_slot) {
-  return options.clustered ? ScopeInCluster(any_slot, options.partitions) : KeyScope::kAll;
+KeyScope KeyScopeOf(const PartitionState& state, bool any_slot) {
+  return state.options().clustered ? ScopeInCluster(any_slot, state.map().partitions())
+                                   : KeyScope::kAll;
 }
 
 }  // namespace
@@ -35,7 +36,7 @@ Execution::Execution(PartitionState& state, OpenEntry& entry, Gates& gates, KeyN
                    .runner = this,
                    .thresholds = &state.thresholds(),
                    .databases = state.options().databases},
-      scopes_{KeyScopeOf(state.options(), false), KeyScopeOf(state.options(), true)} {}
+      scopes_{KeyScopeOf(state, false), KeyScopeOf(state, true)} {}
 
 inline Call::Context Execution::ContextFor(const Request& request, Flags flags) {
   // A forwarded write runs even during a pause. It must delete an expired key, or it would act on
@@ -143,11 +144,11 @@ void Execution::ApplyEffect(const Request& effect) {
 // A script with a savepoint may name any key, and MayRun decides.
 void Execution::set_savepoint(Savepoint* savepoint) {
   savepoint_ = savepoint;
-  scopes_[1] = savepoint != nullptr ? KeyScope::kAll : KeyScopeOf(state_.options(), true);
+  scopes_[1] = savepoint != nullptr ? KeyScope::kAll : KeyScopeOf(state_, true);
 }
 
 bool Execution::ExpireIfDue(int database, std::string_view key) {
-  if (!state_.serving()) return false;
+  if (!state_.serving() || state_.keyspace().IsForeign(key)) return false;
   const storage::Item* item =
       state_.keyspace().database(database).Find(state_.keyspace().Hash(key));
   if (item == nullptr) return false;
@@ -236,8 +237,6 @@ std::string_view Execution::WhyTooLarge(std::span<const std::string_view> args) 
   return {};
 }
 
-bool Execution::HasSlot(uint16_t slot) const {
-  return discovery::PartitionMap(state_.options().partitions).PartitionOf(slot) == state_.id();
-}
+bool Execution::HasSlot(uint16_t slot) const { return state_.Owns(slot); }
 
 }  // namespace server

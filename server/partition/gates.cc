@@ -42,7 +42,7 @@ bool Gates::HasConfirmedRead() const {
 void Gates::OnCommitted(raft::Index commit) {
   assert(commit >= commit_);
   commit_ = std::min(commit, replaced_above_);
-  if (state_.options().partitions > 1) NoteTime();
+  if (state_.map().partitions() > 1) NoteTime();
 }
 
 void Gates::NoteTime() {

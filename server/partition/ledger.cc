@@ -15,6 +15,22 @@ T DecodeStored(std::string_view bytes) {
   return std::move(*value);
 }
 
+// A decider_epoch other than 0 follows the fields. That needs Feature::kSlots.
+std::string EncodeRecord(const LedgerRecord& record) {
+  std::string bytes = EncodeFields(record);
+  if (record.decider_epoch != 0) PutFields(record.decider_epoch, bytes);
+  return bytes;
+}
+
+LedgerRecord DecodeRecord(std::string_view bytes) {
+  base::Reader in(bytes);
+  LedgerRecord record;
+  TakeFields(in, record);
+  if (!in.AtEnd()) TakeFields(in, record.decider_epoch);
+  assert(in.AtEnd() && "a record in the ledger does not parse");
+  return record;
+}
+
 }  // namespace
 
 std::optional<LedgerRecord> Ledger::Find(const TransactionId& id) const {
@@ -22,18 +38,19 @@ std::optional<LedgerRecord> Ledger::Find(const TransactionId& id) const {
   const storage::Item* item =
       keyspace.database(storage::kLedgerDatabase).Find(keyspace.Hash(EncodeFields(id)));
   if (item == nullptr) return std::nullopt;
-  return DecodeStored<LedgerRecord>(item->string());
+  return DecodeRecord(item->string());
 }
 
 void Ledger::ForEach(base::FunctionRef<void(const TransactionId&, LedgerRecord)> visit) const {
   const storage::Database& records = state_.keyspace().database(storage::kLedgerDatabase);
   records.Scan(0, SIZE_MAX, [&](const storage::Item& item) {
-    visit(DecodeStored<TransactionId>(item.key()), DecodeStored<LedgerRecord>(item.string()));
+    if (item.key() == kSlotRecordKey || item.key() == kSlotPiecesKey) return;
+    visit(DecodeStored<TransactionId>(item.key()), DecodeRecord(item.string()));
   });
 }
 
 void Ledger::Put(const TransactionId& id, const LedgerRecord& record) {
-  Log(id, EncodeFields(record));
+  Log(id, EncodeRecord(record));
 }
 
 void Ledger::Erase(const TransactionId& id) { Log(id, ""); }

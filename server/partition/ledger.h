@@ -23,6 +23,7 @@ struct LedgerRecord {
   Kind kind = Kind::kPrepared;
   // While it is prepared:
   uint32_t decider = 0;
+  discovery::SlotEpoch decider_epoch = 0;
   int64_t locked_ms = 0;  // Unix time.
   Claim claim = {};
   Work work = {};

@@ -47,6 +47,7 @@ void OpenEntry::Seal() {
   if (!state_.follows_master()) SetMasterPosition({});
   raft::Payload payload;
   if (!batch_.empty()) payload = std::make_shared<const std::string>(batch_.Take());
+  if (listener_ != nullptr && payload) listener_->OnSealed(*payload);
   unlogged_changes_ = false;
   const std::optional<raft::Index> index =
       state_.replica().Propose(raft::EntryKind::kCommands, std::move(payload));

@@ -12,6 +12,12 @@
 
 namespace server {
 
+// Follows what a leader changes.
+class ChangeListener : public storage::ChangeObserver {
+ public:
+  virtual void OnSealed(std::string_view payload) = 0;  // The effects of those changes.
+};
+
 class OpenEntry {
  public:
   explicit OpenEntry(PartitionState& state);
@@ -53,6 +59,9 @@ class OpenEntry {
     logs_effects_ = has_reader || state_.options().log_effects;
   }
 
+  ChangeListener* listener() const { return listener_; }  // Usually null.
+  void set_listener(ChangeListener* listener) { listener_ = listener; }
+
   // Proposes the entry, unless it is empty.
   void Seal();
   // Updates index() after the Raft core may have changed the log. The entry must be empty.
@@ -67,6 +76,7 @@ class OpenEntry {
   bool unlogged_changes_ = false;  // Data has changed while logs_effects_ is off.
   raft::Index index_ = 1;
   Batch batch_;
+  ChangeListener* listener_ = nullptr;
 };
 
 }  // namespace server

@@ -29,8 +29,9 @@ struct Outcome {
     kNotExecuted,  // leadership moved before it committed;
     kLocked,       // a transaction held its keys for too long;
     kUnsupported,  // the leader runs an older version;
-    kSpans,        // it is a script that needs other partitions. There is no reply.
+    kSpans,        // it is a script that needs other partitions. There is no reply;
 
+    kMisrouted,  // the slots of its partition have changed; see next_map.h.
     // It has blocked,
     kRoleChanged,  // until its leader stepped down or became unreachable;
     kUnblocked,    // until CLIENT UNBLOCK ERROR;
@@ -40,6 +41,8 @@ struct Outcome {
   static Outcome Replied(std::string reply) { return {Status::kReplied, std::move(reply)}; }
   static Outcome Of(Status status);  // With the usual error for it.
   static Outcome Of(Status status, std::string_view error);
+  static Outcome Misrouted();
+  static Outcome WithoutMap();  // It was misrouted, and the next map has not come.
   // Classifies a reply that has passed as bytes, by the errors that Of writes.
   static Outcome Recognize(std::string reply);
 

@@ -17,8 +17,9 @@ Partition::Partition(const Options& options, PartitionOwner& owner, CommandServi
       admission_(state_, entry_, gates_, eviction_),
       execution_(state_, entry_, gates_, notifier_, admission_, services),
       digests_(state_, entry_),
-      applier_(state_, gates_, digests_, owner),
       watches_(execution_, options.random_seed),
+      slots_(state_, entry_, gates_, notifier_, watches_),
+      applier_(state_, gates_, digests_, slots_, owner),
       key_waits_(options.random_seed),
       expiry_(state_, entry_, notifier_, execution_) {
   keyspace().set_observer(this);
@@ -33,9 +34,15 @@ std::unique_ptr<storage::Keyspace> Partition::ReplaceKeyspace(
   loaded->access().set_density(keyspace().access().density());
   state_.SwapKeyspace(loaded);
   keyspace().set_observer(this);
+  slots_.OnKeyspaceReplaced();
   eviction_.OnKeyspaceReplaced();
   expiry_.OnKeyspaceReplaced();
   return loaded;
+}
+
+void Partition::SetMap(discovery::PartitionMap map) {
+  state_.set_map(std::move(map));
+  execution_.set_savepoint(nullptr);  // The keys that a script may use depend on the map.
 }
 
 void Partition::InstallSnapshot(std::unique_ptr<storage::Keyspace> loaded,
@@ -68,6 +75,12 @@ void Partition::Try(storage::ChangeObserver& observer, base::FunctionRef<void()>
 
 // The keyspace calls this before the change, so an absent key is about to be created.
 void Partition::OnChange(int database, const storage::HashedKey& key) {
+  if (DigestTask* task = digests_.task()) [[unlikely]]
+    task->walk().BeforeChange(database, key);
+  if (slots_.editing()) [[unlikely]]
+    return;
+  if (ChangeListener* listener = entry_.listener()) [[unlikely]]
+    listener->OnChange(database, key);
   const auto exists = [&] { return keyspace().database(database).Find(key) != nullptr; };
   Savepoint* const savepoint = execution_.savepoint();
   if (notifier_.Wants(KeyEvent::kNew) && !applier_.applying() && !exists()) [[unlikely]] {
@@ -90,8 +103,6 @@ void Partition::OnChange(int database, const storage::HashedKey& key) {
                            running != nullptr ? running->caller.client : 0);
     }
   }
-  if (DigestTask* task = digests_.task()) [[unlikely]]
-    task->walk().BeforeChange(database, key);
 }
 
 void Partition::OnClear(int database) {
@@ -101,6 +112,7 @@ void Partition::OnClear(int database) {
   const raft::Index index = changing_index();
   if (index != 0) gates_.hazards().WroteAll(index);
   if (DigestTask* task = digests_.task()) task->walk().BeforeClear(database);
+  if (ChangeListener* listener = entry_.listener()) listener->OnClear(database);
   key_waits_.DatabaseChanged(database, exists);
   if (notifier_.tracking()) notifier_.InvalidateAll(index, database);
   if (!watches_.list().empty()) watches_.list().DatabaseCleared(database, exists);

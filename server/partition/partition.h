@@ -24,6 +24,7 @@
 #include "server/partition/open_entry.h"
 #include "server/partition/partition_state.h"
 #include "server/partition/receipts.h"
+#include "server/partition/slot_editor.h"
 #include "server/partition/watches.h"
 
 namespace server {
@@ -60,6 +61,8 @@ class Partition final : private storage::ChangeObserver {
   std::unique_ptr<storage::Keyspace> ReplaceKeyspace(std::unique_ptr<storage::Keyspace> loaded);
   void InstallSnapshot(std::unique_ptr<storage::Keyspace> loaded, const raft::SnapshotInfo& info);
 
+  void SetMap(discovery::PartitionMap map);
+
   PartitionState& state() { return state_; }
   const PartitionState& state() const { return state_; }
   // The parts of the state that the path of a command reads.
@@ -86,6 +89,7 @@ class Partition final : private storage::ChangeObserver {
   AdmissionControl& admission() { return admission_; }
   Execution& execution() { return execution_; }
   Digests& digests() { return digests_; }
+  SlotEditor& slots() { return slots_; }
   EntryApplier& applier() { return applier_; }
   Watches& watches() { return watches_; }
   KeyWaits& key_waits() { return key_waits_; }
@@ -111,8 +115,9 @@ class Partition final : private storage::ChangeObserver {
   AdmissionControl admission_;
   Execution execution_;
   Digests digests_;
-  EntryApplier applier_;
   Watches watches_;
+  SlotEditor slots_;
+  EntryApplier applier_;
   KeyWaits key_waits_;
   ActiveExpiry expiry_;
   ReceiptFences fences_;

@@ -356,6 +356,14 @@ void UseResolvedArguments(Deferred& command) {
   command.call = std::make_shared<const PartitionCall>(std::move(call));
 }
 
+void SetSlotEpoch(Deferred& command, discovery::SlotEpoch epoch) {
+  command.caller.slot_epoch = epoch;
+  if (!command.call || command.call->caller.slot_epoch == epoch) return;
+  PartitionCall call = *command.call;
+  call.caller.slot_epoch = epoch;
+  command.call = std::make_shared<const PartitionCall>(std::move(call));
+}
+
 Deferred DeferredOf(PartitionCall call, uint16_t slot) {
   Deferred deferred;
   deferred.command = call.strictest();

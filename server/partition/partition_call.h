@@ -118,5 +118,7 @@ Gate RunPlainly(const PartitionCall& call, Partition& partition, std::string& re
 // Wraps a call for submission to the partition's leader. The caller sets `answer`. `slot` is for
 // MOVED.
 Deferred DeferredOf(PartitionCall call, uint16_t slot);
+// Sets Caller::slot_epoch of the command and of its call, which it copies if that has another one.
+void SetSlotEpoch(Deferred& command, discovery::SlotEpoch epoch);
 
 }  // namespace server

@@ -9,6 +9,7 @@
 #include "raft/replica.h"
 #include "server/call/call.h"
 #include "server/partition/claims.h"
+#include "server/partition/slot_record.h"
 #include "storage/keyspace/keyspace.h"
 #include "storage/wal/shared_log.h"
 
@@ -35,7 +36,6 @@ struct PartitionOptions {
   storage::Thresholds thresholds;       // See set_thresholds.
   int databases = storage::kDatabases;  // See Call::Environment.
   bool clustered = false;
-  uint32_t partitions = 1;  // The number of partitions in the cluster.
   // Without a leader, a gated reply fails with GateFailure::kUnknown after this time.
   int64_t unknown_after_ms = 1500;
 };
@@ -65,6 +65,14 @@ class PartitionState {
   void set_follows_master(bool follows) { follows_master_ = follows; }
   bool follows_master() const { return follows_master_; }
   bool expires_keys() const { return !paused_ && !follows_master_; }
+
+  // The node's map of the slots, and what the log says about them.
+  const discovery::PartitionMap& map() const { return map_; }
+  const SlotRecord& slot_record() const { return slot_record_; }
+  void set_slot_record(SlotRecord record);
+  // Both have the same epoch for this partition. No command runs otherwise.
+  bool in_step() const { return in_step_; }
+  bool Owns(uint16_t slot) const { return map_.PartitionOf(slot) == id(); }
 
   // Creates the replica. The three references must outlive its last use.
   void Start(const raft::Replica::Restored& restored, raft::Transport& transport,
@@ -100,6 +108,7 @@ class PartitionState {
   friend class RaftDriver;
 
   void SwapKeyspace(std::unique_ptr<storage::Keyspace>& other) { keyspace_.swap(other); }
+  void set_map(discovery::PartitionMap map);
   void set_serving(bool serving) { serving_ = serving; }
   // Has no effect after FollowTime.
   void AdvanceTime(uint64_t monotonic_ms);
@@ -110,12 +119,15 @@ class PartitionState {
   IterationTime own_time_;
   const IterationTime* time_ = &own_time_;
   bool serving_ = false;
+  bool in_step_ = true;
   bool paused_ = false;
   bool follows_master_ = false;
   KeyCounts key_counts_;
   uint64_t random_state_;
   storage::Thresholds thresholds_;
   Claims locked_{options_.random_seed};
+  discovery::PartitionMap map_;
+  SlotRecord slot_record_;
 };
 
 }  // namespace server

@@ -34,8 +34,7 @@ bool Savepoint::MayRun(const Command& command, std::span<const std::string_view>
 
 bool Savepoint::IsHere(std::string_view key) {
   const uint16_t slot = discovery::SlotOf(key);
-  const bool here =
-      discovery::PartitionMap(partition_.options().partitions).PartitionOf(slot) == partition_.id();
+  const bool here = partition_.state().Owns(slot);
   if (!std::exchange(has_used_key_, true) && !here) wanted_slot_ = slot;
   return here;
 }

@@ -13,6 +13,7 @@
 #include <tuple>
 #include <vector>
 
+#include "discovery/partition_map.h"
 #include "server/call/command.h"
 #include "server/call/key_event.h"
 #include "server/partition/claims.h"
@@ -244,6 +245,7 @@ struct StepRequest {
   LockRequest lock = {};
   Work work = {};
   uint32_t decider = 0;                       // For kPrepare.
+  discovery::SlotEpoch decider_epoch = 0;     // An extension; see Overdue.
   std::vector<uint32_t> prepared = {};        // For kCommit.
   std::vector<TransactionId> forgotten = {};  // For kForget.
   // If the first kLock is extended, so are all replies while the locks are held.
@@ -255,7 +257,7 @@ struct StepRequest {
   }
   static auto Extension(auto& self) {
     return std::tie(self.lock.pieces, self.lock.trials, self.lock.now_ms, self.lock.small_bytes_max,
-                    self.lock.reply_bytes_max, self.work.tracked);
+                    self.lock.reply_bytes_max, self.work.tracked, self.decider_epoch);
   }
 };
 
@@ -300,6 +302,8 @@ struct Overdue {
   TransactionId id;
   std::optional<uint32_t> decider;  // Set if it is prepared here. Otherwise it has committed,
   std::vector<uint32_t> prepared;   // and these partitions may not have finished it.
+  // A decider that was retired in a later epoch has made no decision, or it would still exist.
+  discovery::SlotEpoch decider_epoch = 0;
 };
 
 PartitionCall CallOf(const StepRequest& request);

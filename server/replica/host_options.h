@@ -36,7 +36,8 @@ struct HostOptions {
   // shard's segments from the hold on.
   uint64_t held_log_bytes_max = 1 << 30;
   size_t snapshot_chunk_bytes = 256 << 10;
-  int64_t election_wait_ms = 1000;  // cluster-election-wait
+  size_t slot_slice_bytes = 128 << 10;  // See SlotCopier::Options.
+  int64_t election_wait_ms = 1000;      // cluster-election-wait
   size_t waiting_commands_max = 100'000;
   size_t waiting_bytes_max = 64 << 20;
 };

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "discovery/partition_map.h"
 #include "server/partition/command_services.h"
 #include "server/partition/deferred.h"
 #include "server/partition/transaction_messages.h"
@@ -37,6 +38,13 @@ class HostOwner : public CommandServices {
   }
   // See Coordinator::Recover. It is repeated until the transaction is settled.
   virtual void OnOverdue(PartitionHost& /*host*/, const Overdue& /*transaction*/) {}
+  // Takes a command to the leader of another partition, and answers it in a later iteration. Only
+  // the source of a move of slots needs this.
+  virtual void SubmitTo(PartitionHost& /*host*/, uint32_t /*partition*/, Deferred /*command*/) {}
+  // The move of this epoch is decided. All nodes must complete it in their maps, and the
+  // partition admits no command until its own node has. The owner must not do so from within this
+  // call.
+  virtual void OnSlotsMoved(PartitionHost& /*host*/, discovery::SlotEpoch /*epoch*/) {}
   // GroupMembership::settled_revision has changed.
   virtual void OnSettled(PartitionHost& /*host*/) {}
   // The re-created replica's checkpoint is on disk. See HostOptions::recreated.

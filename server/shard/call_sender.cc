@@ -63,6 +63,7 @@ bool CallSender::Forward(uint32_t partition, raft::NodeId leader, Deferred& comm
 
 // Clients of one Redis know no UNCERTAIN at all. The steps of transactions may be repeated anyway.
 bool CallSender::WantsReceipts(const PartitionCall& call) const {
+  if (call.strictest() == &commands::kSlotChunk) return false;
   if (loop_.settings().one_redis()) return !commands::IsTransactionStep(*call.strictest());
   return loop_.state().transactions() && IsWorthReceipt(call);
 }

@@ -27,7 +27,8 @@ class ReplicaEvents {
   virtual void OnRecreated(uint32_t partition) = 0;
   virtual void OnStranded(uint32_t partition, const std::optional<Stranded>& stranded) = 0;
   virtual void OnConcluded(uint32_t partition, const raft::Position& last) = 0;
-  virtual void OnFeatureWanted(Feature feature) = 0;  // See Call::Require.
+  virtual void OnSlotsMoved(discovery::SlotEpoch /*epoch*/) {}  // See HostOwner.
+  virtual void OnFeatureWanted(Feature feature) = 0;            // See Call::Require.
 };
 
 class ShardOwner {

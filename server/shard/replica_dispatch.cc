@@ -101,6 +101,14 @@ void ReplicaDispatch::OnOverdue(PartitionHost& host, const Overdue& transaction)
   shard_.coordinator().Recover(host.id(), transaction);
 }
 
+void ReplicaDispatch::SubmitTo(PartitionHost& /*host*/, uint32_t partition, Deferred command) {
+  shard_.coordinator().Submit(partition, std::move(command));
+}
+
+void ReplicaDispatch::OnSlotsMoved(PartitionHost& /*host*/, discovery::SlotEpoch epoch) {
+  loop_.Defer([this, epoch] { node_.OnSlotsMoved(epoch); });
+}
+
 void ReplicaDispatch::OnNotifications(PartitionHost& host,
                                       const std::vector<KeyNotification>& all) {
   for (const KeyNotification& each : all) {

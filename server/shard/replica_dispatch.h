@@ -30,6 +30,8 @@ class ReplicaDispatch final : public Replicas::Owner {
   int64_t Publish(ChannelKind kind, std::string_view channel, std::string_view message) override;
   int64_t CountReceivers(ChannelKind kind, std::string_view channel) override;
   void OnOverdue(PartitionHost& host, const Overdue& transaction) override;
+  void SubmitTo(PartitionHost& host, uint32_t partition, Deferred command) override;
+  void OnSlotsMoved(PartitionHost& host, discovery::SlotEpoch epoch) override;
   void OnNotifications(PartitionHost& host, const std::vector<KeyNotification>& all) override;
   scripting::Engine* scripts() override;
   FeatureSet features() const override;

@@ -62,6 +62,7 @@ void Replicas::Add(const PartitionHost::Options& options, const Files& files, bo
       .limits = id == kControlGroup ? nullptr : &loop_.shared().limits};
   PartitionHost& host = hosts_.Add(std::make_unique<PartitionHost>(options, environment));
   host.state().FollowTime(loop_.state().time);
+  if (HasSlots(host)) host.SetMap(loop_.state().partition_map);
   host.keyspace().set_access_clock(&loop_.access_clock());
   host.keyspace().access().set_density(&loop_.hit_density());
   host.load_began_ms = loop_.monotonic_ms();

@@ -69,7 +69,9 @@ bool Router::TryRun(uint32_t partition, Deferred& command) {
     return true;
   }
   if (state.PlacementOf(partition) == nullptr) {
-    command.answer(Outcome::Of(Outcome::Status::kNoLeader));
+    command.answer(state.partition_map.IsRetired(partition)
+                       ? Outcome::Misrouted()
+                       : Outcome::Of(Outcome::Status::kNoLeader));
     return true;
   }
   // The forwarder takes it even without a leader, which keeps it ahead of later commands.

@@ -248,7 +248,14 @@ void Shard::SetSettings(std::shared_ptr<const Settings> settings) {
 }
 
 void Shard::SetTopology(TopologyPtr topology) {
-  channels_.OnTopology(*std::exchange(state().topology, std::move(topology)));
+  const TopologyPtr before = std::exchange(state().topology, std::move(topology));
+  if (state().partition_map != state().topology->map) {
+    state().partition_map = state().topology->map;
+    for (const auto& host : hosts_.all()) {
+      if (HasSlots(*host)) host->SetMap(state().partition_map);
+    }
+  }
+  channels_.OnTopology(*before);
   coordinator_.set_peers_are_current(state().topology->PeersAreCurrent());
   coordinator_.workspace_options() = WorkspaceOptionsOf(state(), loop_.access_clock());
 }

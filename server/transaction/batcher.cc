@@ -80,13 +80,24 @@ void Batcher::AddAsCalls(const RunPtr& run) {
       const CommandList::Item& item = run->commands()[piece.command];
       PartitionCall call = CallOf(*item.command, run->Read(piece).args, item.database, 2);
       SetCaller(call, run->options.caller, /*may_span=*/false);
+      call.caller.slot_epoch = piece.slot_epoch;
       context_.sender.Submit(piece.partition, DeferredOf(std::move(call), item.slot),
-                             [run, &piece](const Outcome& outcome) {
-                               run->SetReply(piece, outcome.reply, outcome.status);
-                               if (--run->batches.unanswered == 0)
-                                 run->EndRound(CommandRun::Way::kBatches);
+                             [this, run, &piece](const Outcome& outcome) {
+                               if (outcome.status != Outcome::Status::kMisrouted)
+                                 run->SetReply(piece, outcome.reply, outcome.status);
+                               if (--run->batches.unanswered == 0) OnCallsAnswered(run);
                              });
     }
+  });
+}
+
+// The pieces that are still open were misrouted.
+void Batcher::OnCallsAnswered(const RunPtr& run) {
+  const auto is_open = [](const RunPiece& piece) { return piece.state == RunPiece::State::kOpen; };
+  if (std::ranges::none_of(run->pieces(), is_open)) return run->EndRound(CommandRun::Way::kBatches);
+  context_.sender.AwaitNextMap(run->map_version(), [run, is_open](bool changed) {
+    if (!changed) run->FailWhere(is_open, Outcome::WithoutMap());
+    run->EndRound(CommandRun::Way::kBatches);
   });
 }
 
@@ -103,7 +114,7 @@ void Batcher::Append(const RunPtr& run, BatchWants wants) {
       PutBatchCaller(run->options.caller, wants, batch.commands);
     }
     PutBatchCommand({static_cast<uint32_t>(batch.entries.size()), piece.partition,
-                     run->commands()[piece.command].database, run->RawOf(piece)},
+                     run->commands()[piece.command].database, run->RawOf(piece), piece.slot_epoch},
                     batch.commands);
     batch.entries.push_back({&piece, static_cast<uint32_t>(batch.runs.size() - 1)});
     ++batch.unanswered;

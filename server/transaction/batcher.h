@@ -65,6 +65,7 @@ class Batcher {
   void Fail(Batch& batch, BatchResult::Status status,
             base::FunctionRef<bool(const CommandRun&, const CommandRun::Piece&)> fails);
   void OnAllAnswered(const RunPtr& run);
+  void OnCallsAnswered(const RunPtr& run);
 
   TransactionContext& context_;
   std::deque<Batch> batches_;  // They are reused.

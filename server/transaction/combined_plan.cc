@@ -223,7 +223,9 @@ void CombinedPlan::EndUnexecuted(CommandRun& run, const Outcome& error) const {
     return failed_partitions_.empty() ||
            std::ranges::binary_search(failed_partitions_, piece.partition);
   };
-  if (!std::ranges::any_of(run.pieces(), is_affected)) return run.EndRound(run.way());
+  if (error.status == Outcome::Status::kMisrouted ||
+      !std::ranges::any_of(run.pieces(), is_affected))
+    return run.EndRound(run.way());
   // Unless a partition is down, another client's commands may be the cause.
   if (runs_.size() > 1 && error.status != Outcome::Status::kNoLeader)
     return run.EndRound(CommandRun::Way::kAlone);

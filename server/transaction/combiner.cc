@@ -92,16 +92,21 @@ void Combiner::Start(std::vector<RunPtr> runs, bool holds_back) {
     expected_runs_ = 0;
   }
   context_.counts.combined_runs += runs.size();
+  const uint64_t version = std::ranges::min(runs, {}, &CommandRun::map_version)->map_version();
   const auto plan = std::make_shared<CombinedPlan>(
       std::move(runs), CombinedPlan::Context{context_.env.peers_are_current, down_,
                                              [this](std::vector<RunPtr> part) {
                                                Start(std::move(part), /*holds_back=*/false);
                                              }});
-  const auto answer = [this, plan, number](const Outcome& outcome) {
+  const auto answer = [this, plan, number, version](const Outcome& outcome) {
     OnAnswered(number);
-    plan->End(outcome);
+    if (outcome.status != Outcome::Status::kMisrouted) return plan->End(outcome);
+    context_.sender.AwaitNextMap(version, [plan](bool changed) {
+      plan->End(changed ? Outcome::Misrouted() : Outcome::WithoutMap());
+    });
   };
-  std::make_shared<SpanningTransaction>(context_, SpanningCall{plan->Describe(), answer}, plan)
+  std::make_shared<SpanningTransaction>(context_, SpanningCall{plan->Describe(), answer}, plan,
+                                        version)
       ->Attempt();
 }
 

@@ -31,6 +31,7 @@ class CommandList {
   size_t bytes() const { return bytes_.size(); }
   const std::vector<Item>& items() const { return items_; }
   const Item& operator[](size_t index) const { return items_[index]; }
+  void set_slot(size_t index, uint16_t slot) { items_[index].slot = slot; }
 
   // The views are valid until the next Add or Clear.
   void Read(size_t index, resp::Parser::Command& parsed) const;

@@ -53,6 +53,7 @@ void CommandRun::Clear() {
   options = {};
   taken_ = round_units_ = 0;
   window_ = SIZE_MAX;
+  has_separated_ = false;
   way_ = Way::kBatches;
 }
 
@@ -60,6 +61,7 @@ void CommandRun::Clear() {
 // processor.
 void CommandRun::BeginUnit(const Command& command, uint64_t reservation, bool discards) {
   assert(round_units_ == 0);
+  if (units_.empty()) map_version_ = env_.map.version();
   Unit& unit = units_.emplace_back();
   unit.command = &command;
   unit.reservation = reservation;
@@ -94,11 +96,60 @@ std::string CommandRun::TakeReply(const Unit& unit) {
   return reply_bytes_.substr(unit.reply_begin, unit.reply_size);
 }
 
+size_t CommandRun::EndOf(size_t unit) const {
+  return unit + 1 == units_.size() ? commands_.size() : units_[unit + 1].first;
+}
+
+// Keys that shared a partition may no longer do so. With one partition, the session has not even
+// computed their slots.
+void CommandRun::FollowMap() {
+  map_version_ = env_.map.version();
+  if (!options.caller.any_slot) return;  // The keys of each unit share a slot.
+  if (!options.caller.stale) options.ordered = true;
+  for (size_t command = units_[taken_].first; command < commands_.size(); ++command) {
+    commands_.Read(command, parsed_);
+    const uint16_t slot =
+        SlotFor(*commands_[command].command, parsed_.args, env_.map).value_or(kSeparated);
+    commands_.set_slot(command, slot);
+    has_separated_ = has_separated_ || slot == kSeparated;
+  }
+}
+
+bool CommandRun::IsSeparated(size_t unit) const {
+  const auto items = std::span(commands_.items()).first(EndOf(unit)).subspan(units_[unit].first);
+  return std::ranges::count(items, kSeparated, &CommandList::Item::slot) > 0;
+}
+
+std::optional<PartitionCall> CommandRun::CallInsteadOfPieces() {
+  if (!pieces_.empty()) return std::nullopt;
+  PartitionCall call;
+  call.transaction = units_[taken_].is_transaction();
+  for (size_t command = units_[taken_].first; command < EndOf(taken_); ++command) {
+    commands_.Read(command, parsed_);
+    const CommandList::Item& item = commands_[command];
+    call.steps.push_back(
+        {item.command, {parsed_.args.begin(), parsed_.args.end()}, item.database, {}});
+  }
+  SetCaller(call, options.caller, /*may_span=*/false);
+  return call;
+}
+
+void CommandRun::EndRoundWith(const Outcome& outcome) {
+  Unit& unit = units_[taken_];
+  unit.status = outcome.status;
+  unit.reply_begin = reply_bytes_.size();
+  unit.reply_size = outcome.reply.size();
+  reply_bytes_ += outcome.reply;
+  EndRound(Way::kBatches);
+}
+
 void CommandRun::BeginRound() {
   // Each command may become a call, and all clients share the links that carry those.
   constexpr size_t kWaitingUnitsMax = 256;
   assert(!in_round_ && !complete());
   in_round_ = true;
+  if (map_version_ != env_.map.version()) [[unlikely]]
+    FollowMap();
   pieces_.clear();
   round_units_ = 0;
   writes_ = needs_one_instant_ = false;
@@ -106,6 +157,7 @@ void CommandRun::BeginRound() {
   for (size_t i = taken_; i < units_.size() && i - taken_ < window; ++i) {
     const bool is_answered = units_[i].reply_size != 0;
     if (is_answered && options.ordered) break;  // It has failed.
+    if (!is_answered && has_separated_ && IsSeparated(i)) break;
     if (!is_answered) AddPieces(static_cast<uint32_t>(i));
   }
   const auto is_elsewhere = [this](const Piece& piece) {
@@ -121,12 +173,13 @@ inline void CommandRun::AddPiece(uint32_t unit, uint32_t command, uint32_t key,
   piece.command = command;
   piece.key = key;
   piece.partition = partition;
+  piece.slot_epoch = env_.map.EpochOf(partition);
 }
 
 void CommandRun::AddPieces(uint32_t unit) {
   ++round_units_;
   if (units_[unit].is_transaction()) needs_one_instant_ = true;
-  const size_t end = unit + 1 == units_.size() ? commands_.size() : units_[unit + 1].first;
+  const size_t end = EndOf(unit);
   for (uint32_t command = units_[unit].first; command < end; ++command) {
     const CommandList::Item& item = commands_[command];
     writes_ = writes_ || item.command->Has(kWrite);

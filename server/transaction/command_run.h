@@ -20,6 +20,7 @@
 #include "raft/core/types.h"
 #include "server/partition/caller.h"
 #include "server/partition/command_batch.h"
+#include "server/partition/partition_call.h"
 #include "server/transaction/command_list.h"
 #include "server/transaction/environment.h"
 
@@ -29,6 +30,8 @@ class CommandRun {
  public:
   // The slot of a kEachKey command whose keys are in several partitions.
   static constexpr uint16_t kSeveralSlots = UINT16_MAX;
+  // The slot of another command whose keys a move of slots has since separated.
+  static constexpr uint16_t kSeparated = UINT16_MAX - 1;
   // A larger unit travels alone, so that it does not delay the commands of other clients.
   static constexpr size_t kUnitBytesMax = 256 << 10;
 
@@ -68,6 +71,7 @@ class CommandRun {
     uint32_t command = 0;  // Its index in commands().
     uint32_t key = 0;      // The index of its one key among the arguments; 0 if it is the whole.
     uint32_t partition = 0;
+    discovery::SlotEpoch slot_epoch = 0;
     State state = State::kOpen;
     Outcome::Status failure = Outcome::Status::kReplied;
     uint32_t age_ms = 0;  // See BatchResult for these three.
@@ -102,6 +106,10 @@ class CommandRun {
   void BeginRound();
   // Answers the units whose pieces have all run or one has failed, and calls `on_round_ended`.
   void EndRound(Way next);
+  // After BeginRound: set if the round has one unit that pieces cannot express. It must run across
+  // partitions, and the round ends with EndRoundWith.
+  std::optional<PartitionCall> CallInsteadOfPieces();
+  void EndRoundWith(const Outcome& outcome);
   // Lets the next round take fewer units, because their replies are large.
   void Narrow(size_t units);
 
@@ -110,6 +118,7 @@ class CommandRun {
   std::span<const Piece> pieces() const { return pieces_; }
   size_t round_units() const { return round_units_; }
   bool writes() const { return writes_; }
+  uint64_t map_version() const { return map_version_; }  // The slots and pieces are of that map.
   // Whether its pieces must appear to run at one instant, which no single partition ensures.
   bool needs_one_instant() const { return needs_one_instant_; }
   Way way() const { return options.caller.tracks ? Way::kAlone : way_; }
@@ -143,6 +152,9 @@ class CommandRun {
   } batches;
 
  private:
+  void FollowMap();
+  size_t EndOf(size_t unit) const;
+  bool IsSeparated(size_t unit) const;
   void AddPieces(uint32_t unit);
   void AddPiece(uint32_t unit, uint32_t command, uint32_t key, uint32_t partition);
   void Answer(Unit& unit, std::span<const Piece> pieces);
@@ -155,6 +167,8 @@ class CommandRun {
   CommandList commands_;
   std::vector<Unit> units_;
   std::string reply_bytes_;
+  uint64_t map_version_ = 0;
+  bool has_separated_ = false;
   size_t taken_ = 0;
   size_t window_ = SIZE_MAX;  // The most units that a round takes.
   Way way_ = Way::kBatches;

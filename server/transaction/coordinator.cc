@@ -21,6 +21,10 @@ void Coordinator::Reuse(RunPtr run) {
 
 void Coordinator::Serve(const RunPtr& run) {
   run->BeginRound();
+  if (std::optional<PartitionCall> call = run->CallInsteadOfPieces()) {
+    return Run({std::make_shared<const PartitionCall>(std::move(*call)),
+                [run](const Outcome& outcome) { run->EndRoundWith(outcome); }});
+  }
   const bool may_batch = run->way() == CommandRun::Way::kBatches;
   if (!run->needs_one_instant()) return may_batch ? batcher_.Add(run) : batcher_.AddAsCalls(run);
   const bool needs_locks = !may_batch || run->writes() || !context_.env.peers_are_current;
@@ -31,15 +35,29 @@ void Coordinator::Run(SpanningCall call) {
   context_.sender.Post([this, call = std::move(call)]() mutable { Start(std::move(call)); });
 }
 
+void Coordinator::Submit(uint32_t partition, Deferred command) {
+  context_.sender.Post([this, partition, command = std::move(command)] {
+    context_.sender.SubmitOwn(partition, command, command.answer);
+  });
+}
+
 void Coordinator::Start(SpanningCall call) {
   const CoordinatorEnvironment& env = context_.env;
+  const uint64_t version = env.map.version();
+  call.answer = [this, call, version](Outcome outcome) {
+    if (outcome.status != Outcome::Status::kMisrouted) return call.answer(std::move(outcome));
+    context_.sender.AwaitNextMap(version, [this, call](bool changed) {
+      changed ? Start(call) : call.answer(Outcome::WithoutMap());
+    });
+  };
   const TransactionId seed = context_.NextId();
   std::shared_ptr<Plan> plan = MakeProbePlan(*call.call, env);
   if (!plan) plan = MakeSplitPlan(*call.call, env);
   if (!plan)
     plan = MakeWorkspacePlan(*call.call, env, base::MixBits(seed.coordinator + seed.number));
   if (!call.wait)
-    return std::make_shared<SpanningTransaction>(context_, std::move(call), std::move(plan))
+    return std::make_shared<SpanningTransaction>(context_, std::move(call), std::move(plan),
+                                                 version)
         ->Attempt();
   const auto wait = waits_[seed.number] = std::make_shared<SpanningWait>(
       context_, alarms_, seed.number, std::move(call), std::move(plan));
@@ -61,6 +79,10 @@ void Coordinator::Resolve(uint32_t partition, const Overdue& transaction) {
         partition,
         {.kind = decision.ok() ? StepRequest::Kind::kFinish : StepRequest::Kind::kAbort, .id = id});
   };
+  const discovery::PartitionMap& map = context_.env.map;
+  if (map.IsRetired(*transaction.decider) &&
+      map.EpochOf(*transaction.decider) > transaction.decider_epoch)
+    return settle({.status = StepReply::Status::kAborted});
   context_.sender.Send(*transaction.decider, {.kind = StepRequest::Kind::kResolve, .id = id},
                        settle);
 }
@@ -69,8 +91,11 @@ void Coordinator::Resolve(uint32_t partition, const Overdue& transaction) {
 void Coordinator::CleanUp(uint32_t partition, const Overdue& transaction) {
   const TransactionId id = transaction.id;
   ByPartition<PartitionCall> calls;
-  for (const uint32_t each : transaction.prepared)
-    calls[each] = CallOf({.kind = StepRequest::Kind::kFinish, .id = id});
+  for (const uint32_t each : transaction.prepared) {
+    // A partition is retired only after it has finished its transactions.
+    if (!context_.env.map.IsRetired(each))
+      calls[each] = CallOf({.kind = StepRequest::Kind::kFinish, .id = id});
+  }
   context_.sender.Send(
       std::move(calls), /*until_ms=*/0, [=, this](const StepSender::Replies& replies) {
         if (std::ranges::all_of(replies, [](const auto& each) { return each.second.ok(); }))

@@ -26,10 +26,11 @@ class Coordinator {
   RunPtr NewRun();
   void Reuse(RunPtr run);
 
-  // These three only queue work for Flush, so they may be called from anywhere.
+  // These four only queue work for Flush, so they may be called from anywhere.
   // Serve takes the run through one round, which answers some of its units, or usually all.
   void Serve(const RunPtr& run);
   void Run(SpanningCall call);
+  void Submit(uint32_t partition, Deferred command);  // To its leader, on any node.
   void Recover(uint32_t partition, const Overdue& transaction);
 
   // Ends the watch that `token` names at the partition's leader, soon and together with others.

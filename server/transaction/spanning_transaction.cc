@@ -75,10 +75,11 @@ bool MayBeForgotten(const IterationTime& sent, const IterationTime& now) {
 }  // namespace
 
 SpanningTransaction::SpanningTransaction(TransactionContext& context, SpanningCall call,
-                                         std::shared_ptr<Plan> plan)
+                                         std::shared_ptr<Plan> plan, uint64_t map_version)
     : context_(context),
       client_(std::move(call)),
       plan_(std::move(plan)),
+      map_version_(map_version),
       rank_{context.env.time.wall_ms, context.NextId()},
       began_slow_ms_(slow_ms()),
       lease_ms_(FirstLeaseMs(*client_.call, context.usual_ms)) {}
@@ -90,6 +91,7 @@ void SpanningTransaction::Attempt() {
   attempt_began_ms_ = now_ms();
   effort_ms_ = 0;
   shares_.clear();
+  if (context_.env.map.version() != map_version_) return Fail(Outcome::Misrouted());
   extended_ = plan_->Extend(may_extend_ && context_.env.peers_are_current);
   ByPartition<LockRequest> locks = plan_->Begin();
   for (const PartitionCall::Step& step : client_.call->steps) {
@@ -163,6 +165,7 @@ void SpanningTransaction::OnLocked(Replies replies) {
 // NOLINTNEXTLINE(performance-unnecessary-value-param): all steps' callbacks have this type.
 void SpanningTransaction::OnRenewed(Replies replies) {
   if (!Succeeded(replies)) return;
+  if (context_.env.map.version() != map_version_) return Fail(Outcome::Misrouted());
   const uint64_t before_ms = now_ms();
   Plan::Next next = plan_->OnLocked(std::exchange(granted_, {}));
   if (!next.error.empty()) return Fail(Refusal(next.error));
@@ -207,7 +210,10 @@ void SpanningTransaction::Prepare(ByPartition<Work> work) {
 }
 
 PartitionCall SpanningTransaction::PrepareCall(uint32_t partition, Work work) {
-  StepRequest request{.kind = Kind::kPrepare, .work = std::move(work), .decider = *decider_};
+  StepRequest request{.kind = Kind::kPrepare,
+                      .work = std::move(work),
+                      .decider = *decider_,
+                      .decider_epoch = context_.env.map.EpochOf(*decider_)};
   if (unlocked_.empty()) return CallTo(partition, std::move(request));
   request.kind = Kind::kLockAndPrepare;
   request.lock = std::move(unlocked_.at(partition));
@@ -313,7 +319,7 @@ PartitionCall SpanningTransaction::CallTo(uint32_t partition, StepRequest reques
   request.ticket = shares_[partition].ticket;
   const bool locks = request.kind == Kind::kLock || request.kind == Kind::kLockAndPrepare;
   const bool tracks = client_.call->caller.tracker && !request.work.tracked.empty();
-  request.extended = extended_ && (locks || tracks);
+  request.extended = (extended_ && (locks || tracks)) || request.decider_epoch != 0;
   return CallOf(request);
 }
 
@@ -324,6 +330,7 @@ PartitionCall SpanningTransaction::LockCall(uint32_t partition, StepRequest requ
   request.lock.claim.writes = client_.call->may_write();
   PartitionCall call = CallTo(partition, std::move(request));
   call.caller = client_.call->caller;
+  call.caller.slot_epoch = context_.env.map.EpochOf(partition);
   call.caller.stale = false;  // Followers take no locks.
   return call;
 }

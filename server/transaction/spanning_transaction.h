@@ -49,7 +49,9 @@ struct SpanningCall {
 
 class SpanningTransaction : public std::enable_shared_from_this<SpanningTransaction> {
  public:
-  SpanningTransaction(TransactionContext& context, SpanningCall call, std::shared_ptr<Plan> plan);
+  // The plan was made under `map_version`. Under another, the outcome is kMisrouted.
+  SpanningTransaction(TransactionContext& context, SpanningCall call, std::shared_ptr<Plan> plan,
+                      uint64_t map_version);
 
   void Attempt();
 
@@ -99,6 +101,7 @@ class SpanningTransaction : public std::enable_shared_from_this<SpanningTransact
   TransactionContext& context_;
   const SpanningCall client_;
   const std::shared_ptr<Plan> plan_;
+  const uint64_t map_version_;
   const Rank rank_;
   const uint64_t began_slow_ms_;
   int attempts_ = 0;

@@ -18,17 +18,27 @@ SpanningWait::SpanningWait(TransactionContext& context, WaitAlarms& alarms, uint
       id_(id),
       client_(std::move(call)),
       plan_(std::move(plan)),
+      map_version_(context.env.map.version()),
       began_ms_(context.env.time.monotonic_ms) {}
 
 void SpanningWait::Run() {
+  // Only the probe plan blocks, and it looks up its partitions for each attempt.
+  if (has_blocked_) map_version_ = context_.env.map.version();
   SpanningCall attempt = client_;
   attempt.answer = std::bind_front(&SpanningWait::OnReply, shared_from_this());
-  std::make_shared<SpanningTransaction>(context_, std::move(attempt), plan_)->Attempt();
+  std::make_shared<SpanningTransaction>(context_, std::move(attempt), plan_, map_version_)
+      ->Attempt();
 }
 
 void SpanningWait::OnReply(Outcome outcome) {
+  if (outcome.status == Outcome::Status::kMisrouted && has_blocked_) {
+    return context_.sender.AwaitNextMap(map_version_, [self = shared_from_this()](bool changed) {
+      changed ? self->OnWoken(/*failed=*/false) : self->Answer(Outcome::WithoutMap());
+    });
+  }
   const std::optional<Awaited> awaited = outcome.is_error() ? std::nullopt : plan_->Block();
   if (!awaited) return Answer(std::move(outcome));
+  has_blocked_ = true;
   timeout_ms_ = static_cast<uint64_t>(awaited->timeout_ms);
   if (!EndIfDue()) Await(*awaited);
 }
@@ -45,6 +55,7 @@ void SpanningWait::Await(const Awaited& awaited) {
   for (const auto& [partition, args] : calls) {
     Deferred command = DeferredOf(
         CallOf(commands::kAwaitKeys, args, client_.call->steps[0].database, 2), /*slot=*/0);
+    SetSlotEpoch(command, context_.env.map.EpochOf(partition));
     const auto wait = command.wait = waits_.emplace_back(std::make_shared<KeyWait>());
     context_.sender.SubmitOwn(partition, std::move(command),
                               [weak = weak_from_this(), wait](const Outcome& outcome) {

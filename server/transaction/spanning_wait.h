@@ -39,7 +39,9 @@ class SpanningWait : public std::enable_shared_from_this<SpanningWait> {
   const uint64_t id_;
   const SpanningCall client_;
   const std::shared_ptr<Plan> plan_;
+  uint64_t map_version_;
   const uint64_t began_ms_;
+  bool has_blocked_ = false;
   uint64_t timeout_ms_ = 0;
   std::vector<std::shared_ptr<KeyWait>> waits_;  // One for each partition.
   bool answered_ = false;

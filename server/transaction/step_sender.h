@@ -46,6 +46,7 @@ class StepSender {
 
   void Post(Task task) { tasks_.push_back(std::move(task)); }
   void After(uint64_t delay_ms, Task task);
+  void AwaitNextMap(uint64_t version, std::function<void(bool changed)> done);  // See next_map.h.
 
   void Flush();
   void Tick();

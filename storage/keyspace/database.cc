@@ -375,6 +375,7 @@ void Database::SwapWith(Database& other) {
   }
   std::swap(notes_, other.notes_);
   std::swap(item_bytes_, other.item_bytes_);
+  std::swap(foreign_, other.foreign_);
   NoteUse();
   other.NoteUse();
 }

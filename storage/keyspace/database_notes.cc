@@ -17,6 +17,12 @@ NoteIndex& Database::notes() {
 
 size_t Database::hidden_size() const { return notes_ ? notes_->hidden_count() : 0; }
 
+KeyTally Database::Visible() const {
+  KeyTally visible{size() - hidden_size(), expiring_size() - hidden_size()};
+  visible.Subtract(foreign_);
+  return visible;
+}
+
 size_t Database::table_bytes() const {
   return table_.memory_bytes() + expiring_.memory_bytes() + hashes_expiring_.memory_bytes() +
          (notes_ ? notes_->memory_bytes() : 0);

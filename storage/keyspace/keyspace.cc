@@ -59,6 +59,7 @@ void Keyspace::Clear(int index) {
   unused.TakeFrom(database.expiring_);
   unused.TakeFrom(database.hashes_expiring_);
   database.notes_.reset();
+  database.foreign_ = {};
   database.AccountItems(0, database.item_bytes_);
   database.changes_ = {.deleted = true};
 }
@@ -76,8 +77,15 @@ void Keyspace::ClearAll() {
   for (const int index : databases_in_use()) Clear(index);
 }
 
+void Keyspace::SetForeign(std::function<bool(std::string_view key)> is_foreign) {
+  is_foreign_ = std::move(is_foreign);
+  if (is_foreign_) return;
+  for (const int index : databases_in_use()) database(index).foreign_ = {};
+}
+
 void Keyspace::Swap(int database, int other) {
   if (database == other) return;
+  ++swaps_;
   // Notify observers before and after the swap, because both the old and the new keys change.
   const auto notify = [&] {
     if (state_.observer == nullptr) return;

@@ -7,7 +7,9 @@
 // size, and SCAN needs no trick.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -26,6 +28,17 @@ namespace storage {
 class NoteIndex;
 struct DeleteNoteIndex {
   void operator()(NoteIndex* index) const;
+};
+
+// A count of keys that are not hidden.
+struct KeyTally {
+  size_t keys = 0;
+  size_t expiring = 0;
+
+  void Add(const KeyTally& other) { *this = {keys + other.keys, expiring + other.expiring}; }
+  void Subtract(const KeyTally& other) {
+    *this = {keys - std::min(keys, other.keys), expiring - std::min(expiring, other.expiring)};
+  }
 };
 
 class Database {
@@ -98,6 +111,10 @@ class Database {
 
   size_t size() const { return table_.size(); }  // Keys, expired and hidden ones included.
   size_t hidden_size() const;
+  KeyTally Visible() const;  // Without the hidden and the foreign keys.
+  // See Keyspace::SetForeign. The code that changes a foreign key must update this.
+  KeyTally& foreign() { return foreign_; }
+  const KeyTally& foreign() const { return foreign_; }
   size_t expiring_size() const { return expiring_.size(); }  // Keys with an expiry.
   size_t item_bytes() const { return item_bytes_; }          // Keys and values.
   size_t table_bytes() const;
@@ -173,6 +190,7 @@ class Database {
   Table hashes_expiring_;  // The items of table_ that have field deadlines.
   std::unique_ptr<NoteIndex, DeleteNoteIndex> notes_;  // Null until it is needed.
   size_t item_bytes_ = 0;
+  KeyTally foreign_;
   DatabaseChanges changes_;
 };
 
@@ -215,6 +233,12 @@ class Keyspace {
   const std::string& master_position() const { return master_position_; }
   void set_master_position(std::string_view position) { master_position_ = position; }
 
+  // Keys for which `is_foreign` holds belong to another partition, so clients must not see them.
+  // Null: there are none.
+  void SetForeign(std::function<bool(std::string_view key)> is_foreign);
+  bool IsForeign(std::string_view key) const { return is_foreign_ && is_foreign_(key); }
+  uint64_t swaps() const { return swaps_; }  // Counts the calls of Swap.
+
   void set_observer(ChangeObserver* observer) { state_.observer = observer; }
   // The clock records accesses for eviction and must outlive this. Writing a whole value is an
   // access.
@@ -242,6 +266,8 @@ class Keyspace {
   mutable std::unique_ptr<Database> ledger_;
   uint64_t changes_being_saved_ = 0;
   std::string master_position_;
+  std::function<bool(std::string_view key)> is_foreign_;
+  uint64_t swaps_ = 0;
 };
 
 }  // namespace storage

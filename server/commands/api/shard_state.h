@@ -52,7 +52,7 @@ struct ShardState {
   acl::UsersPtr users;
   uint32_t index = 0;
   size_t shards = 1;
-  discovery::PartitionMap partition_map{1};
+  discovery::PartitionMap partition_map{1};  // A copy of the topology's, at a fixed address.
   IterationTime time = {};
   uint64_t monotonic_ns = 0;  // Read together with `time`.
   PauseState pause = {};

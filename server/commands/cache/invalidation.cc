@@ -10,6 +10,7 @@
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/call/peer_commands.h"
+#include "server/commands/api/rerouting.h"
 #include "server/commands/api/services.h"
 #include "server/commands/cache/cache.h"
 #include "server/commands/cache/sweep.h"
@@ -39,11 +40,12 @@ class Invalidation : public std::enable_shared_from_this<Invalidation> {
         stale_ms_(stale_ms),
         database_(call.session.database),
         caller_{.forwards = true, .rights = call.session.login.rights},
-        first_replies_(node_.state.partitions()),
         answer_(call.session.Defer()) {}
 
   void Sweep() {
     ++sweeps_;
+    map_ = node_.state.partition_map;
+    first_replies_.assign(map_.partitions(), {});
     StartRound(std::max(kKeysAtOnce / node_.state.partitions(), kStepKeysMin));
   }
 
@@ -72,6 +74,7 @@ class Invalidation : public std::enable_shared_from_this<Invalidation> {
         PeerCallOf(kSweepTag, EncodeFields(SweepRequest{tag_, stale_ms_, keys_max_, step.cursor}));
     call.steps.front().database = database_;
     SetCaller(call, caller_, /*may_span=*/false);
+    call.caller.slot_epoch = map_.EpochOf(step.partition);
     Deferred command = DeferredOf(std::move(call), /*slot=*/0);
     command.answer = [self = shared_from_this(), step](const Outcome& outcome) {
       self->OnOutcome(step, outcome);
@@ -91,6 +94,8 @@ class Invalidation : public std::enable_shared_from_this<Invalidation> {
       keys_ += reply->keys;
       if (MayHaveMoved(step, *reply)) saw_moves_ = true;
       if (reply->next.position != 0) return SendSoon({step.partition, reply->next});
+    } else if (outcome.status == Outcome::Status::kMisrouted) {
+      is_misrouted_ = true;
     } else if (!is_final && step.tries < kTriesMax) {
       return SendSoon({step.partition, step.cursor, step.tries + 1});
     } else {
@@ -112,6 +117,11 @@ class Invalidation : public std::enable_shared_from_this<Invalidation> {
 
   void EndRound() {
     if (!error_.empty()) return answer_(error_);
+    if (std::exchange(is_misrouted_, false)) {
+      return AwaitNextMap(node_, map_.version(), [self = shared_from_this()](bool changed) {
+        changed ? self->Sweep() : self->answer_(Outcome::WithoutMap().reply);
+      });
+    }
     if (!saw_moves_) return answer_(":" + std::to_string(keys_) + "\r\n");
     if (keys_max_ != 0) return StartRound(/*keys_max=*/0);
     if (sweeps_ < kSweepsMax) return Sweep();
@@ -123,6 +133,8 @@ class Invalidation : public std::enable_shared_from_this<Invalidation> {
   const int64_t stale_ms_;
   const int database_;
   const Caller caller_;
+  discovery::PartitionMap map_;  // When the last sweep began.
+  bool is_misrouted_ = false;
   std::vector<SweepReply> first_replies_;  // Of the last sweep, by partition.
   const std::function<void(std::string)> answer_;
   uint32_t keys_max_ = 0;  // 0: this round only asks for moves.

@@ -79,7 +79,9 @@ void SweepTag(Call& call) {
   size_t bytes = 0;
   reply.next.position =
       call.db().ScanTagged(request->tag, position, [&](const storage::Item& item) {
-        if (MayInvalidate(call.user(), request->tag, item.key())) keys.emplace_back(item.key());
+        if (!call.keyspace().IsForeign(item.key()) &&
+            MayInvalidate(call.user(), request->tag, item.key()))
+          keys.emplace_back(item.key());
         bytes += item.key().size();
         return ++seen < request->keys_max && bytes < kStepBytesMax;
       });

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "discovery/partition_map.h"
 #include "raft/core/types.h"
 
 namespace server {
@@ -67,7 +68,8 @@ struct Topology {
   uint64_t epoch = 0;  // The highest term seen of any partition: rises with every election.
   std::vector<ClusterNode> nodes;
   std::vector<PartitionPlacement> partitions;
-  PartitionPlacement control;  // The control group's.
+  discovery::PartitionMap map;  // It has one group for each of `partitions`.
+  PartitionPlacement control;   // The control group's.
   std::string cluster_id;
 
   const ClusterNode* Find(raft::NodeId id) const {

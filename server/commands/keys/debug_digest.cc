@@ -88,7 +88,7 @@ void DigestKeys(Call& call) {
   call.ReadsWholeKeyspace();
   std::string all;
   for (const int index : call.keyspace().databases_in_use()) {
-    if (call.db(index).size() == call.db(index).hidden_size()) continue;
+    if (call.db(index).Visible().keys == 0) continue;
     Sha1Digest sum = {};
     call.db(index).Scan(0, SIZE_MAX, [&](const storage::Item& item) {
       if (item.hidden()) return;

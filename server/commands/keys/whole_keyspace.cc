@@ -27,7 +27,7 @@ bool FlushOptionsAreValid(Call& call) {
 
 void DbSize(Call& call) {
   call.ReadsWholeKeyspace();
-  call.reply.Integer(static_cast<int64_t>(call.db().size() - call.db().hidden_size()));
+  call.reply.Integer(static_cast<int64_t>(call.db().Visible().keys));
 }
 
 void Keys(Call& call) {
@@ -63,17 +63,21 @@ void RandomKey(Call& call) {
   call.ReadsWholeKeyspace();
   // If nearly all keys are expired, return an expired one, as Redis does.
   constexpr int kTries = 100;
+  const auto is_visible = [&call](const storage::Item& item) {
+    return !item.hidden() && !call.keyspace().IsForeign(item.key());
+  };
   for (int i = 0; i < kTries; ++i) {
     const storage::Item* item = call.db().Random(call.Random());
     if (item == nullptr) break;
-    if (!call.IsExpired(*item) || (i + 1 == kTries && !item->hidden()))
+    if (!call.IsExpired(*item) || (i + 1 == kTries && is_visible(*item)))
       return call.reply.Bulk(item->key());
   }
   const storage::Item* any = nullptr;
-  for (uint64_t cursor = 0; any == nullptr && call.db().size() > call.db().hidden_size();) {
-    cursor = call.db().Scan(cursor, kTries, [&any](const storage::Item& item) {
-      if (!item.hidden()) any = &item;
+  for (uint64_t cursor = 0; any == nullptr && call.db().Visible().keys > 0;) {
+    cursor = call.db().Scan(cursor, kTries, [&](const storage::Item& item) {
+      if (is_visible(item)) any = &item;
     });
+    if (cursor == 0) break;
   }
   any != nullptr ? call.reply.Bulk(any->key()) : call.reply.Null();
 }
@@ -99,8 +103,7 @@ std::string DescribeDatabases(const storage::Keyspace& keyspace, int64_t now_ms)
   std::string lines;
   for (const int index : keyspace.databases_in_use()) {
     const storage::Database& database = keyspace.database(index);
-    const size_t keys = database.size() - database.hidden_size();
-    const size_t expiring = database.expiring_size() - database.hidden_size();
+    const auto [keys, expiring] = database.Visible();
     if (keys == 0) continue;
     const auto ttl = static_cast<uint64_t>(database.average_expiry_ms(now_ms));
     lines += "db" + std::to_string(index) + "=" + std::to_string(keys) + "," +

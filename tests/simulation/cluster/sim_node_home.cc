@@ -220,7 +220,6 @@ void SimNode::AddPartition(uint32_t partition, raft::NodeId own,
   server::PartitionHost::Options options;
   options.partition.id = partition;
   options.partition.clustered = true;
-  options.partition.partitions = plan.partitions;
   options.partition.raft = {.id = own,
                             .seed = random_.Next(),
                             .election_timeout_ms = plan.election_timeout_ms,

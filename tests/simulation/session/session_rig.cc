@@ -23,11 +23,11 @@ class SessionRig::Replica final : private server::HostOwner, private raft::Trans
     options.partition.raft.election_timeout_ms = 500;
     options.partition.raft.campaigns_first = id == kRigLeader;
     options.partition.clustered = voters.size() > 1;
-    options.partition.partitions = shard_.state().partitions();
     options.initial.voters = voters;
     follower_ = std::make_unique<server::PartitionHost>(
         options, server::HostEnvironment{*this, executor_, nullptr, nullptr, *this});
     host_ = follower_.get();
+    host_->SetMap(shard_.state().partition_map);
     host_->state().FollowTime(rig.time_);
     if (id == kRigLeader) rig.server_.AddHost(std::move(follower_));
     host_->Load();

@@ -20,13 +20,14 @@ SimServer::SimServer(Options options)
                  .on_users = [this](const auto& users) { SetUsers(users); }}) {
   auto topology = std::make_shared<server::Topology>();
   topology->cluster_enabled = options_.mode != ServerMode::kSingle;
+  topology->map = discovery::PartitionMap(options_.partitions);
   server::ShardState state{.counters = counters_,
                            .command_names = names_,
                            .settings = WithMode(services_.settings()),
                            .topology = topology,
                            .users = services_.users(),
                            .shards = options_.shards,
-                           .partition_map = discovery::PartitionMap(options_.partitions)};
+                           .partition_map = topology->map};
   if (options_.transactions) state.features = server::FeatureSet::All();
   for (; state.index < options_.shards; ++state.index) shards_.emplace_back(*this, state);
 }
@@ -62,7 +63,13 @@ void SimServer::SetTime(const server::IterationTime& time) {
 }
 
 void SimServer::SetTopology(const server::TopologyPtr& topology) {
-  for (SimShard& shard : shards_) shard.state().topology = topology;
+  for (SimShard& shard : shards_) {
+    shard.state().topology = topology;
+    if (std::exchange(shard.state().partition_map, topology->map) == topology->map) continue;
+    for (const auto& host : shard.hosts().all()) {
+      if (server::HasSlots(*host)) host->SetMap(topology->map);
+    }
+  }
 }
 
 void SimServer::Accept(const std::shared_ptr<SimConnection>& connection, uint32_t shard,
@@ -73,6 +80,7 @@ void SimServer::Accept(const std::shared_ptr<SimConnection>& connection, uint32_
 server::PartitionHost& SimServer::AddHost(std::unique_ptr<server::PartitionHost> host) {
   SimShard& shard = ShardOf(host->id());
   host->state().FollowTime(shard.state().time);
+  if (server::HasSlots(*host)) host->SetMap(shard.state().partition_map);
   host->partition().notifier().set_tracked_keys(&shard.tracked_keys());
   host->partition().applier().set_receipt_sender(shard.router().forwarder().sender());
   return shard.hosts().Add(std::move(host));

@@ -80,12 +80,12 @@ class HostFixture {
                        uint32_t partitions = 1) {
     PartitionHost::Options options;
     options.partition.entry_bytes_max = entry_bytes_max;
-    options.partition.partitions = partitions;
     options.partition.raft.id = 1;
     options.partition.reads_by_round = reads_by_round;
     options.initial.voters = std::move(voters);
     host = std::make_unique<PartitionHost>(
         options, PartitionHost::Environment{owner, executor, store, nullptr, transport});
+    host->SetMap(discovery::PartitionMap(partitions));
     host->Load();
     executor.RunAll();
     At(0);

@@ -1,0 +1,65 @@
+// Turns the keys of some slots into a sequence of changes, while clients keep writing them. A
+// keyspace that applies the sequence until it is exhausted has the same keys in those slots.
+//
+// A key that changes after it was copied is copied again. A large value would make that too slow,
+// so its effects are passed on instead.
+#pragma once
+
+#include <deque>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "server/host/key_walk.h"
+#include "server/partition/partition.h"
+#include "server/partition/slot_record.h"
+
+namespace server {
+
+class SlotCopier final : private ChangeListener {
+ public:
+  struct Options {
+    size_t slice_bytes = 128 << 10;  // Bounds the time for which other commands wait.
+    size_t large_bytes = 16 << 10;
+  };
+
+  // The partition must lead, and have no other copier.
+  SlotCopier(Partition& partition, discovery::SlotSet slots, const Options& options);
+  ~SlotCopier() override { partition_.entry().set_listener(nullptr); }
+
+  // Returns the changes of clients since the last call, and with `walks` the next keys. It seals
+  // the open entry.
+  std::vector<KeyChange> Next(bool walks);
+
+  bool has_walked() const { return walk_.done(); }
+  size_t backlog() const { return changed_.size() + ready_.size(); }
+  // A database was cleared or swapped, so the sequence cannot continue.
+  bool broken() const { return broken_; }
+
+ private:
+  using Key = std::pair<std::string, int>;  // With its database.
+
+  // ChangeListener
+  void OnChange(int database, const storage::HashedKey& key) override;
+  void OnClear(int /*database*/) override { broken_ = true; }
+  void OnSealed(std::string_view payload) override;
+
+  void OnEffect(int database, std::span<const std::string_view> effect, int64_t now_ms);
+  void StopFollowing(std::string_view name);
+  void Copy(int database, const storage::Item& item);
+  void Add(KeyChange change);
+
+  Partition& partition_;
+  const discovery::SlotSet slots_;
+  const Options options_;
+  KeyWalk walk_;
+  std::set<Key> changed_;
+  std::set<Key> followed_;  // Their effects are passed on.
+  std::deque<KeyChange> ready_;
+  size_t ready_bytes_ = 0;
+  bool broken_ = false;
+};
+
+}  // namespace server
