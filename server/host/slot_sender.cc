@@ -7,6 +7,7 @@
 #include "server/call/peer_commands.h"
 #include "server/partition/field_codec.h"
 #include "server/partition/ledger.h"
+#include "server/partition/partition_call.h"
 #include "storage/disk/failpoint.h"
 
 namespace server {
