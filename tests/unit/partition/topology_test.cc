@@ -9,5 +9,5 @@ TEST_CASE("topology: a node's name is found in the log, whatever it begins with"
   node.id = 0x00ab'00cd'00ef'0000;
   node.name = name;
   CHECK(server::NameOf(topology, node.id) == name);
-  CHECK(server::NameOf(Topology(), node.id) == name.substr(0, 12));
+  CHECK(server::NameOf(server::Topology(), node.id) == name.substr(0, 12));
 }
