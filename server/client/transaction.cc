@@ -140,7 +140,10 @@ bool Transaction::WatchedChanged(Partition& partition) const {
   if (!watch_) return false;
   // A watched key that is past its deadline has changed, even if it was not deleted yet.
   bool has_expired = false;
+  const discovery::PartitionMap& map = partition.state().map();
   for (const WatchedKey& key : watched_) {
+    // The replica that watches a moved key may not know yet that it has lost it.
+    if (key.slot_epoch != map.EpochOf(map.PartitionOf(discovery::SlotOf(key.key)))) return true;
     has_expired = partition.execution().ExpireIfDue(key.database, key.key) || has_expired;
   }
   return has_expired || watch_->dirty.load(std::memory_order_acquire);

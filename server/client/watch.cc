@@ -79,16 +79,18 @@ void WatchKeys(SessionCall& call, Coordinator& coordinator) {
   result->answer = session.Defer();
 
   for (const std::string_view arg : call.args.subspan(1)) {
+    const uint16_t slot = state.clustered() ? discovery::SlotOf(arg) : uint16_t{0};
+    const uint32_t partition = state.partition_map.PartitionOf(slot);
     const WatchedKey key{session.database, std::string(arg),
-                         on_leader ? std::make_shared<RemoteWatch>() : nullptr};
+                         on_leader ? std::make_shared<RemoteWatch>() : nullptr,
+                         state.partition_map.EpochOf(partition)};
     session.multi.watched.push_back(key);
     Deferred deferred =
         on_leader ? WatchOnLeader(call, key, result, coordinator) : WatchLocally(call, key, result);
     deferred.caller.forwards = session.origin.http;
     deferred.caller.redirects = session.origin.redis_cluster;
     deferred.caller.encrypted = session.origin.encrypted;
-    deferred.slot = state.clustered() ? discovery::SlotOf(arg) : uint16_t{0};
-    const uint32_t partition = state.partition_map.PartitionOf(deferred.slot);
+    deferred.slot = slot;
     SubmitByMap(call.node, partition, std::move(deferred));
   }
 }

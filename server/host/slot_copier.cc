@@ -35,7 +35,7 @@ void SlotCopier::OnSealed(std::string_view payload) {
 
 void SlotCopier::OnEffect(int database, std::span<const std::string_view> effect, int64_t now_ms) {
   const Command* row = CommandOf(effect);
-  if (row == nullptr || !row->Has(kWrite) || effect.size() < 2) return;
+  if (row == nullptr || effect.size() < 2) return;
   // A lease that arrived as an effect would miss the invalidations that it has met here.
   if (row->Has(kInternal)) StopFollowing(effect[1]);
   std::vector<std::string_view> keys;

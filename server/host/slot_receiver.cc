@@ -33,6 +33,7 @@ ChunkStatus Store(Partition& partition, SlotChunk chunk) {
     return ChunkStatus::kNotYet;
   // The source may have run its part of a FLUSHALL or SWAPDB that is still to come here.
   if (partition.locked().CoversAll()) return ChunkStatus::kNotYet;
+  if (partition.admission().disk_full()) return ChunkStatus::kNotYet;
   if (chunk.number == 0) return BeginAttempt(partition, chunk, *move);
 
   SlotRecord record = partition.state().slot_record();

@@ -133,7 +133,7 @@ bool SlotEditor::Put(const KeyChange& change, const storage::HashedKey& key) {
 bool SlotEditor::RunEffect(const KeyChange& change) {
   const StoredCommand effect{change.database, change.data};
   const Command* row = effect.row();
-  if (row == nullptr || !row->Has(kWrite)) return false;
+  if (row == nullptr) return false;
   const std::vector<std::string_view> args = effect.views();
   const Call::Environment environment{.applying = true, .thresholds = &state_.thresholds()};
   std::string reply;

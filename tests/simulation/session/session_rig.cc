@@ -52,6 +52,12 @@ class SessionRig::Replica final : private server::HostOwner, private raft::Trans
   void OnOverdue(Host& host, const server::Overdue& transaction) override {
     shard_.coordinator().Recover(host.id(), transaction);
   }
+  void SubmitTo(Host&, uint32_t partition, server::Deferred command) override {
+    shard_.coordinator().Submit(partition, std::move(command));
+  }
+  void OnSlotsMoved(Host&, discovery::SlotEpoch epoch) override {
+    rig_.decided_moves.push_back(epoch);
+  }
   void OnReady(const std::vector<uint64_t>& waiters) override {
     for (const uint64_t waiter : waiters) shard_.OnReady(waiter);
   }
@@ -133,6 +139,14 @@ void SessionRig::Tick(uint64_t passed_ms) {
   server_.SetTime(time_);
   for (const auto& replica : replicas_) replica->host().Tick(time_.monotonic_ms);
   for (SimShard& shard : server_.shards()) shard.Tick();
+}
+
+void SessionRig::SetMap(uint32_t shard, const discovery::PartitionMap& map) {
+  SimShard& its = server_.shards()[shard];
+  its.state().partition_map = map;
+  for (const auto& replica : replicas_) {
+    if (&server_.ShardOf(replica->host().id()) == &its) replica->host().SetMap(map);
+  }
 }
 
 void SessionRig::Settle() {

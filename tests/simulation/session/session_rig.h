@@ -26,12 +26,14 @@ class SessionRig {
   void EndIteration();
   bool Replicate();  // Delivers the Raft messages in flight. Returns false if there were none.
   void Tick(uint64_t passed_ms);
+  void SetMap(uint32_t shard, const discovery::PartitionMap& map);  // It keeps its groups.
 
   // Takes all steps that need no time.
   void Settle();
   void Run(uint64_t ms);
 
-  bool link_cut = false;       // Raft messages are lost.
+  std::vector<discovery::SlotEpoch> decided_moves;  // The test completes them in the maps.
+  bool link_cut = false;                            // Raft messages are lost.
   bool services_slow = false;  // Settle leaves the requests to node services waiting.
 
  private:

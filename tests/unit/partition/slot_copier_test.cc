@@ -1,0 +1,139 @@
+// A target that applies the copier's changes has the source's keys, whatever clients write
+// meanwhile.
+#include "server/host/slot_copier.h"
+
+#include <optional>
+
+#include "server/host/slot_receiver.h"
+#include "server/partition/field_codec.h"
+#include "storage/keyspace/digest.h"
+#include "storage/keyspace/value_codec.h"
+#include "tests/unit/partition/command_generator.h"
+#include "tests/unit/partition/host_fixture.h"
+
+namespace server {
+namespace {
+
+using ChunkResult = SlotChunkReply::Status;
+
+// Partition 0 of a map in which half of the slots are about to come to it.
+struct MoveTarget : HostFixture {
+  MoveTarget() {
+    discovery::PartitionMap map(2);
+    move = map.Plan(1, 0, slots);
+    host->SetMap(map);
+    Lead();
+  }
+  ChunkResult Receive(SlotChunk chunk) {
+    chunk.move = move;
+    std::string reply;
+    ReceiveChunk(host->partition(), std::move(chunk), reply);
+    for (int slice = 0; slice < 3; ++slice) Acknowledge();
+    return DecodeFields<SlotChunkReply>(reply.substr(1)).value().status;
+  }
+  const discovery::SlotSet slots{discovery::kSlots / 2, discovery::kSlots - 1};
+  discovery::SlotEpoch move = 0;
+};
+
+storage::KeyspaceDigest DigestOfSlots(HostFixture& fixture, const discovery::SlotSet& slots) {
+  return Digest(fixture.host->keyspace(), [&slots](std::string_view key) {
+    return slots.ContainsKey(key) && key != kSlotRecordKey && key != kSlotPiecesKey;
+  });
+}
+
+KeyChange PutOfA() {
+  storage::Keyspace keyspace(0);
+  KeyChange change{.kind = KeyChange::Kind::kPut, .key = "a", .data = {""}};
+  storage::EncodeValue(*keyspace.database(0).PutString(keyspace.Hash("a"), "v"), change.data[0]);
+  return change;
+}
+
+TEST_CASE("slot copier: the target ends with the source's keys, whatever is written meanwhile") {
+  const uint64_t seed = Seed();
+  CAPTURE(seed);
+  Generator generator(seed);
+  HostFixture source;
+  source.Lead();
+  MoveTarget target;
+  Words written;
+  const auto write = [&] {
+    written = generator.Next(static_cast<int64_t>(source.now_ms));
+    if (written[0] != "swapdb") source.Submit(written);
+    if (generator.Below(2) == 0) source.At(source.now_ms + generator.Below(30));
+    source.Acknowledge();
+  };
+  size_t effects = 0;
+  for (uint64_t attempt = 1; attempt <= 40; ++attempt) {
+    const SlotChunk begin{.attempt = attempt, .replaces = attempt - 1};
+    for (int i = 0; i < 100 && target.Receive(begin) != ChunkResult::kStored; ++i) continue;
+    SlotCopier copier(source.host->partition(), target.slots,
+                      {.slice_bytes = 64, .large_bytes = generator.Below(60)});
+    for (uint64_t number = 1; number < 50 || !copier.has_walked() || copier.backlog() > 0;
+         ++number) {
+      for (size_t i = number < 50 ? generator.Below(4) : 0; i > 0; --i) write();
+      const std::vector<KeyChange> changes = copier.Next(/*walks=*/true);
+      effects += std::ranges::count(changes, KeyChange::Kind::kEffect, &KeyChange::kind);
+      REQUIRE(target.Receive({.attempt = attempt, .number = number, .changes = changes}) ==
+              ChunkResult::kStored);
+      if (!copier.has_walked() || copier.backlog() > 0) continue;
+      CAPTURE(Joined(written));
+      REQUIRE(DigestOfSlots(target, target.slots) == DigestOfSlots(source, target.slots));
+      for (const int database : target.host->keyspace().databases_in_use()) {
+        const storage::Database& arrived = target.host->keyspace().database(database);
+        REQUIRE(arrived.foreign().keys == arrived.size() - arrived.hidden_size());
+      }
+    }
+  }
+  CHECK(effects > 0);
+}
+
+TEST_CASE("slot receiver: a repeated chunk is stored once, and a deposed source has no effect") {
+  MoveTarget target;
+  CHECK(target.Receive({.attempt = 5}) == ChunkResult::kStored);
+  CHECK(target.Receive({.attempt = 5, .number = 1, .changes = {PutOfA()}}) == ChunkResult::kStored);
+  CHECK(target.Receive({.attempt = 5, .number = 1, .changes = {{.key = "a"}}}) ==
+        ChunkResult::kStored);
+  CHECK(target.Receive({.attempt = 5}) == ChunkResult::kStored);
+  CHECK(target.Receive({.attempt = 3}) == ChunkResult::kStartAgain);
+  CHECK(target.Receive({.attempt = 3, .number = 2}) == ChunkResult::kStartAgain);
+  CHECK(target.Receive({.attempt = 5, .number = 3}) == ChunkResult::kStartAgain);
+  CHECK(target.host->keyspace().size() == 1);
+
+  CHECK(target.Receive({.attempt = 7, .replaces = 5}) == ChunkResult::kNotYet);
+  CHECK(target.Receive({.attempt = 7, .replaces = 5}) == ChunkResult::kStored);
+  CHECK(target.host->keyspace().size() == 0);
+}
+
+TEST_CASE("slot receiver: a flush or a malformed change ends the attempt") {
+  MoveTarget target;
+  target.Receive({.attempt = 5});
+  target.Receive({.attempt = 5, .number = 1, .changes = {PutOfA()}});
+  SlotChunk next{.attempt = 5, .number = 2};
+  SUBCASE("flush") { target.Submit({"flushall"}); }
+  SUBCASE("no value") {
+    next.changes = {{.kind = KeyChange::Kind::kPut, .key = "a", .data = {""}}};
+  }
+  SUBCASE("an own key") { next.changes = {{.key = "b"}}; }
+  CHECK(target.Receive(next) == ChunkResult::kStartAgain);
+}
+
+TEST_CASE("slot keeper: a target that has lost the end of a move drops its beginning") {
+  MoveTarget target;
+  target.Submit({"set", "b", "own"});
+  target.Receive({.attempt = 5});
+  bool is_last = false;
+  SUBCASE("complete") { is_last = true; }
+  SUBCASE("incomplete") {}
+  target.Receive({.attempt = 5, .number = 1, .is_last = is_last, .changes = {PutOfA()}});
+  discovery::PartitionMap map = target.host->state().map();
+  map.Complete(target.move);
+  target.host->SetMap(map);
+  CHECK_FALSE(target.host->state().in_step());
+  for (int slice = 0; slice < 3; ++slice) target.Acknowledge();
+  CHECK(target.host->state().in_step());
+  CHECK(target.host->keyspace().database(0).Visible().keys == (is_last ? 2 : 1));
+  CHECK(target.host->slots().idle());
+}
+
+}  // namespace
+}  // namespace server
