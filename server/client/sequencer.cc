@@ -167,6 +167,7 @@ void Sequencer::OnMisrouted(uint64_t number, WaitingCall call) {
 }
 
 void Sequencer::ResendMisrouted() {
+  if (exclusive_ > 0) return;  // A later script may come back too, and must stay behind them.
   if (misrouted_.size() < sent_ || (map().version() == sent_version_ && !lacks_map_)) return;
   auto calls = std::exchange(misrouted_, {});
   sent_ = 0;
