@@ -163,15 +163,33 @@ void DeferredCommands::RequeueLockWaiters() {
                   std::move_iterator(waiters.end()));
 }
 
+// A forwarded call that names an earlier term is refused, and its sender repeats it. The calls that
+// wait behind it have passed the CallFence already, and must not overtake it.
 void DeferredCommands::RunWaiting() {
   while (!waiting_.empty()) {
     Deferred& first = waiting_.front();
     if (Admit(first) == Admission::kNoLeader) return;
+    const raft::Term term = first.call && first.call->origin ? first.call->origin->term : 0;
+    if (term != 0 && term != partition_.term() && first.caller.remote) {
+      RefuseRemoteWaiting();
+      continue;
+    }
     waiting_bytes_ -= first.capped_bytes();
     Deferred command = std::move(first);
     waiting_.pop_front();
     Run(std::move(command));
   }
+}
+
+void DeferredCommands::RefuseRemoteWaiting() {
+  std::vector<OnOutcome> refused;
+  std::erase_if(waiting_, [&](const Deferred& command) {
+    if (!command.caller.remote) return false;
+    waiting_bytes_ -= command.capped_bytes();
+    refused.push_back(command.answer);
+    return true;
+  });
+  for (const OnOutcome& answer : refused) answer(Outcome::Of(Outcome::Status::kNotLeader));
 }
 
 void DeferredCommands::ExpireWaiting() {

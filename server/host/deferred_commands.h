@@ -70,6 +70,7 @@ class DeferredCommands {
   void RunChunk(Deferred command);
   discovery::SlotEpoch slot_epoch() const { return partition_.state().slot_record().epoch; }
   void RequeueLockWaiters();
+  void RefuseRemoteWaiting();
   void ExpireWaiting();
 
   HostStatus& status_;

@@ -120,7 +120,7 @@ class RandomMoves {
     switch (Below(8)) {
       case 0:
         rig_.CompleteDecided();
-        if (rig_.map.moves().empty()) PlanMove();
+        if (rig_.map.moves().empty() && Below(10) == 0) PlanMove();
         return rig_.SetMap(shard, rig_.map);
       case 1:
         return rig_.Tick(1 + Below(4));
