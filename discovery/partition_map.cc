@@ -117,6 +117,12 @@ SlotEpoch PartitionMap::Plan(uint32_t from, uint32_t to, SlotSet slots) {
   return last_epoch();
 }
 
+void PartitionMap::SkipEpochs(SlotEpoch count) {
+  Contents next = contents();
+  next.last_epoch += count;
+  Set(std::move(next));
+}
+
 bool PartitionMap::Complete(SlotEpoch epoch) {
   const auto found = std::ranges::find(moves(), epoch, &SlotMove::epoch);
   if (found == moves().end()) return false;

@@ -43,9 +43,10 @@ class PartitionMap {
     bool operator==(const Contents&) const = default;
   };
 
+  PartitionMap() : PartitionMap(1) {}
   // The map of a new cluster: contiguous ranges whose sizes differ by one slot at most.
   // `partitions` is between 1 and kSlots.
-  explicit PartitionMap(uint32_t partitions = 1);
+  explicit PartitionMap(uint32_t partitions);
   // Returns nullopt unless each slot has one owner and the moves are possible.
   static std::optional<PartitionMap> From(Contents contents);
   const Contents& contents() const { return table_->contents; }
@@ -84,6 +85,8 @@ class PartitionMap {
   // `from` must own the slots, and both partitions must be free of moves.
   SlotEpoch Plan(uint32_t from, uint32_t to, SlotSet slots);
   bool Complete(SlotEpoch epoch);  // Returns false if no such move is planned.
+  // Leaves `count` epochs unused, because a map that was lost may have used them.
+  void SkipEpochs(SlotEpoch count);
 
  private:
   struct Table {

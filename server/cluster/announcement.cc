@@ -89,6 +89,60 @@ std::string MemoryText(const MemoryShares& memory) {
   return text + "\n";
 }
 
+// A partition's state is 0 while slots move, 1 when it is idle, and 2 when it is also vacant.
+std::string SlotsText(const Announcement& announcement) {
+  std::string text;
+  if (const NodeMeasures& node = announcement.measures; node != NodeMeasures()) {
+    text += "threads=" + std::to_string(node.threads) + "\nroom=" + std::to_string(node.room) +
+            "\nmeasures=";
+    for (const PartitionMeasure& each : node.partitions) {
+      const int state = (each.idle ? 1 : 0) + (each.vacant ? 1 : 0);
+      text += std::to_string(each.partition) + ":" + std::to_string(each.epoch) + ":" +
+              std::to_string(state) + ":" + std::to_string(each.bytes) + ":" +
+              std::to_string(each.load) + ",";
+    }
+    text += '\n';
+  }
+  if (!announcement.moved.empty()) {
+    text += "moved=";
+    for (const discovery::SlotEpoch epoch : announcement.moved) text += std::to_string(epoch) + ",";
+    text += '\n';
+  }
+  if (const std::optional<ResizeRequest>& resize = announcement.resize) {
+    text += "resize=" + std::to_string(static_cast<int>(resize->kind)) + ":" +
+            std::to_string(resize->value) + ":" + std::to_string(resize->serial) + "\n";
+  }
+  return text;
+}
+
+void DecodeSlotsLine(std::string_view key, std::string_view value, Announcement& announcement) {
+  NodeMeasures& node = announcement.measures;
+  if (key == "threads") node.threads = base::ParseNumber<uint16_t>(value).value_or(0);
+  if (key == "room") node.room = base::ParseNumber<uint64_t>(value).value_or(0);
+  if (key == "measures") {
+    node.partitions.clear();
+    ForEachRow<5>(value, [&](const auto& row) {
+      node.partitions.push_back({static_cast<uint32_t>(row[0]), static_cast<uint32_t>(row[1]),
+                                 row[2] >= 1, row[2] == 2, std::min(row[3], kReplicaBytesMax),
+                                 std::min(row[4], kReplicaBytesMax)});
+    });
+  }
+  if (key == "moved") {
+    ForEachPart(value, ',', [&](std::string_view part) {
+      const auto epoch = base::ParseNumber<discovery::SlotEpoch>(part);
+      if (epoch && announcement.moved.size() < kListMax) announcement.moved.push_back(*epoch);
+    });
+  }
+  if (key == "resize") {
+    ForEachRow<3>(value, [&](const auto& row) {
+      constexpr auto kLastKind = static_cast<uint64_t>(ResizeRequest::Kind::kReplicationFactor);
+      if (row[0] > kLastKind || row[1] > UINT32_MAX) return;
+      announcement.resize = {static_cast<ResizeRequest::Kind>(row[0]),
+                             static_cast<uint32_t>(row[1]), row[2]};
+    });
+  }
+}
+
 // Returns nullopt if the list is malformed or too long.
 std::optional<std::vector<raft::NodeId>> DecodeVoters(std::string_view text) {
   std::vector<raft::NodeId> voters;
@@ -175,7 +229,7 @@ std::string Encode(const Announcement& announcement) {
   }
   text += "\nunfit=" + std::string(WordOf(announcement.unfit)) +
           "\nmemory-level=" + std::to_string(announcement.memory_level) + "\n" +
-          MemoryText(announcement.memory);
+          MemoryText(announcement.memory) + SlotsText(announcement);
   const auto names = [&text](std::string_view key, const std::vector<std::string>& list) {
     text.append(key).append("=");
     for (const std::string& name : list) text += name + ",";
@@ -250,6 +304,7 @@ std::optional<Announcement> DecodeAnnouncement(std::string_view text) {
       announcement.documents = base::ParseNumber<uint64_t>(value).value_or(0);
     }
     if (key == "knows") DecodeKnows(value, announcement.knows);
+    DecodeSlotsLine(key, value, announcement);
   });
   announcement.features = features.known();
   // The first version sent no minimum, and supported only its own protocol.

@@ -12,6 +12,8 @@
 //   stranded=<partition>:<generation>:<last term>:<last index>:<voter>+...:<outgoing voter>+...,...
 //   forget=<name>,...  drain=<name>,...  undrain=<name>,...  knows=<name>@<host>:<bus port>,...
 //   give-up=<name>,...  absent=<name>,...  wants=<feature>,...
+//   threads=<count>  room=<bytes>  measures=<partition>:<epoch>:<state>:<bytes>:<load>,...
+//   moved=<epoch>,...  resize=<kind>:<value>:<serial>
 #pragma once
 
 #include <cstdint>
@@ -22,7 +24,9 @@
 
 #include "discovery/endpoint.h"
 #include "server/call/features.h"
+#include "server/cluster/measures.h"
 #include "server/cluster/memory_shares.h"
+#include "server/commands/cluster/resize_request.h"
 #include "server/commands/cluster/topology.h"
 #include "server/replica/replica_id.h"
 #include "server/replica/stranded.h"
@@ -107,6 +111,9 @@ struct Announcement {
   // The peers that it reaches, sent only while it has no cluster. Discovery may give each node a
   // partial list, but all founders must see each other.
   std::vector<PeerAddress> knows;
+  NodeMeasures measures;
+  std::vector<discovery::SlotEpoch> moved;  // Decided moves that its registry still lists.
+  std::optional<ResizeRequest> resize;
   bool operator==(const Announcement&) const = default;
 };
 

@@ -9,6 +9,7 @@
 #include "server/cluster/leader_table.h"
 #include "server/cluster/node_table.h"
 #include "server/cluster/operator_requests.h"
+#include "server/cluster/slot_state.h"
 #include "server/config/settings.h"
 
 namespace server {
@@ -16,11 +17,12 @@ namespace server {
 class Announcer {
  public:
   Announcer(const Settings& settings, const NodeTable& nodes, LeaderTable& leaders,
-            const OperatorRequests& requests, const ClusterEvents& events)
+            const OperatorRequests& requests, const SlotState& slots, const ClusterEvents& events)
       : settings_(settings),
         nodes_(nodes),
         leaders_(leaders),
         requests_(requests),
+        slots_(slots),
         events_(events) {}
 
   void Announce(const std::optional<Registry>& registry);
@@ -36,6 +38,7 @@ class Announcer {
   const NodeTable& nodes_;
   LeaderTable& leaders_;
   const OperatorRequests& requests_;
+  const SlotState& slots_;
   const ClusterEvents& events_;
   Announcement announcement_;
   MemoryShares memory_;

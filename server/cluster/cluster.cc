@@ -1,10 +1,12 @@
 #include "server/cluster/cluster.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "server/cluster/absent_members.h"
 #include "server/cluster/memory_level.h"
+#include "server/cluster/sizing.h"
 #include "server/logging/logging.h"
 #include "storage/keyspace/database_numbers.h"
 
@@ -17,11 +19,11 @@ Cluster::Cluster(const Settings& settings, const std::string& name, std::string 
       nodes_(settings, name, sync_.registry(), events_),
       leaders_(nodes_.self().id),
       outages_(settings, sync_.registry(), nodes_, leaders_),
-      facts_(settings, nodes_, leaders_, requests_, outages_, events_),
+      facts_(settings, nodes_, leaders_, requests_, outages_, slots_, events_),
       bootstrap_(settings, std::move(new_cluster_id), nodes_, events_),
       control_(nodes_.self().id, sync_, facts_, events_),
       balancer_(settings, nodes_, leaders_, events_),
-      announcer_(settings, nodes_, leaders_, requests_, events_) {
+      announcer_(settings, nodes_, leaders_, requests_, slots_, events_) {
   if (settings.databases > storage::kLowDatabases) WantFeature(Feature::kDatabases);
   if (formed()) OnRegistryChanged();
 }
@@ -34,12 +36,31 @@ void Cluster::OnAnnouncement(const Announcement& announcement, int64_t wall_ms,
   if (!formed() || !registry()->IsMember(announcement.node)) return;
   const raft::NodeId node = *NodeIdOf(announcement.node);
   for (const Leadership& lead : announcement.leads) {
+    if (!registry()->IsKnownAt(lead.partition, announcement.registry)) continue;
     RecordLeader(lead.partition, node, lead.term);
     // Ignore a deposed leader. Its successor may have added back a replica that it removed.
     const PartitionPlacement* group = leaders_.Find(lead.partition);
     if (group == nullptr || group->term != lead.term || group->leader != node) continue;
     events_.settled(lead.partition, lead.settled);
   }
+  if (CompleteMoves(announcement)) PublishTopology();
+}
+
+bool Cluster::CompleteMoves(const Announcement& announcement) {
+  bool changed = false;
+  for (const discovery::SlotEpoch epoch : announcement.moved)
+    changed = slots_.OnDecided(epoch) || changed;
+  return changed;
+}
+
+void Cluster::OnSlotsMoved(discovery::SlotEpoch epoch) {
+  if (!slots_.OnDecided(epoch)) return;
+  announcer_.Announce(registry());
+  PublishTopology();
+}
+
+void Cluster::SetMeasures(NodeMeasures measures) {
+  if (slots_.SetMeasures(std::move(measures))) announce_soon_ = true;
 }
 
 void Cluster::OnReached(const Announcement& announcement, const std::string& host,
@@ -111,8 +132,14 @@ void Cluster::FormIfAgreed(const std::optional<Registry>& agreed) {
 void Cluster::OnRegistryChanged() {
   const Registry& adopted = *registry();
   leaders_.SetRegistry(adopted);
-  map_ = discovery::PartitionMap(static_cast<uint32_t>(adopted.placements.size()));
   nodes_.OnRegistryChanged();
+  requests_.OnRegistry(adopted);
+  const discovery::PartitionMap before = slots_.map();
+  slots_.SetRegistryMap(adopted.map);
+  for (const auto& [name, entry] : nodes_.entries()) {
+    if (!entry.announced.moved.empty() && adopted.IsMember(name)) CompleteMoves(entry.announced);
+  }
+  WarnOfIdleNodes();
   topology_changed_ = announce_soon_ = true;
   logging::Info("cluster {} revision={} nodes={} partitions={}", adopted.cluster_id,
                 adopted.revision, adopted.nodes.size(), adopted.placements.size());
@@ -121,13 +148,27 @@ void Cluster::OnRegistryChanged() {
         "node {} is no member of its cluster any more: to use it again, start it with an empty dir",
         name);
   }
+  const bool map_changed = published_formed_ && slots_.map() != before;
+  // A move may be decided within milliseconds, and only a node that knows of it can complete it.
+  if (map_changed && !adopted.map.moves().empty() && events_.control_leader())
+    sync_.SendToAll(nodes_);
+  // A new group must not open under the map of the retired group that had its id.
+  if (map_changed) PublishTopology();
   events_.adopted(adopted);
+}
+
+void Cluster::WarnOfIdleNodes() {
+  const size_t idle = NodesLeadingNothing(*registry());
+  if (std::exchange(idle_nodes_, idle) == idle || idle == 0) return;
+  logging::Warn(
+      "{} nodes lead nothing, because the cluster has {} partitions: see CLUSTER PARTITIONS", idle,
+      WantedPartitions(*registry()));
 }
 
 void Cluster::PublishTopology() {
   auto topology = std::make_shared<Topology>();
   topology->cluster_enabled = true;
-  topology->formed = formed();
+  topology->formed = published_formed_ = formed();
   if (formed()) topology->cluster_id = registry()->cluster_id;
   topology->self = self();
   for (const auto& [name, entry] : nodes_.entries()) {
@@ -135,7 +176,7 @@ void Cluster::PublishTopology() {
     topology->nodes.push_back(entry.node);
   }
   topology->partitions = leaders_.partitions();
-  topology->map = map_;
+  topology->map = slots_.map();
   topology->control = leaders_.control();
   // Hide a suspected leader, so that commands wait until it returns or another is elected.
   const auto hide_suspected = [&](PartitionPlacement& group) {
@@ -147,6 +188,7 @@ void Cluster::PublishTopology() {
     hide_suspected(group);
     topology->epoch = std::max(topology->epoch, group.term);
   }
+  topology->epoch += topology->map.version();
   events_.publish(std::move(topology));
 }
 
@@ -222,6 +264,24 @@ RebalanceProgress Cluster::Progress() const {
   return formed() ? control_.Progress(now_ms_) : RebalanceProgress();
 }
 
+std::optional<std::string> Cluster::Resize(const ResizeRequest& request) {
+  if (!formed()) return "The cluster is not formed";
+  if (!registry()->IsMember(nodes_.self().name)) return "This node is no member";
+  if (resizing()) return "Another such request is under way";
+  if (auto why = WhyNotResize(*registry(), Facts(), request)) return why;
+  WantFeature(Feature::kSlots);
+  requests_.Resize(request, *registry(), now_ms_);
+  announce_soon_ = true;
+  return std::nullopt;
+}
+
+const ResizeProgress& Cluster::SlotProgress() const {
+  const FactCollector::Collected& collected = facts_.Collect(*registry(), now_ms_);
+  if (std::exchange(slot_progress_version_, collected.version) != collected.version)
+    slot_progress_ = ResizeProgressOf(*registry(), collected.facts);
+  return slot_progress_;
+}
+
 void Cluster::SetUnfit(Unfit unfit) {
   const Unfit before = nodes_.self().unfit;
   if (!nodes_.SetUnfit(unfit)) return;
@@ -246,10 +306,12 @@ void Cluster::SetMemory(const MemoryShares& memory) {
 
 bool Cluster::KnowsLeaders() const {
   const std::vector<PartitionPlacement>& groups = leaders_.partitions();
-  return std::all_of(groups.begin(), groups.end(), [this](const PartitionPlacement& group) {
-    const ClusterNode* leader = nodes_.Find(group.leader);
-    return leader != nullptr && (leader->id == self() || leader->has_address());
-  });
+  const size_t with_slots = std::min<size_t>(groups.size(), slots_.map().partitions());
+  return std::ranges::all_of(
+      std::span(groups).first(with_slots), [this](const PartitionPlacement& group) {
+        const ClusterNode* leader = nodes_.Find(group.leader);
+        return leader != nullptr && (leader->id == self() || leader->has_address());
+      });
 }
 
 size_t Cluster::UnsettledPartitions() const {

@@ -21,6 +21,8 @@
 #include "server/cluster/operator_requests.h"
 #include "server/cluster/outage_watch.h"
 #include "server/cluster/registry_sync.h"
+#include "server/cluster/resize_rules.h"
+#include "server/cluster/slot_state.h"
 #include "server/config/settings.h"
 
 namespace server {
@@ -49,6 +51,9 @@ class Cluster {
   void OnLeader(uint32_t partition, raft::NodeId leader, raft::Term term);
   // A local replica that leads in `term` reports its GroupMembership::settled_revision.
   void OnOwnSettled(uint32_t partition, raft::Term term, uint64_t revision);
+  // A local replica reports that a move is decided. Clients wait for the new map, so this publishes
+  // and announces it at once.
+  void OnSlotsMoved(discovery::SlotEpoch epoch);
 
   // All other functions use the time of the last tick. Tick often until the cluster is formed,
   // because bootstrap promises are timed with it. Afterwards every 100 ms is enough when idle.
@@ -74,11 +79,18 @@ class Cluster {
   enum class Drained { kYes, kNotYet, kCancelled };
   Drained IsDrained(std::string_view name) const;
   RebalanceProgress Progress() const;
+  // Returns the reason if the request is refused. Once `resizing` is false again, `resized` says
+  // whether the registry has it.
+  std::optional<std::string> Resize(const ResizeRequest& request);
+  bool resizing() const { return requests_.resize().has_value(); }
+  bool resized() const { return requests_.resize_granted(); }
+  const ResizeProgress& SlotProgress() const;  // It needs a registry.
 
   // Announces this node's Fitness. An unfit node hands its leaderships over to fitter peers.
   void SetUnfit(Unfit unfit);
   // Sets the largest partition size that this node allows. The next announcement carries it.
   void SetMemory(const MemoryShares& memory);
+  void SetMeasures(NodeMeasures measures);
   // Makes the next tick send an announcement.
   void AnnounceSoon() { announce_soon_ = true; }
 
@@ -100,6 +112,8 @@ class Cluster {
   void FormIfAgreed(const std::optional<Registry>& agreed);
   void OnRegistryChanged();
   void PublishTopology();
+  bool CompleteMoves(const Announcement& announcement);
+  void WarnOfIdleNodes();
   std::optional<std::string> AddRequest(RequestKind kind, std::string_view name);
   const ControlFacts& Facts() const { return facts_.Collect(*registry(), now_ms_).facts; }
 
@@ -109,16 +123,20 @@ class Cluster {
   LeaderTable leaders_;
   OperatorRequests requests_;
   OutageWatch outages_;
+  SlotState slots_;
   mutable FactCollector facts_;  // Queries refresh its cache.
   ClusterBootstrap bootstrap_;
   ControlLoop control_;
   LeaderBalancer balancer_;
   Announcer announcer_;
-  discovery::PartitionMap map_;
+  mutable ResizeProgress slot_progress_;
+  mutable uint64_t slot_progress_version_ = 0;  // That of the facts.
+  size_t idle_nodes_ = 0;                       // As last logged.
   uint64_t now_ms_ = 0;
   uint64_t last_round_ms_ = 0;
   bool topology_changed_ = true;
   bool announce_soon_ = true;
+  bool published_formed_ = false;
 };
 
 }  // namespace server

@@ -4,6 +4,7 @@
 
 #include "server/cluster/control_ring.h"
 #include "server/cluster/repair_rules.h"
+#include "server/cluster/resize_rules.h"
 #include "server/cluster/round.h"
 
 namespace server {
@@ -188,12 +189,16 @@ void FinishLeaving(Round& round) {
 
 Decision Decide(const Registry& registry, const ControlFacts& facts, TargetCache& cache) {
   Round round(registry, facts);
+  CompleteSlotMoves(round);
   AdoptFeatures(round);
+  ChangeSizing(round);
   RepairAndAdmit(round);
   UpdateAddressesAndZones(round);
   StartLeaving(round);
   StartDraining(round);
+  FoundGroups(round, cache);
   Move(round, cache.Of(round.next()));
+  StartSlotMoves(round);
   MoveControl(round);
   FinishLeaving(round);
   return round.Finish(registry.revision + 1);

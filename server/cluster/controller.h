@@ -18,6 +18,9 @@ namespace server {
 
 inline constexpr uint64_t kGoneAfterMs = 5000;  // A node not connected for so long may be replaced.
 
+// How long the registry has stayed the same.
+enum class Calm { kNo, kSeconds, kLong };
+
 // The known state of one node.
 struct NodeFacts {
   std::string name;
@@ -32,6 +35,8 @@ struct NodeFacts {
   std::vector<LostReplica> lost;
   std::vector<StrandedReplica> stranded;
   std::optional<std::vector<std::string>> absent = {};  // See Announcement.
+  uint32_t threads = 0;                                 // See NodeMeasures.
+  uint64_t room = kUnlimitedRoom;
   bool operator==(const NodeFacts&) const = default;
 };
 
@@ -50,6 +55,13 @@ struct ControlFacts {
   // The most partitions that may change members at once, for balance or for a leaving node. Repairs
   // are exempt.
   size_t moves_max = 2;
+  std::vector<ResizeRequest> resize;
+  std::set<discovery::SlotEpoch> decided_moves;   // Those that the registry still lists.
+  std::map<uint32_t, PartitionMeasure> measures;  // From each partition's leader.
+  uint64_t partition_bytes_max = UINT64_MAX;
+  // All connected members have had the registry's owners of the slots for seconds.
+  bool map_is_known = false;
+  Calm calm = Calm::kNo;
   bool operator==(const ControlFacts&) const = default;
 };
 

@@ -40,7 +40,9 @@ bool IsSettled(const Registry& registry, const ControlFacts& facts, uint32_t par
 
 const discovery::Placement& TargetCache::Of(const Registry& registry) {
   std::vector<discovery::RingNode> wanted = RingOf(registry);
-  if (wanted == ring && registry.replication_factor == replication_factor) return placement;
+  if (wanted == ring && registry.replication_factor == replication_factor &&
+      placement.replicas.size() == registry.placements.size())
+    return placement;
   ring = std::move(wanted);
   replication_factor = registry.replication_factor;
   placement = discovery::Place(ring, static_cast<uint32_t>(registry.placements.size()),
@@ -141,6 +143,7 @@ Registry FirstRegistry(std::string cluster_id, std::vector<RegistryNode> nodes, 
   registry.cluster_id = std::move(cluster_id);
   registry.replication_factor = replication_factor;
   registry.features = features;
+  registry.map = discovery::PartitionMap(partitions);
   registry.nodes = std::move(nodes);
   for (RegistryNode& node : registry.nodes) node.seat = node.id();
   const std::vector<discovery::RingNode> ring = RingOf(registry);

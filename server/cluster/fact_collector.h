@@ -12,6 +12,7 @@
 #include "server/cluster/node_table.h"
 #include "server/cluster/operator_requests.h"
 #include "server/cluster/outage_watch.h"
+#include "server/cluster/slot_state.h"
 #include "server/config/settings.h"
 
 namespace server {
@@ -26,12 +27,13 @@ class FactCollector {
 
   FactCollector(const Settings& settings, const NodeTable& nodes, const LeaderTable& leaders,
                 const OperatorRequests& requests, const OutageWatch& outages,
-                const ClusterEvents& events)
+                const SlotState& slots, const ClusterEvents& events)
       : settings_(settings),
         nodes_(nodes),
         leaders_(leaders),
         requests_(requests),
         outages_(outages),
+        slots_(slots),
         events_(events) {}
 
   // The result is valid until the next call.
@@ -45,11 +47,18 @@ class FactCollector {
     bool forwards = false;
     std::vector<LostReplica> lost;
     std::vector<StrandedReplica> stranded;
+    int64_t partition_size_max = 0;
+    bool map_is_known = false;
+    Calm calm = Calm::kNo;
     bool operator==(const Sources&) const = default;
   };
 
   NodeFacts FactsOf(const NodeTable::Entry& entry, const Registry& registry, uint64_t now_ms);
-  void AddLeaders(ControlFacts& facts, const NodeIds& removed, uint64_t now_ms);
+  void AddLeaders(ControlFacts& facts, const Registry& registry, const NodeIds& removed,
+                  uint64_t now_ms);
+  void AddSlots(ControlFacts& facts, const Registry& registry) const;
+  Calm CalmOf(const Registry& registry, uint64_t now_ms);
+  bool IsMapKnown(const Registry& registry, uint64_t now_ms);
   void AddRequests(ControlFacts& facts, const NodeIds& removed) const;
 
   const Settings& settings_;
@@ -57,10 +66,16 @@ class FactCollector {
   const LeaderTable& leaders_;
   const OperatorRequests& requests_;
   const OutageWatch& outages_;
+  const SlotState& slots_;
   const ClusterEvents& events_;
   Sources sources_;
   bool timeout_pending_ = false;  // The passage of time alone will change the facts.
   Collected collected_;
+  uint64_t revision_ = 0;
+  uint64_t revision_since_ms_ = 0;
+  uint64_t map_version_ = 0;
+  uint64_t map_revision_ = 0;                   // The first that this node saw with map_version_.
+  std::optional<uint64_t> map_known_since_ms_;  // All connected members have map_revision_.
 };
 
 }  // namespace server

@@ -42,6 +42,7 @@ void LeaderBalancer::Balance(const Registry& registry, uint64_t now_ms) {
   for (const uint32_t id : misplaced_) {
     // Moving the master back would undo SENTINEL FAILOVER, and make its clients reconnect.
     if (id == kMasterPartition && settings_.one_redis()) continue;
+    if (registry.map.MoveOf(id) != nullptr) continue;  // A new leader would copy the slots again.
     if (now_ms - leads_since_ms_[id] < kLeadBeforeTransferMs) continue;
     const raft::NodeId preferred = registry.placements[id].replicas.front();
     const ClusterNode* node = nodes_.Find(NodeOf(preferred));

@@ -11,7 +11,8 @@ const PartitionPlacement* LeaderTable::Find(uint32_t partition) const {
 }
 
 bool LeaderTable::LeadsHere(uint32_t partition) const {
-  return Find(partition)->leader == self_ &&
+  const PartitionPlacement* group = Find(partition);
+  return group != nullptr && group->leader == self_ &&
          !std::any_of(lost_.begin(), lost_.end(),
                       [&](const LostReplica& lost) { return lost.partition == partition; });
 }
@@ -33,6 +34,13 @@ std::vector<Leadership> LeaderTable::OwnLeaderships() const {
 void LeaderTable::SetRegistry(const Registry& registry) {
   ++version_;
   partitions_.resize(registry.placements.size());
+  founded_.resize(partitions_.size());
+  for (uint32_t id = 0; id < partitions_.size(); ++id) {
+    const uint64_t founded = registry.placements[id].founding.revision;
+    if (std::exchange(founded_[id], founded) == founded) continue;
+    partitions_[id] = {};  // A retired group had this id.
+    own_settled_.erase(id);
+  }
   const std::set<raft::NodeId> removed = registry.RemovedNodes();
   const auto update = [&](uint32_t id, PartitionPlacement& group) {
     group.replicas = registry.NodesOf(id);

@@ -38,7 +38,8 @@ class LeaderTable {
   std::vector<PartitionPlacement> partitions_;
   PartitionPlacement control_;
   std::map<uint32_t, raft::NodeId>
-      recreated_;  // Per group, the replica that it was recovered from.
+      recreated_;                  // Per group, the replica that it was recovered from.
+  std::vector<uint64_t> founded_;  // Founding::revision, by partition.
   std::map<uint32_t, Leadership> own_settled_;
   std::vector<LostReplica> lost_;  // As last announced.
   uint64_t version_ = 1;

@@ -1,9 +1,12 @@
 #include "server/cluster/operator_requests.h"
 
+#include "server/cluster/sizing.h"
+
 namespace server {
 namespace {
 
 constexpr uint64_t kRequestMs = 60'000;
+constexpr uint64_t kResizeMs = 20'000;  // A client waits for it.
 constexpr size_t kRequestsPerKindMax = 16;
 
 bool StillApplies(OperatorRequests::Kind kind, RegistryNode::State state) {
@@ -31,7 +34,27 @@ bool OperatorRequests::Cancel(Kind kind, std::string_view name) {
   return true;
 }
 
+void OperatorRequests::Resize(ResizeRequest request, const Registry& registry, uint64_t now_ms) {
+  request.serial = registry.sizing.serial;
+  resize_ = request;
+  resize_deadline_ms_ = now_ms + kResizeMs;
+  resize_granted_ = false;
+  ++version_;
+}
+
+void OperatorRequests::OnRegistry(const Registry& registry) {
+  if (!resize_ || resize_->serial == registry.sizing.serial) return;
+  ++version_;
+  resize_->serial = registry.sizing.serial;  // Another node's request may have come first.
+  resize_granted_ = IsGranted(*resize_, registry);
+  if (resize_granted_) resize_.reset();
+}
+
 void OperatorRequests::DropFinished(const Registry& registry, uint64_t now_ms) {
+  if (resize_ && now_ms >= resize_deadline_ms_) {
+    resize_.reset();
+    ++version_;
+  }
   version_ += std::erase_if(deadlines_ms_, [&](const auto& request) {
     const auto& [kind, name] = request.first;
     const RegistryNode* node = registry.Find(std::string_view(name));

@@ -1,4 +1,4 @@
-// The pending CLUSTER FORGET, DRAIN and UNDRAIN requests that this node has accepted. The node
+// The pending requests of operators that this node has accepted, such as CLUSTER DRAIN. The node
 // announces each one to the controller until the registry reflects it or it expires.
 #pragma once
 
@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "server/cluster/registry.h"
+#include "server/commands/cluster/resize_request.h"
 
 namespace server {
 
@@ -29,6 +30,12 @@ class OperatorRequests {
   }
   FeatureSet wanted() const { return wanted_; }
 
+  // Only one is pending at a time. It ends with OnRegistry, or expires.
+  void Resize(ResizeRequest request, const Registry& registry, uint64_t now_ms);
+  void OnRegistry(const Registry& registry);
+  const std::optional<ResizeRequest>& resize() const { return resize_; }
+  bool resize_granted() const { return resize_granted_; }  // The outcome of the last one.
+
   bool Contains(Kind kind, std::string_view name) const;
   std::vector<std::string> Names(Kind kind) const;
   // Increases with every change. Callers use it to cache results.
@@ -37,6 +44,9 @@ class OperatorRequests {
  private:
   std::map<std::pair<Kind, std::string>, uint64_t> deadlines_ms_;
   FeatureSet wanted_;
+  std::optional<ResizeRequest> resize_;
+  uint64_t resize_deadline_ms_ = 0;
+  bool resize_granted_ = false;
   uint64_t version_ = 1;
 };
 

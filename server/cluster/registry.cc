@@ -6,6 +6,7 @@
 
 #include "base/parse_number.h"
 #include "server/cluster/announcement.h"
+#include "server/cluster/registry_slots.h"
 #include "server/cluster/text_lines.h"
 
 namespace server {
@@ -13,8 +14,17 @@ namespace {
 
 // A program that finds an unknown version reports it and stops.
 constexpr std::string_view kFirstVersion = "2";  // Written while there are no features.
-constexpr std::string_view kVersion = "3";
+constexpr std::string_view kFixedVersion = "3";  // Written while 0.1.0 would miss nothing.
+constexpr std::string_view kVersion = "4";
 constexpr size_t kTextMax = 255;  // Limits a stable name or a zone.
+
+bool IsKnownVersion(std::string_view version) {
+  return version == kFirstVersion || version == kFixedVersion || version == kVersion;
+}
+
+bool NeedsVersion4(const Registry& registry) {
+  return registry.map.last_epoch() != 0 || registry.sizing != Sizing();
+}
 
 bool IsPlain(char c) { return c > ' ' && c < 0x7f && c != '%' && c != '=' && c != ','; }
 
@@ -147,13 +157,14 @@ std::optional<RegistryNode> ParseNode(std::string_view text) {
   return RegistryNode{std::string(fields[0]), *stable, *zone, *state, *seat};
 }
 
-bool IsValid(const Registry& registry, const GroupPlacement& placement) {
+bool IsValid(const Registry& registry, const std::set<raft::NodeId>& ids,
+             const GroupPlacement& placement) {
   if (placement.since < 1 || placement.since > registry.revision) return false;
   if (placement.replicas.empty() || placement.replicas.size() > kReplicasMax) return false;
   std::set<raft::NodeId> nodes;
   for (const raft::NodeId replica : placement.replicas) {
     // A node must not have two votes.
-    if (registry.Find(NodeOf(replica)) == nullptr || !nodes.insert(NodeOf(replica)).second) {
+    if (!ids.contains(NodeOf(replica)) || !nodes.insert(NodeOf(replica)).second) {
       return false;
     }
   }
@@ -182,9 +193,10 @@ bool IsValid(const Registry& registry) {
     if (node.state != RegistryNode::State::kRemoved && !seats.insert(node.seat).second)
       return false;
   }
-  return IsValid(registry, registry.control) &&
-         std::all_of(registry.placements.begin(), registry.placements.end(),
-                     [&](const GroupPlacement& placement) { return IsValid(registry, placement); });
+  return IsValid(registry, ids, registry.control) &&
+         std::all_of(
+             registry.placements.begin(), registry.placements.end(),
+             [&](const GroupPlacement& placement) { return IsValid(registry, ids, placement); });
 }
 
 }  // namespace
@@ -199,7 +211,7 @@ raft::NodeId GroupPlacement::ReplicaOn(raft::NodeId node) const {
 }
 
 std::optional<raft::NodeId> GroupPlacement::NextReplicaOn(raft::NodeId node) const {
-  Generation last = 0;
+  auto last = static_cast<Generation>(std::max<Generation>(founding.generation, 1) - 1);
   for (const auto* list : {&replicas, &past}) {
     for (const raft::NodeId replica : *list) {
       if (NodeOf(replica) == NodeOf(node)) last = std::max(last, GenerationOf(replica));
@@ -235,8 +247,9 @@ const RegistryNode* Registry::Find(std::string_view name) const {
 }
 
 const RegistryNode* Registry::Find(raft::NodeId node) const {
+  const std::string digits = Hex(node).substr(0, 12);  // A name begins with its node's id.
   for (const RegistryNode& listed : nodes) {
-    if (listed.id() == NodeOf(node)) return &listed;
+    if (listed.name.starts_with(digits)) return &listed;
   }
   return nullptr;
 }
@@ -272,11 +285,29 @@ GroupPlacement* Registry::PlacementOf(uint32_t partition) {
   return const_cast<GroupPlacement*>(static_cast<const Registry*>(this)->PlacementOf(partition));
 }
 
+bool Registry::IsKnownAt(uint32_t partition, uint64_t known) const {
+  const GroupPlacement* placement = PlacementOf(partition);
+  return placement != nullptr && placement->founding.revision <= known;
+}
+
 std::vector<raft::NodeId> Registry::NodesOf(uint32_t partition) const {
   std::vector<raft::NodeId> ids;
   for (const raft::NodeId replica : PlacementOf(partition)->replicas)
     ids.push_back(NodeOf(replica));
   return ids;
+}
+
+uint32_t StayingNodes(const Registry& registry) {
+  return static_cast<uint32_t>(std::ranges::count_if(registry.nodes, [](const RegistryNode& node) {
+    return node.state == RegistryNode::State::kActive ||
+           node.state == RegistryNode::State::kDraining;
+  }));
+}
+
+void MakeAutomatic(Registry& registry) {
+  if (!registry.features.Has(Feature::kSlots)) return;
+  registry.sizing = {
+      .partitions = registry.map.groups(), .automatic = true, .nodes = StayingNodes(registry)};
 }
 
 // Lines of key=value, ids in hexadecimal, free text with %XX:
@@ -285,9 +316,11 @@ std::vector<raft::NodeId> Registry::NodesOf(uint32_t partition) const {
 //   node=<name> <state> <seat> <stable name> <zone>
 //   control=<since> <replicas> <past> <recreated>
 //   place=<since> <replicas> <past> <recreated>      one a partition, in order
+// Version 4 adds the lines of registry_slots.h.
 std::string Encode(const Registry& registry) {
   const bool first = registry.features.empty();
-  std::string text = "version=" + std::string(first ? kFirstVersion : kVersion) +
+  const std::string_view old_version = first ? kFirstVersion : kFixedVersion;
+  std::string text = "version=" + std::string(NeedsVersion4(registry) ? kVersion : old_version) +
                      "\ncluster=" + registry.cluster_id +
                      "\nrevision=" + std::to_string(registry.revision) +
                      "\nreplication-factor=" + std::to_string(registry.replication_factor) + "\n";
@@ -299,7 +332,7 @@ std::string Encode(const Registry& registry) {
   text += "control=" + Encode(registry.control) + "\n";
   for (const GroupPlacement& placement : registry.placements)
     text += "place=" + Encode(placement) + "\n";
-  return text;
+  return text + EncodeSlotLines(registry);
 }
 
 std::optional<Registry> DecodeRegistry(std::string_view text) {
@@ -309,7 +342,7 @@ std::optional<Registry> DecodeRegistry(std::string_view text) {
   bool controlled = false;
   bool valid = true;
   ForEachLine(text, [&](std::string_view key, std::string_view value) {
-    if (key == "version") versioned = value == kVersion || value == kFirstVersion;
+    if (key == "version") versioned = IsKnownVersion(value);
     features.Read(key, value);
     if (key == "cluster") registry.cluster_id = value;
     if (key == "revision") registry.revision = base::ParseNumber<uint64_t>(value).value_or(0);
@@ -334,6 +367,7 @@ std::optional<Registry> DecodeRegistry(std::string_view text) {
   if (!versioned || !controlled || !valid || !text.ends_with('\n')) return std::nullopt;
   registry.features = features.known();
   if (!features.unknown().empty() || !IsValid(registry)) return std::nullopt;
+  if (!DecodeSlotLines(text, registry)) return std::nullopt;
   return registry;
 }
 
@@ -344,9 +378,9 @@ std::string WhyNotARegistry(std::string_view text) {
     if (key == "version") version = value;
     features.Read(key, value);
   });
-  if (!version.empty() && version != kVersion && version != kFirstVersion) {
+  if (!version.empty() && !IsKnownVersion(version)) {
     return "its cluster document is of version " + version + ", this program reads versions " +
-           std::string(kFirstVersion) + " and " + std::string(kVersion);
+           std::string(kFirstVersion) + " to " + std::string(kVersion);
   }
   if (!features.unknown().empty()) {
     return "its cluster uses features that this program lacks (" + features.unknown() +

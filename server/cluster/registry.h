@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "discovery/partition_map.h"
 #include "server/call/features.h"
 #include "server/replica/replica_id.h"
 
@@ -51,15 +52,34 @@ struct RegistryNode {
   raft::NodeId id() const;
 };
 
+// Tells a group from the retired groups that had its id. All 0 for the groups of revision 1.
+struct Founding {
+  uint64_t revision = 0;
+  Generation generation = 0;       // Replicas of lower generations belong to a retired group.
+  discovery::SlotEpoch epoch = 0;  // PartitionMap::last_epoch at that time.
+  bool operator==(const Founding&) const = default;
+};
+
+// The partitions that the cluster should have. Any change needs Feature::kSlots.
+struct Sizing {
+  uint32_t partitions = 0;  // Including one for each isolated slot. 0: those that it formed with.
+  bool automatic = false;   // The controller chooses their number.
+  uint32_t nodes = 0;       // The number of nodes for which it has chosen, or 0.
+  discovery::SlotSet isolated = {};
+  uint64_t serial = 0;  // Counts the granted requests.
+  bool operator==(const Sizing&) const = default;
+};
+
 // The placement of one group's replicas.
 struct GroupPlacement {
-  uint64_t since = 1;                  // The revision of the last membership change.
-  std::vector<raft::NodeId> replicas;  // Replica ids, the preferred leader first.
+  uint64_t since = 1;                       // The revision of the last membership change.
+  std::vector<raft::NodeId> replicas = {};  // Replica ids, the preferred leader first.
   // The newest former replica of each node, so that no generation is reused.
-  std::vector<raft::NodeId> past;
-  // The replica from which quorum loss recovery restarted the group. kNobody if there was no
-  // recovery, or if that replica has been removed since.
+  std::vector<raft::NodeId> past = {};
+  // The replica that founded the group alone, or from which quorum loss recovery restarted it.
+  // kNobody if there is none, or if that replica has been removed since.
   raft::NodeId recreated = raft::kNobody;
+  Founding founding = {};
   bool operator==(const GroupPlacement&) const = default;
 
   // Returns the node's replica, or kNobody.
@@ -81,6 +101,9 @@ struct Registry {
   std::vector<RegistryNode> nodes;
   std::vector<GroupPlacement> placements;  // Indexed by partition.
   GroupPlacement control;
+  discovery::PartitionMap map;  // It has one group for each of `placements`.
+  Sizing sizing;
+  Generation retired_generation = 0;  // The highest that a retired group has used.
   bool operator==(const Registry&) const = default;
 
   // Returns null if the node was never a member. Removed nodes are found.
@@ -94,9 +117,16 @@ struct Registry {
   // Accepts kControlGroup too. Returns null if there is no such group.
   const GroupPlacement* PlacementOf(uint32_t partition) const;
   GroupPlacement* PlacementOf(uint32_t partition);
+  // Whether the group exists, and a node with revision `known` means it and not a retired one.
+  bool IsKnownAt(uint32_t partition, uint64_t known) const;
   // Node ids, the preferred leader first.
   std::vector<raft::NodeId> NodesOf(uint32_t partition) const;
 };
+
+// Counts the members that are not leaving.
+uint32_t StayingNodes(const Registry& registry);
+// Lets a new cluster choose its number of partitions, if it has Feature::kSlots.
+void MakeAutomatic(Registry& registry);
 
 std::string Encode(const Registry& registry);
 // Returns nullopt if the text is invalid or of an unsupported version. The input is untrusted.

@@ -33,6 +33,10 @@ bool RegistrySync::Adopt(const Registry& registry) {
 }
 
 void RegistrySync::OnCommitted(std::string_view text) {
+  // Several peers send the same revision, and decoding a large registry takes time.
+  const std::string own =
+      "\nrevision=" + std::to_string(registry_ ? registry_->revision : 0) + "\n";
+  if (text.find(own) != std::string_view::npos) return;
   const std::optional<Registry> registry = DecodeRegistry(text);
   if (!registry) return;
   if (registry_ && (registry->cluster_id != registry_->cluster_id ||
@@ -61,6 +65,14 @@ bool RegistrySync::OnRead(const std::string& text) {
   if (RevisionOf(text) > registry_->revision) return false;
   last_read_ = text;
   return true;
+}
+
+void RegistrySync::SendToAll(const NodeTable& nodes) {
+  const std::string text = Encode(*registry_);
+  for (const auto& [name, entry] : nodes.entries()) {
+    if (name != name_ && entry.node.connected && registry_->IsMember(name))
+      events_.send(entry.node.id, PeerFrame::kRegistry, text);
+  }
 }
 
 void RegistrySync::SendToOutdated(NodeTable& nodes) {

@@ -29,6 +29,7 @@ class RegistrySync {
   // These need a registry.
   void ReadControlGroup();
   void SendToOutdated(NodeTable& nodes);
+  void SendToAll(const NodeTable& nodes);
 
  private:
   bool HasControlReplica() const { return registry_->control.ReplicaOn(self_) != raft::kNobody; }

@@ -134,7 +134,10 @@ void ReplicaKeeper::Reconcile() {
   for (const uint32_t partition : open) {
     const auto found = replicas_.find(partition);
     if (found == replicas_.end()) continue;
-    if (found->second.record.state == State::kWiping) Wipe(partition);
+    if (found->second.record.state == State::kWiping || HoldsRetired(partition)) {
+      Wipe(partition);
+      continue;
+    }
     // A group can run from its members' logs even without a registry.
     if (!removed_ && found->second.record.state == State::kLive && !found->second.open)
       Open(found->second);
@@ -156,7 +159,7 @@ void ReplicaKeeper::Reconcile(uint32_t partition, const GroupPlacement& placemen
     return;
   }
   Replica& replica = found->second;
-  if (replica.record.state == State::kWiping) return Wipe(partition);
+  if (replica.record.state == State::kWiping || HoldsRetired(partition)) return Wipe(partition);
   if (removed_) return Abandon(replica, placement);
   if (wanted == raft::kNobody) {
     if (replica.open) Want(partition, placement);
@@ -243,7 +246,8 @@ void ReplicaKeeper::OnRecreated(uint32_t partition) {
     return;
   }
   replica.recreated = raft::kNobody;
-  if (registry_) Reconcile(partition, *registry_->PlacementOf(partition));
+  if (const GroupPlacement* placement = registry_ ? registry_->PlacementOf(partition) : nullptr)
+    Reconcile(partition, *placement);
 }
 
 // Creates this node's first record of the partition.
@@ -312,7 +316,7 @@ void ReplicaKeeper::OnWiped(uint32_t partition, bool ok) {
   const raft::NodeId wanted =
       placement == nullptr || removed_ ? raft::kNobody : placement->ReplicaOn(node_);
   const Record wiped = replica.record;
-  if (!ok || placement == nullptr) {
+  if (!ok || (placement == nullptr && !HoldsRetired(partition))) {
     RetryLater(replica);
     return;
   }
@@ -342,6 +346,14 @@ void ReplicaKeeper::OnWiped(uint32_t partition, bool ok) {
   }
   replicas_[partition] = Replica{.record = wiped};
   RetryLater(replicas_[partition]);
+}
+
+bool ReplicaKeeper::HoldsRetired(uint32_t partition) const {
+  const auto found = replicas_.find(partition);
+  if (found == replicas_.end() || !registry_) return false;
+  const GroupPlacement* placement = registry_->PlacementOf(partition);
+  if (placement == nullptr) return registry_->map.IsRetired(partition);
+  return found->second.record.generation < placement->founding.generation;
 }
 
 bool ReplicaKeeper::Save() {

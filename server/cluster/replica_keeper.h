@@ -11,6 +11,8 @@
 // the group runs without it, since until then it may be needed for a majority. A removed node
 // wipes all its replicas at once: the members ignore them, so they could only serve stale data.
 //
+// A replica of a retired group is wiped at once, also if a new group has taken its id.
+//
 // In quorum loss recovery, the registry names the most complete replica
 // (GroupPlacement::recreated). That replica is re-created from its data as the group's only member,
 // and the others join it. An intact replica is first concluded (checkpointed and closed), and then
@@ -97,6 +99,9 @@ class ReplicaKeeper {
   std::vector<LostReplica> lost() const;
   std::vector<StrandedReplica> stranded() const;
   std::vector<Record> records() const;
+  // Whether this node still has a replica of a retired group with this id. Its reports would be
+  // mistaken for those of the present group.
+  bool HoldsRetired(uint32_t partition) const;
   size_t replica_count() const { return replicas_.size(); }
 
  private:

@@ -72,6 +72,10 @@ void Round::Forget(raft::NodeId node) {
 Decision Round::Finish(uint64_t revision) {
   if (next_ == registry_) return {std::nullopt, std::move(why_)};
   next_.revision = revision;
+  // Logs may hold the epochs of moves that only the lost revisions listed.
+  constexpr discovery::SlotEpoch kEpochsPossiblyLost = 1 << 16;
+  if (EpochOf(revision) != EpochOf(registry_.revision) && next_.features.Has(Feature::kSlots))
+    next_.map.SkipEpochs(kEpochsPossiblyLost);
   for (const uint32_t group : touched_) next_.PlacementOf(group)->since = revision;
   return {std::move(next_), std::move(why_)};
 }

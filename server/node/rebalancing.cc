@@ -2,11 +2,14 @@
 
 #include <utility>
 
+#include "server/cluster/sizing.h"
+
 namespace server {
 namespace {
 
 constexpr size_t kDrainWaitersMax = 64;
 constexpr uint64_t kDrainPollMs = 50;
+constexpr uint64_t kCountSlotMovesMs = 100;
 
 }  // namespace
 
@@ -41,9 +44,28 @@ void Rebalancing::GiveUp(const std::vector<std::string>& names,
                       }});
 }
 
+void Rebalancing::Resize(const ResizeRequest& request, MembershipApi::Done done) {
+  if (awaits_resize_) return done("Another such request is under way");
+  if (const auto error = membership_.cluster()->Resize(request)) return done(*error);
+  awaits_resize_ = true;
+  const auto outcome = [this]() -> std::optional<std::string> {
+    if (membership_.cluster()->resizing()) return std::nullopt;
+    awaits_resize_ = false;
+    if (membership_.cluster()->resized()) return "";
+    return "The control group has not confirmed the request in time; it may still take effect";
+  };
+  waiters_.push_back({outcome, std::move(done)});
+}
+
+void Rebalancing::CountSlotMoves() {
+  const Cluster* cluster = membership_.cluster();
+  if (cluster != nullptr && cluster->formed()) slot_moves_ = cluster->SlotProgress().slot_moves;
+}
+
 void Rebalancing::Tick(uint64_t now_ms, bool stopping) {
-  if (waiters_.empty() || now_ms - polled_ms_ < kDrainPollMs) return;
+  if (now_ms - polled_ms_ < (waiters_.empty() ? kCountSlotMovesMs : kDrainPollMs)) return;
   polled_ms_ = now_ms;
+  CountSlotMoves();
   std::vector<std::pair<MembershipApi::Done, std::string>> ended;
   for (Waiter& waiter : std::exchange(waiters_, {})) {
     const std::optional<std::string> error =
@@ -73,10 +95,34 @@ std::optional<RebalanceStatus> Rebalancing::Status() const {
   return status;
 }
 
+std::string Rebalancing::SlotLines() const {
+  const Registry* registry = membership_.registry();
+  if (registry == nullptr) return {};
+  const ResizeProgress& progress = membership_.cluster()->SlotProgress();
+  std::string text;
+  const auto add = [&text](std::string_view name, const std::string& value) {
+    text.append(name).append(":").append(value).append("\r\n");
+  };
+  add("replication_factor", std::to_string(registry->replication_factor));
+  add("partitions", std::to_string(registry->map.partitions()));
+  add("partitions_empty", std::to_string(registry->map.groups() - registry->map.partitions()));
+  add("partitions_wanted", std::to_string(progress.wanted_partitions));
+  add("partitions_auto", registry->sizing.automatic ? "1" : "0");
+  add("nodes_leading_nothing", std::to_string(NodesLeadingNothing(*registry)));
+  add("isolated_slots", registry->sizing.isolated.ToString());
+  add("slot_moves", std::to_string(progress.slot_moves));
+  add("slot_moves_waiting", progress.waiting);
+  for (const discovery::SlotMove& move : registry->map.moves()) {
+    add("moving_slots", "from=" + std::to_string(move.from) + ",to=" + std::to_string(move.to) +
+                            ",slots=" + move.slots.ToString());
+  }
+  return text;
+}
+
 std::string Rebalancing::StatusText() const {
   const std::optional<RebalanceStatus> status = Status();
   if (!status) return {};
-  std::string text = RebalanceLines(*status);
+  std::string text = RebalanceLines(*status) + SlotLines();
   for (const RebalanceProgress::Move& move : status->progress.moving) {
     std::string replicas;
     for (const raft::NodeId replica : move.replicas) {

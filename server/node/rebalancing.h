@@ -1,7 +1,8 @@
-// Reports the progress of replica moves, and answers CLUSTER DRAIN and CLUSTER FORGET ... FORCE
-// when they have taken effect.
+// Reports the progress of replica and slot moves, and answers operators' requests, such as CLUSTER
+// DRAIN, when they have taken effect.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -21,8 +22,10 @@ class Rebalancing {
   void Drain(const std::string& name, MembershipApi::Done done);
   void GiveUp(const std::vector<std::string>& names,
               std::function<void(MembershipApi::GivenUp)> done);
+  void Resize(const ResizeRequest& request, MembershipApi::Done done);
   void Tick(uint64_t now_ms, bool stopping);
   bool idle() const { return waiters_.empty(); }
+  uint64_t slot_moves() const { return slot_moves_; }  // Any thread may call it.
 
   std::optional<RebalanceStatus> Status() const;  // Nullopt on a single server.
   // CLUSTER REBALANCE STATUS: the fields, and a line with the target nodes of each moving
@@ -36,11 +39,16 @@ class Rebalancing {
     MembershipApi::Done done;
   };
 
+  void CountSlotMoves();
+  std::string SlotLines() const;
+
   const Settings& settings_;
   ShardGroup& shards_;
   const Membership& membership_;
   std::vector<Waiter> waiters_;
   uint64_t polled_ms_ = 0;
+  std::atomic<uint64_t> slot_moves_ = 0;
+  bool awaits_resize_ = false;
 };
 
 }  // namespace server

@@ -1,5 +1,6 @@
 #include "server/node/shard_reports.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "discovery/static_seeds.h"
@@ -64,7 +65,7 @@ void PeerReports::LogTlsFailure(RepeatFilter& filter, const std::string& text) {
 
 void ReplicaReports::OnLeader(uint32_t partition, raft::NodeId leader, raft::Term term) {
   shards_.On(0, [this, partition, leader, term](Shard&) {
-    if (Cluster* cluster = membership_.cluster()) cluster->OnLeader(partition, leader, term);
+    if (Cluster* cluster = ClusterFor(partition)) cluster->OnLeader(partition, leader, term);
   });
 }
 
@@ -78,7 +79,7 @@ void ReplicaReports::OnLost(uint32_t partition, const std::string& reason, raft:
 
 void ReplicaReports::OnSettled(uint32_t partition, raft::Term term, uint64_t revision) {
   Post([this, partition, term, revision] {
-    if (Cluster* cluster = membership_.cluster()) cluster->OnOwnSettled(partition, term, revision);
+    if (Cluster* cluster = ClusterFor(partition)) cluster->OnOwnSettled(partition, term, revision);
   });
 }
 
@@ -96,6 +97,32 @@ void ReplicaReports::OnStranded(uint32_t partition, const std::optional<Stranded
 
 void ReplicaReports::OnConcluded(uint32_t partition, const raft::Position& last) {
   Post([this, partition, last] { replicas_.OnConcluded(partition, last); });
+}
+
+void ReplicaReports::OnSlotsMoved(discovery::SlotEpoch epoch) {
+  shards_.On(0, [this, epoch](Shard&) {
+    if (Cluster* cluster = membership_.cluster()) cluster->OnSlotsMoved(epoch);
+  });
+}
+
+void ReplicaReports::OnMeasured(uint32_t shard, const NodeMeasures& measures) {
+  shards_.On(0, [this, shard, measures](Shard&) {
+    measures_.resize(shards_.size());
+    measures_[shard] = measures;
+    NodeMeasures all{.threads = measures.threads, .room = measures.room};
+    for (const NodeMeasures& each : measures_) {
+      for (const PartitionMeasure& measure : each.partitions) {
+        if (ClusterFor(measure.partition) != nullptr) all.partitions.push_back(measure);
+      }
+    }
+    std::ranges::sort(all.partitions, {}, &PartitionMeasure::partition);
+    if (Cluster* cluster = membership_.cluster()) cluster->SetMeasures(std::move(all));
+  });
+}
+
+Cluster* ReplicaReports::ClusterFor(uint32_t partition) const {
+  const ReplicaKeeper* keeper = replicas_.keeper();
+  return keeper != nullptr && keeper->HoldsRetired(partition) ? nullptr : membership_.cluster();
 }
 
 void ReplicaReports::OnFeatureWanted(Feature feature) {

@@ -7,6 +7,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "server/node/membership.h"
 #include "server/node/repeat_filter.h"
@@ -52,15 +53,20 @@ class ReplicaReports final : public ReplicaEvents {
   void OnRecreated(uint32_t partition) override;
   void OnStranded(uint32_t partition, const std::optional<Stranded>& stranded) override;
   void OnConcluded(uint32_t partition, const raft::Position& last) override;
+  void OnSlotsMoved(discovery::SlotEpoch epoch) override;
+  void OnMeasured(uint32_t shard, const NodeMeasures& measures) override;
   void OnFeatureWanted(Feature feature) override;
 
  private:
   void Post(std::function<void()> task);
+  // Returns null unless the reports of this partition's replica matter to the cluster.
+  Cluster* ClusterFor(uint32_t partition) const;
 
   ShardGroup& shards_;
   Membership& membership_;
   NodeReplicas& replicas_;
   OrderlyShutdown& shutdown_;
+  std::vector<NodeMeasures> measures_;  // By shard.
 };
 
 }  // namespace server

@@ -156,7 +156,17 @@ void ShardServices::Undrain(std::string name, Done answer) {
              std::move(answer));
 }
 
-RegistryStatus ShardServices::registry_status() const { return node_.membership.registry_status(); }
+void ShardServices::Resize(const ResizeRequest& request, Done answer) {
+  home_.Run([this, request, reply = home_.ReplyTo(std::move(answer))] {
+    node_.rebalancing.Resize(request, reply);
+  });
+}
+
+RegistryStatus ShardServices::registry_status() const {
+  RegistryStatus status = node_.membership.registry_status();
+  status.slot_moves = node_.rebalancing.slot_moves();
+  return status;
+}
 
 std::vector<LinkStatus> ShardServices::PeerLinks() const {
   return node_.shards[shard_].peers().Status();

@@ -152,6 +152,7 @@ class ShardServices final : ConfigApi, ReportsApi, PersistenceApi, MembershipApi
   void GiveUp(std::vector<std::string> names, std::function<void(GivenUp)> answer) override;
   void Drain(std::string name, Done answer) override;
   void Undrain(std::string name, Done answer) override;
+  void Resize(const ResizeRequest& request, Done answer) override;
   RegistryStatus registry_status() const override;
   std::vector<LinkStatus> PeerLinks() const override;
   void PeerHealth(std::function<void(std::vector<PeerStatus>)> answer) override;

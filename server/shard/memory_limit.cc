@@ -63,8 +63,8 @@ void MemoryLimit::Share() {
 
 bool MemoryLimit::UsesPlan() const {
   const ShardState& state = loop_.state();
-  return limited_ && state.clustered() && state.partitions() > 1 && !state.settings->replicaof &&
-         state.topology->PeersAreCurrent();
+  return limited_ && state.clustered() && state.partition_map.groups() > 1 &&
+         !state.settings->replicaof && state.topology->PeersAreCurrent();
 }
 
 uint64_t MemoryLimit::FixedLimitOf(const PartitionHost& host) const {
@@ -145,7 +145,7 @@ void MemoryLimit::Plan(const PartitionHost* asker) {
     if (auto shares = loop_.shared().memory_board.Peer(node.id))
       nodes.push_back(peers.emplace_back(std::move(shares)).get());
   }
-  const std::vector<PartitionPlan> plans = PlanMemory(nodes, loop_.state().partitions());
+  const std::vector<PartitionPlan> plans = PlanMemory(nodes, loop_.state().partition_map.groups());
   tight_ = std::ranges::any_of(
       plans, [](const PartitionPlan& plan) { return plan.room < 16 * plan.reserve; });
   for (const auto& host : hosts_.all()) {

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "server/cluster/measures.h"
 #include "server/cluster/memory_shares.h"
 #include "server/commands/api/services.h"
 #include "server/peer/peer_events.h"
@@ -27,8 +28,9 @@ class ReplicaEvents {
   virtual void OnRecreated(uint32_t partition) = 0;
   virtual void OnStranded(uint32_t partition, const std::optional<Stranded>& stranded) = 0;
   virtual void OnConcluded(uint32_t partition, const raft::Position& last) = 0;
-  virtual void OnSlotsMoved(discovery::SlotEpoch /*epoch*/) {}  // See HostOwner.
-  virtual void OnFeatureWanted(Feature feature) = 0;            // See Call::Require.
+  virtual void OnSlotsMoved(discovery::SlotEpoch epoch) = 0;  // See HostOwner.
+  virtual void OnMeasured(uint32_t shard, const NodeMeasures& measures) = 0;
+  virtual void OnFeatureWanted(Feature feature) = 0;  // See Call::Require.
 };
 
 class ShardOwner {

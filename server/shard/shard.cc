@@ -57,6 +57,7 @@ Shard::Shard(ShardGroup& group, ShardState state, const NodeEvents& node)
       replicas_(loop_, hosts_, log_, peers_, replica_dispatch_, node.replicas),
       maintenance_(loop_, hosts_, node_),
       health_(loop_, hosts_, log_),
+      meter_(loop_, hosts_, node.replicas),
       router_(loop_, hosts_, call_sender_),
       call_sender_(loop_, hosts_, peers_, router_),
       peer_calls_(loop_, hosts_, peers_, router_, tracking_, counts_),
@@ -171,6 +172,7 @@ void Shard::OnTick() {
   tracking_.EnforceLimit();
   health_.MeasureFitness(TickSchedule::kTickMs + schedule_.delay_ms());
   if (schedule_.Every(100)) {
+    if (walks) meter_.Measure();
     if (walks) health_.PublishStats();
     health_.CheckCoverage();
     maintenance_.hints().Send(*this);
@@ -250,10 +252,12 @@ void Shard::SetSettings(std::shared_ptr<const Settings> settings) {
 void Shard::SetTopology(TopologyPtr topology) {
   const TopologyPtr before = std::exchange(state().topology, std::move(topology));
   if (state().partition_map != state().topology->map) {
+    const uint32_t partitions = state().partitions();
     state().partition_map = state().topology->map;
     for (const auto& host : hosts_.all()) {
       if (HasSlots(*host)) host->SetMap(state().partition_map);
     }
+    if (state().partitions() != partitions) replicas_.ApplySettings();
   }
   channels_.OnTopology(*before);
   coordinator_.set_peers_are_current(state().topology->PeersAreCurrent());

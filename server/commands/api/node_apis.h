@@ -11,6 +11,7 @@
 #include "server/acl/denials.h"
 #include "server/acl/users.h"
 #include "server/commands/cluster/peer_status.h"
+#include "server/commands/cluster/resize_request.h"
 #include "server/commands/document_set.h"
 #include "server/commands/observing/memory_report.h"
 #include "server/commands/roles/replica_set.h"
@@ -84,6 +85,8 @@ class MembershipApi {
   // `done` waits until the node holds no replica.
   virtual void Drain(std::string name, Done done) = 0;
   virtual void Undrain(std::string name, Done done) = 0;
+  // `done` waits until the registry has the request.
+  virtual void Resize(const ResizeRequest& request, Done done) = 0;
 };
 
 // How far the cluster is from the state that its registry describes.
@@ -91,6 +94,7 @@ struct RegistryStatus {
   uint64_t revision = 0;          // The newest that this node knows, or 0.
   uint64_t lost_replicas = 0;     // This node's replicas that wait to be restored.
   uint64_t unsettled_groups = 0;  // Groups that are not known to have the wanted members.
+  uint64_t slot_moves = 0;        // Those that are planned or still wanted.
 };
 
 class ClusterStatusApi {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/ascii.h"
+#include "base/parse_number.h"
 #include "discovery/slots.h"
 #include "server/call/replies.h"
 #include "server/commands/api/services.h"
@@ -37,6 +38,13 @@ bool IsUp(const Topology& topology, const SlotCounts& counts, bool full_coverage
 std::function<void(std::string error)> OkOrError(SessionCall& call) {
   return
       [answer = call.session.Defer()](const std::string& error) { answer(OkOrErrorReply(error)); };
+}
+
+// The third argument is the request's value.
+void Resize(SessionCall& call, ResizeRequest::Kind kind) {
+  const std::optional<uint32_t> value = base::ParseNumber<uint32_t>(call.args[2]);
+  if (!value) return call.reply.Error("ERR value is not an integer or out of range");
+  call.node.membership.Resize({.kind = kind, .value = *value}, OkOrError(call));
 }
 
 }  // namespace
@@ -85,6 +93,8 @@ void ClusterInfo(SessionCall& call) {
   line("cluster_registry_revision", std::to_string(registry.revision));
   line("cluster_lost_replicas", std::to_string(registry.lost_replicas));
   line("cluster_unsettled_groups", std::to_string(registry.unsettled_groups));
+  line("cluster_partitions", std::to_string(topology.formed ? topology.map.partitions() : 0));
+  line("cluster_slot_moves", std::to_string(registry.slot_moves));
   line("cluster_stats_messages_sent", std::to_string(sent));
   line("cluster_stats_messages_received", std::to_string(received));
   const ClusterNode* self = topology.Find(topology.self);
@@ -196,6 +206,26 @@ void ClusterDrain(SessionCall& call) {
 void ClusterUndrain(SessionCall& call) {
   if (!RequireCluster(call)) return;
   call.node.membership.Undrain(std::string(call.args[2]), OkOrError(call));
+}
+
+// These three reply once the registry has the request. The data moves afterwards.
+void ClusterPartitions(SessionCall& call) {
+  if (!RequireCluster(call)) return;
+  if (!base::EqualsIgnoreCase(call.args[2], "auto"))
+    return Resize(call, ResizeRequest::Kind::kPartitions);
+  call.node.membership.Resize({.kind = ResizeRequest::Kind::kAutomatic}, OkOrError(call));
+}
+
+void ClusterIsolate(SessionCall& call) {
+  if (!RequireCluster(call)) return;
+  if (call.args.size() == 3) return Resize(call, ResizeRequest::Kind::kIsolate);
+  if (call.args.size() > 4 || !base::EqualsIgnoreCase(call.args[3], "off"))
+    return call.reply.Error("ERR syntax error, try CLUSTER ISOLATE slot [OFF]");
+  Resize(call, ResizeRequest::Kind::kRejoin);
+}
+
+void ClusterReplicationFactor(SessionCall& call) {
+  if (RequireCluster(call)) Resize(call, ResizeRequest::Kind::kReplicationFactor);
 }
 
 void ClusterRebalance(SessionCall& call) {

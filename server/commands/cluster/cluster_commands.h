@@ -47,6 +47,9 @@ void ClusterShards(SessionCall& call);
 void ClusterSlotStats(SessionCall& call);
 void ClusterSlots(SessionCall& call);
 void ClusterUndrain(SessionCall& call);
+void ClusterPartitions(SessionCall& call);
+void ClusterIsolate(SessionCall& call);
+void ClusterReplicationFactor(SessionCall& call);
 void ClusterVerify(SessionCall& call);
 
 // clang-format off
@@ -92,6 +95,9 @@ inline constexpr Command kClusterSubcommands[] = {
      "cluster", "5.0.0", "Lists the subcommands"},
     {"cluster|info", 2, kLoading | kStale, {}, nullptr, ClusterInfo,
      "cluster", "3.0.0", "Reports the cluster's state as this node sees it"},
+    {"cluster|isolate", -3,
+     kAdmin | kStale | kNoMulti | kNeedsLoop | kAllowOneRedis, {}, nullptr, ClusterIsolate,
+     "cluster", "", "Gives a slot a partition of its own, or ends that"},
     {"cluster|keyslot", 3, kLoading | kStale, {}, nullptr, ClusterKeySlot,
      "cluster", "3.0.0", "Computes the slot of a key"},
     {"cluster|links", 2, kLoading | kStale | kAllowOneRedis, {}, nullptr, ClusterLinks,
@@ -106,6 +112,9 @@ inline constexpr Command kClusterSubcommands[] = {
      "cluster", "7.2.0", "Shows this node's id: clients see every node as a shard"},
     {"cluster|nodes", 2, kLoading | kStale | Verb::kListNodes, {}, nullptr, ClusterNodes,
      "cluster", "3.0.0", "Lists the nodes with their addresses and the slots they lead"},
+    {"cluster|partitions", 3,
+     kAdmin | kStale | kNoMulti | kNeedsLoop | kAllowOneRedis, {}, nullptr, ClusterPartitions,
+     "cluster", "", "Sets the number of partitions, or lets the cluster choose it"},
     {"cluster|rebalance", 3,
      kAdmin | kStale | kNeedsLoop | kAllowOneRedis, {}, nullptr, ClusterRebalance,
      "cluster", "", "Shows how many replicas have yet to move"},
@@ -113,6 +122,9 @@ inline constexpr Command kClusterSubcommands[] = {
      "cluster", "5.0.0", "Returns an empty list: clients see every node as a master"},
     {"cluster|replicate", 3, kAdmin | kStale | kNoAsyncLoading, {}, nullptr, ClusterPlacementIsOurs,
      "cluster", "3.0.0", "Refused: the cluster places replicas itself"},
+    {"cluster|replication-factor", 3,
+     kAdmin | kStale | kNoMulti | kNeedsLoop | kAllowOneRedis, {}, nullptr, ClusterReplicationFactor,
+     "cluster", "", "Sets the number of replicas of each partition"},
     {"cluster|reset", -2, kAdmin | kNoScript | kStale, {}, nullptr, ClusterPlacementIsOurs,
      "cluster", "3.0.0", "Refused: drain the node and empty its directory instead"},
     {"cluster|saveconfig", 2, kAdmin | kStale | kNoAsyncLoading, {}, nullptr, ClusterSaveConfig,

@@ -89,6 +89,7 @@ class SimServices final : public server::MaintenanceApi,
   }
   void Drain(std::string, Done done) override { Refuse(done); }
   void Undrain(std::string, Done done) override { Refuse(done); }
+  void Resize(const server::ResizeRequest&, Done done) override { Refuse(done); }
 
   server::RegistryStatus registry_status() const override { return {}; }
   std::vector<server::LinkStatus> PeerLinks() const override { return {}; }

@@ -232,6 +232,7 @@ class FakeNode final : ConfigApi,
   }
   void Drain(std::string, Done done) override { done("This server is in no cluster"); }
   void Undrain(std::string, Done done) override { done("This server is in no cluster"); }
+  void Resize(const ResizeRequest&, Done done) override { done("This server is in no cluster"); }
   RegistryStatus registry_status() const override { return {}; }
   void PeerHealth(std::function<void(std::vector<PeerStatus>)> done) override { done({}); }
   void RebalanceStatus(Answer done) override { done(""); }

@@ -1,0 +1,35 @@
+// What a node reports about its partitions, so that the controller can split, merge and place them.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "discovery/partition_map.h"
+
+namespace server {
+
+// A leader's report.
+struct PartitionMeasure {
+  uint32_t partition = 0;
+  discovery::SlotEpoch epoch = 0;  // The partition's epoch in the leader's map.
+  bool idle = false;               // SlotKeeper::idle
+  bool vacant = false;             // SlotKeeper::vacant
+  uint64_t bytes = 0;
+  uint64_t load = 0;  // Keys read or changed per second.
+  bool operator==(const PartitionMeasure&) const = default;
+};
+
+inline constexpr uint64_t kUnlimitedRoom = UINT64_MAX;
+
+struct NodeMeasures {
+  uint32_t threads = 0;                           // 0: the node reports nothing.
+  uint64_t room = kUnlimitedRoom;                 // The bytes by which its keys may still grow.
+  std::vector<PartitionMeasure> partitions = {};  // Those that it leads, in ascending order.
+  bool operator==(const NodeMeasures&) const = default;
+};
+
+// Returns `fresh`, but with each figure of `announced` that is still close. A node under steady
+// load thus repeats its announcement, which costs its peers almost nothing.
+NodeMeasures Steadied(const NodeMeasures& announced, NodeMeasures fresh);
+
+}  // namespace server

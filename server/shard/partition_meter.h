@@ -1,0 +1,42 @@
+// Measures the partitions that a shard leads, for the controller (cluster/measures.h).
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <vector>
+
+#include "server/host/host_table.h"
+#include "server/shard/node_events.h"
+#include "server/shard/shard_loop.h"
+
+namespace server {
+
+class PartitionMeter {
+ public:
+  PartitionMeter(ShardLoop& loop, HostTable& hosts, ReplicaEvents& node)
+      : loop_(loop), hosts_(hosts), node_(node) {}
+
+  // Reports what has changed. Call it just before ShardHealth::PublishStats, which resets the
+  // counts.
+  void Measure();
+
+ private:
+  struct Traffic {
+    uint64_t since_ms = 0;
+    uint64_t changes_before = 0;
+    uint64_t lookups = 0;
+    uint64_t load = 0;  // That of the last complete period.
+  };
+
+  uint64_t LoadOf(PartitionHost& host);
+  uint64_t Room() const;
+
+  ShardLoop& loop_;
+  HostTable& hosts_;
+  ReplicaEvents& node_;
+  std::map<uint32_t, Traffic> traffic_;  // By partition.
+  NodeMeasures reported_;
+  NodeMeasures measured_;  // A member, so that an idle shard does not allocate.
+};
+
+}  // namespace server
