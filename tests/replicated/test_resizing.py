@@ -1,0 +1,92 @@
+"""Partitions split and merge, and the replication factor changes, while a client writes."""
+
+import contextlib
+import sys
+import threading
+from collections.abc import Iterator
+
+from fixture import STEADY, ThreeNodes, main, replicated, server
+from loomtools import forwarding
+
+KEYS = [f"key:{number}" for number in range(2000)]
+COUNTERS = [f"counter:{number}" for number in range(32)]
+
+
+def fields(node: server.Server, *command: str) -> dict[str, str]:
+    return dict(line.split(":", 1) for line in node.call("CLUSTER", *command).decode().splitlines())
+
+
+class ThreePartitions(replicated.LoomCache):
+    def __init__(self) -> None:
+        mode = "--cluster-standalone no --sentinel-port 0 --cluster-enabled yes --partitions 3 --cluster-forward yes"
+        super().__init__(sys.argv[1], [*STEADY, *mode.split()])
+
+    def wait_complete(self) -> None:
+        self.wait_healed()
+        forwarding.wait_for_transactions(self.ports)
+
+
+class Resizing(ThreeNodes):
+    def setUp(self) -> None:
+        self.fleet = self.enterContext(ThreePartitions())
+        self.nodes = self.fleet.servers
+
+    def resize(self, node: int, request: str, partitions: int) -> None:
+        self.assertEqual(self.connect(self.nodes[node]).call("CLUSTER", *request.split()), "OK")
+        at_rest = {"partitions": str(partitions), "partitions_wanted": str(partitions), "slot_moves": "0",
+                   "rebalance_state": "idle"}
+        for each in (self.nodes[node], *self.nodes):
+            self.eventually(lambda: {name: value for name, value in fields(each, "REBALANCE", "STATUS").items()
+                                     if name in at_rest}, at_rest)
+        self.assertEqual(fields(self.nodes[node], "INFO")["cluster_partitions"], str(partitions))
+        self.assertEqual(self.connect(self.nodes[node]).call("MGET", *KEYS), [key.encode() for key in KEYS])
+
+    @contextlib.contextmanager
+    def counting(self) -> Iterator[None]:
+        """A client increments counters meanwhile. It must see each number once, and no error."""
+        client = self.connect(self.nodes[2])
+        stop = threading.Event()
+        faults: list[object] = []
+
+        def count() -> None:
+            expected = 0
+            try:
+                while not stop.wait(0.01):
+                    expected += 1
+                    client.socket.sendall("".join(f"INCR {key}\r\n" for key in COUNTERS).encode())
+                    self.assertEqual([client.read() for _ in COUNTERS], [expected] * len(COUNTERS))
+            except Exception as error:  # The test's own thread reports it.
+                faults.append(error)
+        thread = threading.Thread(target=count)
+        thread.start()
+        try:
+            yield
+        finally:
+            stop.set()
+            thread.join()
+        self.assertEqual(faults, [])
+
+    def ranges(self) -> list[list[object]]:
+        return list(self.nodes[0].call("CLUSTER", "SLOTS"))
+
+    def test_no_key_is_lost_or_doubled(self) -> None:
+        self.refused("between 1 and 4096", self.nodes[0], "CLUSTER", "PARTITIONS", 0)
+        self.refused("out of range slot", self.nodes[0], "CLUSTER", "ISOLATE", 16384)
+        self.refused("between 1 and 9", self.nodes[0], "CLUSTER", "REPLICATION-FACTOR", 10)
+        self.connect(self.nodes[0]).call("MSET", *(word for key in KEYS for word in (key, key)))
+        with self.counting():
+            self.resize(0, "PARTITIONS 5", 5)
+            self.resize(1, "PARTITIONS 1", 1)
+            self.eventually(lambda: fields(self.nodes[0], "REBALANCE", "STATUS")["partitions_empty"], "0")
+            self.resize(2, "PARTITIONS 2", 2)  # The new group has the id of a retired one.
+            self.resize(0, "ISOLATE 77", 3)
+            self.refused("at least 2 partitions", self.nodes[0], "CLUSTER", "PARTITIONS", 1)
+            self.resize(1, "ISOLATE 77 OFF", 2)
+            for factor in (1, 3):
+                self.resize(0, f"REPLICATION-FACTOR {factor}", 2)
+                self.eventually(lambda: {len(each) - 2 for each in self.ranges()}, {factor})
+        self.assertEqual(self.connect(self.nodes[1]).call("DBSIZE"), len(KEYS) + len(COUNTERS))
+
+
+if __name__ == "__main__":
+    main()
