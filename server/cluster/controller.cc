@@ -197,6 +197,7 @@ Decision Decide(const Registry& registry, const ControlFacts& facts, TargetCache
   StartLeaving(round);
   StartDraining(round);
   FoundGroups(round, cache);
+  WeighPlacement(round, cache);
   Move(round, cache.Of(round.next()));
   StartSlotMoves(round);
   MoveControl(round);

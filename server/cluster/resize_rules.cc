@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 
+#include "discovery/weights.h"
 #include "server/cluster/control_ring.h"
 #include "server/cluster/sizing.h"
 #include "server/cluster/slot_planner.h"
@@ -239,6 +240,26 @@ void StartSlotMoves(Round& round) {
               PartitionName(move.to));
   }
   if (next.map.moves().empty() && !planned.refusal.empty()) round.Log(planned.refusal);
+}
+
+void WeighPlacement(const Round& round, TargetCache& cache) {
+  const Registry& next = round.next();
+  const ControlFacts& facts = round.facts();
+  if (facts.calm != Calm::kLong || facts.moves_max == 0 || next != round.registry()) return;
+  std::vector<discovery::Weight> weights;
+  for (uint32_t id = 0; id < next.placements.size(); ++id) {
+    const PartitionMeasure* measure = MeasureAtRest(next, facts, id);
+    if (measure == nullptr || !round.IsSettled(id)) return;
+    weights.push_back({measure->bytes, measure->load});
+  }
+  if (cache.Of(next) != SeatsOf(next)) return;
+  std::vector<uint64_t> room;
+  for (const discovery::RingNode& seat : cache.ring) {
+    const NodeFacts* node = round.FactsOf(*next.Find(NodeOnSeat(next, seat.id)));
+    if (node == nullptr || !node->connected) return;
+    room.push_back(node->room);
+  }
+  cache.placement = discovery::EvenOut(cache.ring, room, weights, cache.placement);
 }
 
 ResizeProgress ResizeProgressOf(const Registry& registry, const ControlFacts& facts) {

@@ -1,4 +1,4 @@
-// The controller's rules that split and merge partitions (docs/internals/membership.md).
+// The controller's rules that split, merge and weigh partitions (docs/internals/membership.md).
 #pragma once
 
 #include <cstddef>
@@ -15,6 +15,8 @@ void CompleteSlotMoves(Round& round);
 void ChangeSizing(Round& round);
 void FoundGroups(Round& round, TargetCache& cache);
 void StartSlotMoves(Round& round);
+// While nothing else moves, changes the target placement to even out bytes and load.
+void WeighPlacement(const Round& round, TargetCache& cache);
 
 struct ResizeProgress {
   size_t slot_moves = 0;  // Planned or still wanted. At least 1 until all is at rest.

@@ -67,6 +67,8 @@ bool World::Step(int i) {
 void World::Start(int i) {
   Node& node = at(i);
   node.dead = false;
+  node.topology.reset();
+  node.map_version = 0;
   node.hosts.clear();
   for (ReplicaKeeper::Record& record : node.records) {
     const raft::NodeId replica = ReplicaIdOf(IdOf(i), record.generation);
@@ -147,6 +149,7 @@ Cluster::Events World::EventsOf(int i) {
       committed_ = text;
       newest_ = DecodeRegistry(text);
       REQUIRE(newest_.has_value());
+      DropRetiredGroups();
       if (lose_edit_outcomes && random.Percent(50)) return;
       done(!lose_edit_outcomes || random.Percent(50));
     });
@@ -179,7 +182,7 @@ ReplicaKeeper::Events World::KeeperEventsOf(int i) {
     const bool is_new = lived_[partition].insert(replica).second;
     own.hosts[partition] = {.replica = replica, .founders = founders, .wanted = {}, .revision = 0};
     const bool founds = !voters.contains(partition) || (founders.size() == 1 && is_new);
-    if (!founders.empty() && founds) Found(partition, founders);
+    if (!founders.empty() && founds && !IsRetired(partition, replica)) Found(partition, founders);
   };
   events.wipe = [this, i](uint32_t partition, const std::function<void(bool)>& done) {
     at(i).hosts.erase(partition);
@@ -191,7 +194,7 @@ ReplicaKeeper::Events World::KeeperEventsOf(int i) {
       const bool removed = own.saved && own.saved->IsRemoved(own.id);
       if (data != own.data.end() && !damaged_.contains({partition, data->second}) && !removed) {
         // While it votes, its group may need what it holds.
-        CHECK_FALSE(Has(voters[partition], data->second));
+        CHECK_FALSE((voters.contains(partition) && Has(voters[partition], data->second)));
       }
       own.data.erase(partition);
       if (Step(i)) done(true);
@@ -280,7 +283,7 @@ bool World::IsOpen(uint32_t partition, raft::NodeId replica) const {
 }
 
 bool World::CanLead(uint32_t partition, int i) const {
-  if (!IsUp(i) || !at(i).hosts.contains(partition)) return false;
+  if (!IsUp(i) || !at(i).hosts.contains(partition) || !voters.contains(partition)) return false;
   const std::vector<raft::NodeId>& members = voters.at(partition);
   const auto reached = std::count_if(members.begin(), members.end(), [&](raft::NodeId id) {
     const int other = IndexOf(id);
@@ -309,6 +312,7 @@ void World::PassLead(uint32_t partition) {
 
 void World::StepGroups() {
   for (const auto& [partition, members] : voters) StepGroup(partition);
+  for (int i = 1; i <= size(); ++i) StepSlots(i);
 }
 
 void World::StepGroup(uint32_t partition) {
@@ -459,6 +463,7 @@ std::string World::WhyNotQuiet() const {
     const auto& registry = at(i).cluster->registry();
     if (!registry || registry->revision != newest.revision) return node + " is behind";
     for (const auto& [partition, data] : at(i).data) {
+      if (IsRetired(partition, data)) return node + " holds a retired group";
       const GroupPlacement& placement = *newest.PlacementOf(partition);
       // A removed node keeps the files of a group that has lost its majority.
       const bool kept = newest.IsRemoved(data) && placement.recreated != raft::kNobody &&

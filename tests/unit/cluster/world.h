@@ -50,6 +50,7 @@ class World {
     int dies_in = -1;
     bool dead = false;
     TopologyPtr topology;
+    uint64_t map_version = 0;  // The highest since its start.
   };
 
   static constexpr size_t kMovesAtOnce = 2;  // rebalance-max-moves
@@ -99,6 +100,14 @@ class World {
   const int partitions;
   size_t unsettled_max = 0;  // Partitions at once, not counting those repaired.
 
+  // Whether leaders report their partitions, and move slots.
+  bool measures = false;
+  uint64_t bytes_per_slot = 1000;
+  std::map<uint16_t, uint64_t> large_slots;  // Their further bytes.
+  uint64_t room = kUnlimitedRoom;            // Of each node.
+  std::set<discovery::SlotEpoch> decided;
+  uint64_t BytesOf(const discovery::SlotSet& slots) const;
+
   // The replica's disk is damaged: noticed at once, or at the next start of a node that is down.
   void Damage(int i, uint32_t partition);
   // The node is down, and may have forgotten something of each partition.
@@ -134,6 +143,9 @@ class World {
   ReplicaKeeper::Events KeeperEventsOf(int i);
   void StepGroups();
   void StepGroup(uint32_t partition);
+  void StepSlots(int i);
+  bool IsRetired(uint32_t partition, raft::NodeId replica) const;
+  void DropRetiredGroups();
   void TellStranded(uint32_t partition);
   void Deliver();
   bool IsOpen(uint32_t partition, raft::NodeId replica) const;
