@@ -81,9 +81,11 @@ NodeFacts FactCollector::FactsOf(const NodeTable::Entry& entry, const Registry& 
 Calm FactCollector::CalmOf(const Registry& registry, uint64_t now_ms) {
   if (std::exchange(revision_, registry.revision) != registry.revision || revision_since_ms_ == 0)
     revision_since_ms_ = now_ms;
+  if (std::exchange(leaders_version_, leaders_.version()) != leaders_.version())
+    leaders_since_ms_ = now_ms;
   if (!registry.features.Has(Feature::kSlots)) return Calm::kNo;
   const uint64_t calm_ms = now_ms - revision_since_ms_;
-  if (calm_ms >= kCalmLongMs) return Calm::kLong;
+  if (std::min(calm_ms, now_ms - leaders_since_ms_) >= kCalmLongMs) return Calm::kLong;
   return calm_ms >= kCalmSecondsMs ? Calm::kSeconds : Calm::kNo;
 }
 

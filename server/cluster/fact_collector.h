@@ -73,6 +73,8 @@ class FactCollector {
   Collected collected_;
   uint64_t revision_ = 0;
   uint64_t revision_since_ms_ = 0;
+  uint64_t leaders_version_ = 0;
+  uint64_t leaders_since_ms_ = 0;
   uint64_t map_version_ = 0;
   uint64_t map_revision_ = 0;                   // The first that this node saw with map_version_.
   std::optional<uint64_t> map_known_since_ms_;  // All connected members have map_revision_.

@@ -166,7 +166,7 @@ std::set<uint32_t> SkewedPartitions(const Registry& registry, const ControlFacts
     if (measure.bytes <= facts.partition_bytes_max / 4 * 3) continue;
     const uint32_t slots = registry.map.SlotsOf(id).size();
     const bool is_dense = measure.bytes / 2 > total / discovery::kSlots * slots;
-    if (is_dense && slots != 0 && measure.idle) skewed.insert(id);
+    if (is_dense && slots != 0) skewed.insert(id);
   }
   return skewed;
 }

@@ -135,6 +135,7 @@ class SlotLayout {
     Part& part = parts_[id];
     if (part.role != Role::kEven || CountEven() < 2) return;
     part.role = Role::kSkewed;
+    halving_ = halving_ || (goal_.to_halve.contains(id) && part.slots.size() > 1);
     const std::optional<uint32_t> empty = FindSmallestEven();
     const SlotSet half = PickSlots(part.slots.Without(part.kept), {}, part.slots.size() / 2);
     if (!goal_.to_halve.contains(id) || half.empty() || !empty || CountEven() < 2) return;
@@ -169,9 +170,11 @@ class SlotLayout {
   }
   bool MustGive(const Part& part) const {
     if (part.role == Role::kSurplus) return !part.slots.empty();
-    return Surplus(part) > (GivesAll(part) ? 0 : quota_high_ - quota_low_ + tolerance_);
+    if (GivesAll(part)) return Surplus(part) != 0;
+    return !halving_ && Surplus(part) > quota_high_ - quota_low_ + tolerance_;
   }
   bool MustTake(const Part& part) const {
+    if (halving_ && !part.slots.empty()) return false;
     return Deficit(part) > quota_high_ - quota_low_ + tolerance_;
   }
 
@@ -226,6 +229,7 @@ class SlotLayout {
   uint32_t quota_low_ = 0;
   uint32_t quota_high_ = 0;
   uint32_t tolerance_ = 0;
+  bool halving_ = false;  // Each halving changes the quota, so evening out waits for the last.
 };
 
 }  // namespace

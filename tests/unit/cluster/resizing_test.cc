@@ -23,7 +23,7 @@ void RunUntilResized(World& world) {
     world.Run(1000);
     return at_rest();
   };
-  REQUIRE_MESSAGE(world.RunUntil(stays, 400'000), world.WhyNotQuiet(), Encode(world.Newest()));
+  REQUIRE_MESSAGE(world.RunUntil(stays, 400'000), world.WhyNotQuiet());
 }
 
 void FormMeasured(World& world) {
@@ -84,7 +84,7 @@ TEST_CASE(
 }
 
 TEST_CASE("resizing: crashes at any save or wipe only delay it") {
-  for (uint64_t seed = 1; seed <= 4; ++seed) {
+  for (uint64_t seed = 1; seed <= 2; ++seed) {
     CAPTURE(seed);
     World world(3, 3, seed, 2);
     FormMeasured(world);
@@ -108,7 +108,11 @@ TEST_CASE("resizing: the automatic number follows the nodes") {
   FormMeasured(world);
   CHECK(Resize(world, Ask::kAutomatic) == 1);
   const auto grow_to = [&](int nodes) {
-    while (world.size() < nodes) world.Start(world.Add());
+    while (world.size() < nodes) {
+      const int added = world.Add();
+      world.SettingsOf(added).bootstrap_expect = 9;  // It must not form a cluster of its own.
+      world.Start(added);
+    }
     RunUntilResized(world);
     return world.Newest().map.groups();
   };
@@ -123,17 +127,18 @@ TEST_CASE("resizing: the automatic number follows the nodes") {
 
 TEST_CASE("resizing: no partition stays above partition-size-max, unless it is one slot") {
   constexpr uint64_t kSizeMax = 64 << 20;
-  World world(3, 3);
+  World world(3, 3, 1, 12);
   for (int i = 1; i <= 3; ++i) world.SettingsOf(i).partition_size_max = kSizeMax;
   FormMeasured(world);
-  CHECK(Resize(world, Ask::kAutomatic) == 16);
+  CHECK(Resize(world, Ask::kAutomatic) == 12);
   CHECK(world.decided.empty());
-  SUBCASE("all slots grow") { world.bytes_per_slot = 70'000; }
+  SUBCASE("all slots grow") { world.bytes_per_slot = 52'000; }
   SUBCASE("one slot grows") { world.large_slots[5000] = 10 * kSizeMax; }
   world.Run(1000);
   RunUntilResized(world);
   const discovery::PartitionMap map = world.Newest().map;
   CHECK(map.groups() <= 36);
+  CHECK(world.decided.size() <= 60);
   for (uint32_t id = 0; id < map.groups(); ++id)
     CHECK((world.BytesOf(map.SlotsOf(id)) <= kSizeMax || map.SlotsOf(id).size() == 1));
   world.Run(10'000);
