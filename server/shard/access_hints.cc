@@ -53,7 +53,7 @@ void AccessHints::Send(Shard& shard) {
 void AccessHints::OnFrame(Shard& shard, std::string_view payload) {
   base::Reader in(payload);
   const auto partition = in.Take<uint32_t>();
-  if (!in.ok() || partition >= shard.state().partitions()) return;
+  if (!in.ok() || partition >= shard.state().partition_map.groups()) return;
   shard.group().On(shard.group().IndexOf(partition),
                    [partition, hints = std::string(in.TakeBytes(in.rest()))](Shard& owner) {
                      PartitionHost* host = owner.hosts().FindStarted(partition);

@@ -105,7 +105,8 @@ void PeerDispatch::OnDigest(const Envelope& envelope, std::string_view report) {
 void PeerDispatch::OnClientFrame(raft::NodeId from, PeerFrame kind, uint32_t partition,
                                  std::string_view payload) {
   ShardGroup& group = shard_.group();
-  const bool exists = partition < shard_.state().partitions() || partition == kControlGroup;
+  // A partition that is new or retired gets its calls too, so that the sender has an answer.
+  const bool exists = partition < discovery::kSlots || partition == kControlGroup;
   if (kind == PeerFrame::kPublish) {
     shard_.channels().OnFrame(payload);
   } else if (kind == PeerFrame::kCounts) {

@@ -70,7 +70,7 @@ void SyncRequests::Ask(raft::NodeId node, uint32_t partition, raft::Index index,
 void SyncRequests::OnFrame(raft::NodeId from, std::string_view payload) {
   base::Reader in(payload);
   auto frame = in.Take<SyncFrame>();
-  if (!in.AtEnd() || frame.partition >= shard_.state().partitions()) return;
+  if (!in.AtEnd() || frame.partition >= shard_.state().partition_map.groups()) return;
   if (frame.is_answer == 0) {
     frame.is_answer = 1;
     return SyncEntry(shard_.group(), frame.partition, frame.index,
