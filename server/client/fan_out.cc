@@ -5,11 +5,11 @@
 #include <optional>
 #include <random>
 
-#include "base/parse_number.h"
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
 #include "server/call/ticks.h"
 #include "server/commands/api/rerouting.h"
+#include "server/commands/keys/scan_cursor.h"
 #include "server/partition/errors.h"
 #include "server/partition/partition_call.h"
 #include "server/transaction/key_split.h"
@@ -47,70 +47,78 @@ void RunParts(Services& services, std::vector<CommandPart> parts, const OnOutcom
   }
 }
 
-constexpr int kScanPartitionBits = 14;
-static_assert(discovery::kSlots <= 1 << kScanPartitionBits);
-
 // A node that forwards answers for the whole cluster.
+bool IsAsked(const Services& services, const Caller& caller, uint32_t partition) {
+  return services.state.PlacementOf(partition) != nullptr &&
+         !services.state.partition_map.SlotsOf(partition).empty() &&
+         (services.state.Leads(partition) || caller.IsForwarded(services.settings().forwards()));
+}
+
 std::vector<uint32_t> AskedPartitions(const Services& services, const Caller& caller) {
-  const Topology& topology = *services.topology();
   std::vector<uint32_t> asked;
-  for (uint32_t id = 0; id < services.state.partitions() && id < topology.partitions.size(); ++id) {
-    const bool led = topology.partitions[id].leader == topology.self;
-    if (led || caller.IsForwarded(services.settings().forwards())) asked.push_back(id);
+  for (uint32_t id = 0; id < services.state.partitions(); ++id) {
+    if (IsAsked(services, caller, id)) asked.push_back(id);
   }
   return asked;
 }
 
-std::string ScanReply(uint64_t cursor, std::string_view elements) {
-  const std::string digits = std::to_string(cursor);
-  return "*2\r\n$" + std::to_string(digits.size()) + "\r\n" + digits + "\r\n" +
-         std::string(elements);
+// Skips the slots of other leaders.
+std::optional<uint16_t> NextAskedSlot(const Services& services, const Caller& caller,
+                                      uint32_t from) {
+  const discovery::PartitionMap& map = services.state.partition_map;
+  while (from < discovery::kSlots) {
+    const auto slot = static_cast<uint16_t>(from);
+    if (IsAsked(services, caller, map.PartitionOf(slot))) return slot;
+    from = commands::RangeScan::From(map, slot, 0).slots().last + 1U;
+  }
+  return std::nullopt;
 }
 
-// Takes a partition's reply apart and puts the cluster's cursor in.
-std::string RewriteScanReply(std::string_view reply, uint32_t partition,
-                             const std::vector<uint32_t>& asked, uint32_t partitions) {
-  if (!reply.starts_with("*2\r\n$")) return std::string(reply);  // An error.
-  std::string_view rest = reply.substr(4);
-  rest.remove_prefix(rest.find("\r\n") + 2);
-  const size_t end = rest.find("\r\n");
-  const uint64_t inner = base::ParseNumber<uint64_t>(rest.substr(0, end)).value_or(0);
-  const std::string_view elements = rest.substr(end + 2);
-  if (inner != 0) return ScanReply(ScanCursor{inner, partition}.Encode(partitions), elements);
-  for (const uint32_t next : asked) {
-    if (next > partition) return ScanReply(next, elements);
+// The partition also returns the keys of its other ranges, which are dropped.
+void MultiplyScanCount(std::vector<std::string>& args, int64_t factor) {
+  constexpr int64_t kFactorMax = 16;
+  if (factor == 1 || args.size() % 2 != 0) return;
+  int64_t count = 10;
+  for (size_t i = 2; i < args.size(); i += 2) {
+    if (commands::EqualsIgnoreCase(args[i], "count"))
+      count = commands::ParseInteger(args[i + 1]).value_or(0);
   }
-  return ScanReply(0, elements);
+  if (count > 0 && count <= INT32_MAX)
+    args.insert(args.end(), {"count", std::to_string(count * std::min(factor, kFactorMax))});
 }
 
 void Scan(Services& services, PartitionCall call, const OnOutcome& answer) {
+  using commands::RangeScan;
   std::vector<std::string>& args = call.steps.front().args;
-  const std::vector<uint32_t> asked = AskedPartitions(services, call.caller);
-  const uint32_t partitions = services.state.partitions();
+  const discovery::PartitionMap& map = services.state.partition_map;
   const std::optional<uint64_t> cursor = commands::ParseCursor(args[1]);
-  const ScanCursor at = ScanCursor::Decode(cursor.value_or(0), partitions);
-  // A partition that moved away is skipped: its keys are the new leader's.
-  uint32_t partition = partitions;
-  for (const uint32_t id : asked) {
-    if (id >= at.partition) {
-      partition = id;
-      break;
-    }
-  }
-  if (cursor && partition == partitions) return answer(Outcome::Replied(ScanReply(0, "*0\r\n")));
-  if (cursor) args[1] = std::to_string(partition == at.partition ? at.inner : 0);
-  if (partition == partitions) partition = 0;  // Any partition can refuse the malformed cursor.
-  RunParts(services, {{partition, DeferredOf(std::move(call), /*slot=*/0)}}, answer,
-           [partition, asked, partitions](const std::vector<std::string>& replies) {
-             return RewriteScanReply(replies[0], partition, asked, partitions);
+  RangeScan range = RangeScan::At(map, cursor.value_or(0));
+  const std::optional<uint16_t> first = NextAskedSlot(services, call.caller, range.slots().first);
+  if (cursor && !first)
+    return answer(Outcome::Replied(commands::ScanReply("0", commands::CountedBulks(2))));
+  // Any partition can refuse a malformed cursor.
+  if (first && first != range.slots().first) range = RangeScan::From(map, *first, 0);
+  const uint32_t partition = map.PartitionOf(range.slots().first);
+  if (cursor) args[1] = std::to_string(range.partitions_cursor());
+  MultiplyScanCount(args, map.SlotsOf(partition).size() / range.slots().size());
+  const std::optional<uint16_t> next =
+      NextAskedSlot(services, call.caller, range.slots().last + 1U);
+  RunParts(services, {{partition, DeferredOf(std::move(call), range.slots().first)}}, answer,
+           [range, next](const std::vector<std::string>& replies) {
+             commands::CountedBulks keys(2);
+             const std::optional<uint64_t> position = range.Accept(replies[0], keys);
+             if (!position) return replies[0];
+             const std::optional<uint16_t> slot = *position != 0 ? range.slots().first : next;
+             return commands::ScanReply(
+                 std::to_string(slot ? RangeScan::CursorOf(*slot, *position) : 0), keys);
            });
 }
 
 // Repeating a partial swap cannot complete it, so it starts only if every leader can take part.
 std::string_view WhyNoSwap(const Topology& topology) {
   if (!topology.formed) return kClusterDownError;
-  for (const PartitionPlacement& placement : topology.partitions) {
-    const ClusterNode* leader = topology.Find(placement.leader);
+  for (uint32_t id = 0; id < topology.map.partitions(); ++id) {
+    const ClusterNode* leader = topology.Find(topology.partitions[id].leader);
     if (leader == nullptr || !leader->connected) return kClusterDownError;
     if (leader->call_format < 2) return "ERR SWAPDB is not possible until all nodes are upgraded";
   }
@@ -141,19 +149,6 @@ std::string ReplyWithoutKeys(const Command& command, int resp_version) {
 }
 
 }  // namespace
-
-// A cursor is position * partitions + partition. The position is the inner cursor without its low
-// bits, which are 0 in any table of fewer than 2^38 buckets. Its lowest bit is set, which tells it
-// from the whole inner cursor that 0.1.0 puts there, so that a scan outlasts an upgrade.
-uint64_t ScanCursor::Encode(uint32_t partitions) const {
-  return (inner >> kScanPartitionBits | 1) * partitions + partition;
-}
-
-ScanCursor ScanCursor::Decode(uint64_t cursor, uint32_t partitions) {
-  const uint64_t position = cursor / partitions;
-  return {.inner = position % 2 == 0 ? position : (position - 1) << kScanPartitionBits,
-          .partition = static_cast<uint32_t>(cursor % partitions)};
-}
 
 void RunKeyByKey(Services& services, const PartitionCall& call, const OnOutcome& answer) {
   const PartitionCall::Step& step = call.steps.front();

@@ -267,6 +267,12 @@ void MemberTable::ForEach(base::FunctionRef<void(char*)> visit) const {
 uint64_t MemberTable::Scan(uint64_t cursor, size_t count,
                            base::FunctionRef<void(char*)> visit) const {
   constexpr uint64_t kEnd = uint64_t{1} << kCursorBits;
+  // The 13 bits above a position and its 8 lowest, which are 0, carry a check of the seed. Another
+  // replica or partition has another order, and starts again.
+  constexpr uint64_t kCheckMask = (uint64_t{0x1fff} << kCursorBits) | 0xff;
+  static_assert(kCursorBits - kDepthMax >= 8);
+  const uint64_t check = (HashOf("cursor") & kCheckMask) | 1;
+  if (cursor % 2 != 0) cursor = (cursor & kCheckMask) == check ? cursor & ~kCheckMask : 0;
   size_t visited = 0;
   while (cursor < kEnd) {
     const Segment* segment = directory_[IndexOf(cursor << (64 - kCursorBits))];
@@ -279,7 +285,7 @@ uint64_t MemberTable::Scan(uint64_t cursor, size_t count,
     cursor = (cursor & ~(share - 1)) + share;
     if (visited >= count) break;
   }
-  return cursor < kEnd ? cursor : 0;
+  return cursor < kEnd ? cursor | check : 0;
 }
 
 uint64_t MemberTable::Defragment(uint64_t cursor, Mover& mover,

@@ -7,6 +7,7 @@
 #include "server/call/numbers.h"
 #include "server/call/peer_commands.h"
 #include "server/commands/count_as.h"
+#include "server/commands/keys/scan_cursor.h"
 #include "server/commands/scan_options.h"
 #include "server/commands/type_name.h"
 
@@ -55,7 +56,8 @@ void Scan(Call& call) {
     if (!options->type.empty() && !EqualsIgnoreCase(options->type, TypeName(item.type()))) return;
     if (options->Matches(item.key()) && !call.IsExpired(item)) found.Add(item.key());
   };
-  const uint64_t next = call.db().Scan(*cursor, options->count, visit);
+  const uint64_t next =
+      ScanChecked(call.db(), call.keyspace().hash_seed(), *cursor, options->count, visit);
   ReplyScan(call, next, found);
 }
 

@@ -1,0 +1,105 @@
+#include "server/commands/keys/scan_cursor.h"
+
+#include <algorithm>
+
+#include "base/parse_number.h"
+#include "resp/reply_size.h"
+#include "storage/keyspace/key_hash.h"
+
+namespace server::commands {
+namespace {
+
+constexpr uint64_t kCursorHasSlot = uint64_t{1} << 14;
+constexpr uint64_t kCursorSlotMask = kCursorHasSlot - 1;
+constexpr uint64_t kCursorIsChecked = uint64_t{1} << 15;
+constexpr int kCursorCheckShift = 16;
+constexpr uint64_t kBelowPosition = (uint64_t{1} << 33) - 1;
+static_assert(discovery::kSlots == kCursorHasSlot);
+
+uint64_t CursorCheckOf(uint64_t hash_seed) {
+  return (storage::KeyHash("cursor", hash_seed) << kCursorCheckShift & kBelowPosition) |
+         kCursorIsChecked;
+}
+
+// Removes a bulk string from the front of this server's own reply.
+std::string_view TakeScanBulk(std::string_view& reply) {
+  const std::string_view whole = reply.substr(0, resp::ReplySize(reply));
+  reply.remove_prefix(whole.size());
+  const size_t begin = whole.find('\n') + 1;
+  return whole.substr(begin, whole.size() - begin - 2);
+}
+
+}  // namespace
+
+// A cluster's cursor arrives here once one partition has all slots.
+uint64_t ScanChecked(const storage::Database& database, uint64_t hash_seed, uint64_t cursor,
+                     size_t count, storage::Database::Visitor visit) {
+  const uint64_t check = CursorCheckOf(hash_seed);
+  if ((cursor & kCursorIsChecked) != 0) {
+    const bool holds = (cursor & kBelowPosition & ~(kCursorIsChecked - 1)) == check;
+    cursor = holds ? cursor & ~kBelowPosition : 0;
+  } else if (cursor % kCursorIsChecked != 0) {
+    cursor = 0;
+  }
+  cursor = database.Scan(cursor, count, visit);
+  // The buckets of a very large table are finer than a position.
+  while ((cursor & kBelowPosition) != 0) cursor = database.Scan(cursor, 1, visit);
+  return cursor == 0 ? 0 : cursor | check;
+}
+
+RangeScan::RangeScan(discovery::SlotSet::Range slots, uint64_t position)
+    : slots_(slots), cursor_(Salted(position)) {}
+
+// Spoils the check if the range has another end, since slots may then have been left out.
+uint64_t RangeScan::Salted(uint64_t cursor) const {
+  if ((cursor & kCursorIsChecked) == 0) return cursor;
+  return cursor ^ (kCursorSlotMask - slots_.last) << kCursorCheckShift;
+}
+
+RangeScan RangeScan::From(const discovery::PartitionMap& map, uint16_t slot, uint64_t position) {
+  const auto& ranges = map.SlotsOf(map.PartitionOf(slot)).ranges();
+  const auto range = std::ranges::lower_bound(ranges, slot, {}, &discovery::SlotSet::Range::last);
+  // Only a leader of 0.1.0 returns no check, and no slot moves while it is a member.
+  const bool holds = (position & kCursorIsChecked) != 0 || map.version() == 0;
+  return {{slot, range->last}, holds ? position : 0};
+}
+
+RangeScan RangeScan::At(const discovery::PartitionMap& map, uint64_t cursor) {
+  if ((cursor & (kCursorHasSlot | kCursorIsChecked)) != 0) {
+    return From(map, static_cast<uint16_t>(cursor & kCursorSlotMask),
+                cursor & ~(kCursorIsChecked - 1));
+  }
+  if (map.version() != 0) return From(map, 0, 0);
+  // In 0.1.0 a cursor is position * partitions + partition.
+  const auto partition = static_cast<uint32_t>(cursor % map.partitions());
+  return From(map, map.FirstSlot(partition), cursor / map.partitions());
+}
+
+uint64_t RangeScan::CursorOf(uint16_t first_slot, uint64_t position) {
+  return position | kCursorHasSlot | first_slot;
+}
+
+std::optional<uint64_t> RangeScan::Accept(std::string_view reply, CountedBulks& keys) const {
+  constexpr std::string_view kPair = "*2\r\n";
+  if (!reply.starts_with(kPair)) return std::nullopt;
+  reply.remove_prefix(kPair.size());
+  const uint64_t next = base::ParseNumber<uint64_t>(TakeScanBulk(reply)).value_or(0);
+  reply.remove_prefix(reply.find('\n') + 1);
+  while (!reply.empty()) {
+    const std::string_view key = TakeScanBulk(reply);
+    const uint16_t slot = discovery::SlotOf(key);
+    if (slot >= slots_.first && slot <= slots_.last) keys.Add(key);
+  }
+  return Salted(next);
+}
+
+std::string ScanReply(std::string_view cursor, const CountedBulks& keys) {
+  std::string reply;
+  resp::Writer writer(reply, 2);
+  writer.Array(2);
+  writer.Bulk(cursor);
+  keys.SendTo(writer);
+  return reply;
+}
+
+}  // namespace server::commands
