@@ -7,6 +7,7 @@
 #include "server/admin/info_parts.h"
 #include "server/call/peer_commands.h"
 #include "server/cluster/text_lines.h"
+#include "server/commands/api/rerouting.h"
 #include "server/partition/partition_call.h"
 #include "server/shard/shard.h"
 
@@ -39,9 +40,11 @@ void AddDatabases(std::string_view lines, std::map<int, DatabaseInfo>& databases
   });
 }
 
-bool HasOtherLeader(const ShardState& state, uint32_t partition) {
+// Once slots move, this node's own counts may be of another epoch than those of the other leaders.
+bool IsWorthAsking(const ShardState& state, uint32_t partition) {
   const PartitionPlacement* placement = state.PlacementOf(partition);
-  if (placement == nullptr || state.Leads(partition)) return false;
+  if (placement == nullptr) return false;
+  if (state.Leads(partition)) return state.partition_map.last_epoch() != 0;
   const ClusterNode* leader = state.topology->Find(placement->leader);
   return leader != nullptr && leader->connected && !leader->suspected;
 }
@@ -51,9 +54,48 @@ struct LeaderQuestions {
     if (done) std::exchange(done, nullptr)();
   }
 
+  std::weak_ptr<InfoParts> parts;
   std::set<uint32_t> unanswered;
-  std::function<void()> done;  // Null once it was called.
+  std::set<uint32_t> without_counts;  // Of this node, or only outdated ones.
+  std::function<void()> done;         // Null once it was called.
 };
+
+// Asks all leaders under one map, so that each key counts once.
+void AskForDatabases(Shard& shard, const std::shared_ptr<LeaderQuestions>& questions,
+                     const OnOutcome& answer) {
+  const std::shared_ptr<InfoParts> parts = questions->parts.lock();
+  if (!parts || !questions->done) return;
+  const discovery::PartitionMap& map = shard.state().partition_map;
+  std::map<uint32_t, std::string>& known = shard.health().remote_databases();
+  const auto is_empty = [&map](const auto& each) { return map.SlotsOf(each.first).empty(); };
+  std::erase_if(known, is_empty);
+  std::erase_if(parts->databases, is_empty);
+  for (uint32_t partition = 0; partition < map.partitions(); ++partition) {
+    if (map.SlotsOf(partition).empty()) continue;
+    if (parts->databases.try_emplace(partition, known[partition]).second ||
+        map.MoveOf(partition) != nullptr)
+      questions->without_counts.insert(partition);
+    if (IsWorthAsking(shard.state(), partition) && !shard.scripts().runs_session_command())
+      questions->unanswered.insert(partition);
+  }
+  if (questions->unanswered.empty()) return answer({});
+
+  const auto last = std::make_shared<Outcome>();
+  const std::string_view args[] = {commands::kDatabasesInfo.name};
+  for (const uint32_t partition : std::set(questions->unanswered)) {
+    Deferred question = DeferredOf(CallOf(commands::kDatabasesInfo, args, 0, 2), /*slot=*/0);
+    question.answer = [&known, questions, partition, last, answer](const Outcome& outcome) {
+      if (outcome.reply.starts_with('$')) {
+        known[partition] = outcome.reply.substr(outcome.reply.find('\n') + 1);
+        if (const auto own = questions->parts.lock()) own->databases[partition] = known[partition];
+      }
+      if (outcome.status == Outcome::Status::kMisrouted) *last = outcome;
+      questions->unanswered.erase(partition);
+      if (questions->unanswered.empty()) answer(*last);
+    };
+    SubmitByMap(shard.services(), partition, std::move(question));
+  }
+}
 
 }  // namespace
 
@@ -61,37 +103,24 @@ struct LeaderQuestions {
 // answer, because INFO must work during an election. Without a replica, the last answer serves.
 void AskLeadersForDatabases(const std::shared_ptr<InfoParts>& parts, std::function<void()> done) {
   constexpr int64_t kTimeoutMs = 100;
-  constexpr int64_t kTimeoutWithoutReplicaMs = 1000;
+  constexpr int64_t kTimeoutWithoutCountsMs = 1000;
   Shard& shard = parts->caller;
-  std::map<uint32_t, std::string>& known = shard.health().remote_databases();
   const auto questions = std::make_shared<LeaderQuestions>();
+  questions->parts = parts;
   questions->done = std::move(done);
-  std::set<uint32_t> absent;
-  for (uint32_t partition = 0; partition < shard.state().partitions(); ++partition) {
-    if (parts->databases.try_emplace(partition, known[partition]).second) absent.insert(partition);
-    if (HasOtherLeader(shard.state(), partition) && !shard.scripts().runs_session_command())
-      questions->unanswered.insert(partition);
-  }
-  if (questions->unanswered.empty()) return questions->Finish();
-
-  const std::string_view args[] = {commands::kDatabasesInfo.name};
-  for (const uint32_t partition : std::set(questions->unanswered)) {
-    Deferred question = DeferredOf(CallOf(commands::kDatabasesInfo, args, 0, 2), /*slot=*/0);
-    question.answer = [&known, weak = std::weak_ptr(parts), questions,
-                       partition](const Outcome& outcome) {
-      if (outcome.reply.starts_with('$')) {
-        known[partition] = outcome.reply.substr(outcome.reply.find('\n') + 1);
-        if (const auto own = weak.lock()) own->databases[partition] = known[partition];
-      }
-      questions->unanswered.erase(partition);
-      if (questions->unanswered.empty()) questions->Finish();
-    };
-    shard.services().partitions.Submit(partition, std::move(question));
-  }
-  shard.loop().After(kTimeoutMs, [&shard, questions, absent = std::move(absent)] {
-    const auto is_absent = [&](uint32_t partition) { return absent.contains(partition); };
-    if (std::ranges::none_of(questions->unanswered, is_absent)) return questions->Finish();
-    shard.loop().After(kTimeoutWithoutReplicaMs - kTimeoutMs, [questions] { questions->Finish(); });
+  const uint64_t version = shard.state().partition_map.version();
+  UntilRouted(
+      shard.services(),
+      [&shard, questions](const OnOutcome& answer) { AskForDatabases(shard, questions, answer); },
+      [questions](const Outcome&) { questions->Finish(); });
+  if (!questions->done) return;
+  shard.loop().After(kTimeoutMs, [&shard, questions, version] {
+    const auto has_counts = [&](uint32_t id) { return !questions->without_counts.contains(id); };
+    // Without an open question, it waits for the next map.
+    if (version == shard.state().partition_map.version() && !questions->unanswered.empty() &&
+        std::ranges::all_of(questions->unanswered, has_counts))
+      return questions->Finish();
+    shard.loop().After(kTimeoutWithoutCountsMs - kTimeoutMs, [questions] { questions->Finish(); });
   });
 }
 

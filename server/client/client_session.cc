@@ -247,9 +247,10 @@ void ClientSession::Exec(SessionCall& call) {
 void ClientSession::Watch(SessionCall& call) { WatchKeys(call, context_.coordinator); }
 
 void ClientSession::Wait(SessionCall& call, const WaitGoal& goal) {
-  std::vector<ClientWrites::Write> writes = dispatcher_.keys().writes().all();
+  dispatcher_.keys().writes().FollowMoves(context_.state.partition_map);
+  ClientWrites writes = dispatcher_.keys().writes();
   // A client that has written nothing is told how many replicas there are.
-  if (writes.empty()) writes.push_back({OwnPartition(context_.state, context_.hosts), 1});
+  if (writes.all().empty()) writes.Note(OwnPartition(context_.state, context_.hosts), 1);
   key_wait = std::make_shared<KeyWait>();
   key_wait->waits.store(true);
   key_wait->CountAtSession(goal.timeout_ms != 0);

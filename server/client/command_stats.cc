@@ -17,6 +17,7 @@ bool RepeatsError(const Command& command, std::string_view reply, std::string_vi
 size_t ShardsWithKeys(const ShardState& state) {
   const Settings& settings = *state.settings;
   if (!settings.cluster_enabled) return 1;
+  if (settings.partitions_auto) return state.shards;
   return std::clamp<size_t>(static_cast<size_t>(settings.partitions), 1, state.shards);
 }
 

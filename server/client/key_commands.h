@@ -41,7 +41,7 @@ class KeyCommands {
   // The client has all its replies, so a stale read can no longer overtake one of its commands.
   void OnIdle() { used_leader_ = false; }
   bool used_leader() const { return used_leader_; }
-  const ClientWrites& writes() const { return writes_; }
+  ClientWrites& writes() { return writes_; }
   void NoteSubmittedToAll(const Command& command);  // For WAIT.
 
  private:
@@ -73,7 +73,7 @@ class KeyCommands {
   Session& session_;
   SessionStatus& status_;
   Replies& replies_;
-  ClientWrites writes_;
+  ClientWrites writes_{state_.partition_map};
   Sequencer sequencer_;
   Spread spread_;
   bool used_leader_ = false;

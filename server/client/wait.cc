@@ -54,17 +54,21 @@ class ReplicaWait : public std::enable_shared_from_this<ReplicaWait> {
   }
 
   void AskLeaders() {
-    const size_t count = missing_ = request_.writes.size();
+    if (request_.writes.FollowMoves(services_.state.partition_map)) {
+      writes_ = request_.writes.all();
+      satisfied_ = INT64_MAX;
+    }
+    const size_t count = missing_ = writes_.size();
     replicas_.resize(count);
     for (size_t i = 0; i < count; ++i) {
-      AskLeader(
-          services_, request_.writes[i],
-          [self = shared_from_this(), i](const Outcome& outcome) { self->OnReply(i, outcome); });
+      AskLeader(services_, writes_[i], [self = shared_from_this(), i](const Outcome& outcome) {
+        self->OnReply(i, outcome);
+      });
     }
   }
 
   void OnReply(size_t i, const Outcome& outcome) {
-    ClientWrites::Write& write = request_.writes[i];
+    ClientWrites::Write& write = writes_[i];
     ReplicaCount found = ParseReplicaCount(outcome.reply);
     // An older node cannot count, but a write that it has acknowledged is on a majority.
     const PartitionPlacement* placement = services_.state.PlacementOf(write.partition);
@@ -78,7 +82,7 @@ class ReplicaWait : public std::enable_shared_from_this<ReplicaWait> {
 
   // Leaders that have reported enough replicas are not asked again.
   void EndRound() {
-    std::vector<ClientWrites::Write>& writes = request_.writes;
+    std::vector<ClientWrites::Write>& writes = writes_;
     reached_ = std::min(satisfied_, *std::ranges::min_element(replicas_));
     size_t kept = 0;
     for (size_t i = 0; i < writes.size(); ++i) {
@@ -99,8 +103,9 @@ class ReplicaWait : public std::enable_shared_from_this<ReplicaWait> {
   }
 
   Services& services_;
-  WaitRequest request_;                      // Keeps the writes that lack replicas.
-  std::function<void(std::string)> answer_;  // Null once it was called.
+  WaitRequest request_;
+  std::vector<ClientWrites::Write> writes_ = request_.writes.all();  // Those that lack replicas.
+  std::function<void(std::string)> answer_;                          // Null once it was called.
   const int64_t began_ms_ = services_.wall_ms();
   int64_t pause_ms_ = 1;
   std::vector<int64_t> replicas_;  // This round's count for each write.
@@ -112,15 +117,17 @@ class ReplicaWait : public std::enable_shared_from_this<ReplicaWait> {
 // WAITAOF. A leader does not know what its followers have synced, so each replica is asked.
 class SyncWait : public std::enable_shared_from_this<SyncWait> {
  public:
-  SyncWait(Services& services, WaitRequest request, std::function<void(std::string)> answer)
+  SyncWait(Services& services, WaitRequest request, std::function<void(std::string)> answer,
+           int64_t began_ms)
       : services_(services),
         request_(std::move(request)),
         answer_(std::move(answer)),
-        progress_(request_.writes.size()) {}
+        progress_(writes_.size()),
+        began_ms_(began_ms) {}
 
   void Poll() {
     for (size_t i = 0; i < progress_.size() && answer_; ++i)
-      request_.writes[i].index == 0 ? AskIndex(i) : AskReplicas(i);
+      writes_[i].index == 0 ? AskIndex(i) : AskReplicas(i);
     if (!services_.state.clustered() && request_.goal.replicas > 0) AskStream();
     pause_ms_ = std::min(2 * pause_ms_, kWaitPauseMsMax);
     services_.scheduler.After(pause_ms_, [self = shared_from_this()] { self->OnTimer(); });
@@ -142,29 +149,30 @@ class SyncWait : public std::enable_shared_from_this<SyncWait> {
     const ShardState& state = services_.state;
     const raft::NodeId self = state.topology->self;
     if (!state.clustered()) return {.leader = self, .replicas = {self}};
-    const PartitionPlacement* placement = state.PlacementOf(request_.writes[i].partition);
+    const PartitionPlacement* placement = state.PlacementOf(writes_[i].partition);
     return placement != nullptr ? *placement : PartitionPlacement();
   }
 
   void OnTimer() {
     if (IsOver(request_, services_.wall_ms() - began_ms_) || IsEnough(Count())) Finish();
-    if (answer_) Poll();
+    if (!answer_) return;
+    if (!request_.writes.FollowMoves(services_.state.partition_map)) return Poll();
+    std::make_shared<SyncWait>(services_, request_, std::exchange(answer_, nullptr), began_ms_)
+        ->Poll();
   }
 
   void AskIndex(size_t i) {
     if (std::exchange(progress_[i].asks_index, true)) return;
-    AskLeader(services_, request_.writes[i],
-              [self = shared_from_this(), i](const Outcome& outcome) {
-                self->progress_[i].asks_index = false;
-                if (outcome.is_error()) return;
-                self->request_.writes[i].index =
-                    std::max<raft::Index>(ParseReplicaCount(outcome.reply).index, 1);
-                self->AskReplicas(i);
-              });
+    AskLeader(services_, writes_[i], [self = shared_from_this(), i](const Outcome& outcome) {
+      self->progress_[i].asks_index = false;
+      if (outcome.is_error()) return;
+      self->writes_[i].index = std::max<raft::Index>(ParseReplicaCount(outcome.reply).index, 1);
+      self->AskReplicas(i);
+    });
   }
 
   void AskReplicas(size_t i) {
-    const ClientWrites::Write write = request_.writes[i];
+    const ClientWrites::Write write = writes_[i];
     const PartitionPlacement placement = PlacementOf(i);
     for (const raft::NodeId node : placement.replicas) {
       if (progress_[i].synced.contains(node)) continue;
@@ -183,11 +191,10 @@ class SyncWait : public std::enable_shared_from_this<SyncWait> {
         return replica.synced_offset >= *self->stream_offset_;
       });
     };
-    AskLeader(services_, request_.writes[0],
-              [&services = services_, on_status](const Outcome& outcome) {
-                if (ParseReplicaCount(outcome.reply).replicas > 0)
-                  services.replication.DescribeReplication(on_status);
-              });
+    AskLeader(services_, writes_[0], [&services = services_, on_status](const Outcome& outcome) {
+      if (ParseReplicaCount(outcome.reply).replicas > 0)
+        services.replication.DescribeReplication(on_status);
+    });
   }
 
   // Without a goal, it reports what is confirmed by the first timer.
@@ -233,11 +240,12 @@ class SyncWait : public std::enable_shared_from_this<SyncWait> {
 
   Services& services_;
   WaitRequest request_;
+  std::vector<ClientWrites::Write> writes_ = request_.writes.all();
   std::function<void(std::string)> answer_;  // Null once it was called.
   std::vector<Progress> progress_;           // For each write.
   std::optional<int64_t> stream_offset_;
   int64_t stream_replicas_ = 0;
-  const int64_t began_ms_ = services_.wall_ms();
+  const int64_t began_ms_;
   int64_t pause_ms_ = 1;
 };
 
@@ -245,8 +253,11 @@ class SyncWait : public std::enable_shared_from_this<SyncWait> {
 
 void WaitForReplicas(Services& services, WaitRequest request,
                      std::function<void(std::string reply)> answer) {
-  if (request.goal.on_disk)
-    return std::make_shared<SyncWait>(services, std::move(request), std::move(answer))->Poll();
+  if (request.goal.on_disk) {
+    return std::make_shared<SyncWait>(services, std::move(request), std::move(answer),
+                                      services.wall_ms())
+        ->Poll();
+  }
   std::make_shared<ReplicaWait>(services, std::move(request), std::move(answer))->Poll();
 }
 

@@ -13,7 +13,7 @@
 namespace server {
 
 struct WaitRequest {
-  std::vector<ClientWrites::Write> writes;  // Not empty.
+  ClientWrites writes;  // Not empty.
   WaitGoal goal;
   std::shared_ptr<const KeyWait> client;  // Ends the wait early.
 };

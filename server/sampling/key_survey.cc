@@ -29,7 +29,8 @@ KeySurvey::Totals KeySurvey::Measure() const {
     totals.memory_bytes += keyspace.memory_bytes();
     for (const int index : keyspace.databases_in_use()) {
       totals.keys += keyspace.database(index).size();
-      totals.hidden_keys += keyspace.database(index).hidden_size();
+      totals.hidden_keys +=
+          keyspace.database(index).size() - keyspace.database(index).Visible().keys;
       totals.item_bytes += keyspace.database(index).item_bytes();
     }
   });
@@ -61,8 +62,9 @@ size_t KeySurvey::SampleDatabase(const storage::Keyspace& keyspace, int database
     cursor = table.Scan(cursor, left, [&](const storage::Item& item) {
       if (left == 0) return;
       --left;
-      hidden += item.hidden() ? 1 : 0;
-      if (!IsVisible(item, now_ms)) return;
+      const bool is_foreign = keyspace.IsForeign(item.key());
+      hidden += item.hidden() || is_foreign ? 1 : 0;
+      if (is_foreign || !IsVisible(item, now_ms)) return;
       Offer(keyspace, database, item);
       visit(item, weight);
     });
@@ -110,7 +112,7 @@ std::vector<Tally> KeySurvey::Largest(int64_t now_ms) {
     for (Candidate& candidate : candidates_) {
       if (candidate.hash_seed != keyspace.hash_seed()) continue;
       const storage::Item* item = FindByHash(keyspace, candidate.tally, candidate.hash);
-      if (item != nullptr && IsVisible(*item, now_ms))
+      if (item != nullptr && IsVisible(*item, now_ms) && !keyspace.IsForeign(item->key()))
         candidate.tally.rank = static_cast<double>(item->memory_bytes());
     }
   });

@@ -10,8 +10,9 @@
 #include "server/call/call.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
-#include "server/commands/api/services.h"
+#include "server/commands/api/rerouting.h"
 #include "server/commands/cluster/cluster_commands.h"
+#include "server/commands/cluster/own_call.h"
 #include "server/partition/batch.h"
 #include "server/partition/partition_call.h"
 
@@ -67,16 +68,21 @@ constexpr Command kGetKeys = {"cluster|getkeysinslot", 4,       kRead,     {},
                               GetKeysOnPartition,      nullptr, "cluster", "3.0.0",
                               "On the partition."};
 
-// Runs `row` with the call's arguments on the slot's partition. Returns false if this node does not
-// serve the slot. Followers serve only READONLY clients, or tools would count keys twice.
-bool RunOnPartition(SessionCall& call, const Command& row, uint16_t slot) {
-  const Topology& topology = *call.node.topology();
-  if (topology.partitions.empty()) return false;
-  const discovery::PartitionMap map(static_cast<uint32_t>(topology.partitions.size()));
-  const uint32_t partition = map.PartitionOf(slot);
-  const PartitionPlacement& placement = topology.partitions[partition];
-  const bool follows = std::ranges::count(placement.replicas, topology.self) > 0;
-  if (placement.leader != topology.self && !(follows && call.session.modes.readonly)) return false;
+// Followers serve only READONLY clients, or tools would count keys twice.
+bool ServesKeysOf(const ShardState& state, uint32_t partition, bool readonly) {
+  const PartitionPlacement* placement = state.PlacementOf(partition);
+  return placement != nullptr &&
+         (state.Leads(partition) ||
+          (readonly && std::ranges::count(placement->replicas, state.topology->self) > 0));
+}
+
+// Runs `row` with the call's arguments on the slot's partition. The reply is `nothing` if this node
+// does not serve the slot.
+void RunOnPartition(SessionCall& call, const Command& row, uint16_t slot,
+                    std::string_view nothing) {
+  const bool readonly = call.session.modes.readonly;
+  if (!ServesKeysOf(call.node.state, call.node.state.partition_map.PartitionOf(slot), readonly))
+    return call.reply.Raw(nothing);
 
   auto own = std::make_shared<std::vector<std::string>>(call.args.begin(), call.args.end());
   Deferred deferred;
@@ -96,9 +102,15 @@ bool RunOnPartition(SessionCall& call, const Command& row, uint16_t slot) {
                        .caller = {.stale = true}},
                       writer);
   };
-  deferred.answer = ReplyTo(call.session.Defer());
-  call.node.partitions.Submit(partition, std::move(deferred));
-  return true;
+  const auto attempt = [&node = call.node, deferred, readonly, nothing](OnOutcome answer) {
+    const uint32_t partition = node.state.partition_map.PartitionOf(deferred.slot);
+    if (!ServesKeysOf(node.state, partition, readonly))
+      return answer(Outcome::Replied(std::string(nothing)));
+    Deferred copy = deferred;
+    copy.answer = std::move(answer);
+    SubmitByMap(node, partition, std::move(copy));
+  };
+  UntilRouted(call.node, attempt, ReplyTo(call.session.Defer()));
 }
 
 bool IsSlot(int64_t slot) { return slot >= 0 && slot < discovery::kSlots; }
@@ -110,17 +122,6 @@ std::optional<uint16_t> ParseSlot(std::string_view text) {
   return IsSlot(slot) ? std::optional(static_cast<uint16_t>(slot)) : std::nullopt;
 }
 
-void SubmitToSlot(SessionCall& call, uint16_t slot, std::span<const std::string_view> args,
-                  std::function<void(std::string reply)> answer) {
-  PartitionCall own = CallOf(*CommandOf(args), args, call.session.database, 2);
-  own.caller.client = call.session.id;
-  own.caller.redirects = call.session.origin.redis_cluster;
-  own.caller.encrypted = call.session.origin.encrypted;
-  Deferred deferred = DeferredOf(std::move(own), slot);
-  deferred.answer = ReplyTo(std::move(answer));
-  call.node.partitions.Submit(call.node.state.partition_map.PartitionOf(slot), std::move(deferred));
-}
-
 // It logs DEL, which every version can apply.
 void FlushSlot(Call& call) {
   const std::optional<uint16_t> slot = ParseSlot(call.args[1]);
@@ -130,7 +131,7 @@ void FlushSlot(Call& call) {
   size_t bytes = 0;
   for (const int index : call.keyspace().databases_in_use()) {
     call.db(index).Scan(0, SIZE_MAX, [&](const storage::Item& item) {
-      if (discovery::SlotOf(item.key()) != *slot) return;
+      if (discovery::SlotOf(item.key()) != *slot || call.keyspace().IsForeign(item.key())) return;
       keys.emplace_back(index, item.key());
       const std::string_view effect[] = {"del", item.key()};
       bytes += EffectBytesMax(effect);
@@ -155,7 +156,9 @@ void ClusterFlushSlot(SessionCall& call) {
                                                   EqualsIgnoreCase(call.args[3], "async"));
   if (call.args.size() > 3 && !has_mode) return call.reply.Error(kSyntaxError);
   const std::string_view args[] = {"slot.flush", call.args[2]};
-  SubmitToSlot(call, *slot, args, call.session.Defer());
+  Deferred deferred = DeferredOf(OwnCallOf(call, args), *slot);
+  deferred.answer = ReplyTo(call.session.Defer());
+  server::SubmitToSlot(call.node, deferred);
 }
 
 void ClusterCountKeysInSlot(SessionCall& call) {
@@ -163,7 +166,7 @@ void ClusterCountKeysInSlot(SessionCall& call) {
   const std::optional<int64_t> slot = ParseInteger(call.args[2]);
   if (!slot) return call.reply.Error(kNotAnInteger);
   if (!IsSlot(*slot)) return call.reply.Error("ERR Invalid slot");
-  if (!RunOnPartition(call, kCountKeys, static_cast<uint16_t>(*slot))) call.reply.Integer(0);
+  RunOnPartition(call, kCountKeys, static_cast<uint16_t>(*slot), ":0\r\n");
 }
 
 void ClusterGetKeysInSlot(SessionCall& call) {
@@ -175,7 +178,7 @@ void ClusterGetKeysInSlot(SessionCall& call) {
   if (!IsSlot(*slot) || *count_max < 0) {
     return call.reply.Error("ERR Invalid slot or number of keys");
   }
-  if (!RunOnPartition(call, kGetKeys, static_cast<uint16_t>(*slot))) call.reply.Array(0);
+  RunOnPartition(call, kGetKeys, static_cast<uint16_t>(*slot), "*0\r\n");
 }
 
 }  // namespace server::commands

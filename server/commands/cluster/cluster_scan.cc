@@ -1,5 +1,5 @@
-// CLUSTERSCAN: a SCAN of one partition after another. The hash tag in its cursor leads a cluster
-// client to the right node.
+// CLUSTERSCAN: a SCAN of one range of slots after another. The hash tag in its cursor leads a
+// cluster client to the right node.
 #include <optional>
 #include <string>
 #include <utility>
@@ -8,72 +8,48 @@
 #include "base/ascii.h"
 #include "base/parse_number.h"
 #include "discovery/slots.h"
-#include "resp/reply_size.h"
 #include "server/call/errors.h"
-#include "server/commands/api/services.h"
+#include "server/commands/api/rerouting.h"
 #include "server/commands/cluster/cluster_commands.h"
-#include "server/commands/scan_options.h"
+#include "server/commands/cluster/own_call.h"
+#include "server/commands/keys/scan_cursor.h"
 
 namespace server::commands {
 namespace {
 
 // A cursor is "0-{tag}-position". The scan continues with the tag's slot and the later slots of its
-// partition. All replicas order their keys alike, so the position outlasts a failover.
+// range. See RangeScan for the position.
 struct SlotCursor {
   static std::optional<SlotCursor> Parse(std::string_view text) {
     const size_t end = text.find("}-");
     if (!text.starts_with("0-{") || end == std::string_view::npos) return std::nullopt;
-    const std::string_view position = text.substr(end + 2);
-    if (!base::ParseNumber<uint64_t>(position)) return std::nullopt;
-    return SlotCursor{std::string(text.substr(0, end + 2)), std::string(position)};
+    const auto position = base::ParseNumber<uint64_t>(text.substr(end + 2));
+    if (!position) return std::nullopt;
+    return SlotCursor{std::string(text.substr(0, end + 2)), *position};
   }
   static SlotCursor AtStartOf(uint16_t slot) {
     uint32_t tag = 0;
     while (discovery::SlotOf(std::to_string(tag)) != slot) ++tag;
-    return {"0-{" + std::to_string(tag) + "}-", "0"};
+    return {"0-{" + std::to_string(tag) + "}-", 0};
   }
   uint16_t slot() const { return discovery::SlotOf(prefix); }
-  std::string text() const { return prefix + position; }
+  std::string text() const { return prefix + std::to_string(position); }
 
   std::string prefix;
-  std::string position;
+  uint64_t position = 0;
 };
 
-// Removes a bulk string from the front of this server's own reply.
-std::string_view TakeScanBulk(std::string_view& reply) {
-  const std::string_view whole = reply.substr(0, resp::ReplySize(reply));
-  reply.remove_prefix(whole.size());
-  const size_t begin = whole.find('\n') + 1;
-  return whole.substr(begin, whole.size() - begin - 2);
-}
-
-std::string ClusterScanReply(std::string_view cursor, const CountedBulks& keys) {
-  std::string reply;
-  resp::Writer writer(reply, 2);
-  writer.Array(2);
-  writer.Bulk(cursor);
-  keys.SendTo(writer);
-  return reply;
-}
-
-// `scanned` is the reply to SCAN. With `ends`, no slot follows `last_slot`.
-std::string FromScanReply(std::string_view scanned, SlotCursor cursor, uint16_t last_slot,
-                          bool ends) {
-  constexpr std::string_view kPair = "*2\r\n";
-  if (!scanned.starts_with(kPair)) return std::string(scanned);  // An error.
-  scanned.remove_prefix(kPair.size());
-  cursor.position = TakeScanBulk(scanned);
-  scanned.remove_prefix(scanned.find('\n') + 1);
-  const uint16_t first_slot = cursor.slot();
+// `scanned` is the reply to SCAN. With `is_alone`, no range follows this one.
+std::string FromScanReply(const std::string& scanned, SlotCursor cursor, const RangeScan& range,
+                          bool is_alone) {
   CountedBulks keys(2);
-  while (!scanned.empty()) {
-    const std::string_view key = TakeScanBulk(scanned);
-    const uint16_t slot = discovery::SlotOf(key);
-    if (slot >= first_slot && slot <= last_slot) keys.Add(key);
-  }
-  if (cursor.position != "0") return ClusterScanReply(cursor.text(), keys);
-  return ClusterScanReply(
-      ends ? "0" : SlotCursor::AtStartOf(static_cast<uint16_t>(last_slot + 1)).text(), keys);
+  const std::optional<uint64_t> position = range.Accept(scanned, keys);
+  if (!position) return scanned;
+  cursor.position = *position;
+  if (*position != 0) return ScanReply(cursor.text(), keys);
+  const auto next = static_cast<uint16_t>(range.slots().last + 1);
+  const bool ends = is_alone || next == discovery::kSlots;
+  return ScanReply(ends ? "0" : SlotCursor::AtStartOf(next).text(), keys);
 }
 
 struct ClusterScanOptions {
@@ -112,7 +88,7 @@ void ClusterScan(SessionCall& call) {
   // Any node may get the first call, which therefore only says where to begin.
   if (call.args[1] == "0") {
     const SlotCursor first = SlotCursor::AtStartOf(options->slot.value_or(0));
-    return call.reply.Raw(ClusterScanReply(first.text(), CountedBulks(2)));
+    return call.reply.Raw(ScanReply(first.text(), CountedBulks(2)));
   }
   const std::optional<SlotCursor> cursor = SlotCursor::Parse(call.args[1]);
   if (!cursor) return call.reply.Error("ERR Invalid cursor");
@@ -120,15 +96,23 @@ void ClusterScan(SessionCall& call) {
   if (options->slot.value_or(slot) != slot)
     return call.reply.Error("ERR Cursor slot mismatch with SLOT argument");
 
-  const discovery::PartitionMap& map = call.node.state.partition_map;
-  const uint16_t last_slot = options->slot.value_or(map.LastSlot(map.PartitionOf(slot)));
-  const bool ends = options->slot || last_slot + 1 == discovery::kSlots;
-  std::vector<std::string_view> args = {"scan", cursor->position};
+  std::vector<std::string_view> args = {"scan", "0"};
   args.insert(args.end(), options->of_scan.begin(), options->of_scan.end());
-  SubmitToSlot(call, slot, args,
-               [answer = call.session.Defer(), cursor, last_slot, ends](const std::string& reply) {
-                 answer(FromScanReply(reply, *cursor, last_slot, ends));
-               });
+  const auto attempt = [&node = call.node, scan = OwnCallOf(call, args), cursor = *cursor, slot,
+                        is_alone = options->slot.has_value()](const OnOutcome& answer) {
+    const discovery::PartitionMap& map = node.state.partition_map;
+    const RangeScan range = is_alone ? RangeScan({slot, slot}, cursor.position)
+                                     : RangeScan::From(map, slot, cursor.position);
+    PartitionCall step = scan;
+    step.steps[0].args[1] = std::to_string(range.partitions_cursor());
+    Deferred deferred = DeferredOf(std::move(step), slot);
+    deferred.answer = [=](Outcome outcome) {
+      outcome.reply = FromScanReply(outcome.reply, cursor, range, is_alone);
+      answer(std::move(outcome));
+    };
+    SubmitByMap(node, map.PartitionOf(slot), std::move(deferred));
+  };
+  UntilRouted(call.node, attempt, ReplyTo(call.session.Defer()));
 }
 
 }  // namespace server::commands

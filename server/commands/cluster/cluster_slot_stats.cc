@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -10,7 +11,7 @@
 #include "discovery/slots.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
-#include "server/commands/api/services.h"
+#include "server/commands/api/rerouting.h"
 #include "server/commands/cluster/cluster_commands.h"
 
 namespace server::commands {
@@ -83,12 +84,12 @@ std::string SlotStatsReply(const SlotStatsQuery& query, std::vector<uint16_t> sl
   return out;
 }
 
-// Each partition's thread writes the counts of its own slots only.
+// Each partition's thread writes the counts of its own slots only: all have the epochs of one map.
 struct SlotCounting {
   std::vector<int64_t> counts = std::vector<int64_t>(discovery::kSlots);
   std::vector<uint16_t> slots;
   size_t missing = 0;
-  std::string error;
+  std::optional<Outcome> failure;
 };
 
 constexpr Command kCountSlots = {"cluster|slot-stats", 1, kRead, {}, nullptr, nullptr, "", "", ""};
@@ -97,15 +98,49 @@ Gate CountKeysBySlot(Partition& partition, std::vector<int64_t>& counts) {
   const storage::Keyspace& keyspace = partition.keyspace();
   for (const int index : keyspace.databases_in_use()) {
     keyspace.database(index).Scan(0, SIZE_MAX, [&](const storage::Item& item) {
-      if (!item.hidden()) ++counts[discovery::SlotOf(item.key())];
+      if (!item.hidden() && !keyspace.IsForeign(item.key()))
+        ++counts[discovery::SlotOf(item.key())];
     });
   }
   return {};
 }
 
+// As with COUNTKEYSINSLOT, a node reports the slots that it leads.
+void CountLedSlots(Services& node, const SlotStatsQuery& query, int resp_version,
+                   const OnOutcome& answer) {
+  const discovery::PartitionMap& map = node.state.partition_map;
+  const auto counting = std::make_shared<SlotCounting>();
+  std::set<uint32_t> partitions;
+  for (uint16_t slot = query.first; slot <= query.last; ++slot) {
+    if (!node.state.Leads(map.PartitionOf(slot))) continue;
+    counting->slots.push_back(slot);
+    partitions.insert(map.PartitionOf(slot));
+  }
+  if (partitions.empty()) return answer(Outcome::Replied("*0\r\n"));
+  counting->missing = partitions.size();
+  const auto on_counted = [counting, query, resp_version, answer](const Outcome& outcome) {
+    if (outcome.status != Outcome::Status::kReplied || outcome.is_error())
+      counting->failure = outcome;
+    if (--counting->missing > 0) return;
+    if (counting->failure) return answer(*counting->failure);
+    answer(Outcome::Replied(
+        SlotStatsReply(query, std::move(counting->slots), counting->counts, resp_version)));
+  };
+  for (const uint32_t partition : partitions) {
+    Deferred deferred;
+    deferred.command = &kCountSlots;
+    deferred.caller.stale = true;  // Leadership may have just moved.
+    deferred.slot = map.FirstSlot(partition);
+    deferred.run = [counting](Partition& on, std::string&) {
+      return CountKeysBySlot(on, counting->counts);
+    };
+    deferred.answer = on_counted;
+    SubmitByMap(node, partition, std::move(deferred));
+  }
+}
+
 }  // namespace
 
-// As with COUNTKEYSINSLOT, a node reports the slots that it leads.
 void ClusterSlotStats(SessionCall& call) {
   if (!RequireCluster(call)) return;
   SlotStatsQuery query;
@@ -116,35 +151,11 @@ void ClusterSlotStats(SessionCall& call) {
   if (EqualsIgnoreCase(call.args[2], "orderby")) error = ParseOrderBy(call.args.subspan(3), query);
   if (!error.empty()) return call.reply.Error(error);
 
-  const ShardState& state = call.node.state;
-  const auto counting = std::make_shared<SlotCounting>();
-  std::vector<uint32_t> partitions;
-  for (uint16_t slot = query.first; slot <= query.last; ++slot) {
-    const uint32_t partition = state.partition_map.PartitionOf(slot);
-    if (!state.Leads(partition)) continue;
-    counting->slots.push_back(slot);
-    if (partitions.empty() || partitions.back() != partition) partitions.push_back(partition);
-  }
-  if (partitions.empty()) return call.reply.Array(0);
-  counting->missing = partitions.size();
-  const auto on_counted = [counting, query, version = call.reply.version(),
-                           answer = call.session.Defer()](const Outcome& outcome) {
-    if (outcome.is_error()) counting->error = outcome.reply;
-    if (--counting->missing > 0) return;
-    if (!counting->error.empty()) return answer(counting->error);
-    answer(SlotStatsReply(query, std::move(counting->slots), counting->counts, version));
+  const auto attempt = [&node = call.node, query,
+                        version = call.reply.version()](const OnOutcome& answer) {
+    CountLedSlots(node, query, version, answer);
   };
-  for (const uint32_t partition : partitions) {
-    Deferred deferred;
-    deferred.command = &kCountSlots;
-    deferred.caller.stale = true;  // Leadership may have just moved.
-    deferred.slot = state.partition_map.FirstSlot(partition);
-    deferred.run = [counting](Partition& on, std::string&) {
-      return CountKeysBySlot(on, counting->counts);
-    };
-    deferred.answer = on_counted;
-    call.node.partitions.Submit(partition, std::move(deferred));
-  }
+  UntilRouted(call.node, attempt, ReplyTo(call.session.Defer()));
 }
 
 }  // namespace server::commands

@@ -5,7 +5,6 @@
 #include <utility>
 #include <vector>
 
-#include "discovery/partition_map.h"
 #include "server/call/numbers.h"
 #include "server/commands/api/services.h"
 #include "server/commands/cluster/cluster_commands.h"
@@ -48,13 +47,12 @@ void AddLines(VerifyRound& round, uint32_t partition, const Verifier::Outcome& o
   };
   const auto number = [](uint64_t value) { return std::to_string(value); };
   round.lines.push_back(
-      begin + "slots=" + number(outcome.marker.first_slot) + "-" +
-      number(outcome.marker.last_slot) + " log=" + number(outcome.at.term) + "/" +
-      number(outcome.at.index) + " keys=" + number(outcome.keys) + " ranges=" +
-      number(outcome.marker.ranges) + " replicas=" + number(outcome.replicas.size() + 1) +
-      " equal=" + number(count(State::kEqual)) + " differing=" + number(count(State::kDiffers)) +
-      " silent=" + number(count(State::kSilent)) + " mismatches=" + number(outcome.mismatches()) +
-      " ms=" + number(outcome.duration_ms));
+      begin + "slots=" + round.topology->map.SlotsOf(partition).ToString() +
+      " log=" + number(outcome.at.term) + "/" + number(outcome.at.index) +
+      " keys=" + number(outcome.keys) + " ranges=" + number(outcome.marker.ranges) + " replicas=" +
+      number(outcome.replicas.size() + 1) + " equal=" + number(count(State::kEqual)) +
+      " differing=" + number(count(State::kDiffers)) + " silent=" + number(count(State::kSilent)) +
+      " mismatches=" + number(outcome.mismatches()) + " ms=" + number(outcome.duration_ms));
   for (const Verifier::Replica& replica : outcome.replicas) {
     const std::string node = Describe(*round.topology, replica.node);
     if (replica.state == State::kSilent) round.lines.push_back(begin + "silent=" + node);
@@ -115,14 +113,14 @@ void ClusterVerify(SessionCall& call) {
       // A cluster client follows the redirection.
       const bool by_name =
           call.node.settings().cluster_preferred_endpoint_type == EndpointType::kHostname;
-      const discovery::PartitionMap map(static_cast<uint32_t>(topology->partitions.size()));
-      return call.reply.Error("MOVED " + std::to_string(map.FirstSlot(partition)) + " " +
+      return call.reply.Error("MOVED " + std::to_string(topology->map.FirstSlot(partition)) + " " +
                               EndpointHost(*leader, by_name) + ":" +
                               std::to_string(leader->PortFor(call.session.origin.encrypted)));
     }
     round.partitions.push_back(partition);
   } else {
     for (uint32_t id = 0; id < topology->partitions.size(); ++id) {
+      if (topology->map.SlotsOf(id).empty()) continue;
       if (led_here(id)) {
         round.partitions.push_back(id);
         continue;

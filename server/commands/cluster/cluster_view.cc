@@ -1,6 +1,7 @@
 #include "server/commands/cluster/cluster_view.h"
 
 #include <algorithm>
+#include <map>
 
 #include "discovery/partition_map.h"
 
@@ -42,11 +43,14 @@ bool IsReachable(const Topology& topology, const ClusterNode& node) {
 std::vector<SlotRange> SlotRanges(const Topology& topology) {
   std::vector<SlotRange> ranges;
   if (!topology.formed || topology.partitions.empty()) return ranges;
-  const discovery::PartitionMap map(static_cast<uint32_t>(topology.partitions.size()));
-  for (uint32_t partition = 0; partition < map.partitions(); ++partition) {
-    const PartitionPlacement& placement = topology.partitions[partition];
-    SlotRange range{
-        map.FirstSlot(partition), map.LastSlot(partition), OwnerOf(topology, placement), {}};
+  std::map<uint16_t, uint16_t> last_slots;  // By the first slot.
+  for (uint32_t partition = 0; partition < topology.map.partitions(); ++partition) {
+    for (const auto& [first, last] : topology.map.SlotsOf(partition).ranges())
+      last_slots[first] = last;
+  }
+  for (const auto& [first, last] : last_slots) {
+    const PartitionPlacement& placement = topology.partitions[topology.map.PartitionOf(first)];
+    SlotRange range{first, last, OwnerOf(topology, placement), {}};
     if (topology.Find(range.owner) == nullptr) continue;
     for (const raft::NodeId replica : placement.replicas) {
       if (replica != range.owner) range.followers.push_back(replica);
@@ -78,10 +82,9 @@ std::vector<SlotRange> RangesOf(const std::vector<SlotRange>& ranges, raft::Node
 SlotCounts CountSlots(const Topology& topology) {
   SlotCounts counts;
   if (!topology.formed || topology.partitions.empty()) return counts;
-  const discovery::PartitionMap map(static_cast<uint32_t>(topology.partitions.size()));
-  for (uint32_t partition = 0; partition < map.partitions(); ++partition) {
+  for (uint32_t partition = 0; partition < topology.map.partitions(); ++partition) {
     const PartitionPlacement& placement = topology.partitions[partition];
-    const uint32_t slots = map.LastSlot(partition) - map.FirstSlot(partition) + 1u;
+    const uint32_t slots = topology.map.SlotsOf(partition).size();
     counts.assigned += slots;
     if (placement.leader == raft::kNobody) {
       counts.leaderless += slots;
@@ -97,7 +100,7 @@ SlotCounts CountSlots(const Topology& topology) {
 uint64_t EpochOf(const Topology& topology, raft::NodeId node) {
   uint64_t epoch = 0;
   for (const PartitionPlacement& placement : topology.partitions) {
-    if (placement.leader == node) epoch = std::max<uint64_t>(epoch, placement.term);
+    if (placement.leader == node) epoch = std::max(epoch, placement.term + topology.map.version());
   }
   return epoch;
 }

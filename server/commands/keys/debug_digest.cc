@@ -13,7 +13,7 @@
 #include "server/call/numbers.h"
 #include "server/call/peer_commands.h"
 #include "server/call/sha1.h"
-#include "server/commands/api/services.h"
+#include "server/commands/api/rerouting.h"
 #include "server/partition/partition_call.h"
 #include "storage/types/stream.h"
 
@@ -91,7 +91,7 @@ void DigestKeys(Call& call) {
     if (call.db(index).Visible().keys == 0) continue;
     Sha1Digest sum = {};
     call.db(index).Scan(0, SIZE_MAX, [&](const storage::Item& item) {
-      if (item.hidden()) return;
+      if (item.hidden() || call.keyspace().IsForeign(item.key())) return;
       Sha1Digest digest = {};
       MixIn(digest, item.key());
       AddValue(digest, item);
@@ -166,6 +166,35 @@ std::string Join(const std::vector<std::string>& replies) {
   return "+" + HexOf(whole) + "\r\n";
 }
 
+void DigestPartitions(Services& node, bool one_redis, const OnOutcome& answer) {
+  const Topology& topology = *node.topology();
+  std::vector<uint32_t> partitions;
+  if (!topology.cluster_enabled) partitions.push_back(0);
+  for (uint32_t id = 0; topology.cluster_enabled && id < topology.partitions.size(); ++id) {
+    const PartitionPlacement& placement = topology.partitions[id];
+    const bool follows = std::ranges::count(placement.replicas, topology.self) != 0;
+    if (topology.map.SlotsOf(id).empty()) continue;
+    if (placement.leader == topology.self || (follows && one_redis)) partitions.push_back(id);
+  }
+  if (partitions.empty()) return answer(Outcome::Replied(Join({})));
+  const auto is_misrouted = std::make_shared<bool>();
+  auto gathering = std::make_shared<Gathering>();
+  gathering->replies.resize(partitions.size());
+  gathering->missing = partitions.size();
+  gathering->done = [answer, is_misrouted](const std::vector<std::string>& replies) {
+    answer(*is_misrouted ? Outcome::Misrouted() : Outcome::Replied(Join(replies)));
+  };
+  for (size_t i = 0; i < partitions.size(); ++i) {
+    Deferred deferred = OnPartition(kDigestKeys, {"debug"}, 0);
+    deferred.caller.stale = one_redis;  // As on a replica of Redis.
+    deferred.answer = [is_misrouted, keep = Expect(gathering, i)](Outcome outcome) {
+      if (outcome.status == Outcome::Status::kMisrouted) *is_misrouted = true;
+      keep(std::move(outcome.reply));
+    };
+    SubmitByMap(node, partitions[i], std::move(deferred));
+  }
+}
+
 }  // namespace
 
 // An expired key counts until it is deleted.
@@ -178,28 +207,9 @@ void DigestValue(Call& call) {
 }
 
 void DebugDigest(SessionCall& call) {
-  const Topology& topology = *call.node.topology();
-  std::vector<uint32_t> partitions;
-  if (!topology.cluster_enabled) partitions.push_back(0);
-  for (uint32_t id = 0; topology.cluster_enabled && id < topology.partitions.size(); ++id) {
-    const PartitionPlacement& placement = topology.partitions[id];
-    const bool follows = std::ranges::count(placement.replicas, topology.self) != 0;
-    if (placement.leader == topology.self || (follows && call.sees_one_redis()))
-      partitions.push_back(id);
-  }
-  if (partitions.empty()) return call.reply.Simple(HexOf({}));
-  auto gathering = std::make_shared<Gathering>();
-  gathering->replies.resize(partitions.size());
-  gathering->missing = partitions.size();
-  gathering->done = [answer = call.session.Defer()](const std::vector<std::string>& replies) {
-    answer(Join(replies));
-  };
-  for (size_t i = 0; i < partitions.size(); ++i) {
-    Deferred deferred = OnPartition(kDigestKeys, {"debug"}, 0);
-    deferred.caller.stale = call.sees_one_redis();  // As on a replica of Redis.
-    deferred.answer = ReplyTo(Expect(gathering, i));
-    call.node.partitions.Submit(partitions[i], std::move(deferred));
-  }
+  const auto attempt = [&node = call.node, one_redis = call.sees_one_redis()](
+                           const OnOutcome& answer) { DigestPartitions(node, one_redis, answer); };
+  UntilRouted(call.node, attempt, ReplyTo(call.session.Defer()));
 }
 
 void DebugDigestValue(SessionCall& call) {
@@ -224,20 +234,14 @@ void DebugDigestValue(SessionCall& call) {
 
 void AskKey(SessionCall& call, const Command& command, std::string_view key,
             std::function<void(std::string)> answer) {
-  const Topology& topology = *call.node.topology();
   Deferred deferred = OnPartition(command, {"debug", std::string(key)}, call.session.database);
   if (call.covers_cluster()) {
     const std::string_view args[] = {command.name, key};
     deferred = DeferredOf(CallOf(command, args, call.session.database, 2), /*slot=*/0);
   }
   deferred.answer = ReplyTo(std::move(answer));
-  uint32_t partition = 0;
-  if (topology.cluster_enabled) {
-    const discovery::PartitionMap map(static_cast<uint32_t>(topology.partitions.size()));
-    deferred.slot = discovery::SlotOf(key);
-    partition = map.PartitionOf(deferred.slot);
-  }
-  call.node.partitions.Submit(partition, std::move(deferred));
+  deferred.slot = discovery::SlotOf(key);
+  server::SubmitToSlot(call.node, deferred);
 }
 
 }  // namespace server::commands

@@ -15,7 +15,7 @@
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
-#include "server/commands/api/services.h"
+#include "server/commands/api/rerouting.h"
 #include "server/commands/keys/dump.h"
 #include "server/http/reply_reader.h"
 #include "server/partition/errors.h"
@@ -140,7 +140,7 @@ class Migration : public std::enable_shared_from_this<Migration> {
     deferred.caller.encrypted = encrypted_;
     deferred.caller.redirects = redirects_;
     deferred.answer = ReplyTo(std::move(answer));
-    node_.partitions.Submit(node_.state.partition_map.PartitionOf(slot), std::move(deferred));
+    server::SubmitToSlot(node_, deferred);
   }
 
   // Sends the requests for all keys concurrently, and calls `next` once all have succeeded.

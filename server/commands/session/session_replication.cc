@@ -34,13 +34,14 @@ ReplicaState& ReplicaStateOf(Session& session) {
 // In the view as one Redis, a node's one stream has all keys.
 std::string_view WhyNoStream(const SessionCall& call) {
   const Topology& topology = *call.node.topology();
-  if (!call.node.settings().one_redis() || topology.partitions.size() <= 1) return {};
+  if (!call.node.settings().one_redis() || topology.map.partitions() <= 1) return {};
   if (!call.sees_one_redis())
     return "ERR This node streams the keys of all slots: connect the replica to its other port";
   const auto is_here = [&topology](const PartitionPlacement& placement) {
     return std::ranges::count(placement.replicas, topology.self) != 0;
   };
-  if (std::ranges::all_of(topology.partitions, is_here)) return {};
+  if (std::ranges::all_of(std::span(topology.partitions).first(topology.map.partitions()), is_here))
+    return {};
   return "ERR This node holds only some of the keys: replicas need a node with every partition, or "
          "'cluster-view forwarding' and a stream from each node";
 }

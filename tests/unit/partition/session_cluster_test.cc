@@ -35,6 +35,7 @@ void Form(FakeNode& node, const std::vector<raft::NodeId>& leaders) {
   for (size_t i = 0; i < leaders.size(); ++i) {
     map.partitions.push_back({leaders[i], 4 + i, {1, 2, 3}});
   }
+  if (!leaders.empty()) map.map = discovery::PartitionMap(static_cast<uint32_t>(leaders.size()));
 }
 
 TEST_CASE("cluster: commands of a cluster are refused where there is none") {
