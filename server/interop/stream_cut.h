@@ -14,6 +14,7 @@
 #include <optional>
 #include <string>
 
+#include "discovery/partition_map.h"
 #include "server/interop/backlog.h"
 
 namespace server {
@@ -38,14 +39,16 @@ class CutFinder {
     raft::Index index;
     int64_t begin;
     int64_t end;
+    discovery::SlotEpoch epoch = 0;  // The partition's, after the entry.
   };
   // Call it for every later entry, even an empty one.
   void Add(const EntrySpan& span) { spans_.push_back(span); }
 
   // `streamed` has the last entry of each partition in the stream. Returns nullopt if a checkpoint
-  // is older than this object, or newer than the stream.
+  // is older than this object, or newer than the stream. The checkpoints have the epochs of `map`,
+  // and only partitions without slots may lack one.
   std::optional<StreamCut> Find(const PartitionIndexes& checkpoints, PartitionIndexes streamed,
-                                Backlog& backlog) const;
+                                Backlog& backlog, const discovery::PartitionMap& map) const;
 
  private:
   const int64_t begin_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <set>
 #include <utility>
 
 #include "server/logging/logging.h"
@@ -107,9 +108,11 @@ void Saves::Run(Cause cause, const Done& done) {
   };
   if (shards_[0].state().loading()) return end("the data is still being loaded");
   progress_.cancelled = false;
+  const discovery::PartitionMap before = shards_[0].state().partition_map;
   shards_.Gather<Contents>(0, BeginOn, [=, this](const std::vector<Contents>& contents) {
     worker_->Checkpoint([=, this](const std::string& error) {
-      error.empty() && writes_file ? WriteFile(contents, on_written) : end(error);
+      if (!error.empty() || !writes_file) return end(error);
+      WriteFile([=, this] { return PartitionsToSave(contents, before); }, on_written);
     });
   });
 }
@@ -119,6 +122,7 @@ Saves::Contents Saves::BeginOn(Shard& shard) {
   for (const auto& host : shard.hosts().all()) {
     if (!HasSlots(*host)) continue;
     host->keyspace().BeginSave();
+    if (shard.state().partition_map.SlotsOf(host->id()).empty()) continue;
     contents.partitions.push_back(host->id());
     if (host->lost() || !host->checkpoints().CanStart() || host->state().executed() == 0)
       contents.error = BeingRestored(host->id());
@@ -126,29 +130,39 @@ Saves::Contents Saves::BeginOn(Shard& shard) {
   return contents;
 }
 
-void Saves::WriteFile(const std::vector<Contents>& contents, const Done& done) {
-  std::vector<uint32_t> partitions;
+// An incomplete file must not replace the last backup of a node that has lost replicas.
+tl::expected<std::vector<uint32_t>, std::string> Saves::PartitionsToSave(
+    const std::vector<Contents>& contents, const discovery::PartitionMap& before) const {
+  if (progress_.cancelled) return tl::unexpected(std::string("writing the RDB file was cancelled"));
+  std::set<uint32_t> begun;
   for (const Contents& shard : contents) {
-    if (!shard.error.empty()) return done(shard.error);
-    partitions.insert(partitions.end(), shard.partitions.begin(), shard.partitions.end());
+    if (!shard.error.empty()) return tl::unexpected(shard.error);
+    begun.insert(shard.partitions.begin(), shard.partitions.end());
   }
-  // An incomplete file must not replace the last backup of a node that has lost replicas.
   const ShardState& state = shards_[0].state();
+  std::vector<uint32_t> partitions;
   for (uint32_t id = 0; id < state.partitions(); ++id) {
+    if (state.partition_map.SlotsOf(id).empty()) continue;
     const PartitionPlacement* placement = state.PlacementOf(id);
-    if (placement != nullptr &&
-        std::ranges::count(placement->replicas, state.topology->self) != 0 &&
-        std::ranges::count(partitions, id) == 0)
-      return done(BeingRestored(id));
+    const bool is_placed =
+        placement != nullptr && std::ranges::count(placement->replicas, state.topology->self) != 0;
+    // A partition that has got its first slots meanwhile is checked by its checkpoint's epoch.
+    if (is_placed && !begun.contains(id) && before.EpochOf(id) == state.partition_map.EpochOf(id))
+      return tl::unexpected(BeingRestored(id));
+    if (is_placed || begun.contains(id)) partitions.push_back(id);
   }
-  if (partitions.empty() && settings_.one_redis()) return done("this node has no replica");
+  if (partitions.empty() && settings_.one_redis())
+    return tl::unexpected(std::string("this node has no replica"));
+  return partitions;
+}
 
-  const auto write = [this, done](const storage::Result<RdbWorker::ReadersPtr>& readers) {
-    if (!readers) return done(readers.error().what);
+void Saves::WriteFile(const ChoosePartitions& choose, const Done& done) {
+  const auto write = [this, done](const tl::expected<CheckpointSet, std::string>& set) {
+    if (!set) return done(set.error());
     progress_.keys = 0;
-    for (const auto& reader : **readers) total_keys_ += reader->info().keys;
+    for (const auto& reader : *set->readers) total_keys_ += reader->info().keys;
     worker_->Run(
-        [this, checkpoints = *readers, options = worker_->CurrentExportOptions(),
+        [this, checkpoints = set->readers, options = worker_->CurrentExportOptions(),
          file = worker_->NewFile(),
          location =
              DumpLocation{settings_.dir + "/" + settings_.dbfilename, worker_->directory()}] {
@@ -161,7 +175,7 @@ void Saves::WriteFile(const std::vector<Contents>& contents, const Done& done) {
           done("");
         });
   };
-  worker_->OpenCheckpoints(std::move(partitions), write);
+  OpenCheckpointSet(*worker_, choose, write);
 }
 
 void Saves::OnEnded(bool ok, bool counts) {

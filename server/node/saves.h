@@ -14,7 +14,7 @@
 #include "server/admin/node_status.h"
 #include "server/config/settings.h"
 #include "server/interop/rdb_export.h"
-#include "server/psync/rdb_worker.h"
+#include "server/psync/checkpoint_set.h"
 #include "storage/disk/temporary_file.h"
 
 namespace server {
@@ -62,7 +62,9 @@ class Saves {
 
   static Contents BeginOn(Shard& shard);
   void Run(Cause cause, const Done& done);
-  void WriteFile(const std::vector<Contents>& contents, const Done& done);
+  tl::expected<std::vector<uint32_t>, std::string> PartitionsToSave(
+      const std::vector<Contents>& contents, const discovery::PartitionMap& before) const;
+  void WriteFile(const ChoosePartitions& choose, const Done& done);
   void OnEnded(bool ok, bool counts);
   void RestartSavePoints(uint64_t changes);
 

@@ -20,19 +20,34 @@ class ChangeStream::Sink final : public FeedSink {
         clustered_(stream.loop_.settings().cluster_enabled),
         run_(stream.lifetime_.Guard([&stream](const Task& task) { task(stream); })) {}
 
-  void OnStarted(raft::Index index) {
-    Post([partition = partition_, index](ChangeStream& stream) {
-      stream.streamed_[partition] = index;
-      stream.AddMessages();
-    });
+  // Starts the feed unless it is running. The stream has the partition up to `epoch`, and
+  // `has_slots` there.
+  static void Follow(const std::shared_ptr<Sink>& sink, Shard& shard, discovery::SlotEpoch epoch,
+                     bool has_slots) {
+    PartitionHost* host = shard.hosts().FindStarted(sink->partition_);
+    if (host == nullptr) return sink->OnGap();
+    Partition& partition = host->partition();
+    if (partition.feed().active()) return;
+    const SlotRecord& record = host->state().slot_record();
+    const raft::Index executed = host->state().executed();
+    // A single server's entries are never replaced, so the uncommitted ones count as past too.
+    raft::Index index = sink->clustered_ ? std::min(partition.commit(), executed) : executed;
+    // The stream needs the marker of each later move.
+    if (record.epoch != epoch && has_slots) return sink->OnGap();
+    if (record.epoch > epoch) index = 0;
+    partition.entry().set_has_reader(true);
+    partition.feed().Start(index, sink);
+    sink->Post([id = sink->partition_, index](ChangeStream& to) { to.OnFeedStarted(id, index); });
+    if (sink->clustered_) partition.feed().OnCommitted(host->core().log(), partition.commit());
   }
+
   void OnEntries(std::vector<raft::Entry> entries) override {
     Post([partition = partition_, entries = std::move(entries)](ChangeStream& stream) {
       stream.OnEntries(partition, entries);
     });
   }
   void OnGap() override {
-    Post([](ChangeStream& stream) { stream.Break("a partition is being restored on this node"); });
+    Post([partition = partition_](ChangeStream& stream) { stream.OnFeedEnded(partition); });
   }
   // In a cluster, WAIT counts only Raft followers. A single server's partition is on the home
   // shard.
@@ -57,19 +72,20 @@ class ChangeStream::Sink final : public FeedSink {
 };
 
 ChangeStream::ChangeStream(ShardLoop& loop, HostTable& hosts, ShardLog& log, PartitionsApi& leaders,
-                           std::vector<uint32_t> partitions, std::optional<MasterPosition> previous,
+                           discovery::SlotSet slots, std::optional<MasterPosition> previous,
                            Events events)
     : loop_(loop),
       hosts_(hosts),
       log_(log),
-      partitions_(std::move(partitions)),
+      slots_(std::move(slots)),
       id_(fmt::format("{:016x}{:016x}{:08x}", RandomBits(), RandomBits(), RandomBits() >> 32)),
       previous_(std::move(previous)),
       events_(std::move(events)),
       backlog_(previous_ ? previous_->offset : 0, *this, loop.state().command_names),
-      messages_(loop, leaders, partitions_, [this] { AddMessages(); }) {
+      merger_(loop.state().partition_map, slots_),
+      messages_(loop, leaders, slots_, [this] { AddMessages(); }) {
   if (previous_) backlog_.AddText(EncodeCommand({"SELECT", "0"}));
-  for (const uint32_t partition : partitions_) StartFeed(partition);
+  FollowPartitions();
 }
 
 ChangeStream::~ChangeStream() {
@@ -82,33 +98,56 @@ ChangeStream::~ChangeStream() {
   });
 }
 
-void ChangeStream::StartFeed(uint32_t id) {
-  const auto start = [id, sink = std::make_shared<Sink>(*this, id)](Shard& shard) {
-    PartitionHost* host = shard.hosts().FindStarted(id);
-    if (host == nullptr) return sink->OnGap();
-    Partition& partition = host->partition();
-    // A single server's entries are never replaced, so the uncommitted ones count as past too.
-    const raft::Index index =
-        partition.options().clustered ? partition.commit() : host->state().executed();
-    partition.entry().set_has_reader(true);
-    partition.feed().Start(index, sink);
-    sink->OnStarted(index);
-  };
-  loop_.group().On(loop_.group().IndexOf(id), start);
+std::vector<uint32_t> ChangeStream::Partitions() const {
+  return OwnersOf(slots_, loop_.state().partition_map);
 }
 
-void ChangeStream::OnEntries(uint32_t partition, const std::vector<raft::Entry>& entries) {
-  if (!broken_.empty()) return;
-  for (const raft::Entry& entry : entries) {
-    const int64_t begin = backlog_.end();
-    // Redis has no command that flushes only the keys of one partition.
-    if (backlog_.AddEntry(partition, entry) == EntryScope::kDatabases && partitions_.size() > 1)
-      return Break("a database was flushed or swapped");
-    if (cut_) cut_->Add({partition, entry.index, begin, backlog_.end()});
+// A partition without slots may get some of this stream's.
+void ChangeStream::FollowPartitions() {
+  const discovery::PartitionMap& map = loop_.state().partition_map;
+  for (uint32_t id = 0; id < map.groups(); ++id) {
+    const bool has_slots = merger_.Needs(id);
+    const bool is_wanted = has_slots || loop_.settings().one_redis() || loop_.state().Leads(id);
+    if (!is_wanted || feeds_.contains(id)) continue;
+    loop_.group().On(loop_.group().IndexOf(id),
+                     [sink = std::make_shared<Sink>(*this, id), epoch = merger_.EpochOf(id),
+                      has_slots](Shard& shard) { Sink::Follow(sink, shard, epoch, has_slots); });
   }
-  streamed_[partition] = entries.back().index;
+}
+
+void ChangeStream::OnFeedStarted(uint32_t partition, raft::Index index) {
+  feeds_[partition] = static_cast<uint32_t>(partitions_of_feeds_.size());
+  partitions_of_feeds_.push_back(partition);
+  streamed_[partition] = index;
+  AddMessages();
+}
+
+void ChangeStream::OnFeedEnded(uint32_t partition) {
+  feeds_.erase(partition);
+  if (merger_.Needs(partition)) Break("a partition is being restored or moved on this node");
+}
+
+void ChangeStream::OnEntries(uint32_t partition, std::vector<raft::Entry> entries) {
+  if (!broken_.empty()) return;
+  for (raft::Entry& entry : entries) merger_.Add(partition, std::move(entry));
+  while (const std::optional<EntryMerger::Merged> merged = merger_.Next()) {
+    AddEntry(*merged);
+    if (!broken_.empty()) return;
+  }
+  if (merger_.failed()) return Break("a partition has other slots now");
   AddMessages();
   events_.on_changed();
+}
+
+void ChangeStream::AddEntry(const EntryMerger::Merged& merged) {
+  const int64_t begin = backlog_.end();
+  // Redis has no command that flushes only the keys of one partition.
+  if (merged.counts &&
+      backlog_.AddEntry(feeds_.at(merged.partition), merged.entry) == EntryScope::kDatabases &&
+      !merged.has_all_slots)
+    return Break("a database was flushed or swapped");
+  if (cut_) cut_->Add({merged.partition, merged.entry.index, begin, backlog_.end(), merged.epoch});
+  streamed_[merged.partition] = merged.entry.index;
 }
 
 void ChangeStream::AddMessages() {
@@ -119,8 +158,16 @@ void ChangeStream::AddMessages() {
 }
 
 void ChangeStream::OnSecond(int64_t waiting_bytes_max) {
+  constexpr int kAwaitedSecondsMax = 10;
   if (std::cmp_greater(messages_.waiting_bytes(), waiting_bytes_max))
     return Break("published messages exceed client-output-buffer-limit");
+  if (std::cmp_greater(merger_.waiting_bytes(), waiting_bytes_max))
+    return Break("the writes after a move of slots exceed client-output-buffer-limit");
+  const discovery::SlotEpoch before = std::exchange(awaited_, merger_.awaited());
+  awaited_seconds_ = awaited_ != 0 && awaited_ == before ? awaited_seconds_ + 1 : 0;
+  if (awaited_seconds_ == kAwaitedSecondsMax)
+    return Break("this node has only one of the partitions between which slots have moved");
+  FollowPartitions();
   messages_.AskAgain();
   backlog_.ForgetReleased();
 }
@@ -149,9 +196,10 @@ bool ChangeStream::IsComplete() {
          streamed_[0] == host->partition().entry().last_write();
 }
 
-std::optional<StreamCut> ChangeStream::FinishCut(const PartitionIndexes& checkpoints) {
+std::optional<StreamCut> ChangeStream::FinishCut(const PartitionIndexes& checkpoints,
+                                                 const discovery::PartitionMap& map) {
   std::optional<StreamCut> cut;
-  if (cut_ && broken_.empty()) cut = cut_->Find(checkpoints, streamed_, backlog_);
+  if (cut_ && broken_.empty()) cut = cut_->Find(checkpoints, streamed_, backlog_, map);
   cut_.reset();
   if (cut && !cut->prefix.empty()) resumable_offset_ = cut->offset;
   return cut;
@@ -171,17 +219,24 @@ int64_t ChangeStream::ReplicasWith(raft::Index index) {
   return events_.count_acknowledged(probe->offset);
 }
 
-bool ChangeStream::Has(uint32_t partition, raft::Index index) const {
+bool ChangeStream::IsRunning(uint32_t feed) const {
+  const auto running = feeds_.find(partitions_of_feeds_[feed]);
+  return running != feeds_.end() && running->second == feed;
+}
+
+bool ChangeStream::Has(uint32_t feed, raft::Index index) const {
+  const uint32_t partition = partitions_of_feeds_[feed];
+  if (!IsRunning(feed)) return false;
   const storage::SharedLog* log = log_.get();
   const PartitionHost* host = hosts_.FindStarted(partition);
   return log != nullptr && host != nullptr && host->logged() && log->FirstIndex(partition) <= index;
 }
 
-std::vector<raft::Entry> ChangeStream::Read(uint32_t partition, raft::Index first,
+std::vector<raft::Entry> ChangeStream::Read(uint32_t feed, raft::Index first,
                                             size_t bytes_max) const {
   std::vector<raft::Entry> entries;
-  if (const PartitionHost* host = hosts_.FindStarted(partition))
-    host->core().log().Read(first, bytes_max, entries);
+  const PartitionHost* host = hosts_.FindStarted(partitions_of_feeds_[feed]);
+  if (host != nullptr && IsRunning(feed)) host->core().log().Read(first, bytes_max, entries);
   return entries;
 }
 

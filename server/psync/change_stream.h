@@ -1,16 +1,18 @@
-// One replication id's stream: the committed entries of a fixed set of partitions, merged in the
-// order in which they reach the home shard, and the published messages.
+// One replication id's stream: the committed entries of the partitions that own a fixed set of
+// slots, merged as they reach the home shard, and the published messages.
 #pragma once
 
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/lifetime.h"
+#include "server/interop/entry_merger.h"
 #include "server/interop/master_position.h"
 #include "server/interop/stream_cut.h"
 #include "server/psync/message_feed.h"
@@ -27,13 +29,13 @@ class ChangeStream final : private RetainedLogs {
 
   // After a promotion, `previous` is the end of the old master's stream, which this one continues.
   ChangeStream(ShardLoop& loop, HostTable& hosts, ShardLog& log, PartitionsApi& leaders,
-               std::vector<uint32_t> partitions, std::optional<MasterPosition> previous,
-               Events events);
+               discovery::SlotSet slots, std::optional<MasterPosition> previous, Events events);
   ~ChangeStream() override;
 
   const std::string& id() const { return id_; }
   const std::optional<MasterPosition>& previous() const { return previous_; }
-  const std::vector<uint32_t>& partitions() const { return partitions_; }
+  const discovery::SlotSet& slots() const { return slots_; }
+  std::vector<uint32_t> Partitions() const;  // Those that own them in this node's map.
   Backlog& backlog() { return backlog_; }
   // The reason why the stream cannot continue, or empty.
   std::string_view broken() const { return broken_; }
@@ -45,7 +47,9 @@ class ChangeStream final : private RetainedLogs {
     AddCommand(args);
   }
 
-  // Call it every second. The stream breaks if more messages than `waiting_bytes_max` are held up.
+  // Call it when the topology has changed. It starts to read the logs of new partitions.
+  void FollowPartitions();
+  // Call it every second. The stream breaks if more than `waiting_bytes_max` are held up.
   void OnSecond(int64_t waiting_bytes_max);
 
   bool CanResume(std::string_view id, int64_t offset);
@@ -54,7 +58,8 @@ class ChangeStream final : private RetainedLogs {
 
   // For a full synchronisation: call BeginCut before the checkpoints begin.
   void BeginCut() { cut_.emplace(backlog_.end()); }
-  std::optional<StreamCut> FinishCut(const PartitionIndexes& checkpoints);
+  std::optional<StreamCut> FinishCut(const PartitionIndexes& checkpoints,
+                                     const discovery::PartitionMap& map);
   void CancelCut() { cut_.reset(); }
 
  private:
@@ -65,25 +70,33 @@ class ChangeStream final : private RetainedLogs {
     int64_t offset;
   };
 
-  void StartFeed(uint32_t partition);
-  void OnEntries(uint32_t partition, const std::vector<raft::Entry>& entries);
+  void OnFeedStarted(uint32_t partition, raft::Index index);
+  void OnFeedEnded(uint32_t partition);
+  void OnEntries(uint32_t partition, std::vector<raft::Entry> entries);
+  void AddEntry(const EntryMerger::Merged& merged);
   void AddMessages();
   void Break(std::string_view reason);
   int64_t ReplicasWith(raft::Index index);
+  bool IsRunning(uint32_t feed) const;
 
   // RetainedLogs. The logs of other shards count as released.
-  bool Has(uint32_t partition, raft::Index index) const override;
-  std::vector<raft::Entry> Read(uint32_t partition, raft::Index first,
-                                size_t bytes_max) const override;
+  bool Has(uint32_t feed, raft::Index index) const override;
+  std::vector<raft::Entry> Read(uint32_t feed, raft::Index first, size_t bytes_max) const override;
 
   ShardLoop& loop_;
   HostTable& hosts_;
   ShardLog& log_;
-  const std::vector<uint32_t> partitions_;
+  const discovery::SlotSet slots_;
   const std::string id_;
   const std::optional<MasterPosition> previous_;
   const Events events_;
   Backlog backlog_;
+  EntryMerger merger_;
+  // The backlog knows a log by the number of its feed, because a retired partition's id may return.
+  std::vector<uint32_t> partitions_of_feeds_;
+  std::map<uint32_t, uint32_t> feeds_;  // The running ones, by partition.
+  discovery::SlotEpoch awaited_ = 0;
+  int awaited_seconds_ = 0;
   PartitionIndexes streamed_;
   std::optional<CutFinder> cut_;
   int64_t resumable_offset_ = 0;  // Below it, some replica has received other bytes.

@@ -12,6 +12,15 @@
 
 namespace server {
 
+std::vector<uint32_t> OwnersOf(const discovery::SlotSet& slots,
+                               const discovery::PartitionMap& map) {
+  std::vector<uint32_t> owners;
+  for (uint32_t id = 0; id < map.partitions(); ++id) {
+    if (map.SlotsOf(id).Without(slots) != map.SlotsOf(id)) owners.push_back(id);
+  }
+  return owners;
+}
+
 // A client's messages come from its own shard, or from a partition's if a script publishes them.
 // One queue for all shards keeps their order.
 struct MessageFeed::Inbox {
@@ -26,25 +35,24 @@ struct MessageFeed::Inbox {
   std::string commands;
 };
 
-MessageFeed::MessageFeed(ShardLoop& loop, PartitionsApi& leaders, std::vector<uint32_t> partitions,
+MessageFeed::MessageFeed(ShardLoop& loop, PartitionsApi& leaders, discovery::SlotSet slots,
                          std::function<void()> on_changed)
     : loop_(loop),
       leaders_(leaders),
-      partitions_(std::move(partitions)),
+      slots_(std::move(slots)),
       on_changed_(std::move(on_changed)),
       inbox_(std::make_shared<Inbox>()) {
   // A transaction that publishes may be running, so the batch starts after it.
   const auto wake = [start = lifetime_.Guard([this] { StartBatch(); })](Shard& shard) {
     shard.loop().Defer(start);
   };
-  loop_.group().OnAll([inbox = inbox_, served = partitions_, wake](Shard& shard) {
+  loop_.group().OnAll([inbox = inbox_, served = slots_, wake](Shard& shard) {
     shard.channels().set_reader([inbox, served, wake, &shard](ChannelKind kind,
                                                               std::string_view channel,
                                                               std::string_view message) {
       const ShardState& state = shard.state();
       const bool sharded = kind == ChannelKind::kSharded;
-      const uint32_t partition = state.partition_map.PartitionOf(discovery::SlotOf(channel));
-      if (sharded && std::ranges::find(served, partition) == served.end()) return;
+      if (sharded && !served.ContainsKey(channel)) return;
       const std::string_view name = sharded ? "spublish" : "publish";
       const std::string_view renamed = state.command_names.NewNameOf(name);
       if (inbox->Add(EncodeCommand({renamed.empty() ? name : renamed, channel, message})))
@@ -69,9 +77,13 @@ void MessageFeed::StartBatch() {
 }
 
 void MessageFeed::AskLeaders() {
-  missing_ = partitions_.size();
+  const std::vector<uint32_t> partitions = OwnersOf(slots_, loop_.state().partition_map);
+  // The last write of the slots' new owner follows those of the old one in the stream.
+  const uint64_t version = loop_.state().partition_map.version();
+  if (std::exchange(map_version_, version) != version) needed_.clear();
+  missing_ = partitions.size();
   if (missing_ == 0) return on_changed_();
-  for (const uint32_t partition : partitions_) {
+  for (const uint32_t partition : partitions) {
     Deferred question =
         DeferredOf(ReplicasCall(0), loop_.state().partition_map.FirstSlot(partition));
     question.caller.forwards = true;

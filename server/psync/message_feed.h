@@ -17,10 +17,13 @@
 
 namespace server {
 
+// The partitions that own some of the slots.
+std::vector<uint32_t> OwnersOf(const discovery::SlotSet& slots, const discovery::PartitionMap& map);
+
 class MessageFeed {
  public:
-  // `on_changed` asks for a call of TakeReady. Shard channels count only in `partitions`.
-  MessageFeed(ShardLoop& loop, PartitionsApi& leaders, std::vector<uint32_t> partitions,
+  // `on_changed` asks for a call of TakeReady. Shard channels count only in `slots`.
+  MessageFeed(ShardLoop& loop, PartitionsApi& leaders, discovery::SlotSet slots,
               std::function<void()> on_changed);
   ~MessageFeed();
 
@@ -39,12 +42,13 @@ class MessageFeed {
 
   ShardLoop& loop_;
   PartitionsApi& leaders_;
-  const std::vector<uint32_t> partitions_;
+  const discovery::SlotSet slots_;
   const std::function<void()> on_changed_;
   const std::shared_ptr<Inbox> inbox_;
-  std::string batch_;        // Older than the inbox's commands.
-  PartitionIndexes needed_;  // The entries that precede the batch.
-  size_t missing_ = 0;       // Leaders that have yet to answer.
+  std::string batch_;         // Older than the inbox's commands.
+  PartitionIndexes needed_;   // The entries that precede the batch.
+  size_t missing_ = 0;        // Leaders that have yet to answer.
+  uint64_t map_version_ = 0;  // Under which they were asked.
   base::Lifetime lifetime_;
 };
 

@@ -75,7 +75,13 @@ void RdbWorker::CheckpointForTransfer(const std::function<void(const std::string
   CheckpointShards(done);
 }
 
-void RdbWorker::CheckpointShards(const std::function<void(const std::string&)>& done) {
+void RdbWorker::CheckpointAgain(const std::vector<uint32_t>& partitions,
+                                const OnCheckpointed& done) {
+  CheckpointShards(done, partitions);
+}
+
+void RdbWorker::CheckpointShards(const OnCheckpointed& done,
+                                 const std::optional<std::vector<uint32_t>>& only) {
   struct Progress {
     size_t missing;
     std::string error;
@@ -88,22 +94,10 @@ void RdbWorker::CheckpointShards(const std::function<void(const std::string&)>& 
       if (--progress->missing == 0) done(progress->error);
     });
   };
-  shards.OnAll([on_shard_done](Shard& shard) { shard.maintenance().CheckpointAll(on_shard_done); });
-}
-
-void RdbWorker::OpenCheckpoints(std::vector<uint32_t> partitions,
-                                std::function<void(storage::Result<ReadersPtr>)> done) {
-  const auto open = [&store = store_,
-                     partitions = std::move(partitions)]() -> storage::Result<ReadersPtr> {
-    auto readers = std::make_shared<CheckpointReaders>();
-    for (const uint32_t partition : partitions) {
-      auto reader = store.NewReader(partition);
-      if (!reader) return tl::unexpected(reader.error());
-      readers->push_back(std::move(*reader));
-    }
-    return readers;
-  };
-  RunSoon(open, std::move(done));
+  shards.OnAll([on_shard_done, only](Shard& shard) {
+    only ? shard.maintenance().Checkpoint(*only, on_shard_done)
+         : shard.maintenance().CheckpointAll(on_shard_done);
+  });
 }
 
 ExportOptions RdbWorker::CurrentExportOptions() const {

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -52,9 +53,9 @@ class RdbWorker {
   void Checkpoint(const std::function<void(const std::string& error)>& done);
   // The same, but a server without persistence that has never saved still restarts empty.
   void CheckpointForTransfer(const std::function<void(const std::string& error)>& done);
-  // The readers are in the order of `partitions`.
-  void OpenCheckpoints(std::vector<uint32_t> partitions,
-                       std::function<void(storage::Result<ReadersPtr>)> done);
+  // The same for some partitions, after one of those two.
+  void CheckpointAgain(const std::vector<uint32_t>& partitions,
+                       const std::function<void(const std::string& error)>& done);
   ExportOptions CurrentExportOptions() const;
 
   // Its last owner may be any thread.
@@ -69,7 +70,10 @@ class RdbWorker {
   const std::string& directory() const { return directory_; }
 
  private:
-  void CheckpointShards(const std::function<void(const std::string& error)>& done);
+  using OnCheckpointed = std::function<void(const std::string& error)>;
+
+  void CheckpointShards(const OnCheckpointed& done,
+                        const std::optional<std::vector<uint32_t>>& only = std::nullopt);
   std::string disposable_marker() const;
 
   Shard& home_;

@@ -25,8 +25,12 @@ FullSync::FullSync(RdbWorker& worker, ChangeStream& stream, ReplicaOptions optio
   if (!options_.rdb_only) stream_.BeginCut();
   worker_.CheckpointForTransfer(lifetime_.Guard([this](const std::string& error) {
     if (!error.empty()) return Fail(error);
-    worker_.OpenCheckpoints(stream_.partitions(),
-                            lifetime_.Guard(std::bind_front(&FullSync::OnOpened, this)));
+    const auto choose =
+        [this, alive = lifetime_.token()]() -> tl::expected<std::vector<uint32_t>, std::string> {
+      if (!alive) return tl::unexpected(std::string("it was cancelled"));
+      return stream_.Partitions();
+    };
+    OpenCheckpointSet(worker_, choose, lifetime_.Guard(std::bind_front(&FullSync::OnOpened, this)));
   }));
 }
 
@@ -35,17 +39,20 @@ FullSync::~FullSync() {
   stream_.CancelCut();
 }
 
-void FullSync::OnOpened(const storage::Result<RdbWorker::ReadersPtr>& readers) {
-  if (!readers) return Fail(readers.error().what);
+void FullSync::OnOpened(const tl::expected<CheckpointSet, std::string>& set) {
+  if (!set) return Fail(set.error());
+  discovery::SlotSet slots;
+  for (const uint32_t partition : set->partitions) slots = slots.With(set->map.SlotsOf(partition));
+  if (slots != stream_.slots()) return Fail("this node leads other slots now");
   if (!options_.rdb_only) {
     PartitionIndexes checkpoints;
-    for (size_t i = 0; i < (*readers)->size(); ++i)
-      checkpoints[stream_.partitions()[i]] = (**readers)[i]->info().snapshot.last.index;
-    std::optional<StreamCut> cut = stream_.FinishCut(checkpoints);
+    for (size_t i = 0; i < set->partitions.size(); ++i)
+      checkpoints[set->partitions[i]] = (*set->readers)[i]->info().snapshot.last.index;
+    std::optional<StreamCut> cut = stream_.FinishCut(checkpoints, set->map);
     if (!cut) return Fail("this node is catching up with its leader");
     result_.cut = std::move(*cut);
   }
-  Export(*readers);
+  Export(set->readers);
 }
 
 // The libraries may be newer than the cut. That is harmless, because the stream replaces them all

@@ -13,7 +13,7 @@
 
 #include "base/lifetime.h"
 #include "server/psync/change_stream.h"
-#include "server/psync/rdb_worker.h"
+#include "server/psync/checkpoint_set.h"
 
 namespace server {
 
@@ -42,7 +42,7 @@ class FullSync {
   }
 
  private:
-  void OnOpened(const storage::Result<RdbWorker::ReadersPtr>& readers);
+  void OnOpened(const tl::expected<CheckpointSet, std::string>& set);
   void Export(const RdbWorker::ReadersPtr& readers);
   void Fail(const std::string& error) { std::exchange(done_, nullptr)(tl::unexpected(error)); }
 

@@ -53,14 +53,15 @@ void SyncServer::OnFunctionsChanged() {
 
 // Cluster tools read every master and expect each key once, so a node serves the slots that it
 // leads. One Redis serves all of them.
-std::vector<uint32_t> SyncServer::PartitionsToServe() const {
-  if (!loop_.settings().cluster_enabled) return {0};
-  std::vector<uint32_t> partitions;
+discovery::SlotSet SyncServer::SlotsToServe() const {
+  if (!loop_.settings().cluster_enabled || loop_.settings().one_redis())
+    return discovery::SlotSet::All();
+  discovery::SlotSet slots;
   for (uint32_t partition = 0; partition < loop_.state().partitions(); ++partition) {
-    if (loop_.settings().one_redis() || loop_.state().Leads(partition))
-      partitions.push_back(partition);
+    if (loop_.state().Leads(partition))
+      slots = slots.With(loop_.state().partition_map.SlotsOf(partition));
   }
-  return partitions;
+  return slots;
 }
 
 void SyncServer::StartStream(std::optional<MasterPosition> previous) {
@@ -70,8 +71,8 @@ void SyncServer::StartStream(std::optional<MasterPosition> previous) {
   };
   Shard& home = worker_.home();
   stream_ = std::make_unique<ChangeStream>(
-      loop_, hosts_, home.log(), home.services().partitions, PartitionsToServe(),
-      std::move(previous), ChangeStream::Events{[this] { Schedule(); }, count_acknowledged});
+      loop_, hosts_, home.log(), home.services().partitions, SlotsToServe(), std::move(previous),
+      ChangeStream::Events{[this] { Schedule(); }, count_acknowledged});
   checked_topology_ = loop_.state().topology;
   pinged_ms_ = loop_.monotonic_ms();
 }
@@ -95,7 +96,8 @@ void SyncServer::CheckStream() {
   if (!stream_->broken().empty()) return EndStream(stream_->broken());
   if (checked_topology_ == loop_.state().topology) return;
   checked_topology_ = loop_.state().topology;
-  if (PartitionsToServe() != stream_->partitions()) EndStream("this node leads other slots now");
+  if (SlotsToServe() != stream_->slots()) return EndStream("this node leads other slots now");
+  stream_->FollowPartitions();
 }
 
 void SyncServer::Schedule() {

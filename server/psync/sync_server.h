@@ -41,7 +41,7 @@ class SyncServer {
   void ResetStats() { syncs_ = {}; }
 
  private:
-  std::vector<uint32_t> PartitionsToServe() const;
+  discovery::SlotSet SlotsToServe() const;
   void StartStream(std::optional<MasterPosition> previous);
   void CheckStream();
   void Schedule();

@@ -125,13 +125,22 @@ void Maintenance::Advance() {
 }
 
 void Maintenance::CheckpointAll(std::function<void(std::string error)> done) {
+  std::vector<uint32_t> all;
+  for (const auto& host : hosts_.all()) all.push_back(host->id());
+  Checkpoint(all, std::move(done));
+}
+
+void Maintenance::Checkpoint(const std::vector<uint32_t>& partitions,
+                             std::function<void(std::string error)> done) {
+  round_.queued_partitions.insert(partitions.begin(), partitions.end());
   round_.queued.push_back(std::move(done));
   if (round_.waiters.empty()) StartCheckpointRound();
 }
 
 void Maintenance::StartCheckpointRound() {
   round_.waiters.swap(round_.queued);
-  for (const auto& host : hosts_.all()) round_.remaining.push_back(host->id());
+  round_.remaining.assign(round_.queued_partitions.begin(), round_.queued_partitions.end());
+  round_.queued_partitions.clear();
   StartNextCheckpoint();
 }
 
@@ -200,8 +209,9 @@ void Maintenance::VerifyHere(uint32_t partition, const OnVerified& done) {
 
 void Maintenance::StartPass(PartitionHost& host, int tries, const OnVerified& done) {
   DigestMarker marker = {.id = RandomBits(), .asker = host.replica_id()};
-  marker.first_slot = loop_.state().partition_map.FirstSlot(host.id());
-  marker.last_slot = loop_.state().partition_map.LastSlot(host.id());
+  const discovery::SlotSet& slots = loop_.state().partition_map.SlotsOf(host.id());
+  marker.first_slot = slots.empty() ? uint16_t{0} : slots.ranges().front().first;
+  marker.last_slot = slots.empty() ? uint16_t{discovery::kSlots - 1} : slots.ranges().back().last;
   marker.ranges = std::min(kDigestRangesMax, uint32_t{marker.last_slot} - marker.first_slot + 1);
   hosts_.Activate(host);
   host.verifier().Start(marker, [this, &host, tries, done](const Verifier::Outcome& outcome) {

@@ -6,6 +6,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -55,6 +56,9 @@ class Maintenance final : public MaintenanceApi {
 
   // Checkpoints one partition after another. `done` gets the first error, or an empty string.
   void CheckpointAll(std::function<void(std::string error)> done);
+  // The same for those of `partitions` that are on this shard.
+  void Checkpoint(const std::vector<uint32_t>& partitions,
+                  std::function<void(std::string error)> done);
   void OnCheckpointEnded(PartitionHost& host, const CheckpointSaver::Result& result);
   void OnClosed(uint32_t partition);
   // verify-interval. Starts at most one pass. The first passes are spread over the first interval.
@@ -75,6 +79,7 @@ class Maintenance final : public MaintenanceApi {
   struct CheckpointRound {
     std::vector<std::function<void(std::string)>> waiters;
     std::vector<std::function<void(std::string)>> queued;  // They need the next round.
+    std::set<uint32_t> queued_partitions;
     std::deque<uint32_t> remaining;  // The checkpoint of the first is running.
     bool repeat_first = false;       // That checkpoint began before the round, and may lack writes.
     std::string error;

@@ -73,6 +73,18 @@ class FamilyReader : public CheckpointReader {
     return row;
   }
 
+  Result<std::optional<std::string>> Find(int database, uint64_t hash,
+                                          std::string_view key) override {
+    std::string wanted;
+    EncodeRowKey(wanted, database, hash, key);
+    iterator_->Seek(wanted);
+    if (!iterator_->status().ok()) return tl::unexpected(RocksError(iterator_->status(), what_));
+    std::optional<std::string> value;
+    if (iterator_->Valid() && iterator_->key() == wanted) value = iterator_->value().ToString();
+    iterator_->Seek("\xff\xff");
+    return value;
+  }
+
  private:
   std::shared_ptr<CheckpointFamily> family_;
   std::string what_;

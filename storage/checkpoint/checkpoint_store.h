@@ -74,6 +74,11 @@ class CheckpointReader {
   virtual const CheckpointInfo& info() const = 0;
   // The next row, viewing memory of the reader until the next call; nullopt at the end.
   virtual Result<std::optional<CheckpointRow>> Next() = 0;
+  // Returns the value of one row, or nullopt if there is none. Call it before Next.
+  virtual Result<std::optional<std::string>> Find(int /*database*/, uint64_t /*hash*/,
+                                                  std::string_view /*key*/) {
+    return tl::unexpected(Error{Code::kInvalid, "this checkpoint is read only in order"});
+  }
 };
 
 class CheckpointStore {

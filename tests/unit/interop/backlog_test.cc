@@ -119,7 +119,8 @@ TEST_CASE("cut: checkpoints and stream together hold each entry once") {
       finder.Add({partition, ++streamed[partition], begin, backlog.end()});
     }
 
-    const std::optional<StreamCut> cut = finder.Find(checkpoints, streamed, backlog);
+    const std::optional<StreamCut> cut =
+        finder.Find(checkpoints, streamed, backlog, discovery::PartitionMap(3));
     REQUIRE(cut);
     std::string received = cut->prefix;
     REQUIRE(backlog.Read(cut->offset, backlog.end(), received));
@@ -128,7 +129,7 @@ TEST_CASE("cut: checkpoints and stream together hold each entry once") {
     if (partitions == 1) CHECK(cut->prefix.empty());
     for (const raft::Index outside : {raft::Index{0}, streamed[0] + 1}) {
       checkpoints[0] = outside;
-      CHECK_FALSE(finder.Find(checkpoints, streamed, backlog));
+      CHECK_FALSE(finder.Find(checkpoints, streamed, backlog, discovery::PartitionMap(3)));
     }
   }
 }
