@@ -4,6 +4,7 @@ import argparse
 import collections
 import fnmatch
 import time
+from collections.abc import Callable
 
 import accepted
 from across_nodes import PubSub, Settings, Statistics, Tracking
@@ -13,6 +14,7 @@ from databases import Databases
 from findings import Findings
 from forwarded import MessagesByKey, SessionsWithoutPushes, SpanningCalls, WaitingOnAnyNode
 from messages import Messages
+from moving import Moving
 from old_payloads import OldPayloads
 from payloads import Payloads
 from servers import Pair, Server, ThreeNodes, forwarding, replicated, running
@@ -54,9 +56,11 @@ class Campaign:
         for name, count in calls.used.items():
             self.used[name] = self.used.get(name, 0) + count
 
-    def run(self, seconds: float, first: int = 0, rounds: int | None = None) -> None:
+    def run(self, seconds: float, first: int = 0, rounds: int | None = None,
+            before_round: Callable[[], None] = lambda: None) -> None:
         deadline = time.monotonic() + seconds
         while (self.rounds < rounds if rounds else time.monotonic() < deadline):
+            before_round()
             self.round(first + self.rounds)
             self.rounds += 1
 
@@ -94,8 +98,12 @@ def compare(servers: list[Server], options: argparse.Namespace, spanning: bool =
     accepted.allow_for((major, minor))
     campaign = Campaign(Pair(*servers), options.seed, options.commands, spanning)
     print(f"Redis {info['redis_version']}, seed {options.seed}", flush=True)
-    campaign.run(options.seconds, getattr(options, "first_round", 0), getattr(options, "rounds", None))
+    moving = Moving(servers[1].port, options.seed) if getattr(options, "moves", False) else None
+    campaign.run(options.seconds, getattr(options, "first_round", 0), getattr(options, "rounds", None),
+                 moving.keep_going if moving else lambda: None)
     print(campaign.summary())
+    if moving:
+        print(moving.summary())
     return 1 if campaign.divergences() else 0
 
 

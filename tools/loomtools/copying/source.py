@@ -35,10 +35,8 @@ class Source:
             info = connection.info()
             self.is_loomcache = "loomcache_version" in info
             is_one_redis = self.is_loomcache and connection.setting("cluster-standalone") == b"yes"
-        # Only the first partition has its leader on the master; see below.
-        if is_one_redis and "transactions_enabled" in info:
-            raise Failure("the old server shows several partitions as one Redis: restart its nodes with "
-                          "'cluster-view forwarding', or make the new server a replica with REPLICAOF")
+        self.is_one_redis = is_one_redis
+        self.require_one_leader(info)
         self.is_cluster = info.get("cluster_enabled") == "1"
         self.has_pexpiretime = int(info.get("redis_version", "0").partition(".")[0]) >= 7
         # A replica that the user names is copied itself. A follower of LoomCache is not: it forwards reads, so their
@@ -46,6 +44,12 @@ class Source:
         self.needs_master = self.is_cluster or is_one_redis or info.get("role") == "master"
         self.replication_id = info.get("master_replid")
         self.known = [url.address, *related_servers(info)]
+
+    def require_one_leader(self, info: dict[str, str]) -> None:
+        """Only the first partition has its leader on the master. Partitions may also split during the copy."""
+        if self.is_one_redis and "transactions_enabled" in info:
+            raise Failure("the old server shows several partitions as one Redis: restart its nodes with "
+                          "'cluster-view forwarding', or make the new server a replica with REPLICAOF")
 
     @contextlib.contextmanager
     def connection(self, address: Address, timeout_s: float = ASK_S) -> Iterator[Connection]:
@@ -102,6 +106,8 @@ class Source:
         with self.connection(address) as connection:
             if self.is_cluster and own_slots(connection.call("CLUSTER", "NODES")) != slots:
                 raise ReplyError("TRYAGAIN the nodes of the old cluster disagree about their slots")
+            if self.is_one_redis:
+                self.require_one_leader(connection.info("transactions"))
             return position_in(connection.info("replication"))
 
     def wait_for_transactions(self, address: Address, deadline: float) -> None:

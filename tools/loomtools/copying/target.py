@@ -1,6 +1,7 @@
 """Routes commands to the new server or cluster, and repeats them only where that is safe."""
 
 import contextlib
+import re
 import time
 from collections.abc import Callable, Iterator
 from typing import Any
@@ -20,6 +21,12 @@ def is_transient(error: Exception) -> bool:
     return not isinstance(error, ReplyError) or error.code in (*TRANSIENT, "UNCERTAIN")
 
 
+def count_partitions(connection: Connection) -> int:
+    shown = re.search(rb"^cluster_partitions:([1-9]\d*)", connection.call("CLUSTER", "INFO"), re.MULTILINE)
+    setting = connection.setting("partitions") or b""
+    return int(shown[1] if shown else setting if setting.isdigit() else 1)
+
+
 class Target:
     """`can_repair` says that the caller can copy a refused command's keys in another way."""
 
@@ -31,7 +38,7 @@ class Target:
             self.is_one_redis = not self.is_cluster and connection.setting("cluster-standalone") == b"yes"
             self.forwards = self.is_one_redis or (
                 "loomcache_version" in info and connection.setting("cluster-forward") != b"no")
-            self.partitions = int(connection.setting("partitions") or 1)
+            self.partitions = count_partitions(connection) if self.is_cluster else 1
             self.value_bytes_max = int(connection.setting("proto-max-bulk-len") or 512 << 20)
         self.run_id = None if self.is_cluster or self.is_one_redis else info.get("run_id")
         self.clock_ahead_s = max(int(info.get("server_time_usec", 0)) / 1e6 - time.time(), 0)
@@ -163,7 +170,10 @@ class Target:
         send(routed)
 
     def spans(self, command: Command) -> bool:
-        """Whether its keys have several leaders, or lie in several partitions as far as those are known."""
+        """Whether its keys have several leaders, or lie in several partitions as far as those are known.
+
+        The partitions are a guess once slots have moved. A wrong guess only costs time.
+        """
         if not self.is_cluster or len(command.keys) < 2:
             return False
         slots = (slot_of(name) for _, name in command.keys)
