@@ -23,10 +23,25 @@ std::vector<Setting> ClusterRows() {
       {"bootstrap-expect", When::kAtStart, "0", IntegerKind{&Settings::bootstrap_expect, 0, 1000},
        "Nodes that must see each other to form a new cluster. 0 means the number of seeds. "
        "Required with `discovery dns`."},
-      {"partitions", When::kAtStart, "16", IntegerKind{&Settings::partitions, 1, 1024},
-       "Number of Raft groups that share the keyspace. Fixed when the cluster forms."},
+      {"cluster-allow-join", When::kShared, "no", BoolKind{&Settings::cluster_allow_join},
+       "Admit nodes that ask with `cluster-join`. At the start of a single server, `yes` turns it "
+       "into a cluster for good."},
+      {"cluster-join", When::kAtStart, "", JoinValue(),
+       "Members that a new node asks for admission: `host:port,...`, with their ports for clients."},
+      {"partitions", When::kAtStart, "auto", PartitionsValue(),
+       "Number of Raft groups that share the keyspace, from 1 to 1024. With `auto` the cluster "
+       "chooses. Read when the cluster forms; `CLUSTER PARTITIONS` changes it later."},
+      {"partition-size-max", When::kShared, "1gb",
+       MemoryKind{&Settings::partition_size_max, 1 << 20, INT64_MAX},
+       "With `partitions auto`, a larger partition is split."},
       {"replication-factor", When::kAtStart, "3", IntegerKind{&Settings::replication_factor, 1, 9},
-       "Replicas of each partition. Fixed when the cluster forms."},
+       "Replicas of each partition. Read when the cluster forms; `CLUSTER REPLICATION-FACTOR` "
+       "changes it later."},
+      {"heal-after", When::kShared, "300", IntegerKind{&Settings::heal_after, 0, 31536000},
+       "Seconds after which the replicas of a dead node are rebuilt on the others. 0 means never."},
+      {"heal-with-misses", When::kShared, "no", BoolKind{&Settings::heal_with_misses},
+       "A partition that has lost its majority continues on the surviving nodes, even without its "
+       "keys."},
       {"node-zone", When::kAtStart, "", TextKind{&Settings::node_zone},
        "This node's failure zone. A partition's replicas are placed in different zones."},
       {"cluster-view", When::kAnyTime, "redis-cluster",

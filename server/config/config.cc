@@ -30,6 +30,7 @@ constexpr std::pair<std::string_view, std::string_view> kCacheDefaults[] = {
     {"active-defrag-threshold-lower", "5"},
     {"active-defrag-threshold-upper", "30"},
     {"http-tags", "yes"},
+    {"heal-with-misses", "yes"},
     {"appendonly", "no"},
     {"save", ""},
     {"rdb-save", "no"},

@@ -136,6 +136,29 @@ std::string ParseSeeds(Settings& settings, Arguments arguments) {
   return ParseEndpoints(arguments, "seed", settings.seeds);
 }
 
+std::string ParseJoin(Settings& settings, Arguments arguments) {
+  return ParseEndpoints(arguments, "member", settings.cluster_join);
+}
+
+std::string FormatJoin(const Settings& settings) { return Join(settings.cluster_join, ','); }
+
+// With `auto`, Settings::partitions is the number with which a cluster forms.
+std::string ParsePartitions(Settings& settings, Arguments arguments) {
+  constexpr int64_t kFirstPartitions = 16;
+  if (arguments.size() != 1) return "wrong number of arguments";
+  const bool is_auto = strcasecmp(arguments[0].c_str(), "auto") == 0;
+  const std::optional<int64_t> count = is_auto ? kFirstPartitions : ParseNatural(arguments[0]);
+  if (!count || *count < 1 || *count > 1024)
+    return "argument must be between 1 and 1024 inclusive, or auto";
+  settings.partitions = *count;
+  settings.partitions_auto = is_auto;
+  return {};
+}
+
+std::string FormatPartitions(const Settings& settings) {
+  return settings.partitions_auto ? "auto" : std::to_string(settings.partitions);
+}
+
 std::string ParseDnsServers(Settings& settings, Arguments arguments) {
   return ParseEndpoints(arguments, "DNS server", settings.discovery_dns_servers);
 }
@@ -279,6 +302,8 @@ SpecialKind OutputBufferLimitValue() {
   return {ParseOutputBufferLimits, FormatOutputBufferLimits, nullptr};
 }
 SpecialKind SeedsValue() { return {ParseSeeds, FormatSeeds, nullptr}; }
+SpecialKind JoinValue() { return {ParseJoin, FormatJoin, nullptr}; }
+SpecialKind PartitionsValue() { return {ParsePartitions, FormatPartitions, nullptr}; }
 SpecialKind DnsServersValue() { return {ParseDnsServers, FormatDnsServers, nullptr}; }
 SpecialKind UsersValue() {
   return {ParseUser, FormatUsers, [](Settings& settings) { settings.users.clear(); }};
