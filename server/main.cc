@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <filesystem>
+#include <functional>
 #include <iostream>
 #include <string>
 #include <vector>
@@ -18,6 +19,7 @@
 #include "server/logging/destinations.h"
 #include "server/logging/logging.h"
 #include "server/node/command_line.h"
+#include "server/node/growth.h"
 #include "server/node/live_config.h"
 #include "server/node/node.h"
 #include "server/node/start_check.h"
@@ -54,11 +56,11 @@ int Check(server::Config& config) {
   return faults.empty() ? 0 : 1;
 }
 
-int Run(server::Config config) {
+int Run(server::Config config, const server::Growth& growth) {
   int exit_code = 1;
   {
     server::Node node(std::move(config));
-    if (node.Open()) exit_code = node.Run();
+    if (node.Open(growth)) exit_code = node.Run();
   }
   server::RemovePidFile();
   return exit_code;
@@ -84,8 +86,12 @@ int main(int argc, char** argv) {
     std::fputs("--check-config: the file name is empty\n", stderr);
     return 1;
   }
-  auto config = server::Config::Load(sources);
   server::HideSecrets(argc, argv);
+  server::Growth growth;
+  server::Config::ClusterSource cluster{.recall =
+                                            std::bind_front(&server::Growth::Recall, &growth)};
+  if (!only_checks) cluster.ask = std::bind_front(&server::Growth::Prepare, &growth);
+  auto config = server::Config::Load(sources, cluster);
   if (!config) {
     std::fprintf(stderr, "%s\n", config.error().what.c_str());
     return 1;
@@ -103,7 +109,7 @@ int main(int argc, char** argv) {
   for (const std::string& warning : config->TakeWarnings()) server::logging::Warn("{}", warning);
   server::PurgeInBackground();  // Its threads would not survive Daemonize.
   const std::string logfile = config->settings().logfile;
-  const int exit_code = Run(std::move(*config));
+  const int exit_code = Run(std::move(*config), growth);
   if (exit_code != 0 && !logfile.empty()) {
     std::error_code ignored;
     std::fprintf(stderr, "loomcache failed; the reason is in %s\n",

@@ -181,6 +181,8 @@ std::string Encode(const Announcement& announcement) {
     for (const std::string& name : list) text += name + ",";
     text += '\n';
   };
+  if (!announcement.key.empty()) text += "key=" + announcement.key + "\n";
+  if (announcement.allows_join) text += "allows-join=1\n";
   names("forget", announcement.forget);
   names("drain", announcement.drain);
   names("undrain", announcement.undrain);
@@ -219,6 +221,8 @@ std::optional<Announcement> DecodeAnnouncement(std::string_view text) {
       announcement.redis_cluster_port = base::ParseNumber<uint16_t>(value).value_or(0);
     if (key == "ip") announcement.ip = value;
     if (key == "hostname") announcement.hostname = value;
+    if (key == "key") announcement.key = value;
+    if (key == "allows-join") announcement.allows_join = value == "1";
     if (key == "zone") announcement.zone = value;
     if (key == "election-timeout-ms") {
       announcement.election_timeout_ms = base::ParseNumber<uint64_t>(value).value_or(0);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "server/cluster/controller.h"
+#include "server/config/growth_mode.h"
 #include "server/logging/logging.h"
 
 namespace server {
@@ -41,9 +42,14 @@ bool ClusterBootstrap::Propose(uint64_t now_ms) {
   for (const auto& [name, entry] : nodes_.entries()) {
     if (name == self || events_.connected(entry.node.id)) present.push_back(name);
   }
-  const auto expected = static_cast<size_t>(settings_.bootstrap_expect);
-  if (present.size() < expected) return false;
-  present.resize(expected);  // The names are sorted, so this keeps the proposer.
+  if (GrowsFromOne(settings_)) {
+    if (!IsFirstNode(settings_)) return false;
+    present = {self};
+  } else {
+    const auto expected = static_cast<size_t>(settings_.bootstrap_expect);
+    if (present.size() < expected) return false;
+    present.resize(expected);  // The names are sorted, so this keeps the proposer.
+  }
   if (present.front() != self) return false;
   if (events_.may_found && !events_.may_found()) return false;
   proposal_ = Proposal{Compose(present), {self}};
@@ -99,7 +105,7 @@ void ClusterBootstrap::OnPrepare(const std::string& from, std::string_view paylo
                                  uint64_t now_ms) {
   const std::optional<Registry> registry = DecodeRegistry(payload);
   if (!registry || !registry->IsMember(nodes_.self().name)) return;
-  if (HasPromised(now_ms) && promised_to_ != from) return;
+  if (GrowsFromOne(settings_) || (HasPromised(now_ms) && promised_to_ != from)) return;
   // A proposer that was cut off may not know that a cluster has formed without it.
   if (SeesCluster()) return;
   proposal_.reset();  // This node's own proposal, if any, has expired.

@@ -2,7 +2,8 @@
 //
 // When `bootstrap-expect` nodes have reached each other and none knows a cluster, the node with the
 // smallest name proposes the first registry (kPrepare). The cluster forms once every member has
-// agreed (kPrepared). Use this class only while the node has no registry.
+// agreed (kPrepared). Without `bootstrap-expect`, only the first node proposes, and only itself.
+// Use this class only while the node has no registry.
 #pragma once
 
 #include <cstdint>

@@ -68,6 +68,7 @@ std::string OutageWatch::DescribeUnformed() const {
            " is there, and has not taken this node in yet; the leader of its control group logs "
            "why";
   }
+  if (settings_.bootstrap_expect == 0) return "no member of a cluster answers on its cluster-port";
   return "the cluster is not formed: " + std::to_string(present) + " of the " +
          std::to_string(settings_.bootstrap_expect) + " nodes of bootstrap-expect are here";
 }

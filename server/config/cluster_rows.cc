@@ -27,9 +27,10 @@ std::vector<Setting> ClusterRows() {
        "Admit nodes that ask with `cluster-join`. At the start of a single server, `yes` turns it "
        "into a cluster for good."},
       {"cluster-join", When::kAtStart, "", JoinValue(),
-       "Members that a new node asks for admission: `host:port,...`, with their ports for clients."},
+       "Members that a new node asks for admission: `host:port,...`, with their ports for "
+       "clients."},
       {"partitions", When::kAtStart, "auto", PartitionsValue(),
-       "Number of Raft groups that share the keyspace, from 1 to 1024. With `auto` the cluster "
+       "Number of Raft groups that share the keyspace, from 1 to 4096. With `auto` the cluster "
        "chooses. Read when the cluster forms; `CLUSTER PARTITIONS` changes it later."},
       {"partition-size-max", When::kShared, "1gb",
        MemoryKind{&Settings::partition_size_max, 1 << 20, INT64_MAX},

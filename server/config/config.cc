@@ -132,7 +132,8 @@ Config::Config() : origins_(AllSettings().size(), Origin::kDefault) {
   }
 }
 
-tl::expected<Config, ConfigError> Config::Load(const Sources& sources) {
+tl::expected<Config, ConfigError> Config::Load(const Sources& sources,
+                                               const ClusterSource& cluster) {
   const auto command_line = ReadCommandLine(sources.arguments);
   if (!command_line) return tl::unexpected(command_line.error());
 
@@ -164,12 +165,8 @@ tl::expected<Config, ConfigError> Config::Load(const Sources& sources) {
   if (auto applied = config.Apply(command_line->directives, Origin::kCommandLine); !applied) {
     return tl::unexpected(applied.error());
   }
-  if (const std::string fault = config.SettleView(); !fault.empty()) return Refuse(fault);
-  if (std::string fault = FillFromEnvironment(sources.environment, config.settings_);
-      !fault.empty()) {
-    return Refuse(fault);
-  }
-  if (auto settled = config.Settle(); !settled) return tl::unexpected(settled.error());
+  if (auto settled = config.SettleWith(sources, cluster); !settled)
+    return tl::unexpected(settled.error());
   std::vector<const Setting*> given;
   for (const Setting& setting : AllSettings()) {
     if (config.OriginOf(setting) != Origin::kDefault) given.push_back(&setting);
@@ -209,8 +206,70 @@ tl::expected<void, ConfigError> Config::Apply(const std::vector<Directive>& dire
   return {};
 }
 
+tl::expected<void, ConfigError> Config::SettleWith(const Sources& sources,
+                                                   const ClusterSource& cluster) {
+  const Config given = *this;
+  auto settled = Settle(sources, cluster.recall ? cluster.recall(settings_) : SettingValues());
+  if (!settled || !cluster.ask) return settled;
+  const auto of_cluster = cluster.ask(settings_);
+  if (!of_cluster) return Refuse(of_cluster.error());
+  if (of_cluster->empty()) return {};
+  *this = given;
+  if (settled = Settle(sources, *of_cluster); !settled) return settled;
+  for (const auto& [name, value] : *of_cluster) {
+    const Setting& setting = *FindSetting(name);
+    if (FormatValue(setting, settings_) == value) continue;
+    return Refuse("cannot join with '" + FormatLine(setting, settings_) + "': the cluster has '" +
+                  value + "'");
+  }
+  return {};
+}
+
+// cluster-allow-join and cluster-join make a cluster node of a server without seeds.
+std::string Config::SettleGrowth(const SettingValues& of_cluster) {
+  const auto is_given = [this](std::string_view name) {
+    return OriginOf(*FindSetting(name)) != Origin::kDefault;
+  };
+  const bool joins = !settings_.cluster_join.empty();
+  const bool has_founders = !settings_.seeds.empty() || settings_.bootstrap_expect != 0 ||
+                            settings_.discovery == DiscoveryKind::kEnv;
+  if (joins && (has_founders || settings_.discovery == DiscoveryKind::kDns))
+    return "'cluster-join' excludes 'seeds', 'discovery' and 'bootstrap-expect'";
+  const bool founds = settings_.cluster_allow_join && !has_founders;
+  if (!joins && !founds && of_cluster.empty()) return {};
+  if (is_given("cluster-enabled") && !settings_.cluster_enabled) {
+    if (joins || founds)
+      return Contradiction(joins ? "cluster-join" : "cluster-allow-join", "cluster-enabled",
+                           settings_);
+    return "'cluster-enabled no': " + settings_.dir +
+           " belongs to a node of a cluster, which cannot become a single server again";
+  }
+  settings_.cluster_enabled = true;
+  if (settings_.partitions_auto && !has_founders) settings_.partitions = 1;
+  const ClusterView given_view = settings_.cluster_view;
+  settings_.cluster_view = ClusterView::kOneRedis;
+  for (const auto& [name, value] : of_cluster) {
+    const Setting* const setting = FindSetting(name);
+    if (setting == nullptr) return "the cluster has an unknown setting '" + name + "'";
+    if (is_given(name)) continue;
+    const std::string fault = SetFromArguments(*setting, Arguments(&value, 1), settings_);
+    if (!fault.empty()) return "the cluster's '" + name + "': " + fault;
+  }
+  if (is_given("cluster-view") || is_given("cluster-standalone") || is_given("cluster-forward")) {
+    settings_.cluster_view = given_view;
+  } else {
+    ShowViewInSwitches(settings_);  // SettleView reads them.
+  }
+  return {};
+}
+
 // Fills in defaults that depend on other settings, and checks for conflicts.
-tl::expected<void, ConfigError> Config::Settle() {
+tl::expected<void, ConfigError> Config::Settle(const Sources& sources,
+                                               const SettingValues& of_cluster) {
+  std::string fault = SettleGrowth(of_cluster);
+  if (fault.empty()) fault = SettleView();
+  if (fault.empty()) fault = FillFromEnvironment(sources.environment, settings_);
+  if (!fault.empty()) return Refuse(fault);
   settings_.hz = ClampHz(settings_.hz);
   if (settings_.heartbeat_interval_ms * 2 > settings_.election_timeout_ms) {
     return Refuse(
@@ -229,7 +288,9 @@ tl::expected<void, ConfigError> Config::Settle() {
         std::filesystem::absolute(settings_.import_file, ignored).lexically_normal().string();
     OriginOf(*FindSetting("import")) = Origin::kDefault;  // Rewrite must not make it permanent.
   }
-  if (const std::string fault = FaultOfSettings(settings_); !fault.empty()) return Refuse(fault);
+  if (settings_.cluster_enabled) fault = FaultOfDiscovery(settings_, !of_cluster.empty());
+  if (fault.empty()) fault = FaultOfSettings(settings_);
+  if (!fault.empty()) return Refuse(fault);
   return {};
 }
 

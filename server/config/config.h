@@ -9,6 +9,7 @@
 //   listen(config->settings().port);
 #pragma once
 
+#include <functional>
 #include <istream>
 #include <optional>
 #include <set>
@@ -36,7 +37,20 @@ class Config {
     std::istream* standard_input = nullptr;     // Read if an argument is "-".
   };
 
-  [[nodiscard]] static tl::expected<Config, ConfigError> Load(const Sources& sources);
+  // Supplies the defaults that come from the node's cluster.
+  struct ClusterSource {
+    // Those in the data directory. It gets the settings as they were given.
+    std::function<SettingValues(const Settings&)> recall = nullptr;
+    // Those of the cluster that the node is about to join, or why it cannot start. It gets valid
+    // settings. A setting that was given must have the cluster's value.
+    std::function<tl::expected<SettingValues, std::string>(const Settings&)> ask = nullptr;
+  };
+
+  [[nodiscard]] static tl::expected<Config, ConfigError> Load(const Sources& sources,
+                                                              const ClusterSource& cluster);
+  [[nodiscard]] static tl::expected<Config, ConfigError> Load(const Sources& sources) {
+    return Load(sources, {});
+  }
 
   // The reference is valid as long as the Config. Set updates the values.
   const Settings& settings() const { return settings_; }
@@ -82,8 +96,11 @@ class Config {
 
   Config();
   tl::expected<void, ConfigError> Apply(const std::vector<Directive>& directives, Origin origin);
-  tl::expected<void, ConfigError> Settle();
-  std::string SettleView();  // Returns the error, or an empty string.
+  tl::expected<void, ConfigError> SettleWith(const Sources& sources, const ClusterSource& cluster);
+  tl::expected<void, ConfigError> Settle(const Sources& sources, const SettingValues& of_cluster);
+  // These two return the error, or an empty string.
+  std::string SettleGrowth(const SettingValues& of_cluster);
+  std::string SettleView();
   void SettleCluster();
   void UseCacheDefaults();
   void WarnOfIgnored(const std::vector<const Setting*>& settings);

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "server/config/growth_mode.h"
 #include "server/config/setting_table.h"
 
 namespace server {
@@ -15,23 +16,9 @@ namespace {
 std::string FaultOfCluster(const Settings& settings) {
   if (settings.replicaof || !settings.import_file.empty()) {
     return std::string(settings.replicaof ? "'replicaof'" : "'import'") +
-           " is for a single server: fill a cluster with loomcache-copy-from-redis";
-  }
-  if (settings.discovery == DiscoveryKind::kDns) {
-    if (settings.discovery_dns_service.empty()) {
-      return "'discovery dns' needs 'discovery-dns-service', the name of a headless service";
-    }
-    // A DNS answer cannot give the cluster's size, because it may come before all nodes exist.
-    if (settings.bootstrap_expect == 0) {
-      return "'discovery dns' needs 'bootstrap-expect', the number of nodes that found the cluster";
-    }
-  } else if (settings.seeds.empty()) {
-    return settings.discovery == DiscoveryKind::kEnv
-               ? "'discovery env' needs LOOMCACHE_SEEDS=host:port,... or "
-                 "LOOMCACHE_SEED_<n>=host:port "
-                 "in the environment, or Services loomcache-<n> with a port named bus"
-               : "a node of a cluster needs 'seeds host:port,...', the cluster ports of the "
-                 "nodes";
+           " is for a single server: " +
+           (IsFirstNode(settings) ? "remove it once the data is here, then let the server grow"
+                                  : "fill a cluster with loomcache-copy-from-redis");
   }
   if (settings.port == 0 && settings.tls_port == 0) {
     return "a node of a cluster needs a 'port' or 'tls-port' that clients can be sent to";
@@ -119,6 +106,33 @@ std::string FaultOfFileNames(const Settings& settings) {
 }
 
 }  // namespace
+
+std::string FaultOfDiscovery(const Settings& settings, bool knows_cluster) {
+  const bool grows = knows_cluster || settings.cluster_allow_join;
+  if (settings.discovery == DiscoveryKind::kDns) {
+    if (settings.discovery_dns_service.empty()) {
+      return "'discovery dns' needs 'discovery-dns-service', the name of a headless service";
+    }
+    if (settings.bootstrap_expect != 0) return {};
+    // A DNS answer cannot give the cluster's size, because it may come before all nodes exist.
+    if (!grows) {
+      return "'discovery dns' needs 'bootstrap-expect', the number of nodes that found the cluster";
+    }
+    const std::string& pod = settings.pod_name;
+    const size_t dash = pod.find_last_not_of("0123456789");
+    if (dash != std::string::npos && dash + 1 < pod.size() && pod[dash] == '-') return {};
+    return "without 'bootstrap-expect', 'discovery dns' needs the 'pod-name' of a StatefulSet's "
+           "pod, such as loomcache-0";
+  }
+  if (!settings.seeds.empty() || !settings.cluster_join.empty()) return {};
+  if (settings.discovery == DiscoveryKind::kEnv) {
+    return "'discovery env' needs LOOMCACHE_SEEDS=host:port,... or LOOMCACHE_SEED_<n>=host:port "
+           "in the environment, or Services loomcache-<n> with a port named bus";
+  }
+  if (grows && settings.bootstrap_expect == 0) return {};
+  return "a node of a cluster needs 'seeds host:port,...', the cluster ports of the nodes, or "
+         "'cluster-join' or 'cluster-allow-join yes'";
+}
 
 // HTTP features without an HTTP port would silently do nothing.
 std::string FaultOfHttp(const Settings& settings) {

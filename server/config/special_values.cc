@@ -148,8 +148,8 @@ std::string ParsePartitions(Settings& settings, Arguments arguments) {
   if (arguments.size() != 1) return "wrong number of arguments";
   const bool is_auto = strcasecmp(arguments[0].c_str(), "auto") == 0;
   const std::optional<int64_t> count = is_auto ? kFirstPartitions : ParseNatural(arguments[0]);
-  if (!count || *count < 1 || *count > 1024)
-    return "argument must be between 1 and 1024 inclusive, or auto";
+  if (!count || *count < 1 || *count > 4096)
+    return "argument must be between 1 and 4096 inclusive, or auto";
   settings.partitions = *count;
   settings.partitions_auto = is_auto;
   return {};

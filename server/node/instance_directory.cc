@@ -9,6 +9,8 @@
 #include <string_view>
 #include <system_error>
 
+#include "server/config/growth_mode.h"
+
 namespace server {
 namespace {
 
@@ -20,7 +22,9 @@ std::string NameOf(const Settings& settings) {
   if (settings.appenddirname != "appendonlydir") return settings.appenddirname;
   if (settings.appendfilename != "appendonly.aof") return settings.appendfilename;
   const std::string nodes = std::filesystem::path(settings.cluster_config_file).filename().string();
-  const bool differs = settings.cluster_enabled && !nodes.empty() && nodes != "nodes.conf";
+  // A single server that becomes a cluster must keep its directory.
+  const bool differs = settings.cluster_enabled && !GrowsFromOne(settings) && !nodes.empty() &&
+                       nodes != "nodes.conf";
   return differs ? nodes : std::string(kDefaultName);
 }
 

@@ -7,10 +7,11 @@
 #include <string_view>
 #include <utility>
 
+#include "server/call/replies.h"
 #include "server/cluster/control_access.h"
 #include "server/cluster/control_ring.h"
+#include "server/config/growth_mode.h"
 #include "server/host/host_table.h"
-#include "server/io/system_random.h"
 #include "server/logging/logging.h"
 #include "server/shard/leadership.h"
 #include "server/shard/node_relay.h"
@@ -21,16 +22,6 @@ namespace {
 
 constexpr uint64_t kCountEveryMs = 100;
 
-std::string RandomName() {
-  static constexpr char kDigits[] = "0123456789abcdef";
-  std::string name;
-  for (int i = 0; i < 5; ++i) {
-    uint64_t bits = RandomBits();
-    for (int digit = 0; digit < 8; ++digit, bits >>= 4) name += kDigits[bits & 15];
-  }
-  return name;
-}
-
 // These settings matter only when a cluster forms.
 void WarnOfIgnoredSettings(const Settings& settings, const Registry& registry) {
   const auto compare = [](const char* setting, int64_t here, size_t formed) {
@@ -38,7 +29,8 @@ void WarnOfIgnoredSettings(const Settings& settings, const Registry& registry) {
     logging::Warn("{} is {} here, but the cluster was formed with {}, and that is what counts",
                   setting, here, formed);
   };
-  compare("partitions", settings.partitions, registry.placements.size());
+  if (!settings.partitions_auto)
+    compare("partitions", settings.partitions, registry.placements.size());
   compare("replication-factor", settings.replication_factor, registry.replication_factor);
 }
 
@@ -60,6 +52,14 @@ void AddPlacement(const Registry& registry, raft::NodeId self, http::ReadyFacts&
                               [&](raft::NodeId other) { return !removed.contains(NodeOf(other)); });
     facts.short_partitions += static_cast<size_t>(kept) < wanted;
   }
+}
+
+// Whether two host names differ only in the names of their pods.
+bool AreSiblings(std::string_view one, std::string_view other) {
+  const size_t dot = one.find('.');
+  const size_t other_dot = other.find('.');
+  return dot != std::string_view::npos && other_dot != std::string_view::npos &&
+         one.substr(dot) == other.substr(other_dot);
 }
 
 bool AllGroupsLed(const Topology& topology) {
@@ -107,7 +107,7 @@ Unfit NodeLoad::UpdateFitness(uint64_t now_ms, bool stopping) {
                                   .iteration_ms = shards_.Max(&ShardStats::iteration_ms) / excuse});
 }
 
-bool Membership::Start() {
+bool Membership::Start(const Growth& growth) {
   if (!addresses_.Start(storage_.self())) return false;
   const storage::NodeMeta& meta = storage_.meta();
   std::optional<Registry> known;
@@ -117,15 +117,15 @@ bool Membership::Start() {
       logging::Error("{}: {}", storage_.path(), WhyNotARegistry(meta.cluster));
       return false;
     }
-  } else if (storage_.FindRecovered(0) != nullptr ||
-             storage_.store().Info(0).value_or(std::nullopt)) {
+  } else if (storage_.HasDataOfSingleServer()) {
     // A node stores nothing before it is a member. As partition 0, these keys would be unreachable,
     // and their log could replace entries that the cluster has committed.
-    logging::Error(
-        "{} belongs to a single server; for a node of a cluster, set dir to a new folder",
-        storage_.path());
+    logging::Error("{}", WhyNotJoinWithData(storage_.path()));
+    return false;
+  } else if (GrowsFromOne(settings_) && !growth.Save(storage_.path())) {
     return false;
   }
+  if (settings_.discovery != DiscoveryKind::kDns) key_ = growth.terms().key;
   if (!election_hold_.Start() || !replicas_.MakeKeeper()) return false;
   cluster_ = std::make_unique<Cluster>(settings_, meta.node_id, RandomName(), std::move(known),
                                        MakeEvents());
@@ -137,6 +137,8 @@ bool Membership::Start() {
   for (const auto& shard : shards_) {
     if (!shard->peers().Start(hosts, static_cast<int>(settings_.cluster_port))) return false;
   }
+  for (const discovery::Endpoint& member : growth.terms().members) addresses_.Add(member);
+  addresses_.AddSelf(growth.terms().caller);
   return true;
 }
 
@@ -149,7 +151,8 @@ void Membership::Tick(uint64_t now_ms) {
   if (!cluster_) return;
   addresses_.Tick(now_ms, cluster_->registry());
   const Unfit unfit = load_.UpdateFitness(now_ms, shutdown_.irrevocable());
-  const bool serves = formed() && documents_.known();  // See PublishTopology.
+  // Clients are sent to leaders, so a node must not be given a leadership before it lets them in.
+  const bool serves = formed() && documents_.known() && listening_;
   cluster_->SetUnfit(serves ? unfit : std::max(unfit, Unfit::kBehind));
   liveness_.Tick(now_ms);
   cluster_->Tick(now_ms, shards_[0].state().time.wall_ms);
@@ -170,8 +173,45 @@ bool Membership::idle() const {
 void Membership::OnAnnouncement(const Announcement& announcement, const std::string& from) {
   addresses_.OnAnnouncement(announcement, from);
   if (cluster_) cluster_->OnAnnouncement(announcement, shards_[0].state().time.wall_ms, from);
-  if (IsMember(announcement.node))
-    documents_.OnAnnounced(*NodeIdOf(announcement.node), announcement.documents);
+  if (!IsMember(announcement.node)) return;
+  documents_.OnAnnounced(*NodeIdOf(announcement.node), announcement.documents);
+  admissions_.OnAnnouncement(announcement);
+}
+
+void Membership::OnForeignNode(const Announcement& announcement, const std::string& host) {
+  if (announcement.cluster.empty() || announcement.cluster == storage_.meta().cluster_id) {
+    return logging::Warn("node {} at {} is refused: it has not asked with cluster-join",
+                         announcement.node, host);
+  }
+  logging::Warn("node {} at {} belongs to another cluster, {}, and is refused; who has named it?",
+                announcement.node, host, announcement.cluster);
+  if (!IsLonePod() || !AreSiblings(settings_.cluster_announce_hostname, announcement.hostname))
+    return;
+  shutdown_.Abort(announcement.hostname +
+                  " belongs to another cluster of this StatefulSet: delete this pod's volume to "
+                  "join that one, or the other pods' volumes to keep this one");
+}
+
+bool Membership::IsLonePod() const {
+  return settings_.discovery == DiscoveryKind::kDns && GrowsFromOne(settings_) &&
+         registry() != nullptr && registry()->nodes.size() == 1;
+}
+
+// A pod that founds a cluster alone must know that no other pod has one. DNS must be recent enough
+// to list this pod, and every pod that it lists must have answered.
+bool Membership::MayFound() const {
+  if (!addresses_.AllTried()) return false;
+  if (!GrowsFromOne(settings_)) return true;
+  const ClusterNode* self = topology_ ? topology_->Find(storage_.self()) : nullptr;
+  if (self == nullptr || self->host.empty()) return false;
+  const auto reached = std::ranges::count_if(topology_->nodes, &ClusterNode::connected);
+  return static_cast<size_t>(reached) >= addresses_.endpoint_count();
+}
+
+std::string Membership::Admit(const MembershipApi::Applicant& applicant) {
+  if (!IsMember(storage_.node_id()) || !documents_.known())
+    return commands::ErrorReply("TRYAGAIN This node is no member of a cluster");
+  return admissions_.Answer(applicant, key_);
 }
 
 void Membership::OnDocumentsKnown() {
@@ -194,7 +234,7 @@ http::ReadyFacts Membership::ReadyFacts() const {
     if (counts && node.connected) facts.connected.insert(node.name);
   }
   if (!registry) {
-    facts.expected_count = static_cast<size_t>(settings_.bootstrap_expect);
+    facts.expected_count = static_cast<size_t>(std::max<int64_t>(settings_.bootstrap_expect, 1));
     return facts;
   }
   for (const RegistryNode& node : registry->nodes) {
@@ -216,7 +256,8 @@ ClusterEvents Membership::MakeEvents() {
   events.adopted = [this](const Registry& registry) { Adopt(registry); };
   events.publish = [this](TopologyPtr topology) { PublishTopology(std::move(topology)); };
   events.announce = [this](const Announcement& announcement) { Announce(announcement); };
-  events.may_found = [this] { return addresses_.AllTried(); };
+  events.may_found = [this] { return MayFound(); };
+  events.key = key_;
   events.connected = [&home](raft::NodeId node) { return home.peers().connected(node); };
   events.suspected = [this](raft::NodeId node) { return liveness_.Suspects(node); };
   events.transfer = [this](uint32_t partition, raft::NodeId to) {

@@ -11,6 +11,8 @@
 #include "server/cluster/cluster.h"
 #include "server/cluster/fitness.h"
 #include "server/http/readiness.h"
+#include "server/node/admissions.h"
+#include "server/node/growth.h"
 #include "server/node/node_documents.h"
 #include "server/node/node_replicas.h"
 #include "server/node/node_storage.h"
@@ -68,13 +70,17 @@ class Membership {
         shutdown_(shutdown) {}
 
   // Opens the replicas and the cluster port. Logs the cause if it returns false.
-  bool Start();
+  bool Start(const Growth& growth);
   void Stop();
   void Tick(uint64_t now_ms);
   // The cluster is formed, led and settled, and this node has nothing new to announce.
   bool idle() const;
 
   void OnAnnouncement(const Announcement& announcement, const std::string& from);
+  // A node of another cluster, or one without the key, was refused. Each is reported once.
+  void OnForeignNode(const Announcement& announcement, const std::string& host);
+  std::string Admit(const MembershipApi::Applicant& applicant);  // Returns the reply in RESP.
+  void OnListening() { listening_ = true; }
   void OnDocumentsKnown();
   void OnDocumentsChanged();
 
@@ -85,6 +91,9 @@ class Membership {
   }
   bool IsMember(std::string_view node) const { return registry() && registry()->IsMember(node); }
   bool TriedAllSeeds() const { return addresses_.AllTried(); }
+  // Whether this is pod 0 of a cluster that never had another node. It may have founded that
+  // cluster with an empty volume, while the pods of the real one were not in DNS.
+  bool IsLonePod() const;
   std::vector<PeerStatus> PeerHealth() const { return liveness_.Describe(); }
   http::ReadyFacts ReadyFacts() const;  // Fills in only the facts about the cluster.
 
@@ -96,6 +105,7 @@ class Membership {
 
  private:
   ClusterEvents MakeEvents();
+  bool MayFound() const;
   bool Save(const Registry& registry);
   void Adopt(const Registry& registry);
   void Announce(const Announcement& announcement);
@@ -109,6 +119,9 @@ class Membership {
   OrderlyShutdown& shutdown_;
   ElectionHold election_hold_{settings_, shards_, storage_};
   PeerAddresses addresses_{settings_, shards_};
+  Admissions admissions_{settings_, shards_, addresses_};
+  std::string key_;  // See JoinTerms.
+  bool listening_ = false;
   PeerLiveness liveness_{settings_, shards_};
   NodeLoad load_{shards_};
   std::unique_ptr<Cluster> cluster_;

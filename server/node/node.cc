@@ -51,7 +51,7 @@ NodeUsers::Events Node::UserEvents() {
   return events;
 }
 
-bool Node::Open() {
+bool Node::Open(const Growth& growth) {
   sampler_.Start();
   if (!live_config_.Start()) return false;
   if (const std::string error = users_.Start(settings_); !error.empty()) {
@@ -63,7 +63,7 @@ bool Node::Open() {
   auto topology = std::make_shared<Topology>();
   topology->cluster_enabled = settings_.cluster_enabled;
   topology->self = storage_.self();
-  shards_.Create({live_config_.Snapshot(), topology, users_.all(), storage_.meta().logs},
+  shards_.Create({live_config_.Snapshot(), topology, users_.all(), storage_.logs()},
                  {*this, replica_reports_, peer_reports_});
   if (std::string error; !certificates_.Load(error)) {
     logging::Error("cannot set up TLS: {}", error);
@@ -71,14 +71,14 @@ bool Node::Open() {
   }
   if (!BindPorts()) return false;
   WritePidFile(settings_.pidfile);  // Any earlier, it could replace the file of a running server.
-  if (!storage_.OpenLogs()) return false;
+  if (!storage_.OpenLogs(growth)) return false;
   rdb_worker_ = std::make_unique<RdbWorker>(shards_[0], storage_.store(), storage_.path());
   if (!rdb_worker_->RemoveLeftovers()) return false;
   replication_ = std::make_unique<RedisReplication>(*rdb_worker_, live_config_,
                                                     std::bind_front(&Node::OnFatal, this));
   takeover_.Start(shards_.shared().counters);
   documents_.Start();
-  if (settings_.cluster_enabled) return membership_.Start();
+  if (settings_.cluster_enabled) return membership_.Start(growth);
   replicas_.OpenSingleServer();
   return true;
 }
@@ -155,6 +155,7 @@ ListenGate::Stage Node::StartStage() const {
     if (cluster->SeesCluster()) return Stage::kJoining;
     return membership_.TriedAllSeeds() ? Stage::kDone : Stage::kSearching;
   }
+  if (membership_.IsLonePod() && !membership_.TriedAllSeeds()) return Stage::kSearching;
   if (formed() && !documents_.known()) return Stage::kNoUsers;
   return loading() || (formed() && !cluster->KnowsLeaders()) ? Stage::kLoading : Stage::kDone;
 }
@@ -171,6 +172,7 @@ void Node::ListenFirst(Shard& first) {
 
 void Node::OnListening() {
   listening_ = true;
+  membership_.OnListening();
   // Tests and tools that start a server wait for these words of Redis.
   logging::Info("Ready to accept connections{} port={} tls-port={} threads={} dir={}",
                 settings_.cluster_enabled && !formed() ? ", but in no cluster yet:" : "",

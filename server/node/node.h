@@ -28,7 +28,7 @@ class Node final : ShardOwner, NodeStatus {
   ~Node() override;
 
   // Opens the data directory and binds the ports. Logs the cause if it returns false.
-  bool Open();
+  bool Open(const Growth& growth);
   int Run();  // Serves until shutdown, and returns the exit code.
 
  private:

@@ -6,6 +6,7 @@
 
 #include "raft/frame.h"
 #include "server/commands/functions.h"
+#include "server/config/growth_mode.h"
 #include "server/host/host_table.h"
 #include "server/logging/logging.h"
 #include "server/node/shared_passwords.h"
@@ -62,6 +63,9 @@ void NodeDocuments::Tick(uint64_t now_ms, const Registry* registry) {
                    ControlIndex(hosts));
   confirmations_.Tick(now_ms);
   if (registry == nullptr || !known()) return;
+  // All pods have the same configuration, which stays the source of their users.
+  if (IsFirstNode(settings_) && settings_.discovery != DiscoveryKind::kDns)
+    users_.ShareConfigured();
   users_.SharePassword(storage_.node_id(), registry->revision, events_.is_member);
   shared_settings_.Record(storage_.node_id(), *registry);
 }

@@ -7,6 +7,8 @@
 #include <utility>
 
 #include "server/cluster/lost_replicas.h"
+#include "server/cluster/registry.h"
+#include "server/config/growth_mode.h"
 #include "server/logging/logging.h"
 #include "server/node/instance_directory.h"
 #include "server/node/start_check.h"
@@ -152,16 +154,73 @@ void NodeStorage::MarkUnsyncedLost() {
   }
 }
 
-bool NodeStorage::OpenLogs() {
-  const uint32_t logs = directory_->meta().logs;
-  recovered_.resize(logs);
+bool NodeStorage::may_found() const { return IsFirstNode(settings_) && meta().cluster.empty(); }
+
+// A single server has one log. Its two groups stay in that one, however many are added.
+uint32_t NodeStorage::logs() const {
+  return may_found() ? static_cast<uint32_t>(settings_.threads) : meta().logs;
+}
+
+bool NodeStorage::HasDataOfSingleServer() const {
+  return FindRecovered(0) != nullptr || store_->Info(0).value_or(std::nullopt);
+}
+
+// Removes the files that a single server would not load, but a node of a cluster would.
+bool NodeStorage::DropIgnoredData() {
+  if (const std::string marker = path() + "/disposable"; disk_->Open(marker)) {
+    for (const storage::PartitionId partition : store_->Partitions()) {
+      if (!CheckAndLog(store_->DropPartition(partition))) return false;
+    }
+    if (!CheckAndLog(disk_->Remove(marker))) return false;
+  }
+  if (settings_.appendonly) return true;
+  // The log is from an earlier time with `appendonly yes`.
+  storage::NodeMeta changed = meta();
+  changed.made_logs.clear();
+  changed.failed_logs.clear();
+  if (!SaveMeta(changed)) return false;
+  const std::string log = directory_->WalDirectory(0);
+  return std::ranges::all_of(
+      disk_->List(log).value_or(std::vector<std::string>()),
+      [&](const std::string& name) { return CheckAndLog(disk_->Remove(log + "/" + name)); });
+}
+
+// Call it once log 0 is open. Up to there the rules of a single server apply, which refuse damage.
+bool NodeStorage::FoundCluster(const Growth& growth) {
+  storage::NodeMeta changed = meta();
+  changed.logs = logs();
+  const bool has_data = HasDataOfSingleServer();
+  // An empty pod may have lost its volume, so it looks for its cluster first.
+  if (!has_data && settings_.discovery == DiscoveryKind::kDns) return SaveMeta(changed);
+  if (!growth.Save(path()) || !SaveMeta(AsFirstNode(changed, settings_))) return false;
+  logging::Info("{} the first node of cluster {}",
+                has_data ? "this single server is now, with its data," : "this is",
+                meta().cluster_id);
+  return true;
+}
+
+// A single server loads Redis's data into a checkpoint, past its log. A follower that got the log
+// from the beginning would lack those keys. The release precedes any entry that adds a follower.
+void NodeStorage::ReleaseEntriesOfSingleServer(storage::SharedLog& log) {
+  const std::optional<Registry> registry = DecodeRegistry(meta().cluster);
+  if (!may_found() && !(registry && registry->nodes.size() == 1)) return;
+  const Recovered* recovered = FindRecovered(0);
+  const auto checkpoint = store_->Info(0).value_or(std::nullopt);
+  if (recovered == nullptr || recovered->corrupt || !checkpoint) return;
+  log.Release(0, std::min(checkpoint->snapshot.last.index, recovered->last.index));
+}
+
+bool NodeStorage::OpenLogs(const Growth& growth) {
+  if (may_found() && !DropIgnoredData()) return false;
+  recovered_.resize(logs());
   std::set<uint32_t> made;
-  for (uint32_t i = 0; i < logs; ++i) {
+  for (uint32_t i = 0; i < recovered_.size(); ++i) {
     // Without an append-only file only the control group keeps a log.
     const bool used =
         settings_.appendonly || (settings_.cluster_enabled && i == shards_.IndexOf(kControlGroup));
     if (!used) continue;
     if (!OpenLog(i)) return false;
+    if (i == 0 && may_found() && !FoundCluster(growth)) return false;
     made.insert(i);
   }
   return CheckAndLog(directory_->MarkLogsMade(made));
@@ -206,6 +265,7 @@ bool NodeStorage::OpenLog(uint32_t index) {
   for (const auto& [partition, reason] : FindLost(**log, recovered_[index], replicas)) {
     MarkLost(partition, reason);
   }
+  if (index == 0) ReleaseEntriesOfSingleServer(**log);
   std::set<uint32_t> present;
   for (const auto& [partition, recovered] : recovered_[index]) present.insert(partition);
   shards_[index].log().Open(std::move(*log), options, std::move(present));

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "server/node/growth.h"
 #include "server/shard/shard_group.h"
 #include "storage/checkpoint/checkpoint_store.h"
 #include "storage/disk/data_directory.h"
@@ -23,8 +24,12 @@ class NodeStorage {
   NodeStorage(const Settings& settings, ShardGroup& shards)
       : settings_(settings), shards_(shards) {}
 
-  bool Open();      // Locks the directory and opens the checkpoint store.
-  bool OpenLogs();  // Reads the logs and hands them to the shards, which must exist.
+  bool Open();  // Locks the directory and opens the checkpoint store.
+  // Reads the logs and hands them to the shards, which must exist. The first node of a cluster that
+  // grows becomes its member here.
+  bool OpenLogs(const Growth& growth);
+  uint32_t logs() const;               // Their number once OpenLogs has run.
+  bool HasDataOfSingleServer() const;  // Call it only while the node has no cluster.
 
   // These write node.meta.
   bool SaveMeta(const storage::NodeMeta& meta);
@@ -56,6 +61,10 @@ class NodeStorage {
   void LogOtherData(const std::string& dir) const;
   bool OpenStore();
   bool OpenLog(uint32_t index);
+  bool may_found() const;
+  bool DropIgnoredData();
+  bool FoundCluster(const Growth& growth);
+  void ReleaseEntriesOfSingleServer(storage::SharedLog& log);
   void MarkLost(uint32_t partition, const std::string& reason);
   void MarkUnsyncedLost();
 

@@ -19,6 +19,7 @@ namespace server {
 namespace {
 
 constexpr std::string_view kDefaultUserDocument = "acl/default";
+constexpr std::string_view kUsersSharedDocument = "users-shared";
 
 std::vector<std::string_view> Words(std::string_view text) {
   std::vector<std::string_view> words;
@@ -213,6 +214,27 @@ void NodeUsers::SharePassword(const std::string& node, uint64_t registry_revisio
       [this](const std::string& error) {
         sharing_ = false;
         if (!error.empty()) logging::Debug("other nodes do not know the password yet: {}", error);
+      });
+}
+
+void NodeUsers::ShareConfigured() {
+  if (!documents_ || sharing_ || documents_->Find(kUsersSharedDocument) != nullptr) return;
+  sharing_ = true;
+  events_.change_documents(
+      [this](const DocumentSet& present) -> DocumentChanges {
+        std::vector<DocumentChange> changes;
+        if (present.Find(kUsersSharedDocument) != nullptr) return changes;
+        for (const std::vector<std::string>& line : Lines(password_)) {
+          std::string name = std::string(kUserDocuments) + line[0];
+          if (present.Find(name) == nullptr) changes.push_back({std::move(name), line[1]});
+        }
+        changes.push_back({std::string(kUsersSharedDocument), "1"});
+        return changes;
+      },
+      [this](const std::string& error) {
+        sharing_ = false;
+        if (!error.empty() || Lines(password_).empty()) return;
+        logging::Info("the users belong to the cluster now: change them with ACL SETUSER or LOAD");
       });
 }
 

@@ -45,6 +45,9 @@ class NodeUsers {
   // has a document. Call it on every tick. It does nothing while its inputs stay the same.
   void SharePassword(const std::string& node, uint64_t registry_revision,
                      const IsMember& is_member);
+  // Turns the configured users into documents, once for each cluster, so that nodes that join have
+  // them. Call it on every tick of a former single server.
+  void ShareConfigured();
 
   const acl::UsersPtr& all() const { return all_; }
   void Change(const UsersApi::Edit& edit, UsersApi::Answer answer);

@@ -1,5 +1,6 @@
 #include "server/node/peer_addresses.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "discovery/dns_strategy.h"
@@ -61,7 +62,26 @@ void PeerAddresses::Discover(bool hurry) {
   }
   if (discovery_->endpoints() == endpoints_) return;
   endpoints_ = discovery_->endpoints();
-  shards_.OnAll([endpoints = endpoints_](Shard& shard) { shard.peers().SetEndpoints(endpoints); });
+  PublishEndpoints();
+}
+
+void PeerAddresses::PublishEndpoints() {
+  std::vector<discovery::Endpoint> all = endpoints_;
+  all.insert(all.end(), added_.begin(), added_.end());
+  shards_.OnAll([all](Shard& shard) { shard.peers().SetEndpoints(all); });
+}
+
+void PeerAddresses::Add(const discovery::Endpoint& endpoint) {
+  if (added_.size() > kRegistryNodesMax || std::ranges::find(added_, endpoint) != added_.end())
+    return;
+  added_.push_back(endpoint);
+  PublishEndpoints();
+}
+
+void PeerAddresses::AddSelf(const std::string& host) {
+  const bool has_seeds = settings_.discovery == DiscoveryKind::kDns || !settings_.seeds.empty();
+  if (has_seeds || host.empty() || !settings_.cluster_announce_ip.empty()) return;
+  Add({host, static_cast<uint16_t>(settings_.cluster_port)});
 }
 
 bool PeerAddresses::AllTried() const {
@@ -82,7 +102,8 @@ void PeerAddresses::AddStableNames(const Registry& registry) {
   for (const RegistryNode& node : registry.nodes) {
     if (node.state == RegistryNode::State::kRemoved || heard_.contains(node.id())) continue;
     const auto endpoint = discovery::ParseEndpoint(node.stable_name);
-    if (endpoint) Set(node.id(), *endpoint);
+    if (!endpoint) continue;
+    node.id() == self_ ? AddSelf(endpoint->host) : Set(node.id(), *endpoint);
   }
 }
 

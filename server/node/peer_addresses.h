@@ -26,6 +26,12 @@ class PeerAddresses {
   void Stop() { discovery_.reset(); }  // Discovery uses the home shard's resolver.
   void Tick(uint64_t now_ms, const std::optional<Registry>& registry);
 
+  // These add to discovery's endpoints. A node learns its own address by reaching itself, which
+  // happens through the seeds if it has any.
+  void Add(const discovery::Endpoint& endpoint);
+  void AddSelf(const std::string& host);
+  size_t endpoint_count() const { return endpoints_.size(); }
+
   void OnAnnouncement(const Announcement& announcement, const std::string& from);
   // Members without an address get the stable name with which they joined, if they have one.
   void AddStableNames(const Registry& registry);
@@ -41,6 +47,7 @@ class PeerAddresses {
   };
 
   void Discover(bool hurry);
+  void PublishEndpoints();
   void Set(raft::NodeId node, const discovery::Endpoint& endpoint);
   void Publish(raft::NodeId node, const std::optional<discovery::Endpoint>& endpoint);
 
@@ -48,7 +55,8 @@ class PeerAddresses {
   ShardGroup& shards_;
   raft::NodeId self_ = raft::kNobody;
   std::unique_ptr<discovery::Strategy> discovery_;
-  std::vector<discovery::Endpoint> endpoints_;  // As last published.
+  std::vector<discovery::Endpoint> endpoints_;  // Discovery's, as last published.
+  std::vector<discovery::Endpoint> added_;
   std::map<raft::NodeId, Heard> heard_;
   uint64_t now_ms_ = 0;
 };

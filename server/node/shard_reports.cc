@@ -43,8 +43,7 @@ void PeerReports::OnForeignNode(const Announcement& announcement, const std::str
         !foreign_nodes_.insert(announcement.node).second) {
       return;
     }
-    logging::Warn("node {} at {} belongs to another cluster, {}, and is refused; who has named it?",
-                  announcement.node, host, announcement.cluster);
+    membership_.OnForeignNode(announcement, host);
   });
 }
 

@@ -151,6 +151,10 @@ void ShardServices::Drain(std::string name, Done answer) {
   });
 }
 
+void ShardServices::Admit(Applicant applicant, Done answer) {
+  home_.Call([this, applicant] { return node_.membership.Admit(applicant); }, std::move(answer));
+}
+
 void ShardServices::Undrain(std::string name, Done answer) {
   home_.Call([this, name] { return node_.membership.cluster()->Undrain(name).value_or(""); },
              std::move(answer));

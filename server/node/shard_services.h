@@ -150,6 +150,7 @@ class ShardServices final : ConfigApi, ReportsApi, PersistenceApi, MembershipApi
   void Shutdown(bool save, Done done) override;
   void Forget(std::string name, Done answer) override;
   void GiveUp(std::vector<std::string> names, std::function<void(GivenUp)> answer) override;
+  void Admit(Applicant applicant, Done answer) override;
   void Drain(std::string name, Done answer) override;
   void Undrain(std::string name, Done answer) override;
   RegistryStatus registry_status() const override;

@@ -44,8 +44,9 @@ std::string WhyNoUnixSocket(const Settings& settings) {
   return std::strerror(errno);
 }
 
-// Makes file names relative to `dir`. A real start creates `dir` and changes into it instead.
-void ResolveFileNames(Settings& settings) {
+}  // namespace
+
+Settings WithFileNamesResolved(Settings settings) {
   for (std::string* name :
        {&settings.logfile, &settings.unixsocket, &settings.aclfile, &settings.tls_cert_file,
         &settings.tls_key_file, &settings.tls_client_cert_file, &settings.tls_client_key_file,
@@ -55,9 +56,8 @@ void ResolveFileNames(Settings& settings) {
     std::error_code ignored;
     *name = std::filesystem::exists(settings.dir, ignored) ? joined : joined.lexically_normal();
   }
+  return settings;
 }
-
-}  // namespace
 
 bool KeepsData(const Settings& settings) {
   return settings.cluster_enabled || settings.appendonly || !settings.save.empty();
@@ -78,7 +78,7 @@ std::string ApplyRenames(const Settings& settings, CommandNames& names) {
 }
 
 std::vector<std::string> CheckStart(Settings settings) {
-  ResolveFileNames(settings);
+  settings = WithFileNamesResolved(std::move(settings));
   std::vector<std::string> faults;
   const auto note = [&faults](const std::string& subject, const std::string& fault) {
     if (!fault.empty()) faults.push_back(subject + fault);

@@ -9,6 +9,9 @@
 
 namespace server {
 
+// Makes file names relative to `dir`, for use before a start has created it and changed into it.
+Settings WithFileNamesResolved(Settings settings);
+
 // Whether the server must be able to write to `dir`.
 bool KeepsData(const Settings& settings);
 // As in Redis, a server without persistence needs no writable directory.

@@ -9,6 +9,14 @@ namespace {
 constexpr raft::FrameHeader kAnnouncementHeader{.kind =
                                                     static_cast<uint8_t>(PeerFrame::kAnnouncement)};
 
+// Takes the same time wherever the texts differ.
+bool IsSameSecret(std::string_view own, std::string_view other) {
+  if (own.size() != other.size()) return false;
+  int difference = 0;
+  for (size_t i = 0; i < own.size(); ++i) difference |= own[i] ^ other[i];
+  return difference == 0;
+}
+
 }  // namespace
 
 LocalIdentity::LocalIdentity() { raft::AppendFrame(kAnnouncementHeader, "", frame_); }
@@ -29,6 +37,10 @@ void LocalIdentity::SetAnnouncement(const Announcement& announcement) {
 
 bool LocalIdentity::Accepts(const Announcement& announcement, const std::string& host,
                             PeerObserver& observer) const {
+  if (!announcement_.key.empty() && !IsSameSecret(announcement_.key, announcement.key)) {
+    observer.OnForeignNode(announcement, host);
+    return false;
+  }
   if (!CanSpeakWith(announcement)) {
     logging::Warn("node {} is refused: it speaks peer protocols {} to {}, this node {} to {}",
                   announcement.node, announcement.protocol_min, announcement.protocol,

@@ -323,7 +323,7 @@ Status DataDirectory::Load(const Options& options) {
 
 Status DataDirectory::Save(const NodeMeta& meta) {
   assert(meta.node_id == meta_.node_id);
-  assert(meta.logs == meta_.logs);
+  assert(meta.logs == meta_.logs || (meta.logs > meta_.logs && meta_.replicas.empty()));
   const std::string text = EncodeNodeMeta(meta);
   Status status = Write(text);
   if (!status && status.error().code == Code::kNoSpace) {

@@ -75,6 +75,13 @@ class MembershipApi {
   virtual ~MembershipApi() = default;
   // Removes the node once its replicas have moved. `done` does not wait for that.
   virtual void Forget(std::string name, Done done) = 0;
+  // A new node at `caller` has reached this one at `local_host`, and asks to join. `done` gets the
+  // reply in RESP.
+  struct Applicant {
+    std::string caller;
+    std::string local_host;
+  };
+  virtual void Admit(Applicant applicant, std::function<void(std::string reply)> done) = 0;
   // Removes nodes that are gone for good. `done` waits until they are no members.
   struct GivenUp {
     std::string error;

@@ -187,6 +187,15 @@ void ClusterHelp(SessionCall& call) {
   if (RequireCluster(call)) Help(call);
 }
 
+void ClusterAdmit(SessionCall& call) {
+  if (!RequireCluster(call)) return;
+  const ClientOrigin& origin = call.session.origin;
+  if (origin.unix_socket) return call.reply.Error("ERR A node must ask over TCP");
+  call.node.membership.Admit(
+      {.caller = ClientOrigin::HostOf(origin.address), .local_host = origin.LocalHost()},
+      call.session.Defer());
+}
+
 // Replies once the node holds no replica. It stays a member until CLUSTER FORGET removes it.
 void ClusterDrain(SessionCall& call) {
   if (!RequireCluster(call)) return;

@@ -24,6 +24,7 @@ void SubmitToSlot(SessionCall& call, uint16_t slot, std::span<const std::string_
                   std::function<void(std::string reply)> answer);
 void FlushSlot(Call& call);
 
+void ClusterAdmit(SessionCall& call);
 void ClusterCountFailureReports(SessionCall& call);
 void ClusterCountKeysInSlot(SessionCall& call);
 void ClusterDrain(SessionCall& call);
@@ -56,6 +57,9 @@ inline constexpr Command kClusterSubcommands[] = {
     {"cluster|addslotsrange", -4,
      kAdmin | kStale | kNoAsyncLoading, {}, nullptr, ClusterPlacementIsOurs,
      "cluster", "7.0.0", "Refused: the cluster places slots itself"},
+    {"cluster|admit", 2,
+     kAdmin | kStale | kNoMulti | kNeedsLoop | kAllowOneRedis, {}, nullptr, ClusterAdmit,
+     "cluster", "", "Tells a node with cluster-join what it needs to join"},
     {"cluster|bumpepoch", 2, kAdmin | kStale | kNoAsyncLoading, {}, nullptr, ClusterPlacementIsOurs,
      "cluster", "3.0.0", "Refused: Raft terms replace epochs"},
     {"cluster|count-failure-reports", 3,

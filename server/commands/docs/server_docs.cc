@@ -102,6 +102,7 @@ constexpr CommandDoc kServerDocs[] = {
     {.name = "cluster|addslots", .arguments = "slot:integer..."},
     {.name = "cluster|addslotsrange",
      .arguments = "start-slot_end-slot(start-slot:integer end-slot:integer)..."},
+    {.name = "cluster|admit", .complexity = "O(nodes)"},
     {.name = "cluster|bumpepoch", .tips = "nondeterministic_output"},
     {.name = "cluster|count-failure-reports", .complexity = "O(nodes)", .arguments = "node-id",
      .tips = "nondeterministic_output"},

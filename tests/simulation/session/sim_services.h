@@ -87,6 +87,7 @@ class SimServices final : public server::MaintenanceApi,
   void GiveUp(std::vector<std::string>, std::function<void(GivenUp)> done) override {
     Refuse([done](const std::string& error) { done({.error = error, .loss = {}}); });
   }
+  void Admit(Applicant, Done done) override { done("-ERR no node may join\r\n"); }
   void Drain(std::string, Done done) override { Refuse(done); }
   void Undrain(std::string, Done done) override { Refuse(done); }
 

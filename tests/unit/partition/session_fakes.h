@@ -230,6 +230,7 @@ class FakeNode final : ConfigApi,
   void GiveUp(std::vector<std::string>, std::function<void(GivenUp)> done) override {
     done({.error = "This server is in no cluster", .loss = {}});
   }
+  void Admit(Applicant, Done done) override { done("-ERR no node may join\r\n"); }
   void Drain(std::string, Done done) override { done("This server is in no cluster"); }
   void Undrain(std::string, Done done) override { done("This server is in no cluster"); }
   RegistryStatus registry_status() const override { return {}; }
