@@ -153,6 +153,7 @@ class ShardServices final : ConfigApi, ReportsApi, PersistenceApi, MembershipApi
   void Admit(Applicant applicant, Done answer) override;
   void Drain(std::string name, Done answer) override;
   void Undrain(std::string name, Done answer) override;
+  void Resize(const ResizeRequest& request, Done answer) override;
   RegistryStatus registry_status() const override;
   std::vector<LinkStatus> PeerLinks() const override;
   void PeerHealth(std::function<void(std::vector<PeerStatus>)> answer) override;

@@ -90,6 +90,7 @@ class SimServices final : public server::MaintenanceApi,
   void Admit(Applicant, Done done) override { done("-ERR no node may join\r\n"); }
   void Drain(std::string, Done done) override { Refuse(done); }
   void Undrain(std::string, Done done) override { Refuse(done); }
+  void Resize(const server::ResizeRequest&, Done done) override { Refuse(done); }
 
   server::RegistryStatus registry_status() const override { return {}; }
   std::vector<server::LinkStatus> PeerLinks() const override { return {}; }
