@@ -70,8 +70,11 @@ Registry ClusterBootstrap::Compose(const std::vector<std::string>& names) const 
     if (name != nodes_.self().name) features = features & entry.announced.features;
     nodes.push_back({name, StableNameOf(node), node.zone, RegistryNode::State::kActive, node.id});
   }
-  return FirstRegistry(cluster_id_, std::move(nodes), static_cast<uint32_t>(settings_.partitions),
-                       static_cast<uint32_t>(settings_.replication_factor), features);
+  Registry registry =
+      FirstRegistry(cluster_id_, std::move(nodes), static_cast<uint32_t>(settings_.partitions),
+                    static_cast<uint32_t>(settings_.replication_factor), features);
+  if (settings_.partitions_auto) MakeAutomatic(registry);
+  return registry;
 }
 
 void ClusterBootstrap::SendProposal(uint64_t now_ms) {

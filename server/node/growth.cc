@@ -118,6 +118,11 @@ storage::NodeMeta AsFirstNode(storage::NodeMeta meta, const Settings& settings) 
   Registry registry =
       FirstRegistry(RandomName(), {node}, 1, static_cast<uint32_t>(settings.replication_factor),
                     WantedFeatures(settings.forwards(), 1));
+  if (settings.partitions_auto) {
+    MakeAutomatic(registry);
+  } else {
+    registry.sizing.partitions = static_cast<uint32_t>(settings.partitions);
+  }
   meta.cluster_id = registry.cluster_id;
   meta.cluster = Encode(registry);
   meta.replicas = {{.partition = 0, .founders = {self}},

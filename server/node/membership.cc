@@ -24,6 +24,7 @@ constexpr uint64_t kCountEveryMs = 100;
 
 // These settings matter only when a cluster forms.
 void WarnOfIgnoredSettings(const Settings& settings, const Registry& registry) {
+  if (registry.sizing.serial != 0 || GrowsFromOne(settings)) return;
   const auto compare = [](const char* setting, int64_t here, size_t formed) {
     if (here == static_cast<int64_t>(formed)) return;
     logging::Warn("{} is {} here, but the cluster was formed with {}, and that is what counts",
