@@ -225,7 +225,8 @@ def settings(m):
     if given.get("cluster-enabled") == "yes":
         if given.get("discovery-dns-service") != m.stateful_set["spec"]["serviceName"]:
             yield "discovery-dns-service is not the StatefulSet's Service"
-        if given.get("bootstrap-expect") != str(replicas):
+        grows = given.get("bootstrap-expect") == "0" and given.get("cluster-allow-join") == "yes"
+        if not grows and given.get("bootstrap-expect") != str(replicas):
             yield f"bootstrap-expect is not the number of replicas, {replicas}"
         if not {"POD_NAME", "POD_NAMESPACE"} <= set(m.environment()):
             yield "pods do not know their names"

@@ -16,7 +16,7 @@ import rules
 import schema
 
 FOLDERS = {name: os.path.join(image.ROOT, "k8s", "overlays", name)
-           for name in ("single", "ha", "dev", "replicated", "cache")}
+           for name in ("single", "growing", "ha", "dev", "replicated", "cache")}
 for FOLDER in ("everything", "prefixed", "replicated-tls"):
     FOLDERS[FOLDER] = os.path.join(os.path.dirname(os.path.abspath(__file__)), FOLDER)
 
