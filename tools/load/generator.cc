@@ -66,6 +66,7 @@ class Generator {
   Report Run() {
     if (options_.cluster) owners_ = FindSlotOwners(options_.nodes);
     if (!Connect()) return Failed("cannot connect");
+    if (options_.until_eof && !WatchInput()) return Failed("standard input is no pipe");
     report_.latencies_us.reserve(1 << 20);
     start_ = steady_clock::now();
     for (auto& connection : connections_) FeedIfDue(*connection);
@@ -103,7 +104,15 @@ class Generator {
     return true;
   }
 
+  // The only event without a connection is the end of the input.
+  bool WatchInput() const {
+    epoll_event event = {.events = EPOLLHUP | EPOLLONESHOT, .data = {.ptr = nullptr}};
+    return epoll_ctl(epoll_, EPOLL_CTL_ADD, STDIN_FILENO, &event) == 0;
+  }
+
+  // Requests that were due before the input ended are still sent, so that a last stall counts.
   bool Exhausted() const {
+    if (options_.until_eof) return input_ended_ && DueAt(*input_ended_) >= *input_ended_;
     if (options_.requests > 0) return sent_ >= options_.requests;
     return Since(start_) >= options_.seconds;
   }
@@ -170,6 +179,10 @@ class Generator {
     const timespec wait = WaitLimit();
     const int count = epoll_pwait2(epoll_, events, 64, &wait, nullptr);
     for (int i = 0; i < count; ++i) {
+      if (events[i].data.ptr == nullptr) {
+        input_ended_ = steady_clock::now();
+        continue;
+      }
       auto& connection = *static_cast<Connection*>(events[i].data.ptr);
       if ((events[i].events & EPOLLOUT) != 0) Flush(connection);
       if ((events[i].events & ~static_cast<uint32_t>(EPOLLOUT)) != 0 && !Receive(connection)) {
@@ -237,6 +250,7 @@ class Generator {
   uint64_t sent_ = 0;
   uint32_t under_way_ = 0;
   steady_clock::time_point start_;
+  std::optional<steady_clock::time_point> input_ended_;
   Report report_;
 };
 

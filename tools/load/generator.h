@@ -17,8 +17,9 @@ struct GeneratorOptions {
   bool cluster = false;            // Keys go to the nodes that CLUSTER SLOTS names.
   uint32_t connections = 50;
   uint32_t pipeline = 1;
-  uint64_t requests = 0;  // Ends after so many,
-  double seconds = 0;     // or after so long, whichever is given.
+  uint64_t requests = 0;   // Ends after so many,
+  double seconds = 0;      // or after so long,
+  bool until_eof = false;  // or when its standard input, a pipe, closes.
   double rate = 0;  // Requests per second at fixed times (open loop), or 0: as fast as answered.
   WorkloadOptions workload;
 };

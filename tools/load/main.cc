@@ -2,7 +2,8 @@
 // WAIT), keys over a whole cluster, requests at fixed times. Prints one line of JSON.
 //
 //   bench_client --nodes host:port,... [--cluster 1] [--connections 50] [--pipeline 1]
-//                [--requests N | --seconds S] [--rate R] [--operation set|get|incr] [--keys N]
+//                [--requests N | --seconds S | --until-eof 1] [--rate R]
+//                [--operation set|get|incr] [--keys N]
 //                [--key-bytes 16] [--value-bytes 32] [--sequential 1] [--follow-up "WAIT 1 0"]
 //                [--follow-up-apart 1] [--operation transfer|transfer-script [--partitions N]]
 //                [--commands "MULTI; SET __key__ __value__; INCR count:__key__; EXEC"]
@@ -46,6 +47,8 @@ bool Parse(int argc, char** argv, load::GeneratorOptions& options) {
       options.requests = number;
     } else if (name == "--seconds") {
       options.seconds = std::strtod(value, nullptr);
+    } else if (name == "--until-eof") {
+      options.until_eof = number != 0;
     } else if (name == "--rate") {
       options.rate = std::strtod(value, nullptr);
     } else if (name == "--operation") {
@@ -75,7 +78,7 @@ bool Parse(int argc, char** argv, load::GeneratorOptions& options) {
   }
   return !options.nodes.empty() && options.pipeline > 0 && options.workload.keys > 0 &&
          options.workload.partitions > 0 && load::Workload(options.workload).replies() > 0 &&
-         (options.requests > 0 || options.seconds > 0);
+         (options.requests > 0 || options.seconds > 0 || options.until_eof);
 }
 
 }  // namespace
