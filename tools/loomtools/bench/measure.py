@@ -6,10 +6,14 @@ import os
 import re
 import statistics
 import subprocess
+import sys
 import time
+from collections.abc import Iterator
 from typing import Any
 
 from ..server import ROOT, Fleet, Server
+
+Options = dict[str, Any]  # Of bench_client.
 
 
 class Sample(dict):
@@ -68,15 +72,33 @@ def parse_benchmark(output):
     return Sample(rps=float(throughput.group(1)), p50=p50, p99=p99, p999=p999)
 
 
-def bench_client(fleet_nodes, preset="release", tolerated=(), **options):
-    """Raises an error if a reply was one, unless the first such reply starts with one of `tolerated`."""
-    command = [os.path.join(ROOT, "build", preset, "tools", "bench_client"), "--nodes", fleet_nodes]
+def _client_command(nodes: str, options: Options, preset: str = "release") -> list[str]:
+    command = [os.path.join(ROOT, "build", preset, "tools", "bench_client"), "--nodes", nodes]
     for name, value in options.items():
         command += ["--" + name.replace("_", "-"), str(value)]
+    return command
+
+
+def bench_client(fleet_nodes, preset="release", tolerated=(), **options):
+    """Raises an error if a reply was one, unless the first such reply starts with one of `tolerated`."""
+    command = _client_command(fleet_nodes, options, preset)
     result = json.loads(subprocess.run(command, check=True, capture_output=True, text=True).stdout)
     if result["errors"] and not result["first_error"].startswith(tolerated):
         raise RuntimeError(f"bench_client: {result['errors']} errors: {result['first_error']}")
     return Sample({name: result[name] for name in ("operations", "rps", "p50", "p99", "p999", "max")})
+
+
+@contextlib.contextmanager
+def probe(nodes: str, **options: Any) -> Iterator[Sample]:
+    """Runs bench_client during the block, and then fills the sample. It counts errors, and prints the first."""
+    sample = Sample()
+    with subprocess.Popen(_client_command(nodes, options | {"until_eof": 1}), stdin=subprocess.PIPE,
+                          stdout=subprocess.PIPE) as client:
+        time.sleep(0.05)  # It must have connected before the block begins.
+        yield sample
+        sample.update(json.loads(client.communicate()[0]))
+    if error := sample.pop("first_error"):
+        print(f"bench_client: {error}", file=sys.stderr)
 
 
 def for_seconds(fleet: Fleet, nodes: str, seconds: float, **options: Any) -> Sample:
