@@ -17,7 +17,7 @@ function(loom_test name timeout)
                                           SKIP_REGULAR_EXPRESSION "\nOK \\(skipped=[0-9]+\\)\n")
   # These mostly wait, so tools/test overlaps them with each other and with the fuzzers' build. The rest run alone.
   set(overlapping unit interop fuzz upgrade "differential.(copying|as_)" "integration.(helpers|http|repair|scripts|without_log)"
-      "replicated.(databases|failover|leases|one_server|order|partitions|sentinel|settings|spanning|statistics|streams|views)")
+      "replicated.(databases|failover|leases|one_server|order|partitions|resizing|sentinel|settings|spanning|statistics|streams|views)")
   list(JOIN overlapping | overlapping)
   if(NOT name MATCHES "^(${overlapping})")
     set_tests_properties(${name} PROPERTIES PROCESSORS 3)
@@ -65,8 +65,8 @@ if(NOT LOOM_SANITIZE)  # A sanitizer's own memory would count.
   loom_test(nightly.memory 7200 ${memory_check})
 endif()
 
-foreach(area busy databases eviction failover leases one_server order partitions sentinel settings spanning
-        spanning_scripts statistics streams views)
+foreach(area busy databases eviction failover leases one_server order partitions resizing sentinel settings
+        spanning spanning_scripts statistics streams views)
   loom_test(replicated.${area} 300 ${python} tests/replicated/test_${area}.py ${server})
 endforeach()
 loom_test(nightly.busy 3600 ${python} tests/replicated/test_busy.py ${server} --full)

@@ -13,14 +13,15 @@ namespace server {
 namespace {
 
 // A call, little-endian:
-//   flags u8 (1 transaction, 2 stale, 4 user, 8 origin, 16 may span, 32 client,
-//   64 pipeline, 128 slot epoch) | RESP version u8 | with 4: user's name | with 8: origin | with
-//   32: client u64 | with 128: slot epoch u32 | steps u32 | each step origin: term u64 | client u64
-//   | waited_ms u64 | touches u8 | tracks u8 | no_loop u8 step: kind u8 | 0, a reply: length u32,
-//   bytes | 1, a command: database u8, count u32 of arguments, each: length u32, bytes | 2, a
-//   watched key: database u8, key, reply | 3, a script for the node: count u8 of sources, each:
-//   length u32, bytes | 4, replicas that hold the log: its index in digits, with a length u32.
-//   Nodes that do not know a kind answer kUnknownCallError.
+//   flags u8 (1 transaction, 2 stale, 4 user, 8 origin, 16 may span, 32 client, 64 pipeline,
+//   128 slot epoch) | RESP version u8 | with 4: user's name | with 8: origin |
+//   with 32: client u64 | with 128: slot epoch u32 | steps u32 | each step
+//   origin: term u64 | client u64 | waited_ms u64 | touches u8 | tracks u8 | no_loop u8
+//   step: kind u8 | 0, a reply: length u32, bytes | 1, a command: database u8, count u32 of
+//   arguments, each: length u32, bytes | 2, a watched key: database u8, key, reply |
+//   3, a script for the node: count u8 of sources, each: length u32, bytes |
+//   4, replicas that hold the log: its index in digits, with a length u32. Nodes that do not know
+//   a kind answer kUnknownCallError.
 constexpr uint8_t kTransactionFlag = 1;
 constexpr uint8_t kStaleFlag = 2;
 constexpr uint8_t kUserFlag = 4;

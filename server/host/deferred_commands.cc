@@ -67,7 +67,7 @@ void DeferredCommands::Submit(Deferred command) {
     return command.answer(Outcome::Of(Outcome::Status::kNoLeader));
   }
   waiting_bytes_ += command.capped_bytes();
-  command.deadline_ms = partition_.slow_ms() + static_cast<uint64_t>(election_wait_ms_);
+  command.deadline_ms = partition_.state().slow_ms() + static_cast<uint64_t>(election_wait_ms_);
   waiting_.push_back(std::move(command));
 }
 
@@ -94,7 +94,7 @@ void DeferredCommands::Run(Deferred command, bool has_waited) {
   if (command.command == &commands::kSlotChunk) return RunChunk(std::move(command));
   if (command.caller.slot_epoch != slot_epoch() && DependsOnSlots(*command.command))
     return command.answer(Outcome::Misrouted());
-  if (!has_waited && lock_queue_.Delay(command, partition_.slow_ms())) return;
+  if (!has_waited && lock_queue_.Delay(command, partition_.state().slow_ms())) return;
   // DEBUG OBJECT in a transaction nests this call. Blocked clients are served after the
   // transaction.
   const bool is_nested = std::exchange(running_, true);
@@ -124,7 +124,7 @@ void DeferredCommands::RunStep(Deferred command, bool has_waited) {
   if (locks && command.caller.slot_epoch != slot_epoch())
     return command.answer(Outcome::Misrouted());
   const bool may_wait = kind == Kind::kLock && !has_waited;
-  if (may_wait && lock_queue_.Delay(command, *request, partition_.slow_ms())) return;
+  if (may_wait && lock_queue_.Delay(command, *request, partition_.state().slow_ms())) return;
   if (kind == Kind::kLockAndPrepare && !lock_queue_.IsFreeFor(*request))
     return command.answer(Outcome::Replied(EncodeStepReply({StepReply::Status::kAborted})));
 
@@ -157,7 +157,7 @@ void DeferredCommands::RequeueLockWaiters() {
   std::vector<Deferred> waiters = lock_queue_.TakeAll();
   for (Deferred& command : waiters) {
     waiting_bytes_ += command.capped_bytes();
-    command.deadline_ms = partition_.slow_ms() + static_cast<uint64_t>(election_wait_ms_);
+    command.deadline_ms = partition_.state().slow_ms() + static_cast<uint64_t>(election_wait_ms_);
   }
   waiting_.insert(waiting_.begin(), std::move_iterator(waiters.begin()),
                   std::move_iterator(waiters.end()));
@@ -193,7 +193,7 @@ void DeferredCommands::RefuseRemoteWaiting() {
 }
 
 void DeferredCommands::ExpireWaiting() {
-  while (!waiting_.empty() && waiting_.front().deadline_ms <= partition_.slow_ms()) {
+  while (!waiting_.empty() && waiting_.front().deadline_ms <= partition_.state().slow_ms()) {
     waiting_bytes_ -= waiting_.front().capped_bytes();
     const auto answer = std::move(waiting_.front().answer);
     waiting_.pop_front();
@@ -206,7 +206,7 @@ void DeferredCommands::Tick(uint64_t monotonic_ms) {
   ExpireWaiting();
   for (const Overdue& overdue : participant_.Tick())
     status_.owner().OnOverdue(status_.host(), overdue);
-  lock_queue_.Tick(partition_.slow_ms());
+  lock_queue_.Tick(partition_.state().slow_ms());
   blocked_.Tick(monotonic_ms);
 }
 

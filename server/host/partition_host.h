@@ -75,7 +75,6 @@ class PartitionHost final : private PartitionOwner {
   const SlotKeeper& slots() const { return slots_; }
   GatedReplies& replies() { return replies_; }
   CheckpointLoader& loader() { return loader_; }
-  const CheckpointLoader& loader() const { return loader_; }
 
   storage::PartitionId id() const { return partition_.id(); }
   raft::NodeId replica_id() const { return partition_.options().raft.id; }

@@ -11,7 +11,8 @@ SlotCopier::SlotCopier(Partition& partition, discovery::SlotSet slots, const Opt
 }
 
 void SlotCopier::OnChange(int database, const storage::HashedKey& key) {
-  if (!slots_.ContainsKey(key.key)) return;
+  broken_ = broken_ || changed_.size() > options_.changed_keys_max;
+  if (broken_ || !slots_.ContainsKey(key.key)) return;
   Key changed(key.key, database);
   if (followed_.contains(changed)) return;
   StopFollowing(key.key);  // MOVE changes the name in two databases.
@@ -40,7 +41,7 @@ void SlotCopier::OnEffect(int database, std::span<const std::string_view> effect
   if (row->Has(kInternal)) StopFollowing(effect[1]);
   std::vector<std::string_view> keys;
   (void)ForEachKey(*row, effect, [&keys](std::string_view key) { keys.push_back(key); });
-  if (keys.size() != 1) {
+  if (keys.size() != 1 || effect_bytes_ > options_.effect_bytes_max) {
     for (const std::string_view key : keys) StopFollowing(key);
   } else if (followed_.contains(Key(keys[0], database))) {
     Add({.kind = KeyChange::Kind::kEffect,
@@ -53,10 +54,12 @@ void SlotCopier::OnEffect(int database, std::span<const std::string_view> effect
 
 void SlotCopier::Add(KeyChange change) {
   ready_bytes_ += change.bytes();
+  if (change.kind == KeyChange::Kind::kEffect) effect_bytes_ += change.bytes();
   ready_.push_back(std::move(change));
 }
 
 void SlotCopier::Copy(int database, const storage::Item& item) {
+  databases_.insert(database);
   KeyChange change{.kind = KeyChange::Kind::kPiece,
                    .database = database,
                    .key = std::string(item.key()),
@@ -102,6 +105,7 @@ std::vector<KeyChange> SlotCopier::Next(bool walks) {
   for (size_t bytes = 0; !ready_.empty() && bytes < 2 * bytes_max; ready_.pop_front()) {
     bytes += ready_.front().bytes();
     ready_bytes_ -= ready_.front().bytes();
+    if (ready_.front().kind == KeyChange::Kind::kEffect) effect_bytes_ -= ready_.front().bytes();
     changes.push_back(std::move(ready_.front()));
   }
   return changes;

@@ -23,6 +23,9 @@ class SlotCopier final : private ChangeListener {
   struct Options {
     size_t slice_bytes = 128 << 10;  // Bounds the time for which other commands wait.
     size_t large_bytes = 16 << 10;
+    // These bound what collects while the target is slow or silent.
+    size_t effect_bytes_max = 16 << 20;  // Beyond it, a large value is copied again.
+    size_t changed_keys_max = 250'000;   // Beyond it, the sequence is broken.
   };
 
   // The partition must lead, and have no other copier.
@@ -35,15 +38,16 @@ class SlotCopier final : private ChangeListener {
 
   bool has_walked() const { return walk_.done(); }
   size_t backlog() const { return changed_.size() + ready_.size(); }
-  // A database was cleared or swapped, so the sequence cannot continue.
-  bool broken() const { return broken_; }
+  // The sequence cannot continue: copied keys were cleared, databases were swapped, or too many
+  // keys have changed.
+  bool broken() const { return broken_ || partition_.keyspace().swaps() != swaps_; }
 
  private:
   using Key = std::pair<std::string, int>;  // With its database.
 
   // ChangeListener
   void OnChange(int database, const storage::HashedKey& key) override;
-  void OnClear(int /*database*/) override { broken_ = true; }
+  void OnClear(int database) override { broken_ = broken_ || databases_.contains(database); }
   void OnSealed(std::string_view payload) override;
 
   void OnEffect(int database, std::span<const std::string_view> effect, int64_t now_ms);
@@ -54,11 +58,14 @@ class SlotCopier final : private ChangeListener {
   Partition& partition_;
   const discovery::SlotSet slots_;
   const Options options_;
+  const uint64_t swaps_ = partition_.keyspace().swaps();
   KeyWalk walk_;
+  std::set<int> databases_;  // Those of the keys that were copied.
   std::set<Key> changed_;
   std::set<Key> followed_;  // Their effects are passed on.
   std::deque<KeyChange> ready_;
   size_t ready_bytes_ = 0;
+  size_t effect_bytes_ = 0;  // A part of those.
   bool broken_ = false;
 };
 

@@ -56,6 +56,7 @@ void SlotKeeper::Send(const discovery::SlotMove& move) {
 }
 
 void SlotKeeper::DropSender() {
+  if (sender_->failed()) env_.status.Report("starts its move of slots again");
   targets_attempt_ = sender_->replaces();
   sender_->Unlock();
   sender_.reset();

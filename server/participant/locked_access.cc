@@ -204,8 +204,9 @@ StepReply ReadLocked(Partition& partition, const LockHolder& holder, const LockR
   const Call::Environment environment{};
   std::string unused;
   resp::Writer nowhere(unused, 2);
-  Call call({}, nowhere, environment,
-            {.keyspace = partition.keyspace(), .now_ms = partition.wall_ms(), .database = 0});
+  Call call(
+      {}, nowhere, environment,
+      {.keyspace = partition.keyspace(), .now_ms = partition.state().wall_ms(), .database = 0});
   Copier copier(call, reply, request);
   for (const int database : request.listed) copier.AddNames(database);
   for (const WantedCopy& wanted : request.copies) {

@@ -72,7 +72,7 @@ StepReply Participant::Lock(const StepRequest& request, const PartitionCall& cal
     reply.error = MakeRoom(wanted.claim.keys.size());
   LockHolder* holder = Grant(request, call);
   if (holder == nullptr) return AbortedStep();
-  holder->due_ms = partition_.slow_ms() + holder->lease_ms;
+  holder->due_ms = partition_.state().slow_ms() + holder->lease_ms;
   reply.ticket = holder->ticket;
   for (const WatchToken& watch : wanted.watches) {
     if (!partition_.watches().IsUnchanged(watch.database, watch.key, watch.token))
@@ -104,7 +104,7 @@ LockHolder* Participant::Grant(const StepRequest& request, const PartitionCall& 
   return &locks_.Add({.id = request.id,
                       .rank = request.rank,
                       .claim = claim,
-                      .locked_ms = partition_.wall_ms(),
+                      .locked_ms = partition_.state().wall_ms(),
                       .since_ms = partition_.monotonic_ms(),
                       .lease_ms = request.lease_ms,
                       .watches = request.lock.watches,
@@ -133,7 +133,7 @@ StepReply Participant::Prepare(StepRequest request) {
   if (holder == nullptr) return AbortedStep();
   holder->decider = request.decider;
   holder->decider_epoch = request.decider_epoch;
-  holder->due_ms = partition_.slow_ms() + holder->lease_ms;
+  holder->due_ms = partition_.state().slow_ms() + holder->lease_ms;
   LedgerRecord record{.decider = request.decider,
                       .decider_epoch = request.decider_epoch,
                       .locked_ms = holder->locked_ms,
@@ -215,7 +215,7 @@ void Participant::KeepOutcome(const TransactionId& id, std::vector<uint32_t> pre
   for (const std::string& each : reply.replies) bytes += each.size();
   if (bytes <= kKeptReplyBytesMax) record.replies = reply.replies;
   ledger_.Put(id, record);
-  outcomes_[id] = partition_.slow_ms() + kOutcomeKeptMs;
+  outcomes_[id] = partition_.state().slow_ms() + kOutcomeKeptMs;
 }
 
 // The reply waits for a new entry. That proves, without a lease, that the ledger is current.
@@ -234,7 +234,7 @@ void Participant::OnRoleChanged() {
   const uint64_t now_ms = partition_.monotonic_ms();
   ledger_.ForEach([&](const TransactionId& id, LedgerRecord record) {
     if (record.kind == LedgerRecord::Kind::kCommitted) {
-      outcomes_[id] = partition_.slow_ms() + kOutcomeKeptMs;
+      outcomes_[id] = partition_.state().slow_ms() + kOutcomeKeptMs;
       return;
     }
     locks_.Add({.id = id,
@@ -243,14 +243,14 @@ void Participant::OnRoleChanged() {
                 .decider_epoch = record.decider_epoch,
                 .locked_ms = record.locked_ms,
                 .since_ms = now_ms,
-                .due_ms = partition_.slow_ms(),
+                .due_ms = partition_.state().slow_ms(),
                 .work = std::move(record.work)},
                term);
   });
 }
 
 std::vector<Overdue> Participant::Tick() {
-  const uint64_t now_ms = partition_.slow_ms();
+  const uint64_t now_ms = partition_.state().slow_ms();
   std::vector<Overdue> overdue;
   for (auto next = locks_.holders().begin(); next != locks_.holders().end();) {
     LockHolder& holder = next++->second;

@@ -76,9 +76,7 @@ class Partition final : private storage::ChangeObserver {
   bool CanPropose() const { return state_.CanPropose(); }
   raft::NodeId leader() const { return state_.leader(); }
   raft::Term term() const { return state_.term(); }
-  int64_t wall_ms() const { return state_.wall_ms(); }
   uint64_t monotonic_ms() const { return state_.monotonic_ms(); }
-  uint64_t slow_ms() const { return state_.slow_ms(); }
 
   CommandServices& services() { return execution_.services(); }
   OpenEntry& entry() { return entry_; }

@@ -38,6 +38,7 @@ void ReplicaDispatch::OnOpened(PartitionHost& host) {
     shard_.maintenance().OnCheckpointEnded(ended, result);
   };
   if (!HasSlots(host)) return;
+  stored_moves_[host.id()] = host.state().map().EpochOf(host.id());
   Partition& partition = host.partition();
   partition.execution().set_tap(*shard_.command_stats().observations().keys);
   partition.notifier().set_tracked_keys(&shard_.tracking().keys());
@@ -47,9 +48,24 @@ void ReplicaDispatch::OnOpened(PartitionHost& host) {
 
 // Checkpoints and digests begin only in iterations that flush their partition.
 void ReplicaDispatch::OnFlushed(PartitionHost& host) {
+  StoreMovedKeys(host);
   if (host.checkpoints().running() || host.verifier().digesting())
     shard_.maintenance().StartPacing();
   if (HasLargeBacklog(host.state())) shard_.peers().ReportBusy();
+}
+
+// Keys that have moved may be old, so they must not wait for the next sync or save point. Their
+// source would delete its copies even after a restart.
+void ReplicaDispatch::StoreMovedKeys(PartitionHost& host) {
+  const SlotRecord& record = host.state().slot_record();
+  const discovery::SlotEpoch move = record.complete ? record.arriving : record.epoch;
+  if (move == 0 || move <= stored_moves_[host.id()]) return;
+  if (host.logged()) {
+    shard_.log().writer().SyncNow([] {});
+  } else if (!loop_.settings().save.empty()) {
+    if (record.complete || host.checkpoints().running() || !host.checkpoints().Start()) return;
+  }
+  stored_moves_[host.id()] = move;
 }
 
 void ReplicaDispatch::OnClosing(PartitionHost& host) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -65,10 +66,12 @@ class ReplicaDispatch final : public Replicas::Owner {
 
  private:
   void FailReplies(const GateError& error);
+  void StoreMovedKeys(PartitionHost& host);
 
   Shard& shard_;
   ShardLoop& loop_;
   ReplicaEvents& node_;
+  std::map<uint32_t, discovery::SlotEpoch> stored_moves_;  // The last one of each partition.
 };
 
 }  // namespace server

@@ -34,7 +34,7 @@ fuzz_library(rdb storage/rdb/*.cc)
 fuzz_library(wal storage/wal/shared_log*.cc storage/wal/partition_log.cc storage/wal/tail_mark.cc storage/disk/tolerant_file.cc
              storage/disk/failpoints_off.cc server/partition/batch.cc tests/simulation/simulated_disk*.cc)
 fuzz_library(peer raft/codec.cc raft/frame.cc raft/core/configuration.cc discovery/static_seeds.cc
-             discovery/partition_map.cc discovery/slot_set.cc
+             discovery/partition_map.cc discovery/slot_set.cc server/cluster/registry_slots.cc
              server/commands/cluster/topology.cc server/cluster/announcement.cc server/cluster/registry.cc
              server/peer/heartbeat_rows.cc server/peer/send_queue.cc server/replica/snapshot_rows.cc
              server/call/features.cc)

@@ -119,6 +119,7 @@ void SaveDocuments() {
       {.name = name, .stable_name = "node-0.loom:17001", .zone = "a b", .seat = node}};
   registry.control.replicas = {node};
   registry.placements = {registry.control, {.since = 2, .replicas = {node + 1}, .past = {node}}};
+  registry.map = discovery::PartitionMap(2);
   Require(server::DecodeAnnouncement(Encode(announcement)) == announcement);
   Require(server::DecodeRegistry(Encode(registry)) == registry);
   SavePeer("registry", Frame(PeerFrame::kRegistry, Encode(registry)));

@@ -87,6 +87,38 @@ TEST_CASE("slot copier: the target ends with the source's keys, whatever is writ
   CHECK(effects > 0);
 }
 
+TEST_CASE("slot copier: only a flush of copied keys or a swap breaks the sequence") {
+  HostFixture source;
+  source.Lead();
+  source.Submit({"flushdb"});
+  SlotCopier copier(source.host->partition(), discovery::SlotSet::All(), {});
+  source.Submit({"set", "a", "1"});
+  source.Submit({"flushdb"});
+  source.Submit({"set", "a", "2"});
+  CHECK(copier.Next(/*walks=*/true).size() == 1);
+  CHECK_FALSE(copier.broken());
+  SUBCASE("flush") { source.Submit({"flushdb"}); }
+  SUBCASE("swap") { source.Submit({"swapdb", "1", "2"}); }
+  CHECK(copier.broken());
+}
+
+TEST_CASE("slot copier: changes that nobody takes need a bounded memory") {
+  HostFixture source;
+  source.Lead();
+  source.Submit({"set", "large", std::string(100, 'x')});
+  SlotCopier copier(source.host->partition(), discovery::SlotSet::All(),
+                    {.large_bytes = 50, .effect_bytes_max = 200, .changed_keys_max = 10});
+  copier.Next(/*walks=*/true);
+  for (int i = 0; i < 100; ++i) {
+    source.Submit({"append", "large", "y"});
+    source.Acknowledge();
+  }
+  CHECK(copier.backlog() < 10);
+  CHECK_FALSE(copier.broken());
+  for (int i = 0; i < 20; ++i) source.Submit({"set", std::to_string(i), "v"});
+  CHECK(copier.broken());
+}
+
 TEST_CASE("slot receiver: a repeated chunk is stored once, and a deposed source has no effect") {
   MoveTarget target;
   CHECK(target.Receive({.attempt = 5}) == ChunkResult::kStored);
