@@ -141,6 +141,7 @@ class Replica {
   // A follower's state machine has dropped its state. It is rebuilding, as after OnTruncated.
   void Unload();
   void CommitAll() { core_.CommitAll(); }  // See Core. Flush applies the remaining entries.
+  bool LeadAlone(Term term) { return !rebuilding_ && core_.LeadAlone(term); }
   // Releases entries up to `up_to` from memory, until at most `bytes_max` are left. Entries stay
   // until they are stored, committed and applied; during a rebuild they need not be applied.
   void TrimWindow(Index up_to, size_t bytes_max = 0);

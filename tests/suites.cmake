@@ -69,6 +69,11 @@ foreach(area busy databases eviction failover leases one_server order partitions
         spanning_scripts statistics streams views)
   loom_test(replicated.${area} 300 ${python} tests/replicated/test_${area}.py ${server})
 endforeach()
+set(heal tools/heal-test --preset ${preset})
+set(patient --settings --election-timeout-ms 2000 --phi-acceptable-pause-ms 1500)
+loom_test(healing.store 600 ${heal} store --heal-after 5 --apart 0 ${patient})
+loom_test(healing.cache 600 ${heal} cache --faults pause --hold 0 --settings --election-timeout-ms 1000)
+loom_test(healing.two_copies 600 ${heal} cache --copies 2 --faults kill --hold 0 --settings --election-timeout-ms 1000)
 loom_test(nightly.busy 3600 ${python} tests/replicated/test_busy.py ${server} --full)
 loom_test(replicated.redis_py 120 tools/sentinel-clients --preset ${preset} --failovers 3 redis-py)
 

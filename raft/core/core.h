@@ -145,6 +145,10 @@ class Core {
   // For quorum loss recovery, when the majority is permanently lost and this member is the chosen
   // source. Treats its whole log as committed, and stops it from campaigning.
   void CommitAll();
+  // Makes this member the leader and only voter, in `term`, which must be newer. That is safe only
+  // if every quorum includes this member, and no other member does the same. Returns false while a
+  // leader may hold a lease on it.
+  bool LeadAlone(Term term);
   // A replica that is rebuilding its state does not campaign.
   void SetMayLead(bool may_lead) { may_lead_ = may_lead; }
   // Releases committed entries up to `up_to`, until the window is within `bytes_max`.

@@ -109,6 +109,17 @@ void Core::Campaign(bool forced) {
   RequestVotes();
 }
 
+bool Core::LeadAlone(Term term) {
+  assert(term > term_);
+  if (role_ != Role::kLeader && LeaderMayBeAlive()) return false;
+  BecomeFollower(term);
+  voted_for_ = options_.id;
+  role_ = Role::kCandidate;
+  BecomeLeader();
+  AppendConfiguration({{options_.id}, {}, {}});
+  return true;
+}
+
 // Asks the voters that have not answered, and repeats periodically. Requests can be lost, and a
 // voter ignores them until the old leader's lease ends.
 void Core::RequestVotes() {

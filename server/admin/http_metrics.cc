@@ -343,6 +343,10 @@ std::string HttpServer::MetricsText(const Reports& reports) {
             static_cast<double>(registry.lost_replicas));
   out.Gauge("unsettled_groups", "Groups whose members are not known to be those that are wanted.",
             static_cast<double>(registry.unsettled_groups));
+  out.Gauge("partitions_under_replicated", "Partitions with fewer replicas than wanted.",
+            registry.healing.under_replicated);
+  out.Gauge("partitions_at_risk", "Partitions that the death of one more node could stop.",
+            registry.healing.at_risk);
   Links(reports, topology, out);
   WriteCluster(out);
   return out.text();

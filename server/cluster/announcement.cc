@@ -241,6 +241,7 @@ std::string Encode(const Announcement& announcement) {
   names("give-up", announcement.give_up);
   if (!announcement.wants.empty()) text += "wants=" + announcement.wants.Names() + "\n";
   if (announcement.absent) names("absent", *announcement.absent);
+  text += Encode(announcement.healing);
   text += "replicas=" + std::to_string(announcement.replicas) +
           "\nprotocol-min=" + std::to_string(announcement.protocol_min) +
           "\nsentinel-port=" + std::to_string(announcement.sentinel_port) +
@@ -294,6 +295,7 @@ std::optional<Announcement> DecodeAnnouncement(std::string_view text) {
     if (key == "give-up") DecodeNames(value, announcement.give_up);
     if (key == "wants") announcement.wants = FeaturesNamed(value);
     if (key == "absent") DecodeNames(value, announcement.absent.emplace());
+    ReadLine(key, value, announcement.healing);
     if (key == "replicas") announcement.replicas = base::ParseNumber<uint64_t>(value).value_or(0);
     if (key == "protocol-min")
       announcement.protocol_min = base::ParseNumber<int>(value).value_or(0);

@@ -11,7 +11,7 @@
 //   lost=<partition>:<generation>:<last term>:<last index>,...
 //   stranded=<partition>:<generation>:<last term>:<last index>:<voter>+...:<outgoing voter>+...,...
 //   forget=<name>,...  drain=<name>,...  undrain=<name>,...  knows=<name>@<host>:<bus port>,...
-//   give-up=<name>,...  absent=<name>,...  wants=<feature>,...
+//   give-up=<name>,...  absent=<name>,...  wants=<feature>,...  the lines of Encode(HealingReport)
 //   threads=<count>  room=<bytes>  measures=<partition>:<epoch>:<state>:<bytes>:<load>,...
 //   moved=<epoch>,...  resize=<kind>:<value>:<serial>
 #pragma once
@@ -24,6 +24,7 @@
 
 #include "discovery/endpoint.h"
 #include "server/call/features.h"
+#include "server/cluster/healing_state.h"
 #include "server/cluster/measures.h"
 #include "server/cluster/memory_shares.h"
 #include "server/commands/cluster/resize_request.h"
@@ -106,6 +107,7 @@ struct Announcement {
   FeatureSet wants;  // Those of kFeaturesOnDemand that its clients have tried to use.
   // The members that it has not reached for kGoneAfterMs, sorted. Version 0.1.0 does not say.
   std::optional<std::vector<std::string>> absent;
+  HealingReport healing;
   uint64_t replicas = 0;   // The number of replicas on its disk, including lost ones.
   uint64_t documents = 0;  // The newest documents revision that it has seen.
   // The peers that it reaches, sent only while it has no cluster. Discovery may give each node a

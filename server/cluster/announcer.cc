@@ -26,6 +26,7 @@ void Announcer::Announce(const std::optional<Registry>& registry) {
   announcement_.give_up = requests_.Names(OperatorRequests::Kind::kGiveUp);
   announcement_.wants = requests_.wanted();
   announcement_.absent = nodes_.AbsentMembers();
+  announcement_.healing = nodes_.healing_report();
   announcement_.resize = requests_.resize();
   announcement_.moved = slots_.decided();
   announcement_.measures = slots_.measures();

@@ -22,6 +22,7 @@ Cluster::Cluster(const Settings& settings, const std::string& name, std::string 
       facts_(settings, nodes_, leaders_, requests_, outages_, slots_, events_),
       bootstrap_(settings, std::move(new_cluster_id), nodes_, events_),
       control_(nodes_.self().id, sync_, facts_, events_),
+      healer_(settings, sync_.registry(), nodes_, facts_, events_),
       balancer_(settings, nodes_, leaders_, events_),
       announcer_(settings, nodes_, leaders_, requests_, slots_, events_) {
   if (settings.databases > storage::kLowDatabases) WantFeature(Feature::kDatabases);
@@ -47,6 +48,8 @@ void Cluster::OnAnnouncement(const Announcement& announcement, int64_t wall_ms,
 }
 
 bool Cluster::CompleteMoves(const Announcement& announcement) {
+  // The source may restart without a fenced node, and then keeps its slots.
+  if (registry()->healing.fenced.contains(*NodeIdOf(announcement.node))) return false;
   bool changed = false;
   for (const discovery::SlotEpoch epoch : announcement.moved)
     changed = slots_.OnDecided(epoch) || changed;
@@ -71,6 +74,8 @@ void Cluster::OnReached(const Announcement& announcement, const std::string& hos
 
 void Cluster::OnFrame(const std::string& from, PeerFrame kind, std::string_view payload) {
   if (kind == PeerFrame::kRegistry) return sync_.OnCommitted(payload);
+  if (kind == PeerFrame::kLease && formed() && registry()->IsMember(from))
+    healer_.lease().OnFrame(*NodeIdOf(from), payload);
   if (formed()) return;
   if (kind == PeerFrame::kPrepare) bootstrap_.OnPrepare(from, payload, now_ms_);
   if (kind == PeerFrame::kPrepared) FormIfAgreed(bootstrap_.OnPrepared(from, payload, now_ms_));
@@ -99,9 +104,10 @@ void Cluster::OnOwnSettled(uint32_t partition, raft::Term term, uint64_t revisio
   if (leaders_.OnOwnSettled({partition, term, revision})) announce_soon_ = true;
 }
 
-void Cluster::Tick(uint64_t monotonic_ms, int64_t /*wall_ms*/) {
+void Cluster::Tick(uint64_t monotonic_ms, int64_t wall_ms) {
   now_ms_ = monotonic_ms;
   if (nodes_.PollConnections(now_ms_)) topology_changed_ = true;
+  if (formed() && healer_.Tick(now_ms_, wall_ms)) announce_soon_ = true;
   if (now_ms_ - last_round_ms_ >= kAnnounceEveryMs) RunRound();
   if (std::exchange(announce_soon_, false)) announcer_.Announce(registry());
   if (formed()) balancer_.Tick(*registry(), now_ms_);
@@ -117,6 +123,7 @@ void Cluster::RunRound() {
   outages_.Tick(now_ms_);
   if (!formed()) return;
   requests_.DropFinished(*registry(), now_ms_);
+  if (healer_.WantsFeature()) WantFeature(Feature::kHealing);
   for (const std::string& name : requests_.Names(RequestKind::kGiveUp)) {
     const ClusterNode* node = nodes_.Find(*NodeIdOf(name));
     if (node != nullptr && node->connected) requests_.Cancel(RequestKind::kGiveUp, name);
@@ -155,6 +162,7 @@ void Cluster::OnRegistryChanged() {
   // A new group must not open under the map of the retired group that had its id.
   if (map_changed) PublishTopology();
   events_.adopted(adopted);
+  healer_.lease().OnRegistryChanged();
 }
 
 void Cluster::WarnOfIdleNodes() {
@@ -244,7 +252,7 @@ Cluster::Drained Cluster::IsDrained(std::string_view name) const {
   const RegistryNode* node = registry()->Find(name);
   if (requests_.Contains(RequestKind::kUndrain, name) || node == nullptr)
     return Drained::kCancelled;
-  if (node->state == RegistryNode::State::kActive) {
+  if (node->state == RegistryNode::State::kActive || node->state == RegistryNode::State::kDead) {
     return requests_.Contains(RequestKind::kDrain, name) ? Drained::kNotYet : Drained::kCancelled;
   }
   // A node that was forgotten during the drain is leaving or removed, and is emptied as well.

@@ -15,6 +15,7 @@
 #include "server/cluster/cluster_events.h"
 #include "server/cluster/control_loop.h"
 #include "server/cluster/fact_collector.h"
+#include "server/cluster/healer.h"
 #include "server/cluster/leader_balancer.h"
 #include "server/cluster/leader_table.h"
 #include "server/cluster/node_table.h"
@@ -45,7 +46,7 @@ class Cluster {
                       const std::string& from = "");
   // An outbound connection has reached the peer at `host`.
   void OnReached(const Announcement& announcement, const std::string& host, int64_t wall_ms);
-  // Handles kPrepare, kPrepared and kRegistry.
+  // Handles kPrepare, kPrepared, kRegistry and kLease.
   void OnFrame(const std::string& from, PeerFrame kind, std::string_view payload);
   // A local replica reports the leader of a partition or of kControlGroup, by replica or node id.
   void OnLeader(uint32_t partition, raft::NodeId leader, raft::Term term);
@@ -79,6 +80,7 @@ class Cluster {
   enum class Drained { kYes, kNotYet, kCancelled };
   Drained IsDrained(std::string_view name) const;
   RebalanceProgress Progress() const;
+  Healer& healer() { return healer_; }
   // Returns the reason if the request is refused. Once `resizing` is false again, `resized` says
   // whether the registry has it.
   std::optional<std::string> Resize(const ResizeRequest& request);
@@ -127,6 +129,7 @@ class Cluster {
   mutable FactCollector facts_;  // Queries refresh its cache.
   ClusterBootstrap bootstrap_;
   ControlLoop control_;
+  Healer healer_;
   LeaderBalancer balancer_;
   Announcer announcer_;
   mutable ResizeProgress slot_progress_;

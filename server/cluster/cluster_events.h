@@ -30,6 +30,10 @@ struct ClusterEvents {
   std::function<bool()> may_found = nullptr;
   std::function<void(uint32_t partition, raft::NodeId replica)> transfer;
   std::function<uint64_t()> documents = nullptr;  // Optional. Documents::revision.
+  // Optional. No partition here may serve from this monotonic time on; see NodeLease.
+  std::function<void(uint64_t until_ms)> lease = nullptr;
+  std::function<bool()> busy = nullptr;      // Optional. BusyMarks::busy.
+  std::function<NodeRoom()> room = nullptr;  // Optional.
 
   // These forward to ReplicaKeeper.
   std::function<std::vector<LostReplica>()> lost;

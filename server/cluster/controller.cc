@@ -140,7 +140,10 @@ raft::NodeId LeastUseful(const Round& round, const GroupPlacement& placement) {
 
 void MoveControl(Round& round) {
   const std::vector<discovery::RingNode> ring = RingOf(round.next());
-  const uint32_t wanted = ControlVoters(ring.size());
+  // Dead nodes must not shrink the group to one voter, whose disk would then be irreplaceable.
+  const auto dead = std::ranges::count(round.next().nodes, State::kDead, &RegistryNode::state);
+  const size_t with_dead = std::min<size_t>(ring.size() + static_cast<size_t>(dead), 3);
+  const uint32_t wanted = ControlVoters(std::max(ring.size(), with_dead));
   GroupPlacement& placement = round.next().control;
   raft::NodeId out = raft::kNobody;
   for (const raft::NodeId replica : placement.replicas) {

@@ -35,7 +35,8 @@ struct NodeFacts {
   std::vector<LostReplica> lost;
   std::vector<StrandedReplica> stranded;
   std::optional<std::vector<std::string>> absent = {};  // See Announcement.
-  uint32_t threads = 0;                                 // See NodeMeasures.
+  HealingReport healing = {};
+  uint32_t threads = 0;  // See NodeMeasures.
   uint64_t room = kUnlimitedRoom;
   bool operator==(const NodeFacts&) const = default;
 };
@@ -51,6 +52,7 @@ struct ControlFacts {
   std::set<std::string> drain;
   std::set<std::string> undrain;
   std::set<std::string> give_up;
+  HealingPolicy healing;
   FeatureSet wanted;  // See Announcement::wants.
   // The most partitions that may change members at once, for balance or for a leaving node. Repairs
   // are exempt.

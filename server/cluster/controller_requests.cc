@@ -57,7 +57,7 @@ std::optional<std::string> WhyNotForget(const Registry& registry, const ControlF
   if (node->state != State::kRemoved) {
     if (auto why = WhyReplicasCannotMove(registry, facts, node->id())) return why;
   }
-  if (node->state != State::kActive && node->state != State::kDraining) {
+  if (node->state == State::kLeaving || node->state == State::kRemoved) {
     return "The node is leaving or has left";
   }
   return WhyNotWithout(registry, facts, name);
@@ -71,7 +71,8 @@ std::optional<std::string> WhyNotDrain(const Registry& registry, const ControlFa
     return "Nodes can be drained once all members run a version that knows it";
   }
   if (node->state == State::kDraining) return "The node is being drained";
-  if (node->state != State::kActive) return "The node is leaving or has left";
+  if (node->state != State::kActive && node->state != State::kDead)
+    return "The node is leaving or has left";
   if (auto why = WhyNotWithout(registry, facts, name)) return why;
 
   const auto target = discovery::Place(RingOf(registry, node->id()),

@@ -40,6 +40,7 @@ const FactCollector::Collected& FactCollector::Collect(const Registry& registry,
   const NodeIds removed = registry.RemovedNodes();
   ControlFacts facts;
   facts.moves_max = sources_.moves_max;
+  facts.healing = nodes_.healing_policy();
   for (const auto& [name, entry] : nodes_.entries()) {
     // A removed node that returns describes groups that have continued without it.
     if (!removed.contains(entry.node.id)) facts.nodes.push_back(FactsOf(entry, registry, now_ms));
@@ -74,6 +75,7 @@ NodeFacts FactCollector::FactsOf(const NodeTable::Entry& entry, const Registry& 
           .lost = own ? sources_.lost : announced.lost,
           .stranded = own ? sources_.stranded : announced.stranded,
           .absent = own ? nodes_.AbsentMembers() : announced.absent,
+          .healing = own ? nodes_.healing_report() : announced.healing,
           .threads = measures.threads,
           .room = measures.room};
 }
@@ -127,18 +129,20 @@ void FactCollector::AddSlots(ControlFacts& facts, const Registry& registry) cons
 void FactCollector::AddLeaders(ControlFacts& facts, const Registry& registry,
                                const NodeIds& removed, uint64_t now_ms) {
   std::map<uint32_t, Leadership> newest;
-  const auto merge = [&](const std::vector<Leadership>& leads, uint64_t revision) {
+  const auto merge = [&](raft::NodeId node, const std::vector<Leadership>& leads,
+                         uint64_t revision) {
     for (const Leadership& lead : leads) {
       if (!registry.IsKnownAt(lead.partition, revision)) continue;
+      if (registry.healing.Overrules(node, lead.partition, lead.term)) continue;
       Leadership& known = newest[lead.partition];
       if (lead.term >= known.term) known = lead;
     }
   };
   for (const auto& [name, entry] : nodes_.entries()) {
     if (entry.node.connected && !removed.contains(entry.node.id))
-      merge(entry.announced.leads, entry.announced.registry);
+      merge(entry.node.id, entry.announced.leads, entry.announced.registry);
   }
-  merge(leaders_.OwnLeaderships(), registry.revision);
+  merge(nodes_.self().id, leaders_.OwnLeaderships(), registry.revision);
   for (const auto& [partition, lead] : newest) facts.settled[partition] = lead.settled;
 
   for (const auto& [partition, since_ms] : outages_.leaderless_since_ms()) {

@@ -46,16 +46,27 @@ NodeTable::Entry& NodeTable::FindOrAdd(const std::string& name) {
     entry.node.name = name;
     entry.node.id = *NodeIdOf(name);
     entry.disconnected_since_ms = now_ms_;
+    by_id_.try_emplace(entry.node.id, &entry.node);
     ++version_;
   }
   return entry;
 }
 
 const ClusterNode* NodeTable::Find(raft::NodeId id) const {
-  for (const auto& [name, entry] : entries_) {
-    if (entry.node.id == id) return &entry.node;
-  }
-  return nullptr;
+  const auto found = by_id_.find(id);
+  return found == by_id_.end() ? nullptr : found->second;
+}
+
+void NodeTable::Reindex() {
+  by_id_.clear();
+  for (const auto& [name, entry] : entries_) by_id_.try_emplace(entry.node.id, &entry.node);
+}
+
+void NodeTable::SetHealing(HealingReport report, HealingPolicy policy) {
+  if (report == healing_report_ && policy == healing_policy_) return;
+  healing_report_ = std::move(report);
+  healing_policy_ = std::move(policy);
+  ++version_;
 }
 
 std::vector<std::string> NodeTable::AbsentMembers() const {
@@ -120,6 +131,7 @@ void NodeTable::OnRegistryChanged() {
   std::erase_if(entries_, [this](const auto& named) {
     return named.first != self_.name && Rejects(named.second.announced);
   });
+  Reindex();
   for (auto& [name, entry] : entries_) {
     const bool outdated = entry.announced.registry < registry_->revision;
     entry.outdated_since_ms = outdated ? std::max<uint64_t>(now_ms_, 1) : 0;
@@ -177,17 +189,20 @@ bool NodeTable::PollConnections(uint64_t now_ms) {
 
 void NodeTable::DropAbsentNonMembers() {
   if (!registry_) return;
-  version_ += std::erase_if(entries_, [this](const auto& named) {
+  const size_t dropped = std::erase_if(entries_, [this](const auto& named) {
     const auto& [name, entry] = named;
     return !entry.node.connected && registry_->Find(std::string_view(name)) == nullptr &&
            now_ms_ - entry.disconnected_since_ms >= kNonMemberKeptMs;
   });
+  version_ += dropped;
+  if (dropped != 0) Reindex();
 }
 
 std::vector<raft::NodeId> NodeTable::TakeOutdated(uint64_t delay_ms) {
   std::vector<raft::NodeId> outdated;
   for (auto& [name, entry] : entries_) {
-    if (entry.announced.node.empty() || entry.outdated_since_ms == 0) continue;
+    if (entry.announced.node.empty() || entry.outdated_since_ms == 0 || !entry.node.connected)
+      continue;
     if (registry_->Find(std::string_view(name)) == nullptr) continue;
     if (now_ms_ - entry.outdated_since_ms < delay_ms) continue;
     uint64_t& sent_ms = entry.registry_sent_ms;

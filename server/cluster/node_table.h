@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <unordered_map>
 #include <vector>
 
 #include "server/cluster/cluster_events.h"
@@ -33,6 +34,10 @@ class NodeTable {
   const ClusterNode* Find(raft::NodeId id) const;  // Null if the node is unknown.
   // The names of the members that have been disconnected for kGoneAfterMs, sorted.
   std::vector<std::string> AbsentMembers() const;
+  // This node's own; see Healer.
+  const HealingReport& healing_report() const { return healing_report_; }
+  const HealingPolicy& healing_policy() const { return healing_policy_; }
+  void SetHealing(HealingReport report, HealingPolicy policy);
   // Increases whenever a node or its announcement changes. Callers use it to cache results.
   uint64_t version() const { return version_; }
 
@@ -55,6 +60,7 @@ class NodeTable {
 
  private:
   Entry& FindOrAdd(const std::string& name);
+  void Reindex();
   bool Rejects(const Announcement& announcement) const;
 
   const std::optional<Registry>& registry_;
@@ -62,7 +68,10 @@ class NodeTable {
   uint64_t now_ms_ = 0;
   uint64_t version_ = 1;
   std::map<std::string, Entry> entries_;
+  std::unordered_map<raft::NodeId, const ClusterNode*> by_id_;
   ClusterNode& self_;  // Refers into entries_.
+  HealingReport healing_report_;
+  HealingPolicy healing_policy_;
 };
 
 // See RegistryNode::stable_name.

@@ -11,7 +11,8 @@ constexpr size_t kRequestsPerKindMax = 16;
 
 bool StillApplies(OperatorRequests::Kind kind, RegistryNode::State state) {
   if (kind == OperatorRequests::Kind::kGiveUp) return state != RegistryNode::State::kRemoved;
-  if (state == RegistryNode::State::kActive) return kind != OperatorRequests::Kind::kUndrain;
+  if (state == RegistryNode::State::kActive || state == RegistryNode::State::kDead)
+    return kind != OperatorRequests::Kind::kUndrain;
   return state == RegistryNode::State::kDraining && kind != OperatorRequests::Kind::kDrain;
 }
 

@@ -37,6 +37,8 @@ bool OutageWatch::HasLeader(uint32_t partition) const {
 void OutageWatch::FindLeaderless(uint64_t now_ms) {
   const uint64_t version = nodes_.version() + leaders_.version();
   if (std::exchange(version_, version) == version) return;
+  std::erase_if(leaderless_since_ms_,
+                [this](const auto& each) { return each.first >= leaders_.partitions().size(); });
   for (uint32_t id = 0; id < leaders_.partitions().size(); ++id) {
     if (HasLeader(id)) {
       leaderless_since_ms_.erase(id);

@@ -34,6 +34,7 @@ enum class PeerFrame : uint8_t {
   kCounts = 21,       // See remote_counts.cc. It needs call format 3, like the next.
   kLogSync = 22,      // See sync_requests.cc.
   kAccessHints = 23,  // See access_hints.cc. It needs call format 3.
+  kLease = 24,        // See node_lease.cc. It needs Feature::kHealing.
 };
 
 }  // namespace server

@@ -76,6 +76,7 @@ std::optional<raft::NodeId> ParseId(std::string_view text) {
 std::string_view NameOf(RegistryNode::State state) {
   switch (state) {
     case RegistryNode::State::kActive:
+    case RegistryNode::State::kDead:
       return "active";
     case RegistryNode::State::kDraining:
       return "draining";
@@ -299,7 +300,7 @@ std::vector<raft::NodeId> Registry::NodesOf(uint32_t partition) const {
 
 uint32_t StayingNodes(const Registry& registry) {
   return static_cast<uint32_t>(std::ranges::count_if(registry.nodes, [](const RegistryNode& node) {
-    return node.state == RegistryNode::State::kActive ||
+    return node.state == RegistryNode::State::kActive || node.state == RegistryNode::State::kDead ||
            node.state == RegistryNode::State::kDraining;
   }));
 }
@@ -314,6 +315,8 @@ void MakeAutomatic(Registry& registry) {
 //   version=3  cluster=<40 hex>  revision=<n>  replication-factor=<n>
 //   features=<level>  feature-names=<name>,...    see EncodeFeatures; version 2 has neither
 //   node=<name> <state> <seat> <stable name> <zone>
+//   dead=<name>                                    follows the line of such a node
+//   the lines of Encode(HealingRecord)
 //   control=<since> <replicas> <past> <recreated>
 //   place=<since> <replicas> <past> <recreated>      one a partition, in order
 // Version 4 adds the lines of registry_slots.h.
@@ -328,8 +331,9 @@ std::string Encode(const Registry& registry) {
   for (const RegistryNode& node : registry.nodes) {
     text += "node=" + node.name + " " + std::string(NameOf(node.state)) + " " + Hex(node.seat) +
             " " + Escaped(node.stable_name) + " " + Escaped(node.zone) + "\n";
+    if (node.state == RegistryNode::State::kDead) text += "dead=" + node.name + "\n";
   }
-  text += "control=" + Encode(registry.control) + "\n";
+  text += Encode(registry.healing) + "control=" + Encode(registry.control) + "\n";
   for (const GroupPlacement& placement : registry.placements)
     text += "place=" + Encode(placement) + "\n";
   return text + EncodeSlotLines(registry);
@@ -354,6 +358,11 @@ std::optional<Registry> DecodeRegistry(std::string_view text) {
       valid = node.has_value() && registry.nodes.size() < kRegistryNodesMax;
       if (valid) registry.nodes.push_back(std::move(*node));
     }
+    if (key == "dead" && valid) {
+      valid = !registry.nodes.empty() && registry.nodes.back().name == value;
+      if (valid) registry.nodes.back().state = RegistryNode::State::kDead;
+    }
+    valid = valid && ReadLine(key, value, registry.healing);
     if ((key == "place" || key == "control") && valid) {
       auto placement = ParsePlacement(value);
       valid = placement.has_value() && registry.placements.size() < kControlGroup;

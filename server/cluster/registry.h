@@ -14,6 +14,7 @@
 
 #include "discovery/partition_map.h"
 #include "server/call/features.h"
+#include "server/cluster/healing_state.h"
 #include "server/replica/replica_id.h"
 
 namespace server {
@@ -36,7 +37,8 @@ constexpr uint64_t EpochOf(uint64_t revision) { return revision / kRevisionsPerE
 struct RegistryNode {
   // A node that left or was replaced stays listed as removed, so that its id is never reused. A
   // draining node stays a member but is assigned no replicas; that state needs Feature::kDrain.
-  enum class State : uint8_t { kActive, kDraining, kLeaving, kRemoved };
+  // A dead node is like a draining one until it returns. Version 0.1.0 takes it for active.
+  enum class State : uint8_t { kActive, kDead, kDraining, kLeaving, kRemoved };
 
   std::string name;  // 40 hex digits.
   // host:bus-port, with the announced host name if there is one; empty while unknown. A new node
@@ -101,6 +103,7 @@ struct Registry {
   std::vector<RegistryNode> nodes;
   std::vector<GroupPlacement> placements;  // Indexed by partition.
   GroupPlacement control;
+  HealingRecord healing;
   discovery::PartitionMap map;  // It has one group for each of `placements`.
   Sizing sizing;
   Generation retired_generation = 0;  // The highest that a retired group has used.

@@ -3,8 +3,10 @@
 #include <algorithm>
 
 #include "server/cluster/absent_members.h"
+#include "server/cluster/cache_rules.h"
 #include "server/cluster/control_ring.h"
 #include "server/cluster/quorum_recovery.h"
+#include "server/cluster/rebuild_rules.h"
 
 namespace server {
 namespace {
@@ -133,9 +135,16 @@ Decision RunWithoutLeader(Round& round) {
 
 void RepairAndAdmit(Round& round) {
   Repair(round);
-  for (uint32_t id = 0; id < round.next().placements.size(); ++id) RecoverFromQuorumLoss(round, id);
+  FenceNodes(round);
+  if (HealsWithMisses(round)) {
+    RestartPartitions(round);
+  } else {
+    for (uint32_t id = 0; id < round.next().placements.size(); ++id)
+      RecoverFromQuorumLoss(round, id);
+  }
   AdmitNodes(round, /*replacements_only=*/false);
   GiveUpNodes(round);
+  MarkDeadNodes(round);
 }
 
 Decision DecideWithoutLeader(const Registry& registry, const ControlFacts& facts,

@@ -139,6 +139,7 @@ void ReplicaKeeper::Reconcile() {
       continue;
     }
     // A group can run from its members' logs even without a registry.
+    if (IsDiscarded(found->second.record)) continue;
     if (!removed_ && found->second.record.state == State::kLive && !found->second.open)
       Open(found->second);
   }
@@ -161,6 +162,11 @@ void ReplicaKeeper::Reconcile(uint32_t partition, const GroupPlacement& placemen
   Replica& replica = found->second;
   if (replica.record.state == State::kWiping || HoldsRetired(partition)) return Wipe(partition);
   if (removed_) return Abandon(replica, placement);
+  if (IsDiscarded(replica.record)) {
+    // It must not serve again, even if the wipe has to wait for the disk.
+    if (std::exchange(replica.open, false) && events_.close) events_.close(partition);
+    return Wipe(partition);
+  }
   if (wanted == raft::kNobody) {
     if (replica.open) Want(partition, placement);
     // Until the group runs without this replica, it may be needed for a majority or for recovery.
@@ -171,6 +177,12 @@ void ReplicaKeeper::Reconcile(uint32_t partition, const GroupPlacement& placemen
   }
   if (GenerationOf(wanted) > replica.record.generation) return Replace(partition, placement);
   if (replica.open) Want(partition, placement);
+}
+
+bool ReplicaKeeper::IsDiscarded(const Record& record) const {
+  const GroupRestart* restart =
+      registry_ ? registry_->healing.RestartOf(record.partition) : nullptr;
+  return restart != nullptr && restart->Discards(ReplicaIdOf(node_, record.generation));
 }
 
 // This node was removed. If the group has continued without a majority, or is about to, the replica
@@ -289,6 +301,11 @@ void ReplicaKeeper::Open(Replica& replica) {
 }
 
 void ReplicaKeeper::Want(uint32_t partition, const GroupPlacement& placement) {
+  const GroupRestart* restart = registry_->healing.RestartOf(partition);
+  if (restart != nullptr && restart->heir == placement.ReplicaOn(node_) && events_.inherit &&
+      GenerationOf(restart->heir) == replicas_.at(partition).record.generation) {
+    events_.inherit(partition, restart->term);
+  }
   events_.want(partition, placement.replicas, placement.since);
 }
 

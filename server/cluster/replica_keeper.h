@@ -61,6 +61,8 @@ class ReplicaKeeper {
     std::function<void(uint32_t partition)> conclude = nullptr;
     // Closes the host and keeps its files. Optional; without it the host stays open.
     std::function<void(uint32_t partition)> close = nullptr;
+    // Calls GroupMembership::Inherit if the host is open. Only heal-with-misses needs it.
+    std::function<void(uint32_t partition, raft::Term term)> inherit = nullptr;
   };
 
   // `node` is this node's id, and `records` come from disk. A replica already known to be lost
@@ -118,6 +120,7 @@ class ReplicaKeeper {
 
   void Reconcile();
   void Reconcile(uint32_t partition, const GroupPlacement& placement);
+  bool IsDiscarded(const Record& record) const;
   void MarkLost(Replica& replica, const std::string& reason);
   void Create(uint32_t partition, raft::NodeId replica, const GroupPlacement& placement);
   void Open(Replica& replica);

@@ -12,6 +12,7 @@
 #include "server/host/host_table.h"
 #include "server/io/system_random.h"
 #include "server/logging/logging.h"
+#include "server/node/healing_events.h"
 #include "server/shard/leadership.h"
 #include "server/shard/node_relay.h"
 #include "server/shard/shard.h"
@@ -159,6 +160,7 @@ void Membership::Tick(uint64_t now_ms) {
   counted_ms_ = now_ms;
   lost_replicas_ = replicas_.keeper()->lost().size();
   unsettled_groups_ = cluster_->UnsettledPartitions();
+  healing_ = cluster_->healer().status();
 }
 
 bool Membership::idle() const {
@@ -219,6 +221,7 @@ ClusterEvents Membership::MakeEvents() {
   events.may_found = [this] { return addresses_.AllTried(); };
   events.connected = [&home](raft::NodeId node) { return home.peers().connected(node); };
   events.suspected = [this](raft::NodeId node) { return liveness_.Suspects(node); };
+  AddHealingEvents(settings_, shards_, events);
   events.transfer = [this](uint32_t partition, raft::NodeId to) {
     shards_.On(shards_.IndexOf(partition),
                [partition, to](Shard& shard) { TransferLeadership(shard.hosts(), partition, to); });
@@ -264,6 +267,7 @@ void Membership::Adopt(const Registry& registry) {
   });
   const std::set<raft::NodeId> removed = registry.RemovedNodes();
   shards_.OnAll([removed](Shard& shard) { shard.peers().SetRemoved(removed); });
+  IgnoreFencedNodes(registry, shards_);
   for (const raft::NodeId node : removed) {
     if (addresses_.Forget(node)) liveness_.Forget(node);
   }

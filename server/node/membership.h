@@ -91,7 +91,10 @@ class Membership {
   // Any thread may call these.
   bool formed() const { return formed_.load(); }
   RegistryStatus registry_status() const {
-    return {registry_revision_.load(), lost_replicas_.load(), unsettled_groups_.load()};
+    return {.revision = registry_revision_,
+            .lost_replicas = lost_replicas_,
+            .unsettled_groups = unsettled_groups_,
+            .healing = healing_};
   }
 
  private:
@@ -120,6 +123,7 @@ class Membership {
   std::atomic<uint64_t> registry_revision_ = 0;
   std::atomic<uint64_t> lost_replicas_ = 0;
   std::atomic<uint64_t> unsettled_groups_ = 0;
+  std::atomic<HealingStatus> healing_;
 };
 
 }  // namespace server

@@ -50,6 +50,10 @@ ReplicaKeeper::Events NodeReplicas::KeeperEvents() {
                  owner.replicas().SetWanted(partition, voters, revision);
                });
   };
+  events.inherit = [this](uint32_t partition, raft::Term term) {
+    shards_.On(shards_.IndexOf(partition),
+               [partition, term](Shard& owner) { owner.replicas().Inherit(partition, term); });
+  };
   events.close = [this](uint32_t partition) {
     shards_.On(shards_.IndexOf(partition),
                [partition](Shard& owner) { owner.replicas().Close(partition); });

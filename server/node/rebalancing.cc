@@ -26,6 +26,13 @@ void Rebalancing::Drain(const std::string& name, MembershipApi::Done done) {
   waiters_.push_back({outcome, std::move(done)});
 }
 
+void Rebalancing::Maintain(uint64_t seconds, MembershipApi::Done done) {
+  if (waiters_.size() >= kDrainWaitersMax) return done("Too much of that is under way");
+  Healer& healer = membership_.cluster()->healer();
+  if (const auto error = healer.RequestMaintenance(seconds)) return done(*error);
+  waiters_.push_back({[&healer] { return healer.MaintenanceOutcome(); }, std::move(done)});
+}
+
 void Rebalancing::GiveUp(const std::vector<std::string>& names,
                          std::function<void(MembershipApi::GivenUp)> done) {
   if (waiters_.size() >= kDrainWaitersMax) return done({"Too much of that is under way", {}});

@@ -151,6 +151,12 @@ void ShardServices::Drain(std::string name, Done answer) {
   });
 }
 
+void ShardServices::Maintain(uint64_t seconds, Done answer) {
+  home_.Run([this, seconds, reply = home_.ReplyTo(std::move(answer))] {
+    node_.rebalancing.Maintain(seconds, reply);
+  });
+}
+
 void ShardServices::Undrain(std::string name, Done answer) {
   home_.Call([this, name] { return node_.membership.cluster()->Undrain(name).value_or(""); },
              std::move(answer));

@@ -151,6 +151,7 @@ class ShardServices final : ConfigApi, ReportsApi, PersistenceApi, MembershipApi
   void Forget(std::string name, Done answer) override;
   void GiveUp(std::vector<std::string> names, std::function<void(GivenUp)> answer) override;
   void Drain(std::string name, Done answer) override;
+  void Maintain(uint64_t seconds, Done answer) override;
   void Undrain(std::string name, Done answer) override;
   void Resize(const ResizeRequest& request, Done answer) override;
   RegistryStatus registry_status() const override;

@@ -12,6 +12,13 @@ int64_t ActiveReplicas(const raft::Core& core) {
   });
 }
 
+// Whether a follower may serve reads. A cache's partition may continue without this replica.
+bool IsCurrent(const PartitionState& state, uint64_t monotonic_ms) {
+  if (!state.needs_node_lease()) return state.in_step();
+  return state.in_step() && monotonic_ms < state.node_lease_end_ms() &&
+         state.leader() != raft::kNobody;
+}
+
 }  // namespace
 
 Admission AdmissionControl::Admit(const Command& command, bool stale, uint64_t monotonic_ms,
@@ -26,14 +33,15 @@ Admission AdmissionControl::Admit(const Command& command, bool stale, uint64_t m
     // A follower holds only committed state, unless it is a former leader that awaits a rebuild. A
     // learner's data may be arbitrarily old.
     if (stale && (command.flags & kWrite) == 0 && !state_.IsLeader() && !replica.rebuilding() &&
-        state_.in_step() && replica.core().configuration().IsVoter(state_.options().raft.id)) {
+        IsCurrent(state_, monotonic_ms) &&
+        replica.core().configuration().IsVoter(state_.options().raft.id)) {
       return Admission::kYes;
     }
     const raft::NodeId leader = replica.core().leader();
     const bool elsewhere = leader != raft::kNobody && leader != state_.options().raft.id;
     return elsewhere ? Admission::kMoved : Admission::kNoLeader;
   }
-  if (!state_.in_step()) [[unlikely]]
+  if (!state_.in_step() || monotonic_ms >= state_.node_lease_end_ms()) [[unlikely]]
     return Admission::kNoLeader;
   if ((command.flags & kWrite) != 0) {
     if (!replica.CanPropose()) return Admission::kNoLeader;

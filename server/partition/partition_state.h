@@ -65,6 +65,10 @@ class PartitionState {
   void set_follows_master(bool follows) { follows_master_ = follows; }
   bool follows_master() const { return follows_master_; }
   bool expires_keys() const { return !paused_ && !follows_master_; }
+  // No command runs from this monotonic time on; see cluster/node_lease.h.
+  void set_node_lease_end_ms(uint64_t end_ms) { node_lease_end_ms_ = end_ms; }
+  uint64_t node_lease_end_ms() const { return node_lease_end_ms_; }
+  bool needs_node_lease() const { return node_lease_end_ms_ != UINT64_MAX; }
 
   // The node's map of the slots, and what the log says about them.
   const discovery::PartitionMap& map() const { return map_; }
@@ -118,6 +122,7 @@ class PartitionState {
   std::unique_ptr<raft::Replica> replica_;
   IterationTime own_time_;
   const IterationTime* time_ = &own_time_;
+  uint64_t node_lease_end_ms_ = UINT64_MAX;
   bool serving_ = false;
   bool in_step_ = true;
   bool paused_ = false;

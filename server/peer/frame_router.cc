@@ -24,6 +24,7 @@ void FrameRouter::OnFrame(const std::string& from, raft::NodeId from_id,
     case PeerFrame::kPrepare:
     case PeerFrame::kPrepared:
     case PeerFrame::kRegistry:
+    case PeerFrame::kLease:
       return env_.observer.OnFormingFrame(from, static_cast<PeerFrame>(frame.header.kind),
                                           frame.payload);
     default:
@@ -80,6 +81,7 @@ void FrameRouter::OnHeartbeat(raft::NodeId from_node, const HeartbeatRow& row, b
 
 void FrameRouter::Deliver(const Envelope& envelope, raft::Message&& message) {
   if (identity_.IsRemoved(envelope.from)) return;
+  if (identity_.IsFenced(envelope.from) && envelope.partition != kControlGroup) return;
   if (out_of_elections_ && IsElectionMessage(message)) return;
   env_.inbox.OnRaftMessage(envelope, std::move(message));
 }

@@ -20,6 +20,7 @@ class LocalIdentity {
   void SetCluster(const std::string& cluster_id);
   void set_features(FeatureSet features) { features_ = features; }
   void set_removed(std::set<raft::NodeId> nodes) { removed_ = std::move(nodes); }
+  void set_fenced(std::set<raft::NodeId> nodes) { fenced_ = std::move(nodes); }
   void SetAnnouncement(const Announcement& announcement);
 
   const std::string& name() const { return announcement_.node; }
@@ -36,6 +37,7 @@ class LocalIdentity {
     return has_cluster() && header.incarnation == incarnation_;
   }
   bool IsRemoved(raft::NodeId node) const { return removed_.contains(NodeOf(node)); }
+  bool IsFenced(raft::NodeId node) const { return fenced_.contains(NodeOf(node)); }
   // Logs an incompatible version, and reports a node of another cluster to `observer`.
   bool Accepts(const Announcement& announcement, const std::string& host,
                PeerObserver& observer) const;
@@ -45,6 +47,7 @@ class LocalIdentity {
   uint64_t incarnation_ = 0;
   FeatureSet features_;  // The cluster's.
   std::set<raft::NodeId> removed_;
+  std::set<raft::NodeId> fenced_;
   Announcement announcement_;
   std::string frame_;
   uint64_t version_ = 0;

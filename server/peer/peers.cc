@@ -29,7 +29,7 @@ void LeaseGuard::ForgetElectionTimeout(raft::NodeId node) {
 
 // Every lease from before the pause ends within one election timeout.
 void LeaseGuard::DoubtLeases(uint64_t monotonic_ms) {
-  const bool is_new = doubt_end_ms_ == 0;
+  const bool is_new = std::exchange(resumed_ms_, monotonic_ms) != monotonic_ms;
   doubt_end_ms_ = monotonic_ms + election_timeouts_.own_ms();
   if (is_new) env_.events.OnLeasesChanged();
 }

@@ -40,12 +40,14 @@ class LeaseGuard {
   void Tick(uint64_t monotonic_ms);
 
   bool in_doubt() const { return doubt_end_ms_ != 0; }
+  uint64_t resumed_ms() const { return resumed_ms_; }  // When the last pause ended.
   bool leases_hold() const { return !in_doubt() && election_timeouts_.leases_hold(); }
 
  private:
   const PeerEnvironment& env_;
   ElectionTimeouts election_timeouts_;
   uint64_t doubt_end_ms_ = 0;
+  uint64_t resumed_ms_ = 0;
 };
 
 class Peers {
@@ -77,6 +79,8 @@ class Peers {
   void RequireFeatures(FeatureSet features) { identity_.set_features(features); }
   // Raft messages from these nodes are dropped, because groups may have restarted without them.
   void SetRemoved(const std::set<raft::NodeId>& nodes) { identity_.set_removed(nodes); }
+  // Likewise, except for the control group. See HealingRecord::fenced.
+  void SetFenced(const std::set<raft::NodeId>& nodes) { identity_.set_fenced(nodes); }
   bool IsRemoved(raft::NodeId node) const { return identity_.IsRemoved(node); }
   // Sends this node's announcement on all links. An unchanged one is not copied or encoded.
   void Announce(const Announcement& announcement);
@@ -84,6 +88,7 @@ class Peers {
   // Call this before any other message of the node's new connection reaches a shard.
   void HearElectionTimeout(const std::string& name, uint64_t timeout_ms);
   void ForgetElectionTimeout(raft::NodeId node) { leases_.ForgetElectionTimeout(node); }
+  const LeaseGuard& leases() const { return leases_; }
   bool leases_hold() const { return leases_.leases_hold(); }
   // Call this after an unusually long pause of the thread. The clock of a suspended virtual machine
   // may miss part of the pause, so heartbeat rounds confirm reads for a while.

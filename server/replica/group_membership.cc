@@ -128,6 +128,11 @@ void GroupMembership::SetWanted(std::vector<raft::NodeId> voters, uint64_t revis
   status_.set_quiet(false);
 }
 
+void GroupMembership::Inherit(raft::Term term) {
+  heir_term_ = term;
+  status_.set_quiet(false);
+}
+
 // A result from an earlier term is void, because a leader with an older registry may have changed
 // the group since.
 uint64_t GroupMembership::settled_revision() const {
@@ -136,6 +141,12 @@ uint64_t GroupMembership::settled_revision() const {
 }
 
 void GroupMembership::Reconfigure(uint64_t monotonic_ms) {
+  if (inheriting()) {
+    partition_.Seal();
+    if (!state_.replica().LeadAlone(std::max(heir_term_, state_.term() + 1))) return;
+    partition_.entry().FollowLog();
+    return status_.Report("continues alone term=" + std::to_string(state_.term()));
+  }
   // A re-created replica adds no members before its checkpoint is on disk. A restart would make it
   // the sole voter again, in conflict with those members.
   if (recreating_ || wanted_.empty() || monotonic_ms < reconfigure_at_ms_) return;
@@ -168,7 +179,7 @@ void GroupMembership::Reconfigure(uint64_t monotonic_ms) {
 }
 
 bool GroupMembership::idle() const {
-  if (recreating_) return false;
+  if (recreating_ || inheriting()) return false;
   return !state_.IsLeader() || wanted_.empty() || settled_revision() == wanted_revision_;
 }
 

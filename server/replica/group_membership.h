@@ -45,6 +45,8 @@ class GroupMembership {
   // Sets the replica ids that should vote as of registry revision `revision`. While this replica
   // leads, it reconfigures the group step by step.
   void SetWanted(std::vector<raft::NodeId> voters, uint64_t revision);
+  // This replica is the heir of a GroupRestart: it is to lead alone in `term`, unless it has.
+  void Inherit(raft::Term term);
   // Returns the last wanted revision whose voters were exactly the committed configuration. Returns
   // 0 unless this replica leads and has found one in its current term.
   uint64_t settled_revision() const;
@@ -56,6 +58,8 @@ class GroupMembership {
   void OnCheckpointDone();
 
  private:
+  bool inheriting() const { return state_.started() && state_.core().last().term < heir_term_; }
+
   HostStatus& status_;
   Partition& partition_;
   PartitionState& state_ = partition_.state();
@@ -65,6 +69,7 @@ class GroupMembership {
   uint64_t wanted_revision_ = 0;
   uint64_t settled_revision_ = 0;
   raft::Term settled_term_ = 0;
+  raft::Term heir_term_ = 0;
   uint64_t reconfigure_at_ms_ = 0;
 };
 

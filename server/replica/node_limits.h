@@ -13,6 +13,9 @@
 
 namespace server {
 
+// How long a node of a cache may serve after it has asked for a lease (cluster/node_lease.h).
+inline constexpr uint64_t kNodeLeaseMs = 2000;
+
 // The memory that all replicas of a node may use for log entries (docs/internals/memory.md).
 //
 // A quarter of it is divided evenly, so that no replica can starve another. The rest is a pool that

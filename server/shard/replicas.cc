@@ -7,6 +7,7 @@
 #include "server/shard/data_budget.h"
 #include "server/shard/leadership.h"
 #include "server/shard/partition_settings.h"
+#include "server/shard/shard.h"
 
 namespace server {
 namespace {
@@ -46,6 +47,32 @@ void Replicas::SetWanted(uint32_t partition, const std::vector<raft::NodeId>& vo
   });
 }
 
+void Replicas::Inherit(uint32_t partition, raft::Term term) {
+  loop_.Defer([this, partition, term] {
+    if (PartitionHost* host = hosts_.Find(partition)) host->membership().Inherit(term);
+  });
+}
+
+void Replicas::SetNodeLease(uint64_t end_ms) {
+  loop_.Defer([this, end_ms] {
+    lease_end_ms_ = end_ms;
+    for (const auto& host : hosts_.all()) {
+      ApplyNodeLease(*host);
+      if (host->deferred().has_waiting()) hosts_.Activate(*host);
+    }
+  });
+}
+
+// The clock may have missed part of a pause, so a lease that was asked for before it is void.
+void Replicas::ApplyNodeLease(PartitionHost& host) {
+  if (!HasSlots(host)) return;
+  const bool is_void = lease_end_ms_ < peers_.leases().resumed_ms() + kNodeLeaseMs;
+  host.state().set_node_lease_end_ms(is_void ? 0 : lease_end_ms_);
+}
+
+// Their partitions may continue elsewhere, where nobody knows of the clients' copies.
+void Replicas::InvalidateTrackedKeys() { loop_.group()[loop_.index()].tracking().InvalidateAll(); }
+
 void Replicas::Add(const PartitionHost::Options& options, const Files& files, bool at_start) {
   const storage::PartitionId id = options.partition.id;
   if (files.logged && log_.failed()) {
@@ -82,6 +109,7 @@ void Replicas::Remove(uint32_t partition) {
   }
   std::vector<Deferred> waiting = host->Close();
   owner_.OnClosing(*host);
+  if (host->state().needs_node_lease()) InvalidateTrackedKeys();
   if (!host->ready_mark) --loop_.shared().counters.partitions_loading;
   std::erase_if(retiring_, [&](const Retiring& each) { return each.partition == partition; });
   std::erase(awaiting_log_, host);
@@ -131,6 +159,7 @@ void Replicas::ApplySettings(PartitionHost& host) {
   PartitionHost::Live live = LiveOptionsOf(settings, loop_.state().partitions());
   live.reads_by_round = live.reads_by_round || !peers_.leases_hold();
   host.SetLive(live);
+  ApplyNodeLease(host);
   loop_.shared().limits.Resize(LogMemoryOf(settings));
 
   // Writes that could not be stored are refused before they run.
@@ -176,6 +205,8 @@ void Replicas::FlushHost(PartitionHost& host) {
 }
 
 void Replicas::Tick() {
+  const bool has_lease = loop_.monotonic_ms() < lease_end_ms_;
+  if (std::exchange(had_lease_, has_lease) && !has_lease) InvalidateTrackedKeys();
   const bool deaf = loop_.shared().busy.IsDeaf(loop_.monotonic_ms(), deafness_seen_);
   if (std::exchange(deaf_, deaf) || deaf) {
     for (const auto& host : hosts_.all()) {

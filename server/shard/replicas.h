@@ -31,12 +31,14 @@ class Replicas {
            ReplicaEvents& node)
       : loop_(loop), hosts_(hosts), log_(log), peers_(peers), owner_(owner), node_(node) {}
 
-  // These five take effect in order at the end of the iteration, when no partition is in use.
+  // These seven take effect in order at the end of the iteration, when no partition is in use.
   void Open(const PartitionHost::Options& options, const Files& files);
   void Close(uint32_t partition);
   void Wipe(ShardLog::Wipe wipe);  // Closes it first.
   void Conclude(uint32_t partition);
   void SetWanted(uint32_t partition, const std::vector<raft::NodeId>& voters, uint64_t revision);
+  void Inherit(uint32_t partition, raft::Term term);
+  void SetNodeLease(uint64_t end_ms);  // See ClusterEvents::lease.
 
   // Reports the replica as lost, and closes it after a short attempt to hand over its leadership.
   void Retire(PartitionHost& host, const std::string& reason);
@@ -61,6 +63,8 @@ class Replicas {
   void Add(const PartitionHost::Options& options, const Files& files, bool at_start);
   void Remove(uint32_t partition);
   void FlushHost(PartitionHost& host);
+  void ApplyNodeLease(PartitionHost& host);
+  void InvalidateTrackedKeys();
   bool FinishRetiring(const Retiring& retiring);
 
   ShardLoop& loop_;
@@ -70,6 +74,8 @@ class Replicas {
   Owner& owner_;
   ReplicaEvents& node_;
   HostTicks ticks_;
+  uint64_t lease_end_ms_ = UINT64_MAX;
+  bool had_lease_ = false;  // At the last tick.
   bool deaf_ = false;
   uint64_t deafness_seen_ = 0;  // See BusyMarks::IsDeaf.
   std::vector<PartitionHost*> awaiting_log_;

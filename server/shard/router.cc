@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <optional>
 #include <string>
+#include <unordered_set>
 #include <utility>
 
+#include "server/call/peer_commands.h"
 #include "server/shard/shard.h"
 
 namespace server {
@@ -12,6 +14,8 @@ namespace server {
 void Router::Submit(uint32_t partition, Deferred command) {
   const uint32_t owner = loop_.group().IndexOf(partition);
   if (owner != loop_.index()) return PostTo(loop_.group()[owner], partition, std::move(command));
+  if (!outages_.empty() && IsDown(partition, command)) [[unlikely]]
+    return command.answer(Outcome::Of(Outcome::Status::kNoLeader));
   if (FollowsForwarded(loop_.state(), call_sender_.forwarder(), partition, command.caller.stale) &&
       call_sender_.Forward(partition, RemoteLeader(partition), command))
     return;
@@ -104,7 +108,46 @@ void Router::Keep(Waiting waiting) {
   waiting_.push_back(std::move(waiting));
 }
 
+void Router::FindOutages() {
+  topology_ = loop_.state().topology;
+  const std::map<uint32_t, uint64_t> before = std::exchange(outages_, {});
+  std::unordered_set<raft::NodeId> reached = {topology_->self};
+  for (const ClusterNode& node : topology_->nodes) {
+    if (node.connected && !node.suspected) reached.insert(node.id);
+  }
+  const auto lacks_majority = [&reached](const PartitionPlacement& group) {
+    const auto is_reached = [&reached](raft::NodeId node) { return reached.contains(node); };
+    return std::ranges::count_if(group.replicas, is_reached) * 2 <= std::ssize(group.replicas);
+  };
+  if (!topology_->cluster_enabled || reached.size() == topology_->nodes.size()) return;
+  const bool lacks_control = lacks_majority(topology_->control);
+  for (uint32_t id = 0; id < topology_->partitions.size(); ++id) {
+    const PartitionPlacement& group = topology_->partitions[id];
+    const bool is_out = group.leader == topology_->self
+                            ? lacks_control
+                            : !reached.contains(group.leader) && lacks_majority(group);
+    if (!is_out) continue;
+    const auto known = before.find(id);
+    outages_[id] = known != before.end() ? known->second : loop_.state().time.slow_ms();
+  }
+}
+
+// No election can end such an outage. Once it has outlasted a command's wait, later ones need not
+// wait. A move is paced by that wait.
+bool Router::IsDown(uint32_t partition, const Deferred& command) const {
+  const auto outage = outages_.find(partition);
+  if (outage == outages_.end() || topology_ != loop_.state().topology) return false;
+  const auto wait_ms = static_cast<uint64_t>(loop_.settings().cluster_election_wait);
+  if (loop_.state().time.slow_ms() < outage->second + wait_ms) return false;
+  if (command.command == &commands::kSlotChunk) return false;
+  const PartitionHost* host = hosts_.FindStarted(partition);
+  if (host == nullptr || loop_.monotonic_ms() >= host->state().node_lease_end_ms()) return true;
+  if (command.caller.stale && !host->state().needs_node_lease()) return false;
+  return host->partition().leader() == raft::kNobody;
+}
+
 void Router::Tick() {
+  if (topology_ != loop_.state().topology) FindOutages();
   for (Waiting& waiting : std::exchange(waiting_, {})) {
     waiting_bytes_ -= waiting.command.capped_bytes();
     if (!TryRun(waiting.partition, waiting.command)) Keep(std::move(waiting));

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <vector>
 
 #include "server/shard/call_sender.h"
@@ -32,6 +33,8 @@ class Router final : public PartitionsApi {
   void OnPosted(uint32_t partition, Deferred command);
   void SubmitPosted();
   bool TryRun(uint32_t partition, Deferred& command);
+  void FindOutages();
+  bool IsDown(uint32_t partition, const Deferred& command) const;
   void Keep(Waiting waiting);
 
   ShardLoop& loop_;
@@ -41,6 +44,10 @@ class Router final : public PartitionsApi {
   size_t waiting_bytes_ = 0;
   // Calls from other shards. They stay only while a long script of their own client runs here.
   std::deque<Waiting> posted_;
+  // The partitions that need a majority which this node cannot reach, and since when, by the slow
+  // clock.
+  std::map<uint32_t, uint64_t> outages_;
+  TopologyPtr topology_;  // The one that outages_ follows from.
 };
 
 }  // namespace server

@@ -34,6 +34,7 @@ class Tracking final : public TrackingApi {
   // Tells this node's clients to drop all copies, and forgets nothing. With `listener_node`, it
   // tells only the clients that redirect their invalidations to that node.
   void InvalidateAllOnNode(raft::NodeId listener_node = raft::kNobody);
+  void InvalidateAll();  // Also on the nodes whose clients have read keys here.
 
   // The home shard's relay calls these three.
   void OnRelayed(raft::NodeId from, const RelayMessage& message);
@@ -49,7 +50,6 @@ class Tracking final : public TrackingApi {
   void InvalidateKey(const std::vector<TrackerPtr>& readers, const std::string& key,
                      bool is_leader);
   void AddToBroadcast(const TrackerPtr& reader, const std::string& key);
-  void InvalidateAll();
   bool HearsFromLeaders(const Tracker& reader) const;
   void Deliver(const TrackerPtr& reader, const Keys& keys);
   void OnRemoteChange(raft::NodeId from, uint64_t client, const std::string& key, bool by_prefix);

@@ -37,7 +37,7 @@ fuzz_library(peer raft/codec.cc raft/frame.cc raft/core/configuration.cc discove
              discovery/partition_map.cc discovery/slot_set.cc
              server/commands/cluster/topology.cc server/cluster/announcement.cc server/cluster/registry.cc
              server/peer/heartbeat_rows.cc server/peer/send_queue.cc server/replica/snapshot_rows.cc
-             server/call/features.cc)
+             server/call/features.cc server/cluster/healing_state.cc)
 
 fuzz_target(resp_parser resp)
 fuzz_target(restore rdb values)

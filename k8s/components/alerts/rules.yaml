@@ -66,10 +66,32 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: A member is unreachable. Losing another may stop partitions.
+            summary: A member is unreachable.
             description: >-
               Find it with CLUSTER HEALTH and restart it. If it is gone for good, replace it or run CLUSTER
               FORGET. Postpone upgrades.
+        - alert: LoomCachePartitionsAtRisk
+          expr: >-
+            min by (namespace, job) (loomcache_partitions_at_risk) > 0
+            and min by (namespace, job) (loomcache_partitions_under_replicated) > 0
+          for: 15m
+          labels:
+            severity: critical
+          annotations:
+            summary: Partitions lack a replica, and one more death would stop them.
+            description: >-
+              Read cluster_healing in CLUSTER INFO, which says why they are not rebuilt. Restart the missing
+              node, or add one.
+        - alert: LoomCacheUnderReplicated
+          expr: min by (namespace, job) (loomcache_partitions_under_replicated) > 0
+          for: 30m
+          labels:
+            severity: warning
+          annotations:
+            summary: Partitions have fewer replicas than replication-factor.
+            description: >-
+              Read cluster_healing in CLUSTER INFO. Add nodes or memory, raise rebalance-bandwidth, or lower the
+              replication factor.
         - alert: LoomCacheNotReady
           expr: loomcache_ready == 0
           for: 15m

@@ -10,6 +10,7 @@
 
 #include "server/acl/denials.h"
 #include "server/acl/users.h"
+#include "server/commands/cluster/healing_status.h"
 #include "server/commands/cluster/peer_status.h"
 #include "server/commands/cluster/resize_request.h"
 #include "server/commands/document_set.h"
@@ -82,6 +83,8 @@ class MembershipApi {
     std::string loss;  // What the cluster has lost with them.
   };
   virtual void GiveUp(std::vector<std::string> names, std::function<void(GivenUp)> done) = 0;
+  // Suspends healing for so long; 0 resumes it. `done` waits until the registry has the request.
+  virtual void Maintain(uint64_t seconds, Done done) = 0;
   // `done` waits until the node holds no replica.
   virtual void Drain(std::string name, Done done) = 0;
   virtual void Undrain(std::string name, Done done) = 0;
@@ -95,6 +98,7 @@ struct RegistryStatus {
   uint64_t lost_replicas = 0;     // This node's replicas that wait to be restored.
   uint64_t unsettled_groups = 0;  // Groups that are not known to have the wanted members.
   uint64_t slot_moves = 0;        // Those that are planned or still wanted.
+  HealingStatus healing = {};
 };
 
 class ClusterStatusApi {

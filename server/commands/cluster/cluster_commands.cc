@@ -93,6 +93,9 @@ void ClusterInfo(SessionCall& call) {
   line("cluster_registry_revision", std::to_string(registry.revision));
   line("cluster_lost_replicas", std::to_string(registry.lost_replicas));
   line("cluster_unsettled_groups", std::to_string(registry.unsettled_groups));
+  line("cluster_partitions_under_replicated", std::to_string(registry.healing.under_replicated));
+  line("cluster_partitions_at_risk", std::to_string(registry.healing.at_risk));
+  line("cluster_healing", std::string(WordOf(registry.healing.state)));
   line("cluster_partitions", std::to_string(topology.formed ? topology.map.partitions() : 0));
   line("cluster_slot_moves", std::to_string(registry.slot_moves));
   line("cluster_stats_messages_sent", std::to_string(sent));
@@ -191,6 +194,14 @@ void ClusterForget(SessionCall& call) {
   call.node.membership.Forget(
       std::string(call.args[2]),
       [answer = call.session.Defer()](const std::string& error) { answer(OkOrErrorReply(error)); });
+}
+
+void ClusterMaintenance(SessionCall& call) {
+  if (!RequireCluster(call)) return;
+  const std::optional<uint32_t> seconds =
+      base::EqualsIgnoreCase(call.args[2], "off") ? 0 : base::ParseNumber<uint32_t>(call.args[2]);
+  if (!seconds) return call.reply.Error("ERR syntax error, try CLUSTER MAINTENANCE seconds|OFF");
+  call.node.membership.Maintain(*seconds, OkOrError(call));
 }
 
 void ClusterHelp(SessionCall& call) {

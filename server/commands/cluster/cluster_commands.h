@@ -36,6 +36,7 @@ void ClusterHelp(SessionCall& call);
 void ClusterInfo(SessionCall& call);
 void ClusterKeySlot(SessionCall& call);
 void ClusterLinks(SessionCall& call);
+void ClusterMaintenance(SessionCall& call);
 void ClusterMyId(SessionCall& call);
 void ClusterNodes(SessionCall& call);
 void ClusterPlacementIsOurs(SessionCall& call);
@@ -102,6 +103,9 @@ inline constexpr Command kClusterSubcommands[] = {
      "cluster", "3.0.0", "Computes the slot of a key"},
     {"cluster|links", 2, kLoading | kStale | kAllowOneRedis, {}, nullptr, ClusterLinks,
      "cluster", "7.0.0", "Describes the connections to peers"},
+    {"cluster|maintenance", 3,
+     kAdmin | kStale | kNoMulti | kNeedsLoop | kAllowOneRedis, {}, nullptr, ClusterMaintenance,
+     "cluster", "", "Suspends the rebuilding of missing replicas"},
     {"cluster|meet", -4, kAdmin | kStale | kNoAsyncLoading, {}, nullptr, ClusterPlacementIsOurs,
      "cluster", "3.0.0", "Refused: nodes find each other by discovery"},
     {"cluster|members", 2, kLoading | kStale | kAllowOneRedis, {}, nullptr, ClusterNodes,

@@ -125,6 +125,7 @@ constexpr CommandDoc kServerDocs[] = {
     {.name = "cluster|isolate", .arguments = "slot:integer [OFF]"},
     {.name = "cluster|keyslot", .complexity = "O(bytes of the key)", .arguments = "key:string"},
     {.name = "cluster|links", .complexity = "O(nodes)", .tips = "nondeterministic_output"},
+    {.name = "cluster|maintenance", .arguments = "duration(seconds:integer|OFF)"},
     {.name = "cluster|meet", .arguments = "ip port:integer [cluster_bus_port:integer@4.0.0]",
      .history = "4.0.0 New: cluster_bus_port"},
     {.name = "cluster|members", .complexity = "O(nodes and partitions)"},

@@ -88,6 +88,7 @@ class SimServices final : public server::MaintenanceApi,
     Refuse([done](const std::string& error) { done({.error = error, .loss = {}}); });
   }
   void Drain(std::string, Done done) override { Refuse(done); }
+  void Maintain(uint64_t, Done done) override { Refuse(done); }
   void Undrain(std::string, Done done) override { Refuse(done); }
   void Resize(const server::ResizeRequest&, Done done) override { Refuse(done); }
 

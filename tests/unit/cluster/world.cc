@@ -113,6 +113,8 @@ Cluster::Events World::EventsOf(int i) {
   events.adopted = [this, i](const Registry& registry) { at(i).keeper->SetRegistry(registry); };
   events.publish = [this, i](TopologyPtr topology) { at(i).topology = std::move(topology); };
   events.features = at(i).features;
+  events.lease = [this, i](uint64_t end_ms) { at(i).lease_end_ms = end_ms; };
+  events.room = [this, i] { return at(i).room; };
   events.announce = [this, i](const Announcement& announcement) {
     const std::string text = Encode(announcement);
     for (int to = 1; to <= size(); ++to) {
@@ -189,7 +191,9 @@ ReplicaKeeper::Events World::KeeperEventsOf(int i) {
       if (!Step(i)) return;
       const auto data = own.data.find(partition);
       const bool removed = own.saved && own.saved->IsRemoved(own.id);
-      if (data != own.data.end() && !damaged_.contains({partition, data->second}) && !removed) {
+      const GroupRestart* restart = own.saved ? own.saved->healing.RestartOf(partition) : nullptr;
+      if (data != own.data.end() && !damaged_.contains({partition, data->second}) && !removed &&
+          (restart == nullptr || !restart->Discards(data->second))) {
         // While it votes, its group may need what it holds.
         CHECK_FALSE(Has(voters[partition], data->second));
       }
@@ -213,6 +217,11 @@ ReplicaKeeper::Events World::KeeperEventsOf(int i) {
       at(i).hosts.erase(partition);
       at(i).keeper->OnConcluded(partition, at(i).reach);
     });
+  };
+  events.inherit = [this, i](uint32_t partition, raft::Term term) {
+    if (groups_[partition].term >= term) return;
+    voters[partition] = {at(i).hosts.at(partition).replica};
+    groups_[partition] = {.leader = i, .term = term};
   };
   events.close = [this, i](uint32_t partition) { at(i).hosts.erase(partition); };
   events.want = [this, i](uint32_t partition, std::vector<raft::NodeId> wanted, uint64_t revision) {
@@ -257,6 +266,7 @@ void World::Deliver() {
     Message message = std::move(messages_.front());
     messages_.pop_front();
     if (random.Percent(drop_percent) || !Linked(message.from, message.to)) continue;
+    if (at(message.to).deaf) continue;
     if (random.Percent(delay_percent) || (hold_prepared && message.kind == PeerFrame::kPrepared)) {
       messages_.push_back(message);
       if (!random.Percent(duplicate_percent)) continue;
@@ -284,7 +294,7 @@ bool World::CanLead(uint32_t partition, int i) const {
   const std::vector<raft::NodeId>& members = voters.at(partition);
   const auto reached = std::count_if(members.begin(), members.end(), [&](raft::NodeId id) {
     const int other = IndexOf(id);
-    return IsOpen(partition, id) && (other == i || Replicates(i, other));
+    return IsOpen(partition, id) && (other == i || Replicates(partition, i, other));
   });
   return Has(members, at(i).hosts.at(partition).replica) &&
          static_cast<size_t>(reached) > members.size() / 2;
@@ -355,7 +365,8 @@ void World::StepGroup(uint32_t partition) {
 }
 
 void World::TellStranded(uint32_t partition) {
-  const bool led = now_ - groups_[partition].led_ms < 5000;
+  const bool leased = newest_ && newest_->healing.leases_since != 0;
+  const bool led = now_ - groups_[partition].led_ms < (leased ? 1500 : 5000);
   for (int i = 1; i <= size(); ++i) {
     const auto host = at(i).hosts.find(partition);
     if (!IsUp(i) || host == at(i).hosts.end()) continue;
@@ -366,6 +377,8 @@ void World::TellStranded(uint32_t partition) {
     if (!led)
       stranded->members.voters =
           Has(members, host->second.replica) ? members : host->second.founders;
+    if (!led && partition != kControlGroup && at(i).lease_end_ms < now_ + 1000)
+      stranded = Stranded{kUnknownPosition, {}};  // As LeaderWatch does.
     at(i).keeper->OnStranded(partition, std::move(stranded));
   }
 }
@@ -377,9 +390,11 @@ int World::IndexOf(raft::NodeId id) const {
 
 bool World::Linked(int a, int b) const { return IsUp(a) && IsUp(b) && !at(a).cut && !at(b).cut; }
 
-bool World::Replicates(int a, int b) const {
-  const auto ignores = [this](int i, int other) {
-    return at(i).saved && at(i).saved->IsRemoved(IdOf(other));
+bool World::Replicates(uint32_t partition, int a, int b) const {
+  const auto ignores = [this, partition](int i, int other) {
+    const std::optional<Registry>& saved = at(i).saved;
+    if (at(i).deaf || (saved && saved->IsRemoved(IdOf(other)))) return true;
+    return saved && partition != kControlGroup && saved->healing.fenced.contains(IdOf(other));
   };
   return Linked(a, b) && !ignores(a, b) && !ignores(b, a);
 }
@@ -389,6 +404,7 @@ void World::Found(uint32_t partition, const std::vector<raft::NodeId>& founders)
     if (Newest().IsRemoved(founders.front())) return;  // The members ignore its group.
     for (int i = 1; i <= size(); ++i) {
       // Otherwise there would be two groups.
+      if (at(i).lease_end_ms <= now_ && partition != kControlGroup) continue;
       if (Newest().IsMember(NameOf(at(i).number))) CHECK_FALSE(CanLead(partition, i));
     }
   }

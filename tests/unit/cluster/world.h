@@ -44,6 +44,9 @@ class World {
     int saves = 0;
     bool disk_fails = false;
     bool cut = false;
+    bool deaf = false;  // It sends, but receives nothing.
+    uint64_t lease_end_ms = UINT64_MAX;
+    NodeRoom room;
     FeatureSet features = FeatureSet::All();  // Those that it supports at its next start.
     // It dies at the save or wipe so many steps from now; -1: never. Each has two steps: before
     // it takes effect, and after.
@@ -126,7 +129,8 @@ class World {
   int IndexOf(raft::NodeId id) const;
   bool IsUp(int i) const { return i != 0 && at(i).cluster != nullptr; }
   bool Linked(int a, int b) const;
-  bool Replicates(int a, int b) const;  // Linked, and neither has removed the other.
+  // Linked both ways, and neither ignores the other.
+  bool Replicates(uint32_t partition, int a, int b) const;
   void Found(uint32_t partition, const std::vector<raft::NodeId>& founders);
   void Post(int from, int to, PeerFrame kind, std::string_view payload);
   bool Step(int i);  // False if the node is dead, or dies here.

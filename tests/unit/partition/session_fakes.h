@@ -231,6 +231,7 @@ class FakeNode final : ConfigApi,
     done({.error = "This server is in no cluster", .loss = {}});
   }
   void Drain(std::string, Done done) override { done("This server is in no cluster"); }
+  void Maintain(uint64_t, Done done) override { done("This server is in no cluster"); }
   void Undrain(std::string, Done done) override { done("This server is in no cluster"); }
   void Resize(const ResizeRequest&, Done done) override { done("This server is in no cluster"); }
   RegistryStatus registry_status() const override { return {}; }

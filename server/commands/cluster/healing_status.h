@@ -1,0 +1,36 @@
+// How many partitions lack replicas, and what the cluster does about it.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+
+namespace server {
+
+struct alignas(8) HealingStatus {  // It fits in an atomic word.
+  enum class State : uint8_t {
+    kOk,
+    kWaiting,  // A node is missing, and heal-after has not passed.
+    kRebuilding,
+    // The reasons why nothing is rebuilt.
+    kOff,
+    kMaintenance,
+    kTooManyMissing,
+    kTooFewNodes,
+    kNoRoom,
+  };
+
+  uint16_t under_replicated = 0;  // They have fewer replicas than replication-factor.
+  uint16_t at_risk = 0;           // The death of one more node could stop them.
+  State state = State::kOk;
+  bool operator==(const HealingStatus&) const = default;
+};
+
+constexpr std::string_view WordOf(HealingStatus::State state) {
+  constexpr std::string_view kWords[] = {
+      "ok",          "waiting",          "rebuilding",    "off",
+      "maintenance", "too-many-missing", "too-few-nodes", "no-room"};
+  return kWords[static_cast<size_t>(state)];
+}
+
+}  // namespace server
