@@ -13,6 +13,7 @@
 #include "server/config/growth_mode.h"
 #include "server/host/host_table.h"
 #include "server/logging/logging.h"
+#include "server/node/healing_events.h"
 #include "server/shard/leadership.h"
 #include "server/shard/node_relay.h"
 #include "server/shard/shard.h"
@@ -163,6 +164,7 @@ void Membership::Tick(uint64_t now_ms) {
   counted_ms_ = now_ms;
   lost_replicas_ = replicas_.keeper()->lost().size();
   unsettled_groups_ = cluster_->UnsettledPartitions();
+  healing_ = cluster_->healer().status();
 }
 
 bool Membership::idle() const {
@@ -261,6 +263,7 @@ ClusterEvents Membership::MakeEvents() {
   events.key = key_;
   events.connected = [&home](raft::NodeId node) { return home.peers().connected(node); };
   events.suspected = [this](raft::NodeId node) { return liveness_.Suspects(node); };
+  AddHealingEvents(settings_, shards_, events);
   events.transfer = [this](uint32_t partition, raft::NodeId to) {
     shards_.On(shards_.IndexOf(partition),
                [partition, to](Shard& shard) { TransferLeadership(shard.hosts(), partition, to); });
@@ -306,6 +309,7 @@ void Membership::Adopt(const Registry& registry) {
   });
   const std::set<raft::NodeId> removed = registry.RemovedNodes();
   shards_.OnAll([removed](Shard& shard) { shard.peers().SetRemoved(removed); });
+  IgnoreFencedNodes(registry, shards_);
   for (const raft::NodeId node : removed) {
     if (addresses_.Forget(node)) liveness_.Forget(node);
   }

@@ -89,6 +89,7 @@ class SimServices final : public server::MaintenanceApi,
   }
   void Admit(Applicant, Done done) override { done("-ERR no node may join\r\n"); }
   void Drain(std::string, Done done) override { Refuse(done); }
+  void Maintain(uint64_t, Done done) override { Refuse(done); }
   void Undrain(std::string, Done done) override { Refuse(done); }
   void Resize(const server::ResizeRequest&, Done done) override { Refuse(done); }
 
