@@ -144,6 +144,12 @@ int RunMany(const Options& options) {
     std::fprintf(stderr, "simulator: no seed was run to its end\n");
     return 2;
   }
+  // Faults may keep a few seeds from moving any slot.
+  constexpr uint64_t kSeedsWithoutMovesMax = 5;
+  if (failed == 0 && totals.moves.runs > kSeedsWithoutMovesMax && totals.moves.decided == 0) {
+    std::fprintf(stderr, "simulator: no slot has moved\n");
+    return 2;
+  }
   return failed == 0 ? 0 : 1;
 }
 

@@ -60,6 +60,8 @@ bool TakeValue(std::string_view word, std::string_view value, Options& options, 
     ok = Faults(value, options.limits);
   } else if (word == "--transactions") {
     ok = Number<uint64_t>(value, 0, 100, options.limits.transactions_percent);
+  } else if (word == "--moves") {
+    ok = Number<uint64_t>(value, 0, 100, options.limits.moves_percent);
   } else if (word == "--duration") {
     int64_t seconds = 0;
     ok = Number<int64_t>(value, 1, int64_t{1} << 30, seconds);
@@ -76,7 +78,8 @@ const char* const kUsage =
     "usage: simulator [--seed S | --minutes N | --seconds N] [--seeds COUNT]\n"
     "  [--first S] [--jobs J] [--nodes N | MIN-MAX] [--fault KIND,... | none] [--quiet]\n"
     "  [--duration SECONDS] [--transactions PERCENT] [--twice] [--verbose] [--leaders]\n"
-    "  [--pipeline-order]\n"
+    "  [--pipeline-order] [--moves PERCENT]\n"
+    "--moves is the share of runs in which partitions split and merge\n"
     "--leaders also reports a majority that hears each other and elects no leader\n"
     "--pipeline-order adds pipelines across partitions to the runs with transactions\n";
 

@@ -24,6 +24,15 @@ void PrintTransactions(const sim::TransactionCounts& counts, const sim::Orphaned
               locks.count, locks.longest / 1000, locks.longest_with_leaders / 1000);
 }
 
+void PrintMoves(const sim::MoveCounts& counts) {
+  if (counts.runs == 0) return;
+  std::printf("moves of slots       %" PRIu64 " in %" PRIu64 " seeds (%" PRIu64 " splits, %" PRIu64
+              " merges), %" PRIu64 " attempts, %" PRIu64 " keys compared\n",
+              counts.decided, counts.runs, counts.splits, counts.merges, counts.attempts,
+              counts.keys);
+  std::printf("replication factor   %" PRIu64 " changes\n", counts.factor_changes);
+}
+
 }  // namespace
 
 void Totals::Add(const sim::RunResult& result) {
@@ -39,6 +48,7 @@ void Totals::Add(const sim::RunResult& result) {
   unknown += result.clients.unknown;
   transactions += result.transactions;
   orphaned_locks += result.orphaned_locks;
+  moves += result.moves;
   objects_checked += result.objects_checked;
   undecided += result.undecided;
   elections += result.elections;
@@ -60,6 +70,7 @@ Totals& Totals::operator+=(const Totals& other) {
   unknown += other.unknown;
   transactions += other.transactions;
   orphaned_locks += other.orphaned_locks;
+  moves += other.moves;
   objects_checked += other.objects_checked;
   undecided += other.undecided;
   elections += other.elections;
@@ -94,6 +105,7 @@ void Print(const Totals& totals, double wall_seconds, double cpu_seconds) {
   std::printf("histories checked    %" PRIu64 ", undecided %" PRIu64 "\n", totals.objects_checked,
               totals.undecided);
   PrintTransactions(totals.transactions, totals.orphaned_locks);
+  PrintMoves(totals.moves);
   std::printf("raft                 %" PRIu64 " elections, %" PRIu64 " entries committed, %" PRIu64
               " states compared\n",
               totals.elections, totals.committed, totals.states_compared);

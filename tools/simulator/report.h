@@ -21,6 +21,7 @@ struct Totals {
   uint64_t unknown = 0;
   sim::TransactionCounts transactions;
   sim::OrphanedLocks orphaned_locks;
+  sim::MoveCounts moves;
   uint64_t objects_checked = 0;
   uint64_t undecided = 0;
   uint64_t elections = 0;

@@ -85,7 +85,7 @@ void ChainClients::StageRace() {
 void ChainClients::HandOver(Seat from) {
   if (stopped_ || !environment_.plan.faults.Has(Fault::kTransfer)) return;
   SimNode& leader = environment_.node(from);
-  for (uint32_t partition = 0; partition < environment_.plan.partitions; ++partition) {
+  for (uint32_t partition = 0; partition < environment_.plan.groups_max(); ++partition) {
     for (Seat to = 1; to <= environment_.plan.nodes && leader.listening(); ++to)
       leader.TransferLeadership(partition, environment_.node(to).self());
   }

@@ -43,8 +43,8 @@ bool IsRefusal(const std::string& reply) {
 Clients::Clients(Environment environment, uint64_t seed)
     : environment_(std::move(environment)),
       random_(seed),
-      map_(environment_.plan.partitions),
-      workload_(environment_.plan.objects) {
+      map_(environment_.plan.groups_max()),
+      workload_(environment_.plan.objects, environment_.plan.moves_slots) {
   DrawManners();
 }
 

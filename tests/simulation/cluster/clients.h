@@ -85,7 +85,7 @@ class Clients {
 
   const Environment environment_;
   Random random_;
-  const discovery::PartitionMap map_;
+  const discovery::PartitionMap map_;  // While slots move, it divides them finer than the cluster.
   Workload workload_;
   std::map<std::pair<size_t, uint32_t>, Seat> views_;
   std::map<std::pair<size_t, Seat>, std::shared_ptr<ClientLink>> links_;

@@ -44,8 +44,8 @@ enum class Fault : uint8_t {
   kTransfer,       // A leader is asked to hand over.
   kCheckpoint,     // A checkpoint is asked for.
   kSetting,        // read-consistency is set while a node runs.
-  kCrashAtStep,    // A coordinator or a leader fails at a step of a transaction.
-  kLostSteps,      // Steps of transactions are lost, delayed and repeated.
+  kCrashAtStep,    // A coordinator or a leader fails at a step of a transaction or a move.
+  kLostSteps,      // Such steps are lost, delayed and repeated.
   kRolling,        // One node after another fails, each when all replicas have returned.
   kCount,
 };

@@ -30,7 +30,7 @@ std::string Invariants::AfterFlush(SimNode& node, SimReplica& replica) {
     return "";
   }
   replica.checked_last = core.last();
-  Group& group = groups_[replica.host->id()];
+  Group& group = groups_[replica.group];
   std::string fault = CheckMemory(group, node, replica);
   if (fault.empty()) fault = CheckLog(group, replica);
   if (fault.empty()) fault = CheckLeader(group, node, replica);
@@ -163,7 +163,7 @@ std::string Invariants::CheckState(SimNode& node, const SimReplica& replica) {
   const raft::Index executed = partition.state().executed();
   if (executed > partition.state().core().commit()) return "";  // A leader may be ahead.
   if (!replica.host->core().log().TermAt(executed)) return "";
-  Group& group = groups_[replica.host->id()];
+  Group& group = groups_[replica.group];
   const storage::KeyspaceDigest digest = storage::Digest(partition.keyspace());
   const auto [found, first] = group.states.try_emplace(executed, State{digest, node.seat()});
   if (group.states.size() > 64) group.states.erase(group.states.begin());

@@ -63,7 +63,7 @@ class Invariants {
   std::string CheckEntry(Group& group, const raft::Core& core, raft::Index index);
   std::string CheckCommit(Group& group, SimReplica& replica);
 
-  std::map<uint32_t, Group> groups_;
+  std::map<GroupId, Group> groups_;
   uint64_t elections_ = 0;
   uint64_t committed_ = 0;
   uint64_t states_compared_ = 0;

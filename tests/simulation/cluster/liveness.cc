@@ -33,8 +33,8 @@ bool CanElect(uint32_t partition, const std::vector<const SimNode*>& members) {
 }  // namespace
 
 std::string Liveness::Check(Time now) {
-  for (uint32_t partition = 0; partition <= plan_.partitions; ++partition) {
-    const bool is_control = partition == plan_.partitions;
+  for (uint32_t partition = 0; partition <= plan_.groups_max(); ++partition) {
+    const bool is_control = partition == plan_.groups_max();
     std::string fault = CheckGroup(is_control ? server::kControlGroup : partition, now);
     if (!fault.empty()) return fault;
   }

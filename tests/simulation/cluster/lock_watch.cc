@@ -71,7 +71,10 @@ std::string LockWatch::AnyRecord() const {
   for (const auto& node : nodes_) {
     for (const auto& [partition, replica] : node->replicas()) {
       const server::Partition& own = replica.host->partition();
-      if (own.serving() && own.keyspace().database(storage::kLedgerDatabase).size() > 0)
+      const storage::Database& ledger = own.keyspace().database(storage::kLedgerDatabase);
+      const bool has_slot_record =
+          ledger.Find(own.keyspace().Hash(server::kSlotRecordKey)) != nullptr;
+      if (own.serving() && ledger.size() > (has_slot_record ? 1U : 0U))
         return "a ledger record" + Where(*node, partition);
     }
   }

@@ -32,7 +32,7 @@ void Nemesis::Start() {
     }
   }
   if (!environment_.plan.faults.empty()) Later(Duration(2 * kSecond), [this] { Next(); });
-  if (environment_.plan.transaction_clients > 0) NextStepFault();
+  if (environment_.plan.transaction_clients > 0 || environment_.plan.moves_slots) NextStepFault();
 }
 
 void Nemesis::Next() {
@@ -109,8 +109,16 @@ void Nemesis::BreakLinks(SimNode& node) {
   }
 }
 
+uint32_t Nemesis::AnyPartition() {
+  uint32_t groups = 1;
+  for (const auto& node : environment_.nodes) {
+    if (node->running()) groups = std::max(groups, node->map().groups());
+  }
+  return static_cast<uint32_t>(random_.Below(groups));
+}
+
 SimNode* Nemesis::AnyLeader(uint32_t& partition) {
-  partition = static_cast<uint32_t>(random_.Below(environment_.plan.partitions));
+  partition = AnyPartition();
   return LeaderOf(partition);
 }
 
@@ -302,7 +310,7 @@ bool Nemesis::StrikeWork(Fault fault) {
     return true;
   }
   if (fault == Fault::kCheckpoint) {
-    partition = static_cast<uint32_t>(random_.Below(environment_.plan.partitions));
+    partition = AnyPartition();
     return AnyNode().StartCheckpoint(partition);
   }
   if (fault == Fault::kSetting) return AnyNode().ChangeReads();

@@ -38,6 +38,9 @@ class Nemesis {
   // See SimServer::Options::on_step.
   bool OnStep(SimNode& coordinator, uint32_t partition, server::Deferred& step);
 
+  // The node is about to announce that the partition has decided a move.
+  void OnSlotsMoved(SimNode& node, uint32_t partition);
+
   const FaultCounts& counts() const { return counts_; }
 
  private:
@@ -52,6 +55,7 @@ class Nemesis {
   void NextStepFault();
   void AimAtSteps(Fault fault);
   bool Ambush(SimNode& coordinator, uint32_t partition, server::Deferred& step);
+  bool OnChunk(SimNode& source, uint32_t target, server::Deferred& step);
   void Fell(SimNode& node, uint32_t partition);
   bool Disturb(SimNode& coordinator, uint32_t partition, server::Deferred& step);
   void PassLater(SimNode& node, std::function<void()> work, Time delay);
@@ -80,6 +84,7 @@ class Nemesis {
   SimNode& DamagedNode();
 
   SimNode& AnyNode() { return *environment_.nodes[random_.Below(environment_.nodes.size())]; }
+  uint32_t AnyPartition();
   SimNode* AnyLeader(uint32_t& partition);
   SimNode* LeaderOf(uint32_t partition);
   Time Duration(Time max);  // Mostly short.
@@ -97,6 +102,8 @@ class Nemesis {
   Time undisturbed_until_ = 0;
   size_t forgotten_ = 0;
   std::optional<server::StepRequest::Kind> ambushed_;  // The next such step causes a fault.
+  enum class MoveStep { kNone, kChunk, kLastChunk, kDecision };
+  MoveStep ambushed_move_ = MoveStep::kNone;
   uint64_t lost_steps_percent_ = 0;
 };
 

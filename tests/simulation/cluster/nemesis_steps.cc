@@ -1,9 +1,11 @@
-// The faults of Nemesis that aim at the steps of transactions.
+// The faults of Nemesis that aim at the steps of transactions and of moves.
 #include <utility>
 
 #include "server/call/peer_commands.h"
 #include "server/call/replies.h"
+#include "server/host/slot_messages.h"
 #include "server/partition/errors.h"
+#include "server/partition/field_codec.h"
 #include "server/partition/partition_call.h"
 #include "tests/simulation/cluster/nemesis.h"
 
@@ -31,13 +33,17 @@ void Nemesis::NextStepFault() {
 void Nemesis::AimAtSteps(Fault fault) {
   if (fault == Fault::kCrashAtStep)
     ambushed_ = kAmbushedSteps[random_.Below(std::size(kAmbushedSteps))];
+  if (fault == Fault::kCrashAtStep && environment_.plan.moves_slots)
+    ambushed_move_ = static_cast<MoveStep>(random_.Below(4));
   if (fault != Fault::kLostSteps) return;
   lost_steps_percent_ = random_.Between(2, 30);
   Later(Duration(6 * kSecond), [this] { lost_steps_percent_ = 0; });
 }
 
 bool Nemesis::OnStep(SimNode& coordinator, uint32_t partition, server::Deferred& step) {
-  if (stopped_ || !server::commands::IsTransactionStep(*step.command)) return true;
+  if (stopped_) return true;
+  if (step.command == &server::commands::kSlotChunk) return OnChunk(coordinator, partition, step);
+  if (!server::commands::IsTransactionStep(*step.command)) return true;
   if (ambushed_ && server::StepRequestOf(*step.call)->kind == *ambushed_) {
     ambushed_.reset();
     return Ambush(coordinator, partition, step);
@@ -45,12 +51,44 @@ bool Nemesis::OnStep(SimNode& coordinator, uint32_t partition, server::Deferred&
   return !random_.Percent(lost_steps_percent_) || Disturb(coordinator, partition, step);
 }
 
+bool Nemesis::OnChunk(SimNode& source, uint32_t target, server::Deferred& step) {
+  const auto chunk = server::DecodeFields<server::SlotChunk>(step.call->steps[0].args[1]);
+  const bool is_ambushed = chunk->is_last
+                               ? ambushed_move_ == MoveStep::kLastChunk
+                               : ambushed_move_ == MoveStep::kChunk && random_.Percent(30);
+  if (!is_ambushed) return !random_.Percent(lost_steps_percent_) || Disturb(source, target, step);
+  ambushed_move_ = MoveStep::kNone;
+  const discovery::SlotMove* move = source.map().MoveOf(target);
+  if (!chunk->is_last || move == nullptr || random_.Percent(50))
+    return Ambush(source, target, step);
+  // The source fails while it logs the decision.
+  ++counts_[static_cast<size_t>(Fault::kCrashAtStep)];
+  step.answer = [this, &source, from = move->from, answer = step.answer](server::Outcome outcome) {
+    Later(Duration(environment_.plan.disk_max), [this, &source, from] {
+      if (source.running()) Fell(source, from);
+    });
+    answer(std::move(outcome));
+  };
+  return true;
+}
+
+void Nemesis::OnSlotsMoved(SimNode& node, uint32_t partition) {
+  if (stopped_ || ambushed_move_ != MoveStep::kDecision) return;
+  ambushed_move_ = MoveStep::kNone;
+  ++counts_[static_cast<size_t>(Fault::kCrashAtStep)];
+  Later(random_.Percent(50) ? 0 : Duration(30 * kMillisecond), [this, &node, partition] {
+    if (node.running()) Fell(node, partition);
+  });
+}
+
 // Strikes before the step leaves, while it is under way, or when its reply arrives.
 bool Nemesis::Ambush(SimNode& coordinator, uint32_t partition, server::Deferred& step) {
   ++counts_[static_cast<size_t>(Fault::kCrashAtStep)];
   const bool at_coordinator = random_.Percent(40);
   // Another participant's new leader asks for the decision while the commit is still under way.
-  const std::vector<uint32_t> others = server::StepRequestOf(*step.call)->prepared;
+  std::vector<uint32_t> others;
+  if (server::commands::IsTransactionStep(*step.command))
+    others = server::StepRequestOf(*step.call)->prepared;
   const uint32_t target = !others.empty() && random_.Percent(50) ? others.back() : partition;
   const auto strike = [this, &coordinator, target, at_coordinator] {
     SimNode* victim = at_coordinator ? &coordinator : LeaderOf(target);

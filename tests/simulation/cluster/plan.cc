@@ -99,6 +99,23 @@ void DrawRolling(Random& random, const PlanLimits& limits, Plan& plan) {
   plan.window_bytes = SIZE_MAX / 2;
 }
 
+// It draws from its own sequence, so that the other parameters of a seed do not depend on it.
+void DrawMoves(const PlanLimits& limits, Plan& plan) {
+  Random random(base::MixBits(~plan.seed));
+  plan.moves_slots = random.Percent(limits.moves_percent);
+  if (!plan.moves_slots) return;
+  plan.partitions_max = static_cast<uint32_t>(random.Between(2, random.Percent(70) ? 5 : 12));
+  plan.partitions = static_cast<uint32_t>(random.Between(1, plan.partitions_max));
+  plan.request_pause_max = static_cast<Time>(random.Between(300, 4000)) * kMillisecond;
+  // With small slices even these few keys take many chunks, and most values count as large.
+  if (random.Percent(85))
+    plan.slot_slice_bytes = random.Between(8, random.Percent(60) ? 400 : 8000);
+  if (plan.faults.Has(Fault::kRolling)) return;
+  for (const Fault fault : {Fault::kCrashAtStep, Fault::kLostSteps}) {
+    if (limits.faults.Has(fault) && random.Percent(40)) plan.faults.Add(fault);
+  }
+}
+
 }  // namespace
 
 Plan Draw(uint64_t seed, const PlanLimits& limits) {
@@ -148,6 +165,7 @@ Plan Draw(uint64_t seed, const PlanLimits& limits) {
   if (random.Percent(30)) plan.log_memory_bytes = random.Between(1, 100'000);
   if (random.Percent(30)) plan.catch_up_bytes = random.Between(1, 4000);
   DrawRolling(random, limits, plan);
+  DrawMoves(limits, plan);
   return plan;
 }
 
@@ -165,7 +183,12 @@ std::string Plan::Text() const {
                      std::to_string(checkpoint_log_bytes) + " bytes, " + std::to_string(clients) +
                      " clients, " + std::to_string(transaction_clients) + " with transactions, " +
                      std::to_string(objects) + " objects a kind, " +
-                     std::to_string(duration / kSecond) + " s; faults:";
+                     std::to_string(duration / kSecond) + " s";
+  if (moves_slots) {
+    text += ", up to " + std::to_string(partitions_max) + " partitions in slices of " +
+            std::to_string(slot_slice_bytes) + " bytes";
+  }
+  text += "; faults:";
   for (size_t kind = 0; kind < kFaultKinds; ++kind) {
     if (faults.Has(static_cast<Fault>(kind))) text += " " + std::string(kFaultNames[kind]);
   }

@@ -23,16 +23,19 @@ struct PlanLimits {
   bool checks_leaders = false;         // Liveness is checked as well.
   bool checks_order = false;           // See Plan.
   uint64_t transactions_percent = 25;  // Of the runs; see Plan::transaction_clients.
+  uint64_t moves_percent = 25;         // Of the runs; see Plan::moves_slots.
 };
 
 struct Plan {
+  static constexpr uint32_t kGroupsMax = 32;
+
   uint64_t seed = 1;
 
   size_t nodes = 3;
-  uint32_t partitions = 8;
-  uint32_t replicas = 3;  // Per partition.
-  uint32_t logs = 1;      // Per node.
-  uint32_t shards = 1;    // Per node. They divide its clients and partitions.
+  uint32_t partitions = 8;  // At the start.
+  uint32_t replicas = 3;    // Per partition.
+  uint32_t logs = 1;        // Per node.
+  uint32_t shards = 1;      // Per node. They divide its clients and partitions.
   uint64_t election_timeout_ms = 500;
   uint64_t heartbeat_interval_ms = 50;
   bool reads_by_round = false;
@@ -50,6 +53,12 @@ struct Plan {
   Time disk_min = 100;            // The range of durations for one write and sync.
   Time disk_max = 3000;
   Network::Quality network;
+
+  // An operator keeps changing the number of partitions and the replication factor.
+  bool moves_slots = false;
+  uint32_t partitions_max = 8;
+  Time request_pause_max = 2 * kSecond;
+  size_t slot_slice_bytes = 128 << 10;
 
   size_t clients = 4;
   // More clients, for transactions across partitions. If there are any, all nodes forward.
@@ -72,6 +81,8 @@ struct Plan {
   bool checks_leaders = false;
   std::vector<uint64_t> damaged;  // Nodes whose disks may lose or change what they hold.
 
+  // No partition has this id or a higher one.
+  uint32_t groups_max() const { return moves_slots ? kGroupsMax : partitions; }
   std::string Text() const;
 };
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 #include "tests/linearizability/checker.h"
 #include "tests/linearizability/transaction_checker.h"
@@ -81,14 +82,22 @@ void SimCluster::Send(Seat from, Seat to, std::string packet) {
 }
 
 void SimCluster::OnFlushed(SimNode& node, SimReplica& replica) {
-  const std::string fault = invariants_.AfterFlush(node, replica);
+  std::string fault = invariants_.AfterFlush(node, replica);
+  if (fault.empty() && plan_.moves_slots) fault = slots_.AfterFlush(node, replica);
   if (!fault.empty()) Violation(node.seat(), fault);
+}
+
+void SimCluster::OnSlotsMoved(SimNode& node, const server::PartitionHost& host,
+                              discovery::SlotEpoch epoch) {
+  const std::string fault = slots_.OnDecided(host, epoch);
+  if (!fault.empty()) Violation(node.seat(), fault);
+  nemesis_.OnSlotsMoved(node, host.id());
 }
 
 void SimCluster::OnProcessEnded(SimNode& node, bool machine_too) {
   if (ending_) return;
   nemesis_.OnProcessEnded(node, machine_too);
-  if (plan_.transaction_clients == 0) return;
+  if (plan_.transaction_clients == 0 && !plan_.moves_slots) return;
   locks_.OnProcessEnded(node, queue_.now());
   // Peers notice the loss of their connections even if the node is back at once.
   queue_.At(queue_.now() + SimNode::kConnectedFor, [this, ended = node.self()] {
@@ -118,9 +127,14 @@ bool SimCluster::RunUntilTrue(const bool& done, Time limit) {
 void SimCluster::Audit() {
   for (const auto& node : nodes_) {
     for (const auto& [id, replica] : node->replicas()) {
-      const std::string fault = invariants_.CheckState(*node, replica);
+      std::string fault = invariants_.CheckState(*node, replica);
+      if (fault.empty() && plan_.moves_slots) fault = SlotWatch::CheckKeys(replica);
       if (!fault.empty()) return Violation(node->seat(), fault);
     }
+  }
+  if (const server::Registry* registry = NewestRegistry()) {
+    const uint32_t factor = registry->replication_factor;
+    factor_changes_ += std::exchange(factor_, factor) != factor ? 1 : 0;
   }
   // Little changes while a run waits for outcomes to be forgotten.
   const Time delay = queue_.now() < plan_.duration + kServesWithin ? kAuditEvery : 20 * kAuditEvery;
@@ -153,6 +167,7 @@ RunResult SimCluster::Run() {
     if (plan_.checks_leaders) WatchLeaders();
   }
   nemesis_.Start();
+  if (plan_.moves_slots) reshaper_.Start();
   RunUntil(plan_.duration);
   RunResult result;
   if (plan_.clients > 0) {
@@ -165,6 +180,7 @@ RunResult SimCluster::Run() {
     cache_.Stop();
     RunUntil(queue_.now() + plan_.timeout_max + kSecond);
     if (violation_.empty() && plan_.transaction_clients > 0) SettleTransactions();
+    if (violation_.empty() && plan_.moves_slots) SettleMoves();
     if (violation_.empty()) Converge();
     if (violation_.empty()) CheckHistories(result);
   }
@@ -177,6 +193,9 @@ RunResult SimCluster::Run() {
     result.transactions.popped += pop.taken.has_value();
   result.transactions.cache += cache_.counts();
   result.orphaned_locks = locks_.orphaned();
+  result.moves = slots_.counts();
+  result.moves.factor_changes = factor_changes_;
+  result.moves.runs = plan_.moves_slots ? 1 : 0;
   result.seed = plan_.seed;
   result.violation = violation_;
   if (!violation_.empty()) result.journal = journal_.Text();
@@ -198,7 +217,7 @@ RunResult SimCluster::Run() {
 void SimCluster::Recover() {
   std::set<uint32_t> missing;
   bool done = false;
-  for (uint32_t partition = 0; partition < plan_.partitions; ++partition) {
+  for (uint32_t partition = 0; partition < plan_.groups_max(); ++partition) {
     missing.insert(partition);
     clients_.Probe(partition, [&, partition] {
       missing.erase(partition);
@@ -207,7 +226,12 @@ void SimCluster::Recover() {
   }
   if (RunUntilTrue(done, kServesWithin) || !violation_.empty()) return;
   std::string text;
-  for (const uint32_t partition : missing) text += "\n  " + StateOf(partition);
+  if (const server::Registry* registry = NewestRegistry(); registry && plan_.moves_slots) {
+    text = slots_.WhatMoves(registry->map);
+    for (uint32_t id = 0; id < registry->placements.size(); ++id) text += "\n  " + StateOf(id);
+  } else {
+    for (const uint32_t partition : missing) text += "\n  " + StateOf(partition);
+  }
   Violation(0, "not served " + std::to_string(kServesWithin / kSecond) +
                    " s after the faults stopped:" + text);
 }
@@ -247,6 +271,21 @@ void SimCluster::Await(Time limit, const std::string& title,
     if (queue_.now() >= until) return Violation(0, title + ": " + text);
     RunUntil(queue_.now() + 100 * kMillisecond);
   }
+}
+
+// A group is retired only when it has forgotten the outcomes of its transactions.
+void SimCluster::SettleMoves() {
+  constexpr auto kKept = static_cast<Time>(server::kOutcomeKeptMs) * kMillisecond;
+  Await(kConvergesWithin + (plan_.transaction_clients > 0 ? kKept : 0),
+        "the slots do not come to rest", [this] {
+          const server::Registry* registry = NewestRegistry();
+          if (registry == nullptr) return std::string("no cluster has formed");
+          std::string text = slots_.WhatMoves(registry->map);
+          const uint32_t wanted = registry->sizing.partitions;
+          if (wanted != 0 && wanted != registry->map.partitions())
+            text += "\n  the number of partitions is not " + std::to_string(wanted);
+          return text.empty() ? text : text + "\n" + server::Encode(*registry);
+        });
 }
 
 // The final reads come after the locks have gone, because they could push revocable ones aside.
@@ -330,7 +369,7 @@ std::string SimCluster::WhatDiffers(bool under_load) const {
     if (own.revision != registry->revision) return name + " has an old registry";
     if (!node->keeper().lost().empty()) return name + " waits for a new replica";
   }
-  for (uint32_t partition = 0; partition < plan_.partitions; ++partition) {
+  for (uint32_t partition = 0; partition < registry->placements.size(); ++partition) {
     if (std::string text = WhatDiffersIn(partition, *registry, under_load); !text.empty())
       return text;
   }

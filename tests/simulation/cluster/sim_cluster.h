@@ -16,7 +16,9 @@
 #include "tests/simulation/cluster/nemesis.h"
 #include "tests/simulation/cluster/network.h"
 #include "tests/simulation/cluster/queue_clients.h"
+#include "tests/simulation/cluster/reshaper.h"
 #include "tests/simulation/cluster/sim_node.h"
+#include "tests/simulation/cluster/slot_watch.h"
 #include "tests/simulation/cluster/transaction_clients.h"
 
 namespace sim {
@@ -34,6 +36,7 @@ struct RunResult {
   Clients::Counts clients;
   TransactionCounts transactions;
   OrphanedLocks orphaned_locks;
+  MoveCounts moves;
   uint64_t objects_checked = 0;
   uint64_t undecided = 0;  // Objects whose check ran into its limits.
   uint64_t elections = 0;
@@ -64,6 +67,8 @@ class SimCluster final : private SimNode::World {
     return nemesis_.OnStep(node, partition, step);
   }
   void OnFlushed(SimNode& node, SimReplica& replica) override;
+  void OnSlotsMoved(SimNode& node, const server::PartitionHost& host,
+                    discovery::SlotEpoch epoch) override;
   void OnProcessEnded(SimNode& node, bool machine_too) override;
   void Violation(Seat seat, const std::string& what) override;
 
@@ -76,6 +81,7 @@ class SimCluster final : private SimNode::World {
   void Recover();
   // Runs until `problem` returns an empty string, and reports it otherwise.
   void Await(Time limit, const std::string& title, const std::function<std::string()>& problem);
+  void SettleMoves();
   void SettleTransactions();
   void CheckTransactionHistories();
   void Converge();
@@ -100,12 +106,16 @@ class SimCluster final : private SimNode::World {
   ChainClients chains_;
   QueueClients queues_;
   CacheClients cache_;
+  Reshaper reshaper_{ClientEnvironment(), plan_.seed + 1};
   Nemesis nemesis_;
   Invariants invariants_;
   Liveness liveness_;
   LockWatch locks_{network_, nodes_};
+  SlotWatch slots_{nodes_};
   std::string violation_;
   uint64_t anomalies_ = 0;
+  uint32_t factor_ = plan_.replicas;  // The replication factor at the last audit.
+  uint64_t factor_changes_ = 0;
   bool ending_ = false;
 };
 

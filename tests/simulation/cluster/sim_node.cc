@@ -27,7 +27,7 @@ SimNode::SimNode(World& world, Seat seat, uint64_t seed)
       clock_(world.queue(), static_cast<Time>(random_.Below(1000 * kSecond))),
       disk_(std::make_unique<SimulatedDisk>(random_.Next())),
       store_(std::make_unique<MemoryStore>()),
-      by_partition_(world.plan().partitions + 1),
+      by_partition_(world.plan().groups_max() + 1),
       packets_(world.plan().nodes + 1) {}
 
 SimNode::~SimNode() {
@@ -239,6 +239,7 @@ void SimNode::OnTick() {
     if (!IsConnected(peer)) BreakCalls(peer);
   }
   JudgeFitness();
+  if (world_.plan().moves_slots && time_.monotonic_ms >= measure_at_ms_) Measure();
   watch_->Tick(time_.monotonic_ms);
   cluster_->Tick(time_.monotonic_ms, time_.wall_ms);
   keeper_->Tick(time_.monotonic_ms);
@@ -254,7 +255,8 @@ void SimNode::OnTick() {
 bool SimNode::IsQuiet() const {
   return host_ticks_.all_quiet() && cluster_->next_tick_ms() != 0 &&
          std::ranges::all_of(server_->shards(), [](SimShard& shard) {
-           return shard.coordinator().idle() && shard.router().forwarder().calls() == 0;
+           return shard.coordinator().idle() && !shard.has_timers() &&
+                  shard.router().forwarder().calls() == 0;
          });
 }
 
@@ -291,7 +293,8 @@ void SimNode::OnRoleChanged(server::PartitionHost& host) {
   const raft::Core& core = host.core();
   const raft::NodeId leader =
       host.partition().serving() || !host.state().IsLeader() ? core.leader() : raft::kNobody;
-  cluster_->OnLeader(host.id(), server::NodeOf(leader), core.term());
+  if (!keeper_->HoldsRetired(host.id()))
+    cluster_->OnLeader(host.id(), server::NodeOf(leader), core.term());
   const bool serves = host.partition().serving();
   if (serves == host.served_mark) return;
   if (serves && host.membership().settled_revision() != 0) OnSettled(host);

@@ -14,6 +14,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "server/cluster/cluster.h"
@@ -37,16 +38,22 @@
 
 namespace sim {
 
+// A partition's id, and a number that tells its group from the retired ones with that id.
+using GroupId = std::pair<uint32_t, uint64_t>;
+
 // One partition on one node, with the state that the checks keep for it.
 struct SimReplica {
   std::unique_ptr<raft::Transport> transport;
   server::PartitionHost* host = nullptr;  // The node's SimServer owns it.
-  raft::Index recovered_last = 0;         // The last log index when the replica was opened.
+  GroupId group;
+  raft::Index recovered_last = 0;  // The last log index when the replica was opened.
   raft::Term led_term = 0;
   raft::Index checked_commit = 0;
   raft::Position checked_last = {};
   raft::Index terms_after = 0;    // terms[0] belongs to the entry after this index.
   std::vector<raft::Term> terms;  // The log's terms at the last check.
+  std::pair<raft::Term, discovery::SlotEpoch> checked_slots;
+  std::pair<uint64_t, uint64_t> checked_chunk;  // With its attempt.
 };
 
 class SimNode final : private server::PartitionHost::Owner {
@@ -65,6 +72,8 @@ class SimNode final : private server::PartitionHost::Owner {
     // See SimServer::Options::on_step.
     virtual bool OnStep(SimNode& node, uint32_t partition, server::Deferred& step) = 0;
     virtual void OnFlushed(SimNode& node, SimReplica& replica) = 0;  // For the checks.
+    virtual void OnSlotsMoved(SimNode& node, const server::PartitionHost& host,
+                              discovery::SlotEpoch epoch) = 0;
     virtual void OnProcessEnded(SimNode& node, bool machine_too) = 0;
     virtual void Violation(Seat seat, const std::string& what) = 0;
   };
@@ -89,6 +98,7 @@ class SimNode final : private server::PartitionHost::Owner {
   const SimReplica* replica(uint32_t partition) const { return by_partition_[IndexOf(partition)]; }
   // These require a running process.
   const server::Cluster& cluster() const { return *cluster_; }
+  const discovery::PartitionMap& map() const { return server_->ShardOf(0).state().partition_map; }
   bool owes_replies() const { return !server_->idle(); }
   const server::ReplicaKeeper& keeper() const { return *keeper_; }
 
@@ -101,6 +111,10 @@ class SimNode final : private server::PartitionHost::Owner {
   void ReplaceDisk();
   // CLUSTER FORGET; false if the node refuses.
   bool Forget(raft::NodeId node);
+  // Returns the reason for a refusal. The process must run.
+  std::optional<std::string> Resize(const server::ResizeRequest& request) {
+    return cluster_->Resize(request);
+  }
 
   bool listening() const { return running_ && !dying_; }
   // Both require a listening node. A paused node accepts connections, but holds their events.
@@ -160,8 +174,14 @@ class SimNode final : private server::PartitionHost::Owner {
   void OnOverdue(server::PartitionHost& host, const server::Overdue& transaction) override {
     server_->ShardOf(host.id()).coordinator().Recover(host.id(), transaction);
   }
+  void SubmitTo(server::PartitionHost& host, uint32_t partition,
+                server::Deferred command) override {
+    server_->ShardOf(host.id()).coordinator().Submit(partition, std::move(command));
+  }
+  void OnSlotsMoved(server::PartitionHost& host, discovery::SlotEpoch epoch) override;
   server::scripting::Engine* scripts() override { return &server_->ShardOf(0).scripts().engine(); }
   void OnSettled(server::PartitionHost& host) override;
+  void OnRecreated(server::PartitionHost& host) override;
   void Report(server::PartitionHost& host, bool error, const std::string& event) override;
   void OnLost(server::PartitionHost& host, const std::string& reason) override;
   void OnStranded(server::PartitionHost& host,
@@ -229,8 +249,10 @@ class SimNode final : private server::PartitionHost::Owner {
   void JudgeFitness();
   void StartWatch();
   void SuspectLeader(Seat peer);
-  void AddPartition(uint32_t partition, raft::NodeId replica,
-                    const std::vector<raft::NodeId>& founders);
+  void Measure();
+  GroupId GroupOf(uint32_t partition) const;
+  void AddPartition(GroupId group, raft::NodeId own, const std::vector<raft::NodeId>& founders,
+                    bool recreated);
   void RemovePartition(uint32_t partition);
   void WipePartition(uint32_t partition, std::function<void(bool ok)> done);
   void SendToAll(server::PeerFrame kind, std::string_view payload);
@@ -310,6 +332,8 @@ class SimNode final : private server::PartitionHost::Owner {
   Time tick_at_ = 0;
   uint64_t expire_at_ms_ = 0;  // The time of the next active expiry.
   bool some_may_expire_ = false;
+  uint64_t measure_at_ms_ = 0;
+  std::vector<uint64_t> foundings_;  // By partition: see GroupId.
 };
 
 }  // namespace sim

@@ -102,7 +102,7 @@ server::LogWriter::Events SimNode::LogEvents(uint32_t number) {
             for (auto& [id, replica] : replicas_) {
               if (id % logs_.size() != number) continue;
               // The control group always waits for a sync.
-              const bool has_slots = id < world_.plan().partitions;
+              const bool has_slots = id != server::kControlGroup;
               replica.host->OnLogSafe(has_slots ? sequence : logs_[number].log->durable_sequence());
             }
           },

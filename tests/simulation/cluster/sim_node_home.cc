@@ -39,6 +39,8 @@ void SimNode::StartServer() {
   if (forwards) {
     options.mode = ServerMode::kForwarding;
     options.transactions = true;
+  }
+  if (forwards || world_.plan().moves_slots) {
     // A reply travels on the link of its call, which is up even if announcements are missing.
     options.send_call = [this](raft::NodeId to, CallFrame frame) {
       if (dying_ || (!frame.is_response() && !IsConnected(to))) return false;
@@ -167,8 +169,15 @@ server::ReplicaKeeper::Events SimNode::KeeperEvents() {
   };
   events.open = [this](uint32_t partition, raft::NodeId own,
                        const std::vector<raft::NodeId>& founders) {
-    deferred_tasks_.emplace_back(
-        [this, partition, own, founders] { AddPartition(partition, own, founders); });
+    deferred_tasks_.emplace_back([this, group = GroupOf(partition), own, founders] {
+      AddPartition(group, own, founders, /*recreated=*/false);
+    });
+  };
+  events.recreate = [this](uint32_t partition, raft::NodeId own) {
+    deferred_tasks_.emplace_back([this, group = GroupOf(partition), own] {
+      RemovePartition(group.first);
+      AddPartition(group, own, {own}, /*recreated=*/true);
+    });
   };
   events.wipe = [this](uint32_t partition, std::function<void(bool)> done) {
     deferred_tasks_.emplace_back([this, partition, done = std::move(done)] {
@@ -187,8 +196,12 @@ server::ReplicaKeeper::Events SimNode::KeeperEvents() {
 }
 
 void SimNode::Adopt(const server::Registry& registry) {
+  foundings_.clear();
   for (const server::GroupPlacement& place : registry.placements) {
-    if (place.recreated == raft::kNobody) continue;
+    foundings_.push_back(place.founding.revision);
+    const bool is_founder = place.founding.revision != 0 &&
+                            server::GenerationOf(place.recreated) == place.founding.generation;
+    if (place.recreated == raft::kNobody || is_founder) continue;
     world_.Violation(seat_, "a group is given up, of which a majority is sound");
   }
   Note("knows the registry of revision " + std::to_string(registry.revision));
@@ -208,11 +221,34 @@ void SimNode::JudgeFitness() {
   cluster_->SetUnfit(fitness_.Update(time_.monotonic_ms, measured));
 }
 
-void SimNode::AddPartition(uint32_t partition, raft::NodeId own,
-                           const std::vector<raft::NodeId>& founders) {
+void SimNode::Measure() {
+  constexpr uint64_t kMeasureEveryMs = 100;
+  measure_at_ms_ = time_.monotonic_ms + kMeasureEveryMs;
+  server::NodeMeasures measures{.threads = 1};
+  for (const auto& [id, replica] : replicas_) {
+    const server::PartitionHost& host = *replica.host;
+    if (!server::HasSlots(host) || !host.state().serving() || keeper_->HoldsRetired(id)) continue;
+    measures.partitions.push_back({.partition = id,
+                                   .epoch = host.state().map().EpochOf(id),
+                                   .idle = host.slots().idle(),
+                                   .vacant = host.slots().vacant(),
+                                   .bytes = host.keyspace().database(0).item_bytes()});
+  }
+  cluster_->SetMeasures(std::move(measures));
+}
+
+GroupId SimNode::GroupOf(uint32_t partition) const {
+  return {partition, partition < foundings_.size() ? foundings_[partition] : 0};
+}
+
+void SimNode::AddPartition(GroupId group, raft::NodeId own,
+                           const std::vector<raft::NodeId>& founders, bool recreated) {
+  const uint32_t partition = group.first;
   const Plan& plan = world_.plan();
   assert(!replicas_.contains(partition));
   SimReplica& added = replicas_[partition];
+  assert(partition < plan.groups_max() || partition == server::kControlGroup);
+  added.group = group;
   added.transport = std::make_unique<ReplicaTransport>(
       [this, partition, own](raft::NodeId to, const raft::Message& message) {
         SendRaft(partition, own, to, message);
@@ -228,6 +264,7 @@ void SimNode::AddPartition(uint32_t partition, raft::NodeId own,
                             .catch_up_bytes_max = plan.catch_up_bytes,
                             .window_bytes_max = plan.window_bytes};
   options.initial.voters = founders;
+  options.recreated = recreated;
   options.partition.raft.campaigns_first = !founders.empty() && founders.front() == own;
   options.partition.hash_seed = random_.Next();
   options.partition.random_seed = random_.Next();
@@ -236,6 +273,7 @@ void SimNode::AddPartition(uint32_t partition, raft::NodeId own,
   options.kept_log_bytes = plan.kept_log_bytes;
   options.held_log_bytes_max = plan.held_log_bytes;
   options.snapshot_chunk_bytes = plan.snapshot_chunk_bytes;
+  options.slot_slice_bytes = plan.slot_slice_bytes;
   const auto& recovered = LogOf(partition).recovered;
   std::string log = "nothing";
   if (const auto found = recovered.find(partition); found != recovered.end()) {
@@ -269,7 +307,8 @@ void SimNode::RemovePartition(uint32_t partition) {
   const auto found = replicas_.find(partition);
   if (found == replicas_.end()) return;
   server::PartitionHost* host = found->second.host;
-  if (host->partition().started() && host->state().IsLeader()) {
+  if (host->partition().started() && host->state().IsLeader() &&
+      !keeper_->HoldsRetired(partition)) {
     cluster_->OnLeader(partition, raft::kNobody, host->core().term() + 1);
   }
   host_ticks_.Remove(*host);
@@ -341,8 +380,19 @@ std::string SimNode::MovedError(uint16_t slot, raft::NodeId leader, bool encrypt
 void SimNode::OnSettled(server::PartitionHost& host) {
   Soon([this, partition = host.id(), term = host.core().term(),
         revision = host.membership().settled_revision()] {
-    cluster_->OnOwnSettled(partition, term, revision);
+    if (!keeper_->HoldsRetired(partition)) cluster_->OnOwnSettled(partition, term, revision);
   });
+}
+
+void SimNode::OnRecreated(server::PartitionHost& host) {
+  Soon([this, partition = host.id()] { keeper_->OnRecreated(partition); });
+}
+
+void SimNode::OnSlotsMoved(server::PartitionHost& host, discovery::SlotEpoch epoch) {
+  Note("partition " + std::to_string(host.id()) + " reports move " + std::to_string(epoch));
+  if (dying_) return;
+  world_.OnSlotsMoved(*this, host, epoch);
+  Soon([this, epoch] { cluster_->OnSlotsMoved(epoch); });
 }
 
 void SimNode::OnLost(server::PartitionHost& host, const std::string& reason) {

@@ -110,7 +110,10 @@ void TransactionClients::Finish(Call& call) {
 }
 
 bool TransactionClients::Spans(const Exchange& exchange) const {
-  const discovery::PartitionMap map(environment_.plan.partitions);
+  Seat seat = 1;
+  while (seat <= environment_.plan.nodes && !environment_.node(seat).running()) ++seat;
+  if (seat > environment_.plan.nodes) return false;
+  const discovery::PartitionMap& map = environment_.node(seat).map();
   std::set<uint32_t> partitions;
   for (const std::string& key : exchange.keys())
     partitions.insert(map.PartitionOf(discovery::SlotOf(key)));

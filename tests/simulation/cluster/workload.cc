@@ -121,7 +121,7 @@ Request Workload::Draw(Random& random) {
     case 5:
       return OnBank(random, "{bank:" + number + "}");
     default:
-      return Unchecked(random);
+      return moves_ && random.Percent(50) ? HardToCopy(random) : Unchecked(random);
   }
 }
 
@@ -255,6 +255,40 @@ Request Workload::Unchecked(Random& random) {
       {"DEL", key("hash")},
       {"UNLINK", key("zset")},
       {"GET", key("string")},
+  };
+  return {"", {}, {choices[random.Below(std::size(choices))]}};
+}
+
+// Values of several parts, and effects on several keys. SlotWatch compares the copies.
+Request Workload::HardToCopy(Random& random) const {
+  const std::string tag = "{hard:" + Object(random) + "}";
+  const auto key = [&](const char* kind) { return tag + kind + std::to_string(random.Below(2)); };
+  const auto word = [&] { return "w" + std::to_string(random.Below(400)); };
+  const std::string soon_ms = std::to_string(random.Between(1, 3000));
+  if (random.Percent(8)) {
+    Words many = {"SADD", key("set")};
+    while (many.size() < 250) many.push_back(word());
+    return {"", {}, {many}};
+  }
+  const Words choices[] = {
+      {"SREM", key("set"), word()},
+      {"SPOP", key("set"), "3"},
+      {"SMOVE", key("set"), key("set"), word()},
+      {"SUNIONSTORE", key("set"), key("set"), key("set")},
+      {"RENAME", key("set"), key("set")},
+      {"PEXPIRE", key("set"), soon_ms},
+      {"RPUSH", key("list"), word(), word(), word()},
+      {"LMOVE", key("list"), key("list"), "LEFT", "RIGHT"},
+      {"COPY", key("list"), key("list"), "REPLACE"},
+      {"SORT", key("list"), "ALPHA", "STORE", key("list")},
+      {"HSET", key("hash"), "a", word(), "b", word(), word(), "c"},
+      {"HPEXPIRE", key("hash"), soon_ms, "FIELDS", "1", "a"},
+      {"XADD", key("stream"), "MAXLEN", "20", "*", "field", word()},
+      {"PFADD", key("sketch"), word()},
+      {"PFCOUNT", key("sketch")},
+      {"SETRANGE", key("string"), soon_ms, word()},
+      {"MSET", key("string"), word(), key("string"), word()},
+      {"DEL", key("string"), key("list")},
   };
   return {"", {}, {choices[random.Below(std::size(choices))]}};
 }

@@ -19,8 +19,8 @@ struct Request {
 
 class Workload {
  public:
-  // `objects` of each kind.
-  explicit Workload(size_t objects) : objects_(objects) {}
+  // `objects` of each kind. `moves` adds the values and commands that a copy of slots finds hard.
+  Workload(size_t objects, bool moves) : objects_(objects), moves_(moves) {}
 
   // Returns the requests that initialize objects. Send them first.
   std::vector<Request> Setup() const;
@@ -36,8 +36,10 @@ class Workload {
   Request OnSet(Random& random, const std::string& key);
   Request OnBank(Random& random, const std::string& name);
   Request Unchecked(Random& random);
+  Request HardToCopy(Random& random) const;
 
   const size_t objects_;
+  const bool moves_;
   uint64_t last_value_ = 0;  // Every value is written once.
 };
 

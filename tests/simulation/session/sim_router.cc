@@ -45,6 +45,8 @@ void SimRouter::Submit(uint32_t partition, server::Deferred command) {
   if (follows && Forward(partition, RemoteLeader(partition), command)) return;
   if (host != nullptr) return host->Submit(std::move(command));
   const server::PartitionPlacement* placement = state_.PlacementOf(partition);
+  if (placement == nullptr && state_.partition_map.IsRetired(partition))
+    return command.answer(Outcome::Misrouted());
   if (placement != nullptr && Forward(partition, RemoteLeader(partition), command)) return;
   std::string error;
   if (placement != nullptr && !state_.Leads(partition))
@@ -54,7 +56,9 @@ void SimRouter::Submit(uint32_t partition, server::Deferred command) {
 }
 
 bool SimRouter::Forward(uint32_t partition, raft::NodeId leader, server::Deferred& command) {
-  if (!send_ || !command.call || command.caller.remote) return false;
+  if (!send_ || !command.call || command.caller.remote ||
+      !command.caller.IsForwarded(state_.settings->forwards()))
+    return false;
   const server::PartitionHost* host = hosts_.FindStarted(partition);
   const bool gets_receipts =
       host != nullptr && leader != raft::kNobody && HasFullOrigin(*command.call);

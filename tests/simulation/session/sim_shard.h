@@ -48,6 +48,7 @@ class SimShard final : public server::PartitionsApi,
   void Flush();  // Ends an event loop iteration for the sessions.
   void Tick();
   void CloseSockets();  // Only destruction may follow.
+  bool has_timers() const { return !timers_.empty(); }
   bool has_work() const;
   // True if no message, timer, request or reply is outstanding.
   bool idle() const;
