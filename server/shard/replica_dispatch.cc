@@ -22,7 +22,7 @@ bool HasLargeBacklog(const PartitionState& state) {
 }  // namespace
 
 ReplicaDispatch::ReplicaDispatch(Shard& shard, ReplicaEvents& node)
-    : shard_(shard), loop_(shard.loop()), node_(node) {
+    : shard_(shard), loop_(shard.loop()), node_(node), meter_(loop_, shard.hosts(), node) {
   shard.command_stats().observations().keys->set_keyspaces([&shard](KeyspaceVisitor visit) {
     for (const auto& host : shard.hosts().all()) {
       if (HasSlots(*host) && host->partition().serving()) visit(host->keyspace());

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "server/client/output_queue.h"
+#include "server/shard/partition_meter.h"
 #include "server/shard/replicas.h"
 
 namespace server {
@@ -15,6 +16,8 @@ namespace server {
 class ReplicaDispatch final : public Replicas::Owner {
  public:
   ReplicaDispatch(Shard& shard, ReplicaEvents& node);
+
+  PartitionMeter& meter() { return meter_; }
 
   void OnOpened(PartitionHost& host) override;
   void OnFlushed(PartitionHost& host) override;
@@ -69,6 +72,7 @@ class ReplicaDispatch final : public Replicas::Owner {
   Shard& shard_;
   ShardLoop& loop_;
   ReplicaEvents& node_;
+  PartitionMeter meter_;
 };
 
 }  // namespace server

@@ -57,7 +57,6 @@ Shard::Shard(ShardGroup& group, ShardState state, const NodeEvents& node)
       replicas_(loop_, hosts_, log_, peers_, replica_dispatch_, node.replicas),
       maintenance_(loop_, hosts_, node_),
       health_(loop_, hosts_, log_),
-      meter_(loop_, hosts_, node.replicas),
       router_(loop_, hosts_, call_sender_),
       call_sender_(loop_, hosts_, peers_, router_),
       peer_calls_(loop_, hosts_, peers_, router_, tracking_, counts_),
@@ -172,7 +171,7 @@ void Shard::OnTick() {
   tracking_.EnforceLimit();
   health_.MeasureFitness(TickSchedule::kTickMs + schedule_.delay_ms());
   if (schedule_.Every(100)) {
-    if (walks) meter_.Measure();
+    if (walks) replica_dispatch_.meter().Measure();
     if (walks) health_.PublishStats();
     health_.CheckCoverage();
     maintenance_.hints().Send(*this);

@@ -14,7 +14,6 @@
 #include "server/shard/client_ports.h"
 #include "server/shard/count_exchange.h"
 #include "server/shard/maintenance.h"
-#include "server/shard/partition_meter.h"
 #include "server/shard/peer_calls.h"
 #include "server/shard/peer_dispatch.h"
 #include "server/shard/replica_dispatch.h"
@@ -99,7 +98,6 @@ class Shard {
   Replicas replicas_;
   Maintenance maintenance_;
   ShardHealth health_;
-  PartitionMeter meter_;
   Router router_;
   CallSender call_sender_;
   PeerCalls peer_calls_;
