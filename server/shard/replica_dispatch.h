@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "server/client/output_queue.h"
+#include "server/shard/partition_meter.h"
 #include "server/shard/replicas.h"
 
 namespace server {
@@ -16,6 +17,8 @@ namespace server {
 class ReplicaDispatch final : public Replicas::Owner {
  public:
   ReplicaDispatch(Shard& shard, ReplicaEvents& node);
+
+  PartitionMeter& meter() { return meter_; }
 
   void OnOpened(PartitionHost& host) override;
   void OnFlushed(PartitionHost& host) override;
@@ -72,6 +75,7 @@ class ReplicaDispatch final : public Replicas::Owner {
   ShardLoop& loop_;
   ReplicaEvents& node_;
   std::map<uint32_t, discovery::SlotEpoch> stored_moves_;  // The last one of each partition.
+  PartitionMeter meter_;
 };
 
 }  // namespace server
