@@ -271,7 +271,7 @@ uint64_t MemberTable::Scan(uint64_t cursor, size_t count,
   // replica or partition has another order, and starts again.
   constexpr uint64_t kCheckMask = (uint64_t{0x1fff} << kCursorBits) | 0xff;
   static_assert(kCursorBits - kDepthMax >= 8);
-  const uint64_t check = (HashOf("cursor") & kCheckMask) | 1;
+  const uint64_t check = (Hash("cursor") & kCheckMask) | 1;
   if (cursor % 2 != 0) cursor = (cursor & kCheckMask) == check ? cursor & ~kCheckMask : 0;
   size_t visited = 0;
   while (cursor < kEnd) {
