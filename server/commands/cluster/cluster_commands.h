@@ -19,9 +19,6 @@ bool RequireCluster(SessionCall& call);  // False after an error reply.
 
 inline constexpr std::string_view kInvalidSlotError = "ERR Invalid or out of range slot";
 std::optional<uint16_t> ParseSlot(std::string_view text);
-// Runs `args` on the leader of the slot's partition. As for a key, the client may get MOVED.
-void SubmitToSlot(SessionCall& call, uint16_t slot, std::span<const std::string_view> args,
-                  std::function<void(std::string reply)> answer);
 void FlushSlot(Call& call);
 
 void ClusterAdmit(SessionCall& call);
