@@ -282,7 +282,8 @@ void FenceNodes(Round& round) {
     } else if (!record.fenced.contains(id) && MostVoters(round, misses_it)) {
       record.fenced[id] = record.lease_floor = NextRevision(round);
       round.Log("node " + node.name + " is fenced: its lease has lapsed");
-    } else if (record.fenced.contains(id) && round.IsConnected(id) && MostVoters(round, hears_it)) {
+    } else if (record.fenced.contains(id) && round.IsConnected(id) &&
+               round.FactsOf(node)->registry >= record.lease_floor && MostVoters(round, hears_it)) {
       record.fenced.erase(id);
       round.Log("node " + node.name + " may serve again");
     }

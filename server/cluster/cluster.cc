@@ -163,6 +163,7 @@ void Cluster::OnRegistryChanged() {
   if (map_changed) PublishTopology();
   events_.adopted(adopted);
   healer_.lease().OnRegistryChanged();
+  if (healer_.WantsFeature()) WantFeature(Feature::kHealing);
 }
 
 void Cluster::WarnOfIdleNodes() {

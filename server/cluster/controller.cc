@@ -92,7 +92,7 @@ void MoveOne(Round& round, uint32_t id, const std::vector<raft::NodeId>& target,
   raft::NodeId in = raft::kNobody;
   for (const raft::NodeId node : target) {
     if (in == raft::kNobody && placement.ReplicaOn(node) == raft::kNobody &&
-        round.IsConnected(node)) {
+        round.IsConnected(node) && !round.next().healing.fenced.contains(node)) {
       in = node;
     }
   }

@@ -21,6 +21,15 @@ uint64_t CoarseBytes(uint64_t bytes) {
   return bytes == UINT64_MAX ? bytes : bytes >> dropped << dropped;
 }
 
+// A single node with the cache profile must not make a store discard its only copies.
+bool AllWantMisses(const Registry& registry, const NodeTable& nodes) {
+  return std::ranges::none_of(nodes.entries(), [&registry](const auto& named) {
+    const Announcement& announced = named.second.announced;
+    return announced.registry != 0 && !announced.wants.Has(Feature::kHealing) &&
+           named.second.node.connected && registry.IsMember(named.first);
+  });
+}
+
 // Empty if nothing prevents it.
 std::string_view WhyNothingIsRebuilt(HealingStatus::State state) {
   switch (state) {
@@ -55,7 +64,7 @@ bool Healer::Tick(uint64_t now_ms, int64_t wall_ms) {
   if (surveys) Survey(report);
 
   HealingPolicy policy{.rebuilds = settings_.heal_after != 0,
-                       .with_misses = settings_.heal_with_misses,
+                       .with_misses = WantsFeature() && AllWantMisses(*registry_, nodes_),
                        .maintenance = wall_ms_ < registry_->healing.maintenance.until_ms};
   for (const auto& [node, until_ms] : restarting_until_ms_) policy.restarting.insert(node);
   nodes_.SetHealing(std::move(report), std::move(policy));

@@ -10,6 +10,7 @@ namespace server {
 namespace {
 
 constexpr uint64_t kNonMemberKeptMs = 60'000;
+constexpr uint64_t kHungAfterMs = 30'000;
 constexpr uint64_t kSendRegistryEveryMs = 500;
 constexpr size_t kKnownNodesMax = 2 * kRegistryNodesMax;
 
@@ -167,12 +168,16 @@ bool NodeTable::PollConnections(uint64_t now_ms) {
     if (&node == &self_) continue;
     // A member that was read from disk counts as absent only since this process started.
     if (first_poll) entry.disconnected_since_ms = now_ms;
-    const bool connected = events_.connected(node.id);
     const bool suspected = events_.suspected && events_.suspected(node.id);
+    // The kernel of a hung process keeps its links open. Such a node is absent since it fell
+    // silent.
+    if (node.connected && !node.suspected) entry.disconnected_since_ms = now_ms;
+    const bool hung = suspected && now_ms - entry.disconnected_since_ms >= kHungAfterMs;
+    const bool connected = events_.connected(node.id) && !hung;
     if (connected == node.connected && suspected == node.suspected) continue;
     ++version_;
     if (node.connected && !connected) {
-      entry.disconnected_since_ms = now_ms;
+      if (!hung) entry.disconnected_since_ms = now_ms;
       // The peer is unfit until its next announcement, which must not be skipped as a repeat.
       node.unfit = Unfit::kBehind;
       entry.heard_at_revision = 0;

@@ -98,6 +98,22 @@ TEST_CASE("healing: a node that returns early costs no copy, and a late one gets
   CHECK(world.RunUntil([&] { return VotesOn(world, 4) >= 5 && world.Quiet(); }));
 }
 
+TEST_CASE("healing: a hung node is rebuilt although its links stay open") {
+  World world(4, 4, 12, /*partitions_wanted=*/4);
+  FormToHeal(world);
+  world.at(4).hung = world.at(4).deaf = true;
+  CHECK(world.RunUntil([&] { return VotesOn(world, 4) == 0; }));
+}
+
+TEST_CASE("healing: a cluster goes on with misses only if all its nodes are set to") {
+  World world(3, 3, 13, /*partitions_wanted=*/4);
+  ForAllSettings(world, [](Settings& settings) { settings.replication_factor = 1; });
+  FormToHeal(world);
+  world.SettingsOf(world.LeaderOf(kControlGroup)).heal_with_misses = true;
+  world.Run(3000);
+  CHECK(world.Newest().healing.leases_since == 0);
+}
+
 TEST_CASE("healing: the timer survives a restart of the control group's leader") {
   World world(5, 5, 3, /*partitions_wanted=*/8);
   FormToHeal(world);

@@ -114,6 +114,7 @@ Cluster::Events World::EventsOf(int i) {
   events.publish = [this, i](TopologyPtr topology) { at(i).topology = std::move(topology); };
   events.features = at(i).features;
   events.lease = [this, i](uint64_t end_ms) { at(i).lease_end_ms = end_ms; };
+  events.suspected = [this](raft::NodeId id) { return IndexOf(id) != 0 && at(IndexOf(id)).hung; };
   events.room = [this, i] { return at(i).room; };
   events.announce = [this, i](const Announcement& announcement) {
     const std::string text = Encode(announcement);
@@ -266,7 +267,7 @@ void World::Deliver() {
     Message message = std::move(messages_.front());
     messages_.pop_front();
     if (random.Percent(drop_percent) || !Linked(message.from, message.to)) continue;
-    if (at(message.to).deaf) continue;
+    if (at(message.to).deaf || at(message.from).hung) continue;
     if (random.Percent(delay_percent) || (hold_prepared && message.kind == PeerFrame::kPrepared)) {
       messages_.push_back(message);
       if (!random.Percent(duplicate_percent)) continue;
@@ -393,7 +394,7 @@ bool World::Linked(int a, int b) const { return IsUp(a) && IsUp(b) && !at(a).cut
 bool World::Replicates(uint32_t partition, int a, int b) const {
   const auto ignores = [this, partition](int i, int other) {
     const std::optional<Registry>& saved = at(i).saved;
-    if (at(i).deaf || (saved && saved->IsRemoved(IdOf(other)))) return true;
+    if (at(i).deaf || at(i).hung || (saved && saved->IsRemoved(IdOf(other)))) return true;
     return saved && partition != kControlGroup && saved->healing.fenced.contains(IdOf(other));
   };
   return Linked(a, b) && !ignores(a, b) && !ignores(b, a);

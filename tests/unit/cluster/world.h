@@ -45,6 +45,7 @@ class World {
     bool disk_fails = false;
     bool cut = false;
     bool deaf = false;  // It sends, but receives nothing.
+    bool hung = false;  // Its links stay open, but it sends nothing.
     uint64_t lease_end_ms = UINT64_MAX;
     NodeRoom room;
     FeatureSet features = FeatureSet::All();  // Those that it supports at its next start.
