@@ -326,7 +326,11 @@ std::string Config::SettleView() {
   if (!settings_.one_redis()) return {};
 
   if (origin("cluster-enabled") == Origin::kDefault) settings_.cluster_enabled = true;
-  if (has_one_partition && origin("partitions") == Origin::kDefault) settings_.partitions = 1;
+  if (has_one_partition && origin("partitions") == Origin::kDefault) {
+    settings_.partitions = 1;
+    // SettleGrowth sets the switch too, for a cluster that is to choose.
+    settings_.partitions_auto = origin("cluster-standalone") == Origin::kDefault;
+  }
   // These clients do not retry, so the wait covers a lost machine and a split vote.
   if (origin("cluster-election-wait") == Origin::kDefault) settings_.cluster_election_wait = 3000;
   if (settings_.cluster_enabled) return {};

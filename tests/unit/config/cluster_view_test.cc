@@ -50,6 +50,7 @@ TEST_CASE("cluster view: only cluster-standalone changes the default of partitio
   CHECK(LoadNode("--cluster-view one-redis").value().settings().cluster_enabled);
   CHECK(LoadNode("--cluster-view one-redis").value().settings().partitions == 16);
   CHECK(LoadNode("--cluster-standalone yes").value().settings().partitions == 1);
+  CHECK_FALSE(LoadNode("--cluster-standalone yes").value().settings().partitions_auto);
   CHECK(LoadNode("--cluster-standalone yes --partitions 4").value().settings().partitions == 4);
 }
 
