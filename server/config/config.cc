@@ -13,6 +13,7 @@
 #include "server/config/sources.h"
 #include "server/config/suggestion.h"
 #include "server/config/version.h"
+#include "server/config/view_switches.h"
 
 namespace server {
 namespace {
@@ -43,44 +44,6 @@ constexpr std::pair<std::string_view, std::string_view> kCacheDefaults[] = {
 tl::unexpected<ConfigError> Refuse(const std::string& why) {
   return tl::unexpected(
       ConfigError{"*** FATAL CONFIG ERROR (LoomCache " + std::string(kVersion) + ") ***\n" + why});
-}
-
-// The view that cluster-standalone and cluster-forward choose.
-ClusterView ViewOfSwitches(const Settings& settings) {
-  if (settings.shown_cluster_standalone) return ClusterView::kOneRedis;
-  return settings.shown_cluster_forward ? ClusterView::kForwarding : ClusterView::kRedisCluster;
-}
-
-// One Redis forwards whatever cluster-forward says.
-bool ContradictsForward(const Settings& settings) {
-  return !settings.one_redis() && settings.shown_cluster_forward != settings.forwards();
-}
-
-void ShowViewInSwitches(Settings& settings) {
-  settings.shown_cluster_standalone = settings.one_redis();
-  if (!settings.one_redis()) settings.shown_cluster_forward = settings.forwards();
-}
-
-std::string Contradiction(std::string_view one, std::string_view other, const Settings& settings) {
-  return "'" + FormatLine(*FindSetting(one), settings) + "' contradicts '" +
-         FormatLine(*FindSetting(other), settings) + "'";
-}
-
-// Makes cluster-view and cluster-forward agree after CONFIG SET has changed `named`. Returns the
-// error, or an empty string.
-std::string SwitchView(const std::vector<const Setting*>& named, const Settings& old,
-                       Settings& changed) {
-  const auto is_named = [&named](std::string_view name) {
-    return std::ranges::find(named, name, &Setting::name) != named.end();
-  };
-  if (changed.one_redis() != old.one_redis()) return "'one-redis' is fixed at the start";
-  if (!is_named("cluster-view")) {
-    changed.cluster_view = ViewOfSwitches(changed);
-  } else if (is_named("cluster-forward") && ContradictsForward(changed)) {
-    return Contradiction("cluster-view", "cluster-forward", changed);
-  }
-  ShowViewInSwitches(changed);
-  return {};
 }
 
 // Appended to kNotMemory at startup. CONFIG SET replies with Redis's text only.

@@ -153,7 +153,8 @@ def _hand_over(connection: resp.Connection) -> int:
 def clients(port: int) -> list[Client]:
     def command(*words: str) -> Callable[[resp.Connection], int]:
         return lambda connection: int(connection.call(*words))
-    writes = {"transaction": _transaction, "script": _script, "consumer": _hand_over}
+    writes: dict[str, Callable[[resp.Connection], int]] = {
+        "transaction": _transaction, "script": _script, "consumer": _hand_over}
     for key in range(2):
         writes[f"counter {key}"] = command("INCR", f"counter:{key}")
         writes[f"list {key}"] = command("RPUSH", f"list:{key}", "x")
