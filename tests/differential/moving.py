@@ -16,7 +16,7 @@ class Moving:
         self.counts: list[int] = []
 
     def keep_going(self) -> None:
-        info = dict(re.findall(r"(\w+):(\d+)", resp.call_once(self.port, "CLUSTER", "INFO").decode()))
+        info = dict(re.findall(r"(\w+):(\d+)", resp.call_once(self.port, "CLUSTER", "STATUS").decode()))
         if info["cluster_slot_moves"] == "0":
             self.counts.append(self.random.choice([each for each in COUNTS if each != int(info["cluster_partitions"])]))
             resp.call_once(self.port, "CLUSTER", "PARTITIONS", self.counts[-1])

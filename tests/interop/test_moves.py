@@ -45,7 +45,7 @@ class Moves(Case):
 
     def partitions(self) -> list[tuple[int, int]]:
         """Each node's number of partitions and of outstanding moves."""
-        shown = [dict(re.findall(rb"(\w+):(\d+)", node.call("CLUSTER", "INFO"))) for node in self.nodes]
+        shown = [dict(re.findall(rb"(\w+):(\d+)", node.call("CLUSTER", "STATUS"))) for node in self.nodes]
         return [(int(each[b"cluster_partitions"]), int(each[b"cluster_slot_moves"])) for each in shown]
 
     def ask_as_cluster_client(self, *command: object) -> Any:
