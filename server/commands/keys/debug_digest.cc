@@ -182,7 +182,7 @@ void DigestPartitions(Services& node, bool one_redis, const OnOutcome& answer) {
   gathering->replies.resize(partitions.size());
   gathering->missing = partitions.size();
   gathering->done = [answer, is_misrouted](const std::vector<std::string>& replies) {
-    answer(*is_misrouted ? Outcome::Misrouted() : Outcome::Replied(Join(replies)));
+    answer(*is_misrouted ? Outcome::Misrouted() : Outcome::Recognize(Join(replies)));
   };
   for (size_t i = 0; i < partitions.size(); ++i) {
     Deferred deferred = OnPartition(kDigestKeys, {"debug"}, 0);
@@ -193,6 +193,21 @@ void DigestPartitions(Services& node, bool one_redis, const OnOutcome& answer) {
     };
     SubmitByMap(node, partitions[i], std::move(deferred));
   }
+}
+
+// A follower serves no reads while it catches up with a move or rebuilds its keys.
+void DigestWhenReadable(Services& node, bool one_redis, const OnOutcome& answer,
+                        int tries_left = 250) {
+  constexpr int64_t kPauseMs = 20;
+  UntilRouted(
+      node, [&node, one_redis](const OnOutcome& done) { DigestPartitions(node, one_redis, done); },
+      [&node, one_redis, answer, tries_left](Outcome outcome) {
+        if (!one_redis || outcome.status != Outcome::Status::kNotLeader || tries_left == 0)
+          return answer(std::move(outcome));
+        node.scheduler.After(kPauseMs, [&node, answer, tries_left] {
+          DigestWhenReadable(node, /*one_redis=*/true, answer, tries_left - 1);
+        });
+      });
 }
 
 }  // namespace
@@ -207,9 +222,7 @@ void DigestValue(Call& call) {
 }
 
 void DebugDigest(SessionCall& call) {
-  const auto attempt = [&node = call.node, one_redis = call.sees_one_redis()](
-                           const OnOutcome& answer) { DigestPartitions(node, one_redis, answer); };
-  UntilRouted(call.node, attempt, ReplyTo(call.session.Defer()));
+  DigestWhenReadable(call.node, call.sees_one_redis(), ReplyTo(call.session.Defer()));
 }
 
 void DebugDigestValue(SessionCall& call) {
