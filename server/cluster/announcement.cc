@@ -235,12 +235,15 @@ std::string Encode(const Announcement& announcement) {
     for (const std::string& name : list) text += name + ",";
     text += '\n';
   };
+  if (!announcement.key.empty()) text += "key=" + announcement.key + "\n";
+  if (announcement.allows_join) text += "allows-join=1\n";
   names("forget", announcement.forget);
   names("drain", announcement.drain);
   names("undrain", announcement.undrain);
   names("give-up", announcement.give_up);
   if (!announcement.wants.empty()) text += "wants=" + announcement.wants.Names() + "\n";
   if (announcement.absent) names("absent", *announcement.absent);
+  text += Encode(announcement.healing);
   text += "replicas=" + std::to_string(announcement.replicas) +
           "\nprotocol-min=" + std::to_string(announcement.protocol_min) +
           "\nsentinel-port=" + std::to_string(announcement.sentinel_port) +
@@ -273,6 +276,8 @@ std::optional<Announcement> DecodeAnnouncement(std::string_view text) {
       announcement.redis_cluster_port = base::ParseNumber<uint16_t>(value).value_or(0);
     if (key == "ip") announcement.ip = value;
     if (key == "hostname") announcement.hostname = value;
+    if (key == "key") announcement.key = value;
+    if (key == "allows-join") announcement.allows_join = value == "1";
     if (key == "zone") announcement.zone = value;
     if (key == "election-timeout-ms") {
       announcement.election_timeout_ms = base::ParseNumber<uint64_t>(value).value_or(0);
@@ -294,6 +299,7 @@ std::optional<Announcement> DecodeAnnouncement(std::string_view text) {
     if (key == "give-up") DecodeNames(value, announcement.give_up);
     if (key == "wants") announcement.wants = FeaturesNamed(value);
     if (key == "absent") DecodeNames(value, announcement.absent.emplace());
+    ReadLine(key, value, announcement.healing);
     if (key == "replicas") announcement.replicas = base::ParseNumber<uint64_t>(value).value_or(0);
     if (key == "protocol-min")
       announcement.protocol_min = base::ParseNumber<int>(value).value_or(0);

@@ -3,6 +3,7 @@
 // The format is one "key=value" per line, so that a version can add keys that older ones skip:
 //   protocol=3  protocol-min=3  calls=<format>  forwards=<0 or 1>  and EncodeFeatures's keys
 //   cluster=<40 hex or empty>  node=<40 hex>  ip=  hostname=  zone=
+//   key=<40 hex>  allows-join=1      both only if set
 //   port=7001  tls-port=  bus-port=17001  sentinel-port=  election-timeout-ms=500
 //   registry=<revision>  documents=<revision>  replicas=<count>
 //   unfit=<reason or no>  memory-level=<bytes>  memory-budget=<bytes>
@@ -11,7 +12,7 @@
 //   lost=<partition>:<generation>:<last term>:<last index>,...
 //   stranded=<partition>:<generation>:<last term>:<last index>:<voter>+...:<outgoing voter>+...,...
 //   forget=<name>,...  drain=<name>,...  undrain=<name>,...  knows=<name>@<host>:<bus port>,...
-//   give-up=<name>,...  absent=<name>,...  wants=<feature>,...
+//   give-up=<name>,...  absent=<name>,...  wants=<feature>,...  the lines of Encode(HealingReport)
 //   threads=<count>  room=<bytes>  measures=<partition>:<epoch>:<state>:<bytes>:<load>,...
 //   moved=<epoch>,...  resize=<kind>:<value>:<serial>
 #pragma once
@@ -24,6 +25,7 @@
 
 #include "discovery/endpoint.h"
 #include "server/call/features.h"
+#include "server/cluster/healing_state.h"
 #include "server/cluster/measures.h"
 #include "server/cluster/memory_shares.h"
 #include "server/commands/cluster/resize_request.h"
@@ -91,6 +93,8 @@ struct Announcement {
   std::string ip;        // cluster-announce-ip. If empty, peers use the address they see.
   std::string hostname;  // cluster-announce-hostname, or empty.
   std::string zone;
+  std::string key;                   // The secret of its cluster's links, or empty. See JoinTerms.
+  bool allows_join = false;          // cluster-allow-join
   uint64_t election_timeout_ms = 0;  // The minimum duration of its promises; 0: unknown.
   std::vector<Leadership> leads;
   uint64_t registry = 0;          // The newest revision on its disk; 0: none.
@@ -106,6 +110,7 @@ struct Announcement {
   FeatureSet wants;  // Those of kFeaturesOnDemand that its clients have tried to use.
   // The members that it has not reached for kGoneAfterMs, sorted. Version 0.1.0 does not say.
   std::optional<std::vector<std::string>> absent;
+  HealingReport healing;
   uint64_t replicas = 0;   // The number of replicas on its disk, including lost ones.
   uint64_t documents = 0;  // The newest documents revision that it has seen.
   // The peers that it reaches, sent only while it has no cluster. Discovery may give each node a

@@ -26,6 +26,7 @@ void Announcer::Announce(const std::optional<Registry>& registry) {
   announcement_.give_up = requests_.Names(OperatorRequests::Kind::kGiveUp);
   announcement_.wants = requests_.wanted();
   announcement_.absent = nodes_.AbsentMembers();
+  announcement_.healing = nodes_.healing_report();
   announcement_.resize = requests_.resize();
   announcement_.moved = slots_.decided();
   announcement_.measures = slots_.measures();
@@ -51,6 +52,8 @@ void Announcer::DescribeSelf() {
   announcement_.bus_port = self.bus_port;
   announcement_.ip = settings_.cluster_announce_ip;
   announcement_.hostname = self.hostname;
+  announcement_.key = events_.key;
+  announcement_.allows_join = settings_.cluster_allow_join;
   announcement_.zone = self.zone;
   announcement_.unfit = self.unfit;
   announcement_.memory_level = self.memory_level;

@@ -37,6 +37,8 @@ bool OutageWatch::HasLeader(uint32_t partition) const {
 void OutageWatch::FindLeaderless(uint64_t now_ms) {
   const uint64_t version = nodes_.version() + leaders_.version();
   if (std::exchange(version_, version) == version) return;
+  std::erase_if(leaderless_since_ms_,
+                [this](const auto& each) { return each.first >= leaders_.partitions().size(); });
   for (uint32_t id = 0; id < leaders_.partitions().size(); ++id) {
     if (HasLeader(id)) {
       leaderless_since_ms_.erase(id);
@@ -68,6 +70,7 @@ std::string OutageWatch::DescribeUnformed() const {
            " is there, and has not taken this node in yet; the leader of its control group logs "
            "why";
   }
+  if (settings_.bootstrap_expect == 0) return "no member of a cluster answers on its cluster-port";
   return "the cluster is not formed: " + std::to_string(present) + " of the " +
          std::to_string(settings_.bootstrap_expect) + " nodes of bootstrap-expect are here";
 }

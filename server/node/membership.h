@@ -11,6 +11,8 @@
 #include "server/cluster/cluster.h"
 #include "server/cluster/fitness.h"
 #include "server/http/readiness.h"
+#include "server/node/admissions.h"
+#include "server/node/growth.h"
 #include "server/node/node_documents.h"
 #include "server/node/node_replicas.h"
 #include "server/node/node_storage.h"
@@ -68,13 +70,17 @@ class Membership {
         shutdown_(shutdown) {}
 
   // Opens the replicas and the cluster port. Logs the cause if it returns false.
-  bool Start();
+  bool Start(const Growth& growth);
   void Stop();
   void Tick(uint64_t now_ms);
   // The cluster is formed, led and settled, and this node has nothing new to announce.
   bool idle() const;
 
   void OnAnnouncement(const Announcement& announcement, const std::string& from);
+  // A node of another cluster, or one without the key, was refused. Each is reported once.
+  void OnForeignNode(const Announcement& announcement, const std::string& host);
+  std::string Admit(const MembershipApi::Applicant& applicant);  // Returns the reply in RESP.
+  void OnListening() { listening_ = true; }
   void OnDocumentsKnown();
   void OnDocumentsChanged();
 
@@ -85,17 +91,24 @@ class Membership {
   }
   bool IsMember(std::string_view node) const { return registry() && registry()->IsMember(node); }
   bool TriedAllSeeds() const { return addresses_.AllTried(); }
+  // Whether this is pod 0 of a cluster that never had another node. It may have founded that
+  // cluster with an empty volume, while the pods of the real one were not in DNS.
+  bool IsLonePod() const;
   std::vector<PeerStatus> PeerHealth() const { return liveness_.Describe(); }
   http::ReadyFacts ReadyFacts() const;  // Fills in only the facts about the cluster.
 
   // Any thread may call these.
   bool formed() const { return formed_.load(); }
   RegistryStatus registry_status() const {
-    return {registry_revision_.load(), lost_replicas_.load(), unsettled_groups_.load()};
+    return {.revision = registry_revision_,
+            .lost_replicas = lost_replicas_,
+            .unsettled_groups = unsettled_groups_,
+            .healing = healing_};
   }
 
  private:
   ClusterEvents MakeEvents();
+  bool MayFound() const;
   bool Save(const Registry& registry);
   void Adopt(const Registry& registry);
   void Announce(const Announcement& announcement);
@@ -109,6 +122,9 @@ class Membership {
   OrderlyShutdown& shutdown_;
   ElectionHold election_hold_{settings_, shards_, storage_};
   PeerAddresses addresses_{settings_, shards_};
+  Admissions admissions_{settings_, shards_, addresses_};
+  std::string key_;  // See JoinTerms.
+  bool listening_ = false;
   PeerLiveness liveness_{settings_, shards_};
   NodeLoad load_{shards_};
   std::unique_ptr<Cluster> cluster_;
@@ -120,6 +136,7 @@ class Membership {
   std::atomic<uint64_t> registry_revision_ = 0;
   std::atomic<uint64_t> lost_replicas_ = 0;
   std::atomic<uint64_t> unsettled_groups_ = 0;
+  std::atomic<HealingStatus> healing_;
 };
 
 }  // namespace server

@@ -2,12 +2,14 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "server/client/output_queue.h"
+#include "server/shard/partition_meter.h"
 #include "server/shard/replicas.h"
 
 namespace server {
@@ -15,6 +17,8 @@ namespace server {
 class ReplicaDispatch final : public Replicas::Owner {
  public:
   ReplicaDispatch(Shard& shard, ReplicaEvents& node);
+
+  PartitionMeter& meter() { return meter_; }
 
   void OnOpened(PartitionHost& host) override;
   void OnFlushed(PartitionHost& host) override;
@@ -65,10 +69,13 @@ class ReplicaDispatch final : public Replicas::Owner {
 
  private:
   void FailReplies(const GateError& error);
+  void StoreMovedKeys(PartitionHost& host);
 
   Shard& shard_;
   ShardLoop& loop_;
   ReplicaEvents& node_;
+  std::map<uint32_t, discovery::SlotEpoch> stored_moves_;  // The last one of each partition.
+  PartitionMeter meter_;
 };
 
 }  // namespace server

@@ -19,11 +19,9 @@ bool RequireCluster(SessionCall& call);  // False after an error reply.
 
 inline constexpr std::string_view kInvalidSlotError = "ERR Invalid or out of range slot";
 std::optional<uint16_t> ParseSlot(std::string_view text);
-// Runs `args` on the leader of the slot's partition. As for a key, the client may get MOVED.
-void SubmitToSlot(SessionCall& call, uint16_t slot, std::span<const std::string_view> args,
-                  std::function<void(std::string reply)> answer);
 void FlushSlot(Call& call);
 
+void ClusterAdmit(SessionCall& call);
 void ClusterCountFailureReports(SessionCall& call);
 void ClusterCountKeysInSlot(SessionCall& call);
 void ClusterDrain(SessionCall& call);
@@ -36,6 +34,7 @@ void ClusterHelp(SessionCall& call);
 void ClusterInfo(SessionCall& call);
 void ClusterKeySlot(SessionCall& call);
 void ClusterLinks(SessionCall& call);
+void ClusterMaintenance(SessionCall& call);
 void ClusterMyId(SessionCall& call);
 void ClusterNodes(SessionCall& call);
 void ClusterPlacementIsOurs(SessionCall& call);
@@ -59,6 +58,9 @@ inline constexpr Command kClusterSubcommands[] = {
     {"cluster|addslotsrange", -4,
      kAdmin | kStale | kNoAsyncLoading, {}, nullptr, ClusterPlacementIsOurs,
      "cluster", "7.0.0", "Refused: the cluster places slots itself"},
+    {"cluster|admit", 2,
+     kAdmin | kStale | kNoMulti | kNeedsLoop | kAllowOneRedis, {}, nullptr, ClusterAdmit,
+     "cluster", "", "Tells a node with cluster-join what it needs to join"},
     {"cluster|bumpepoch", 2, kAdmin | kStale | kNoAsyncLoading, {}, nullptr, ClusterPlacementIsOurs,
      "cluster", "3.0.0", "Refused: Raft terms replace epochs"},
     {"cluster|count-failure-reports", 3,
@@ -102,6 +104,9 @@ inline constexpr Command kClusterSubcommands[] = {
      "cluster", "3.0.0", "Computes the slot of a key"},
     {"cluster|links", 2, kLoading | kStale | kAllowOneRedis, {}, nullptr, ClusterLinks,
      "cluster", "7.0.0", "Describes the connections to peers"},
+    {"cluster|maintenance", 3,
+     kAdmin | kStale | kNoMulti | kNeedsLoop | kAllowOneRedis, {}, nullptr, ClusterMaintenance,
+     "cluster", "", "Suspends the rebuilding of missing replicas"},
     {"cluster|meet", -4, kAdmin | kStale | kNoAsyncLoading, {}, nullptr, ClusterPlacementIsOurs,
      "cluster", "3.0.0", "Refused: nodes find each other by discovery"},
     {"cluster|members", 2, kLoading | kStale | kAllowOneRedis, {}, nullptr, ClusterNodes,

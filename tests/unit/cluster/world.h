@@ -44,12 +44,16 @@ class World {
     int saves = 0;
     bool disk_fails = false;
     bool cut = false;
+    bool deaf = false;  // It sends, but receives nothing.
+    uint64_t lease_end_ms = UINT64_MAX;
+    NodeRoom room;
     FeatureSet features = FeatureSet::All();  // Those that it supports at its next start.
     // It dies at the save or wipe so many steps from now; -1: never. Each has two steps: before
     // it takes effect, and after.
     int dies_in = -1;
     bool dead = false;
     TopologyPtr topology;
+    uint64_t map_version = 0;  // The highest since its start.
   };
 
   static constexpr size_t kMovesAtOnce = 2;  // rebalance-max-moves
@@ -99,6 +103,14 @@ class World {
   const int partitions;
   size_t unsettled_max = 0;  // Partitions at once, not counting those repaired.
 
+  // Whether leaders report their partitions, and move slots.
+  bool measures = false;
+  uint64_t bytes_per_slot = 1000;
+  std::map<uint16_t, uint64_t> large_slots;  // Their further bytes.
+  uint64_t room = kUnlimitedRoom;            // Of each node.
+  std::set<discovery::SlotEpoch> decided;
+  uint64_t BytesOf(const discovery::SlotSet& slots) const;
+
   // The replica's disk is damaged: noticed at once, or at the next start of a node that is down.
   void Damage(int i, uint32_t partition);
   // The node is down, and may have forgotten something of each partition.
@@ -126,7 +138,8 @@ class World {
   int IndexOf(raft::NodeId id) const;
   bool IsUp(int i) const { return i != 0 && at(i).cluster != nullptr; }
   bool Linked(int a, int b) const;
-  bool Replicates(int a, int b) const;  // Linked, and neither has removed the other.
+  // Linked both ways, and neither ignores the other.
+  bool Replicates(uint32_t partition, int a, int b) const;
   void Found(uint32_t partition, const std::vector<raft::NodeId>& founders);
   void Post(int from, int to, PeerFrame kind, std::string_view payload);
   bool Step(int i);  // False if the node is dead, or dies here.
@@ -134,6 +147,9 @@ class World {
   ReplicaKeeper::Events KeeperEventsOf(int i);
   void StepGroups();
   void StepGroup(uint32_t partition);
+  void StepSlots(int i);
+  bool IsRetired(uint32_t partition, raft::NodeId replica) const;
+  void DropRetiredGroups();
   void TellStranded(uint32_t partition);
   void Deliver();
   bool IsOpen(uint32_t partition, raft::NodeId replica) const;
