@@ -62,7 +62,13 @@ std::string Invariants::CheckLeader(Group& group, SimNode& node, SimReplica& rep
   const auto [found, first] =
       group.leaders.try_emplace(core.term(), Leader{node.seat(), node.incarnation()});
   const Leader& known = found->second;
-  if (!first && (known.node != node.seat() || known.incarnation != node.incarnation())) {
+  // An only voter leads before its term is stored, so a crash may repeat a term that has committed
+  // nothing. CheckEntry still requires the same entries of it.
+  const bool repeats_alone =
+      core.configuration().voters.size() == 1 && !core.configuration().joint() &&
+      (group.committed.empty() || group.committed.back().committed_in < core.term());
+  if (!first && (known.node != node.seat() ||
+                 (known.incarnation != node.incarnation() && !repeats_alone))) {
     return "two leaders in term " + std::to_string(core.term()) + ": node " +
            std::to_string(known.node) + " and node " + std::to_string(node.seat());
   }
