@@ -9,7 +9,7 @@ import time
 
 from .. import resp
 from ..crash_client import CrashClient
-from . import cluster, faults, locks, ordinary, report, sandbox
+from . import cluster, faults, locks, moves, ordinary, report, sandbox
 from .network import Network
 
 HEAL_SECONDS = 60
@@ -21,12 +21,13 @@ ROUNDS_KEPT = 12  # After this many rounds their keys are rechecked and deleted,
 
 
 class Campaign:
-    def __init__(self, options, fleet, client, ordinary_clients, directory):
+    def __init__(self, options, fleet, client, ordinary_clients, directory, reshaper=None):
         self.options = options
         self.fleet = fleet
         self.client = client
         self.ordinary_clients = ordinary_clients
         self.directory = directory
+        self.reshaper = reshaper
         self.choice = random.Random(options.seed)
         self.scene = faults.Scene(fleet, self.choice, faults.failpoint_names(options))
         self.rows = {}
@@ -132,14 +133,16 @@ class Campaign:
         row.count(answers)
         self._complain("all", row.faults(), answers["samples"])
         self.rows.setdefault("(afterwards)", report.Row()).add(row)
-        self._compare_replicas()
-        self.client.call("forget")
-        for node in self.fleet.servers:
-            with contextlib.suppress(OSError, resp.ReplyError):
-                node.call("FLUSHALL", timeout=30)
+        rest = self.reshaper.at_rest() if self.reshaper else contextlib.nullcontext(self.options.partitions)
+        with rest as partitions:
+            self._compare_replicas(partitions)
+            self.client.call("forget")
+            for node in self.fleet.servers:
+                with contextlib.suppress(OSError, resp.ReplyError):
+                    node.call("FLUSHALL", timeout=30)
 
-    def _compare_replicas(self):
-        problem = why_replicas_differ(self.fleet, self.options.partitions)
+    def _compare_replicas(self, partitions):
+        problem = why_replicas_differ(self.fleet, partitions) if partitions else "the moves of slots do not end"
         if problem:
             self.wrong = True
             print(f"  WRONG: {problem}")
@@ -197,7 +200,10 @@ def run(options, chosen, directory, has_network):
             fleet.nodes(), options.preset, partitions=options.partitions, seed=options.seed,
             watchers=options.nodes, pace_ms=options.pace_ms, probe_ms=400, patient_ms=8000, **mix))
         programs = [stack.enter_context(program) for program in ordinary.start(options, fleet)]
-        campaign = Campaign(options, fleet, client, programs, directory)
+        reshaper = None
+        if options.moves:
+            reshaper = stack.enter_context(moves.Reshaper(fleet.servers, options.partitions, options.seed))
+        campaign = Campaign(options, fleet, client, programs, directory, reshaper)
         try:
             for number, (fault, beside) in enumerate(schedule(options, chosen, campaign.choice), 1):
                 if not campaign.round(number, fault, beside):
@@ -212,6 +218,10 @@ def run(options, chosen, directory, has_network):
         print(report.table(campaign.rows))
         if options.transactions:
             print(report.transactions(campaign.rows))
+        if reshaper:
+            count = reshaper.count_moves()
+            print(f"moves of slots: {count}" if count else "WRONG: no slot has moved")
+            campaign.wrong = campaign.wrong or count == 0
         if options.clients:
             print(f"of these, {campaign.by_ordinary_clients} acknowledged to {options.clients}")
         print(f"seed {options.seed}: " + ("WRONG" if campaign.wrong else "nothing wrong"))

@@ -90,6 +90,7 @@ TABLE = (
            "a node ends at a named point of its code", "failpoints"),
     _fault("crash-at-step", SERVES, _p.crash_at_step,
            "coordinators end after each step of a transaction in turn", "transactions"),
+    _fault("crash-in-move", SERVES, _p.crash_in_move, "nodes end at each step of a move of slots in turn", "moves"),
     _fault("clock-jump", SERVES, _p.clock_jump, "a node's wall clock jumps by 3 s to 1 h", "clock"),
     _fault("clocks-apart", SERVES, _p.clocks_apart, "all wall clocks differ, by up to an hour", "clock"),
     _fault("clock-strobe", SERVES, _p.clock_strobe, "a node's wall clock jumps 20 times a second",
@@ -110,6 +111,7 @@ _MISSING = {
     "small disk": "needs a mount of its own",
     "failpoints": "needs a build with failpoints: --preset debug",
     "transactions": "needs --transactions",
+    "moves": "needs --moves",
     "upgrade": "needs --upgrade",
 }
 
@@ -117,12 +119,14 @@ _MISSING = {
 def failpoint_names(options: argparse.Namespace) -> list[str]:
     """The failpoints that the sources name, if the program has them and the load can reach them."""
     names = set()
-    if options.transactions or options.preset in ("debug", "asan", "tsan"):
+    if options.transactions or options.moves or options.preset in ("debug", "asan", "tsan"):
         for folder in ("raft", "storage", "server"):
             for path in glob.glob(os.path.join(ROOT, folder, "**", "*.cc"), recursive=True):
                 with open(path, encoding="utf-8") as source:
-                    names.update(re.findall(r'Failpoint\("([^"]+)"\)', source.read()))
-    return sorted(name for name in names if options.transactions or not name.startswith("transaction."))
+                    for argument in re.findall(r"Failpoint\(([^()]*)\)", source.read()):
+                        names.update(re.findall(r'"([^"]+)"', argument))
+    is_reached = {"transaction": options.transactions, "slots": options.moves}
+    return sorted(name for name in names if is_reached.get(name.split(".")[0], True))
 
 
 def offers(options, has_network):
@@ -136,6 +140,8 @@ def offers(options, has_network):
         found.add("failpoints")
     if options.transactions:
         found.add("transactions")
+    if options.moves:
+        found.add("moves")
     if options.upgrade:
         return frozenset(found - {"failpoints", "transactions"} | {"upgrade"})  # A release has no failpoints.
     return frozenset(found)

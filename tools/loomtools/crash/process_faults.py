@@ -168,10 +168,18 @@ def crash_at_failpoint(scene):
 
 def crash_at_step(scene: "Scene") -> Iterator[tuple[str, float]]:
     """The nodes stay down for longer than a lease, so that the others have to settle their transactions."""
-    for name in (name for name in scene.failpoints if name.startswith("transaction.")):
+    return _crash_at_each(scene, "transaction.", passes_max=30)
+
+
+def crash_in_move(scene: "Scene") -> Iterator[tuple[str, float]]:
+    return _crash_at_each(scene, "slots.", passes_max=2)
+
+
+def _crash_at_each(scene: "Scene", prefix: str, passes_max: int) -> Iterator[tuple[str, float]]:
+    for name in (name for name in scene.failpoints if name.startswith(prefix)):
         victim = scene.node()
         _kill([victim])
-        victim.start({"LOOMCACHE_FAILPOINTS": f"{name}=crash@{scene.choice.randint(1, 30)}"})
+        victim.start({"LOOMCACHE_FAILPOINTS": f"{name}=crash@{scene.choice.randint(1, passes_max)}"})
         victim.may_fail = True
         deadline = time.monotonic() + 10
         while victim.is_running() and time.monotonic() < deadline:
