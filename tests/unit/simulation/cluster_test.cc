@@ -36,6 +36,7 @@ TEST_CASE("simulation: without faults every command is carried out") {
   limits.duration = 5 * sim::kSecond;
   limits.faults = {};
   limits.transactions_percent = 0;
+  limits.moves_percent = 0;
   for (const uint64_t seed : sim::Seeds(2)) {
     CAPTURE(seed);
     const sim::RunResult result = Run(seed, limits);
@@ -52,6 +53,7 @@ TEST_CASE("simulation: a fault that is asked for comes") {
   sim::PlanLimits limits;
   limits.duration = 10 * sim::kSecond;
   limits.nodes_max = 3;
+  limits.moves_percent = 0;
   for (const sim::Fault fault : {sim::Fault::kKill, sim::Fault::kPause, sim::Fault::kPowerLossAll,
                                  sim::Fault::kPartition, sim::Fault::kWriteError}) {
     CAPTURE(sim::NameOf(fault));
@@ -68,7 +70,8 @@ TEST_CASE("simulation: without faults transactions succeed, and pipelines keep t
                                .faults = {},
                                .duration = 5 * sim::kSecond,
                                .checks_order = true,
-                               .transactions_percent = 100};
+                               .transactions_percent = 100,
+                               .moves_percent = 0};
   sim::TransactionCounts counts;
   for (const uint64_t seed : sim::Seeds(3)) {
     CAPTURE(seed);
@@ -88,7 +91,8 @@ TEST_CASE("simulation: faults at the steps of transactions leave locks without a
   const sim::PlanLimits limits{.nodes_max = 3,
                                .faults = *sim::FaultSet::Parse("crash-at-step,lost-steps"),
                                .duration = 10 * sim::kSecond,
-                               .transactions_percent = 100};
+                               .transactions_percent = 100,
+                               .moves_percent = 0};
   uint64_t orphaned = 0;
   uint64_t lost_steps = 0;
   for (const uint64_t seed : sim::Seeds(6)) {
@@ -101,4 +105,24 @@ TEST_CASE("simulation: faults at the steps of transactions leave locks without a
   }
   CHECK(orphaned > 0);
   CHECK(lost_steps > 0);
+}
+
+TEST_CASE("simulation: partitions split and merge under transactions, and a seed reproduces that") {
+  const sim::PlanLimits limits{.nodes_max = 3,
+                               .faults = {},
+                               .duration = 8 * sim::kSecond,
+                               .checks_order = true,
+                               .transactions_percent = 50,
+                               .moves_percent = 100};
+  sim::MoveCounts counts;
+  for (const uint64_t seed : sim::Seeds(3)) {
+    CAPTURE(seed);
+    const sim::RunResult result = Run(seed, limits);
+    CHECK(result.violation == "");
+    CHECK(result.hash == Run(seed, limits).hash);
+    counts += result.moves;
+  }
+  CHECK(counts.splits > 0);
+  CHECK(counts.merges > 0);
+  CHECK(counts.keys > 0);
 }
