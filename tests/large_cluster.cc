@@ -1,17 +1,19 @@
-// What becomes of a large cluster when a node is lost and when many are added, in virtual time: how
-// much is copied, against the least that must be, and how long it takes. Production's controller,
-// registry and replica keepers of every node; groups are no more than their members, and a copy
-// takes a fixed time.
+// Measures large clusters in virtual time, with the real controller, registry and replica keepers.
+// Raft groups and copies are modelled: see tests/unit/cluster/world.h and tests/scale.
 //
-// LOOM_NODES, LOOM_PARTITIONS, LOOM_ADDED, LOOM_PARTITION_MB and LOOM_MOVES say how large.
+// LOOM_NODES, LOOM_PARTITIONS, LOOM_ZONES, LOOM_ADDED, LOOM_PARTITION_MB and LOOM_MOVES set the
+// size.
 #include <doctest/doctest.h>
+#include <fmt/core.h>
 
+#include <algorithm>
 #include <cstdlib>
+#include <functional>
 #include <set>
 #include <string>
 
-#include "raft/frame.h"
-#include "server/peer/heartbeat_rows.h"
+#include "server/logging/logging.h"
+#include "tests/scale/large_world.h"
 #include "tests/unit/cluster/world.h"
 
 namespace server {
@@ -61,28 +63,93 @@ void CheckBalance(const World& world, size_t nodes, size_t partitions) {
   }
 }
 
-// Bytes a second that the heartbeats and announcements of one node take to one other, when nothing
-// happens: of each kind one frame, whatever there is to say (heartbeat_rows.h).
-size_t IdleBytesPerPeer(size_t groups_led, size_t groups_followed) {
-  constexpr size_t kHeartbeatsPerSecond = 20;
-  constexpr size_t kAnnouncementsPerSecond = 4;
-  size_t bytes = 0;
-  for (const size_t groups : {groups_led, groups_followed}) {
-    HeartbeatWriter writer;
-    std::string frame;
-    for (uint64_t round = 1; round <= 3; ++round) {  // The first ones say it all.
-      std::vector<HeartbeatRow> rows;
-      for (uint32_t id = 0; id < groups; ++id) rows.push_back({.partition = id, .round = round});
-      frame.clear();
-      const size_t begin = raft::BeginFrame({.kind = 3}, frame);
-      writer.Write(rows, frame);
-      raft::EndFrame(begin, frame);
-    }
-    if (groups > 0) bytes += kHeartbeatsPerSecond * frame.size();
+using scale::Costs;
+using scale::LargeWorld;
+
+constexpr uint64_t kHeartbeatsPerSecond = 20;
+constexpr int64_t kHealAfterSeconds = 10;  // A longer wait would only add idle time.
+
+LargeWorld::Options ZonedCluster() {
+  LargeWorld::Options options;
+  options.nodes = static_cast<size_t>(FromEnvironment("LOOM_NODES", 12));
+  options.zones = static_cast<size_t>(FromEnvironment("LOOM_ZONES", 3));
+  options.partition_bytes = static_cast<uint64_t>(FromEnvironment("LOOM_PARTITION_MB", 100)) << 20;
+  Settings& settings = options.settings;
+  settings.bootstrap_expect = static_cast<int64_t>(options.nodes);
+  settings.partitions = FromEnvironment("LOOM_PARTITIONS", 64);
+  settings.replication_factor = 3;
+  settings.port = 6379;
+  settings.cluster_port = 16379;
+  settings.election_timeout_ms = 500;
+  settings.heal_after = kHealAfterSeconds;
+  settings.rebalance_max_moves = FromEnvironment("LOOM_MOVES", World::kMovesAtOnce);
+  settings.rebalance_bandwidth = kBandwidth;
+  return options;
+}
+
+// Prints the mean and the maximum over all nodes, each divided by `unit`.
+template <typename Node, typename Figure>
+void PrintSpread(std::string_view what, const std::vector<Node>& nodes, Figure figure,
+                 double unit) {
+  double sum = 0;
+  double most = 0;
+  for (const Node& node : nodes) {
+    const double value = static_cast<double>(std::invoke(figure, node)) / unit;
+    sum += value;
+    most = std::max(most, value);
   }
-  std::string again;
-  raft::AppendFrame({.kind = static_cast<uint8_t>(PeerFrame::kAnnouncementAgain)}, "", again);
-  return bytes + kAnnouncementsPerSecond * again.size();
+  fmt::print("  {}: mean {:.1f}, most {:.1f}\n", what, sum / static_cast<double>(nodes.size()),
+             most);
+}
+
+void PrintCosts(const std::vector<Costs>& costs, uint64_t duration_ms) {
+  const auto ms = static_cast<double>(duration_ms);
+  PrintSpread("announcements, kB/s", costs, &Costs::announcement_bytes, ms);
+  PrintSpread("announcements, frames/s", costs, &Costs::announcement_frames, ms / 1000);
+  PrintSpread("registry, kB/s", costs, &Costs::registry_bytes, ms);
+  PrintSpread("writes of node.meta", costs, &Costs::saves, 1);
+  PrintSpread("control code, % of a core", costs, &Costs::cpu_us, ms * 10);
+  PrintSpread("its longest step, ms", costs, &Costs::step_us_max, 1000);
+}
+
+void MeasureIdle(LargeWorld& world) {
+  constexpr uint64_t kIdleMs = 5000;
+  world.Run(1000);
+  world.TakeCosts();
+  world.Run(kIdleMs);
+  const std::vector<Costs> costs = world.TakeCosts();
+  CHECK(std::ranges::max(costs, {}, &Costs::registry_bytes).registry_bytes == 0);
+  CHECK(std::ranges::max(costs, {}, &Costs::saves).saves == 0);
+  CHECK(std::ranges::max(costs, {}, &Costs::announcement_changes).announcement_changes == 0);
+  fmt::print("an idle node, with a registry of {} bytes:\n", world.registry_bytes());
+  const size_t frame_bytes = scale::IdleHeartbeatBytes(1);
+  const std::vector<size_t> frames = world.HeartbeatFrames();
+  const double interval = 1.0 / kHeartbeatsPerSecond;
+  PrintSpread(
+      "heartbeats and replies, kB/s", frames, [=](size_t count) { return count * frame_bytes; },
+      interval * 1000);
+  PrintSpread("heartbeats and replies, frames/s", frames, std::identity(), interval);
+  PrintCosts(costs, kIdleMs);
+}
+
+void MeasureMemoryReports(LargeWorld& world) {
+  constexpr uint64_t kReportingMs = 1000;
+  for (uint64_t ms = 0; ms < kReportingMs; ms += LargeWorld::kStepMs) {
+    world.ReportMemory();
+    world.Run(LargeWorld::kStepMs);
+  }
+  fmt::print("a node with maxmemory under writes:\n");
+  PrintCosts(world.TakeCosts(), kReportingMs);
+  world.ForgetMemory();
+  world.Run(1000);
+  world.TakeCosts();
+}
+
+// Counts the groups with fewer than three running voters.
+size_t ShortGroups(const LargeWorld& world) {
+  return static_cast<size_t>(std::ranges::count_if(world.groups().all(), [](const auto& group) {
+    return group.first != kControlGroup && group.second.running_voters() < 3;
+  }));
 }
 
 }  // namespace
@@ -138,15 +205,53 @@ TEST_CASE("large cluster: a node is lost, and many are added") {
   MESSAGE(added << " nodes added: " << with.copies << " replicas copied, at least " << least
                 << " (the new ones hold " << taken << "); "
                 << static_cast<double>(with.virtual_ms) / 1000 << " s");
+}
 
-  const size_t shared = (replicas * 2 + members * (members - 1) - 1) / (members * (members - 1));
-  const size_t idle = IdleBytesPerPeer(shared, shared);
-  MESSAGE("idle traffic that a node sends: " << idle << " bytes/s to each other node, "
-                                             << idle * (members - 1) << " bytes/s in all");
+TEST_CASE("large cluster: it idles, loses the zone of its controller, and heals") {
+  logging::SetLevel(logging::Level::kError);
+  const LargeWorld::Options options = ZonedCluster();
+  LargeWorld world(options);
+  REQUIRE(world.RunUntil([&] { return world.IsAtRest(); }, 60'000));
+  MeasureIdle(world);
+  MeasureMemoryReports(world);
+
+  const uint64_t lost_ms = world.now_ms();
+  const size_t edits = world.edits();
+  const size_t dead = world.LoseZoneOf(world.groups().LeaderOf(kControlGroup));
+  const size_t lacking = ShortGroups(world);
+  REQUIRE(lacking > 0);
+  REQUIRE(std::ranges::count_if(world.groups().all(), [](const auto& group) {
+            return !group.second.has_majority();
+          }) == 0);
+  world.Run(kHealAfterSeconds * 1000 - 500);
+  CHECK(world.edits() == edits);
+  fmt::print("{} nodes are lost, and {} partitions lack a replica; a node until heal-after:\n",
+             dead, lacking);
+  PrintCosts(world.TakeCosts(), world.now_ms() - lost_ms);
+
+  world.Run(500);
+  world.ForgetDead();
+  const uint64_t due_ms = world.now_ms();
+  CHECK(world.RunUntil([&] { return ShortGroups(world) == 0; },
+                       FromEnvironment("LOOM_MS", 36'000'000)));
+  const uint64_t healing_ms = world.now_ms() - due_ms;
+  const size_t copies = world.groups().copies();
+  CHECK(copies >= lacking);
+  CHECK(copies <= lacking + lacking / 10 + 2);
+  const double least_s = static_cast<double>(lacking * options.partition_bytes) /
+                         static_cast<double>((options.nodes - dead) * kBandwidth);
+  fmt::print(
+      "healed {:.1f} s after heal-after (bandwidth allows {:.1f}), with {} copies and {} edits; a "
+      "node meanwhile:\n",
+      static_cast<double>(healing_ms) / 1000, least_s, copies, world.edits() - edits);
+  PrintCosts(world.TakeCosts(), healing_ms);
+  REQUIRE(world.RunUntil([&] { return world.IsAtRest(); }, FromEnvironment("LOOM_MS", 3'600'000)));
+  fmt::print("at rest after {:.1f} s, with a registry of {} bytes\n",
+             static_cast<double>(world.now_ms() - due_ms) / 1000, world.registry_bytes());
 }
 
 TEST_CASE("large cluster: idle traffic does not hang on the number of partitions") {
-  CHECK(IdleBytesPerPeer(1, 1) == IdleBytesPerPeer(1000, 1000));
+  CHECK(scale::IdleHeartbeatBytes(1) == scale::IdleHeartbeatBytes(1000));
 }
 
 }  // namespace server
