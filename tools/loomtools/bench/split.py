@@ -67,12 +67,11 @@ def _fill(fleet: server.Fleet, keys: int, fields: int) -> list[measure.Options]:
     address = f"{leader.host}:{leader.port}"
     measure.fill(address, keys, value_bytes=VALUE_BYTES)
     probes: list[measure.Options] = [{"operation": name, "keys": keys, "rate": RATE} for name in ("get", "set")]
-    if fields:
-        commands = ";".join(f"HSET hash:{number} __key__ __value__" for number in range(HASHES))
-        for command in commands.split(";"):
-            measure.bench_client(address, commands=command, requests=fields, keys=fields, sequential=1, pipeline=64,
-                                 connections=4, value_bytes=VALUE_BYTES)
-        probes.append({"commands": commands, "keys": fields, "rate": RATE / HASHES})
+    for number in range(HASHES if fields else 0):
+        writes: measure.Options = {"commands": f"HSET hash:{number} __key__ __value__", "keys": fields}
+        measure.bench_client(address, requests=fields, sequential=1, pipeline=64, connections=4,
+                             value_bytes=VALUE_BYTES, **writes)
+        probes.append(writes | {"rate": RATE / HASHES, "connections": 6})
     return probes
 
 
