@@ -3,9 +3,27 @@
 #include <algorithm>
 #include <cassert>
 #include <deque>
+#include <map>
 #include <utility>
 
 namespace discovery {
+namespace {
+
+// Returns the least load, from `even` on, at which each partition can have its nodes in distinct
+// zones. Returns `even` if that takes over a twentieth more.
+size_t LoadForZones(const Matching::Options& options, size_t even) {
+  std::map<uint32_t, size_t> nodes_in;
+  for (const uint32_t zone : options.zones) ++nodes_in[zone];
+  for (size_t load = even; load <= even + even / 20; ++load) {
+    size_t room = 0;
+    for (const auto& [zone, nodes] : nodes_in)
+      room += std::min<size_t>(options.partitions, nodes * load);
+    if (room >= size_t{options.partitions} * options.wanted) return load;
+  }
+  return even;
+}
+
+}  // namespace
 
 Matching::Matching(Options options, std::span<const Meeting> meetings,
                    const NodesOfPartitions& present)
@@ -17,7 +35,7 @@ Matching::Matching(Options options, std::span<const Meeting> meetings,
       hopeless_(options_.zones.size(), false) {
   const size_t all = size_t{options_.partitions} * options_.wanted;
   load_min_ = all / held_by_.size();
-  load_max_ = (all + held_by_.size() - 1) / held_by_.size();
+  load_max_ = LoadForZones(options_, (all + held_by_.size() - 1) / held_by_.size());
   for (const auto& [distance, node, partition] : meetings) {
     met_[partition].push_back(node);
     meets_[node].push_back(partition);

@@ -22,7 +22,8 @@ struct Meeting {
 using NodesOfPartitions = std::vector<std::vector<uint32_t>>;
 
 // Gives each partition `wanted` of the nodes that it meets. A node's load is at most partitions *
-// wanted / nodes rounded up, and at least that rounded down if zones allow it.
+// wanted / nodes rounded up, and at least that rounded down if zones allow it. It may be a
+// twentieth higher if that keeps the zones of every partition distinct.
 //
 // An existing replica stays, unless it breaks a bound or can move to a zone of its own. The
 // remaining replicas are assigned by shortest distance, across all partitions.

@@ -28,7 +28,7 @@ struct Placement {
 //  - the nodes of a partition are distinct, and in distinct zones if the zones have the capacity
 //    (nodes without a zone never conflict);
 //  - no node holds more than partitions * replicas / nodes replicas, rounded up, nor less than that
-//    rounded down where zones allow it;
+//    rounded down where zones allow it, but a twentieth more if that keeps all zones distinct;
 //  - likewise no node is the preferred leader of more than partitions / nodes, rounded up;
 //  - as few `present` replicas move as these rules require, and none if they already hold
 //    (`present` is empty or has a row for each partition).

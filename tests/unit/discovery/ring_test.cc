@@ -159,6 +159,14 @@ TEST_CASE("ring: zones of a partition are distinct where the zones have room") {
   }
 }
 
+TEST_CASE("ring: a zone that is slightly smaller still gets a replica of each partition") {
+  std::mt19937_64 random(1);
+  const std::vector<RingNode> nodes = RandomNodes(random, 62, 3);  // 21, 21 and 20.
+  const Placement placement = Place(nodes, 1024, 3);
+  CHECK(PartitionsWithSharedZone(placement, nodes) == 0);
+  CHECK(Place(nodes, 1024, 3, placement) == placement);
+}
+
 TEST_CASE("ring: too few zones cost distinctness, never balance or replicas") {
   std::mt19937_64 random(1);
   const std::vector<RingNode> nodes = RandomNodes(random, 6, 2);
