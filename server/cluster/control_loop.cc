@@ -9,6 +9,12 @@ namespace {
 constexpr uint64_t kEditTimeoutMs = 5000;
 constexpr size_t kLoggedMax = 1000;
 
+// Each edit is sent whole to every node, so a large cluster collects its changes. The pause is 2 s
+// for 200 nodes and 4,096 partitions, and shorter than a round for up to 24 such nodes.
+uint64_t EditPauseMs(const Registry& registry) {
+  return registry.nodes.size() * registry.placements.size() / 400;
+}
+
 }  // namespace
 
 void ControlLoop::Tick(uint64_t now_ms) {
@@ -46,21 +52,27 @@ void ControlLoop::Log(const Decision& decision) {
 void ControlLoop::Commit(const Registry& next, uint64_t now_ms) {
   edit_deadline_ms_ = now_ms + kEditTimeoutMs;
   std::string text = Encode(next);
-  events_.edit_registry(
-      sync_.registry()->revision, text, [this, alive = lifetime_.token(), text](bool ok) {
-        if (!alive) return;
-        edit_deadline_ms_ = 0;
-        if (ok) return sync_.OnCommitted(text);
-        target_revision_ = 0;  // Another leader's edit may have taken that revision.
-      });
+  const uint64_t next_edit_ms = now_ms + EditPauseMs(next);
+  events_.edit_registry(sync_.registry()->revision, text,
+                        [this, alive = lifetime_.token(), text, next_edit_ms](bool ok) {
+                          if (!alive) return;
+                          edit_deadline_ms_ = next_edit_ms;
+                          if (ok) return sync_.OnCommitted(text);
+                          target_revision_ =
+                              0;  // Another leader's edit may have taken that revision.
+                        });
 }
 
 RebalanceProgress ControlLoop::Progress(uint64_t now_ms) const {
   const Registry& registry = *sync_.registry();
   const ControlFacts& facts = facts_.Collect(registry, now_ms).facts;
   if (events_.control_leader()) return ProgressOf(registry, facts, target_);
-  if (estimate_revision_ != registry.revision) estimate_ = {};
-  estimate_revision_ = registry.revision;
+  if (estimate_revision_ != registry.revision && now_ms >= estimate_kept_until_ms_) {
+    estimate_ = {};
+    estimate_revision_ = registry.revision;
+    // Placing a large cluster blocks the thread, so INFO must not do it for each revision.
+    estimate_kept_until_ms_ = now_ms + 10 * EditPauseMs(registry);
+  }
   return ProgressOf(registry, facts, estimate_);
 }
 

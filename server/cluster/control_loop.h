@@ -40,8 +40,9 @@ class ControlLoop {
   // An estimate of another leader's target, for Progress.
   mutable TargetCache estimate_;
   mutable uint64_t estimate_revision_ = 0;
+  mutable uint64_t estimate_kept_until_ms_ = 0;
   uint64_t idle_facts_version_ = 0;  // These facts called for no edit.
-  uint64_t edit_deadline_ms_ = 0;    // Set while an edit is in flight.
+  uint64_t edit_deadline_ms_ = 0;    // The next edit waits until then.
   std::set<std::string> logged_;     // Each refusal is logged once.
   base::Lifetime lifetime_;
 };

@@ -1,6 +1,7 @@
 #include "server/cluster/controller.h"
 
 #include <algorithm>
+#include <unordered_map>
 
 #include "server/cluster/control_ring.h"
 #include "server/cluster/repair_rules.h"
@@ -78,6 +79,17 @@ void Order(GroupPlacement& placement, const std::vector<raft::NodeId>& target) {
   placement.replicas = std::move(ordered);
 }
 
+// Returns how many partitions may be unsettled when the replica `out` starts to move. The loss of a
+// zone leaves most partitions short, so all survivors rebuild the replicas of dead nodes together.
+size_t MovesMax(const Round& round, raft::NodeId out) {
+  const Registry& registry = round.next();
+  const RegistryNode* node = out == raft::kNobody ? nullptr : registry.Find(out);
+  if (node == nullptr || node->state != State::kDead) return round.facts().moves_max;
+  const int64_t active = std::ranges::count(registry.nodes, State::kActive, &RegistryNode::state);
+  const int64_t spare = std::max<int64_t>(active - registry.replication_factor, 1);
+  return round.facts().moves_max * static_cast<size_t>(spare);
+}
+
 void MoveOne(Round& round, uint32_t id, const std::vector<raft::NodeId>& target, bool only_leaving,
              size_t& unsettled) {
   GroupPlacement& placement = round.next().placements[id];
@@ -105,7 +117,7 @@ void MoveOne(Round& round, uint32_t id, const std::vector<raft::NodeId>& target,
   if (too_many) in = raft::kNobody;
 
   const bool stuck = round.IsStuckOn(id, out);  // Removing it does not count as another move.
-  if (!stuck && (!round.IsSettled(id) || unsettled >= round.facts().moves_max)) return;
+  if (!stuck && (!round.IsSettled(id) || unsettled >= MovesMax(round, out))) return;
   if (!stuck) ++unsettled;
   std::optional<raft::NodeId> fresh = raft::kNobody;
   if (in != raft::kNobody) fresh = placement.NextReplicaOn(in);
@@ -120,12 +132,15 @@ void Move(Round& round, const discovery::Placement& target) {
   for (uint32_t id = 0; id < round.next().placements.size(); ++id) {
     unsettled += round.IsSettled(id) || round.facts().leaderless.contains(id) ? 0 : 1;
   }
+  std::unordered_map<uint64_t, raft::NodeId> on_seat;
+  for (const RegistryNode& node : round.next().nodes) {
+    if (node.state == State::kActive) on_seat[node.seat] = node.id();
+  }
   // Replicas on leaving nodes move first, because an operator is waiting.
   for (const bool leaving : {true, false}) {
     for (uint32_t id = 0; id < round.next().placements.size(); ++id) {
       std::vector<raft::NodeId> nodes;
-      for (const uint64_t seat : target.replicas[id])
-        nodes.push_back(NodeOnSeat(round.next(), seat));
+      for (const uint64_t seat : target.replicas[id]) nodes.push_back(on_seat[seat]);
       if (!nodes.empty()) MoveOne(round, id, nodes, leaving, unsettled);
     }
   }
@@ -136,6 +151,53 @@ raft::NodeId LeastUseful(const Round& round, const GroupPlacement& placement) {
     if (!round.IsConnected(replica)) return replica;
   }
   return placement.replicas.back();
+}
+
+// Counts the control group's voters in the zone of `node`, except `without`. An unknown zone has
+// none.
+size_t VotersInZoneOf(const Registry& registry, raft::NodeId node, raft::NodeId without) {
+  const std::string& zone = registry.Find(node)->zone;
+  if (zone.empty()) return 0;
+  return static_cast<size_t>(std::ranges::count_if(
+      registry.control.replicas,
+      [&](raft::NodeId voter) { return voter != without && registry.Find(voter)->zone == zone; }));
+}
+
+// Returns the first connected candidate in ring order whose zone has the fewest voters, or kNobody.
+raft::NodeId NextVoter(const Round& round, const std::vector<discovery::RingNode>& ring,
+                       raft::NodeId out) {
+  const Registry& registry = round.next();
+  raft::NodeId best = raft::kNobody;
+  size_t fewest = SIZE_MAX;
+  const auto order = discovery::Place(ring, 1, static_cast<uint32_t>(ring.size()));
+  for (const uint64_t seat : order.replicas[0]) {
+    const raft::NodeId node = NodeOnSeat(registry, seat);
+    if (registry.control.ReplicaOn(node) != raft::kNobody || !round.IsConnected(node)) continue;
+    const size_t voters = VotersInZoneOf(registry, node, out);
+    if (voters >= fewest) continue;
+    best = node;
+    fewest = voters;
+  }
+  return best;
+}
+
+// Moves a voter out of a zone that has a majority of them, because its loss would stop all healing.
+void SpreadControl(Round& round, const std::vector<discovery::RingNode>& ring) {
+  const Registry& registry = round.next();
+  const std::vector<raft::NodeId>& voters = registry.control.replicas;
+  if (!std::ranges::all_of(voters, [&](raft::NodeId voter) { return round.IsConnected(voter); }))
+    return;
+  const auto crowded = std::find_if(voters.rbegin(), voters.rend(), [&](raft::NodeId voter) {
+    return VotersInZoneOf(registry, voter, raft::kNobody) > voters.size() / 2;
+  });
+  if (crowded == voters.rend()) return;
+  const raft::NodeId out = *crowded;
+  const raft::NodeId in = NextVoter(round, ring, out);
+  if (in == raft::kNobody ||
+      VotersInZoneOf(registry, in, out) >= VotersInZoneOf(registry, out, out))
+    return;
+  if (const auto fresh = registry.control.NextReplicaOn(in))
+    round.Change(kControlGroup, out, *fresh);
 }
 
 void MoveControl(Round& round) {
@@ -152,17 +214,9 @@ void MoveControl(Round& round) {
   if (!round.IsSettled(kControlGroup) && !round.IsStuckOn(kControlGroup, out)) return;
   if (out == raft::kNobody && placement.replicas.size() > wanted)
     out = LeastUseful(round, placement);
-  raft::NodeId in = raft::kNobody;
   const bool has_vacancy = placement.replicas.size() - (out != raft::kNobody ? 1 : 0) < wanted;
-  // Take the first connected candidate in ring order.
-  const auto order = discovery::Place(ring, 1, static_cast<uint32_t>(ring.size()));
-  for (const uint64_t seat : order.replicas[0]) {
-    const raft::NodeId node = NodeOnSeat(round.next(), seat);
-    if (has_vacancy && in == raft::kNobody && placement.ReplicaOn(node) == raft::kNobody &&
-        round.IsConnected(node)) {
-      in = node;
-    }
-  }
+  if (!has_vacancy && out == raft::kNobody) return SpreadControl(round, ring);
+  const raft::NodeId in = has_vacancy ? NextVoter(round, ring, out) : raft::kNobody;
   // A leaving voter stays until it has a replacement, because two voters tolerate no failure.
   if (in == raft::kNobody && placement.replicas.size() <= wanted) return;
   std::optional<raft::NodeId> fresh = raft::kNobody;

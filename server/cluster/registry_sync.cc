@@ -3,11 +3,15 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/random.h"
+
 namespace server {
 namespace {
 
 // Nodes outside the control group wait this long, so that its members can send first.
 constexpr uint64_t kFallbackSendDelayMs = 2000;
+// In a larger cluster, each node gets the registry from only one member of the control group.
+constexpr size_t kNodesServedByAllMax = 16;
 
 // A removal is for good. Such a registry comes from removed nodes that went on by themselves.
 bool RevivesRemoved(const Registry& present, const Registry& next) {
@@ -75,10 +79,29 @@ void RegistrySync::SendToAll(const NodeTable& nodes) {
   }
 }
 
+// If a node's sender cannot reach it, the nodes outside the control group send after their delay.
+void RegistrySync::KeepOwnShare(const NodeTable& nodes, std::vector<raft::NodeId>& outdated) const {
+  if (outdated.empty() || registry_->revision == 1) return;
+  const auto connected = std::ranges::count_if(nodes.entries(), [this](const auto& named) {
+    return named.second.node.connected && registry_->IsMember(named.first);
+  });
+  if (static_cast<size_t>(connected) <= kNodesServedByAllMax) return;
+  std::vector<raft::NodeId> senders;  // This node is one of them.
+  for (const raft::NodeId replica : registry_->control.replicas) {
+    const ClusterNode* node = nodes.Find(NodeOf(replica));
+    if (node != nullptr && node->connected) senders.push_back(node->id);
+  }
+  std::erase_if(outdated, [&](raft::NodeId node) {
+    const bool is_sender = std::ranges::count(senders, node) != 0;  // It may be new to the group.
+    return !is_sender && senders[base::MixBits(node) % senders.size()] != self_;
+  });
+}
+
 void RegistrySync::SendToOutdated(NodeTable& nodes) {
   // At revision 1, the members of the control group may not have the registry themselves yet.
   const bool sends_first = registry_->revision == 1 || HasControlReplica();
-  const auto outdated = nodes.TakeOutdated(sends_first ? 0 : kFallbackSendDelayMs);
+  auto outdated = nodes.TakeOutdated(sends_first ? 0 : kFallbackSendDelayMs);
+  if (HasControlReplica()) KeepOwnShare(nodes, outdated);
   if (outdated.empty()) return;
   const std::string text = Encode(*registry_);
   for (const raft::NodeId node : outdated) events_.send(node, PeerFrame::kRegistry, text);

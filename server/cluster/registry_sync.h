@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/lifetime.h"
 #include "server/cluster/cluster_events.h"
@@ -33,6 +34,7 @@ class RegistrySync {
 
  private:
   bool HasControlReplica() const { return registry_->control.ReplicaOn(self_) != raft::kNobody; }
+  void KeepOwnShare(const NodeTable& nodes, std::vector<raft::NodeId>& outdated) const;
   bool OnRead(const std::string& text);
 
   const std::string name_;
