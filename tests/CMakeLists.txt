@@ -60,8 +60,9 @@ loom_unit_test(client LINK loom_session_simulation)
 loom_unit_test(shard LINK loom_shard)
 loom_unit_test(node LINK loom_node)
 
-# Larger than a unit test can be; LOOM_NODES=100 LOOM_PARTITIONS=1024 LOOM_ADDED=10 takes minutes.
-loom_test_program(large_cluster SOURCES unit/cluster/world.cc large_cluster.cc LINK loom_peer)
+# Larger than a unit test can be. docs/performance.md has the command for 200 nodes.
+loom_library(loom_large_world SOURCES scale/*.cc LINK loom_peer)
+loom_test_program(large_cluster SOURCES unit/cluster/world.cc large_cluster.cc LINK loom_large_world)
 
 loom_unit_test(crash LINK loom_crash_checker loom_crash_network)
 loom_unit_test(load LINK loom_load)

@@ -230,10 +230,8 @@ TEST_CASE("large cluster: it idles, loses the zone of its controller, and heals"
   PrintCosts(world.TakeCosts(), world.now_ms() - lost_ms);
 
   world.Run(500);
-  world.ForgetDead();
   const uint64_t due_ms = world.now_ms();
-  CHECK(world.RunUntil([&] { return ShortGroups(world) == 0; },
-                       FromEnvironment("LOOM_MS", 36'000'000)));
+  CHECK(world.RunUntil([&] { return ShortGroups(world) == 0; }, 3'600'000));
   const uint64_t healing_ms = world.now_ms() - due_ms;
   const size_t copies = world.groups().copies();
   CHECK(copies >= lacking);
@@ -245,7 +243,7 @@ TEST_CASE("large cluster: it idles, loses the zone of its controller, and heals"
       "node meanwhile:\n",
       static_cast<double>(healing_ms) / 1000, least_s, copies, world.edits() - edits);
   PrintCosts(world.TakeCosts(), healing_ms);
-  REQUIRE(world.RunUntil([&] { return world.IsAtRest(); }, FromEnvironment("LOOM_MS", 3'600'000)));
+  REQUIRE(world.RunUntil([&] { return world.IsAtRest(); }, 3'600'000));
   fmt::print("at rest after {:.1f} s, with a registry of {} bytes\n",
              static_cast<double>(world.now_ms() - due_ms) / 1000, world.registry_bytes());
 }

@@ -212,13 +212,6 @@ size_t LargeWorld::LoseZoneOf(raft::NodeId node) {
   return std::erase_if(running_, [](const Node* each) { return !each->cluster; });
 }
 
-void LargeWorld::ForgetDead() {
-  for (const auto& node : nodes_) {
-    if (node->cluster) continue;
-    if (auto why = running_.front()->cluster->Forget(node->name)) fmt::print("{}\n", *why);
-  }
-}
-
 void LargeWorld::ReportMemory() {
   const uint64_t bytes = partition_bytes_ + now_ms_;
   for (Node* node : running_) {

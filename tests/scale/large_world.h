@@ -63,7 +63,6 @@ class LargeWorld {
   std::vector<Costs> TakeCosts();
   // For each running node, the frames with heartbeats or replies that it sends in one interval.
   std::vector<size_t> HeartbeatFrames() const;
-  void ForgetDead();
 
  private:
   struct Node {
