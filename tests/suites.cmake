@@ -17,7 +17,7 @@ function(loom_test name timeout)
                                           SKIP_REGULAR_EXPRESSION "\nOK \\(skipped=[0-9]+\\)\n")
   # These mostly wait, so tools/test overlaps them with each other and with the fuzzers' build. The rest run alone.
   set(overlapping unit interop fuzz upgrade "differential.(copying|as_)" "integration.(helpers|http|repair|scripts|without_log)"
-      "replicated.(databases|failover|leases|one_server|order|partitions|resizing|sentinel|settings|spanning|statistics|streams|views)")
+      "replicated.(databases|failover|growing|leases|one_server|order|partitions|resizing|sentinel|settings|spanning|statistics|streams|views)")
   list(JOIN overlapping | overlapping)
   if(NOT name MATCHES "^(${overlapping})")
     set_tests_properties(${name} PROPERTIES PROCESSORS 3)
@@ -65,8 +65,8 @@ if(NOT LOOM_SANITIZE)  # A sanitizer's own memory would count.
   loom_test(nightly.memory 7200 ${memory_check})
 endif()
 
-foreach(area busy databases eviction failover leases one_server order partitions resizing sentinel settings
-        spanning spanning_scripts statistics streams views)
+foreach(area busy databases eviction failover growing leases one_server order partitions resizing sentinel
+        settings spanning spanning_scripts statistics streams views)
   loom_test(replicated.${area} 300 ${python} tests/replicated/test_${area}.py ${server})
 endforeach()
 set(heal tools/heal-test --preset ${preset})
@@ -102,6 +102,8 @@ loom_test(nightly.crash_one_leader 3600 ${crash_test} --standalone --rounds 100)
 loom_test(nightly.crash_one_redis 3600 ${crash_test} --one-redis --transactions --pipeline-order --rounds 100)
 loom_test(integration.crash_transactions 300 ${crash_test} --transactions --pipeline-order --rounds 2 --in-order
           --faults crash-at-step,halves)
+loom_test(nightly.crash_moves 3600 ${crash_test} --moves --transactions --pipeline-order --rounds 100)
+loom_test(nightly.grow 3600 tools/grow --preset ${preset})
 loom_test(nightly.crash_transactions 3600 ${crash_test} --transactions --pipeline-order --rounds 100)
 
 foreach(kind single threads cluster standalone)
@@ -132,6 +134,7 @@ loom_test(nightly.fuzz 3600 tools/fuzz --seconds 150)
 
 loom_test(simulation.large_cluster 300 large_cluster)
 loom_test(simulation.fresh_seeds 600 simulator --pipeline-order --seeds $<IF:$<CONFIG:Debug>,30,300> --jobs 2)
+loom_test(nightly.simulation_moves 3600 simulator --moves 100 --transactions 50 --pipeline-order --minutes 10 --jobs 2)
 loom_test(nightly.simulation 3600 simulator --pipeline-order --minutes 10 --jobs 2)
 loom_test(nightly.simulation_transactions 3600 simulator --transactions 100 --pipeline-order --minutes 10 --jobs 2)
 include(${CMAKE_CURRENT_LIST_DIR}/interop/suites.cmake)

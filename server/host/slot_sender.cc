@@ -104,10 +104,15 @@ void SlotSender::OnReply(const Outcome& outcome) {
     return Pause(kRepeatChunkMs);
   }
   replaces_ = reply->attempt;
-  failed_ = reply->status != SlotChunkReply::Status::kStored;
-  tallies_ = std::move(reply->tallies);
   unsent_.reset();
-  ++chunks_;
+  if (reply->status == SlotChunkReply::Status::kStored) {
+    tallies_ = std::move(reply->tallies);
+    ++chunks_;
+  } else if (chunks_ == 0) {
+    is_proven_ = false;  // It has only learned which attempt it must replace.
+  } else {
+    failed_ = true;
+  }
 }
 
 bool SlotSender::ShouldLock() const {
