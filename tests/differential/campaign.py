@@ -42,7 +42,7 @@ class Campaign:
         self.only = patterns and (lambda name: any(fnmatch.fnmatch(name, one) for one in patterns))
         self.forwarded, self.kinds = forwarded, FORWARDED_KINDS if forwarded else KINDS
         self.compared, self.used, self.rounds = collections.Counter(), {}, 0
-        self.left_out = ()
+        self.left_out: tuple[type, ...] = ()
 
     def round(self, number):
         if self.kinds[number % len(self.kinds)] in self.left_out:
