@@ -80,11 +80,6 @@ uint16_t PartitionMap::FirstSlot(uint32_t partition) const {
   return slots.empty() ? uint16_t{0} : slots.ranges().front().first;
 }
 
-uint16_t PartitionMap::LastSlot(uint32_t partition) const {
-  const SlotSet& slots = SlotsOf(partition);
-  return slots.empty() ? uint16_t{0} : slots.ranges().back().last;
-}
-
 const SlotMove* PartitionMap::MoveOf(uint32_t partition) const {
   const auto found = std::ranges::find_if(moves(), [partition](const SlotMove& move) {
     return move.from == partition || move.to == partition;

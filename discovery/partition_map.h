@@ -66,11 +66,10 @@ class PartitionMap {
     return partition >= groups() && partition < contents().shares.size();
   }
 
-  // These four accept any id.
+  // These three accept any id.
   const SlotSet& SlotsOf(uint32_t partition) const { return ShareOf(partition).slots; }
   SlotEpoch EpochOf(uint32_t partition) const { return ShareOf(partition).epoch; }
   uint16_t FirstSlot(uint32_t partition) const;  // 0 if it has none.
-  uint16_t LastSlot(uint32_t partition) const;   // Likewise. Slots in between may belong to others.
 
   // Rises whenever a slot changes its owner.
   uint64_t version() const { return version_; }

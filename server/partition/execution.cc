@@ -237,6 +237,8 @@ std::string_view Execution::WhyTooLarge(std::span<const std::string_view> args) 
   return {};
 }
 
-bool Execution::HasSlot(uint16_t slot) const { return state_.Owns(slot); }
+bool Execution::HasSlot(uint16_t slot) const {
+  return state_.map().PartitionOf(slot) == state_.id();
+}
 
 }  // namespace server

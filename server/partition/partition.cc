@@ -41,7 +41,8 @@ std::unique_ptr<storage::Keyspace> Partition::ReplaceKeyspace(
 }
 
 void Partition::SetMap(discovery::PartitionMap map) {
-  state_.set_map(std::move(map));
+  state_.map_ = std::move(map);
+  state_.set_slot_record(state_.slot_record());  // It is compared with the map.
   execution_.set_savepoint(nullptr);  // The keys that a script may use depend on the map.
 }
 

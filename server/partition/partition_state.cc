@@ -29,11 +29,6 @@ void PartitionState::set_slot_record(SlotRecord record) {
   in_step_ = slot_record_.epoch == map_.EpochOf(id()) && !slot_record_.adopting;
 }
 
-void PartitionState::set_map(discovery::PartitionMap map) {
-  map_ = std::move(map);
-  set_slot_record(SlotRecord(slot_record_));
-}
-
 void PartitionState::SetTime(int64_t wall_ms, uint64_t monotonic_ms) {
   assert(time_ == &own_time_);
   own_time_ = {wall_ms, std::max(own_time_.monotonic_ms, monotonic_ms)};

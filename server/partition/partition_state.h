@@ -76,7 +76,6 @@ class PartitionState {
   void set_slot_record(SlotRecord record);
   // Both have the same epoch for this partition. No command runs otherwise.
   bool in_step() const { return in_step_; }
-  bool Owns(uint16_t slot) const { return map_.PartitionOf(slot) == id(); }
 
   // Creates the replica. The three references must outlive its last use.
   void Start(const raft::Replica::Restored& restored, raft::Transport& transport,
@@ -112,7 +111,6 @@ class PartitionState {
   friend class RaftDriver;
 
   void SwapKeyspace(std::unique_ptr<storage::Keyspace>& other) { keyspace_.swap(other); }
-  void set_map(discovery::PartitionMap map);
   void set_serving(bool serving) { serving_ = serving; }
   // Has no effect after FollowTime.
   void AdvanceTime(uint64_t monotonic_ms);

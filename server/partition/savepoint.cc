@@ -34,7 +34,7 @@ bool Savepoint::MayRun(const Command& command, std::span<const std::string_view>
 
 bool Savepoint::IsHere(std::string_view key) {
   const uint16_t slot = discovery::SlotOf(key);
-  const bool here = partition_.state().Owns(slot);
+  const bool here = partition_.state().map().PartitionOf(slot) == partition_.id();
   if (!std::exchange(has_used_key_, true) && !here) wanted_slot_ = slot;
   return here;
 }

@@ -67,8 +67,8 @@ std::string Invariants::CheckLeader(Group& group, SimNode& node, SimReplica& rep
   const bool repeats_alone =
       core.configuration().voters.size() == 1 && !core.configuration().joint() &&
       (group.committed.empty() || group.committed.back().committed_in < core.term());
-  if (!first && (known.node != node.seat() ||
-                 (known.incarnation != node.incarnation() && !repeats_alone))) {
+  if (!first &&
+      (known.node != node.seat() || (known.incarnation != node.incarnation() && !repeats_alone))) {
     return "two leaders in term " + std::to_string(core.term()) + ": node " +
            std::to_string(known.node) + " and node " + std::to_string(node.seat());
   }

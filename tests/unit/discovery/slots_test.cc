@@ -107,7 +107,7 @@ TEST_CASE("partition map: ranges are contiguous, even, and agree with the slots 
     bool right = true;
     for (uint32_t partition = 0; partition < partitions; ++partition) {
       const uint32_t first = map.FirstSlot(partition);
-      const uint32_t last = map.LastSlot(partition);
+      const uint32_t last = map.SlotsOf(partition).ranges().at(0).last;
       const uint32_t size = last - first + 1;
       right &= first == next_slot;
       right &= size == kSlots / partitions || size == kSlots / partitions + 1;
