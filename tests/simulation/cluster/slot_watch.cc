@@ -113,7 +113,8 @@ std::string SlotWatch::CheckKeys(const SimReplica& replica) {
     std::string stray;
     database.Scan(0, SIZE_MAX, [&](const storage::Item& item) {
       if (!keyspace.IsForeign(item.key())) {
-        if (state.in_step() && !state.Owns(discovery::SlotOf(item.key()))) stray = item.key();
+        if (state.in_step() && state.map().PartitionOf(discovery::SlotOf(item.key())) != state.id())
+          stray = item.key();
       } else if (!item.hidden()) {
         foreign.Add({.keys = 1, .expiring = item.expires() ? 1U : 0U});
       }

@@ -32,7 +32,7 @@ void FormMeasured(World& world) {
   RunUntilResized(world);
 }
 
-void Request(World& world, Ask kind, uint32_t value = 0) {
+void AskToResize(World& world, Ask kind, uint32_t value = 0) {
   Cluster& asked = *world.at(1).cluster;
   REQUIRE(asked.Resize({kind, value}).value_or("") == "");
   REQUIRE(world.RunUntil([&] { return !asked.resizing(); }));
@@ -40,7 +40,7 @@ void Request(World& world, Ask kind, uint32_t value = 0) {
 }
 
 uint32_t Resize(World& world, Ask kind, uint32_t value = 0) {
-  Request(world, kind, value);
+  AskToResize(world, kind, value);
   RunUntilResized(world);
   return world.Newest().map.groups();
 }
@@ -68,9 +68,9 @@ TEST_CASE(
   world.Run(3000);
   SUBCASE("cut off") { world.at(3).cut = true; }
   SUBCASE("stopped") { world.Stop(3); }
-  Request(world, Ask::kPartitions, 2);
+  AskToResize(world, Ask::kPartitions, 2);
   REQUIRE(world.RunUntil([&] { return world.Newest().map.groups() == 2; }));
-  Request(world, Ask::kPartitions, 4);
+  AskToResize(world, Ask::kPartitions, 4);
   world.Run(5000);
   CHECK(world.Newest().map.groups() == 4);
   CHECK(world.Newest().map.partitions() == 2);  // The new groups lack a replica.
@@ -89,7 +89,7 @@ TEST_CASE("resizing: crashes at any save or wipe only delay it") {
     World world(3, 3, seed, 2);
     FormMeasured(world);
     for (const uint32_t count : {5U, 1U, 3U}) {
-      Request(world, Ask::kPartitions, count);
+      AskToResize(world, Ask::kPartitions, count);
       for (int crash = 0; crash < 6; ++crash) {
         const int victim = crash % 3 + 1;
         world.DieIn(victim, static_cast<int>(world.random.Below(8)));
@@ -150,7 +150,7 @@ TEST_CASE("resizing: moves wait for room, and fit into it") {
   world.bytes_per_slot = 100'000;
   world.room = 0;
   FormMeasured(world);
-  Request(world, Ask::kPartitions, 2);
+  AskToResize(world, Ask::kPartitions, 2);
   world.Run(10'000);
   CHECK(world.decided.empty());
   CHECK(world.at(2).cluster->SlotProgress().waiting.find("has no room") != std::string::npos);
