@@ -232,6 +232,8 @@ TEST_CASE("cluster: INFO is ok while all slots have a leader, and counts those t
       "cluster_slots_pfail:0\r\ncluster_slots_fail:0\r\ncluster_known_nodes:3\r\ncluster_size:2\r\n"
       "cluster_current_epoch:9\r\ncluster_my_epoch:4\r\n"
       "cluster_registry_revision:0\r\ncluster_lost_replicas:0\r\ncluster_unsettled_groups:0\r\n"
+      "cluster_partitions_under_replicated:0\r\ncluster_partitions_at_risk:0\r\n"
+      "cluster_healing:ok\r\ncluster_partitions:2\r\ncluster_slot_moves:0\r\n"
       "cluster_stats_messages_sent:8\r\n"
       "cluster_stats_messages_received:10\r\ncluster_node_unfit:no\r\n"
       "total_cluster_links_buffer_limit_exceeded:0\r\n\r\n");
@@ -292,8 +294,9 @@ TEST_CASE("cluster: VERIFY compares what this node leads, and says who leads the
   const std::string node2 = std::string(40, '2') + " at=10.0.0.2:7000";
   const std::string node3 = std::string(40, '3') + " at=10.0.0.3:7000";
   const auto lines_of = [&](const std::string& partition) {
-    return bulk("partition=" + partition +
-                " slots=0-4095 log=4/90 keys=1000 ranges=256 replicas=3 equal=0 differing=1 "
+    const std::string slots = partition == "0" ? "0-4095" : "8192-12287";
+    return bulk("partition=" + partition + " slots=" + slots +
+                " log=4/90 keys=1000 ranges=256 replicas=3 equal=0 differing=1 "
                 "silent=1 mismatches=3 ms=12") +
            bulk("partition=" + partition + " differing=" + node2 + " slots=0-15,32-47,4080-4095") +
            bulk("partition=" + partition + " silent=" + node3);

@@ -127,6 +127,7 @@ class FakeNode final : ConfigApi,
     std::string out;
     resp::Writer writer(out, session.resp_version);
     state_.topology = map;
+    state_.partition_map = map->map;
     SessionCall call{*row, args, writer, session, services_};
     row->session(call);
     return out + session.TakeLate();
