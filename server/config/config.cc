@@ -251,7 +251,10 @@ tl::expected<void, ConfigError> Config::Settle(const Sources& sources,
         std::filesystem::absolute(settings_.import_file, ignored).lexically_normal().string();
     OriginOf(*FindSetting("import")) = Origin::kDefault;  // Rewrite must not make it permanent.
   }
-  if (settings_.cluster_enabled) fault = FaultOfDiscovery(settings_, !of_cluster.empty());
+  // No seeds would help a node with a master or a file to import, so that fault is named first.
+  const bool is_filled = settings_.replicaof || !settings_.import_file.empty();
+  if (settings_.cluster_enabled && !is_filled)
+    fault = FaultOfDiscovery(settings_, !of_cluster.empty());
   if (fault.empty()) fault = FaultOfSettings(settings_);
   if (!fault.empty()) return Refuse(fault);
   return {};
