@@ -40,8 +40,10 @@ class Partitions(ThreeNodes):
     def test_commands_on_a_whole_database_use_the_selected_one(self) -> None:
         client = self.connect(self.fleet.servers[0])
         pipeline(client, "SET c 0", "SELECT 1", "MSET a 1 b 2", "SWAPDB 1 2", "SELECT 2")
-        self.assertEqual(pipeline(client, "DBSIZE", "KEYS *", "SCAN 0", "SCAN 1"),
-                         [2, [b"b", b"a"], [b"1", [b"b"]], [b"0", [b"a"]]])
+        size, keys, (cursor, first) = pipeline(client, "DBSIZE", "KEYS *", "SCAN 0")
+        self.assertEqual([size, keys, first], [2, [b"b", b"a"], [b"b"]])
+        for second in (cursor, 1):  # Version 0.1.0 returns 1 here.
+            self.assertEqual(client.call("SCAN", second), [b"0", [b"a"]])
         self.assertEqual(sum(int(info(node).get("db2", "keys=0")[5]) for node in self.fleet.servers), 2)
         self.assertEqual(pipeline(client, "FLUSHDB", "DBSIZE", "SELECT 0", "DBSIZE"), ["OK", 0, "OK", 1])
         self.assertEqual(pipeline(client, "MULTI", "SWAPDB 0 1", "DBSIZE", "EXEC")[-1], ["OK", 0])
