@@ -4,6 +4,7 @@
 #pragma once
 
 #include <atomic>
+#include <cstdint>
 
 namespace server {
 
@@ -11,6 +12,7 @@ struct WatchState {
   std::atomic<bool> dirty = false;  // A watched key changed, or may have.
   // The watch ended. Partitions drop it lazily.
   std::atomic<bool> abandoned = false;
+  uint64_t token = 0;  // Names it for a client of another node; see WatchersByToken.
 };
 
 }  // namespace server

@@ -244,7 +244,7 @@ void ClientSession::Exec(SessionCall& call) {
   RunTransaction(context_, status_, dispatcher_, call);
 }
 
-void ClientSession::Watch(SessionCall& call) { WatchKeys(call, context_.coordinator); }
+void ClientSession::Watch(SessionCall& call) { WatchKeys(call, status_, context_.coordinator); }
 
 void ClientSession::Wait(SessionCall& call, const WaitGoal& goal) {
   dispatcher_.keys().writes().FollowMoves(context_.state.partition_map);

@@ -15,8 +15,8 @@
 namespace server {
 namespace {
 
-// Answers a WATCH once all its keys are watched. A key whose slot has just moved counts as changed,
-// because a second attempt to watch it could follow the client's read.
+// Answers a WATCH once all its keys are watched. A key whose slot has moved unexpectedly counts as
+// changed, because a second attempt to watch it could follow the client's read.
 struct WatchReply {
   size_t missing = 0;
   std::string error;
@@ -49,9 +49,10 @@ Deferred WatchLocally(const SessionCall& call, const WatchedKey& key,
 
 Deferred WatchOnLeader(const SessionCall& call, const WatchedKey& key,
                        const std::shared_ptr<WatchReply>& result, Coordinator& coordinator) {
-  const uint32_t partition = call.node.state.partition_map.PartitionOf(discovery::SlotOf(key.key));
-  key.state->end_at_leader = [&coordinator, partition](std::string_view reply) {
-    if (const uint64_t token = WatchTokenIn(reply)) coordinator.EndWatch(partition, token);
+  key.state->end_at_leader = [&coordinator, &map = call.node.state.partition_map,
+                              slot = discovery::SlotOf(key.key)](std::string_view reply) {
+    if (const uint64_t token = WatchTokenIn(reply))
+      coordinator.EndWatch(map.PartitionOf(slot), token);
   };
   PartitionCall question;
   question.caller.client = call.session.id;
@@ -69,7 +70,7 @@ Deferred WatchOnLeader(const SessionCall& call, const WatchedKey& key,
 
 }  // namespace
 
-void WatchKeys(SessionCall& call, Coordinator& coordinator) {
+void WatchKeys(SessionCall& call, SessionStatus& status, Coordinator& coordinator) {
   const ShardState& state = call.node.state;
   Session& session = call.session;
   const bool on_leader = state.clustered() && Forwards(state, session);
@@ -77,13 +78,22 @@ void WatchKeys(SessionCall& call, Coordinator& coordinator) {
   auto result = std::make_shared<WatchReply>();
   result->missing = call.args.size() - 1;
   result->answer = session.Defer();
+  // While slots move, later commands wait, so that a key can be watched at its next owner.
+  const bool follows_moves = !state.partition_map.moves().empty();
+  if (follows_moves) {
+    status.Add(Hold::kTransaction);
+    result->answer =
+        status.lifetime().Guard([&status, answer = std::move(result->answer)](std::string reply) {
+          status.Release(Hold::kTransaction);
+          answer(std::move(reply));
+        });
+  }
 
   for (const std::string_view arg : call.args.subspan(1)) {
     const uint16_t slot = state.clustered() ? discovery::SlotOf(arg) : uint16_t{0};
     const uint32_t partition = state.partition_map.PartitionOf(slot);
     const WatchedKey key{session.database, std::string(arg),
-                         on_leader ? std::make_shared<RemoteWatch>() : nullptr,
-                         state.partition_map.EpochOf(partition)};
+                         on_leader ? std::make_shared<RemoteWatch>() : nullptr, partition};
     session.multi.watched.push_back(key);
     Deferred deferred =
         on_leader ? WatchOnLeader(call, key, result, coordinator) : WatchLocally(call, key, result);
@@ -91,7 +101,8 @@ void WatchKeys(SessionCall& call, Coordinator& coordinator) {
     deferred.caller.redirects = session.origin.redis_cluster;
     deferred.caller.encrypted = session.origin.encrypted;
     deferred.slot = slot;
-    SubmitByMap(call.node, partition, std::move(deferred));
+    follows_moves ? SubmitToSlot(call.node, deferred)
+                  : SubmitByMap(call.node, partition, std::move(deferred));
   }
 }
 

@@ -2,11 +2,12 @@
 // watches the key instead and returns a token, which EXEC hands back.
 #pragma once
 
+#include "server/client/session_status.h"
 #include "server/commands/session/session_call.h"
 #include "server/transaction/coordinator.h"
 
 namespace server {
 
-void WatchKeys(SessionCall& call, Coordinator& coordinator);
+void WatchKeys(SessionCall& call, SessionStatus& status, Coordinator& coordinator);
 
 }  // namespace server

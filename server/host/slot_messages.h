@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "server/partition/slot_record.h"
+#include "server/partition/transaction_messages.h"
 
 namespace server {
 
@@ -18,9 +19,10 @@ struct SlotChunk {
   uint64_t replaces = 0;  // if the target's last attempt is this one.
   bool is_last = false;   // The source is locked, and has no further change.
   std::vector<KeyChange> changes = {};
+  std::vector<WatchToken> watches = {};  // With `is_last`: those that the target continues.
   static auto Fields(auto& self) {
-    return std::tie(self.move, self.attempt, self.number, self.replaces, self.is_last,
-                    self.changes);
+    return std::tie(self.move, self.attempt, self.number, self.replaces, self.is_last, self.changes,
+                    self.watches);
   }
 };
 

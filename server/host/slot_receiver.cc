@@ -42,6 +42,7 @@ ChunkStatus Store(Partition& partition, SlotChunk chunk) {
     return ChunkStatus::kStartAgain;
   if (chunk.number <= record.chunks) return ChunkStatus::kStored;
   if (!partition.slots().Log({.changes = std::move(chunk.changes)})) record.arriving = 0;
+  if (chunk.is_last) partition.watches().Adopt(move->slots, chunk.watches);
   record.chunks = chunk.number;
   record.complete = chunk.is_last;
   record.tallies = ForeignTalliesOf(partition.keyspace());

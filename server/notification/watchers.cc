@@ -65,4 +65,22 @@ void WatchersByKey::AllChanged() {
   watchers_.clear();
 }
 
+void WatchersByKey::ChangedIf(const std::function<bool(std::string_view key)>& has_changed) {
+  std::erase_if(watchers_, [&has_changed](const auto& entry) {
+    if (!has_changed(std::string_view(entry.first).substr(kDatabaseBytes))) return false;
+    MarkDirty(entry.second);
+    return true;
+  });
+}
+
+void WatchersByKey::ForEach(
+    const std::function<void(int database, std::string_view key, const WatchState&)>& visit) const {
+  for (const auto& [name, watchers] : watchers_) {
+    const int database = static_cast<uint8_t>(name[0]) | static_cast<uint8_t>(name[1]) << 8;
+    for (const auto& watcher : watchers) {
+      if (!Gone(watcher)) visit(database, std::string_view(name).substr(kDatabaseBytes), *watcher);
+    }
+  }
+}
+
 }  // namespace server

@@ -25,9 +25,13 @@ class WatchersByKey {
   // Call it before a database is cleared. Only keys for which `exists` is true count as changed.
   void DatabaseCleared(int database, const std::function<bool(std::string_view key)>& exists);
   void AllChanged();
+  void ChangedIf(const std::function<bool(std::string_view key)>& has_changed);
+  void ForEach(const std::function<void(int database, std::string_view key, const WatchState&)>&
+                   visit) const;
 
  private:
   using Watchers = std::vector<std::shared_ptr<WatchState>>;
+  static constexpr size_t kDatabaseBytes = 2;  // A name is the database and then the key.
   static std::string NameOf(int database, std::string_view key);
   static void MarkDirty(const Watchers& watchers);
   void Sweep();  // Removes abandoned watches.
@@ -50,10 +54,18 @@ class WatchersByToken {
   // `owned` means that the caller promises to end the watch.
   uint64_t Add(std::shared_ptr<WatchState> state, bool owned) {
     if (owned_.size() >= sweep_at_) Sweep();
-    (owned ? owned_ : unowned_).emplace(++last_, std::move(state));
+    state->token = ++last_;
+    (owned ? owned_ : unowned_).emplace(last_, std::move(state));
     LimitUnowned();
     return last_;
   }
+  // Continues an owned watch that another partition has begun.
+  void Adopt(std::shared_ptr<WatchState> state) {
+    if (owned_.size() >= sweep_at_) Sweep();
+    const uint64_t token = state->token;
+    owned_[token] = std::move(state);
+  }
+  bool IsOwned(uint64_t token) const { return owned_.contains(token); }
   // False for an unknown token.
   bool IsUnchanged(uint64_t token) const {
     const States& states = owned_.contains(token) ? owned_ : unowned_;

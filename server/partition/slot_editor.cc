@@ -58,8 +58,11 @@ void SlotEditor::SetRecord(const SlotEdit& edit, raft::Index index) {
   // Reads wait for the entry, and the keys that have arrived count as just written.
   if (index != 0) gates_.hazards().WroteAll(index);
   if (edit.kind == SlotEdit::Kind::kRecord) return;
-  // The next owner knows nothing of this partition's watches and tracking clients.
-  watches_.list().AllChanged();
+  // A partition that adopts an epoch may have missed changes to its own keys.
+  watches_.list().ChangedIf([&](std::string_view key) {
+    return edit.kind == SlotEdit::Kind::kRecount || keyspace.IsForeign(key);
+  });
+  // The next owner knows nothing of this partition's tracking clients.
   if (notifier_.tracking()) notifier_.InvalidateAll(index, /*database=*/0);
 }
 

@@ -5,9 +5,12 @@
 #include <cstdint>
 #include <memory>
 #include <string_view>
+#include <vector>
 
+#include "discovery/slot_set.h"
 #include "server/notification/watchers.h"
 #include "server/partition/execution.h"
+#include "server/partition/transaction_messages.h"
 
 namespace server {
 
@@ -22,6 +25,10 @@ class Watches {
   uint64_t WatchRemotely(int database, std::string_view key, bool owned = false);
   bool IsUnchanged(int database, std::string_view key, uint64_t token);
   void End(uint64_t token) { remote_.End(token); }
+  // Returns the owned watches on these slots whose keys are unchanged, up to a megabyte.
+  std::vector<WatchToken> ListOwned(const discovery::SlotSet& slots) const;
+  // Continues the watches on arriving keys. Those of an earlier call count as changed.
+  void Adopt(const discovery::SlotSet& slots, const std::vector<WatchToken>& watches);
   void Disown() { remote_.Disown(); }
   WatchersByToken& remote() { return remote_; }
   WatchersByKey& list() { return list_; }

@@ -42,11 +42,8 @@ class Campaign:
         self.only = patterns and (lambda name: any(fnmatch.fnmatch(name, one) for one in patterns))
         self.forwarded, self.kinds = forwarded, FORWARDED_KINDS if forwarded else KINDS
         self.compared, self.used, self.rounds = collections.Counter(), {}, 0
-        self.left_out: tuple[type, ...] = ()
 
     def round(self, number):
-        if self.kinds[number % len(self.kinds)] in self.left_out:
-            return
         if len(self.pair.servers[1].ports) > 1:
             self.pair.reset()  # Changes to another node.
         generator = SpanningCalls if self.forwarded else Calls
@@ -102,8 +99,6 @@ def compare(servers: list[Server], options: argparse.Namespace, spanning: bool =
     campaign = Campaign(Pair(*servers), options.seed, options.commands, spanning)
     print(f"Redis {info['redis_version']}, seed {options.seed}", flush=True)
     moving = Moving(servers[1].port, options.seed) if getattr(options, "moves", False) else None
-    if moving:  # A move counts as a change of the watched keys.
-        campaign.left_out = (Watching,)
     campaign.run(options.seconds, getattr(options, "first_round", 0), getattr(options, "rounds", None),
                  moving.keep_going if moving else lambda: None)
     print(campaign.summary())

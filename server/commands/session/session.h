@@ -71,7 +71,7 @@ struct WatchedKey {
   int database;
   std::string key;
   std::shared_ptr<RemoteWatch> state;  // Null if MultiState::watch covers the key.
-  uint32_t slot_epoch = 0;             // Of its partition, when it was watched.
+  uint32_t partition = 0;              // Its owner when it was watched.
 };
 
 // MULTI and WATCH.

@@ -211,6 +211,52 @@ TEST_CASE("moves: a write at the new owner fails the transaction that watched th
   }
 }
 
+TEST_CASE("moves: a watch lasts until its key changes, wherever the key goes") {
+  MovingFixture rig;
+  sim::SimConnection& client = rig.Connect();
+  CHECK(rig.Ask("set b 1") == "+OK|");
+  CHECK(rig.Ask(client, "watch b {b}absent") == "+OK|");
+  std::string expected = "+OK|+QUEUED|*1|+OK|";
+  SUBCASE("the key moves") { rig.Move("b", 1); }
+  SUBCASE("it moves on, and back") {
+    for (const uint32_t to : {1U, 2U, 0U}) rig.Move("b", to);
+  }
+  SUBCASE("another key moves") { rig.Move("f", 1); }
+  SUBCASE("it is written during the move") {
+    rig.Begin("b", 1);
+    CHECK(rig.Ask("set b 1") == "+OK|");
+    rig.Finish();
+    expected = "+OK|+QUEUED|*-1|";
+  }
+  SUBCASE("it is written between two moves") {
+    rig.Move("b", 1);
+    CHECK(rig.Ask("set {b}absent 1;del {b}absent") == "+OK|:1|");
+    rig.Move("b", 0);
+    expected = "+OK|+QUEUED|*-1|";
+  }
+  CHECK(rig.Ask(client, "multi;set b 2;exec") == expected);
+}
+
+TEST_CASE("moves: a watch that meets the decision begins at the new owner") {
+  MovingFixture rig;
+  sim::SimConnection& client = rig.Connect();
+  rig.Begin("b", 1);
+  rig.AwaitDecision();
+  SessionFixture::Send(client, "watch b;get b;multi;set b 2;exec");
+  rig.Run(10);
+  rig.Finish();
+  CHECK(rig.Output(client) == "+OK|$-1|+OK|+QUEUED|*1|+OK|");
+}
+
+TEST_CASE("moves: a client of Redis Cluster keeps its watch on a key that stays") {
+  MovingFixture rig(sim::ServerMode::kCluster);
+  sim::SimConnection& client = rig.Connect();
+  REQUIRE(rig.map.PartitionOf(discovery::SlotOf("f")) == 0);
+  CHECK(rig.Ask(client, "watch b") == "+OK|");
+  rig.Move("f", 1);
+  CHECK(rig.Ask(client, "multi;set b 2;exec") == "+OK|+QUEUED|*1|+OK|");
+}
+
 TEST_CASE("moves: tags and deadlines move with their keys") {
   MovingFixture rig;
   CHECK(rig.Ask("set b 1 ex 100;cache.tag b t;set {b}2 1 px 5000") == "+OK|:1|+OK|");

@@ -149,6 +149,17 @@ TEST_CASE("slot receiver: a flush or a malformed change ends the attempt") {
   CHECK(target.Receive(next) == ChunkResult::kStartAgain);
 }
 
+TEST_CASE("slot receiver: only the watches of the newest last chunk continue") {
+  MoveTarget target;
+  Watches& watches = target.host->partition().watches();
+  target.Receive({.attempt = 5});
+  target.Receive(
+      {.attempt = 5, .number = 1, .is_last = true, .watches = {{0, "a", 11}, {0, "{a}2", 12}}});
+  target.Receive({.attempt = 5, .number = 2, .is_last = true, .watches = {{0, "a", 11}}});
+  CHECK(watches.IsUnchanged(0, "a", 11));
+  CHECK_FALSE(watches.IsUnchanged(0, "{a}2", 12));
+}
+
 TEST_CASE("slot keeper: a target that has lost the end of a move drops its beginning") {
   MoveTarget target;
   target.Submit({"set", "b", "own"});
