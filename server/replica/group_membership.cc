@@ -83,7 +83,7 @@ Reconfiguration NextStep(const raft::Core& core, const std::vector<raft::NodeId>
   if (!SameSet(missing, now.learners)) {
     return {.step = Step::kConfigure, .target = {now.voters, {}, missing}};
   }
-  const Ids next = NextVoters(core, wanted);
+  Ids next = NextVoters(core, wanted);
   if (SameSet(next, now.voters) || next.empty() || !IsStrong(core, next)) return {};
 
   if (!Has(next, core.id())) {
@@ -94,6 +94,8 @@ Reconfiguration NextStep(const raft::Core& core, const std::vector<raft::NodeId>
         return {.step = Step::kTransfer, .to = id};
       }
     }
+    // No successor votes yet, so the leader stays for one more configuration.
+    next.push_back(core.id());
   }
   return {.step = Step::kConfigure, .target = {next, {}, Without(wanted, next)}};
 }

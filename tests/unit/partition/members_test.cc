@@ -159,12 +159,15 @@ TEST_CASE("members: a replica that is gone is replaced while writes go on") {
 }
 
 TEST_CASE("members: a leader that is to go hands over, and its group has a leader all the time") {
-  Group group({.seed = 2, .nodes = 4, .founders = 3});
+  size_t founders = 3;
+  SUBCASE("it has followers") {}
+  SUBCASE("it is the only replica") { founders = 1; }
+  Group group({.seed = 2, .nodes = 4, .founders = founders});
   const raft::NodeId leader = group.cluster().WaitForLeader().id();
   group.check_strength = true;
   group.Run(500);
   Ids wanted = {4};
-  for (raft::NodeId id = 1; id <= 3; ++id) {
+  for (raft::NodeId id = 1; id <= founders; ++id) {
     if (id != leader) wanted.push_back(id);
   }
   group.Want(wanted);
