@@ -114,6 +114,7 @@ void LogWriter::OnJobDone(const Job& job) {
   events_.on_written();
   RemoveObsolete();
   if (log_->ShouldSyncAhead()) SyncWritten();
+  SyncIfWanted();
   Announce();
   // SyncNow was called during an unsynced write, and there may be no further write to sync with.
   if (log_ != nullptr && !waiting_.empty() && !failed_ && !writing_ && !log_->HasPending()) {
@@ -212,8 +213,14 @@ void LogWriter::SyncWritten() {
                  syncing_.reset();
                  const storage::Status status = log_->CompleteSync(std::move(*job));
                  if (!status) return Fail(status.error().what);
+                 SyncIfWanted();
                  Announce();
                });
+}
+
+void LogWriter::SyncIfWanted() {
+  if (log_->durable_sequence() < wanted_sequence_ && wanted_sequence_ <= log_->written_sequence())
+    SyncWritten();
 }
 
 // The disk's contents are now unknown, so nothing more is acknowledged (fsyncgate).
@@ -230,7 +237,7 @@ void LogWriter::Abandon() {
   failed_ = full_ = segment_lacks_space_ = write_lacks_space_ = false;
   announced_ = announced_durable_ = 0;
   timed_ = 0;
-  quiet_sequence_ = 0;
+  quiet_sequence_ = wanted_sequence_ = 0;
 }
 
 bool LogWriter::Finish() {
@@ -261,6 +268,12 @@ void LogWriter::SyncNow(std::function<void()> done) {
   }
   waiting_.push_back({log_->last_sequence(), std::move(done)});
   if (!writing_) StartJob(*writer_, /*sync=*/true);
+}
+
+void LogWriter::SyncSoon() {
+  if (log_ == nullptr || failed_) return;
+  wanted_sequence_ = log_->last_sequence();
+  SyncIfWanted();
 }
 
 }  // namespace server

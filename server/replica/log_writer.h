@@ -50,6 +50,8 @@ class LogWriter {
   void Tick(uint64_t monotonic_ms);
   // Syncs all appended records in any mode, then calls `done`.
   void SyncNow(std::function<void()> done);
+  // Syncs them too, but lets later writes continue meanwhile.
+  void SyncSoon();
   bool failed() const { return failed_; }
   // Returns the median duration of recent writes, or the age of the current one if that is larger.
   // It includes the sync if replies wait for it. It is 0 without recent writes, and only as precise
@@ -76,6 +78,7 @@ class LogWriter {
   void ReportFull();
   void OnJobDone(const Job& job);
   void SyncWritten();
+  void SyncIfWanted();
   void Announce();
   void RemoveObsolete();
   void MarkWhenQuiet(uint64_t monotonic_ms);
@@ -98,7 +101,8 @@ class LogWriter {
   uint64_t last_try_ms_ = 0;
   uint64_t last_sync_ms_ = 0;
   uint64_t quiet_since_ms_ = 0;
-  uint64_t quiet_sequence_ = 0;  // The last sequence appended before writes paused.
+  uint64_t quiet_sequence_ = 0;   // The last sequence appended before writes paused.
+  uint64_t wanted_sequence_ = 0;  // By SyncSoon.
   uint64_t announced_ = 0;
   uint64_t announced_durable_ = 0;
 

@@ -61,7 +61,7 @@ void ReplicaDispatch::StoreMovedKeys(PartitionHost& host) {
   const discovery::SlotEpoch move = record.complete ? record.arriving : record.epoch;
   if (move == 0 || move <= stored_moves_[host.id()]) return;
   if (host.logged()) {
-    shard_.log().writer().SyncNow([] {});
+    shard_.log().writer().SyncSoon();
   } else if (!loop_.settings().save.empty()) {
     if (record.complete || host.checkpoints().running() || !host.checkpoints().Start()) return;
   }

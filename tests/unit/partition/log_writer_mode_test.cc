@@ -144,6 +144,20 @@ TEST_CASE_FIXTURE(Fixture, "log writer: only appendfsync always writes zeros to 
   CHECK(disk.unwritten_files == expected);
 }
 
+TEST_CASE_FIXTURE(Fixture, "log writer: a sync that is wanted soon delays no later write") {
+  Append();
+  const uint64_t wanted = log->last_sequence();
+  writer.SyncSoon();
+  writer.Write();
+  Append();
+  writer.Write();
+  beside.RunAll();
+  CHECK(log->written_sequence() == log->last_sequence());
+  CHECK(log->durable_sequence() < wanted);
+  executor.RunAll();
+  CHECK(log->durable_sequence() >= wanted);
+}
+
 TEST_CASE_FIXTURE(Fixture, "log writer: the end writes and syncs what is left") {
   Append();  // Not even written.
   const uint64_t last = log->last_sequence();
