@@ -63,12 +63,19 @@ void Router::SubmitPosted() {
   }
 }
 
+// Returns null unless the local replica can know the leader. It cannot while it loads, nor while it
+// is new and the leader has yet to add it.
+PartitionHost* Router::FindInformed(uint32_t partition) const {
+  PartitionHost* host = hosts_.FindStarted(partition);
+  const bool is_new =
+      host != nullptr && host->core().term() == 0 && host->core().configuration().voters.empty();
+  return is_new ? nullptr : host;
+}
+
 // Returns false if no node is known to take the command now.
 bool Router::TryRun(uint32_t partition, Deferred& command) {
   const ShardState& state = loop_.state();
-  // While the replica of a cluster loads, another node may lead its partition.
-  if (PartitionHost* host =
-          state.clustered() ? hosts_.FindStarted(partition) : hosts_.Find(partition)) {
+  if (PartitionHost* host = state.clustered() ? FindInformed(partition) : hosts_.Find(partition)) {
     host->Submit(std::move(command));
     return true;
   }
@@ -89,7 +96,7 @@ bool Router::TryRun(uint32_t partition, Deferred& command) {
 
 raft::NodeId Router::RemoteLeader(uint32_t partition) const {
   raft::NodeId leader = raft::kNobody;
-  if (const PartitionHost* host = hosts_.FindStarted(partition)) {
+  if (const PartitionHost* host = FindInformed(partition)) {
     leader = NodeOf(host->partition().leader());
   } else if (const PartitionPlacement* placement = loop_.state().PlacementOf(partition)) {
     leader = placement->leader;

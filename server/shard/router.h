@@ -32,6 +32,7 @@ class Router final : public PartitionsApi {
   void PostTo(Shard& owner, uint32_t partition, Deferred command);
   void OnPosted(uint32_t partition, Deferred command);
   void SubmitPosted();
+  PartitionHost* FindInformed(uint32_t partition) const;
   bool TryRun(uint32_t partition, Deferred& command);
   void FindOutages();
   bool IsDown(uint32_t partition, const Deferred& command) const;
