@@ -3,11 +3,9 @@
 #pragma once
 
 #include "server/cluster/round.h"
+#include "server/commands/cluster/healing_status.h"
 
 namespace server {
-
-// With more replicas, a partition survives a node by itself.
-inline constexpr uint32_t kReplicasWithMissesMax = 2;
 
 // If so, RestartPartitions replaces quorum loss recovery, which may bring old values back.
 bool HealsWithMisses(const Round& round);

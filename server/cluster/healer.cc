@@ -43,6 +43,8 @@ std::string_view WhyNothingIsRebuilt(HealingStatus::State state) {
       return "fewer nodes are there than replication-factor";
     case HealingStatus::State::kNoRoom:
       return "the other nodes lack the memory or the disk space";
+    case HealingStatus::State::kNoMajority:
+      return "their partitions have no majority; restart the node, or use CLUSTER FORGET ... FORCE";
     default:
       return "";
   }

@@ -146,10 +146,14 @@ HealingStatus HealingStatusOf(const Registry& registry, const ControlFacts& fact
   const bool leased = registry.healing.leases_since != 0;
   const bool control_at_risk = is_at_risk(kControlGroup, attendance.Copies(kControlGroup));
   HealingStatus status{.state = attendance.Obstacle()};
+  bool can_rebuild = false;
   for (uint32_t id = 0; id < registry.placements.size(); ++id) {
     if (registry.map.SlotsOf(id).empty()) continue;
     const size_t copies = attendance.Copies(id);
-    if (copies < registry.replication_factor) ++status.under_replicated;
+    if (copies < registry.replication_factor) {
+      ++status.under_replicated;
+      can_rebuild = can_rebuild || leased || !facts.leaderless.contains(id);
+    }
     if (leased ? control_at_risk : is_at_risk(id, copies)) ++status.at_risk;
   }
   using enum HealingStatus::State;
@@ -159,7 +163,8 @@ HealingStatus HealingStatusOf(const Registry& registry, const ControlFacts& fact
   } else if (status.under_replicated != 0) {
     const auto on_ring =
         std::ranges::count(registry.nodes, RegistryNode::State::kActive, &RegistryNode::state);
-    status.state = on_ring < int64_t{registry.replication_factor} ? kTooFewNodes : kRebuilding;
+    const bool has_nodes = on_ring >= int64_t{registry.replication_factor};
+    status.state = !has_nodes ? kTooFewNodes : can_rebuild ? kRebuilding : kNoMajority;
   }
   return status;
 }

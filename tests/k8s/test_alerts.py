@@ -52,6 +52,8 @@ CASES: list[tuple[str, dict[str, str]]] = [
     ("CheckpointFailing", {"loomcache_checkpoints_failing": "1x60"}),
     ("NodeMissing", {"loomcache_cluster_nodes_connected": "2x60"}),
     ("", {"loomcache_partitions_at_risk": "16x60"}),
+    ("", {"loomcache_partitions_under_replicated": "1x60", "loomcache_partitions_at_risk": "1x60",
+          "loomcache_cluster_nodes": "1x60", "loomcache_cluster_nodes_connected": "1x60"}),
     ("UnderReplicated", {"loomcache_partitions_under_replicated": "9x60"}),
     ("PartitionsAtRisk", {"loomcache_partitions_under_replicated": "0x40 9x20",
                           "loomcache_partitions_at_risk": "0x40 9x20"}),

@@ -74,6 +74,7 @@ spec:
           expr: >-
             min by (namespace, job) (loomcache_partitions_at_risk) > 0
             and min by (namespace, job) (loomcache_partitions_under_replicated) > 0
+            and max by (namespace, job) (loomcache_cluster_nodes) > 1
           for: 15m
           labels:
             severity: critical
@@ -83,7 +84,9 @@ spec:
               Read cluster_healing in CLUSTER INFO, which says why they are not rebuilt. Restart the missing
               node, or add one.
         - alert: LoomCacheUnderReplicated
-          expr: min by (namespace, job) (loomcache_partitions_under_replicated) > 0
+          expr: >-
+            min by (namespace, job) (loomcache_partitions_under_replicated) > 0
+            and max by (namespace, job) (loomcache_cluster_nodes) > 1
           for: 30m
           labels:
             severity: warning

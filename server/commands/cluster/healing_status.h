@@ -7,6 +7,9 @@
 
 namespace server {
 
+// heal-with-misses applies up to this number. With more, a partition survives a node by itself.
+inline constexpr uint32_t kReplicasWithMissesMax = 2;
+
 struct alignas(8) HealingStatus {  // It fits in an atomic word.
   enum class State : uint8_t {
     kOk,
@@ -18,6 +21,7 @@ struct alignas(8) HealingStatus {  // It fits in an atomic word.
     kTooManyMissing,
     kTooFewNodes,
     kNoRoom,
+    kNoMajority,
   };
 
   uint16_t under_replicated = 0;  // They have fewer replicas than replication-factor.
@@ -29,7 +33,8 @@ struct alignas(8) HealingStatus {  // It fits in an atomic word.
 constexpr std::string_view WordOf(HealingStatus::State state) {
   constexpr std::string_view kWords[] = {
       "ok",          "waiting",          "rebuilding",    "off",
-      "maintenance", "too-many-missing", "too-few-nodes", "no-room"};
+      "maintenance", "too-many-missing", "too-few-nodes", "no-room",
+      "no-majority"};
   return kWords[static_cast<size_t>(state)];
 }
 

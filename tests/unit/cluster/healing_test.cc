@@ -167,6 +167,16 @@ TEST_CASE("healing: three nodes keep a dead one's place, because no other could 
   CHECK(VotesOn(world, 3) == 5);
 }
 
+TEST_CASE("healing: a store with one copy says that it cannot rebuild") {
+  World world(3, 3, 5, /*partitions_wanted=*/6);
+  ForAllSettings(world, [](Settings& settings) { settings.replication_factor = 1; });
+  FormToHeal(world);
+  world.Stop(3);
+  world.Run(2 * kHealAfterMs);
+  CHECK(HealingAt(world, 1).state == Healing::kNoMajority);
+  CHECK(HealingAt(world, 1).under_replicated == 2);
+}
+
 TEST_CASE("healing: the loss of one zone of three heals, even if it is the largest") {
   World world(0, 7, 6, /*partitions_wanted=*/8);
   for (const char* zone : {"a", "a", "b", "b", "c", "c", "c"}) {
