@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "base/ascii.h"
+#include "server/commands/cluster/healing_status.h"
 #include "server/config/notify_events.h"
 
 namespace server {
@@ -139,6 +140,12 @@ uint16_t EventClassesOf(const Settings& settings) {
   const int64_t events = settings.notify_keyspace_events;
   if ((events & (kNotifyKeyspace | kNotifyKeyevent)) == 0) return 0;
   return static_cast<uint16_t>(events & kNotifyClasses);
+}
+
+bool MayRestartEmpty(const ShardState& state, uint32_t partition) {
+  const std::vector<PartitionPlacement>& placements = state.topology->partitions;
+  return state.settings->heal_with_misses && partition < placements.size() &&
+         placements[partition].replicas.size() <= kReplicasWithMissesMax;
 }
 
 WorkspaceOptions WorkspaceOptionsOf(const ShardState& state, const storage::AccessClock& clock) {

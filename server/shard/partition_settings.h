@@ -22,4 +22,7 @@ uint16_t EventClassesOf(const Settings& settings);
 
 WorkspaceOptions WorkspaceOptionsOf(const ShardState& state, const storage::AccessClock& clock);
 
+// Whether heal-with-misses applies to the partition.
+bool MayRestartEmpty(const ShardState& state, uint32_t partition);
+
 }  // namespace server

@@ -61,21 +61,23 @@ Shard::Shard(ShardGroup& group, ShardState state, const NodeEvents& node)
       call_sender_(loop_, hosts_, peers_, router_),
       peer_calls_(loop_, hosts_, peers_, router_, tracking_, counts_),
       exchange_(loop_, hosts_, peers_, router_, command_stats_.timer(), counts_, coordinator_),
-      coordinator_(RandomBits(),
-                   {.time = loop_.state().time,
-                    .map = loop_.state().partition_map,
-                    .services = replica_dispatch_,
-                    .submit = std::bind_front(&Shard::SubmitStep, this),
-                    .batches = exchange_,
-                    .shard = loop_.index(),
-                    .workspace = WorkspaceOptionsOf(loop_.state(), loop_.access_clock()),
-                    .leads = [this](uint32_t partition) { return loop_.state().Leads(partition); },
-                    .tick_after =
-                        [this](uint64_t delay_ms) {
-                          loop_.After(static_cast<int64_t>(delay_ms),
-                                      [this] { coordinator_.Tick(); });
-                        },
-                    .sampler = command_stats_.observations().keys}),
+      coordinator_(
+          RandomBits(),
+          {.time = loop_.state().time,
+           .map = loop_.state().partition_map,
+           .services = replica_dispatch_,
+           .submit = std::bind_front(&Shard::SubmitStep, this),
+           .batches = exchange_,
+           .shard = loop_.index(),
+           .workspace = WorkspaceOptionsOf(loop_.state(), loop_.access_clock()),
+           .leads = [this](uint32_t partition) { return loop_.state().Leads(partition); },
+           .tick_after =
+               [this](uint64_t delay_ms) {
+                 loop_.After(static_cast<int64_t>(delay_ms), [this] { coordinator_.Tick(); });
+               },
+           .sampler = command_stats_.observations().keys,
+           .may_restart_empty =
+               [this](uint32_t partition) { return MayRestartEmpty(loop_.state(), partition); }}),
       clients_(loop_, session_context_,
                {.on_closed = [this](const Session& session) { OnClientClosed(session); },
                 .on_progress = [this] { exchange_.Flush(); }}),

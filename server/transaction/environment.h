@@ -45,6 +45,8 @@ struct CoordinatorEnvironment {
   // Optional. Calls Coordinator::Tick after a time that may be shorter than its usual interval.
   std::function<void(uint64_t delay_ms)> tick_after = nullptr;
   KeySampler* sampler = nullptr;  // Optional.
+  // Optional. Whether the death of a node can make the partition continue without its data.
+  std::function<bool(uint32_t partition)> may_restart_empty = nullptr;
 
   uint32_t PartitionOf(std::string_view key) const {
     return map.PartitionOf(discovery::SlotOf(key));

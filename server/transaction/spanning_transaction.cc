@@ -250,6 +250,12 @@ void SpanningTransaction::OnDecided(Replies replies) {
   OnCommitted();
 }
 
+// If the decider restarted empty, the participants that have not finished would abort.
+bool SpanningTransaction::MayLoseDecision() const {
+  const CoordinatorEnvironment& env = context_.env;
+  return decider_ && env.may_restart_empty && env.may_restart_empty(*decider_);
+}
+
 // The reply may leave before the others finish, because their locks hide the old values.
 void SpanningTransaction::OnCommitted() {
   constexpr double kWeight = 1.0 / 32;
@@ -263,7 +269,8 @@ void SpanningTransaction::OnCommitted() {
     calls[partition] = CallTo(partition, {.kind = Kind::kFinish});
   Send(std::move(calls), kPersistMs, &SpanningTransaction::OnFinished);
   undecided_round_.reset();
-  if (!ended_ && !plan_->needs_replies()) Answer(Outcome::Replied(plan_->Reply({})));
+  if (!ended_ && !plan_->needs_replies() && !MayLoseDecision())
+    Answer(Outcome::Replied(plan_->Reply({})));
 }
 
 void SpanningTransaction::EndWatchesOfReaders() {
@@ -277,13 +284,20 @@ void SpanningTransaction::EndWatchesOfReaders() {
 }
 
 void SpanningTransaction::OnFinished(Replies replies) {
-  if (decider_ && std::ranges::all_of(replies, [](const auto& each) { return each.second.ok(); })) {
+  const bool all_finished =
+      std::ranges::all_of(replies, [](const auto& each) { return each.second.ok(); });
+  if (decider_ && all_finished) {
     (void)storage::Failpoint("transaction.finished");
     Forget();
   }
   KeepReplies(std::move(replies));
   CountLookups();
-  if (!ended_ && plan_->needs_replies()) AnswerCommitted();
+  if (ended_) return;
+  if (!all_finished && MayLoseDecision()) {
+    ++context_.counts.uncertain;
+    return Answer(Outcome::Of(Outcome::Status::kUnknown));
+  }
+  plan_->needs_replies() ? AnswerCommitted() : Answer(Outcome::Replied(plan_->Reply({})));
 }
 
 void SpanningTransaction::CountLookups() {

@@ -76,6 +76,7 @@ class SpanningTransaction : public std::enable_shared_from_this<SpanningTransact
   PartitionCall PrepareCall(uint32_t partition, Work work);
   void OnPrepared(Replies replies);
   void OnDecided(Replies replies);
+  bool MayLoseDecision() const;
   void OnCommitted();
   void OnFinished(Replies replies);
 

@@ -59,9 +59,14 @@ struct Coordinated {
   std::deque<Deferred> steps;
   std::vector<std::string> answers;
   HeldBatches batches;
-  Coordinator coordinator{
-      1,
-      {time, map, services, [this](uint32_t, Deferred step) { steps.push_back(step); }, batches}};
+  bool may_restart_empty = false;
+  Coordinator coordinator{1,
+                          {.time = time,
+                           .map = map,
+                           .services = services,
+                           .submit = [this](uint32_t, Deferred step) { steps.push_back(step); },
+                           .batches = batches,
+                           .may_restart_empty = [this](uint32_t) { return may_restart_empty; }}};
 };
 
 const StepReply kGone = {.status = StepReply::Status::kAborted};
@@ -80,6 +85,21 @@ TEST_CASE("coordinator: the decision is forgotten only after all have finished")
     run.Pass(1000);
     CHECK(run.steps.empty() == !finishes);
     if (finishes) run.Grant(Sent::kForget);
+  }
+}
+
+TEST_CASE(
+    "coordinator: a decision that could be lost is acknowledged only after all have finished") {
+  for (const bool finishes : {false, true}) {
+    Coordinated run("mset a 1 b 2");
+    run.may_restart_empty = true;
+    run.ReachCommit();
+    run.Grant(Sent::kCommit);
+    run.Pass(10'000);
+    CHECK(run.answers.empty());
+    finishes ? void(run.Grant(Sent::kFinish)) : run.LoseReply(Sent::kFinish);
+    REQUIRE(run.answers.size() == 1);
+    CHECK(run.answers[0].starts_with(finishes ? "+OK" : "-UNCERTAIN "));
   }
 }
 
