@@ -133,10 +133,8 @@ loom_test(fuzz 3600 tools/fuzz --runs 5000 --seed 1)
 loom_test(nightly.fuzz 3600 tools/fuzz --seconds 150)
 
 loom_test(simulation.large_cluster 300 large_cluster)
-loom_test(simulation.fresh_seeds 600 simulator --moves 0 --pipeline-order --seeds $<IF:$<CONFIG:Debug>,30,300> --jobs 2)
-# TODO: use fresh seeds once a new, empty group survives the loss of one disk without quorum loss recovery.
-# Seed 4150953399000002 of nightly.simulation_moves shows that it does not.
-loom_test(simulation.moves 600 simulator --moves 100 --transactions 50 --pipeline-order --first 1
+loom_test(simulation.fresh_seeds 600 simulator --pipeline-order --seeds $<IF:$<CONFIG:Debug>,30,300> --jobs 2)
+loom_test(simulation.moves 600 simulator --moves 100 --transactions 50 --pipeline-order
           --seeds $<IF:$<CONFIG:Debug>,4,30> --jobs 2)
 loom_test(nightly.simulation_moves 3600 simulator --moves 100 --transactions 50 --pipeline-order --minutes 10 --jobs 2)
 loom_test(nightly.simulation 3600 simulator --pipeline-order --minutes 10 --jobs 2)

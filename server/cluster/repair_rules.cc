@@ -7,6 +7,7 @@
 #include "server/cluster/control_ring.h"
 #include "server/cluster/quorum_recovery.h"
 #include "server/cluster/rebuild_rules.h"
+#include "server/cluster/resize_rules.h"
 
 namespace server {
 namespace {
@@ -71,7 +72,12 @@ void AdmitNodes(Round& round, bool replacements_only) {
       continue;
     }
     const std::optional<raft::NodeId> id = NodeIdOf(node.name);
-    if (!id || round.next().Find(*id) || round.next().nodes.size() >= kRegistryNodesMax) continue;
+    if (!id || round.next().Find(*id)) continue;
+    if (round.next().nodes.size() >= kRegistryNodesMax) {
+      round.Log("node " + node.name + " is refused: the cluster has had " +
+                std::to_string(kRegistryNodesMax) + " nodes");
+      continue;
+    }
     RegistryNode fresh{node.name, node.stable_name, node.zone, State::kActive, *id};
     if (RegistryNode* old = FindByStableName(round, node)) {
       const NodeFacts* facts = round.FactsOf(*old);
@@ -139,8 +145,9 @@ void RepairAndAdmit(Round& round) {
   if (HealsWithMisses(round)) {
     RestartPartitions(round);
   } else {
-    for (uint32_t id = 0; id < round.next().placements.size(); ++id)
-      RecoverFromQuorumLoss(round, id);
+    for (uint32_t id = 0; id < round.next().placements.size(); ++id) {
+      if (!NeverHadSlots(round.next(), id)) RecoverFromQuorumLoss(round, id);
+    }
   }
   AdmitNodes(round, /*replacements_only=*/false);
   GiveUpNodes(round);

@@ -5,6 +5,7 @@
 
 #include "discovery/weights.h"
 #include "server/cluster/control_ring.h"
+#include "server/cluster/quorum_recovery.h"
 #include "server/cluster/sizing.h"
 #include "server/cluster/slot_planner.h"
 
@@ -15,12 +16,6 @@ namespace {
 constexpr uint32_t kEmptyGroupsMax = 16;
 
 std::string PartitionName(uint32_t id) { return "partition " + std::to_string(id); }
-
-// Such a group holds nothing, not even the decision of a transaction.
-bool NeverHadSlots(const Registry& registry, uint32_t id) {
-  return registry.map.EpochOf(id) < registry.placements[id].founding.epoch &&
-         registry.map.MoveOf(id) == nullptr;
-}
 
 // Makes later groups use higher generations than this one has.
 void RetireGenerations(Registry& registry, const GroupPlacement& placement) {
@@ -173,7 +168,19 @@ PlannedSlots PlanSlots(const Round& round) {
   return {std::move(moves), room.refusal()};
 }
 
+// Whether a group without a leader may never get one.
+bool IsStalled(const Round& round, uint32_t id) {
+  const auto is_connected = [&](raft::NodeId replica) { return round.IsConnected(replica); };
+  return !std::ranges::all_of(round.next().placements[id].replicas, is_connected) ||
+         FindRecoverySource(round.next(), round.facts(), id).has_value();
+}
+
 }  // namespace
+
+bool NeverHadSlots(const Registry& registry, uint32_t id) {
+  return registry.map.EpochOf(id) < registry.placements[id].founding.epoch &&
+         registry.map.MoveOf(id) == nullptr;
+}
 
 void CompleteSlotMoves(Round& round) {
   for (const discovery::SlotEpoch epoch : round.facts().decided_moves)
@@ -210,9 +217,7 @@ void FoundGroups(Round& round, TargetCache& cache) {
   uint32_t empty = 0;
   for (uint32_t id = 0; id < next.map.groups(); ++id) {
     empty += next.map.SlotsOf(id).empty() ? 1 : 0;
-    const std::vector<raft::NodeId>& replicas = next.placements[id].replicas;
-    if (!NeverHadSlots(next, id) || !round.facts().leaderless.contains(id)) continue;
-    if (std::ranges::all_of(replicas, [&](raft::NodeId each) { return round.IsConnected(each); }))
+    if (!NeverHadSlots(next, id) || !round.facts().leaderless.contains(id) || !IsStalled(round, id))
       continue;
     RetireGenerations(next, next.placements[id]);
     if (next.retired_generation == kGenerationMask) return;

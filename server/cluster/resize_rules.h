@@ -8,6 +8,10 @@
 
 namespace server {
 
+// Such a group holds nothing, not even the decision of a transaction. If it loses its majority, it
+// is founded again.
+bool NeverHadSlots(const Registry& registry, uint32_t id);
+
 // Runs first, because all other rules must see the present owners of the slots.
 void CompleteSlotMoves(Round& round);
 // Grants a request or chooses a number, and retires the groups that are no longer needed. Runs
