@@ -7,11 +7,12 @@ namespace server {
 std::string RebalanceLines(const RebalanceStatus& status) {
   const RebalanceProgress& progress = status.progress;
   std::string lines;
-  const bool wants = progress.to_move + progress.to_drop > 0;
+  const bool wants = progress.to_move + progress.to_drop + status.slot_moves > 0;
+  const bool moves = !progress.moving.empty() || status.moves_slots;
   const auto add = [&lines](std::string_view name, const std::string& value) {
     lines += "rebalance_" + std::string(name) + ":" + value + "\r\n";
   };
-  add("state", !progress.moving.empty() ? "moving" : wants ? "waiting" : "idle");
+  add("state", moves ? "moving" : wants ? "waiting" : "idle");
   add("max_moves", std::to_string(status.max_moves));
   add("bandwidth", std::to_string(status.bandwidth));
   add("replicas_to_move", std::to_string(progress.to_move));

@@ -21,6 +21,8 @@ struct RebalanceStatus {
   int64_t bandwidth = 0;
   uint64_t bytes_sent = 0;
   std::vector<std::string> draining_nodes;
+  size_t slot_moves = 0;  // Running or still wanted.
+  bool moves_slots = false;
 };
 
 // Returns the "rebalance_name:value" lines.

@@ -31,7 +31,8 @@ std::vector<Setting> ClusterRows() {
        "clients."},
       {"partitions", When::kAtStart, "auto", PartitionsValue(),
        "Number of Raft groups that share the keyspace, from 1 to 4096. With `auto` the cluster "
-       "chooses. Read when the cluster forms; `CLUSTER PARTITIONS` changes it later."},
+       "chooses. Read when the cluster forms; `CLUSTER PARTITIONS` changes it later. "
+       "`CONFIG GET` shows the present number."},
       {"partition-size-max", When::kShared, "1gb",
        MemoryKind{&Settings::partition_size_max, 1 << 20, INT64_MAX},
        "With `partitions auto`, a larger partition is split."},

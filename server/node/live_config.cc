@@ -128,15 +128,17 @@ bool LiveConfig::Start() {
   return fault.empty();
 }
 
-std::string LiveConfig::Get(const std::vector<std::string>& patterns, int resp_version) const {
+std::string LiveConfig::Get(const std::vector<std::string>& patterns, int resp_version,
+                            const std::map<std::string, std::string>& in_force) const {
   const std::vector<std::string_view> views(patterns.begin(), patterns.end());
   const Config::NamesAndValues found = config_.Get(views);
   std::string reply;
   resp::Writer writer(reply, resp_version);
   writer.Map(found.size());
   for (const auto& [name, value] : found) {
+    const auto actual = in_force.find(std::string(name));
     writer.Bulk(name);
-    writer.Bulk(value);
+    writer.Bulk(actual != in_force.end() ? actual->second : value);
   }
   return reply;
 }

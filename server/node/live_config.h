@@ -58,7 +58,9 @@ class LiveConfig {
   }
 
   // These return a RESP reply.
-  std::string Get(const std::vector<std::string>& patterns, int resp_version) const;
+  // The values in `in_force` replace the configured ones.
+  std::string Get(const std::vector<std::string>& patterns, int resp_version,
+                  const std::map<std::string, std::string>& in_force) const;
   std::string Rewrite();
   // Applies all pairs, or none and returns the text of the error reply.
   tl::expected<void, std::string> Set(const ConfigApi::Pairs& pairs);

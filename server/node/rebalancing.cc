@@ -95,11 +95,20 @@ std::optional<RebalanceStatus> Rebalancing::Status() const {
   status.bandwidth = settings_.rebalance_bandwidth;
   status.bytes_sent = shards_.Sum(&ShardStats::move_bytes);
   if (const Registry* registry = membership_.registry()) {
+    status.slot_moves = membership_.cluster()->SlotProgress().slot_moves;
+    status.moves_slots = !registry->map.moves().empty();
     for (const RegistryNode& node : registry->nodes) {
       if (node.state == RegistryNode::State::kDraining) status.draining_nodes.push_back(node.name);
     }
   }
   return status;
+}
+
+std::map<std::string, std::string> Rebalancing::SettingsInForce() const {
+  const Registry* registry = settings_.cluster_enabled ? membership_.registry() : nullptr;
+  if (registry == nullptr) return {{"partitions", std::to_string(settings_.partitions)}};
+  return {{"partitions", std::to_string(registry->map.partitions())},
+          {"replication-factor", std::to_string(registry->replication_factor)}};
 }
 
 std::string Rebalancing::SlotLines() const {

@@ -5,6 +5,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -26,6 +27,8 @@ class Rebalancing {
   void Resize(const ResizeRequest& request, MembershipApi::Done done);
   void Tick(uint64_t now_ms, bool stopping);
   bool idle() const { return waiters_.empty(); }
+  // The present numbers for `partitions` and `replication-factor`.
+  std::map<std::string, std::string> SettingsInForce() const;
   uint64_t slot_moves() const { return slot_moves_; }  // Any thread may call it.
 
   std::optional<RebalanceStatus> Status() const;  // Nullopt on a single server.

@@ -42,7 +42,10 @@ void ShardUsers::ForgetDenials() {
 }
 
 void ShardServices::ConfigGet(std::vector<std::string> patterns, int resp_version, Answer answer) {
-  home_.Call([=, this] { return node_.config.Get(patterns, resp_version); }, std::move(answer));
+  const auto get = [=, this] {
+    return node_.config.Get(patterns, resp_version, node_.rebalancing.SettingsInForce());
+  };
+  home_.Call(get, std::move(answer));
 }
 
 void ShardServices::ConfigSet(Pairs pairs, bool whole_cluster, Answer answer) {

@@ -1,8 +1,11 @@
 """Partitions split and merge, and the replication factor changes, while a client writes."""
 
 import contextlib
+import pathlib
+import signal
 import sys
 import threading
+import time
 from collections.abc import Iterator
 
 from fixture import STEADY, ThreeNodes, main, replicated, server
@@ -17,9 +20,9 @@ def fields(node: server.Server, *command: str) -> dict[str, str]:
 
 
 class ThreePartitions(replicated.LoomCache):
-    def __init__(self) -> None:
-        mode = "--cluster-standalone no --sentinel-port 0 --cluster-enabled yes --partitions 3 --cluster-forward yes"
-        super().__init__(sys.argv[1], [*STEADY, *mode.split()])
+    def __init__(self, settings: str = "--cluster-forward yes") -> None:
+        mode = "--cluster-standalone no --sentinel-port 0 --cluster-enabled yes --partitions 3"
+        super().__init__(sys.argv[1], [*STEADY, *mode.split(), *settings.split()])
 
     def wait_complete(self) -> None:
         self.wait_healed()
@@ -39,6 +42,7 @@ class Resizing(ThreeNodes):
             self.eventually(lambda: {name: value for name, value in fields(each, "REBALANCE", "STATUS").items()
                                      if name in at_rest}, at_rest)
         self.assertEqual(fields(self.nodes[node], "INFO")["cluster_partitions"], str(partitions))
+        self.assertEqual(int(self.nodes[node].call("CONFIG", "GET", "partitions")[1]), partitions)
         self.assertEqual(self.connect(self.nodes[node]).call("MGET", *KEYS), [key.encode() for key in KEYS])
 
     @contextlib.contextmanager
@@ -86,6 +90,34 @@ class Resizing(ThreeNodes):
                 self.resize(0, f"REPLICATION-FACTOR {factor}", 2)
                 self.eventually(lambda: {len(each) - 2 for each in self.ranges()}, {factor})
         self.assertEqual(self.connect(self.nodes[1]).call("DBSIZE"), len(KEYS) + len(COUNTERS))
+
+
+class OneCopy(ThreePartitions):
+    def __init__(self) -> None:
+        super().__init__("--replication-factor 1 --rebalance-max-moves 3")
+
+    def wait_complete(self) -> None:
+        self.wait_healed()
+        self.wait_settled()
+
+
+class NewReplica(ThreeNodes):
+    def test_its_node_names_the_leader_before_the_leader_has_added_it(self) -> None:
+        fleet = self.enterContext(OneCopy())
+        leader = next(node for node in fleet.servers  # It must not lead the control group.
+                      if "partition 16384 became leader" not in pathlib.Path(node.directory, "log").read_text())
+        others = [node for node in fleet.servers if node is not leader]
+        key = next(key for key in KEYS if forwarding.leader_of(fleet, key) is leader)
+        slot = leader.call("CLUSTER", "KEYSLOT", key)
+        leader.signal(signal.SIGSTOP)
+        self.addCleanup(leader.signal, signal.SIGCONT)
+        others[0].call("CLUSTER", "REPLICATION-FACTOR", 2, timeout=60)
+        for node in others:
+            self.eventually(lambda: any(each[0] <= slot <= each[1] and len(each) == 4
+                                        for each in node.call("CLUSTER", "SLOTS")), True)
+        for node in others * 50:  # The replica opens meanwhile.
+            self.refused(f"MOVED .*:{leader.port}", node, "GET", key)
+            time.sleep(0.01)
 
 
 if __name__ == "__main__":
