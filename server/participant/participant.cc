@@ -167,7 +167,9 @@ StepReply Participant::Commit(const StepRequest& request) {
 StepReply Participant::Finish(const TransactionId& id) {
   const LockHolder* holder = locks_.Find(id);
   if (holder == nullptr || !holder->decider) return {.replies = RepeatOutcome(id).replies};
+  const uint64_t ticket = holder->ticket;
   StepReply reply = RunAndRelease(*holder, holder->work);
+  reply.ticket = ticket;  // It proves that the work has run; a repetition cannot tell.
   reply.replies.empty() ? ledger_.Erase(id) : KeepOutcome(id, {}, reply);
   return reply;
 }

@@ -286,12 +286,26 @@ void SpanningTransaction::EndWatchesOfReaders() {
 void SpanningTransaction::OnFinished(Replies replies) {
   const bool all_finished =
       std::ranges::all_of(replies, [](const auto& each) { return each.second.ok(); });
+  const bool all_ran =
+      std::ranges::all_of(replies, [](const auto& each) { return each.second.ticket != 0; });
+  KeepReplies(std::move(replies));
+  CountLookups();
+  if (all_ran || !all_finished || ended_ || !MayLoseDecision()) return Conclude(all_finished);
+  // A participant has ended the transaction earlier. It has not aborted if the decision still
+  // exists.
+  ByPartition<PartitionCall> question;
+  question[*decider_] = CallTo(*decider_, {.kind = Kind::kResolve});
+  Send(std::move(question), kPersistMs, &SpanningTransaction::OnConfirmed);
+  undecided_round_.reset();
+}
+
+void SpanningTransaction::OnConfirmed(Replies replies) { Conclude(replies.at(*decider_).ok()); }
+
+void SpanningTransaction::Conclude(bool all_finished) {
   if (decider_ && all_finished) {
     (void)storage::Failpoint("transaction.finished");
     Forget();
   }
-  KeepReplies(std::move(replies));
-  CountLookups();
   if (ended_) return;
   if (!all_finished && MayLoseDecision()) {
     ++context_.counts.uncertain;

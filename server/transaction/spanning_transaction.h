@@ -79,6 +79,8 @@ class SpanningTransaction : public std::enable_shared_from_this<SpanningTransact
   bool MayLoseDecision() const;
   void OnCommitted();
   void OnFinished(Replies replies);
+  void OnConfirmed(Replies replies);
+  void Conclude(bool all_finished);
 
   PartitionCall CallTo(uint32_t partition, StepRequest request);
   PartitionCall LockCall(uint32_t partition, StepRequest request);

@@ -90,17 +90,29 @@ TEST_CASE("coordinator: the decision is forgotten only after all have finished")
 
 TEST_CASE(
     "coordinator: a decision that could be lost is acknowledged only after all have finished") {
-  for (const bool finishes : {false, true}) {
-    Coordinated run("mset a 1 b 2");
-    run.may_restart_empty = true;
-    run.ReachCommit();
-    run.Grant(Sent::kCommit);
-    run.Pass(10'000);
-    CHECK(run.answers.empty());
-    finishes ? void(run.Grant(Sent::kFinish)) : run.LoseReply(Sent::kFinish);
-    REQUIRE(run.answers.size() == 1);
-    CHECK(run.answers[0].starts_with(finishes ? "+OK" : "-UNCERTAIN "));
+  Coordinated run("mset a 1 b 2");
+  run.may_restart_empty = true;
+  run.ReachCommit();
+  run.Grant(Sent::kCommit);
+  run.Pass(10'000);
+  CHECK(run.answers.empty());
+  std::string expected = "-UNCERTAIN ";
+  SUBCASE("the participant runs its work") {
+    run.Grant(Sent::kFinish, {.ticket = 7});
+    expected = "+OK";
   }
+  SUBCASE("its reply is lost") { run.LoseReply(Sent::kFinish); }
+  SUBCASE("it has finished by itself") {
+    run.Grant(Sent::kFinish);
+    run.Grant(Sent::kResolve);
+    expected = "+OK";
+  }
+  SUBCASE("it has aborted, because the decider restarted empty") {
+    run.Grant(Sent::kFinish);
+    run.Grant(Sent::kResolve, kGone);
+  }
+  REQUIRE(run.answers.size() == 1);
+  CHECK(run.answers[0].starts_with(expected));
 }
 
 TEST_CASE("coordinator: a commit without an answer is repeated and never aborted") {
