@@ -35,28 +35,24 @@ bool IsOfOneOf(const Ids& replicas, raft::NodeId replica) {
                      [&](raft::NodeId id) { return NodeOf(id) == NodeOf(replica); });
 }
 
-// Returns the wanted replicas that can vote now, plus a current voter for each that cannot. The
-// number of voters thus does not drop while a replica catches up.
+// Returns the wanted replicas that can vote now, plus enough current voters that their number does
+// not drop while a replica catches up.
 Ids NextVoters(const raft::Core& core, const Ids& wanted) {
   const Ids& voters = core.configuration().voters;
   Ids next;
-  size_t missing = 0;
   for (const raft::NodeId id : wanted) {
-    if (Has(voters, id) || core.IsCaughtUp(id, kBehindMax)) {
-      next.push_back(id);
-    } else {
-      ++missing;
-    }
+    if (Has(voters, id) || core.IsCaughtUp(id, kBehindMax)) next.push_back(id);
   }
   Ids unwanted = Without(voters, wanted);
   std::stable_sort(unwanted.begin(), unwanted.end(), [&](raft::NodeId a, raft::NodeId b) {
-    // Prefer live voters, then voters whose node has no new replica in the result.
+    // No node may have two votes, or its failure would take both. Then prefer live voters.
     const auto rank = [&](raft::NodeId id) {
-      return std::pair(!core.IsActive(id), IsOfOneOf(next, id));
+      return std::pair(IsOfOneOf(next, id), !core.IsActive(id));
     };
     return rank(a) < rank(b);
   });
-  unwanted.resize(std::min(unwanted.size(), missing));
+  const size_t count = std::min(voters.size(), wanted.size());
+  unwanted.resize(count - std::min(count, next.size()));
   next.insert(next.end(), unwanted.begin(), unwanted.end());
   return next;
 }
