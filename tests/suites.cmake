@@ -136,6 +136,10 @@ loom_test(simulation.large_cluster 300 large_cluster)
 loom_test(simulation.fresh_seeds 600 simulator --pipeline-order --seeds $<IF:$<CONFIG:Debug>,30,300> --jobs 2)
 loom_test(simulation.moves 600 simulator --moves 100 --transactions 50 --pipeline-order
           --seeds $<IF:$<CONFIG:Debug>,4,30> --jobs 2)
+# A new group loses its founder, and a node's lost replica votes beside its successor.
+foreach(seed 1459767235000324 1459767235000020)
+  loom_test(simulation.seed_${seed} 600 simulator --moves 100 --transactions 50 --pipeline-order --seed ${seed})
+endforeach()
 loom_test(nightly.simulation_moves 3600 simulator --moves 100 --transactions 50 --pipeline-order --minutes 10 --jobs 2)
 loom_test(nightly.simulation 3600 simulator --pipeline-order --minutes 10 --jobs 2)
 loom_test(nightly.simulation_transactions 3600 simulator --transactions 100 --pipeline-order --minutes 10 --jobs 2)

@@ -1,5 +1,6 @@
 #include "server/cluster/outage_watch.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "server/logging/logging.h"
@@ -26,12 +27,14 @@ void OutageWatch::Tick(uint64_t now_ms) {
   logging::Warn("for {} s: {}", (now_ms - outage_since_ms_) / 1000, Describe());
 }
 
-// An unreachable leader does not count, because it may have stepped down.
+// A leader counts only while it says so, because nobody else reports that it has stepped down.
 bool OutageWatch::HasLeader(uint32_t partition) const {
   const raft::NodeId id = leaders_.partitions()[partition].leader;
   if (id == nodes_.self().id) return leaders_.LeadsHere(partition);
   const ClusterNode* leader = nodes_.Find(id);
-  return leader != nullptr && leader->connected;
+  return leader != nullptr && leader->connected &&
+         std::ranges::binary_search(nodes_.entries().at(leader->name).announced.leads, partition,
+                                    {}, &Leadership::partition);
 }
 
 void OutageWatch::FindLeaderless(uint64_t now_ms) {

@@ -47,9 +47,11 @@ void RetireGroups(Round& round) {
 }
 
 // One replica founds the group alone and the others join it, so a node that gets the registry late
-// cannot disagree on the first configuration.
+// cannot disagree on the first configuration. A founder that has failed does not try twice in a
+// row.
 void Found(Round& round, uint32_t id, const std::vector<raft::NodeId>& nodes) {
   Registry& next = round.next();
+  const raft::NodeId failed = NodeOf(next.placements[id].recreated);
   next.placements[id] = {
       .founding = {.revision = round.registry().revision + 1,
                    .generation = static_cast<Generation>(next.retired_generation + 1),
@@ -57,7 +59,8 @@ void Found(Round& round, uint32_t id, const std::vector<raft::NodeId>& nodes) {
   GroupPlacement& placement = next.placements[id];
   for (const raft::NodeId node : nodes)
     round.Change(id, raft::kNobody, ReplicaIdOf(node, placement.founding.generation));
-  placement.recreated = placement.replicas.front();
+  const bool has_failed = NodeOf(placement.replicas.front()) == failed;
+  placement.recreated = has_failed ? placement.replicas.back() : placement.replicas.front();
   round.Log(PartitionName(id) + " is founded");
 }
 
@@ -170,9 +173,14 @@ PlannedSlots PlanSlots(const Round& round) {
 
 // Whether a group without a leader may never get one.
 bool IsStalled(const Round& round, uint32_t id) {
-  const auto is_connected = [&](raft::NodeId replica) { return round.IsConnected(replica); };
-  return !std::ranges::all_of(round.next().placements[id].replicas, is_connected) ||
-         FindRecoverySource(round.next(), round.facts(), id).has_value();
+  if (FindRecoverySource(round.next(), round.facts(), id)) return true;
+  return std::ranges::any_of(round.next().placements[id].replicas, [&](raft::NodeId replica) {
+    const auto is_this = [&](const LostReplica& lost) {
+      return lost.partition == id && lost.generation == GenerationOf(replica);
+    };
+    return !round.IsConnected(replica) ||
+           std::ranges::any_of(round.FactsOf(*round.next().Find(replica))->lost, is_this);
+  });
 }
 
 }  // namespace

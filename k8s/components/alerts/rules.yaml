@@ -81,7 +81,7 @@ spec:
           annotations:
             summary: Partitions lack a replica, and one more death would stop them.
             description: >-
-              Read cluster_healing in CLUSTER INFO, which says why they are not rebuilt. Restart the missing
+              Read cluster_healing in CLUSTER STATUS, which says why they are not rebuilt. Restart the missing
               node, or add one.
         - alert: LoomCacheUnderReplicated
           expr: >-
@@ -93,7 +93,7 @@ spec:
           annotations:
             summary: Partitions have fewer replicas than replication-factor.
             description: >-
-              Read cluster_healing in CLUSTER INFO. Add nodes or memory, raise rebalance-bandwidth, or lower the
+              Read cluster_healing in CLUSTER STATUS. Add nodes or memory, raise rebalance-bandwidth, or lower the
               replication factor.
         - alert: LoomCacheNotReady
           expr: loomcache_ready == 0

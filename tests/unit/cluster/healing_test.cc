@@ -167,14 +167,19 @@ TEST_CASE("healing: three nodes keep a dead one's place, because no other could 
   CHECK(VotesOn(world, 3) == 5);
 }
 
-TEST_CASE("healing: a store with one copy says that it cannot rebuild") {
+TEST_CASE("healing: a store with one or two copies says that it cannot rebuild") {
+  int copies = 1;
+  SUBCASE("one") {}
+  SUBCASE("two") { copies = 2; }
   World world(3, 3, 5, /*partitions_wanted=*/6);
-  ForAllSettings(world, [](Settings& settings) { settings.replication_factor = 1; });
+  ForAllSettings(world, [copies](Settings& settings) { settings.replication_factor = copies; });
   FormToHeal(world);
   world.Stop(3);
   world.Run(2 * kHealAfterMs);
-  CHECK(HealingAt(world, 1).state == Healing::kNoMajority);
-  CHECK(HealingAt(world, 1).under_replicated == 2);
+  for (const int node : {1, 2}) {
+    CHECK(HealingAt(world, node).state == Healing::kNoMajority);
+    CHECK(HealingAt(world, node).under_replicated == 2 * copies);
+  }
 }
 
 TEST_CASE("healing: the loss of one zone of three heals, even if it is the largest") {
