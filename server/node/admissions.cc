@@ -39,6 +39,7 @@ std::string Admissions::Answer(const MembershipApi::Applicant& applicant, const 
   for (const std::string_view name : kAgreedSettings)
     terms.settings.emplace(name, FormatValue(*FindSetting(name), settings_));
   terms.key = key;
+  terms.profile = FormatValue(*FindSetting("profile"), settings_);
   const acl::User& anybody = *home.state().users->default_user();
   terms.has_password = !anybody.no_password() || !anybody.enabled();
   terms.caller = applicant.caller;

@@ -83,6 +83,8 @@ tl::expected<SettingValues, std::string> Growth::Prepare(const Settings& setting
         "the cluster has a password, and this node would serve its data without one: set "
         "'requirepass'");
   }
+  if (terms->profile != FormatValue(*FindSetting("profile"), settings))
+    return tl::unexpected("the cluster has 'profile " + terms->profile + "': set the same here");
   terms_ = std::move(*terms);
   return terms_.settings;
 }

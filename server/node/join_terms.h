@@ -21,9 +21,10 @@ struct JoinTerms {
   // A cluster that has grown from a single server accepts links only from nodes with this secret.
   // Empty for other clusters.
   std::string key;
-  bool has_password = false;                 // The default user is not open to everybody.
-  uint16_t bus_port = 0;                     // Of the member that answers.
-  std::string caller;                        // The address from which the node has asked.
+  std::string profile;        // It sets defaults, so a node must be given the same one.
+  bool has_password = false;  // The default user is not open to everybody.
+  uint16_t bus_port = 0;      // Of the member that answers.
+  std::string caller;         // The address from which the node has asked.
   std::vector<discovery::Endpoint> members;  // The cluster ports of the others.
 };
 

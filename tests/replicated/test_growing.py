@@ -113,6 +113,7 @@ class Growing(unittest.TestCase):
         self.assert_refused(self.nodes.joiner(1, "--requirepass", "wrong"), "WRONGPASS")
         self.assert_refused(self.nodes.joiner(1, "--requirepass", "", "--masterauth", PASSWORD), "set 'requirepass'")
         self.assert_refused(self.nodes.joiner(1, "--cluster-view", "forwarding"), "the cluster has 'one-redis'")
+        self.assert_refused(self.nodes.joiner(1, "--profile", "cache"), "the cluster has 'profile store'")
 
         for end in (server.Server.stop, server.Server.kill):
             other = self.nodes.make(1).start()
