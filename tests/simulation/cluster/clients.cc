@@ -230,22 +230,23 @@ void Clients::Finish(const OperationPtr& operation, Outcome outcome, const std::
   if (operation->then) operation->then(outcome, reply);
 }
 
-void Clients::Probe(uint32_t partition, std::function<void()> done) {
+void Clients::Probe(uint32_t partition, std::function<void()> done, uint64_t key_number) {
   // A key of that partition.
   std::string key;
-  for (uint64_t i = 0;; ++i) {
-    key = "probe:" + std::to_string(i);
+  for (;; ++key_number) {
+    key = "probe:" + std::to_string(key_number);
     if (map_.PartitionOf(discovery::SlotOf(key)) == partition) break;
   }
   const std::string value = std::to_string(environment_.queue.now());
   OperationPtr write = New(0, {"", {}, {{"SET", key, value}}});
   write->patient = true;
-  write->then = [this, key, value, partition, done](Outcome outcome, const std::string&) {
-    if (outcome != Outcome::kDone) return Probe(partition, done);
+  write->then = [=, this](Outcome outcome, const std::string&) {
+    // A write without a reply may still take effect, so its key is not used again.
+    if (outcome != Outcome::kDone) return Probe(partition, done, key_number + 1);
     OperationPtr read = New(0, {"", {}, {{"GET", key}}});
     read->patient = true;
-    read->then = [this, value, partition, done](Outcome read_outcome, const std::string& reply) {
-      if (read_outcome != Outcome::kDone) return Probe(partition, done);
+    read->then = [=, this](Outcome read_outcome, const std::string& reply) {
+      if (read_outcome != Outcome::kDone) return Probe(partition, done, key_number);
       if (reply.find(value) == std::string::npos) {
         environment_.violation("partition " + std::to_string(partition) +
                                ": a write that was just acknowledged is not read");

@@ -42,7 +42,7 @@ class Clients {
 
   // Writes and reads in a partition until that succeeds, then calls `done`. Used at the end of a
   // run.
-  void Probe(uint32_t partition, std::function<void()> done);
+  void Probe(uint32_t partition, std::function<void()> done, uint64_t key_number = 0);
   // Reads every checked object, so that the history ends with the final state. Calls `done` after
   // the last reply.
   void ReadAll(std::function<void()> done);
