@@ -58,7 +58,7 @@ bool LogWriter::WriteNow() {
     StartJob(*writer_, /*sync=*/false);
     return false;
   }
-  if (syncing_ || preparing_) {
+  if (syncing_ || preparing_ || removals_ != 0) {
     // The file system may block a write during a sync, even a sync of another file. The event loop
     // must not block.
     StartJob(*beside_, /*sync=*/false);
@@ -149,7 +149,8 @@ void LogWriter::Announce() {
 void LogWriter::RemoveObsolete() {
   std::vector<std::string> paths = log_->TakeObsoleteSegments();
   if (paths.empty()) return;
-  writer_->Run(
+  ++removals_;
+  preparer_->Run(
       [&disk = *disk_, paths = std::move(paths)] {
         for (const std::string& path : paths) {
           // If the removal fails, the next start removes the released segment.
@@ -157,7 +158,7 @@ void LogWriter::RemoveObsolete() {
           if (!removed && removed.error().code != storage::Code::kNotFound) return;
         }
       },
-      [] {});
+      [this] { --removals_; });
 }
 
 uint64_t LogWriter::write_ms() const {

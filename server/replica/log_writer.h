@@ -32,9 +32,9 @@ class LogWriter {
     std::function<void()> on_synced = {};
   };
   struct Executors {
-    Executor& writer;    // Writes, syncs, and removes old segments, in order.
+    Executor& writer;    // Writes and syncs, in order.
     Executor& beside;    // Writes while the writer syncs (everysec).
-    Executor& preparer;  // Creates the next segment in the background.
+    Executor& preparer;  // Creates the next segment and removes old ones, in the background.
   };
 
   explicit LogWriter(Events events) : events_(std::move(events)) {}
@@ -58,7 +58,8 @@ class LogWriter {
   // as the interval between ticks.
   uint64_t write_ms() const;
   bool syncs() const { return syncing_ != nullptr; }  // A background sync is running.
-  bool idle() const { return !writing_ && !preparing_ && !syncing_; }  // No job is running.
+  // No job is running.
+  bool idle() const { return !writing_ && !preparing_ && !syncing_ && removals_ == 0; }
   // Detaches a failed log, so that Open can be called again. Requires idle().
   void Abandon();
   // Writes and syncs the remaining records and appends a sync marker. Call it last, after the
@@ -94,6 +95,7 @@ class LogWriter {
   Job writing_;  // These three are set while an executor has the job.
   Job preparing_;
   Job syncing_;
+  size_t removals_ = 0;  // Running or queued.
   bool failed_ = false;
   bool segment_lacks_space_ = false;  // The next segment cannot be created.
   bool write_lacks_space_ = false;    // Possible on copy-on-write file systems.

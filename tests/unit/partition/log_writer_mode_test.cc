@@ -158,6 +158,27 @@ TEST_CASE_FIXTURE(Fixture, "log writer: a sync that is wanted soon delays no lat
   CHECK(log->durable_sequence() >= wanted);
 }
 
+TEST_CASE_FIXTURE(Fixture, "log writer: the removal of old segments delays no sync") {
+  const std::string oldest = "wal/00000000000000000001.dat";
+  writer.SetMode(SyncMode::kAlways);
+  for (int entry = 0; entry < 2; ++entry) {
+    Append(33 << 20);
+    RunAll();
+  }
+  log->Release(0, index);
+  for (int turn = 0; turn < 3; ++turn) {
+    Append();
+    writer.Write();
+    executor.RunAll();
+  }
+  CHECK(log->durable_sequence() == log->last_sequence());
+  CHECK(disk.Open(oldest));
+  CHECK_FALSE(writer.idle());
+  RunAll();
+  CHECK_FALSE(disk.Open(oldest));
+  CHECK(writer.idle());
+}
+
 TEST_CASE_FIXTURE(Fixture, "log writer: the end writes and syncs what is left") {
   Append();  // Not even written.
   const uint64_t last = log->last_sequence();
