@@ -76,12 +76,11 @@ void LogWriter::StartJob(Executor& executor, bool sync) {
   const Job job = Box(log_->TakeJob(sync));
   if (!job) return;
   writing_ = job;
-  job_began_ms_ = now_ms_;
+  times_.Begin(now_ms_);
   executor.Run([job] { (*job)->Run(); },
                [this, job, sync] {
                  if (sync && events_.on_synced) events_.on_synced();
-                 job_ended_ms_ = now_ms_;
-                 timed_ms_[timed_++ % kTimed] = job_age_ms();
+                 times_.End(now_ms_);
                  OnJobDone(job);
                });
 }
@@ -161,14 +160,20 @@ void LogWriter::RemoveObsolete() {
       [this] { --removals_; });
 }
 
+void LogWriter::WriteTimes::End(uint64_t now_ms) {
+  ended_ms_ = now_ms;
+  ring_[count_++ % kKept] = Running(now_ms);
+}
+
+uint64_t LogWriter::WriteTimes::Median(uint64_t now_ms) const {
+  if (count_ < kKept || now_ms - ended_ms_ >= kTimingsMaxAgeMs) return 0;
+  std::array<uint64_t, kKept> sorted = ring_;
+  std::ranges::sort(sorted);
+  return sorted[kKept / 2];
+}
+
 uint64_t LogWriter::write_ms() const {
-  uint64_t median = 0;
-  if (timed_ >= kTimed && now_ms_ - job_ended_ms_ < kTimingsMaxAgeMs) {
-    std::array<uint64_t, kTimed> sorted = timed_ms_;
-    std::sort(sorted.begin(), sorted.end());
-    median = sorted[kTimed / 2];
-  }
-  return std::max(median, writing_ ? job_age_ms() : 0);
+  return std::max(times_.Median(now_ms_), writing_ ? times_.Running(now_ms_) : 0);
 }
 
 void LogWriter::Tick(uint64_t monotonic_ms) {
@@ -237,7 +242,7 @@ void LogWriter::Abandon() {
   log_ = nullptr;
   failed_ = full_ = segment_lacks_space_ = write_lacks_space_ = false;
   announced_ = announced_durable_ = 0;
-  timed_ = 0;
+  times_ = {};
   quiet_sequence_ = wanted_sequence_ = 0;
 }
 

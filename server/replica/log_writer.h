@@ -68,10 +68,24 @@ class LogWriter {
   bool Finish();
 
  private:
+  // How long the recent writes have taken.
+  class WriteTimes {
+   public:
+    void Begin(uint64_t now_ms) { began_ms_ = now_ms; }
+    void End(uint64_t now_ms);
+    uint64_t Running(uint64_t now_ms) const { return began_ms_ == 0 ? 0 : now_ms - began_ms_; }
+    uint64_t Median(uint64_t now_ms) const;  // 0 if they are too few or too old.
+
+   private:
+    static constexpr size_t kKept = 9;
+    std::array<uint64_t, kKept> ring_{};
+    size_t count_ = 0;
+    uint64_t began_ms_ = 0;  // 0: before Tick was first called.
+    uint64_t ended_ms_ = 0;
+  };
+
   // std::function needs copyable captures, hence the shared_ptr.
   using Job = std::shared_ptr<std::unique_ptr<storage::SharedLog::WriteJob>>;
-
-  uint64_t job_age_ms() const { return job_began_ms_ == 0 ? 0 : now_ms_ - job_began_ms_; }
 
   bool WriteNow();
   void StartJob(Executor& executor, bool sync);
@@ -114,12 +128,8 @@ class LogWriter {
   };
   std::vector<Waiting> waiting_;
 
-  static constexpr size_t kTimed = 9;
-  std::array<uint64_t, kTimed> timed_ms_{};  // A ring of recent write durations.
-  size_t timed_ = 0;                         // Counts all timed writes.
-  uint64_t now_ms_ = 0;                      // The time of the last Tick.
-  uint64_t job_began_ms_ = 0;                // 0: before Tick was first called.
-  uint64_t job_ended_ms_ = 0;
+  uint64_t now_ms_ = 0;  // The time of the last Tick.
+  WriteTimes times_;
 };
 
 }  // namespace server
