@@ -133,8 +133,8 @@ loom_test(fuzz 3600 tools/fuzz --runs 5000 --seed 1)
 loom_test(nightly.fuzz 3600 tools/fuzz --seconds 150)
 
 loom_test(simulation.large_cluster 300 large_cluster)
-loom_test(simulation.fresh_seeds 600 simulator --pipeline-order --seeds $<IF:$<CONFIG:Debug>,30,300> --jobs 2)
-loom_test(simulation.moves 600 simulator --moves 100 --transactions 50 --pipeline-order
+loom_test(simulation.fresh_seeds 600 simulator --moves 0 --pipeline-order --seeds $<IF:$<CONFIG:Debug>,30,300> --jobs 2)
+loom_test(simulation.moves 600 simulator --moves 100 --transactions 50 --pipeline-order --first 1
           --seeds $<IF:$<CONFIG:Debug>,4,30> --jobs 2)
 # A new group loses its founder, and a node's lost replica votes beside its successor.
 foreach(seed 1459767235000324 1459767235000020)
