@@ -24,6 +24,8 @@ pkg_check_modules(OPENSSL REQUIRED IMPORTED_TARGET openssl)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
 find_path(HTTP_PARSER_INCLUDE http_parser.h REQUIRED)  # It brings no file for pkg-config.
 find_library(HTTP_PARSER_LIBRARY http_parser REQUIRED)
+find_package(simdjson REQUIRED)
+pkg_check_modules(RE2 REQUIRED IMPORTED_TARGET re2)
 find_library(LZF_LIBRARY lzf REQUIRED)
 if(NOT LOOM_SANITIZE)  # Sanitizers bring an allocator of their own.
   pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
@@ -37,6 +39,8 @@ include(tools/cmake/targets.cmake)
 # first: otherwise one core finishes them while the others are idle.
 loom_library(loom_commands SOURCES server/commands/*.cc server/commands/*/*.cc
              PRECOMPILE server/call/call.h LINK loom_replica loom_scripting loom_http loom_sampling)
+loom_library(loom_families SOURCES server/families/*.cc server/families/*/*.cc
+             LINK loom_commands simdjson::simdjson PkgConfig::RE2)
 loom_library(loom_shard SOURCES server/shard/*.cc PRECOMPILE server/client/session_context.h
              LINK loom_client loom_peer)
 loom_library(loom_node SOURCES server/node/*.cc LINK loom_admin loom_psync)
@@ -65,8 +69,9 @@ loom_library(loom_io SOURCES server/io/*.cc
              LINK loom_logging PkgConfig::UV PkgConfig::CARES PkgConfig::OPENSSL Threads::Threads)
 target_link_libraries(loom_io PRIVATE PkgConfig::URING)
 loom_library(loom_call SOURCES server/call/*.cc LINK loom_acl loom_storage)
-# Scripts and log entries name commands, so FindCommand is declared here and defined with the table.
-target_link_libraries(loom_call INTERFACE loom_commands)
+# Log entries name commands and checkpoints name types. FindCommand and FindFamilyType are therefore
+# declared low down, and defined with the families.
+target_link_libraries(loom_storage INTERFACE loom_families)
 set_target_properties(loom_call PROPERTIES LINK_INTERFACE_MULTIPLICITY 4)
 loom_library(loom_config SOURCES server/config/*.cc LINK loom_resp loom_discovery tl::expected)
 loom_library(loom_raft_core SOURCES raft/core/*.cc)

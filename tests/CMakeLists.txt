@@ -49,6 +49,7 @@ loom_unit_test(acl LINK loom_acl)
 loom_unit_test(sampling LINK loom_sampling)
 loom_unit_test(partition SOURCES simulation/partition_*.cc PRECOMPILE server/partition/partition.h
                LINK loom_simulated loom_host loom_forwarding)
+loom_unit_test(families LINK loom_host)
 loom_unit_test(transaction LINK loom_simulated loom_transaction loom_host loom_forwarding loom_interop)
 loom_unit_test(cluster LINK loom_cluster)
 loom_unit_test(interop LINK loom_interop)

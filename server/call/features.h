@@ -20,11 +20,13 @@ enum class Feature : uint8_t {
   kCache,         // Notes: tags, leases and stale values.
   kSlots,         // Slots move between partitions, and their number changes.
   kHealing,       // The cluster replaces dead nodes by itself.
+  kFamilies,      // Values of families: JSON, filters, sketches and vector sets.
 };
 
 // By Feature. The names are on disk and on the wire, so they never change.
 inline constexpr std::string_view kFeatureNames[] = {
-    "", "drain", "calls", "transactions", "streams", "databases", "cache", "slots", "healing"};
+    "",          "drain", "calls", "transactions", "streams",
+    "databases", "cache", "slots", "healing",      "families"};
 
 class FeatureSet {
  public:
@@ -60,8 +62,9 @@ class FeatureSet {
 // because each adopted feature bars the way back to the versions that lack it.
 inline constexpr FeatureSet kDefaultFeatures = FeatureSet::All().Without({Feature::kTransactions});
 // What an upgraded cluster adopts only once a client has tried to use it, or a setting needs it.
-inline constexpr FeatureSet kFeaturesOnDemand = {
-    Feature::kStreams, Feature::kDatabases, Feature::kCache, Feature::kSlots, Feature::kHealing};
+inline constexpr FeatureSet kFeaturesOnDemand = {Feature::kStreams, Feature::kDatabases,
+                                                 Feature::kCache,   Feature::kSlots,
+                                                 Feature::kHealing, Feature::kFamilies};
 
 // Formats the lines of an announcement or a registry that list features:
 //   features=<level>  feature-names=<name>,...

@@ -20,6 +20,7 @@ enum class KeyEvent : uint16_t {
   kStream = 1 << 8,     // t
   kKeyMiss = 1 << 9,    // m: a read found no key.
   kNew = 1 << 10,       // n: a key was added.
+  kModule = 1 << 11,    // d: the commands of families.
 };
 
 // Collects events while a command runs, and publishes them once it is committed.

@@ -4,11 +4,12 @@
 #include <string_view>
 
 #include "storage/keyspace/item.h"
+#include "storage/types/family_value.h"
 
 namespace server::commands {
 
-constexpr std::string_view TypeName(storage::Type type) {
-  switch (type) {
+inline std::string_view TypeName(const storage::Item& item) {
+  switch (item.type()) {
     case storage::Type::kString:
       return "string";
     case storage::Type::kList:
@@ -21,6 +22,8 @@ constexpr std::string_view TypeName(storage::Type type) {
       return "hash";
     case storage::Type::kStream:
       return "stream";
+    case storage::Type::kFamily:
+      return item.family().type().name;
   }
   return "none";
 }

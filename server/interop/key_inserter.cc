@@ -106,7 +106,7 @@ storage::Status KeyInserter::Insert(Batch& batch, size_t index) {
   }
   const storage::HashedKey key{.key = entry.item->key(), .hash = entry.hash};
   storage::Database& database = data_.keyspace->database(info.database);
-  if (storage::rdb::IsEmptyCollection(*entry.item)) {
+  if (entry.item->is_empty_collection()) {
     ++empty_keys_;
   } else if (info.is_left_out) {
     ++data_.expired_keys;

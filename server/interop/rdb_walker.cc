@@ -7,31 +7,14 @@
 #include "server/interop/load_errors.h"
 #include "server/interop/rdb_format.h"
 #include "storage/keyspace/note.h"
+#include "storage/rdb/module_data.h"
 #include "storage/rdb/value_size.h"
 
 namespace server {
 namespace {
 
-// The upper 54 bits of a module id are nine characters.
-std::string ModuleName(uint64_t id) {
-  constexpr std::string_view kAlphabet =
-      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-  std::string name;
-  for (int shift = 58; shift >= 10; shift -= 6) name += kAlphabet[id >> shift & 63];
-  return name;
-}
-
-// Module data is a sequence of tagged values.
-void SkipModuleData(storage::rdb::Reader& in) {
-  enum Tag : uint64_t { kEndTag, kSignedTag, kUnsignedTag, kFloatTag, kDoubleTag, kStringTag };
-  for (uint64_t tag = in.TakeLength(); tag != kEndTag; tag = in.TakeLength()) {
-    if (tag == kSignedTag || tag == kUnsignedTag) in.TakeLength();
-    if (tag == kFloatTag) in.Take<float>();
-    if (tag == kDoubleTag) in.Take<double>();
-    if (tag == kStringTag) in.TakeStringView();
-    if (tag > kStringTag) in.Fail();
-  }
-}
+using storage::rdb::ModuleName;
+using storage::rdb::SkipModuleData;
 
 void SkipLengths(storage::rdb::Reader& in, int count) {
   for (int i = 0; i < count; ++i) in.TakeLength();
@@ -185,8 +168,7 @@ std::optional<std::string_view> RdbWalker::TakeEncodedValue() {
 }
 
 bool RdbWalker::SkipModuleValue() {
-  constexpr storage::rdb::ValueType kModule{7};
-  if (key_.type != kModule) return false;
+  if (key_.type != storage::rdb::ValueType::kModule) return false;
   in_.TakeLength();  // The module's id.
   SkipModuleData(in_);
   return true;
@@ -195,11 +177,19 @@ bool RdbWalker::SkipModuleValue() {
 // A value that extends beyond the buffer is decoded while it is read.
 storage::Result<storage::ItemPtr> RdbWalker::TakeItem() {
   decoding_.expire_at_ms = key_.expire_at_ms;
+  if (key_.type == storage::rdb::ValueType::kModule) {
+    const uint64_t id = in_.TakeLength();
+    const std::string unknown = in_.ok() ? storage::rdb::UnknownModuleType(id) : "";
+    storage::ItemPtr item = storage::rdb::DecodeModuleItem(id, key_.name, in_, decoding_);
+    if (!item) return tl::unexpected(RefuseKey(unknown));
+    return item;
+  }
+  const std::string type(1, static_cast<char>(key_.type));
   storage::ItemPtr item =
       uses_template()
           ? templates_.TakeHash(static_cast<uint8_t>(key_.type), key_.name, in_, decoding_)
           : storage::rdb::DecodeItemOfType(key_.type, key_.name, in_, decoding_);
-  if (!item) return tl::unexpected(RefuseKey());
+  if (!item) return tl::unexpected(RefuseKey(storage::rdb::UnknownType(type, decoding_.version)));
   return item;
 }
 
@@ -256,19 +246,14 @@ void RdbWalker::Warn(std::string warning) {
   warnings_.push_back(std::move(warning));
 }
 
-storage::Error RdbWalker::RefuseKey() {
-  const auto type = static_cast<uint8_t>(key_.type);
+storage::Error RdbWalker::RefuseKey(const std::string& unknown) {
   const std::string key = DescribeKey(key_.name, key_.database);
-  std::string unknown =
-      storage::rdb::UnknownType(std::string(1, static_cast<char>(type)), decoding_.version);
   if (unknown.empty() || uses_template()) {
     if (input_.error() || input_.truncated()) return Damaged("the value of " + key).value();
     return DamagedValue(record_offset_,
                         "the value of " + key + " is damaged, or has a string of more than 512 MB")
         .value();
   }
-  const bool is_module = type == 6 || type == 7;
-  if (is_module) unknown += " named " + ModuleName(in_.TakeLength());
   return LoadErrorAt(storage::Code::kInvalid, record_offset_,
                      key + " has the unsupported type " + unknown +
                          "; delete or convert such keys in Redis and save again, or restore a "

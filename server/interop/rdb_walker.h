@@ -64,7 +64,7 @@ class RdbWalker {
   bool ReadAux();
   void ReadTags();
 
-  storage::Error RefuseKey();
+  storage::Error RefuseKey(const std::string& unknown);  // Empty: the type is known.
   tl::unexpected<storage::Error> Damaged(const std::string& part) const;
   std::string DescribeRecord() const;
 

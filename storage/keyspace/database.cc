@@ -10,6 +10,7 @@ namespace {
 
 // Collections above this many elements are freed as garbage, not in the command that deletes them.
 constexpr size_t kElementsFreedAtOnce = 128;
+constexpr size_t kFamilyBytesFreedAtOnce = 64 << 10;
 
 // As in Redis, a scan of a sparse table may return an empty page instead of walking the whole
 // table.
@@ -255,9 +256,7 @@ void Database::EndChange(Item* item, const HashedKey& key) {
   state_.access.AfterResize(*item, bytes);
   state_.access.OnModified(*item);
   TrackFields(key.hash, item);
-  // A stream may be empty.
-  const bool stays = item->type() == Type::kString || item->type() == Type::kStream;
-  if (stays || item->value_size() != 0) return;
+  if (!item->is_empty_collection()) return;
   Discard(Remove(table_.FindItem(key.hash, item), key.hash), key.hash);
 }
 
@@ -331,7 +330,9 @@ void Database::Discard(Item* item, uint64_t hash) {
 }
 
 void Database::Free(Item* item) {
-  const bool large = item->type() != Type::kString && item->value_size() > kElementsFreedAtOnce;
+  const bool large = item->type() == Type::kFamily ? item->memory_bytes() > kFamilyBytesFreedAtOnce
+                                                   : item->type() != Type::kString &&
+                                                         item->value_size() > kElementsFreedAtOnce;
   if (large) {
     state_.garbage_bin().AddItem(item);
   } else {

@@ -4,6 +4,7 @@
 
 #include "storage/keyspace/note_index.h"
 #include "storage/types/collections.h"
+#include "storage/types/family_value.h"
 #include "storage/types/stream.h"
 
 namespace storage {
@@ -104,6 +105,8 @@ uint64_t Defragmenter::MoveValue(Item& item, uint64_t cursor, Mover& mover) {
       return item.hash().Defragment(cursor, mover);
     case Type::kStream:
       return item.stream().Defragment(cursor, mover);
+    case Type::kFamily:
+      return item.family().Defragment(cursor, mover);
   }
   return 0;
 }

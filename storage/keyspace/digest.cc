@@ -11,6 +11,7 @@
 
 #include "storage/keyspace/note.h"
 #include "storage/types/collections.h"
+#include "storage/types/family_value.h"
 #include "storage/types/field_deadlines.h"
 #include "storage/types/stream.h"
 #include "storage/types/varint.h"
@@ -126,6 +127,10 @@ Words HashValue(const Item& item) {
       return value;
     case Type::kStream:
       return HashStream(item.stream());
+    case Type::kFamily:
+      value = Of(item.family().type().name);
+      item.family().Digest([&](std::string_view piece) { value = Join(value, Of(piece)); });
+      return value;
   }
   return value;
 }

@@ -8,6 +8,7 @@
 #include "storage/keyspace/allocation.h"
 #include "storage/keyspace/note.h"
 #include "storage/types/collections.h"
+#include "storage/types/family_value.h"
 #include "storage/types/number.h"
 #include "storage/types/stream.h"
 
@@ -36,6 +37,21 @@ char* NewNote(std::string_view packed) {
   std::memcpy(note + sizeof size, packed.data(), size);
   return note;
 }
+
+// Holds the place of a family's value that another partition has, for commands that need no value.
+class StandInValue final : public FamilyValue {
+ public:
+  const FamilyType& type() const override { return kType; }
+  size_t memory_bytes() const override { return AllocationBytes(sizeof *this); }
+  size_t size() const override { return 0; }
+  void EncodeHead(std::string& /*out*/) const override { std::abort(); }
+  void WriteRdb(rdb::ModuleWriter& /*out*/) const override { std::abort(); }
+  bool uses_journal() const override { return true; }  // It never changes, and cannot be cloned.
+
+ private:
+  static constexpr FamilyType kType = {
+      .name = "stand-in-", .rdb_version = 0, .decode = nullptr, .read_rdb = nullptr};
+};
 
 }  // namespace
 
@@ -81,6 +97,11 @@ Stream& Item::stream() {
   assert(type_ == Type::kStream);
   return *static_cast<Stream*>(pointer());
 }
+FamilyValue& Item::family() {
+  assert(type_ == Type::kFamily);
+  return *static_cast<FamilyValue*>(pointer());
+}
+const FamilyValue& Item::family() const { return const_cast<Item*>(this)->family(); }
 const Hash& Item::hash() const { return const_cast<Item*>(this)->hash(); }
 const List& Item::list() const { return const_cast<Item*>(this)->list(); }
 const Set& Item::set() const { return const_cast<Item*>(this)->set(); }
@@ -103,6 +124,8 @@ const char* Item::encoding() const {
       return hash().encoding();
     case Type::kStream:
       return stream().encoding();
+    case Type::kFamily:
+      return "raw";
   }
   return "unknown";
 }
@@ -117,6 +140,8 @@ bool Item::is_packed() const {
       return sorted_set().packed();
     case Type::kHash:
       return hash().packed();
+    case Type::kFamily:
+      return !family().uses_journal();
     case Type::kString:
     case Type::kStream:
       break;
@@ -150,6 +175,8 @@ size_t Item::value_bytes() const {
       return hash().memory_bytes();
     case Type::kStream:
       return stream().memory_bytes();
+    case Type::kFamily:
+      return family().memory_bytes();
   }
   return 0;
 }
@@ -168,8 +195,14 @@ size_t Item::value_size() const {
       return hash().size();
     case Type::kStream:
       return stream().size();
+    case Type::kFamily:
+      return family().size();
   }
   return 0;
+}
+
+bool Item::is_empty_collection() const {
+  return type_ != Type::kString && type_ < Type::kFamily && value_size() == 0;
 }
 
 Item* ItemFactory::NewShell(std::string_view key, Type type, uint8_t flags, size_t inline_bytes) {
@@ -242,6 +275,8 @@ Item* ItemFactory::NewCollection(std::string_view key, Type type, uint64_t hash_
     case Type::kStream:
       collection = new Stream;
       break;
+    case Type::kFamily:
+      return NewFamily(key, new StandInValue, kNoExpiry);
   }
   assert(collection != nullptr);
   return AdoptCollection(key, type, collection, kNoExpiry);
@@ -263,6 +298,7 @@ Item* ItemFactory::CloneSmall(const Item& item) {
   if (item.type_ == Type::kSet) point_to(item.set().ClonePacked().release());
   if (item.type_ == Type::kSortedSet) point_to(item.sorted_set().ClonePacked().release());
   if (item.type_ == Type::kHash) new (&clone->hash()) Hash(item.hash().ClonePacked());
+  if (item.type_ == Type::kFamily) point_to(item.family().Clone().release());
   return clone;
 }
 
@@ -285,6 +321,9 @@ void ItemFactory::FreeValue(Item* item) {
       return;
     case Type::kStream:
       delete &item->stream();
+      return;
+    case Type::kFamily:
+      delete &item->family();
       return;
   }
 }

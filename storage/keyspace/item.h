@@ -13,6 +13,7 @@
 
 namespace storage {
 
+class FamilyValue;
 class Hash;
 class List;
 class Set;
@@ -27,7 +28,8 @@ enum class Type : uint8_t {
   kSet = 2,
   kSortedSet = 3,
   kHash = 4,
-  kStream = 6  // 5 is a module's.
+  kFamily = 5,  // A FamilyValue. Redis calls it a module's value.
+  kStream = 6,
 };
 
 inline constexpr int64_t kNoExpiry = -1;
@@ -69,11 +71,13 @@ class Item {
   Set& set();
   SortedSet& sorted_set();
   Stream& stream();
+  FamilyValue& family();
   const Hash& hash() const;
   const List& list() const;
   const Set& set() const;
   const SortedSet& sorted_set() const;
   const Stream& stream() const;
+  const FamilyValue& family() const;
 
   const char* encoding() const;  // As OBJECT ENCODING names it.
 
@@ -92,6 +96,8 @@ class Item {
   size_t memory_bytes() const;
   // Elements of a collection, bytes of a string.
   size_t value_size() const;
+  // True for a list, set, sorted set or hash without elements. A keyspace must not hold one.
+  bool is_empty_collection() const;
 
  private:
   friend class Database;
@@ -120,7 +126,7 @@ class Item {
   Item() = default;
 
   bool is_inline() const { return type_ == Type::kString && !has_flag(kExternal); }
-  bool is_packed() const;  // A collection in a compact encoding.
+  bool is_packed() const;  // A collection in a compact encoding, or a small value of a family.
 
   char* bytes() { return reinterpret_cast<char*>(this); }
   const char* bytes() const { return reinterpret_cast<const char*>(this); }
@@ -184,11 +190,14 @@ class ItemFactory {
   static constexpr size_t kInlineKeyBytes = 2048;
 
   static Item* NewString(std::string_view key, std::string_view value, int64_t expire_at_ms);
-  // An empty collection; the seed is for its own hash table.
+  // An empty collection; the seed is for its own hash table. For Type::kFamily it holds a stand-in.
   static Item* NewCollection(std::string_view key, Type type, uint64_t hash_seed);
   // Takes ownership of `collection`, which must be of the class that `type` names.
   static Item* AdoptCollection(std::string_view key, Type type, void* collection,
                                int64_t expire_at_ms);
+  static Item* NewFamily(std::string_view key, FamilyValue* owned, int64_t expire_at_ms) {
+    return AdoptCollection(key, Type::kFamily, owned, expire_at_ms);
+  }
   static void Destroy(Item* item);
 
   // Writes a string's new value where the old one is; false if it does not fit or would waste much.

@@ -8,6 +8,7 @@
 
 #include "storage/keyspace/note_index.h"
 #include "storage/types/collections.h"
+#include "storage/types/family_value.h"
 #include "storage/types/stream.h"
 
 namespace storage {
@@ -161,13 +162,18 @@ void UndoLog::BeginChange(const Key& key, Item& item) {
       return Attach<Hash>(key, item, &Item::hash);
     case Type::kStream:
       return Attach<Stream>(key, item, &Item::stream);
+    case Type::kFamily:
+      return Attach<FamilyValue>(key, item, &Item::family);
   }
 }
 
 void UndoLog::EndChange(Item& item) {
+  // A family's value may have become small during the change.
+  if (item.type() == Type::kFamily) return item.family().set_journal(nullptr);
   if (item.has_flag(Item::kCovered) || item.is_packed()) return;
   switch (item.type()) {
     case Type::kString:
+    case Type::kFamily:
       return;
     case Type::kList:
       return item.list().set_journal(nullptr);

@@ -4,6 +4,7 @@
 
 #include "storage/keyspace/note.h"
 #include "storage/types/collections.h"
+#include "storage/types/family_value.h"
 #include "storage/types/stream.h"
 
 namespace storage {
@@ -25,10 +26,9 @@ template <typename Collection>
 Result<ItemPtr> Adopt(std::string_view key, Type type, std::unique_ptr<Collection> collection,
                       int64_t expire_at_ms) {
   if (!collection) return tl::unexpected(CorruptValue("malformed collection"));
-  if (collection->size() == 0 && type != Type::kStream) {
-    return tl::unexpected(CorruptValue("empty collection"));
-  }
-  return ItemPtr(ItemFactory::AdoptCollection(key, type, collection.release(), expire_at_ms));
+  ItemPtr item(ItemFactory::AdoptCollection(key, type, collection.release(), expire_at_ms));
+  if (item->is_empty_collection()) return tl::unexpected(CorruptValue("empty collection"));
+  return item;
 }
 
 void EncodeHead(const Item& item, std::string& out) {
@@ -63,6 +63,8 @@ Result<ItemPtr> DecodePayload(std::string_view key, Type type, std::string_view 
       return Adopt(key, type, Hash::Decode(value, hash_seed), expire_at_ms);
     case Type::kStream:
       return Adopt(key, type, Stream::Decode(value), expire_at_ms);
+    case Type::kFamily:
+      return Adopt(key, type, DecodeFamilyValue(value), expire_at_ms);
   }
   return tl::unexpected(CorruptValue("unknown type"));
 }
@@ -91,6 +93,8 @@ uint64_t EncodeValuePart(const Item& item, uint64_t cursor, std::string& out) {
       return item.hash().EncodePart(cursor, out);
     case Type::kStream:
       return item.stream().EncodePart(cursor, out);
+    case Type::kFamily:
+      return EncodeFamilyPart(item.family(), cursor, out);
   }
   return EncodeStringPart(item.string(), cursor, out);
 }

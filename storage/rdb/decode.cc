@@ -9,6 +9,7 @@
 #include "base/function_ref.h"
 #include "storage/rdb/blobs.h"
 #include "storage/rdb/format.h"
+#include "storage/rdb/module_data.h"
 #include "storage/rdb/stream.h"
 #include "storage/rdb/whole_listpack.h"
 #include "storage/types/collections.h"
@@ -59,6 +60,8 @@ std::optional<Type> TypeOf(ValueType type, uint16_t version) {
     case ValueType::kStreamListpacks4:
     case ValueType::kStreamListpacks5:
       return Type::kStream;
+    case ValueType::kModule:
+      return Type::kFamily;
   }
   return std::nullopt;
 }
@@ -283,11 +286,14 @@ ItemPtr DecodeListpackOfPairs(Type type, std::string_view key, std::string_view 
 
 ItemPtr DecodeItem(std::string_view key, Reader& in, const DecodeOptions& options) {
   ItemPtr item = DecodeItemOfType(static_cast<ValueType>(in.Take<uint8_t>()), key, in, options);
-  return item && !IsEmptyCollection(*item) ? std::move(item) : nullptr;
+  return item && !item->is_empty_collection() ? std::move(item) : nullptr;
 }
 
-bool IsEmptyCollection(const Item& item) {
-  return item.type() != Type::kString && item.type() != Type::kStream && item.value_size() == 0;
+ItemPtr DecodeModuleItem(uint64_t id, std::string_view key, Reader& in,
+                         const DecodeOptions& options) {
+  FamilyValuePtr value = TakeModuleValue(id, in);
+  if (value == nullptr) return nullptr;
+  return ItemPtr(ItemFactory::NewFamily(key, value.release(), options.expire_at_ms));
 }
 
 ItemPtr DecodeItemOfType(ValueType value_type, std::string_view key, Reader& in,
@@ -299,6 +305,7 @@ ItemPtr DecodeItemOfType(ValueType value_type, std::string_view key, Reader& in,
     if (!in.ok()) return nullptr;
     return ItemPtr(ItemFactory::NewString(key, value, given.expire_at_ms));
   }
+  if (*type == Type::kFamily) return DecodeModuleItem(in.TakeLength(), key, in, given);
   DecodeOptions options = given;
   options.thresholds = ThresholdsFor(value_type, in.rest(), given.thresholds);
   if (value_type == ValueType::kHashListpack || value_type == ValueType::kSortedSetListpack) {
@@ -309,12 +316,22 @@ ItemPtr DecodeItemOfType(ValueType value_type, std::string_view key, Reader& in,
   return ItemPtr(ItemFactory::WithExpiry(item.release(), options.expire_at_ms));
 }
 
+std::string UnknownModuleType(uint64_t id) {
+  const std::string name = ModuleName(id);
+  return FindFamilyType(name) != nullptr ? "" : "7 (a module's value) named " + name;
+}
+
 std::string UnknownType(std::string_view value, uint16_t version) {
   if (value.empty()) return {};
   const auto type = static_cast<uint8_t>(value.front());
+  if (ValueType{type} == ValueType::kModule) {
+    Reader in(value.substr(1));
+    const uint64_t id = in.TakeLength();
+    return in.ok() ? UnknownModuleType(id) : "";
+  }
   if (TypeOf(static_cast<ValueType>(type), version)) return {};
   const std::string number = std::to_string(type);
-  if (type == 6 || type == 7) return number + " (a module's value)";
+  if (type == 6) return number + " (a module's value)";
   if (version >= kFirstOfValkey) {
     if (type == 23) return number + " (a path hash)";
     if (type == 24) return number + " (a set whose members expire)";

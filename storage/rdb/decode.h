@@ -30,10 +30,13 @@ ItemPtr DecodeItem(std::string_view key, Reader& in, const DecodeOptions& option
 // saved empty collections, so the result may be one. A keyspace must not hold it.
 ItemPtr DecodeItemOfType(ValueType value_type, std::string_view key, Reader& in,
                          const DecodeOptions& given);
-bool IsEmptyCollection(const Item& item);
+// The same for ValueType::kModule, after the id.
+ItemPtr DecodeModuleItem(uint64_t id, std::string_view key, Reader& in,
+                         const DecodeOptions& options);
 
 // Describes an unsupported type for an error message: its number and, if known, its name. Returns
 // an empty string for a supported type.
 std::string UnknownType(std::string_view value, uint16_t version);
+std::string UnknownModuleType(uint64_t id);
 
 }  // namespace storage::rdb

@@ -7,6 +7,7 @@
 
 #include "storage/rdb/format.h"
 #include "storage/rdb/listpack.h"
+#include "storage/rdb/module_data.h"
 #include "storage/rdb/stream.h"
 #include "storage/rdb/writer.h"
 #include "storage/types/collections.h"
@@ -152,6 +153,9 @@ void EncodeItem(const Item& item, std::string& out, Compression compression) {
       return EncodeSortedSet(item.sorted_set(), out, compression);
     case Type::kHash:
       return EncodeHash(item.hash(), out, compression);
+    case Type::kFamily:
+      AppendType(out, ValueType::kModule);
+      return AppendModuleValue(item.family(), out, compression);
     case Type::kStream:
       if (!HasProducers(item)) return EncodeStreamWithoutProducers(item.stream(), out, compression);
       AppendType(out, ValueType::kStreamListpacks4);

@@ -22,7 +22,7 @@ inline constexpr uint16_t kVersionOfProducers = 13;  // Redis 8.6. Written for X
 // depends on the type and not on the version: newer versions still write the old types.
 inline constexpr uint16_t kFirstOfValkey = 80;
 
-// Names as in Redis, for the versions that wrote them. 6 and 7 are modules' values.
+// Names as in Redis, for the versions that wrote them.
 enum class ValueType : uint8_t {
   kString = 0,
   kList = 1,
@@ -30,6 +30,7 @@ enum class ValueType : uint8_t {
   kSortedSet = 3,  // Scores are text.
   kHash = 4,
   kSortedSet2 = 5,  // Scores are doubles.
+  kModule = 7,      // See module_data.h.
   kHashZipmap = 9,
   kListZiplist = 10,
   kSetIntset = 11,

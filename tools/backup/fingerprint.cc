@@ -10,6 +10,7 @@
 #include "storage/rdb/encode.h"
 #include "storage/rdb/payload.h"
 #include "storage/types/collections.h"
+#include "storage/types/family_value.h"
 
 namespace backup {
 namespace {
@@ -58,6 +59,12 @@ std::optional<Fingerprint> FingerprintOf(std::string_view sealed, int64_t now_ms
                                     return true;
                                   });
       break;
+    case storage::Type::kFamily: {
+      uint64_t index = 0;
+      print.Add(item->family().type().name, index);
+      item->family().Digest([&](std::string_view piece) { print.Add(piece, ++index); });
+      break;
+    }
     case storage::Type::kList:
     case storage::Type::kStream: {
       // Decoding has cut both values into blocks by the same thresholds. A stream's producers

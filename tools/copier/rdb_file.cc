@@ -44,7 +44,7 @@ storage::Result<std::string> TakePayload(RdbWalker& walker, server::FileInput& i
   } else {
     const storage::Result<storage::ItemPtr> item = walker.TakeItem();
     if (!item) return tl::unexpected(item.error());
-    if (rdb::IsEmptyCollection(**item)) return std::string();
+    if ((*item)->is_empty_collection()) return std::string();
     if (walker.uses_template()) {  // No payload can refer to the file's templates.
       payload.clear();
       rdb::EncodeItem(**item, payload);

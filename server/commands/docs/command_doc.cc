@@ -4,6 +4,8 @@
 #include <cstdio>
 #include <cstdlib>
 
+#include "server/call/family.h"
+
 namespace server::commands {
 
 std::span<const KeyDoc> CommandDoc::key_specs() const {
@@ -14,6 +16,11 @@ const CommandDoc& DocOf(std::string_view name) {
   for (const auto family : {KeyDocs(), CollectionDocs(), SortedSetDocs(), ServerDocs()}) {
     const auto found = std::ranges::find(family, name, &CommandDoc::name);
     if (found != family.end()) return *found;
+  }
+  for (const Family* family : AllFamilies()) {
+    if (family->docs == nullptr) continue;
+    const auto found = std::ranges::find(family->docs(), name, &CommandDoc::name);
+    if (found != family->docs().end()) return *found;
   }
   std::fprintf(stderr, "command %.*s has no entry in server/commands/docs\n",
                static_cast<int>(name.size()), name.data());

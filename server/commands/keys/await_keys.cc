@@ -23,7 +23,7 @@ bool WouldEndWait(const Call& call, std::string_view kind, storage::Item* item,
     return !NoteEmptyRead(call, *group, reader.consumer) ||
            !FindClaimable(call, stream, *group, reader, /*count=*/1).empty();
   }
-  if (item == nullptr || TypeName(item->type()) != kind) return false;
+  if (item == nullptr || TypeName(*item) != kind) return false;
   return kind != "stream" ||
          HasEntriesAfter(item->stream(), ParseStreamId(detail).value_or(storage::kStreamIdMax));
 }

@@ -15,6 +15,7 @@
 #include "server/call/sha1.h"
 #include "server/commands/api/rerouting.h"
 #include "server/partition/partition_call.h"
+#include "storage/types/family_value.h"
 #include "storage/types/stream.h"
 
 namespace server::commands {
@@ -67,6 +68,9 @@ void AddValue(Sha1Digest& digest, const storage::Item& item) {
       break;
     case storage::Type::kHash:
       item.hash().ForEach(pair);
+      break;
+    case storage::Type::kFamily:
+      item.family().Digest([&](std::string_view piece) { MixIn(digest, piece); });
       break;
     case storage::Type::kStream:
       item.stream().ForEach([&](const storage::StreamEntry& entry) {

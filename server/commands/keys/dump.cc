@@ -5,12 +5,14 @@
 
 #include "server/call/call.h"
 #include "server/call/errors.h"
+#include "server/call/family.h"
 #include "server/call/numbers.h"
 #include "server/commands/hashes/hash_fields.h"
 #include "server/commands/own_log.h"
 #include "storage/rdb/decode.h"
 #include "storage/rdb/encode.h"
 #include "storage/rdb/payload.h"
+#include "storage/types/family_value.h"
 #include "storage/types/field_deadlines.h"
 #include "storage/types/stream.h"
 
@@ -191,6 +193,9 @@ void Restore(Call& call) {
   if (!payload) return call.reply.Error("ERR DUMP payload version or checksum are wrong");
   storage::ItemPtr item = TakePayload(call, *payload, key.key, expire_at_ms);
   if (item == nullptr) return;
+  if (item->type() == storage::Type::kFamily &&
+      !call.Require(FamilyOf(item->family().type()).feature))
+    return;
   const std::vector<FieldDeadline> deadlines = DetachDeadlines(call, *item);
   if (item->type() == storage::Type::kStream && !call.MayLog(Feature::kStreams))
     item->stream().ForgetProducers();

@@ -59,6 +59,9 @@ struct Contents {
               [&](std::string_view field, int64_t at_ms) { deadlines.emplace_back(field, at_ms); });
         }
         break;
+      case storage::Type::kFamily:
+        family = from.family().Clone();
+        break;
       case storage::Type::kStream:
         from.stream().EncodeTo(first.emplace_back());
         break;
@@ -79,6 +82,7 @@ struct Contents {
   bool grown = false;          // The string was modified in place.
   std::string note;            // Without a lease.
   storage::List list;
+  storage::FamilyValuePtr family;
   std::vector<std::string> first;   // The string, members or fields; a stream, encoded.
   std::vector<std::string> second;  // Values of a hash.
   std::vector<double> scores;
@@ -113,6 +117,9 @@ void Put(storage::Database& database, const storage::HashedKey& key, Contents co
   if (contents.type == storage::Type::kString) {
     item = contents.grown ? database.WriteString(key, 0, contents.first[0])
                           : database.PutString(key, contents.first[0]);
+  } else if (contents.family != nullptr) {
+    item = database.Insert(key, storage::ItemFactory::NewFamily(key.key, contents.family.release(),
+                                                                storage::kNoExpiry));
   } else {
     item = database.Create(key, contents.type);
     database.BeginChange(item, key);
@@ -158,7 +165,7 @@ void Touch(Call& call) { call.reply.Integer(CountPresent(call)); }
 
 void Type(Call& call) {
   const storage::Item* item = call.Find(call.args[1]);
-  call.reply.Simple(item == nullptr ? "none" : TypeName(item->type()));
+  call.reply.Simple(item == nullptr ? "none" : TypeName(*item));
 }
 
 void Rename(Call& call) {

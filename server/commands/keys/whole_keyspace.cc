@@ -53,7 +53,7 @@ void Scan(Call& call) {
 
   CountedBulks found(call.reply.version());
   const auto visit = [&](const storage::Item& item) {
-    if (!options->type.empty() && !EqualsIgnoreCase(options->type, TypeName(item.type()))) return;
+    if (!options->type.empty() && !EqualsIgnoreCase(options->type, TypeName(item))) return;
     if (options->Matches(item.key()) && !call.IsExpired(item)) found.Add(item.key());
   };
   const uint64_t next =

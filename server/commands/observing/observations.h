@@ -49,7 +49,7 @@ class CommandTimes {
   void Reset();
 
  private:
-  static constexpr size_t kBuckets = 1024;  // Over twice the number of commands and subcommands.
+  static constexpr size_t kBuckets = 2048;  // Over twice the number of commands and subcommands.
 
   void Insert(size_t bucket, const Command& command);
 

@@ -36,6 +36,7 @@ DEPENDENCIES = {
     "server/replica": "server/partition",
     "server/host": "server/replica server/participant",
     "server/commands": "server/replica server/scripting server/sampling server/http",
+    "server/families": "server/commands",
     "server/cluster": "server/commands server/logging",
     "server/transaction": "server/commands",
     "server/client": "server/transaction server/host server/forwarding",
@@ -50,7 +51,7 @@ DEPENDENCIES = {
 MEMBERS_MAX = 27
 FUNCTIONS_MAX = 44
 # The handlers may ask for a command's name, and settings have names too. The rest of server/ is the engine.
-NOT_ENGINE = ("server/commands/", "server/config/")
+NOT_ENGINE = ("server/commands/", "server/families/", "server/config/")
 
 
 def folder_of(path: str) -> str | None:

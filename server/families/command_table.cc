@@ -1,4 +1,5 @@
-// The list of all commands, and a hash table of their names that is built at compile time.
+// The lists of all families and commands, and a hash table of the commands' names that is built at
+// compile time.
 #include <algorithm>
 #include <array>
 #include <cassert>
@@ -28,13 +29,26 @@
 #include "server/commands/strings/hyperloglogs.h"
 #include "server/commands/strings/string_conditions.h"
 #include "server/commands/strings/strings.h"
+#include "server/families/bloom/family.h"
+#include "server/families/count_min/family.h"
+#include "server/families/cuckoo/family.h"
+#include "server/families/json/family.h"
+#include "server/families/t_digest/family.h"
+#include "server/families/top_k/family.h"
+#include "server/families/vector_sets/family.h"
+#include "storage/types/family_value.h"
 
 namespace server {
 namespace {
 
-using namespace commands;  // NOLINT: the rows of every family, and nothing else.
+using namespace commands;  // NOLINT: the rows of the core commands, and nothing else.
 
-constexpr std::span<const Command> kFamilies[] = {
+constexpr const Family* kFamilies[] = {
+    &bloom::kFamily,    &cuckoo::kFamily, &count_min::kFamily,   &top_k::kFamily,
+    &t_digest::kFamily, &json::kFamily,   &vector_sets::kFamily,
+};
+
+constexpr std::span<const Command> kCoreRows[] = {
     kStringCommands,
     kGenericCommands,
     kExpiryCommands,
@@ -61,9 +75,14 @@ constexpr std::span<const Command> kFamilies[] = {
     kCacheCommands,
 };
 
+constexpr void ForEachRow(auto visit) {
+  for (const std::span<const Command>& rows : kCoreRows) std::ranges::for_each(rows, visit);
+  for (const Family* family : kFamilies) std::ranges::for_each(family->commands, visit);
+}
+
 constexpr size_t CountRows() {
   size_t count = 0;
-  for (const std::span<const Command>& family : kFamilies) count += family.size();
+  ForEachRow([&count](const Command&) { ++count; });
   return count;
 }
 
@@ -74,11 +93,9 @@ constexpr auto kAllRows = [] {
   std::array<const Command*, kRows> rows{};
   size_t next = 0;
   for (const bool internal : {false, true}) {
-    for (const std::span<const Command>& family : kFamilies) {
-      for (const Command& row : family) {
-        if (IsInternal(row) == internal) rows[next++] = &row;
-      }
-    }
+    ForEachRow([&](const Command& row) {
+      if (IsInternal(row) == internal) rows[next++] = &row;
+    });
   }
   return rows;
 }();
@@ -95,8 +112,7 @@ static_assert(std::all_of(kAllRows.begin(), kAllRows.end(),
                           [](const Command* row) { return WellFormed(*row); }));
 
 // A power of two, and large enough to keep probe sequences short.
-
-constexpr size_t kBuckets = 1024;
+constexpr size_t kBuckets = 2048;
 static_assert(kRows * 2 < kBuckets);
 
 constexpr size_t kLongestName = [] {
@@ -149,4 +165,23 @@ std::span<const Command* const> AllCommands() { return kAllRows; }
 
 std::span<const Command* const> PublicCommands() { return std::span(kAllRows).first(kPublicRows); }
 
+std::span<const Family* const> AllFamilies() { return kFamilies; }
+
+const Family& FamilyOf(const storage::FamilyType& type) {
+  const auto* found = std::ranges::find_if(kFamilies, [&type](const Family* family) {
+    return std::ranges::count(family->types, &type) != 0;
+  });
+  assert(found != std::end(kFamilies));  // A family lists all its types.
+  return **found;
+}
+
 }  // namespace server
+
+const storage::FamilyType* storage::FindFamilyType(std::string_view name) {
+  for (const server::Family* family : server::AllFamilies()) {
+    for (const FamilyType* type : family->types) {
+      if (type->name == name) return type;
+    }
+  }
+  return nullptr;
+}

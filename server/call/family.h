@@ -1,0 +1,39 @@
+// A family brings types of values and their commands, as a module does in Redis. It lives in one
+// folder of server/families/. See docs/development/add-a-type.md.
+#pragma once
+
+#include <span>
+#include <string_view>
+
+#include "server/call/command.h"
+
+namespace storage {
+struct FamilyType;
+}
+
+namespace server {
+
+namespace commands {
+struct CommandDoc;
+}
+
+// The flags that all rows of a family start from. Version 0.1.0 and Redis 7.0 know none of them.
+inline constexpr Flags kFamilyRead = kRead | kNewWrite;
+inline constexpr Flags kFamilyWrite = kWrite | kNewWrite | kNewerEffect;
+
+struct Family {
+  std::string_view category;  // For ACL rules. It is also the `group` of the rows.
+  // As MODULE LIST shows them. Libraries look for Redis's names, which families may share.
+  std::string_view module;
+  int module_version;
+  Feature feature;  // A cluster must have adopted it before it stores the first value.
+  std::span<const storage::FamilyType* const> types;
+  std::span<const Command> commands;
+  std::span<const commands::CommandDoc> (*docs)();
+};
+
+// These are defined in server/families/command_table.cc.
+std::span<const Family* const> AllFamilies();
+const Family& FamilyOf(const storage::FamilyType& type);
+
+}  // namespace server

@@ -1,0 +1,96 @@
+#include "storage/rdb/module_data.h"
+
+#include <cassert>
+
+namespace storage::rdb {
+namespace {
+
+enum ModuleTag : uint64_t { kEndTag, kSignedTag, kUnsignedTag, kFloatTag, kDoubleTag, kStringTag };
+
+constexpr std::string_view kModuleAlphabet =
+    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+constexpr int kModuleVersionBits = 10;
+
+uint64_t ModuleId(const FamilyType& type) {
+  assert(type.name.size() == 9);
+  uint64_t id = 0;
+  for (const char letter : type.name) id = id << 6 | kModuleAlphabet.find(letter);
+  return id << kModuleVersionBits | type.rdb_version;
+}
+
+Reader& ExpectTag(Reader& in, ModuleTag tag) {
+  if (in.TakeLength() != tag) in.Fail();
+  return in;
+}
+
+}  // namespace
+
+void ModuleWriter::Unsigned(uint64_t value) {
+  AppendLength(out_, kUnsignedTag);
+  AppendLength(out_, value);
+}
+
+// Redis tags signed numbers as unsigned ones too.
+void ModuleWriter::Signed(int64_t value) { Unsigned(static_cast<uint64_t>(value)); }
+
+void ModuleWriter::Float(float value) {
+  AppendLength(out_, kFloatTag);
+  AppendFixed(out_, value);
+}
+
+void ModuleWriter::Double(double value) {
+  AppendLength(out_, kDoubleTag);
+  AppendFixed(out_, value);
+}
+
+void ModuleWriter::String(std::string_view bytes) {
+  AppendLength(out_, kStringTag);
+  AppendString(out_, bytes, compression_);
+}
+
+uint64_t ModuleReader::Unsigned() {
+  const uint64_t tag = in_.TakeLength();
+  if (tag != kUnsignedTag && tag != kSignedTag) in_.Fail();
+  return in_.TakeLength();
+}
+
+int64_t ModuleReader::Signed() { return static_cast<int64_t>(Unsigned()); }
+float ModuleReader::Float() { return ExpectTag(in_, kFloatTag).Take<float>(); }
+double ModuleReader::Double() { return ExpectTag(in_, kDoubleTag).Take<double>(); }
+std::string_view ModuleReader::String() { return ExpectTag(in_, kStringTag).TakeStringView(); }
+
+std::string ModuleName(uint64_t id) {
+  std::string name;
+  for (int shift = 58; shift >= kModuleVersionBits; shift -= 6)
+    name += kModuleAlphabet[id >> shift & 63];
+  return name;
+}
+
+void AppendModuleValue(const FamilyValue& value, std::string& out, Compression compression) {
+  AppendLength(out, ModuleId(value.type()));
+  ModuleWriter writer(out, compression);
+  value.WriteRdb(writer);
+  AppendLength(out, kEndTag);
+}
+
+FamilyValuePtr TakeModuleValue(uint64_t id, Reader& in) {
+  const FamilyType* type = FindFamilyType(ModuleName(id));
+  if (type == nullptr) return nullptr;
+  ModuleReader reader(in);
+  FamilyValuePtr value =
+      type->read_rdb(reader, static_cast<uint16_t>(id % (1 << kModuleVersionBits)));
+  if (value == nullptr || !ExpectTag(in, kEndTag).ok()) return nullptr;
+  return value;
+}
+
+void SkipModuleData(Reader& in) {
+  for (uint64_t tag = in.TakeLength(); tag != kEndTag; tag = in.TakeLength()) {
+    if (tag == kSignedTag || tag == kUnsignedTag) in.TakeLength();
+    if (tag == kFloatTag) in.Take<float>();
+    if (tag == kDoubleTag) in.Take<double>();
+    if (tag == kStringTag) in.TakeStringView();
+    if (tag > kStringTag) in.Fail();
+  }
+}
+
+}  // namespace storage::rdb

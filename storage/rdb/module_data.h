@@ -1,0 +1,52 @@
+// The values of Redis's modules, which are the families' values here:
+//   id, as a length: nine letters of 6 bits and a version of 10 | tagged items | end tag
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "storage/rdb/reader.h"
+#include "storage/rdb/writer.h"
+#include "storage/types/family_value.h"
+
+namespace storage::rdb {
+
+class ModuleWriter {
+ public:
+  ModuleWriter(std::string& out, Compression compression) : out_(out), compression_(compression) {}
+
+  void Unsigned(uint64_t value);
+  void Signed(int64_t value);
+  void Float(float value);
+  void Double(double value);
+  void String(std::string_view bytes);
+
+ private:
+  std::string& out_;
+  Compression compression_;
+};
+
+// An item of another kind makes ok() false permanently, and all later reads return empty or 0.
+class ModuleReader {
+ public:
+  explicit ModuleReader(Reader& in) : in_(in) {}
+
+  bool ok() const { return in_.ok(); }
+  uint64_t Unsigned();
+  int64_t Signed();
+  float Float();
+  double Double();
+  std::string_view String();  // The view is valid until the next read.
+
+ private:
+  Reader& in_;
+};
+
+std::string ModuleName(uint64_t id);
+void AppendModuleValue(const FamilyValue& value, std::string& out, Compression compression);
+// Takes what follows the id. Returns null if the value is malformed or no family knows it.
+FamilyValuePtr TakeModuleValue(uint64_t id, Reader& in);
+void SkipModuleData(Reader& in);  // The items and the end tag.
+
+}  // namespace storage::rdb
