@@ -250,7 +250,7 @@ std::string Encode(const Announcement& announcement) {
           "\nredis-cluster-port=" + std::to_string(announcement.redis_cluster_port) +
           "\nforwards=" + (announcement.forwards ? "1" : "0") +
           "\ncalls=" + std::to_string(announcement.call_format) +
-          "\ndocuments=" + std::to_string(announcement.documents) + "\n";
+          "\ndocuments=" + std::to_string(announcement.definitions) + "\n";
   text += EncodeFeatures(announcement.features) + "knows=";
   for (size_t i = 0; i < announcement.knows.size() && i < kKnowsMax; ++i) {
     const PeerAddress& known = announcement.knows[i];
@@ -307,7 +307,7 @@ std::optional<Announcement> DecodeAnnouncement(std::string_view text) {
     if (key == "forwards") announcement.forwards = value == "1";
     if (key == "calls") announcement.call_format = base::ParseNumber<uint32_t>(value).value_or(1);
     if (key == "documents") {
-      announcement.documents = base::ParseNumber<uint64_t>(value).value_or(0);
+      announcement.definitions = base::ParseNumber<uint64_t>(value).value_or(0);
     }
     if (key == "knows") DecodeKnows(value, announcement.knows);
     DecodeSlotsLine(key, value, announcement);

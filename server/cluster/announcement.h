@@ -111,8 +111,8 @@ struct Announcement {
   // The members that it has not reached for kGoneAfterMs, sorted. Version 0.1.0 does not say.
   std::optional<std::vector<std::string>> absent;
   HealingReport healing;
-  uint64_t replicas = 0;   // The number of replicas on its disk, including lost ones.
-  uint64_t documents = 0;  // The newest documents revision that it has seen.
+  uint64_t replicas = 0;     // The number of replicas on its disk, including lost ones.
+  uint64_t definitions = 0;  // The newest definitions revision that it has seen.
   // The peers that it reaches, sent only while it has no cluster. Discovery may give each node a
   // partial list, but all founders must see each other.
   std::vector<PeerAddress> knows;

@@ -19,7 +19,7 @@ void Announcer::Announce(const std::optional<Registry>& registry) {
   leaders_.SetLost(announcement_.lost);
   if (events_.stranded) announcement_.stranded = events_.stranded();
   if (events_.replicas) announcement_.replicas = events_.replicas();
-  if (events_.documents) announcement_.documents = events_.documents();
+  if (events_.definitions) announcement_.definitions = events_.definitions();
   announcement_.forget = requests_.Names(OperatorRequests::Kind::kForget);
   announcement_.drain = requests_.Names(OperatorRequests::Kind::kDrain);
   announcement_.undrain = requests_.Names(OperatorRequests::Kind::kUndrain);

@@ -29,7 +29,7 @@ struct ClusterEvents {
   // node conclude that no cluster exists.
   std::function<bool()> may_found = nullptr;
   std::function<void(uint32_t partition, raft::NodeId replica)> transfer;
-  std::function<uint64_t()> documents = nullptr;  // Optional. Documents::revision.
+  std::function<uint64_t()> definitions = nullptr;  // Optional. Definitions::revision.
   // Optional. No partition here may serve from this monotonic time on; see NodeLease.
   std::function<void(uint64_t until_ms)> lease = nullptr;
   std::function<bool()> busy = nullptr;      // Optional. BusyMarks::busy.

@@ -35,33 +35,33 @@ bool IsSentToEveryNode(const SessionCall& call) { return call.sees_cluster(); }
 // Returns the text of an error reply, or an empty string on success.
 using Edit = std::function<std::string(FunctionSet& functions)>;
 
-// Returns the libraries of `known` whose code matches `documents`.
-FunctionSet SetOf(const DocumentSet& documents, const FunctionSet& known) {
+// Returns the libraries of `known` whose code matches `definitions`.
+FunctionSet SetOf(const DefinitionSet& definitions, const FunctionSet& known) {
   FunctionSet present;
   for (const auto& [name, library] : known.libraries) {
-    const Document* document = documents.Find(std::string(kFunctionDocuments) + name);
-    if (document != nullptr && document->bytes == library->code) {
+    const Definition* definition = definitions.Find(std::string(kFunctionDefinitions) + name);
+    if (definition != nullptr && definition->bytes == library->code) {
       present.libraries.emplace(name, library);
     }
   }
   return present;
 }
 
-DocumentChanges ChangesBy(const DocumentSet& documents, const FunctionSet& known,
-                          const Edit& edit) {
-  const FunctionSet before = SetOf(documents, known);
+DefinitionChanges ChangesBy(const DefinitionSet& definitions, const FunctionSet& known,
+                            const Edit& edit) {
+  const FunctionSet before = SetOf(definitions, known);
   FunctionSet after = before;
   if (std::string error = edit(after); !error.empty()) return tl::unexpected(std::move(error));
-  std::vector<DocumentChange> changes;
+  std::vector<DefinitionChange> changes;
   for (const auto& [name, library] : before.libraries) {
     if (!after.libraries.contains(name)) {
-      changes.push_back({std::string(kFunctionDocuments) + name, std::nullopt});
+      changes.push_back({std::string(kFunctionDefinitions) + name, std::nullopt});
     }
   }
   for (const auto& [name, library] : after.libraries) {
     const auto old = before.libraries.find(name);
     if (old == before.libraries.end() || old->second != library) {
-      changes.push_back({std::string(kFunctionDocuments) + name, library->code});
+      changes.push_back({std::string(kFunctionDefinitions) + name, library->code});
     }
   }
   return changes;
@@ -71,9 +71,9 @@ DocumentChanges ChangesBy(const DocumentSet& documents, const FunctionSet& known
 void ChangeFunctions(
     SessionCall& call, Edit edit, std::string reply, std::function<void()> changed = [] {}) {
   const FunctionStore& store = StoreOf(call);
-  call.node.config.ChangeDocuments(
-      [&store, edit = std::move(edit)](const DocumentSet& documents) {
-        return ChangesBy(documents, *store.Get(), edit);
+  call.node.config.ChangeDefinitions(
+      [&store, edit = std::move(edit)](const DefinitionSet& definitions) {
+        return ChangesBy(definitions, *store.Get(), edit);
       },
       [answer = call.session.Defer(), reply = std::move(reply),
        changed = std::move(changed)](const std::string& error) {

@@ -1,7 +1,7 @@
 // FUNCTION and FCALL. The functions themselves run in server/scripting/.
 //
-// Each library is a document that all nodes share (server/cluster/documents.h). The document is
-// named "function/<library>" and holds the code given to FUNCTION LOAD.
+// Each library is a definition that all nodes share (server/cluster/definitions.h). The definition
+// is named "function/<library>" and holds the code given to FUNCTION LOAD.
 #pragma once
 
 #include <string_view>
@@ -11,7 +11,7 @@
 
 namespace server::commands {
 
-inline constexpr std::string_view kFunctionDocuments = "function/";
+inline constexpr std::string_view kFunctionDefinitions = "function/";
 
 void FCall(Call& call);
 void FCallRo(Call& call);

@@ -8,7 +8,7 @@
 #include "server/call/numbers.h"
 #include "server/commands/cache/cache.h"
 #include "server/commands/command_info.h"
-#include "server/commands/document_keys.h"
+#include "server/commands/definition_keys.h"
 #include "server/commands/functions.h"
 #include "server/commands/hashes/hash_fields.h"
 #include "server/commands/hashes/hashes.h"
@@ -68,7 +68,7 @@ constexpr std::span<const Command> kCoreRows[] = {
     kDatabaseCommands,
     kHashFieldCommands,
     kStringConditionCommands,
-    kDocumentCommands,
+    kDefinitionCommands,
     kScriptCommands,
     kFunctionCommands,
     kStreamCommands,

@@ -154,7 +154,7 @@ void Membership::Tick(uint64_t now_ms) {
   addresses_.Tick(now_ms, cluster_->registry());
   const Unfit unfit = load_.UpdateFitness(now_ms, shutdown_.irrevocable());
   // Clients are sent to leaders, so a node must not be given a leadership before it lets them in.
-  const bool serves = formed() && documents_.known() && listening_;
+  const bool serves = formed() && definitions_.known() && listening_;
   cluster_->SetUnfit(serves ? unfit : std::max(unfit, Unfit::kBehind));
   liveness_.Tick(now_ms);
   cluster_->Tick(now_ms, shards_[0].state().time.wall_ms);
@@ -177,7 +177,7 @@ void Membership::OnAnnouncement(const Announcement& announcement, const std::str
   addresses_.OnAnnouncement(announcement, from);
   if (cluster_) cluster_->OnAnnouncement(announcement, shards_[0].state().time.wall_ms, from);
   if (!IsMember(announcement.node)) return;
-  documents_.OnAnnounced(*NodeIdOf(announcement.node), announcement.documents);
+  definitions_.OnAnnounced(*NodeIdOf(announcement.node), announcement.definitions);
   admissions_.OnAnnouncement(announcement);
 }
 
@@ -212,16 +212,16 @@ bool Membership::MayFound() const {
 }
 
 std::string Membership::Admit(const MembershipApi::Applicant& applicant) {
-  if (!IsMember(storage_.node_id()) || !documents_.known())
+  if (!IsMember(storage_.node_id()) || !definitions_.known())
     return commands::ErrorReply("TRYAGAIN This node is no member of a cluster");
   return admissions_.Answer(applicant, key_);
 }
 
-void Membership::OnDocumentsKnown() {
+void Membership::OnDefinitionsKnown() {
   if (topology_) PublishTopology(topology_);
 }
 
-void Membership::OnDocumentsChanged() {
+void Membership::OnDefinitionsChanged() {
   if (cluster_) cluster_->AnnounceSoon();
 }
 
@@ -271,7 +271,7 @@ ClusterEvents Membership::MakeEvents() {
   events.lost = [this] { return replicas_.keeper()->lost(); };
   events.stranded = [this] { return replicas_.keeper()->stranded(); };
   events.replicas = [this] { return replicas_.keeper()->replica_count(); };
-  events.documents = [this] { return documents_.revision(); };
+  events.definitions = [this] { return definitions_.revision(); };
   events.settled = [this](uint32_t partition, uint64_t revision) {
     replicas_.keeper()->OnSettled(partition, revision);
   };
@@ -329,7 +329,7 @@ void Membership::Announce(const Announcement& announcement) {
 void Membership::PublishTopology(TopologyPtr topology) {
   topology_ = topology;
   all_groups_led_ = AllGroupsLed(*topology);
-  if (topology->formed && !documents_.known()) {
+  if (topology->formed && !definitions_.known()) {
     // A new member must not serve clients before it knows the cluster's users.
     auto not_yet = std::make_shared<Topology>(*topology);
     not_yet->formed = false;

@@ -13,7 +13,7 @@
 #include "server/http/readiness.h"
 #include "server/node/admissions.h"
 #include "server/node/growth.h"
-#include "server/node/node_documents.h"
+#include "server/node/node_definitions.h"
 #include "server/node/node_replicas.h"
 #include "server/node/node_storage.h"
 #include "server/node/orderly_shutdown.h"
@@ -61,12 +61,12 @@ class NodeLoad {
 class Membership {
  public:
   Membership(const Settings& settings, ShardGroup& shards, NodeStorage& storage,
-             NodeReplicas& replicas, NodeDocuments& documents, OrderlyShutdown& shutdown)
+             NodeReplicas& replicas, NodeDefinitions& definitions, OrderlyShutdown& shutdown)
       : settings_(settings),
         shards_(shards),
         storage_(storage),
         replicas_(replicas),
-        documents_(documents),
+        definitions_(definitions),
         shutdown_(shutdown) {}
 
   // Opens the replicas and the cluster port. Logs the cause if it returns false.
@@ -81,8 +81,8 @@ class Membership {
   void OnForeignNode(const Announcement& announcement, const std::string& host);
   std::string Admit(const MembershipApi::Applicant& applicant);  // Returns the reply in RESP.
   void OnListening() { listening_ = true; }
-  void OnDocumentsKnown();
-  void OnDocumentsChanged();
+  void OnDefinitionsKnown();
+  void OnDefinitionsChanged();
 
   Cluster* cluster() const { return cluster_.get(); }  // Null before Start and after Stop.
   // Null until the cluster has formed.
@@ -118,7 +118,7 @@ class Membership {
   ShardGroup& shards_;
   NodeStorage& storage_;
   NodeReplicas& replicas_;
-  NodeDocuments& documents_;
+  NodeDefinitions& definitions_;
   OrderlyShutdown& shutdown_;
   ElectionHold election_hold_{settings_, shards_, storage_};
   PeerAddresses addresses_{settings_, shards_};

@@ -26,14 +26,14 @@ Node::Node(Config config)
       shutdown_(
           settings_, shards_, saves_,
           [this] { return replication_->server().HasSentAll() && (!http_ || http_->Close()); }),
-      documents_(
+      definitions_(
           settings_, shards_, storage_, users_, live_config_,
-          {.on_known = [this] { membership_.OnDocumentsKnown(); },
-           .on_changed = [this] { membership_.OnDocumentsChanged(); },
+          {.on_known = [this] { membership_.OnDefinitionsKnown(); },
+           .on_changed = [this] { membership_.OnDefinitionsChanged(); },
            .on_functions_changed = [this] { replication_->OnFunctionsChanged(); },
            .is_member = [this](std::string_view node) { return membership_.IsMember(node); }}),
       replicas_(settings_, shards_, storage_, RandomBits()),
-      membership_(settings_, shards_, storage_, replicas_, documents_, shutdown_),
+      membership_(settings_, shards_, storage_, replicas_, definitions_, shutdown_),
       rebalancing_(settings_, shards_, membership_),
       replica_reports_(shards_, membership_, replicas_, shutdown_),
       peer_reports_(shards_, membership_) {}
@@ -46,7 +46,7 @@ NodeUsers::Events Node::UserEvents() {
     shards_.OnAll([users, reloaded](Shard& shard) { shard.clients().SetUsers(users, reloaded); });
   };
   if (settings_.cluster_enabled)
-    events.change_documents = std::bind_front(&NodeDocuments::Change, &documents_);
+    events.change_definitions = std::bind_front(&NodeDefinitions::Change, &definitions_);
   return events;
 }
 
@@ -76,7 +76,7 @@ bool Node::Open(const Growth& growth) {
   replication_ = std::make_unique<RedisReplication>(*rdb_worker_, live_config_,
                                                     std::bind_front(&Node::OnFatal, this));
   takeover_.Start(shards_.shared().counters);
-  documents_.Start();
+  definitions_.Start();
   if (settings_.cluster_enabled) return membership_.Start(growth);
   replicas_.OpenSingleServer();
   return true;
@@ -128,7 +128,7 @@ void Node::OnTick(uint64_t monotonic_ms) {
   membership_.Tick(monotonic_ms);
   rebalancing_.Tick(monotonic_ms, stopping());
   if (NodeRelay* relay = shards_.relay()) relay->Tick();
-  documents_.Tick(monotonic_ms, membership_.registry());
+  definitions_.Tick(monotonic_ms, membership_.registry());
   takeover_.Tick(shards_.shared().counters, shards_[0].hosts(), replication_->loader());
   if (shutdown_.irrevocable()) replication_->StopFollowing();
   replication_->Tick(monotonic_ms);
@@ -143,7 +143,7 @@ void Node::OnTick(uint64_t monotonic_ms) {
 }
 
 bool Node::idle() const {
-  return listening_ && !loading() && !stopping() && documents_.idle() && membership_.idle() &&
+  return listening_ && !loading() && !stopping() && definitions_.idle() && membership_.idle() &&
          rebalancing_.idle() && replication_->idle() && memory_watch_.idle();
 }
 
@@ -155,7 +155,7 @@ ListenGate::Stage Node::StartStage() const {
     return membership_.TriedAllSeeds() ? Stage::kDone : Stage::kSearching;
   }
   if (membership_.IsLonePod() && !membership_.TriedAllSeeds()) return Stage::kSearching;
-  if (formed() && !documents_.known()) return Stage::kNoUsers;
+  if (formed() && !definitions_.known()) return Stage::kNoUsers;
   return loading() || (formed() && !cluster->KnowsLeaders()) ? Stage::kLoading : Stage::kDone;
 }
 
@@ -182,7 +182,7 @@ bool Node::loading() const { return shards_[0].state().loading(); }
 
 NodeServices Node::ServicesFor(Shard& /*shard*/) {
   const ShardServices::Parts parts{
-      shards_,      live_config_,        users_, documents_,   saves_,   shutdown_, membership_,
+      shards_,      live_config_,        users_, definitions_, saves_,   shutdown_, membership_,
       rebalancing_, overview_.sampler(), *this,  replication_, overview_};
   const size_t index = services_.size();  // The shards are constructed in order.
   return services_.emplace_back(std::make_unique<ShardServices>(parts, index))->all();

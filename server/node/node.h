@@ -73,7 +73,7 @@ class Node final : ShardOwner, NodeStatus {
   LiveConfig live_config_;
   Saves saves_;
   OrderlyShutdown shutdown_;
-  NodeDocuments documents_;
+  NodeDefinitions definitions_;
   NodeReplicas replicas_;
   Membership membership_;
   Rebalancing rebalancing_;
@@ -81,7 +81,7 @@ class Node final : ShardOwner, NodeStatus {
   PeerReports peer_reports_;
   MemoryWatch memory_watch_{live_config_, shards_};
   Probes probes_{*this, shards_};
-  NodeOverview overview_{{shards_, *this, membership_, documents_}};
+  NodeOverview overview_{{shards_, *this, membership_, definitions_}};
   StartWatch start_watch_{settings_, probes_};
   std::vector<std::unique_ptr<ShardServices>> services_;  // By shard.
   // The shards use the parts above, so they are destroyed first. The parts do not use the shards

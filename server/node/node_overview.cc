@@ -107,10 +107,10 @@ void NodeOverview::TakeSample(uint64_t time_ms) {
 }
 
 void NodeOverview::FindEvents(uint64_t now_ms) {
-  if (!node_.documents.known()) return;
+  if (!node_.definitions.known()) return;
   const TopologyPtr& topology = node_.shards[0].state().topology;
   const RegistryStatus registry = node_.membership.registry_status();
-  const uint64_t version = (registry.revision + node_.documents.revision()) << 8 |
+  const uint64_t version = (registry.revision + node_.definitions.revision()) << 8 |
                            static_cast<uint64_t>(registry.healing.state);
   if (topology == found_topology_ && version == found_version_) return;
   found_topology_ = topology;
@@ -198,9 +198,9 @@ void NodeOverview::HandOverFor(const overview::Question& question) const {
 }
 
 std::optional<overview::Backup> NodeOverview::last_backup() const {
-  const Document* document = node_.documents.all()->Find(overview::kBackupDocument);
-  if (document == nullptr) return std::nullopt;
-  return overview::Unpack<overview::Backup>(document->bytes);
+  const Definition* definition = node_.definitions.all()->Find(overview::kBackupDefinition);
+  if (definition == nullptr) return std::nullopt;
+  return overview::Unpack<overview::Backup>(definition->bytes);
 }
 
 overview::ClusterFacts NodeOverview::RegistryFacts() const {

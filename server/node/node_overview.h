@@ -21,7 +21,7 @@ class NodeOverview {
     ShardGroup& shards;
     const NodeStatus& status;
     const Membership& membership;
-    const NodeDocuments& documents;
+    const NodeDefinitions& definitions;
   };
 
   explicit NodeOverview(const Parts& node) : node_(node), sampler_(node.shards) {}

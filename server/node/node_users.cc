@@ -18,8 +18,8 @@
 namespace server {
 namespace {
 
-constexpr std::string_view kDefaultUserDocument = "acl/default";
-constexpr std::string_view kUsersSharedDocument = "users-shared";
+constexpr std::string_view kDefaultUserDefinition = "acl/default";
+constexpr std::string_view kUsersSharedDefinition = "users-shared";
 
 std::vector<std::string_view> Words(std::string_view text) {
   std::vector<std::string_view> words;
@@ -102,7 +102,7 @@ std::string NodeUsers::Start(const Settings& settings) {
 }
 
 void NodeUsers::Publish(bool reloaded) {
-  all_ = documents_ ? std::make_shared<const acl::Users>(Joined(*documents_)) : own_;
+  all_ = definitions_ ? std::make_shared<const acl::Users>(Joined(*definitions_)) : own_;
   events_.publish(all_, reloaded);
 }
 
@@ -117,9 +117,9 @@ void NodeUsers::OnSettings(const Settings& before, const Settings& now) {
   if (password) users.SetDefaultPassword(now.requirepass);
   own_ = std::make_shared<const acl::Users>(std::move(users));
   Publish();
-  const std::string name = std::string(kUserDocuments) + std::string(acl::kDefaultUser);
-  if (!password || !documents_ || documents_->Find(name) == nullptr) return;
-  // The default user has a document, which overrides the configuration.
+  const std::string name = std::string(kUserDefinitions) + std::string(acl::kDefaultUser);
+  if (!password || !definitions_ || definitions_->Find(name) == nullptr) return;
+  // The default user has a definition, which overrides the configuration.
   Change(
       [word = now.requirepass](acl::Users& all) {
         all.SetDefaultPassword(word);
@@ -130,8 +130,8 @@ void NodeUsers::OnSettings(const Settings& before, const Settings& now) {
       });
 }
 
-void NodeUsers::OnDocuments(const DocumentsPtr& all) {
-  documents_ = all;
+void NodeUsers::OnDefinitions(const DefinitionsPtr& all) {
+  definitions_ = all;
   shared_at_revision_.reset();
   const acl::UsersPtr before = all_;
   Publish();
@@ -168,22 +168,22 @@ bool NodeUsers::EditWithRemoved(acl::Users& users, const UsersApi::Edit& edit) c
   return false;
 }
 
-// Documents override this node's configuration.
-acl::Users NodeUsers::Joined(const DocumentSet& documents) const {
+// Definitions override this node's configuration.
+acl::Users NodeUsers::Joined(const DefinitionSet& definitions) const {
   acl::Users users = *own_;
-  for (auto at = documents.all.lower_bound(kUserDocuments); at != documents.all.end(); ++at) {
-    if (!at->first.starts_with(kUserDocuments)) break;
-    const std::string name = at->first.substr(kUserDocuments.size());
+  for (auto at = definitions.all.lower_bound(kUserDefinitions); at != definitions.all.end(); ++at) {
+    if (!at->first.starts_with(kUserDefinitions)) break;
+    const std::string name = at->first.substr(kUserDefinitions.size());
     if (at->second.bytes.empty()) {
       users.Delete(name);
     } else {
       users.Put(UserOf(name, at->second.bytes, users));
     }
   }
-  const bool has_document = documents.Find(kDefaultUserDocument) != nullptr;
-  if (!password_.empty() && !has_document) {
+  const bool has_definition = definitions.Find(kDefaultUserDefinition) != nullptr;
+  if (!password_.empty() && !has_definition) {
     acl::User user = *users.default_user();
-    for (const std::string& hash : SharedPasswords(documents)) (void)user.Apply("#" + hash);
+    for (const std::string& hash : SharedPasswords(definitions)) (void)user.Apply("#" + hash);
     users.Put(std::move(user));
   }
   return users;
@@ -191,25 +191,25 @@ acl::Users NodeUsers::Joined(const DocumentSet& documents) const {
 
 void NodeUsers::SharePassword(const std::string& node, uint64_t registry_revision,
                               const IsMember& is_member) {
-  if (!documents_ || sharing_ || shared_at_revision_ == registry_revision) return;
+  if (!definitions_ || sharing_ || shared_at_revision_ == registry_revision) return;
   const std::string hash = password_.empty() ? "" : acl::Sha256(password_);
   if (!is_member(node) ||
-      ChangeSharedPassword(*documents_, node, hash, is_member).documents.empty()) {
+      ChangeSharedPassword(*definitions_, node, hash, is_member).definitions.empty()) {
     shared_at_revision_ = registry_revision;
     return;
   }
   sharing_ = true;
-  events_.change_documents(
-      [this, node, hash, is_member](const DocumentSet& present) -> DocumentChanges {
+  events_.change_definitions(
+      [this, node, hash, is_member](const DefinitionSet& present) -> DefinitionChanges {
         PasswordChange change = ChangeSharedPassword(present, node, hash, is_member);
-        const Document* const known = present.Find(kDefaultUserDocument);
+        const Definition* const known = present.Find(kDefaultUserDefinition);
         if (known != nullptr && !(change.added.empty() && change.retired.empty())) {
           acl::User user = UserOf(std::string(acl::kDefaultUser), known->bytes, *own_);
           for (const std::string& added : change.added) (void)user.Apply("#" + added);
           for (const std::string& retired : change.retired) (void)user.Apply("!" + retired);
-          change.documents.push_back({std::string(kDefaultUserDocument), user.Text()});
+          change.definitions.push_back({std::string(kDefaultUserDefinition), user.Text()});
         }
-        return std::move(change.documents);
+        return std::move(change.definitions);
       },
       [this](const std::string& error) {
         sharing_ = false;
@@ -218,17 +218,17 @@ void NodeUsers::SharePassword(const std::string& node, uint64_t registry_revisio
 }
 
 void NodeUsers::ShareConfigured() {
-  if (!documents_ || sharing_ || documents_->Find(kUsersSharedDocument) != nullptr) return;
+  if (!definitions_ || sharing_ || definitions_->Find(kUsersSharedDefinition) != nullptr) return;
   sharing_ = true;
-  events_.change_documents(
-      [this](const DocumentSet& present) -> DocumentChanges {
-        std::vector<DocumentChange> changes;
-        if (present.Find(kUsersSharedDocument) != nullptr) return changes;
+  events_.change_definitions(
+      [this](const DefinitionSet& present) -> DefinitionChanges {
+        std::vector<DefinitionChange> changes;
+        if (present.Find(kUsersSharedDefinition) != nullptr) return changes;
         for (const std::vector<std::string>& line : Lines(password_)) {
-          std::string name = std::string(kUserDocuments) + line[0];
+          std::string name = std::string(kUserDefinitions) + line[0];
           if (present.Find(name) == nullptr) changes.push_back({std::move(name), line[1]});
         }
-        changes.push_back({std::string(kUsersSharedDocument), "1"});
+        changes.push_back({std::string(kUsersSharedDefinition), "1"});
         return changes;
       },
       [this](const std::string& error) {
@@ -239,30 +239,30 @@ void NodeUsers::ShareConfigured() {
 }
 
 void NodeUsers::Change(const UsersApi::Edit& edit, UsersApi::Answer answer) {
-  if (!events_.change_documents) {
+  if (!events_.change_definitions) {
     acl::Users users = *own_;
     if (const std::string error = edit(users); !error.empty()) return answer(error);
     own_ = std::make_shared<const acl::Users>(std::move(users));
     Publish();
     return answer("");
   }
-  events_.change_documents(
-      [this, edit](const DocumentSet& present) -> DocumentChanges {
+  events_.change_definitions(
+      [this, edit](const DefinitionSet& present) -> DefinitionChanges {
         acl::Users users = Joined(present);
         const acl::Users before = users;
         if (std::string error = edit(users); !error.empty()) {
           users = before;
           if (!EditWithRemoved(users, edit)) return tl::unexpected(std::move(error));
         }
-        std::vector<DocumentChange> changes;
+        std::vector<DefinitionChange> changes;
         for (const auto& [name, user] : users.all()) {
           if (before.Find(name) == user) continue;
-          changes.push_back({std::string(kUserDocuments) + name, user->Text()});
+          changes.push_back({std::string(kUserDefinitions) + name, user->Text()});
         }
         for (const auto& [name, user] : before.all()) {
-          // An empty document also hides a user in a node's configuration.
+          // An empty definition also hides a user in a node's configuration.
           if (users.Find(name) == nullptr)
-            changes.push_back({std::string(kUserDocuments) + name, ""});
+            changes.push_back({std::string(kUserDefinitions) + name, ""});
         }
         return changes;
       },

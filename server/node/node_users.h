@@ -1,8 +1,8 @@
 // The node's users and the ACL log.
 //
 // Users from the configuration (`user`, `aclfile`, `requirepass`) are local to this node. On a
-// single server, ACL SETUSER changes them. In a cluster it writes the document "acl/<name>", which
-// overrides the configuration of every node. An empty document deletes the user.
+// single server, ACL SETUSER changes them. In a cluster it writes the definition "acl/<name>",
+// which overrides the configuration of every node. An empty definition deletes the user.
 #pragma once
 
 #include <cstdint>
@@ -16,12 +16,12 @@
 #include "server/acl/denials.h"
 #include "server/acl/users.h"
 #include "server/commands/api/node_apis.h"
-#include "server/commands/document_set.h"
+#include "server/commands/definition_set.h"
 #include "server/config/settings.h"
 
 namespace server {
 
-inline constexpr std::string_view kUserDocuments = "acl/";
+inline constexpr std::string_view kUserDefinitions = "acl/";
 
 class NodeUsers {
  public:
@@ -31,8 +31,8 @@ class NodeUsers {
     // in again.
     std::function<void(acl::UsersPtr users, bool reloaded)> publish;
     // Null on a single server.
-    std::function<void(DocumentEdit edit, std::function<void(std::string error)> done)>
-        change_documents;
+    std::function<void(DefinitionEdit edit, std::function<void(std::string error)> done)>
+        change_definitions;
   };
 
   explicit NodeUsers(Events events);
@@ -40,13 +40,13 @@ class NodeUsers {
   // Reads the configured users. Returns an error, or an empty string.
   std::string Start(const Settings& settings);
   void OnSettings(const Settings& before, const Settings& now);
-  void OnDocuments(const DocumentsPtr& all);
+  void OnDefinitions(const DefinitionsPtr& all);
   // Makes all nodes accept this node's requirepass (shared_passwords.h), even if the default user
-  // has a document. Call it on every tick. It does nothing while its inputs stay the same.
+  // has a definition. Call it on every tick. It does nothing while its inputs stay the same.
   void SharePassword(const std::string& node, uint64_t registry_revision,
                      const IsMember& is_member);
-  // Turns the configured users into documents, once for each cluster, so that nodes that join have
-  // them. Call it on every tick of a former single server.
+  // Turns the configured users into definitions, once for each cluster, so that nodes that join
+  // have them. Call it on every tick of a former single server.
   void ShareConfigured();
 
   const acl::UsersPtr& all() const { return all_; }
@@ -61,18 +61,18 @@ class NodeUsers {
 
  private:
   void Publish(bool reloaded = false);
-  acl::Users Joined(const DocumentSet& documents) const;
+  acl::Users Joined(const DefinitionSet& definitions) const;
   void NoteRemoved(const acl::Users& before, const acl::Users& now);
   bool EditWithRemoved(acl::Users& users, const UsersApi::Edit& edit) const;
 
   const Events events_;
   std::string file_;
   std::string password_;  // requirepass
-  bool sharing_ = false;  // A change of the documents is in progress.
+  bool sharing_ = false;  // A change of the definitions is in progress.
   // The registry revision at which SharePassword found nothing to do. Any other input resets it.
   std::optional<uint64_t> shared_at_revision_;
   acl::UsersPtr own_;  // The configured users. On a single server, it includes later changes.
-  DocumentsPtr documents_;
+  DefinitionsPtr definitions_;
   acl::UsersPtr all_;
   acl::Denials denials_;
   size_t denials_max_ = 0;

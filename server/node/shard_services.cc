@@ -54,7 +54,7 @@ void ShardServices::ConfigSet(Pairs pairs, bool whole_cluster, Answer answer) {
       const auto set = node_.config.Set(pairs);
       return reply(set ? commands::OkReply() : commands::ErrorReply(set.error()));
     }
-    node_.documents.shared_settings().Set(pairs, [=, this](const std::string& error) {
+    node_.definitions.shared_settings().Set(pairs, [=, this](const std::string& error) {
       if (!error.empty()) return reply(commands::ErrorReply(error));
       node_.shards.relay()->ShareWithOldNodes(pairs);
       reply(commands::OkReply());
@@ -66,9 +66,9 @@ void ShardServices::ConfigRewrite(Answer answer) {
   home_.Call([this] { return node_.config.Rewrite(); }, std::move(answer));
 }
 
-void ShardServices::ChangeDocuments(DocumentEdit edit, Done answer) {
+void ShardServices::ChangeDefinitions(DefinitionEdit edit, Done answer) {
   home_.Run([this, edit = std::move(edit), reply = home_.ReplyTo(std::move(answer))] {
-    node_.documents.Change(edit, reply);
+    node_.definitions.Change(edit, reply);
   });
 }
 

@@ -116,7 +116,7 @@ class ShardServices final : ConfigApi,
     ShardGroup& shards;
     LiveConfig& config;
     NodeUsers& users;
-    NodeDocuments& documents;
+    NodeDefinitions& definitions;
     Saves& saves;
     OrderlyShutdown& shutdown;
     Membership& membership;
@@ -140,7 +140,7 @@ class ShardServices final : ConfigApi,
   void ConfigGet(std::vector<std::string> patterns, int resp_version, Answer answer) override;
   void ConfigSet(Pairs pairs, bool whole_cluster, Answer answer) override;
   void ConfigRewrite(Answer answer) override;
-  void ChangeDocuments(DocumentEdit edit, Done answer) override;
+  void ChangeDefinitions(DefinitionEdit edit, Done answer) override;
   void Info(std::vector<std::string> sections, const ClientRoute& client, Answer answer) override;
   void Memory(std::function<void(const MemoryReport&)> answer) override;
   void Observe(std::function<void(size_t, Observations&)> work,

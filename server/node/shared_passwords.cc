@@ -9,11 +9,12 @@ namespace {
 
 using HashesByNode = std::map<std::string, std::string, std::less<>>;
 
-HashesByNode HashesIn(const DocumentSet& documents) {
+HashesByNode HashesIn(const DefinitionSet& definitions) {
   HashesByNode hashes;
-  for (auto at = documents.all.lower_bound(kPasswordDocuments); at != documents.all.end(); ++at) {
-    if (!at->first.starts_with(kPasswordDocuments)) break;
-    hashes.emplace(at->first.substr(kPasswordDocuments.size()), at->second.bytes);
+  for (auto at = definitions.all.lower_bound(kPasswordDefinitions); at != definitions.all.end();
+       ++at) {
+    if (!at->first.starts_with(kPasswordDefinitions)) break;
+    hashes.emplace(at->first.substr(kPasswordDefinitions.size()), at->second.bytes);
   }
   return hashes;
 }
@@ -33,11 +34,11 @@ std::vector<std::string> Without(const std::set<std::string>& all,
 
 }  // namespace
 
-std::set<std::string> SharedPasswords(const DocumentSet& documents) {
-  return ValuesOf(HashesIn(documents));
+std::set<std::string> SharedPasswords(const DefinitionSet& definitions) {
+  return ValuesOf(HashesIn(definitions));
 }
 
-PasswordChange ChangeSharedPassword(const DocumentSet& present, std::string_view node,
+PasswordChange ChangeSharedPassword(const DefinitionSet& present, std::string_view node,
                                     std::string_view hash,
                                     const std::function<bool(std::string_view node)>& is_member) {
   const HashesByNode before = HashesIn(present);
@@ -47,13 +48,13 @@ PasswordChange ChangeSharedPassword(const DocumentSet& present, std::string_view
     if (other != node && is_member(other)) after.emplace(other, its_hash);
   }
   PasswordChange change;
-  const auto name = [](const std::string& id) { return std::string(kPasswordDocuments) + id; };
+  const auto name = [](const std::string& id) { return std::string(kPasswordDefinitions) + id; };
   for (const auto& [other, its_hash] : before) {
-    if (!after.contains(other)) change.documents.push_back({name(other), std::nullopt});
+    if (!after.contains(other)) change.definitions.push_back({name(other), std::nullopt});
   }
   const auto known = before.find(node);
   if (!hash.empty() && (known == before.end() || known->second != hash)) {
-    change.documents.push_back({name(std::string(node)), std::string(hash)});
+    change.definitions.push_back({name(std::string(node)), std::string(hash)});
   }
   if (before.empty()) return change;
   change.added = Without(ValuesOf(after), ValuesOf(before));

@@ -3,14 +3,14 @@
 #include <set>
 #include <vector>
 
-#include "server/commands/setting_documents.h"
+#include "server/commands/setting_definitions.h"
 #include "server/logging/logging.h"
 #include "server/node/live_config.h"
 
 namespace server {
 namespace {
 
-// Every node keeps all documents in memory, and writes them out at each change.
+// Every node keeps all definitions in memory, and writes them out at each change.
 constexpr size_t kValueBytesMax = 64 << 10;
 
 std::set<std::string> MembersOf(const Registry& registry) {
@@ -23,15 +23,15 @@ std::set<std::string> MembersOf(const Registry& registry) {
 
 }  // namespace
 
-void SharedSettings::OnDocuments(const DocumentsPtr& all) {
-  if (!documents_) start_revision_ = all->revision;
-  documents_ = all;
+void SharedSettings::OnDefinitions(const DefinitionsPtr& all) {
+  if (!definitions_) start_revision_ = all->revision;
+  definitions_ = all;
   Apply(*all);
 }
 
 // Only values that have changed are applied, so a value from CONFIG SETLOCAL stays until then.
-void SharedSettings::Apply(const DocumentSet& documents) {
-  const commands::SharedValues values = commands::SharedValuesIn(documents);
+void SharedSettings::Apply(const DefinitionSet& definitions) {
+  const commands::SharedValues values = commands::SharedValuesIn(definitions);
   LiveConfig::SharedChanges changes;
   for (const auto& [name, revision] : seen_) {
     if (!values.contains(name)) changes[name] = std::nullopt;
@@ -52,14 +52,14 @@ void SharedSettings::Apply(const DocumentSet& documents) {
 }
 
 void SharedSettings::Record(const std::string& node, const Registry& registry) {
-  if (!documents_ || recording_) return;
+  if (!definitions_ || recording_) return;
   if (!config_.settings().forwards() && seen_.empty()) return;  // Nothing is shared.
-  const Inputs inputs{documents_->revision, registry.revision, config_.changes()};
+  const Inputs inputs{definitions_->revision, registry.revision, config_.changes()};
   if (recorded_at_ == inputs) return;
-  const auto edit = [this, node, members = MembersOf(registry)](const DocumentSet& present) {
+  const auto edit = [this, node, members = MembersOf(registry)](const DefinitionSet& present) {
     return commands::RecordConfigured(present, node, config_.Configured(), members);
   };
-  if (!registry.IsMember(node) || edit(*documents_).empty()) {
+  if (!registry.IsMember(node) || edit(*definitions_).empty()) {
     recorded_at_ = inputs;
     return;
   }
@@ -81,7 +81,7 @@ void SharedSettings::Set(const ConfigApi::Pairs& pairs, const Done& done) {
   }
   if (const auto tried = config_.Try(pairs); !tried) return done(tried.error());
   change_(
-      [this, shared](const DocumentSet& present) -> DocumentChanges {
+      [this, shared](const DefinitionSet& present) -> DefinitionChanges {
         // A value may build on the one before, as that of client-output-buffer-limit does.
         const auto values = config_.Try(shared);
         if (!values) return tl::unexpected(values.error());

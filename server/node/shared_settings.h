@@ -1,5 +1,5 @@
 // Keeps this node's settings in step with the shared values in the control group
-// (server/commands/setting_documents.h). It runs on the home shard.
+// (server/commands/setting_definitions.h). It runs on the home shard.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +11,7 @@
 
 #include "server/cluster/registry.h"
 #include "server/commands/api/node_apis.h"
-#include "server/commands/document_set.h"
+#include "server/commands/definition_set.h"
 
 namespace server {
 
@@ -20,15 +20,15 @@ class LiveConfig;
 class SharedSettings {
  public:
   using Done = std::function<void(std::string error)>;
-  using ChangeDocuments = std::function<void(DocumentEdit edit, Done done)>;
+  using ChangeDefinitions = std::function<void(DefinitionEdit edit, Done done)>;
 
-  SharedSettings(LiveConfig& config, ChangeDocuments change)
+  SharedSettings(LiveConfig& config, ChangeDefinitions change)
       : config_(config), change_(std::move(change)) {}
 
   // Applies the copy in the data directory, so that replicas do not evict or expire keys by other
   // rules until the control group answers.
-  void Start(const DocumentSet& copy) { Apply(copy); }
-  void OnDocuments(const DocumentsPtr& all);
+  void Start(const DefinitionSet& copy) { Apply(copy); }
+  void OnDefinitions(const DefinitionsPtr& all);
   // Tells the other nodes what this node's configuration says. Call it on every tick. It does
   // nothing while its inputs stay the same.
   void Record(const std::string& node, const Registry& registry);
@@ -38,21 +38,21 @@ class SharedSettings {
 
  private:
   struct Inputs {
-    uint64_t documents_revision = 0;
+    uint64_t definitions_revision = 0;
     uint64_t registry_revision = 0;
     uint64_t config_changes = 0;
     bool operator==(const Inputs&) const = default;
   };
 
-  void Apply(const DocumentSet& documents);
+  void Apply(const DefinitionSet& definitions);
 
   LiveConfig& config_;
-  const ChangeDocuments change_;
-  DocumentsPtr documents_;  // Null until they are known.
+  const ChangeDefinitions change_;
+  DefinitionsPtr definitions_;  // Null until they are known.
   // Later values were set while this node ran, so they are newer than its configuration.
   uint64_t start_revision_ = UINT64_MAX;
   std::map<std::string, uint64_t> seen_;  // The revision of each shared value, by name.
-  bool recording_ = false;                // A change of the documents is in progress.
+  bool recording_ = false;                // A change of the definitions is in progress.
   std::optional<Inputs> recorded_at_;     // With these, Record found nothing to do.
 };
 

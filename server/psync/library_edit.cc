@@ -11,16 +11,16 @@ namespace server {
 void EditLibraries(Services& services, std::function<std::string(LibraryCodes&)> edit,
                    std::function<void(std::string error)> done) {
   const auto to_changes =
-      [&services, edit = std::move(edit)](const DocumentSet& documents) -> DocumentChanges {
-    const std::string prefix(commands::kFunctionDocuments);
+      [&services, edit = std::move(edit)](const DefinitionSet& definitions) -> DefinitionChanges {
+    const std::string prefix(commands::kFunctionDefinitions);
     LibraryCodes before;
-    for (const auto& [name, document] : documents.all) {
-      if (name.starts_with(prefix)) before[name.substr(prefix.size())] = document.bytes;
+    for (const auto& [name, definition] : definitions.all) {
+      if (name.starts_with(prefix)) before[name.substr(prefix.size())] = definition.bytes;
     }
     LibraryCodes after = before;
     if (std::string error = edit(after); !error.empty()) return tl::unexpected(std::move(error));
 
-    std::vector<DocumentChange> changes;
+    std::vector<DefinitionChange> changes;
     for (const auto& [name, code] : before) {
       if (!after.contains(name)) changes.push_back({prefix + name, std::nullopt});
     }
@@ -37,7 +37,7 @@ void EditLibraries(Services& services, std::function<std::string(LibraryCodes&)>
     }
     return changes;
   };
-  services.config.ChangeDocuments(to_changes, std::move(done));
+  services.config.ChangeDefinitions(to_changes, std::move(done));
 }
 
 }  // namespace server

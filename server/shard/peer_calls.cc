@@ -72,7 +72,7 @@ void PeerCalls::OnCall(raft::NodeId from, uint32_t partition, std::string_view p
   call->receipt = {header.sender, header.id};
   if (call->origin) AdoptOrigin(from, *call);
   Deferred command = DeferredOf(std::move(*call), /*slot=*/0);
-  // A removed node may hold documents that the cluster has continued without.
+  // A removed node may hold definitions that the cluster has continued without.
   if (partition == kControlGroup && (command.command->flags & kWrite) != 0 &&
       peers_.IsRemoved(from)) {
     return answer(Outcome::Of(Outcome::Status::kRefused,

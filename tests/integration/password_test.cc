@@ -54,7 +54,7 @@ TEST_CASE("password: a new one counts also where ACL SETUSER has changed the def
   CheckAll(cluster, "old", true);
   Client admin(cluster.ports()[0]);
   REQUIRE(admin.Call({"AUTH", "old"}) == "OK");
-  // The documents have all three passwords.
+  // The definitions have all three passwords.
   REQUIRE(admin.Call({"ACL", "SETUSER", "default", "-debug"}) == "OK");
 
   cluster.RestartAll({"--requirepass", "new"});

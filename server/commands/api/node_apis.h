@@ -13,7 +13,7 @@
 #include "server/commands/cluster/healing_status.h"
 #include "server/commands/cluster/peer_status.h"
 #include "server/commands/cluster/resize_request.h"
-#include "server/commands/document_set.h"
+#include "server/commands/definition_set.h"
 #include "server/commands/observing/memory_report.h"
 #include "server/commands/roles/replica_set.h"
 
@@ -22,7 +22,7 @@ namespace server {
 struct Observations;
 struct PauseState;
 
-// The configuration, including the documents that all nodes share.
+// The configuration, including the definitions that all nodes share.
 class ConfigApi {
  public:
   using Pairs = std::vector<std::pair<std::string, std::string>>;
@@ -32,8 +32,9 @@ class ConfigApi {
   virtual void ConfigGet(std::vector<std::string> patterns, int resp_version, Answer answer) = 0;
   virtual void ConfigSet(Pairs pairs, bool whole_cluster, Answer answer) = 0;
   virtual void ConfigRewrite(Answer answer) = 0;
-  // See server/cluster/documents.h.
-  virtual void ChangeDocuments(DocumentEdit edit, std::function<void(std::string error)> done) = 0;
+  // See server/cluster/definitions.h.
+  virtual void ChangeDefinitions(DefinitionEdit edit,
+                                 std::function<void(std::string error)> done) = 0;
 };
 
 // Statistics of all shards, and the allocator.

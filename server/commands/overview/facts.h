@@ -57,8 +57,8 @@ struct NodeFacts {
   }
 };
 
-// The shared document of the last backup. It holds a packed Backup.
-inline constexpr std::string_view kBackupDocument = "backup/last";
+// The shared definition of the last backup. It holds a packed Backup.
+inline constexpr std::string_view kBackupDefinition = "backup/last";
 
 struct Backup {
   uint64_t time_ms = 0;
@@ -69,7 +69,7 @@ struct Backup {
 
 enum class Membership : uint8_t { kActive, kDraining, kDrained, kLeaving, kDead };
 
-// What the registry and the documents say, beyond the Topology.
+// What the registry and the definitions say, beyond the Topology.
 struct ClusterFacts {
   std::string own_id;
   uint32_t replication_factor = 1;

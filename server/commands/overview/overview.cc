@@ -289,10 +289,10 @@ void commands::OverviewBackedUp(SessionCall& call) {
   if (!bytes || *bytes > INT64_MAX)
     return call.reply.Error("ERR The size of the backup must be a number of bytes");
   const overview::Backup backup{static_cast<uint64_t>(call.node.wall_ms()), *bytes};
-  call.node.config.ChangeDocuments(
-      [backup](const DocumentSet&) -> DocumentChanges {
-        return std::vector<DocumentChange>{
-            {std::string(overview::kBackupDocument), overview::Pack(backup)}};
+  call.node.config.ChangeDefinitions(
+      [backup](const DefinitionSet&) -> DefinitionChanges {
+        return std::vector<DefinitionChange>{
+            {std::string(overview::kBackupDefinition), overview::Pack(backup)}};
       },
       [answer = call.session.Defer()](const std::string& error) {
         answer(error.empty() ? OkReply() : ErrorReply(error));

@@ -13,7 +13,7 @@
 #include "server/commands/api/node_apis.h"
 #include "server/commands/api/services.h"
 #include "server/commands/session/session_call.h"
-#include "server/commands/setting_documents.h"
+#include "server/commands/setting_definitions.h"
 
 namespace server::commands {
 
@@ -25,13 +25,13 @@ void ConfigSetLocal(SessionCall& call) {
   call.node.config.ConfigSet(std::move(pairs), /*whole_cluster=*/false, call.session.Defer());
 }
 
-// An edit that changes nothing sees the newest documents, or this node's copy without a leader.
+// An edit that changes nothing sees the newest definitions, or this node's copy without a leader.
 void ConfigShared(SessionCall& call) {
   auto values = std::make_shared<SharedValues>();
-  call.node.config.ChangeDocuments(
-      [values](const DocumentSet& present) {
+  call.node.config.ChangeDefinitions(
+      [values](const DefinitionSet& present) {
         *values = SharedValuesIn(present);
-        return DocumentChanges();
+        return DefinitionChanges();
       },
       [answer = call.session.Defer(), version = call.reply.version(),
        values](const std::string& error) {
@@ -54,14 +54,14 @@ void ConfigUnset(SessionCall& call) {
     names.insert(setting != nullptr ? std::string(setting->name) : base::ToLower(given));
   }
   auto dropped = std::make_shared<size_t>(0);
-  call.node.config.ChangeDocuments(
-      [names = std::move(names), dropped](const DocumentSet& present) -> DocumentChanges {
-        std::vector<DocumentChange> changes;
+  call.node.config.ChangeDefinitions(
+      [names = std::move(names), dropped](const DefinitionSet& present) -> DefinitionChanges {
+        std::vector<DefinitionChange> changes;
         for (const std::string& name : names) {
-          std::string document = std::string(kSettingDocuments) + name;
+          std::string definition = std::string(kSettingDefinitions) + name;
           // Another version may have shared a setting that this one lacks.
-          if (present.Find(document) != nullptr) {
-            changes.push_back({std::move(document), std::nullopt});
+          if (present.Find(definition) != nullptr) {
+            changes.push_back({std::move(definition), std::nullopt});
           } else if (!IsSharedSetting(name)) {
             return tl::unexpected("ERR '" + name.substr(0, 128) + "' is not a shared setting");
           }

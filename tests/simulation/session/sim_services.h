@@ -58,7 +58,7 @@ class SimServices final : public server::MaintenanceApi,
   void ConfigGet(std::vector<std::string>, int, Done done) override { Later(done, "*0\r\n"); }
   void ConfigSet(Pairs pairs, bool whole_cluster, Done done) override;
   void ConfigRewrite(Done done) override { Later(done, "+OK\r\n"); }
-  void ChangeDocuments(server::DocumentEdit, Done done) override { Refuse(done); }
+  void ChangeDefinitions(server::DefinitionEdit, Done done) override { Refuse(done); }
 
   void Info(std::vector<std::string>, const server::ClientRoute&, Done done) override {
     Later(done, "info");

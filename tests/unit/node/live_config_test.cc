@@ -16,7 +16,7 @@ TEST_CASE("live config: a second rewrite removes a user that the first has writt
   server::ShardGroup shards;
   server::NodeStorage storage(config.settings(), shards);
   server::Certificates certificates(config.settings(), shards);
-  server::NodeUsers users({.publish = [](const auto&, bool) {}, .change_documents = nullptr});
+  server::NodeUsers users({.publish = [](const auto&, bool) {}, .change_definitions = nullptr});
   REQUIRE(users.Start(config.settings()).empty());
   server::LiveConfig live(config, shards, storage, certificates, users);
   const auto file_has_alice_after = [&](const server::UsersApi::Edit& edit) {

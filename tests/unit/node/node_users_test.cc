@@ -10,16 +10,16 @@ TEST_CASE("node users: the password is shared again when one of its inputs chang
     ++changes;
     done("");
   };
-  server::NodeUsers users({.publish = [](const auto&, bool) {}, .change_documents = count});
+  server::NodeUsers users({.publish = [](const auto&, bool) {}, .change_definitions = count});
   server::Settings settings{};
   settings.requirepass = "old";
   REQUIRE(users.Start(settings).empty());
   uint64_t revision = 1;
   bool b_is_member = true;
   const auto is_member = [&](std::string_view node) { return node == "a" || b_is_member; };
-  auto documents = std::make_shared<server::DocumentSet>();
-  documents->all["password/a"] = documents->all["password/b"] = {server::acl::Sha256("old"), 1};
-  users.OnDocuments(documents);
+  auto definitions = std::make_shared<server::DefinitionSet>();
+  definitions->all["password/a"] = definitions->all["password/b"] = {server::acl::Sha256("old"), 1};
+  users.OnDefinitions(definitions);
   users.SharePassword("a", revision, is_member);
   REQUIRE(changes == 0);
 
@@ -28,7 +28,7 @@ TEST_CASE("node users: the password is shared again when one of its inputs chang
     changed.requirepass = "new";
     users.OnSettings(settings, changed);
   }
-  SUBCASE("the documents") { users.OnDocuments(std::make_shared<server::DocumentSet>()); }
+  SUBCASE("the definitions") { users.OnDefinitions(std::make_shared<server::DefinitionSet>()); }
   SUBCASE("the members") {
     b_is_member = false;
     ++revision;

@@ -218,7 +218,9 @@ class FakeNode final : ConfigApi,
 
  private:
   // No test of a handler looks at these.
-  void ChangeDocuments(DocumentEdit, Done done) override { done("ERR There are no documents"); }
+  void ChangeDefinitions(DefinitionEdit, Done done) override {
+    done("ERR There are no definitions");
+  }
   void Memory(std::function<void(const MemoryReport&)> done) override { done({}); }
   void Observe(std::function<void(size_t, Observations&)>, std::function<void()> done) override {
     done();

@@ -1,4 +1,4 @@
-#include "server/commands/document_keys.h"
+#include "server/commands/definition_keys.h"
 
 #include <algorithm>
 #include <set>
@@ -11,7 +11,7 @@
 namespace server::commands {
 namespace {
 
-constexpr std::string_view kNewest;  // The field of the newest revision: no document is named "".
+constexpr std::string_view kNewest;  // The field of the newest revision: no definition is named "".
 
 uint64_t NewestRevision(const storage::Hash* hash) {
   storage::IntegerBuffer digits;
@@ -21,7 +21,7 @@ uint64_t NewestRevision(const storage::Hash* hash) {
 
 struct Wanted {
   std::string_view name;
-  std::optional<std::string_view> bytes;  // Nullopt deletes the document.
+  std::optional<std::string_view> bytes;  // Nullopt deletes the definition.
 };
 
 // Returns nullopt for malformed arguments.
@@ -41,28 +41,28 @@ std::optional<std::vector<Wanted>> ParseChanges(std::span<const std::string_view
 
 }  // namespace
 
-void DocumentsRead(Call& call) {
+void DefinitionsRead(Call& call) {
   const auto since = ParseInteger(call.args[2]);
   if (!since || *since < 0) return call.reply.Error(kNotAnInteger);
   const auto found = call.FindHash(call.Hash(call.args[1]));
   if (!found.ok) return;
-  DocumentRows documents{.revision = NewestRevision(found.value), .rows = {}};
-  if (documents.revision == static_cast<uint64_t>(*since)) return call.reply.Null();
-  if (documents.revision < static_cast<uint64_t>(*since)) {
-    return call.reply.Integer(static_cast<int64_t>(documents.revision));
+  DefinitionRows definitions{.revision = NewestRevision(found.value), .rows = {}};
+  if (definitions.revision == static_cast<uint64_t>(*since)) return call.reply.Null();
+  if (definitions.revision < static_cast<uint64_t>(*since)) {
+    return call.reply.Integer(static_cast<int64_t>(definitions.revision));
   }
   found.value->ForEach([&](std::string_view name, std::string_view value) {
     if (name == kNewest) return;
     const size_t space = value.find(' ');
     const auto revision = static_cast<uint64_t>(ParseInteger(value.substr(0, space)).value_or(0));
-    DocumentRow row{std::string(name), revision, std::nullopt};
+    DefinitionRow row{std::string(name), revision, std::nullopt};
     if (revision > static_cast<uint64_t>(*since)) row.bytes = value.substr(space + 1);
-    documents.rows.push_back(std::move(row));
+    definitions.rows.push_back(std::move(row));
   });
-  call.reply.Bulk(EncodeDocuments(documents));
+  call.reply.Bulk(EncodeDefinitions(definitions));
 }
 
-void DocumentsChange(Call& call) {
+void DefinitionsChange(Call& call) {
   const auto expected = ParseInteger(call.args[2]);
   const auto changes = ParseChanges(call.args.subspan(3));
   if (!expected || !changes) return call.reply.Error(kSyntaxError);
@@ -90,9 +90,9 @@ void DocumentsChange(Call& call) {
   call.reply.Integer(*expected + 1);
 }
 
-void DocumentsRestore(Call& call) {
-  const std::optional<DocumentRows> copy = DecodeDocuments(call.args[2]);
-  const auto is_whole = [](const DocumentRow& row) { return row.bytes && !row.name.empty(); };
+void DefinitionsRestore(Call& call) {
+  const std::optional<DefinitionRows> copy = DecodeDefinitions(call.args[2]);
+  const auto is_whole = [](const DefinitionRow& row) { return row.bytes && !row.name.empty(); };
   if (!copy || !std::ranges::all_of(copy->rows, is_whole)) return call.reply.Error(kSyntaxError);
   const storage::HashedKey key = call.Hash(call.args[1]);
   const auto found = call.FindHash(key);
@@ -110,7 +110,7 @@ void DocumentsRestore(Call& call) {
     deleted.erase(name);
   };
   set(std::string(kNewest), std::to_string(copy->revision));
-  for (const DocumentRow& row : copy->rows) {
+  for (const DefinitionRow& row : copy->rows) {
     set(row.name, std::to_string(row.revision) + " " + *row.bytes);
   }
   for (const std::string& name : deleted) {
@@ -120,17 +120,17 @@ void DocumentsRestore(Call& call) {
   call.reply.Integer(1);
 }
 
-// Little-endian: newest revision u64 | count u32 | documents
-// Each document: name size u32 | name | revision u64 | has bytes u8 | if 1: size u32 | bytes
-std::string EncodeDocuments(const DocumentRows& documents) {
+// Little-endian: newest revision u64 | count u32 | definitions
+// Each definition: name size u32 | name | revision u64 | has bytes u8 | if 1: size u32 | bytes
+std::string EncodeDefinitions(const DefinitionRows& definitions) {
   std::string out;
   const auto put_text = [&out](std::string_view text) {
     base::PutInteger(static_cast<uint32_t>(text.size()), out);
     out.append(text);
   };
-  base::PutInteger(documents.revision, out);
-  base::PutInteger(static_cast<uint32_t>(documents.rows.size()), out);
-  for (const DocumentRow& row : documents.rows) {
+  base::PutInteger(definitions.revision, out);
+  base::PutInteger(static_cast<uint32_t>(definitions.rows.size()), out);
+  for (const DefinitionRow& row : definitions.rows) {
     put_text(row.name);
     base::PutInteger(row.revision, out);
     out.push_back(row.bytes ? 1 : 0);
@@ -139,20 +139,20 @@ std::string EncodeDocuments(const DocumentRows& documents) {
   return out;
 }
 
-std::optional<DocumentRows> DecodeDocuments(std::string_view bytes) {
+std::optional<DefinitionRows> DecodeDefinitions(std::string_view bytes) {
   base::Reader in(bytes);
-  DocumentRows documents;
-  documents.revision = in.Take<uint64_t>();
+  DefinitionRows definitions;
+  definitions.revision = in.Take<uint64_t>();
   const auto count = in.Take<uint32_t>();
   for (uint32_t i = 0; i < count && in.ok(); ++i) {  // A false count fails when the input ends.
-    DocumentRow row;
+    DefinitionRow row;
     row.name = in.TakeBytes(in.Take<uint32_t>());
     row.revision = in.Take<uint64_t>();
     if (in.TakeBool()) row.bytes = in.TakeBytes(in.Take<uint32_t>());
-    documents.rows.push_back(std::move(row));
+    definitions.rows.push_back(std::move(row));
   }
   if (!in.AtEnd()) return std::nullopt;
-  return documents;
+  return definitions;
 }
 
 }  // namespace server::commands

@@ -1,5 +1,5 @@
-// Connects Documents to the control group, the copy on disk, the users, the shared settings and the
-// function libraries.
+// Connects Definitions to the control group, the copy on disk, the users, the shared settings and
+// the function libraries.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +9,7 @@
 #include <string>
 #include <utility>
 
-#include "server/cluster/documents.h"
+#include "server/cluster/definitions.h"
 #include "server/cluster/registry.h"
 #include "server/node/node_storage.h"
 #include "server/node/node_users.h"
@@ -18,7 +18,7 @@
 
 namespace server {
 
-class NodeDocuments {
+class NodeDefinitions {
  public:
   struct Events {
     std::function<void()> on_known;
@@ -27,32 +27,32 @@ class NodeDocuments {
     NodeUsers::IsMember is_member;
   };
 
-  NodeDocuments(const Settings& settings, ShardGroup& shards, NodeStorage& storage,
-                NodeUsers& users, LiveConfig& config, Events events)
+  NodeDefinitions(const Settings& settings, ShardGroup& shards, NodeStorage& storage,
+                  NodeUsers& users, LiveConfig& config, Events events)
       : settings_(settings),
         shards_(shards),
         storage_(storage),
         users_(users),
-        shared_settings_(config, std::bind_front(&NodeDocuments::Change, this)),
+        shared_settings_(config, std::bind_front(&NodeDefinitions::Change, this)),
         events_(std::move(events)) {}
 
   void Start();  // Call it once the shards exist, before any other function.
   // `registry` is null until the cluster has formed, and on a single server.
   void Tick(uint64_t now_ms, const Registry* registry);
   // `done` waits up to a second until all reachable nodes have the change.
-  void Change(DocumentEdit edit, Documents::Done done);
+  void Change(DefinitionEdit edit, Definitions::Done done);
   void OnAnnounced(raft::NodeId node, uint64_t revision);
 
   SharedSettings& shared_settings() { return shared_settings_; }  // Only in a cluster.
-  bool known() const { return documents_->known(); }
-  const DocumentsPtr& all() const { return documents_->all(); }
-  uint64_t revision() const { return documents_->revision(); }
+  bool known() const { return definitions_->known(); }
+  const DefinitionsPtr& all() const { return definitions_->all(); }
+  uint64_t revision() const { return definitions_->revision(); }
   bool idle() const { return known() && changes_pending_ == 0; }
 
  private:
   void AwaitPeers(std::function<void()> done);
   void OnNewEpoch(const Registry& registry);
-  void LoadFunctions(const DocumentsPtr& all);
+  void LoadFunctions(const DefinitionsPtr& all);
   std::string ReadCopy() const;
   void SaveCopy(const std::string& copy);
 
@@ -62,7 +62,7 @@ class NodeDocuments {
   NodeUsers& users_;
   SharedSettings shared_settings_;
   const Events events_;
-  std::unique_ptr<Documents> documents_;
+  std::unique_ptr<Definitions> definitions_;
   Confirmations confirmations_;
   std::map<raft::NodeId, uint64_t> announced_;  // The latest, by member.
   uint64_t epoch_ = 0;                          // Of the registry.

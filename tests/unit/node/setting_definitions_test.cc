@@ -1,4 +1,4 @@
-#include "server/commands/setting_documents.h"
+#include "server/commands/setting_definitions.h"
 
 #include <doctest/doctest.h>
 
@@ -11,19 +11,19 @@
 namespace server::commands {
 namespace {
 
-void Commit(const std::vector<DocumentChange>& changes, DocumentSet& documents) {
-  ++documents.revision;
-  for (const DocumentChange& change : changes) {
-    documents.all.erase(change.name);
-    if (change.bytes) documents.all[change.name] = {*change.bytes, documents.revision};
+void Commit(const std::vector<DefinitionChange>& changes, DefinitionSet& definitions) {
+  ++definitions.revision;
+  for (const DefinitionChange& change : changes) {
+    definitions.all.erase(change.name);
+    if (change.bytes) definitions.all[change.name] = {*change.bytes, definitions.revision};
   }
 }
 
-TEST_CASE("setting documents: a value overrides only what was configured before it was set") {
-  DocumentSet documents;
-  Commit(RecordConfigured(documents, "b", {{"save", ""}}, {"a", "b"}), documents);
-  Commit(ShareValues(documents, {{"save", "1 2"}}, {{"save", "3 4"}}), documents);
-  const SharedValue shared = SharedValuesIn(documents).at("save");
+TEST_CASE("setting definitions: a value overrides only what was configured before it was set") {
+  DefinitionSet definitions;
+  Commit(RecordConfigured(definitions, "b", {{"save", ""}}, {"a", "b"}), definitions);
+  Commit(ShareValues(definitions, {{"save", "1 2"}}, {{"save", "3 4"}}), definitions);
+  const SharedValue shared = SharedValuesIn(definitions).at("save");
   CHECK(shared.value == "1 2");
   CHECK(Overrides(shared, "save", {}));
   CHECK(Overrides(shared, "save", {{"save", ""}}));
@@ -31,20 +31,20 @@ TEST_CASE("setting documents: a value overrides only what was configured before 
   CHECK_FALSE(Overrides(shared, "save", {{"save", "5 6"}}));
 }
 
-TEST_CASE("setting documents: a value goes with the last member that uses it") {
-  DocumentSet documents;
+TEST_CASE("setting definitions: a value goes with the last member that uses it") {
+  DefinitionSet definitions;
   const std::set<std::string> members = {"a", "b"};
-  Commit(RecordConfigured(documents, "b", {{"hz", "5"}}, members), documents);
-  Commit(ShareValues(documents, {{"hz", "20"}}, {}), documents);
-  Commit(RecordConfigured(documents, "a", {{"hz", "30"}}, members), documents);
-  CHECK(SharedValuesIn(documents).contains("hz"));
-  CHECK(RecordConfigured(documents, "a", {{"hz", "30"}}, members).empty());
-  Commit(RecordConfigured(documents, "a", {{"hz", "30"}}, {"a"}), documents);
-  CHECK(documents.all.size() == 1);
-  CHECK(documents.Find("configured/a") != nullptr);
+  Commit(RecordConfigured(definitions, "b", {{"hz", "5"}}, members), definitions);
+  Commit(ShareValues(definitions, {{"hz", "20"}}, {}), definitions);
+  Commit(RecordConfigured(definitions, "a", {{"hz", "30"}}, members), definitions);
+  CHECK(SharedValuesIn(definitions).contains("hz"));
+  CHECK(RecordConfigured(definitions, "a", {{"hz", "30"}}, members).empty());
+  Commit(RecordConfigured(definitions, "a", {{"hz", "30"}}, {"a"}), definitions);
+  CHECK(definitions.all.size() == 1);
+  CHECK(definitions.Find("configured/a") != nullptr);
 }
 
-TEST_CASE("setting documents: every shared setting can be adopted and dropped") {
+TEST_CASE("setting definitions: every shared setting can be adopted and dropped") {
   Config config = Config::Load({.arguments = {"--notify-keyspace-events", "AEn"}}).value();
   const int64_t events = config.settings().notify_keyspace_events;
   for (const Setting& setting : AllSettings()) {
@@ -59,7 +59,7 @@ TEST_CASE("setting documents: every shared setting can be adopted and dropped") 
   CHECK(config.Configured() == SettingValues{{"notify-keyspace-events", "AEn"}});
 }
 
-TEST_CASE("setting documents: a node keeps its value if it cannot use the shared one") {
+TEST_CASE("setting definitions: a node keeps its value if it cannot use the shared one") {
   Config config = Config::Load({}).value();
   CHECK_FALSE(config.Adopt("maxmemory-policy", "of-a-later-version").empty());
   CHECK_FALSE(config.Adopt("of-a-later-version", "1").empty());

@@ -1,5 +1,5 @@
-// The documents of shared settings, and how they rank against a node's own configuration
-// (docs/internals/documents.md). Both kinds consist of quoted words, as in a configuration file:
+// The definitions of shared settings, and how they rank against a node's own configuration
+// (docs/internals/definitions.md). Both kinds consist of quoted words, as in a configuration file:
 //
 //   setting/<name>         the value | each configured value that it overrides
 //   configured/<node id>   name | value, for each shared setting in that node's configuration
@@ -12,12 +12,12 @@
 #include <string_view>
 #include <vector>
 
-#include "server/commands/document_set.h"
+#include "server/commands/definition_set.h"
 #include "server/config/setting_table.h"
 
 namespace server::commands {
 
-inline constexpr std::string_view kSettingDocuments = "setting/";
+inline constexpr std::string_view kSettingDefinitions = "setting/";
 
 struct SharedValue {
   std::string value;
@@ -26,19 +26,20 @@ struct SharedValue {
 };
 using SharedValues = std::map<std::string, SharedValue, std::less<>>;  // By the setting's name.
 
-SharedValues SharedValuesIn(const DocumentSet& documents);  // Skips malformed documents.
+SharedValues SharedValuesIn(const DefinitionSet& definitions);  // Skips malformed definitions.
 
 // Whether a node that starts with `configured` uses the shared value of the setting `name`.
 bool Overrides(const SharedValue& shared, std::string_view name, const SettingValues& configured);
 
 // CONFIG SET, on a node with `configured`.
-std::vector<DocumentChange> ShareValues(const DocumentSet& present, const SettingValues& values,
-                                        const SettingValues& configured);
+std::vector<DefinitionChange> ShareValues(const DefinitionSet& present, const SettingValues& values,
+                                          const SettingValues& configured);
 
 // Records the configuration of `node`, and removes the records of former members. Also removes the
 // shared values that override the configuration of no member any more. Empty if nothing changes.
-std::vector<DocumentChange> RecordConfigured(const DocumentSet& present, const std::string& node,
-                                             const SettingValues& configured,
-                                             const std::set<std::string>& members);
+std::vector<DefinitionChange> RecordConfigured(const DefinitionSet& present,
+                                               const std::string& node,
+                                               const SettingValues& configured,
+                                               const std::set<std::string>& members);
 
 }  // namespace server::commands

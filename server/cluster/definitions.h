@@ -1,28 +1,28 @@
-// Small named documents that every node has, such as ACL users and function libraries. The control
-// group stores them; a server without a cluster has a control group of one member. A change takes
-// effect once it is committed there, and then spreads to every node.
+// Small named definitions that every node has, such as ACL users and function libraries. The
+// control group stores them; a server without a cluster has a control group of one member. A change
+// takes effect once it is committed there, and then spreads to every node.
 //
 // Each feature owns the names that begin with its prefix and a slash.
 //
-// Code that derives state from documents, such as a compiled library, listens for changes on the
+// Code that derives state from definitions, such as a compiled library, listens for changes on the
 // home shard's thread:
 //
-//   documents_->Listen("function/", [this](const DocumentsPtr& all) { ... });
+//   definitions_->Listen("function/", [this](const DefinitionsPtr& all) { ... });
 //
 // A session command on any shard of any node can change them:
 //
-//   call.node.config.ChangeDocuments(
-//       [code, replace](const DocumentSet& present) -> DocumentChanges {
+//   call.node.config.ChangeDefinitions(
+//       [code, replace](const DefinitionSet& present) -> DefinitionChanges {
 //         if (present.Find("function/mylib") && !replace) {
 //           return tl::unexpected("ERR Library 'mylib' already exists");
 //         }
-//         return std::vector<DocumentChange>{{"function/mylib", code}};  // nullopt: deleted.
+//         return std::vector<DefinitionChange>{{"function/mylib", code}};  // nullopt: deleted.
 //       },
 //       [answer = call.session.Defer()](const std::string& error) { ... });
 //
 // `error` is empty once the change is committed and visible on this node. Other nodes follow within
-// milliseconds. The edit function sees all documents, and runs again after a concurrent change, so
-// nodes never overwrite each other. If it returns an error or no change, the documents are
+// milliseconds. The edit function sees all definitions, and runs again after a concurrent change,
+// so nodes never overwrite each other. If it returns an error or no change, the definitions are
 // refreshed and it runs again before that result counts.
 //
 // Listeners receive the initial set before the node serves clients.
@@ -37,15 +37,15 @@
 
 #include "base/lifetime.h"
 #include "raft/core/types.h"
-#include "server/commands/document_set.h"
+#include "server/commands/definition_set.h"
 #include "server/partition/partition_call.h"
 
 namespace server {
 
-class Documents {
+class Definitions {
  public:
   using Done = std::function<void(std::string error)>;
-  using OnChange = std::function<void(const DocumentsPtr& all)>;
+  using OnChange = std::function<void(const DefinitionsPtr& all)>;
 
   struct Events {
     // Runs the call on the control group's leader, local or remote.
@@ -57,14 +57,14 @@ class Documents {
   };
 
   // `copy` is the last saved copy, or empty.
-  Documents(Events events, std::string_view copy);
+  Definitions(Events events, std::string_view copy);
 
   void Listen(std::string prefix, OnChange on_change);
-  void Change(DocumentEdit edit, Done done);
+  void Change(DefinitionEdit edit, Done done);
 
   // Whether the control group has answered since the start, or the saved copy is used instead.
   bool known() const { return known_; }
-  const DocumentsPtr& all() const { return all_; }
+  const DefinitionsPtr& all() const { return all_; }
   uint64_t revision() const { return all_->revision; }
   // Fails the changes that have timed out, because a reply of the control group may be lost. Call
   // it periodically, even before the cluster has formed.
@@ -84,7 +84,7 @@ class Documents {
     OnChange on_change;
   };
   struct Waiting {
-    DocumentEdit edit;
+    DefinitionEdit edit;
     Done done;
     uint64_t since_ms = 0;
     int tries = 0;
@@ -98,15 +98,15 @@ class Documents {
   void RunFirst(bool is_newest);
   void ReadAndRunFirst();
   void ReadForFirst();
-  void OnChanged(const std::vector<DocumentChange>& changes, uint64_t expected,
+  void OnChanged(const std::vector<DefinitionChange>& changes, uint64_t expected,
                  const std::string& reply);
   void RunNext();
   void Finish(const std::string& error);
-  void Take(DocumentSet next);
+  void Take(DefinitionSet next);
   void MarkKnown();
 
   const Events events_;
-  DocumentsPtr all_;
+  DefinitionsPtr all_;
   bool has_copy_ = false;
   bool known_ = false;
   bool confirmed_ = false;  // The control group is known to have all that this node has.

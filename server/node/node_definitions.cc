@@ -1,4 +1,4 @@
-#include "server/node/node_documents.h"
+#include "server/node/node_definitions.h"
 
 #include <algorithm>
 #include <string_view>
@@ -21,16 +21,16 @@ constexpr uint64_t kConfirmTimeoutMs = 1000;
 
 }  // namespace
 
-void NodeDocuments::Start() {
+void NodeDefinitions::Start() {
   Shard& home = shards_[0];
-  Documents::Events events;
+  Definitions::Events events;
   events.run = [&home](PartitionCall call, std::function<void(std::string reply)> answer) {
     Deferred deferred = DeferredOf(std::move(call), /*slot=*/0);
     deferred.caller.forwards = true;
     deferred.answer = ReplyTo(std::move(answer));
     home.services().partitions.Submit(kControlGroup, std::move(deferred));
   };
-  // Clients get LOADING until the documents are known, unless the node has yet to join a cluster.
+  // Clients get LOADING until the definitions are known, unless the node has yet to join a cluster.
   const bool loads = !settings_.cluster_enabled || !storage_.meta().cluster.empty();
   if (loads) ++shards_.shared().counters.partitions_loading;
   events.known = [this, loads] {
@@ -38,29 +38,30 @@ void NodeDocuments::Start() {
     events_.on_known();
   };
   if (settings_.cluster_enabled) events.save = [this](const std::string& copy) { SaveCopy(copy); };
-  documents_ = std::make_unique<Documents>(std::move(events), ReadCopy());
+  definitions_ = std::make_unique<Definitions>(std::move(events), ReadCopy());
   if (settings_.cluster_enabled) {
-    shared_settings_.Start(*documents_->all());
-    documents_->Listen("", [this](const DocumentsPtr& all) { shared_settings_.OnDocuments(all); });
+    shared_settings_.Start(*definitions_->all());
+    definitions_->Listen(
+        "", [this](const DefinitionsPtr& all) { shared_settings_.OnDefinitions(all); });
   }
-  documents_->Listen("", [this](const DocumentsPtr&) { events_.on_changed(); });
-  documents_->Listen(std::string(commands::kFunctionDocuments),
-                     [this](const DocumentsPtr& all) { LoadFunctions(all); });
+  definitions_->Listen("", [this](const DefinitionsPtr&) { events_.on_changed(); });
+  definitions_->Listen(std::string(commands::kFunctionDefinitions),
+                       [this](const DefinitionsPtr& all) { LoadFunctions(all); });
   if (settings_.cluster_enabled) {
-    for (const std::string_view prefix : {kUserDocuments, kPasswordDocuments}) {
-      documents_->Listen(std::string(prefix),
-                         [this](const DocumentsPtr& all) { users_.OnDocuments(all); });
+    for (const std::string_view prefix : {kUserDefinitions, kPasswordDefinitions}) {
+      definitions_->Listen(std::string(prefix),
+                           [this](const DefinitionsPtr& all) { users_.OnDefinitions(all); });
     }
   }
 }
 
-void NodeDocuments::Tick(uint64_t now_ms, const Registry* registry) {
-  documents_->EndLateChanges(now_ms);
+void NodeDefinitions::Tick(uint64_t now_ms, const Registry* registry) {
+  definitions_->EndLateChanges(now_ms);
   if (settings_.cluster_enabled && registry == nullptr) return;
   if (registry != nullptr && EpochOf(registry->revision) != epoch_) OnNewEpoch(*registry);
   HostTable& hosts = shards_[0].hosts();
-  documents_->Tick(now_ms, settings_.cluster_enabled && LeadsControlGroup(hosts),
-                   ControlIndex(hosts));
+  definitions_->Tick(now_ms, settings_.cluster_enabled && LeadsControlGroup(hosts),
+                     ControlIndex(hosts));
   confirmations_.Tick(now_ms);
   if (registry == nullptr || !known()) return;
   // All pods have the same configuration, which stays the source of their users.
@@ -70,27 +71,27 @@ void NodeDocuments::Tick(uint64_t now_ms, const Registry* registry) {
   shared_settings_.Record(storage_.node_id(), *registry);
 }
 
-void NodeDocuments::OnNewEpoch(const Registry& registry) {
+void NodeDefinitions::OnNewEpoch(const Registry& registry) {
   epoch_ = EpochOf(registry.revision);
   std::erase_if(announced_, [&](const auto& node) { return registry.IsRemoved(node.first); });
   uint64_t newest = 0;
   for (const auto& [node, revision] : announced_) newest = std::max(newest, revision);
-  documents_->OnRecovery(newest);
+  definitions_->OnRecovery(newest);
 }
 
-void NodeDocuments::Change(DocumentEdit edit, Documents::Done done) {
+void NodeDefinitions::Change(DefinitionEdit edit, Definitions::Done done) {
   ++changes_pending_;
   const auto finish = [this, done = std::move(done)](const std::string& error) {
     --changes_pending_;
     done(error);
   };
-  documents_->Change(std::move(edit), [this, finish](const std::string& error) {
+  definitions_->Change(std::move(edit), [this, finish](const std::string& error) {
     if (!error.empty()) return finish(error);
     AwaitPeers([finish] { finish(""); });
   });
 }
 
-void NodeDocuments::AwaitPeers(std::function<void()> done) {
+void NodeDefinitions::AwaitPeers(std::function<void()> done) {
   Shard& home = shards_[0];
   std::vector<raft::NodeId> peers;
   for (const ClusterNode& node : home.state().topology->nodes) {
@@ -100,19 +101,19 @@ void NodeDocuments::AwaitPeers(std::function<void()> done) {
                        std::move(done));
 }
 
-void NodeDocuments::OnAnnounced(raft::NodeId node, uint64_t revision) {
+void NodeDefinitions::OnAnnounced(raft::NodeId node, uint64_t revision) {
   announced_[node] = revision;
-  documents_->OnAnnounced(revision);
+  definitions_->OnAnnounced(revision);
   confirmations_.OnConfirmed(node, revision);
 }
 
 // Builds the set of libraries that all shards run. Unchanged libraries are reused.
-void NodeDocuments::LoadFunctions(const DocumentsPtr& all) {
+void NodeDefinitions::LoadFunctions(const DefinitionsPtr& all) {
   const scripting::FunctionSetPtr known = shards_.shared().scripts.functions.Get();
   auto functions = std::make_shared<scripting::FunctionSet>();
-  for (auto next = all->all.lower_bound(commands::kFunctionDocuments);
-       next != all->all.end() && next->first.starts_with(commands::kFunctionDocuments); ++next) {
-    const std::string name = next->first.substr(commands::kFunctionDocuments.size());
+  for (auto next = all->all.lower_bound(commands::kFunctionDefinitions);
+       next != all->all.end() && next->first.starts_with(commands::kFunctionDefinitions); ++next) {
+    const std::string name = next->first.substr(commands::kFunctionDefinitions.size());
     const std::string& code = next->second.bytes;
     const auto same = known->libraries.find(name);
     if (same != known->libraries.end() && same->second->code == code) {
@@ -133,7 +134,7 @@ void NodeDocuments::LoadFunctions(const DocumentsPtr& all) {
 
 // The copy lets a node start and serve with the last known users while the control group has no
 // majority.
-std::string NodeDocuments::ReadCopy() const {
+std::string NodeDefinitions::ReadCopy() const {
   const auto file = storage_.disk().Open(storage_.path() + "/documents");
   const auto size = file ? (*file)->Size() : storage::Result<uint64_t>(0);
   if (!size || *size == 0 || *size > kCopyBytesMax) return {};
@@ -146,7 +147,7 @@ std::string NodeDocuments::ReadCopy() const {
   return std::string(frame.payload);
 }
 
-void NodeDocuments::SaveCopy(const std::string& copy) {
+void NodeDefinitions::SaveCopy(const std::string& copy) {
   std::string bytes;
   raft::AppendFrame({}, copy, bytes);  // The frame adds a checksum.
   const std::string path = storage_.path() + "/documents";
@@ -158,7 +159,7 @@ void NodeDocuments::SaveCopy(const std::string& copy) {
     return storage_.disk().Rename(path + ".tmp", path);
   };
   if (const storage::Status status = save(); !status) {
-    logging::Warn("no copy of the documents is kept here: {}", status.error().what);
+    logging::Warn("no copy of the definitions is kept here: {}", status.error().what);
   }
 }
 

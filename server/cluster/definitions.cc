@@ -1,4 +1,4 @@
-#include "server/cluster/documents.h"
+#include "server/cluster/definitions.h"
 
 #include <algorithm>
 #include <array>
@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "server/call/command.h"
-#include "server/commands/document_keys.h"
+#include "server/commands/definition_keys.h"
 #include "server/partition/errors.h"
 
 namespace server {
@@ -33,33 +33,33 @@ std::optional<std::string_view> BulkOf(std::string_view reply) {
   return reply.substr(line + 2, reply.size() - line - 4);
 }
 
-// Whether the control group's leader runs a version without documents. Then none exist.
+// Whether the control group's leader runs a version without definitions. Then none exist.
 bool IsOlder(std::string_view reply) {
   return reply.starts_with('-') && reply.substr(1).starts_with(kUnknownCallError);
 }
 
-commands::DocumentRows RowsOf(const DocumentSet& documents) {
-  commands::DocumentRows rows{.revision = documents.revision, .rows = {}};
-  for (const auto& [name, document] : documents.all) {
-    rows.rows.push_back({name, document.revision, document.bytes});
+commands::DefinitionRows RowsOf(const DefinitionSet& definitions) {
+  commands::DefinitionRows rows{.revision = definitions.revision, .rows = {}};
+  for (const auto& [name, definition] : definitions.all) {
+    rows.rows.push_back({name, definition.revision, definition.bytes});
   }
   return rows;
 }
 
 // Takes the contents that `rows` omits from `present`. Returns nullopt if one is missing there.
-std::optional<DocumentSet> Join(commands::DocumentRows rows, const DocumentSet& present) {
-  DocumentSet next{.revision = rows.revision, .all = {}};
-  for (commands::DocumentRow& row : rows.rows) {
-    const Document* known = present.Find(row.name);
+std::optional<DefinitionSet> Join(commands::DefinitionRows rows, const DefinitionSet& present) {
+  DefinitionSet next{.revision = rows.revision, .all = {}};
+  for (commands::DefinitionRow& row : rows.rows) {
+    const Definition* known = present.Find(row.name);
     if (!row.bytes && (known == nullptr || known->revision != row.revision)) return std::nullopt;
     if (!row.bytes) row.bytes = known->bytes;
-    next.all.emplace(std::move(row.name), Document{std::move(*row.bytes), row.revision});
+    next.all.emplace(std::move(row.name), Definition{std::move(*row.bytes), row.revision});
   }
   return next;
 }
 
-bool IsSame(const DocumentSet& before, const DocumentSet& after, std::string_view prefix) {
-  const auto next = [&](auto at, const DocumentSet& in) {
+bool IsSame(const DefinitionSet& before, const DefinitionSet& after, std::string_view prefix) {
+  const auto next = [&](auto at, const DefinitionSet& in) {
     return at != in.all.end() && at->first.starts_with(prefix) ? &*at : nullptr;
   };
   auto old_at = before.all.lower_bound(prefix);
@@ -75,33 +75,33 @@ bool IsSame(const DocumentSet& before, const DocumentSet& after, std::string_vie
 
 }  // namespace
 
-Documents::Documents(Events events, std::string_view copy)
+Definitions::Definitions(Events events, std::string_view copy)
     : events_(std::move(events)),
-      all_(std::make_shared<const DocumentSet>()),
+      all_(std::make_shared<const DefinitionSet>()),
       read_timeout_ms_(kReadTimeoutMs) {
-  auto rows = copy.empty() ? std::nullopt : commands::DecodeDocuments(copy);
+  auto rows = copy.empty() ? std::nullopt : commands::DecodeDefinitions(copy);
   auto saved = rows ? Join(std::move(*rows), {}) : std::nullopt;
   if (!saved) return;
   has_copy_ = true;
-  all_ = std::make_shared<const DocumentSet>(std::move(*saved));
+  all_ = std::make_shared<const DefinitionSet>(std::move(*saved));
 }
 
-void Documents::Listen(std::string prefix, OnChange on_change) {
+void Definitions::Listen(std::string prefix, OnChange on_change) {
   if (known_) on_change(all_);
   listeners_.push_back({std::move(prefix), std::move(on_change)});
 }
 
-void Documents::OnAnnounced(uint64_t revision) {
+void Definitions::OnAnnounced(uint64_t revision) {
   announced_ = std::max(announced_, revision);
   if (announced_ > all_->revision && known_) Read();
 }
 
-void Documents::OnRecovery(uint64_t announced) {
+void Definitions::OnRecovery(uint64_t announced) {
   announced_ = announced;
   confirmed_ = false;
 }
 
-void Documents::Tick(uint64_t monotonic_ms, bool leads, raft::Index control_index) {
+void Definitions::Tick(uint64_t monotonic_ms, bool leads, raft::Index control_index) {
   control_index_ = control_index;
   now_ms_ = monotonic_ms;
   if (began_ms_ == 0) began_ms_ = now_ms_;
@@ -119,7 +119,7 @@ void Documents::Tick(uint64_t monotonic_ms, bool leads, raft::Index control_inde
   }
 }
 
-void Documents::EndLateChanges(uint64_t monotonic_ms) {
+void Definitions::EndLateChanges(uint64_t monotonic_ms) {
   if (now_ms_ == 0) {  // Changes queued before the first call have no timestamp.
     for (Waiting& each : waiting_) each.since_ms = monotonic_ms;
   }
@@ -139,7 +139,7 @@ void Documents::EndLateChanges(uint64_t monotonic_ms) {
   RunNext();
 }
 
-void Documents::Read() {
+void Definitions::Read() {
   if (reading_) return;
   reading_ = true;
   asked_ms_ = now_ms_;
@@ -156,14 +156,14 @@ void Documents::Read() {
               });
 }
 
-void Documents::OnRead(const std::string& reply) {
+void Definitions::OnRead(const std::string& reply) {
   if (const auto bulk = BulkOf(reply)) {
-    auto rows = commands::DecodeDocuments(*bulk);
+    auto rows = commands::DecodeDefinitions(*bulk);
     if (!rows || rows->revision <= all_->revision) return;
     const uint64_t newest = rows->revision;
     auto next = Join(std::move(*rows), *all_);
     if (!next) {  // The local copy does not match, so read everything again.
-      all_ = std::make_shared<const DocumentSet>();
+      all_ = std::make_shared<const DefinitionSet>();
       announced_ = std::max(announced_, newest);
       return;
     }
@@ -181,39 +181,39 @@ void Documents::OnRead(const std::string& reply) {
 }
 
 // Every copy was committed once, so the newest one includes all others.
-void Documents::Restore() {
+void Definitions::Restore() {
   confirmed_ = false;
-  const std::string copy = commands::EncodeDocuments(RowsOf(*all_));
+  const std::string copy = commands::EncodeDefinitions(RowsOf(*all_));
   const std::array<std::string_view, 3> args = {"documents.restore", kKey, copy};
   events_.run(CallFor(args), [](const std::string&) {});  // The next read shows the outcome.
 }
 
-void Documents::MarkKnown() {
+void Definitions::MarkKnown() {
   if (std::exchange(known_, true)) return;
   // Save an empty set too. Otherwise every restart would have to wait for the control group.
-  if (!has_copy_ && events_.save) events_.save(commands::EncodeDocuments(RowsOf(*all_)));
+  if (!has_copy_ && events_.save) events_.save(commands::EncodeDefinitions(RowsOf(*all_)));
   has_copy_ = true;
   for (const Listener& listener : listeners_) listener.on_change(all_);
   if (events_.known) events_.known();
   RunNext();
 }
 
-void Documents::Take(DocumentSet next) {
-  const DocumentsPtr before =
-      std::exchange(all_, std::make_shared<const DocumentSet>(std::move(next)));
-  if (events_.save) events_.save(commands::EncodeDocuments(RowsOf(*all_)));
+void Definitions::Take(DefinitionSet next) {
+  const DefinitionsPtr before =
+      std::exchange(all_, std::make_shared<const DefinitionSet>(std::move(next)));
+  if (events_.save) events_.save(commands::EncodeDefinitions(RowsOf(*all_)));
   if (!known_) return;
   for (const Listener& listener : listeners_) {
     if (!IsSame(*before, *all_, listener.prefix)) listener.on_change(all_);
   }
 }
 
-void Documents::Change(DocumentEdit edit, Done done) {
+void Definitions::Change(DefinitionEdit edit, Done done) {
   waiting_.push_back({std::move(edit), std::move(done), now_ms_});
   RunNext();
 }
 
-void Documents::RunNext() {
+void Definitions::RunNext() {
   if (changing_ || !known_ || waiting_.empty()) return;
   // After a recovery, a change could take a revision that another node has yet to restore.
   if (announced_ > all_->revision) return;
@@ -221,15 +221,15 @@ void Documents::RunNext() {
   RunFirst(/*is_newest=*/false);
 }
 
-void Documents::RunFirst(bool is_newest) {
-  DocumentChanges edited = waiting_.front().edit(*all_);
+void Definitions::RunFirst(bool is_newest) {
+  DefinitionChanges edited = waiting_.front().edit(*all_);
   const bool changes = edited && !edited->empty();
   if (!changes && !is_newest) return ReadAndRunFirst();
   if (!changes) return Finish(edited ? "" : edited.error());
   const uint64_t expected = all_->revision;
   const std::string revision = std::to_string(expected);
   std::vector<std::string_view> args = {"documents.change", kKey, revision};
-  for (const DocumentChange& wanted : *edited) {
+  for (const DefinitionChange& wanted : *edited) {
     args.insert(args.end(), {wanted.bytes ? "put" : "delete", wanted.name});
     if (wanted.bytes) args.push_back(*wanted.bytes);
   }
@@ -241,12 +241,12 @@ void Documents::RunFirst(bool is_newest) {
   });
 }
 
-void Documents::ReadAndRunFirst() {
+void Definitions::ReadAndRunFirst() {
   first_timeout_ms_ = kReadTimeoutMs;
   ReadForFirst();
 }
 
-void Documents::ReadForFirst() {
+void Definitions::ReadForFirst() {
   awaits_ = Awaits::kRead;
   first_asked_ms_ = now_ms_;
   const std::string since = std::to_string(all_->revision);
@@ -259,8 +259,8 @@ void Documents::ReadForFirst() {
   });
 }
 
-void Documents::OnChanged(const std::vector<DocumentChange>& changes, uint64_t expected,
-                          const std::string& reply) {
+void Definitions::OnChanged(const std::vector<DefinitionChange>& changes, uint64_t expected,
+                            const std::string& reply) {
   if (!reply.starts_with(':')) {
     const std::string error = reply.substr(1, reply.find("\r\n") - 1);
     Read();  // The change may have been committed anyway.
@@ -271,9 +271,9 @@ void Documents::OnChanged(const std::vector<DocumentChange>& changes, uint64_t e
     return ReadAndRunFirst();  // A concurrent change won. Retry on top of it.
   }
   if (all_->revision == expected) {  // Otherwise a read has already fetched this change.
-    DocumentSet next = *all_;
+    DefinitionSet next = *all_;
     next.revision = expected + 1;
-    for (const DocumentChange& wanted : changes) {
+    for (const DefinitionChange& wanted : changes) {
       next.all.erase(wanted.name);
       if (wanted.bytes) next.all[wanted.name] = {*wanted.bytes, next.revision};
     }
@@ -282,7 +282,7 @@ void Documents::OnChanged(const std::vector<DocumentChange>& changes, uint64_t e
   Finish("");
 }
 
-void Documents::Finish(const std::string& error) {
+void Definitions::Finish(const std::string& error) {
   awaits_ = Awaits::kNothing;
   const Done done = std::move(waiting_.front().done);
   waiting_.pop_front();
