@@ -7,7 +7,9 @@
 
 namespace server::acl {
 
-Catalogue::Catalogue(std::vector<CommandEntry> commands) : commands_(std::move(commands)) {
+Catalogue::Catalogue(std::vector<CommandEntry> commands, std::vector<std::string_view> categories)
+    : commands_(std::move(commands)), categories_(std::move(categories)) {
+  assert(categories_.size() <= 32);  // The bits of CommandEntry::categories.
   assert(commands_.size() <= kCommandsMax);
   for (size_t id = 0; id < commands_.size(); ++id) {
     by_name_.emplace(commands_[id].name, static_cast<CommandId>(id));
@@ -30,11 +32,10 @@ CommandId Catalogue::IdOf(const Command& row) const {
   return found->second;
 }
 
-std::optional<uint32_t> Catalogue::CategoryBit(std::string_view name) {
-  const auto* found =
-      std::find(std::begin(kCategories), std::end(kCategories), base::ToLower(name));
-  if (found == std::end(kCategories)) return std::nullopt;
-  return uint32_t{1} << (found - std::begin(kCategories));
+std::optional<uint32_t> Catalogue::CategoryBit(std::string_view name) const {
+  const auto found = std::ranges::find(categories_, base::ToLower(name));
+  if (found == categories_.end()) return std::nullopt;
+  return uint32_t{1} << (found - categories_.begin());
 }
 
 CommandBits Catalogue::InCategory(std::string_view name) const {

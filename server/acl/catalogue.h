@@ -19,7 +19,7 @@ struct Command;
 
 namespace server::acl {
 
-// In the order in which ACL CAT names them.
+// The core categories, in the order in which ACL CAT names them. Each family adds one.
 inline constexpr std::string_view kCategories[] = {
     "keyspace", "read",   "write",       "set",       "sortedset",  "list",        "hash",
     "string",   "bitmap", "hyperloglog", "geo",       "stream",     "pubsub",      "admin",
@@ -44,7 +44,7 @@ inline constexpr uint8_t kReadsAndWrites = kReads | kWrites;
 
 struct CommandEntry {
   std::string name;             // Lower case; a subcommand is "config|get".
-  uint32_t categories = 0;      // Bit i means kCategories[i].
+  uint32_t categories = 0;      // Bit i means Catalogue::categories()[i].
   bool always_allowed = false;  // AUTH, HELLO, QUIT, RESET.
   Channels channels = Channels::kNone;
   std::vector<uint8_t> key_access = {};   // For each key. The last value repeats.
@@ -56,8 +56,11 @@ struct CommandEntry {
 class Catalogue {
  public:
   // An entry's index is its id. Containers must precede their subcommands.
-  explicit Catalogue(std::vector<CommandEntry> commands);
+  explicit Catalogue(std::vector<CommandEntry> commands,
+                     std::vector<std::string_view> categories = {std::begin(kCategories),
+                                                                 std::end(kCategories)});
 
+  std::span<const std::string_view> categories() const { return categories_; }
   std::span<const CommandEntry> commands() const { return commands_; }
   const CommandEntry& operator[](CommandId id) const { return commands_[id]; }
   std::optional<CommandId> Find(std::string_view name) const;  // Ignores case.
@@ -65,10 +68,11 @@ class Catalogue {
   // The commands of a category, with their subcommands. Empty for an unknown category.
   CommandBits InCategory(std::string_view name) const;
 
-  static std::optional<uint32_t> CategoryBit(std::string_view name);  // Ignores case.
+  std::optional<uint32_t> CategoryBit(std::string_view name) const;  // Ignores case.
 
  private:
   std::vector<CommandEntry> commands_;
+  std::vector<std::string_view> categories_;
   std::map<std::string, CommandId, std::less<>> by_name_;
   std::unordered_map<const Command*, CommandId> by_row_;
 };

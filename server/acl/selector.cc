@@ -110,7 +110,7 @@ std::string_view Selector::ChangeCommands(const Catalogue& commands, std::string
   const bool allowed = rule[0] == '+';
   const std::string_view name = rule.substr(1);
   if (name.starts_with('@')) {
-    if (!Catalogue::CategoryBit(name.substr(1))) return kUnknownCommand;
+    if (!commands.CategoryBit(name.substr(1))) return kUnknownCommand;
     const CommandBits in = commands.InCategory(name.substr(1));
     for (size_t id = 0; id < commands.commands().size(); ++id) {
       if (in[id]) Set(commands, static_cast<CommandId>(id), allowed);

@@ -15,6 +15,7 @@
 #include "server/admin/info_parts.h"
 #include "server/admin/memory_use.h"
 #include "server/call/replies.h"
+#include "server/commands/modules.h"
 #include "server/config/version.h"
 #include "server/io/service_manager.h"
 #include "server/shard/shard.h"
@@ -369,7 +370,15 @@ std::string CpuSection(const InfoParts& parts) {
   return section.text();
 }
 
-std::string ModulesSection(const InfoParts& /*parts*/) { return InfoSection("Modules").text(); }
+std::string ModulesSection(const InfoParts& /*parts*/) {
+  InfoSection section("Modules");
+  for (const Family* family : commands::OneFamilyOfEachModule()) {
+    section.Add("module", "name=" + std::string(family->module) +
+                              ",ver=" + std::to_string(family->module_version) +
+                              ",api=1,filters=0,usedby=[],using=[],options=[]");
+  }
+  return section.text();
+}
 
 std::string ClusterSection(const InfoParts& parts) {
   InfoSection section("Cluster");

@@ -4,6 +4,7 @@
 #include <cassert>
 #include <map>
 
+#include "server/call/family.h"
 #include "server/commands/command_info.h"
 #include "server/commands/docs/command_doc.h"
 
@@ -12,10 +13,17 @@ namespace {
 
 using acl::CommandEntry;
 
+std::vector<std::string_view> AllCategories() {
+  std::vector<std::string_view> names(std::begin(acl::kCategories), std::end(acl::kCategories));
+  for (const Family* family : AllFamilies()) names.push_back(family->category);
+  return names;
+}
+
 uint32_t CategoriesOf(const Command& row) {
+  const std::vector<std::string_view> all = AllCategories();
   uint32_t bits = 0;
   for (const std::string_view name : commands::CategoryNames(row)) {
-    bits |= acl::Catalogue::CategoryBit(name).value_or(0);
+    bits |= uint32_t{1} << (std::ranges::find(all, name) - all.begin());
   }
   return bits;
 }
@@ -80,7 +88,7 @@ acl::CataloguePtr MakeCatalogue() {
       entries.back().container = container;
     }
   }
-  return std::make_shared<const acl::Catalogue>(std::move(entries));
+  return std::make_shared<const acl::Catalogue>(std::move(entries), AllCategories());
 }
 
 }  // namespace server

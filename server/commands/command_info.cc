@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "server/call/errors.h"
+#include "server/call/family.h"
 #include "server/call/key_positions.h"
 #include "server/call/numbers.h"
 #include "server/commands/api/services.h"
@@ -59,6 +60,12 @@ constexpr GroupCategory kGroupCategories[] = {
     {"geo", "geo"},
     {"stream", "stream"},
 };
+
+// Returns null for a core command.
+const Family* FamilyOfRow(const Command& row) {
+  const auto found = std::ranges::find(AllFamilies(), row.group, &Family::category);
+  return found != AllFamilies().end() ? *found : nullptr;
+}
 
 // "config|get" names a subcommand.
 const Command* FindByFullName(const CommandNames& names, std::string_view name) {
@@ -162,6 +169,7 @@ std::vector<std::string_view> CategoryNames(const Command& row) {
     const bool in_group = row.group == entry.group && !is_container;
     if (in_group || (sorts && sortable)) names.push_back(entry.category);
   }
+  if (const Family* family = FamilyOfRow(row)) names.push_back(family->category);
   if (has(kPubSub)) names.push_back("pubsub");
   if (has(kAdmin | kAdminCategory)) names.push_back("admin");
   names.push_back(has(kFast) ? "fast" : "slow");
@@ -207,7 +215,12 @@ void CommandList(SessionCall& call) {
     return call.reply.Error(kSyntaxError);
   }
   const std::string_view value = call.args[4];
-  if (EqualsIgnoreCase(call.args[3], "module")) return call.reply.Array(0);  // No modules.
+  if (EqualsIgnoreCase(call.args[3], "module")) {
+    return ReplyNames(call.reply, [value](const Command& row) {
+      const Family* family = FamilyOfRow(row);
+      return family != nullptr && family->module == value;
+    });
+  }
   if (EqualsIgnoreCase(call.args[3], "aclcat")) {
     return ReplyNames(call.reply, [value](const Command& row) {
       const std::vector<std::string_view> categories = CategoryNames(row);

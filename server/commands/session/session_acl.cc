@@ -151,14 +151,15 @@ void AclDelUser(SessionCall& call) {
 void AclCat(SessionCall& call) {
   if (HasTooMany(call)) return;
   const bool of_category = call.args.size() == 3;
-  const auto category = of_category ? acl::Catalogue::CategoryBit(call.args[2]) : std::nullopt;
+  const acl::Catalogue& catalogue = *call.node.state.users->commands();
+  const auto category = of_category ? catalogue.CategoryBit(call.args[2]) : std::nullopt;
   if (of_category && !category) {
     return call.reply.Error("ERR Unknown category '" + std::string(call.args[2].substr(0, 128)) +
                             "'");
   }
   std::vector<std::string_view> names;
-  if (!of_category) names.assign(std::begin(acl::kCategories), std::end(acl::kCategories));
-  for (const acl::CommandEntry& entry : call.node.state.users->commands()->commands()) {
+  if (!of_category) names.assign(catalogue.categories().begin(), catalogue.categories().end());
+  for (const acl::CommandEntry& entry : catalogue.commands()) {
     if (of_category && (entry.categories & *category) != 0) names.push_back(entry.name);
   }
   call.reply.Array(names.size());

@@ -13,6 +13,7 @@
 #include "server/commands/api/services.h"
 #include "server/commands/cluster/cluster_commands.h"
 #include "server/commands/denial.h"
+#include "server/commands/modules.h"
 #include "server/commands/roles/roles.h"
 #include "server/commands/session/session_client.h"
 #include "server/commands/session/session_pubsub.h"
@@ -77,7 +78,7 @@ void ReplyHello(SessionCall& call) {
     reply.Bulk(follows || call.node.settings().replicaof ? "replica" : "master");
   }
   reply.Bulk("modules");
-  reply.Array(0);
+  ReplyModules(reply);
 }
 
 }  // namespace

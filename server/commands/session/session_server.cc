@@ -11,6 +11,7 @@
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
 #include "server/commands/api/services.h"
+#include "server/commands/modules.h"
 #include "server/commands/roles/roles.h"
 #include "server/commands/scripts.h"
 #include "server/scripting/long_scripts.h"
@@ -271,6 +272,6 @@ void NoFailover(SessionCall& call) {
 
 void NoModules(SessionCall& call) { call.reply.Error("ERR Modules are not supported"); }
 
-void ModuleList(SessionCall& call) { call.reply.Array(0); }
+void ModuleList(SessionCall& call) { ReplyModules(call.reply); }
 
 }  // namespace server::commands

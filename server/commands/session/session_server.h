@@ -102,11 +102,11 @@ inline constexpr Command kModuleSubcommands[] = {
     {"module|list", 2, kAdmin | kNoScript, {}, nullptr, ModuleList,
      "server", "4.0.0", "Returns an empty list"},
     {"module|load", -3, kAdmin | kNoScript | kNoAsyncLoading, {}, nullptr, NoModules,
-     "server", "4.0.0", "Refused: there are no modules"},
+     "server", "4.0.0", "Refused: all modules are built in"},
     {"module|loadex", -3, kAdmin | kNoScript | kNoAsyncLoading, {}, nullptr, NoModules,
-     "server", "7.0.0", "Refused: there are no modules"},
+     "server", "7.0.0", "Refused: all modules are built in"},
     {"module|unload", 3, kAdmin | kNoScript | kNoAsyncLoading, {}, nullptr, NoModules,
-     "server", "4.0.0", "Refused: there are no modules"},
+     "server", "4.0.0", "Refused: all modules are built in"},
 };
 // clang-format on
 
@@ -115,7 +115,7 @@ inline constexpr Command kReplacedCommands[] = {
     {"failover", -1, kAdmin | kNoScript | kStale, {}, nullptr, NoFailover,
      "server", "6.2.0", "Refused: Raft elects leaders"},
     {"module", -2, 0, {}, nullptr, nullptr,
-     "server", "4.0.0", "Exists for compatibility: there are no modules", kModuleSubcommands},
+     "server", "4.0.0", "Shows the built-in types as modules", kModuleSubcommands},
 };
 // clang-format on
 
