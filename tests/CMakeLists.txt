@@ -50,6 +50,7 @@ loom_unit_test(sampling LINK loom_sampling)
 loom_unit_test(partition SOURCES simulation/partition_*.cc PRECOMPILE server/partition/partition.h
                LINK loom_simulated loom_host loom_forwarding)
 loom_unit_test(families LINK loom_host)
+target_compile_definitions(families_test PRIVATE LOOM_SAMPLES="${CMAKE_CURRENT_SOURCE_DIR}/families/samples")
 loom_unit_test(transaction LINK loom_simulated loom_transaction loom_host loom_forwarding loom_interop)
 loom_unit_test(cluster LINK loom_cluster)
 loom_unit_test(interop LINK loom_interop)

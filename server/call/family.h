@@ -35,5 +35,6 @@ struct Family {
 // These are defined in server/families/command_table.cc.
 std::span<const Family* const> AllFamilies();
 const Family& FamilyOf(const storage::FamilyType& type);
+const Family* FamilyOf(const Command& row);  // Null for a core command.
 
 }  // namespace server

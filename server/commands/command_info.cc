@@ -61,12 +61,6 @@ constexpr GroupCategory kGroupCategories[] = {
     {"stream", "stream"},
 };
 
-// Returns null for a core command.
-const Family* FamilyOfRow(const Command& row) {
-  const auto found = std::ranges::find(AllFamilies(), row.group, &Family::category);
-  return found != AllFamilies().end() ? *found : nullptr;
-}
-
 // "config|get" names a subcommand.
 const Command* FindByFullName(const CommandNames& names, std::string_view name) {
   const size_t bar = name.find('|');
@@ -169,7 +163,7 @@ std::vector<std::string_view> CategoryNames(const Command& row) {
     const bool in_group = row.group == entry.group && !is_container;
     if (in_group || (sorts && sortable)) names.push_back(entry.category);
   }
-  if (const Family* family = FamilyOfRow(row)) names.push_back(family->category);
+  if (const Family* family = FamilyOf(row)) names.push_back(family->category);
   if (has(kPubSub)) names.push_back("pubsub");
   if (has(kAdmin | kAdminCategory)) names.push_back("admin");
   names.push_back(has(kFast) ? "fast" : "slow");
@@ -217,7 +211,7 @@ void CommandList(SessionCall& call) {
   const std::string_view value = call.args[4];
   if (EqualsIgnoreCase(call.args[3], "module")) {
     return ReplyNames(call.reply, [value](const Command& row) {
-      const Family* family = FamilyOfRow(row);
+      const Family* family = FamilyOf(row);
       return family != nullptr && family->module == value;
     });
   }

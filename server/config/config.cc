@@ -147,7 +147,8 @@ tl::expected<void, ConfigError> Config::Apply(const std::vector<Directive>& dire
   for (const Directive& directive : directives) {
     const Setting* const setting = FindSetting(directive.args[0]);
     if (setting == nullptr && IsModuleSetting(directive.args[0])) {
-      warnings_.push_back("'" + directive.args[0] + "' has no effect: modules are not supported");
+      warnings_.push_back("'" + directive.args[0] +
+                          "' has no effect: the built-in modules have no settings");
       continue;
     }
     if (setting == nullptr) {

@@ -50,7 +50,7 @@ std::span<const Setting> ForeignSettings() {  // NOLINT(readability-function-siz
       {"cluster-replica-no-failover", When::kAnyTime, "no",
        FixedKind{"no", "every replica may be elected: see CLUSTER DRAIN"}, kNoHelp,
        "cluster-slave-no-failover"},
-      {"enable-module-command", When::kAtStart, "no", FixedKind{"no", "modules are not supported"}},
+      {"enable-module-command", When::kAtStart, "no", FixedKind{"no", "modules cannot be loaded"}},
       {"enable-protected-configs", When::kAtStart, "no",
        FixedKind{"no", "what Redis protects is fixed at the start"}},
       // Ignoring another value would weaken security, or leave out data.
@@ -206,7 +206,8 @@ std::span<const Setting> ForeignSettings() {  // NOLINT(readability-function-siz
 
       // Refused, because the user would miss data, commands or a service.
       {"loadmodule", When::kAtStart, "",
-       RefusedKind{"there are no modules, and so none of their commands and types of values"}},
+       RefusedKind{"there are no modules to load. JSON, the probabilistic types and vector sets "
+                   "are built in: remove their lines. Search and time series are missing"}},
       {"sentinel", When::kAtStart, "",
        RefusedKind{"this server needs no Sentinel: set 'cluster-view one-redis', 'sentinel-port' "
                    "and 'sentinel-master-name' on the data nodes"}},

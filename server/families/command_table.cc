@@ -167,6 +167,11 @@ std::span<const Command* const> PublicCommands() { return std::span(kAllRows).fi
 
 std::span<const Family* const> AllFamilies() { return kFamilies; }
 
+const Family* FamilyOf(const Command& row) {
+  const auto* found = std::ranges::find(kFamilies, row.group, &Family::category);
+  return found != std::end(kFamilies) ? *found : nullptr;
+}
+
 const Family& FamilyOf(const storage::FamilyType& type) {
   const auto* found = std::ranges::find_if(kFamilies, [&type](const Family* family) {
     return std::ranges::count(family->types, &type) != 0;

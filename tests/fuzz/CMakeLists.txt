@@ -29,7 +29,8 @@ function(fuzz_target name)
 endfunction()
 
 fuzz_library(resp resp/parser.cc resp/split_args.cc)
-fuzz_library(values storage/keyspace/item.cc storage/keyspace/note.cc storage/types/number.cc storage/keyspace/value_codec.cc storage/types/*.cc)
+fuzz_library(values storage/keyspace/item.cc storage/keyspace/note.cc storage/types/number.cc storage/keyspace/value_codec.cc storage/types/*.cc
+             tests/fuzz/no_families.cc)
 fuzz_library(rdb storage/rdb/*.cc)
 fuzz_library(wal storage/wal/shared_log*.cc storage/wal/partition_log.cc storage/wal/tail_mark.cc storage/disk/tolerant_file.cc
              storage/disk/failpoints_off.cc server/partition/batch.cc tests/simulation/simulated_disk*.cc)
@@ -47,7 +48,8 @@ fuzz_target(peer_frame peer values)
 # Sessions need most of the server. To keep the build short, none of it is optimised, and only the
 # sessions' own code is instrumented.
 find_package(PkgConfig REQUIRED)
-pkg_check_modules(SERVER REQUIRED IMPORTED_TARGET libcrypto)
+pkg_check_modules(SERVER REQUIRED IMPORTED_TARGET libcrypto re2)
+find_package(simdjson REQUIRED)
 include(${root}/tools/cmake/lua.cmake)
 fuzz_library(sessions server/client/*.cc server/commands/session/*.cc)
 fuzz_library(harness tests/simulation/session/*.cc)
@@ -65,13 +67,15 @@ foreach(folder server/commands server/partition server/scripting server/call ser
   target_link_libraries(${name} PRIVATE PkgConfig::SERVER loom_lua)
   list(APPEND plain_libraries ${name})
 endforeach()
+# Values may be of a family, and the families' list names all commands.
+fuzz_library(families server/families/*.cc server/families/*/*.cc)
+target_compile_options(families PRIVATE -O0)
+target_link_libraries(families PRIVATE simdjson::simdjson PkgConfig::SERVER)
 list(JOIN plain_libraries , plain_libraries)
-fuzz_target(client_session "$<LINK_GROUP:RESCAN,harness,sessions,rdb,${plain_libraries}>" http_parser)
-
-# Redis's files and streams need the command handlers.
 fuzz_library(interop server/interop/*.cc)
-foreach(name rdb_file aof_file master_stream)
-  fuzz_target(${name} "$<LINK_GROUP:RESCAN,interop,sessions,rdb,${plain_libraries}>" http_parser)
+set(server "$<LINK_GROUP:RESCAN,harness,interop,families,sessions,rdb,${plain_libraries}>" http_parser)
+foreach(name client_session family_value json_path rdb_file aof_file master_stream)
+  fuzz_target(${name} ${server})
 endforeach()
 
 add_executable(make_corpus EXCLUDE_FROM_ALL make_corpus.cc)

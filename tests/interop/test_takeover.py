@@ -195,7 +195,7 @@ class Damage(FileCase):
         self.assert_data(ours.start().wait_ready(), data)
 
     def test_foreign_types_are_refused_with_key_offset_and_advice(self) -> None:
-        module = b"\x07\x08stranger\x81" + bytes.fromhex("45e25238df912c03") + b"\x00"
+        module = b"\x07\x08stranger\x81" + bytes.fromhex("4e299e47a12cdc03") + b"\x00"
         for record, pattern in ((module, "module"), (b"\x63\x08stranger\x00", "type 99")):
             with self.subTest(pattern):
                 ours = self.node(self.program, folder=self.folder_with(rdb(record)))

@@ -65,7 +65,8 @@ def raw_replies(port: int, commands: Sequence[str]) -> list[bytes]:
     replies = re.sub(rb"this user has no permissions to access one of the keys used as arguments",
                      b"No permissions to access a key", replies)
     replies = replies.replace(b"this user has no permissions to run", b"User some has no permissions to run")
-    return re.sub(rb"(?s)\$6\r\nserver\r\n.*?\$7\r\nmodules\r\n(\*0|.*?args\r\n\*0)\r\n", b"", replies).splitlines()
+    hello = (rb"(?s)\$6\r\nserver\r\n.*?\$7\r\nmodules\r\n(\*0\r\n|\*\d\r\n([*%]\d\r\n\$4\r\nname.*?args\r\n\*0\r\n)+)")
+    return re.sub(hello, b"", replies).splitlines()
 
 
 class Order(Spanning):

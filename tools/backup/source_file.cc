@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "storage/rdb/decode.h"
 #include "tools/backup/setup.h"
 #include "tools/copier/rdb_file.h"
 #include "tools/inspector/read_only_disk.h"
@@ -49,8 +50,8 @@ Status CheckContents(SourceFile& source, administration::Terminal& terminal) {
     return count(code);
   };
   visitor.key = [&](const copier::RdbKey& key) -> storage::Status {
-    constexpr char kModuleType = 7;
-    if (key.payload.starts_with(kModuleType)) {
+    if (key.payload.starts_with(static_cast<char>(storage::rdb::ValueType::kModule)) &&
+        !storage::rdb::UnknownType(key.payload, storage::rdb::kVersion).empty()) {
       return tl::unexpected(storage::Error{
           storage::Code::kInvalid,
           "it holds a module's value. loomcache-copy-from-redis loads the other keys"});

@@ -18,7 +18,6 @@ const CommandDoc& DocOf(std::string_view name) {
     if (found != family.end()) return *found;
   }
   for (const Family* family : AllFamilies()) {
-    if (family->docs == nullptr) continue;
     const auto found = std::ranges::find(family->docs(), name, &CommandDoc::name);
     if (found != family->docs().end()) return *found;
   }

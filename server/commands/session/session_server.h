@@ -100,7 +100,7 @@ inline constexpr Command kModuleSubcommands[] = {
     {"module|help", 2, kLoading | kStale, {}, nullptr, Help,
      "server", "5.0.0", "Lists the subcommands"},
     {"module|list", 2, kAdmin | kNoScript, {}, nullptr, ModuleList,
-     "server", "4.0.0", "Returns an empty list"},
+     "server", "4.0.0", "Lists the built-in families by the names of modules"},
     {"module|load", -3, kAdmin | kNoScript | kNoAsyncLoading, {}, nullptr, NoModules,
      "server", "4.0.0", "Refused: all modules are built in"},
     {"module|loadex", -3, kAdmin | kNoScript | kNoAsyncLoading, {}, nullptr, NoModules,

@@ -7,6 +7,11 @@ import {Cut, Failure, checked, onKeys, pipeline, session} from './server.js';
 
 const STRING_PAGE_BYTES = 65536;
 const CELL_CHARACTERS = 300;
+/** @type {Record<string, string | undefined>} By the reply of TYPE. */
+const FAMILY_COMMANDS = {
+  'ReJSON-RL': 'JSON.GET', 'MBbloom--': 'BF.INFO', 'MBbloomCF': 'CF.INFO', 'CMSk-TYPE': 'CMS.INFO', 'TopK-TYPE': 'TOPK.INFO',
+  'TDIS-TYPE': 'TDIGEST.INFO', 'vectorset': 'VINFO',
+};
 
 /** @param {Bytes} key @param {number} size @param {() => Promise<unknown>} reload */
 function stringView(key, size, reload) {
@@ -94,6 +99,16 @@ async function collectionView(key, type, starts, reload) {
       h('footer', {}, h('span', 'muted', `Page ${starts.length}`), previous, further, button(`Add ${type.noun}`, add, 'primary')));
 }
 
+/** Shows a document's text, or the facts of another family's value. @param {Bytes} key @param {string} kind */
+async function familyView(key, kind) {
+  const command = FAMILY_COMMANDS[kind];
+  if (command === undefined) return empty('The console cannot show this type');
+  const [reply] = await onKeys([command, key]);
+  if (!Array.isArray(reply)) return h('div', 'padded', cellView(reply ?? ''));
+  const names = reply.filter((_, i) => i % 2 === 0);
+  return table(['Name', 'Value'], names.map((name, i) => [String(name), String(reply[2 * i + 1])]));
+}
+
 /** @param {Bytes} key @param {number} ttlMs @param {() => Promise<unknown>} reload */
 function changeTtl(key, ttlMs, reload) {
   const seconds = input({type: 'number', min: '1', value: ttlMs > 0 ? String(Math.ceil(ttlMs / 1000)) : ''});
@@ -121,13 +136,14 @@ export function showKey(box, key, onGone) {
     wasShown = kind !== 'none';
     if (!wasShown) return [h('header', {}, title), empty('This key does not exist', 'It may have expired or been deleted.')];
     const type = COLLECTIONS[kind];
-    const [length] = await onKeys([type?.length ?? 'STRLEN', key]);
+    const isCore = type !== undefined || kind === 'string';
+    const [length] = isCore ? await onKeys([type?.length ?? 'STRLEN', key]) : [0];
     const remove = () => ask('Delete this key?', [h('code', 'cell', escaped(key))], 'Delete', async () => {
       await onKeys(['DEL', key]);
       fill(box, empty('The key is deleted', 'Choose another key to see its value.'));
       onGone();
     }, 'danger');
-    const facts = [[type ? 'Elements' : 'Length', type ? format.count(length) : format.size(length)]];
+    const facts = isCore ? [[type ? 'Elements' : 'Length', type ? format.count(length) : format.size(length)]] : [];
     if (typeof memory === 'number') facts.push(['Memory', format.size(memory)]);
     if (typeof ttlMs === 'number') facts.push(['Expires', ttlMs < 0 ? 'never' : `in ${format.seconds(ttlMs / 1000)}`]);
     if (Array.isArray(tags) && tags.length > 0) facts.push(['Tags', tags.map(escaped).join(', ')]);
@@ -135,7 +151,7 @@ export function showKey(box, key, onGone) {
       h('header', {}, h('div', 'title', badge(kind, `type-${kind}`), title),
           h('div', 'aside', button('Reload', reload), button('Expiry', () => changeTtl(key, ttlMs, reload)), button('Delete key', remove, 'danger'))),
       h('dl', {}, ...facts.map(([name, value]) => h('div', {}, h('dt', {}, name), h('dd', {}, value)))),
-      await (type ? collectionView(key, type, starts, reload) : stringView(key, length, reload)).catch(problem),
+      await (type ? collectionView(key, type, starts, reload) : isCore ? stringView(key, length, reload) : familyView(key, kind)).catch(problem),
     ];
   });
   reload();

@@ -209,7 +209,7 @@ TEST_CASE("config: a fault is refused with its file and line") {
   CHECK(error("seeds a:1,b") == "seed 'b' is not host:port");
   CHECK(error("seeds ::1:7000") == "seed '::1:7000' is not host:port");
   CHECK(Contains(error("maxmemory-policy lru"), "volatile-lhd, allkeys-lru"));
-  CHECK(error("enable-module-command maybe") == "only 'no' is accepted: modules are not supported");
+  CHECK(error("enable-module-command maybe") == "only 'no' is accepted: modules cannot be loaded");
   CHECK(error("repl-backlog-size x") == not_memory);
   CHECK(Contains(error("discovery gossip"), "static, env, dns"));
   CHECK(error("databases 0") == "argument must be between 1 and 1024 inclusive");

@@ -121,8 +121,8 @@ TEST_CASE("foreign files: a setting without effect is named once, with the reaso
         std::vector<std::string>{
             "'cluster-replica-no-failover yes' has no effect: every replica may be elected: see "
             "CLUSTER DRAIN",
-            "'search-timeout' has no effect: modules are not supported",
-            "'json.max-path-limit' has no effect: modules are not supported",
+            "'search-timeout' has no effect: the built-in modules have no settings",
+            "'json.max-path-limit' has no effect: the built-in modules have no settings",
             "'repl-diskless-load', 'replica-ignore-maxmemory', 'shutdown-timeout' have no effect: "
             "Redis's replication protocol has no such option here"});
   CHECK(ValueOf(config, "cluster-replica-no-failover") == "no");  // The effective value.

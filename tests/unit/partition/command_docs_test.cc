@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "server/call/family.h"
 #include "server/commands/docs/argument_doc.h"
 #include "server/commands/docs/doc_replies.h"
 
@@ -42,6 +43,7 @@ TEST_CASE("command docs: every row has one entry that parses, and no entry is le
     CHECK(out.find(row->summary) != std::string::npos);
     rows += 1 + row->subcommands.size();
   }
+  for (const Family* family : AllFamilies()) rows -= family->docs().size();
   CHECK(rows ==
         KeyDocs().size() + CollectionDocs().size() + SortedSetDocs().size() + ServerDocs().size());
 }

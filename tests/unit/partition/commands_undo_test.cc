@@ -4,6 +4,7 @@
 #include <memory>
 #include <set>
 
+#include "server/call/family.h"
 #include "storage/checkpoint/capture.h"
 #include "storage/keyspace/digest.h"
 #include "storage/keyspace/digest_walk.h"
@@ -213,6 +214,7 @@ TEST_CASE("undo: the random commands include every write command") {
   for (int i = 0; i < 10'000; ++i) covered.insert(generator.Next(0)[0]);
   for (const Command* command : AllCommands()) {
     if ((command->flags & kWrite) == 0 || command->handler == nullptr) continue;
+    if (FamilyOf(*command) != nullptr) continue;                      // See tests/unit/families.
     if (command->name.find('.') != std::string_view::npos) continue;  // Not for clients.
     CHECK_MESSAGE(covered.contains(std::string(command->name)), command->name);
   }

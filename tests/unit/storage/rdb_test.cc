@@ -283,7 +283,7 @@ TEST_CASE("rdb: a value of an unknown type says which type that is") {
   CHECK(UnknownType("\x1c", 14) == "28 (an array)");
   CHECK(UnknownType("\x18", 80) == "24 (a set whose members expire)");
   CHECK(UnknownType("\x18", 12) == "");
-  CHECK(UnknownType("\x07", 10) == "7 (a module's value)");
+  CHECK(UnknownType("\x07\x01", 10) == "7 (a module's value) named AAAAAAAAA");
   CHECK(UnknownType("\x63", 99) == "99");
   CHECK(UnknownType("\0"s, 99) == "");
 }
