@@ -2,8 +2,9 @@
 // checkpoints, digests and RDB files know it only through this interface. Unlike a core collection,
 // it may be empty. See docs/development/add-a-type.md.
 //
-// A value is stored as a head and any number of chunks. Every checkpoint of a changed value writes
-// the head, so a large value keeps its bulk in chunks of some tens of kilobytes.
+// A value is encoded as a head and any number of chunks. A checkpoint can pause between them, so a
+// large value keeps its bulk in chunks of some tens of kilobytes. The checkpoint store skips the
+// bytes that it already has, so a small change should leave most of the encoding as it was.
 #pragma once
 
 #include <cstddef>
@@ -14,7 +15,6 @@
 #include <string_view>
 
 #include "base/function_ref.h"
-#include "storage/types/chunk_marks.h"
 #include "storage/types/journal.h"
 
 namespace storage {
@@ -68,16 +68,12 @@ class FamilyValue {
   void set_journal(Journal<FamilyValue>* journal) { journal_ = journal; }
 
   FamilyValuePtr Clone() const;
-  ChunkMarks& marks() { return marks_; }
 
  protected:
   Journal<FamilyValue>* journal() const { return journal_; }
-  // Call it for each change to what EncodeChunk writes, also for a new chunk and in an undo step.
-  void MarkChunk(size_t index) { marks_.Mark(index); }
 
  private:
   Journal<FamilyValue>* journal_ = nullptr;
-  ChunkMarks marks_;
 };
 
 // Encodes the whole value, with the contract of encode_parts.h.
