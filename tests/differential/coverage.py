@@ -23,9 +23,11 @@ LEFT_OUT = re.compile(r"^array-|^vset-|^module$|slot.migration")  # Settings and
 CHOICES = ("maxmemory-policy", "notify-keyspace-events")
 HEAD = """# Commands
 
-LoomCache has the commands of Redis 8.8 and Valkey 9.1, without arrays, vector sets, modules and slot migration.
+LoomCache has the commands of Redis 8.8 and Valkey 9.1, without arrays, search, time series and slot migration.
 `COMMAND DOCS` describes each. `tests/drivers/diff-test --coverage` generates this page from the three servers, and
 `tests/drivers/diff-test` compares their replies. See also [Limits](limits.md)."""
+FAMILIES = ("json", "bloom", "cuckoo", "cms", "topk", "tdigest", "vectorset")
+MODULES = "See [JSON](json.md), [filters](filters.md), [sketches](sketches.md) and [vector sets](vector-sets.md)."
 
 Rows = dict[str, list[dict]]  # COMMAND INFO and COMMAND DOCS by name.
 
@@ -165,8 +167,12 @@ def page(redis: Rows, valkey: Rows, ours: Rows, more_missing: Iterable[str]) -> 
     for name in (name for name in ours if name in known and "|" not in name):
         groups[ours[name][1]["group"]].append(shown(name))
     yield from (f"- **{group}**: {listed(names)}" for group, names in sorted(groups.items()))
+    yield from ("", "## Commands of the built-in modules", "", MODULES, "")
+    for group in FAMILIES:
+        yield f"- **{group}**: {listed(shown(name) for name in ours if ours[name][1]['group'] == group)}"
     yield from ("", "## Sentinel's commands and our own", "", "| command | what it does |", "| --- | --- |")
-    yield from (f"| `{shown(name)}` | {ours[name][1]['summary']} |" for name in ours if name not in known)
+    yield from (f"| `{shown(name)}` | {ours[name][1]['summary']} |" for name in ours
+                if name not in known and ours[name][1]["group"] not in FAMILIES)
 
 
 def wrapped(line: str) -> str:

@@ -44,7 +44,8 @@ def argument(fields):
 
 
 def is_left_out(name: str, group: str) -> bool:
-    """Whether the command belongs to arrays, vector sets or slot migration, which LoomCache does not have."""
+    """Whether the command belongs to arrays or slot migration, which LoomCache does not have, or to a module.
+    tests/families compares vector sets."""
     return group in ("array", "module") or name in SLOT_MIGRATION
 
 

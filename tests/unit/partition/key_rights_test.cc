@@ -1,10 +1,13 @@
 // Runs every command with random arguments as a restricted user, and watches the keyspace.
 #include <doctest/doctest.h>
 
+#include <fstream>
 #include <random>
 #include <set>
 
+#include "resp/split_args.h"
 #include "server/call/command_names.h"
+#include "server/call/family.h"
 #include "server/commands/docs/argument_doc.h"
 #include "server/commands/docs/command_doc.h"
 #include "server/commands/streams/streams.h"
@@ -34,7 +37,7 @@ class RandomCalls {
   Words For(const Command& row, std::span<const ArgumentDoc> syntax, Words& keys) {
     words_ = {std::string(NameOf(row))};
     if (row.name != NameOf(row)) words_.emplace_back(row.name.substr(row.name.find('|') + 1));
-    type_ = Pick(kKeyTypes);
+    type_ = FamilyOf(row) != nullptr ? std::string(row.group) : Pick(kKeyTypes);
     keys_.clear();
     for (const ArgumentDoc& argument : syntax) Add(argument);
     keys = keys_;
@@ -75,6 +78,8 @@ class RandomCalls {
     if (argument.type == "key") return keys_.emplace_back(Key());
     if (argument.type == "pattern") return Pick(kPatterns);
     if (Below(10) == 0) return Key();
+    if (argument.name == "path") return Pick({"$", "$..*"});
+    if (argument.type == "double" && Below(2) == 0) return "0.5";
     if (argument.type != "string") return Pick(kNumbers);
     if (argument.name == "serialized-value") return payload_;
     if (argument.name == "encoding") return "u8";
@@ -144,11 +149,23 @@ class WatchedKeys : private ReadGate, private storage::ChangeObserver {
     if (key.ends_with(":set")) Run({"sadd", key, "1", text});
     if (key.ends_with(":zset")) Run({"geoadd", key, "1", "1", "1", "1", "1", text});
     if (key.ends_with(":hll")) Run({"pfadd", key, "1"});
+    for (const Family* family : AllFamilies()) {
+      if (key.ends_with(":" + std::string(family->category))) CreateSample(key, *family);
+    }
     if (!key.ends_with(":stream")) return;
     Run({"xadd", key, "1-0", "1", text});
     Run({"xadd", key, "1-1", "1", text});
     Run({"xgroup", "create", key, "1", "0"});
     Run({"xreadgroup", "group", "1", "1", "count", "1", "streams", key, ">"});
+  }
+
+  void CreateSample(const std::string& key, const Family& family) {
+    std::ifstream file(std::string(LOOM_SAMPLES "/") + std::string(family.category) + ".txt");
+    std::string line;
+    std::getline(file, line);
+    Words words = resp::SplitArgs(line).value_or(Words());
+    std::ranges::replace(words, std::string("k"), key);
+    Run(words);
   }
 
   void OnRead(int, const storage::HashedKey& key) override { used.emplace(key.key); }
