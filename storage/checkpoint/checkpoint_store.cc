@@ -10,6 +10,7 @@
 #include "storage/checkpoint/checkpoint_store_codec.h"
 #include "storage/checkpoint/checkpoint_store_database.h"
 #include "storage/checkpoint/checkpoint_store_writer.h"
+#include "storage/checkpoint/chunked_rows.h"
 #include "storage/disk/file.h"
 
 namespace storage {
@@ -51,10 +52,13 @@ class FamilyReader : public CheckpointReader {
   const CheckpointInfo& info() const override { return info_; }
 
   Result<std::optional<CheckpointRow>> Next() override {
-    if (std::exchange(started_, true)) {
-      iterator_->Next();
+    std::string().swap(joined_);  // Frees it.
+    if (!std::exchange(started_, true)) {
+      iterator_->Seek(FirstRowKey(0));
+    } else if (!joined_key_.empty()) {
+      iterator_->Seek(std::exchange(joined_key_, {}) + '\0');
     } else {
-      iterator_->SeekToFirst();
+      iterator_->Next();
     }
     if (!iterator_->Valid()) {
       if (!iterator_->status().ok()) {
@@ -63,13 +67,20 @@ class FamilyReader : public CheckpointReader {
       return tl::unexpected(Error{Code::kCorrupt, what_ + " ends without its info"});
     }
     const std::string_view key = ViewOf(iterator_->key());
-    if (key == kInfoKey) {
+    if (key == kInfoKey || key.starts_with(kChunkListPrefix)) {
       started_ = false;  // A call after the end would restart the iteration.
       return std::optional<CheckpointRow>();
     }
-    std::optional<CheckpointRow> row = DecodeRowKey(key);
+    const std::string_view value = ViewOf(iterator_->value());
+    if (value.empty()) joined_key_ = key;
+    std::optional<CheckpointRow> row = DecodeRowKey(value.empty() ? joined_key_ : key);
     if (!row) return tl::unexpected(Error{Code::kCorrupt, what_ + " has a key that is no row's"});
-    row->value = ViewOf(iterator_->value());
+    row->value = value;
+    if (!value.empty()) return row;
+    Result<std::string> joined = JoinChunks(*iterator_, *row, what_);
+    if (!joined) return tl::unexpected(joined.error());
+    joined_ = std::move(*joined);
+    row->value = joined_;
     return row;
   }
 
@@ -81,6 +92,11 @@ class FamilyReader : public CheckpointReader {
     if (!iterator_->status().ok()) return tl::unexpected(RocksError(iterator_->status(), what_));
     std::optional<std::string> value;
     if (iterator_->Valid() && iterator_->key() == wanted) value = iterator_->value().ToString();
+    if (value && value->empty()) {
+      Result<std::string> joined = JoinChunks(*iterator_, {hash, database, key, {}}, what_);
+      if (!joined) return tl::unexpected(joined.error());
+      value = std::move(*joined);
+    }
     iterator_->Seek("\xff\xff");
     return value;
   }
@@ -91,6 +107,9 @@ class FamilyReader : public CheckpointReader {
   std::unique_ptr<rocksdb::Iterator> iterator_;
   CheckpointInfo info_;
   bool started_ = false;
+  // The current row, if joining its chunks has moved the iterator.
+  std::string joined_key_;
+  std::string joined_;
 };
 
 class RocksCheckpointStore : public CheckpointStore {
@@ -116,8 +135,10 @@ class RocksCheckpointStore : public CheckpointStore {
     const uint64_t number = next_writer_.fetch_add(1, std::memory_order_relaxed);
     std::string stem =
         staging_ + "/partition-" + std::to_string(partition) + "-" + std::to_string(number);
-    return std::make_unique<SstCheckpointWriter>(*database_, partition, kind, std::move(stem),
-                                                 options_.file_bytes);
+    auto writer = std::make_unique<SstCheckpointWriter>(*database_, partition, kind,
+                                                        std::move(stem), options_.file_bytes);
+    if (Status status = writer->Begin(); !status) return tl::unexpected(status.error());
+    return writer;
   }
 
   Result<std::unique_ptr<CheckpointReader>> NewReader(PartitionId partition) override {

@@ -13,7 +13,8 @@ namespace {
 
 constexpr int kWidePrefix = kLowDatabases + 2;
 constexpr uint64_t kInfoVersion = 1;
-constexpr uint64_t kInfoVersionOfReplica = 2;  // Written only with a master position.
+constexpr uint64_t kInfoVersionOfReplica = 2;   // Written only with a master position.
+constexpr uint64_t kInfoVersionWithChunks = 3;  // Written only while a value is stored as chunks.
 
 void PutBigEndian(std::string& out, uint64_t value) {
   for (int shift = 56; shift >= 0; shift -= 8) out.push_back(static_cast<char>(value >> shift));
@@ -100,12 +101,24 @@ std::string RowKeysEnd(int database) {
   return key;
 }
 
+std::string ChunkKey(std::string_view address, uint64_t number) {
+  std::string key(kChunkPrefix);
+  key += address;
+  PutBigEndian(key, number);
+  return key;
+}
+
+std::string ChunkListKey(std::string_view address) {
+  return std::string(kChunkListPrefix).append(address);
+}
+
 // All numbers are u64, big-endian like those in the keys:
 //   version | term | index | voters, outgoing, learners (each: count, ids) | hash seed | keys |
-//   in version 2: master position, as text | XXH3 of all before
-std::string EncodeCheckpointInfo(const CheckpointInfo& info) {
+//   from version 2 on: master position, as text | XXH3 of all before
+std::string EncodeCheckpointInfo(const CheckpointInfo& info, bool has_chunks) {
   std::string out;
-  PutBigEndian(out, info.master_position.empty() ? kInfoVersion : kInfoVersionOfReplica);
+  const uint64_t version = info.master_position.empty() ? kInfoVersion : kInfoVersionOfReplica;
+  PutBigEndian(out, has_chunks ? kInfoVersionWithChunks : version);
   PutBigEndian(out, info.snapshot.last.term);
   PutBigEndian(out, info.snapshot.last.index);
   const raft::Configuration& configuration = info.snapshot.configuration;
@@ -130,7 +143,7 @@ Result<CheckpointInfo> DecodeCheckpointInfo(std::string_view bytes) {
   }
   Numbers numbers(body);
   const uint64_t version = numbers.Next();
-  if (version != kInfoVersion && version != kInfoVersionOfReplica) {
+  if (version < kInfoVersion || version > kInfoVersionWithChunks) {
     return tl::unexpected(Error{Code::kInvalid, "checkpoint format version " +
                                                     std::to_string(version) +
                                                     " is not one that this program knows"});
@@ -143,7 +156,7 @@ Result<CheckpointInfo> DecodeCheckpointInfo(std::string_view bytes) {
   info.snapshot.configuration.learners = numbers.NextList();
   info.hash_seed = numbers.Next();
   info.keys = numbers.Next();
-  if (version == kInfoVersionOfReplica) info.master_position = numbers.TakeRest();
+  if (version >= kInfoVersionOfReplica) info.master_position = numbers.TakeRest();
   if (!numbers.AllTaken()) return corrupt;
   return info;
 }

@@ -20,12 +20,20 @@ std::optional<CheckpointRow> DecodeRowKey(std::string_view bytes);
 std::string FirstRowKey(int database);
 std::string RowKeysEnd(int database);
 
+// Chunks sort before all rows, and their lists after them. `address` is a row key without its key.
+//   chunk: 0 u8 | address | number u64 big-endian
+//   list:  254 u8 | address
+inline constexpr std::string_view kChunkPrefix{"\0", 1};
+inline constexpr std::string_view kChunkListPrefix = "\xfe";
+std::string ChunkKey(std::string_view address, uint64_t number);
+std::string ChunkListKey(std::string_view address);
+
 // Sorts after all rows, because a checkpoint's info is known only once they are written.
 inline constexpr std::string_view kInfoKey =
     "\xff"
     "info";
 
-std::string EncodeCheckpointInfo(const CheckpointInfo& info);
+std::string EncodeCheckpointInfo(const CheckpointInfo& info, bool has_chunks);
 Result<CheckpointInfo> DecodeCheckpointInfo(std::string_view bytes);
 
 }  // namespace storage

@@ -131,7 +131,8 @@ Error RocksError(const rocksdb::Status& status, const std::string& what) {
 
 CheckpointFamily::~CheckpointFamily() { database_->DestroyColumnFamilyHandle(handle_); }
 
-Status CheckpointFamily::Ingest(const std::vector<std::string>& files) const {
+Status CheckpointFamily::Ingest(const std::vector<std::string>& files) {
+  ++ingestions_;
   rocksdb::IngestExternalFileOptions options;
   options.move_files = HasHardLinks(files.front());  // Else they are copied, and synced.
   options.failed_move_fall_back_to_copy = false;

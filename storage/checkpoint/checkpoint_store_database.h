@@ -4,6 +4,7 @@
 
 #include <rocksdb/db.h>
 
+#include <atomic>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -32,15 +33,17 @@ class CheckpointFamily {
   rocksdb::DB& database() const { return *database_; }
   rocksdb::ColumnFamilyHandle* handle() const { return handle_; }
   uint64_t generation() const { return generation_; }
+  uint64_t ingestions() const { return ingestions_; }  // Attempts since the store was opened.
 
   // Makes the files part of the family, atomically and durably; they are moved away.
-  Status Ingest(const std::vector<std::string>& files) const;
+  Status Ingest(const std::vector<std::string>& files);
   Status Drop() const;
 
  private:
   std::shared_ptr<rocksdb::DB> database_;
   rocksdb::ColumnFamilyHandle* handle_;
   uint64_t generation_;
+  std::atomic<uint64_t> ingestions_ = 0;
 };
 
 class CheckpointDatabase {

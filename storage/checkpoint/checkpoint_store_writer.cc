@@ -1,19 +1,16 @@
 #include "storage/checkpoint/checkpoint_store_writer.h"
 
 #include <rocksdb/experimental.h>
-#include <unistd.h>
 
-#include <algorithm>
 #include <cassert>
 #include <utility>
+#include <vector>
 
 #include "storage/checkpoint/checkpoint_store_codec.h"
 #include "storage/disk/failpoint.h"
 
 namespace storage {
 namespace {
-
-rocksdb::Slice SliceOf(std::string_view bytes) { return {bytes.data(), bytes.size()}; }
 
 Status FailedAt(const char* failpoint) {
   return tl::unexpected(Error{Code::kIo, std::string("failpoint ") + failpoint});
@@ -28,13 +25,14 @@ SstCheckpointWriter::SstCheckpointWriter(CheckpointDatabase& database, Partition
       partition_(partition),
       kind_(kind),
       stem_(std::move(stem)),
-      file_bytes_(file_bytes) {}
+      rows_(database.options(), stem_, file_bytes),
+      chunks_(database.options(), stem_ + "-chunks", file_bytes) {}
 
-SstCheckpointWriter::~SstCheckpointWriter() {
-  file_.reset();
-  // Ingested files remain here if RocksDB copied them. If unlink fails, the next start removes
-  // them.
-  for (const std::string& path : paths_) unlink(path.c_str());
+Status SstCheckpointWriter::Begin() {
+  if (kind_ == CheckpointStore::Kind::kIncremental) base_ = database_.Find(partition_);
+  if (!base_) return {};
+  base_ingestions_ = base_->ingestions();
+  return chunked_rows_.ReadBase(*base_);
 }
 
 Status SstCheckpointWriter::Put(const CheckpointRow& row) {
@@ -45,15 +43,20 @@ Status SstCheckpointWriter::Put(const CheckpointRow& row) {
                                                     " bytes, and a checkpoint can hold " +
                                                     std::to_string(kCheckpointValueBytesMax)});
   }
-  if (Status status = MoveTo(row.database, row.hash, row.key); !status) return status;
-  const rocksdb::Status status = file_->Put(key_, SliceOf(row.value));
-  return status.ok() ? Status() : Fail(status);
+  return Note(WriteRow(row, /*is_deleted=*/false));
 }
 
 Status SstCheckpointWriter::Delete(int database, uint64_t hash, std::string_view key) {
-  if (Status status = MoveTo(database, hash, key); !status) return status;
-  const rocksdb::Status status = file_->Delete(key_);
-  return status.ok() ? Status() : Fail(status);
+  return Note(WriteRow({hash, database, key, {}}, /*is_deleted=*/true));
+}
+
+Status SstCheckpointWriter::WriteRow(const CheckpointRow& row, bool is_deleted) {
+  if (Status status = CheckWriting(); !status) return status;
+  const Result<bool> is_chunked = chunked_rows_.Put(row);
+  if (!is_chunked) return tl::unexpected(is_chunked.error());
+  EncodeRowKey(key_, row.database, row.hash, row.key);
+  if (is_deleted) return rows_.Delete(key_);
+  return rows_.Put(key_, *is_chunked ? "" : row.value);
 }
 
 Status SstCheckpointWriter::DeleteDatabase(int database) {
@@ -62,7 +65,11 @@ Status SstCheckpointWriter::DeleteDatabase(int database) {
     return tl::unexpected(
         Error{Code::kInvalid, stem_ + ": a database is deleted before its rows are written"});
   }
-  deleted_databases_.insert(database);
+  // A full checkpoint has no earlier rows, and the ranges of its parts would overlap.
+  if (kind_ == CheckpointStore::Kind::kFull) return {};
+  rows_.DeleteRange(FirstRowKey(database), RowKeysEnd(database));
+  chunked_rows_.DeleteDatabase(database);
+  deletes_database_ = true;
   return {};
 }
 
@@ -70,97 +77,68 @@ Status SstCheckpointWriter::WritePart(Fill fill) {
   assert(kind_ == CheckpointStore::Kind::kFull);
   SstCheckpointWriter part(database_, partition_, kind_, stem_ + "-part" + std::to_string(parts_++),
                            UINT64_MAX);
-  if (Status status = fill(part); !status || !part.file_) return status;
-  part.deleted_databases_.clear();  // There are no earlier rows, and the ranges would overlap.
-  if (Status status = part.CloseFile({}); !status) return status;
+  if (Status status = fill(part); !status) return status;
+  if (Status status = part.CloseFiles(); !status) return status;
   const std::lock_guard lock(parts_mutex_);
-  paths_.push_back(std::exchange(part.paths_, {}).front());
-  closed_bytes_ += part.closed_bytes_;
-  return {};
+  rows_.Adopt(part.rows_);
+  chunks_.Adopt(part.chunks_);
+  return Note(chunked_rows_.Adopt(part.chunked_rows_));
 }
 
-uint64_t SstCheckpointWriter::bytes() const {
-  return closed_bytes_ + (file_ ? file_->FileSize() : 0);
+Status SstCheckpointWriter::CloseFiles() {
+  if (Status status = chunks_.Finish(); !status) return status;
+  return rows_.Finish();
 }
 
-// Advances to the next key, and opens a new file if needed.
-Status SstCheckpointWriter::MoveTo(int database, uint64_t hash, std::string_view key) {
-  assert(state_ == State::kWriting || state_ == State::kFailed);
-  if (state_ == State::kFailed) {
-    return tl::unexpected(Error{Code::kIo, stem_ + ": an earlier write failed"});
-  }
-  EncodeRowKey(key_, database, hash, key);  // RocksDB rejects keys that are out of order.
-  if (file_ && file_->FileSize() >= file_bytes_) {
-    if (Status status = CloseFile(key_); !status) return status;
-  }
-  if (file_) return {};
-  return OpenFile(paths_.empty() ? FirstRowKey(0) : key_);
-}
-
-Status SstCheckpointWriter::OpenFile(std::string begin) {
-  begin_ = std::move(begin);
-  paths_.push_back(stem_ + "-" + std::to_string(paths_.size()) + ".sst");
-  rocksdb::EnvOptions file_options;
-  file_options.bytes_per_sync = database_.options().bytes_per_sync;  // Keeps the last sync short.
-  file_options.writable_file_max_buffer_size = 256 << 10;  // Many writers may be open at once.
-  file_ = std::make_unique<rocksdb::SstFileWriter>(file_options, database_.options());
-  const rocksdb::Status status = file_->Open(paths_.back());
-  return status.ok() ? Status() : Fail(status);
-}
-
-// Closes the file, whose key range ends before `end`.
-Status SstCheckpointWriter::CloseFile(const std::string& end) {
-  for (const int database : deleted_databases_) {
-    const std::string from = std::max(begin_, FirstRowKey(database));
-    const std::string to = std::min(end, RowKeysEnd(database));
-    if (from >= to) continue;
-    const rocksdb::Status status = file_->DeleteRange(from, to);
-    if (!status.ok()) return Fail(status);
-  }
-  rocksdb::ExternalSstFileInfo info;
-  const rocksdb::Status status = file_->Finish(&info);  // Syncs it.
-  if (!status.ok()) return Fail(status);
-  closed_bytes_ += info.file_size;
-  file_.reset();
-  return {};
-}
-
-Status SstCheckpointWriter::Fail(const rocksdb::Status& status) {
-  state_ = State::kFailed;
-  return tl::unexpected(RocksError(status, paths_.back()));
-}
-
-Status SstCheckpointWriter::Finish(const CheckpointInfo& info) {
-  if (Failpoint("checkpoint.before_finish")) return FailedAt("checkpoint.before_finish");
+Status SstCheckpointWriter::CheckWriting() const {
   if (state_ == State::kFailed) {
     return tl::unexpected(Error{Code::kIo, stem_ + ": an earlier write failed"});
   }
   assert(state_ == State::kWriting);
-  if (!file_) {
-    if (Status status = OpenFile(FirstRowKey(0)); !status) return status;
-  }
-  const rocksdb::Status put = file_->Put(SliceOf(kInfoKey), EncodeCheckpointInfo(info));
-  if (!put.ok()) return Fail(put);
-  if (Status status = CloseFile(std::string(kInfoKey)); !status) return status;
+  return {};
+}
+
+Status SstCheckpointWriter::Note(Status status) {
+  if (!status) state_ = State::kFailed;
+  return status;
+}
+
+Status SstCheckpointWriter::Finish(const CheckpointInfo& info) {
+  if (Failpoint("checkpoint.before_finish")) return FailedAt("checkpoint.before_finish");
+  Status status = CheckWriting();
+  if (status) status = chunked_rows_.WriteLists(rows_);
+  if (status) status = rows_.Put(kInfoKey, EncodeCheckpointInfo(info, chunked_rows_.has_chunks()));
+  if (status) status = CloseFiles();
+  if (!status) return Note(status);
   state_ = State::kFinished;
   if (Failpoint("checkpoint.after_finish")) return FailedAt("checkpoint.after_finish");
   return {};
 }
 
+// The lists name chunks of the base, which another checkpoint may have deleted.
+bool SstCheckpointWriter::HasBaseChanged() const {
+  if (kind_ == CheckpointStore::Kind::kFull) return false;
+  return database_.Find(partition_) != base_ || (base_ && base_->ingestions() != base_ingestions_);
+}
+
 Status SstCheckpointWriter::Ingest() {
   assert(state_ == State::kFinished);
   if (Failpoint("checkpoint.before_ingest")) return FailedAt("checkpoint.before_ingest");
+  if (HasBaseChanged()) {
+    return tl::unexpected(
+        Error{Code::kInvalid, stem_ + ": the checkpoint that it adds to has been replaced"});
+  }
+  std::vector<std::string> paths = chunks_.paths();
+  paths.insert(paths.end(), rows_.paths().begin(), rows_.paths().end());
   const Status status = kind_ == CheckpointStore::Kind::kFull
-                            ? database_.Replace(partition_, paths_)
-                            : database_.IngestInto(partition_, paths_);
+                            ? database_.Replace(partition_, paths)
+                            : database_.IngestInto(partition_, paths);
   if (!status) return status;
   state_ = State::kIngested;
-  if (!deleted_databases_.empty()) {
+  if (deletes_database_ && base_) {
     // Without a compaction, deleted rows would stay on disk until other writes cause one.
-    if (const std::shared_ptr<CheckpointFamily> family = database_.Find(partition_)) {
-      rocksdb::experimental::SuggestCompactRange(&family->database(), family->handle(), nullptr,
-                                                 nullptr);
-    }
+    rocksdb::experimental::SuggestCompactRange(&base_->database(), base_->handle(), nullptr,
+                                               nullptr);
   }
   if (Failpoint("checkpoint.after_ingest")) return FailedAt("checkpoint.after_ingest");
   return {};

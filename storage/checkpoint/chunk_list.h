@@ -1,0 +1,59 @@
+// Cuts a large value into chunks, and finds those that an earlier checkpoint already holds. The
+// boundaries depend on the content, so an insertion changes only the chunks around it. The code
+// does no I/O.
+#pragma once
+
+#include <compare>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace storage {
+
+inline constexpr size_t kChunkedValueBytesMin = 1 << 20;
+
+struct ChunkDigest {
+  uint64_t high = 0;
+  uint64_t low = 0;
+  auto operator<=>(const ChunkDigest&) const = default;
+};
+
+ChunkDigest DigestOfChunk(std::string_view bytes, uint64_t seed);
+
+struct StoredChunk {
+  uint64_t number = 0;  // Part of its key. Chunks with equal content share a number.
+  uint64_t size = 0;
+  ChunkDigest digest;
+};
+
+// Names all stored chunks of one row.
+struct ChunkList {
+  std::string key;
+  uint64_t seed = 0;  // Random, so that a client cannot prepare chunks with equal digests.
+  std::vector<StoredChunk> used = {};  // In the order of the value.
+  // Chunks that the value no longer contains. They are deleted in batches, because each deletion
+  // makes RocksDB rewrite the file that holds the chunk.
+  std::vector<StoredChunk> unused = {};
+
+  std::vector<uint64_t> Numbers() const;  // Of both kinds; ascending and unique.
+  std::string Encode() const;
+  static std::optional<ChunkList> Decode(std::string_view bytes);
+};
+
+struct ChunkChanges {
+  struct Added {
+    uint64_t number;
+    std::string_view bytes;
+  };
+  std::vector<uint64_t> deleted;  // Ascending.
+  std::vector<Added> added;       // Ascending, and above all earlier numbers.
+};
+
+// Makes `list` describe `value`, and returns what must be written for that. The result views
+// `value`.
+ChunkChanges UpdateChunkList(ChunkList& list, std::string_view value);
+
+}  // namespace storage
