@@ -1,0 +1,88 @@
+// A scalable Bloom filter (Almeida et al., 2007) with the hashes and sizes of Redis's. It is a
+// series of layers. Items go into the last one, and a full layer is followed by a larger one with
+// half the error rate.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "server/families/paged_value.h"
+
+namespace server::bloom {
+
+class BloomFilter final : public PagedValue {
+ public:
+  static const storage::FamilyType kType;
+
+  struct Options {
+    double error_rate = 0.01;
+    uint64_t capacity = 100;
+    uint32_t expansion = 2;
+    bool scales = true;
+  };
+  // The i-th bit of an item is (first + i * step) modulo the size of the layer.
+  struct Hash {
+    explicit Hash(std::string_view item);
+    uint64_t first;
+    uint64_t step;
+  };
+
+  // These return null if the filter would be too large, or the header is malformed.
+  static std::unique_ptr<BloomFilter> Create(const Options& options);
+  static std::unique_ptr<BloomFilter> FromDumpHeader(std::string_view header);  // No bit is set.
+  std::string DumpHeader() const;
+
+  bool Contains(const Hash& hash) const;
+  bool CanAdd() const;
+  void Add(const Hash& hash);  // Requires CanAdd().
+
+  bool scales() const { return scales_; }
+  uint32_t expansion() const { return expansion_; }
+  uint64_t capacity() const;
+
+  const storage::FamilyType& type() const override { return kType; }
+  size_t memory_bytes() const override;
+  size_t size() const override { return items_; }
+  void EncodeHead(std::string& out) const override;
+  void WriteRdb(storage::rdb::ModuleWriter& out) const override;
+
+ private:
+  // Its bitmap is the table with the same index.
+  struct Layer {
+    uint64_t capacity = 0;
+    uint64_t items = 0;
+    double error_rate = 0;
+    uint64_t hashes = 0;
+  };
+  struct Plan {
+    Layer layer;
+    uint64_t bytes = 0;  // 0: no such layer is possible.
+  };
+
+  static Plan PlanLayer(double capacity, double error_rate);
+  Plan PlanNextLayer() const;
+  void AddLayer(const Plan& plan);
+  bool LayerContains(size_t index, const Hash& hash) const;
+
+  uint32_t flags() const;
+  bool SetOptions(uint64_t flags, uint64_t expansion);
+  static bool IsValid(const Plan& plan, uint64_t bits, uint64_t log2_bits);
+  void EncodeHeader(std::string& out, bool for_dump) const;
+  static std::unique_ptr<BloomFilter> FromHeader(
+      std::string_view header, std::optional<std::span<const std::string_view>> chunks);
+  static storage::FamilyValuePtr Decode(std::string_view head,
+                                        std::span<const std::string_view> chunks);
+  static storage::FamilyValuePtr ReadRdb(storage::rdb::ModuleReader& in, uint16_t version);
+
+  std::vector<Layer> layers_;
+  uint64_t items_ = 0;
+  uint32_t expansion_ = 0;
+  bool scales_ = false;
+};
+
+}  // namespace server::bloom

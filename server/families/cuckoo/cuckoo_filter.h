@@ -1,0 +1,85 @@
+// A cuckoo filter (Fan et al., 2014) with the layout of Redis's. It is a series of tables of
+// buckets, and a slot of a bucket holds a fingerprint of one byte, or 0. An item has two buckets in
+// each table. Victims are chosen by position, so no randomness is needed.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "server/families/paged_value.h"
+
+namespace server::cuckoo {
+
+class CuckooFilter final : public PagedValue {
+ public:
+  static const storage::FamilyType kType;
+  static constexpr uint64_t kBucketSizeMax = 255;
+  static constexpr uint64_t kIterationsMax = 65535;
+  static constexpr uint64_t kExpansionMax = 32768;
+
+  struct Shape {
+    uint64_t buckets = 512;  // Of the first table. A power of two.
+    uint64_t bucket_size = 2;
+    uint64_t iterations = 20;  // How many fingerprints one insertion may displace.
+    uint64_t expansion = 1;    // A power of two, or 0 for a filter that does not grow.
+  };
+  struct Hash {
+    static Hash Of(std::string_view item);
+    uint64_t bucket;  // Modulo the number of buckets.
+    uint8_t fingerprint;
+  };
+  // An insertion is planned first, so that one that fails changes nothing.
+  struct Insertion {
+    Position slot;  // It is free, and may be in a table that does not exist yet.
+    uint8_t fingerprint;
+    std::vector<std::pair<size_t, uint8_t>> replaced = {};  // Offsets in the same table.
+  };
+
+  // These return null if the filter would be too large, or the header is malformed.
+  static std::unique_ptr<CuckooFilter> Create(const Shape& shape);
+  static std::unique_ptr<CuckooFilter> FromDumpHeader(std::string_view header);  // Slots are free.
+
+  std::optional<Position> Find(const Hash& hash) const;
+  uint64_t Count(const Hash& hash) const;
+  std::optional<Insertion> PlanInsertion(const Hash& hash) const;  // Nullopt: the filter is full.
+  void Insert(const Insertion& insertion);
+  void Delete(Position slot);
+  // Moves fingerprints to older tables and drops emptied tables, with a bounded amount of work.
+  void Compact();
+
+  const Shape& shape() const { return shape_; }
+  uint64_t deletions() const { return deletions_; }  // Since the last compaction.
+
+  const storage::FamilyType& type() const override { return kType; }
+  size_t memory_bytes() const override;
+  size_t size() const override { return items_; }
+  void EncodeHead(std::string& out) const override;  // Also the header of CF.SCANDUMP.
+  void WriteRdb(storage::rdb::ModuleWriter& out) const override;
+
+ private:
+  size_t BucketOffset(size_t table, uint64_t bucket) const;
+  std::optional<Position> FindInBucket(size_t table, uint64_t bucket, uint8_t wanted) const;
+  std::optional<Position> FindInTable(size_t table, const Hash& hash, uint8_t wanted) const;
+  std::optional<Insertion> PlanDisplacement(Hash hash) const;
+  bool EmptyTable(size_t table, int64_t& budget);
+  void SetCounts(uint64_t items, uint64_t deletions);
+
+  static std::vector<uint64_t> TableSizes(const Shape& shape, uint64_t count);
+  static std::unique_ptr<CuckooFilter> FromHeader(
+      std::string_view header, std::optional<std::span<const std::string_view>> chunks);
+  static storage::FamilyValuePtr Decode(std::string_view head,
+                                        std::span<const std::string_view> chunks);
+  static storage::FamilyValuePtr ReadRdb(storage::rdb::ModuleReader& in, uint16_t version);
+
+  Shape shape_;
+  uint64_t items_ = 0;
+  uint64_t deletions_ = 0;
+};
+
+}  // namespace server::cuckoo

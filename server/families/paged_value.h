@@ -1,0 +1,102 @@
+// The base of values that consist of byte arrays of fixed sizes, such as the bitmaps of a Bloom
+// filter. It keeps these "tables" in pages, and each page is a chunk. It marks and journals every
+// change to them, so a derived class has only its own fields to journal.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <cstdlib>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "storage/types/family_value.h"
+
+namespace server {
+
+class PagedValue : public storage::FamilyValue {
+ public:
+  static constexpr size_t kPageBytes = 32 << 10;
+  static constexpr size_t kTableBytesMax = size_t{512} << 20;  // A table is one string in RDB.
+  static constexpr size_t kBytesMax = size_t{2} << 30;
+  static constexpr size_t kTablesMax = 1024;
+
+  struct Position {
+    size_t table;
+    size_t offset;
+  };
+
+  size_t table_count() const { return tables_.size(); }
+  size_t table_bytes(size_t table) const { return tables_[table].bytes; }
+  size_t total_bytes() const { return total_bytes_; }
+
+  // Returns the position of `count` bytes at `offset` in the concatenation of all tables, or
+  // nullopt unless they lie within one table.
+  std::optional<Position> Locate(uint64_t offset, size_t count) const;
+  std::string Read(Position from, size_t count_max) const;  // Stops at the end of the table.
+  void Write(Position to, std::string_view bytes);
+
+  size_t chunk_count() const final { return pages_.size(); }
+  void EncodeChunk(size_t index, std::string& out) const final;
+  uint64_t Defragment(uint64_t cursor, storage::Mover& mover) final;
+  bool uses_journal() const final { return true; }
+
+ protected:
+  // Whether tables of these sizes are within the limits.
+  static bool AreValid(std::span<const uint64_t> sizes);
+  // Whether the chunks are the pages of such tables. Ask before allocating them.
+  static bool AreFilledBy(std::span<const uint64_t> sizes,
+                          std::span<const std::string_view> chunks);
+
+  bool HasRoomFor(uint64_t bytes) const;  // For one more table.
+  void AddTable(size_t bytes);            // It is filled with zeros.
+  void DropTable();                       // The last one, which must hold only zeros.
+  void FillPages(std::span<const std::string_view> chunks);
+  void WriteTable(size_t table, storage::rdb::ModuleWriter& out) const;
+
+  // The bytes from here to the end of the page are contiguous.
+  const char* At(Position position) const {
+    return pages_[PageOf(position)].data.get() + position.offset % kPageBytes;
+  }
+  uint8_t Byte(Position position) const { return static_cast<uint8_t>(*At(position)); }
+  void SetByte(Position position, uint8_t value) {
+    const auto byte = static_cast<char>(value);
+    Write(position, {&byte, 1});
+  }
+
+  size_t allocated_bytes() const;  // Without the object itself.
+
+  // Adds `undo(Derived&)` to the journal, if there is one.
+  template <typename Derived, typename Function>
+  void OnUndo(Function undo) {
+    if (journal() == nullptr) return;
+    journal()->Add([undo](storage::FamilyValue& value) { undo(static_cast<Derived&>(value)); });
+  }
+
+ private:
+  struct Free {
+    void operator()(char* data) const { std::free(data); }
+  };
+  struct Page {
+    std::unique_ptr<char, Free> data;
+    size_t bytes;
+  };
+  struct Table {
+    size_t first_page;
+    size_t bytes;
+  };
+
+  size_t PageOf(Position position) const {
+    return tables_[position.table].first_page + position.offset / kPageBytes;
+  }
+
+  std::vector<Table> tables_;
+  std::vector<Page> pages_;
+  size_t total_bytes_ = 0;
+  size_t page_allocated_bytes_ = 0;
+};
+
+}  // namespace server
