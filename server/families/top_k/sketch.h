@@ -1,0 +1,92 @@
+// The k most frequent items of a stream, by HeavyKeeper: rows of buckets estimate the counts, and a
+// min-heap holds the items with the highest estimates. Hashes and layout are those of Redis's RDB
+// files.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "storage/types/family_value.h"
+
+namespace server::top_k {
+
+inline constexpr uint64_t kItemsMax = 100'000;
+inline constexpr uint64_t kDepthMax = 100;
+inline constexpr uint64_t kBucketsMax = uint64_t{1} << 24;
+
+struct Shape {
+  uint64_t k = 0;
+  uint64_t width = 8;
+  uint64_t depth = 7;
+  double decay = 0.9;
+
+  bool IsValid() const;
+};
+
+class Sketch final : public storage::FamilyValue {
+ public:
+  static const storage::FamilyType kType;
+
+  // A place in the heap. It is vacant if its count is 0.
+  struct Entry {
+    uint32_t fingerprint = 0;
+    uint32_t count = 0;
+    std::vector<char> bytes = {};
+
+    std::string_view item() const { return {bytes.data(), bytes.size()}; }
+  };
+
+  explicit Sketch(const Shape& shape);  // The shape must be valid.
+
+  // Returns the entry that the item has expelled, if any. `increment` is at most kIncrementMax.
+  std::optional<Entry> Add(std::string_view item, uint32_t increment);
+  uint32_t Count(std::string_view item) const;
+  bool IsListed(std::string_view item) const;
+  std::vector<const Entry*> List() const;  // The highest count first.
+  const Shape& shape() const { return shape_; }
+
+  const storage::FamilyType& type() const override { return kType; }
+  size_t memory_bytes() const override;
+  size_t size() const override { return listed_; }
+  void EncodeHead(std::string& out) const override;
+  size_t chunk_count() const override;
+  void EncodeChunk(size_t index, std::string& out) const override;
+  void WriteRdb(storage::rdb::ModuleWriter& out) const override;
+  bool uses_journal() const override { return true; }
+
+ private:
+  struct Bucket {
+    uint32_t fingerprint = 0;
+    uint32_t count = 0;
+  };
+
+  static storage::FamilyValuePtr Decode(std::string_view head,
+                                        std::span<const std::string_view> chunks);
+  static storage::FamilyValuePtr ReadRdb(storage::rdb::ModuleReader& in, uint16_t version);
+
+  size_t BucketOf(std::string_view item, uint32_t row) const;
+  uint32_t AddToBuckets(std::string_view item, uint32_t fingerprint, uint32_t increment);
+  std::optional<size_t> Find(std::string_view item, uint32_t fingerprint) const;
+  void Sift(size_t index);
+  void LoadEntry(size_t index, std::string_view item, uint32_t count);
+  void MarkEntry(size_t index);
+
+  // All changes go through these, which mark chunks and write the journal.
+  uint32_t NextDraw();
+  void SetBucket(size_t index, Bucket bucket);
+  void SetCount(size_t index, uint32_t count);
+  Entry Replace(size_t index, Entry entry);
+  void Swap(size_t index, size_t other);
+
+  Shape shape_;
+  uint32_t draws_ = 0;  // The state of the random generator.
+  std::vector<Bucket> buckets_;
+  std::vector<Entry> heap_;
+  size_t listed_ = 0;
+  size_t item_bytes_ = 0;
+};
+
+}  // namespace server::top_k
