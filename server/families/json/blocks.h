@@ -1,0 +1,123 @@
+// The large containers of one document. Each is a chain of blocks of whole entries, so a change
+// rewrites about a kilobyte whatever the container's size. A container's id is that of its first
+// block. Only that block may be empty, and only if it is the last one too.
+#pragma once
+
+#include <cstdint>
+#include <cstdlib>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "server/families/json/node.h"
+
+namespace storage {
+class ChunkMarks;
+class Mover;
+}  // namespace storage
+
+namespace server::json {
+
+// A container with more bytes of entries becomes large, and a block with more is split.
+inline constexpr size_t kMaxPackedBytes = 2048;
+
+// An allocation without spare capacity.
+class Bytes {
+ public:
+  std::string_view view() const { return {data_.get(), size_}; }
+  size_t memory_bytes() const;
+  // `part` lies within view(), and `with` does not.
+  void Replace(std::string_view part, std::string_view with);
+  void Defragment(storage::Mover& mover);
+
+ private:
+  struct Free {
+    void operator()(char* data) const { std::free(data); }
+  };
+  std::unique_ptr<char, Free> data_;
+  size_t size_ = 0;
+};
+
+class Blocks {
+ public:
+  struct Location {
+    size_t index;  // In the container's chain.
+    uint32_t block;
+    uint32_t first_position;
+  };
+
+  explicit Blocks(storage::ChunkMarks& marks) : marks_(marks) {}
+
+  uint32_t Count(uint32_t id) const { return blocks_[id].container->count; }
+  // Finds the block of a child. A position at the end belongs to the last block.
+  Location Locate(uint32_t id, uint32_t position) const;
+  std::optional<Child> Find(uint32_t id, std::string_view name) const;
+  std::string_view entries(uint32_t block) const { return blocks_[block].bytes.view(); }
+  std::optional<uint32_t> next(uint32_t block) const;
+
+  uint32_t Create(Kind kind, std::string_view added);
+  void Release(Node node);  // Frees all large containers in the node.
+  // Replaces `removed` entries from `position` on. The caller has released their values.
+  void Splice(uint32_t id, uint32_t position, uint32_t removed, std::string_view added);
+  // Replaces `value`, which is the node of the child at `position`.
+  void ReplaceValue(uint32_t id, uint32_t position, std::string_view value, std::string_view with);
+  void ShrinkToFit() { blocks_.shrink_to_fit(); }
+
+  bool empty() const { return free_.size() == blocks_.size(); }
+  size_t memory_bytes() const;
+  uint64_t Defragment(uint64_t cursor, storage::Mover& mover);
+
+  size_t chunk_count() const;
+  void EncodeChunk(size_t index, std::string& out) const;
+  // Loads untrusted chunks, and checks them together with the root that refers to them.
+  bool Decode(std::string_view root, std::span<const std::string_view> chunks);
+
+ private:
+  static constexpr uint32_t kLast = UINT32_MAX;
+  static constexpr uint32_t kFree = UINT32_MAX - 1;
+
+  struct Container {
+    std::vector<uint32_t> chain;
+    // An object of many blocks has a hash table with linear probing. A slot is 8 bits of a name's
+    // hash and 24 bits that identify its block.
+    std::vector<uint32_t> slots;
+    uint32_t used_slots = 0;  // With the tombstones.
+    uint32_t count = 0;
+    // So many blocks have a correct first_position. Lookups update the rest on demand, so that a
+    // command that removes many children does it once.
+    mutable uint32_t numbered = 0;
+    bool named = false;
+
+    size_t memory_bytes() const;
+    uint64_t Hash(std::string_view name) const;
+    void AddNames(uint32_t block, std::string_view added);
+    void RemoveNames(uint32_t block, std::string_view removed);
+  };
+  struct Block {
+    Bytes bytes;
+    std::unique_ptr<Container> container;  // In the first block.
+    uint32_t next = kFree;
+    uint32_t count = 0;
+    mutable uint32_t first_position = 0;
+  };
+
+  uint32_t Allocate();
+  void FreeBlock(uint32_t block);
+  void Write(uint32_t block, std::string_view part, std::string_view with);
+  void Link(uint32_t block, uint32_t next_block);
+  void Number(const Container& container) const;
+  size_t OffsetOf(const Container& container, const Location& location, uint32_t position) const;
+  void Rewrite(Container& container, size_t begin, size_t end, std::string_view contents);
+  bool RebuildIndexIfDue(Container& container, size_t added_names);
+  bool DecodeContainer(Kind kind, uint32_t id, size_t depth, std::vector<bool>& reached);
+
+  storage::ChunkMarks& marks_;
+  std::vector<Block> blocks_;
+  std::vector<uint32_t> free_;
+  size_t owned_bytes_ = 0;  // What the blocks point to.
+};
+
+}  // namespace server::json

@@ -1,0 +1,189 @@
+#include "server/families/json/document.h"
+
+#include <cassert>
+#include <utility>
+
+#include "server/families/json/cbor.h"
+#include "server/families/json/text.h"
+#include "storage/rdb/module_data.h"
+#include "storage/types/size_class.h"
+
+namespace server::json {
+namespace {
+
+constexpr uint16_t kTextVersion = 3;
+constexpr uint16_t kCborVersion = 4;
+
+storage::FamilyValuePtr ReadRdb(storage::rdb::ModuleReader& in, uint16_t version) {
+  if (version != kTextVersion && version != kCborVersion) return nullptr;
+  const std::string_view bytes = in.String();
+  if (!in.ok()) return nullptr;
+  if (version == kCborVersion) {
+    const std::optional<std::string> flat = ParseCbor(bytes);
+    return flat ? std::make_unique<Document>(Node(flat->data())) : nullptr;
+  }
+  const Parsed parsed = ParseText(bytes);
+  return parsed.error.empty() ? std::make_unique<Document>(parsed.node()) : nullptr;
+}
+
+// `target` is the node that the edit replaces, or the container that it splices.
+Edit Reverse(const Edit& edit, Node target) {
+  Edit reverse = {.address = edit.address, .splices = edit.splices};
+  if (!edit.splices) {
+    PackFlat(target, reverse.bytes);
+    return reverse;
+  }
+  const bool named = target.kind() == Kind::kObject;
+  for (Cursor added(edit.bytes, named); added.Next();) ++reverse.removed;
+  Cursor child(target, edit.address.back());
+  for (uint32_t i = 0; i < edit.removed && child.Next(); ++i) {
+    if (named) PackName(child.name(), reverse.bytes);
+    PackFlat(child.value(), reverse.bytes);
+  }
+  return reverse;
+}
+
+}  // namespace
+
+constinit const storage::FamilyType Document::kType = {
+    .name = "ReJSON-RL", .rdb_version = kTextVersion, .decode = Decode, .read_rdb = ReadRdb};
+
+Document::Document(Node flat) {
+  std::string node;
+  Adopt(flat, node);
+  root_.Replace(root_.view(), node);
+  if (blocks_ != nullptr) blocks_->ShrinkToFit();
+}
+
+// Appends a flat node in the stored form, in which oversized containers are large.
+void Document::Adopt(Node flat, std::string& out) {
+  if (!flat.is_container() || flat.entries().size() <= kMaxPackedBytes) {
+    out.append(flat.bytes());
+    return;
+  }
+  std::string entries;
+  AdoptEntries(Cursor(flat), flat.kind() == Kind::kObject, entries);
+  PackContainer(flat.kind(), entries, out);
+}
+
+void Document::AdoptEntries(Cursor flat, bool named, std::string& out) {
+  while (flat.Next()) {
+    if (named) PackName(flat.name(), out);
+    Adopt(flat.value(), out);
+  }
+}
+
+void Document::PackContainer(Kind kind, std::string_view entries, std::string& out) {
+  if (entries.size() > kMaxPackedBytes) {
+    if (blocks_ == nullptr) blocks_ = std::make_unique<Blocks>(marks());
+    return PackLarge(kind, blocks_->Create(kind, entries), out);
+  }
+  const size_t begin = BeginContainer(kind, out);
+  out.append(entries);
+  EndContainer(begin, out);
+}
+
+void Document::Release(Node node) {
+  if (blocks_ != nullptr) blocks_->Release(node);
+}
+
+void Document::Apply(const Edit& edit) {
+  const size_t depth = edit.address.size() - (edit.splices ? 1 : 0);
+  std::vector<Node> lineage;  // From the root to the target.
+  lineage.reserve(depth + 1);
+  lineage.push_back(root());
+  for (size_t level = 0; level < depth; ++level) {
+    lineage.push_back(lineage.back().At(edit.address[level]));
+  }
+  if (journal() != nullptr) {
+    journal()->Add([reverse = Reverse(edit, lineage.back())](storage::FamilyValue& value) {
+      static_cast<Document&>(value).Apply(reverse);
+    });
+  }
+  if (edit.splices) {
+    Splice(lineage, edit);
+  } else {
+    Release(lineage.back());
+    std::string node;
+    Adopt(Node(edit.bytes.data()), node);
+    Store(lineage, edit.address, std::move(node));
+  }
+  if (blocks_ != nullptr && blocks_->empty()) blocks_.reset();
+  if (blocks_ != nullptr && edit.address.empty()) blocks_->ShrinkToFit();
+}
+
+void Document::Splice(std::span<const Node> lineage, const Edit& edit) {
+  const Node container = lineage.back();
+  const bool named = container.kind() == Kind::kObject;
+  const uint32_t position = edit.address.back();
+  if (edit.removed > 0) {
+    Cursor child(container, position);
+    for (uint32_t i = 0; i < edit.removed && child.Next(); ++i) Release(child.value());
+  }
+  std::string added;
+  AdoptEntries(Cursor(edit.bytes, named), named, added);
+  if (container.large_id()) {
+    return blocks_->Splice(*container.large_id(), position, edit.removed, added);
+  }
+
+  size_t offset = 0;
+  size_t size = 0;
+  for (Cursor child(container); child.Next() && child.position() < position + edit.removed;) {
+    (child.position() < position ? offset : size) += child.entry().size();
+  }
+  std::string node;
+  PackContainer(container.kind(), std::string(container.entries()).replace(offset, size, added),
+                node);
+  Store(lineage, edit.address, std::move(node));
+}
+
+// Replaces the last node of the lineage. Its ancestors up to the nearest large one record their
+// size, so they are packed again.
+void Document::Store(std::span<const Node> lineage, const Address& address, std::string node) {
+  for (size_t level = lineage.size() - 1; level > 0; --level) {
+    const Node parent = lineage[level - 1];
+    const std::string_view old = lineage[level].bytes();
+    if (parent.large_id()) {
+      return blocks_->ReplaceValue(*parent.large_id(), address[level - 1], old, node);
+    }
+    std::string entries(parent.entries());
+    entries.replace(static_cast<size_t>(old.data() - parent.entries().data()), old.size(), node);
+    node.clear();
+    PackContainer(parent.kind(), entries, node);
+  }
+  root_.Replace(root_.view(), node);
+}
+
+size_t Document::memory_bytes() const {
+  return storage::AllocatedSize(sizeof(Document)) + root_.memory_bytes() +
+         (blocks_ != nullptr ? blocks_->memory_bytes() : 0);
+}
+
+void Document::EncodeChunk(size_t index, std::string& out) const {
+  blocks_->EncodeChunk(index, out);
+}
+
+storage::FamilyValuePtr Document::Decode(std::string_view head,
+                                         std::span<const std::string_view> chunks) {
+  std::string null;
+  PackNull(null);
+  auto document = std::make_unique<Document>(Node(null.data()));
+  document->blocks_ = std::make_unique<Blocks>(document->marks());
+  if (!document->blocks_->Decode(head, chunks)) return nullptr;
+  if (document->blocks_->empty()) document->blocks_.reset();
+  document->root_.Replace(document->root_.view(), head);
+  return document;
+}
+
+void Document::WriteRdb(storage::rdb::ModuleWriter& out) const { out.String(ToText(root())); }
+
+void Document::Digest(base::FunctionRef<void(std::string_view piece)> add) const {
+  add(ToText(root()));
+}
+
+uint64_t Document::Defragment(uint64_t cursor, storage::Mover& mover) {
+  if (cursor == 0) root_.Defragment(mover);
+  return blocks_ != nullptr ? blocks_->Defragment(cursor, mover) : 0;
+}
+
+}  // namespace server::json

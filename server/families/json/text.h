@@ -1,0 +1,60 @@
+// Converts between JSON text and packed nodes.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "server/families/json/node.h"
+
+namespace server::json {
+
+inline constexpr std::string_view kTooDeep = "ERR recursion limit exceeded";
+
+struct Parsed {
+  std::string bytes;  // A flat node.
+  size_t depth = 0;   // 0 for a scalar.
+  std::string error;  // A reply. If it is not empty, the other fields mean nothing.
+
+  Node node() const { return Node(bytes.data()); }
+};
+
+// Of two members with one name, the first gives the position and the last the value.
+Parsed ParseText(std::string_view text);
+bool IsUtf8(std::string_view text);
+
+struct Format {
+  std::string_view indent = {};
+  std::string_view newline = {};
+  std::string_view space = {};
+};
+
+// Appends text to a string. It stops soon after the string has outgrown `max_bytes`.
+class Printer {
+ public:
+  explicit Printer(std::string& out, const Format& format = {}, size_t max_bytes = SIZE_MAX)
+      : out_(out), format_(format), max_bytes_(max_bytes) {}
+
+  bool overflowed() const { return out_.size() > max_bytes_; }
+  void Print(Node node);
+
+  // For a container that is no node. Call Element or Member before each child.
+  void Open(char bracket);
+  void Element();
+  void Member(std::string_view name);
+  void Close(char bracket);
+
+ private:
+  void BreakLine();
+
+  std::string& out_;
+  Format format_;
+  size_t max_bytes_;
+  size_t level_ = 0;
+  bool has_children_ = false;  // Of the innermost open container.
+};
+
+std::string ToText(Node node);  // Minified.
+
+}  // namespace server::json

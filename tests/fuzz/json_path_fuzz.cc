@@ -1,0 +1,70 @@
+// libFuzzer target: the input is a path, a line feed and a document as JSON text or CBOR. Parsing
+// and evaluation do no harm, the stored form reads like the flat one, and edits keep it decodable.
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "server/families/json/cbor.h"
+#include "server/families/json/document.h"
+#include "server/families/json/path.h"
+#include "server/families/json/text.h"
+#include "tests/fuzz/require.h"
+
+namespace server::json {
+namespace {
+
+void RequireDecodable(const Document& document) {
+  std::string head;
+  document.EncodeHead(head);
+  std::vector<std::string> chunks(document.chunk_count());
+  for (size_t i = 0; i < chunks.size(); ++i) document.EncodeChunk(i, chunks[i]);
+  const std::vector<std::string_view> views(chunks.begin(), chunks.end());
+  const storage::FamilyValuePtr copy = Document::kType.decode(head, views);
+  Require(copy != nullptr);
+  Require(ToText(static_cast<const Document&>(*copy).root()) == ToText(document.root()));
+}
+
+void Exercise(const Path& path, Node flat) {
+  Document document(flat);
+  const std::string text = ToText(flat);
+  Require(ToText(document.root()) == text);
+  const Parsed again = ParseText(text);
+  Require(again.error.empty() && ToText(again.node()) == text);
+  if (!path.error.empty()) return;
+
+  Budget budget(200'000);
+  Selection selection = Select(path.segments, document.root(), budget);
+  const Selection expected = Select(path.segments, flat, budget);
+  if (budget.exhausted()) return;
+  Require(selection.positions == expected.positions);
+  selection.KeepOutermost();
+  for (size_t i = selection.matches.size(); i > 0 && !path.is_root(); --i) {
+    const std::span<const uint32_t> address = selection.AddressOf(selection.matches[i - 1]);
+    document.Apply({.address = {address.begin(), address.end()}, .splices = true, .removed = 1});
+  }
+  RequireDecodable(document);
+}
+
+void Run(std::string_view input) {
+  const std::string_view path = input.substr(0, input.find('\n'));
+  input.remove_prefix(path.size() + (path.size() < input.size() ? 1 : 0));
+  const Path compiled = ParsePath(path);
+  if (const Parsed parsed = ParseText(input); parsed.error.empty())
+    Exercise(compiled, parsed.node());
+  if (const auto flat = ParseCbor(input)) Exercise(compiled, Node(flat->data()));
+
+  // The same bytes as the head and the chunk of a checkpoint.
+  const storage::FamilyValuePtr value =
+      Document::kType.decode(path, {&input, input.empty() ? 0u : 1u});
+  if (value != nullptr) RequireDecodable(static_cast<const Document&>(*value));
+}
+
+}  // namespace
+}  // namespace server::json
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  server::json::Run({reinterpret_cast<const char*>(data), size});
+  return 0;
+}

@@ -1,0 +1,271 @@
+#include <doctest/doctest.h>
+
+#include <algorithm>
+#include <random>
+
+#include "server/families/json/cbor.h"
+#include "server/families/json/document.h"
+#include "server/families/json/text.h"
+#include "tests/unit/partition/commands_harness.h"
+
+namespace server::json {
+namespace {
+
+// A leader and a follower. Replies are flattened: words separated by spaces, without bulk sizes.
+class Pair {
+ public:
+  std::string operator()(const Words& words, int version = 2) {
+    const std::string wire = leader_.Lead(words, version);
+    follower_.Apply(leader_.log.Take());
+    std::string flat;
+    for (size_t at = 0; at < wire.size();) {
+      const size_t end = wire.find("\r\n", at);
+      const std::string line = wire.substr(at, end - at);
+      at = end + 2;
+      if (!flat.empty()) flat += ' ';
+      if (line[0] != '$' || line == "$-1") {
+        flat += line == "$-1" ? "nil" : line;
+      } else if (line[0] == '$') {
+        flat += wire.substr(at, std::stoul(line.substr(1)));
+        at += std::stoul(line.substr(1)) + 2;
+      }
+    }
+    return flat;
+  }
+
+  void CheckFollower() {
+    CHECK(follower_.Lead({"json.get", "k"}) == leader_.Lead({"json.get", "k"}));
+  }
+
+ private:
+  Replica leader_{1};
+  Replica follower_{2};
+};
+
+struct Exchange {
+  Words command;
+  std::string_view reply;  // An error may go on.
+  int version = 2;
+};
+
+void Play(std::initializer_list<Exchange> exchanges) {
+  Pair run;
+  for (const Exchange& exchange : exchanges) {
+    std::string command;
+    for (const std::string& word : exchange.command) command += word.substr(0, 80) + " ";
+    CAPTURE(command);
+    std::string reply = run(exchange.command, exchange.version);
+    if (reply.starts_with('-') && exchange.reply.starts_with('-'))
+      reply.resize(exchange.reply.size());
+    CHECK(reply == std::string(exchange.reply));
+    run.CheckFollower();
+  }
+}
+
+std::string Joined(char open, const std::vector<std::string>& items, char close) {
+  std::string text(1, open);
+  for (const std::string& item : items) text += (text.size() > 1 ? "," : "") + item;
+  return text + close;
+}
+
+std::string Record(size_t number) {
+  const std::string n = std::to_string(number);
+  return R"({"id":)" + n + R"(,"name":"Customer )" + n + R"(","email":"user)" + n +
+         R"(@example.com","active":true,"balance":)" + n +
+         R"(.25,"tags":["new","retail"],"address":{"city":"Lisbon","zip":"1100-148"}})";
+}
+
+TEST_CASE("json: text is read and printed without loss") {
+  const std::string text =
+      R"([0,-1,63,64,-129,9223372036854775807,-9223372036854775808,18446744073709551615,3.0,-0.0,)"
+      R"(0.1,8.95,0.00001,1e-6,1.5e16,1.7976931348623157e308,5e-324,"a\"\\\n\u0001é",{"":null}])";
+  Play({{{"json.set", "k", "$", text}, "+OK"},
+        {{"json.get", "k"}, text},
+        {{"json.set", "k", ".", R"({"a":1,"b":[],"a":[100000000000000000000]})"}, "+OK"},
+        {{"json.get", "k"}, R"({"a":[1e20],"b":[]})"},
+        {{"json.get", "k", "INDENT", ">", "NEWLINE", "|", "SPACE", "_"},
+         R"({|>"a":_[|>>1e20|>],|>"b":_[]|})"},
+        {{"json.set", "k", "$", ""}, "-ERR invalid JSON"},
+        {{"json.set", "k", "$", "[1,]"}, "-ERR invalid JSON"},
+        {{"json.set", "k", "$", "\"\xff\""}, "-ERR invalid JSON"}});
+}
+
+TEST_CASE("json: paths select what the reference describes") {
+  Play({{{"json.set", "k", "$",
+          R"({"n":2,"b":[{"n":1,"s":"ab"},{"n":2.0,"s":"Cd","p":"^C"},{"n":3}],"x y":[0,1,2,3]})"},
+         "+OK"},
+        {{"json.get", "k", "$..n"}, "[2,1,2.0,3]"},
+        {{"json.get", "k", "b[-1].n"}, "3"},
+        {{"json.get", "k", "$['x y'][1:]"}, "[1,2,3]"},
+        {{"json.get", "k", "$.[\"x y\"][:-1:2, 3, 9]"}, "[0,2,3]"},
+        {{"json.get", "k", "$.b[0].*"}, R"([1,"ab"])"},
+        {{"json.get", "k", "$.b[?(@.n == $.n)].s"}, R"(["Cd"])"},
+        {{"json.get", "k", "$.b[?(@.n>2 || @.s && !(@.n>=2))].n"}, "[1,3]"},
+        {{"json.get", "k", "$.b[?(@.s =~ '(?i)^c')].n"}, "[2.0]"},
+        {{"json.get", "k", "$.b[?(@.s =~ @.p)].n"}, "[2.0]"},
+        {{"json.get", "k", ".n", "b[0].n"}, R"({".n":2,"b[0].n":1})"},
+        {{"json.get", "k", ".n", "$.none"}, R"({".n":[2],"$.none":[]})"},
+        {{"json.get", "k", ".none"}, "-ERR Path '.none' does not exist"},
+        {{"json.get", "k", "$.b[?(@.n"}, "-ERR JSON Path error"},
+        {{"json.mget", "k", "none", "$.n"}, "*2 [2] nil"},
+        {{"json.type", "k", "$.b[*].n"}, "*3 integer number integer"},
+        {{"json.type", "k"}, "*1 object", 3},
+        {{"json.objkeys", "k", "$.b[0,2]"}, "*2 *2 n s *1 n"},
+        {{"json.objlen", "k"}, ":3"},
+        {{"json.arrlen", "k", "$.*"}, "*3 nil :3 :4"},
+        {{"json.strlen", "k", ".n"}, "-WRONGTYPE wrong type of path value - expected string"},
+        {{"json.arrindex", "k", "$.*", "2"}, "*3 nil :-1 :2"},
+        {{"json.arrindex", "k", "b", R"({"s":"ab","n":1})"}, ":0"},
+        {{"json.resp", "k", "b[0]"}, "*5 +{ n :1 s ab"},
+        {{"json.debug", "memory", "k", "$.n"}, "*1 :1"}});
+}
+
+TEST_CASE("json: each write changes all matches, or none") {
+  Play({{{"json.set", "k", "$.a", "1"}, "-ERR new objects must be created at the root"},
+        {{"json.set", "k", "$", "1", "XX"}, "nil"},
+        {{"json.set", "k", "$", R"({"a":[1,{"a":[]}],"n":2,"s":"x","t":true})"}, "+OK"},
+        {{"json.set", "k", "$.n", "1", "NX"}, "nil"},
+        {{"json.set", "k", "$.no.where", "1"}, "nil"},
+        {{"json.arrinsert", "k", "$..a", "1", "0"}, "-ERR index out of bounds"},
+        {{"json.arrinsert", "k", "$..a", "0", "7", "8"}, "*2 :4 :2"},
+        {{"json.arrappend", "k", "..a", "9"}, ":3"},
+        {{"json.arrpop", "k", "$..a", "0"}, "*2 7 7"},
+        {{"json.arrtrim", "k", "$..a", "1", "2"}, "*2 :2 :1"},
+        {{"json.numincrby", "k", "$['n','s']", "1"}, "[3,null]"},
+        {{"json.numpowby", "k", "n", "2"}, "*1 :9", 3},
+        {{"json.nummultby", "k", "n", "9223372036854775807"}, "-ERR numeric overflow"},
+        {{"json.nummultby", "k", "n", "0.5"}, "4.5"},
+        {{"json.strappend", "k", "$.s", R"("yz")"}, "*1 :3"},
+        {{"json.toggle", "k", "t"}, "false"},
+        {{"json.toggle", "k", "s"}, "-ERR Path 's' does not exist or not a bool"},
+        {{"json.get", "k"}, R"({"a":[1,{"a":[9]}],"n":4.5,"s":"xyz","t":false})"},
+        {{"json.merge", "k", "$", R"({"t":null,"s":{"u":null,"v":1},"w":2})"}, "+OK"},
+        {{"json.del", "k", "$..a"}, ":1"},
+        {{"json.mset", "k", "$.z", "1", "other", "$.z", "1"}, "-ERR new objects"},
+        {{"json.mset", "k", "$.y", "0", "other", "$", "1"}, "+OK"},
+        {{"json.clear", "k", "$.*"}, ":3"},
+        {{"json.get", "k"}, R"({"n":0,"s":{},"w":0,"y":0})"},
+        {{"json.forget", "k"}, ":1"},
+        {{"exists", "k"}, ":0"}});
+}
+
+TEST_CASE("json: depth, work and growth are bounded") {
+  const std::string deep = std::string(128, '[') + std::string(128, ']');
+  std::string innermost = "$";
+  for (int i = 0; i < 127; ++i) innermost += "[0]";
+  Play({{{"json.set", "k", "$", "[" + deep + "]"}, "-ERR recursion limit"},
+        {{"json.set", "k", "$", deep}, "+OK"},
+        {{"json.arrappend", "k", innermost, "[]"}, "-ERR recursion limit"},
+        {{"json.arrappend", "k", innermost, "1"}, "*1 :1"},
+        {{"json.get", "k", "$..*..*..*..*..*..*..x"}, "-ERR the JSON path takes too much work"},
+        {{"json.get", "k", "INDENT", std::string(1 << 20, ' ')}, "-ERR the reply would be too"},
+        {{"json.arrappend", "k", "$..*", '"' + std::string(1 << 20, 'x') + '"'}, "-ERR A command"},
+        {{"json.get", "k", "$[?" + std::string(5000, '(')}, "-ERR JSON Path error"}});
+}
+
+TEST_CASE("json: large containers follow a model, also through undo and changed chunks") {
+  const uint64_t seed = std::random_device()();
+  CAPTURE(seed);
+  std::mt19937_64 random(seed);
+  for (const bool named : {false, true}) {
+    const char open = named ? '{' : '[';
+    const char close = named ? '}' : ']';
+    std::vector<std::string> model;
+    std::vector<std::string> stored;
+    Document document(ParseText("[" + Joined(open, model, close) + "]").node());
+    const auto value = [&] {
+      const std::string text = '"' + std::string(random() % (random() % 30 == 0 ? 3000 : 90), 'x');
+      return random() % 4 == 0 ? "[" + text + "\",1]" : text + '"';
+    };
+    const auto change = [&](int round) {
+      const auto position = static_cast<uint32_t>(random() % (model.size() + 1));
+      const auto at = model.begin() + position;
+      if (position < model.size() && random() % 3 == 0) {
+        const std::string text = value();
+        *at = at->substr(0, at->find(':') + 1) + text;
+        return document.Apply({.address = {0, position}, .bytes = ParseText(text).bytes});
+      }
+      const size_t most = random() % 60 == 0 ? 300 : round < 700 ? 3 : 14;
+      const auto removed =
+          static_cast<uint32_t>(std::min(random() % most, model.size() - position));
+      std::vector<std::string> added(random() % 9);
+      for (std::string& item : added)
+        item = (named ? '"' + std::to_string(random()) + "\":" : "") + value();
+      model.insert(model.erase(at, at + removed), added.begin(), added.end());
+      const Parsed parsed = ParseText(Joined(open, added, close));
+      document.Apply({{0, position}, true, removed, std::string(parsed.node().entries())});
+    };
+    for (int round = 0; round < 1200; ++round) {
+      change(round);
+      if (round % 40 != 0) continue;
+      std::pmr::monotonic_buffer_resource arena;
+      storage::Journal<storage::FamilyValue> journal(arena);
+      const std::vector<std::string> before = model;
+      document.set_journal(&journal);
+      for (int i = 0; i < 5; ++i) change(round);
+      document.set_journal(nullptr);
+      journal.Undo(document);
+      model = before;
+
+      stored.resize(document.chunk_count());
+      for (size_t i = 0; i < stored.size(); ++i) {
+        if (document.marks().IsMarked(i)) document.EncodeChunk(i, stored[i].erase());
+      }
+      document.marks().OnStored(stored.size());
+      std::string head;
+      document.EncodeHead(head);
+      const auto copy =
+          Document::kType.decode(head, std::vector<std::string_view>(stored.begin(), stored.end()));
+      REQUIRE((copy != nullptr));
+      const std::string expected = "[" + Joined(open, model, close) + "]";
+      REQUIRE((ToText(document.root()) == expected));
+      REQUIRE((ToText(static_cast<Document&>(*copy).root()) == expected));
+      for (size_t i = 0; named && i < model.size(); ++i) {
+        const auto found = document.root().At(0).Find(model[i].substr(1, model[i].find(':') - 2));
+        REQUIRE((found && found->position == i));
+      }
+    }
+    document.Apply({.address = {0}, .bytes = ParseText("1").bytes});
+    CHECK(document.memory_bytes() < 100);
+  }
+}
+
+TEST_CASE("json: a damaged encoding is refused, or is a valid document") {
+  std::vector<std::string> records;
+  for (size_t i = 0; i < 20; ++i) records.push_back(Record(i));
+  const Document document(ParseText(Joined('[', records, ']')).node());
+  std::string head;
+  std::string chunk;
+  document.EncodeHead(head);
+  document.EncodeChunk(0, chunk);
+  for (size_t at = 0; at < chunk.size(); at += 3) {
+    std::string damaged = chunk;
+    damaged[at] = static_cast<char>(at * 37);
+    const std::string_view chunks[] = {damaged};
+    const auto value = Document::kType.decode(head, chunks);
+    if (value) CHECK(ParseText(ToText(static_cast<Document&>(*value).root())).error.empty());
+  }
+}
+
+TEST_CASE("json: CBOR is read with its typed arrays") {
+  constexpr char kBytes[] =
+      "\xa4\x61k\x83\x20\xf6\xf9\x3e\x00\x61l\xd8\x55\x44\xcd\xcc\xcc\x3d\x61m\xd8\x4d\x44\xff\xff"
+      "\x00\x01\x61n\xda\x00\x01\x00\x00\x42\xc0\x3f";
+  const std::string_view bytes(kBytes, sizeof kBytes - 1);
+  const std::optional<std::string> flat = ParseCbor(bytes);
+  REQUIRE(flat.has_value());
+  CHECK(ToText(Node(flat->data())) == R"({"k":[-1,null,1.5],"l":[0.1],"m":[-1,256],"n":[1.5]})");
+  for (size_t size = 0; size < bytes.size(); ++size) CHECK(!ParseCbor(bytes.substr(0, size)));
+}
+
+TEST_CASE("json: typical documents take at most 1.2 times their text") {
+  for (const size_t count : {2u, 6u, 60u, 6000u}) {
+    std::vector<std::string> records;
+    for (size_t i = 0; i < count; ++i) records.push_back(Record(i));
+    const std::string text = Joined('[', records, ']');
+    CHECK(Document(ParseText(text).node()).memory_bytes() * 10 <= text.size() * 12);
+  }
+}
+
+}  // namespace
+}  // namespace server::json
