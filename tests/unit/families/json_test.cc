@@ -242,7 +242,7 @@ TEST_CASE("json: a damaged encoding is refused, or is a valid document") {
     std::string damaged = chunk;
     damaged[at] = static_cast<char>(at * 37);
     const std::string_view chunks[] = {damaged};
-    const auto value = Document::kType.decode(head, chunks);
+    const auto value = Document::kType.decode(head, std::span(chunks));
     if (value) CHECK(ParseText(ToText(static_cast<Document&>(*value).root())).error.empty());
   }
 }
