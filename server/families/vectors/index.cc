@@ -1,0 +1,288 @@
+#include "server/families/vectors/index.h"
+
+#include <algorithm>
+#include <cassert>
+#include <numeric>
+#include <optional>
+#include <utility>
+
+namespace server::vectors {
+namespace {
+
+// Keeps the nearest of the nodes that it is offered.
+class Nearest {
+ public:
+  explicit Nearest(size_t count) : count_(count) { assert(count > 0); }
+
+  bool Wants(float distance) const { return heap_.size() < count_ || distance < heap_[0].distance; }
+  bool IsBeyond(float distance) const {
+    return heap_.size() == count_ && distance > heap_[0].distance;
+  }
+  void Add(Neighbor neighbor) {
+    if (heap_.size() == count_) {
+      std::pop_heap(heap_.begin(), heap_.end());
+      heap_.pop_back();
+    }
+    heap_.push_back(neighbor);
+    std::push_heap(heap_.begin(), heap_.end());
+  }
+  std::vector<Neighbor> Take() {
+    std::sort(heap_.begin(), heap_.end());
+    return std::move(heap_);
+  }
+
+ private:
+  size_t count_;
+  std::vector<Neighbor> heap_;
+};
+
+// Whether two other links, neither of them longer, join the ends of this one.
+bool HasDetour(const Links& from, const Links& to, float distance) {
+  for (const Neighbor& first : from) {
+    if (first.distance > distance) break;
+    for (const Neighbor& second : to) {
+      if (second.distance > distance) break;
+      if (first.slot == second.slot) return true;
+    }
+  }
+  return false;
+}
+
+}  // namespace
+
+Index::Index(const Space& space, uint32_t degree)
+    : space_(space), degree_(degree), rows_(space.row_bytes()) {
+  assert(degree >= kDegreeMin && degree <= kDegreeMax);
+}
+
+std::vector<Neighbor> Index::Scan(const Query& query, Accepts accepts) const {
+  Nearest nearest(query.count);
+  for (Slot slot = 0; slot < size(); ++slot) {
+    const float distance = Distance(query.row, slot);
+    if (nearest.Wants(distance) && accepts(slot)) nearest.Add({slot, distance});
+  }
+  return nearest.Take();
+}
+
+std::vector<Neighbor> Index::Search(const Query& query, Accepts accepts) const {
+  // A graph search would compute the distances of most vectors anyway.
+  if (size() / 4 <= std::max(query.count, query.breadth)) return Scan(query, accepts);
+  return SearchLayer(query, Descend(query.row, 0), 0, accepts);
+}
+
+// Walks greedily through the layers above `to_layer`.
+Neighbor Index::Descend(const char* row, size_t to_layer) const {
+  Neighbor best = {entry_, Distance(row, entry_)};
+  for (size_t layer = graph_[entry_].level(); layer > to_layer;) {
+    const Slot from = best.slot;
+    for (const Neighbor& link : graph_[from].layer(layer)) {
+      const float distance = Distance(row, link.slot);
+      if (distance < best.distance) best = {link.slot, distance};
+    }
+    if (best.slot == from) --layer;
+  }
+  return best;
+}
+
+// Algorithm 2 of the paper. Nodes that the filter refuses still lead to others.
+std::vector<Neighbor> Index::SearchLayer(const Query& query, Neighbor start, size_t layer,
+                                         Accepts accepts) const {
+  const auto farther = [](const Neighbor& a, const Neighbor& b) { return a.distance > b.distance; };
+  Nearest nearest(std::max(query.count, query.breadth));
+  std::vector<Neighbor> frontier = {start};
+  std::vector<bool> seen(size());
+  std::vector<Slot> fresh;
+  seen[start.slot] = true;
+  if (accepts(start.slot)) nearest.Add(start);
+
+  for (size_t visits = 0; !frontier.empty() && visits < query.visits_max; ++visits) {
+    std::pop_heap(frontier.begin(), frontier.end(), farther);
+    const Neighbor current = frontier.back();
+    frontier.pop_back();
+    if (nearest.IsBeyond(current.distance)) break;
+
+    fresh.clear();
+    for (const Neighbor& link : graph_[current.slot].layer(layer)) {
+      if (seen[link.slot]) continue;
+      seen[link.slot] = true;
+      if (fresh.empty()) rows_.Prefetch(link.slot);
+      fresh.push_back(link.slot);
+    }
+    if (!frontier.empty()) __builtin_prefetch(graph_[frontier[0].slot].layer(layer).data());
+    for (size_t i = 0; i < fresh.size(); ++i) {
+      if (i + 1 < fresh.size()) rows_.Prefetch(fresh[i + 1]);
+      const Neighbor next = {fresh[i], Distance(query.row, fresh[i])};
+      if (!nearest.Wants(next.distance)) continue;
+      __builtin_prefetch(&graph_[next.slot]);
+      frontier.push_back(next);
+      std::push_heap(frontier.begin(), frontier.end(), farther);
+      if (accepts(next.slot)) nearest.Add(next);
+    }
+  }
+  std::vector<Neighbor> found = nearest.Take();
+  found.resize(std::min(found.size(), query.count));
+  return found;
+}
+
+Node Index::NewNode(uint64_t random) const {
+  size_t level = 0;
+  for (; random % degree_ == 0 && level < kLevelMax; random /= degree_) ++level;
+  return {.base = {}, .upper = std::vector<Links>(level)};
+}
+
+void Index::Push(std::string_view row, Node node) {
+  rows_.Push(row);
+  graph_.Push(std::move(node));
+}
+
+void Index::Pop() {
+  rows_.Pop();
+  graph_.Pop();
+}
+
+void Index::Swap(Slot a, Slot b, BeforeChange before) {
+  rows_.Swap(a, b);
+  graph_.Swap(a, b, before);
+  if (entry_ == a || entry_ == b) entry_ = entry_ == a ? b : a;
+}
+
+void Index::RestoreNode(Slot slot, Node node) { graph_.Set(slot, std::move(node)); }
+
+bool Index::Adopt(Slot entry) {
+  entry_ = entry;
+  return entry < size() && graph_.Adopt([&](Slot a, Slot b) { return Distance(rows_[a], b); });
+}
+
+void Index::Connect(Slot slot, size_t breadth, BeforeChange before) {
+  if (size() == 1) return;
+  assert(slot != entry_);
+  const size_t level = graph_[slot].level();
+  const size_t top = graph_[entry_].level();
+  const Query query = {.row = rows_[slot], .count = std::max<size_t>(breadth, degree_)};
+  Neighbor start = Descend(query.row, level);
+  for (size_t layer = std::min(level, top) + 1; layer-- > 0;) {
+    const std::vector<Neighbor> found = SearchLayer(query, start, layer, [](Slot) { return true; });
+    ChooseLinks(slot, found, layer, before);
+    start = found[0];
+  }
+  if (level > top) entry_ = slot;
+}
+
+// Algorithm 4 of the paper: skip a candidate that is nearer to a chosen one than to the new node.
+void Index::ChooseLinks(Slot slot, const std::vector<Neighbor>& candidates, size_t layer,
+                        BeforeChange before) {
+  const Links& links = graph_[slot].layer(layer);
+  std::vector<Neighbor> skipped;
+  for (const Neighbor& candidate : candidates) {
+    if (links.size() >= Capacity(layer)) break;
+    const bool covered = std::any_of(links.begin(), links.end(), [&](const Neighbor& link) {
+      return Distance(rows_[candidate.slot], link.slot) < candidate.distance;
+    });
+    if (covered) {
+      skipped.push_back(candidate);
+    } else if (MakeRoom(candidate, layer, before)) {
+      graph_.Link(slot, candidate, layer, before);
+    }
+  }
+  for (const Neighbor& candidate : skipped) {
+    if (links.size() >= Capacity(layer) / 2) break;
+    if (MakeRoom(candidate, layer, before)) graph_.Link(slot, candidate, layer, before);
+  }
+  if (!links.empty()) return;
+
+  // All candidates are full. Insert the node into a link of the nearest, which cuts off nothing.
+  const Slot other = graph_[candidates[0].slot].layer(layer).back().slot;
+  graph_.Unlink(candidates[0].slot, other, layer, before);
+  graph_.Link(slot, candidates[0], layer, before);
+  graph_.Link(slot, {other, Distance(rows_[slot], other)}, layer, before);
+}
+
+// Returns whether the node can take a link of this length, and drops another link if necessary. It
+// prefers one that has a detour, because a long link without one may be all that joins two
+// clusters.
+bool Index::MakeRoom(Neighbor at, size_t layer, BeforeChange before) {
+  if (HasRoom(at.slot, layer)) return true;
+  const Links& links = graph_[at.slot].layer(layer);
+  const Neighbor* dropped = nullptr;
+  for (auto link = links.rbegin(); link != links.rend(); ++link) {
+    const Links& theirs = graph_[link->slot].layer(layer);
+    if (theirs.size() <= Capacity(layer) / 2) continue;
+    if (HasDetour(links, theirs, link->distance)) {
+      dropped = &*link;
+      break;
+    }
+    if (dropped == nullptr && link->distance > at.distance) dropped = &*link;
+  }
+  if (dropped == nullptr) return false;
+  graph_.Unlink(at.slot, dropped->slot, layer, before);
+  return true;
+}
+
+void Index::Disconnect(Slot slot, BeforeChange before) {
+  for (size_t layer = graph_[slot].level() + 1; layer-- > 0;) {
+    const Links orphans = graph_[slot].layer(layer);
+    if (entry_ == slot && !orphans.empty()) entry_ = orphans[0].slot;
+    for (const Neighbor& orphan : orphans) graph_.Unlink(slot, orphan.slot, layer, before);
+    Repair(orphans, layer, before);
+    Replenish(orphans, layer, before);
+  }
+  if (entry_ == slot && size() > 1) entry_ = slot == 0 ? 1 : 0;
+}
+
+// Links the former neighbors of a node so that they still reach each other, shortest links first
+// (Kruskal's algorithm).
+void Index::Repair(const Links& orphans, size_t layer, BeforeChange before) {
+  struct Pair {
+    float distance;
+    size_t a, b;
+  };
+  std::vector<size_t> group(orphans.size());
+  std::iota(group.begin(), group.end(), 0);
+  const auto join = [&](size_t a, size_t b) {
+    const size_t from = group[a];
+    const size_t to = group[b];
+    if (from != to) std::replace(group.begin(), group.end(), from, to);
+  };
+  for (size_t a = 0; a < orphans.size(); ++a) {
+    for (size_t b = 0; b < a; ++b) {
+      if (group[a] != group[b] && graph_.AreLinked(orphans[a].slot, orphans[b].slot, layer)) {
+        join(a, b);
+      }
+    }
+  }
+  std::vector<Pair> pairs;
+  for (size_t a = 0; a < orphans.size(); ++a) {
+    for (size_t b = 0; b < a; ++b) {
+      if (group[a] == group[b]) continue;
+      pairs.push_back({Distance(rows_[orphans[a].slot], orphans[b].slot), a, b});
+    }
+  }
+  std::stable_sort(pairs.begin(), pairs.end(),
+                   [](const Pair& x, const Pair& y) { return x.distance < y.distance; });
+  for (const Pair& pair : pairs) {
+    const Slot a = orphans[pair.a].slot;
+    const Slot b = orphans[pair.b].slot;
+    if (group[pair.a] == group[pair.b] || !HasRoom(a, layer) || !HasRoom(b, layer)) continue;
+    graph_.Link(a, {b, pair.distance}, layer, before);
+    join(pair.a, pair.b);
+  }
+}
+
+// Gives each former neighbor that has few links a new one. Otherwise removals thin the graph out.
+void Index::Replenish(const Links& orphans, size_t layer, BeforeChange before) {
+  for (const Neighbor& orphan : orphans) {
+    if (graph_[orphan.slot].layer(layer).size() >= Capacity(layer) / 2) continue;
+    std::optional<Neighbor> best;
+    for (const Neighbor& other : orphans) {
+      if (other.slot == orphan.slot || !HasRoom(other.slot, layer) ||
+          graph_.AreLinked(orphan.slot, other.slot, layer)) {
+        continue;
+      }
+      const Neighbor candidate = {other.slot, Distance(rows_[orphan.slot], other.slot)};
+      if (!best || candidate < *best) best = candidate;
+    }
+    if (best) graph_.Link(orphan.slot, *best, layer, before);
+  }
+}
+
+}  // namespace server::vectors

@@ -1,0 +1,159 @@
+#include <doctest/doctest.h>
+
+#include <memory_resource>
+#include <random>
+#include <string>
+#include <vector>
+
+#include "server/families/vector_sets/filter.h"
+#include "server/families/vector_sets/vector_set.h"
+#include "tests/unit/partition/commands_harness.h"
+
+namespace server::vector_sets {
+namespace {
+
+constexpr uint32_t kSeed = 31;
+
+// Points around eight distant centers, which a graph easily fails to join.
+struct Points {
+  std::string Next() {
+    std::vector<float> vector(space.dimensions());
+    for (float& component : vector) component = static_cast<float>(random() % 2001) / 1000 - 1;
+    vector[random() % 8] += 6;
+    return *space.Encode(vector);
+  }
+  vectors::Space space{vectors::Precision::kInt8, 12};
+  std::mt19937 random{kSeed};  // NOLINT(bugprone-random-generator-seed)
+};
+
+std::vector<std::string> Pieces(const storage::FamilyValue& value) {
+  std::vector<std::string> pieces(1 + value.chunk_count());
+  value.EncodeHead(pieces[0]);
+  for (size_t i = 0; i < value.chunk_count(); ++i) value.EncodeChunk(i, pieces[1 + i]);
+  return pieces;
+}
+
+int RecallPercent(const VectorSet& set, Points& points) {
+  const auto all = [](Slot) { return true; };
+  int hits = 0;
+  for (int i = 0; i < 50; ++i) {
+    const std::string row = points.Next();
+    const vectors::Query query = {.row = row.data(), .count = 10, .breadth = 30};
+    const float farthest = set.index().Scan(query, all).back().distance;
+    for (const auto& found : set.index().Search(query, all)) hits += found.distance <= farthest;
+  }
+  return hits / 5;
+}
+
+}  // namespace
+
+TEST_CASE("vectors: every kernel agrees with the portable one at every length") {
+  std::vector<float> floats;
+  std::string bytes;
+  for (int i = 0; i < 1200; ++i) {
+    floats.push_back(static_cast<float>(i * 37 % 19 - 9));
+    bytes.push_back(static_cast<char>(i * 91 % 255 - 127));
+  }
+  const char* a = reinterpret_cast<const char*>(floats.data());
+  const char* b = bytes.data();
+  const vectors::Kernels portable = vectors::SupportedKernels().front();
+  for (const vectors::Kernels& kernels : vectors::SupportedKernels()) {
+    for (size_t count = 0; count < 140; ++count) {
+      CHECK(kernels.dot_float32(a, a + 20, count) == portable.dot_float32(a, a + 20, count));
+      CHECK(kernels.dot_int8(b, b + 5, count) == portable.dot_int8(b, b + 5, count));
+      CHECK(kernels.differing_bits(b, b + 5, count) == portable.differing_bits(b, b + 5, count));
+    }
+  }
+}
+
+TEST_CASE("vector sets: recall and memory last through replacements, and removals free memory") {
+  CAPTURE(kSeed);
+  Points points;
+  VectorSet set(points.space, 8, {});
+  for (int i = 0; i < 400; ++i) set.Put(std::to_string(i), points.Next(), 30);
+  const size_t bytes = set.memory_bytes();
+  CHECK(RecallPercent(set, points) >= 95);
+  for (int i = 400; i < 2400; ++i) {
+    set.Remove(*set.Find(std::to_string(i - 400)));
+    set.Put(std::to_string(i), points.Next(), 30);
+  }
+  CHECK(RecallPercent(set, points) >= 95);
+  CHECK(set.memory_bytes() <= bytes * 11 / 10);
+  while (set.size() > 150) set.Remove(0);
+  CHECK(RecallPercent(set, points) >= 95);
+  CHECK(set.memory_bytes() <= bytes * 6 / 10);
+}
+
+TEST_CASE("vector sets: changes and their undo mark their chunks, and undo restores every byte") {
+  CAPTURE(kSeed);
+  Points points;
+  VectorSet set(points.space, 4, {});
+  for (int i = 0; i < 260; ++i) set.Put(std::to_string(i), points.Next(), 10);
+  const auto check_marks = [&](const std::vector<std::string>& stored) {
+    const std::vector<std::string> now = Pieces(set);
+    for (size_t i = 1; i < std::min(now.size(), stored.size()); ++i) {
+      CHECK((now[i] == stored[i] || set.marks().IsMarked(i - 1)));
+    }
+    set.marks().OnStored(set.chunk_count());
+  };
+  for (int round = 0; round < 150; ++round) {
+    std::pmr::monotonic_buffer_resource arena;
+    storage::Journal<storage::FamilyValue> journal(arena);
+    const std::vector<std::string> before = Pieces(set);
+    set.set_journal(&journal);
+    const Slot slot = set.Put(std::to_string(points.random() % 520), points.Next(), 10);
+    set.SetAttributes(slot, std::to_string(round));
+    if (round % 3 == 0) set.Remove(round % 9 == 0 ? set.index().entry() : slot / 2);
+    set.set_journal(nullptr);
+    check_marks(before);
+    if (round % 2 == 0) continue;
+    const std::vector<std::string> after = Pieces(set);
+    journal.Undo(set);
+    check_marks(after);
+    REQUIRE(Pieces(set) == before);
+  }
+  CHECK(Pieces(*set.Clone()) == Pieces(set));
+}
+
+TEST_CASE("vector sets: a damaged encoding is refused, or gives a set that works") {
+  Points points;
+  VectorSet set(points.space, 4, {});
+  for (int i = 0; i < 12; ++i) set.Put(std::to_string(i), points.Next(), 10);
+  for (int round = 0; round < 1500; ++round) {
+    std::vector<std::string> pieces = Pieces(set);
+    std::string& piece = pieces[round % 3 == 0 ? 0 : 1 + static_cast<size_t>(round % 3)];
+    piece[points.random() % piece.size()] = static_cast<char>(points.random() % 20);
+    const std::vector<std::string_view> chunks(pieces.begin() + 1, pieces.end());
+    const storage::FamilyValuePtr value = VectorSet::kType.decode(pieces[0], chunks);
+    if (value == nullptr || round % 5 != 0) continue;
+    auto& loaded = static_cast<VectorSet&>(*value);
+    loaded.Put("new", std::string(loaded.index().row(0)), 10);
+    while (loaded.size() > 1) loaded.Remove(0);
+  }
+}
+
+TEST_CASE("vector sets: filters follow precedence, and refuse what is malformed") {
+  const std::string_view json = R"({"n":5,"s":"a\"c","t":true,"z":null,"a":[1,"x"]})";
+  for (const char* text : {".n - 1 == 4", "2 * 3 ** 2 == 18", "1 or 0 and 0", ".t == true", "!.z",
+                           "'x' in .a", ".n in [1, 5]", R"(.s == "a\"c")", "not (.n < -1)"}) {
+    CHECK_MESSAGE(Filter(text).Matches(json), text);
+  }
+  for (const char* text : {"1 or .absent", ".z == 0", ".n in []", "not .n == 4"}) {
+    CHECK_FALSE_MESSAGE(Filter(text).Matches(json), text);
+  }
+  for (const char* text : {"", "1 +", "(1", "1)", "()", "1 2", "[1", "'a", "-", "1 ! 2", "x"}) {
+    CHECK_MESSAGE(Filter(text).error().has_value(), text);
+  }
+  CHECK(Filter(std::string(30000, '(') + "1" + std::string(30000, ')')).Matches(json));
+}
+
+TEST_CASE("vector sets: what is beyond the limits is refused, and creates no key") {
+  Replica leader(kSeed);
+  CHECK(leader.Lead({"vadd", "k", "values", "1", "inf", "a"}).starts_with("-ERR the vector's"));
+  CHECK(leader.Lead({"vadd", "k", "values", "1", "1", "a", "m", "257"}).starts_with("-ERR M"));
+  CHECK(leader.Lead({"vadd", "k", "reduce", "5000", "fp32", std::string(20000, 0), "a"})
+            .starts_with("-ERR REDUCE"));
+  CHECK(leader.Lead({"exists", "k"}) == ":0\r\n");
+}
+
+}  // namespace server::vector_sets
