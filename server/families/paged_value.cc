@@ -45,7 +45,6 @@ void PagedValue::Write(Position to, std::string_view bytes) {
           [to, old = journal()->Copy({target, step})](PagedValue& value) { value.Write(to, old); });
     }
     std::memcpy(target, bytes.data(), step);
-    MarkChunk(page);
     bytes.remove_prefix(step);
     to.offset += step;
   }
@@ -101,7 +100,6 @@ void PagedValue::AddTable(size_t bytes) {
     // Unlike memset, calloc need not touch memory that is fresh from the kernel.
     std::unique_ptr<char, Free> data(static_cast<char*>(std::calloc(page_bytes, 1)));
     if (data == nullptr) std::abort();  // As everywhere in the keyspace.
-    MarkChunk(pages_.size());
     pages_.push_back({std::move(data), page_bytes});
     page_allocated_bytes_ += storage::AllocatedSize(page_bytes);
   }

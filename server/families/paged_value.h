@@ -1,5 +1,5 @@
 // The base of values that consist of byte arrays of fixed sizes, such as the bitmaps of a Bloom
-// filter. It keeps these "tables" in pages, and each page is a chunk. It marks and journals every
+// filter. It keeps these "tables" in pages, and each page is a chunk. It journals every
 // change to them, so a derived class has only its own fields to journal.
 #pragma once
 

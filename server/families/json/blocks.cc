@@ -6,7 +6,6 @@
 #include <cassert>
 
 #include "base/little_endian.h"
-#include "storage/types/chunk_marks.h"
 #include "storage/types/mover.h"
 #include "storage/types/size_class.h"
 #include "storage/types/varint.h"
@@ -194,14 +193,9 @@ void Blocks::Write(uint32_t block, std::string_view part, std::string_view with)
   owned_bytes_ -= bytes.memory_bytes();
   bytes.Replace(part, with);
   owned_bytes_ += bytes.memory_bytes();
-  marks_.Mark(block / kBlocksPerChunk);
 }
 
-void Blocks::Link(uint32_t block, uint32_t next_block) {
-  if (blocks_[block].next == next_block) return;
-  blocks_[block].next = next_block;
-  marks_.Mark(block / kBlocksPerChunk);
-}
+void Blocks::Link(uint32_t block, uint32_t next_block) { blocks_[block].next = next_block; }
 
 uint32_t Blocks::Create(Kind kind, std::string_view added) {
   const uint32_t id = Allocate();

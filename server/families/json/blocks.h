@@ -15,7 +15,6 @@
 #include "server/families/json/node.h"
 
 namespace storage {
-class ChunkMarks;
 class Mover;
 }  // namespace storage
 
@@ -48,8 +47,6 @@ class Blocks {
     uint32_t block;
     uint32_t first_position;
   };
-
-  explicit Blocks(storage::ChunkMarks& marks) : marks_(marks) {}
 
   uint32_t Count(uint32_t id) const { return blocks_[id].container->count; }
   // Finds the block of a child. A position at the end belongs to the last block.
@@ -114,7 +111,6 @@ class Blocks {
   bool RebuildIndexIfDue(Container& container, size_t added_names);
   bool DecodeContainer(Kind kind, uint32_t id, size_t depth, std::vector<bool>& reached);
 
-  storage::ChunkMarks& marks_;
   std::vector<Block> blocks_;
   std::vector<uint32_t> free_;
   size_t owned_bytes_ = 0;  // What the blocks point to.

@@ -75,7 +75,7 @@ void Document::AdoptEntries(Cursor flat, bool named, std::string& out) {
 
 void Document::PackContainer(Kind kind, std::string_view entries, std::string& out) {
   if (entries.size() > kMaxPackedBytes) {
-    if (blocks_ == nullptr) blocks_ = std::make_unique<Blocks>(marks());
+    if (blocks_ == nullptr) blocks_ = std::make_unique<Blocks>();
     return PackLarge(kind, blocks_->Create(kind, entries), out);
   }
   const size_t begin = BeginContainer(kind, out);
@@ -168,7 +168,7 @@ storage::FamilyValuePtr Document::Decode(std::string_view head,
   std::string null;
   PackNull(null);
   auto document = std::make_unique<Document>(Node(null.data()));
-  document->blocks_ = std::make_unique<Blocks>(document->marks());
+  document->blocks_ = std::make_unique<Blocks>();
   if (!document->blocks_->Decode(head, chunks)) return nullptr;
   if (document->blocks_->empty()) document->blocks_.reset();
   document->root_.Replace(document->root_.view(), head);

@@ -7,7 +7,7 @@
 
 #include "base/little_endian.h"
 #include "base/random.h"
-#include "server/families/murmur2.h"
+#include "server/families/murmur_hash.h"
 #include "server/families/top_k/decay.h"
 #include "storage/rdb/module_data.h"
 #include "storage/types/size_class.h"
@@ -29,7 +29,7 @@ struct RdbEntry {
 };
 static_assert(sizeof(RdbEntry) == 24);
 
-uint32_t FingerprintOf(std::string_view item) { return Murmur2(item, kFingerprintSeed); }
+uint32_t FingerprintOf(std::string_view item) { return MurmurHash2(item, kFingerprintSeed); }
 
 size_t BucketChunks(const Shape& shape) {
   return (shape.width * shape.depth + kBucketsPerChunk - 1) / kBucketsPerChunk;
@@ -105,7 +105,7 @@ std::vector<const Sketch::Entry*> Sketch::List() const {
 }
 
 size_t Sketch::BucketOf(std::string_view item, uint32_t row) const {
-  return row * shape_.width + Murmur2(item, row) % static_cast<uint32_t>(shape_.width);
+  return row * shape_.width + MurmurHash2(item, row) % static_cast<uint32_t>(shape_.width);
 }
 
 // Returns the item's new estimate.
@@ -156,8 +156,6 @@ void Sketch::LoadEntry(size_t index, std::string_view item, uint32_t count) {
   if (count > 0) Replace(index, {FingerprintOf(item), count, {item.begin(), item.end()}});
 }
 
-void Sketch::MarkEntry(size_t index) { MarkChunk(BucketChunks(shape_) + index / kEntriesPerChunk); }
-
 uint32_t Sketch::NextDraw() {
   if (journal() != nullptr) journal()->Add([](FamilyValue& value) { --AsSketch(value).draws_; });
   return draws_++;
@@ -165,14 +163,12 @@ uint32_t Sketch::NextDraw() {
 
 void Sketch::SetBucket(size_t index, Bucket bucket) {
   const Bucket old = std::exchange(buckets_[index], bucket);
-  MarkChunk(index / kBucketsPerChunk);
   if (journal() != nullptr)
     journal()->Add([index, old](FamilyValue& value) { AsSketch(value).SetBucket(index, old); });
 }
 
 void Sketch::SetCount(size_t index, uint32_t count) {
   const uint32_t old = std::exchange(heap_[index].count, count);
-  MarkEntry(index);
   if (journal() != nullptr)
     journal()->Add([index, old](FamilyValue& value) { AsSketch(value).SetCount(index, old); });
 }
@@ -183,7 +179,6 @@ Sketch::Entry Sketch::Replace(size_t index, Entry entry) {
   Entry old = std::exchange(heap_[index], std::move(entry));
   if (old.count > 0) --listed_;
   item_bytes_ -= storage::AllocatedSize(old.bytes.size());
-  MarkEntry(index);
   if (journal() != nullptr)
     journal()->Add([index, old](FamilyValue& value) { AsSketch(value).Replace(index, old); });
   return old;
@@ -191,8 +186,6 @@ Sketch::Entry Sketch::Replace(size_t index, Entry entry) {
 
 void Sketch::Swap(size_t index, size_t other) {
   std::swap(heap_[index], heap_[other]);
-  MarkEntry(index);
-  MarkEntry(other);
   if (journal() != nullptr)
     journal()->Add([index, other](FamilyValue& value) { AsSketch(value).Swap(index, other); });
 }

@@ -72,9 +72,8 @@ class Sketch final : public storage::FamilyValue {
   std::optional<size_t> Find(std::string_view item, uint32_t fingerprint) const;
   void Sift(size_t index);
   void LoadEntry(size_t index, std::string_view item, uint32_t count);
-  void MarkEntry(size_t index);
 
-  // All changes go through these, which mark chunks and write the journal.
+  // All changes go through these, which write the journal.
   uint32_t NextDraw();
   void SetBucket(size_t index, Bucket bucket);
   void SetCount(size_t index, uint32_t count);

@@ -88,7 +88,6 @@ void VectorSet::SetAttributes(Slot slot, std::string_view text) {
       set.SetAttributes(slot, old);
     });
   }
-  MarkElement(slot);
   std::unique_ptr<std::string>& stored = slots_[slot]->second.attributes;
   if (stored == nullptr) ++attribute_count_;
   if (text.empty()) --attribute_count_;
@@ -100,8 +99,6 @@ void VectorSet::SetAttributes(Slot slot, std::string_view text) {
 void VectorSet::Push(std::string_view name, std::string_view row, vectors::Node node) {
   if (journal() != nullptr) OnUndo([](VectorSet& set) { set.Pop(); });
   const Slot slot = index_.size();
-  MarkElement(slot);
-  MarkLinks(slot);
   const auto [entry, is_new] = names_.emplace(name, Element{slot, nullptr});
   assert(is_new);
   element_bytes_ += ElementBytes(*entry);
@@ -117,8 +114,6 @@ void VectorSet::Pop() {
     OnUndo([old_name = journal()->Copy(name(slot)), row = journal()->Copy(index_.row(slot)),
             node = index_.node(slot)](VectorSet& set) { set.Push(old_name, row, node); });
   }
-  MarkElement(slot);
-  MarkLinks(slot);
   element_bytes_ -= ElementBytes(*slots_.back());
   names_.erase(slots_.back());
   slots_.pop_back();
@@ -128,12 +123,10 @@ void VectorSet::Pop() {
 
 void VectorSet::Swap(Slot a, Slot b) {
   if (journal() != nullptr) OnUndo([a, b](VectorSet& set) { set.Swap(a, b); });
-  MarkElement(a);
-  MarkElement(b);
   std::swap(slots_[a], slots_[b]);
   slots_[a]->second.slot = a;
   slots_[b]->second.slot = b;
-  index_.Swap(a, b, [this](Slot changed) { MarkLinks(changed); });
+  index_.Swap(a, b, [](Slot) {});
 }
 
 void VectorSet::SetRow(Slot slot, std::string_view row) {
@@ -141,17 +134,12 @@ void VectorSet::SetRow(Slot slot, std::string_view row) {
     OnUndo(
         [slot, old = journal()->Copy(index_.row(slot))](VectorSet& set) { set.SetRow(slot, old); });
   }
-  MarkElement(slot);
   index_.SetRow(slot, row);
 }
 
 void VectorSet::SaveLinks(Slot slot) {
-  MarkLinks(slot);
   if (journal() == nullptr) return;
-  OnUndo([slot, node = index_.node(slot)](VectorSet& set) {
-    set.MarkLinks(slot);
-    set.index_.RestoreNode(slot, node);
-  });
+  OnUndo([slot, node = index_.node(slot)](VectorSet& set) { set.index_.RestoreNode(slot, node); });
 }
 
 void VectorSet::SaveHead() {

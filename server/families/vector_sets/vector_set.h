@@ -64,10 +64,8 @@ class VectorSet final : public storage::FamilyValue {
 
   // Chunk 0 is the projection. Each run of slots then has a chunk of elements and one of links.
   size_t SlotsPerChunk() const;
-  void MarkElement(Slot slot) { MarkChunk(1 + slot / SlotsPerChunk() * 2); }
-  void MarkLinks(Slot slot) { MarkChunk(2 + slot / SlotsPerChunk() * 2); }
 
-  // Each of these steps marks its chunks and records its reverse.
+  // Each of these steps records its reverse.
   void Push(std::string_view name, std::string_view row, vectors::Node node);
   void Pop();
   void Swap(Slot a, Slot b);

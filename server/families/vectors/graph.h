@@ -35,7 +35,7 @@ struct Node {
   const Links& layer(size_t index) const { return index == 0 ? base : upper[index - 1]; }
 };
 
-// Is called before the links of a node change, so that the owner can save or mark them.
+// Is called before the links of a node change, so that the owner can save them.
 using BeforeChange = base::FunctionRef<void(Slot slot)>;
 
 class Graph {
