@@ -58,7 +58,7 @@ Index::Index(const Space& space, uint32_t degree)
 std::vector<Neighbor> Index::Scan(const Query& query, Accepts accepts) const {
   Nearest nearest(query.count);
   for (Slot slot = 0; slot < size(); ++slot) {
-    const float distance = Distance(query.row, slot);
+    const float distance = space_.Distance(query.row, rows_[slot]);
     if (nearest.Wants(distance) && accepts(slot)) nearest.Add({slot, distance});
   }
   return nearest.Take();
@@ -67,16 +67,16 @@ std::vector<Neighbor> Index::Scan(const Query& query, Accepts accepts) const {
 std::vector<Neighbor> Index::Search(const Query& query, Accepts accepts) const {
   // A graph search would compute the distances of most vectors anyway.
   if (size() / 4 <= std::max(query.count, query.breadth)) return Scan(query, accepts);
-  return SearchLayer(query, Descend(query.row, 0), 0, accepts);
+  return SearchLayer(query, Descend(query.row, 0, Purpose::kQuery), 0, Purpose::kQuery, accepts);
 }
 
 // Walks greedily through the layers above `to_layer`.
-Neighbor Index::Descend(const char* row, size_t to_layer) const {
-  Neighbor best = {entry_, Distance(row, entry_)};
+Neighbor Index::Descend(const char* row, size_t to_layer, Purpose purpose) const {
+  Neighbor best = {entry_, Distance(row, entry_, purpose)};
   for (size_t layer = graph_[entry_].level(); layer > to_layer;) {
     const Slot from = best.slot;
     for (const Neighbor& link : graph_[from].layer(layer)) {
-      const float distance = Distance(row, link.slot);
+      const float distance = Distance(row, link.slot, purpose);
       if (distance < best.distance) best = {link.slot, distance};
     }
     if (best.slot == from) --layer;
@@ -84,11 +84,27 @@ Neighbor Index::Descend(const char* row, size_t to_layer) const {
   return best;
 }
 
+// Calls `go_on` for the unseen nodes that links of length 0 lead to, until it returns false.
+void Index::WalkCopies(Slot from, std::vector<bool>& seen, Accepts go_on) const {
+  for (std::vector<Slot> pending = {from}; !pending.empty();) {
+    const Links& links = graph_[pending.back()].base;
+    pending.pop_back();
+    for (const Neighbor& link : links) {
+      if (link.distance != 0) break;
+      if (seen[link.slot]) continue;
+      seen[link.slot] = true;
+      if (!go_on(link.slot)) return;
+      pending.push_back(link.slot);
+    }
+  }
+}
+
 // Algorithm 2 of the paper. Nodes that the filter refuses still lead to others.
 std::vector<Neighbor> Index::SearchLayer(const Query& query, Neighbor start, size_t layer,
-                                         Accepts accepts) const {
+                                         Purpose purpose, Accepts accepts) const {
   const auto farther = [](const Neighbor& a, const Neighbor& b) { return a.distance > b.distance; };
   Nearest nearest(std::max(query.count, query.breadth));
+  Nearest copies(query.count);  // They are results, but do not narrow the search.
   std::vector<Neighbor> frontier = {start};
   std::vector<bool> seen(size());
   std::vector<Slot> fresh;
@@ -102,22 +118,37 @@ std::vector<Neighbor> Index::SearchLayer(const Query& query, Neighbor start, siz
     if (nearest.IsBeyond(current.distance)) break;
 
     fresh.clear();
+    bool has_copies = false;
     for (const Neighbor& link : graph_[current.slot].layer(layer)) {
       if (seen[link.slot]) continue;
+      if (link.distance == 0 && IsCopy(link.slot)) {
+        has_copies = true;
+        continue;
+      }
       seen[link.slot] = true;
       if (fresh.empty()) rows_.Prefetch(link.slot);
       fresh.push_back(link.slot);
     }
+    if (has_copies && purpose == Purpose::kQuery) {
+      WalkCopies(current.slot, seen, [&](Slot copy) {
+        if (!copies.Wants(current.distance)) return false;
+        if (accepts(copy)) copies.Add({copy, current.distance});
+        return ++visits < query.visits_max;
+      });
+    }
     if (!frontier.empty()) __builtin_prefetch(graph_[frontier[0].slot].layer(layer).data());
     for (size_t i = 0; i < fresh.size(); ++i) {
       if (i + 1 < fresh.size()) rows_.Prefetch(fresh[i + 1]);
-      const Neighbor next = {fresh[i], Distance(query.row, fresh[i])};
+      const Neighbor next = {fresh[i], Distance(query.row, fresh[i], purpose)};
       if (!nearest.Wants(next.distance)) continue;
       __builtin_prefetch(&graph_[next.slot]);
       frontier.push_back(next);
       std::push_heap(frontier.begin(), frontier.end(), farther);
       if (accepts(next.slot)) nearest.Add(next);
     }
+  }
+  for (const Neighbor& copy : copies.Take()) {
+    if (nearest.Wants(copy.distance)) nearest.Add(copy);
   }
   std::vector<Neighbor> found = nearest.Take();
   found.resize(std::min(found.size(), query.count));
@@ -150,7 +181,14 @@ void Index::RestoreNode(Slot slot, Node node) { graph_.Set(slot, std::move(node)
 
 bool Index::Adopt(Slot entry) {
   entry_ = entry;
-  return entry < size() && graph_.Adopt([&](Slot a, Slot b) { return Distance(rows_[a], b); });
+  if (entry >= size() || !graph_.Adopt([&](Slot a, Slot b) { return Between(a, b); })) return false;
+  if (!IsCopy(entry)) return true;
+  std::vector<bool> seen(size());  // A search that starts at a copy would find only copies.
+  WalkCopies(entry, seen, [&](Slot slot) {
+    if (!IsCopy(slot)) entry_ = slot;
+    return entry_ == entry;
+  });
+  return true;
 }
 
 void Index::Connect(Slot slot, size_t breadth, BeforeChange before) {
@@ -159,13 +197,30 @@ void Index::Connect(Slot slot, size_t breadth, BeforeChange before) {
   const size_t level = graph_[slot].level();
   const size_t top = graph_[entry_].level();
   const Query query = {.row = rows_[slot], .count = std::max<size_t>(breadth, degree_)};
-  Neighbor start = Descend(query.row, level);
-  for (size_t layer = std::min(level, top) + 1; layer-- > 0;) {
-    const std::vector<Neighbor> found = SearchLayer(query, start, layer, [](Slot) { return true; });
-    ChooseLinks(slot, found, layer, before);
-    start = found[0];
+  Neighbor start = Descend(query.row, level, Purpose::kLink);
+  std::vector<std::vector<Neighbor>> found(std::min(level, top) + 1);
+  for (size_t layer = found.size(); layer-- > 0 && start.distance != 0;) {
+    found[layer] = SearchLayer(query, start, layer, Purpose::kLink, [](Slot) { return true; });
+    start = found[layer][0];
+  }
+  if (start.distance == 0) return ConnectCopy(slot, start.slot, before);
+  for (size_t layer = 0; layer < found.size(); ++layer) {
+    ChooseLinks(slot, found[layer], layer, before);
   }
   if (level > top) entry_ = slot;
+}
+
+// Puts the node at the front of the chain. The original may so exceed its capacity by one link.
+void Index::ConnectCopy(Slot slot, Slot original, BeforeChange before) {
+  before(slot);
+  graph_.Set(slot, {});
+  const Links& links = graph_[original].base;
+  if (!links.empty() && links[0].distance == 0) {
+    const Neighbor next = links[0];
+    graph_.Unlink(original, next.slot, 0, before);
+    graph_.Link(slot, next, 0, before);
+  }
+  graph_.Link(slot, {original, 0}, 0, before);
 }
 
 // Algorithm 4 of the paper: skip a candidate that is nearer to a chosen one than to the new node.
@@ -176,7 +231,7 @@ void Index::ChooseLinks(Slot slot, const std::vector<Neighbor>& candidates, size
   for (const Neighbor& candidate : candidates) {
     if (links.size() >= Capacity(layer)) break;
     const bool covered = std::any_of(links.begin(), links.end(), [&](const Neighbor& link) {
-      return Distance(rows_[candidate.slot], link.slot) < candidate.distance;
+      return Between(candidate.slot, link.slot) < candidate.distance;
     });
     if (covered) {
       skipped.push_back(candidate);
@@ -194,7 +249,7 @@ void Index::ChooseLinks(Slot slot, const std::vector<Neighbor>& candidates, size
   const Slot other = graph_[candidates[0].slot].layer(layer).back().slot;
   graph_.Unlink(candidates[0].slot, other, layer, before);
   graph_.Link(slot, candidates[0], layer, before);
-  graph_.Link(slot, {other, Distance(rows_[slot], other)}, layer, before);
+  graph_.Link(slot, {other, Between(slot, other)}, layer, before);
 }
 
 // Returns whether the node can take a link of this length, and drops another link if necessary. It
@@ -223,10 +278,24 @@ void Index::Disconnect(Slot slot, BeforeChange before) {
     const Links orphans = graph_[slot].layer(layer);
     if (entry_ == slot && !orphans.empty()) entry_ = orphans[0].slot;
     for (const Neighbor& orphan : orphans) graph_.Unlink(slot, orphan.slot, layer, before);
+    if (layer == 0 && HandOver(orphans, before)) break;
     Repair(orphans, layer, before);
     Replenish(orphans, layer, before);
   }
   if (entry_ == slot && size() > 1) entry_ = slot == 0 ? 1 : 0;
+}
+
+// Gives the links of a removed node to an equal one. Returns false if there is none with room.
+bool Index::HandOver(const Links& orphans, BeforeChange before) {
+  if (orphans.empty() || orphans[0].distance != 0) return false;
+  const Slot heir = orphans[0].slot;
+  if (graph_[heir].base.size() + orphans.size() > Capacity(0) + 2) return false;
+  for (const Neighbor& orphan : orphans) {
+    if (orphan.slot != heir && !graph_.AreLinked(heir, orphan.slot, 0)) {
+      graph_.Link(heir, orphan, 0, before);
+    }
+  }
+  return true;
 }
 
 // Links the former neighbors of a node so that they still reach each other, shortest links first
@@ -254,7 +323,7 @@ void Index::Repair(const Links& orphans, size_t layer, BeforeChange before) {
   for (size_t a = 0; a < orphans.size(); ++a) {
     for (size_t b = 0; b < a; ++b) {
       if (group[a] == group[b]) continue;
-      pairs.push_back({Distance(rows_[orphans[a].slot], orphans[b].slot), a, b});
+      pairs.push_back({Between(orphans[a].slot, orphans[b].slot), a, b});
     }
   }
   std::stable_sort(pairs.begin(), pairs.end(),
@@ -278,7 +347,7 @@ void Index::Replenish(const Links& orphans, size_t layer, BeforeChange before) {
           graph_.AreLinked(orphan.slot, other.slot, layer)) {
         continue;
       }
-      const Neighbor candidate = {other.slot, Distance(rows_[orphan.slot], other.slot)};
+      const Neighbor candidate = {other.slot, Between(orphan.slot, other.slot)};
       if (!best || candidate < *best) best = candidate;
     }
     if (best) graph_.Link(orphan.slot, *best, layer, before);

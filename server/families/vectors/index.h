@@ -2,6 +2,9 @@
 // 2018). A removed vector leaves nothing behind: its neighbors are linked to each other, and the
 // last vector takes its slot.
 //
+// Of equal vectors, only one has ordinary links. The others are its copies: they form a chain of
+// links of length 0 in the base layer. They would otherwise fill all link lists and searches.
+//
 // Changes are small steps that the owner combines, so that it can undo each of them:
 //   add: Push, Connect     replace: Disconnect, SetRow, Connect     remove: Disconnect, Swap, Pop
 #pragma once
@@ -63,15 +66,27 @@ class Index {
   [[nodiscard]] bool Adopt(Slot entry);
 
  private:
-  float Distance(const char* row, Slot slot) const { return space_.Distance(row, rows_[slot]); }
+  enum class Purpose : uint8_t { kQuery, kLink };
+
+  float Distance(const char* row, Slot slot, Purpose purpose) const {
+    return purpose == Purpose::kQuery ? space_.Distance(row, rows_[slot])
+                                      : space_.LinkDistance(row, rows_[slot]);
+  }
+  float Between(Slot a, Slot b) const { return space_.LinkDistance(rows_[a], rows_[b]); }
+  bool IsCopy(Slot slot) const {
+    return !graph_[slot].base.empty() && graph_[slot].base.back().distance == 0;
+  }
   size_t Capacity(size_t layer) const { return layer == 0 ? 2 * degree_ : degree_; }
   bool HasRoom(Slot slot, size_t layer) const {
     return graph_[slot].layer(layer).size() < Capacity(layer);
   }
 
-  Neighbor Descend(const char* row, size_t to_layer) const;
+  Neighbor Descend(const char* row, size_t to_layer, Purpose purpose) const;
   std::vector<Neighbor> SearchLayer(const Query& query, Neighbor start, size_t layer,
-                                    Accepts accepts) const;
+                                    Purpose purpose, Accepts accepts) const;
+  void WalkCopies(Slot from, std::vector<bool>& seen, Accepts go_on) const;
+  void ConnectCopy(Slot slot, Slot original, BeforeChange before);
+  bool HandOver(const Links& orphans, BeforeChange before);
   void ChooseLinks(Slot slot, const std::vector<Neighbor>& candidates, size_t layer,
                    BeforeChange before);
   bool MakeRoom(Neighbor at, size_t layer, BeforeChange before);

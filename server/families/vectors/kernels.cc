@@ -34,6 +34,20 @@ float DotFloat32(const char* a, const char* b, size_t count) {
   return SumLanes<float>(sums);
 }
 
+float SquaredDistance(const char* a, const char* b, size_t count) {
+  const auto square = [&](size_t i) {
+    const float gap = base::GetInteger<float>(a + 4 * i) - base::GetInteger<float>(b + 4 * i);
+    return gap * gap;
+  };
+  float sums[16] = {};
+  size_t i = 0;
+  for (; i + 16 <= count; i += 16) {
+    for (size_t lane = 0; lane < 16; ++lane) sums[lane] += square(i + lane);
+  }
+  for (; i < count; ++i) sums[0] += square(i);
+  return SumLanes<float>(sums);
+}
+
 int32_t DotInt8(const char* a, const char* b, size_t count) {
   const auto product = [&](size_t i) {
     return static_cast<int8_t>(a[i]) * static_cast<int8_t>(b[i]);
@@ -77,6 +91,22 @@ uint32_t DifferingBits(const char* a, const char* b, size_t words) {
   }
   const float sum = SumLanes<float>(_mm256_add_ps(even, odd));
   return i == count ? sum : sum + DotFloat32(a + 4 * i, b + 4 * i, count - i);
+}
+
+[[gnu::target("avx2,fma")]] float SquaredDistanceAvx2(const char* a, const char* b, size_t count) {
+  const auto* x = reinterpret_cast<const float*>(a);
+  const auto* y = reinterpret_cast<const float*>(b);
+  __m256 even = _mm256_setzero_ps();
+  __m256 odd = even;
+  size_t i = 0;
+  for (; i + 16 <= count; i += 16) {
+    const __m256 first = _mm256_sub_ps(_mm256_loadu_ps(x + i), _mm256_loadu_ps(y + i));
+    const __m256 second = _mm256_sub_ps(_mm256_loadu_ps(x + i + 8), _mm256_loadu_ps(y + i + 8));
+    even = _mm256_fmadd_ps(first, first, even);
+    odd = _mm256_fmadd_ps(second, second, odd);
+  }
+  const float sum = SumLanes<float>(_mm256_add_ps(even, odd));
+  return i == count ? sum : sum + SquaredDistance(a + 4 * i, b + 4 * i, count - i);
 }
 
 // The instruction multiplies unsigned by signed bytes, so the sign of x moves to y.
@@ -126,12 +156,12 @@ uint32_t DifferingBits(const char* a, const char* b, size_t words) {
 }  // namespace
 
 std::vector<Kernels> SupportedKernels() {
-  std::vector<Kernels> kernels = {{DotFloat32, DotInt8, DifferingBits}};
+  std::vector<Kernels> kernels = {{DotFloat32, SquaredDistance, DotInt8, DifferingBits}};
 #if defined(__x86_64__)
   if (!__builtin_cpu_supports("avx2") || !__builtin_cpu_supports("fma")) return kernels;
-  kernels.push_back({DotFloat32Avx2, DotInt8Avx2, DifferingBitsPopcnt});
+  kernels.push_back({DotFloat32Avx2, SquaredDistanceAvx2, DotInt8Avx2, DifferingBitsPopcnt});
   if (!__builtin_cpu_supports("avx512bw")) return kernels;
-  kernels.push_back({DotFloat32Avx512, DotInt8Avx512, DifferingBitsPopcnt});
+  kernels.push_back({DotFloat32Avx512, SquaredDistanceAvx2, DotInt8Avx512, DifferingBitsPopcnt});
 #endif
   return kernels;
 }

@@ -3,12 +3,17 @@
 #include <algorithm>
 #include <cassert>
 #include <cmath>
+#include <cstring>
 #include <limits>
 
 #include "base/little_endian.h"
 
 namespace server::vectors {
 namespace {
+
+float WithoutNan(float distance) {
+  return std::isnan(distance) ? std::numeric_limits<float>::infinity() : distance;
+}
 
 size_t ComponentBytes(Precision precision, size_t dimensions) {
   if (precision == Precision::kBit) return (dimensions + 63) / 64 * 8;
@@ -17,12 +22,14 @@ size_t ComponentBytes(Precision precision, size_t dimensions) {
 
 }  // namespace
 
-Space::Space(Precision precision, uint32_t dimensions)
+Space::Space(Precision precision, uint32_t dimensions, Metric metric)
     : precision_(precision),
+      metric_(metric),
       dimensions_(dimensions),
       component_bytes_(ComponentBytes(precision, dimensions)),
       kernels_(SupportedKernels().back()) {
   assert(dimensions >= 1 && dimensions <= kDimensionsMax);
+  assert(metric == Metric::kCosine || precision == Precision::kFloat32);
 }
 
 std::optional<std::string> Space::Encode(std::span<const float> vector) const {
@@ -35,7 +42,8 @@ std::optional<std::string> Space::Encode(std::span<const float> vector) const {
     largest = std::max(largest, std::abs(component));
   }
   if (!(std::sqrt(squares) <= std::numeric_limits<float>::max())) return std::nullopt;
-  const float length = squares == 0 ? 1 : static_cast<float>(std::sqrt(squares));
+  const bool is_scaled = metric_ == Metric::kCosine && squares != 0;
+  const float length = is_scaled ? static_cast<float>(std::sqrt(squares)) : 1;
   const float range = precision_ == Precision::kInt8 ? largest / length : 0;
 
   std::string row;
@@ -80,7 +88,21 @@ float Space::Range(const char* row) const {
   return base::GetInteger<float>(row + component_bytes_ + 4);
 }
 
+float Space::SquaredDistance(const char* a, const char* b) const {
+  return WithoutNan(kernels_.squared_distance_float32(a, b, dimensions_));
+}
+
+float Space::LinkDistance(const char* a, const char* b) const {
+  if (std::memcmp(a, b, component_bytes_) == 0 && Range(a) == Range(b)) return 0;
+  return std::max(metric_ == Metric::kCosine ? Distance(a, b) : SquaredDistance(a, b),
+                  std::numeric_limits<float>::min());
+}
+
 float Space::Distance(const char* a, const char* b) const {
+  if (metric_ == Metric::kL2) return SquaredDistance(a, b);
+  if (metric_ == Metric::kInnerProduct) {
+    return WithoutNan(1 - kernels_.dot_float32(a, b, dimensions_));
+  }
   float distance = 0;
   if (precision_ == Precision::kInt8) {
     const float scale = Range(a) * Range(b) * (1.0f / (127 * 127));
