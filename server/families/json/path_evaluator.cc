@@ -51,7 +51,11 @@ class Evaluator {
   void Walk(Node node, std::span<const Segment> segments, const Sink& sink) {
     if (!budget_.Spend(1)) return;
     if (segments.empty()) return sink(node);
-    if (!node.is_container()) return;
+    if (!node.is_container()) {
+      const auto passes = [&](const Segment& segment) { return Passes(segment, node); };
+      if (std::all_of(segments.begin(), segments.end(), passes)) sink(node);
+      return;
+    }
     for (const Selector& selector : segments[0].selectors) {
       if (!budget_.Spend(1)) return;
       Apply(selector, node, segments.subspan(1), sink);
@@ -60,6 +64,12 @@ class Evaluator {
     for (Cursor child(node); !budget_.exhausted() && child.Next();) {
       Enter({child.position(), child.value()}, segments, sink);
     }
+  }
+
+  // As in Redis, a filter on a scalar tests the scalar itself. A descent has tested it as a child.
+  bool Passes(const Segment& segment, Node scalar) {
+    const Filter* filter = segment.selectors[0].filter.get();
+    return !segment.descends && filter != nullptr && Holds(*filter, scalar);
   }
 
   void Enter(const Child& child, std::span<const Segment> segments, const Sink& sink) {

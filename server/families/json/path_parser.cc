@@ -62,6 +62,12 @@ class PathParser {
 
   bool AtQuote() const { return rest_.starts_with('"') || rest_.starts_with('\''); }
 
+  bool AtName() const {
+    const char next = rest_.empty() ? ' ' : rest_[0];
+    return (next >= 'a' && next <= 'z') || (next >= 'A' && next <= 'Z') || next == '_' ||
+           next == '*';
+  }
+
   void ParseSegments(std::vector<Segment>& segments) {
     while (rest_.starts_with('.') || rest_.starts_with('[')) {
       Segment segment;
@@ -186,6 +192,7 @@ class PathParser {
     Operand operand;
     operand.from_root = TakeToken("$");
     if (operand.from_root || Take("@")) {
+      if (AtName()) operand.segments.push_back({.selectors = {ParseBareName()}});  // As in @a.
       ParseSegments(operand.segments);
     } else if (AtQuote()) {
       PackString(ParseQuoted(), operand.literal);

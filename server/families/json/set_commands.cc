@@ -16,7 +16,7 @@ enum class Condition : uint8_t { kAlways, kIfAbsent, kIfPresent };
 void PlanNewMember(Target& target, const Path& path, Node value, size_t depth) {
   if (!path.IsStatic()) return target.Fail("ERR wrong static path");
   const Selector& last = path.segments.back().selectors[0];
-  if (last.type == Selector::Type::kIndex) return target.Fail("ERR array index out of range");
+  if (last.type == Selector::Type::kIndex) return target.Fail("ERR index out of bounds");
   const Selection parents = Select(std::span(path.segments).first(path.segments.size() - 1),
                                    target.document()->root(), target.budget());
   if (parents.matches.empty() || parents.matches[0].node.kind() != Kind::kObject) return;
@@ -64,6 +64,15 @@ void PlanRemoval(Target& target, Address address) {
   const uint32_t position = address.back();
   address.pop_back();
   target.Splice(std::move(address), position, 1);
+}
+
+// Whether the matches are the root or all its children. Redis deletes the key in both cases.
+bool RemovesEverything(const Target& target) {
+  const std::vector<Match>& outermost = target.matches();
+  if (outermost[0].depth == 0) return true;
+  return outermost.size() == target.document()->root().CountChildren() &&
+         std::all_of(outermost.begin(), outermost.end(),
+                     [](const Match& match) { return match.depth == 1; });
 }
 
 // What a patch gives where there is no object to merge it into (RFC 7396, section 2).
@@ -163,8 +172,8 @@ void Set(Call& call) {
   target.has_edits() ? call.reply.Ok() : call.reply.Null();
 }
 
-// A triplet that passed the check can fail only because of an earlier one on the same key. The log
-// therefore gets each triplet that took effect as a command of its own.
+// A triplet that passed the check is skipped if it has no parent, or if an earlier one on the same
+// key is in its way. The log therefore gets each triplet that took effect as a command of its own.
 void MSet(Call& call) {
   if (call.args.size() % 3 != 1) {
     return call.reply.Error("ERR wrong number of arguments for 'json.mset' command");
@@ -223,14 +232,15 @@ void Del(Call& call) {
   Target target(call, call.args[1]);
   if (!target.Open(PathArgument(call, 2))) return;
   target.selection().KeepOutermost();
-  if (!target.matches().empty() && target.matches()[0].depth == 0) {
+  const auto count = static_cast<int64_t>(target.matches().size());
+  if (count > 0 && RemovesEverything(target)) {
     call.db().Delete(target.key());
     call.LogAsIs();
     call.Notify(KeyEvent::kModule, "json.del", call.args[1]);
-    return call.reply.Integer(1);
+    return call.reply.Integer(count);
   }
   for (const Match& match : target.matches()) PlanRemoval(target, target.AddressOf(match));
-  if (target.Commit("json.del")) call.reply.Integer(static_cast<int64_t>(target.matches().size()));
+  if (target.Commit("json.del")) call.reply.Integer(count);
 }
 
 void Clear(Call& call) {

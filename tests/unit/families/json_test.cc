@@ -1,6 +1,7 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <random>
 
 #include "server/families/json/cbor.h"
@@ -73,6 +74,18 @@ std::string Record(size_t number) {
   return R"({"id":)" + n + R"(,"name":"Customer )" + n + R"(","email":"user)" + n +
          R"(@example.com","active":true,"balance":)" + n +
          R"(.25,"tags":["new","retail"],"address":{"city":"Lisbon","zip":"1100-148"}})";
+}
+
+std::string Records(size_t count) {
+  std::vector<std::string> records(count);
+  for (size_t i = 0; i < count; ++i) records[i] = Record(i);
+  return Joined('[', records, ']');
+}
+
+std::vector<std::string> ChunksOf(const Document& document) {
+  std::vector<std::string> chunks(document.chunk_count());
+  for (size_t i = 0; i < chunks.size(); ++i) document.EncodeChunk(i, chunks[i]);
+  return chunks;
 }
 
 TEST_CASE("json: text is read and printed without loss") {
@@ -149,6 +162,68 @@ TEST_CASE("json: each write changes all matches, or none") {
         {{"exists", "k"}, ":0"}});
 }
 
+TEST_CASE("json: filters compare values of one kind, and test a scalar itself") {
+  Play({{{"json.set", "k", "$", R"({"a":[1,2,3,"a","b",false,true,[1],{"a":1},{"b":null}],"b":2})"},
+         "+OK"},
+        {{"json.get", "k", "$.a[?@>1]"}, "[2,3]"},
+        {{"json.get", "k", "$.a[?'a'<@]"}, R"(["b"])"},
+        {{"json.get", "k", "$.a[?@>false]"}, "[true]"},
+        {{"json.get", "k", "$.a[?@<=@]"}, R"([1,2,3,"a","b",false,true])"},
+        {{"json.get", "k", "$.a[?@.b==null]"}, R"([{"b":null}])"},
+        {{"json.get", "k", "$.a[?@a==1]"}, R"([{"a":1}])"},
+        {{"json.get", "k", "$.a[?@*==1]"}, R"([[1],{"a":1}])"},
+        {{"json.get", "k", "$.a[*].*[?(@==null)]"}, "[null]"},
+        {{"json.get", "k", "$.a.*[?(@>1)][?(@<3)]"}, "[2]"},
+        {{"json.get", "k", "$..[?(@==2)]"}, "[2,2]"},
+        {{"json.get", "k", "$.a[?(@ in [1])]"}, "-ERR JSON Path error"},
+        {{"json.get", "k", "$.a[?(@+1==2)]"}, "-ERR JSON Path error"},
+        {{"json.numincrby", "k", "$.b[?(@<3)]", "1"}, "[3]"},
+        {{"json.numincrby", "k", "$.b[?(@<3)]", "1"}, "[]"}});
+}
+
+TEST_CASE("json: deleting the last child of the root deletes the key") {
+  Play({{{"json.set", "k", "$", R"({"a":{"b":1},"c":2})"}, "+OK"},
+        {{"json.del", "k", "$['c','c']"}, ":1"},
+        {{"json.del", "k", "$.a.b"}, ":1"},
+        {{"json.get", "k"}, R"({"a":{}})"},
+        {{"json.del", "k", "a"}, ":1"},
+        {{"exists", "k"}, ":0"},
+        {{"json.set", "k", "$", "[1,[2]]"}, "+OK"},
+        {{"json.del", "k", "$..*"}, ":2"},
+        {{"exists", "k"}, ":0"},
+        {{"json.set", "k", "$", R"({"a":1})"}, "+OK"},
+        {{"json.merge", "k", "$", R"({"a":null})"}, "+OK"},
+        {{"json.del", "k", "$.*"}, ":0"},
+        {{"json.get", "k"}, "{}"}});
+}
+
+TEST_CASE("json: missing keys, missing paths and other types are answered as clients expect") {
+  Play({{{"json.get", "k"}, "nil"},
+        {{"json.del", "k", "..a"}, ":0"},
+        {{"json.arrlen", "k", "..a"}, "nil"},
+        {{"json.objlen", "k", "$..a"}, "-ERR could not perform"},
+        {{"json.clear", "k"}, "-ERR could not perform"},
+        {{"json.type", "k", "..a"}, "*1 _", 3},
+        {{"json.debug", "memory", "k", "$"}, "*0"},
+        {{"json.set", "k", "$", R"({"a":[0,3.0,3],"e":[],"d":-19.5})"}, "+OK"},
+        {{"json.objlen", "k", ".none"}, "nil"},
+        {{"json.objkeys", "k", "$..none"}, "*0"},
+        {{"json.set", "k", "$.a[3]", "1"}, "-ERR index out of bounds"},
+        {{"json.set", "k", "$..none", "1"}, "-ERR wrong static path"},
+        {{"json.set", "k", "$", "1", "FPHA", "FP16"}, "-ERR the option FPHA"},
+        {{"json.arrindex", "k", "$.*", "3"}, "*3 :2 :-1 _", 3},
+        {{"json.arrindex", "k", "a", "3", "0", "-1"}, ":-1"},
+        {{"json.arrpop", "k", "e"}, "nil"},
+        {{"json.arrpop", "k", "a", "99"}, "3"},
+        {{"json.arrtrim", "k", "a", "-1", "0"}, ":0"},
+        {{"json.resp", "k", "d"}, "-19.5"},
+        {{"json.resp", "k", "d"}, ",-19.5", 3},
+        {{"json.numincrby", "k", "$.*", "1"}, "*3 _ _ ,-18.5", 3},
+        {{"set", "text", "1"}, "+OK"},
+        {{"json.set", "text", "$", "1"}, "-WRONGTYPE"},
+        {{"json.mget", "text", "k", "d"}, "*2 nil -18.5"}});
+}
+
 TEST_CASE("json: depth, work and growth are bounded") {
   const std::string deep = std::string(128, '[') + std::string(128, ']');
   std::string innermost = "$";
@@ -163,15 +238,15 @@ TEST_CASE("json: depth, work and growth are bounded") {
         {{"json.get", "k", "$[?" + std::string(5000, '(')}, "-ERR JSON Path error"}});
 }
 
-TEST_CASE("json: large containers follow a model, also through undo and changed chunks") {
-  const uint64_t seed = std::random_device()();
+TEST_CASE("json: large containers follow a model, also through undo and encoding") {
+  const char* given = std::getenv("LOOM_SEED");
+  const uint64_t seed = given != nullptr ? std::stoull(given) : std::random_device()();
   CAPTURE(seed);
   std::mt19937_64 random(seed);
   for (const bool named : {false, true}) {
     const char open = named ? '{' : '[';
     const char close = named ? '}' : ']';
     std::vector<std::string> model;
-    std::vector<std::string> stored;
     Document document(ParseText("[" + Joined(open, model, close) + "]").node());
     const auto value = [&] {
       const std::string text = '"' + std::string(random() % (random() % 30 == 0 ? 3000 : 90), 'x');
@@ -207,11 +282,7 @@ TEST_CASE("json: large containers follow a model, also through undo and changed 
       journal.Undo(document);
       model = before;
 
-      stored.resize(document.chunk_count());
-      for (size_t i = 0; i < stored.size(); ++i) {
-        if (document.marks().IsMarked(i)) document.EncodeChunk(i, stored[i].erase());
-      }
-      document.marks().OnStored(stored.size());
+      const std::vector<std::string> stored = ChunksOf(document);
       std::string head;
       document.EncodeHead(head);
       const auto copy =
@@ -230,10 +301,34 @@ TEST_CASE("json: large containers follow a model, also through undo and changed 
   }
 }
 
+TEST_CASE("json: a small change leaves most chunks as they were") {
+  Document document(ParseText(Records(6000)).node());
+  const auto entries = [](size_t count) {
+    return std::string(ParseText(Records(count)).node().entries());
+  };
+  const Edit edits[] = {
+      {.address = {3000, 1}, .bytes = ParseText(R"("A name that is longer")").bytes},
+      {.address = {0}, .splices = true, .removed = 1},
+      {.address = {0}, .splices = true, .bytes = entries(20)},  // It splits a block.
+      {.address = {1000}, .splices = true, .removed = 20},      // It frees blocks.
+      {.address = {5999}, .splices = true, .bytes = entries(1)}};
+  for (const Edit& edit : edits) {
+    CAPTURE(edit.address[0]);
+    const std::vector<std::string> before = ChunksOf(document);
+    REQUIRE(before.size() > 20);
+    document.Apply(edit);
+    const std::vector<std::string> after = ChunksOf(document);
+    size_t changed = 0;
+    for (size_t i = 0; i < after.size(); ++i) {
+      if (i >= before.size() || after[i] != before[i]) ++changed;
+    }
+    CHECK(changed >= 1);
+    CHECK(changed <= 3);
+  }
+}
+
 TEST_CASE("json: a damaged encoding is refused, or is a valid document") {
-  std::vector<std::string> records;
-  for (size_t i = 0; i < 20; ++i) records.push_back(Record(i));
-  const Document document(ParseText(Joined('[', records, ']')).node());
+  const Document document(ParseText(Records(20)).node());
   std::string head;
   std::string chunk;
   document.EncodeHead(head);
@@ -260,9 +355,7 @@ TEST_CASE("json: CBOR is read with its typed arrays") {
 
 TEST_CASE("json: typical documents take at most 1.2 times their text") {
   for (const size_t count : {2u, 6u, 60u, 6000u}) {
-    std::vector<std::string> records;
-    for (size_t i = 0; i < count; ++i) records.push_back(Record(i));
-    const std::string text = Joined('[', records, ']');
+    const std::string text = Records(count);
     CHECK(Document(ParseText(text).node()).memory_bytes() * 10 <= text.size() * 12);
   }
 }
