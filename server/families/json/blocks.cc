@@ -58,6 +58,12 @@ std::string Replaced(std::string_view whole, std::string_view part, std::string_
 
 }  // namespace
 
+RawBytes AllocateBytes(size_t size) {
+  RawBytes data(static_cast<char*>(std::malloc(size)));
+  if (data == nullptr) std::abort();  // As everywhere in the keyspace.
+  return data;
+}
+
 size_t Bytes::memory_bytes() const { return storage::AllocatedSize(size_); }
 
 void Bytes::Replace(std::string_view part, std::string_view with) {
@@ -67,10 +73,9 @@ void Bytes::Replace(std::string_view part, std::string_view with) {
     return;
   }
   const size_t size = size_ - part.size() + with.size();
-  std::unique_ptr<char, Free> data;
+  RawBytes data;
   if (size > 0) {
-    data.reset(static_cast<char*>(std::malloc(size)));
-    if (data == nullptr) std::abort();  // As everywhere in the keyspace.
+    data = AllocateBytes(size);
     view().copy(data.get(), offset);
     with.copy(data.get() + offset, with.size());
     view().copy(data.get() + offset + with.size(), size_, offset + part.size());
@@ -211,8 +216,18 @@ uint32_t Blocks::Create(Kind kind, std::string_view added) {
 void Blocks::Release(Node node) {
   if (!node.is_container()) return;
   for (Cursor child(node); child.Next();) Release(child.value());
-  if (!node.large_id()) return;
-  const std::unique_ptr<Container> container = std::move(blocks_[*node.large_id()].container);
+  if (const std::optional<uint32_t> id = node.large_id()) FreeContainer(*id);
+}
+
+std::optional<std::string> Blocks::DissolveIfSmall(uint32_t id) {
+  if (next(id) || entries(id).size() >= kSmallBlockBytes) return std::nullopt;
+  std::string remaining(entries(id));
+  FreeContainer(id);
+  return remaining;
+}
+
+void Blocks::FreeContainer(uint32_t id) {
+  const std::unique_ptr<Container> container = std::move(blocks_[id].container);
   owned_bytes_ -= container->memory_bytes();
   for (const uint32_t block : container->chain) FreeBlock(block);
 }

@@ -23,6 +23,12 @@ namespace server::json {
 // A container with more bytes of entries becomes large, and a block with more is split.
 inline constexpr size_t kMaxPackedBytes = 2048;
 
+struct FreeBytes {
+  void operator()(char* data) const { std::free(data); }
+};
+using RawBytes = std::unique_ptr<char, FreeBytes>;
+RawBytes AllocateBytes(size_t size);
+
 // An allocation without spare capacity.
 class Bytes {
  public:
@@ -33,10 +39,7 @@ class Bytes {
   void Defragment(storage::Mover& mover);
 
  private:
-  struct Free {
-    void operator()(char* data) const { std::free(data); }
-  };
-  std::unique_ptr<char, Free> data_;
+  RawBytes data_;
   size_t size_ = 0;
 };
 
@@ -61,6 +64,8 @@ class Blocks {
   void Splice(uint32_t id, uint32_t position, uint32_t removed, std::string_view added);
   // Replaces `value`, which is the node of the child at `position`.
   void ReplaceValue(uint32_t id, uint32_t position, std::string_view value, std::string_view with);
+  // If the container has become small, frees it but not its children, and returns its entries.
+  std::optional<std::string> DissolveIfSmall(uint32_t id);
   void ShrinkToFit() { blocks_.shrink_to_fit(); }
 
   bool empty() const { return free_.size() == blocks_.size(); }
@@ -103,6 +108,7 @@ class Blocks {
 
   uint32_t Allocate();
   void FreeBlock(uint32_t block);
+  void FreeContainer(uint32_t id);
   void Write(uint32_t block, std::string_view part, std::string_view with);
   void Link(uint32_t block, uint32_t next_block);
   void Number(const Container& container) const;

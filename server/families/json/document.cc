@@ -51,7 +51,7 @@ constinit const storage::FamilyType Document::kType = {
 Document::Document(Node flat) {
   std::string node;
   Adopt(flat, node);
-  root_.Replace(root_.view(), node);
+  SetRoot(node);
   if (blocks_ != nullptr) blocks_->ShrinkToFit();
 }
 
@@ -87,6 +87,10 @@ void Document::Release(Node node) {
   if (blocks_ != nullptr) blocks_->Release(node);
 }
 
+void Document::DropBlocksIfEmpty() {
+  if (blocks_ != nullptr && blocks_->empty()) blocks_.reset();
+}
+
 void Document::Apply(const Edit& edit) {
   const size_t depth = edit.address.size() - (edit.splices ? 1 : 0);
   std::vector<Node> lineage;  // From the root to the target.
@@ -104,11 +108,12 @@ void Document::Apply(const Edit& edit) {
     Splice(lineage, edit);
   } else {
     Release(lineage.back());
+    DropBlocksIfEmpty();  // The new value does not inherit the old one's table.
     std::string node;
     Adopt(Node(edit.bytes.data()), node);
     Store(lineage, edit.address, std::move(node));
   }
-  if (blocks_ != nullptr && blocks_->empty()) blocks_.reset();
+  DropBlocksIfEmpty();
   if (blocks_ != nullptr && edit.address.empty()) blocks_->ShrinkToFit();
 }
 
@@ -122,18 +127,21 @@ void Document::Splice(std::span<const Node> lineage, const Edit& edit) {
   }
   std::string added;
   AdoptEntries(Cursor(edit.bytes, named), named, added);
-  if (container.large_id()) {
-    return blocks_->Splice(*container.large_id(), position, edit.removed, added);
-  }
-
-  size_t offset = 0;
-  size_t size = 0;
-  for (Cursor child(container); child.Next() && child.position() < position + edit.removed;) {
-    (child.position() < position ? offset : size) += child.entry().size();
+  std::optional<std::string> entries;
+  if (const std::optional<uint32_t> id = container.large_id()) {
+    blocks_->Splice(*id, position, edit.removed, added);
+    entries = blocks_->DissolveIfSmall(*id);
+    if (!entries) return;
+  } else {
+    size_t offset = 0;
+    size_t size = 0;
+    for (Cursor child(container); child.Next() && child.position() < position + edit.removed;) {
+      (child.position() < position ? offset : size) += child.entry().size();
+    }
+    entries.emplace(container.entries()).replace(offset, size, added);
   }
   std::string node;
-  PackContainer(container.kind(), std::string(container.entries()).replace(offset, size, added),
-                node);
+  PackContainer(container.kind(), *entries, node);
   Store(lineage, edit.address, std::move(node));
 }
 
@@ -143,19 +151,28 @@ void Document::Store(std::span<const Node> lineage, const Address& address, std:
   for (size_t level = lineage.size() - 1; level > 0; --level) {
     const Node parent = lineage[level - 1];
     const std::string_view old = lineage[level].bytes();
-    if (parent.large_id()) {
-      return blocks_->ReplaceValue(*parent.large_id(), address[level - 1], old, node);
+    std::optional<std::string> entries;
+    if (const std::optional<uint32_t> id = parent.large_id()) {
+      blocks_->ReplaceValue(*id, address[level - 1], old, node);
+      entries = blocks_->DissolveIfSmall(*id);
+      if (!entries) return;
+    } else {
+      const auto offset = static_cast<size_t>(old.data() - parent.entries().data());
+      entries.emplace(parent.entries()).replace(offset, old.size(), node);
     }
-    std::string entries(parent.entries());
-    entries.replace(static_cast<size_t>(old.data() - parent.entries().data()), old.size(), node);
     node.clear();
-    PackContainer(parent.kind(), entries, node);
+    PackContainer(parent.kind(), *entries, node);
   }
-  root_.Replace(root_.view(), node);
+  SetRoot(node);
+}
+
+void Document::SetRoot(std::string_view node) {
+  root_ = AllocateBytes(node.size());
+  node.copy(root_.get(), node.size());
 }
 
 size_t Document::memory_bytes() const {
-  return storage::AllocatedSize(sizeof(Document)) + root_.memory_bytes() +
+  return storage::AllocatedSize(sizeof(Document)) + storage::AllocatedSize(root().bytes().size()) +
          (blocks_ != nullptr ? blocks_->memory_bytes() : 0);
 }
 
@@ -170,8 +187,8 @@ storage::FamilyValuePtr Document::Decode(std::string_view head,
   auto document = std::make_unique<Document>(Node(null.data()));
   document->blocks_ = std::make_unique<Blocks>();
   if (!document->blocks_->Decode(head, chunks)) return nullptr;
-  if (document->blocks_->empty()) document->blocks_.reset();
-  document->root_.Replace(document->root_.view(), head);
+  document->DropBlocksIfEmpty();
+  document->SetRoot(head);
   return document;
 }
 
@@ -182,7 +199,10 @@ void Document::Digest(base::FunctionRef<void(std::string_view piece)> add) const
 }
 
 uint64_t Document::Defragment(uint64_t cursor, storage::Mover& mover) {
-  if (cursor == 0) root_.Defragment(mover);
+  if (cursor == 0) {
+    const size_t size = root().bytes().size();
+    root_.reset(mover.Block(root_.release(), size));
+  }
   return blocks_ != nullptr ? blocks_->Defragment(cursor, mover) : 0;
 }
 

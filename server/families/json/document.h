@@ -34,14 +34,14 @@ class Document final : public storage::FamilyValue {
 
   explicit Document(Node flat);
 
-  Node root() const { return Node(root_.view().data(), blocks_.get()); }
+  Node root() const { return Node(root_.get(), blocks_.get()); }
   // The caller has checked the depth, and that the names of an object stay distinct.
   void Apply(const Edit& edit);
 
   const storage::FamilyType& type() const override { return kType; }
   size_t memory_bytes() const override;
   size_t size() const override { return root().is_container() ? root().CountChildren() : 1; }
-  void EncodeHead(std::string& out) const override { out.append(root_.view()); }
+  void EncodeHead(std::string& out) const override { out.append(root().bytes()); }
   size_t chunk_count() const override { return blocks_ != nullptr ? blocks_->chunk_count() : 0; }
   void EncodeChunk(size_t index, std::string& out) const override;
   void WriteRdb(storage::rdb::ModuleWriter& out) const override;
@@ -57,10 +57,12 @@ class Document final : public storage::FamilyValue {
   void AdoptEntries(Cursor flat, bool named, std::string& out);
   void PackContainer(Kind kind, std::string_view entries, std::string& out);
   void Release(Node node);
+  void DropBlocksIfEmpty();
   void Splice(std::span<const Node> lineage, const Edit& edit);
   void Store(std::span<const Node> lineage, const Address& address, std::string node);
+  void SetRoot(std::string_view node);
 
-  Bytes root_;
+  RawBytes root_;  // A node knows its size, and without one a Document fits into 32 bytes.
   std::unique_ptr<Blocks> blocks_;  // Null while no container is large.
 };
 

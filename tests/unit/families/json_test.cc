@@ -327,6 +327,20 @@ TEST_CASE("json: a small change leaves most chunks as they were") {
   }
 }
 
+TEST_CASE("json: a document that has become small takes the memory of a new one") {
+  const Parsed large = ParseText(R"({"list":)" + Records(600) + "}");
+  const Edit edits[] = {{.address = {}, .bytes = ParseText(Records(30)).bytes},
+                        {.address = {0}, .bytes = ParseText(Records(3)).bytes},
+                        {.address = {0, 1}, .splices = true, .removed = 599}};
+  for (const Edit& edit : edits) {
+    CAPTURE(edit.address.size());
+    Document document(large.node());
+    document.Apply(edit);
+    const Document fresh(ParseText(ToText(document.root())).node());
+    CHECK(document.memory_bytes() == fresh.memory_bytes());
+  }
+}
+
 TEST_CASE("json: a damaged encoding is refused, or is a valid document") {
   const Document document(ParseText(Records(20)).node());
   std::string head;
@@ -354,7 +368,7 @@ TEST_CASE("json: CBOR is read with its typed arrays") {
 }
 
 TEST_CASE("json: typical documents take at most 1.2 times their text") {
-  for (const size_t count : {2u, 6u, 60u, 6000u}) {
+  for (const size_t count : {1u, 2u, 6u, 60u, 6000u}) {
     const std::string text = Records(count);
     CHECK(Document(ParseText(text).node()).memory_bytes() * 10 <= text.size() * 12);
   }
