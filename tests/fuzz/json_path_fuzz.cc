@@ -1,7 +1,10 @@
 // libFuzzer target: the input is a path, a line feed and a document as JSON text or CBOR. Parsing
-// and evaluation do no harm, the stored form reads like the flat one, and edits keep it decodable.
+// and evaluation do no harm, the stored form reads like the flat one, and edits can be undone.
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <memory_resource>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -26,6 +29,33 @@ void RequireDecodable(const Document& document) {
   Require(ToText(static_cast<const Document&>(*copy).root()) == ToText(document.root()));
 }
 
+// In turn, a match is replaced by a string that needs a block, removed, or replaced by a number.
+void RequireReversibleEdits(Document& document, const Selection& selection) {
+  const std::string before = ToText(document.root());
+  std::pmr::monotonic_buffer_resource arena;
+  storage::Journal<storage::FamilyValue> journal(arena);
+  document.set_journal(&journal);
+  for (size_t i = std::min<size_t>(selection.matches.size(), 100); i > 0; --i) {
+    const std::span<const uint32_t> address = selection.AddressOf(selection.matches[i - 1]);
+    Edit edit = {.address = {address.begin(), address.end()}};
+    const size_t turn = (i + before.size()) % 3;
+    if (turn == 0) {
+      PackString(std::string(kMaxPackedBytes, 'x'), edit.bytes);
+    } else if (turn == 1 && !address.empty()) {
+      edit.splices = true;
+      edit.removed = 1;
+    } else {
+      PackInteger(0, edit.bytes);
+    }
+    document.Apply(edit);
+  }
+  document.set_journal(nullptr);
+  RequireDecodable(document);
+  journal.Undo(document);
+  Require(ToText(document.root()) == before);
+  RequireDecodable(document);
+}
+
 void Exercise(const Path& path, Node flat) {
   Document document(flat);
   const std::string text = ToText(flat);
@@ -40,19 +70,15 @@ void Exercise(const Path& path, Node flat) {
   if (budget.exhausted()) return;
   Require(selection.positions == expected.positions);
   selection.KeepOutermost();
-  for (size_t i = selection.matches.size(); i > 0 && !path.is_root(); --i) {
-    const std::span<const uint32_t> address = selection.AddressOf(selection.matches[i - 1]);
-    document.Apply({.address = {address.begin(), address.end()}, .splices = true, .removed = 1});
-  }
-  RequireDecodable(document);
+  RequireReversibleEdits(document, selection);
 }
 
 void Run(std::string_view input) {
   const std::string_view path = input.substr(0, input.find('\n'));
   input.remove_prefix(path.size() + (path.size() < input.size() ? 1 : 0));
   const Path compiled = ParsePath(path);
-  if (const Parsed parsed = ParseText(input); parsed.error.empty())
-    Exercise(compiled, parsed.node());
+  const Parsed parsed = ParseText(input);
+  if (parsed.error.empty()) Exercise(compiled, parsed.node());
   if (const auto flat = ParseCbor(input)) Exercise(compiled, Node(flat->data()));
 
   // The same bytes as the head and the chunk of a checkpoint.
