@@ -20,6 +20,13 @@ void SkipLengths(storage::rdb::Reader& in, int count) {
   for (int i = 0; i < count; ++i) in.TakeLength();
 }
 
+std::string DescribeSkippedData(const std::string& module_type) {
+  std::string skipped = "the global data of module type " + module_type + " was skipped";
+  if (module_type != "ft_index0") return skipped;
+  return skipped +
+         ": it defines Redis's search indexes. Run FT.CREATE again for each index that you had";
+}
+
 // Other negative times have passed too, but would overflow calculations.
 int64_t LoadedDeadline(int64_t at_ms) {
   return at_ms == storage::kNoExpiry ? at_ms : std::max<int64_t>(at_ms, 1);
@@ -109,7 +116,7 @@ storage::Status RdbWalker::ReadOtherRecord(uint8_t first_byte) {
       SkipLengths(in_, 3);
       return {};
     case RdbOpcode::kModuleAux:
-      Warn("the global data of module type " + ModuleName(in_.TakeLength()) + " was skipped");
+      Warn(DescribeSkippedData(ModuleName(in_.TakeLength())));
       SkipModuleData(in_);
       return {};
     case RdbOpcode::kSelectDb:

@@ -2,14 +2,36 @@
 
 #include <algorithm>
 
+#include "base/ascii.h"
 #include "base/parse_number.h"
+#include "server/call/family.h"
 #include "server/call/key_positions.h"
 #include "server/commands/docs/command_doc.h"
+#include "server/commands/keys/generic.h"
+#include "server/commands/keys/whole_keyspace.h"
 #include "server/transaction/rewrites.h"
 #include "storage/keyspace/note.h"
 #include "storage/keyspace/value_codec.h"
+#include "storage/types/family_value.h"
 
 namespace server {
+namespace {
+
+// Whether it is a SCAN that may ask for a type of a family.
+bool ScansForFamily(const Command& command, std::span<const std::string_view> args) {
+  if (command.handler != commands::Scan) return false;
+  for (const Family* family : AllFamilies()) {
+    for (const storage::FamilyType* type : family->types) {
+      const auto names_type = [type](std::string_view arg) {
+        return base::ToLower(arg) == base::ToLower(type->name);
+      };
+      if (std::ranges::any_of(args, names_type)) return true;
+    }
+  }
+  return false;
+}
+
+}  // namespace
 
 Way WayOf(const Command& command, std::span<const std::string_view> args) {
   // After a SWAPDB in the script, the number of a database means another one at the partition.
@@ -51,12 +73,20 @@ void PartialKeyspace::ForgetMissing() {
   missing_ = {};
 }
 
+// The stub of a family's value does not tell which type it has. So TYPE runs at the key's
+// partition, and a SCAN for such a type needs the values.
 Way PartialKeyspace::Provide(const Command& command, std::span<const std::string_view> args,
                              int database) {
   if (IsScript(command) || command.Has(kPubSub)) return Way::kHere;
   if (command.Has(kAllKeys)) {
     missing_.locks_all = !copies_.locks_all;
     if (command.Has(kRead)) LoadNames(database);
+  }
+  if (ScansForFamily(command, args)) {
+    for (const auto& [name, copy] : copies_.keys) {
+      if (name.first == OriginOf(database) && copy && copy->type == storage::Type::kFamily)
+        Provide(database, name.second, /*needs_value=*/true);
+    }
   }
   bool has_stub = false;
   bool lacks_key = false;
@@ -66,6 +96,12 @@ Way PartialKeyspace::Provide(const Command& command, std::span<const std::string
     lacks_key = lacks_key || state == State::kMissing;
   });
   if (!has_stub && !lacks_key) return Way::kHere;
+  if (has_stub && command.handler == commands::Type &&
+      keyspace_.database(database).Find(keyspace_.Hash(args[1]))->type() ==
+          storage::Type::kFamily) {
+    if (copies_.has_operations) return Way::kOperation;
+    Provide(database, args[1], /*needs_value=*/true);
+  }
   const Way way = copies_.has_operations ? WayOf(command, args) : Way::kHere;
   if (way == Way::kHere) ProvideValues(command, args, database);
   if (way == Way::kHere || !has_stub) return Way::kHere;

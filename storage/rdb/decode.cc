@@ -318,7 +318,10 @@ ItemPtr DecodeItemOfType(ValueType value_type, std::string_view key, Reader& in,
 
 std::string UnknownModuleType(uint64_t id) {
   const std::string name = ModuleName(id);
-  return FindFamilyType(name) != nullptr ? "" : "7 (a module's value) named " + name;
+  if (FindFamilyType(name) != nullptr) return {};
+  if (name == "bloomfltr") return "7 (Valkey's Bloom filter) named " + name;
+  if (name == "TSDB-TYPE") return "7 (a time series) named " + name;
+  return "7 (a module's value) named " + name;
 }
 
 std::string UnknownType(std::string_view value, uint16_t version) {

@@ -3,8 +3,10 @@
 import random
 import subprocess
 
-from copying_fixture import LIBRARY, PEERS, SEED, Copying, Server, contents, fill, info, main, major, run, wait
+from copying_fixture import (FORWARDING, LIBRARY, PEERS, SEED, Copying, Server, contents, fill, info, main, major, run,
+                             wait)
 from copying_proxy import CuttingProxy
+from loomtools import families
 from loomtools.ports import free_ports
 
 
@@ -126,6 +128,20 @@ class Live(Copying):
         run(replica, "SELECT 3", "INCR a")
         self.assertIn("has replaced the master", tool.finish())
         self.assert_same(replica, new)
+
+    def test_values_of_families_reach_a_cluster(self) -> None:
+        old, new = self.loomcache(), self.loomcache_cluster(FORWARDING)
+        families.play(old.port, range(3))
+        tool = self.follow(old, new[0])
+        families.play(old.port, range(3, 5))
+        names = [f"key{number}" for number in range(8)]  # They are in several partitions.
+        run(old, *(f"CMS.INITBYDIM c{name} 100 2" for name in names), *(f"CMS.INCRBY c{name} x 1" for name in names),
+            ["CMS.MERGE", "ckey0", len(names), *(f"c{name}" for name in names)],
+            ["JSON.MSET", *(word for name in names for word in (name, "$", "[1]"))], "JSON.ARRAPPEND key7 $ 2")
+        tool.finish()
+        reads = [*(f"DUMP {name}" for name in (*families.SAMPLES, *names) if name != "vectorset"),
+                 "VCARD vectorset", "CMS.QUERY ckey0 x"]
+        self.assertEqual(run(new[0], *reads), run(old, *reads))
 
     def test_a_replica_as_the_source(self) -> None:
         old, new = self.redis(), self.loomcache()

@@ -1,25 +1,12 @@
 """Every family's values through any node, across partitions, and across failures. The commands come from
 tests/families/samples."""
 
-import pathlib
-import re
 from typing import Any
 
-from fixture import ELECTING, ThreeNodes, main, pipeline, resp, server
+from fixture import ELECTING, ThreeNodes, main, pipeline, server
+from loomtools import families
+from loomtools.families import SAMPLES, lines_of
 from spanning import A, B, C, Spanning, transaction
-
-SAMPLES = {path.stem: path.read_text().splitlines()
-           for path in sorted((pathlib.Path(__file__).parents[1] / "families" / "samples").glob("*.txt"))}
-
-
-def lines_of(family: str, key: str, rounds: range) -> list[str]:
-    """Round 0 creates the value."""
-    first, *rest = (re.sub(r"(?<= )k(?= |$)", key, line) for line in SAMPLES[family])
-    return [line.replace("%", str(number)) for number in rounds for line in (rest if number else [first])]
-
-
-def digest(node: resp.Connection | server.Server, key: str) -> Any:
-    return node.call("DEBUG", "DIGEST-VALUE", key)
 
 
 class AcrossPartitions(Spanning):
@@ -55,6 +42,25 @@ class AcrossPartitions(Spanning):
         self.assertEqual(self.second.call("EVAL", script, 2, A, B), [b"MBbloom--", 1, b"MBbloom--"])
         self.assertEqual(self.third.call("BF.EXISTS", A, "x"), 1)
 
+    def test_a_script_scans_for_the_type_of_a_large_value(self) -> None:
+        pipeline(self.client, f"BF.RESERVE {A} 0.001 100000", f"CF.RESERVE {B} 100000")
+        script = """redis.call('set', KEYS[1], redis.call('bf.add', KEYS[2], 'x'))
+                    return redis.call('scan', 0, 'count', 1000, 'type', 'mbbloom--')[2]"""
+        self.assertEqual(self.second.call("EVAL", script, 2, C, A), [A.encode()])
+        self.assertEqual(pipeline(self.third, f"GET {C}", f"BF.CARD {A}"), [b"1", 1])
+
+    def test_a_script_moves_and_replaces_large_values(self) -> None:
+        pipeline(self.client, f"BF.RESERVE {A} 0.001 100000", f"CF.RESERVE {B} 100000", f"CF.RESERVE {C} 100000")
+        script = """redis.call('bf.add', KEYS[1], 'x')
+                    redis.call('rename', KEYS[1], KEYS[2])
+                    redis.call('del', KEYS[3])
+                    redis.call('bf.add', KEYS[3], 'y')
+                    return {redis.call('type', KEYS[1]).ok, redis.call('type', KEYS[2]).ok,
+                            redis.call('type', KEYS[3]).ok, redis.pcall('cf.add', KEYS[2], 'z').err:sub(1, 9)}"""
+        self.assertEqual(self.second.call("EVAL", script, 3, A, B, C),
+                         [b"none", b"MBbloom--", b"MBbloom--", b"WRONGTYPE"])
+        self.assertEqual(pipeline(self.third, f"BF.MEXISTS {B} x y", f"BF.MEXISTS {C} x y"), [[1, 0], [0, 1]])
+
     def test_commands_on_several_keys_span_partitions(self) -> None:
         self.client.call("JSON.MSET", A, "$", '{"n":1}', B, "$", '{"n":2}')
         self.assertEqual(self.second.call("JSON.MGET", A, B, C, "$.n"), [b"[1]", b"[2]", None])
@@ -67,27 +73,23 @@ class AcrossPartitions(Spanning):
 
 
 class Failures(ThreeNodes):
-    def play(self, node: server.Server, rounds: range) -> None:
-        for family in SAMPLES:
-            pipeline(self.connect(node), *lines_of(family, family, rounds))
-
-    def digests(self, node: server.Server) -> list[Any]:
-        return [digest(node, key) for key in (*SAMPLES, "large")]
+    def digests(self, node: server.Server) -> dict[str, Any]:
+        return families.digests(node.port, "large")
 
     def check_survival(self, *arguments: str) -> None:
         self.start(*ELECTING, "--enable-debug-command", "yes", *arguments)
         self.leader.call("BF.RESERVE", "large", 0.001, 2_000_000)
-        self.play(self.follower, range(3))
+        families.play(self.follower.port, range(3))
         for node in self.fleet.servers:
             node.call("SAVE")
         self.leader.call("BF.ADD", "large", "x")
-        self.play(self.follower, range(3, 6))
+        families.play(self.follower.port, range(3, 6))
         before = self.digests(self.leader)
         self.leader.kill()
         self.eventually(lambda: self.follower.answers("SET", "other", 1), "OK")
         self.assertEqual(self.digests(self.fleet.master()), before)
 
-        self.play(self.other, range(6, 8))
+        families.play(self.other.port, range(6, 8))
         self.leader.start().wait_ready()
         self.eventually(lambda: self.leader.answers("DEBUG", "DIGEST"), self.fleet.master().call("DEBUG", "DIGEST"))
         self.eventually(lambda: self.fleet.master().answers("WAIT", 2, 100), 2)
@@ -105,8 +107,7 @@ class Failures(ThreeNodes):
     def test_values_are_evicted_at_the_memory_limit(self) -> None:
         self.start("--maxmemory-policy", "allkeys-lru")
         client = self.connect(self.follower)
-        for family in SAMPLES:
-            pipeline(client, *lines_of(family, family, range(3)))
+        families.play(self.follower.port, range(3))
         self.assertEqual(client.call("DBSIZE"), len(SAMPLES))
         client.call("CONFIG", "SET", "maxmemory", 1)
         self.eventually(lambda: client.call("DBSIZE"), 0)

@@ -4,6 +4,8 @@ tests/drivers/crash-test --upgrade checks the same upgrade under load.
 """
 
 import os
+import pathlib
+import shutil
 import sys
 from typing import Any
 
@@ -78,6 +80,9 @@ class Upgrade(ThreeNodes):
         self.refused("^TRYAGAIN", third, *tag)
         self.eventually(lambda: third.answers(*tag) is not None, True)
         self.assertEqual(first.call("CACHE.INVALIDATE", "t"), 1)
+        self.refused("^TRYAGAIN", third, "BF.ADD", "filter", "x")
+        self.eventually(lambda: third.answers("BF.ADD", "filter", "x") is not None, True)
+        self.assertEqual(first.call("BF.EXISTS", "filter", "x"), 1)
 
     def test_high_databases_wait_for_the_last_node(self) -> None:
         fleet = self.enterContext(replicated.LoomCache(RELEASED))
@@ -98,6 +103,28 @@ class Upgrade(ThreeNodes):
         replace(fleet, third, sys.argv[1])
         self.eventually(lambda: all(node.answers("SELECT", 128) for node in fleet.servers), True)
         self.assertEqual(pipeline(client, "MOVE key 128", "SELECT 128", "GET key"), [1, "OK", b"value"])
+
+    def test_a_node_with_chunks_goes_back_with_an_empty_directory(self) -> None:
+        fleet = self.enterContext(replicated.LoomCache(RELEASED))
+        for node in fleet.servers:
+            replace(fleet, node, sys.argv[1])
+        large = os.urandom(2 << 20)
+        fleet.master().call("SET", "large", large)
+        self.eventually(lambda: fleet.master().answers("WAIT", 2, 100), 2)
+        for node in fleet.servers:
+            node.call("SAVE")
+        for node in fleet.servers:
+            node.stop()
+            node.command[0] = RELEASED
+            node.start().may_fail = True
+            self.assertEqual(node.process.wait(60), 1)
+            self.assertIn("checkpoint format version 3", node.tail())
+            shutil.rmtree(node.directory)
+            pathlib.Path(node.directory).mkdir()
+            node.start().wait_ready()
+            fleet.wait_complete()
+            self.assertIsNone(why_replicas_differ(fleet, 1))
+        self.assertTrue(fleet.master().call("GET", "large") == large)
 
     def test_one_redis(self) -> None:
         self.upgrade(self.enterContext(replicated.LoomCache(RELEASED)), 1)

@@ -50,11 +50,14 @@ Status CheckContents(SourceFile& source, administration::Terminal& terminal) {
     return count(code);
   };
   visitor.key = [&](const copier::RdbKey& key) -> storage::Status {
-    if (key.payload.starts_with(static_cast<char>(storage::rdb::ValueType::kModule)) &&
-        !storage::rdb::UnknownType(key.payload, storage::rdb::kVersion).empty()) {
-      return tl::unexpected(storage::Error{
-          storage::Code::kInvalid,
-          "it holds a module's value. loomcache-copy-from-redis loads the other keys"});
+    const bool is_module =
+        key.payload.starts_with(static_cast<char>(storage::rdb::ValueType::kModule));
+    const std::string unknown =
+        is_module ? storage::rdb::UnknownType(key.payload, storage::rdb::kVersion) : "";
+    if (!unknown.empty()) {
+      return tl::unexpected(storage::Error{storage::Code::kInvalid,
+                                           "it holds a value of the type " + unknown +
+                                               ". loomcache-copy-from-redis loads the other keys"});
     }
     source.last_database = std::max(source.last_database, key.database);
     source.largest_value_bytes = std::max(source.largest_value_bytes, key.payload.size());

@@ -7,6 +7,7 @@
 #include <cstring>
 #include <limits>
 
+#include "base/murmur_hash.h"
 #include "server/commands/strings/kernels.h"
 
 namespace server::commands {
@@ -16,28 +17,7 @@ constexpr std::string_view kMagic = "HYLL";
 constexpr uint64_t kOutOfDate = uint64_t{1} << 63;
 constexpr int kIndexBits = 14;
 constexpr int kCountMax = 64 - kIndexBits + 1;
-
-// MurmurHash2, 64-bit version "A", by Austin Appleby (public domain), with Redis's seed.
-uint64_t HashElement(std::string_view element) {
-  constexpr uint64_t kFactor = 0xc6a4a7935bd1e995u;
-  constexpr uint64_t kSeed = 0xadc83b19u;
-  uint64_t hash = kSeed ^ (element.size() * kFactor);
-  while (element.size() >= 8) {
-    uint64_t word;
-    std::memcpy(&word, element.data(), sizeof(word));
-    word *= kFactor;
-    word ^= word >> 47;
-    hash = (hash ^ (word * kFactor)) * kFactor;
-    element.remove_prefix(8);
-  }
-  if (!element.empty()) {
-    uint64_t rest = 0;
-    std::memcpy(&rest, element.data(), element.size());
-    hash = (hash ^ rest) * kFactor;
-  }
-  hash = (hash ^ (hash >> 47)) * kFactor;
-  return hash ^ (hash >> 47);
-}
+constexpr uint64_t kElementSeed = 0xadc83b19;  // Redis's.
 
 // Sigma and tau of algorithm 6 in Otmar Ertl, "New cardinality estimation algorithms for
 // HyperLogLog sketches", arXiv:1702.01284.
@@ -68,7 +48,7 @@ double Tau(double x) {
 }  // namespace
 
 HllMark HllMarkOf(std::string_view element) {
-  const uint64_t hash = HashElement(element);
+  const uint64_t hash = base::MurmurHash64A(element, kElementSeed);
   // A sentinel bit guarantees that the search ends.
   const uint64_t rest = hash >> kIndexBits | uint64_t{1} << (64 - kIndexBits);
   return {.index = hash % kHllRegisters, .count = static_cast<uint8_t>(std::countr_zero(rest) + 1)};

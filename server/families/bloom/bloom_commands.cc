@@ -77,6 +77,11 @@ void AddItems(Call& call, Items items, const std::optional<BloomFilter::Options>
     const BloomFilter::Hash hash(item);
     const bool is_new = !filter.Contains(hash);
     if (is_new && !filter.CanAdd()) {
+      // A Redis master may send what its own filter has refused. An error would stop replication.
+      if (call.applying() && !filter.scales()) {
+        reply.Bool(false);
+        break;
+      }
       reply.Error(filter.scales() ? "ERR filter is full: it has reached the maximum size"
                                   : "ERR non scaling filter is full");
       break;

@@ -5,7 +5,7 @@
 #include <cmath>
 
 #include "base/little_endian.h"
-#include "server/families/murmur_hash.h"
+#include "base/murmur_hash.h"
 #include "storage/rdb/module_data.h"
 #include "storage/types/size_class.h"
 
@@ -29,7 +29,8 @@ double BitsPerItem(double error_rate) { return -std::log(error_rate) / kLn2Squar
 const storage::FamilyType BloomFilter::kType = {"MBbloom--", kRdbVersion, Decode, ReadRdb};
 
 BloomFilter::Hash::Hash(std::string_view item)
-    : first(MurmurHash64A(item, 0xc6a4a7935bd1e995)), step(MurmurHash64A(item, first)) {}
+    : first(base::MurmurHash64A(item, 0xc6a4a7935bd1e995)),
+      step(base::MurmurHash64A(item, first)) {}
 
 std::unique_ptr<BloomFilter> BloomFilter::Create(const Options& options) {
   assert(options.expansion > 0 || !options.scales);

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/little_endian.h"
-#include "server/families/murmur_hash.h"
+#include "base/murmur_hash.h"
 #include "storage/rdb/module_data.h"
 #include "storage/types/size_class.h"
 
@@ -53,7 +53,7 @@ std::unique_ptr<CountMinSketch> CountMinSketch::Create(Shape shape) {
 }
 
 PagedValue::Position CountMinSketch::CounterOf(std::string_view item, uint32_t row) const {
-  return {0, (row * shape_.width + MurmurHash2(item, row) % shape_.width) * kCounterBytes};
+  return {0, (row * shape_.width + base::MurmurHash2(item, row) % shape_.width) * kCounterBytes};
 }
 
 uint32_t CountMinSketch::Estimate(std::string_view item) const {

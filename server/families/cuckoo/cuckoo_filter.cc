@@ -4,7 +4,7 @@
 #include <unordered_map>
 
 #include "base/little_endian.h"
-#include "server/families/murmur_hash.h"
+#include "base/murmur_hash.h"
 #include "storage/rdb/module_data.h"
 #include "storage/types/size_class.h"
 
@@ -25,7 +25,7 @@ uint64_t OtherBucket(const CuckooFilter::Hash& hash) {
 const storage::FamilyType CuckooFilter::kType = {"MBbloomCF", kRdbVersion, Decode, ReadRdb};
 
 CuckooFilter::Hash CuckooFilter::Hash::Of(std::string_view item) {
-  const uint64_t hash = MurmurHash64A(item, 0);
+  const uint64_t hash = base::MurmurHash64A(item, 0);
   return {.bucket = hash, .fingerprint = static_cast<uint8_t>(hash % 255 + 1)};
 }
 

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "base/little_endian.h"
+#include "base/murmur_hash.h"
 #include "base/random.h"
-#include "server/families/murmur_hash.h"
 #include "server/families/top_k/decay.h"
 #include "storage/rdb/module_data.h"
 #include "storage/types/size_class.h"
@@ -29,7 +29,7 @@ struct RdbEntry {
 };
 static_assert(sizeof(RdbEntry) == 24);
 
-uint32_t FingerprintOf(std::string_view item) { return MurmurHash2(item, kFingerprintSeed); }
+uint32_t FingerprintOf(std::string_view item) { return base::MurmurHash2(item, kFingerprintSeed); }
 
 size_t BucketChunks(const Shape& shape) {
   return (shape.width * shape.depth + kBucketsPerChunk - 1) / kBucketsPerChunk;
@@ -105,7 +105,7 @@ std::vector<const Sketch::Entry*> Sketch::List() const {
 }
 
 size_t Sketch::BucketOf(std::string_view item, uint32_t row) const {
-  return row * shape_.width + MurmurHash2(item, row) % static_cast<uint32_t>(shape_.width);
+  return row * shape_.width + base::MurmurHash2(item, row) % static_cast<uint32_t>(shape_.width);
 }
 
 // Returns the item's new estimate.

@@ -5,27 +5,21 @@
 #include <memory_resource>
 #include <random>
 
-#include "base/parse_number.h"
 #include "server/families/bloom/bloom_filter.h"
 #include "server/families/count_min/count_min_sketch.h"
 #include "server/families/cuckoo/cuckoo_filter.h"
 #include "storage/rdb/module_data.h"
 #include "tests/families/redis_filters.h"
-#include "tests/unit/partition/commands_harness.h"
+#include "tests/unit/families/sketch_harness.h"
 
 namespace server::filters {
 namespace {
 
+using sketch_tests::FromHex;
+
 uint64_t Seed() {
   const char* given = std::getenv("LOOM_SEED");
   return given != nullptr ? std::strtoull(given, nullptr, 10) : std::random_device{}();
-}
-
-std::string FromHex(std::string_view hex) {
-  std::string bytes;
-  for (; !hex.empty(); hex.remove_prefix(2))
-    bytes += static_cast<char>(*base::ParseNumber<uint8_t>(hex.substr(0, 2), 16));
-  return bytes;
 }
 
 Words WithItems(Words words, const std::string& prefix, int count) {
@@ -252,13 +246,26 @@ TEST_CASE("bloom: the error rate holds while the filter grows") {
   CHECK(wrong < 300);  // 1 % and the variance of small layers.
 }
 
-TEST_CASE("filters: a small change marks only the chunks that it touches") {
-  const auto sketch = count_min::CountMinSketch::Create({.width = 100'000, .depth = 3});
-  sketch->marks().OnStored(sketch->chunk_count());
-  sketch->Increase("x", 1);
-  int marked = 0;
-  for (size_t i = 0; i < sketch->chunk_count(); ++i) marked += sketch->marks().IsMarked(i) ? 1 : 0;
-  CHECK(marked == 3);
+TEST_CASE("filters: a small change leaves the bytes of most chunks as they were") {
+  Replica replica(1);
+  const auto changed_by = [&replica](const Words& create, const Words& change) {
+    replica.Lead({"del", "k"});
+    replica.Lead(create);
+    const storage::FamilyValuePtr before = ValueOf(replica, "k").Clone();
+    REQUIRE(before->chunk_count() > 30);
+    replica.Lead(change);
+    return sketch_tests::CountChangedChunks(*before, ValueOf(replica, "k"));
+  };
+  CHECK(changed_by({"cms.initbydim", "k", "100000", "3"}, {"cms.incrby", "k", "x", "1"}) == 3);
+  CHECK(changed_by({"cf.reserve", "k", "1000000"}, {"cf.add", "k", "x"}) == 1);
+  CHECK(changed_by({"bf.reserve", "k", "0.01", "1000000"}, {"bf.add", "k", "x"}) <= 8);  // Hashes.
+}
+
+TEST_CASE("bloom: a master's item for a full filter does not stop replication") {
+  Replica replica(1);
+  replica.Lead({"bf.insert", "k", "capacity", "1", "nonscaling", "items", "x"});
+  CHECK(replica.Follow({"bf.add", "k", "y"}) == ":0\r\n");
+  CHECK(replica.Lead({"bf.card", "k"}) == ":1\r\n");
 }
 
 TEST_CASE("filters: a damaged payload is refused, or gives a value that can be stored") {

@@ -1,4 +1,4 @@
-// What the tests of top-k and t-digest share.
+// What the tests of filters and sketches share.
 #pragma once
 
 #include <sstream>
@@ -59,6 +59,20 @@ inline std::string EncodingOf(const storage::FamilyValue& value) {
     cursor = storage::EncodeFamilyPart(value, cursor, bytes);
   } while (cursor != 0);
   return bytes;
+}
+
+inline size_t CountChangedChunks(const storage::FamilyValue& before,
+                                 const storage::FamilyValue& after) {
+  REQUIRE(before.chunk_count() == after.chunk_count());
+  size_t changed = 0;
+  for (size_t index = 0; index < after.chunk_count(); ++index) {
+    std::string old_chunk;
+    std::string new_chunk;
+    before.EncodeChunk(index, old_chunk);
+    after.EncodeChunk(index, new_chunk);
+    if (old_chunk != new_chunk) ++changed;
+  }
+  return changed;
 }
 
 // Damages each byte of a payload in turn. Whatever RESTORE accepts as "k" must run `commands`, and

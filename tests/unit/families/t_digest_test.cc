@@ -161,6 +161,25 @@ TEST_CASE("t-digest: extreme values give finite estimates") {
   CHECK(replica.Lead({"restore", "copy", "0", PayloadAt(replica, "k")}) == "+OK\r\n");
 }
 
+TEST_CASE("t-digest: centroids that resist merging stay within what a decoder accepts") {
+  Observations added;
+  double mean = 1;
+  // Each heavy centroid is too heavy for its place, and keeps two light ones apart.
+  for (const double heavy : {1.0, 1e3, 1e6, 1e9, 1e12, 1e15}) {
+    for (const double weight : {heavy, 1.0}) {
+      for (const double sign : {-1, 1}) added.centroids.push_back({sign / mean, weight});
+      added.weight += 2 * weight;
+      ++mean;
+    }
+  }
+  added.min = -1;
+  added.max = 1;
+  Sketch sketch(1);
+  sketch.Merge(std::move(added));
+  CHECK(std::ssize(sketch.observations().centroids) <= sketch.capacity());
+  CHECK(storage::DecodeFamilyValue(sketch_tests::EncodingOf(sketch)) != nullptr);
+}
+
 TEST_CASE("t-digest: a damaged payload is refused or usable") {
   sketch_tests::UseDamagedPayloads(
       FromHex(sketch_tests::kRedisTDigest),

@@ -142,26 +142,20 @@ TEST_CASE("top-k: a restored sketch continues exactly as the original") {
   }
 }
 
-TEST_CASE("top-k: the journal undoes changes, and each changed chunk is marked") {
+TEST_CASE("top-k: a change leaves most chunks as they were, and the journal undoes it") {
   CAPTURE(kSeed);
   uint64_t random = kSeed;
-  Sketch sketch({.k = 600, .width = 5000, .depth = 2});
+  Sketch sketch({.k = 600, .width = 25'000, .depth = 2});
   for (int round = 0; round < 50; ++round) {
     for (int i = 0; i < 50; ++i) sketch.Add(ZipfItem(random), 1);
     const storage::FamilyValuePtr before = sketch.Clone();
-    sketch.marks().OnStored(sketch.chunk_count());
     std::pmr::monotonic_buffer_resource arena;
     storage::Journal<storage::FamilyValue> journal(arena);
     sketch.set_journal(&journal);
     sketch.Add(ZipfItem(random), 5);
     sketch.set_journal(nullptr);
-    for (size_t index = 0; index < sketch.chunk_count(); ++index) {
-      std::string old_chunk;
-      std::string new_chunk;
-      before->EncodeChunk(index, old_chunk);
-      sketch.EncodeChunk(index, new_chunk);
-      CHECK((old_chunk == new_chunk || sketch.marks().IsMarked(index)));
-    }
+    // Of 15 chunks, one for each row and the two of the heap.
+    CHECK(sketch_tests::CountChangedChunks(*before, sketch) <= 4);
     journal.Undo(sketch);
     REQUIRE(EncodingOf(sketch) == EncodingOf(*before));
     CHECK(sketch.memory_bytes() == before->memory_bytes());
