@@ -67,6 +67,8 @@ Slot VectorSet::Put(std::string_view name, std::string_view row, size_t breadth)
   } else {
     index_.Disconnect(slot, save);
     SetRow(slot, row);
+    SaveLinks(slot);
+    index_.RestoreNode(slot, index_.NewNode(base::MixBits(insertions_)));  // A copy has no level.
   }
   index_.Connect(slot, breadth, save);
   return slot;

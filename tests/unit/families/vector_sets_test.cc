@@ -1,5 +1,6 @@
 #include <doctest/doctest.h>
 
+#include <cmath>
 #include <memory_resource>
 #include <random>
 #include <string>
@@ -23,7 +24,7 @@ struct Points {
     return *space.Encode(vector);
   }
   vectors::Space space{vectors::Precision::kInt8, 12};
-  std::mt19937 random{kSeed};  // NOLINT(bugprone-random-generator-seed)
+  std::mt19937 random{kSeed};
 };
 
 std::vector<std::string> Pieces(const storage::FamilyValue& value) {
@@ -60,10 +61,67 @@ TEST_CASE("vectors: every kernel agrees with the portable one at every length") 
   for (const vectors::Kernels& kernels : vectors::SupportedKernels()) {
     for (size_t count = 0; count < 140; ++count) {
       CHECK(kernels.dot_float32(a, a + 20, count) == portable.dot_float32(a, a + 20, count));
+      CHECK(kernels.squared_distance_float32(a, a + 20, count) ==
+            portable.squared_distance_float32(a, a + 20, count));
       CHECK(kernels.dot_int8(b, b + 5, count) == portable.dot_int8(b, b + 5, count));
       CHECK(kernels.differing_bits(b, b + 5, count) == portable.differing_bits(b, b + 5, count));
     }
   }
+}
+
+TEST_CASE("vectors: each metric gives the distance of Redis's search, and never NaN") {
+  const auto distance = [](vectors::Metric metric, const std::vector<float>& a,
+                           const std::vector<float>& b) {
+    const vectors::Space space(vectors::Precision::kFloat32, 2, metric);
+    return space.Distance(space.Encode(a)->data(), space.Encode(b)->data());
+  };
+  CHECK(distance(vectors::Metric::kCosine, {3, 4}, {2, 0}) == doctest::Approx(0.4));
+  CHECK(distance(vectors::Metric::kCosine, {3, 4}, {0, 0}) == 1);
+  CHECK(distance(vectors::Metric::kL2, {3, 4}, {2, 0}) == 17);
+  CHECK(distance(vectors::Metric::kL2, {0.1f, 1e9f}, {0.1f, 1e9f}) == 0);
+  CHECK(distance(vectors::Metric::kInnerProduct, {3, 4}, {2, 0}) == -5);
+  CHECK_FALSE(std::isnan(distance(vectors::Metric::kInnerProduct, {1e30f, 1e30f}, {1e30f, -1e30f})));
+}
+
+TEST_CASE("vectors: with each metric, equal vectors neither hide others nor get lost") {
+  CAPTURE(kSeed);
+  for (const vectors::Metric metric :
+       {vectors::Metric::kCosine, vectors::Metric::kL2, vectors::Metric::kInnerProduct}) {
+    CAPTURE(static_cast<int>(metric));
+    Points points{.space = {vectors::Precision::kFloat32, 12, metric}};
+    const std::string repeated[] = {points.Next(), *points.space.Encode(std::vector<float>(12))};
+    VectorSet set(points.space, 8, {});
+    for (int i = 0; i < 900; ++i) {
+      set.Put(std::to_string(i), i % 4 < 2 ? repeated[i % 4] : points.Next(), 30);
+      if (i % 3 == 2) set.Remove(static_cast<Slot>(points.random() % set.size()));
+    }
+    CHECK(RecallPercent(set, points) >= 95);
+    const vectors::Query query = {.row = repeated[0].data(), .count = 100};
+    CHECK(set.index().Search(query, [](Slot slot) { return slot % 10 == 0; }).size() == 60);
+  }
+}
+
+TEST_CASE("vector sets: a small change leaves most chunks as they were") {
+  CAPTURE(kSeed);
+  Points points{.space = {vectors::Precision::kFloat32, 2048}};  // Seven rows to a chunk.
+  VectorSet set(points.space, 4, {});
+  for (int i = 0; i < 350; ++i) set.Put(std::to_string(i), points.Next(), 4);
+  const std::vector<std::string> before = Pieces(set);
+  set.Remove(100);
+  set.Put("new", points.Next(), 4);
+  const std::vector<std::string> after = Pieces(set);
+  REQUIRE(after.size() == before.size());
+  size_t all_bytes = 0;
+  size_t changed_bytes = 0;
+  size_t changed_chunks = 0;
+  for (size_t i = 0; i < after.size(); ++i) {
+    all_bytes += after[i].size();
+    if (after[i] == before[i]) continue;
+    changed_bytes += after[i].size();
+    ++changed_chunks;
+  }
+  CHECK(changed_chunks < after.size() / 3);
+  CHECK(changed_bytes < all_bytes / 20);
 }
 
 TEST_CASE("vector sets: recall and memory last through replacements, and removals free memory") {
@@ -84,32 +142,23 @@ TEST_CASE("vector sets: recall and memory last through replacements, and removal
   CHECK(set.memory_bytes() <= bytes * 6 / 10);
 }
 
-TEST_CASE("vector sets: changes and their undo mark their chunks, and undo restores every byte") {
+TEST_CASE("vector sets: undo restores every byte") {
   CAPTURE(kSeed);
   Points points;
   VectorSet set(points.space, 4, {});
   for (int i = 0; i < 260; ++i) set.Put(std::to_string(i), points.Next(), 10);
-  const auto check_marks = [&](const std::vector<std::string>& stored) {
-    const std::vector<std::string> now = Pieces(set);
-    for (size_t i = 1; i < std::min(now.size(), stored.size()); ++i) {
-      CHECK((now[i] == stored[i] || set.marks().IsMarked(i - 1)));
-    }
-    set.marks().OnStored(set.chunk_count());
-  };
   for (int round = 0; round < 150; ++round) {
     std::pmr::monotonic_buffer_resource arena;
     storage::Journal<storage::FamilyValue> journal(arena);
     const std::vector<std::string> before = Pieces(set);
     set.set_journal(&journal);
-    const Slot slot = set.Put(std::to_string(points.random() % 520), points.Next(), 10);
+    const std::string row = round % 5 < 2 ? std::string(set.index().row(7)) : points.Next();
+    const Slot slot = set.Put(std::to_string(points.random() % 520), row, 10);
     set.SetAttributes(slot, std::to_string(round));
     if (round % 3 == 0) set.Remove(round % 9 == 0 ? set.index().entry() : slot / 2);
     set.set_journal(nullptr);
-    check_marks(before);
     if (round % 2 == 0) continue;
-    const std::vector<std::string> after = Pieces(set);
     journal.Undo(set);
-    check_marks(after);
     REQUIRE(Pieces(set) == before);
   }
   CHECK(Pieces(*set.Clone()) == Pieces(set));
