@@ -16,7 +16,7 @@ function(loom_test name timeout)
   set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT ${timeout} SKIP_RETURN_CODE 77
                                           SKIP_REGULAR_EXPRESSION "\nOK \\(skipped=[0-9]+\\)\n")
   # These mostly wait, so tools/test overlaps them with each other and with the fuzzers' build. The rest run alone.
-  set(overlapping unit admin backup console interop k8s overview fuzz upgrade
+  set(overlapping unit admin backup console interop k8s libraries overview fuzz upgrade
       "differential.(copying|as_)" "integration.(helpers|http|repair|scripts|without_log)"
       "replicated.(databases|failover|growing|leases|one_server|order|partitions|resizing|sentinel|settings|spanning|statistics|streams|views)")
   list(JOIN overlapping | overlapping)
@@ -144,6 +144,6 @@ loom_test(nightly.simulation_moves 3600 simulator --moves 100 --transactions 50 
 loom_test(nightly.simulation 3600 simulator --pipeline-order --minutes 10 --jobs 2)
 loom_test(nightly.simulation_transactions 3600 simulator --transactions 100 --pipeline-order --minutes 10 --jobs 2)
 loom_test(differential.vector_sets 300 ${python} tests/families/test_vector_sets.py ${server})
-foreach(folder admin backup console interop k8s overview)
+foreach(folder admin backup console interop k8s libraries overview)
   include(${CMAKE_CURRENT_LIST_DIR}/${folder}/suites.cmake)
 endforeach()
