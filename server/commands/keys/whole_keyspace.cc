@@ -2,6 +2,7 @@
 
 #include <optional>
 
+#include "base/ascii.h"
 #include "server/call/call.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
@@ -52,8 +53,9 @@ void Scan(Call& call) {
   call.ReadsWholeKeyspace();
 
   CountedBulks found(call.reply.version());
+  const std::string type = base::ToLower(options->type);
   const auto visit = [&](const storage::Item& item) {
-    if (!options->type.empty() && !EqualsIgnoreCase(options->type, TypeName(item))) return;
+    if (!type.empty() && !EqualsIgnoreCase(TypeName(item), type)) return;
     if (options->Matches(item.key()) && !call.IsExpired(item)) found.Add(item.key());
   };
   const uint64_t next =

@@ -3,6 +3,7 @@
 #include <fstream>
 #include <set>
 
+#include "base/ascii.h"
 #include "resp/split_args.h"
 #include "server/call/family.h"
 #include "storage/keyspace/digest.h"
@@ -124,6 +125,16 @@ TEST_CASE("every family: DUMP and RESTORE, COPY and RENAME keep the value") {
     REQUIRE(restored.Lead({"copy", "k", "copy"}) == ":1\r\n");
     Succeed(restored, {"rename", "copy", "k"});
     REQUIRE(DigestOf(restored) == DigestOf(leader));
+  });
+}
+
+TEST_CASE("every family: SCAN finds a value by its type, in any letter case") {
+  AtEachStage([](Replica& leader, const Sample&, int round) {
+    if (round > 1) return;
+    const std::string name(ItemOf(leader).family().type().name);
+    for (const std::string& type : {name, base::ToLower(name), base::ToUpper(name)})
+      CHECK(leader.Lead({"scan", "0", "type", type}) == "*2\r\n$1\r\n0\r\n*1\r\n$1\r\nk\r\n");
+    CHECK(leader.Lead({"scan", "0", "type", "string"}) == "*2\r\n$1\r\n0\r\n*0\r\n");
   });
 }
 
