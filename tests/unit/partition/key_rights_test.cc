@@ -37,7 +37,8 @@ class RandomCalls {
   Words For(const Command& row, std::span<const ArgumentDoc> syntax, Words& keys) {
     words_ = {std::string(NameOf(row))};
     if (row.name != NameOf(row)) words_.emplace_back(row.name.substr(row.name.find('|') + 1));
-    type_ = FamilyOf(row) != nullptr ? std::string(row.group) : Pick(kKeyTypes);
+    const Family* family = FamilyOf(row);
+    type_ = family != nullptr && !family->types.empty() ? std::string(row.group) : Pick(kKeyTypes);
     keys_.clear();
     for (const ArgumentDoc& argument : syntax) Add(argument);
     keys = keys_;
@@ -150,7 +151,8 @@ class WatchedKeys : private ReadGate, private storage::ChangeObserver {
     if (key.ends_with(":zset")) Run({"geoadd", key, "1", "1", "1", "1", "1", text});
     if (key.ends_with(":hll")) Run({"pfadd", key, "1"});
     for (const Family* family : AllFamilies()) {
-      if (key.ends_with(":" + std::string(family->category))) CreateSample(key, *family);
+      if (!family->types.empty() && key.ends_with(":" + std::string(family->category)))
+        CreateSample(key, *family);
     }
     if (!key.ends_with(":stream")) return;
     Run({"xadd", key, "1-0", "1", text});
