@@ -169,7 +169,7 @@ std::span<const Setting> ForeignSettings() {  // NOLINT(readability-function-siz
        Integer("changed certificate files are always read")},
       {"unixsocketgroup", When::kAtStart, "", Text("the socket has the group of the process")},
       {"vset-force-single-threaded-execution", When::kShared, "no",
-       Bool("there are no vector sets")},
+       Bool("a partition runs one command at a time")},
 
       // Without effect, and only in files.
       InFiles("backup-sealed-ttl", "0", Integer(kRdbFiles)),
