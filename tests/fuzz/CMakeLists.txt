@@ -60,7 +60,7 @@ foreach(folder server/commands server/partition server/scripting server/call ser
                server/notification server/participant server/forwarding server/replica server/host
                server/transaction server/sampling server/http storage raft resp discovery)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE ${root} ${root}/${folder}/*.cc)
-  list(FILTER sources EXCLUDE REGEX "/(session|rdb)/|/(unwritable_store|failpoints_on|checkpoint_store(_database|_writer)?).cc$")
+  list(FILTER sources EXCLUDE REGEX "/(session|rdb)/|/(unwritable_store|failpoints_on|checkpoint_store(_database|_writer)?|chunked_rows|sst_files).cc$")
   string(MAKE_C_IDENTIFIER plain_${folder} name)
   fuzz_library(${name} ${sources})
   target_compile_options(${name} PRIVATE -O0 -g0 -fno-sanitize=all)
