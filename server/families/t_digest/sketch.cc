@@ -93,7 +93,13 @@ void Sketch::Merge(Observations added) {
   std::vector<Centroid> all(own.centroids.size() + added.centroids.size());
   std::merge(own.centroids.begin(), own.centroids.end(), added.centroids.begin(),
              added.centroids.end(), all.begin(), HasLowerMean);
-  Compress(all, own.weight, static_cast<double>(compression_));
+  auto compression = static_cast<double>(compression_);
+  Compress(all, own.weight, compression);
+  // Very uneven weights can resist one pass, and no decoder accepts more than the capacity.
+  while (std::ssize(all) > capacity()) {
+    compression /= 2;
+    Compress(all, own.weight, compression);
+  }
   own.centroids.assign(all.begin(), all.end());
 }
 
