@@ -1,6 +1,7 @@
 #include "server/families/vectors/index.h"
 
 #include <algorithm>
+#include <bitset>
 #include <cassert>
 #include <numeric>
 #include <optional>
@@ -36,17 +37,29 @@ class Nearest {
   std::vector<Neighbor> heap_;
 };
 
-// Whether two other links, neither of them longer, join the ends of this one.
-bool HasDetour(const Links& from, const Links& to, float distance) {
-  for (const Neighbor& first : from) {
-    if (first.distance > distance) break;
+// Tells whether two other links, neither of them longer, join the ends of one of a node's links.
+class Detours {
+ public:
+  explicit Detours(const Links& from) : from_(from) {
+    for (const Neighbor& link : from) maybe_linked_[link.slot % maybe_linked_.size()] = true;
+  }
+
+  bool Exists(const Links& to, float distance) const {
     for (const Neighbor& second : to) {
       if (second.distance > distance) break;
-      if (first.slot == second.slot) return true;
+      if (!maybe_linked_[second.slot % maybe_linked_.size()]) continue;
+      for (const Neighbor& first : from_) {
+        if (first.distance > distance) break;
+        if (first.slot == second.slot) return true;
+      }
     }
+    return false;
   }
-  return false;
-}
+
+ private:
+  const Links& from_;
+  std::bitset<2048> maybe_linked_;
+};
 
 }  // namespace
 
@@ -258,11 +271,12 @@ void Index::ChooseLinks(Slot slot, const std::vector<Neighbor>& candidates, size
 bool Index::MakeRoom(Neighbor at, size_t layer, BeforeChange before) {
   if (HasRoom(at.slot, layer)) return true;
   const Links& links = graph_[at.slot].layer(layer);
+  const Detours detours(links);
   const Neighbor* dropped = nullptr;
   for (auto link = links.rbegin(); link != links.rend(); ++link) {
     const Links& theirs = graph_[link->slot].layer(layer);
     if (theirs.size() <= Capacity(layer) / 2) continue;
-    if (HasDetour(links, theirs, link->distance)) {
+    if (detours.Exists(theirs, link->distance)) {
       dropped = &*link;
       break;
     }

@@ -136,17 +136,22 @@ uint32_t DifferingBits(const char* a, const char* b, size_t words) {
   return i == count ? sum : sum + DotFloat32Avx2(a + 4 * i, b + 4 * i, count - i);
 }
 
+[[gnu::target("avx512bw")]] inline __m512i AddProducts(__m512i sums, __m512i x, __m512i y) {
+  const __m512i signed_y =
+      _mm512_mask_sub_epi8(y, _mm512_movepi8_mask(x), _mm512_setzero_si512(), y);
+  const __m512i pairs = _mm512_maddubs_epi16(_mm512_abs_epi8(x), signed_y);
+  return _mm512_add_epi32(sums, _mm512_madd_epi16(pairs, _mm512_set1_epi16(1)));
+}
+
 [[gnu::target("avx512bw")]] int32_t DotInt8Avx512(const char* a, const char* b, size_t count) {
-  const __m512i ones = _mm512_set1_epi16(1);
-  const __m512i zero = _mm512_setzero_si512();
-  __m512i sums = zero;
-  for (size_t i = 0; i < count; i += 64) {
-    const __mmask64 present = count - i >= 64 ? ~0ull : (1ull << (count - i)) - 1;
-    const __m512i x = _mm512_maskz_loadu_epi8(present, a + i);
-    const __m512i y = _mm512_maskz_loadu_epi8(present, b + i);
-    const __m512i signed_y = _mm512_mask_sub_epi8(y, _mm512_movepi8_mask(x), zero, y);
-    const __m512i pairs = _mm512_maddubs_epi16(_mm512_abs_epi8(x), signed_y);
-    sums = _mm512_add_epi32(sums, _mm512_madd_epi16(pairs, ones));
+  __m512i sums = _mm512_setzero_si512();
+  size_t i = 0;
+  for (; i + 64 <= count; i += 64)
+    sums = AddProducts(sums, _mm512_loadu_si512(a + i), _mm512_loadu_si512(b + i));
+  if (i < count) {
+    const __mmask64 present = (1ull << (count - i)) - 1;
+    sums = AddProducts(sums, _mm512_maskz_loadu_epi8(present, a + i),
+                       _mm512_maskz_loadu_epi8(present, b + i));
   }
   return SumLanes<int32_t>(sums);
 }

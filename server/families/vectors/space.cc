@@ -93,9 +93,9 @@ float Space::SquaredDistance(const char* a, const char* b) const {
 }
 
 float Space::LinkDistance(const char* a, const char* b) const {
-  if (std::memcmp(a, b, component_bytes_) == 0 && Range(a) == Range(b)) return 0;
-  return std::max(metric_ == Metric::kCosine ? Distance(a, b) : SquaredDistance(a, b),
-                  std::numeric_limits<float>::min());
+  const float distance = metric_ == Metric::kCosine ? Distance(a, b) : SquaredDistance(a, b);
+  if (Range(a) == Range(b) && std::memcmp(a, b, component_bytes_) == 0) return 0;
+  return std::max(distance, std::numeric_limits<float>::min());
 }
 
 float Space::Distance(const char* a, const char* b) const {
@@ -105,8 +105,9 @@ float Space::Distance(const char* a, const char* b) const {
   }
   float distance = 0;
   if (precision_ == Precision::kInt8) {
-    const float scale = Range(a) * Range(b) * (1.0f / (127 * 127));
-    distance = 1 - static_cast<float>(kernels_.dot_int8(a, b, dimensions_)) * scale;
+    // The ranges come last in the rows, so they are in the cache only afterwards.
+    const auto dot = static_cast<float>(kernels_.dot_int8(a, b, dimensions_));
+    distance = 1 - dot * (Range(a) * Range(b) * (1.0f / (127 * 127)));
   } else if (precision_ == Precision::kFloat32) {
     distance = 1 - kernels_.dot_float32(a, b, dimensions_);
   } else {
