@@ -2,6 +2,7 @@
 
 import pathlib
 import random
+import re
 import shlex
 import socket
 import subprocess
@@ -49,19 +50,17 @@ def split(text: str) -> list[str]:
     return [part.strip() for line in text.strip().splitlines() for part in line.split(";")]
 
 
-def rounded(line: bytes) -> bytes:
-    """Distances may differ in their last bits."""
-    try:
-        return b"%s%.4f" % (line[:1], float(line.removeprefix(b",")))
-    except ValueError:
-        return line
+def rounded(reply: bytes) -> bytes:
+    """Numbers may differ in their last bits, and so in the length of their text."""
+    return re.sub(rb"(?m)^(\$\d+\r\n|,)(-?\d+(\.\d+)?(e-\d+)?)(?=\r)",
+                  lambda found: b"%s%.4f" % (found[1][:1], float(found[2])), reply)
 
 
 def wire_reply(node: fixture.Node, protocol: int, command: list[str]) -> list[bytes]:
     """Returns the lines of the reply, because the tests' client does not know RESP3."""
     with socket.create_connection(("127.0.0.1", node.port), timeout=fixture.WAIT_SECONDS) as client:
         client.sendall(b"".join(map(resp.encode, [["HELLO", protocol], ["ECHO", "begin"], command, ["QUIT"]])))
-        return list(map(rounded, client.makefile("rb").read().partition(b"begin\r\n")[2].split(b"\r\n")))
+        return rounded(client.makefile("rb").read().partition(b"begin\r\n")[2]).split(b"\r\n")
 
 
 class VectorSets(fixture.Case):

@@ -102,7 +102,7 @@ struct AddRequest {
   std::string_view name;
   Precision precision = Precision::kInt8;
   uint32_t degree = 16;
-  size_t breadth = 200;
+  size_t breadth = 128;  // Redis has 200, which gives this graph no better recall.
   std::optional<std::string_view> attributes;
 };
 
@@ -217,13 +217,16 @@ std::optional<std::string> TakeQuery(Call& call, const VectorSet& set,
     call.reply.Error(error);
     return std::nullopt;
   };
+  const vectors::Space& space = set.index().space();
   if (EqualsIgnoreCase(args[0], "ele")) {
     const std::optional<Slot> slot = set.Find(args[1]);
     if (!slot) return fail("ERR element not found in set");
     args = args.subspan(2);
-    return std::string(set.index().row(*slot));
+    const std::string row(set.index().row(*slot));
+    if (space.precision() != Precision::kInt8) return row;
+    // Rounding has changed the length. Redis's scores are those of a query of length 1.
+    return space.Encode(space.Decode(row.data())).value_or(row);
   }
-  const vectors::Space& space = set.index().space();
   const uint32_t inputs = set.projection().inputs;
   std::vector<float> vector = TakeVector(args);
   if (vector.empty()) return fail(kInvalidVector);
