@@ -40,6 +40,7 @@ std::string Contents(const storage::Item& item) {
         });
       }
       break;
+    case storage::Type::kFamily:
     case storage::Type::kStream:  // Replicas may know different times of consumers.
       return storage::Digest(0, item).ToHex();
     case storage::Type::kSortedSet:

@@ -171,6 +171,9 @@ void ChangeSlightly(Value& value, Chance& chance) {
         value.text[chance.Below(value.text.size())] ^= 1;
       }
       return;
+    case Type::kFamily:
+      FAIL("the model has no values of families");
+      return;
     case Type::kStream:
     case Type::kList: {
       const size_t at = chance.Below(value.list.size());

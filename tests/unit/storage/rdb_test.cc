@@ -64,6 +64,7 @@ std::string Contents(const Item& item) {
                                  });
       break;
     case Type::kStream:
+    case Type::kFamily:
       break;
   }
   std::string all = std::to_string(static_cast<int>(item.type()));
