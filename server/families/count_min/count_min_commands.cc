@@ -40,17 +40,25 @@ std::optional<double> ParseFraction(std::string_view text) {
   return value && *value > 0 && *value < 1 ? value : std::nullopt;
 }
 
+// Returns how many sources CMS.MERGE names, or 0 after replying with an error.
+size_t CountSources(Call& call) {
+  const auto fail = [&](std::string_view error) {
+    call.reply.Error(error);
+    return size_t{0};
+  };
+  const std::optional<int64_t> count = ParseInteger(call.args[2]);
+  if (!count) return fail("CMS: invalid numkeys");
+  if (*count <= 0) return fail("CMS: Number of keys must be positive");
+  if (*count > std::ssize(call.args) - 3) return fail("CMS: wrong number of keys");
+  return static_cast<size_t>(*count);
+}
+
 // Returns the sources of CMS.MERGE, or nothing after replying with an error.
-Sources FindSources(Call& call, const CountMinSketch& destination) {
+Sources FindSources(Call& call, size_t count, const CountMinSketch& destination) {
   const auto fail = [&](std::string_view error) {
     call.reply.Error(error);
     return Sources{};
   };
-  const std::optional<int64_t> parsed = ParseInteger(call.args[2]);
-  if (!parsed) return fail("CMS: invalid numkeys");
-  if (*parsed <= 0) return fail("CMS: Number of keys must be positive");
-  const auto count = static_cast<size_t>(*parsed);
-  if (count > call.args.size() - 3) return fail("CMS: wrong number of keys");
   const std::span<const std::string_view> weights = call.args.subspan(3 + count);
   if (!weights.empty() && !base::EqualsIgnoreCase(weights[0], "weights"))
     return fail("CMS: wrong number of keys");
@@ -126,10 +134,13 @@ void Query(Call& call) {
 }
 
 void Merge(Call& call) {
+  // With an invalid count, nobody has checked the user's right to the destination.
+  const size_t count = CountSources(call);
+  if (count == 0) return;
   const storage::HashedKey key = call.Hash(call.args[1]);
   const Found found = FindExisting(call, key);
   if (found.value == nullptr) return;
-  const Sources sources = FindSources(call, *found.value);
+  const Sources sources = FindSources(call, count, *found.value);
   if (sources.empty()) return;
   if (!found.value->CanMerge(sources)) return call.reply.Error("CMS: MERGE overflow");
   const Change change(call, found.item, key);

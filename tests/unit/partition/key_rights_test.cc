@@ -80,6 +80,7 @@ class RandomCalls {
     if (argument.type == "pattern") return Pick(kPatterns);
     if (Below(10) == 0) return Key();
     if (argument.name == "path") return Pick({"$", "$..*"});
+    if (type_ == "json" && argument.name == "value" && Below(2) == 0) return R"("1")";
     if (argument.type == "double" && Below(2) == 0) return "0.5";
     if (argument.type != "string") return Pick(kNumbers);
     if (argument.name == "serialized-value") return payload_;
