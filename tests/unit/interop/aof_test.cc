@@ -50,8 +50,8 @@ TEST_CASE("aof: a HyperLogLog becomes dense as in Redis") {
 }
 
 TEST_CASE("aof: what cannot be replayed is refused") {
-  CheckRefused(LoadAof(Aof({"ping", "JSON.SET k $ 1"})),
-               R"(a.aof: offset 14: the command "JSON.SET" "k" is unknown; load)");
+  CheckRefused(LoadAof(Aof({"ping", "TS.ADD k 1 1"})),
+               R"(a.aof: offset 14: the command "TS.ADD" "k" is unknown; load)");
   CheckRefused(LoadAof(Aof({"set a x", "lpush a y"})), "WRONGTYPE");
   CheckRefused(LoadAof(Aof({"set a"})), "number of arguments");
   CheckRefused(LoadAof(Aof({"eval return 0"})), "Redis 4");

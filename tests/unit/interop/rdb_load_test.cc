@@ -159,7 +159,7 @@ TEST_CASE("rdb file: a stream's entries overrule its stored length and last id")
 TEST_CASE("rdb file: an error names the offset, the key and the way out") {
   CheckRefused(LoadBytes(Rdb("\0\1\n\1x\0\1\n\1y"s)),
                R"(offset 14: key "\n" in database 0 occurs twice; restore)");
-  CheckRefused(LoadBytes(Rdb("\7\1j\201\x45\xe2\x52\x38\xdf\x91\x2c\3")), "ReJSON-RL; delete");
+  CheckRefused(LoadBytes(Rdb("\7\1j\201\x4d\x20\xc1\xf9\x36\x0f\x10\x08")), "TSDB-TYPE; delete");
   CheckRefused(LoadBytes(Rdb("\143\101\1" + std::string(257, 'k'))), "k\"... (257 bytes)");
   CheckRefused(LoadBytes(Rdb("\376\20"), {.databases = 16}), "raise it to at least 17");
   CheckRefused(LoadBytes(Rdb("\376\104\1")), "SWAPDB");
