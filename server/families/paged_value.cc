@@ -37,7 +37,7 @@ std::string PagedValue::Read(Position from, size_t count_max) const {
 void PagedValue::Write(Position to, std::string_view bytes) {
   assert(to.offset + bytes.size() <= table_bytes(to.table));
   while (!bytes.empty()) {
-    const size_t page = PageOf(to);
+    const size_t page = tables_[to.table].PageOf(to.offset);
     const size_t step = std::min(bytes.size(), kPageBytes - to.offset % kPageBytes);
     char* target = pages_[page].data.get() + to.offset % kPageBytes;
     if (journal() != nullptr) {
@@ -65,22 +65,21 @@ uint64_t PagedValue::Defragment(uint64_t cursor, storage::Mover& mover) {
   return cursor < pages_.size() ? cursor : 0;
 }
 
-bool PagedValue::AreValid(std::span<const uint64_t> sizes) {
+bool AreValidTables(std::span<const uint64_t> sizes) {
   uint64_t total = 0;
   for (const uint64_t bytes : sizes) {
-    if (bytes == 0 || bytes > kTableBytesMax) return false;
+    if (bytes == 0 || bytes > PagedValue::kTableBytesMax) return false;
     total += bytes;
   }
-  return !sizes.empty() && sizes.size() <= kTablesMax && total <= kBytesMax;
+  return !sizes.empty() && sizes.size() <= PagedValue::kTablesMax && total <= PagedValue::kBytesMax;
 }
 
-bool PagedValue::AreFilledBy(std::span<const uint64_t> sizes,
-                             std::span<const std::string_view> chunks) {
+bool AreTablesFilledBy(std::span<const uint64_t> sizes, std::span<const std::string_view> chunks) {
   size_t next = 0;
   for (const uint64_t bytes : sizes) {
-    for (uint64_t offset = 0; offset < bytes; offset += kPageBytes, ++next) {
+    for (uint64_t offset = 0; offset < bytes; offset += PagedValue::kPageBytes, ++next) {
       if (next == chunks.size()) return false;
-      if (chunks[next].size() != std::min(kPageBytes, bytes - offset)) return false;
+      if (chunks[next].size() != std::min(PagedValue::kPageBytes, bytes - offset)) return false;
     }
   }
   return next == chunks.size();

@@ -45,12 +45,6 @@ class PagedValue : public storage::FamilyValue {
   bool uses_journal() const final { return true; }
 
  protected:
-  // Whether tables of these sizes are within the limits.
-  static bool AreValid(std::span<const uint64_t> sizes);
-  // Whether the chunks are the pages of such tables. Ask before allocating them.
-  static bool AreFilledBy(std::span<const uint64_t> sizes,
-                          std::span<const std::string_view> chunks);
-
   bool HasRoomFor(uint64_t bytes) const;  // For one more table.
   void AddTable(size_t bytes);            // It is filled with zeros.
   void DropTable();                       // The last one, which must hold only zeros.
@@ -59,7 +53,8 @@ class PagedValue : public storage::FamilyValue {
 
   // The bytes from here to the end of the page are contiguous.
   const char* At(Position position) const {
-    return pages_[PageOf(position)].data.get() + position.offset % kPageBytes;
+    return pages_[tables_[position.table].PageOf(position.offset)].data.get() +
+           position.offset % kPageBytes;
   }
   uint8_t Byte(Position position) const { return static_cast<uint8_t>(*At(position)); }
   void SetByte(Position position, uint8_t value) {
@@ -87,16 +82,19 @@ class PagedValue : public storage::FamilyValue {
   struct Table {
     size_t first_page;
     size_t bytes;
-  };
 
-  size_t PageOf(Position position) const {
-    return tables_[position.table].first_page + position.offset / kPageBytes;
-  }
+    size_t PageOf(size_t offset) const { return first_page + offset / kPageBytes; }
+  };
 
   std::vector<Table> tables_;
   std::vector<Page> pages_;
   size_t total_bytes_ = 0;
   size_t page_allocated_bytes_ = 0;
 };
+
+// Whether tables of these sizes are within the limits of a PagedValue.
+bool AreValidTables(std::span<const uint64_t> sizes);
+// Whether the chunks are the pages of such tables. Ask before allocating them.
+bool AreTablesFilledBy(std::span<const uint64_t> sizes, std::span<const std::string_view> chunks);
 
 }  // namespace server

@@ -26,7 +26,8 @@ double BitsPerItem(double error_rate) { return -std::log(error_rate) / kLn2Squar
 
 }  // namespace
 
-const storage::FamilyType BloomFilter::kType = {"MBbloom--", kRdbVersion, Decode, ReadRdb};
+const storage::FamilyType BloomFilter::kType = {"MBbloom--", kRdbVersion, Decoder::Decode,
+                                                Decoder::ReadRdb};
 
 BloomFilter::Hash::Hash(std::string_view item)
     : first(base::MurmurHash64A(item, 0xc6a4a7935bd1e995)),
@@ -38,14 +39,14 @@ std::unique_ptr<BloomFilter> BloomFilter::Create(const Options& options) {
   filter->expansion_ = options.expansion;
   filter->scales_ = options.scales;
   // The error rates of all layers add up to less than twice that of the first.
-  const Plan plan = PlanLayer(static_cast<double>(options.capacity),
+  const Plan plan = Plan::For(static_cast<double>(options.capacity),
                               options.scales ? options.error_rate / 2 : options.error_rate);
   if (!filter->HasRoomFor(plan.bytes)) return nullptr;
   filter->AddLayer(plan);
   return filter;
 }
 
-BloomFilter::Plan BloomFilter::PlanLayer(double capacity, double error_rate) {
+BloomFilter::Plan BloomFilter::Plan::For(double capacity, double error_rate) {
   if (error_rate <= 0) return {};
   const double bits_per_item = BitsPerItem(error_rate);
   const double bits = std::max(capacity * bits_per_item, 1.0);
@@ -58,7 +59,7 @@ BloomFilter::Plan BloomFilter::PlanLayer(double capacity, double error_rate) {
 
 BloomFilter::Plan BloomFilter::PlanNextLayer() const {
   const Layer& last = layers_.back();
-  return PlanLayer(static_cast<double>(last.capacity) * expansion_, last.error_rate / 2);
+  return Plan::For(static_cast<double>(last.capacity) * expansion_, last.error_rate / 2);
 }
 
 void BloomFilter::AddLayer(const Plan& plan) {
@@ -127,11 +128,10 @@ bool BloomFilter::SetOptions(uint64_t flags, uint64_t expansion) {
   return flags == this->flags() && expansion == expansion_ && (expansion > 0 || !scales_);
 }
 
-bool BloomFilter::IsValid(const Plan& plan, uint64_t bits, uint64_t log2_bits) {
-  const Layer& layer = plan.layer;
+bool BloomFilter::Plan::IsValid(uint64_t bits, uint64_t log2_bits) const {
   return layer.capacity > 0 && layer.capacity <= kLayerCapacityMax &&
          layer.items <= layer.capacity && layer.error_rate > 0 && layer.error_rate < 1 &&
-         layer.hashes > 0 && layer.hashes <= kHashesMax && bits == plan.bytes * 8 && log2_bits == 0;
+         layer.hashes > 0 && layer.hashes <= kHashesMax && bits == bytes * 8 && log2_bits == 0;
 }
 
 // The header of BF.SCANDUMP, little-endian:
@@ -167,7 +167,7 @@ std::string BloomFilter::DumpHeader() const {
   return header;
 }
 
-std::unique_ptr<BloomFilter> BloomFilter::FromHeader(
+std::unique_ptr<BloomFilter> BloomFilter::Decoder::FromHeader(
     std::string_view header, std::optional<std::span<const std::string_view>> chunks) {
   base::Reader in(header);
   auto filter = std::make_unique<BloomFilter>();
@@ -188,12 +188,12 @@ std::unique_ptr<BloomFilter> BloomFilter::FromHeader(
     in.Take<double>();
     plan.layer.hashes = in.Take<uint32_t>();
     plan.layer.capacity = in.Take<uint64_t>();
-    if (!IsValid(plan, bits, in.Take<uint8_t>())) return nullptr;
+    if (!plan.IsValid(bits, in.Take<uint8_t>())) return nullptr;
     sizes.push_back(plan.bytes);
     sum += plan.layer.items;
   }
-  if (!in.AtEnd() || sum != items || !AreValid(sizes)) return nullptr;
-  if (chunks && !AreFilledBy(sizes, *chunks)) return nullptr;
+  if (!in.AtEnd() || sum != items || !AreValidTables(sizes)) return nullptr;
+  if (chunks && !AreTablesFilledBy(sizes, *chunks)) return nullptr;
 
   for (const Plan& plan : plans) filter->AddLayer(plan);
   if (chunks) filter->FillPages(*chunks);
@@ -201,11 +201,11 @@ std::unique_ptr<BloomFilter> BloomFilter::FromHeader(
 }
 
 std::unique_ptr<BloomFilter> BloomFilter::FromDumpHeader(std::string_view header) {
-  return FromHeader(header, std::nullopt);
+  return Decoder::FromHeader(header, std::nullopt);
 }
 
-storage::FamilyValuePtr BloomFilter::Decode(std::string_view head,
-                                            std::span<const std::string_view> chunks) {
+storage::FamilyValuePtr BloomFilter::Decoder::Decode(std::string_view head,
+                                                     std::span<const std::string_view> chunks) {
   return FromHeader(head, chunks);
 }
 
@@ -230,7 +230,8 @@ void BloomFilter::WriteRdb(storage::rdb::ModuleWriter& out) const {
   }
 }
 
-storage::FamilyValuePtr BloomFilter::ReadRdb(storage::rdb::ModuleReader& in, uint16_t version) {
+storage::FamilyValuePtr BloomFilter::Decoder::ReadRdb(storage::rdb::ModuleReader& in,
+                                                      uint16_t version) {
   if (version != kRdbVersion) return nullptr;
   auto filter = std::make_unique<BloomFilter>();
   const uint64_t items = in.Unsigned();
@@ -252,7 +253,7 @@ storage::FamilyValuePtr BloomFilter::ReadRdb(storage::rdb::ModuleReader& in, uin
     filter->AddTable(plan.bytes);
     filter->Write({index, 0}, bitmap);  // The next read ends the view.
     plan.layer.items = in.Unsigned();
-    if (!IsValid(plan, bits, log2_bits)) return nullptr;
+    if (!plan.IsValid(bits, log2_bits)) return nullptr;
     filter->layers_.push_back(plan.layer);
     filter->items_ += plan.layer.items;
   }

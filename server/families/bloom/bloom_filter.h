@@ -62,22 +62,26 @@ class BloomFilter final : public PagedValue {
   struct Plan {
     Layer layer;
     uint64_t bytes = 0;  // 0: no such layer is possible.
+
+    static Plan For(double capacity, double error_rate);
+    bool IsValid(uint64_t bits, uint64_t log2_bits) const;
   };
 
-  static Plan PlanLayer(double capacity, double error_rate);
   Plan PlanNextLayer() const;
   void AddLayer(const Plan& plan);
   bool LayerContains(size_t index, const Hash& hash) const;
 
   uint32_t flags() const;
   bool SetOptions(uint64_t flags, uint64_t expansion);
-  static bool IsValid(const Plan& plan, uint64_t bits, uint64_t log2_bits);
   void EncodeHeader(std::string& out, bool for_dump) const;
-  static std::unique_ptr<BloomFilter> FromHeader(
-      std::string_view header, std::optional<std::span<const std::string_view>> chunks);
-  static storage::FamilyValuePtr Decode(std::string_view head,
-                                        std::span<const std::string_view> chunks);
-  static storage::FamilyValuePtr ReadRdb(storage::rdb::ModuleReader& in, uint16_t version);
+
+  struct Decoder {
+    static std::unique_ptr<BloomFilter> FromHeader(
+        std::string_view header, std::optional<std::span<const std::string_view>> chunks);
+    static storage::FamilyValuePtr Decode(std::string_view head,
+                                          std::span<const std::string_view> chunks);
+    static storage::FamilyValuePtr ReadRdb(storage::rdb::ModuleReader& in, uint16_t version);
+  };
 
   std::vector<Layer> layers_;
   uint64_t items_ = 0;

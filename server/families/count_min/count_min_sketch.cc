@@ -137,7 +137,7 @@ storage::FamilyValuePtr CountMinSketch::Decode(std::string_view head,
   const Shape shape = {.width = in.Take<uint64_t>(), .depth = in.Take<uint64_t>()};
   const uint64_t total = in.TakeAtMost(kTotalMax);
   const uint64_t sizes[] = {BytesOf(shape)};
-  if (!in.AtEnd() || !AreValid(sizes) || !AreFilledBy(sizes, chunks)) return nullptr;
+  if (!in.AtEnd() || !AreValidTables(sizes) || !AreTablesFilledBy(sizes, chunks)) return nullptr;
   std::unique_ptr<CountMinSketch> sketch = Create(shape);
   sketch->total_ = total;
   sketch->FillPages(chunks);

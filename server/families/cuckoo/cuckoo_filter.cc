@@ -22,7 +22,8 @@ uint64_t OtherBucket(const CuckooFilter::Hash& hash) {
 
 }  // namespace
 
-const storage::FamilyType CuckooFilter::kType = {"MBbloomCF", kRdbVersion, Decode, ReadRdb};
+const storage::FamilyType CuckooFilter::kType = {"MBbloomCF", kRdbVersion, Decoder::Decode,
+                                                 Decoder::ReadRdb};
 
 CuckooFilter::Hash CuckooFilter::Hash::Of(std::string_view item) {
   const uint64_t hash = base::MurmurHash64A(item, 0);
@@ -30,22 +31,21 @@ CuckooFilter::Hash CuckooFilter::Hash::Of(std::string_view item) {
 }
 
 // Returns nothing if the shape is invalid or the tables are beyond the limits.
-std::vector<uint64_t> CuckooFilter::TableSizes(const Shape& shape, uint64_t count) {
-  if (!std::has_single_bit(shape.buckets) || shape.buckets > kTableBytesMax) return {};
-  if (shape.bucket_size > kBucketSizeMax || count > kTablesMax) return {};
-  if (shape.iterations == 0 || shape.iterations > kIterationsMax) return {};
-  if (std::popcount(shape.expansion) > 1 || shape.expansion > kExpansionMax) return {};
+std::vector<uint64_t> CuckooFilter::Shape::TableSizes(uint64_t count) const {
+  if (!std::has_single_bit(buckets) || buckets > kTableBytesMax) return {};
+  if (bucket_size > kBucketSizeMax || count > kTablesMax) return {};
+  if (iterations == 0 || iterations > kIterationsMax) return {};
+  if (std::popcount(expansion) > 1 || expansion > kExpansionMax) return {};
   std::vector<uint64_t> sizes;
-  for (uint64_t bytes = shape.buckets * shape.bucket_size; sizes.size() < count;
-       bytes *= shape.expansion) {
+  for (uint64_t bytes = buckets * bucket_size; sizes.size() < count; bytes *= expansion) {
     sizes.push_back(bytes);  // A size is too large before one overflows.
   }
-  if (!AreValid(sizes)) return {};
+  if (!AreValidTables(sizes)) return {};
   return sizes;
 }
 
 std::unique_ptr<CuckooFilter> CuckooFilter::Create(const Shape& shape) {
-  const std::vector<uint64_t> sizes = TableSizes(shape, 1);
+  const std::vector<uint64_t> sizes = shape.TableSizes(1);
   if (sizes.empty()) return nullptr;
   auto filter = std::make_unique<CuckooFilter>();
   filter->shape_ = shape;
@@ -54,14 +54,14 @@ std::unique_ptr<CuckooFilter> CuckooFilter::Create(const Shape& shape) {
 }
 
 // It also works for the table that would be added next.
-size_t CuckooFilter::BucketOffset(size_t table, uint64_t bucket) const {
-  const size_t doublings = table * static_cast<size_t>(std::countr_zero(shape_.expansion));
-  return (bucket & ((shape_.buckets << doublings) - 1)) * shape_.bucket_size;
+size_t CuckooFilter::Shape::BucketOffset(size_t table, uint64_t bucket) const {
+  const size_t doublings = table * static_cast<size_t>(std::countr_zero(expansion));
+  return (bucket & ((buckets << doublings) - 1)) * bucket_size;
 }
 
 std::optional<PagedValue::Position> CuckooFilter::FindInBucket(size_t table, uint64_t bucket,
                                                                uint8_t wanted) const {
-  const size_t first = BucketOffset(table, bucket);
+  const size_t first = shape_.BucketOffset(table, bucket);
   for (size_t offset = first; offset < first + shape_.bucket_size; ++offset) {
     if (Byte({table, offset}) == wanted) return Position{table, offset};
   }
@@ -86,8 +86,8 @@ std::optional<PagedValue::Position> CuckooFilter::Find(const Hash& hash) const {
 uint64_t CuckooFilter::Count(const Hash& hash) const {
   uint64_t count = 0;
   for (size_t table = 0; table < table_count(); ++table) {
-    const size_t first = BucketOffset(table, hash.bucket);
-    const size_t second = BucketOffset(table, OtherBucket(hash));
+    const size_t first = shape_.BucketOffset(table, hash.bucket);
+    const size_t second = shape_.BucketOffset(table, OtherBucket(hash));
     for (size_t slot = 0; slot < shape_.bucket_size; ++slot) {
       if (Byte({table, first + slot}) == hash.fingerprint) ++count;
       if (second != first && Byte({table, second + slot}) == hash.fingerprint) ++count;
@@ -104,7 +104,7 @@ std::optional<CuckooFilter::Insertion> CuckooFilter::PlanInsertion(const Hash& h
   if (std::optional<Insertion> insertion = PlanDisplacement(hash)) return insertion;
   const size_t next = table_count();
   if (!HasRoomFor(table_bytes(next - 1) * shape_.expansion)) return std::nullopt;
-  return Insertion{{next, BucketOffset(next, hash.bucket)}, hash.fingerprint};
+  return Insertion{{next, shape_.BucketOffset(next, hash.bucket)}, hash.fingerprint};
 }
 
 // In the newest table, each fingerprint takes the slot of a victim, which goes to its other bucket.
@@ -112,7 +112,7 @@ std::optional<CuckooFilter::Insertion> CuckooFilter::PlanDisplacement(Hash hash)
   const size_t table = table_count() - 1;
   std::unordered_map<size_t, uint8_t> replaced;  // A path may visit a slot again.
   for (uint64_t step = 0; step < shape_.iterations; ++step) {
-    const size_t offset = BucketOffset(table, hash.bucket) + step % shape_.bucket_size;
+    const size_t offset = shape_.BucketOffset(table, hash.bucket) + step % shape_.bucket_size;
     std::swap(hash.fingerprint, replaced.try_emplace(offset, Byte({table, offset})).first->second);
     hash.bucket = OtherBucket(hash);
     if (const auto slot = FindInBucket(table, hash.bucket, kFreeSlot))
@@ -189,7 +189,7 @@ void CuckooFilter::EncodeHead(std::string& out) const {
     base::PutInteger(static_cast<uint16_t>(field), out);
 }
 
-std::unique_ptr<CuckooFilter> CuckooFilter::FromHeader(
+std::unique_ptr<CuckooFilter> CuckooFilter::Decoder::FromHeader(
     std::string_view header, std::optional<std::span<const std::string_view>> chunks) {
   base::Reader in(header);
   auto filter = std::make_unique<CuckooFilter>();
@@ -202,19 +202,20 @@ std::unique_ptr<CuckooFilter> CuckooFilter::FromHeader(
   filter->shape_.expansion = in.Take<uint16_t>();
   if (!chunks && in.rest() == 8) in.TakeBytes(8);  // Some versions of Redis append an address.
 
-  const std::vector<uint64_t> sizes = TableSizes(filter->shape_, count);
-  if (!in.AtEnd() || sizes.empty() || (chunks && !AreFilledBy(sizes, *chunks))) return nullptr;
+  const std::vector<uint64_t> sizes = filter->shape_.TableSizes(count);
+  if (!in.AtEnd() || sizes.empty() || (chunks && !AreTablesFilledBy(sizes, *chunks)))
+    return nullptr;
   for (const uint64_t bytes : sizes) filter->AddTable(bytes);
   if (chunks) filter->FillPages(*chunks);
   return filter;
 }
 
 std::unique_ptr<CuckooFilter> CuckooFilter::FromDumpHeader(std::string_view header) {
-  return FromHeader(header, std::nullopt);
+  return Decoder::FromHeader(header, std::nullopt);
 }
 
-storage::FamilyValuePtr CuckooFilter::Decode(std::string_view head,
-                                             std::span<const std::string_view> chunks) {
+storage::FamilyValuePtr CuckooFilter::Decoder::Decode(std::string_view head,
+                                                      std::span<const std::string_view> chunks) {
   return FromHeader(head, chunks);
 }
 
@@ -232,7 +233,8 @@ void CuckooFilter::WriteRdb(storage::rdb::ModuleWriter& out) const {
   }
 }
 
-storage::FamilyValuePtr CuckooFilter::ReadRdb(storage::rdb::ModuleReader& in, uint16_t version) {
+storage::FamilyValuePtr CuckooFilter::Decoder::ReadRdb(storage::rdb::ModuleReader& in,
+                                                       uint16_t version) {
   if (version != kRdbVersion) return nullptr;
   auto filter = std::make_unique<CuckooFilter>();
   Shape& shape = filter->shape_;
@@ -241,7 +243,7 @@ storage::FamilyValuePtr CuckooFilter::ReadRdb(storage::rdb::ModuleReader& in, ui
                           &shape.iterations, &shape.expansion}) {
     *field = in.Unsigned();
   }
-  const std::vector<uint64_t> sizes = TableSizes(shape, count);
+  const std::vector<uint64_t> sizes = shape.TableSizes(count);
   if (sizes.empty()) return nullptr;
   for (size_t table = 0; table < sizes.size(); ++table) {
     if (in.Unsigned() != sizes[table] / shape.bucket_size) return nullptr;

@@ -28,6 +28,9 @@ class CuckooFilter final : public PagedValue {
     uint64_t bucket_size = 2;
     uint64_t iterations = 20;  // How many fingerprints one insertion may displace.
     uint64_t expansion = 1;    // A power of two, or 0 for a filter that does not grow.
+
+    std::vector<uint64_t> TableSizes(uint64_t count) const;
+    size_t BucketOffset(size_t table, uint64_t bucket) const;
   };
   struct Hash {
     static Hash Of(std::string_view item);
@@ -63,19 +66,19 @@ class CuckooFilter final : public PagedValue {
   void WriteRdb(storage::rdb::ModuleWriter& out) const override;
 
  private:
-  size_t BucketOffset(size_t table, uint64_t bucket) const;
   std::optional<Position> FindInBucket(size_t table, uint64_t bucket, uint8_t wanted) const;
   std::optional<Position> FindInTable(size_t table, const Hash& hash, uint8_t wanted) const;
   std::optional<Insertion> PlanDisplacement(Hash hash) const;
   bool EmptyTable(size_t table, int64_t& budget);
   void SetCounts(uint64_t items, uint64_t deletions);
 
-  static std::vector<uint64_t> TableSizes(const Shape& shape, uint64_t count);
-  static std::unique_ptr<CuckooFilter> FromHeader(
-      std::string_view header, std::optional<std::span<const std::string_view>> chunks);
-  static storage::FamilyValuePtr Decode(std::string_view head,
-                                        std::span<const std::string_view> chunks);
-  static storage::FamilyValuePtr ReadRdb(storage::rdb::ModuleReader& in, uint16_t version);
+  struct Decoder {
+    static std::unique_ptr<CuckooFilter> FromHeader(
+        std::string_view header, std::optional<std::span<const std::string_view>> chunks);
+    static storage::FamilyValuePtr Decode(std::string_view head,
+                                          std::span<const std::string_view> chunks);
+    static storage::FamilyValuePtr ReadRdb(storage::rdb::ModuleReader& in, uint16_t version);
+  };
 
   Shape shape_;
   uint64_t items_ = 0;
