@@ -4,8 +4,6 @@ tests/drivers/crash-test --upgrade checks the same upgrade under load.
 """
 
 import os
-import pathlib
-import shutil
 import sys
 from typing import Any
 
@@ -104,7 +102,7 @@ class Upgrade(ThreeNodes):
         self.eventually(lambda: all(node.answers("SELECT", 128) for node in fleet.servers), True)
         self.assertEqual(pipeline(client, "MOVE key 128", "SELECT 128", "GET key"), [1, "OK", b"value"])
 
-    def test_a_node_with_chunks_goes_back_with_an_empty_directory(self) -> None:
+    def test_a_node_with_chunks_goes_back_and_gets_its_data_from_the_peers(self) -> None:
         fleet = self.enterContext(replicated.LoomCache(RELEASED))
         for node in fleet.servers:
             replace(fleet, node, sys.argv[1])
@@ -116,12 +114,9 @@ class Upgrade(ThreeNodes):
         for node in fleet.servers:
             node.stop()
             node.command[0] = RELEASED
-            node.start().may_fail = True
-            self.assertEqual(node.process.wait(60), 1)
-            self.assertIn("checkpoint format version 3", node.tail())
-            shutil.rmtree(node.directory)
-            pathlib.Path(node.directory).mkdir()
             node.start().wait_ready()
+            self.eventually(lambda: "starts anew as replica" in node.tail(), True)
+            self.assertIn("checkpoint format version 3", node.tail())
             fleet.wait_complete()
             self.assertIsNone(why_replicas_differ(fleet, 1))
         self.assertTrue(fleet.master().call("GET", "large") == large)
