@@ -109,7 +109,8 @@ def main() -> None:
     queries = list(islice(vectors, QUERIES))
     with server.Fleet([], tempfile.mkdtemp(prefix="loomcache-vectors-")) as fleet:
         nodes = [fixture.Node(str(pathlib.Path(program).absolute()), free_ports(1),
-                              tempfile.mkdtemp(dir=fleet.directory), 'save ""', "hz 10") for program in options.programs]
+                              tempfile.mkdtemp(dir=fleet.directory), 'save ""', "hz 10")
+                 for program in options.programs]
         for node in nodes:
             fleet.servers.append(node)
             node.start().wait_ready()

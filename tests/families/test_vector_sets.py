@@ -14,7 +14,8 @@ import fixture  # noqa: E402
 from loomtools import resp  # noqa: E402
 
 SKIPPED = 77
-REFERENCES = [peer for peer in fixture.PEERS[1:] if " v=8.8." in subprocess.check_output([peer, "--version"], text=True)]
+REFERENCES = [peer for peer in fixture.PEERS[1:]
+              if " v=8.8." in subprocess.check_output([peer, "--version"], text=True)]
 
 COMMANDS = """
 vadd q values 3 1 2 3 a; vadd q values 3 -1 0.5 3 bb setattr '{"x":1}'; vadd q values 3 4 0 0 c; vadd q values 3 1 2 3 a
@@ -86,7 +87,8 @@ class VectorSets(fixture.Case):
 
         def contents(client: resp.Connection) -> list[Any]:
             return [client.call("VINFO", "k")[:14]] + [
-                (name, client.call("VEMB", "k", name, "RAW")[:2], [*map(float, client.call("VEMB", "k", name, "RAW")[2:])],
+                (name, client.call("VEMB", "k", name, "RAW")[:2],
+                 [*map(float, client.call("VEMB", "k", name, "RAW")[2:])],
                  client.call("VGETATTR", "k", name), list(map(sorted, client.call("VLINKS", "k", name))))
                 for name in client.call("VRANGE", "k", "-", "+")]
 

@@ -233,7 +233,7 @@ class Damage(FileCase):
         file = next(folder.glob("appendonlydir/*.incr.aof"))
         intact = file.read_bytes()
         ours = self.node(self.program, "appendonly yes", folder=folder)
-        for damage, pattern in ((b"garbage\r\n", "offset"), (b"*2\r\n$8\r\nJSON.DEL\r\n$1\r\nk\r\n", "(?i)json.del")):
+        for damage, pattern in ((b"garbage\r\n", "offset"), (b"*2\r\n$6\r\nTS.DEL\r\n$1\r\nk\r\n", "(?i)ts.del")):
             file.write_bytes(intact + damage + intact)
             self.assert_does_not_start(ours, file.name, pattern)
         file.unlink()

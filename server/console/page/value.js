@@ -99,7 +99,8 @@ async function collectionView(key, type, starts, reload) {
       h('footer', {}, h('span', 'muted', `Page ${starts.length}`), previous, further, button(`Add ${type.noun}`, add, 'primary')));
 }
 
-/** Shows a document's text, or the facts of another family's value. @param {Bytes} key @param {string} kind */
+// Shows a document's text, or the facts of another family's value.
+/** @param {Bytes} key @param {string} kind */
 async function familyView(key, kind) {
   const command = FAMILY_COMMANDS[kind];
   if (command === undefined) return empty('The console cannot show this type');

@@ -31,7 +31,8 @@ class Manual:
         self.root = root.resolve()
         self.pages = [self.root / "README.md", *self.root.glob("CHANGELOG.md"), *sorted(self.root.glob("docs/**/*.md"))]
         self.settings = set(re.findall(r'(?:\{|Other\()"([\w-]+)",', self._read("server/config/*.cc")))
-        rows = re.findall(r'\.name = "([^"]+)"', self._read("server/commands/docs/*_docs.cc"))
+        rows = re.findall(r'\.name = "([^"]+)"',
+                          self._read("server/commands/docs/*_docs.cc", "server/families/*/*.cc"))
         self.commands = {name.upper().replace("|", " ") for name in rows}
         self.containers = {name.split()[0] for name in self.commands if " " in name}
         metrics = self._read("server/admin/http_metrics*.cc", "server/admin/memory_use.cc")

@@ -80,7 +80,8 @@ TEST_CASE("vectors: each metric gives the distance of Redis's search, and never 
   CHECK(distance(vectors::Metric::kL2, {3, 4}, {2, 0}) == 17);
   CHECK(distance(vectors::Metric::kL2, {0.1f, 1e9f}, {0.1f, 1e9f}) == 0);
   CHECK(distance(vectors::Metric::kInnerProduct, {3, 4}, {2, 0}) == -5);
-  CHECK_FALSE(std::isnan(distance(vectors::Metric::kInnerProduct, {1e30f, 1e30f}, {1e30f, -1e30f})));
+  CHECK_FALSE(
+      std::isnan(distance(vectors::Metric::kInnerProduct, {1e30f, 1e30f}, {1e30f, -1e30f})));
 }
 
 TEST_CASE("vectors: with each metric, equal vectors neither hide others nor get lost") {
