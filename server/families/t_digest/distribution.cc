@@ -40,9 +40,11 @@ double Distribution::RankOf(double value) const {
   if (value < min()) return 0;
   if (value > max()) return count();
   const std::vector<Centroid>& centroids = observations_.centroids;
-  const auto equal = std::ranges::equal_range(centroids, value, {}, &Centroid::mean);
-  const auto next = static_cast<size_t>(equal.begin() - centroids.begin());
-  if (!equal.empty()) return (before_[next] + before_[next + equal.size()]) / 2;
+  const auto first = std::ranges::lower_bound(centroids, value, {}, &Centroid::mean);
+  const auto beyond = std::ranges::upper_bound(centroids, value, {}, &Centroid::mean);
+  const auto next = static_cast<size_t>(first - centroids.begin());
+  const auto equal = static_cast<size_t>(beyond - first);
+  if (equal > 0) return (before_[next] + before_[next + equal]) / 2;
   if (next == 0 || next == centroids.size()) return before_[next];
 
   const long double low = centroids[next - 1].mean;  // Differences may overflow a double.
