@@ -98,6 +98,10 @@ if(TARGET PkgConfig::JEMALLOC)
   target_link_libraries(loom_io PUBLIC PkgConfig::JEMALLOC)
   target_compile_definitions(loom_io PRIVATE LOOM_JEMALLOC)
 endif()
+loom_share_headers(HEADERS server/partition/partition.h server/call/call.h
+                   TARGETS loom_commands loom_shard loom_node loom_psync loom_admin loom_partition loom_replica
+                           loom_client loom_transaction loom_cluster loom_interop loom_peer loom_host
+                           loom_participant loom_forwarding)
 add_executable(loomcache)
 target_link_libraries(loomcache PRIVATE loom_main)
 

@@ -60,6 +60,24 @@ function(loom_configure_target name)
   endif()
 endfunction()
 
+# In a release, precompiles HEADERS once for all TARGETS. Their compiler options must be the same.
+function(loom_share_headers)
+  cmake_parse_arguments(ARG "" "" "HEADERS;TARGETS" ${ARGN})
+  if(NOT CMAKE_BUILD_TYPE STREQUAL Release OR CMAKE_DISABLE_PRECOMPILE_HEADERS)
+    return()
+  endif()
+  file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/headers.cc CONTENT "")
+  add_library(loom_headers OBJECT ${PROJECT_BINARY_DIR}/headers.cc)
+  target_link_libraries(loom_headers PRIVATE loom_options tl::expected)
+  target_compile_options(loom_headers PRIVATE -pthread)  # Some targets get it from a library.
+  list(TRANSFORM ARG_HEADERS PREPEND ${PROJECT_SOURCE_DIR}/)
+  target_precompile_headers(loom_headers PRIVATE ${ARG_HEADERS})
+  foreach(target IN LISTS ARG_TARGETS)
+    target_compile_options(${target} PRIVATE -pthread)
+    target_precompile_headers(${target} REUSE_FROM loom_headers)
+  endforeach()
+endfunction()
+
 # Most compile time goes into headers and their templates, so sources share translation units. A
 # release has one unit for each target and folder of server/. A debug build cuts these into batches,
 # which are quick to recompile after an edit.
