@@ -83,8 +83,10 @@ storage::Status SnapshotRowJoiner::Add(std::string_view bytes, const Put& put) {
     begun_.append(bytes.substr(0, taken));
     bytes.remove_prefix(taken);
     if (begun_.size() < kRowHeaderBytes || begun_.size() < BytesWanted(begun_)) continue;
-    const std::string row = std::exchange(begun_, {});
-    if (auto status = put(RowOf(row)); !status) return status;
+    auto status = put(RowOf(begun_));
+    begun_.clear();
+    begun_.shrink_to_fit();
+    if (!status) return status;
   }
   return {};
 }
