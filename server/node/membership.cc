@@ -301,6 +301,8 @@ void Membership::Adopt(const Registry& registry) {
   if (!formed_) WarnOfIgnoredSettings(settings_, registry);
   formed_ = true;
   registry_revision_ = registry.revision;
+  // A node of 0.1.0 would give up a replica that has chunks, so they wait until none can return.
+  if (!(registry.features & kFeaturesOnDemand).empty()) storage_.store().set_allows_chunks(true);
   shards_.OnAll([id = registry.cluster_id, features = registry.features](Shard& shard) {
     shard.state().features = features;
     shard.peers().SetCluster(id);

@@ -125,6 +125,7 @@ bool NodeStorage::OpenStore() {
     logging::Error("{}; it is put aside as {}.damaged", opened->replaced->what, directory);
   }
   store_ = std::move(opened->store);
+  store_->set_allows_chunks(!settings_.cluster_enabled);  // See Membership::Adopt.
   return true;
 }
 

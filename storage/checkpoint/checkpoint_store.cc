@@ -135,8 +135,8 @@ class RocksCheckpointStore : public CheckpointStore {
     const uint64_t number = next_writer_.fetch_add(1, std::memory_order_relaxed);
     std::string stem =
         staging_ + "/partition-" + std::to_string(partition) + "-" + std::to_string(number);
-    auto writer = std::make_unique<SstCheckpointWriter>(*database_, partition, kind,
-                                                        std::move(stem), options_.file_bytes);
+    auto writer = std::make_unique<SstCheckpointWriter>(
+        *database_, partition, kind, std::move(stem), options_.file_bytes, allows_chunks());
     if (Status status = writer->Begin(); !status) return tl::unexpected(status.error());
     return writer;
   }

@@ -8,6 +8,7 @@
 // Threads: the store may be used from any thread; a writer or reader by one at a time.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -122,6 +123,13 @@ class CheckpointStore {
   virtual Result<std::unique_ptr<CheckpointWriter>> NewWriter(PartitionId partition, Kind kind) = 0;
   virtual Result<std::unique_ptr<CheckpointReader>> NewReader(
       PartitionId partition) = 0;  // kNotFound if none.
+
+  // Whether new writers store large values in chunks, which version 0.1.0 cannot read.
+  bool allows_chunks() const { return allows_chunks_; }
+  void set_allows_chunks(bool allows) { allows_chunks_ = allows; }
+
+ private:
+  std::atomic<bool> allows_chunks_ = true;
 };
 
 }  // namespace storage

@@ -20,13 +20,14 @@ Status FailedAt(const char* failpoint) {
 
 SstCheckpointWriter::SstCheckpointWriter(CheckpointDatabase& database, PartitionId partition,
                                          CheckpointStore::Kind kind, std::string stem,
-                                         uint64_t file_bytes)
+                                         uint64_t file_bytes, bool allows_chunks)
     : database_(database),
       partition_(partition),
       kind_(kind),
       stem_(std::move(stem)),
       rows_(database.options(), stem_, file_bytes),
-      chunks_(database.options(), stem_ + "-chunks", file_bytes) {}
+      chunks_(database.options(), stem_ + "-chunks", file_bytes),
+      chunked_rows_(chunks_, allows_chunks) {}
 
 Status SstCheckpointWriter::Begin() {
   if (kind_ == CheckpointStore::Kind::kIncremental) base_ = database_.Find(partition_);
@@ -76,7 +77,7 @@ Status SstCheckpointWriter::DeleteDatabase(int database) {
 Status SstCheckpointWriter::WritePart(Fill fill) {
   assert(kind_ == CheckpointStore::Kind::kFull);
   SstCheckpointWriter part(database_, partition_, kind_, stem_ + "-part" + std::to_string(parts_++),
-                           UINT64_MAX);
+                           UINT64_MAX, chunked_rows_.allows_chunks());
   if (Status status = fill(part); !status) return status;
   if (Status status = part.CloseFiles(); !status) return status;
   const std::lock_guard lock(parts_mutex_);

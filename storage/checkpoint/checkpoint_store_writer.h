@@ -17,7 +17,8 @@ class SstCheckpointWriter : public CheckpointWriter {
  public:
   // `stem` is the path that the files' names begin with.
   SstCheckpointWriter(CheckpointDatabase& database, PartitionId partition,
-                      CheckpointStore::Kind kind, std::string stem, uint64_t file_bytes);
+                      CheckpointStore::Kind kind, std::string stem, uint64_t file_bytes,
+                      bool allows_chunks);
 
   Status Begin();  // Call it first.
   Status Put(const CheckpointRow& row) override;
@@ -51,7 +52,7 @@ class SstCheckpointWriter : public CheckpointWriter {
 
   SstFiles rows_;  // With the lists of chunks and the info.
   SstFiles chunks_;
-  ChunkedRowWriter chunked_rows_{chunks_};
+  ChunkedRowWriter chunked_rows_;
   std::string key_;  // The last row key written.
   bool deletes_database_ = false;
 };

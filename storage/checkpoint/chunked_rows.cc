@@ -62,7 +62,7 @@ Status ChunkedRowWriter::ReadBase(const CheckpointFamily& base) {
 }
 
 Result<bool> ChunkedRowWriter::Put(const CheckpointRow& row) {
-  const bool is_large = row.value.size() >= kChunkedValueBytesMin;
+  const bool is_large = allows_chunks_ && row.value.size() >= kChunkedValueBytesMin;
   if (!is_large && owners_.empty()) return false;
   const std::string address = AddressOf(row);
   const auto owner = owners_.find(address);

@@ -24,7 +24,8 @@ namespace storage {
 // Sees every row of one checkpoint, in order, and writes chunks to `files`.
 class ChunkedRowWriter {
  public:
-  explicit ChunkedRowWriter(SstFiles& files) : files_(files) {}
+  ChunkedRowWriter(SstFiles& files, bool allows_chunks)
+      : files_(files), allows_chunks_(allows_chunks) {}
 
   // For an incremental checkpoint, before any row. `base` must outlive this writer.
   Status ReadBase(const CheckpointFamily& base);
@@ -35,6 +36,7 @@ class ChunkedRowWriter {
   Status Adopt(ChunkedRowWriter& part);     // Takes over the lists of a part of a full checkpoint.
   Status WriteLists(SstFiles& rows) const;  // After the last row.
 
+  bool allows_chunks() const { return allows_chunks_; }
   bool has_chunks() const;  // Whether the store will hold any after this checkpoint.
 
  private:
@@ -42,6 +44,7 @@ class ChunkedRowWriter {
   Status Write(const std::string& address, const ChunkChanges& changes);
 
   SstFiles& files_;
+  const bool allows_chunks_;
   const CheckpointFamily* base_ = nullptr;
   // By address, the keys of the rows whose chunks exist or were deleted one by one.
   std::map<std::string, std::string> owners_;

@@ -102,7 +102,7 @@ class Upgrade(ThreeNodes):
         self.eventually(lambda: all(node.answers("SELECT", 128) for node in fleet.servers), True)
         self.assertEqual(pipeline(client, "MOVE key 128", "SELECT 128", "GET key"), [1, "OK", b"value"])
 
-    def test_a_node_with_chunks_goes_back_and_gets_its_data_from_the_peers(self) -> None:
+    def test_all_nodes_go_back_at_once_with_a_large_value(self) -> None:
         fleet = self.enterContext(replicated.LoomCache(RELEASED))
         for node in fleet.servers:
             replace(fleet, node, sys.argv[1])
@@ -114,11 +114,12 @@ class Upgrade(ThreeNodes):
         for node in fleet.servers:
             node.stop()
             node.command[0] = RELEASED
-            node.start().wait_ready()
-            self.eventually(lambda: "starts anew as replica" in node.tail(), True)
-            self.assertIn("checkpoint format version 3", node.tail())
-            fleet.wait_complete()
-            self.assertIsNone(why_replicas_differ(fleet, 1))
+        for node in fleet.servers:
+            node.start()
+        for node in fleet.servers:
+            node.wait_ready()
+        fleet.wait_complete()
+        self.assertIsNone(why_replicas_differ(fleet, 1))
         self.assertTrue(fleet.master().call("GET", "large") == large)
 
     def test_one_redis(self) -> None:
