@@ -26,6 +26,8 @@ find_path(HTTP_PARSER_INCLUDE http_parser.h REQUIRED)  # It brings no file for p
 find_library(HTTP_PARSER_LIBRARY http_parser REQUIRED)
 find_package(simdjson REQUIRED)
 pkg_check_modules(RE2 REQUIRED IMPORTED_TARGET re2)
+pkg_check_modules(UTF8PROC REQUIRED IMPORTED_TARGET libutf8proc)
+find_library(STEMMER_LIBRARY stemmer REQUIRED)
 find_library(LZF_LIBRARY lzf REQUIRED)
 if(NOT LOOM_SANITIZE)  # Sanitizers bring an allocator of their own.
   pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
@@ -40,7 +42,8 @@ include(tools/cmake/targets.cmake)
 loom_library(loom_commands SOURCES server/commands/*.cc server/commands/*/*.cc
              PRECOMPILE server/call/call.h LINK loom_replica loom_scripting loom_http loom_sampling)
 loom_library(loom_families SOURCES server/families/*.cc server/families/*/*.cc
-             LINK loom_commands simdjson::simdjson PkgConfig::RE2)
+             LINK loom_commands simdjson::simdjson PkgConfig::RE2 PkgConfig::UTF8PROC
+                  PkgConfig::XXHASH ${STEMMER_LIBRARY})
 loom_library(loom_shard SOURCES server/shard/*.cc PRECOMPILE server/client/session_context.h
              LINK loom_client loom_peer)
 loom_library(loom_node SOURCES server/node/*.cc LINK loom_admin loom_psync)

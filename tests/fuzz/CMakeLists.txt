@@ -70,11 +70,11 @@ endforeach()
 # Values may be of a family, and the families' list names all commands.
 fuzz_library(families server/families/*.cc server/families/*/*.cc)
 target_compile_options(families PRIVATE -O0)
-target_link_libraries(families PRIVATE simdjson::simdjson PkgConfig::SERVER)
+target_link_libraries(families PRIVATE simdjson::simdjson PkgConfig::SERVER utf8proc stemmer)
 list(JOIN plain_libraries , plain_libraries)
 fuzz_library(interop server/interop/*.cc)
 set(server "$<LINK_GROUP:RESCAN,harness,interop,families,sessions,rdb,${plain_libraries}>" http_parser)
-foreach(name client_session family_value json_path rdb_file aof_file master_stream)
+foreach(name client_session family_value json_path search_query rdb_file aof_file master_stream)
   fuzz_target(${name} ${server})
 endforeach()
 
