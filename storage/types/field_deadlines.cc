@@ -15,13 +15,13 @@ void FieldDeadlines::Set(std::string_view field, int64_t at_ms) {
   by_time_.Set(field, static_cast<double>(at_ms));
 }
 
-int64_t FieldDeadlines::first() const {
-  int64_t first_ms = 0;
-  by_time_.ForRange(0, 0, /*reverse=*/false, [&](std::string_view, double at_ms) {
-    first_ms = static_cast<int64_t>(at_ms);
+int64_t FieldDeadlines::AtRank(size_t rank) const {
+  int64_t found_ms = 0;
+  by_time_.ForRange(rank, rank, /*reverse=*/false, [&](std::string_view, double at_ms) {
+    found_ms = static_cast<int64_t>(at_ms);
     return false;
   });
-  return first_ms;
+  return found_ms;
 }
 
 std::vector<std::string> FieldDeadlines::DueBy(int64_t now_ms) const {

@@ -23,7 +23,9 @@ class FieldDeadlines {
   std::optional<int64_t> Of(std::string_view field) const;
   void Set(std::string_view field, int64_t at_ms);  // From 0 to kMaxMs.
   bool Clear(std::string_view field) { return by_time_.Remove(field); }
-  int64_t first() const;  // The earliest. Must not be empty.
+  // The earliest and the latest. Must not be empty.
+  int64_t first() const { return AtRank(0); }
+  int64_t last() const { return AtRank(size() - 1); }
   std::vector<std::string> DueBy(int64_t now_ms) const;
   // In order of time. The view lives until `visit` returns.
   void ForEach(base::FunctionRef<void(std::string_view field, int64_t at_ms)> visit) const;
@@ -35,6 +37,8 @@ class FieldDeadlines {
   static std::unique_ptr<FieldDeadlines> Decode(std::string_view bytes);
 
  private:
+  int64_t AtRank(size_t rank) const;
+
   SortedSet by_time_;
 };
 

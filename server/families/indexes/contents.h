@@ -1,0 +1,28 @@
+// All that one table knows of its documents.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <utility>
+
+#include "server/families/indexes/documents.h"
+#include "server/families/indexes/number_column.h"
+#include "server/families/indexes/terms.h"
+#include "server/families/indexes/vector_column.h"
+#include "storage/types/counted_memory.h"
+
+namespace server::indexes {
+
+struct Contents {
+  Contents(std::shared_ptr<const queries::Schema> shared_schema, uint64_t seed)
+      : schema(std::move(shared_schema)), documents(memory, seed), terms(*schema, memory, seed) {}
+
+  const std::shared_ptr<const queries::Schema> schema;
+  storage::CountedMemory memory;
+  Documents documents;
+  Terms terms;
+  std::map<uint32_t, NumberColumn> numbers;  // By the index of the field, like `vectors`.
+  std::map<uint32_t, VectorColumn> vectors;
+};
+
+}  // namespace server::indexes
