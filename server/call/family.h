@@ -16,6 +16,7 @@ namespace server {
 namespace commands {
 struct CommandDoc;
 }
+struct Upkeep;
 
 // The flags that all rows of a family start from. Version 0.1.0 and Redis 7.0 know none of them.
 inline constexpr Flags kFamilyRead = kRead | kNewWrite;
@@ -30,6 +31,10 @@ struct Family {
   std::span<const storage::FamilyType* const> types;
   std::span<const Command> commands;
   std::span<const commands::CommandDoc> (*docs)();
+  // The prefix of its definitions, if it has any. A flush of database 0 deletes them.
+  std::string_view definitions = {};
+  // Does a little background work on one replica, and returns true if more is left.
+  bool (*upkeep)(const Upkeep& upkeep) = nullptr;
 };
 
 // These are defined in server/families/command_table.cc.

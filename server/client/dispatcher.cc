@@ -5,8 +5,10 @@
 #include <string>
 
 #include "base/ascii.h"
+#include "server/call/family.h"
 #include "server/call/key_positions.h"
 #include "server/call/memory_steps.h"
+#include "server/client/flushed_definitions.h"
 #include "server/client/pause_rules.h"
 #include "server/client/transaction_plan.h"
 #include "server/client/user_checks.h"
@@ -55,7 +57,10 @@ std::string ReplicationRefusal(const ShardState& state, const Session& session,
   const bool needs_data = MayChangeKeys(command) || (command.Has(kRead) && !session.modes.readonly);
   if (session.modes.redirects && needs_data)
     return "REDIRECT " + settings.replicaof->host + ":" + std::to_string(settings.replicaof->port);
-  if (settings.replica_read_only && command.Has(kWrite)) return std::string(kReadOnlyReplicaError);
+  // A master's indexes are not copied, so clients must be able to define them here.
+  const bool only_defines = command.session != nullptr && FamilyOf(command) != nullptr;
+  if (settings.replica_read_only && command.Has(kWrite) && !only_defines)
+    return std::string(kReadOnlyReplicaError);
   const bool needs_master =
       !settings.replica_serve_stale_data && ((command.flags & kStale) == 0 || IsScript(command));
   return std::string(needs_master && !state.counters.master_link_up ? kMasterDownError : "");
@@ -91,6 +96,11 @@ DispatchOutcome Dispatcher::Dispatch(PreparedCommand& prepared) {
     session_.expects.own_keys = false;
   if (MustWait(command, prepared.parsed.args)) [[unlikely]]
     return DispatchOutcome::kPostponed;
+  if (MayFlush(command)) [[unlikely]] {
+    if (FlushesDefinitions(state_, session_, command, prepared.parsed.args))
+      return PrepareFlush(command);
+    replies_.OnFailedFlush(std::exchange(restore_definitions_, nullptr));
+  }
   if (!state_.command_names.has_no_renames()) [[unlikely]] {
     // The log and other nodes need the command's original name.
     prepared.parsed.args[0] = NameOf(command);
@@ -162,6 +172,7 @@ inline bool Dispatcher::Admit(PreparedCommand& prepared) {
 
 // Always returns false.
 bool Dispatcher::Reject(const Command* command, std::string_view error) {
+  if (restore_definitions_) std::exchange(restore_definitions_, nullptr)();
   if (command != nullptr && command->verb() == Verb::kExec) {
     session_.multi.Discard();
     replies_.Reject(ExecAbortError(error));
@@ -184,6 +195,26 @@ inline bool Dispatcher::MustWait(const Command& command, Args args) {
     return true;
   }
   return false;
+}
+
+// Postpones the command until the definitions are deleted, and rejects it if that has failed.
+DispatchOutcome Dispatcher::PrepareFlush(const Command& command) {
+  if (!flush_error_.empty()) {
+    Reject(&command, std::exchange(flush_error_, {}));
+    return DispatchOutcome::kRejected;
+  }
+  if (replies_.awaited() != 0) {  // So the next failure is that of this command.
+    status_.Add(Hold::kDrain);
+    return DispatchOutcome::kPostponed;
+  }
+  status_.Add(Hold::kFlush);
+  restore_definitions_ = DeleteFlushedDefinitions(
+      context_.services, status_.lifetime().Guard([this](std::string error) {
+        flush_error_ = std::move(error);
+        status_.Release(Hold::kFlush);
+        status_.Activate();
+      }));
+  return DispatchOutcome::kPostponed;
 }
 
 // Whether the command could overtake those that wait in the sequencer. A blocking command would
@@ -258,7 +289,7 @@ inline DispatchOutcome Dispatcher::Run(const PreparedCommand& prepared) {
   // its rest at `begin`.
   if (outcome == DispatchOutcome::kRan && out.size() > begin && out[begin] == '-' &&
       session_.info.sent_bytes == sent_before) [[unlikely]]
-    context_.stats.CountFailure(command, std::string_view(out).substr(begin));
+    replies_.CountFailure(command, std::string_view(out).substr(begin));
   return outcome;
 }
 

@@ -2,6 +2,8 @@
 // queues it for EXEC.
 #pragma once
 
+#include <functional>
+#include <string>
 #include <string_view>
 
 #include "server/client/key_commands.h"
@@ -31,6 +33,7 @@ class Dispatcher {
   bool Admit(PreparedCommand& prepared);
   [[gnu::cold]] bool Reject(const Command* command, std::string_view error);
   bool MustWait(const Command& command, Args args);
+  DispatchOutcome PrepareFlush(const Command& command);
   bool BypassesSequencer(const Command& command, Args args) const;
   bool MustDrainBefore(const Command& command) const;
   DispatchOutcome Run(const PreparedCommand& prepared);
@@ -45,6 +48,8 @@ class Dispatcher {
   Replies& replies_;
   KeyCommands keys_;
   SessionCommands session_commands_;
+  std::string flush_error_;  // For the postponed flush, like the next.
+  std::function<void()> restore_definitions_;
 };
 
 }  // namespace server

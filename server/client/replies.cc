@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "server/call/replies.h"
+#include "server/client/flushed_definitions.h"
 #include "server/client/transaction_plan.h"
 #include "server/partition/errors.h"
 #include "server/transaction/command_run.h"
@@ -36,6 +37,11 @@ void Replies::Reject(std::string_view error) {
   writer().Error(error);
   context_.stats.CountError(std::string_view(queue_.buffer()).substr(begin));
   Finish();
+}
+
+void Replies::CountFailure(const Command& command, std::string_view reply) {
+  context_.stats.CountFailure(command, reply);
+  if (undo_flush_ && MayFlush(command)) std::exchange(undo_flush_, nullptr)();
 }
 
 void Replies::Push(std::string_view message) {
@@ -91,7 +97,7 @@ size_t Replies::TakeFrom(CommandRun& run) {
       }
       reply = error.reply;
     } else if (reply.starts_with('-')) [[unlikely]] {  // Its own error, which is only counted.
-      context_.stats.CountFailure(*unit.command, reply);
+      CountFailure(*unit.command, reply);
     }
     if (context_.stats.IsLargeReply(reply.size())) [[unlikely]]
       context_.stats.OnLarge(kLargeReplyLog, *unit.command, ArgsOf(run, unit), reply.size(),
@@ -159,7 +165,7 @@ bool Replies::Inspect(const Command& command, Outcome& outcome) {
     }
   }
   if (outcome.status == Outcome::Status::kNotLeader) context_.stats.counters().moved.Add();
-  context_.stats.CountFailure(command, outcome.reply);
+  CountFailure(command, outcome.reply);
   return true;
 }
 

@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "server/client/session_status.h"
 
@@ -69,6 +70,9 @@ class Replies {
   // The reply to a blocking command has no reserved position, because messages may overtake it.
   void OnUnblocked(const PartitionCall& call, Outcome outcome);
   void OnGatesFailed(const GateError& error);
+  void CountFailure(const Command& command, std::string_view reply);  // Of a command that has run.
+  // `undo` runs if the flush that is dispatched next fails. It may be null.
+  void OnFailedFlush(std::function<void()> undo) { undo_flush_ = std::move(undo); }
 
   size_t awaited() const { return awaited_; }
   // The size of the commands that were sent to a leader since no reply was awaited.
@@ -88,6 +92,7 @@ class Replies {
   SessionStatus& status_;
   OutputQueue queue_;
   std::string joined_;  // For TakeFrom. A member, so that its memory is reused.
+  std::function<void()> undo_flush_;
   size_t awaited_ = 0;
   size_t forwarded_bytes_ = 0;
 };

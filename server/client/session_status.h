@@ -17,6 +17,7 @@ enum class Hold : uint8_t {
   kTransaction = 4,  // EXEC may still change the session, or WATCH may have to be repeated.
   kPause = 8,        // CLIENT PAUSE
   kDrain = 16,       // Submitted commands have to be answered first.
+  kFlush = 32,       // A flush deletes definitions first.
 };
 
 struct CloseReason {

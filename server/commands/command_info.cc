@@ -152,7 +152,7 @@ std::vector<std::string_view> CategoryNames(const Command& row) {
   const bool sorts = has(kKeyPatterns);
   const bool on_keys = has(kAsking) || (row.group == "generic" && row.subcommands.empty() &&
                                         !has(kConnection | kTransaction) && !sorts);
-  if (on_keys || has(kAllKeys)) names.push_back("keyspace");
+  if (on_keys || (has(kAllKeys) && FamilyOf(row) == nullptr)) names.push_back("keyspace");
   const bool is_container = !row.subcommands.empty();
   // It is unknown whether a script reads.
   if (has(kRead) && !has(kScripting)) names.push_back("read");

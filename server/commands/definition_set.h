@@ -5,10 +5,12 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <tl/expected.hpp>
+#include <utility>
 #include <vector>
 
 namespace server {
@@ -27,8 +29,31 @@ struct DefinitionSet {
     const auto found = all.find(name);
     return found == all.end() ? nullptr : &found->second;
   }
+  std::vector<std::string> NamesWith(std::string_view prefix) const {
+    std::vector<std::string> names;
+    for (auto at = all.lower_bound(prefix); at != all.end() && at->first.starts_with(prefix); ++at)
+      names.push_back(at->first);
+    return names;
+  }
 };
 using DefinitionsPtr = std::shared_ptr<const DefinitionSet>;
+
+// A node's current definitions, for all its threads.
+class SharedDefinitions {
+ public:
+  DefinitionsPtr Get() const {
+    const std::lock_guard lock(mutex_);
+    return all_;
+  }
+  void Set(DefinitionsPtr all) {
+    const std::lock_guard lock(mutex_);
+    all_.swap(all);
+  }
+
+ private:
+  mutable std::mutex mutex_;
+  DefinitionsPtr all_ = std::make_shared<DefinitionSet>();
+};
 
 struct DefinitionChange {
   std::string name;                  // Not empty.

@@ -206,8 +206,9 @@ std::span<const Setting> ForeignSettings() {  // NOLINT(readability-function-siz
 
       // Refused, because the user would miss data, commands or a service.
       {"loadmodule", When::kAtStart, "",
-       RefusedKind{"there are no modules to load. JSON, the probabilistic types and vector sets "
-                   "are built in: remove their lines. Search and time series are missing"}},
+       RefusedKind{
+           "there are no modules to load. JSON, search, the probabilistic types and vector sets "
+           "are built in: remove their lines. Time series are missing"}},
       {"sentinel", When::kAtStart, "",
        RefusedKind{"this server needs no Sentinel: set 'cluster-view one-redis', 'sentinel-port' "
                    "and 'sentinel-master-name' on the data nodes"}},

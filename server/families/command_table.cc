@@ -33,6 +33,7 @@
 #include "server/families/count_min/family.h"
 #include "server/families/cuckoo/family.h"
 #include "server/families/json/family.h"
+#include "server/families/search/family.h"
 #include "server/families/t_digest/family.h"
 #include "server/families/top_k/family.h"
 #include "server/families/vector_sets/family.h"
@@ -45,7 +46,7 @@ using namespace commands;  // NOLINT: the rows of the core commands, and nothing
 
 constexpr const Family* kFamilies[] = {
     &bloom::kFamily,    &cuckoo::kFamily, &count_min::kFamily,   &top_k::kFamily,
-    &t_digest::kFamily, &json::kFamily,   &vector_sets::kFamily,
+    &t_digest::kFamily, &json::kFamily,   &vector_sets::kFamily, &search::kFamily,
 };
 
 constexpr std::span<const Command> kCoreRows[] = {

@@ -1,5 +1,6 @@
 #include "server/interop/aof_replay.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/parse_number.h"
@@ -155,6 +156,11 @@ storage::Status AofReplay::Select(uint64_t offset) {
 }
 
 std::string AofReplay::Execute() {
+  if (IsIndexCommand(args_[0])) {
+    if (std::ranges::count(data_.warnings, kIndexCommandsSkipped) == 0)
+      data_.warnings.emplace_back(kIndexCommandsSkipped);
+    return "";
+  }
   const Command* command = options_.names.ResolveReplicated(args_);
   if (command == nullptr) return "is unknown";
   if (!ArityFits(*command, args_.size())) return "has the wrong number of arguments";

@@ -56,6 +56,8 @@ void MasterStream::AddCommand() {
   const Command* command = names_.ResolveReplicated(parsed_.args);
   if (parsed_.raw.empty()) {
     error_ = "the stream is out of step";  // Masters send no inline commands.
+  } else if (IsIndexCommand(parsed_.args[0])) {
+    skipped_index_command_ = true;
   } else if (command == nullptr || !ArityFits(*command, parsed_.args.size())) {
     error_ = command == nullptr ? "unknown command " : "wrong number of arguments for ";
     resp::AppendQuoted(parsed_.args[0].substr(0, 64), error_);

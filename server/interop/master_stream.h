@@ -7,6 +7,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "resp/parser.h"
@@ -37,6 +38,7 @@ class MasterStream {
   std::span<const Step> unit() const { return steps_; }
   const MasterPosition& position() const { return position_; }  // Behind the last unit.
   const std::string& error() const { return error_; }
+  bool TakeSkippedIndexCommand() { return std::exchange(skipped_index_command_, false); }
 
  private:
   bool ReadCommand();
@@ -55,6 +57,7 @@ class MasterStream {
 
   std::vector<Step> steps_;
   bool in_transaction_ = false;
+  bool skipped_index_command_ = false;
   std::deque<std::string> copies_;  // The bytes of a transaction's steps.
   size_t copied_bytes_ = 0;
   std::string error_;

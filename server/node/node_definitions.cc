@@ -44,7 +44,10 @@ void NodeDefinitions::Start() {
     definitions_->Listen(
         "", [this](const DefinitionsPtr& all) { shared_settings_.OnDefinitions(all); });
   }
-  definitions_->Listen("", [this](const DefinitionsPtr&) { events_.on_changed(); });
+  definitions_->Listen("", [this](const DefinitionsPtr& all) {
+    shards_.shared().counters.definitions.Set(all);
+    events_.on_changed();
+  });
   definitions_->Listen(std::string(commands::kFunctionDefinitions),
                        [this](const DefinitionsPtr& all) { LoadFunctions(all); });
   if (settings_.cluster_enabled) {

@@ -76,7 +76,9 @@ Eviction::Outcome Eviction::EvictOne() {
   const std::string_view effect[] = {"del", victim->key.key};
   entry_.Add(victim->database, effect);
   const auto before = static_cast<int64_t>(keyspace.memory_bytes());
-  keyspace.database(victim->database).Delete(victim->key);
+  storage::Database& database = keyspace.database(victim->database);
+  if (storage::KeyIndex* index = database.key_index()) index->BeforeEviction(victim->key.key);
+  database.Delete(victim->key);
   survey_credit_bytes_ -= before - static_cast<int64_t>(keyspace.memory_bytes());
   if (victim->hidden) return Outcome::kEvicted;  // Clients already know that the key is gone.
   if (victim->expired) {

@@ -6,6 +6,7 @@
 #include "base/ascii.h"
 #include "resp/split_args.h"
 #include "server/call/ticks.h"
+#include "server/logging/logging.h"
 #include "server/psync/library_edit.h"
 
 namespace server {
@@ -61,6 +62,7 @@ bool StreamApplier::PrepareUnit() {
       return false;
     }
     unit_ = Unit::kReady;
+    if (stream_.TakeSkippedIndexCommand()) logging::Warn("the master's {}", kIndexCommandsSkipped);
     if (std::ranges::any_of(stream_.unit(), ChangesLibraries)) ChangeLibraries();
   }
   if (!library_error_.empty()) error_ = library_error_;

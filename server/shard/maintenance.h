@@ -1,5 +1,5 @@
-// The background work on a shard's keys: expiry, eviction, defragmentation, checkpoints,
-// verification and MIGRATE.
+// The background work on a shard's keys: expiry, eviction, defragmentation, indexing,
+// checkpoints, verification and MIGRATE.
 #pragma once
 
 #include <cstdint>
@@ -16,6 +16,7 @@
 #include "server/shard/memory_limit.h"
 #include "server/shard/migration_client.h"
 #include "server/shard/shard_loop.h"
+#include "server/shard/upkeep_cycle.h"
 
 namespace server {
 
@@ -75,6 +76,7 @@ class Maintenance final : public MaintenanceApi {
 
   ShardMemory& gauges() { return gauges_; }
   DefragCycle& defrag() { return defrag_; }
+  UpkeepCycle& upkeep() { return upkeep_; }
   ExpiryCycle& expiry() { return expiry_; }
   MemoryLimit& memory() { return memory_; }
   AccessHints& hints() { return hints_; }
@@ -108,6 +110,7 @@ class Maintenance final : public MaintenanceApi {
   AccessHints hints_;
   ShardMemory gauges_;
   DefragCycle defrag_{loop_, hosts_, gauges_};
+  UpkeepCycle upkeep_{loop_, hosts_};
   CheckpointRound round_;
   std::vector<std::unique_ptr<MigrationClient>> migrations_;
   Timer pace_;

@@ -170,6 +170,7 @@ void Shard::OnTick() {
   coordinator_.Tick();
   call_sender_.Tick();
   if (walks || maintenance_.expiry().has_deadlines()) maintenance_.expiry().Tick();
+  if (walks) maintenance_.upkeep().Tick(services());
   tracking_.EnforceLimit();
   health_.MeasureFitness(TickSchedule::kTickMs + schedule_.delay_ms());
   if (schedule_.Every(100)) {
@@ -184,6 +185,7 @@ void Shard::OnTick() {
     clients_.OnSecond();
     health_.LogLoading();
     maintenance_.VerifyIfDue();
+    if (index() == 0) state().counters.cursors.DropIdle(now_ms);
     tracking_.keys().Sweep();
   }
   if (index() == 0) node_.OnTick(now_ms);

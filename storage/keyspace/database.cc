@@ -367,6 +367,8 @@ uint64_t Database::ScanExpiringHashes(uint64_t cursor, size_t count, Visitor vis
 }
 
 void Database::SwapWith(Database& other) {
+  if (key_index_) key_index_->OnReplaced();
+  if (other.key_index_) other.key_index_->OnReplaced();
   Table spare(state_.hash_seed, &state_.table_bytes);
   for (Table Database::*const table :
        {&Database::table_, &Database::expiring_, &Database::hashes_expiring_}) {

@@ -25,7 +25,7 @@ KeyTally Database::Visible() const {
 
 size_t Database::table_bytes() const {
   return table_.memory_bytes() + expiring_.memory_bytes() + hashes_expiring_.memory_bytes() +
-         (notes_ ? notes_->memory_bytes() : 0);
+         (notes_ ? notes_->memory_bytes() : 0) + key_index_bytes_;
 }
 
 Item* Database::Annotate(Item* item, const HashedKey& key, const Note& note) {

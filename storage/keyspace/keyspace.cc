@@ -49,6 +49,7 @@ void Keyspace::Clear(int index) {
   if (index != kLedgerDatabase && !std::ranges::binary_search(databases_in_use(), index)) return;
   Database& database = this->database(index);
   if (database.size() == 0 && database.changes_.tombstones.empty()) return;
+  if (database.key_index_) database.key_index_->OnReplaced();
 
   auto table = std::make_shared<Table>(state_.hash_seed, &state_.cleared_table_bytes);
   if (state_.undo != nullptr) state_.undo->BeforeClear(database, table);

@@ -20,6 +20,7 @@
 
 #include "base/function_ref.h"
 #include "storage/keyspace/item.h"
+#include "storage/keyspace/key_index.h"
 #include "storage/keyspace/keyspace_state.h"
 #include "storage/keyspace/table.h"
 
@@ -108,6 +109,12 @@ class Database {
                       base::FunctionRef<bool(const Item&)> visit) const;
   bool has_notes() const { return notes_ != nullptr; }  // False: no item has had one.
   NoteIndex& notes();
+  KeyIndex* key_index() { return key_index_.get(); }  // Null: there is none.
+  void set_key_index(std::unique_ptr<KeyIndex> index) { key_index_ = std::move(index); }
+  // Its memory counts as that of the tables.
+  void set_key_index_bytes(size_t bytes) {
+    state_.table_bytes += bytes - std::exchange(key_index_bytes_, bytes);
+  }
 
   size_t size() const { return table_.size(); }  // Keys, expired and hidden ones included.
   size_t hidden_size() const;
@@ -162,6 +169,8 @@ class Database {
   void Notify(const HashedKey& key) {
     if (state_.observer != nullptr && index_ != kLedgerDatabase)
       state_.observer->OnChange(index_, key);
+    if (key_index_) [[unlikely]]
+      key_index_->OnChange(key.key);
   }
   void MarkDirty(const Table::SlotRef& ref, uint64_t hash);
   Item* Remove(const Table::SlotRef& ref, uint64_t hash);  // The caller owns the result.
@@ -189,6 +198,8 @@ class Database {
   Table expiring_;         // The items of table_ that have an expiry.
   Table hashes_expiring_;  // The items of table_ that have field deadlines.
   std::unique_ptr<NoteIndex, DeleteNoteIndex> notes_;  // Null until it is needed.
+  std::unique_ptr<KeyIndex> key_index_;
+  size_t key_index_bytes_ = 0;
   size_t item_bytes_ = 0;
   KeyTally foreign_;
   DatabaseChanges changes_;
@@ -217,6 +228,7 @@ class Keyspace {
   // Returns the memory that Clear and the deletion of large collections left to free, or null. Any
   // thread may destroy it.
   std::unique_ptr<Garbage> TakeGarbage() { return std::move(state_.garbage); }
+  void AddGarbage(std::shared_ptr<void> object) { state_.garbage_bin().Add(std::move(object)); }
 
   // Items, collections and tables, as the allocator rounds them.
   size_t memory_bytes() const { return state_.item_bytes + state_.table_bytes; }
@@ -237,6 +249,7 @@ class Keyspace {
   // Null: there are none.
   void SetForeign(std::function<bool(std::string_view key)> is_foreign);
   bool IsForeign(std::string_view key) const { return is_foreign_ && is_foreign_(key); }
+  bool may_have_foreign() const { return is_foreign_ != nullptr; }
   uint64_t swaps() const { return swaps_; }  // Counts the calls of Swap.
 
   void set_observer(ChangeObserver* observer) { state_.observer = observer; }

@@ -55,11 +55,13 @@ class Garbage {
 
   void AddTable(Table& table);  // Takes the items too, and leaves `table` empty.
   void AddItem(Item* item) { items_.push_back(item); }
+  void Add(std::shared_ptr<void> object) { objects_.push_back(std::move(object)); }
 
  private:
   size_t bytes_ = 0;  // The memory counter of tables_.
   std::vector<std::unique_ptr<Table>> tables_;
   std::vector<Item*> items_;
+  std::vector<std::shared_ptr<void>> objects_;
 };
 
 // What has happened to a database since the last capture began, besides its dirty items.

@@ -14,14 +14,16 @@
 #include "server/acl/users.h"
 #include "server/call/command_names.h"
 #include "server/commands/api/busy_scripts.h"
+#include "server/commands/api/cursors.h"
 #include "server/commands/cluster/topology.h"
+#include "server/commands/definition_set.h"
 #include "server/config/settings.h"
 #include "server/partition/partition.h"
 #include "server/scripting/run.h"
 
 namespace server {
 
-// Counters that all shards of a node share.
+// Counters and other thread-safe state that all shards of a node share.
 struct NodeCounters {
   std::atomic<int> partitions_loading = 0;  // Commands get LOADING until it is zero.
   std::atomic<int> monitors = 0;            // Clients that have sent MONITOR, and peers with some.
@@ -29,6 +31,8 @@ struct NodeCounters {
   std::array<std::atomic<uint64_t>, 5> denials = {};          // By acl::Denied.
   std::atomic<bool> master_link_up = false;                   // With `replicaof`.
   BusyScripts scripts;                                        // In a cluster.
+  SharedDefinitions definitions;
+  Cursors cursors;
 };
 
 // CLIENT PAUSE

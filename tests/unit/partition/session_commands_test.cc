@@ -225,7 +225,7 @@ TEST_CASE("session: what Raft replaces says what to use instead") {
   FakeSession& session = node.Connect(1);
   CHECK(node.Run(session, {"module", "load", "x"}) == "-ERR Modules are not supported\r\n");
   CHECK(
-      node.Run(session, {"module", "list"}).starts_with("*3\r\n*8\r\n$4\r\nname\r\n$2\r\nbf\r\n"));
+      node.Run(session, {"module", "list"}).starts_with("*4\r\n*8\r\n$4\r\nname\r\n$2\r\nbf\r\n"));
   CHECK(node.Run(session, {"role"}) == "*3\r\n$6\r\nmaster\r\n:0\r\n*0\r\n");
 }
 

@@ -1,0 +1,16 @@
+// What a family's background work gets. Each shard calls Family::upkeep for its replicas in every
+// tick, and then in short slices between commands for as long as work is left.
+#pragma once
+
+#include "server/commands/api/services.h"
+
+namespace server {
+
+struct Upkeep {
+  Services& services;
+  Partition& partition;
+  const DefinitionSet& definitions;
+  bool may_grow;  // False: the process is short of memory.
+};
+
+}  // namespace server

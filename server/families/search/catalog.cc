@@ -1,0 +1,41 @@
+#include "server/families/search/catalog.h"
+
+#include <utility>
+
+#include "server/commands/api/services.h"
+#include "server/commands/session/session_call.h"
+#include "server/partition/field_codec.h"
+
+namespace server::search {
+
+std::optional<IndexDefinition> FindIndex(const DefinitionSet& all, std::string_view name) {
+  if (const Definition* alias = all.Find(AliasEntry(name))) name = alias->bytes;
+  const Definition* found = all.Find(IndexEntry(name));
+  if (found == nullptr) return std::nullopt;
+  return IndexDefinition{std::string(name), found->revision, found->bytes};
+}
+
+std::optional<IndexDefinition> FindIndex(const SessionCall& call, std::string_view name) {
+  if (call.session.database != 0) return std::nullopt;
+  return FindIndex(*call.node.state.counters.definitions.Get(), name);
+}
+
+AliasUse AliasUseOf(const SessionCall& call, const IndexDefinition& index) {
+  if (call.args[1] == index.name) return {};
+  return {std::string(call.args[1]), call.node.state.counters.definitions.Get()->revision};
+}
+
+std::string NoSuchIndex(std::string_view name) {
+  return "ERR " + std::string(name.substr(0, 128)) + ": no such index";
+}
+
+queries::Result<SchemaPtr> SchemaOf(std::string_view bytes) {
+  const auto words = DecodeFields<std::vector<std::string>>(bytes);
+  if (!words) return tl::unexpected<std::string>("ERR The definition of the index is malformed");
+  queries::Result<queries::Schema> schema =
+      queries::ParseSchema(std::vector<std::string_view>(words->begin(), words->end()));
+  if (!schema) return tl::unexpected(schema.error());
+  return std::make_shared<const queries::Schema>(std::move(*schema));
+}
+
+}  // namespace server::search

@@ -1,0 +1,44 @@
+#include "server/commands/docs/command_doc.h"
+#include "server/families/search/family.h"
+
+namespace server::search {
+namespace {
+
+// clang-format off
+constexpr commands::CommandDoc kDocs[] = {
+    {.name = "ft._list", .complexity = "O(indexes)"},
+    {.name = "ft.aggregate", .complexity = "O(keys of the index)",
+     .arguments = "index query [clause...]"},
+    {.name = "ft.aliasadd", .arguments = "alias index"},
+    {.name = "ft.aliasdel", .arguments = "alias"},
+    {.name = "ft.aliasupdate", .arguments = "alias index"},
+    {.name = "ft.alter", .complexity = "O(keys), in the background",
+     .arguments = "index SCHEMA ADD field..."},
+    {.name = "ft.create", .complexity = "O(keys), in the background",
+     .arguments = "index [ON=type(HASH|JSON)] [PREFIX=prefixes(count:integer prefix...)] "
+                  "[LANGUAGE=language] [SCORE=score:double] [TEMPORARY=seconds:integer] "
+                  "[STOPWORDS=stopwords(count:integer [word...])] SCHEMA field..."},
+    {.name = "ft.cursor", .complexity = "O(work of the subcommand)"},
+    {.name = "ft.cursor|del", .arguments = "index cursor:integer"},
+    {.name = "ft.cursor|read", .complexity = "O(count)",
+     .arguments = "index cursor:integer [COUNT=count:integer]"},
+    {.name = "ft.deletion-step", .is_system = true},
+    {.name = "ft.dropindex", .complexity = "O(1), and O(keys of the index) with DD",
+     .arguments = "index [DD]"},
+    {.name = "ft.info", .complexity = "O(partitions)", .arguments = "index"},
+    {.name = "ft.search", .complexity = "O(keys of the index)",
+     .arguments = "index query [NOCONTENT] [VERBATIM] [WITHSCORES] "
+                  "[INKEYS=keys(count:integer name...)] [INFIELDS=fields(count:integer field...)] "
+                  "[RETURN=returned(count:integer identifier...)] "
+                  "[SORTBY=sort(field [order(ASC|DESC)])] "
+                  "[LIMIT=limit(offset:integer count:integer)] [TIMEOUT=milliseconds:integer] "
+                  "[PARAMS=params(count:integer pair(name value)...)] [DIALECT=dialect:integer]"},
+    {.name = "ft.step", .is_system = true},
+};
+// clang-format on
+
+}  // namespace
+
+std::span<const commands::CommandDoc> Docs() { return kDocs; }
+
+}  // namespace server::search

@@ -1,0 +1,81 @@
+// Search: the FT.* commands. See docs/search.md and docs/internals/search.md.
+#pragma once
+
+#include "server/call/family.h"
+
+namespace server::search {
+
+void Create(SessionCall& call);
+void Alter(SessionCall& call);
+void DropIndex(SessionCall& call);
+void List(SessionCall& call);
+void Info(SessionCall& call);
+void AliasAdd(SessionCall& call);
+void AliasUpdate(SessionCall& call);
+void AliasDel(SessionCall& call);
+void Search(SessionCall& call);
+void Aggregate(SessionCall& call);
+void CursorRead(SessionCall& call);
+void CursorDel(SessionCall& call);
+
+// Each takes a StepRequest.
+void RunStep(Call& call);
+void RunDeletionStep(Call& call);
+
+std::span<const commands::CommandDoc> Docs();
+bool KeepUp(const Upkeep& upkeep);
+
+// These take several event loop iterations, for which a transaction or script cannot wait.
+inline constexpr Flags kQueries = kFamilyRead | kNoMulti | kNoScript;
+inline constexpr Flags kDefines = kWrite | kNewWrite | kNoMulti | kNoScript;
+
+// clang-format off
+inline constexpr Command kCursorCommands[] = {
+    {"ft.cursor|del", 4, kQueries, {}, nullptr, CursorDel,
+     "search", "8.0.0", "Closes a cursor of FT.AGGREGATE"},
+    {"ft.cursor|read", -4, kQueries, {}, nullptr, CursorRead,
+     "search", "8.0.0", "Returns the next rows of FT.AGGREGATE"},
+};
+
+inline constexpr Command kCommands[] = {
+    {"ft.create", -3, kDefines, {}, nullptr, Create,
+     "search", "8.0.0", "Defines an index over hashes or JSON documents"},
+    {"ft.alter", -6, kDefines, {}, nullptr, Alter,
+     "search", "8.0.0", "Adds fields to an index"},
+    {"ft.dropindex", -2, kDefines | kAllKeys | kDangerous, {}, nullptr, DropIndex,
+     "search", "8.0.0", "Deletes an index, and with DD its keys"},
+    {"ft._list", 1, kFamilyRead | kNoScript, {}, nullptr, List,
+     "search", "8.0.0", "Lists the indexes"},
+    {"ft.info", 2, kQueries, {}, nullptr, Info,
+     "search", "8.0.0", "Describes an index and its progress"},
+    {"ft.aliasadd", 3, kDefines, {}, nullptr, AliasAdd,
+     "search", "8.0.0", "Gives an index another name"},
+    {"ft.aliasupdate", 3, kDefines, {}, nullptr, AliasUpdate,
+     "search", "8.0.0", "Adds an alias, or moves it to another index"},
+    {"ft.aliasdel", 2, kDefines, {}, nullptr, AliasDel,
+     "search", "8.0.0", "Deletes an alias"},
+    {"ft.search", -3, kQueries, {}, nullptr, Search,
+     "search", "8.0.0", "Finds the keys that match a query"},
+    {"ft.aggregate", -3, kQueries, {}, nullptr, Aggregate,
+     "search", "8.0.0", "Groups, computes and sorts the results of a query"},
+    {"ft.cursor", -2, kNewWrite, {}, nullptr, nullptr,
+     "search", "8.0.0", "Pages through the rows of FT.AGGREGATE", kCursorCommands},
+
+    {"ft.step", 2, kFamilyRead | kAllKeys | kInternal, {}, RunStep, nullptr,
+     "search", "", "Internal: one step of a query in one partition"},
+    {"ft.deletion-step", 2, kWrite | kNewWrite | kAllKeys | kInternal, {}, RunDeletionStep, nullptr,
+     "search", "", "Internal: deletes some keys of an index in one partition"},
+};
+// clang-format on
+
+inline constexpr Family kFamily = {.category = "search",
+                                   .module = "search",
+                                   .module_version = 21000,
+                                   .feature = Feature::kNone,
+                                   .types = {},
+                                   .commands = kCommands,
+                                   .docs = Docs,
+                                   .definitions = "search/",
+                                   .upkeep = KeepUp};
+
+}  // namespace server::search

@@ -1,0 +1,37 @@
+// The options of FT.SEARCH and FT.AGGREGATE.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "server/families/aggregation/pipeline.h"
+#include "server/families/search/gathering.h"
+
+namespace server::search {
+
+inline constexpr uint64_t kResultsMax = 1'000'000;  // OFFSET and count together, as in Redis.
+
+struct QueryOptions {
+  queries::Selection selection;
+  queries::Query query;
+  int64_t timeout_ms = kDefaultTimeoutMs;
+
+  // Of FT.SEARCH.
+  uint64_t offset = 0;
+  uint64_t limit = 10;
+  bool with_content = true;
+  bool with_scores = false;
+
+  // Of FT.AGGREGATE.
+  bool with_cursor = false;
+  uint64_t page_rows = 1000;
+  uint64_t cursor_idle_ms = 300'000;
+};
+
+// `args` begin with the query.
+queries::Result<QueryOptions> ParseSearch(const queries::Schema& schema, queries::Words args);
+queries::Result<QueryOptions> ParseAggregate(const queries::Schema& schema, queries::Words args,
+                                             aggregation::Pipeline& pipeline);
+
+}  // namespace server::search

@@ -1,0 +1,172 @@
+#include "server/families/search/step.h"
+
+#include <algorithm>
+#include <cassert>
+#include <utility>
+
+#include "server/acl/user.h"
+#include "server/call/call.h"
+#include "server/call/errors.h"
+#include "server/families/search/family.h"
+#include "server/families/search/replica_indexes.h"
+#include "server/partition/field_codec.h"
+
+namespace server::search {
+namespace {
+
+constexpr uint32_t kStepWorkMax = 10'000'000;
+constexpr size_t kBuildBytes = 4 << 20;  // More than a step of the build allocates.
+
+class StepRun {
+ public:
+  StepRun(Call& call, const StepRequest& request, const Command* command, LiveIndex& index)
+      : call_(call),
+        request_(request),
+        command_(command),
+        index_(index),
+        user_(command != nullptr && call.user() != nullptr && !call.user()->all_keys() ? call.user()
+                                                                                       : nullptr) {}
+
+  queries::Result<StepReply> Run();
+
+ private:
+  bool Admits(std::string_view key) const;
+  int64_t CatchUp();
+  void Describe();
+  queries::Result<void> Find(const queries::Query& query, int64_t work);
+  void DeleteHits();
+
+  Call& call_;
+  const StepRequest& request_;
+  const Command* const command_;
+  LiveIndex& index_;
+  const acl::User* const user_;  // Null: it may use all keys.
+  StepReply reply_;
+};
+
+bool StepRun::Admits(std::string_view key) const {
+  if (call_.keyspace().IsForeign(key)) return false;
+  if (user_ == nullptr) return true;
+  const std::string_view args[] = {command_->name, request_.index.name, key};
+  const acl::KeyUse use{.index = 2,
+                        .access = request_.task == Task::kDelete ? acl::kWrites : acl::kReads};
+  return user_
+             ->Check(
+                 {.command = user_->commands().IdOf(*command_), .args = args, .keys = {&use, 1}})
+             .denied == acl::Denied::kNo;
+}
+
+// Each step leaves fewer changed keys than the one before, so that writers cannot starve a query.
+// Returns the work that is left.
+int64_t StepRun::CatchUp() {
+  constexpr int kRoundsMax = 16;
+  const int64_t work = std::clamp(request_.work, 1U, kStepWorkMax);
+  int64_t left = index_.ApplyChanges(call_.now_ms, work);
+  for (int round = 1; round < kRoundsMax && left <= 0; ++round) {
+    if (index_.backlog() < request_.cursor.backlog) break;
+    left = index_.ApplyChanges(call_.now_ms, work);
+  }
+  reply_.next.backlog = index_.backlog();
+  return std::max(index_.Build(call_.now_ms, left), work / 4);
+}
+
+void StepRun::Describe() {
+  const indexes::KeyTable& table = index_.table();
+  reply_.status = {.keys = call_.db().size(),
+                   .unscanned = index_.CountUnscanned(),
+                   .unlinked = table.unlinked(),
+                   .memory_bytes = index_.memory_bytes(),
+                   .idle_ms = call_.now_ms - index_.used_ms,
+                   .failures = table.failures()};
+  if (table.failures() == 0 || !Admits(table.last_failed_key())) return;
+  reply_.status.last_failure = table.last_failure();
+  reply_.status.last_failed_key = table.last_failed_key();
+}
+
+queries::Result<void> StepRun::Find(const queries::Query& query, int64_t work) {
+  const auto find = [this](std::string_view key) -> const storage::Item& {
+    const storage::Item* item = call_.db().Find(call_.Hash(key));
+    assert(item != nullptr);  // The index is current.
+    return *item;
+  };
+  const auto admits_key = [this](std::string_view key) { return Admits(key); };
+  const base::FunctionRef<bool(std::string_view)> admits = admits_key;
+  const bool restricts = user_ != nullptr || call_.keyspace().may_have_foreign();
+  queries::Result<indexes::Found> found =
+      index_.table().Find({.selection = request_.selection,
+                           .query = query,
+                           .counts = request_.counts.empty() ? nullptr : request_.counts.data(),
+                           .bound = request_.bound.empty() ? nullptr : request_.bound.data(),
+                           .position = request_.cursor.position,
+                           .now_ms = call_.now_ms,
+                           .work = static_cast<uint64_t>(work),
+                           .find = find,
+                           .admits = restricts ? &admits : nullptr});
+  if (!found) return tl::unexpected(found.error());
+  reply_.total = found->total;
+  reply_.hits = std::move(found->hits);
+  reply_.next.position = found->next;
+  if (found->next.next != 0) reply_.state = StepReply::State::kMore;
+  return {};
+}
+
+void StepRun::DeleteHits() {
+  for (const queries::Hit& hit : std::exchange(reply_.hits, {})) {
+    call_.db().Delete(call_.Hash(hit.key));
+    call_.LogEffect({"del", hit.key});
+    call_.Notify(KeyEvent::kGeneric, "del", hit.key);
+  }
+}
+
+queries::Result<StepReply> StepRun::Run() {
+  if (index_.table_id == 0) index_.table_id = call_.Random() | 1;
+  const StepCursor& cursor = request_.cursor;
+  if (cursor.position.next != 0 && cursor.table_id != index_.table_id)
+    return StepReply{.state = StepReply::State::kLost};
+  reply_.next = {.table_id = index_.table_id, .position = cursor.position};
+  const bool describes = request_.task == Task::kDescribe;
+  if (!describes) index_.used_ms = call_.now_ms;
+
+  const bool may_build = index_.is_built() || call_.runner()->HasMemory(kBuildBytes);
+  if (!may_build && !describes)
+    return tl::unexpected<std::string>("OOM There is no memory to build the index");
+  const int64_t work = may_build ? CatchUp() : 0;
+  if (!index_.is_built() && describes) {
+    reply_.total = user_ == nullptr ? index_.table().size() : 0;
+  } else if (!index_.IsCurrent(call_.now_ms)) {
+    reply_.state = index_.is_built() ? StepReply::State::kMore : StepReply::State::kBuilding;
+  } else if (const auto query = ParseQuery(index_.schema(), request_.selection.query); !query) {
+    return tl::unexpected(query.error());
+  } else if (request_.task == Task::kCountText) {
+    reply_.counts = index_.table().CountText(*query);
+  } else if (const queries::Result<void> found = Find(*query, work); !found) {
+    return tl::unexpected(found.error());
+  }
+  if (request_.task == Task::kDelete) DeleteHits();
+  if (describes) Describe();
+  return std::move(reply_);
+}
+
+void RunRequest(Call& call, bool deletes) {
+  const std::optional<StepRequest> request = DecodeFields<StepRequest>(call.args[1]);
+  if (!request || request->task > Task::kDelete || (request->task == Task::kDelete) != deletes ||
+      call.database() != 0 || call.runner() == nullptr)
+    return call.reply.Error(commands::kSyntaxError);
+  call.ReadsWholeKeyspace();
+  ReplicaIndexes& indexes = ReplicaIndexes::Of(call.keyspace());
+  const queries::Result<LiveIndex*> index = indexes.Open(request->index, call.now_ms);
+  if (!index) return call.reply.Error(index.error());
+  if (indexes.HasMoved(request->alias, request->index.name))
+    return call.reply.Error("TRYAGAIN The alias was changed during the query");
+  const queries::Result<StepReply> reply =
+      StepRun(call, *request, FindCommand(request->command), **index).Run();
+  indexes.AccountMemory();
+  reply ? call.reply.Bulk(EncodeFields(*reply)) : call.reply.Error(reply.error());
+}
+
+}  // namespace
+
+void RunStep(Call& call) { RunRequest(call, /*deletes=*/false); }
+void RunDeletionStep(Call& call) { RunRequest(call, /*deletes=*/true); }
+
+}  // namespace server::search
