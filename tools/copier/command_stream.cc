@@ -8,7 +8,9 @@
 #include "base/ascii.h"
 #include "base/parse_number.h"
 #include "server/call/command.h"
+#include "server/call/command_names.h"
 #include "server/call/key_positions.h"
+#include "tools/copier/report.h"
 
 namespace copier {
 namespace {
@@ -224,6 +226,9 @@ bool CommandStream::Take(Words words, int64_t start, int64_t end, int64_t now_ms
     database_ = *database;
   } else if (words[0] == "multi" || words[0] == "exec") {
     in_transaction_ = words[0] == "multi";
+  } else if (server::IsIndexCommand(words[0])) {
+    if (!std::exchange(has_skipped_index_, true))
+      Warn("the source's search indexes are not copied: run FT.CREATE on the target");
   } else if (!IsOneOf(words[0], {"ping", "replconf", "publish", "spublish"}) &&
              !TracksProducers(words)) {
     std::vector<Words> parts = SplitByKey(std::move(words));

@@ -53,6 +53,10 @@ TEST_CASE("copier: the keys of a command come from the server's table") {
   CHECK(keys_of("FLUSHDB ASYNC").empty());
 }
 
+TEST_CASE("copier: definitions of search indexes are left out") {
+  CHECK(Parsed({"FT._CREATEIFNX i SCHEMA t TAG", "HSET i t a", "_FT.DROPINDEX i"}).size() == 1);
+}
+
 TEST_CASE("copier: a stream may be cut anywhere") {
   const std::string bytes =
       server::Aof({"SELECT 2", "MULTI", "SETEX a 1 value", "DEL a b", "EXEC", "PING"});
