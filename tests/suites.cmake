@@ -18,7 +18,7 @@ function(loom_test name timeout)
   # These mostly wait, so tools/test overlaps them with each other and with the fuzzers' build. The rest run alone.
   set(overlapping unit admin backup console interop k8s libraries overview fuzz upgrade
       "differential.(copying|as_)" "integration.(helpers|http|repair|scripts|without_log)"
-      "replicated.(databases|failover|growing|leases|one_server|order|partitions|resizing|sentinel|settings|spanning|statistics|streams|views)")
+      "replicated.(databases|failover|growing|leases|one_server|order|partitions|resizing|search|sentinel|settings|spanning|statistics|streams|views)")
   list(JOIN overlapping | overlapping)
   if(NOT name MATCHES "^(${overlapping})")
     set_tests_properties(${name} PROPERTIES PROCESSORS 3)
@@ -68,8 +68,8 @@ if(NOT LOOM_SANITIZE)  # A sanitizer's own memory would count.
   loom_test(nightly.memory 7200 ${memory_check})
 endif()
 
-foreach(area busy databases eviction failover families growing leases one_server order partitions resizing sentinel
-        settings spanning spanning_scripts statistics streams views)
+foreach(area busy databases eviction failover families growing leases one_server order partitions resizing search
+        search_commands sentinel settings spanning spanning_scripts statistics streams views)
   loom_test(replicated.${area} 300 ${python} tests/replicated/test_${area}.py ${server})
 endforeach()
 set(heal tests/drivers/heal-test --preset ${preset})

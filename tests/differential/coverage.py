@@ -23,11 +23,12 @@ LEFT_OUT = re.compile(r"^array-|^vset-|^module$|slot.migration")  # Settings and
 CHOICES = ("maxmemory-policy", "notify-keyspace-events")
 HEAD = """# Commands
 
-LoomCache has the commands of Redis 8.8 and Valkey 9.1, without arrays, search, time series and slot migration.
+LoomCache has the commands of Redis 8.8 and Valkey 9.1, without arrays, time series and slot migration.
 `COMMAND DOCS` describes each. `tests/drivers/diff-test --coverage` generates this page from the three servers, and
 `tests/drivers/diff-test` compares their replies. See also [Limits](limits.md)."""
-FAMILIES = ("json", "bloom", "cuckoo", "cms", "topk", "tdigest", "vectorset")
-MODULES = "See [JSON](json.md), [filters](filters.md), [sketches](sketches.md) and [vector sets](vector-sets.md)."
+FAMILIES = ("json", "bloom", "cuckoo", "cms", "topk", "tdigest", "vectorset", "search")
+MODULES = ("See [JSON](json.md), [filters](filters.md), [sketches](sketches.md), [vector sets](vector-sets.md) and "
+           "[search](search.md).")
 
 Rows = dict[str, list[dict]]  # COMMAND INFO and COMMAND DOCS by name.
 
