@@ -18,7 +18,7 @@ function(loom_test name timeout)
   # These mostly wait, so tools/test overlaps them with each other and with the fuzzers' build. The rest run alone.
   set(overlapping unit admin backup console interop k8s libraries overview fuzz upgrade
       "differential.(copying|as_)" "integration.(helpers|http|repair|scripts|without_log)"
-      "replicated.(databases|failover|growing|leases|one_server|order|partitions|resizing|search|sentinel|settings|spanning|statistics|streams|views)")
+      "replicated.(databases|failover|families|growing|leases|one_server|order|partitions|resizing|search|sentinel|settings|spanning|statistics|streams|views)")
   list(JOIN overlapping | overlapping)
   if(NOT name MATCHES "^(${overlapping})")
     set_tests_properties(${name} PROPERTIES PROCESSORS 3)
