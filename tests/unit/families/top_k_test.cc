@@ -103,7 +103,9 @@ TEST_CASE("top-k: a large increment decays a bucket as much as single occurrence
       at_once += test.second.count - left.count + left.occurrences;
       Contest model = test.second;
       for (; model.occurrences > 0; --model.occurrences) {
-        if (Uniform(random) < std::pow(test.first, model.count) && --model.count == 0) break;
+        if (Uniform(random) >= std::pow(test.first, model.count)) continue;
+        --model.count;
+        if (model.count == 0) break;
       }
       singly += test.second.count - model.count + model.occurrences;
     }
