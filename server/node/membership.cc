@@ -301,7 +301,7 @@ void Membership::Adopt(const Registry& registry) {
   if (!formed_) WarnOfIgnoredSettings(settings_, registry);
   formed_ = true;
   registry_revision_ = registry.revision;
-  // A node of 0.1.0 would give up a replica that has chunks, so they wait until none can return.
+  // Version 0.1.0 discards a replica that has chunks. Write none while a downgrade is possible.
   if (!(registry.features & kFeaturesOnDemand).empty()) storage_.store().set_allows_chunks(true);
   shards_.OnAll([id = registry.cluster_id, features = registry.features](Shard& shard) {
     shard.state().features = features;

@@ -12,7 +12,7 @@ void UpkeepCycle::Tick(Services& services) {
   if (!running_) RunSlice();
 }
 
-// Takes turns among the replicas until none has work left, or the time is up.
+// Visits the replicas round-robin until none has work left, or the time is up.
 void UpkeepCycle::RunSlice() {
   constexpr uint64_t kSliceNs = 700'000;
   if (running_) loop_.UpdateTime();

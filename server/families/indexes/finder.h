@@ -1,5 +1,5 @@
 // Runs one step of a query in one table: it filters windows of documents until its work is used up,
-// and keeps the best hits. A search in a graph takes the place of all steps.
+// and keeps the best hits. A search in a graph needs only one step.
 #pragma once
 
 #include "server/families/indexes/key_table.h"

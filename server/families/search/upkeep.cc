@@ -3,7 +3,6 @@
 
 #include <utility>
 
-#include "server/call/replies.h"
 #include "server/families/search/family.h"
 #include "server/families/search/replica_indexes.h"
 #include "server/families/search/whole_index.h"
@@ -16,13 +15,13 @@ constexpr int64_t kIdleCheckMs = 1000;
 
 // As in Redis, an index that expires takes its keys with it.
 void DropIfIdle(Services& services, const IndexDefinition& index, int64_t idle_ms_max) {
-  Gathering gathering = DescriptionOf(index, [idle_ms_max](const IndexStatus& status, uint64_t) {
-    return status.idle_ms >= idle_ms_max ? commands::OkReply() : "";
-  });
-  gathering.answer = [&services, index](const std::string& reply) {
-    if (reply == commands::OkReply())
+  const auto drop = [&services, index, idle_ms_max](const IndexStatus& status, uint64_t) {
+    if (status.idle_ms >= idle_ms_max)
       DropWithKeys(services, index, {}, {.forwards = true}, [](const std::string&) {});
+    return std::string();
   };
+  Gathering gathering = DescriptionOf(index, drop);
+  gathering.answer = [](const std::string&) {};  // After a failure, the next check tries again.
   Gather(services, std::move(gathering));
 }
 

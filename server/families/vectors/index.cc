@@ -299,7 +299,7 @@ void Index::Disconnect(Slot slot, BeforeChange before) {
   if (entry_ == slot && size() > 1) entry_ = slot == 0 ? 1 : 0;
 }
 
-// Gives the links of a removed node to an equal one. Returns false if there is none with room.
+// Gives the links of a removed node to an equal one. Returns false if none can take them.
 bool Index::HandOver(const Links& orphans, BeforeChange before) {
   if (orphans.empty() || orphans[0].distance != 0) return false;
   const Slot heir = orphans[0].slot;

@@ -21,17 +21,22 @@ template <typename Lane, typename Register>
 }
 
 // The portable loops have inner loops of a fixed length, which compilers vectorize at -O2.
+template <typename Term>
+float SumFloats(size_t count, const Term& term) {
+  float sums[16] = {};
+  size_t i = 0;
+  for (; i + 16 <= count; i += 16) {
+    for (size_t lane = 0; lane < 16; ++lane) sums[lane] += term(i + lane);
+  }
+  for (; i < count; ++i) sums[0] += term(i);
+  return SumLanes<float>(sums);
+}
+
 float DotFloat32(const char* a, const char* b, size_t count) {
   const auto product = [&](size_t i) {
     return base::GetInteger<float>(a + 4 * i) * base::GetInteger<float>(b + 4 * i);
   };
-  float sums[16] = {};
-  size_t i = 0;
-  for (; i + 16 <= count; i += 16) {
-    for (size_t lane = 0; lane < 16; ++lane) sums[lane] += product(i + lane);
-  }
-  for (; i < count; ++i) sums[0] += product(i);
-  return SumLanes<float>(sums);
+  return SumFloats(count, product);
 }
 
 float SquaredDistance(const char* a, const char* b, size_t count) {
@@ -39,13 +44,7 @@ float SquaredDistance(const char* a, const char* b, size_t count) {
     const float gap = base::GetInteger<float>(a + 4 * i) - base::GetInteger<float>(b + 4 * i);
     return gap * gap;
   };
-  float sums[16] = {};
-  size_t i = 0;
-  for (; i + 16 <= count; i += 16) {
-    for (size_t lane = 0; lane < 16; ++lane) sums[lane] += square(i + lane);
-  }
-  for (; i < count; ++i) sums[0] += square(i);
-  return SumLanes<float>(sums);
+  return SumFloats(count, square);
 }
 
 int32_t DotInt8(const char* a, const char* b, size_t count) {

@@ -164,7 +164,7 @@ TEST_CASE("t-digest: extreme values give finite estimates") {
 TEST_CASE("t-digest: centroids that resist merging stay within what a decoder accepts") {
   Observations added;
   double mean = 1;
-  // Each heavy centroid is too heavy for its place, and keeps two light ones apart.
+  // Each heavy centroid is too heavy for its rank, and keeps two light ones apart.
   for (const double heavy : {1.0, 1e3, 1e6, 1e9, 1e12, 1e15}) {
     for (const double weight : {heavy, 1.0}) {
       for (const double sign : {-1, 1}) added.centroids.push_back({sign / mean, weight});
