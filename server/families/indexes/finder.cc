@@ -199,13 +199,15 @@ Doc Finder::Scan() {
       static_cast<Doc>(std::clamp<uint64_t>(budget / document_work, 1, Window::kSizeMax));
   const Doc end = contents_.documents.end();
   for (auto begin = static_cast<Doc>(std::min<uint64_t>(step_.position.next, end)); begin < end;) {
+    const uint64_t work_before = work();
     Window window(begin, std::min(begin + size, end));
     Filter(window);
     work_ += offer_work * window.Count();
     if (count_ != 0) window.Keep([this](Doc doc) { return Offer(doc); });
     total_ += window.Count();
     begin = window.end();
-    if (work() >= limit && begin < end) return begin;
+    const uint64_t window_work = work() - work_before;  // The next one will cost about as much.
+    if (work() + window_work > limit && begin < end) return begin;
   }
   return 0;
 }

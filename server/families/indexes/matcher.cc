@@ -49,6 +49,22 @@ int RankOf(Type type) {
 
 }  // namespace
 
+// A prefix stands for many terms, among which each word of each document is looked up.
+void Matcher::TermSet::Seal() {
+  constexpr size_t kIdsMin = 4;
+  constexpr size_t kBitsPerIdMax = 4096;
+  SortUnique(ids);
+  if (ids.size() < kIdsMin || ids.back() - ids.front() > ids.size() * kBitsPerIdMax) return;
+  bitmap.resize(ids.back() - ids.front() + 1);
+  for (const TermId id : ids) bitmap[id - ids.front()] = true;
+}
+
+bool Matcher::TermSet::Has(TermId id) const {
+  if (bitmap.empty()) return Lists(ids, id);
+  const TermId offset = id - ids.front();  // A lower id wraps around.
+  return offset < bitmap.size() && bitmap[offset];
+}
+
 Matcher::Matcher(Contents& contents, const queries::Condition& filter)
     : contents_(contents),
       counts_{.documents = contents.documents.size(), .words = contents.terms.total_words()},
@@ -100,7 +116,7 @@ void Matcher::BindTerms(Node& node) {
     if (node.has_text) BindWord(condition.terms[i], condition.stems, node.terms[i]);
     if (!node.has_text) BindTerm(static_cast<Realm>(node.fields[0]), condition.terms[i], first);
   }
-  SortUnique(first.ids);
+  first.Seal();
 
   node.trusts_postings = condition.type != Type::kPhrase && first.affixes.empty();
   for (uint32_t i = 0; i < fields.size() && node.has_text; ++i) {
@@ -240,7 +256,7 @@ bool Matcher::Matches(const Node& node, Doc doc) {
 }
 
 bool Matcher::Contains(const TermSet& set, const queries::Field& field, TermId id) const {
-  if (Lists(set.ids, id) || (!field.no_stem && Lists(set.by_stem, id))) return true;
+  if (set.Has(id) || (!field.no_stem && Lists(set.by_stem, id))) return true;
   const Dictionary& dictionary = contents_.terms.dictionary();
   if (set.affixes.empty() || id == kGap || dictionary.realm(id) == kMissingRealm) return false;
   return std::ranges::any_of(

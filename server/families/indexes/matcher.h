@@ -33,6 +33,10 @@ class Matcher {
     std::vector<TermId> by_stem;                // They do not count in a field with NOSTEM.
     std::vector<const queries::Term*> affixes;  // Those with too many terms to list them.
     std::optional<size_t> count_index;          // In TextCounts::matches, for a whole word.
+    std::vector<bool> bitmap;                   // Empty, or `ids` again, counted from the first.
+
+    void Seal();                // Call it after adding ids.
+    bool Has(TermId id) const;  // In `ids`.
   };
 
   struct Node {
