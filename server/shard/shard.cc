@@ -122,7 +122,8 @@ bool Shard::RunForBorrower() {
   KeepAwake();
   replicas_.Flush();
   tracking_.EndIteration();
-  return has_messages || hosts_.has_work() || clients_.has_work() || loop_.has_deferred();
+  return has_messages || hosts_.has_work() || clients_.has_work() || loop_.has_deferred() ||
+         loop_.has_steps();
 }
 
 // Each step may open gates for the next. Returns true if work is left for another iteration.
@@ -148,6 +149,10 @@ bool Shard::EndIteration() {
   peers_.Flush();
   exchange_.Exchange();
   if (schedule_.resting() && !IsIdle()) KeepAwake();
+  if (loop_.has_steps()) {
+    loop_.RunSteps();
+    return true;  // The next iteration sends what they have produced.
+  }
   return hosts_.has_work() || clients_.has_work() || loop_.has_deferred() ||
          coordinator_.has_work() || exchange_.has_work();
 }

@@ -48,6 +48,13 @@ void ShardLoop::RunDeferred() {
   for (const auto& task : std::exchange(deferred_, {})) task();
 }
 
+void ShardLoop::RunSteps() {
+  steps_.RunSlice([this] {
+    UpdateTime();
+    return state_.monotonic_ns;
+  });
+}
+
 void ShardLoop::After(int64_t delay_ms, std::function<void()> task) {
   const auto delay = static_cast<uint64_t>(delay_ms);
   const auto added = delayed_.emplace(monotonic_ms() + delay, std::move(task));

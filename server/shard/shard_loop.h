@@ -16,6 +16,7 @@
 #include "server/io/worker.h"
 #include "server/replica/executor.h"
 #include "server/shard/shard_group.h"
+#include "server/shard/step_queue.h"
 #include "storage/keyspace/access_clock.h"
 #include "storage/keyspace/hit_density.h"
 
@@ -66,9 +67,12 @@ class ShardLoop final : public Scheduler {
 
   // Scheduler
   void Defer(std::function<void()> task) override { deferred_.push_back(std::move(task)); }
+  void Yield(std::function<void()> step) override { steps_.Add(std::move(step)); }
   void After(int64_t delay_ms, std::function<void()> task) override;
   void RunDeferred();
   bool has_deferred() const { return !deferred_.empty(); }
+  void RunSteps();
+  bool has_steps() const { return !steps_.empty(); }
 
   ShardState& state() { return state_; }
   const Settings& settings() const { return *state_.settings; }
@@ -100,6 +104,7 @@ class ShardLoop final : public Scheduler {
   ShardExecutor executor_;
   DnsResolver resolver_;
   std::vector<std::function<void()>> deferred_;
+  StepQueue steps_;
   std::multimap<uint64_t, std::function<void()>> delayed_;  // By monotonic milliseconds.
   Timer delay_timer_;
 };

@@ -26,6 +26,8 @@ class Scheduler {
   virtual ~Scheduler() = default;
   // Runs `task` at the end of the event loop iteration, when no command or transaction is running.
   virtual void Defer(std::function<void()> task) = 0;
+  // Runs one step of long work, after the replies that are ready have been sent.
+  virtual void Yield(std::function<void()> step) = 0;
   // Runs `task` after the delay, unless the node has stopped by then.
   virtual void After(int64_t delay_ms, std::function<void()> task) = 0;
 };

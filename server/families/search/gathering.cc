@@ -10,7 +10,7 @@
 namespace server::search {
 namespace {
 
-constexpr uint32_t kRoundWork = 1'000'000;  // Of one step in each partition together.
+constexpr uint32_t kRoundWork = 500'000;  // Of one step in each partition together.
 constexpr uint32_t kStepWorkMin = 100'000;
 constexpr int kTriesMax = 3;  // Each waits for an election.
 
@@ -64,7 +64,7 @@ class Rounds : public std::enable_shared_from_this<Rounds> {
   void StartRound(Task task) {
     gathering_.request.task = task;
     unfinished_ = map_.partitions();
-    for (uint32_t id = 0, count = unfinished_; id < count; ++id) Send({id});
+    for (uint32_t id = 0, count = unfinished_; id < count; ++id) Continue({id});
   }
 
   void Send(const Progress& progress) {
@@ -83,8 +83,15 @@ class Rounds : public std::enable_shared_from_this<Rounds> {
 
   // Other clients run between two steps.
   void Continue(const Progress& progress) {
-    if (!error_.empty() || must_restart_ || is_misrouted_ || TimesOut()) return EndPartition();
-    node_.scheduler.Defer([self = shared_from_this(), progress] { self->Send(progress); });
+    node_.scheduler.Yield([self = shared_from_this(), progress] {
+      self->MustStop() ? self->EndPartition() : self->Send(progress);
+    });
+  }
+
+  bool MustStop() {
+    if (gathering_.client != 0 && !node_.clients.AddressOf(gathering_.client))
+      error_ = commands::ErrorReply("ERR The client has disconnected");
+    return !error_.empty() || must_restart_ || is_misrouted_ || TimesOut();
   }
 
   void Answer(std::string reply) {  // Only the first one counts.
@@ -140,7 +147,8 @@ class Rounds : public std::enable_shared_from_this<Rounds> {
       });
     }
     if (restarts) return Start();
-    if (gathering_.request.task == task_) return Answer(gathering_.receiver->Finish());
+    if (gathering_.request.task == task_)
+      return gathering_.sequel ? gathering_.sequel() : Answer(gathering_.receiver->Finish());
     gathering_.request.counts = {counts_};
     StartRound(task_);
   }
@@ -164,6 +172,8 @@ void Gather(SessionCall& call, Gathering gathering) {
   gathering.request.command = call.command.name;
   gathering.request.alias = AliasUseOf(call, gathering.request.index);
   gathering.caller.rights = call.session.login.rights;
+  // The session of a relayed command is not among the node's clients.
+  if (call.node.clients.AddressOf(call.session.id)) gathering.client = call.session.id;
   gathering.answer = call.session.Defer();
   Gather(call.node, std::move(gathering));
 }

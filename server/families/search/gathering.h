@@ -1,5 +1,5 @@
 // Runs a request on the leaders of all partitions, step by step, from the client's node. It
-// delivers the replies of all partitions, or an error. It goes on if the client disconnects.
+// delivers the replies of all partitions, or an error.
 #pragma once
 
 #include <cstdint>
@@ -33,12 +33,14 @@ struct Gathering {
   StepRequest request;
   bool needs_counts = false;  // A first round sets `request.counts`.
   Caller caller = {.forwards = true};
+  uint64_t client = 0;  // The work ends when this client disconnects. 0: none.
   int64_t timeout_ms = kDefaultTimeoutMs;
   std::shared_ptr<Receiver> receiver;
   std::function<void(std::string reply)> answer;
+  std::function<void()> sequel;  // If set, a success runs it instead of Finish and `answer`.
 };
 
-// Sets the command, the alias, the caller and the answer. The command's reply is then deferred.
+// Sets the command, the alias, the caller, the client and the answer, and defers the reply.
 void Gather(SessionCall& call, Gathering gathering);
 void Gather(Services& services, Gathering gathering);
 

@@ -71,17 +71,16 @@ void DropDefinition(Services& services, IndexDefinition index, const AliasUse& a
 
 void DropWithKeys(Services& services, const IndexDefinition& index, const AliasUse& alias,
                   const Caller& caller, Answer answer) {
-  Gathering gathering =
-      DescriptionOf(index, [](const IndexStatus&, uint64_t) { return commands::OkReply(); });
+  Gathering gathering = DescriptionOf(index, /*finish=*/nullptr);
   gathering.request.task = Task::kDelete;
   gathering.request.alias = alias;
   gathering.request.command = "ft.dropindex";
   gathering.request.selection.count = queries::kAllHits;
   gathering.caller = caller;
   gathering.timeout_ms = INT64_MAX;
-  gathering.answer = [&services, index, alias, answer = std::move(answer)](std::string reply) {
-    reply.starts_with('-') ? answer(std::move(reply))
-                           : DropDefinition(services, index, alias, answer);
+  gathering.answer = answer;
+  gathering.sequel = [&services, index, alias, answer = std::move(answer)] {
+    DropDefinition(services, index, alias, answer);
   };
   Gather(services, std::move(gathering));
 }
