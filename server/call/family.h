@@ -3,7 +3,9 @@
 #pragma once
 
 #include <span>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "server/call/command.h"
 
@@ -16,7 +18,11 @@ namespace server {
 namespace commands {
 struct CommandDoc;
 }
+struct DefinitionSet;
 struct Upkeep;
+
+// Commands that create a family's definitions, such as FT.CREATE. The second word is the name.
+using DefiningCommands = std::vector<std::vector<std::string>>;
 
 // The flags that all rows of a family start from. Version 0.1.0 and Redis 7.0 know none of them.
 inline constexpr Flags kFamilyRead = kRead | kNewWrite;
@@ -33,6 +39,11 @@ struct Family {
   std::span<const commands::CommandDoc> (*docs)();
   // The prefix of its definitions, if it has any. A flush of database 0 deletes them.
   std::string_view definitions = {};
+  // RDB files carry the definitions as commands. Importing one replaces the definition of that
+  // name. The words are untrusted, and the result is an error text or empty.
+  DefiningCommands (*export_definitions)(const DefinitionSet& all) = nullptr;
+  std::string (*import_definition)(std::span<const std::string> command,
+                                   DefinitionSet& all) = nullptr;
   // Does a little background work on one replica, and returns true if more is left.
   bool (*upkeep)(const Upkeep& upkeep) = nullptr;
 };

@@ -57,7 +57,7 @@ std::string ReplicationRefusal(const ShardState& state, const Session& session,
   const bool needs_data = MayChangeKeys(command) || (command.Has(kRead) && !session.modes.readonly);
   if (session.modes.redirects && needs_data)
     return "REDIRECT " + settings.replicaof->host + ":" + std::to_string(settings.replicaof->port);
-  // A master's indexes are not copied, so clients must be able to define them here.
+  // A master's stream brings no indexes, so clients must be able to define them here.
   const bool only_defines = command.session != nullptr && FamilyOf(command) != nullptr;
   if (settings.replica_read_only && command.Has(kWrite) && !only_defines)
     return std::string(kReadOnlyReplicaError);

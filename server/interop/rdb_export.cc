@@ -115,6 +115,7 @@ class RdbExport {
                                         : storage::rdb::Compression::kNone) {
     out_.append(kRdbHeaderBytes, '\0');
     AppendAuxFields(options);
+    for (const std::vector<std::string>& command : options.definitions) AppendDefinition(command);
     for (const auto& [name, code] : options.libraries) {
       storage::rdb::AppendFixed(out_, RdbOpcode::kFunction);
       storage::rdb::AppendString(out_, code, compression_);
@@ -181,6 +182,13 @@ class RdbExport {
       storage::rdb::AppendString(strings, tag, storage::rdb::Compression::kNone);
     });
     if (!strings.empty()) AppendAux(kRdbAuxTags, strings);
+  }
+
+  void AppendDefinition(const std::vector<std::string>& command) {
+    std::string strings;
+    for (const std::string& word : command)
+      storage::rdb::AppendString(strings, word, storage::rdb::Compression::kNone);
+    AppendAux(kRdbAuxDefinition, strings);
   }
 
   void AppendAuxFields(const ExportOptions& options) {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "discovery/partition_map.h"
+#include "server/call/family.h"
 #include "server/interop/library_codes.h"
 #include "server/interop/master_position.h"
 #include "storage/checkpoint/checkpoint_store.h"
@@ -26,6 +27,7 @@ struct ExportProgress {
 
 struct ExportOptions {
   LibraryCodes libraries = {};
+  DefiningCommands definitions = {};
   std::optional<MasterPosition> position = {};
   discovery::SlotSet slots = discovery::SlotSet::All();  // Those of the checkpoints.
   int64_t now_s = 0;

@@ -19,6 +19,8 @@ inline constexpr uint16_t kRdbVersionOfChecksums = 5;
 inline constexpr std::string_view kRdbAuxTags = "loomcache-tags";
 // In the header of a file that holds only some slots of a cluster: their ranges, as "0-99,200".
 inline constexpr std::string_view kRdbAuxSlots = "loomcache-slots";
+// In the header, for each search index and alias: its defining command, as a sequence of strings.
+inline constexpr std::string_view kRdbAuxDefinition = "loomcache-definition";
 
 enum class RdbOpcode : uint8_t {
   kNoEviction = 241,       // Redis: the next key is exempt from eviction.

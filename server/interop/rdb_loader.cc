@@ -23,6 +23,7 @@ storage::Status RdbLoader::Load() {
   if (inserter_.empty_keys() > 0) {
     walker_.Warn("empty collections were skipped: " + std::to_string(inserter_.empty_keys()));
   }
+  data_.definitions = walker_.definitions();
   data_.position = MasterPosition::Decode(replication_id_ + " " + replication_offset_ + " " +
                                           std::to_string(data_.stream_database));
   return read;

@@ -80,6 +80,7 @@ storage::Result<RdbWalker::Record> RdbWalker::Next() {
       record = Record::kKey;
     } else if (opcode == RdbOpcode::kAux) {
       if (ReadAux()) record = Record::kAux;
+      if (storage::Status status = ReadDefinition(); !status) return tl::unexpected(status.error());
     } else if (opcode == RdbOpcode::kFunction) {
       text_ = in_.TakeStringView();
       record = Record::kFunction;
@@ -245,6 +246,23 @@ void RdbWalker::ReadTags() {
       return in_.Fail();
     storage::Tags::Add(tag, key_.tags);
   }
+}
+
+// Does nothing unless the current AUX field is a definition.
+storage::Status RdbWalker::ReadDefinition() {
+  constexpr size_t kBytesMax = 1 << 20;  // More than any family accepts.
+  if (aux_name_ != kRdbAuxDefinition || !in_.ok()) return {};
+  storage::rdb::Reader words(text_);
+  std::vector<std::string> command;
+  for (size_t bytes = 0; !words.rest().empty();) {
+    bytes += 1 + command.emplace_back(words.TakeString()).size();
+    if (bytes > kBytesMax) words.Fail();
+  }
+  if (!words.ok()) return Damaged("a definition");
+  const std::string error = ImportDefinition(command, definitions_);
+  if (error.empty()) return {};
+  return LoadErrorAt(storage::Code::kInvalid, record_offset_,
+                     error + "; use the version of LoomCache that wrote the file");
 }
 
 void RdbWalker::Warn(std::string warning) {

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "server/interop/defining_commands.h"
 #include "server/interop/file_input.h"
 #include "server/interop/redis_data.h"
 #include "storage/rdb/decode.h"
@@ -50,6 +51,7 @@ class RdbWalker {
   bool uses_template() const;  // The value refers to an earlier record.
   const std::string& aux_name() const { return aux_name_; }
   std::string_view text() const { return text_; }  // An AUX value or a library's code, until Next.
+  DefiningCommands definitions() const { return ExportDefinitions(definitions_); }  // So far.
   uint64_t record_offset() const { return record_offset_; }
   const storage::rdb::DecodeOptions& decoding() const { return decoding_; }
 
@@ -63,6 +65,7 @@ class RdbWalker {
   storage::Status ReadChecksum();
   bool ReadAux();
   void ReadTags();
+  storage::Status ReadDefinition();
 
   storage::Error RefuseKey(const std::string& unknown);  // Empty: the type is known.
   tl::unexpected<storage::Error> Damaged(const std::string& part) const;
@@ -79,6 +82,7 @@ class RdbWalker {
   bool is_at_key_ = false;  // Next has returned key_, so its deadline, usage and tags are used up.
   std::string aux_name_;
   std::string_view text_;
+  DefinitionSet definitions_;
 };
 
 }  // namespace server

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "server/call/command_names.h"
+#include "server/call/family.h"
 #include "server/interop/library_codes.h"
 #include "server/interop/master_position.h"
 #include "storage/disk/file.h"
@@ -43,6 +44,7 @@ struct LoadOptions {
 struct RedisData {
   std::unique_ptr<storage::Keyspace> keyspace;  // It has no access clock.
   LibraryCodes libraries;
+  DefiningCommands definitions;
   std::vector<std::string> scripts;        // Masters before Redis 7 send their script cache.
   std::optional<MasterPosition> position;  // Only a plain RDB file can have one.
   int stream_database = 0;                 // repl-stream-db, even without a position.

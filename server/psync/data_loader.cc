@@ -5,7 +5,7 @@
 
 #include "server/io/system_random.h"
 #include "server/logging/logging.h"
-#include "server/psync/library_edit.h"
+#include "server/psync/definition_edits.h"
 #include "storage/checkpoint/full_checkpoint.h"
 
 namespace server {
@@ -58,7 +58,7 @@ void DataLoader::Load() {
       std::bind_front(&DataLoader::OnLoaded, this));
 }
 
-// The libraries are in another Raft group and change first. After a crash in between, the load is
+// Definitions are in another Raft group and change first. After a crash in between, the load is
 // repeated, or the master's stream leads to the same libraries.
 void DataLoader::OnLoaded(storage::Result<RedisData> data) {
   if (!data) return RestoreOldData(data.error().what);
@@ -68,11 +68,8 @@ void DataLoader::OnLoaded(storage::Result<RedisData> data) {
   if (data_->position && host().state().follows_master())
     data_->keyspace->set_master_position(data_->position->Encode());
 
-  const auto replace = [data = data_](LibraryCodes& libraries) {
-    libraries = data->libraries;
-    return std::string();
-  };
-  EditLibraries(services_, replace, [this](const std::string& error) {
+  DefinitionEdit edit = EditForLoad(services_, *data_);
+  services_.config.ChangeDefinitions(std::move(edit), [this](const std::string& error) {
     loop_.Defer([this, error] {
       if (!error.empty()) return RestoreOldData(error);
       job_.durable ? WriteCheckpoint() : Install();
@@ -89,7 +86,7 @@ void DataLoader::WriteCheckpoint() {
         {snapshot, keyspace.hash_seed(), keyspace.size(), keyspace.master_position()},
         progress->cancelled);
   };
-  // Without a log, only a checkpoint of the control group makes the libraries durable.
+  // Without a log, only a checkpoint of the control group makes the definitions durable.
   worker_.Checkpoint([this, write](const std::string& error) {
     if (!error.empty()) return RestoreOldData(error);
     RunOn(executor_, write, [this](const storage::Status& written) {

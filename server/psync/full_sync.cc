@@ -90,6 +90,7 @@ void FullSync::Export(const RdbWorker::ReadersPtr& readers) {
   options.for_valkey = options_.valkey_9;
   if (options_.wants_keys) options.slots = slots_;
   if (!options_.wants_functions) options.libraries.clear();
+  if (!options_.wants_keys) options.definitions.clear();
   if (!options_.rdb_only)
     options.position = MasterPosition{result_.id, result_.cut.announced_offset(), 0};
   result_.file = worker_.NewFile();

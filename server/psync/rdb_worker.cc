@@ -2,6 +2,7 @@
 
 #include <string_view>
 
+#include "server/interop/defining_commands.h"
 #include "server/logging/logging.h"
 #include "storage/disk/small_file.h"
 
@@ -118,6 +119,7 @@ ExportOptions RdbWorker::CurrentExportOptions() const {
                         .compresses = loop_.settings().rdbcompression};
   const scripting::FunctionSetPtr functions = loop_.shared().scripts.functions.Get();
   for (const auto& [name, library] : functions->libraries) options.libraries[name] = library->code;
+  options.definitions = ExportDefinitions(*loop_.state().counters.definitions.Get());
   return options;
 }
 

@@ -7,7 +7,7 @@
 #include "resp/split_args.h"
 #include "server/call/ticks.h"
 #include "server/logging/logging.h"
-#include "server/psync/library_edit.h"
+#include "server/psync/definition_edits.h"
 
 namespace server {
 namespace {
@@ -83,11 +83,12 @@ void StreamApplier::ChangeLibraries() {
     return std::string();
   };
   unit_ = Unit::kChangingLibraries;
-  EditLibraries(services_, edit, lifetime_.Guard([this](const std::string& error) {
+  const auto done = [this](const std::string& error) {
     library_error_ = error;
     unit_ = Unit::kReady;
     on_ready_();
-  }));
+  };
+  services_.config.ChangeDefinitions(LibraryEdit(services_, edit), lifetime_.Guard(done));
 }
 
 // Returns an error text, or an empty string.

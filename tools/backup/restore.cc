@@ -9,6 +9,7 @@
 #include "tools/backup/setup.h"
 #include "tools/backup/source_file.h"
 #include "tools/backup/subcommands.h"
+#include "tools/copier/indexes.h"
 
 namespace backup {
 namespace {
@@ -18,6 +19,7 @@ using administration::Count;
 struct RestoreReport {
   uint64_t keys = 0;
   uint64_t expired = 0;
+  uint64_t indexes = 0;  // With the aliases.
   uint64_t users = 0;
   uint64_t settings = 0;
   std::vector<std::string> notes;
@@ -33,6 +35,7 @@ class Restoration {
 
   Result<RestoreReport> Run() {
     Status status = Plan();
+    if (status) status = PlanIndexes();
     if (status) status = context_.arguments.Has("overwrite") ? Empty() : RefuseOtherData();
     if (!status) return tl::unexpected(status.error());
     if (status = Load(); !status) {
@@ -40,6 +43,7 @@ class Restoration {
     }
     RestoreReport report{.keys = result_.equal,
                          .expired = result_.expired,
+                         .indexes = indexes_.size(),
                          .users = users_.commands.size(),
                          .settings = settings_.commands.size(),
                          .notes = users_.notes};
@@ -80,6 +84,35 @@ class Restoration {
     }
     const std::string& own_user = context_.connector.url().user;
     users_ = PlanUsers(source_.fields, own_user.empty() ? "default" : own_user, default_user);
+    return {};
+  }
+
+  Status PlanIndexes() {
+    if (!context_.arguments.Has("no-indexes")) indexes_ = source_.definitions;
+    if (indexes_.empty()) return {};
+    const auto present = copier::ListDefinitions(target_);
+    if (!present) {
+      return Fail("FT._LIST DEFINITIONS failed: " + present.error().what +
+                  ". To restore no search indexes, use --no-indexes.");
+    }
+    if (context_.arguments.Has("overwrite")) return {};
+    for (const client::Words& wanted : indexes_) {
+      const auto conflicts = [&](const client::Words& other) {
+        return other.size() > 1 && other[1] == wanted[1] && other != wanted;
+      };
+      if (std::ranges::none_of(*present, conflicts)) continue;
+      return Fail(
+          "the target defines the search index or alias " + wanted[1] +
+          " differently. Nothing was changed. Drop it, or use --no-indexes or --overwrite.");
+    }
+    return {};
+  }
+
+  Status DefineIndexes() {
+    for (const client::Words& command : indexes_) {
+      if (const auto defined = copier::Define(target_, command); !defined)
+        return Fail(command[0] + " " + command[1] + " failed: " + defined.error().what);
+    }
     return {};
   }
 
@@ -136,10 +169,11 @@ class Restoration {
     const Result<uint64_t> keys = CountKeys();
     const Result<uint64_t> libraries = keys ? CountOtherLibraries() : keys;
     if (!libraries) return tl::unexpected(libraries.error());
-    if (*keys + *libraries > 0) {
+    const auto indexes = copier::ListDefinitions(target_);  // It fails on a server without search.
+    if (*keys + *libraries > 0 || (indexes && !indexes->empty())) {
       Status confirmed =
-          context_.terminal.Confirm("Delete all functions and all " + Count(*keys) + " keys of " +
-                                    context_.connector.url().address.ToString() +
+          context_.terminal.Confirm("Delete all indexes, all functions and all " + Count(*keys) +
+                                    " keys of " + context_.connector.url().address.ToString() +
                                     " and its cluster, and load " + source_.title + "?");
       if (!confirmed) return confirmed;
     }
@@ -169,6 +203,7 @@ class Restoration {
     Status status = RunAll(first);
     if (status) status = keys_.Load();
     if (status) status = Verify();
+    if (status) status = DefineIndexes();
     return status ? RunAll(last) : status;
   }
 
@@ -193,6 +228,7 @@ class Restoration {
   const SourceFile& source_;
   copier::Target& target_;
   KeyTransfer keys_;
+  server::DefiningCommands indexes_;
   SetupPlan users_;
   SetupPlan settings_;
   Comparison result_;
@@ -209,6 +245,7 @@ Result<RestoreReport> RestoreInto(administration::Context& context, const Source
 RestoreReport DescribeSource(const SourceFile& source) {
   RestoreReport report;
   report.keys = source.keys;
+  report.indexes = source.definitions.size();
   for (const auto& [name, value] : source.fields)
     ++(name == kUserField ? report.users : report.settings);
   return report;
@@ -237,6 +274,7 @@ Status Restore(administration::Context& context) {
   const std::pair<std::string, uint64_t> counts[] = {{"keys", report->keys},
                                                      {"expired", report->expired},
                                                      {"libraries", source->libraries.size()},
+                                                     {"indexes", report->indexes},
                                                      {"users", report->users},
                                                      {"settings", report->settings}};
   for (const auto& [name, count] : counts) {

@@ -75,6 +75,7 @@ Status CheckContents(SourceFile& source, administration::Terminal& terminal) {
     return Fail(source.title + " has more data after its RDB part. If it is an append-only file, " +
                 "load it with loomcache-copy-from-redis.");
   }
+  source.definitions = summary->definitions;
   source.keys = summary->keys;
   source.warnings = summary->warnings;
   return {};

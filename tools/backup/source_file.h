@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "server/call/family.h"
 #include "storage/disk/file.h"
 #include "tools/backup/rdb_relay.h"
 #include "tools/backup/subcommands.h"
@@ -19,7 +20,8 @@ struct SourceFile {
   int last_database = 0;
   size_t largest_value_bytes = 0;
   std::vector<std::string> libraries;
-  Fields fields;  // The users and settings.
+  server::DefiningCommands definitions;  // Of search indexes and aliases.
+  Fields fields;                         // The users and settings.
   std::vector<std::string> warnings;
 };
 

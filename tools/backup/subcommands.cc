@@ -22,8 +22,9 @@ constexpr administration::Option kBackupOptions[] = {
 
 constexpr administration::Option kRestoreOptions[] = {
     {"latest", "FOLDER", "Instead of FILE: the newest dated backup in this folder or remote"},
-    {"overwrite", "", "First delete all keys and functions of the target"},
+    {"overwrite", "", "First delete all keys, functions and indexes of the target"},
     {"check", "", "Only check the file; needs no server"},
+    {"no-indexes", "", "Leave out the search indexes"},
     kNameOption,
     kRcloneOption,
     kNoUsersOption,

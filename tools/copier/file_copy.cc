@@ -8,6 +8,7 @@
 #include "server/interop/load_errors.h"
 #include "server/interop/rdb_walker.h"
 #include "tools/copier/command_stream.h"
+#include "tools/copier/indexes.h"
 #include "tools/copier/postponed_expiry.h"
 #include "tools/copier/rdb_file.h"
 
@@ -57,33 +58,33 @@ storage::Result<uint64_t> ReadCommands(server::FileInput& input, TakeCommand tak
                  kFixAof);
 }
 
-// Returns the warnings. An error does not name the file.
-storage::Result<Words> ReadFile(const server::RedisFile& file, bool is_last,
-                                const RdbVisitor& visitor, TakeCommand take) {
+// An error does not name the file.
+storage::Result<RdbSummary> ReadFile(const server::RedisFile& file, bool is_last,
+                                     const RdbVisitor& visitor, TakeCommand take) {
   constexpr uint64_t kEndMarkBytes = 40;  // `redis-cli --rdb -` leaves them behind the file.
   server::LoadProgress progress;
   server::FileInput input(*file.file, progress);
   const std::string head = input.Peek();
   if (input.error()) return tl::unexpected(*input.error());
-  Words warnings;
+  RdbSummary whole;
   if (server::HasRdbMagic(head)) {
     storage::Result<RdbSummary> summary = ReadRdb(*file.file, input, visitor);
     if (!summary) return tl::unexpected(summary.error());
-    warnings = std::move(summary->warnings);
+    whole = std::move(*summary);
     const bool is_hex = input.Peek().find_first_not_of("0123456789abcdef") == std::string::npos;
-    if (input.size() - input.offset() == kEndMarkBytes && is_hex) return warnings;
+    if (input.size() - input.offset() == kEndMarkBytes && is_hex) return whole;
   } else if (!head.starts_with('*') && !head.starts_with('#') && !(head.empty() && file.is_aof)) {
     return BadFile(server::DescribeWrongFile(head, "an RDB file or an append-only file"));
   }
   const storage::Result<uint64_t> end = ReadCommands(input, take);
   if (!end) return tl::unexpected(end.error());
-  if (*end == input.size()) return warnings;
+  if (*end == input.size()) return whole;
   const std::string cut =
       "offset " + std::to_string(*end) + ": the last command or transaction is incomplete";
   if (!is_last) return BadFile(cut + ", but other files follow. " + kFixAof);
-  warnings.push_back(cut + ". Its " + std::to_string(input.size() - *end) +
-                     " bytes are left out, as with aof-load-truncated");
-  return warnings;
+  whole.warnings.push_back(cut + ". Its " + std::to_string(input.size() - *end) +
+                           " bytes are left out, as with aof-load-truncated");
+  return whole;
 }
 
 class FileCopy {
@@ -106,6 +107,7 @@ class FileCopy {
   const bool postpones_;
   PostponedExpiry expiry_;
   server::LibraryCodes libraries_;
+  server::DefiningCommands definitions_;
   std::string name_;  // Of the current file.
   int64_t size_ = 0;
 };
@@ -115,7 +117,7 @@ void FileCopy::Load(const server::RedisFile& file) {
   size_ = static_cast<int64_t>(file.file->Size().value_or(0));
   Batcher keys([this](std::vector<Command>& batch) { WriteKeys(batch); });
   Batcher commands([this](std::vector<Command>& batch) { Replay(batch); });
-  const storage::Result<Words> read =
+  const storage::Result<RdbSummary> read =
       ReadFile(file, /*is_last=*/true, RestoreInto(keys, libraries_, report_),
                [&](Command& command) -> storage::Status {
                  keys.Flush();
@@ -125,6 +127,7 @@ void FileCopy::Load(const server::RedisFile& file) {
   if (!read) return report_.Stop(name_ + ": " + read.error().what);
   keys.Flush();
   commands.Flush();
+  definitions_.insert(definitions_.end(), read->definitions.begin(), read->definitions.end());
 }
 
 void FileCopy::Finish() {
@@ -135,6 +138,7 @@ void FileCopy::Finish() {
         "--replace");
   }
   keyspace_.InstallLibraries(libraries_);
+  InstallIndexes(definitions_, keyspace_.target(), report_);
   report_.Say("done");
 }
 
@@ -209,12 +213,12 @@ storage::Result<CheckedFile> CheckFile(const server::RedisFile& file, bool is_la
     return report.stopped() ? BadFile("stopped") : storage::Status();
   };
   CheckedFile checked;
-  storage::Result<Words> warnings = ReadFile(file, is_last, {.key = go_on}, [&](Command& command) {
+  storage::Result<RdbSummary> read = ReadFile(file, is_last, {.key = go_on}, [&](Command& command) {
     checked.has_commands = true;
     return go_on(command);
   });
-  if (!warnings) return BadFile(file.name + ": " + warnings.error().what);
-  checked.warnings = std::move(*warnings);
+  if (!read) return BadFile(file.name + ": " + read.error().what);
+  checked.warnings = std::move(read->warnings);
   return checked;
 }
 

@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "tools/copier/follower.h"
+#include "tools/copier/indexes.h"
 
 namespace copier {
 namespace {
@@ -72,6 +73,7 @@ std::string LiveCopy::Run(bool follows) {
     offsets += " " + follower.master().ToString() + "=" + std::to_string(follower.offset());
     follower.link().Stop();
   }
+  CopyIndexes(sides_.source, sides_.keyspace.target(), report_);
   report_.Say("done", offsets);
   return "";
 }

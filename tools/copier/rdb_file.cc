@@ -96,6 +96,7 @@ storage::Result<RdbSummary> ReadRdb(const storage::File& file, server::FileInput
     switch (*record) {
       case RdbWalker::Record::kEnd:
         summary.size = input.offset();
+        summary.definitions = walker.definitions();
         return summary;
       case RdbWalker::Record::kAux:
         if (walker.aux_name() == server::kRdbAuxSlots) summary.slots = walker.text();

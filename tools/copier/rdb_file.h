@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "server/call/family.h"
 #include "server/interop/library_codes.h"
 #include "storage/disk/file.h"
 #include "tools/copier/command.h"
@@ -41,6 +42,7 @@ struct RdbSummary {
   uint64_t keys = 0;  // Including expired ones.
   uint64_t size = 0;  // Up to the end of the checksum. Other bytes may follow.
   std::string slots;  // Empty unless the file says that it holds only these slots.
+  server::DefiningCommands definitions;
   std::vector<std::string> warnings;
 };
 

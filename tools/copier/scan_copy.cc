@@ -6,6 +6,7 @@
 #include <set>
 
 #include "base/parse_number.h"
+#include "tools/copier/indexes.h"
 #include "tools/copier/key_events.h"
 #include "tools/copier/payloads.h"
 
@@ -84,6 +85,7 @@ void ScanCopy::Run(bool follows) {
   }
   Finish();
   nodes_.clear();  // Restores their setting.
+  CopyIndexes(source_, keyspace_.target(), report_);
   report_.Say(is_followed ? "done" : "done, without what changed meanwhile");
 }
 

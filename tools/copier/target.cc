@@ -152,6 +152,17 @@ Status Target::UseDatabase(int database) {
 
 Result<Reply> Target::RunOnce(const Words& words) { return owners_[0]->Ask(0, words); }
 
+Result<Reply> Target::RunOnAny(const Words& words) {
+  Result<Reply> reply;
+  const Status status = Retry([&]() -> Status {
+    reply = RunOnce(words);
+    if (!reply) return tl::unexpected(reply.error());
+    return {};
+  });
+  if (!status) return tl::unexpected(status.error());
+  return reply;
+}
+
 Result<std::vector<Reply>> Target::Run(std::span<const KeyCommand> commands) {
   std::vector<Command> full;
   for (const KeyCommand& each : commands) {

@@ -42,6 +42,7 @@ class Target {
   Result<std::vector<Reply>> Apply(std::span<const Command> commands);
   // Sends a command without keys to one master, once.
   Result<Reply> RunOnce(const Words& words);
+  Result<Reply> RunOnAny(const Words& words);  // The same, but repeated after a transient error.
 
   // Runs a command on every master; a server that shows one Redis is one master. An error reply is
   // kRefused.

@@ -25,6 +25,13 @@ AliasUse AliasUseOf(const SessionCall& call, const IndexDefinition& index) {
   return {std::string(call.args[1]), call.node.state.counters.definitions.Get()->revision};
 }
 
+std::vector<std::string> EntriesOf(const DefinitionSet& all, std::string_view name) {
+  std::vector<std::string> entries = all.NamesWith(kAliasPrefix);
+  std::erase_if(entries, [&](const std::string& entry) { return all.Find(entry)->bytes != name; });
+  entries.push_back(IndexEntry(name));
+  return entries;
+}
+
 std::string NoSuchIndex(std::string_view name) {
   return "ERR " + std::string(name.substr(0, 128)) + ": no such index";
 }

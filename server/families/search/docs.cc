@@ -6,7 +6,7 @@ namespace {
 
 // clang-format off
 constexpr commands::CommandDoc kDocs[] = {
-    {.name = "ft._list", .complexity = "O(indexes)"},
+    {.name = "ft._list", .complexity = "O(indexes)", .arguments = "[DEFINITIONS]"},
     {.name = "ft.aggregate", .complexity = "O(keys of the index)",
      .arguments = "index query [clause...]"},
     {.name = "ft.aliasadd", .arguments = "alias index"},

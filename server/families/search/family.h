@@ -23,6 +23,8 @@ void RunStep(Call& call);
 void RunDeletionStep(Call& call);
 
 std::span<const commands::CommandDoc> Docs();
+DefiningCommands ExportCatalog(const DefinitionSet& all);
+std::string ImportIntoCatalog(std::span<const std::string> command, DefinitionSet& all);
 bool KeepUp(const Upkeep& upkeep);
 
 // These take several event loop iterations, for which a transaction or script cannot wait.
@@ -44,8 +46,8 @@ inline constexpr Command kCommands[] = {
      "search", "8.0.0", "Adds fields to an index"},
     {"ft.dropindex", -2, kDefines | kAllKeys | kDangerous, {}, nullptr, DropIndex,
      "search", "8.0.0", "Deletes an index, and with DD its keys"},
-    {"ft._list", 1, kFamilyRead | kNoScript, {}, nullptr, List,
-     "search", "8.0.0", "Lists the indexes"},
+    {"ft._list", -1, kFamilyRead | kNoScript, {}, nullptr, List,
+     "search", "8.0.0", "Lists the indexes, or the commands that define them"},
     {"ft.info", 2, kQueries, {}, nullptr, Info,
      "search", "8.0.0", "Describes an index and its progress"},
     {"ft.aliasadd", 3, kDefines, {}, nullptr, AliasAdd,
@@ -76,6 +78,8 @@ inline constexpr Family kFamily = {.category = "search",
                                    .commands = kCommands,
                                    .docs = Docs,
                                    .definitions = "search/",
+                                   .export_definitions = ExportCatalog,
+                                   .import_definition = ImportIntoCatalog,
                                    .upkeep = KeepUp};
 
 }  // namespace server::search

@@ -33,7 +33,7 @@ struct Gathering {
   StepRequest request;
   bool needs_counts = false;  // A first round sets `request.counts`.
   Caller caller = {.forwards = true};
-  uint64_t client = 0;  // The work ends when this client disconnects. 0: none.
+  uint64_t client = 0;  // The work ends with this client's session. 0: none.
   int64_t timeout_ms = kDefaultTimeoutMs;
   std::shared_ptr<Receiver> receiver;
   std::function<void(std::string reply)> answer;

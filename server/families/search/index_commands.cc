@@ -18,6 +18,7 @@ constexpr size_t kNameBytesMax = 1024;
 constexpr size_t kDefinitionBytesMax = 256 << 10;
 constexpr size_t kNamesMax = 1000;  // Of indexes and aliases together.
 constexpr std::string_view kIndexExists = "Index already exists";
+constexpr std::string_view kNameTooLong = "ERR The name of an index is limited to 1024 bytes";
 
 DefinitionChanges Put(std::string entry, std::string bytes) {
   return std::vector<DefinitionChange>{{std::move(entry), std::move(bytes)}};
@@ -45,7 +46,7 @@ queries::Result<std::string> EncodeSchema(const std::vector<std::string>& words)
 bool MayDefine(SessionCall& call) {
   const bool fits = call.args[1].size() <= kNameBytesMax;
   if (!fits) {
-    call.reply.Error("ERR The name of an index is limited to 1024 bytes");
+    call.reply.Error(kNameTooLong);
   } else if (call.session.database != 0) {
     call.reply.Error("ERR Cannot create index on db != 0");
   }
@@ -63,22 +64,75 @@ std::string_view RefusalOfTemporary(const SessionCall& call) {
   return "NOPERM TEMPORARY needs the right to run FT.DROPINDEX, and to write all keys";
 }
 
+DefinitionChanges PutAlias(const DefinitionSet& present, const std::string& alias,
+                           const std::string& name, bool replaces) {
+  if (present.Find(IndexEntry(name)) == nullptr)
+    return tl::unexpected<std::string>("Unknown index name (or name is an alias itself)");
+  if (present.Find(IndexEntry(alias)) != nullptr)
+    return tl::unexpected<std::string>("Alias conflicts with an existing index name");
+  if (present.Find(AliasEntry(alias)) == nullptr) return PutNew(present, AliasEntry(alias), name);
+  return replaces ? Put(AliasEntry(alias), name)
+                  : tl::unexpected<std::string>("Alias already exists");
+}
+
 void SetAlias(SessionCall& call, bool replaces) {
   if (!MayDefine(call)) return;
   const auto edit = [alias = std::string(call.args[1]), name = std::string(call.args[2]),
-                     replaces](const DefinitionSet& present) -> DefinitionChanges {
-    if (present.Find(IndexEntry(name)) == nullptr)
-      return tl::unexpected<std::string>("Unknown index name (or name is an alias itself)");
-    if (present.Find(IndexEntry(alias)) != nullptr)
-      return tl::unexpected<std::string>("Alias conflicts with an existing index name");
-    if (present.Find(AliasEntry(alias)) == nullptr) return PutNew(present, AliasEntry(alias), name);
-    return replaces ? Put(AliasEntry(alias), name)
-                    : tl::unexpected<std::string>("Alias already exists");
+                     replaces](const DefinitionSet& present) {
+    return PutAlias(present, alias, name, replaces);
   };
   ChangeCatalog(call.node, edit, call.session.Defer());
 }
 
+void WriteCommands(const DefiningCommands& commands, resp::Writer& reply) {
+  reply.Array(commands.size());
+  for (const std::vector<std::string>& command : commands) {
+    reply.Array(command.size());
+    for (const std::string& word : command) reply.Bulk(word);
+  }
+}
+
+// Removes what has the command's name from `all`, and returns what takes its place.
+DefinitionChanges Replace(std::span<const std::string> command, DefinitionSet& all) {
+  const bool is_index = command.size() >= 3 && command[0] == "FT.CREATE";
+  const bool is_alias = command.size() == 3 && command[0] == "FT.ALIASADD";
+  if (!is_index && !is_alias)
+    return tl::unexpected<std::string>("ERR It defines no index or alias");
+  const std::string& name = command[1];
+  if (name.size() > kNameBytesMax) return tl::unexpected(std::string(kNameTooLong));
+  if (is_alias) {
+    for (const std::string& entry : EntriesOf(all, name)) all.all.erase(entry);
+    return PutAlias(all, name, command[2], /*replaces=*/true);
+  }
+  queries::Result<std::string> bytes = EncodeSchema({command.begin() + 2, command.end()});
+  if (!bytes) return tl::unexpected(bytes.error());
+  all.all.erase(AliasEntry(name));
+  all.all.erase(IndexEntry(name));
+  return PutNew(all, IndexEntry(name), std::move(*bytes));
+}
+
 }  // namespace
+
+DefiningCommands ExportCatalog(const DefinitionSet& all) {
+  DefiningCommands commands;
+  for (const std::string& entry : all.NamesWith(kIndexPrefix)) {
+    std::vector<std::string> command = {"FT.CREATE", entry.substr(kIndexPrefix.size())};
+    if (const auto words = DecodeFields<std::vector<std::string>>(all.Find(entry)->bytes))
+      command.insert(command.end(), words->begin(), words->end());
+    commands.push_back(std::move(command));
+  }
+  for (const std::string& entry : all.NamesWith(kAliasPrefix))
+    commands.push_back({"FT.ALIASADD", entry.substr(kAliasPrefix.size()), all.Find(entry)->bytes});
+  return commands;
+}
+
+std::string ImportIntoCatalog(std::span<const std::string> command, DefinitionSet& all) {
+  const DefinitionChanges changes = Replace(command, all);
+  if (!changes) return changes.error();
+  for (const DefinitionChange& change : *changes)
+    all.all[change.name].bytes = change.bytes.value_or("");
+  return {};
+}
 
 void Create(SessionCall& call) {
   if (!MayDefine(call)) return;
@@ -136,9 +190,12 @@ void DropIndex(SessionCall& call) {
 }
 
 void List(SessionCall& call) {
-  std::vector<std::string> entries;
-  if (call.session.database == 0)
-    entries = call.node.state.counters.definitions.Get()->NamesWith(kIndexPrefix);
+  const DefinitionsPtr all = call.session.database == 0 ? call.node.state.counters.definitions.Get()
+                                                        : std::make_shared<const DefinitionSet>();
+  if (call.args.size() == 2 && base::EqualsIgnoreCase(call.args[1], "definitions"))
+    return WriteCommands(ExportCatalog(*all), call.reply);
+  if (call.args.size() != 1) return call.reply.Error(commands::kSyntaxError);
+  const std::vector<std::string> entries = all->NamesWith(kIndexPrefix);
   call.reply.Set(entries.size());
   for (const std::string& entry : entries) call.reply.Bulk(entry.substr(kIndexPrefix.size()));
 }

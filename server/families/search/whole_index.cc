@@ -59,11 +59,9 @@ void DropDefinition(Services& services, IndexDefinition index, const AliasUse& a
   const auto edit = [index = std::move(index),
                      name](const DefinitionSet& present) -> DefinitionChanges {
     if (FindIndex(present, name) != index) return tl::unexpected(std::string(kUnknownIndex));
-    std::vector<DefinitionChange> changes = {{IndexEntry(index.name), std::nullopt}};
-    for (std::string& entry : present.NamesWith(kAliasPrefix)) {
-      if (present.Find(entry)->bytes == index.name)
-        changes.push_back({std::move(entry), std::nullopt});
-    }
+    std::vector<DefinitionChange> changes;
+    for (std::string& entry : EntriesOf(present, index.name))
+      changes.push_back({std::move(entry), std::nullopt});
     return changes;
   };
   ChangeCatalog(services, edit, std::move(answer));

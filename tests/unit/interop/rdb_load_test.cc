@@ -83,6 +83,37 @@ TEST_CASE("rdb file: an empty or truncated tag is refused") {
   CheckRefused(LoadBytes(Rdb("\372\16loomcache-tags\2\5t\0\1a\1x"s)), "damaged");
 }
 
+std::string DefinitionField(std::string_view command) {
+  const auto counted = [](const std::string& text) {
+    return static_cast<char>(text.size()) + text;
+  };
+  const std::vector<std::string> words = resp::SplitArgs(command).value();
+  std::string value;
+  for (const std::string& word : words) value += counted(word);
+  return "\372" + counted("loomcache-definition") + counted(value);
+}
+
+TEST_CASE("rdb file: a definition replaces an index or alias of its name") {
+  std::string fields;
+  for (const char* command : {"FT.CREATE a SCHEMA x TAG", "FT.CREATE b SCHEMA x TAG",
+                              "FT.ALIASADD c a", "FT.ALIASADD d b", "FT.CREATE c SCHEMA y TAG",
+                              "FT.ALIASADD b a", "FT.CREATE a SCHEMA z TAG"})
+    fields += DefinitionField(command);
+  const DefiningCommands expected = {{"FT.CREATE", "a", "SCHEMA", "z", "TAG"},
+                                     {"FT.CREATE", "c", "SCHEMA", "y", "TAG"},
+                                     {"FT.ALIASADD", "b", "a"}};
+  CHECK(Loaded(LoadBytes(Rdb(fields))).definitions == expected);
+}
+
+TEST_CASE("rdb file: a definition that is malformed, or is another command, is refused") {
+  CheckRefused(LoadBytes(Rdb(DefinitionField("FLUSHALL SYNC"))), "unknown kind");
+  CheckRefused(LoadBytes(Rdb(DefinitionField("FT.DROPINDEX a DD"))), "defines no index");
+  CheckRefused(LoadBytes(Rdb(DefinitionField("FT.CREATE a SCHEMA x GEOSHAPE"))), "GEOSHAPE");
+  CheckRefused(LoadBytes(Rdb(DefinitionField("FT.ALIASADD a b"))), "Unknown index");
+  CheckRefused(LoadBytes(Rdb(DefinitionField(""))), "no name");
+  CheckRefused(LoadBytes(Rdb("\372\24loomcache-definition\2\5t"s)), "damaged");
+}
+
 TEST_CASE("rdb file: a file with only some slots loads with a warning") {
   const RedisData data = Loaded(LoadBytes(Rdb("\372\17loomcache-slots\0040-99\0\1a\1x"s)));
   REQUIRE(data.warnings.size() == 1);
