@@ -15,6 +15,11 @@ constexpr uint64_t kFieldWork = 100;
 constexpr uint64_t kTermWork = 300;
 constexpr size_t kFailedKeyBytesMax = 1024;
 
+void ForgetUnfit(Contents& all, std::string_view key) {
+  if (all.unfit.size() == 0) return;
+  if (const std::optional<Doc> doc = all.unfit.Find(key)) all.unfit.Remove(*doc);
+}
+
 }  // namespace
 
 KeyTable::KeyTable(std::shared_ptr<const queries::Schema> schema, uint64_t seed)
@@ -44,13 +49,17 @@ uint64_t KeyTable::Put(const storage::Item& item, int64_t now_ms) {
       ++failures_;
       last_failure_ = read.error();
       last_failed_key_ = item.key().substr(0, kFailedKeyBytesMax);
-      return work + Remove(item.key());
+      work += Remove(item.key());
+      if (const int64_t at_ms = source.DeadlineMs(*all.schema); at_ms != kNoDeadline)
+        all.unfit.SetDeadline(all.unfit.Add(item.key()), at_ms);
+      return work;
     }
     work += kFieldWork + read->row.size() + 10 * read->numbers.size();
     for (const std::string& text : read->texts) work += 20 + text.size() / 4;
     values.push_back(std::move(*read));
   }
 
+  ForgetUnfit(all, item.key());
   const std::optional<Doc> found = all.documents.Find(item.key());
   const Doc doc = found ? *found : all.documents.Add(item.key());
   all.documents.SetDeadline(doc, source.DeadlineMs(*all.schema));
@@ -61,6 +70,7 @@ uint64_t KeyTable::Put(const storage::Item& item, int64_t now_ms) {
 
 uint64_t KeyTable::Remove(std::string_view key) {
   Contents& all = *contents_;
+  ForgetUnfit(all, key);
   const std::optional<Doc> doc = all.documents.Find(key);
   if (!doc) return kFieldWork;
   uint64_t work = kKeyWork + kTermWork * all.terms.Remove(*doc);
@@ -80,9 +90,10 @@ uint64_t KeyTable::LinkOne() {
 queries::Result<Found> KeyTable::Find(const Step& step) { return FindIn(*contents_, step); }
 
 std::optional<std::string> KeyTable::NextExpired(int64_t now_ms) const {
-  const std::optional<Doc> doc = contents_->documents.NextDue(now_ms);
-  if (!doc) return std::nullopt;
-  return std::string(contents_->documents.key(*doc));
+  for (const Documents* keys : {&contents_->documents, &contents_->unfit}) {
+    if (const std::optional<Doc> doc = keys->NextDue(now_ms)) return std::string(keys->key(*doc));
+  }
+  return std::nullopt;
 }
 
 queries::TextCounts KeyTable::CountText(const queries::Query& query) {
@@ -102,7 +113,8 @@ size_t KeyTable::unlinked() const {
 }
 
 size_t KeyTable::memory_bytes() const {
-  size_t bytes = sizeof(Contents) + contents_->memory.bytes() + contents_->documents.own_bytes();
+  size_t bytes = sizeof(Contents) + contents_->memory.bytes() + contents_->documents.own_bytes() +
+                 contents_->unfit.own_bytes();
   for (const auto& [field, column] : contents_->vectors)
     bytes += sizeof column + column.own_bytes();
   return bytes + contents_->numbers.size() * sizeof(NumberColumn);

@@ -303,6 +303,44 @@ TEST_CASE("indexes: a field ends at its deadline, and a key with its last field"
   CHECK(table.Find({"*"}).empty());
 }
 
+TEST_CASE("indexes: a key joins at the deadline of the field that kept it out") {
+  Table table("SCHEMA t TAG n NUMERIC");
+  for (const char* key : {"expiring", "mended", "deleted"}) {
+    table.replica.Lead({"hset", key, "t", "a", "n", "none"});
+    table.replica.Lead({"hpexpire", key, "10", "fields", "1", "n"});
+  }
+  CHECK(table.Find({"@t:{a}"}).empty());
+  table.replica.Lead({"hset", "mended", "n", "1"});
+  table.replica.Lead({"del", "deleted"});
+  CHECK(table.Find({"@t:{a}"}) == Keys{"mended"});
+  table.replica.now_ms += 10;
+  CHECK(table.Find({"@t:{a}"}) == Keys{"expiring", "mended"});
+}
+
+TEST_CASE("indexes: a prefix of many words finds none of the words between them") {
+  Table table("SCHEMA x TEXT y TEXT");
+  Keys expected;
+  for (int i = 0; i < 100; ++i) {
+    const std::string word = (i % 3 == 1 ? "red" : "tan") + std::to_string(i);
+    table.replica.Lead({"hset", word, "x", word, "y", "red1"});
+    if (word.starts_with("red")) expected.insert(word);
+  }
+  CHECK(table.Find({"@x:red*"}) == expected);
+}
+
+TEST_CASE("indexes: a replica notices that the client's node knows an outdated alias") {
+  Replica replica(kSeed);
+  DefinitionSet definitions;
+  definitions.revision = 5;
+  definitions.all[search::IndexEntry("new")] = {EncodeFields(Words{"SCHEMA", "t", "TAG"}), 1};
+  definitions.all[search::AliasEntry("alias")] = {"new", 5};
+  const auto& indexes = *search::ReplicaIndexes::Follow(replica.keyspace, definitions, 0);
+  CHECK(indexes.HasMoved({"alias", 4}, "old"));
+  CHECK(indexes.HasMoved({"deleted", 4}, "new"));
+  CHECK_FALSE(indexes.HasMoved({"alias", 4}, "new"));
+  CHECK_FALSE(indexes.HasMoved({"alias", 6}, "newer"));
+}
+
 TEST_CASE("indexes: JSON fields have many values, and an unfit one keeps its key out") {
   Table table("ON JSON SCHEMA $.n AS n NUMERIC $.x AS x TEXT $.g AS g GEO $.t AS t TAG");
   Replica& replica = table.replica;
