@@ -16,6 +16,7 @@ void SessionCommands::Run(const Command& command, Args args) {
   resp::Writer reply = replies_.writer();
   SessionCall call{command, args, reply, session_, context_.services};
   unanswered_ = &command;
+  args_ = args;
   const size_t begin = reply.out().size();
   command.session(call);
   if (std::exchange(unanswered_, nullptr) == nullptr) return;
@@ -43,12 +44,28 @@ void SessionCommands::RunQueued(const QueuedCommand& queued, const Replies::Answ
   if (queued_answer_) std::exchange(queued_answer_, nullptr)(std::move(out));
 }
 
+// Counts the time from now until the answer, also if the session has ended by then.
+OnOutcome SessionCommands::Timed(const Command& command, OnOutcome answer) {
+  return [&command, &stats = context_.stats, session = &session_,
+          alive = status_.lifetime().token(), args = LoggedArgs(command, args_),
+          began = ReadTicks(), answer = std::move(answer)](Outcome outcome) {
+    const uint64_t ticks = ReadTicks() - began;
+    stats.AddTime(command, ticks);
+    if (const uint64_t ns = stats.RoughNsOf(ticks); stats.timer().IsSlow(ns))
+      stats.OnSlowCommand(command, args, ns, alive ? session : nullptr);
+    answer(std::move(outcome));
+  };
+}
+
 Replies::Answer SessionCommands::Defer() {
   if (queued_answer_) return std::exchange(queued_answer_, nullptr);
   if (!status_.Require(unanswered_ != nullptr, "a command deferred its reply twice"))
     return [](const std::string&) {};
+  const Command& command = *std::exchange(unanswered_, nullptr);
+  OnOutcome answer = replies_.Defer(command);
+  if (command.verb() == Verb::kQuery) answer = Timed(command, std::move(answer));
   // The handler may pass on the error of a partition that it has asked.
-  return [answer = replies_.Defer(*std::exchange(unanswered_, nullptr))](std::string reply) {
+  return [answer = std::move(answer)](std::string reply) {
     answer(Outcome::Recognize(std::move(reply)));
   };
 }

@@ -21,12 +21,15 @@ class SessionCommands {
   void OnAnswered() { unanswered_ = nullptr; }
 
  private:
+  OnOutcome Timed(const Command& command, OnOutcome answer);
+
   const SessionContext& context_;
   Session& session_;
   SessionStatus& status_;
   Replies& replies_;
   const Command* unanswered_ = nullptr;  // The command in Run, until it defers its reply.
-  Replies::Answer queued_answer_;        // Likewise for RunQueued.
+  Args args_;                            // Of `unanswered_`.
+  Replies::Answer queued_answer_;        // Of the command in RunQueued, until it defers its reply.
 };
 
 }  // namespace server

@@ -43,7 +43,8 @@ class OneServer(Searching):
     def test_indexes(self) -> None:
         self.nodes = self.start_nodes()
         for check in (self.check_key_patterns, self.check_dropping, self.check_flushes, self.check_alter,
-                      self.check_aliases, self.check_temporary, self.check_queries_beside_writes):
+                      self.check_aliases, self.check_temporary, self.check_queries_beside_writes,
+                      self.check_slow_queries):
             with self.subTest(check.__name__):
                 self.client, self.other = self.connect(self.nodes[0]), self.connect(self.nodes[-1])
                 run(self.client, "FLUSHALL", f"FT.CREATE index {SCHEMA}", "HSET doc:a:1 text red number 1 extra x",
@@ -120,6 +121,27 @@ class OneServer(Searching):
         run(self.client, "FT.CREATE brief PREFIX 1 doc:a: TEMPORARY 1 SCHEMA text TEXT")
         self.eventually(lambda: self.other.call("FT._LIST"), [b"index"])
         self.assertEqual(keys_of(self.other, "*"), ["doc:b:3"])
+
+    def check_slow_queries(self) -> None:
+        """The query compares 4,000 parts with a million words, which would take minutes."""
+        text = " ".join(f"word{number}" for number in range(5000))
+        run_all(self.client, [("HSET", f"doc:{number}", "text", text[number:number + 4000]) for number in range(2000)])
+        self.assertEqual(len(keys_of(self.client, "*")), 2003)
+        query = ["FT.SEARCH", "index", "|".join(f"*x{number}*" for number in range(4000)), "TIMEOUT"]
+        operator = self.connect(self.nodes[-1])
+        operator.call("SLOWLOG", "RESET")
+
+        def logged() -> list[bytes]:
+            return [entry[3][-1] for entry in operator.call("SLOWLOG", "GET") if entry[3][0] == b"FT.SEARCH"]
+        self.refused("Timeout limit", self.other, *query, 50)
+        self.assertEqual(logged(), [b"50"])
+
+        identity = self.other.call("CLIENT", "ID")
+        self.other.send(*query, 0)
+        self.eventually(lambda: b"cmd=ft.search" in operator.call("CLIENT", "LIST", "ID", identity), True)
+        self.assertEqual(operator.call("HGET", "doc:a:1", "text"), b"red")
+        operator.call("CLIENT", "KILL", "ID", identity)
+        self.eventually(logged, [b"0", b"50"])
 
     def check_queries_beside_writes(self) -> None:
         """A query of several steps finds each key once that matches all the time, also if it is rewritten."""
