@@ -83,17 +83,13 @@ std::vector<Neighbor> Index::Search(const Query& query, Accepts accepts) const {
   return SearchLayer(query, Descend(query.row, 0, Purpose::kQuery), 0, Purpose::kQuery, accepts);
 }
 
-// Walks greedily through the layers above `to_layer`.
+// Searches the layers above `to_layer`. The paper's greedy walk may end in the wrong cluster, which
+// the base layer cannot leave if the cluster is larger than the search's breadth.
 Neighbor Index::Descend(const char* row, size_t to_layer, Purpose purpose) const {
+  const Query query = {.row = row, .count = 1, .breadth = 8};
   Neighbor best = {entry_, Distance(row, entry_, purpose)};
-  for (size_t layer = graph_[entry_].level(); layer > to_layer;) {
-    const Slot from = best.slot;
-    for (const Neighbor& link : graph_[from].layer(layer)) {
-      const float distance = Distance(row, link.slot, purpose);
-      if (distance < best.distance) best = {link.slot, distance};
-    }
-    if (best.slot == from) --layer;
-  }
+  for (size_t layer = graph_[entry_].level(); layer > to_layer; --layer)
+    best = SearchLayer(query, best, layer, purpose, [](Slot) { return true; })[0];
   return best;
 }
 
@@ -142,7 +138,7 @@ std::vector<Neighbor> Index::SearchLayer(const Query& query, Neighbor start, siz
       if (fresh.empty()) rows_.Prefetch(link.slot);
       fresh.push_back(link.slot);
     }
-    if (has_copies && purpose == Purpose::kQuery) {
+    if (has_copies && layer == 0 && purpose == Purpose::kQuery) {
       WalkCopies(current.slot, seen, [&](Slot copy) {
         if (!copies.Wants(current.distance)) return false;
         if (accepts(copy)) copies.Add({copy, current.distance});

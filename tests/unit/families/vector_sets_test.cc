@@ -1,5 +1,6 @@
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <cmath>
 #include <memory_resource>
 #include <random>
@@ -100,6 +101,34 @@ TEST_CASE("vectors: with each metric, equal vectors neither hide others nor get 
     const vectors::Query query = {.row = repeated[0].data(), .count = 100};
     CHECK(set.index().Search(query, [](Slot slot) { return slot % 10 == 0; }).size() == 60);
   }
+}
+
+TEST_CASE("vectors: tight clusters that come and go one after another stay within reach") {
+  CAPTURE(kSeed);
+  std::mt19937 random(kSeed);
+  const auto near = [&](std::vector<float> point, float spread) {
+    for (float& component : point)
+      component += spread * (static_cast<float>(random() % 2001) - 1000);
+    return point;
+  };
+  const vectors::Space space(vectors::Precision::kInt8, 32);
+  int misses = 0;
+  for (int round = 0; round < 3; ++round) {
+    VectorSet set(space, 16, {});
+    std::vector<float> center;
+    for (int i = 0; i < 6000; ++i) {
+      if (i % 200 == 0) center = near(std::vector<float>(32), 1);
+      set.Put(std::to_string(i), *space.Encode(near(center, 0.15F)), 128);
+    }
+    for (int i = 0; i < 4000; ++i) set.Remove(set.Find(std::to_string(i)).value());
+    for (Slot slot = 0; slot < set.size(); ++slot) {
+      const vectors::Query query = {
+          .row = set.index().row(slot).data(), .count = 10, .breadth = 100};
+      const auto found = set.index().Search(query, [](Slot) { return true; });
+      misses += std::ranges::count(found, slot, &vectors::Neighbor::slot) == 0 ? 1 : 0;
+    }
+  }
+  CHECK(misses < 150);  // Of 6,000.
 }
 
 TEST_CASE("vector sets: a small change leaves most chunks as they were") {
