@@ -37,8 +37,9 @@ std::optional<uint16_t> CommandRun::SlotFor(const Command& command,
     slot = !slot || map.PartitionOf(*slot) == map.PartitionOf(its) ? its : kSeveralSlots;
   });
   if (slot != kSeveralSlots) return slot;
-  const bool splits =
-      command.Has(kEachKey) && (args.size() - 1) % static_cast<size_t>(command.keys.step) == 0;
+  // A piece has only a key and its values, and no argument that all keys share.
+  const bool splits = command.Has(kEachKey) && command.keys.last == -1 &&
+                      (args.size() - 1) % static_cast<size_t>(command.keys.step) == 0;
   return splits ? slot : std::nullopt;
 }
 

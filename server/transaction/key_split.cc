@@ -27,11 +27,13 @@ std::vector<KeyPart> SplitKeys(const Command& command, std::span<const std::stri
                                const discovery::PartitionMap& map) {
   const auto step = static_cast<size_t>(command.keys.step);
   std::vector<KeyPart> parts;
-  if ((args.size() - 1) % step != 0) {
+  const auto shared = args.last(static_cast<size_t>(-1 - command.keys.last));
+  const size_t keys_end = args.size() - shared.size();
+  if ((keys_end - 1) % step != 0) {
     parts.push_back({.partition = 0, .args = {args.begin(), args.end()}, .positions = {}});
     return parts;
   }
-  for (size_t i = 1; i < args.size(); i += step) {
+  for (size_t i = 1; i < keys_end; i += step) {
     const uint32_t partition = map.PartitionOf(discovery::SlotOf(args[i]));
     auto part = std::ranges::find(parts, partition, &KeyPart::partition);
     if (part == parts.end()) {
@@ -42,6 +44,7 @@ std::vector<KeyPart> SplitKeys(const Command& command, std::span<const std::stri
                       args.begin() + static_cast<ptrdiff_t>(i + step));
     part->positions.push_back((i - 1) / step);
   }
+  for (KeyPart& part : parts) part.args.insert(part.args.end(), shared.begin(), shared.end());
   return parts;
 }
 

@@ -14,8 +14,9 @@ namespace server {
 
 struct KeyPart {
   uint32_t partition = 0;
-  std::vector<std::string_view> args;  // The command's name, then these keys with their values.
-  std::vector<size_t> positions;       // Their indexes among the command's keys.
+  // The command's name, these keys with their values, and what follows all keys, such as a path.
+  std::vector<std::string_view> args;
+  std::vector<size_t> positions;  // Their indexes among the command's keys.
 };
 
 // The parts are ordered by their first keys. Malformed arguments yield

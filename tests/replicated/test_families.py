@@ -64,6 +64,9 @@ class AcrossPartitions(Spanning):
     def test_commands_on_several_keys_span_partitions(self) -> None:
         self.client.call("JSON.MSET", A, "$", '{"n":1}', B, "$", '{"n":2}')
         self.assertEqual(self.second.call("JSON.MGET", A, B, C, "$.n"), [b"[1]", b"[2]", None])
+        self.assertEqual(transaction(self.third, f"JSON.SET {B} $.n 3", f"JSON.MGET {B} {A} {B} .n"),
+                         ["OK", [b"3", b"1", b"3"]])
+        self.refused("JSON Path error", self.second, "JSON.MGET", A, B, "$[")
         pipeline(self.client, "FLUSHALL", *(f"CMS.INITBYDIM {key} 100 4" for key in (A, B, C)),
                  f"CMS.INCRBY {A} x 2", f"CMS.INCRBY {B} x 3", f"CMS.MERGE {C} 2 {A} {B}")
         self.assertEqual(self.third.call("CMS.QUERY", C, "x"), [5])

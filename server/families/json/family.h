@@ -67,7 +67,7 @@ inline constexpr Command kCommands[] = {
      "json", "8.0.0", "Returns the values at paths as JSON text"},
     {"json.merge", -4, kFamilyWrite | kGrows, {1, 1, 1}, Merge, nullptr,
      "json", "8.0.0", "Applies a merge patch (RFC 7396)"},
-    {"json.mget", -3, kFamilyRead, {1, -2, 1}, MGet, nullptr,
+    {"json.mget", -3, kFamilyRead | kEachKey, {1, -2, 1}, MGet, nullptr,
      "json", "8.0.0", "Returns the values at one path in several keys"},
     {"json.mset", -4, kFamilyWrite | kGrows, {1, -1, 3}, MSet, nullptr,
      "json", "8.0.0", "Stores values in several keys"},
