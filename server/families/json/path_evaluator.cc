@@ -179,10 +179,15 @@ class Evaluator {
       }
       pattern = last_pattern_.get();
     }
-    // At worst, matching takes the size of the program for each byte.
     return pattern != nullptr &&
-           budget_.Spend(4 + text.size() * SizeOf(*pattern) / kBytesPerStep) &&
+           budget_.Spend(4 + text.size() * CostPerByte(*pattern, text) / kBytesPerStep) &&
            re2::RE2::PartialMatch({text.data(), text.size()}, *pattern);
+  }
+
+  // At worst it is the size of the program. One Unicode class has over a thousand instructions,
+  // but a short text uses few of them at a time.
+  static size_t CostPerByte(const re2::RE2& pattern, std::string_view text) {
+    return std::min(SizeOf(pattern), std::max<size_t>(128, text.size() / 8));
   }
 
   static size_t SizeOf(const re2::RE2& pattern) {

@@ -60,10 +60,24 @@ void CreateAndReply(Call& call, const Target& target, const Parsed& value, std::
   call.reply.Ok();
 }
 
-void PlanRemoval(Target& target, Address address) {
+void PlanRemoval(Target& target, Address address, uint32_t count = 1) {
   const uint32_t position = address.back();
   address.pop_back();
-  target.Splice(std::move(address), position, 1);
+  target.Splice(std::move(address), position, count);
+}
+
+// The matches are in the document's order. Neighbors leave their container in one edit.
+void PlanRemovalOfMatches(Target& target) {
+  const std::vector<Match>& matches = target.matches();
+  for (size_t next = 0; next < matches.size();) {
+    const Address first = target.AddressOf(matches[next]);
+    Address end = first;
+    do {
+      ++end.back();
+    } while (++next < matches.size() &&
+             std::ranges::equal(target.selection().AddressOf(matches[next]), end));
+    PlanRemoval(target, first, end.back() - first.back());
+  }
 }
 
 // Whether the matches are the root or all its children. Redis deletes the key in both cases.
@@ -239,7 +253,7 @@ void Del(Call& call) {
     call.Notify(KeyEvent::kModule, "json.del", call.args[1]);
     return call.reply.Integer(count);
   }
-  for (const Match& match : target.matches()) PlanRemoval(target, target.AddressOf(match));
+  PlanRemovalOfMatches(target);
   if (target.Commit("json.del")) call.reply.Integer(count);
 }
 

@@ -78,7 +78,6 @@ std::optional<int64_t> CalculateInteger(Operation operation, int64_t a, int64_t 
   } else if (operation == Operation::kMultiply) {
     if (__builtin_mul_overflow(a, b, &result)) return std::nullopt;
   } else {
-    if (b < 0) return std::nullopt;
     for (; b > 0; b >>= 1) {
       if ((b & 1) != 0 && __builtin_mul_overflow(result, a, &result)) return std::nullopt;
       if (b > 1 && __builtin_mul_overflow(a, a, &a)) return std::nullopt;
@@ -90,6 +89,8 @@ std::optional<int64_t> CalculateInteger(Operation operation, int64_t a, int64_t 
 // Appends the result, or returns an error. Two integers give an integer.
 std::string_view Calculate(Operation operation, Node a, Node b, std::string& out) {
   if (a.integer() && b.integer()) {
+    if (operation == Operation::kPower && *b.integer() < 0)
+      return "ERR a negative exponent of an integer must be a float, such as -1.0";
     const std::optional<int64_t> result = CalculateInteger(operation, *a.integer(), *b.integer());
     if (!result) return "ERR numeric overflow";
     PackInteger(*result, out);

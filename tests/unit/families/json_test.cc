@@ -238,6 +238,34 @@ TEST_CASE("json: depth, work and growth are bounded") {
         {{"json.get", "k", "$[?" + std::string(5000, '(')}, "-ERR JSON Path error"}});
 }
 
+TEST_CASE("json: a pattern with a Unicode class may test many short strings") {
+  std::string names = "[";
+  for (int i = 0; i < 5000; ++i) names += '"' + std::string(60, 'x') + "1\",";
+  Play({{{"json.set", "k", "$", names + R"("Ann"])"}, "+OK"},
+        {{"json.get", "k", R"($[?(@ =~ "^\pL+$")])"}, R"(["Ann"])"}});
+}
+
+TEST_CASE("json: functions, arithmetic and negative powers of integers are refused by name") {
+  Play({{{"json.set", "k", "$", R"({"a":2,"a + 1":3,"a-b":4})"}, "+OK"},
+        {{"json.get", "k", "$.a.length()"}, "-ERR JSON Path error at offset 12: functions"},
+        {{"json.get", "k", "$.a + 1"}, "-ERR JSON Path error at offset 7: functions"},
+        {{"json.get", "k", "$['a + 1']"}, "[3]"},
+        {{"json.get", "k", "$.a-b"}, "[4]"},
+        {{"json.numpowby", "k", "$.a", "-1"}, "-ERR a negative exponent"},
+        {{"json.numpowby", "k", "$.a", "-1.0"}, "[0.5]"}});
+}
+
+TEST_CASE("json: a deletion of neighbors stops at gaps and at the ends of containers") {
+  Play({{{"json.set", "k", "$", R"([[0,0,1,0],[1,1,1,1,0,0],{"a":0,"b":0,"c":1}])"}, "+OK"},
+        {{"json.del", "k", "$[*][?(@ == 0)]"}, ":7"},
+        {{"json.get", "k"}, R"([[1],[1,1,1,1],{"c":1}])"}});
+  std::string object = R"({"first":1)";
+  for (int i = 0; i < 5000; ++i) object += ",\"m" + std::to_string(i) + "\":0";
+  Play({{{"json.set", "k", "$", object + R"(,"last":2})"}, "+OK"},
+        {{"json.del", "k", "$[?(@ == 0)]"}, ":5000"},
+        {{"json.get", "k", "$['first','m7','last']"}, "[1,2]"}});
+}
+
 TEST_CASE("json: large containers follow a model, also through undo and encoding") {
   const char* given = std::getenv("LOOM_SEED");
   const uint64_t seed = given != nullptr ? std::stoull(given) : std::random_device()();
