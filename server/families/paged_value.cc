@@ -122,7 +122,12 @@ void PagedValue::FillPages(std::span<const std::string_view> chunks) {
 }
 
 void PagedValue::WriteTable(size_t table, storage::rdb::ModuleWriter& out) const {
-  out.String(Read({table, 0}, kTableBytesMax));
+  std::vector<std::string_view> pieces;
+  for (size_t offset = 0; offset < table_bytes(table); offset += kPageBytes) {
+    const Page& page = pages_[tables_[table].PageOf(offset)];
+    pieces.emplace_back(page.data.get(), page.bytes);
+  }
+  out.StringOfPieces(pieces);
 }
 
 size_t PagedValue::allocated_bytes() const {

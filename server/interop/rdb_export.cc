@@ -131,6 +131,7 @@ class RdbExport {
       if (row->database == storage::kLedgerDatabase) continue;
       const auto item = storage::DecodeValue(row->key, row->value, checkpoint.info().hash_seed);
       if (!item) return tl::unexpected(item.error());
+      checkpoint.ReleaseValue();
       if ((*item)->hidden()) continue;
       if (row->database != database_) Select(row->database);
       AppendKey(**item);

@@ -52,7 +52,7 @@ class FamilyReader : public CheckpointReader {
   const CheckpointInfo& info() const override { return info_; }
 
   Result<std::optional<CheckpointRow>> Next() override {
-    std::string().swap(joined_);  // Frees it.
+    ReleaseValue();
     if (!std::exchange(started_, true)) {
       iterator_->Seek(FirstRowKey(0));
     } else if (!joined_key_.empty()) {
@@ -83,6 +83,8 @@ class FamilyReader : public CheckpointReader {
     row->value = joined_;
     return row;
   }
+
+  void ReleaseValue() override { std::string().swap(joined_); }
 
   Result<std::optional<std::string>> Find(int database, uint64_t hash,
                                           std::string_view key) override {

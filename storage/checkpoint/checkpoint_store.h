@@ -75,6 +75,7 @@ class CheckpointReader {
   virtual const CheckpointInfo& info() const = 0;
   // The next row, viewing memory of the reader until the next call; nullopt at the end.
   virtual Result<std::optional<CheckpointRow>> Next() = 0;
+  virtual void ReleaseValue() {}  // Ends the view of the row's value early, which may free it.
   // Returns the value of one row, or nullopt if there is none. Call it before Next.
   virtual Result<std::optional<std::string>> Find(int /*database*/, uint64_t /*hash*/,
                                                   std::string_view /*key*/) {

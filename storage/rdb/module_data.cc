@@ -48,6 +48,11 @@ void ModuleWriter::String(std::string_view bytes) {
   AppendString(out_, bytes, compression_);
 }
 
+void ModuleWriter::StringOfPieces(std::span<const std::string_view> pieces) {
+  AppendLength(out_, kStringTag);
+  AppendPieces(out_, pieces, compression_);
+}
+
 uint64_t ModuleReader::Unsigned() {
   const uint64_t tag = in_.TakeLength();
   if (tag != kUnsignedTag && tag != kSignedTag) in_.Fail();

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -21,6 +22,7 @@ class ModuleWriter {
   void Float(float value);
   void Double(double value);
   void String(std::string_view bytes);
+  void StringOfPieces(std::span<const std::string_view> pieces);  // See AppendPieces.
 
  private:
   std::string& out_;

@@ -2,6 +2,7 @@
 
 #include <liblzf/lzf.h>
 
+#include <cstring>
 #include <optional>
 
 #include "storage/rdb/format.h"
@@ -46,6 +47,28 @@ bool AppendCompressed(std::string& out, std::string_view text) {
   return true;
 }
 
+// LZF has no header and refers only backwards, so the compressed pieces together are valid LZF.
+// Returns false, and leaves an unfinished string, unless compression saves anything.
+bool AppendCompressedPieces(std::string& out, std::span<const std::string_view> pieces,
+                            size_t size) {
+  AppendEncoding(out, StringEncoding::kLzf);
+  AppendLength(out, UINT32_MAX);  // The compressed size replaces these four bytes.
+  const size_t size_at = out.size() - sizeof(uint32_t);
+  AppendLength(out, size);
+  const size_t begin = out.size();
+  std::string buffer;
+  for (const std::string_view piece : pieces) {
+    buffer.resize(piece.size() + piece.size() / 16 + 16);  // LZF expands by at most 4 %.
+    const unsigned written = lzf_compress(piece.data(), static_cast<unsigned>(piece.size()),
+                                          buffer.data(), static_cast<unsigned>(buffer.size()));
+    if (written == 0 || out.size() - begin + written >= size) return false;
+    out.append(buffer, 0, written);
+  }
+  const uint32_t compressed_size = __builtin_bswap32(static_cast<uint32_t>(out.size() - begin));
+  std::memcpy(&out[size_at], &compressed_size, sizeof compressed_size);
+  return true;
+}
+
 }  // namespace
 
 void AppendLength(std::string& out, uint64_t length) {
@@ -71,6 +94,20 @@ void AppendString(std::string& out, std::string_view text, Compression compressi
   if (compresses && AppendCompressed(out, text)) return;
   AppendLength(out, text.size());
   out.append(text);
+}
+
+void AppendPieces(std::string& out, std::span<const std::string_view> pieces,
+                  Compression compression) {
+  constexpr size_t kSpareBytes = 256;  // The few fields after the string must not cause a copy.
+  if (pieces.size() == 1) return AppendString(out, pieces[0], compression);
+  size_t size = 0;
+  for (const std::string_view piece : pieces) size += piece.size();
+  const size_t begin = out.size();
+  out.reserve(begin + size + kSpareBytes);
+  if (compression == Compression::kLzf && AppendCompressedPieces(out, pieces, size)) return;
+  out.resize(begin);
+  AppendLength(out, size);
+  for (const std::string_view piece : pieces) out.append(piece);
 }
 
 }  // namespace storage::rdb

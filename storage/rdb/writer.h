@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -18,5 +19,9 @@ enum class Compression { kNone, kLzf };
 
 void AppendString(std::string& out, std::string_view text,
                   Compression compression = Compression::kLzf);
+// Appends the pieces as one string without joining them first. Each has some kilobytes, and
+// together they have less than 2 GiB.
+void AppendPieces(std::string& out, std::span<const std::string_view> pieces,
+                  Compression compression);
 
 }  // namespace storage::rdb

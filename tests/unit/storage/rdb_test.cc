@@ -137,6 +137,28 @@ class Generator {
   std::mt19937_64 random_;
 };
 
+TEST_CASE("rdb: pieces are read as one string, however many of them compress") {
+  std::mt19937 random(31);
+  std::string noise(32 << 10, '\0');
+  for (char& byte : noise) byte = static_cast<char>(random());
+  const std::string zeros(noise.size(), '\0');
+  for (const std::string& middle : {noise, zeros}) {
+    for (const auto compression : {rdb::Compression::kNone, rdb::Compression::kLzf}) {
+      const std::string_view pieces[] = {noise, middle, noise, "x"};
+      std::string joined;
+      for (const std::string_view piece : pieces) joined += piece;
+      std::string out = "before";
+      rdb::AppendPieces(out, pieces, compression);
+      CHECK((out.size() < joined.size()) ==
+            (middle == zeros && compression == rdb::Compression::kLzf));
+      rdb::Reader in(out);
+      CHECK(in.TakeBytes(6) == "before");
+      CHECK((in.TakeString() == joined));
+      CHECK(in.rest().empty());
+    }
+  }
+}
+
 TEST_CASE("rdb: the checksum is CRC-64 with Jones's polynomial") {
   CHECK(Crc64("123456789") == 0xe9c6d914c4b8d9ca);
 }
