@@ -132,7 +132,9 @@ enum class Verb : uint8_t {
 
   kLeaseKey,  // Waits for any change of its key. It may create the key, but only hidden.
   kHideKey,   // An effect, which a Redis replica gets as DEL.
-  kQuery,     // It works after its handler has returned, so it is timed until its reply.
+
+  kQuery,      // It works after its handler has returned, so it is timed until its reply.
+  kQueryStep,  // An internal read that lets other commands go first; see StepQueue.
 };
 
 // The verb takes the highest bits, so that a row can say `kWrite | kFast | Verb::kSetMove`.

@@ -14,6 +14,14 @@ namespace server {
 void Router::Submit(uint32_t partition, Deferred command) {
   const uint32_t owner = loop_.group().IndexOf(partition);
   if (owner != loop_.index()) return PostTo(loop_.group()[owner], partition, std::move(command));
+  if (command.command == nullptr || command.command->verb() != Verb::kQueryStep)
+    return SubmitNow(partition, std::move(command));
+  loop_.AddStep([this, partition, command = std::move(command)]() mutable {
+    SubmitNow(partition, std::move(command));
+  });
+}
+
+void Router::SubmitNow(uint32_t partition, Deferred&& command) {
   if (!outages_.empty() && IsDown(partition, command)) [[unlikely]]
     return command.answer(Outcome::Of(Outcome::Status::kNoLeader));
   if (FollowsForwarded(loop_.state(), call_sender_.forwarder(), partition, command.caller.stale) &&

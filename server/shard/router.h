@@ -29,6 +29,7 @@ class Router final : public PartitionsApi {
     Deferred command;
   };
 
+  void SubmitNow(uint32_t partition, Deferred&& command);  // The partition is this shard's.
   void PostTo(Shard& owner, uint32_t partition, Deferred command);
   void OnPosted(uint32_t partition, Deferred command);
   void SubmitPosted();

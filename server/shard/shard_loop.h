@@ -67,10 +67,12 @@ class ShardLoop final : public Scheduler {
 
   // Scheduler
   void Defer(std::function<void()> task) override { deferred_.push_back(std::move(task)); }
-  void Yield(std::function<void()> step) override { steps_.Add(std::move(step)); }
   void After(int64_t delay_ms, std::function<void()> task) override;
   void RunDeferred();
   bool has_deferred() const { return !deferred_.empty(); }
+
+  // Steps run after the replies that are ready have been sent.
+  void AddStep(std::function<void()> step) { steps_.Add(std::move(step)); }
   void RunSteps();
   bool has_steps() const { return !steps_.empty(); }
 

@@ -26,8 +26,6 @@ class Scheduler {
   virtual ~Scheduler() = default;
   // Runs `task` at the end of the event loop iteration, when no command or transaction is running.
   virtual void Defer(std::function<void()> task) = 0;
-  // Runs one step of long work, after the replies that are ready have been sent.
-  virtual void Yield(std::function<void()> step) = 0;
   // Runs `task` after the delay, unless the node has stopped by then.
   virtual void After(int64_t delay_ms, std::function<void()> task) = 0;
 };
@@ -35,7 +33,8 @@ class Scheduler {
 class PartitionsApi {
  public:
   virtual ~PartitionsApi() = default;
-  // Runs the command on the partition's shard, or on its leader. Commands keep their order.
+  // Runs the command on the partition's shard, or on its leader. Commands keep their order,
+  // except the steps of queries.
   virtual void Submit(uint32_t partition, Deferred command) = 0;
 };
 

@@ -63,7 +63,7 @@ inline constexpr Command kCommands[] = {
     {"ft.cursor", -2, kNewWrite, {}, nullptr, nullptr,
      "search", "8.0.0", "Pages through the rows of FT.AGGREGATE", kCursorCommands},
 
-    {"ft.step", 2, kFamilyRead | kAllKeys | kInternal, {}, RunStep, nullptr,
+    {"ft.step", 2, kFamilyRead | kAllKeys | kInternal | Verb::kQueryStep, {}, RunStep, nullptr,
      "search", "", "Internal: one step of a query in one partition"},
     {"ft.deletion-step", 2, kWrite | kNewWrite | kAllKeys | kInternal, {}, RunDeletionStep, nullptr,
      "search", "", "Internal: deletes some keys of an index in one partition"},

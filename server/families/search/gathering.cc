@@ -83,7 +83,7 @@ class Rounds : public std::enable_shared_from_this<Rounds> {
 
   // Other clients run between two steps.
   void Continue(const Progress& progress) {
-    node_.scheduler.Yield([self = shared_from_this(), progress] {
+    node_.scheduler.Defer([self = shared_from_this(), progress] {
       self->MustStop() ? self->EndPartition() : self->Send(progress);
     });
   }

@@ -92,7 +92,6 @@ class SimShard final : public server::PartitionsApi,
   server::Subscribers& subscribers() override;
   void Track(std::shared_ptr<const server::Tracker> tracker, Task done) override;
   void Defer(Task task) override { deferred_.push_back(std::move(task)); }
-  void Yield(Task step) override { Defer(std::move(step)); }
   void After(int64_t delay_ms, Task task) override;
   void OnActive(uint64_t connection) override;
   void OnYielded(uint64_t connection) override;

@@ -242,7 +242,6 @@ class FakeNode final : ConfigApi,
   void PeerHealth(std::function<void(std::vector<PeerStatus>)> done) override { done({}); }
   void RebalanceStatus(Answer done) override { done(""); }
   void Defer(std::function<void()> task) override { task(); }
-  void Yield(std::function<void()> step) override { step(); }
   void After(int64_t, std::function<void()> task) override { task(); }
   void SetActiveExpiry(bool) override {}
   void Pause(const PauseState&) override {}
