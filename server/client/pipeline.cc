@@ -183,7 +183,7 @@ inline void Pipeline::Count(std::span<const PreparedCommand> done, uint64_t& now
 void Pipeline::NoteTime(const PreparedCommand& prepared, uint64_t ns) {
   if (!context_.stats.timer().IsSlow(ns) || prepared.outcome != DispatchOutcome::kRan) return;
   const Command& command = *prepared.command;
-  if (command.verb() == Verb::kQuery) return;  // See SessionCommands::Timed.
+  if (command.verb() == Verb::kQuery) return;  // See SessionCommands::TimeQuery.
   context_.stats.OnSlowCommand(command, LoggedArgs(command, prepared.parsed.args), ns, &session_);
 }
 

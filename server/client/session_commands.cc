@@ -16,10 +16,11 @@ void SessionCommands::Run(const Command& command, Args args) {
   resp::Writer reply = replies_.writer();
   SessionCall call{command, args, reply, session_, context_.services};
   unanswered_ = &command;
-  args_ = args;
+  if (command.verb() == Verb::kQuery) stop_timer_ = TimeQuery(command, args);
   const size_t begin = reply.out().size();
   command.session(call);
   if (std::exchange(unanswered_, nullptr) == nullptr) return;
+  if (stop_timer_) std::exchange(stop_timer_, nullptr)();
   const size_t bytes = reply.out().size() - std::min(begin, reply.out().size());
   if (context_.stats.IsLargeReply(bytes))
     context_.stats.OnLarge(kLargeReplyLog, command, args, bytes, session_);
@@ -44,17 +45,14 @@ void SessionCommands::RunQueued(const QueuedCommand& queued, const Replies::Answ
   if (queued_answer_) std::exchange(queued_answer_, nullptr)(std::move(out));
 }
 
-// Counts the time from now until the answer, also if the session has ended by then.
-OnOutcome SessionCommands::Timed(const Command& command, OnOutcome answer) {
-  return [&command, &stats = context_.stats, session = &session_,
-          alive = status_.lifetime().token(), args = LoggedArgs(command, args_),
-          began = ReadTicks(), answer = std::move(answer)](Outcome outcome) {
-    const uint64_t ticks = ReadTicks() - began;
-    stats.AddTime(command, ticks);
-    if (const uint64_t ns = stats.RoughNsOf(ticks); stats.timer().IsSlow(ns))
-      stats.OnSlowCommand(command, args, ns, alive ? session : nullptr);
-    answer(std::move(outcome));
-  };
+// Call the result when the query is answered. The session may have ended by then.
+std::function<void()> SessionCommands::TimeQuery(const Command& command, Args args) {
+  return
+      [&command, &stats = context_.stats, session = &session_, alive = status_.lifetime().token(),
+       logged = LoggedArgs(command, args), began = ReadTicks()] {
+        if (const uint64_t ns = stats.RoughNsOf(ReadTicks() - began); stats.timer().IsSlow(ns))
+          stats.OnSlowCommand(command, logged, ns, alive ? session : nullptr);
+      };
 }
 
 Replies::Answer SessionCommands::Defer() {
@@ -63,7 +61,14 @@ Replies::Answer SessionCommands::Defer() {
     return [](const std::string&) {};
   const Command& command = *std::exchange(unanswered_, nullptr);
   OnOutcome answer = replies_.Defer(command);
-  if (command.verb() == Verb::kQuery) answer = Timed(command, std::move(answer));
+  if (stop_timer_) {
+    answer = [&command, &stats = context_.stats, deferred_at = ReadTicks(),
+              stop_timer = std::exchange(stop_timer_, nullptr), answer](Outcome outcome) {
+      stats.AddTime(command, ReadTicks() - deferred_at);  // The pipeline counts the handler.
+      stop_timer();
+      answer(std::move(outcome));
+    };
+  }
   // The handler may pass on the error of a partition that it has asked.
   return [answer = std::move(answer)](std::string reply) {
     answer(Outcome::Recognize(std::move(reply)));

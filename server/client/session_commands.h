@@ -1,6 +1,8 @@
 // Runs the commands of a session that touch no keys, such as PING, SELECT and CONFIG SET.
 #pragma once
 
+#include <functional>
+
 #include "server/client/replies.h"
 
 namespace server {
@@ -21,14 +23,14 @@ class SessionCommands {
   void OnAnswered() { unanswered_ = nullptr; }
 
  private:
-  OnOutcome Timed(const Command& command, OnOutcome answer);
+  std::function<void()> TimeQuery(const Command& command, Args args);
 
   const SessionContext& context_;
   Session& session_;
   SessionStatus& status_;
   Replies& replies_;
   const Command* unanswered_ = nullptr;  // The command in Run, until it defers its reply.
-  Args args_;                            // Of `unanswered_`.
+  std::function<void()> stop_timer_;     // Set if `unanswered_` is a query.
   Replies::Answer queued_answer_;        // Of the command in RunQueued, until it defers its reply.
 };
 

@@ -246,6 +246,13 @@ class Alone(Searching):
         run(client, "FT.DROPINDEX index")
         self.eventually(lambda: node.answers("SET", "key", 1), "OK")
 
+    def test_the_slow_log_has_each_query_once(self) -> None:
+        client = self.connect(self.start_alone("--slowlog-log-slower-than", "0"))
+        run(client, f"FT.CREATE index {SCHEMA}", "FT.SEARCH index *")
+        self.refused("no such index", client, "FT.AGGREGATE", "other", "*")
+        self.assertEqual([entry[3][0] for entry in client.call("SLOWLOG", "GET", 3)],
+                         [b"FT.AGGREGATE", b"FT.SEARCH", b"FT.CREATE"])
+
     def test_only_database_0_has_indexes(self) -> None:
         client = self.connect(self.start_alone())
         run(client, f"FT.CREATE index {SCHEMA}", "HSET doc:0 text red", "SELECT 1", "HSET doc:1 text red")
