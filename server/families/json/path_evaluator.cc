@@ -180,14 +180,16 @@ class Evaluator {
       pattern = last_pattern_.get();
     }
     return pattern != nullptr &&
-           budget_.Spend(4 + text.size() * CostPerByte(*pattern, text) / kBytesPerStep) &&
+           budget_.Spend(4 + text.size() * CostPerByte(*pattern) / kBytesPerStep) &&
            re2::RE2::PartialMatch({text.data(), text.size()}, *pattern);
   }
 
-  // At worst it is the size of the program. One Unicode class has over a thousand instructions,
-  // but a short text uses few of them at a time.
-  static size_t CostPerByte(const re2::RE2& pattern, std::string_view text) {
-    return std::min(SizeOf(pattern), std::max<size_t>(128, text.size() / 8));
+  // At worst it is the size of the program. A Unicode class has over a thousand instructions, but
+  // a byte meets few of them, so the pattern's length is a bound too unless {n} multiplies it.
+  static size_t CostPerByte(const re2::RE2& pattern) {
+    const std::string& source = pattern.pattern();
+    if (source.find('{') != std::string::npos) return SizeOf(pattern);
+    return std::min(SizeOf(pattern), 16 * source.size());
   }
 
   static size_t SizeOf(const re2::RE2& pattern) {

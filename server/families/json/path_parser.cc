@@ -16,13 +16,6 @@ constexpr size_t kMaxPatterns = 16;
 constexpr int64_t kMaxPatternMemory = 1 << 20;
 constexpr size_t kMaxPatternBytes = 4096;
 
-bool LooksComputed(std::string_view name) {
-  for (const std::string_view sign : {" + ", " - ", " * ", " / "}) {
-    if (name.find(sign) != std::string_view::npos) return true;
-  }
-  return name.ends_with("()");
-}
-
 // Recursive descent. After the first failure the input is empty, so that all loops end.
 class PathParser {
  public:
@@ -97,8 +90,7 @@ class PathParser {
     const std::string_view name =
         TakeUpTo(rest_.find_first_of(filter_nesting_ == 0 ? ".[]" : ".[]()=!<>&|, \t\r\n"));
     if (name.empty()) Fail("expected a name");
-    if (LooksComputed(name))
-      Fail("functions and arithmetic are not supported; quote such a name as ['name']");
+    if (name.ends_with("()")) Fail("functions are not supported; quote such a name as ['name']");
     return {.type = Selector::Type::kName, .name = std::string(name)};
   }
 

@@ -74,7 +74,8 @@ void PlanRemovalOfMatches(Target& target) {
     Address end = first;
     do {
       ++end.back();
-    } while (++next < matches.size() &&
+      ++next;
+    } while (next < matches.size() &&
              std::ranges::equal(target.selection().AddressOf(matches[next]), end));
     PlanRemoval(target, first, end.back() - first.back());
   }

@@ -238,19 +238,19 @@ TEST_CASE("json: depth, work and growth are bounded") {
         {{"json.get", "k", "$[?" + std::string(5000, '(')}, "-ERR JSON Path error"}});
 }
 
-TEST_CASE("json: a pattern with a Unicode class may test many short strings") {
+TEST_CASE("json: a Unicode class in a pattern is cheap, and a counted repetition is not") {
   std::string names = "[";
   for (int i = 0; i < 5000; ++i) names += '"' + std::string(60, 'x') + "1\",";
   Play({{{"json.set", "k", "$", names + R"("Ann"])"}, "+OK"},
-        {{"json.get", "k", R"($[?(@ =~ "^\pL+$")])"}, R"(["Ann"])"}});
+        {{"json.get", "k", R"($[?(@ =~ "^\pL+$")])"}, R"(["Ann"])"},
+        {{"json.get", "k", "$[?(@ =~ '(.?){1000}c')]"}, "-ERR the JSON path takes too much work"}});
 }
 
-TEST_CASE("json: functions, arithmetic and negative powers of integers are refused by name") {
-  Play({{{"json.set", "k", "$", R"({"a":2,"a + 1":3,"a-b":4})"}, "+OK"},
+TEST_CASE("json: functions and negative powers of integers are refused by name") {
+  Play({{{"json.set", "k", "$", R"x({"a":2,"f()":3,"a - b":4})x"}, "+OK"},
         {{"json.get", "k", "$.a.length()"}, "-ERR JSON Path error at offset 12: functions"},
-        {{"json.get", "k", "$.a + 1"}, "-ERR JSON Path error at offset 7: functions"},
-        {{"json.get", "k", "$['a + 1']"}, "[3]"},
-        {{"json.get", "k", "$.a-b"}, "[4]"},
+        {{"json.get", "k", "$['f()']"}, "[3]"},
+        {{"json.get", "k", "$.a - b"}, "[4]"},
         {{"json.numpowby", "k", "$.a", "-1"}, "-ERR a negative exponent"},
         {{"json.numpowby", "k", "$.a", "-1.0"}, "[0.5]"}});
 }
