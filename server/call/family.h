@@ -39,9 +39,10 @@ struct Family {
   std::span<const commands::CommandDoc> (*docs)();
   // The prefix of its definitions, if it has any. A flush of database 0 deletes them.
   std::string_view definitions = {};
-  // RDB files carry the definitions as commands. Importing one replaces the definition of that
-  // name. The words are untrusted, and the result is an error text or empty.
-  DefiningCommands (*export_definitions)(const DefinitionSet& all) = nullptr;
+  // RDB files carry the definitions as commands. A Redis replica learns of no later change, so it
+  // must get no definition that deletes keys.
+  DefiningCommands (*export_definitions)(const DefinitionSet& all, bool for_replica) = nullptr;
+  // Replaces the definition of that name. The words are untrusted. Returns an error text, or "".
   std::string (*import_definition)(std::span<const std::string> command,
                                    DefinitionSet& all) = nullptr;
   // Does a little background work on one replica, and returns true if more is left.

@@ -7,11 +7,11 @@
 
 namespace server {
 
-DefiningCommands ExportDefinitions(const DefinitionSet& all) {
+DefiningCommands ExportDefinitions(const DefinitionSet& all, bool for_replica) {
   DefiningCommands commands;
   for (const Family* family : AllFamilies()) {
     if (family->export_definitions != nullptr)
-      std::ranges::move(family->export_definitions(all), std::back_inserter(commands));
+      std::ranges::move(family->export_definitions(all, for_replica), std::back_inserter(commands));
   }
   return commands;
 }

@@ -80,7 +80,6 @@ storage::Result<RdbWalker::Record> RdbWalker::Next() {
       record = Record::kKey;
     } else if (opcode == RdbOpcode::kAux) {
       if (ReadAux()) record = Record::kAux;
-      if (storage::Status status = ReadDefinition(); !status) return tl::unexpected(status.error());
     } else if (opcode == RdbOpcode::kFunction) {
       text_ = in_.TakeStringView();
       record = Record::kFunction;
@@ -232,6 +231,7 @@ bool RdbWalker::ReadAux() {
     Warn("the file is not a whole cluster's: it holds only the slots " + QuotedExcerpt(text_) +
          ". The files of several nodes may overlap, and then some hold older values");
   }
+  if (aux_name_ == kRdbAuxDefinition && in_.ok()) ReadDefinition();
   if (aux_name_ != kRdbAuxTags) return true;
   ReadTags();
   return false;
@@ -248,21 +248,17 @@ void RdbWalker::ReadTags() {
   }
 }
 
-// Does nothing unless the current AUX field is a definition.
-storage::Status RdbWalker::ReadDefinition() {
+void RdbWalker::ReadDefinition() {
   constexpr size_t kBytesMax = 1 << 20;  // More than any family accepts.
-  if (aux_name_ != kRdbAuxDefinition || !in_.ok()) return {};
   storage::rdb::Reader words(text_);
   std::vector<std::string> command;
   for (size_t bytes = 0; !words.rest().empty();) {
     bytes += 1 + command.emplace_back(words.TakeString()).size();
     if (bytes > kBytesMax) words.Fail();
   }
-  if (!words.ok()) return Damaged("a definition");
+  if (!words.ok()) return in_.Fail();
   const std::string error = ImportDefinition(command, definitions_);
-  if (error.empty()) return {};
-  return LoadErrorAt(storage::Code::kInvalid, record_offset_,
-                     error + "; use the version of LoomCache that wrote the file");
+  if (!error.empty()) Warn(error + ", and was skipped");  // It must not keep the keys from loading.
 }
 
 void RdbWalker::Warn(std::string warning) {

@@ -65,7 +65,7 @@ class RdbWalker {
   storage::Status ReadChecksum();
   bool ReadAux();
   void ReadTags();
-  storage::Status ReadDefinition();
+  void ReadDefinition();
 
   storage::Error RefuseKey(const std::string& unknown);  // Empty: the type is known.
   tl::unexpected<storage::Error> Damaged(const std::string& part) const;

@@ -86,7 +86,7 @@ void FullSync::OnOpened(const tl::expected<CheckpointSet, std::string>& set) {
 // The libraries may be newer than the cut. That is harmless, because the stream replaces them all
 // at each change.
 void FullSync::Export(const RdbWorker::ReadersPtr& readers) {
-  ExportOptions options = worker_.CurrentExportOptions();
+  ExportOptions options = worker_.CurrentExportOptions(/*for_replica=*/!options_.rdb_only);
   options.for_valkey = options_.valkey_9;
   if (options_.wants_keys) options.slots = slots_;
   if (!options_.wants_functions) options.libraries.clear();

@@ -114,12 +114,12 @@ void RdbWorker::CheckpointShards(const Maintenance::OnCheckpointed& done,
   });
 }
 
-ExportOptions RdbWorker::CurrentExportOptions() const {
+ExportOptions RdbWorker::CurrentExportOptions(bool for_replica) const {
   ExportOptions options{.now_s = loop_.state().time.wall_ms / 1000,
                         .compresses = loop_.settings().rdbcompression};
   const scripting::FunctionSetPtr functions = loop_.shared().scripts.functions.Get();
   for (const auto& [name, library] : functions->libraries) options.libraries[name] = library->code;
-  options.definitions = ExportDefinitions(*loop_.state().counters.definitions.Get());
+  options.definitions = ExportDefinitions(*loop_.state().counters.definitions.Get(), for_replica);
   return options;
 }
 

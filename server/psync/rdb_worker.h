@@ -58,7 +58,7 @@ class RdbWorker {
   // The same for some partitions, after one of those two.
   void CheckpointAgain(const std::vector<uint32_t>& partitions,
                        const std::function<void(const std::string& error)>& done);
-  ExportOptions CurrentExportOptions() const;
+  ExportOptions CurrentExportOptions(bool for_replica = false) const;
 
   // Its last owner may be any thread.
   FilePtr NewFile();

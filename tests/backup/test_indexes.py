@@ -42,9 +42,9 @@ class Indexes(fixture.Backups):
 
     def test_they_go_into_a_cluster_and_back(self) -> None:
         nodes = self.enterContext(fixture.running(3, "--partitions", "4", *fixture.ELECTING)).servers
-        self.assertEqual(self.succeeds(nodes[0], "restore", self.file, "--check")["indexes"], 3)
+        self.assertEqual(self.succeeds(nodes[0], "restore", self.file, "--check")["indexes"], 2)
         for _ in range(2):
-            self.assertEqual(self.succeeds(nodes[0], "restore", self.file)["indexes"], 3)
+            self.assertEqual(self.succeeds(nodes[0], "restore", self.file)["indexes"], 2)
         self.assert_searchable(nodes[1])
         self.succeeds(nodes[2], "backup", self.file)
         self.succeeds(self.target, "restore", self.file)
@@ -73,7 +73,9 @@ class Indexes(fixture.Backups):
                 node.kill()
                 self.assert_searchable(node.start().wait_ready())
 
-    def test_a_replica_takes_its_masters_and_keeps_its_others(self) -> None:
+    def test_a_replica_takes_its_masters_lasting_ones_and_keeps_its_others(self) -> None:
+        self.source.call(*"FT.CREATE passing TEMPORARY 9999 SCHEMA title TEXT".split())
+        self.source.call("FT.ALIASADD", "fleeting", "passing")
         self.target.call(*CONFLICTING)
         self.target.call(*"FT.CREATE own SCHEMA title TEXT".split())
         self.target.call("REPLICAOF", "127.0.0.1", self.source.port)
@@ -91,6 +93,7 @@ class Indexes(fixture.Backups):
                 ended = copy(*source, url(self.target))
                 self.assertEqual(ended.returncode, 1)
                 self.assertIn('not copied: search index "shop": Index already exists', ended.stderr)
+                self.assertNotIn(DEFINITIONS[2], self.target.call("FT._LIST", "DEFINITIONS"))
                 self.target.call("FT.DROPINDEX", "shop")
                 ended = copy("--replace", *source, url(self.target))
                 self.assertEqual(ended.returncode, 0, ended.stderr)

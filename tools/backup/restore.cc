@@ -19,11 +19,16 @@ using administration::Count;
 struct RestoreReport {
   uint64_t keys = 0;
   uint64_t expired = 0;
-  uint64_t indexes = 0;  // With the aliases.
+  uint64_t indexes = 0;
   uint64_t users = 0;
   uint64_t settings = 0;
   std::vector<std::string> notes;
 };
+
+uint64_t CountIndexes(const server::DefiningCommands& commands) {
+  return commands.size() -
+         static_cast<size_t>(std::ranges::count_if(commands, copier::DefinesAlias));
+}
 
 class Restoration {
  public:
@@ -43,7 +48,7 @@ class Restoration {
     }
     RestoreReport report{.keys = result_.equal,
                          .expired = result_.expired,
-                         .indexes = indexes_.size(),
+                         .indexes = CountIndexes(indexes_),
                          .users = users_.commands.size(),
                          .settings = settings_.commands.size(),
                          .notes = users_.notes};
@@ -245,7 +250,7 @@ Result<RestoreReport> RestoreInto(administration::Context& context, const Source
 RestoreReport DescribeSource(const SourceFile& source) {
   RestoreReport report;
   report.keys = source.keys;
-  report.indexes = source.definitions.size();
+  report.indexes = CountIndexes(source.definitions);
   for (const auto& [name, value] : source.fields)
     ++(name == kUserField ? report.users : report.settings);
   return report;

@@ -44,12 +44,18 @@ Status Define(Target& target, const Words& command) {
 }
 
 void InstallIndexes(const server::DefiningCommands& commands, Target& target, Report& report) {
+  const auto label = [](const std::string& name) {
+    return "search index " + server::QuotedExcerpt(name);
+  };
   for (const Words& command : commands) {
     if (report.stopped()) return;
+    if (DefinesAlias(command) && report.failed_others.contains(label(command[2]))) {
+      report.failed_others[label(command[1])] = "it is an alias of an index that was not copied";
+      continue;
+    }
     const Status defined = Define(target, command);
     if (!defined && defined.error().code == Code::kRefused) {
-      report.failed_others["search index " + server::QuotedExcerpt(command[1])] =
-          defined.error().what;
+      report.failed_others[label(command[1])] = defined.error().what;
     } else {
       report.Check(defined);
     }

@@ -9,6 +9,8 @@
 
 namespace copier {
 
+inline bool DefinesAlias(const Words& command) { return command[0] == "FT.ALIASADD"; }
+
 Result<server::DefiningCommands> ListDefinitions(Target& target);
 // Succeeds also if the target has exactly this definition. Another one of that name is kRefused.
 Status Define(Target& target, const Words& command);

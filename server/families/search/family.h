@@ -23,7 +23,7 @@ void RunStep(Call& call);
 void RunDeletionStep(Call& call);
 
 std::span<const commands::CommandDoc> Docs();
-DefiningCommands ExportCatalog(const DefinitionSet& all);
+DefiningCommands ExportCatalog(const DefinitionSet& all, bool for_replica);
 std::string ImportIntoCatalog(std::span<const std::string> command, DefinitionSet& all);
 bool KeepUp(const Upkeep& upkeep);
 

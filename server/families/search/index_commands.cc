@@ -1,5 +1,6 @@
 // The commands that define, describe and drop indexes and aliases.
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "server/call/errors.h"
@@ -51,6 +52,11 @@ bool MayDefine(SessionCall& call) {
     call.reply.Error("ERR Cannot create index on db != 0");
   }
   return fits && call.session.database == 0;
+}
+
+bool IsTemporary(std::string_view definition) {
+  const queries::Result<SchemaPtr> schema = SchemaOf(definition);
+  return schema && (*schema)->temporary_s != 0;
 }
 
 // A temporary index deletes its keys in the name of no user. Returns the error, or nothing.
@@ -113,16 +119,24 @@ DefinitionChanges Replace(std::span<const std::string> command, DefinitionSet& a
 
 }  // namespace
 
-DefiningCommands ExportCatalog(const DefinitionSet& all) {
+DefiningCommands ExportCatalog(const DefinitionSet& all, bool for_replica) {
+  std::set<std::string> left_out;
   DefiningCommands commands;
   for (const std::string& entry : all.NamesWith(kIndexPrefix)) {
+    if (for_replica && IsTemporary(all.Find(entry)->bytes)) {
+      left_out.insert(entry);
+      continue;
+    }
     std::vector<std::string> command = {"FT.CREATE", entry.substr(kIndexPrefix.size())};
     if (const auto words = DecodeFields<std::vector<std::string>>(all.Find(entry)->bytes))
       command.insert(command.end(), words->begin(), words->end());
     commands.push_back(std::move(command));
   }
-  for (const std::string& entry : all.NamesWith(kAliasPrefix))
-    commands.push_back({"FT.ALIASADD", entry.substr(kAliasPrefix.size()), all.Find(entry)->bytes});
+  for (const std::string& entry : all.NamesWith(kAliasPrefix)) {
+    const std::string& index = all.Find(entry)->bytes;
+    if (!left_out.contains(IndexEntry(index)))
+      commands.push_back({"FT.ALIASADD", entry.substr(kAliasPrefix.size()), index});
+  }
   return commands;
 }
 
@@ -140,7 +154,7 @@ void Create(SessionCall& call) {
   if (FindIndex(call, call.args[1])) return call.reply.Error(kIndexExists);
   queries::Result<std::string> bytes = EncodeSchema({call.args.begin() + 2, call.args.end()});
   if (!bytes) return call.reply.Error(bytes.error());
-  if (SchemaOf(*bytes).value()->temporary_s != 0 && !RefusalOfTemporary(call).empty())
+  if (IsTemporary(*bytes) && !RefusalOfTemporary(call).empty())
     return call.reply.Error(RefusalOfTemporary(call));
   const auto edit = [name = std::string(call.args[1]),
                      bytes = std::move(*bytes)](const DefinitionSet& present) -> DefinitionChanges {
@@ -193,7 +207,7 @@ void List(SessionCall& call) {
   const DefinitionsPtr all = call.session.database == 0 ? call.node.state.counters.definitions.Get()
                                                         : std::make_shared<const DefinitionSet>();
   if (call.args.size() == 2 && base::EqualsIgnoreCase(call.args[1], "definitions"))
-    return WriteCommands(ExportCatalog(*all), call.reply);
+    return WriteCommands(ExportCatalog(*all, /*for_replica=*/false), call.reply);
   if (call.args.size() != 1) return call.reply.Error(commands::kSyntaxError);
   const std::vector<std::string> entries = all->NamesWith(kIndexPrefix);
   call.reply.Set(entries.size());

@@ -105,12 +105,20 @@ TEST_CASE("rdb file: a definition replaces an index or alias of its name") {
   CHECK(Loaded(LoadBytes(Rdb(fields))).definitions == expected);
 }
 
-TEST_CASE("rdb file: a definition that is malformed, or is another command, is refused") {
-  CheckRefused(LoadBytes(Rdb(DefinitionField("FLUSHALL SYNC"))), "unknown kind");
-  CheckRefused(LoadBytes(Rdb(DefinitionField("FT.DROPINDEX a DD"))), "defines no index");
-  CheckRefused(LoadBytes(Rdb(DefinitionField("FT.CREATE a SCHEMA x GEOSHAPE"))), "GEOSHAPE");
-  CheckRefused(LoadBytes(Rdb(DefinitionField("FT.ALIASADD a b"))), "Unknown index");
-  CheckRefused(LoadBytes(Rdb(DefinitionField(""))), "no name");
+TEST_CASE(
+    "rdb file: an unknown definition is skipped with a warning, and a truncated one refused") {
+  const std::pair<std::string, std::string> cases[] = {
+      {"FLUSHALL SYNC", "unknown kind"},
+      {"FT.DROPINDEX a DD", "defines no index"},
+      {"FT.CREATE a SCHEMA x GEOSHAPE", "GEOSHAPE"},
+      {"FT.ALIASADD a b", "Unknown index"},
+      {"", "no name"}};
+  for (const auto& [command, warning] : cases) {
+    const RedisData data = Loaded(LoadBytes(Rdb(DefinitionField(command) + "\0\1a\1x"s)));
+    CHECK(data.keyspace->size() == 1);
+    CHECK(data.definitions.empty());
+    CHECK(data.warnings.at(0).find(warning) != std::string::npos);
+  }
   CheckRefused(LoadBytes(Rdb("\372\24loomcache-definition\2\5t"s)), "damaged");
 }
 
