@@ -69,7 +69,7 @@ struct ShardStats {
   Counter move_bytes;            // Snapshot bytes sent to move replicas.
   // Gauges for Fitness.
   Counter entries_to_apply;
-  Counter log_is_full;
+  Counter disk_is_full;
   Counter log_write_ms;
   Counter over_memory;  // A partition exceeds its share of maxmemory.
   Counter iteration_ms;

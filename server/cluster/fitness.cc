@@ -36,7 +36,7 @@ Unfit Fitness::Update(uint64_t now_ms, const Measured& measured) {
   };
   // Update every latch before returning.
   const bool behind = latch(behind_, measured.to_apply, kBehindEntries);
-  const bool full = full_.Update(passed_ms, measured.log_full, !measured.log_full);
+  const bool full = full_.Update(passed_ms, measured.disk_full, !measured.disk_full);
   const bool slow = latch(slow_, measured.write_ms, kSlowWriteMs);
   const bool busy = latch(busy_, measured.iteration_ms, kLongIterationMs);
   if (measured.stopping) return Unfit::kStopping;

@@ -15,7 +15,7 @@ class Fitness {
   struct Measured {
     bool stopping = false;      // The node is shutting down.
     uint64_t to_apply = 0;      // The most unapplied entries of any local partition.
-    bool log_full = false;      // A log refuses writes for lack of disk space.
+    bool disk_full = false;     // A log lacks disk space, or a checkpoint has failed.
     uint64_t write_ms = 0;      // LogWriter::write_ms of the slowest log.
     uint64_t iteration_ms = 0;  // The mean iteration time of the busiest event loop.
   };

@@ -104,7 +104,7 @@ Unfit NodeLoad::UpdateFitness(uint64_t now_ms, bool stopping) {
   const uint64_t excuse = shards_.shared().busy.busy(now_ms) ? SlowClock::kSlowdown : 1;
   return fitness_.Update(now_ms, {.stopping = stopping,
                                   .to_apply = shards_.Max(&ShardStats::entries_to_apply),
-                                  .log_full = shards_.Max(&ShardStats::log_is_full) != 0,
+                                  .disk_full = shards_.Max(&ShardStats::disk_is_full) != 0,
                                   .write_ms = shards_.Max(&ShardStats::log_write_ms),
                                   .iteration_ms = shards_.Max(&ShardStats::iteration_ms) / excuse});
 }

@@ -28,7 +28,8 @@ void ShardHealth::MeasureFitness(uint64_t tick_ms) {
   mean_tick_ms_ += kWeight * (static_cast<double>(tick_ms) - mean_tick_ms_);
   ShardStats& stats = loop_.stats();
   stats.iteration_ms.Set(static_cast<uint64_t>(mean_tick_ms_));
-  stats.log_is_full.Set(log_.full() ? 1 : 0);
+  // The log is preallocated, so checkpoints usually notice a full disk first.
+  stats.disk_is_full.Set(log_.full() || checkpoint_failed_ ? 1 : 0);
   const uint64_t excuse = loop_.monotonic_ms() < disk_busy_until_ms_ ? SlowClock::kSlowdown : 1;
   stats.log_write_ms.Set(log_.writer().write_ms() / excuse);
 }
@@ -54,7 +55,9 @@ void ShardHealth::PublishStats() {
   uint64_t changes = 0;
   uint64_t to_apply = 0;
   uint64_t log_bytes = 0;
+  checkpoint_failed_ = false;
   for (const auto& host : hosts_.all()) {
+    checkpoint_failed_ = checkpoint_failed_ || host->checkpoints().failed();
     to_apply = std::max(to_apply, host->entries_to_apply());
     bytes += host->keyspace().memory_bytes();
     if (host->logged() && !log_.failed()) log_bytes += host->checkpoints().log_bytes_since();

@@ -32,6 +32,7 @@ class ShardHealth {
   HostTable& hosts_;
   ShardLog& log_;
   double mean_tick_ms_ = 0;
+  bool checkpoint_failed_ = false;
   uint64_t log_bytes_ = 0;
   uint64_t disk_busy_until_ms_ = 0;
   std::vector<uint64_t> leaderless_since_ms_;  // By partition; 0 if it has a leader.

@@ -212,10 +212,11 @@ void SimNode::Adopt(const server::Registry& registry) {
 void SimNode::JudgeFitness() {
   server::Fitness::Measured measured;
   for (const Log& log : logs_) {
-    measured.log_full = measured.log_full || log.full;
+    measured.disk_full = measured.disk_full || log.full;
     measured.write_ms = std::max(measured.write_ms, log.writer->write_ms());
   }
   for (const auto& [id, replica] : replicas_) {
+    measured.disk_full = measured.disk_full || replica.host->checkpoints().failed();
     measured.to_apply = std::max(measured.to_apply, replica.host->entries_to_apply());
   }
   cluster_->SetUnfit(fitness_.Update(time_.monotonic_ms, measured));

@@ -31,9 +31,9 @@ TEST_CASE("fitness: a node in order is fit, whatever the time is") {
 TEST_CASE("fitness: a full log counts at once, and until it has had space for a while") {
   Fitness fitness;
   uint64_t now_ms = 1000;
-  CHECK(After(fitness, now_ms, 0, {.log_full = true}) == Unfit::kFull);
+  CHECK(After(fitness, now_ms, 0, {.disk_full = true}) == Unfit::kFull);
   CHECK(After(fitness, now_ms, 4'900, {}) == Unfit::kFull);
-  CHECK(After(fitness, now_ms, 100, {.log_full = true}) == Unfit::kFull);
+  CHECK(After(fitness, now_ms, 100, {.disk_full = true}) == Unfit::kFull);
   CHECK(After(fitness, now_ms, 4'900, {}) == Unfit::kFull);
   CHECK(After(fitness, now_ms, 200, {}) == Unfit::kNo);
 }
@@ -80,7 +80,7 @@ TEST_CASE("fitness: a node that still runs its log is behind until it has") {
 TEST_CASE("fitness: of several causes the worst is told, and the others are not forgotten") {
   Fitness fitness;
   uint64_t now_ms = 1000;
-  const Measured bad{.log_full = true, .write_ms = 500, .iteration_ms = 100};
+  const Measured bad{.disk_full = true, .write_ms = 500, .iteration_ms = 100};
   CHECK(After(fitness, now_ms, 6'000, bad) == Unfit::kFull);
   CHECK(After(fitness, now_ms, 6'000, {.write_ms = 500, .iteration_ms = 100}) == Unfit::kSlow);
   CHECK(After(fitness, now_ms, 11'000, {.iteration_ms = 100}) == Unfit::kBusy);
