@@ -77,7 +77,12 @@ Shard::Shard(ShardGroup& group, ShardState state, const NodeEvents& node)
                },
            .sampler = command_stats_.observations().keys,
            .may_restart_empty =
-               [this](uint32_t partition) { return MayRestartEmpty(loop_.state(), partition); }}),
+               [this](uint32_t partition) { return MayRestartEmpty(loop_.state(), partition); },
+           .notifies_misses =
+               [this] {
+                 return (EventClassesOf(settings()) & static_cast<uint16_t>(KeyEvent::kKeyMiss)) !=
+                        0;
+               }}),
       clients_(loop_, session_context_,
                {.on_closed = [this](const Session& session) { OnClientClosed(session); },
                 .on_progress = [this] { exchange_.Flush(); }}),

@@ -27,7 +27,10 @@ void Coordinator::Serve(const RunPtr& run) {
   }
   const bool may_batch = run->way() == CommandRun::Way::kBatches;
   if (!run->needs_one_instant()) return may_batch ? batcher_.Add(run) : batcher_.AddAsCalls(run);
-  const bool needs_locks = !may_batch || run->writes() || !context_.env.peers_are_current;
+  // A read without locks may have to run again, which would repeat its notifications.
+  const bool has_effects =
+      run->writes() || (context_.env.notifies_misses && context_.env.notifies_misses());
+  const bool needs_locks = !may_batch || has_effects || !context_.env.peers_are_current;
   needs_locks ? combiner_.Add(run) : batcher_.Add(run);
 }
 

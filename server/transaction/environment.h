@@ -47,6 +47,8 @@ struct CoordinatorEnvironment {
   KeySampler* sampler = nullptr;  // Optional.
   // Optional. Whether the death of a node can make the partition continue without its data.
   std::function<bool(uint32_t partition)> may_restart_empty = nullptr;
+  // Optional. Whether a read of an absent key causes a notification.
+  std::function<bool()> notifies_misses = nullptr;
 
   uint32_t PartitionOf(std::string_view key) const {
     return map.PartitionOf(discovery::SlotOf(key));

@@ -46,6 +46,18 @@ class Forwarded(Spanning):
         pipeline(self.client, *(f"GET {key}" for key in (A, B, C, D) * 10), f"MGET {A} {C}")
         self.check({"keyspace_hits": 22, "keyspace_misses": 21, "cmdstat_get.calls": 41})
 
+    def test_a_read_across_partitions_notifies_each_miss_once(self) -> None:
+        self.configure("notify-keyspace-events", "Em")
+        listener, writer = self.connect(self.node), self.connect(self.cluster.leader_of(A))
+        listener.call("SUBSCRIBE", "__keyevent@0__:keymiss")
+        for _ in range(100):  # A read without locks runs again if A changes meanwhile.
+            self.client.send("MGET", A, C)
+            for _ in range(5):
+                writer.call("SET", A, 1)
+            self.client.read()
+        self.client.call("GET", f"{{{C}}}last")
+        self.assertEqual([listener.read()[2].decode() for _ in range(101)], [C] * 100 + [f"{{{C}}}last"])
+
     def test_commands_in_scripts_and_transactions_count_at_the_client(self) -> None:
         self.client.call("EVAL", READ_TWICE, 1, A)
         self.check({"keyspace_hits": 2, "cmdstat_get.calls": 2, "cmdstat_eval.calls": 1})
