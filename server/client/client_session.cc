@@ -50,6 +50,7 @@ void ClientSession::Receive(std::string_view bytes) {
   if (keys.used_leader() && !status_.held() && !replies_.queue().waits() && pipeline_.bytes() == 0)
     keys.OnIdle();
 
+  timer_.OnRead(context_.state.monotonic_ns, info.received_bytes);
   pipeline_.Feed(bytes);
   RunCommands();
   if (close_when_answered_ && !backlog_ && !multi.open && pipeline_.bytes() == 0) CloseAfterReply();
@@ -75,6 +76,9 @@ void ClientSession::RunCommands() {
     return pipeline_.DropInput();
   }
   pipeline_.Suspend();
+  const size_t waiting_bytes = backlog_ ? std::max<size_t>(pipeline_.bytes(), 1) : 0;
+  timer_.OnDispatched(info.received_bytes - static_cast<int64_t>(waiting_bytes), replies_.queue());
+  if (key_wait) timer_.Discard(info.commands);  // The client has asked to wait.
 
   if (!backlog_ && !pipeline_.protocol_error().empty()) {
     replies_.writer().Error("ERR " + pipeline_.protocol_error());
@@ -156,6 +160,8 @@ void ClientSession::CountSent(size_t size) {
 }
 
 void ClientSession::Continue() {
+  if (timer_.IsAnswered(replies_.queue()))
+    timer_.Record(context_.owner.ReadNs(), info.commands, context_.stats.reply_times());
   ContinueSequencer();
   if (status_.ended()) {
     pipeline_.DropInput();

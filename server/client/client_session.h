@@ -11,6 +11,7 @@
 
 #include "server/client/flow_control.h"
 #include "server/client/pipeline.h"
+#include "server/client/request_timer.h"
 
 namespace server {
 
@@ -90,6 +91,7 @@ class ClientSession final : public Session {
   FlowControl flow_;
   Dispatcher dispatcher_;
   Pipeline pipeline_;
+  RequestTimer timer_;
   uint64_t gated_since_ns_ = 0;  // 0 unless the first reply has a waiter at its gate.
   bool running_ = false;
   bool backlog_ = false;  // The input may hold complete commands.

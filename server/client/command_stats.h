@@ -57,6 +57,7 @@ class CommandStats {
   Observations& observations() { return observations_; }
   // How long replies have waited for their commit.
   Histogram& gate_times() { return gate_times_; }
+  Histogram& reply_times() { return reply_times_; }  // See RequestTimer.
   // Metrics never decrease, so they add these sums to the observations.
   const std::vector<CommandStat>& before_reset() const { return before_reset_; }
 
@@ -72,6 +73,7 @@ class CommandStats {
   std::unique_ptr<KeySampler> key_sampler_;
   Observations observations_;
   Histogram gate_times_;
+  Histogram reply_times_;
   std::vector<CommandStat> before_reset_;
   std::string nested_error_;  // The last one, unless a client's command has failed since.
   RemoteCounts* remote_ = nullptr;

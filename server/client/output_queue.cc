@@ -103,6 +103,7 @@ void OutputQueue::InsertReady(std::string_view reply) {
 }
 
 void OutputQueue::PopMark() {
+  ++marks_released_;
   if (++first_ == marks_.size()) {
     marks_.clear();
     if (marks_.capacity() > kKeptMarks) marks_.shrink_to_fit();

@@ -68,6 +68,9 @@ class OutputQueue {
   bool empty() const { return !waits() && size() == 0; }
   size_t size() const { return bytes_.size() - head_ + filled_bytes_; }
   bool waits() const { return !marks_.empty(); }
+  // Every present reply may leave once `marks_released` has reached the present `marks_added`.
+  uint64_t marks_added() const { return marks_released_ + marks_.size() - first_; }
+  uint64_t marks_released() const { return marks_released_; }
   // False if nothing waits, or the first reply that does is an unfilled reservation.
   bool may_be_gated() const {
     return waits() && (marks_[first_].reservation == 0 || marks_[first_].filled);
@@ -101,6 +104,7 @@ class OutputQueue {
   // A queue that starts at `first_`. A deque would allocate for every few marks.
   std::vector<Mark> marks_;
   size_t first_ = 0;
+  uint64_t marks_released_ = 0;
 };
 
 }  // namespace server
