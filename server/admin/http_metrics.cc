@@ -44,8 +44,20 @@ void Process(Exposition& out) {
             static_cast<double>(ReadAllocatorMemory().allocated));
 }
 
-void LastBackup(Services& services, Exposition& out) {
-  const std::optional<overview::Backup> backup = services.overviews->last_backup();
+void OverviewMetrics(const overview::Gauges& gauges, Exposition& out) {
+  out.Gauge("partitions_lost",
+            "Partitions that have lost data against their settings, until that is acknowledged.",
+            static_cast<double>(gauges.losses.emptied.size() + gauges.losses.recovered.size()));
+  out.Begin(Type::kGauge, "task_idle_seconds",
+            "Longest time for which unfinished work of this kind has not advanced here.");
+  for (size_t kind = 0; kind < std::size(overview::kTaskWords); ++kind) {
+    uint64_t idle_ms = 0;
+    for (const overview::PendingTask& task : gauges.tasks) {
+      if (task.kind == kind) idle_ms = std::max(idle_ms, task.idle_ms);
+    }
+    out.Sample(idle_ms / 1000, {{"task", overview::kTaskWords[kind]}});
+  }
+  const std::optional<overview::Backup>& backup = gauges.backup;
   if (!backup) return;
   out.Gauge("last_backup_timestamp_seconds", "Unix time of the last recorded backup.",
             static_cast<double>(backup->time_ms) / 1e3);
@@ -121,6 +133,11 @@ void Commands(const Reports& reports, Exposition& out) {
             "Time that a command took on the thread of its client, without waiting for its commit; "
             "commands that came together have equal shares.");
   for (const auto& [name, stat] : commands) Times(stat.times, {{"command", name}}, out);
+  Histogram replies;
+  for (const auto& report : reports) replies.Add(report->reply_times);
+  out.Begin(Type::kHistogram, "request_duration_seconds",
+            "Time from reading a command to sending its reply; without commands that block.");
+  Times(replies, {}, out);
   out.Begin(Type::kCounter, "commands_failed_total", "Commands that ran and gave an error.");
   for (const auto& [name, stat] : commands) out.Sample(stat.failed, {{"command", name}});
   out.Begin(Type::kCounter, "commands_rejected_total", "Commands that were refused unseen.");
@@ -333,7 +350,7 @@ std::string HttpServer::MetricsText(const Reports& reports) {
             static_cast<double>(node.saves.last_s));
   out.Gauge("rdb_file_failed", "1 if the last save could not write the RDB file.",
             node.saves.file_failed ? 1 : 0);
-  LastBackup(shards[0].services(), out);
+  OverviewMetrics(shards[0].services().overviews->OverviewGauges(), out);
   if (settings.replicaof) {
     out.Gauge("master_link_up", "1 while this replica receives its master's stream.",
               shards.shared().counters.master_link_up ? 1 : 0);

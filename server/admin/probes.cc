@@ -78,6 +78,7 @@ ShardReport ReportOf(Shard& shard, ReportKind kind) {
     report.commands.push_back(*stat);
   report.sync_times = shard.log().sync_times();
   report.gate_times = shard.command_stats().gate_times();
+  report.reply_times = shard.command_stats().reply_times();
   report.transactions = TransactionStatusOf(shard);
   report.links = shard.peers().Status();
   report.traffic = shard.peers().traffic();

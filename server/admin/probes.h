@@ -58,6 +58,7 @@ struct ShardReport {
   std::vector<CommandStat> commands;  // A command may appear twice after CONFIG RESETSTAT.
   Histogram sync_times;
   Histogram gate_times;
+  Histogram reply_times;
   TransactionStatus transactions;
   std::vector<LinkStatus> links;
   std::map<raft::NodeId, PeerTraffic> traffic;

@@ -33,8 +33,17 @@ struct GroupRestart {
   bool Discards(raft::NodeId replica) const;
 };
 
+// The last revisions at which a partition continued after it had lost a majority of its replicas.
+struct DataLoss {
+  uint64_t recovered = 0;  // From a replica that may lack writes.
+  uint64_t emptied = 0;
+  bool operator==(const DataLoss&) const = default;
+};
+
 struct HealingRecord {
   MaintenanceWindow maintenance = {};
+  // By partition. No decision depends on it, so it does no harm that 0.2.0 drops it in an edit.
+  std::map<uint32_t, DataLoss> losses = {};
   // The rest needs Feature::kHealing.
   uint64_t leases_since = 0;  // From this revision on, a node serves only with a lease. 0: never.
   bool leases_known = false;  // All nodes that may serve have that revision.

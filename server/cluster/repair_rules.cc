@@ -49,6 +49,10 @@ void RecoverFromQuorumLoss(Round& round, uint32_t id) {
     if (replica != *fresh) round.Change(id, replica, raft::kNobody);
   }
   placement.recreated = *fresh;
+  if (id != kControlGroup) {
+    DataLoss& loss = round.next().healing.losses[id];
+    (source->last.index == 0 ? loss.emptied : loss.recovered) = round.registry().revision + 1;
+  }
   round.Log((id == kControlGroup ? "the control group" : "partition " + std::to_string(id)) +
             " lost a majority of its replicas: it goes on from " +
             std::to_string(source->last.term) + "/" + std::to_string(source->last.index) + " on " +

@@ -81,7 +81,7 @@ class Node final : ShardOwner, NodeStatus {
   PeerReports peer_reports_;
   MemoryWatch memory_watch_{live_config_, shards_};
   Probes probes_{*this, shards_};
-  NodeOverview overview_{{shards_, *this, membership_, definitions_}};
+  NodeOverview overview_{{shards_, *this, membership_, definitions_, probes_}};
   StartWatch start_watch_{settings_, probes_};
   std::vector<std::unique_ptr<ShardServices>> services_;  // By shard.
   // The shards use the parts above, so they are destroyed first. The parts do not use the shards

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/admin/probes.h"
 #include "server/commands/overview/packing.h"
 #include "server/config/version.h"
 #include "server/io/process_memory.h"
@@ -46,10 +45,7 @@ void AddShardFacts(const overview::NodeFacts& part, overview::NodeFacts& sum) {
 
 // CONFIG RESETSTAT does not lower these counts.
 overview::Sample ShardTotalsOf(Shard& shard) {
-  Histogram times;
-  for (const CommandStat& stat : shard.command_stats().before_reset()) times.Add(stat.times);
-  for (const auto& stat : shard.command_stats().observations().command_times.all())
-    times.Add(stat->times);
+  const Histogram& times = shard.command_stats().reply_times();
   const ShardStats& stats = shard.stats();
   overview::Sample totals;
   totals.commands = stats.commands.total();
@@ -68,6 +64,33 @@ overview::Membership MembershipOf(RegistryNode::State state) {
                                                : overview::Membership::kLeaving;
 }
 
+std::string WhyUnready(const http::ReadyVerdict& verdict) {
+  const auto failed = std::ranges::find(verdict.checks, false, &http::ReadyCheck::ok);
+  return verdict.ready ? "" : failed->reason;
+}
+
+template <typename Value>
+std::optional<Value> Recorded(const NodeDefinitions& definitions, std::string_view name) {
+  const Definition* definition = definitions.all()->Find(name);
+  if (definition == nullptr) return std::nullopt;
+  return overview::Unpack<Value>(definition->bytes);
+}
+
+void AddLosses(const Registry& registry, uint64_t acknowledged, const Settings& settings,
+               overview::ClusterFacts& facts) {
+  const bool may_be_emptied = settings.profile == Profile::kCache || settings.heal_with_misses;
+  const bool may_lose_writes = may_be_emptied || !settings.appendonly;
+  overview::Losses& losses = facts.losses;
+  for (const auto& [partition, loss] : registry.healing.losses) {
+    facts.newest_loss = std::max({facts.newest_loss, loss.emptied, loss.recovered});
+    if (loss.emptied > acknowledged) {
+      (may_be_emptied ? losses.tolerated : losses.emptied).push_back(partition);
+    } else if (loss.recovered > acknowledged) {
+      (may_lose_writes ? losses.tolerated : losses.recovered).push_back(partition);
+    }
+  }
+}
+
 }  // namespace
 
 void NodeOverview::Tick(uint64_t monotonic_ms) {
@@ -79,8 +102,10 @@ void NodeOverview::Tick(uint64_t monotonic_ms) {
     started_ms_ = now_ms;
     return;
   }
-  if (now_ms / overview::kSampleMs != before_ms / overview::kSampleMs)
+  if (now_ms / overview::kSampleMs != before_ms / overview::kSampleMs) {
     TakeSample(now_ms - now_ms % overview::kSampleMs);
+    WatchProgress();
+  }
   // Changes before the finder's first state give no events, so that state must not wait.
   const bool has_begun =
       found_topology_ && (found_topology_->formed || !found_topology_->cluster_enabled);
@@ -104,6 +129,14 @@ void NodeOverview::TakeSample(uint64_t time_ms) {
     if (samples_.size() > overview::kSamplesMax) samples_.pop_front();
   };
   node_.shards.Gather<overview::Sample>(0, ShardTotalsOf, record);
+}
+
+void NodeOverview::WatchProgress() {
+  std::optional<uint64_t> rebalancing;
+  const bool is_paused = node_.shards[0].settings().rebalance_max_moves == 0;
+  if (!is_paused && DescribeCluster().rebalancing())
+    rebalancing = node_.membership.registry_status().revision;
+  pending_.Survey(rebalancing);
 }
 
 void NodeOverview::FindEvents(uint64_t now_ms) {
@@ -138,12 +171,20 @@ void NodeOverview::Answer(const overview::Question& question,
     HandOverFor(question);
     return done("");
   }
-  node_.shards.Gather<overview::NodeFacts>(
-      0, ShardFactsOf, [this, done](const std::vector<overview::NodeFacts>& parts) {
-        overview::NodeFacts facts = ProcessFacts();
-        for (const overview::NodeFacts& part : parts) AddShardFacts(part, facts);
-        done(overview::Pack(std::move(facts)));
-      });
+  ReportStatus(done);
+}
+
+void NodeOverview::ReportStatus(const std::function<void(std::string)>& done) {
+  node_.probes.AskShards(ReportKind::kPartitions, [this, done](const Probes::Reports& reports) {
+    const std::string why_unready = WhyUnready(node_.probes.Judge(node_.probes.FactsOf(reports)));
+    node_.shards.Gather<overview::NodeFacts>(
+        0, ShardFactsOf, [this, done, why_unready](const std::vector<overview::NodeFacts>& parts) {
+          overview::NodeFacts facts = ProcessFacts();
+          facts.why_unready = why_unready;
+          for (const overview::NodeFacts& part : parts) AddShardFacts(part, facts);
+          done(overview::Pack(std::move(facts)));
+        });
+  });
 }
 
 overview::NodeFacts NodeOverview::ProcessFacts() const {
@@ -157,6 +198,8 @@ overview::NodeFacts NodeOverview::ProcessFacts() const {
   facts.loading = shards[0].state().loading();
   facts.stopping = node_.status.stopping();
   facts.memory_bytes = ResidentBytes();
+  facts.memory_limit_bytes = settings.process_bytes_max();
+  facts.tasks = pending_.all();
   facts.data_bytes = shards.Sum(&ShardStats::keyspace_bytes);
   facts.data_limit_bytes = DataBudget(shards, settings);
   facts.evicts = settings.maxmemory_policy != MaxmemoryPolicy::kNoEviction;
@@ -197,18 +240,20 @@ void NodeOverview::HandOverFor(const overview::Question& question) const {
   }
 }
 
-std::optional<overview::Backup> NodeOverview::last_backup() const {
-  const Definition* definition = node_.definitions.all()->Find(overview::kBackupDefinition);
-  if (definition == nullptr) return std::nullopt;
-  return overview::Unpack<overview::Backup>(definition->bytes);
+overview::Gauges NodeOverview::ReadGauges() const {
+  const overview::ClusterFacts facts = RegistryFacts();
+  return {facts.backup, facts.losses, pending_.all()};
 }
 
 overview::ClusterFacts NodeOverview::RegistryFacts() const {
   overview::ClusterFacts facts;
   facts.own_id = node_.status.Summary().id;
-  facts.backup = last_backup();
+  facts.backup = Recorded<overview::Backup>(node_.definitions, overview::kBackupDefinition);
   const Registry* registry = node_.membership.registry();
   if (registry == nullptr) return facts;
+  const auto acknowledged =
+      Recorded<uint64_t>(node_.definitions, overview::kAcknowledgedDefinition);
+  AddLosses(*registry, acknowledged.value_or(0), node_.shards[0].settings(), facts);
   facts.replication_factor = registry->replication_factor;
   facts.partitions_auto = registry->sizing.automatic;
   facts.healing = node_.membership.registry_status().healing;

@@ -8,9 +8,11 @@
 #include <optional>
 #include <string>
 
+#include "server/admin/probes.h"
 #include "server/admin/stats_sampler.h"
 #include "server/commands/overview/overview_api.h"
 #include "server/commands/overview/timeline.h"
+#include "server/node/pending_tasks.h"
 #include "server/node/rebalancing.h"
 
 namespace server {
@@ -22,6 +24,7 @@ class NodeOverview {
     const NodeStatus& status;
     const Membership& membership;
     const NodeDefinitions& definitions;
+    Probes& probes;
   };
 
   explicit NodeOverview(const Parts& node) : node_(node), sampler_(node.shards) {}
@@ -31,17 +34,20 @@ class NodeOverview {
   // See OverviewApi for these three.
   void Answer(const overview::Question& question, const std::function<void(std::string)>& done);
   overview::ClusterFacts DescribeCluster() const;
-  std::optional<overview::Backup> last_backup() const;
+  overview::Gauges ReadGauges() const;
 
  private:
   overview::ClusterFacts RegistryFacts() const;  // Without the progress of moves, which costs more.
   overview::NodeFacts ProcessFacts() const;
+  void ReportStatus(const std::function<void(std::string)>& done);
+  void WatchProgress();
   void TakeSample(uint64_t time_ms);
   void FindEvents(uint64_t now_ms);
   void HandOverFor(const overview::Question& question) const;
 
   const Parts node_;
   StatsSampler sampler_;
+  PendingTasks pending_{node_.shards};
   uint64_t started_ms_ = 0;
   uint64_t ticked_ms_ = 0;
   overview::Sample totals_;  // Since the start, as of the last sample.

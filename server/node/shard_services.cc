@@ -203,8 +203,6 @@ void ShardServices::DescribeCluster(std::function<void(overview::ClusterFacts)> 
   home_.Call([this] { return node_.overview.DescribeCluster(); }, std::move(answer));
 }
 
-std::optional<overview::Backup> ShardServices::last_backup() const {
-  return node_.overview.last_backup();
-}
+overview::Gauges ShardServices::OverviewGauges() const { return node_.overview.ReadGauges(); }
 
 }  // namespace server

@@ -168,7 +168,7 @@ class ShardServices final : ConfigApi,
   void RebalanceStatus(Answer answer) override;
   void AnswerOverview(const overview::Question& question, Answer answer) override;
   void DescribeCluster(std::function<void(overview::ClusterFacts)> answer) override;
-  std::optional<overview::Backup> last_backup() const override;
+  overview::Gauges OverviewGauges() const override;
 
   const Parts node_;
   const size_t shard_;

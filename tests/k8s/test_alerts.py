@@ -24,6 +24,8 @@ HEALTHY = {
     'loomcache_raft_term{partition="0"}': "1x50 2x10",
     "loomcache_verify_mismatches_total": "0x60",
     "loomcache_checkpoints_failing": "0x60",
+    "loomcache_partitions_lost": "0x60",
+    'loomcache_task_idle_seconds{task="rebalancing"}': "5x60",
     "loomcache_cluster_nodes": "3x60",
     "loomcache_cluster_nodes_connected": "3x60",
     "loomcache_partitions_under_replicated": "0x60",
@@ -50,6 +52,8 @@ CASES: list[tuple[str, dict[str, str]]] = [
     ("NoLeader", {'loomcache_raft_has_leader{partition="0"}': "1x55 0x5"}),
     ("ReplicasDiffer", {"loomcache_verify_mismatches_total": "0x10 1x50"}),
     ("CheckpointFailing", {"loomcache_checkpoints_failing": "1x60"}),
+    ("DataLost", {"loomcache_partitions_lost": "0x50 3x10"}),
+    ("WorkStuck", {'loomcache_task_idle_seconds{task="rebalancing"}': "0+60x60"}),
     ("NodeMissing", {"loomcache_cluster_nodes_connected": "2x60"}),
     ("", {"loomcache_partitions_at_risk": "16x60"}),
     ("", {"loomcache_partitions_under_replicated": "1x60", "loomcache_partitions_at_risk": "1x60",
@@ -105,6 +109,6 @@ class Alerts(unittest.TestCase):
 
 if __name__ == "__main__":
     if shutil.which("promtool") is None:
-        print("skipped: there is no promtool; tools/setup --check installs it")
+        print("skipped: there is no promtool; tools/setup installs it")
         sys.exit(77)
     unittest.main()

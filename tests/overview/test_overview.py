@@ -1,6 +1,7 @@
 """OVERVIEW and CLUSTER HANDOVER on real servers. Takes the program, then unittest's arguments."""
 
 import pathlib
+import shutil
 import signal
 import sys
 import tempfile
@@ -122,6 +123,60 @@ class Servers(unittest.TestCase):
         self.assertIn(b"entries", watcher.call("OVERVIEW", "SLOWLOG"))
         for command in (["CLIENTS"], ["EVENTS"], ["BACKEDUP", "1"]):
             self.refused("NOPERM", watcher.call, "OVERVIEW", *command)
+
+    def test_latency_includes_waiting_unless_the_client_asks_to_wait(self) -> None:
+        http_port = free_ports(1)
+        [node] = self.start(1, "--http-port", str(http_port))
+
+        def requests(part: str) -> float:
+            with urllib.request.urlopen(f"http://127.0.0.1:{http_port}/metrics", timeout=WAIT_SECONDS) as answer:
+                return float(answer.read().decode().split(f"request_duration_seconds_{part} ")[1].split()[0])
+
+        client = self.enterContext(resp.Connection(node.port, timeout=WAIT_SECONDS))
+        node.call("CLIENT", "PAUSE", WAIT_SECONDS * 1000, "WRITE")
+        client.socket.sendall(b"SET a 1\r\n" * 100)
+        until(lambda: resp.info(node.port)["blocked_clients"] == "1", "the paused client")
+        node.call("WAIT", 1, 300)
+        node.call("CLIENT", "UNPAUSE")
+        self.assertEqual([client.read() for _ in range(100)], ["OK"] * 100)
+        until(lambda: any((each["p99-ns"] or 0) > 250e6 for each in overview(node, "HISTORY")["samples"]), "the pause")
+        self.assertGreater(requests("sum"), 100 * 0.25)
+        count = requests("count")
+        client.call("BLPOP", "absent", 0.05)
+        client.call("GET", "a")
+        self.assertEqual(requests("count"), count + 1)
+
+    def test_lost_keys_are_a_finding_until_they_are_acknowledged(self) -> None:
+        first, second, third = nodes = self.start(3, "--cluster-view", "one-redis", "--replication-factor", "1")
+        keys = [f"key{i}" for i in range(100)]
+        for _ in range(2):
+            until(lambda: all(first.answers("SET", key, 1) for key in keys), "the writes")
+            third.kill()
+            shutil.rmtree(third.directory)
+            third.start().wait_ready()
+            until(lambda: all("data-lost" in codes(node) for node in nodes), "the finding")
+            until(lambda: None in (first.answers("MGET", *keys) or []), "the misses")
+            second.stop()
+            second.start().wait_ready()
+            until(lambda: "data-lost" in codes(second) and "no-leader" not in codes(second), "the restart")
+            self.assertIn("data-lost", events(first))
+            until(lambda: second.answers("OVERVIEW", "ACKNOWLEDGE") == "OK", "the acknowledgement")
+            until(lambda: all("data-lost" not in codes(node) for node in nodes), "the end of the finding")
+
+    def test_a_move_that_does_not_advance_is_a_finding(self) -> None:
+        first, *_ = nodes = self.start(3, "--cluster-view", "one-redis", "--rebalance-bandwidth", "1")
+        until(lambda: all(first.answers("SET", i, "x" * 50_000) for i in range(400)), "the writes")
+        until(lambda: first.answers("CLUSTER", "PARTITIONS", 8) is not None, "the request")
+        until(lambda: all("rebalancing-stuck" in codes(node) for node in nodes), "the finding")
+        for node in nodes:
+            node.call("CONFIG", "SET", "rebalance-bandwidth", 0)
+        until(lambda: not any(code.startswith("rebalancing") for code in codes(first)), "the end of the move")
+
+    def test_memory_far_above_its_limit_is_a_finding(self) -> None:
+        [node] = self.start(1, "--maxmemory-policy", "volatile-lru")
+        node.call("SET", "without-deadline", "x" * (8 << 20))
+        node.call("CONFIG", "SET", "maxmemory", "4mb")
+        until(lambda: "memory-exceeded" in codes(node), "the finding")
 
     def check_whole_cluster(self, view: str) -> list[server.Server]:
         first, second, third = nodes = self.start(3, "--cluster-view", view)

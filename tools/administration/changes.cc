@@ -322,6 +322,11 @@ Status Maintain(const Change& change) {
                                           Duration(seconds * 1000) + ".");
 }
 
+Status Acknowledge(const Change& change) {
+  if (Status asked = change.Request({"OVERVIEW", "ACKNOWLEDGE"}); !asked) return asked;
+  return change.Report("Data that has been lost so far is no longer reported.");
+}
+
 Status Wait(const Change& change) {
   const Result<int64_t> wanted = change.context.arguments.Number("nodes", 1, INT32_MAX, 1);
   if (!wanted) return tl::unexpected(wanted.error());
@@ -385,6 +390,14 @@ constexpr Subcommand kChangeCommands[] = {
      "Gives up the named nodes, or all that are down. Acknowledged writes may be lost.",
      {},
      InCluster<WithNodes<Recover>>},
+    {"acknowledge",
+     "",
+     0,
+     0,
+     "Stop reporting the data that has been lost so far",
+     "It changes no data. A later loss is reported again.",
+     {},
+     InCluster<Acknowledge>},
 };
 
 }  // namespace

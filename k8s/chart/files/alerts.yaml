@@ -39,6 +39,15 @@ groups:
       summary: Replicas of a partition hold different data.
       description: Run CLUSTER VERIFY on this node; its log names the node that differs. Save that volume for a
         bug report, then restart that node with an empty one.
+  - alert: LoomCacheDataLost
+    expr: loomcache_partitions_lost > 0
+    for: 1m
+    labels:
+      severity: critical
+    annotations:
+      summary: Partitions lost most of their replicas, and continue without some or all of their keys.
+      description: loomcache-admin check names the partitions. Restore a backup or write the keys again, then run
+        loomcache-admin acknowledge.
   - alert: LoomCacheCheckpointFailing
     expr: loomcache_checkpoints_failing > 0
     for: 5m
@@ -92,6 +101,15 @@ groups:
     annotations:
       summary: A replica does not catch up.
       description: Check the disk, CPU limit and network of this node, or reduce the write rate.
+  - alert: LoomCacheWorkStuck
+    expr: loomcache_task_idle_seconds > 600
+    for: 5m
+    labels:
+      severity: warning
+    annotations:
+      summary: Replication, a checkpoint, an election or rebalancing has not advanced on a node for 15 minutes.
+      description: Run loomcache-admin check, which names the remedy. If it reports only rebalancing, this node
+        waits for a slow move between other nodes.
   - alert: LoomCacheFrequentElections
     expr: max without (partition) (changes(loomcache_raft_term[10m])) > 5
     for: 15m

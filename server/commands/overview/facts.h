@@ -25,6 +25,21 @@ struct ReplicaFacts {
   void Members(auto& io) { io(partition, loaded, voter, applied, keys, bytes); }
 };
 
+// Work that a node has yet to finish. See ProgressWatch.
+struct PendingTask {
+  enum Kind : uint64_t { kReplication, kCheckpoint, kControlElection, kRebalancing };
+
+  uint64_t kind = kReplication;
+  uint64_t partition = 0;
+  uint64_t progress = 0;  // Any number that changes when the work advances.
+  uint64_t idle_ms = 0;   // How long `progress` has stayed the same.
+
+  void Members(auto& io) { io(kind, partition, idle_ms); }
+};
+
+inline constexpr std::string_view kTaskWords[] = {"replication", "checkpoint", "control-election",
+                                                  "rebalancing"};
+
 // A node's report on itself. A limit, port or time of 0 means that there is none.
 struct NodeFacts {
   std::string version;
@@ -48,12 +63,17 @@ struct NodeFacts {
   uint64_t oldest_lock_ms = 0;
   uint64_t certificate_expires_s = 0;
   std::vector<ReplicaFacts> replicas;
+  // Version 0.2.0 does not send the rest.
+  uint64_t memory_limit_bytes = 0;
+  std::string why_unready;  // Empty if /readyz passes.
+  std::vector<PendingTask> tasks;
 
   void Members(auto& io) {
     io(version, http_port, uptime_s, loading, stopping, memory_bytes, data_bytes, data_limit_bytes,
        evicts, disk_free_bytes, disk_bytes, clients, clients_max, commands_per_second, log_failing,
        save_failing, replicas_differ, master_link_down, oldest_lock_ms, certificate_expires_s,
        replicas);
+    if (io.has_more()) io(memory_limit_bytes, why_unready, tasks);
   }
 };
 
@@ -65,6 +85,16 @@ struct Backup {
   uint64_t bytes = 0;
 
   void Members(auto& io) { io(time_ms, bytes); }
+};
+
+// The shared definition that OVERVIEW ACKNOWLEDGE sets to a packed ClusterFacts::newest_loss.
+inline constexpr std::string_view kAcknowledgedDefinition = "loss/acknowledged";
+
+// The partitions with a loss of data that no operator has acknowledged.
+struct Losses {
+  std::vector<uint32_t> emptied;
+  std::vector<uint32_t> recovered;  // They continue from a replica that may lack writes.
+  std::vector<uint32_t> tolerated;  // The settings allow for their loss, as those of a cache do.
 };
 
 enum class Membership : uint8_t { kActive, kDraining, kDrained, kLeaving, kDead };
@@ -83,6 +113,8 @@ struct ClusterFacts {
   uint64_t slot_moves = 0;
   std::string waiting;  // Why no wanted slot move is running.
   std::optional<Backup> backup;
+  Losses losses;
+  uint64_t newest_loss = 0;  // A revision of the registry.
 
   bool rebalancing() const {
     return replicas_to_move + replicas_to_drop + slot_moves != 0 || !moving.empty();

@@ -13,7 +13,7 @@ constexpr uint64_t kHourMs = 3'600'000;
 constexpr uint64_t kBackupAgeMsMax = 26 * kHourMs;  // A daily backup may take two hours.
 constexpr uint64_t kCertificateLeftMsMin = 7 * 24 * kHourMs;
 constexpr uint64_t kLagEntriesMax = 5000;
-constexpr uint64_t kLockAgeMsMax = 30'000;
+constexpr uint64_t kStuckAfterMs = 30'000;
 
 // In `text`, % stands for the list of nodes. In `remedy`, it stands for the first node's name.
 struct NodeRule {
@@ -26,6 +26,20 @@ struct NodeRule {
 };
 
 bool IsNearlyFull(uint64_t used, uint64_t limit) { return limit != 0 && used > limit - limit / 10; }
+
+// Eviction and the allocator follow a limit with some delay, so a small excess is normal.
+bool IsFarAbove(uint64_t used, uint64_t limit) { return limit != 0 && used > limit + limit / 10; }
+
+bool HasTask(const NodeRow& node, PendingTask::Kind kind, bool stuck) {
+  return node.facts && std::ranges::any_of(node.facts->tasks, [=](const PendingTask& task) {
+           return task.kind == kind && (task.idle_ms >= kStuckAfterMs) == stuck;
+         });
+}
+
+template <PendingTask::Kind TaskKind>
+bool IsStuckIn(const NodeRow& node, uint64_t /*now_ms*/) {
+  return HasTask(node, TaskKind, /*stuck=*/true);
+}
 
 constexpr NodeRule kNodeRules[] = {
     {"replicas-differ", Severity::kCritical,
@@ -42,7 +56,7 @@ constexpr NodeRule kNodeRules[] = {
      "Read the cause in the log of %, which is usually a full disk."},
     {"node-down", Severity::kWarning,
      [](const NodeRow& n, uint64_t) { return n.health == Health::kDown; }, "% is down.",
-     "% are down.", "Start % again, or run loomcache-admin remove % if it is gone for good."},
+     "% are down.", "Start % again, or run loomcache-admin remove % if its disk is gone for good."},
     {"node-silent", Severity::kWarning,
      [](const NodeRow& n, uint64_t) { return n.health == Health::kSilent; },
      "% is connected but does not answer.", "% are connected but do not answer.",
@@ -59,9 +73,28 @@ constexpr NodeRule kNodeRules[] = {
      "% is too slow to lead partitions.", "% are too slow to lead partitions.",
      "Check the processor and the disk of %, or empty the node with loomcache-admin drain %."},
     {"transaction-stuck", Severity::kWarning,
-     [](const NodeRow& n, uint64_t) { return n.facts && n.facts->oldest_lock_ms > kLockAgeMsMax; },
+     [](const NodeRow& n, uint64_t) { return n.facts && n.facts->oldest_lock_ms > kStuckAfterMs; },
      "A transaction has locked keys on % for over 30 seconds.", "",
      "Bring back any partition without a leader, or else run loomcache-admin failover %."},
+    {"replication-stuck", Severity::kWarning, IsStuckIn<PendingTask::kReplication>,
+     "A replica on % has waited for the same log entry for over 30 seconds.", "",
+     "Check the disk and the network of %, and restart it unless its log shows that it is "
+     "receiving a snapshot."},
+    {"checkpoint-stuck", Severity::kWarning, IsStuckIn<PendingTask::kCheckpoint>,
+     "A checkpoint on % has not advanced for over 30 seconds.", "",
+     "Check the disk of %, and move its leaders away with loomcache-admin failover %."},
+    {"control-stuck", Severity::kWarning, IsStuckIn<PendingTask::kControlElection>,
+     "The control group, which heals the cluster, has had no leader for over 30 seconds according "
+     "to %.",
+     "", "Start any missing nodes, and run CLUSTER HEALTH on % to check its links."},
+    {"memory-exceeded", Severity::kWarning,
+     [](const NodeRow& n, uint64_t) {
+       return n.facts && (IsFarAbove(n.facts->data_bytes, n.facts->data_limit_bytes) ||
+                          IsFarAbove(n.facts->memory_bytes, n.facts->memory_limit_bytes));
+     },
+     "Memory is over 10 percent above its limit on %.", "",
+     "Read in INFO memory on % what holds the memory, and delete keys, raise the limit or add "
+     "nodes."},
     {"memory-full", Severity::kWarning,
      [](const NodeRow& n, uint64_t) {
        return n.facts && !n.facts->evicts &&
@@ -129,6 +162,50 @@ void AddNodeFindings(const Status& status, std::vector<Finding>& findings) {
   }
 }
 
+void AddUnreadyNodes(const Status& status, std::vector<Finding>& findings) {
+  for (size_t i = 0; i < status.nodes.size(); ++i) {
+    const NodeRow& node = status.nodes[i];
+    if (!node.facts || node.facts->why_unready.empty() || node.health == Health::kLoading) continue;
+    if (findings.empty() || findings.back().code != "node-unready") {
+      findings.push_back(
+          {"node-unready", Severity::kWarning,
+           "Node " + node.name + " is not ready (" + node.facts->why_unready + ").",
+           "Stop no other node until it is ready, and read its log if that takes long."});
+    }
+    findings.back().nodes.push_back(i);
+  }
+}
+
+void AddLosses(const Losses& losses, std::vector<Finding>& findings) {
+  const auto add = [&findings](const std::vector<uint32_t>& partitions, std::string_view code,
+                               Severity severity, std::string_view text, std::string_view remedy) {
+    if (partitions.empty()) return;
+    findings.push_back({code,
+                        severity,
+                        Filled(text, Listed("partition", partitions)),
+                        std::string(remedy) + ", and then run loomcache-admin acknowledge.",
+                        {},
+                        partitions});
+  };
+  add(losses.emptied, "data-lost", Severity::kCritical,
+      "All keys of % were lost with their replicas.", "Restore a backup or write the keys again");
+  add(losses.recovered, "writes-lost", Severity::kWarning,
+      "The latest writes to % may be gone, because most replicas were lost.", "Check your data");
+  add(losses.tolerated, "loss-tolerated", Severity::kInfo,
+      "Keys of % may have been lost, which the settings allow.", "Expect misses for a while");
+}
+
+// Moves wait for each other, so they are stuck only if no node advances any of them. A node that is
+// missing, or that runs another version, has a finding of its own.
+bool IsRebalancingStuck(const Status& status) {
+  const NodeRow& self = status.nodes[status.self];
+  return HasTask(self, PendingTask::kRebalancing, /*stuck=*/true) &&
+         std::ranges::all_of(status.nodes, [&self](const NodeRow& node) {
+           return node.version == self.version &&
+                  !HasTask(node, PendingTask::kRebalancing, /*stuck=*/false);
+         });
+}
+
 std::string RemedyForMissingReplicas(HealingStatus::State state) {
   using State = HealingStatus::State;
   switch (state) {
@@ -171,7 +248,7 @@ void AddPartitionFindings(const Status& status, std::vector<Finding>& findings) 
                         Severity::kCritical,
                         "No leader serves the keys of " + Listed("partition", leaderless) + ".",
                         "Wait a few seconds for an election, then start the missing nodes, or run "
-                        "loomcache-admin recover if they are gone for good.",
+                        "loomcache-admin recover if their disks are gone for good.",
                         {},
                         leaderless});
   }
@@ -253,7 +330,18 @@ void AddClusterFindings(const Status& status, std::vector<Finding>& findings) {
                         "The last backup is " + Counted(hours, "hour") + " old.",
                         "Run loomcache-admin backup FILE, and check any scheduled backup."});
   }
-  if (cluster.rebalancing()) {
+  if (cluster.rebalancing() && IsRebalancingStuck(status)) {
+    const std::string reason = cluster.waiting.empty() ? "" : " (" + cluster.waiting + ")";
+    findings.push_back(
+        {"rebalancing-stuck",
+         Severity::kWarning,
+         "Replicas or slots have yet to move, but none has advanced for over 30 seconds" + reason +
+             ".",
+         "Give the nodes more memory if they are full, or else run loomcache-admin failover on the "
+         "leader of a moving partition.",
+         {},
+         {cluster.moving.begin(), cluster.moving.end()}});
+  } else if (cluster.rebalancing()) {
     findings.push_back({"rebalancing", Severity::kInfo, "Replicas or slots have yet to move.",
                         "Follow the progress with loomcache-admin status."});
   }
@@ -283,16 +371,18 @@ std::vector<Finding> FindingsOf(const Status& status) {
   std::vector<Finding> findings;
   if (!status.has_majority) {
     const auto up = std::ranges::count_if(status.nodes, &NodeRow::reachable);
-    findings.push_back(
-        {"no-majority", Severity::kCritical,
-         "The cluster has no majority, since only " + std::to_string(up) + " of " +
-             Counted(status.nodes.size(), "node") + " can be reached.",
-         "Start the missing nodes, or run loomcache-admin recover if they are gone for good."});
+    findings.push_back({"no-majority", Severity::kCritical,
+                        "The cluster has no majority, since only " + std::to_string(up) + " of " +
+                            Counted(status.nodes.size(), "node") + " can be reached.",
+                        "Start the missing nodes, or run loomcache-admin recover if their disks "
+                        "are gone for good."});
   }
   AddNodeFindings(status, findings);
   AddPartitionFindings(status, findings);
   AddZoneFindings(status, findings);
   AddClusterFindings(status, findings);
+  AddLosses(status.cluster.losses, findings);
+  AddUnreadyNodes(status, findings);
   std::ranges::stable_sort(findings, std::ranges::greater(), &Finding::severity);
   return findings;
 }
@@ -300,7 +390,10 @@ std::vector<Finding> FindingsOf(const Status& status) {
 std::string SummaryOf(const Status& status, const std::vector<Finding>& findings) {
   if (findings.empty() || findings.front().severity == Severity::kInfo) {
     const size_t nodes = status.nodes.size();
-    return "All is well: " + (status.clustered ? Counted(nodes, "node") : "the server") +
+    const std::string verdict = status.cluster.losses.tolerated.empty()
+                                    ? "All is well: "
+                                    : "Serving after a loss of keys: ";
+    return verdict + (status.clustered ? Counted(nodes, "node") : "the server") +
            (nodes == 1 ? " holds " : " hold ") + Counted(status.keys, "key") + ".";
   }
   const Finding& worst = findings.front();

@@ -224,6 +224,17 @@ std::string StatusReply(const Services& services, const std::string& local_host,
   return reply;
 }
 
+// Sets a shared definition.
+void Record(Services& services, std::string_view name, std::string bytes,
+            std::function<void(std::string)> answer) {
+  services.config.ChangeDefinitions(
+      [change = DefinitionChange{std::string(name), std::move(bytes)}](const DefinitionSet&)
+          -> DefinitionChanges { return std::vector<DefinitionChange>{change}; },
+      [answer = std::move(answer)](const std::string& error) {
+        answer(error.empty() ? commands::OkReply() : commands::ErrorReply(error));
+      });
+}
+
 }  // namespace
 }  // namespace overview
 
@@ -284,19 +295,23 @@ void commands::OverviewClients(SessionCall& call) {
       });
 }
 
+void commands::OverviewAcknowledge(SessionCall& call) {
+  if (!overview::RequireOverview(call)) return;
+  call.node.overviews->DescribeCluster([&services = call.node, answer = call.session.Defer()](
+                                           const overview::ClusterFacts& cluster) {
+    if (cluster.newest_loss == 0) return answer(OkReply());
+    overview::Record(services, overview::kAcknowledgedDefinition,
+                     overview::Pack(cluster.newest_loss), answer);
+  });
+}
+
 void commands::OverviewBackedUp(SessionCall& call) {
   const std::optional<uint64_t> bytes = base::ParseNumber<uint64_t>(call.args[2]);
   if (!bytes || *bytes > INT64_MAX)
     return call.reply.Error("ERR The size of the backup must be a number of bytes");
   const overview::Backup backup{static_cast<uint64_t>(call.node.wall_ms()), *bytes};
-  call.node.config.ChangeDefinitions(
-      [backup](const DefinitionSet&) -> DefinitionChanges {
-        return std::vector<DefinitionChange>{
-            {std::string(overview::kBackupDefinition), overview::Pack(backup)}};
-      },
-      [answer = call.session.Defer()](const std::string& error) {
-        answer(error.empty() ? OkReply() : ErrorReply(error));
-      });
+  overview::Record(call.node, overview::kBackupDefinition, overview::Pack(backup),
+                   call.session.Defer());
 }
 
 }  // namespace server

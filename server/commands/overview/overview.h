@@ -7,6 +7,7 @@
 
 namespace server::commands {
 
+void OverviewAcknowledge(SessionCall& call);
 void OverviewBackedUp(SessionCall& call);
 void OverviewClients(SessionCall& call);
 void OverviewEvents(SessionCall& call);
@@ -20,6 +21,9 @@ inline constexpr Flags kOverviewFlags = kLoading | kStale | kNoScript | kNoMulti
 
 // clang-format off
 inline constexpr Command kOverviewSubcommands[] = {
+    {"overview|acknowledge", 2,
+     kAdmin | kStale | kNoScript | kNoMulti | kNeedsLoop, {}, nullptr, OverviewAcknowledge,
+     "server", "", "Ends the findings about data that has been lost so far"},
     {"overview|backedup", 3,
      kAdmin | kStale | kNoScript | kNoMulti | kNeedsLoop, {}, nullptr, OverviewBackedUp,
      "server", "", "Records that a backup of this size has just been made"},

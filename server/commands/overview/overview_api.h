@@ -26,6 +26,13 @@ struct Question {
   void Members(auto& io) { io(topic, number, node, partitions); }
 };
 
+// The overview's part of /metrics.
+struct Gauges {
+  std::optional<Backup> backup;
+  Losses losses;
+  std::vector<PendingTask> tasks;
+};
+
 class OverviewApi {
  public:
   virtual ~OverviewApi() = default;
@@ -33,7 +40,7 @@ class OverviewApi {
   // does not answer kSlowLog and kClients.
   virtual void AnswerOverview(const Question& question, std::function<void(std::string)> done) = 0;
   virtual void DescribeCluster(std::function<void(ClusterFacts)> done) = 0;
-  virtual std::optional<Backup> last_backup() const = 0;  // On the home shard only.
+  virtual Gauges OverviewGauges() const = 0;  // On the home shard only.
 };
 
 }  // namespace server::overview

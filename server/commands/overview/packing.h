@@ -1,7 +1,8 @@
 // Encodes the values that nodes exchange for OVERVIEW.
 //
 // A struct lists its members in `Members`. A number is a LEB128 varint, and a string or vector is
-// its size and then its contents. A later version may append members to the outermost struct.
+// its size and then its contents. A later version may append members to the outermost struct,
+// and asks `has_more` before it reads them.
 #pragma once
 
 #include <cstdint>
@@ -18,6 +19,7 @@ namespace server::overview {
 class Packer {
  public:
   void operator()(auto&... members) { (Put(members), ...); }
+  static bool has_more() { return true; }
   const std::string& bytes() const { return bytes_; }
 
  private:
@@ -46,6 +48,7 @@ class Unpacker {
   explicit Unpacker(std::string_view bytes) : in_(bytes) {}
 
   void operator()(auto&... members) { (Take(members), ...); }
+  bool has_more() const { return !in_.AtEnd(); }
   bool ok() const { return in_.ok(); }
 
  private:

@@ -75,6 +75,11 @@ void CompareFacts(const ClusterFacts& before, const ClusterFacts& now, std::vect
     events.push_back({0, "healing", true, "The cluster rebuilds missing replicas.", ""});
   if (before.healing.state == State::kRebuilding && now.healing.state == State::kOk)
     events.push_back({0, "healing", false, "All partitions have their replicas again.", ""});
+  if (now.newest_loss > before.newest_loss) {
+    events.push_back(
+        {0, "data-lost", true,
+         "Partitions lost most of their replicas, and continue with the data that is left.", ""});
+  }
   if (now.backup && (!before.backup || before.backup->time_ms != now.backup->time_ms)) {
     events.push_back({0, "backup", false,
                       "A backup of " + Counted(now.backup->bytes, "byte") + " was made.", ""});

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "server/commands/overview/packing.h"
+#include "server/commands/overview/progress_watch.h"
 #include "server/commands/overview/status.h"
 #include "server/commands/overview/timeline.h"
 
@@ -66,7 +67,8 @@ TEST_CASE("overview: a dead node comes before its effects, and a lost majority b
   trio.Kill(3);
   CHECK(trio.codes() == "node-down under-replicated");
   CHECK(trio.summary() ==
-        "Node c:1 is down: start c:1 again, or run loomcache-admin remove c:1 if it is gone for "
+        "Node c:1 is down: start c:1 again, or run loomcache-admin remove c:1 if its disk is gone "
+        "for "
         "good.");
   trio.cluster.healing.at_risk = 1;
   CHECK(trio.codes() == "node-down partitions-at-risk");
@@ -154,11 +156,48 @@ TEST_CASE("overview: a removed node does not speak for the cluster") {
   CHECK(trio.codes() == "not-member");
 }
 
-TEST_CASE("overview: a report that is cut at any byte is refused") {
+TEST_CASE("overview: a report that is cut is refused, unless it ends where one of 0.2.0 does") {
   const std::string packed = Pack(Trio().reports[1]);
   CHECK(Pack(Unpack<NodeFacts>(packed).value_or(NodeFacts())) == packed);
+  constexpr size_t kReleasedSize = 35;
   for (size_t size = 0; size < packed.size(); ++size)
-    CHECK(!Unpack<NodeFacts>(packed.substr(0, size)));
+    CHECK(Unpack<NodeFacts>(packed.substr(0, size)).has_value() == (size == kReleasedSize));
+}
+
+TEST_CASE("overview: a task is stuck after 30 seconds without progress, and until it advances") {
+  for (const auto& [kind, code] : {std::pair(PendingTask::kReplication, "replication-stuck"),
+                                   std::pair(PendingTask::kCheckpoint, "checkpoint-stuck"),
+                                   std::pair(PendingTask::kControlElection, "control-stuck")}) {
+    Trio trio;
+    ProgressWatch watch;
+    for (uint64_t seconds = 0; seconds <= 40; seconds += 5) {
+      watch.Observe({{kind, 1, seconds}, {kind, 0, seconds / 40}});
+      trio.reports[2].tasks = watch.tasks();
+      const std::string expected = seconds == 30 || seconds == 35 ? code : "";
+      CHECK(trio.codes() == expected);
+    }
+  }
+}
+
+TEST_CASE("overview: rebalancing is stuck only if it advances on no node") {
+  Trio trio;
+  trio.cluster.slot_moves = 1;
+  for (auto& [id, report] : trio.reports)
+    report.tasks = {{.kind = PendingTask::kRebalancing, .idle_ms = 60'000}};
+  CHECK(trio.codes() == "rebalancing-stuck");
+  trio.reports[3].tasks[0].idle_ms = 5000;
+  CHECK(trio.codes() == "rebalancing");
+}
+
+TEST_CASE("overview: all is not well with an unready node, too much memory or lost keys") {
+  Trio trio;
+  trio.cluster.losses.tolerated = {0};
+  CHECK(trio.summary() == "Serving after a loss of keys: 3 nodes hold 10 keys.");
+  trio.cluster.losses = {.emptied = {0}, .recovered = {1}, .tolerated = {}};
+  trio.reports[2].why_unready = trio.reports[3].why_unready = "it is behind";
+  trio.reports[1].memory_bytes = 200;
+  trio.reports[1].memory_limit_bytes = 100;
+  CHECK(trio.codes() == "data-lost memory-exceeded writes-lost node-unready");
 }
 
 TEST_CASE("overview: latencies come from the commands of the interval only") {
