@@ -14,4 +14,6 @@ loom_test(upgrade.cluster 300 ${upgrade})
 loom_test(upgrade.standalone 300 ${upgrade} --standalone)
 loom_test(upgrade.transactions 300 ${upgrade} --transactions)
 
+loom_test(nightly.upgrade_from_0_1_0 7200 sh -c "old=$(tests/drivers/build-released d67bffc) && RELEASED_SERVER=$old \
+          ctest --test-dir ${CMAKE_CURRENT_BINARY_DIR} --output-on-failure -R '^(upgrade|replicated.(eviction|growing|settings))'")
 loom_test(nightly.upgrade_to_transactions 3600 ${python} tests/replicated/test_spanning_upgrade.py ${server})

@@ -1,18 +1,17 @@
 """Eviction in a cluster: across partitions and threads, on followers, and beside the last release."""
 
-import os
 import sys
 import unittest
 from collections.abc import Sequence
 
 from fixture import ELECTING, STEADY, WAIT_SECONDS, ThreeNodes, info, main, replicated, resp, server
 from loomtools import forwarding
+from released import RELEASED, only_with_0_1_0
 
 MB = 1 << 20
 LIMIT = 8 * MB
 VALUE = b"x" * 2000
 CACHE = ("--appendonly", "no", "--save", "", "--maxmemory", str(LIMIT))
-RELEASED = os.environ.get("RELEASED_SERVER", "")
 
 
 def names(prefix: str, count: int) -> list[str]:
@@ -116,8 +115,8 @@ class Eviction(ThreeNodes):
         self.wait_within_limit()
         self.eventually(lambda: min(map(data_bytes, self.fleet.servers)) > LIMIT // 2, True)
 
-    @unittest.skipUnless(RELEASED, "RELEASED_SERVER is not set")
-    def test_nodes_of_the_last_release_use_lru_in_place_of_a_newer_policy(self) -> None:
+    @only_with_0_1_0
+    def test_nodes_of_0_1_0_use_lru_in_place_of_a_newer_policy(self) -> None:
         self.start_cache("noeviction", 1, *ELECTING, program=RELEASED)
         new = self.upgrade_first()
 

@@ -1,16 +1,14 @@
 """Settings that all nodes share, and how they rank against a node's configuration."""
 
-import os
 import pathlib
 import sys
 import tempfile
-import unittest
 
 from fixture import ELECTING, ThreeNodes, main, resp, server
 from loomtools.ports import free_ports
+from released import RELEASED, only_with_0_1_0
 
 POLICY = "maxmemory-policy"
-RELEASED = os.environ.get("RELEASED_SERVER", "")
 
 
 def file_of(node: server.Server) -> pathlib.Path:
@@ -151,7 +149,7 @@ class SharedSettings(ThreeNodes):
         self.refused("NOPERM", limited, "CONFIG", "SETLOCAL", "hz", 50)
         self.refused("NOPERM", limited, "CONFIG", "UNSET", "hz")
 
-    @unittest.skipUnless(RELEASED, "export RELEASED_SERVER=$(tests/drivers/build-released)")
+    @only_with_0_1_0
     def test_released_nodes_keep_the_values_until_they_are_upgraded(self) -> None:
         self.form("", "", "", view="cluster-standalone yes", program=RELEASED)
         first, second, _ = self.nodes

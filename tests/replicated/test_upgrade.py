@@ -10,15 +10,18 @@ from typing import Any
 from fixture import ThreeNodes, main, pipeline, replicated, resp, server
 from loomtools import forwarding
 from loomtools.crash.campaign import why_replicas_differ
+from released import IS_0_1_0, RELEASED, only_with_0_1_0
 
 SKIPPED = 77  # ctest's SKIP_RETURN_CODE.
-RELEASED = os.environ.get("RELEASED_SERVER", "")
 LIBRARY = "#!lua name=kept\nredis.register_function('kept', function() return 7 end)"
 WRITES = ("INCR {}string", "HINCRBYFLOAT {}hash f 0.5", "HSETEX {}hash EX 9000 FIELDS 1 g x", "RPUSH {}list a b",
           "LMOVE {}list {}moved LEFT RIGHT", "SADD {}set a b c", "SPOP {}set", "ZINCRBY {}zset 1 a",
           "XADD {}stream * a b", "XADD {}jobs 1-* a b", "XNACK {}jobs g FAIL IDS 1 1-0 FORCE",
           "XCLAIM {}jobs g c 0 1-0", "PFADD {}hll a", "COPY {}hash {}copy REPLACE", "RENAME {}copy {}renamed",
           "EXPIRE {}string 9000", "EVAL \"return redis.call('incr', KEYS[1])\" 1 {}script")
+NEWER_WRITES = () if IS_0_1_0 else (
+    "JSON.SET {}json $ [1]", "JSON.NUMINCRBY {}json $[0] 2", "BF.ADD {}bloom a", "VADD {}vectors VALUES 2 1 0 a",
+    "MSET {}one 1 {}two 2", "CACHE.TAG {}one old", "RENAME {}one {}three", "CACHE.INVALIDATE old")
 
 
 def write_commands(node: server.Server) -> dict[bytes, int]:
@@ -38,10 +41,19 @@ class Upgrade(ThreeNodes):
         for node in fleet.servers:
             client = self.connect(node)
             for prefix in "abcd":
-                pipeline(client, *(command.replace("{}", prefix) for command in WRITES))
+                pipeline(client, *(command.replace("{}", prefix) for command in WRITES + NEWER_WRITES))
+            if not IS_0_1_0:
+                self.eventually(lambda: "node-silent" in str(client.call("OVERVIEW", "STATUS")), False)
             self.assertEqual(client.call("FCALL", "kept", 0), 7)
             self.assertEqual(client.call("AUTH", "kept", "secret"), "OK")
         self.assertIsNone(why_replicas_differ(fleet, partitions))
+
+    def use_first(self, node: server.Server, *command: str) -> None:
+        if IS_0_1_0:  # Its clusters have yet to adopt the command's feature.
+            self.refused("^TRYAGAIN", node, *command)
+            self.eventually(lambda: node.answers(*command) is not None, True)
+        else:
+            node.call(*command)
 
     def upgrade(self, fleet: server.Fleet, partitions: int) -> None:
         first, second, third = fleet.servers
@@ -71,17 +83,14 @@ class Upgrade(ThreeNodes):
         replace(fleet, first, RELEASED)  # It stays open until a client uses what the release cannot read.
         replace(fleet, first, sys.argv[1])
         add = ("XADD", "astream", "IDMP", "p", "m", "*", "a", "b")
-        self.refused("^TRYAGAIN", third, *add)
-        self.eventually(lambda: third.answers(*add) is not None, True)
+        self.use_first(third, *add)
         self.assertEqual(first.call(*add), second.call(*add))
-        tag = ("CACHE.TAG", "astring", "t")
-        self.refused("^TRYAGAIN", third, *tag)
-        self.eventually(lambda: third.answers(*tag) is not None, True)
+        self.use_first(third, "CACHE.TAG", "astring", "t")
         self.assertEqual(first.call("CACHE.INVALIDATE", "t"), 1)
-        self.refused("^TRYAGAIN", third, "BF.ADD", "filter", "x")
-        self.eventually(lambda: third.answers("BF.ADD", "filter", "x") is not None, True)
+        self.use_first(third, "BF.ADD", "filter", "x")
         self.assertEqual(first.call("BF.EXISTS", "filter", "x"), 1)
 
+    @only_with_0_1_0
     def test_high_databases_wait_for_the_last_node(self) -> None:
         fleet = self.enterContext(replicated.LoomCache(RELEASED))
         first, second, third = fleet.servers
