@@ -96,3 +96,4 @@ endif()
 
 add_subdirectory(drivers)
 include(suites.cmake)
+include(schedule.cmake)

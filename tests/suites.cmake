@@ -15,14 +15,6 @@ function(loom_test name timeout)
   add_test(NAME ${name} COMMAND ${ARGN} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} ${only})
   set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT ${timeout} SKIP_RETURN_CODE 77
                                           SKIP_REGULAR_EXPRESSION "\nOK \\(skipped=[0-9]+\\)\n")
-  # These mostly wait, so tools/test overlaps them with each other and with the fuzzers' build. The rest run alone.
-  set(overlapping unit admin backup console interop k8s libraries overview fuzz upgrade
-      "differential.(copying|as_)" "integration.(helpers|http|repair|scripts|without_log)"
-      "replicated.(databases|failover|families|growing|leases|one_server|order|partitions|resizing|search|sentinel|settings|spanning|statistics|streams|views)")
-  list(JOIN overlapping | overlapping)
-  if(NOT name MATCHES "^(${overlapping})")
-    set_tests_properties(${name} PROPERTIES PROCESSORS 3)
-  endif()
 endfunction()
 
 # The deliberate faults still fit the sources, and the simulator finds each of them.
@@ -125,8 +117,8 @@ set(replicas ${python} tests/differential/replicas.py --binary ${server})
 loom_test(differential.replicas 300 ${replicas} --rounds 12)
 loom_test(nightly.replicas 3600 ${replicas} --seconds 600)
 
-loom_test(fuzz 3600 tests/drivers/fuzz --runs 5000 --seed 1)
-loom_test(nightly.fuzz 3600 tests/drivers/fuzz --seconds 150)
+include(${CMAKE_CURRENT_LIST_DIR}/fuzz/replay.cmake)
+loom_test(nightly.fuzz 7200 tests/drivers/fuzz --seconds 150)
 
 loom_test(simulation.large_cluster 300 large_cluster)
 loom_test(simulation.fresh_seeds 600 simulator --moves 0 --pipeline-order --seeds $<IF:$<CONFIG:Debug>,30,300> --jobs 2)

@@ -258,7 +258,7 @@ def main():
     with tempfile.TemporaryDirectory(prefix="loom-metrics-") as folder:
         check_cluster(binary, folder)
     if shutil.which("promtool") is None:
-        print("skipped: the other checks passed, but there is no promtool; tools/setup --check installs it")
+        print("skipped: the other checks passed, but there is no promtool; tools/setup installs it")
         return 77  # ctest's SKIP_RETURN_CODE.
     return 0
 

@@ -1,17 +1,13 @@
 """Runs newer_commands.txt on Redis and Valkey: next to us, as our master, as our replica, and into an AOF."""
 
-import os
 import pathlib
 import re
 import shutil
-import sys
 from typing import Any
 
 import fixture
 from fixture import Node
 from loomtools import dataset, resp
-
-SKIPPED = 77
 
 
 def paragraphs() -> list[tuple[set[str], list[str]]]:
@@ -142,9 +138,10 @@ class NewerMasters(fixture.Case):
 
     def test_producers_travel_to_and_from_redis(self) -> None:
         adds = ("XADD s IDMP p m * f v", "XADD s IDMPAUTO p * a b c d")
-        for program in fixture.PEERS:
-            if not self.redis(peer=program).call("COMMAND", "INFO", "xidmprecord")[0]:
-                continue
+        capable = [each for each in fixture.PEERS if self.redis(peer=each).call("COMMAND", "INFO", "xidmprecord")[0]]
+        if not capable:
+            self.skipTest("no peer has producers of streams")
+        for program in capable:
             for source, replica in (self.loomcache(), self.redis(peer=program)), (self.redis(peer=program),
                                                                                   self.loomcache()):
                 ids = source.run("XADD s 1 f v", "XCFGSET s IDMP-DURATION 9000", adds[0])[2:]  # Goes by file.
@@ -183,7 +180,4 @@ class NewerMasters(fixture.Case):
 
 
 if __name__ == "__main__":
-    if not os.environ.get("REDIS_PEERS"):
-        print("skipped: REDIS_PEERS names no servers")
-        sys.exit(SKIPPED)
     fixture.main()

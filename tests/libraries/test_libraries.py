@@ -42,8 +42,13 @@ def has_redisvl() -> bool:
     return stamp.exists() and stamp.read_text() == " ".join(PYTHON_PACKAGES)
 
 
+def has_recent_node() -> bool:
+    """LangChain does not support Debian 12's Node.js 18."""
+    return bool(shutil.which("npm")) and int(subprocess.check_output(["node", "--version"])[1:].split(b".")[0]) >= 20
+
+
 def install() -> None:
-    if shutil.which("npm") and not has_node_libraries():
+    if has_recent_node() and not has_node_libraries():
         subprocess.run(["npm", "install", "--silent", "--no-audit", "--no-fund", "--no-package-lock"], cwd=FOLDER,
                        check=True)
     if shutil.which("micromamba") and not has_redisvl():
@@ -62,7 +67,7 @@ class Libraries(unittest.TestCase):
                 if name == "redisvl" and not has_redisvl():
                     self.skipTest("micromamba is not installed")
                 if name != "redisvl" and not has_node_libraries():
-                    self.skipTest("Node.js with npm is not installed")
+                    self.skipTest("Node.js 20 with npm is not installed")
                 self.programs[name] = self.enterContext(
                     subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
                 self.addCleanup(self.programs[name].kill)

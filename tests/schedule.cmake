@@ -1,0 +1,15 @@
+# How tests overlap. tools/test gives ctest eight slots, and a test takes one unless it is named here.
+get_directory_property(all_tests TESTS)
+
+# Sets a property of the tests whose names begin with one of the patterns.
+function(loom_schedule property value)
+  list(JOIN ARGN | patterns)
+  set(tests ${all_tests})
+  list(FILTER tests INCLUDE REGEX "^(${patterns})")
+  set_tests_properties(${tests} PROPERTIES ${property} ${value})
+endfunction()
+
+# These keep a core busy.
+loom_schedule(PROCESSORS 3 simulation healing "[a-z]+.crash" "integration.(random_clients|memory|process_memory)"
+              replicated.busy)
+loom_schedule(RUN_SERIAL ON nightly)
