@@ -314,6 +314,7 @@ constexpr CommandDoc kServerDocs[] = {
     {.name = "multi"},
     {.name = "overview", .complexity = "O(work of the subcommand)"},
     {.name = "overview.node"},
+    {.name = "overview|acknowledge"},
     {.name = "overview|backedup", .arguments = "bytes:integer"},
     {.name = "overview|clients", .complexity = "O(clients of all nodes)",
      .arguments = "[COUNT=count:integer]", .tips = "nondeterministic_output"},
