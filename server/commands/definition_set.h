@@ -15,6 +15,8 @@
 
 namespace server {
 
+inline constexpr std::string_view kUserDefinitions = "acl/";
+
 struct Definition {
   std::string bytes;
   uint64_t revision = 0;  // Rises with each change of any definition.

@@ -21,8 +21,6 @@
 
 namespace server {
 
-inline constexpr std::string_view kUserDefinitions = "acl/";
-
 class NodeUsers {
  public:
   using IsMember = std::function<bool(std::string_view node)>;

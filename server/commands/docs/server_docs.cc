@@ -323,6 +323,7 @@ constexpr CommandDoc kServerDocs[] = {
     {.name = "overview|help"},
     {.name = "overview|history", .complexity = "O(samples * nodes)",
      .arguments = "[SINCE=unix-time-milliseconds:integer]", .tips = "nondeterministic_output"},
+    {.name = "overview|setup", .complexity = "O(settings + users)"},
     {.name = "overview|slowlog", .complexity = "O(entries * nodes)",
      .arguments = "[COUNT=count:integer]", .tips = "nondeterministic_output"},
     {.name = "overview|status", .complexity = "O(partitions + nodes)", .arguments = "[BRIEF]",

@@ -6,6 +6,7 @@
 
 #include "base/ascii.h"
 #include "base/parse_number.h"
+#include "server/call/access.h"
 #include "server/commands/docs/command_doc.h"
 #include "server/commands/overview/ask_nodes.h"
 #include "server/commands/overview/map_reply.h"
@@ -13,6 +14,7 @@
 #include "server/commands/overview/status_reply.h"
 #include "server/commands/overview/timeline.h"
 #include "server/commands/overview/wording.h"
+#include "server/config/setting_table.h"
 
 namespace server {
 namespace overview {
@@ -235,8 +237,37 @@ void Record(Services& services, std::string_view name, std::string bytes,
       });
 }
 
+void WriteSharedSettings(const Settings& settings, resp::Writer& out) {
+  MapReply map(out);
+  for (const Setting& setting : AllSettings()) {
+    if (setting.when == When::kShared) map.Text(setting.name, FormatValue(setting, settings));
+  }
+}
+
+// The users that ACL SETUSER would take out of the configuration's control for good. A single
+// server has none, because it reads its users again at each start.
+std::vector<std::string> ConfiguredUsers(const Services& services) {
+  std::vector<std::string> names;
+  if (!services.settings().cluster_enabled) return names;
+  const acl::Users& users = *services.state.users;
+  const DefinitionsPtr definitions = services.state.counters.definitions.Get();
+  for (const auto& [name, user] : users.all()) {
+    if (name == acl::kDefaultUser && !NeedsPassword(users)) continue;
+    if (definitions->Find(std::string(kUserDefinitions) + name) == nullptr) names.push_back(name);
+  }
+  return names;
+}
+
 }  // namespace
 }  // namespace overview
+
+void commands::OverviewSetup(SessionCall& call) {
+  overview::MapReply map(call.reply);
+  overview::WriteSharedSettings(call.node.settings(), map.Key("settings"));
+  const std::vector<std::string> names = overview::ConfiguredUsers(call.node);
+  map.Key("configured-users").Array(names.size());
+  for (const std::string& name : names) call.reply.Bulk(name);
+}
 
 void commands::OverviewStatus(SessionCall& call) {
   const bool brief = call.args.size() == 3 && base::EqualsIgnoreCase(call.args[2], "brief");

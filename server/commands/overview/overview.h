@@ -12,6 +12,7 @@ void OverviewBackedUp(SessionCall& call);
 void OverviewClients(SessionCall& call);
 void OverviewEvents(SessionCall& call);
 void OverviewHistory(SessionCall& call);
+void OverviewSetup(SessionCall& call);
 void OverviewSlowLog(SessionCall& call);
 void OverviewStatus(SessionCall& call);
 
@@ -37,6 +38,8 @@ inline constexpr Command kOverviewSubcommands[] = {
     {"overview|history", -2, kDangerous | kOverviewFlags | kRevealsNoData,
      {}, nullptr, OverviewHistory,
      "server", "", "Shows the last hour of commands, latency, hits, memory and evictions"},
+    {"overview|setup", 2, kAdmin | kStale | kNoScript | kNoMulti, {}, nullptr, OverviewSetup,
+     "server", "", "Shows the shared settings and names the configured users, without secrets"},
     {"overview|slowlog", -2, kAdmin | kOverviewFlags, {}, nullptr, OverviewSlowLog,
      "server", "", "Shows the latest slow commands of all nodes", {}, Feature::kNone, "slowlog|get"},
     {"overview|status", -2, kDangerous | kOverviewFlags | kRevealsNoData,
