@@ -1,6 +1,8 @@
 """Backups of a single server, and the guards of a restore."""
 
 import os
+import pathlib
+import re
 import subprocess
 import unittest.mock
 
@@ -65,6 +67,82 @@ class OneServer(fixture.Backups):
         self.target.call("CONFIG", "SET", "proto-max-bulk-len", "2mb")
         self.succeeds(self.target, "restore", self.file, "--overwrite", "--yes")
         self.assertEqual(self.target.call("LLEN", "list"), 2)
+
+    def assert_untouched(self, message: str) -> None:
+        self.target.call("SET", "key", "kept")
+        self.fails(message, self.target, "restore", self.file, "--overwrite", "--yes")
+        self.assertEqual(self.target.call("KEYS", "*"), [b"key"])
+
+    def test_every_limit_of_the_target_is_checked_first(self) -> None:
+        self.source.call("RPUSH", "list", *(os.urandom(1 << 20) for _ in range(17)))
+        self.succeeds(self.source, "backup", self.file)
+        for name, value, message in (
+                ("maxmemory", "8mb", "--no-memory-check"), ("maxmemory-clients", "8mb", "maxmemory-clients"),
+                ("client-query-buffer-limit", "8mb", "client-query-buffer-limit"),
+                ("client-output-buffer-limit", "normal 8mb 0 0", "client-output-buffer-limit"),
+                ("maxmemory-process", "128mb", "maxmemory-clients to 18mb")):
+            before = self.target.call("CONFIG", "GET", name)[1]
+            self.target.call("SET", "key", "kept")
+            self.target.call("CONFIG", "SET", name, value)
+            with self.subTest(name):
+                self.fails(message, self.target, "restore", self.file, "--overwrite", "--yes")
+                self.assertEqual(self.target.call("KEYS", "*"), [b"key"])
+            self.target.call("CONFIG", "SET", name, before)
+        self.target.call("CONFIG", "SET", "maxmemory-clients", "18mb")
+        self.succeeds(self.target, "restore", self.file, "--overwrite", "--yes")
+
+    def test_missing_rights_are_found_first(self) -> None:
+        self.source.call("SET", "other", "1")
+        self.source.call("FUNCTION", "LOAD", LIBRARY)
+        self.source.call("ACL", "SETUSER", "shop")
+        self.succeeds(self.source, "backup", self.file)
+        self.enterContext(unittest.mock.patch.dict(os.environ, LOOMADMIN_USER="operator", LOOMADMIN_PASSWORD="pw"))
+        for rules in ("~* -restore", "~* -dump", "~* -function|load", "~* -acl|setuser", "~shop:*"):
+            self.target.call("ACL", "SETUSER", "operator", "reset", "on", ">pw", "+@all", *rules.split())
+            with self.subTest(rules):
+                self.assert_untouched("NOPERM")
+
+    def test_invalid_contents_are_found_first(self) -> None:
+        def record(kind: int, *texts: bytes) -> bytes:
+            return bytes([kind]) + b"".join(bytes([len(text)]) + text for text in texts)
+
+        for contents, message in ((record(0xf5, b"#!lua name=a\n("), "compiling"),
+                                  (record(0xfa, b"loomcache-user", b"user a +nothing"), "nothing"),
+                                  (record(0xfa, b"loomcache-setting", b"timeout soon"), "timeout"),
+                                  (record(16, b"hash", b"no listpack"), "'hash'")):
+            self.file.write_bytes(b"REDIS0010" + contents + b"\xff" + bytes(8))
+            with self.subTest(message):
+                self.assert_untouched(message)
+
+    def test_the_backup_user_of_the_manual_reads_settings_but_no_password(self) -> None:
+        manual = pathlib.Path(server.ROOT, "docs/backups.md").read_text()
+        self.source.call("ACL", "SETUSER", *re.findall("^user (backup .*)", manual, re.MULTILINE)[0].split())
+        self.source.call("CONFIG", "SET", "timeout", "777", "requirepass", "hidden")
+        with resp.Connection(self.source.port) as client:
+            client.call("AUTH", "backup", "a-long-password")
+            self.assertRaisesRegex(resp.ReplyError, "NOPERM", client.call, "CONFIG", "GET", "requirepass")
+            self.assertNotIn("hidden", str(client.call("OVERVIEW", "SETUP")))
+        with unittest.mock.patch.dict(os.environ, LOOMADMIN_USER="backup", LOOMADMIN_PASSWORD="a-long-password"):
+            self.succeeds(self.source, "backup", self.file)
+        self.assertEqual(self.succeeds(self.target, "restore", self.file)["settings"], 1)
+        self.assertEqual(self.target.call("CONFIG", "GET", "timeout")[1], b"777")
+
+    def test_the_configuration_of_a_cluster_still_decides_after_a_restore(self) -> None:
+        for name in ("same", "changed", "added"):
+            self.source.call("ACL", "SETUSER", name, "on", ">old")
+        self.source.call("CONFIG", "SET", "timeout", "777")
+        self.succeeds(self.source, "backup", self.file)
+        included = self.folder / "included.conf"
+        included.write_text("user same on >old\nuser changed on >new\ntimeout 777\n")
+        with fixture.running(2, "--include", str(included), "--cluster-view", "one-redis", "--partitions", "1",
+                             "--wal-segment-size", "1mb") as fleet:
+            node = fleet.servers[0]
+            self.succeeds(node, "restore", self.file)
+            included.write_text("")
+            node.stop()
+            node.start().wait_ready(fixture.WAIT_SECONDS)
+            self.assertEqual(node.call("ACL", "USERS"), [b"added", b"default"])
+            self.assertEqual(node.call("CONFIG", "GET", "timeout")[1], b"0")
 
     def test_a_link_is_not_replaced(self) -> None:
         (self.folder / "other").write_text("kept")
@@ -134,7 +212,7 @@ class OneServer(fixture.Backups):
         fixture.fill(self.source, 100, bytes(100_000))
         self.succeeds(self.source, "backup", self.file)
         self.target.call("CONFIG", "SET", "maxmemory", "4mb", "maxmemory-policy", "allkeys-lru")
-        self.fails("evict", self.target, "restore", self.file)
+        self.fails("evicted keys", self.target, "restore", self.file, "--no-memory-check")
 
     def test_retention_deletes_only_its_own_files_and_only_after_success(self) -> None:
         others = ["loomcache-2020.rdb", "loomcache-eu-20200101T000000Z.rdb", "loomcache-20200101T000000Z.rdb.keep"]

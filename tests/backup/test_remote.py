@@ -32,7 +32,9 @@ class Remote(fixture.Backups):
         first = fixture.free_ports(4)  # Each service also takes its port + 10000.
         identities = self.folder / "identities.json"
         identities.write_text(json.dumps({"identities": [{
-            "name": "test", "credentials": [{"accessKey": "test", "secretKey": "secret"}], "actions": ["Admin"]}]}))
+            "name": "test", "credentials": [{"accessKey": "test", "secretKey": "secret"}], "actions": ["Admin"]}, {
+            "name": "job", "credentials": [{"accessKey": "job", "secretKey": "secret"}],
+            "actions": ["Read:backups", "Write:backups", "List:backups"]}]}))
         ports = [f"-{name}.port={first + index}" for index, name in enumerate(("s3", "master", "volume", "filer"))]
         weed = self.enterContext(subprocess.Popen(
             ["weed", "server", "-s3", f"-dir={self.folder}", "-ip=127.0.0.1", "-ip.bind=127.0.0.1",
@@ -59,6 +61,9 @@ class Remote(fixture.Backups):
         command = [settings.get(word, word) for word in words]
         source, target = self.single(), self.single()
         fixture.fill(source, 100)
+        # The manual's options must suffice for a key that may not create buckets.
+        manual = pathlib.Path(server.ROOT, "docs/backups.md").read_text()
+        os.environ.update(re.findall(r"(RCLONE_CONFIG_S3_\w+)=(true)", manual), RCLONE_CONFIG_S3_ACCESS_KEY_ID="job")
 
         with unittest.mock.patch.dict(os.environ, RCLONE_CONFIG_S3_SECRET_ACCESS_KEY="wrong", RCLONE_RETRIES="1"):
             self.fails("rclone rcat failed", source, *command)

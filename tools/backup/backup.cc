@@ -42,7 +42,7 @@ class Download {
     }
     if (!context_.arguments.Has("no-settings")) {
       if (const auto read = ReadSettings(*node, fields); !read)
-        return Failed(read.error(), "read the settings", "+config|get, or use --no-settings");
+        return Failed(read.error(), "read the settings", "+overview, or use --no-settings");
     }
     if (Status status = RefuseOldCluster(*node); !status) return status;
     administration::ProgressBar bar(context_.terminal);

@@ -9,7 +9,6 @@ namespace backup {
 namespace {
 
 constexpr size_t kBatchKeysMax = 2000;
-constexpr size_t kBatchBytesMax = 2 << 20;
 // The clocks of a cluster's nodes differ, so a key may expire this much earlier than expected.
 constexpr int64_t kClockSkewMs = 2000;
 

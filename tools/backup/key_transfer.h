@@ -14,6 +14,9 @@
 
 namespace backup {
 
+// A batch ends with the key that reaches this size.
+inline constexpr size_t kBatchBytesMax = 2 << 20;
+
 struct Comparison {
   uint64_t equal = 0;
   uint64_t expired = 0;

@@ -6,6 +6,7 @@
 
 #include "tools/administration/frame/text.h"
 #include "tools/backup/key_transfer.h"
+#include "tools/backup/restore_checks.h"
 #include "tools/backup/setup.h"
 #include "tools/backup/source_file.h"
 #include "tools/backup/subcommands.h"
@@ -39,8 +40,9 @@ class Restoration {
         keys_(*source.file, target, context.terminal) {}
 
   Result<RestoreReport> Run() {
-    Status status = Plan();
+    Status status = PlanSetup();
     if (status) status = PlanIndexes();
+    if (status) status = Check();
     if (status) status = context_.arguments.Has("overwrite") ? Empty() : RefuseOtherData();
     if (!status) return tl::unexpected(status.error());
     if (status = Load(); !status) {
@@ -49,11 +51,11 @@ class Restoration {
     RestoreReport report{.keys = result_.equal,
                          .expired = result_.expired,
                          .indexes = CountIndexes(indexes_),
-                         .users = users_.commands.size(),
-                         .settings = settings_.commands.size(),
+                         .users = users_.commands.size() + users_.equal,
+                         .settings = settings_.commands.size() + settings_.equal,
                          .notes = users_.notes};
     report.notes.insert(report.notes.end(), settings_.notes.begin(), settings_.notes.end());
-    if (report.users + report.settings > 0) {
+    if (!users_.commands.empty() || !settings_.commands.empty()) {
       report.notes.emplace_back(
           "A single server forgets users and settings at a restart, and a cluster that does not "
           "forward forgets settings. CONFIG REWRITE keeps them; with an aclfile, also ACL SAVE.");
@@ -68,28 +70,72 @@ class Restoration {
     return Fail(words[0] + " " + words[1] + " failed: " + replies.error().what);
   }
 
-  // Finds what would stop the restore halfway, before anything is deleted.
-  Status Plan() {
-    if (const auto selected = target_.UseDatabase(source_.last_database); !selected)
-      return Fail(selected.error().what);
-    if (source_.largest_value_bytes > target_.value_bytes_max()) {
-      return Fail("the backup has a value of " + Count(source_.largest_value_bytes) +
-                  " bytes. Nothing was changed. Raise proto-max-bulk-len and " +
-                  "client-query-buffer-limit above that size on the target, and run this again.");
-    }
-    if (!context_.arguments.Has("no-settings")) settings_ = PlanSettings(source_.fields);
+  Status PlanSetup() {
+    if (auto values = Everywhere({"CONFIG", "GET", "*"})) present_settings_ = std::move(*values);
+    if (!context_.arguments.Has("no-settings"))
+      settings_ = PlanSettings(source_.fields, present_settings_);
     if (context_.arguments.Has("no-users") ||
         std::ranges::count(source_.fields, kUserField, &Fields::value_type::first) == 0)
       return {};
     const auto lists = Everywhere({"ACL", "LIST"});
     if (!lists) return Fail(lists.error().message + ". To restore no users, use --no-users.");
-    std::string default_user;
-    for (const client::Reply& line : lists->front().elements) {
-      if (line.text.starts_with("user default ")) default_user = line.text;
-    }
-    const std::string& own_user = context_.connector.url().user;
-    users_ = PlanUsers(source_.fields, own_user.empty() ? "default" : own_user, default_user);
+    const std::string& own = context_.connector.url().user;
+    const Result<client::Reply> setup = AskIfKnown({"OVERVIEW", "SETUP"});
+    if (!setup) return tl::unexpected(setup.error());
+    users_ = PlanUsers(source_.fields, {.own = own.empty() ? "default" : own,
+                                        .lists = *lists,
+                                        .configured = setup->Get("configured-users")});
     return {};
+  }
+
+  // Returns a null reply if the target lacks or denies the command.
+  Result<client::Reply> AskIfKnown(const client::Words& words) {
+    auto reply = target_.RunOnAny(words);
+    if (reply) return std::move(*reply);
+    if (reply.error().code == client::Code::kRefused) return client::Reply();
+    return Fail(words[0] + " " + words[1] + " failed: " + reply.error().what);
+  }
+
+  // Finds what would stop the restore halfway.
+  Status Check() {
+    if (const auto selected = target_.UseDatabase(source_.last_database); !selected)
+      return Fail(selected.error().what);
+    const auto memory = Everywhere({"INFO", "memory"});
+    if (!memory) return tl::unexpected(memory.error());
+    Status status = CheckValueSizes(source_, present_settings_, *memory);
+    if (status && !context_.arguments.Has("no-memory-check")) {
+      const Result<client::Reply> overview = AskIfKnown({"OVERVIEW", "STATUS", "BRIEF"});
+      if (!overview) return tl::unexpected(overview.error());
+      status = CheckMemory(source_, *overview);
+    }
+    if (status) status = CheckLibraries(source_.libraries);
+    if (status) status = CheckUsers(users_);
+    if (status) status = CheckSettings(settings_);
+    if (!status) return status;
+    auto node = context_.connector.Connect();
+    if (!node) return tl::unexpected(node.error());
+    return CheckRights(*node, SampleCommands());
+  }
+
+  // The kinds of commands that follow the first change.
+  std::vector<client::Words> SampleCommands() const {
+    const bool overwrites = context_.arguments.Has("overwrite");
+    std::vector<client::Words> commands(indexes_.begin(), indexes_.end());
+    if (overwrites) commands.push_back({"FUNCTION", "FLUSH"});
+    if (!source_.libraries.empty()) commands.push_back({"FUNCTION", "LOAD", ""});
+    for (const SetupPlan* plan : {&users_, &settings_}) {
+      if (!plan->commands.empty()) commands.push_back(plan->commands.front());
+    }
+    if (source_.keys == 0) return commands;
+    // A user who deletes all keys must be able to write any.
+    const std::string key = overwrites ? "(any key)" : source_.last_key;
+    commands.push_back({"RESTORE", key, "0", ""});
+    commands.push_back({"DUMP", key});
+    commands.push_back({"PEXPIRETIME", key});
+    if (!source_.has_tags) return commands;
+    commands.push_back({"CACHE.TAG", key, "tag"});
+    commands.push_back({"CACHE.TAGS", key});
+    return commands;
   }
 
   Status PlanIndexes() {
@@ -234,6 +280,7 @@ class Restoration {
   copier::Target& target_;
   KeyTransfer keys_;
   server::DefiningCommands indexes_;
+  std::vector<client::Reply> present_settings_;  // Of each master, if CONFIG GET is allowed.
   SetupPlan users_;
   SetupPlan settings_;
   Comparison result_;

@@ -30,6 +30,17 @@ client::Words WordsOf(std::string_view line) {
   return words;
 }
 
+bool Lists(const client::Reply& list, const std::string& text) {
+  return std::ranges::count(list.elements, text, &client::Reply::text) > 0;
+}
+
+bool AllHave(const std::vector<client::Reply>& nodes, std::string_view name,
+             std::string_view value) {
+  return !nodes.empty() && std::ranges::all_of(nodes, [&](const client::Reply& settings) {
+    return !settings.Get(name).is_null() && settings.Get(name).text == value;
+  });
+}
+
 bool NeedsNoPassword(std::string_view line) {
   const client::Words words = WordsOf(line);
   return std::ranges::count(words, "nopass") > 0 && std::ranges::count(words, "on") > 0;
@@ -45,7 +56,10 @@ client::Status ReadUsers(client::Connection& node, Fields& fields) {
 }
 
 client::Status ReadSettings(client::Connection& node, Fields& fields) {
-  const auto values = node.Call({"CONFIG", "GET", "*"});
+  // CONFIG GET also shows passwords, but version 0.2.0 has nothing else.
+  const auto setup = node.Call({"OVERVIEW", "SETUP"});
+  const auto values = setup ? client::Result<client::Reply>(setup->Get("settings"))
+                            : node.Call({"CONFIG", "GET", "*"});
   if (!values) return tl::unexpected(values.error());
   const auto defaults = server::Config::Load({});
   if (!defaults) return client::Fail(client::Code::kInvalid, "the default settings are invalid");
@@ -58,19 +72,31 @@ client::Status ReadSettings(client::Connection& node, Fields& fields) {
   return {};
 }
 
-SetupPlan PlanUsers(const Fields& fields, std::string_view own_user,
-                    std::string_view default_user) {
+SetupPlan PlanUsers(const Fields& fields, const TargetUsers& target) {
+  std::string_view default_user;
+  for (const client::Reply& line : target.lists.front().elements) {
+    if (line.text.starts_with("user default ")) default_user = line.text;
+  }
   SetupPlan plan;
   for (const auto& [field, line] : fields) {
-    if (field != kUserField || line == default_user) continue;
+    if (field != kUserField) continue;
     const client::Words words = WordsOf(line);
     if (words.size() < 2) continue;
     const std::string& name = words[1];
-    if (name == own_user) {
+    const auto has_user = [&wanted = line](const client::Reply& list) {
+      return Lists(list, wanted);
+    };
+    if (std::ranges::all_of(target.lists, has_user)) {
+      if (name != "default") ++plan.equal;
+    } else if (name == target.own) {
       plan.notes.push_back("The user " + name + " was not changed, because it runs this restore.");
     } else if (name == "default" && NeedsNoPassword(line) && !NeedsNoPassword(default_user)) {
       plan.notes.emplace_back("The user default was not changed: it would need no password.");
+    } else if (Lists(target.configured, name)) {
+      plan.notes.push_back("The user " + name +
+                           " was not changed, because the target's configuration defines it.");
     } else {
+      plan.notes.push_back("The user " + name + " has the passwords and rights of the backup now.");
       client::Words command = {"ACL", "SETUSER", name, "reset"};
       command.insert(command.end(), words.begin() + 2, words.end());
       plan.commands.push_back(std::move(command));
@@ -80,7 +106,7 @@ SetupPlan PlanUsers(const Fields& fields, std::string_view own_user,
 }
 
 // The file may come from anywhere, so only shared settings are accepted. They name no files.
-SetupPlan PlanSettings(const Fields& fields) {
+SetupPlan PlanSettings(const Fields& fields, const std::vector<client::Reply>& present) {
   SetupPlan plan;
   for (const auto& [field, line] : fields) {
     const size_t space = line.find(' ');
@@ -92,6 +118,8 @@ SetupPlan PlanSettings(const Fields& fields) {
                std::ranges::count(kSettingsOfMachines, setting->name) > 0) {
       plan.notes.push_back("Not set, because it describes the old machines: " + line +
                            (line.ends_with(' ') ? "\"\"" : ""));
+    } else if (AllHave(present, setting->name, line.substr(space + 1))) {
+      ++plan.equal;
     } else {
       plan.commands.push_back({"CONFIG", "SET", line.substr(0, space), line.substr(space + 1)});
     }

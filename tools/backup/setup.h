@@ -24,10 +24,18 @@ client::Status ReadSettings(client::Connection& node, Fields& fields);
 struct SetupPlan {
   std::vector<client::Words> commands;
   std::vector<std::string> notes;
+  size_t equal = 0;  // The target has these already.
 };
 
-// `own_user` runs the restore. `default_user` is the target's line of ACL LIST for `default`.
-SetupPlan PlanUsers(const Fields& fields, std::string_view own_user, std::string_view default_user);
-SetupPlan PlanSettings(const Fields& fields);
+// A cluster stores what a command sets, and then ignores its configuration. So the plans leave out
+// what the target has already, and the users that a cluster's configuration defines.
+struct TargetUsers {
+  std::string own;                   // It runs the restore.
+  std::vector<client::Reply> lists;  // ACL LIST of each master.
+  client::Reply configured;          // Names, from OVERVIEW SETUP.
+};
+SetupPlan PlanUsers(const Fields& fields, const TargetUsers& target);
+// `present` has the settings of each master. It is empty if they cannot be read.
+SetupPlan PlanSettings(const Fields& fields, const std::vector<client::Reply>& present);
 
 }  // namespace backup

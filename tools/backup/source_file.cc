@@ -4,8 +4,12 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <ctime>
+#include <utility>
 
+#include "base/parse_number.h"
 #include "storage/rdb/decode.h"
+#include "storage/rdb/payload.h"
 #include "tools/backup/setup.h"
 #include "tools/copier/rdb_file.h"
 #include "tools/inspector/read_only_disk.h"
@@ -28,6 +32,52 @@ Result<std::string> CopyStandardInput(PendingFile& copy) {
   return tl::unexpected(status.error());
 }
 
+// The backup's settings precede its keys, and decide how much memory a collection takes.
+void ReadThreshold(std::string_view setting, storage::Thresholds& thresholds) {
+  constexpr size_t kThresholdMax = 8 << 10;  // A compact value is searched linearly.
+  const std::pair<std::string_view, size_t*> rows[] = {
+      {"hash-max-listpack-entries ", &thresholds.hash_entries_max},
+      {"hash-max-listpack-value ", &thresholds.hash_value_max},
+      {"zset-max-listpack-entries ", &thresholds.zset_entries_max},
+      {"zset-max-listpack-value ", &thresholds.zset_value_max},
+      {"set-max-intset-entries ", &thresholds.set_intset_max},
+      {"set-max-listpack-entries ", &thresholds.set_packed_entries},
+      {"set-max-listpack-value ", &thresholds.set_packed_value}};
+  for (const auto& [name, limit] : rows) {
+    if (!setting.starts_with(name)) continue;
+    const auto value = base::ParseNumber<size_t>(setting.substr(name.size()));
+    if (value) *limit = std::min(*value, kThresholdMax);
+  }
+}
+
+// Decodes the value as RESTORE will, and adds the key to the sums.
+storage::Status Measure(const copier::RdbKey& key, const storage::Thresholds& thresholds,
+                        SourceFile& source) {
+  storage::ItemPtr item;
+  if (const auto payload = storage::rdb::OpenPayload(key.payload)) {
+    storage::rdb::Reader in(payload->value);
+    storage::rdb::DecodeOptions options;
+    options.thresholds = thresholds;
+    options.version = payload->version;
+    if (key.expire_at_ms > 0) options.expire_at_ms = key.expire_at_ms;
+    item = storage::rdb::DecodeItem(key.name, in, options);
+  }
+  if (!item) {
+    return tl::unexpected(storage::Error{
+        storage::Code::kCorrupt, "the value of '" + key.name.substr(0, 100) + "' is malformed"});
+  }
+  constexpr size_t kTableBytesPerKey = 10;
+  if (key.expire_at_ms == 0 || key.expire_at_ms / 1000 > std::time(nullptr))
+    source.memory_bytes += item->memory_bytes() + kTableBytesPerKey;
+  source.last_database = std::max(source.last_database, key.database);
+  source.largest_value_bytes =
+      std::max({source.largest_value_bytes, key.payload.size(), key.name.size()});
+  source.value_bytes += key.payload.size();
+  source.last_key = key.name;
+  source.has_tags = source.has_tags || !key.tags.empty();
+  return {};
+}
+
 Status CheckContents(SourceFile& source, administration::Terminal& terminal) {
   constexpr size_t kKeptBytesMax = 256 << 20;
   administration::ProgressBar bar(terminal);
@@ -39,9 +89,11 @@ Status CheckContents(SourceFile& source, administration::Terminal& terminal) {
     return tl::unexpected(storage::Error{storage::Code::kInvalid,
                                          "its functions, users and settings exceed 256 MiB"});
   };
+  storage::Thresholds thresholds;
   copier::RdbVisitor visitor;
   visitor.aux = [&](std::string_view name, std::string_view value) -> storage::Status {
     if (name != kUserField && name != kSettingField) return {};
+    if (name == kSettingField) ReadThreshold(value, thresholds);
     source.fields.emplace_back(name, value);
     return count(value);
   };
@@ -59,10 +111,8 @@ Status CheckContents(SourceFile& source, administration::Terminal& terminal) {
                                            "it holds a value of the type " + unknown +
                                                ". loomcache-copy-from-redis loads the other keys"});
     }
-    source.last_database = std::max(source.last_database, key.database);
-    source.largest_value_bytes = std::max(source.largest_value_bytes, key.payload.size());
     bar.Show("Checking", key.offset, size);
-    return {};
+    return Measure(key, thresholds, source);
   };
   const auto summary = copier::ReadRdb(*source.file, visitor);
   if (!summary) return Fail(source.title + " cannot be restored: " + summary.error().what);

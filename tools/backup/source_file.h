@@ -19,6 +19,10 @@ struct SourceFile {
   uint64_t keys = 0;
   int last_database = 0;
   size_t largest_value_bytes = 0;
+  uint64_t value_bytes = 0;   // All payloads.
+  uint64_t memory_bytes = 0;  // An estimate for one copy of the keys that have not expired.
+  std::string last_key;
+  bool has_tags = false;
   std::vector<std::string> libraries;
   server::DefiningCommands definitions;  // Of search indexes and aliases.
   Fields fields;                         // The users and settings.
