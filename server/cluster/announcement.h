@@ -3,7 +3,7 @@
 // The format is one "key=value" per line, so that a version can add keys that older ones skip:
 //   protocol=3  protocol-min=3  calls=<format>  forwards=<0 or 1>  and EncodeFeatures's keys
 //   cluster=<40 hex or empty>  node=<40 hex>  ip=  hostname=  zone=
-//   key=<40 hex>  allows-join=1      both only if set
+//   key=<40 hex>  allows-join=1  proofs=<1 or 2>      each only if set
 //   port=7001  tls-port=  bus-port=17001  sentinel-port=  election-timeout-ms=500
 //   registry=<revision>  documents=<revision>  replicas=<count>
 //   unfit=<reason or no>  memory-level=<bytes>  memory-budget=<bytes>
@@ -77,6 +77,13 @@ struct PeerAddress {
   bool operator==(const PeerAddress&) const = default;
 };
 
+// Whether a node authenticates its links.
+enum class PeerProofs : uint8_t {
+  kNone,     // Version 0.2.0 or older, or cluster-require-proof is off.
+  kOffered,  // It also accepts links without a proof.
+  kRequired,
+};
+
 struct Announcement {
   int protocol = kPeerProtocol;
   int protocol_min = kPeerProtocolMin;
@@ -93,7 +100,8 @@ struct Announcement {
   std::string ip;        // cluster-announce-ip. If empty, peers use the address they see.
   std::string hostname;  // cluster-announce-hostname, or empty.
   std::string zone;
-  std::string key;                   // The secret of its cluster's links, or empty. See JoinTerms.
+  std::string plain_key;  // See JoinTerms. LocalIdentity sets this and the next.
+  PeerProofs proofs = PeerProofs::kNone;
   bool allows_join = false;          // cluster-allow-join
   uint64_t election_timeout_ms = 0;  // The minimum duration of its promises; 0: unknown.
   std::vector<Leadership> leads;

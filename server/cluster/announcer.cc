@@ -52,7 +52,6 @@ void Announcer::DescribeSelf() {
   announcement_.bus_port = self.bus_port;
   announcement_.ip = settings_.cluster_announce_ip;
   announcement_.hostname = self.hostname;
-  announcement_.key = events_.key;
   announcement_.allows_join = settings_.cluster_allow_join;
   announcement_.zone = self.zone;
   announcement_.unfit = self.unfit;

@@ -52,7 +52,6 @@ struct ClusterEvents {
   std::function<void(uint64_t expected, std::string text, std::function<void(bool ok)> done)>
       edit_registry;
 
-  std::string key = {};                     // See Announcement::key.
   FeatureSet features = FeatureSet::All();  // Tests remove some to act as an older version.
 };
 

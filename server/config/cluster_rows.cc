@@ -26,6 +26,10 @@ std::vector<Setting> ClusterRows() {
       {"cluster-allow-join", When::kShared, "no", BoolKind{&Settings::cluster_allow_join},
        "Admit nodes that ask with `cluster-join`. At the start of a single server, `yes` turns it "
        "into a cluster for good."},
+      {"cluster-require-proof", When::kShared, "yes", BoolKind{&Settings::cluster_require_proof},
+       "In a cluster with a password or key, peers must prove that they know it. `no` on any "
+       "member "
+       "turns that off for all, so that version 0.2.0 can connect."},
       {"cluster-join", When::kAtStart, "", JoinValue(),
        "Members that a new node asks for admission: `host:port,...`, with their ports for "
        "clients."},

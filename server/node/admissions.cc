@@ -5,7 +5,6 @@
 #include "resp/writer.h"
 #include "server/call/replies.h"
 #include "server/logging/logging.h"
-#include "server/node/join_terms.h"
 #include "server/shard/shard.h"
 
 namespace server {
@@ -26,7 +25,7 @@ bool Admissions::IsAllowed(const Topology& topology) const {
          });
 }
 
-std::string Admissions::Answer(const MembershipApi::Applicant& applicant, const std::string& key) {
+std::string Admissions::Answer(const MembershipApi::Applicant& applicant, JoinTerms terms) {
   Shard& home = shards_[0];
   const TopologyPtr topology = home.state().topology;
   if (!IsAllowed(*topology)) {
@@ -35,10 +34,8 @@ std::string Admissions::Answer(const MembershipApi::Applicant& applicant, const 
     return commands::ErrorReply("ERR No node may join: set cluster-allow-join yes on a member");
   }
   logging::Info("a node at {} may join", applicant.caller);
-  JoinTerms terms;
   for (const std::string_view name : kAgreedSettings)
     terms.settings.emplace(name, FormatValue(*FindSetting(name), settings_));
-  terms.key = key;
   terms.profile = FormatValue(*FindSetting("profile"), settings_);
   const acl::User& anybody = *home.state().users->default_user();
   terms.has_password = !anybody.no_password() || !anybody.enabled();

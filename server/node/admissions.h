@@ -7,6 +7,7 @@
 
 #include "server/cluster/announcement.h"
 #include "server/commands/api/node_apis.h"
+#include "server/node/join_terms.h"
 #include "server/node/peer_addresses.h"
 #include "server/node/repeat_filter.h"
 #include "server/shard/shard_group.h"
@@ -19,8 +20,8 @@ class Admissions {
       : settings_(settings), shards_(shards), addresses_(addresses) {}
 
   void OnAnnouncement(const Announcement& of_member);
-  // Returns the reply in RESP. Call it only on a member.
-  std::string Answer(const MembershipApi::Applicant& applicant, const std::string& key);
+  // Returns the reply in RESP. Call it only on a member. `terms` has the keys.
+  std::string Answer(const MembershipApi::Applicant& applicant, JoinTerms terms);
 
  private:
   bool IsAllowed(const Topology& topology) const;

@@ -11,6 +11,7 @@
 #include "server/logging/logging.h"
 #include "server/node/instance_directory.h"
 #include "server/node/join_request.h"
+#include "server/node/private_files.h"
 #include "storage/disk/small_file.h"
 
 namespace server {
@@ -72,8 +73,10 @@ tl::expected<SettingValues, std::string> Growth::Prepare(const Settings& setting
 
   if (settings.cluster_join.empty()) {
     terms_.settings["cluster-view"] = FormatValue(*FindSetting("cluster-view"), settings);
-    // Pods find each other through DNS, and have no way to learn a key.
-    if (settings.discovery != DiscoveryKind::kDns) terms_.key = RandomName();
+    // Pods find each other through DNS, and prove the password instead of asking for a key.
+    if (settings.discovery == DiscoveryKind::kDns) return {};
+    terms_.key = RandomName();
+    terms_.plain_key = RandomName();
     return {};
   }
   auto terms = AskToJoin(settings);
@@ -93,6 +96,8 @@ bool Growth::Save(const std::string& directory) const {
   JoinTerms lasting;
   lasting.settings = terms_.settings;
   lasting.key = terms_.key;
+  lasting.plain_key = terms_.plain_key;
+  CreatePrivate(TermsPath(directory));
   const storage::Status status = storage::WriteSmallFile(TermsPath(directory), Encode(lasting));
   if (!status) logging::Error("{}", status.error().what);
   return status.has_value();

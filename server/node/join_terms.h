@@ -18,9 +18,10 @@ inline constexpr std::array<std::string_view, 6> kAgreedSettings = {
 
 struct JoinTerms {
   SettingValues settings;  // Of kAgreedSettings.
-  // A cluster that has grown from a single server accepts links only from nodes with this secret.
-  // Empty for other clusters.
-  std::string key;
+  std::string key;  // The secret that links prove. Empty while the cluster requires no proof.
+  // Only a cluster that has grown from a single server has this. While it requires no proof, its
+  // nodes show this key to each other, as version 0.2.0 does.
+  std::string plain_key;
   std::string profile;        // It sets defaults, so a node must be given the same one.
   bool has_password = false;  // The default user is not open to everybody.
   uint16_t bus_port = 0;      // Of the member that answers.

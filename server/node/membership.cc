@@ -127,7 +127,7 @@ bool Membership::Start(const Growth& growth) {
   } else if (GrowsFromOne(settings_) && !growth.Save(storage_.path())) {
     return false;
   }
-  if (settings_.discovery != DiscoveryKind::kDns) key_ = growth.terms().key;
+  access_.Start(growth.terms(), known.has_value(), storage_.path());
   if (!election_hold_.Start() || !replicas_.MakeKeeper()) return false;
   cluster_ = std::make_unique<Cluster>(settings_, meta.node_id, RandomName(), std::move(known),
                                        MakeEvents());
@@ -151,6 +151,7 @@ void Membership::Stop() {
 
 void Membership::Tick(uint64_t now_ms) {
   if (!cluster_) return;
+  access_.Tick(registry());
   addresses_.Tick(now_ms, cluster_->registry());
   const Unfit unfit = load_.UpdateFitness(now_ms, shutdown_.irrevocable());
   // Clients are sent to leaders, so a node must not be given a leadership before it lets them in.
@@ -182,10 +183,6 @@ void Membership::OnAnnouncement(const Announcement& announcement, const std::str
 }
 
 void Membership::OnForeignNode(const Announcement& announcement, const std::string& host) {
-  if (announcement.cluster.empty() || announcement.cluster == storage_.meta().cluster_id) {
-    return logging::Warn("node {} at {} is refused: it has not asked with cluster-join",
-                         announcement.node, host);
-  }
   logging::Warn("node {} at {} belongs to another cluster, {}, and is refused; who has named it?",
                 announcement.node, host, announcement.cluster);
   if (!IsLonePod() || !AreSiblings(settings_.cluster_announce_hostname, announcement.hostname))
@@ -203,7 +200,7 @@ bool Membership::IsLonePod() const {
 // A pod that founds a cluster alone must know that no other pod has one. DNS must be recent enough
 // to list this pod, and every pod that it lists must have answered.
 bool Membership::MayFound() const {
-  if (!addresses_.AllTried()) return false;
+  if (!addresses_.AllTried() || access_.IsShutOut()) return false;
   if (!GrowsFromOne(settings_)) return true;
   const ClusterNode* self = topology_ ? topology_->Find(storage_.self()) : nullptr;
   if (self == nullptr || self->host.empty()) return false;
@@ -214,7 +211,7 @@ bool Membership::MayFound() const {
 std::string Membership::Admit(const MembershipApi::Applicant& applicant) {
   if (!IsMember(storage_.node_id()) || !definitions_.known())
     return commands::ErrorReply("TRYAGAIN This node is no member of a cluster");
-  return admissions_.Answer(applicant, key_);
+  return admissions_.Answer(applicant, access_.KeysForNewNode());
 }
 
 void Membership::OnDefinitionsKnown() {
@@ -260,7 +257,6 @@ ClusterEvents Membership::MakeEvents() {
   events.publish = [this](TopologyPtr topology) { PublishTopology(std::move(topology)); };
   events.announce = [this](const Announcement& announcement) { Announce(announcement); };
   events.may_found = [this] { return MayFound(); };
-  events.key = key_;
   events.connected = [&home](raft::NodeId node) { return home.peers().connected(node); };
   events.suspected = [this](raft::NodeId node) { return liveness_.Suspects(node); };
   AddHealingEvents(settings_, shards_, events);

@@ -17,6 +17,7 @@
 #include "server/node/node_replicas.h"
 #include "server/node/node_storage.h"
 #include "server/node/orderly_shutdown.h"
+#include "server/node/peer_access.h"
 #include "server/node/peer_addresses.h"
 #include "server/node/peer_liveness.h"
 #include "server/shard/shard_group.h"
@@ -77,13 +78,15 @@ class Membership {
   bool idle() const;
 
   void OnAnnouncement(const Announcement& announcement, const std::string& from);
-  // A node of another cluster, or one without the key, was refused. Each is reported once.
+  // A node of another cluster was refused. Each is reported once.
   void OnForeignNode(const Announcement& announcement, const std::string& host);
   std::string Admit(const MembershipApi::Applicant& applicant);  // Returns the reply in RESP.
   void OnListening() { listening_ = true; }
   void OnDefinitionsKnown();
   void OnDefinitionsChanged();
 
+  PeerAccess& access() { return access_; }
+  const PeerAccess& access() const { return access_; }
   Cluster* cluster() const { return cluster_.get(); }  // Null before Start and after Stop.
   // Null until the cluster has formed.
   const Registry* registry() const {
@@ -123,7 +126,7 @@ class Membership {
   ElectionHold election_hold_{settings_, shards_, storage_};
   PeerAddresses addresses_{settings_, shards_};
   Admissions admissions_{settings_, shards_, addresses_};
-  std::string key_;  // See JoinTerms.
+  PeerAccess access_{settings_, shards_, definitions_};
   bool listening_ = false;
   PeerLiveness liveness_{settings_, shards_};
   NodeLoad load_{shards_};

@@ -9,6 +9,7 @@
 #include "server/config/growth_mode.h"
 #include "server/host/host_table.h"
 #include "server/logging/logging.h"
+#include "server/node/private_files.h"
 #include "server/node/shared_passwords.h"
 #include "server/scripting/engine.h"
 #include "server/shard/shard.h"
@@ -155,6 +156,7 @@ void NodeDefinitions::SaveCopy(const std::string& copy) {
   raft::AppendFrame({}, copy, bytes);  // The frame adds a checksum.
   const std::string path = storage_.path() + "/documents";
   const auto save = [&]() -> storage::Status {
+    CreatePrivate(path + ".tmp");
     auto file = storage_.disk().CreatePreallocated(path + ".tmp", bytes.size());
     if (!file) return tl::unexpected(file.error());
     if (storage::Status status = (*file)->WriteAt(0, bytes); !status) return status;

@@ -254,6 +254,7 @@ overview::ClusterFacts NodeOverview::RegistryFacts() const {
   const auto acknowledged =
       Recorded<uint64_t>(node_.definitions, overview::kAcknowledgedDefinition);
   AddLosses(*registry, acknowledged.value_or(0), node_.shards[0].settings(), facts);
+  facts.peers_unprotected = node_.membership.access().IsUnprotected();
   facts.replication_factor = registry->replication_factor;
   facts.partitions_auto = registry->sizing.automatic;
   facts.healing = node_.membership.registry_status().healing;

@@ -17,6 +17,7 @@ constexpr size_t kForeignNodesMax = 1000;
 void PeerReports::OnAnnouncement(const std::shared_ptr<const Announcement>& announcement,
                                  const std::string& from) {
   shards_.On(0, [this, announcement, from](Shard& home) {
+    membership_.access().OnAccepted(*announcement, membership_.IsMember(announcement->node));
     membership_.OnAnnouncement(*announcement, from);
     const std::optional<raft::NodeId> node = NodeIdOf(announcement->node);
     if (node && home.state().topology->Find(*node) != nullptr)
@@ -26,6 +27,7 @@ void PeerReports::OnAnnouncement(const std::shared_ptr<const Announcement>& anno
 
 void PeerReports::OnReached(const Announcement& announcement, const std::string& host) {
   shards_.On(0, [this, announcement, host](Shard& home) {
+    membership_.access().OnAccepted(announcement, membership_.IsMember(announcement.node));
     if (Cluster* cluster = membership_.cluster())
       cluster->OnReached(announcement, host, home.services().wall_ms());
   });
@@ -46,6 +48,10 @@ void PeerReports::OnForeignNode(const Announcement& announcement, const std::str
     }
     membership_.OnForeignNode(announcement, host);
   });
+}
+
+void PeerReports::OnUnproven(Unproven what, const std::string& host) {
+  shards_.On(0, [this, what, host](Shard&) { membership_.access().OnUnproven(what, host); });
 }
 
 void PeerReports::OnDialFailed(const discovery::Endpoint& endpoint, const std::string& why) {

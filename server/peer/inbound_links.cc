@@ -6,6 +6,7 @@
 
 #include "base/little_endian.h"
 #include "server/logging/logging.h"
+#include "server/peer/link_proof.h"
 #include "server/peer/peer_socket.h"
 
 namespace server {
@@ -72,9 +73,10 @@ void InboundLink::OnReceived(std::string_view bytes) {
 
 bool InboundLink::OnFrame(const Frame& frame) {
   const auto kind = static_cast<PeerFrame>(frame.header.kind);
-  if (kind == PeerFrame::kAnnouncement) return OnAnnouncement(frame.payload);
-  if (!identified()) return false;
+  if (!identified()) return OnHandshake(kind, frame.payload);
   switch (kind) {
+    case PeerFrame::kAnnouncement:
+      return OnAnnouncement(frame.payload);
     case PeerFrame::kAnnouncementAgain:
       return ReportAnnouncement();
     case PeerFrame::kHeartbeats:
@@ -93,14 +95,46 @@ bool InboundLink::OnFrame(const Frame& frame) {
   }
 }
 
+bool InboundLink::OnHandshake(PeerFrame kind, std::string_view payload) {
+  const std::vector<std::string>& secrets = context_.identity.secrets();
+  if (kind != (nonce_.empty() ? PeerFrame::kAnnouncement : PeerFrame::kProof)) return false;
+  if (nonce_.empty()) {
+    greeting_ = payload;
+    if (secrets.empty() || !HasChallenge(greeting_)) return EndHandshake(/*proven=*/false);
+    nonce_ = NewNonce();
+    Reply(PeerFrame::kChallenge, nonce_);
+    return true;
+  }
+  const LinkProof proof(greeting_, nonce_);
+  const std::string* shared = proof.Verify(LinkProof::Side::kDialler, secrets, payload);
+  if (shared != nullptr)
+    Reply(PeerFrame::kProof, proof.Make(LinkProof::Side::kListener, {shared, 1}));
+  return EndHandshake(shared != nullptr);
+}
+
+bool InboundLink::EndHandshake(bool proven) {
+  const std::string greeting = std::exchange(greeting_, {});
+  if (proven) return OnAnnouncement(greeting);
+  const std::optional<Announcement> peer = DecodeAnnouncement(greeting);
+  if (!peer) return false;
+  if (context_.identity.AdmitsUnproven(*peer, /*dialled=*/false)) return OnAnnouncement(greeting);
+  Reply(PeerFrame::kRefusal, context_.identity.has_cluster() ? "1" : "0");
+  context_.env.observer.OnUnproven(UnprovenPeer(*peer), host_);
+  return false;
+}
+
+void InboundLink::Reply(PeerFrame kind, std::string_view payload) {
+  std::string frame;
+  raft::AppendFrame({.kind = static_cast<uint8_t>(kind)}, payload, frame);
+  (void)socket_->TryWrite(frame);
+}
+
 // A thread that runs a script reads no link, but the node's stand-in reads its own connection.
 void InboundLink::RequestKills() {
   for (const uint64_t serial : context_.env.state.counters.scripts.KillsFor(node_)) {
     std::string payload;
     base::PutInteger(serial, payload);
-    std::string frame;
-    raft::AppendFrame(context_.identity.HeaderFor(PeerFrame::kKillScript), payload, frame);
-    (void)socket_->TryWrite(frame);
+    Reply(PeerFrame::kKillScript, payload);
   }
 }
 
@@ -165,6 +199,7 @@ bool InboundLinks::Start(const std::vector<std::string>& hosts, int bus_port) {
   constexpr int kBacklog = 128;
   const auto accept = [this](Stream stream) {
     LimitUnidentified();
+    SetNoDelay(stream);  // The handshake writes two frames in a row.
     auto session = env_.state.settings->tls_cluster ? env_.tls->AcceptPeer() : nullptr;
     links_.push_back(
         std::make_unique<InboundLink>(context_, std::move(stream), std::move(session)));

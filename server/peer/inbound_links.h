@@ -18,7 +18,7 @@
 namespace server {
 
 // A connection that a peer has dialled. The peer sends its announcement first and then other
-// frames. This node sends only its own announcement, once.
+// frames. This node sends only its part of the handshake (link_proof.h).
 class InboundLink final : public Socket::User {
  public:
   struct Context {
@@ -48,12 +48,15 @@ class InboundLink final : public Socket::User {
   void OnReceived(std::string_view bytes) override;
   void OnEnded(Socket::End) override { Close(); }
   void OnTlsFailed(const std::string& why) override;
-  // These four return false if the link must be closed.
+  // These return false if the link must be closed.
   bool OnFrame(const Frame& frame);
+  bool OnHandshake(PeerFrame kind, std::string_view payload);
+  bool EndHandshake(bool proven);
   bool OnHeartbeats(const Frame& frame, bool are_replies);
   bool OnAnnouncement(std::string_view text);
   bool ReportAnnouncement();
   void OnIdentified();
+  void Reply(PeerFrame kind, std::string_view payload);
   void RequestKills();
   void Beat();
 
@@ -68,6 +71,8 @@ class InboundLink final : public Socket::User {
   HeartbeatReader heartbeat_replies_;
   uint64_t messages_received_ = 0;
   uint64_t bytes_received_ = 0;
+  std::string greeting_;
+  std::string nonce_;  // Empty until the challenge is sent.
 
   // These are set once the peer has identified itself.
   raft::NodeId node_ = raft::kNobody;

@@ -1,21 +1,15 @@
 #include "server/peer/local_identity.h"
 
 #include "base/parse_number.h"
+#include "server/acl/sha256.h"
 #include "server/logging/logging.h"
+#include "server/peer/link_proof.h"
 
 namespace server {
 namespace {
 
 constexpr raft::FrameHeader kAnnouncementHeader{.kind =
                                                     static_cast<uint8_t>(PeerFrame::kAnnouncement)};
-
-// Takes the same time wherever the texts differ.
-bool IsSameSecret(std::string_view own, std::string_view other) {
-  if (own.size() != other.size()) return false;
-  int difference = 0;
-  for (size_t i = 0; i < own.size(); ++i) difference |= own[i] ^ other[i];
-  return difference == 0;
-}
 
 }  // namespace
 
@@ -30,17 +24,41 @@ void LocalIdentity::SetCluster(const std::string& cluster_id) {
 void LocalIdentity::SetAnnouncement(const Announcement& announcement) {
   if (announcement == announcement_) return;
   announcement_ = announcement;
+  EncodeAnnouncement();
+}
+
+void LocalIdentity::SetCredentials(const PeerCredentials& credentials) {
+  credentials_ = credentials;
+  EncodeAnnouncement();
+}
+
+void LocalIdentity::EncodeAnnouncement() {
+  Announcement whole = announcement_;
+  whole.plain_key = credentials_.plain_key;
+  whole.proofs = credentials_.proofs;
+  text_ = Encode(whole);
   ++version_;
   frame_.clear();
-  raft::AppendFrame(kAnnouncementHeader, Encode(announcement), frame_);
+  raft::AppendFrame(kAnnouncementHeader, text_, frame_);
+}
+
+std::string LocalIdentity::NewGreeting() const {
+  return secrets().empty() ? text_ : WithChallenge(text_);
+}
+
+bool LocalIdentity::AdmitsUnproven(const Announcement& peer, bool dialled) const {
+  if (!credentials_.required()) {
+    return credentials_.plain_key.empty() ||
+           acl::IsSameSecret(credentials_.plain_key, peer.plain_key);
+  }
+  // A new node must be able to join a cluster that is still being upgraded. It believes only the
+  // endpoints that it was given that there is such a cluster, and no caller.
+  return dialled && credentials_.may_join_unprotected && !has_cluster() && !peer.cluster.empty() &&
+         peer.proofs != PeerProofs::kRequired;
 }
 
 bool LocalIdentity::Accepts(const Announcement& announcement, const std::string& host,
                             PeerObserver& observer) const {
-  if (!announcement_.key.empty() && !IsSameSecret(announcement_.key, announcement.key)) {
-    observer.OnForeignNode(announcement, host);
-    return false;
-  }
   if (!CanSpeakWith(announcement)) {
     logging::Warn("node {} is refused: it speaks peer protocols {} to {}, this node {} to {}",
                   announcement.node, announcement.protocol_min, announcement.protocol,

@@ -95,6 +95,9 @@ class OutgoingLinks final : private PeerLink::Owner {
   void OnLinkDown(PeerLink& link) override;
   void OnLinkFailed(PeerLink& link, bool port_closed) override;
   void OnTlsFailed(PeerLink& link, const std::string& why) override;
+  void OnUnproven(PeerLink& link, Unproven what) override {
+    env_.observer.OnUnproven(what, link.host());
+  }
 
   std::unique_ptr<PeerLink> MakeLink(const discovery::Endpoint& endpoint);
   bool ReachesExpectedNode(PeerLink& link, raft::NodeId id);

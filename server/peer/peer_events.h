@@ -58,6 +58,13 @@ class PeerInbox {
                              std::string_view payload) = 0;
 };
 
+// Which end of a link has failed to prove a secret.
+enum class Unproven { kPeer, kOldPeer, kThisNode, kThisNodeToMember };
+
+inline Unproven UnprovenPeer(const Announcement& peer) {
+  return peer.proofs == PeerProofs::kNone ? Unproven::kOldPeer : Unproven::kPeer;
+}
+
 // Receives information about other nodes. The node implements it, and every shard calls it.
 class PeerObserver {
  public:
@@ -69,6 +76,7 @@ class PeerObserver {
   virtual void OnReached(const Announcement& announcement, const std::string& host) = 0;
   // A node of another cluster was refused.
   virtual void OnForeignNode(const Announcement& announcement, const std::string& host) = 0;
+  virtual void OnUnproven(Unproven what, const std::string& host) = 0;
   // TLS has failed on an outgoing or an inbound link.
   virtual void OnDialFailed(const discovery::Endpoint& endpoint, const std::string& why) = 0;
   virtual void OnCallerFailed(const std::string& caller, const std::string& why) = 0;

@@ -44,7 +44,10 @@ void PeerLink::OnDialled(Dialler::Outcome outcome, Stream stream) {
   if (!stream) return Break(Retry::kBackoff, outcome == Dialler::Outcome::kRefused);
   SetPeerOptions(FileDescriptorOf(stream));
   reader_ = std::make_unique<raft::FrameReader>(kAnswerBytesMax);
-  queue_.urgent() = context_.identity.announcement_frame();
+  handshake_ = {};
+  handshake_.greeting = context_.identity.NewGreeting();
+  raft::AppendFrame({.kind = static_cast<uint8_t>(PeerFrame::kAnnouncement)}, handshake_.greeting,
+                    queue_.urgent());
   announced_version_ = context_.identity.announcement_version();
   socket_ = std::make_unique<Socket>(std::move(stream), context_.owner.MakeTlsSession(), *this);
   if (!socket_->Read(context_.loop.read_buffer())) return Close();
@@ -54,23 +57,59 @@ void PeerLink::OnDialled(Dialler::Outcome outcome, Stream stream) {
 void PeerLink::OnReceived(std::string_view bytes) {
   reader_->Feed(bytes);
   raft::FrameReader::Frame frame;
-  while (true) {
+  while (reader_ != nullptr) {
     const auto outcome = reader_->Next(frame);
     if (outcome == raft::FrameReader::Outcome::kNeedMore) return;
     if (outcome == raft::FrameReader::Outcome::kCorrupt) return Close();
-    if (up() && frame.header.kind == static_cast<uint8_t>(PeerFrame::kKillScript))
+    const auto kind = static_cast<PeerFrame>(frame.header.kind);
+    if (!up()) {
+      OnHandshake(kind, frame.payload);
+    } else if (kind == PeerFrame::kKillScript) {
       context_.owner.OnKillScript(base::Reader(frame.payload).Take<uint64_t>());
-    if (up() || frame.header.kind != static_cast<uint8_t>(PeerFrame::kAnnouncement)) continue;
-    const std::optional<Announcement> announcement = DecodeAnnouncement(frame.payload);
-    const Verdict verdict =
-        announcement ? context_.owner.OnLinkUp(*this, *announcement) : Verdict::kRefuse;
-    if (verdict == Verdict::kNotNeeded) return Break(Retry::kRarely);
-    if (verdict == Verdict::kRefuse) return Break(Retry::kLongestBackoff);
-    node_ = last_node_ = *NodeIdOf(announcement->node);
-    features_ = announcement->features;
-    schedule_.OnUp();
-    context_.flush_needed = true;
+    }
   }
+}
+
+void PeerLink::OnHandshake(PeerFrame kind, std::string_view payload) {
+  std::optional<LinkProof>& proof = handshake_.proof;
+  switch (kind) {
+    case PeerFrame::kChallenge:
+      if (proof) return Close();
+      proof.emplace(handshake_.greeting, payload);
+      handshake_.secrets = context_.identity.secrets();
+      raft::AppendFrame({.kind = static_cast<uint8_t>(PeerFrame::kProof)},
+                        proof->Make(LinkProof::Side::kDialler, handshake_.secrets),
+                        queue_.urgent());
+      return Flush();
+    case PeerFrame::kProof:
+      handshake_.proven = proof && proof->Verify(LinkProof::Side::kListener, handshake_.secrets,
+                                                 payload) != nullptr;
+      return;
+    case PeerFrame::kRefusal:
+      context_.owner.OnUnproven(*this,
+                                payload == "1" ? Unproven::kThisNodeToMember : Unproven::kThisNode);
+      return Close();
+    case PeerFrame::kAnnouncement:
+      return OnAnnouncement(payload);
+    default:
+      return;  // The frame is from a newer version.
+  }
+}
+
+void PeerLink::OnAnnouncement(std::string_view text) {
+  const std::optional<Announcement> peer = DecodeAnnouncement(text);
+  if (!peer) return Break(Retry::kLongestBackoff);
+  if (!handshake_.proven && !context_.identity.AdmitsUnproven(*peer, /*dialled=*/true)) {
+    context_.owner.OnUnproven(*this, UnprovenPeer(*peer));
+    return Break(Retry::kLongestBackoff);
+  }
+  const Verdict verdict = context_.owner.OnLinkUp(*this, *peer);
+  if (verdict == Verdict::kNotNeeded) return Break(Retry::kRarely);
+  if (verdict == Verdict::kRefuse) return Break(Retry::kLongestBackoff);
+  node_ = last_node_ = *NodeIdOf(peer->node);
+  features_ = peer->features;
+  schedule_.OnUp();
+  context_.flush_needed = true;
 }
 
 void PeerLink::WatchAcks(uint64_t now_ms, uint64_t slow_ms) {

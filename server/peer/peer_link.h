@@ -3,6 +3,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -13,6 +14,7 @@
 #include "server/io/dialler.h"
 #include "server/io/socket.h"
 #include "server/peer/heartbeat_rows.h"
+#include "server/peer/link_proof.h"
 #include "server/peer/link_timeouts.h"
 #include "server/peer/local_identity.h"
 #include "server/peer/peer_socket.h"
@@ -36,6 +38,7 @@ class PeerLink final : public Socket::User {
     // Follows OnLinkDown and every failed dial.
     virtual void OnLinkFailed(PeerLink& link, bool port_closed) = 0;
     virtual void OnTlsFailed(PeerLink& link, const std::string& why) = 0;
+    virtual void OnUnproven(PeerLink& /*link*/, Unproven /*what*/) {}
     virtual void OnKillScript(uint64_t /*serial*/) {}
   };
 
@@ -114,8 +117,18 @@ class PeerLink final : public Socket::User {
     HeartbeatWriter writer;
   };
 
+  struct Handshake {
+    std::string greeting;
+    std::vector<std::string> secrets;  // Those that were offered.
+    std::optional<LinkProof> proof;    // Set by the peer's challenge.
+    bool proven = false;
+  };
+
   void OnDialled(Dialler::Outcome outcome, Stream stream);
   void OnReceived(std::string_view bytes) override;
+  // These two may close the link.
+  void OnHandshake(PeerFrame kind, std::string_view payload);
+  void OnAnnouncement(std::string_view text);
   void OnEnded(Socket::End) override { Close(); }
   void OnTlsFailed(const std::string& why) override { context_.owner.OnTlsFailed(*this, why); }
   void SendLater(std::string_view bytes);
@@ -128,6 +141,7 @@ class PeerLink final : public Socket::User {
   DialSchedule schedule_;
   std::unique_ptr<Socket> socket_;  // Null until connected.
   std::unique_ptr<raft::FrameReader> reader_;
+  Handshake handshake_;
   raft::NodeId node_ = raft::kNobody;
   raft::NodeId last_node_ = raft::kNobody;
   FeatureSet features_;

@@ -52,11 +52,11 @@ Peers::Peers(const PeerEnvironment& environment)
       }) {}
 
 void Peers::Announce(const Announcement& announcement) {
-  const uint64_t version = identity_.announcement_version();
   identity_.SetAnnouncement(announcement);
   outgoing_.QueueAnnouncement();
   if (env_.state.index != 0) return;
-  if (version == identity_.announcement_version() && stand_in_tls_ == env_.tls) return;
+  if (stand_in_version_ == identity_.announcement_version() && stand_in_tls_ == env_.tls) return;
+  stand_in_version_ = identity_.announcement_version();
   stand_in_tls_ = env_.tls;
   env_.stand_in->SetIdentity(identity_, env_.state.settings->tls_cluster ? env_.tls : nullptr);
 }

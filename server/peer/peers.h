@@ -75,6 +75,8 @@ class Peers {
   // Nodes and frames of other clusters are refused. Until this is called, only announcements and
   // the frames that form a cluster are handled.
   void SetCluster(const std::string& cluster_id) { identity_.SetCluster(cluster_id); }
+  // Applies to future links. Open links stay.
+  void SetCredentials(const PeerCredentials& credentials) { identity_.SetCredentials(credentials); }
   // Nodes that lack one of these are refused. See Registry::features.
   void RequireFeatures(FeatureSet features) { identity_.set_features(features); }
   // Raft messages from these nodes are dropped, because groups may have restarted without them.
@@ -158,6 +160,7 @@ class Peers {
   const PeerEnvironment env_;
   LocalIdentity identity_;
   std::shared_ptr<const TlsContext> stand_in_tls_;  // The last one that the stand-in got.
+  uint64_t stand_in_version_ = 0;                   // Likewise, of the announcement.
   std::map<raft::NodeId, PeerTraffic> traffic_;
   LeaseGuard leases_;
   PeerHealth health_;

@@ -113,6 +113,7 @@ struct ClusterFacts {
   uint64_t slot_moves = 0;
   std::string waiting;  // Why no wanted slot move is running.
   std::optional<Backup> backup;
+  bool peers_unprotected = false;  // See PeerAccess::IsUnprotected.
   Losses losses;
   uint64_t newest_loss = 0;  // A revision of the registry.
 

@@ -319,6 +319,12 @@ void AddClusterFindings(const Status& status, std::vector<Finding>& findings) {
                         "The nodes run " + Listed("version", all) + ".",
                         "Finish the upgrade, one node at a time."});
   }
+  if (cluster.peers_unprotected) {
+    findings.push_back({"peers-unprotected", Severity::kWarning,
+                        "The cluster port accepts nodes that prove neither a password nor a key.",
+                        "Upgrade and start every member, with requirepass and with "
+                        "cluster-require-proof yes."});
+  }
   if (status.nodes.size() == 2) {
     findings.push_back({"two-nodes", Severity::kWarning,
                         "The cluster has two nodes, so the loss of one can cost it its majority.",

@@ -1,0 +1,169 @@
+"""Only nodes that know a cluster's password or key get links to it."""
+
+import hashlib
+import os
+import pathlib
+import re
+import socket
+import sys
+import tempfile
+import unittest
+from typing import Any
+
+from fixture import main, server
+from loomtools import growing, resp
+
+PASSWORD = "secret"
+LOCKED = ("--requirepass", PASSWORD)
+RELEASED = os.environ.get("RELEASED_SERVER", "")
+WAIT_SECONDS = 120
+KIND_OFFSET, CHALLENGE, PROOF, REFUSAL = 13, 32, 33, 34  # See raft/frame.h and server/cluster/peer_frame.h.
+
+
+def call(node: server.Server, *command: str) -> Any:
+    with resp.Connection(node.port, timeout=60) as client:
+        client.call("AUTH", PASSWORD)
+        return client.call(*command)
+
+
+def wait_for_log(node: server.Server, text: str) -> None:
+    log = pathlib.Path(node.directory, "log")
+    server.wait_until(lambda: text in log.read_text(), WAIT_SECONDS, f"{node.name} logs '{text}'")
+
+
+def read_frame(link: socket.socket) -> bytes:
+    frame = b""
+    while missing := 12 + (int.from_bytes(frame[:4], "little") if len(frame) >= 4 else 0) - len(frame):
+        part = link.recv(missing)
+        if not part:
+            raise ConnectionError("the link is closed")
+        frame += part
+    return frame
+
+
+class PeerAccess(unittest.TestCase):
+    def setUp(self) -> None:
+        settings = ["--wal-segment-size", "1mb", "--partitions", "1", "--cluster-view", "one-redis"]
+        self.nodes = self.enterContext(growing.Nodes(sys.argv[1], tempfile.mkdtemp(prefix="loomcache-"), settings))
+
+    def seeded(self, number: int, *arguments: str, program: str = "") -> server.Server:
+        seeds = ",".join(f"127.0.0.1:{self.nodes.first_port + 10000 + each}" for each in range(2))
+        return self.nodes.make(number, "--cluster-enabled", "yes", "--seeds", seeds, "--bootstrap-expect", "2",
+                               *arguments, program=program).start()
+
+    def settle(self, password: str = PASSWORD) -> None:
+        self.nodes.wait_at_rest(WAIT_SECONDS, password)
+
+    def wait_protected(self) -> None:
+        copies = [pathlib.Path(node.directory, "documents") for node in self.nodes.servers]
+        server.wait_until(lambda: all(copy.exists() and b"peers/protected" in copy.read_bytes() for copy in copies),
+                          WAIT_SECONDS, "all nodes require proofs")
+
+    def assert_refused(self, *arguments: str) -> None:
+        node = self.seeded(5, *arguments)
+        log = pathlib.Path(node.directory, "log")
+        copy = pathlib.Path(node.directory, "documents")
+        server.wait_until(lambda: copy.exists() or "refuses this node" in log.read_text(), WAIT_SECONDS, "an answer")
+        node.kill()
+        self.nodes.servers.remove(node)
+        self.assertFalse(copy.exists(), "the node has joined")
+        log.unlink()
+
+    def test_a_new_node_needs_the_password(self) -> None:
+        first, _ = [self.seeded(number, *LOCKED) for number in range(2)]
+        self.settle()
+        self.assert_refused()
+        self.assert_refused("--requirepass", "wrong")
+        self.wait_protected()
+        self.assert_refused("--user", "default", "on", "#" + hashlib.sha256(PASSWORD.encode()).hexdigest())
+        wait_for_log(first, "does not know the cluster's password")
+        self.seeded(2, *LOCKED)
+        self.settle()
+
+    def test_the_password_changes_by_restarts_while_a_node_joins(self) -> None:
+        for number in range(2):
+            self.seeded(number, "--requirepass", "old")
+        self.settle("old")
+        self.wait_protected()
+        self.seeded(0, *LOCKED)
+        self.seeded(2, *LOCKED)
+        self.settle()
+        self.seeded(1, *LOCKED)
+        self.settle()
+        server.wait_until(lambda: not any(growing.fields(node, "INFO", password="old") for node in self.nodes.servers),
+                          WAIT_SECONDS, "the old password has ended")
+        self.assert_refused("--requirepass", "old")
+
+    def test_a_password_from_acl_setuser_protects_a_running_cluster(self) -> None:
+        first, _ = [self.seeded(number) for number in range(2)]
+        self.settle("")
+        first.call("ACL", "SETUSER", "default", ">" + PASSWORD)
+        self.wait_protected()
+        self.seeded(1)
+        self.assert_refused()
+        self.seeded(2, *LOCKED)
+        self.settle()
+
+    def test_the_key_stays_on_the_members(self) -> None:
+        first = self.nodes.make(0, *LOCKED, "--cluster-allow-join", "yes").start()
+        second = self.nodes.joiner(1, *LOCKED).start()
+        self.settle()
+        second.kill()
+        listener = self.enterContext(socket.create_server(("127.0.0.1", second.port + 10000)))
+        listener.settimeout(WAIT_SECONDS)
+        dialled = self.enterContext(listener.accept()[0])
+        dialled.settimeout(WAIT_SECONDS)
+        greeting = read_frame(dialled)
+        keys = re.findall(rb"key=(\w+)", pathlib.Path(first.directory, "joined").read_bytes())
+        self.assertEqual({key in greeting for key in keys}, {False})
+        for name in ("joined", "documents", "wal", "checkpoints"):
+            self.assertEqual(pathlib.Path(second.directory, name).stat().st_mode & 0o077, 0, name)
+
+        def greet() -> tuple[socket.socket, bytes]:
+            link = self.enterContext(socket.create_connection(("127.0.0.1", first.port + 10000), WAIT_SECONDS))
+            link.sendall(greeting)
+            return link, read_frame(link)
+
+        challenge = greet()[1]
+        dialled.sendall(challenge)
+        proof = read_frame(dialled)
+        self.assertEqual((challenge[KIND_OFFSET], proof[KIND_OFFSET]), (CHALLENGE, PROOF))
+        dialled.sendall(proof + greeting)  # A proof does not count in the other direction,
+        wait_for_log(first, "is refused")
+        other = greet()[0]
+        other.sendall(proof)  # nor on another connection.
+        self.assertEqual(read_frame(other)[KIND_OFFSET], REFUSAL)
+
+    @unittest.skipUnless(RELEASED, "needs RELEASED_SERVER")
+    def test_a_cluster_with_a_password_upgrades_and_goes_back(self) -> None:
+        for number in range(2):
+            self.seeded(number, *LOCKED, program=RELEASED)
+        self.settle()
+        new = self.seeded(2, *LOCKED)
+        for number in range(2):
+            self.settle()
+            self.assertIn("peers-unprotected", str(call(new, "OVERVIEW", "STATUS")))
+            self.seeded(number, *LOCKED)
+        self.wait_protected()
+        self.assert_refused()
+        self.assertNotIn("peers-unprotected", str(call(new, "OVERVIEW", "STATUS")))
+        self.seeded(0, *LOCKED, program=RELEASED)
+        wait_for_log(new, "cluster-require-proof no")
+        call(new, "CONFIG", "SET", "cluster-require-proof", "no")
+        self.settle()
+
+    @unittest.skipUnless(RELEASED, "needs RELEASED_SERVER")
+    def test_a_grown_cluster_upgrades(self) -> None:
+        self.nodes.make(0, *LOCKED, "--cluster-allow-join", "yes", program=RELEASED).start()
+        self.nodes.joiner(1, *LOCKED).start()
+        self.settle()
+        self.assert_refused(*LOCKED)
+        first = self.nodes.make(0, *LOCKED, "--cluster-allow-join", "yes").start()
+        self.wait_protected()
+        self.assertEqual(pathlib.Path(first.directory, "joined").stat().st_mode & 0o777, 0o600)
+        self.nodes.joiner(2, *LOCKED).start()
+        self.settle()
+
+
+if __name__ == "__main__":
+    main()
