@@ -50,6 +50,10 @@ Admission DeferredCommands::Admit(const Deferred& command) {
   // The sender has learned of a move before this node.
   if (admission == Admission::kYes && command.caller.slot_epoch > slot_epoch())
     return Admission::kNoLeader;
+  // The successor has been sent the watches already.
+  if (admission == Admission::kYes && command.command == &commands::kWatchKey &&
+      partition_.state().core().transferring())
+    return Admission::kNoLeader;
   const bool nowhere = admission == Admission::kMoved &&
                        status_.owner()
                            .MovedError(command.slot, partition_.leader(), command.caller.encrypted)

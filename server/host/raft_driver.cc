@@ -103,7 +103,7 @@ void RaftDriver::OnReplacedStored() {
 
 void RaftDriver::OnRoleChanged() {
   state_.set_serving(state_.replica().IsServing());
-  if (!state_.serving()) watchers_.AllChanged();
+  if (!state_.serving()) partition_.watches().OnNotServing();
   gates_.OnRoleChanged();
   AnnounceRole();
 }

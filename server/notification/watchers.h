@@ -43,7 +43,7 @@ class WatchersByKey {
 // A token identifies a watch until EXEC or the client's node ends it.
 //
 // Nobody may ever end the watches of 0.1.0, of MIGRATE, or of a node whose link has broken. Only
-// these are limited: the oldest are dropped, and their EXEC fails as it does after a leader change.
+// these are limited: the oldest are dropped, and their EXEC fails as it does after a failover.
 class WatchersByToken {
  public:
   static constexpr size_t kUnownedMax = 20'000;
@@ -59,11 +59,13 @@ class WatchersByToken {
     LimitUnowned();
     return last_;
   }
-  // Continues an owned watch that another partition has begun.
-  void Adopt(std::shared_ptr<WatchState> state) {
+  // Continues a watch that another partition or leader has begun.
+  void Adopt(std::shared_ptr<WatchState> state, bool owned = true) {
     if (owned_.size() >= sweep_at_) Sweep();
     const uint64_t token = state->token;
-    owned_[token] = std::move(state);
+    End(token);
+    (owned ? owned_ : unowned_).emplace(token, std::move(state));
+    LimitUnowned();
   }
   bool IsOwned(uint64_t token) const { return owned_.contains(token); }
   // False for an unknown token.
@@ -87,7 +89,10 @@ class WatchersByToken {
   using States = std::map<uint64_t, std::shared_ptr<WatchState>>;
 
   void LimitUnowned() {
-    while (unowned_.size() > kUnownedMax) End(unowned_.begin()->first);
+    while (unowned_.size() > kUnownedMax) {
+      const auto adopted = unowned_.upper_bound(last_);  // It is older than its token suggests.
+      End((adopted != unowned_.end() ? adopted : unowned_.begin())->first);
+    }
   }
   // A leader change marks all watches as changed, and their owners then call the new leader.
   void Sweep() {

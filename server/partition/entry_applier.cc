@@ -67,11 +67,12 @@ class EffectsAhead {
 }  // namespace
 
 EntryApplier::EntryApplier(PartitionState& state, const Gates& gates, Digests& digests,
-                           SlotEditor& slots, PartitionOwner& owner)
+                           SlotEditor& slots, Watches& watches, PartitionOwner& owner)
     : state_(state),
       gates_(gates),
       digests_(digests),
       slots_(slots),
+      watches_(watches),
       owner_(owner),
       environment_{.applying = true, .thresholds = &state.thresholds()} {}
 
@@ -102,7 +103,7 @@ void EntryApplier::Apply(const raft::Entry& entry) {
       digests_.Start(*marker, {.term = entry.term, .index = entry.index});
       continue;
     }
-    if (receipts_.Read(args, entry.index)) continue;
+    if (watches_.ApplyHandover(args, entry.term) || receipts_.Read(args, entry.index)) continue;
     if (storage::Failpoint("partition.skip_effect")) continue;
     RunEffect(args, database, reader.now_ms());
   }

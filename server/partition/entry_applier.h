@@ -12,13 +12,14 @@
 #include "server/partition/partition_state.h"
 #include "server/partition/receipts.h"
 #include "server/partition/slot_editor.h"
+#include "server/partition/watches.h"
 
 namespace server {
 
 class EntryApplier {
  public:
   EntryApplier(PartitionState& state, const Gates& gates, Digests& digests, SlotEditor& slots,
-               PartitionOwner& owner);
+               Watches& watches, PartitionOwner& owner);
 
   void Apply(const raft::Entry& entry);
   bool applying() const { return applying_; }
@@ -37,6 +38,7 @@ class EntryApplier {
   const Gates& gates_;
   Digests& digests_;
   SlotEditor& slots_;
+  Watches& watches_;
   PartitionOwner& owner_;
   const Call::Environment environment_;
   bool applying_ = false;

@@ -17,9 +17,9 @@ Partition::Partition(const Options& options, PartitionOwner& owner, CommandServi
       admission_(state_, entry_, gates_, eviction_),
       execution_(state_, entry_, gates_, notifier_, admission_, services),
       digests_(state_, entry_),
-      watches_(execution_, options.random_seed),
+      watches_(state_, execution_, options.random_seed),
       slots_(state_, entry_, gates_, notifier_, watches_),
-      applier_(state_, gates_, digests_, slots_, owner),
+      applier_(state_, gates_, digests_, slots_, watches_, owner),
       key_waits_(options.random_seed),
       expiry_(state_, entry_, notifier_, execution_) {
   keyspace().set_observer(this);
@@ -64,6 +64,15 @@ bool Partition::ProposeConfiguration(const raft::Configuration& target) {
   const bool proposed = state_.replica().ProposeConfiguration(target);
   entry_.FollowLog();
   return proposed;
+}
+
+void Partition::TransferLeadership(raft::NodeId to) {
+  Seal();
+  if (CanPropose() && !admission_.disk_full()) {
+    watches_.LogHandover(to, entry_);
+    Seal();
+  }
+  state_.replica().TransferLeadership(to);
 }
 
 void Partition::Try(storage::ChangeObserver& observer, base::FunctionRef<void()> work) {
