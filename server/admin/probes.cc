@@ -22,6 +22,7 @@ PartitionReport ReportOf(const PartitionHost& host, bool control) {
   report.has_leader = report.serving || (core.leader() != raft::kNobody && !state.IsLeader());
   report.voter = std::ranges::count(members.voters, core.id()) != 0 &&
                  (!members.joint() || std::ranges::count(members.outgoing, core.id()) != 0);
+  report.indexing = host.indexing_mark;
   report.term = core.term();
   report.last = core.last().index;
   report.commit = core.commit();
@@ -50,7 +51,8 @@ void AddReplica(const PartitionReport& replica, http::ReadyFacts& facts) {
   } else if (!replica.voter || replica.entries_behind > kBehindEntries) {
     facts.behind.push_back(replica.id);
   } else if (!replica.serving) {
-    facts.followers.push_back({replica.id, replica.executed, replica.known_commit});
+    facts.followers.push_back(
+        {replica.id, replica.executed, replica.known_commit, replica.indexing});
   }
 }
 

@@ -52,7 +52,9 @@ class PartitionHost final : private PartitionOwner {
   bool busy_mark = false;    // HostTicks checks it in every tick.
   bool ready_mark = false;   // The node's startup no longer waits for it.
   uint64_t load_began_ms = 0;
-  bool served_mark = false;             // The shard has announced it as leader.
+  uint64_t filled_ms = 0;      // When it was last seen loading, or copying its leader's keys.
+  bool indexing_mark = false;  // It has yet to index those keys.
+  bool served_mark = false;    // The shard has announced it as leader.
   std::optional<uint64_t> verified_ms;  // Approximate monotonic time of the last automatic pass.
 
   RaftDriver& driver() { return driver_; }
@@ -80,7 +82,7 @@ class PartitionHost final : private PartitionOwner {
   raft::NodeId replica_id() const { return partition_.options().raft.id; }
   bool logged() const { return log_ != nullptr; }
   bool lost() const { return status_.lost(); }
-  // Counts the log entries that have not run yet. Returns UINT64_MAX while loading.
+  // Counts the log entries that have not run yet. Returns UINT64_MAX while loading or indexing.
   uint64_t entries_to_apply() const;
 
   // Runs the command now, or in arrival order once the partition has a reachable leader.

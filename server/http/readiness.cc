@@ -93,7 +93,7 @@ std::vector<uint32_t> Readiness::Behind(const ReadyFacts& facts, uint64_t now_ms
     if (now_ms - goal.led_since_ms >= kLearnCommitMs) {
       goal.index = std::min(goal.index, follower.commit);
     }
-    if (follower.executed < goal.index) behind.push_back(follower.partition);
+    if (follower.executed < goal.index || follower.indexing) behind.push_back(follower.partition);
   }
   return behind;
 }

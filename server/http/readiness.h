@@ -47,7 +47,8 @@ struct ReadyFacts {
   struct Follower {
     uint32_t partition = 0;
     uint64_t executed = 0;
-    uint64_t commit = 0;  // The leader's, as far as it is known here.
+    uint64_t commit = 0;    // The leader's, as far as it is known here.
+    bool indexing = false;  // It has yet to index the keys that it has loaded.
   };
   std::vector<Follower> followers = {};  // The voters that are in none of the lists above.
 };

@@ -1,11 +1,33 @@
 #include "server/shard/upkeep_cycle.h"
 
+#include <algorithm>
+#include <cstdint>
 #include <utility>
 
 #include "server/call/family.h"
 #include "server/commands/api/upkeep.h"
 
 namespace server {
+namespace {
+
+bool IsBeingFilled(PartitionHost& host) {
+  constexpr raft::Index kEntriesMissingMax = 1000;
+  if (!host.partition().started()) return true;
+  const raft::Core& core = host.core();
+  return host.replica().rebuilding() || !core.configuration().IsVoter(core.id()) ||
+         core.known_commit() > core.last().index + kEntriesMissingMax;
+}
+
+// Whether a replica's remaining work stems from loading its keys. Other work, such as a new index,
+// is the same on all replicas, and no reason to prefer another leader.
+bool IsWorkOfLoading(const PartitionHost& host, uint64_t now_ms) {
+  constexpr uint64_t kBeginsWithinMs = 10'000;  // The log and the definitions may come later.
+  constexpr uint64_t kEndsWithinMs = 300'000;   // Writers may never let the work end.
+  return now_ms < std::max(host.filled_ms, host.load_began_ms) +
+                      (host.indexing_mark ? kEndsWithinMs : kBeginsWithinMs);
+}
+
+}  // namespace
 
 void UpkeepCycle::Tick(Services& services) {
   services_ = &services;
@@ -29,6 +51,7 @@ void UpkeepCycle::RunSlice() {
 }
 
 bool UpkeepCycle::Work(PartitionHost& host, const DefinitionSet& definitions) {
+  if (IsBeingFilled(host)) host.filled_ms = loop_.monotonic_ms();
   if (!HasSlots(host) || !host.partition().started()) return false;
   const Upkeep upkeep{.services = *services_,
                       .partition = host.partition(),
@@ -38,6 +61,10 @@ bool UpkeepCycle::Work(PartitionHost& host, const DefinitionSet& definitions) {
   for (const Family* family : AllFamilies()) {
     if (family->upkeep != nullptr && family->upkeep(upkeep)) has_more = true;
   }
+  host.indexing_mark =
+      has_more && !host.state().IsLeader() && IsWorkOfLoading(host, loop_.monotonic_ms());
+  // A leadership could arrive before the statistics are published again.
+  if (host.indexing_mark) loop_.stats().entries_to_apply.Set(host.entries_to_apply());
   if (auto garbage = host.keyspace().TakeGarbage())
     loop_.shared().lazy_free.Free(std::move(garbage));
   return has_more;
