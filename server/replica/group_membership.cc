@@ -35,13 +35,17 @@ bool IsOfOneOf(const Ids& replicas, raft::NodeId replica) {
                      [&](raft::NodeId id) { return NodeOf(id) == NodeOf(replica); });
 }
 
+bool IsAble(const raft::Core& core, const Ids& absent, raft::NodeId id) {
+  return core.IsCaughtUp(id, kBehindMax) && !Has(absent, id);
+}
+
 // Returns the wanted replicas that can vote now, plus enough current voters that their number does
 // not drop while a replica catches up.
-Ids NextVoters(const raft::Core& core, const Ids& wanted) {
+Ids NextVoters(const raft::Core& core, const Ids& wanted, const Ids& absent) {
   const Ids& voters = core.configuration().voters;
   Ids next;
   for (const raft::NodeId id : wanted) {
-    if (Has(voters, id) || core.IsCaughtUp(id, kBehindMax)) next.push_back(id);
+    if (Has(voters, id) || IsAble(core, absent, id)) next.push_back(id);
   }
   Ids unwanted = Without(voters, wanted);
   std::stable_sort(unwanted.begin(), unwanted.end(), [&](raft::NodeId a, raft::NodeId b) {
@@ -57,10 +61,26 @@ Ids NextVoters(const raft::Core& core, const Ids& wanted) {
   return next;
 }
 
-bool IsStrong(const raft::Core& core, const Ids& voters) {
+bool IsStrong(const raft::Core& core, const Ids& voters, const Ids& absent) {
   const auto able = std::count_if(voters.begin(), voters.end(),
-                                  [&](raft::NodeId id) { return core.IsCaughtUp(id, kBehindMax); });
+                                  [&](raft::NodeId id) { return IsAble(core, absent, id); });
   return static_cast<size_t>(able) > voters.size() / 2;
+}
+
+// Two voters need each other for every write, so one that is about to stop becomes a learner.
+// NextStep makes it a voter again when it has returned.
+std::optional<Reconfiguration> DemoteStopping(const raft::Core& core,
+                                              const Departures& departures) {
+  const raft::Configuration& now = core.configuration();
+  if (!departures.may_continue_alone || now.voters.size() != 2 || core.ConfigurationChanging())
+    return std::nullopt;
+  const raft::NodeId other = Without(now.voters, {core.id()}).front();
+  if (!IsOfOneOf(departures.stopping, other) || IsOfOneOf(departures.stopping, core.id()))
+    return std::nullopt;
+  Ids learners = now.learners;
+  learners.push_back(other);
+  return Reconfiguration{.step = Reconfiguration::Step::kConfigure,
+                         .target = {{core.id()}, {}, std::move(learners)}};
 }
 
 // Each step takes round trips and syncs, so more frequent checks would find no progress.
@@ -69,7 +89,8 @@ constexpr uint64_t kTransferEveryMs = 2000;
 
 }  // namespace
 
-Reconfiguration NextStep(const raft::Core& core, const std::vector<raft::NodeId>& wanted) {
+Reconfiguration NextStep(const raft::Core& core, const std::vector<raft::NodeId>& wanted,
+                         const std::vector<raft::NodeId>& absent) {
   using Step = Reconfiguration::Step;
   if (wanted.empty() || !core.OwnTermCommitted() || core.transferring()) return {};
   if (core.ConfigurationChanging()) return {};
@@ -79,14 +100,14 @@ Reconfiguration NextStep(const raft::Core& core, const std::vector<raft::NodeId>
   if (!SameSet(missing, now.learners)) {
     return {.step = Step::kConfigure, .target = {now.voters, {}, missing}};
   }
-  Ids next = NextVoters(core, wanted);
-  if (SameSet(next, now.voters) || next.empty() || !IsStrong(core, next)) return {};
+  Ids next = NextVoters(core, wanted, absent);
+  if (SameSet(next, now.voters) || next.empty() || !IsStrong(core, next, absent)) return {};
 
   if (!Has(next, core.id())) {
     // The leader could remove itself, but the group would then be leaderless for an election
     // timeout.
     for (const raft::NodeId id : next) {
-      if (now.IsVoter(id) && core.IsCaughtUp(id, kBehindMax)) {
+      if (now.IsVoter(id) && IsAble(core, absent, id)) {
         return {.step = Step::kTransfer, .to = id};
       }
     }
@@ -126,6 +147,30 @@ void GroupMembership::SetWanted(std::vector<raft::NodeId> voters, uint64_t revis
   status_.set_quiet(false);
 }
 
+void GroupMembership::SetDepartures(const Departures& departures) {
+  if (departures == departures_) return;
+  if (state_.started()) FindAbsent();  // Notes the last replies of the nodes that have returned.
+  departures_ = departures;
+  status_.set_quiet(false);
+}
+
+// A node may return without its replica, while the core still counts that replica as active. So a
+// replica stays absent until it has answered again.
+std::vector<raft::NodeId> GroupMembership::FindAbsent() {
+  const auto before = std::exchange(absent_heard_ms_, {});
+  Ids absent;
+  for (const raft::Progress& follower : state_.core().followers()) {
+    const auto known = before.find(follower.id);
+    const bool is_silent = known != before.end() && known->second == follower.heard_ms;
+    if (is_silent || IsOfOneOf(departures_.stopping, follower.id) ||
+        IsOfOneOf(departures_.disconnected, follower.id)) {
+      absent_heard_ms_[follower.id] = follower.heard_ms;
+      absent.push_back(follower.id);
+    }
+  }
+  return absent;
+}
+
 void GroupMembership::Inherit(raft::Term term) {
   heir_term_ = term;
   status_.set_quiet(false);
@@ -151,13 +196,13 @@ void GroupMembership::Reconfigure(uint64_t monotonic_ms) {
   reconfigure_at_ms_ = monotonic_ms + kReconfigureEveryMs;
   const raft::Core& core = state_.core();
   if (!core.OwnTermCommitted()) return;
-  if (IsSettled(core, wanted_)) {
-    if (settled_revision() == wanted_revision_) return;
+  if (IsSettled(core, wanted_) && settled_revision() != wanted_revision_) {
     settled_revision_ = wanted_revision_;
     settled_term_ = core.term();
     return status_.owner().OnSettled(status_.host());
   }
-  const Reconfiguration next = NextStep(core, wanted_);
+  const Reconfiguration next =
+      DemoteStopping(core, departures_).value_or(NextStep(core, wanted_, FindAbsent()));
   switch (next.step) {
     case Reconfiguration::Step::kNone:
       return;
@@ -165,8 +210,7 @@ void GroupMembership::Reconfigure(uint64_t monotonic_ms) {
       status_.Report("hands over before it is removed to=" + std::to_string(next.to));
       // A handover blocks writes, so do not retry a failed one at once.
       reconfigure_at_ms_ = monotonic_ms + kTransferEveryMs;
-      partition_.Seal();
-      return state_.replica().TransferLeadership(next.to);
+      return partition_.TransferLeadership(next.to);
     case Reconfiguration::Step::kConfigure:
       if (!partition_.ProposeConfiguration(next.target)) return;
       status_.Report("changes its members voters=" + std::to_string(next.target.voters.size()) +
@@ -178,7 +222,10 @@ void GroupMembership::Reconfigure(uint64_t monotonic_ms) {
 
 bool GroupMembership::idle() const {
   if (recreating_ || inheriting()) return false;
-  return !state_.IsLeader() || wanted_.empty() || settled_revision() == wanted_revision_;
+  if (!state_.IsLeader() || wanted_.empty()) return true;
+  const raft::Core& core = state_.core();
+  return settled_revision() == wanted_revision_ && core.configuration().learners.empty() &&
+         !DemoteStopping(core, departures_);
 }
 
 void GroupMembership::OnCheckpointDone() {

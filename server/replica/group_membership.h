@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -28,8 +29,18 @@ struct Reconfiguration {
 //
 // A wanted replica that is missing is added as a learner. Once caught up it replaces an unwanted
 // voter, provided that a majority of the resulting voters is alive and caught up. Otherwise the
-// change could leave the group unable to commit.
-Reconfiguration NextStep(const raft::Core& core, const std::vector<raft::NodeId>& wanted);
+// change could leave the group unable to commit. The replicas in `absent` count as dead, though
+// they may have answered a moment ago.
+Reconfiguration NextStep(const raft::Core& core, const std::vector<raft::NodeId>& wanted,
+                         const std::vector<raft::NodeId>& absent);
+
+// What a node knows about the others, and about itself.
+struct Departures {
+  std::vector<raft::NodeId> stopping;  // Node ids, as are the next.
+  std::vector<raft::NodeId> disconnected;
+  bool may_continue_alone = false;  // The leader of two voters may take the vote of a stopping one.
+  bool operator==(const Departures&) const = default;
+};
 
 // Whether the committed configuration consists of exactly these voters.
 bool IsSettled(const raft::Core& core, const std::vector<raft::NodeId>& wanted);
@@ -45,6 +56,7 @@ class GroupMembership {
   // Sets the replica ids that should vote as of registry revision `revision`. While this replica
   // leads, it reconfigures the group step by step.
   void SetWanted(std::vector<raft::NodeId> voters, uint64_t revision);
+  void SetDepartures(const Departures& departures);
   // This replica is the heir of a GroupRestart: it is to lead alone in `term`, unless it has.
   void Inherit(raft::Term term);
   // Returns the last wanted revision whose voters were exactly the committed configuration. Returns
@@ -59,6 +71,7 @@ class GroupMembership {
 
  private:
   bool inheriting() const { return state_.started() && state_.core().last().term < heir_term_; }
+  std::vector<raft::NodeId> FindAbsent();
 
   HostStatus& status_;
   Partition& partition_;
@@ -71,6 +84,8 @@ class GroupMembership {
   raft::Term settled_term_ = 0;
   raft::Term heir_term_ = 0;
   uint64_t reconfigure_at_ms_ = 0;
+  Departures departures_;
+  std::map<raft::NodeId, uint64_t> absent_heard_ms_;  // By replica: its last Progress::heard_ms.
 };
 
 }  // namespace server

@@ -1,5 +1,6 @@
 #include "server/shard/leadership.h"
 
+#include <algorithm>
 #include <tuple>
 
 namespace server {
@@ -41,7 +42,7 @@ bool TransferLeadership(HostTable& hosts, uint32_t partition, raft::NodeId to) {
   // Writes wait during a transfer, so it must not include a long catch-up.
   for (const raft::Progress& follower : core.followers()) {
     if (NodeOf(follower.id) != NodeOf(to) || !HasCaughtUp(core, follower)) continue;
-    host->replica().TransferLeadership(follower.id);
+    host->partition().TransferLeadership(follower.id);
     hosts.Activate(*host);
     return true;
   }
@@ -60,6 +61,28 @@ bool HandOverAll(HostTable& hosts, const Topology& topology, bool prefer_fit) {
   for (const auto& host : hosts.all())
     pending = HandOver(hosts, *host, topology, prefer_fit) || pending;
   return pending;
+}
+
+bool MayContinueAlone(const Settings& settings) {
+  return settings.heal_with_misses || !settings.appendonly;
+}
+
+bool IsNeededByPeers(HostTable& hosts, const Topology& topology, const Settings& settings) {
+  const auto keeps_running = [&topology](raft::NodeId replica) {
+    const ClusterNode* node = topology.Find(NodeOf(replica));
+    return node != nullptr && node->id != topology.self && node->connected && !node->suspected &&
+           node->unfit != Unfit::kStopping;
+  };
+  return std::ranges::any_of(hosts.all(), [&](const auto& host) {
+    const Partition& partition = host->partition();
+    if (!partition.started() || !HasSlots(*host)) return false;
+    const raft::Configuration& members = host->core().configuration();
+    if (!members.IsVoter(host->replica_id()) || std::ranges::none_of(members.voters, keeps_running))
+      return false;
+    if (partition.leader() == raft::kNobody || !partition.idle() || host->deferred().has_waiting())
+      return true;
+    return members.voters.size() <= 2 && MayContinueAlone(settings);
+  });
 }
 
 void SuspectLeader(HostTable& hosts, raft::NodeId node) {

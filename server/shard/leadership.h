@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "server/commands/cluster/topology.h"
+#include "server/config/settings.h"
 #include "server/host/host_table.h"
 
 namespace server {
@@ -15,6 +16,13 @@ bool TransferLeadership(HostTable& hosts, uint32_t partition, raft::NodeId to);
 // Returns true as long as the host leads and a node that keeps running could take over.
 bool HandOver(HostTable& hosts, PartitionHost& host, const Topology& topology, bool prefer_fit);
 bool HandOverAll(HostTable& hosts, const Topology& topology, bool prefer_fit);
+
+// Whether one replica of two may continue alone while the other's node restarts. A store with two
+// replicas promises that each acknowledged write is on two disks.
+bool MayContinueAlone(const Settings& settings);
+// For a stopping node that has handed over: whether a group on running nodes still needs its vote,
+// or a command still waits here for the next leader.
+bool IsNeededByPeers(HostTable& hosts, const Topology& topology, const Settings& settings);
 
 // The node seems to be dead, so the partitions that it leads need an election soon.
 void SuspectLeader(HostTable& hosts, raft::NodeId node);

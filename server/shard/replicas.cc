@@ -70,6 +70,19 @@ void Replicas::ApplyNodeLease(PartitionHost& host) {
   host.state().set_node_lease_end_ms(is_void ? 0 : lease_end_ms_);
 }
 
+void Replicas::FollowTopology() {
+  topology_ = loop_.state().topology;
+  departures_ = {};
+  departures_.may_continue_alone = MayContinueAlone(loop_.settings());
+  for (const ClusterNode& node : topology_->nodes) {
+    if (node.unfit == Unfit::kStopping) departures_.stopping.push_back(node.id);
+    if (!node.connected) departures_.disconnected.push_back(node.id);
+  }
+  for (const auto& host : hosts_.all()) {
+    if (HasSlots(*host)) host->membership().SetDepartures(departures_);
+  }
+}
+
 // Their partitions may continue elsewhere, where nobody knows of the clients' copies.
 void Replicas::InvalidateTrackedKeys() { loop_.group()[loop_.index()].tracking().InvalidateAll(); }
 
@@ -90,6 +103,7 @@ void Replicas::Add(const PartitionHost::Options& options, const Files& files, bo
   PartitionHost& host = hosts_.Add(std::make_unique<PartitionHost>(options, environment));
   host.state().FollowTime(loop_.state().time);
   if (HasSlots(host)) host.SetMap(loop_.state().partition_map);
+  if (HasSlots(host)) host.membership().SetDepartures(departures_);
   host.keyspace().set_access_clock(&loop_.access_clock());
   host.keyspace().access().set_density(&loop_.hit_density());
   host.load_began_ms = loop_.monotonic_ms();
@@ -205,6 +219,7 @@ void Replicas::FlushHost(PartitionHost& host) {
 }
 
 void Replicas::Tick() {
+  if (topology_ != loop_.state().topology) FollowTopology();
   const bool has_lease = loop_.monotonic_ms() < lease_end_ms_;
   if (std::exchange(had_lease_, has_lease) && !has_lease) InvalidateTrackedKeys();
   const bool deaf = loop_.shared().busy.IsDeaf(loop_.monotonic_ms(), deafness_seen_);

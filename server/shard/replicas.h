@@ -64,6 +64,7 @@ class Replicas {
   void Remove(uint32_t partition);
   void FlushHost(PartitionHost& host);
   void ApplyNodeLease(PartitionHost& host);
+  void FollowTopology();
   void InvalidateTrackedKeys();
   bool FinishRetiring(const Retiring& retiring);
 
@@ -74,6 +75,8 @@ class Replicas {
   Owner& owner_;
   ReplicaEvents& node_;
   HostTicks ticks_;
+  TopologyPtr topology_;  // The one that departures_ is from.
+  Departures departures_;
   uint64_t lease_end_ms_ = UINT64_MAX;
   bool had_lease_ = false;  // At the last tick.
   bool deaf_ = false;
