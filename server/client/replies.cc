@@ -124,7 +124,8 @@ void Replies::OnUnblocked(const PartitionCall& call, Outcome outcome) {
     return;
   status_.Release(Hold::kBlocked);
   session_.key_wait.reset();
-  if (status_.input_ended() && outcome.status == Outcome::Status::kUnblocked)
+  if (status_.withdrawing()) status_.CloseAfterReply();
+  if ((status_.input_ended() || status_.ended()) && outcome.status == Outcome::Status::kUnblocked)
     return status_.CloseAfterReply();  // See KeyCommands::RunBlocking.
   if (!Inspect(command, outcome)) return Abandon();
   LogLarge(command, &call, outcome.reply.size());

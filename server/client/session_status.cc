@@ -4,6 +4,22 @@
 
 namespace server {
 
+// Only the leader knows whether the command still waits. Its element may be on the way here.
+void SessionStatus::CloseAfterReply() {
+  constexpr int64_t kWithdrawTimeoutMs = 10'000;
+  if (!Has(Hold::kBlocked) || !session_.key_wait) {
+    withdrawing_ = false;
+    ended_ = true;
+    return Activate();
+  }
+  if (closed_ || std::exchange(withdrawing_, true)) return;
+  session_.key_wait->Stop(KeyWait::End::kError);
+  context_.services.scheduler.After(kWithdrawTimeoutMs, lifetime_.Guard([this] {
+    if (withdrawing_)
+      Close({CloseReason::Kind::kOutcomeUnknown, "no leader has ended its blocked command"});
+  }));
+}
+
 void SessionStatus::Close(const CloseReason& reason) {
   if (std::exchange(closed_, true)) return;
   ended_ = true;

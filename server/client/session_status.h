@@ -46,10 +46,10 @@ class SessionStatus {
   // Asks the owner for Take and Continue.
   void Activate() { context_.owner.OnActive(session_.address.connection); }
 
-  void CloseAfterReply() {
-    ended_ = true;
-    Activate();
-  }
+  // Runs no further command, and closes once the earlier ones are answered. A blocked command is
+  // withdrawn first: it is answered only if it has taken something by then.
+  void CloseAfterReply();
+  bool withdrawing() const { return withdrawing_; }
   // Also ends its subscriptions, its tracking and a blocked command.
   void Close(const CloseReason& reason = {});
   // Replaces `assert` in a session: a violation closes this client and leaves the others alone.
@@ -71,6 +71,7 @@ class SessionStatus {
   Session& session_;
   unsigned holds_ = 0;
   bool input_ended_ = false;
+  bool withdrawing_ = false;
   bool ended_ = false;
   bool closed_ = false;
   CloseReason reason_;

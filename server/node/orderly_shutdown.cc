@@ -64,6 +64,7 @@ void OrderlyShutdown::Tick(uint64_t now_ms) {
   if (stage_ == Stage::kSaving) Save();
   if (stage_ == Stage::kHandingOver) HandOver();
   if (stage_ == Stage::kReplying) FinishReplies();
+  if (stage_ == Stage::kClosing) CloseClients();
 }
 
 void OrderlyShutdown::Begin(bool save) {
@@ -111,11 +112,13 @@ void OrderlyShutdown::BeginHandOver() {
 
 // Runs on every tick, because a transfer may fail or a leadership may return.
 void OrderlyShutdown::HandOver() {
-  const auto leads_nothing = [waits = stage_ms() < kWaitForFittestMs](Shard& shard) {
-    return !shard.settings().cluster_enabled ||
-           !HandOverAll(shard.hosts(), *shard.state().topology, waits);
+  const auto is_dispensable = [waits = stage_ms() < kWaitForFittestMs](Shard& shard) {
+    if (!shard.settings().cluster_enabled) return true;
+    const Topology& topology = *shard.state().topology;
+    return !HandOverAll(shard.hosts(), topology, waits) &&
+           !IsNeededByPeers(shard.hosts(), topology, shard.settings());
   };
-  AskShards(leads_nothing, [this](bool all) {
+  AskShards(is_dispensable, [this](bool all) {
     if (all || stage_ms() >= kHandOverTimeoutMs) SyncLogs();
   });
 }
@@ -140,7 +143,10 @@ void OrderlyShutdown::SyncLogs() {
 void OrderlyShutdown::FinishReplies() {
   const bool closes = settings_.cluster_enabled && stage_ms() >= kRedirectMs;
   const auto is_done = [closes, busy_too = stage_ms() >= kBusyClientsMs](Shard& shard) {
-    return closes ? shard.clients().Dismiss(kSilentMs, busy_too) : !shard.clients().OweReplies();
+    const bool served =
+        closes ? shard.clients().Dismiss(kSilentMs, busy_too) : !shard.clients().OweReplies();
+    // A peer that still takes this node for a leader would not know the outcome of its next call.
+    return served && shard.loop().monotonic_ms() >= shard.peer_calls().redirected_ms() + kQuietMs;
   };
   AskShards(is_done, [this, closes](bool all) {
     // Wait for a pause. A client cannot know the outcome of a command that meets a closed
@@ -149,7 +155,16 @@ void OrderlyShutdown::FinishReplies() {
     if (!all || commands != std::exchange(commands_before_, commands)) last_busy_ms_ = now_ms_;
     const uint64_t quiet_ms = settings_.cluster_enabled ? kQuietMs : 0;
     const bool quiet = all && (closes || now_ms_ - last_busy_ms_ >= quiet_ms);
-    if ((quiet || stage_ms() >= kLastRepliesTimeoutMs) && FinishLastOutput()) Finish();
+    if (quiet || stage_ms() >= kLastRepliesTimeoutMs) Enter(Stage::kClosing);
+  });
+}
+
+// Some clients never pause, and blocked ones may be served at any moment. Exiting between a pop and
+// its reply would lose the element.
+void OrderlyShutdown::CloseClients() {
+  const auto is_done = [](Shard& shard) { return shard.clients().EndSessions(); };
+  AskShards(is_done, [this](bool all) {
+    if ((all || stage_ms() >= kLastRepliesTimeoutMs) && FinishLastOutput()) Finish();
   });
 }
 

@@ -38,7 +38,7 @@ class OrderlyShutdown {
   int exit_code() const { return exit_code_; }
 
  private:
-  enum class Stage { kServing, kSaving, kHandingOver, kSyncing, kReplying, kDone };
+  enum class Stage { kServing, kSaving, kHandingOver, kSyncing, kReplying, kClosing, kDone };
 
   void Begin(bool save);
   void PauseWrites(bool paused);
@@ -48,6 +48,7 @@ class OrderlyShutdown {
   void HandOver();
   void SyncLogs();
   void FinishReplies();
+  void CloseClients();
   bool FinishLastOutput();
   void Finish();
   void AskShards(const std::function<bool(Shard&)>& is_done, std::function<void(bool all)> then);

@@ -180,10 +180,23 @@ bool Clients::OweReplies() const {
 
 bool Clients::Dismiss(int64_t silent_ms, bool busy_too) {
   connections_.ForEach([&](Connection& connection) {
-    if (busy_too) connection.session().CloseWhenAnswered();
+    ClientSession& session = connection.session();
+    if (busy_too) session.CloseWhenAnswered();
+    if (busy_too && session.status().Has(Hold::kBlocked)) session.CloseAfterReply();
     connection.CloseIfSilent(silent_ms);
   });
   return loop_.stats().connections.get() == 0;
+}
+
+bool Clients::EndSessions() {
+  bool answered = true;
+  ForEach([&](ClientSession& session) {
+    if (session.is_replica()) return;  // It has yet to get the last writes.
+    session.CloseAfterReply();
+    if (session.key_wait) session.key_wait->Stop(KeyWait::End::kTimeout);  // WAIT may never end.
+    answered = answered && !session.status().withdrawing() && !session.owes_replies();
+  });
+  return answered;
 }
 
 void Clients::ForEachSession(Visitor visit, std::function<void(std::string)> done) {

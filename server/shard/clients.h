@@ -57,6 +57,8 @@ class Clients final : public SessionOwner, public ClientsApi {
   // Closes the clients that have been silent for `silent_ms`. With `busy_too`, the others are
   // closed after their next reply. Returns true once none is left.
   bool Dismiss(int64_t silent_ms, bool busy_too);
+  // Lets no client run another command. Returns true once all have the replies to the earlier ones.
+  bool EndSessions();
 
   // ClientsApi
   void ForEachSession(Visitor visit, std::function<void(std::string)> done) override;

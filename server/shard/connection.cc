@@ -106,7 +106,7 @@ void Connection::OnSecond() {
 void Connection::CloseIfSilent(int64_t silent_ms) {
   if (session_.owes_replies() || loop_.state().time.wall_ms - received_ms_ < silent_ms) return;
   // A delayed event loop may not have read the client's last bytes yet.
-  if (!socket_->HasUnreadInput()) session_.Close();
+  if (!socket_->HasUnreadInput()) session_.CloseAfterReply();
 }
 
 }  // namespace server

@@ -41,6 +41,7 @@ void PeerCalls::OnCall(raft::NodeId from, uint32_t partition, std::string_view p
     if (outcome.status == Outcome::Status::kNotLeader ||
         outcome.status == Outcome::Status::kThrottled)
       fence_.Refused(header, partition);
+    if (outcome.status == Outcome::Status::kNotLeader) redirected_ms_ = loop_.monotonic_ms();
     counts_.Flush(from);
     peers_.SendCallReply(from, partition, header, EncodeOutcome(std::move(outcome), has_origin));
   };

@@ -31,6 +31,8 @@ class PeerCalls {
     waits_.OnLinkBroken(node);
     for (const auto& host : hosts_.all()) host->partition().watches().Disown();
   }
+  // The monotonic time at which a caller was last told to look for another leader.
+  uint64_t redirected_ms() const { return redirected_ms_; }
 
  private:
   bool IsCongested(raft::NodeId to, uint32_t partition) const;
@@ -44,6 +46,7 @@ class PeerCalls {
   CountExchange& counts_;
   CallFence fence_;
   CalledWaits waits_;
+  uint64_t redirected_ms_ = 0;
 };
 
 }  // namespace server
