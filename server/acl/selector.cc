@@ -166,9 +166,13 @@ bool Selector::AllowsCommand(const Attempt& attempt, const CommandEntry& entry) 
   return Names(found->second, attempt.args[1]);
 }
 
-bool Selector::AllowsKey(std::string_view key, uint8_t access) const {
+bool Selector::AllowsKey(std::string_view key, const KeyUse& use) const {
   return all_keys_ || std::any_of(keys_.begin(), keys_.end(), [&](const KeyPattern& pattern) {
-           return (pattern.access & access) == access && GlobMatch(pattern.glob, key);
+           if ((pattern.access & use.access) != use.access || !GlobMatch(pattern.glob, key))
+             return false;
+           // A final star matches whatever follows, unless it is escaped and so matches no space.
+           return !use.is_prefix ||
+                  (pattern.glob.ends_with('*') && GlobMatch(pattern.glob, std::string(key) + ' '));
          });
 }
 
@@ -189,7 +193,7 @@ Verdict Selector::Check(const Catalogue& commands, const Attempt& attempt) const
   const CommandEntry& entry = commands[attempt.command];
   if (!AllowsCommand(attempt, entry)) return {Denied::kCommand};
   for (const KeyUse& key : attempt.keys) {
-    if (!AllowsKey(attempt.args[key.index], key.access)) return {Denied::kKey, key.index};
+    if (!AllowsKey(attempt.args[key.index], key)) return {Denied::kKey, key.index};
   }
   if (entry.channels == Channels::kNone) return {};
   const size_t end = entry.channels == Channels::kFirst ? std::min<size_t>(attempt.args.size(), 2)

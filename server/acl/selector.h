@@ -15,8 +15,9 @@
 namespace server::acl {
 
 struct KeyUse {
-  size_t index = 0;    // Among the arguments.
-  uint8_t access = 0;  // kReads, kWrites or both.
+  size_t index = 0;        // Among the arguments.
+  uint8_t access = 0;      // kReads, kWrites or both.
+  bool is_prefix = false;  // The argument stands for all keys that begin with it.
 };
 
 // A command to check. args[0] is its name.
@@ -71,7 +72,7 @@ class Selector {
   void SetAll(bool allowed);
   void Set(const Catalogue& commands, CommandId id, bool allowed);
   bool AllowsCommand(const Attempt& attempt, const CommandEntry& entry) const;
-  bool AllowsKey(std::string_view key, uint8_t access) const;
+  bool AllowsKey(std::string_view key, const KeyUse& use) const;
 
   CommandBits allowed_;
   // The allowed first arguments of otherwise denied commands: "+select|0".

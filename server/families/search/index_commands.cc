@@ -3,6 +3,7 @@
 #include <set>
 #include <utility>
 
+#include "server/acl/user.h"
 #include "server/call/errors.h"
 #include "server/commands/api/services.h"
 #include "server/commands/session/session_call.h"
@@ -20,6 +21,40 @@ constexpr size_t kDefinitionBytesMax = 256 << 10;
 constexpr size_t kNamesMax = 1000;  // Of indexes and aliases together.
 constexpr std::string_view kIndexExists = "Index already exists";
 constexpr std::string_view kNameTooLong = "ERR The name of an index is limited to 1024 bytes";
+constexpr std::string_view kForeignIndex =
+    "NOPERM The prefixes of the index cover keys for which this user lacks permissions";
+
+// Which indexes the user of a command may define or change. An edit of the catalog keeps a copy,
+// because an index or alias may be replaced before the edit runs.
+class IndexRights {
+ public:
+  explicit IndexRights(const SessionCall& call)
+      : user_(call.session.login.rights), command_(&call.command), name_(call.args[1]) {}
+
+  // Whether the user has this access to every key that the definition can cover.
+  bool Allow(std::string_view definition, uint8_t access) const {
+    if (user_ == nullptr) return true;
+    const auto allows = [&](std::string_view prefix) {
+      const std::string_view args[] = {command_->name, name_, prefix};
+      const acl::KeyUse keys[] = {{.index = 2, .access = access, .is_prefix = true}};
+      return user_->Check({user_->commands().IdOf(*command_), args, keys}).denied ==
+             acl::Denied::kNo;
+    };
+    const queries::Result<SchemaPtr> schema = SchemaOf(definition);
+    return schema ? std::ranges::all_of((*schema)->prefixes, allows) : allows("");
+  }
+
+  // The same for an index or alias. True if there is none of this name.
+  bool Allow(const DefinitionSet& all, std::string_view name, uint8_t access) const {
+    const std::optional<IndexDefinition> index = FindIndex(all, name);
+    return !index || Allow(index->bytes, access);
+  }
+
+ private:
+  acl::UserPtr user_;  // Null: it may do everything.
+  const Command* command_;
+  std::string name_;
+};
 
 DefinitionChanges Put(std::string entry, std::string bytes) {
   return std::vector<DefinitionChange>{{std::move(entry), std::move(bytes)}};
@@ -84,7 +119,11 @@ DefinitionChanges PutAlias(const DefinitionSet& present, const std::string& alia
 void SetAlias(SessionCall& call, bool replaces) {
   if (!MayDefine(call)) return;
   const auto edit = [alias = std::string(call.args[1]), name = std::string(call.args[2]),
-                     replaces](const DefinitionSet& present) {
+                     rights = IndexRights(call),
+                     replaces](const DefinitionSet& present) -> DefinitionChanges {
+    if (!rights.Allow(present, name, acl::kReads) ||
+        (replaces && !rights.Allow(present, alias, acl::kWrites)))
+      return tl::unexpected(std::string(kForeignIndex));
     return PutAlias(present, alias, name, replaces);
   };
   ChangeCatalog(call.node, edit, call.session.Defer());
@@ -156,6 +195,7 @@ void Create(SessionCall& call) {
   if (!bytes) return call.reply.Error(bytes.error());
   if (IsTemporary(*bytes) && !RefusalOfTemporary(call).empty())
     return call.reply.Error(RefusalOfTemporary(call));
+  if (!IndexRights(call).Allow(*bytes, acl::kReads)) return call.reply.Error(kForeignIndex);
   const auto edit = [name = std::string(call.args[1]),
                      bytes = std::move(*bytes)](const DefinitionSet& present) -> DefinitionChanges {
     if (FindIndex(present, name)) return tl::unexpected(std::string(kIndexExists));
@@ -169,12 +209,14 @@ void Alter(SessionCall& call) {
   if (!base::EqualsIgnoreCase(call.args[2], "schema") ||
       !base::EqualsIgnoreCase(call.args[3], "add"))
     return call.reply.Error("ERR FT.ALTER supports only SCHEMA ADD");
-  const auto edit = [name = std::string(call.args[1]),
+  const auto edit = [name = std::string(call.args[1]), rights = IndexRights(call),
                      added = std::vector<std::string>(call.args.begin() + 4, call.args.end())](
                         const DefinitionSet& present) -> DefinitionChanges {
     const std::optional<IndexDefinition> index = FindIndex(present, name);
     auto words = DecodeFields<std::vector<std::string>>(index ? index->bytes : "");
     if (!index || !words) return tl::unexpected(std::string(kUnknownIndex));
+    if (!rights.Allow(index->bytes, acl::kWrites))
+      return tl::unexpected(std::string(kForeignIndex));
     // The new words must be fields by themselves, or they would be options of the last old field.
     const queries::Result<SchemaPtr> old = SchemaOf(index->bytes);
     std::vector<std::string> alone = {"ON", old && (*old)->on_json ? "JSON" : "HASH", "SCHEMA"};
@@ -197,6 +239,7 @@ void DropIndex(SessionCall& call) {
     return call.reply.Error(kReadOnlyReplicaError);
   const std::optional<IndexDefinition> index = FindIndex(call, call.args[1]);
   if (!index) return call.reply.Error(kUnknownIndex);
+  if (!IndexRights(call).Allow(index->bytes, acl::kWrites)) return call.reply.Error(kForeignIndex);
   const AliasUse alias = AliasUseOf(call, *index);
   if (!with_keys) return DropDefinition(call.node, *index, alias, call.session.Defer());
   DropWithKeys(call.node, *index, alias, {.forwards = true, .rights = call.session.login.rights},
@@ -248,9 +291,12 @@ void AliasUpdate(SessionCall& call) { SetAlias(call, /*replaces=*/true); }
 
 void AliasDel(SessionCall& call) {
   if (!MayDefine(call)) return;
-  const auto edit =
-      [entry = AliasEntry(call.args[1])](const DefinitionSet& present) -> DefinitionChanges {
+  const auto edit = [alias = std::string(call.args[1]), rights = IndexRights(call)](
+                        const DefinitionSet& present) -> DefinitionChanges {
+    const std::string entry = AliasEntry(alias);
     if (present.Find(entry) == nullptr) return tl::unexpected<std::string>("Alias does not exist");
+    if (!rights.Allow(present, alias, acl::kWrites))
+      return tl::unexpected(std::string(kForeignIndex));
     return std::vector<DefinitionChange>{{entry, std::nullopt}};
   };
   ChangeCatalog(call.node, edit, call.session.Defer());
