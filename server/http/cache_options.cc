@@ -57,6 +57,13 @@ std::optional<std::string> Directive(const Request& request, std::string_view na
   return std::nullopt;
 }
 
+// An age of 0 gives the shortest time to live, and an excessive one the longest (RFC 9111 §1.2.2).
+tl::expected<int64_t, HttpError> AgeAsTtlMs(std::string_view name, std::string_view age) {
+  if (age.empty() || age.find_first_not_of("0123456789") != std::string_view::npos)
+    return BadOption(std::string(name) + " is a number of seconds");
+  return std::max<int64_t>(SecondsAsMs(age, 0, kTtlSecondsMax).value_or(kTtlSecondsMax * 1000), 1);
+}
+
 tl::expected<std::vector<std::string>, HttpError> SurrogateKeys(const Request& request) {
   std::vector<std::string> tags;
   for (const Header& header : request.headers) {
@@ -102,6 +109,7 @@ ParsedOptions ParseStoreOptions(const Request& request, bool has_tags) {
   } else if (!has_tags) {
     return options;  // Version 0.1 ignores the other headers, so its clients may send any.
   }
+  options.obeys_max_age = true;
   auto tags = SurrogateKeys(request);
   if (!tags) return tl::unexpected(tags.error());
   options.tags = std::move(*tags);
@@ -132,11 +140,13 @@ ParsedOptions ParsePurgeOptions(const Request& request) {
 tl::expected<int64_t, HttpError> ParseTtl(const Request& request, const CacheOptions& options) {
   std::optional<std::string> ttl(FindParameter(request.query, "ttl"));
   if (!ttl) ttl = request.Find("x-ttl");
-  // Alone, max-age is ignored. Clients of version 0.1 send it without asking for an expiry.
-  if (!ttl && options.stale_ms > 0) {
-    ttl = Directive(request, "max-age");
-    if (!ttl) return BadOption("stale-while-revalidate needs a time to live");
+  if (!ttl && options.obeys_max_age) {
+    // RFC 9111 §4.2.1: a shared cache prefers s-maxage.
+    for (const std::string_view name : {"s-maxage", "max-age"}) {
+      if (const auto age = Directive(request, name)) return AgeAsTtlMs(name, *age);
+    }
   }
+  if (!ttl && options.stale_ms > 0) return BadOption("stale-while-revalidate needs a time to live");
   if (!ttl) return 0;
   if (const std::optional<int64_t> ms = SecondsAsMs(*ttl, 1, kTtlSecondsMax)) return *ms;
   return BadOption("the time to live is a number of seconds, from 1");

@@ -18,7 +18,8 @@ struct CacheOptions {
   int64_t early_ms = 0;
   int64_t stale_ms = 0;
   bool accepts_stale = true;
-  std::string token = {};  // Empty: the request holds no lease.
+  bool obeys_max_age = false;  // Cache-Control may give the time to live of a PUT.
+  std::string token = {};      // Empty: the request holds no lease.
   std::vector<std::string> tags = {};
 };
 

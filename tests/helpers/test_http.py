@@ -108,6 +108,17 @@ class Common(Servers):
         self.assertEqual(self.ask("GET", self.key).status, 404)
         self.check_stale(value)
 
+    def test_cache_control_gives_the_time_to_live(self) -> None:
+        for query, control in (("", "max-age=9000"), ("", "max-age=5, S-MaxAge=9000"), ("?ttl=9000", "s-maxage=5"),
+                               ("", "s-maxage=9000, max-age=0, stale-while-revalidate=5")):
+            for lease in [{"X_Lease": self.lease().lease}, dict[str, Any]()]:
+                self.ask("PUT", self.key + query, b"x", Cache_Control=control, **lease)
+                self.assertIn(int(self.ask("GET", self.key).headers["X-TTL"] or 0), range(8000, 9001), control)
+            self.ask("DELETE", self.key)
+        for age, status in ("soon", 400), ("9" * 30, 201), ("0", 204):
+            self.assertEqual(self.ask("PUT", self.key, b"x", Cache_Control=f"max-age={age}").status, status)
+        eventually(lambda: self.ask("GET", self.key).status == 404, "the key expires")
+
     def test_an_expired_value_is_stale_while_it_is_revalidated(self) -> None:
         self.ask("PUT", self.key, b"old", Content_Encoding="gzip",
                  Cache_Control="max-age=1, stale-while-revalidate=600")

@@ -63,7 +63,7 @@ TEST_CASE("keys: without http-tags, the requests of version 0.1 mean what they d
 
 TEST_CASE("http data: only cache options lead to commands that version 0.1 does not know") {
   CHECK(CommandOf(At(Method::kPut, "/v1/keys/a}", {{"cache-control", "max-age=5"}})) ==
-        Words{"http.put", "a}", "a}", "v", "", "0", "", ""});
+        Words{"http.put", "a}", "a}", "v", "", "5000", "", ""});
   CHECK(CommandOf(At(Method::kGet, "/v1/keys/a}", {{"cache-control", "no-cache"}})) ==
         Words{"http.get", "a}", "a}", "262144", "", ""});
   CHECK(CommandOf(At(Method::kPut, "/v1/keys/a}",
