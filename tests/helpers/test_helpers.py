@@ -10,11 +10,13 @@ import subprocess
 import sys
 import tempfile
 import threading
+import time
 import unittest
 import uuid
 from collections.abc import Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any
+from unittest import mock
 
 import fleets
 import redis
@@ -250,6 +252,28 @@ class Full(Servers):
         self.assertEqual(self.cache.get_or_compute(self.key, 600, [], fill), "first")
         self.assertEqual(self.cache.get_or_compute(self.key, 600, [], lambda: "again"), "again")
         self.assertIsNone(self.client.get(self.key))
+
+
+class Outage(unittest.TestCase):
+    def check_django_does_not_retry(self, fleet: Any, **options: Any) -> None:
+        cache = DjangoCache(f"redis://127.0.0.1:{fleet.servers[0].port}", {"OPTIONS": {"lease": 3600, **options}})
+
+        def stop() -> str:
+            for node in fleet.servers:
+                node.kill()
+            clock = self.enterContext(mock.patch("loomcache.time", wraps=time))
+            clock.sleep.side_effect = AssertionError("it waits for the server")
+            return "computed"
+        self.assertEqual(cache.get_or_set("page", stop), "computed")
+        failures = (redis.RedisError, redis.exceptions.RedisClusterException)
+        self.assertRaises(failures, cache.get_or_set, "page", unexpected)
+        self.assertRaises(failures, cache.invalidate, "tag")
+
+    def test_django_fails_at_once_without_its_server(self) -> None:
+        self.check_django_does_not_retry(self.enterContext(fleets.single()))
+
+    def test_django_fails_at_once_without_its_cluster(self) -> None:
+        self.check_django_does_not_retry(self.enterContext(fleets.cluster(fleets.STEADY)), cluster=True)
 
 
 class Failover(Servers):

@@ -86,15 +86,18 @@ class Cache:
     """Threads may share it.
 
     `lease` is how long other callers wait for a process that has died. `timeout` limits the wait for another caller's
-    value, and the retries during a failover. `serializer` has `dumps` and `loads`, as the module pickle does.
+    value, and the retries during a failover. `outage` ends the retries sooner if no server answers at all.
+    `serializer` has `dumps` and `loads`, as the module pickle does.
     """
 
-    def __init__(self, client: Any, *, lease: float = 10, timeout: float = 30, serializer: Any = json) -> None:
+    def __init__(self, client: Any, *, lease: float = 10, timeout: float = 30, outage: float = math.inf,
+                 serializer: Any = json) -> None:
         if getattr(client, "connection", None) is not None:  # A wait would block a single_connection_client.
             client = redis.Redis(connection_pool=client.connection_pool)
         self._client = client
         self._lease_ms = _milliseconds("lease", lease)
         self._timeout_s = _milliseconds("timeout", timeout) / 1000
+        self._outage_s = outage
         self._serializer = serializer
         self._is_cluster = isinstance(client, RedisCluster)
         settings = client.get_connection_kwargs() if self._is_cluster else client.connection_pool.connection_kwargs
@@ -145,6 +148,7 @@ class Cache:
 
     def _call(self, deadline: float, *command: object, has_key: bool = True) -> Any:
         """Repeats the command during a failover, which is safe for all commands of this class."""
+        outage_end = time.monotonic() + self._outage_s
         while True:
             try:
                 if self._is_cluster and not has_key:
@@ -153,9 +157,19 @@ class Cache:
             except _FAILURES as error:
                 if not _is_transient(error) or time.monotonic() >= deadline:
                     raise
+                if time.monotonic() >= outage_end and not self._reaches_a_server():
+                    raise
                 if self._is_cluster and isinstance(error, _LAYOUT_FAILURES):
                     self._find_leaders()
             time.sleep(_RETRY_PAUSE_S)
+
+    def _reaches_a_server(self) -> bool:
+        for node in self._client.get_nodes() if self._is_cluster else [None]:
+            with contextlib.suppress(*_FAILURES):
+                with contextlib.suppress(exceptions.ResponseError):  # A refusal is an answer too.
+                    (self._client.get_redis_connection(node) if node else self._client).ping()
+                return True
+        return False
 
     def _find_leaders(self) -> None:
         """redis-py 4.3 drops its client for a dead node, and then fails whenever it reads the cluster's layout."""
@@ -241,7 +255,8 @@ else:
     class DjangoCache(BaseCache):
         """Replaces Django's RedisCache, and reads what that has stored. `set` and `get_or_set` also take tags.
 
-        OPTIONS are those of RedisCache, `lease` and `wait` (the timeout of Cache), and `cluster` for RedisCluster.
+        OPTIONS are those of RedisCache, `cluster` for RedisCluster, and `lease`, `outage` and `wait` (the timeout) of
+        Cache. By default a call fails at once if no server answers, as in RedisCache.
         """
 
         def __init__(self, location: Union[str, list[str]], params: dict[str, Any]) -> None:
@@ -253,7 +268,8 @@ else:
                     self._options[name] = import_string(self._options[name])
             serializer = self._options.pop("serializer", None) or _Pickled
             self._serializer: Any = serializer() if callable(serializer) else serializer
-            self._times = {"lease": self._options.pop("lease", 10), "timeout": self._options.pop("wait", 30)}
+            self._times = {"lease": self._options.pop("lease", 10), "timeout": self._options.pop("wait", 30),
+                           "outage": self._options.pop("outage", 0)}
 
         @cached_property
         def client(self) -> Any:
