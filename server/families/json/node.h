@@ -21,7 +21,9 @@
 
 namespace server::json {
 
-inline constexpr size_t kMaxDepth = 128;  // Containers within each other.
+// Containers within each other. A client may write what Redis can load, but 0.2.0 stored one more.
+inline constexpr size_t kMaxWrittenDepth = 127;
+inline constexpr size_t kMaxDepth = 128;
 
 enum class Kind : uint8_t { kNull, kBoolean, kInteger, kDouble, kString, kArray, kObject };
 

@@ -16,10 +16,7 @@
 #include <vector>
 
 #include "server/families/json/node.h"
-
-namespace re2 {
-class RE2;
-}
+#include "server/families/json/pattern.h"
 
 namespace server::json {
 
@@ -74,7 +71,8 @@ struct Filter {
 
 struct Path {
   std::vector<Segment> segments;
-  bool legacy = false;  // Commands then reply with one value, not with an array of all matches.
+  bool legacy = false;      // Commands then reply with one value, not with an array of all matches.
+  bool is_portable = true;  // Its matches depend on no version of a library, or of this program.
   size_t compile_steps = 0;  // What its regular expressions have cost.
   std::string error;         // A reply. If it is not empty, the other fields mean nothing.
 
@@ -84,7 +82,6 @@ struct Path {
 
 bool IsLegacy(std::string_view text);
 Path ParsePath(std::string_view text);
-std::shared_ptr<const re2::RE2> CompilePattern(std::string_view pattern);  // Null if invalid.
 
 // Bounds the work of a command. A step is about one visit of a node.
 class Budget {
@@ -126,7 +123,8 @@ struct Selection {
 };
 
 // The results of these two mean nothing if the budget is exhausted afterwards.
-Selection Select(std::span<const Segment> segments, Node root, Budget& budget);
+Selection Select(std::span<const Segment> segments, Node root, Budget& budget,
+                 Alphabet alphabet = Alphabet::kUnicode);
 enum class Numbers : uint8_t { kByValue, kByKindAndValue };  // Whether 3 equals 3.0.
 bool Equal(Node a, Node b, Numbers numbers, Budget& budget);
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <compare>
+#include <map>
+#include <string>
 
 #include "server/families/json/path.h"
 
@@ -10,6 +12,8 @@ namespace {
 
 constexpr size_t kMaxMatches = 1'000'000;
 constexpr size_t kBytesPerStep = 32;
+constexpr size_t kMaxWidePatterns = 16;
+constexpr size_t kStepsPerWidenedByte = 500;
 
 std::partial_ordering CompareNumbers(Node a, Node b) {
   if (a.kind() != Kind::kInteger || b.kind() != Kind::kInteger) return a.number() <=> b.number();
@@ -31,7 +35,8 @@ std::partial_ordering CompareScalars(Node a, Node b, Budget& budget) {
 
 class Evaluator {
  public:
-  Evaluator(Node root, Budget& budget) : root_(root), budget_(budget) {}
+  Evaluator(Node root, Budget& budget, Alphabet alphabet)
+      : root_(root), budget_(budget), alphabet_(alphabet) {}
 
   Selection Select(std::span<const Segment> segments) {
     Selection selection;
@@ -179,9 +184,30 @@ class Evaluator {
       }
       pattern = last_pattern_.get();
     }
-    return pattern != nullptr &&
-           budget_.Spend(4 + text.size() * CostPerByte(*pattern) / kBytesPerStep) &&
-           re2::RE2::PartialMatch({text.data(), text.size()}, *pattern);
+    if (pattern == nullptr ||
+        !budget_.Spend(4 + text.size() * CostPerByte(*pattern) / kBytesPerStep))
+      return false;
+    const auto is_ascii = [](char c) { return static_cast<unsigned char>(c) < 0x80; };
+    const bool widens = alphabet_ == Alphabet::kUnicode && !std::ranges::all_of(text, is_ascii);
+    return re2::RE2::PartialMatch({text.data(), text.size()},
+                                  widens ? Widened(*pattern) : *pattern);
+  }
+
+  // A pattern that is too large for Unicode exhausts the budget, so it gives no wrong answer.
+  const re2::RE2& Widened(const re2::RE2& pattern) {
+    const std::string& source = pattern.pattern();
+    budget_.Spend(source.size() / kBytesPerStep);
+    if (wide_patterns_.size() > kMaxWidePatterns) wide_patterns_.clear();
+    const auto [entry, is_new] = wide_patterns_.try_emplace(source);
+    std::shared_ptr<const re2::RE2>& wide = entry->second;
+    if (is_new) {
+      const std::string text = WidenClasses(source);
+      if (text != source && budget_.Spend(kStepsPerWidenedByte * (text.size() - source.size()))) {
+        wide = CompileWidePattern(text);
+        budget_.Spend(wide != nullptr ? 8 * SizeOf(*wide) : Budget::kUnlimited);
+      }
+    }
+    return wide != nullptr ? *wide : pattern;
   }
 
   // At worst it is the size of the program. A Unicode class has over a thousand instructions, but
@@ -198,9 +224,11 @@ class Evaluator {
 
   Node root_;
   Budget& budget_;
+  Alphabet alphabet_;
   std::vector<uint32_t> address_;
   std::optional<std::string_view> last_source_;  // The last pattern that the document supplied.
   std::shared_ptr<const re2::RE2> last_pattern_;
+  std::map<std::string, std::shared_ptr<const re2::RE2>> wide_patterns_;  // Null: it has no class.
 };
 
 }  // namespace
@@ -231,8 +259,8 @@ void Selection::KeepOutermost() {
   matches.resize(kept);
 }
 
-Selection Select(std::span<const Segment> segments, Node root, Budget& budget) {
-  return Evaluator(root, budget).Select(segments);
+Selection Select(std::span<const Segment> segments, Node root, Budget& budget, Alphabet alphabet) {
+  return Evaluator(root, budget, alphabet).Select(segments);
 }
 
 bool Equal(Node a, Node b, Numbers numbers, Budget& budget) {

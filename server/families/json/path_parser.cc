@@ -1,5 +1,3 @@
-#include <re2/re2.h>
-
 #include <algorithm>
 #include <utility>
 
@@ -13,8 +11,6 @@ namespace {
 constexpr size_t kMaxFilterNesting = 8;  // Each level may recurse through a whole document.
 constexpr size_t kMaxTermNesting = 32;
 constexpr size_t kMaxPatterns = 16;
-constexpr int64_t kMaxPatternMemory = 1 << 20;
-constexpr size_t kMaxPatternBytes = 4096;
 
 // Recursive descent. After the first failure the input is empty, so that all loops end.
 class PathParser {
@@ -29,6 +25,7 @@ class PathParser {
     ParseSegments(path.segments);
     if (!rest_.empty()) Fail("expected . or [");
     path.compile_steps = patterns_ * kStepsPerCompilation;
+    path.is_portable = is_portable_;
     path.error = error_;
   }
 
@@ -179,6 +176,7 @@ class PathParser {
       filter.right = ParseOperand();
       break;
     }
+    if (filter.type == Type::kMatches) is_portable_ = false;
     if (filter.type != Type::kMatches || filter.right.literal.empty()) return filter;
     const Node pattern(filter.right.literal.data());
     if (++patterns_ > kMaxPatterns) Fail("too many regular expressions");
@@ -198,6 +196,7 @@ class PathParser {
     } else if (AtQuote()) {
       PackString(ParseQuoted(), operand.literal);
     } else {
+      if (Take(kByteOrderMark)) is_portable_ = false;
       Parsed parsed = ParseText(TakeUpTo(rest_.find_first_of("[]{()=!<>&|, \t\r\n")));
       if (parsed.error.empty()) {
         operand.literal = std::move(parsed.bytes);
@@ -214,6 +213,7 @@ class PathParser {
   size_t filter_nesting_ = 0;
   size_t term_nesting_ = 0;
   size_t patterns_ = 0;
+  bool is_portable_ = true;
 };
 
 }  // namespace
@@ -240,15 +240,6 @@ Path ParsePath(std::string_view text) {
     PathParser(text).Parse(path);
   }
   return path;
-}
-
-std::shared_ptr<const re2::RE2> CompilePattern(std::string_view pattern) {
-  if (pattern.size() > kMaxPatternBytes) return nullptr;
-  re2::RE2::Options options;
-  options.set_log_errors(false);
-  options.set_max_mem(kMaxPatternMemory);
-  auto compiled = std::make_shared<const re2::RE2>(std::string(pattern), options);
-  return compiled->ok() ? compiled : nullptr;
 }
 
 }  // namespace server::json

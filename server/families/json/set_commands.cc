@@ -1,5 +1,6 @@
 // The commands that store and delete values of any kind.
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "base/ascii.h"
@@ -145,6 +146,10 @@ bool ParseSetOptions(Call& call, Condition& condition) {
   return true;
 }
 
+std::array<std::string_view, 4> TripletAsSet(const Call& call, size_t first) {
+  return {"json.set", call.args[first], call.args[first + 1], call.args[first + 2]};
+}
+
 // Checks each triplet of JSON.MSET against the present documents. Returns their values, or nothing
 // after replying with an error. Compiled paths may be large, so they are not kept.
 std::optional<std::vector<Parsed>> CheckTriplets(Call& call) {
@@ -157,8 +162,7 @@ std::optional<std::vector<Parsed>> CheckTriplets(Call& call) {
     if (!value) return std::nullopt;
     Target target(call, call.args[i], value->bytes.size());
     PlanSet(target, *path, *value, Condition::kAlways);
-    logged_bytes += LoggedBytes("json.set");
-    for (const std::string_view arg : call.args.subspan(i, 3)) logged_bytes += LoggedBytes(arg);
+    logged_bytes += target.PlanLog(TripletAsSet(call, i));
     if (logged_bytes > call.LogBytesLeft()) target.Fail(commands::kTooMuchAtOnce);
     if (target.failed()) {
       call.reply.Error(target.error());
@@ -200,6 +204,7 @@ void MSet(Call& call) {
     const Parsed& value = (*values)[i / 3];
     Target target(call, call.args[i], value.bytes.size());
     PlanSet(target, ParsePath(call.args[i + 1]), value, Condition::kAlways);
+    target.PlanLog(TripletAsSet(call, i));
     if (target.failed() || (target.document() != nullptr && !target.has_edits())) {
       stored_all = false;
       continue;
@@ -209,7 +214,7 @@ void MSet(Call& call) {
     } else if (!CreateDocument(call, target, value, "json.mset")) {
       return;
     }
-    call.LogEffect({"json.set", call.args[i], call.args[i + 1], call.args[i + 2]});
+    target.Log(TripletAsSet(call, i));
   }
   stored_all ? call.reply.Ok() : call.reply.Null();
 }
@@ -232,7 +237,7 @@ void Merge(Call& call) {
   }
   target.selection().KeepOutermost();
   for (const Match& match : target.matches()) {
-    if (match.depth + patch->depth > kMaxDepth) target.Fail(kTooDeep);
+    target.CheckDepth(match.depth, patch->depth);
     if (target.failed()) break;
     Address address = target.AddressOf(match);
     PlanMerge(target, address, match.node, patch->node());
@@ -250,7 +255,7 @@ void Del(Call& call) {
   const auto count = static_cast<int64_t>(target.matches().size());
   if (count > 0 && RemovesEverything(target)) {
     call.db().Delete(target.key());
-    call.LogAsIs();
+    call.LogEffect({"json.del", call.args[1]});
     call.Notify(KeyEvent::kModule, "json.del", call.args[1]);
     return call.reply.Integer(count);
   }

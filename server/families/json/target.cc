@@ -12,6 +12,26 @@ namespace {
 // What a path with many matches may add to a reply or a document, beyond its input.
 constexpr size_t kMaxAmplificationBytes = size_t{64} << 20;
 
+size_t MaxDepthFor(const Call& call) { return call.applying() ? kMaxDepth : kMaxWrittenDepth; }
+
+// Returns a path that selects exactly the node at the address.
+std::string PathTo(Node node, std::span<const uint32_t> address) {
+  std::string path = "$";
+  for (const uint32_t position : address) {
+    Cursor child(node, position);
+    child.Next();
+    if (node.kind() == Kind::kArray) {
+      path.append("[").append(std::to_string(position)).append("]");
+    } else {
+      path.append("[\"");
+      for (const char c : child.name()) path.append(c == '"' || c == '\\' ? "\\" : "").push_back(c);
+      path.append("\"]");
+    }
+    node = child.value();
+  }
+  return path;
+}
+
 }  // namespace
 
 std::string_view KindName(Kind kind) {
@@ -43,7 +63,10 @@ std::optional<Path> ParsePathOrReply(Call& call, std::string_view text) {
 }
 
 std::optional<Parsed> ParseTextOrReply(Call& call, std::string_view text) {
+  if (call.applying() && text.starts_with(kByteOrderMark))
+    text.remove_prefix(kByteOrderMark.size());
   Parsed parsed = ParseText(text);
+  if (parsed.depth > MaxDepthFor(call)) parsed.error = kTooDeep;
   if (parsed.error.empty()) return parsed;
   call.reply.Error(parsed.error);
   return std::nullopt;
@@ -86,8 +109,13 @@ bool Target::OpenExisting(std::string_view path_text) {
 
 void Target::Evaluate(const Path& path) {
   legacy_ = path.legacy;
+  // Only 0.2.0 has logged patterns, and its classes knew only ASCII. A master's commands are
+  // applied too, but with a runner.
+  const bool is_replay = call_.applying() && call_.runner() == nullptr;
+  pins_matches_ = !path.is_portable && !is_replay;
   if (document_ != nullptr && !failed()) {
-    selection_ = Select(path.segments, document_->root(), budget_);
+    selection_ = Select(path.segments, document_->root(), budget_,
+                        is_replay ? Alphabet::kAscii : Alphabet::kUnicode);
   }
 }
 
@@ -114,8 +142,13 @@ void Target::Splice(Address container, uint32_t position, uint32_t removed, std:
   Add({.address = std::move(container), .splices = true, .removed = removed}, bytes, depth);
 }
 
+// A scalar adds no level, so all values of the deepest stored document can still be changed.
+void Target::CheckDepth(size_t outer_levels, size_t depth) {
+  if (depth != 0 && outer_levels + depth > MaxDepthFor(call_)) Fail(kTooDeep);
+}
+
 void Target::Add(Edit edit, std::string_view bytes, size_t depth) {
-  if (edit.address.size() + depth > kMaxDepth) Fail(kTooDeep);
+  CheckDepth(edit.address.size(), depth);
   added_bytes_ += bytes.size();
   if (!call_.applying() && !bytes.empty()) {
     const size_t present = document_->memory_bytes();
@@ -127,6 +160,48 @@ void Target::Add(Edit edit, std::string_view bytes, size_t depth) {
   if (failed()) return;
   edit.bytes = bytes;
   edits_.push_back(std::move(edit));
+}
+
+void Target::AddEffect(const Match& match, std::string result, size_t command_bytes) {
+  std::string path = PathTo(document_->root(), selection_.AddressOf(match));
+  budget_.Spend(path.size() + 32 * size_t{match.depth});
+  effect_bytes_ += command_bytes + LoggedBytes(path) + LoggedBytes(result);
+  if (effect_bytes_ > call_.LogBytesLeft() || path.size() > kMaxPathBytes)
+    Fail(commands::kTooMuchAtOnce);
+  effects_.push_back({std::move(path), std::move(result)});
+}
+
+void Target::PlanResult(const Match& match, Node result) {
+  AddEffect(match, ToText(result), LoggedBytes("json.set") + LoggedBytes(key_.key));
+}
+
+// Like the edits, the effects go from the last address to the first.
+size_t Target::PlanLog(std::span<const std::string_view> command) {
+  size_t bytes = 0;
+  for (const std::string_view word : command) bytes += LoggedBytes(word);
+  if (bytes > call_.LogBytesLeft()) Fail(commands::kTooMuchAtOnce);
+  if (!pins_matches_ || !has_edits()) return bytes;
+
+  const auto follows = [this](const Match& a, const Match& b) {
+    return std::ranges::lexicographical_compare(selection_.AddressOf(b), selection_.AddressOf(a));
+  };
+  std::vector<Match>& all = selection_.matches;
+  std::sort(all.begin(), all.end(), follows);
+  for (size_t i = 0; i < all.size() && !failed(); ++i) {
+    if (i == 0 || follows(all[i - 1], all[i]))
+      AddEffect(all[i], {}, bytes - LoggedBytes(command[2]));
+  }
+  return effect_bytes_;
+}
+
+void Target::Log(std::span<const std::string_view> command) {
+  if (effects_.empty()) return call_.LogEffect(command);
+  std::vector<std::string_view> words(command.begin(), command.end());
+  for (const Effect& effect : effects_) {
+    words[2] = effect.path;
+    effect.result.empty() ? call_.LogEffect(words)
+                          : call_.LogEffect({"json.set", key_.key, effect.path, effect.result});
+  }
 }
 
 // An edit shifts only the addresses after its own, so they are applied from the last to the first.
@@ -145,13 +220,14 @@ void Target::Apply(std::string_view event) {
 }
 
 bool Target::Commit(std::string_view event) {
+  if (pins_matches_ && has_edits() && effects_.empty()) PlanLog(call_.args);
   if (failed()) {
     call_.reply.Error(error());
     return false;
   }
   if (!has_edits()) return true;
   Apply(event);
-  call_.LogAsIs();
+  effects_.empty() ? call_.LogAsIs() : Log(call_.args);
   return true;
 }
 

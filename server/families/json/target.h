@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -40,6 +41,9 @@ size_t MaxReplyBytes(size_t document_bytes);
 // before Commit, so a command that fails at its last match has had no effect.
 //
 // Limits that depend on memory apply on the leader only, since replicas differ in their layout.
+//
+// The log gets the command as it came, unless a replica could then reach another result. In that
+// case the log gets an effect for each match, with a path of only names and indexes.
 class Target {
  public:
   // `input_bytes` is the size of the values that the command brings.
@@ -68,6 +72,14 @@ class Target {
   void Splice(Address container, uint32_t position, uint32_t removed, std::string_view bytes = {},
               size_t depth = 0);
   bool has_edits() const { return !edits_.empty(); }
+  void CheckDepth(size_t outer_levels, size_t depth);  // Replace and Splice call it themselves.
+
+  // Plans to log a JSON.SET instead of the command. Call it for all changed matches or for none.
+  void PlanResult(const Match& match, Node result);
+  // `command` has the path as its third word. PlanLog precedes Apply. It fails if the log has no
+  // room, and returns the bytes that Log will need.
+  size_t PlanLog(std::span<const std::string_view> command);
+  void Log(std::span<const std::string_view> command);
 
   // Applies the edits and emits the event. It invalidates the matches.
   void Apply(std::string_view event);
@@ -75,7 +87,13 @@ class Target {
   bool Commit(std::string_view event);
 
  private:
+  struct Effect {
+    std::string path;
+    std::string result;  // Empty: the command is repeated with this path.
+  };
+
   void Add(Edit edit, std::string_view bytes, size_t depth);
+  void AddEffect(const Match& match, std::string result, size_t command_bytes);
 
   Call& call_;
   storage::HashedKey key_;
@@ -83,10 +101,13 @@ class Target {
   size_t input_bytes_;
   Document* document_ = nullptr;
   bool legacy_ = false;
+  bool pins_matches_ = false;
   Budget budget_{Budget::kUnlimited};
   Selection selection_;
   std::vector<Edit> edits_;
   size_t added_bytes_ = 0;
+  std::vector<Effect> effects_;
+  size_t effect_bytes_ = 0;
   std::string error_;
 };
 

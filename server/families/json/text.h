@@ -24,6 +24,10 @@ struct Parsed {
 Parsed ParseText(std::string_view text);
 bool IsUtf8(std::string_view text);
 
+// Only some versions of simdjson skip it, so they never get to see one. Version 0.2.0 left the
+// decision to the library, and its logs may contain the mark.
+inline constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
+
 struct Format {
   std::string_view indent = {};
   std::string_view newline = {};

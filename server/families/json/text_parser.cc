@@ -106,6 +106,10 @@ std::optional<std::string> WidenHugeIntegers(std::string_view text) {
 
 Parsed ParseText(std::string_view text) {
   Parsed parsed;
+  if (text.starts_with(kByteOrderMark)) {
+    parsed.error = "ERR invalid JSON: it begins with a byte order mark";
+    return parsed;
+  }
   simdjson::dom::parser parser;
   simdjson::dom::element root;
   simdjson::error_code error = simdjson::EMPTY;

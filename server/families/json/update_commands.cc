@@ -1,6 +1,7 @@
 // The commands that change arrays, strings, booleans and numbers in place.
 #include <algorithm>
 #include <cmath>
+#include <cstdint>
 #include <utility>
 
 #include "server/call/errors.h"
@@ -71,29 +72,47 @@ uint32_t ClampedPosition(int64_t index, int64_t count) {
 
 enum class Operation : uint8_t { kAdd, kMultiply, kPower };
 
-std::optional<int64_t> CalculateInteger(Operation operation, int64_t a, int64_t b) {
-  int64_t result = 1;
-  if (operation == Operation::kAdd) {
-    if (__builtin_add_overflow(a, b, &result)) return std::nullopt;
-  } else if (operation == Operation::kMultiply) {
-    if (__builtin_mul_overflow(a, b, &result)) return std::nullopt;
-  } else {
-    for (; b > 0; b >>= 1) {
-      if ((b & 1) != 0 && __builtin_mul_overflow(result, a, &result)) return std::nullopt;
-      if (b > 1 && __builtin_mul_overflow(a, a, &a)) return std::nullopt;
-    }
-  }
-  return result;
+// Holds all integers of a document, which reach from INT64_MIN to UINT64_MAX.
+__extension__ using WideInteger = __int128;
+
+bool IsLargeInteger(Node node) { return node.kind() == Kind::kInteger && !node.integer(); }
+
+WideInteger WideIntegerOf(Node node) {
+  return node.integer() ? WideInteger{*node.integer()} : WideInteger{node.large_integer()};
 }
 
-// Appends the result, or returns an error. Two integers give an integer.
-std::string_view Calculate(Operation operation, Node a, Node b, std::string& out) {
-  if (a.integer() && b.integer()) {
-    if (operation == Operation::kPower && *b.integer() < 0)
+// Returns false if the magnitude of the product exceeds 64 bits.
+bool MultiplyBy(WideInteger& product, WideInteger factor) {
+  const auto magnitude = [](WideInteger n) { return static_cast<uint64_t>(n < 0 ? -n : n); };
+  if (factor != 0 && magnitude(product) > UINT64_MAX / magnitude(factor)) return false;
+  product *= factor;
+  return true;
+}
+
+std::optional<WideInteger> CalculateInteger(Operation operation, WideInteger a, WideInteger b) {
+  if (operation == Operation::kAdd) return a + b;
+  if (operation == Operation::kMultiply) return MultiplyBy(a, b) ? std::optional(a) : std::nullopt;
+  WideInteger power = 1;
+  for (; b > 0; b >>= 1) {
+    if ((b & 1) != 0 && !MultiplyBy(power, a)) return std::nullopt;
+    if (b > 1 && !MultiplyBy(a, a)) return std::nullopt;
+  }
+  return power;
+}
+
+// Appends the result, or returns an error. Two signed integers give a signed one. An integer above
+// INT64_MAX is exact only with `keeps_large`, and otherwise counts as a double.
+std::string_view Calculate(Operation operation, Node a, Node b, bool keeps_large,
+                           std::string& out) {
+  const bool are_signed = a.integer() && b.integer();
+  if (are_signed || (keeps_large && a.kind() == Kind::kInteger && b.kind() == Kind::kInteger)) {
+    if (operation == Operation::kPower && WideIntegerOf(b) < 0)
       return "ERR a negative exponent of an integer must be a float, such as -1.0";
-    const std::optional<int64_t> result = CalculateInteger(operation, *a.integer(), *b.integer());
-    if (!result) return "ERR numeric overflow";
-    PackInteger(*result, out);
+    const auto result = CalculateInteger(operation, WideIntegerOf(a), WideIntegerOf(b));
+    const WideInteger max = are_signed ? WideInteger{INT64_MAX} : WideInteger{UINT64_MAX};
+    if (!result || *result < INT64_MIN || *result > max) return "ERR numeric overflow";
+    *result > INT64_MAX ? PackUnsigned(static_cast<uint64_t>(*result), out)
+                        : PackInteger(static_cast<int64_t>(*result), out);
     return {};
   }
   const double result = operation == Operation::kAdd        ? a.number() + b.number()
@@ -104,50 +123,6 @@ std::string_view Calculate(Operation operation, Node a, Node b, std::string& out
   return {};
 }
 
-// Returns a path that selects exactly the node at the address.
-std::string PathTo(Node node, std::span<const uint32_t> address) {
-  std::string path = "$";
-  for (const uint32_t position : address) {
-    Cursor child(node, position);
-    child.Next();
-    if (node.kind() == Kind::kArray) {
-      path.append("[").append(std::to_string(position)).append("]");
-    } else {
-      path.append("[\"");
-      for (const char c : child.name()) path.append(c == '"' || c == '\\' ? "\\" : "").push_back(c);
-      path.append("\"]");
-    }
-    node = child.value();
-  }
-  return path;
-}
-
-// std::pow may round differently on another node, so its results are logged, not the command.
-class PowerEffects {
- public:
-  void Add(Call& call, Target& target, const Match& match, Node result) {
-    std::string path = PathTo(target.document()->root(), target.selection().AddressOf(match));
-    target.budget().Spend(path.size() + 32 * size_t{match.depth});
-    bytes_ +=
-        LoggedBytes("json.set") + LoggedBytes(call.args[1]) + LoggedBytes(path) + kNumberBytes;
-    if (bytes_ > call.LogBytesLeft() || path.size() > kMaxPathBytes) {
-      target.Fail(commands::kTooMuchAtOnce);
-    }
-    effects_.emplace_back(std::move(path), ToText(result));
-  }
-
-  void Log(Call& call) const {
-    for (const auto& [path, value] : effects_)
-      call.LogEffect({"json.set", call.args[1], path, value});
-  }
-
- private:
-  static constexpr size_t kNumberBytes = 64;
-
-  std::vector<std::pair<std::string, std::string>> effects_;
-  size_t bytes_ = 0;
-};
-
 // `results` has a number or null for each match, or for a legacy path only the last number.
 void ReplyWithNumbers(Call& call, bool legacy, Node results) {
   if (call.reply.version() == 2) return call.reply.Bulk(ToText(legacy ? results.At(0) : results));
@@ -156,6 +131,8 @@ void ReplyWithNumbers(Call& call, bool legacy, Node results) {
     const Node node = result.value();
     if (!node.is_number()) {
       call.reply.Null();
+    } else if (IsLargeInteger(node)) {
+      call.reply.Raw(std::string("(").append(ToText(node)).append("\r\n"));  // A big number.
     } else {
       node.integer() ? call.reply.Integer(*node.integer()) : call.reply.Double(node.number());
     }
@@ -169,7 +146,12 @@ void UpdateNumbers(Call& call, std::string_view event, Operation operation) {
   Target target(call, call.args[1]);
   if (!target.OpenExisting(call.args[2])) return;
 
-  PowerEffects effects;
+  // Version 0.2.0 rounds large integers, so its log means that, and it must be told exact results.
+  // Powers are logged as results too, because std::pow may round differently on another node.
+  const auto is_large = [](const Match& match) { return IsLargeInteger(match.node); };
+  const bool keeps_large = !call.applying() && (IsLargeInteger(operand->node()) ||
+                                                std::ranges::any_of(target.matches(), is_large));
+  const bool logs_results = keeps_large || operation == Operation::kPower;
   std::string results;
   const size_t begin = BeginContainer(Kind::kArray, results);
   for (const Match& match : target.matches()) {
@@ -178,10 +160,10 @@ void UpdateNumbers(Call& call, std::string_view event, Operation operation) {
       continue;
     }
     std::string result;
-    target.Fail(Calculate(operation, match.node, operand->node(), result));
+    target.Fail(Calculate(operation, match.node, operand->node(), keeps_large, result));
     if (target.failed()) break;
     target.Replace(target.AddressOf(match), result);
-    if (operation == Operation::kPower) effects.Add(call, target, match, Node(result.data()));
+    if (logs_results) target.PlanResult(match, Node(result.data()));
     if (target.legacy()) results.resize(begin);
     results.append(result);
   }
@@ -189,13 +171,7 @@ void UpdateNumbers(Call& call, std::string_view event, Operation operation) {
   if (target.legacy() && !target.has_edits()) {
     target.Fail(NoSuchPath(call.args[2], " or does not contains a number"));
   }
-  if (operation == Operation::kPower && target.has_edits() && !target.failed()) {
-    target.Apply(event);
-    effects.Log(call);
-  } else if (!target.Commit(event)) {
-    return;
-  }
-  ReplyWithNumbers(call, target.legacy(), Node(results.data()));
+  if (target.Commit(event)) ReplyWithNumbers(call, target.legacy(), Node(results.data()));
 }
 
 }  // namespace

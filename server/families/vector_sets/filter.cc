@@ -10,6 +10,8 @@
 #include <utility>
 #include <vector>
 
+#include "server/families/json/text.h"
+
 namespace server::vector_sets {
 
 // clang-format off
@@ -254,7 +256,7 @@ Filter::~Filter() = default;
 
 bool Filter::Matches(std::string_view attributes) {
   simdjson::dom::object object;
-  if (attributes.empty() ||
+  if (attributes.empty() || attributes.starts_with(json::kByteOrderMark) ||
       program_->parser.parse(attributes.data(), attributes.size()).get(object) !=
           simdjson::SUCCESS) {
     return false;

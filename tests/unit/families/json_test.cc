@@ -225,9 +225,9 @@ TEST_CASE("json: missing keys, missing paths and other types are answered as cli
 }
 
 TEST_CASE("json: depth, work and growth are bounded") {
-  const std::string deep = std::string(128, '[') + std::string(128, ']');
+  const std::string deep = std::string(127, '[') + std::string(127, ']');
   std::string innermost = "$";
-  for (int i = 0; i < 127; ++i) innermost += "[0]";
+  for (int i = 0; i < 126; ++i) innermost += "[0]";
   Play({{{"json.set", "k", "$", "[" + deep + "]"}, "-ERR recursion limit"},
         {{"json.set", "k", "$", deep}, "+OK"},
         {{"json.arrappend", "k", innermost, "[]"}, "-ERR recursion limit"},
