@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "server/families/queries/words.h"
+
 namespace server::aggregation {
 namespace {
 
@@ -12,7 +14,9 @@ std::optional<size_t> IndexOf(const std::vector<Property>& properties, std::stri
   return std::nullopt;
 }
 
-Value ValueOf(queries::LoadedValue& loaded) {
+Value ValueOf(queries::LoadedValue& loaded, Property::Form form) {
+  if (form == Property::Form::kMatches) return Value::FirstOf(std::move(loaded.text));
+  if (form == Property::Form::kLowerCase) loaded.text = queries::FoldCase(loaded.text);
   Value value = Value::Text(std::move(loaded.text));
   if (const std::optional<double> number = loaded.is_number ? value.ToNumber() : std::nullopt) {
     value.kind = Value::Kind::kNumber;
@@ -29,10 +33,10 @@ Value SortValueOf(queries::Hit& hit) {
 }
 
 Cell CellOf(const std::string& name, Value& value) {
-  if (value.is_null()) return {.name = name};
+  if (value.is_null() && value.matches.empty()) return {.name = name};
   if (value.is_list())
     return {.name = name, .kind = Cell::Kind::kList, .list = std::move(value.list)};
-  return {.name = name, .kind = Cell::Kind::kText, .text = value.TakeText()};
+  return {.name = name, .kind = Cell::Kind::kText, .text = value.TakeShown()};
 }
 
 }  // namespace
@@ -87,7 +91,7 @@ Record Pipeline::RecordOf(queries::Hit hit) const {
   for (queries::LoadedValue& loaded : hit.values) {
     const std::optional<size_t> index = IndexOf(inputs, loaded.name);
     if (index && inputs[*index].origin == Property::Origin::kLoaded) {
-      record.values[*index] = ValueOf(loaded);
+      record.values[*index] = ValueOf(loaded, inputs[*index].form);
     } else if (!index && program_.loads_all) {
       record.others.push_back(std::move(loaded));
     }
@@ -114,8 +118,9 @@ void Pipeline::Output(Record& record) {
   for (size_t i = 0; i < record.values.size(); ++i) {
     const Property& property = program_.outputs[i];
     // A field that the document lacks is left out, but a computed null is shown.
-    if (record.values[i].is_null() && property.origin == Property::Origin::kLoaded) continue;
-    row.push_back(CellOf(property.name, record.values[i]));
+    Cell cell = CellOf(property.name, record.values[i]);
+    if (cell.kind != Cell::Kind::kNull || property.origin != Property::Origin::kLoaded)
+      row.push_back(std::move(cell));
   }
   for (queries::LoadedValue& other : record.others)
     row.push_back({std::move(other.name), Cell::Kind::kText, std::move(other.text)});

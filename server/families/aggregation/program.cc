@@ -39,6 +39,7 @@ class Planner {
 
  private:
   using Origin = Property::Origin;
+  using Form = Property::Form;
 
   size_t Fail(tl::unexpected<std::string> failure) {
     if (error_.empty()) error_ = std::move(failure.value());
@@ -61,7 +62,7 @@ class Planner {
     return properties_.size() - 1;
   }
 
-  size_t Load(std::string_view source, std::string_view name) {
+  size_t Load(std::string_view source, std::string_view name, Form form = Form::kAsStored) {
     const std::optional<size_t> known = Find(name);
     if (known && properties_[*known].source == source) return *known;
     Property property{std::string(name), Origin::kLoaded, std::string(source)};
@@ -71,6 +72,9 @@ class Planner {
       property.origin = Origin::kScore;
     } else {
       if (schema_.on_json && source.starts_with('$') && error_.empty()) CheckPath(source);
+      const bool has_matches =
+          schema_.on_json && selection_.query.dialect >= 3 && !IsDistance(property);
+      property.form = has_matches ? Form::kMatches : form;
       selection_.loads.push_back({property.source, property.name});
     }
     return Add(std::move(property));
@@ -83,11 +87,19 @@ class Planner {
     if (path_steps_ > kMaxStepsToFinish) Fail(Beyond(kMaxStepsToFinish, "steps of work"));
   }
 
+  // Without LOAD, Redis takes a SORTABLE field from the copy by which it sorts.
+  Form FormWithoutLoad(std::string_view name) const {
+    const queries::Field* field = schema_.Find(name);
+    if (field == nullptr || schema_.on_json || clauses_.loads_all) return Form::kAsStored;
+    const bool folds = field->sortable && !field->unnormalized && !field->case_sensitive;
+    return folds ? Form::kLowerCase : Form::kAsStored;
+  }
+
   size_t Resolve(std::string_view name) {
     if (const std::optional<size_t> known = Find(name)) return *known;
     const bool can_load = name == kKeyProperty || schema_.Find(name) != nullptr ||
                           (clauses_.loads_all && !schema_.on_json);
-    if (can_load && !is_grouped_) return Load(name, name);
+    if (can_load && !is_grouped_) return Load(name, name, FormWithoutLoad(name));
     return Fail(Failure("Property " + Quoted(name) + " not loaded nor in " +
                         (is_grouped_ ? "pipeline" : "schema")));
   }

@@ -12,10 +12,16 @@ namespace server::aggregation {
 
 struct Property {
   enum class Origin : uint8_t { kComputed, kLoaded, kKey, kScore };
+  enum class Form : uint8_t {
+    kAsStored,
+    kLowerCase,
+    kMatches
+  };  // For the last, see Value::FirstOf.
 
   std::string name;
   Origin origin = Origin::kComputed;
   std::string source = {};  // If it is loaded.
+  Form form = Form::kAsStored;
 };
 
 struct Program {

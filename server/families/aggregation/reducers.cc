@@ -88,7 +88,7 @@ class DistinctValues final : public Accumulator {
     Value all{.kind = Value::Kind::kList};
     all.list.reserve(values_.size());
     while (!values_.empty())
-      all.list.push_back(values_.extract(values_.begin()).value().TakeText());
+      all.list.push_back(values_.extract(values_.begin()).value().TakeShown());
     return all;
   }
 

@@ -2,7 +2,9 @@
 
 #include <charconv>
 #include <cmath>
+#include <string_view>
 
+#include "server/families/json/text.h"
 #include "storage/types/number.h"
 
 namespace server::aggregation {
@@ -17,7 +19,35 @@ std::string FormatNumber(double number) {
           std::to_chars(buffer, std::end(buffer), number, std::chars_format::general, 12).ptr};
 }
 
+// Returns the text of the value that FirstOf takes, or nothing if that is no scalar. The matches
+// are minified, and may be too large to parse for each row.
+std::string_view FirstScalarIn(std::string_view matches) {
+  if (!matches.starts_with('[')) return {};
+  matches.remove_prefix(matches.starts_with("[[") ? 2 : 1);
+  if (!matches.starts_with('"')) return matches.substr(0, matches.find_first_of(",[]{"));
+  size_t end = 1;
+  while (end < matches.size() && matches[end] != '"') end += matches[end] == '\\' ? 2 : 1;
+  return matches.substr(0, end + 1);
+}
+
 }  // namespace
+
+Value Value::FirstOf(std::string matches) {
+  const std::string_view scalar = FirstScalarIn(matches);
+  const json::Parsed parsed = json::ParseText(scalar);
+  if (!parsed.error.empty()) return Text(std::move(matches));
+  const json::Node node = parsed.node();
+  Value value;
+  if (node.kind() == json::Kind::kString) {
+    value = Text(std::string(node.string()));
+  } else if (node.kind() == json::Kind::kBoolean) {
+    value = Number(node.boolean() ? 1 : 0);
+  } else if (node.is_number()) {
+    value = {.kind = Kind::kNumber, .number = node.number(), .text = std::string(scalar)};
+  }
+  value.matches = std::move(matches);
+  return value;
+}
 
 bool Value::IsTrue() const { return is_number() ? number != 0 : !text.empty() || !list.empty(); }
 
@@ -31,7 +61,7 @@ std::string Value::TakeText() {
 }
 
 size_t Value::Bytes() const {
-  size_t bytes = sizeof(Value) + text.size();
+  size_t bytes = sizeof(Value) + text.size() + matches.size();
   for (const std::string& element : list) bytes += sizeof(std::string) + element.size();
   return bytes;
 }
@@ -50,8 +80,13 @@ int CompareForSort(const Value& a, const Value& b, bool descending) {
 }
 
 Value Canonical(const Value& value) {
-  if (!value.is_number()) return value;
-  return Value::Number(value.number == 0 ? 0 : value.number);
+  if (value.is_null()) return {};
+  Value canonical = value.is_number()
+                        ? Value::Number(value.number == 0 ? 0 : value.number)
+                        : Value{.kind = value.kind, .text = value.text, .list = value.list};
+  if (!value.matches.empty())
+    canonical.matches.append("[").append(FirstScalarIn(value.matches)).append("]");
+  return canonical;
 }
 
 size_t BytesOf(std::span<const Value> values) {

@@ -17,6 +17,9 @@ struct Value {
 
   static Value Number(double number) { return {.kind = Kind::kNumber, .number = number}; }
   static Value Text(std::string text) { return {.kind = Kind::kText, .text = std::move(text)}; }
+  // Takes the JSON array of a path's matches. The value is the first match, or the first element if
+  // that is an array.
+  static Value FirstOf(std::string matches);
 
   bool is_null() const { return kind == Kind::kNull; }
   bool is_number() const { return kind == Kind::kNumber; }
@@ -25,12 +28,14 @@ struct Value {
   bool IsTrue() const;
   std::optional<double> ToNumber() const;  // Also of a text that is a number.
   std::string TakeText();                  // Of a number or a text.
+  std::string TakeShown() { return matches.empty() ? TakeText() : std::move(matches); }
   size_t Bytes() const;
 
   Kind kind = Kind::kNull;
   double number = 0;
   std::string text = {};  // A loaded number keeps its digits here, since a double may round them.
   std::vector<std::string> list = {};
+  std::string matches = {};  // From FirstOf. A reply shows them instead of the value.
 };
 
 // A total order, whose result is negative, zero or positive. NaN follows the other numbers.
