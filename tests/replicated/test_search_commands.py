@@ -66,8 +66,10 @@ class OneServer(Searching):
         cursor = run(self.other, "FT.AGGREGATE index * LOAD 1 @number WITHCURSOR COUNT 1")[1]
         self.refused("Cursor not found", self.client, "FT.CURSOR", "READ", "index", cursor)
         self.assertEqual(self.other.call("FT.CURSOR", "DEL", "index", cursor), "OK")
-        run(self.other, "FT.DROPINDEX index DD")
-        self.assertEqual(self.client.call("KEYS", "doc:*"), [b"doc:a:2"])  # Ann may not write it.
+        self.refused("NOPERM", self.other, "FT.DROPINDEX", "index", "DD")  # Ann may not write doc:a:2.
+        run(self.client, "FT.CREATE hers PREFIX 1 doc:b: SCHEMA text TEXT")
+        run(self.other, "FT.DROPINDEX hers DD")
+        self.assertEqual(sorted(self.client.call("KEYS", "doc:*")), [b"doc:a:1", b"doc:a:2"])
         run(self.other, "AUTH bob any")
         self.refused("NOPERM", self.other, "FT.SEARCH", "index", "*")
 
@@ -178,13 +180,14 @@ class Cluster(OneServer):
 
     def check_scores(self) -> None:
         chance = random.Random(1)
-        writes = [("HSET", f"doc:{number}", "text", " ".join(chance.choices(WORDS, k=chance.randint(1, 9))))
-                  for number in range(200)]
+        writes = [("HSET", f"doc:{number}", "text", " ".join(chance.choices(WORDS, k=chance.randint(1, 9))),
+                   "tag", ",".join(chance.choices(WORDS, k=3))) for number in range(200)]
         clients = self.connect(self.start_alone()), self.client
         for client in clients:
             run(client, "FLUSHALL", f"FT.CREATE index {SCHEMA}")
             run_all(client, writes)
-        for query in "red", "running apples", "red | green", '"red apple"', "app*", "red ~green", "green -red":
+        for query in ("red", "running apples", "red | green", '"red apple"', "app*", "red ~green", "green -red",
+                      "run ~@tag:{red}", "@tag:{red|green|run|app*}"):
             alone, spread = (client.call("FT.SEARCH", "index", query, "WITHSCORES", "NOCONTENT", "LIMIT", 0, 30,
                                          "DIALECT", 2) for client in clients)
             self.assertEqual(alone, spread, query)

@@ -34,14 +34,12 @@ class Finder {
         [this](const Candidate& a, const Candidate& b) { return Precedes(order_, a.hit, b.hit); };
   }
   uint64_t work() const { return work_ + matcher_.work(); }
-  const queries::TextCounts& counts() const {
-    return step_.counts != nullptr ? *step_.counts : matcher_.own_counts();
-  }
 
   uint64_t OfferWork() const;
   void Filter(Window& window);
   bool Accepts(Doc doc);
   bool Offer(Doc doc);
+  std::vector<Doc> AskGraph(uint64_t vector_count);
   bool SearchGraph();
   Doc Scan();
   queries::Result<void> Complete(Candidate& candidate);
@@ -68,7 +66,7 @@ Finder::Finder(Contents& contents, const Step& step)
       order_(OrderOf(step.selection, step.query)),
       count_(step.query.nearest ? step.query.nearest->count : step.selection.count),
       began_(step.position.next != 0 ? step.position.began : contents.documents.births()),
-      matcher_(contents, step.query.filter),
+      matcher_(contents, step.query.filter, step.counts),
       maker_(contents, step, matcher_) {
   if (step.query.nearest) {
     column_ = &contents.vectors.at(step.query.nearest->field);
@@ -84,7 +82,7 @@ Finder::Finder(Contents& contents, const Step& step)
 
 uint64_t Finder::OfferWork() const {
   if (count_ == 0) return 0;
-  if (column_ != nullptr) return kOfferWork + column_->distance_work();
+  if (column_ != nullptr) return kOfferWork + column_->document_work();
   if (order_ != queries::Order::kScore) return kOfferWork + maker_.sort_work();
   return kOfferWork + (step_.selection.scores ? matcher_.score_work() : 0);
 }
@@ -118,13 +116,13 @@ bool Finder::Accepts(Doc doc) {
 bool Finder::Offer(Doc doc) {
   queries::Hit& hit = offered_.hit;
   if (column_ != nullptr) {
-    const char* row = column_->RowOf(doc);
-    if (row == nullptr) return false;
-    hit.distance = column_->space().Distance(row_.data(), row);
+    const std::optional<float> distance = column_->Distance(row_.data(), doc);
+    if (!distance) return false;
+    hit.distance = *distance;
   } else if (order_ != queries::Order::kScore) {
     maker_.SetSortValue(doc, hit);
   } else if (step_.selection.scores) {
-    hit.score = matcher_.Score(doc, counts());
+    hit.score = matcher_.Score(doc);
   }
 
   const bool is_full = best_.size() == count_;
@@ -146,13 +144,12 @@ bool Finder::Offer(Doc doc) {
   return true;
 }
 
-// Returns false if an exact scan is about as cheap, or if the graph has given too few results.
-bool Finder::SearchGraph() {
-  const std::optional<queries::Nearest>& nearest = step_.query.nearest;
-  if (!nearest || nearest->exact || count_ == 0 || step_.position.next != 0) return false;
-  const uint64_t breadth = std::max<uint64_t>(nearest->breadth, count_);
+// Returns the documents of so many nearest vectors. Returns none if an exact scan is about as
+// cheap, or if the graph has given too few results.
+std::vector<Doc> Finder::AskGraph(uint64_t vector_count) {
+  const uint64_t breadth = std::max<uint64_t>(step_.query.nearest->breadth, vector_count);
   const uint64_t scan_work = column_->linked() * column_->distance_work();
-  if (scan_work <= column_->SearchWork(breadth)) return false;
+  if (scan_work <= column_->SearchWork(breadth)) return {};
 
   uint64_t accepted = 0;
   const uint64_t end = contents_.documents.end();
@@ -160,27 +157,40 @@ bool Finder::SearchGraph() {
     // Equal distances between the samples could follow a pattern in the keys.
     accepted += Accepts(static_cast<Doc>((i * end + base::MixBits(i) % end) / kSamples)) ? 1 : 0;
   }
-  if (accepted == 0) return false;
+  if (accepted == 0) return {};
   const uint64_t visits = breadth * kSamples / accepted;
   const uint64_t unlinked_work = column_->unlinked() * column_->distance_work();
   const uint64_t graph_work = (column_->SearchWork(visits) + unlinked_work) *
                               (1 + matcher_.narrow_work() / column_->distance_work());
   if (graph_work > std::min(kGraphWorkMax, (scan_work + unlinked_work) * accepted / kSamples))
-    return false;
+    return {};
 
   const vectors::Query query = {
-      .row = row_.data(), .count = count_, .breadth = breadth, .visits_max = 4 * visits + 64};
+      .row = row_.data(), .count = vector_count, .breadth = breadth, .visits_max = 4 * visits + 64};
   size_t results = 0;
   const auto accepts = [&](Doc doc) {
     const bool is_result = Accepts(doc);
     results += is_result ? 1 : 0;
     return is_result;
   };
-  const std::vector<Doc> found = column_->SearchGraph(query, accepts);
-  if (results < breadth) return false;
+  std::vector<Doc> found = column_->SearchGraph(query, accepts);
+  if (results < breadth) found.clear();
+  return found;
+}
+
+// Returns false if the query needs an exact scan.
+bool Finder::SearchGraph() {
+  const std::optional<queries::Nearest>& nearest = step_.query.nearest;
+  if (!nearest || nearest->exact || count_ == 0 || step_.position.next != 0) return false;
+  std::vector<Doc> found;
+  // The nearest vectors may belong to few documents.
+  for (uint64_t each = column_->vectors_per_document(); found.size() < count_; each *= 4) {
+    found = AskGraph(each * count_);
+    if (found.empty()) return false;
+  }
   for (const Doc doc : found) Offer(doc);
-  for (const Doc doc : column_->flat_documents()) {
-    if (Accepts(doc)) Offer(doc);
+  for (const Doc doc : column_->FlatDocuments()) {
+    if (!std::ranges::binary_search(found, doc) && Accepts(doc)) Offer(doc);
   }
   total_ = found.size();
   return true;
@@ -215,7 +225,7 @@ Doc Finder::Scan() {
 // Adds what the order did not need.
 queries::Result<void> Finder::Complete(Candidate& candidate) {
   if (step_.selection.scores && order_ != queries::Order::kScore)
-    candidate.hit.score = matcher_.Score(candidate.doc, counts());
+    candidate.hit.score = matcher_.Score(candidate.doc);
   if (order_ == queries::Order::kDistance) maker_.SetSortValue(candidate.doc, candidate.hit);
   return maker_.LoadValues(candidate.doc, candidate.hit);
 }

@@ -54,7 +54,7 @@ uint64_t KeyTable::Put(const storage::Item& item, int64_t now_ms) {
         all.unfit.SetDeadline(all.unfit.Add(item.key()), at_ms);
       return work;
     }
-    work += kFieldWork + read->row.size() + 10 * read->numbers.size();
+    work += kFieldWork + read->rows.size() + 10 * read->numbers.size();
     for (const std::string& text : read->texts) work += 20 + text.size() / 4;
     values.push_back(std::move(*read));
   }
@@ -64,7 +64,7 @@ uint64_t KeyTable::Put(const storage::Item& item, int64_t now_ms) {
   const Doc doc = found ? *found : all.documents.Add(item.key());
   all.documents.SetDeadline(doc, source.DeadlineMs(*all.schema));
   for (auto& [field, column] : all.numbers) column.Set(doc, values[field].numbers);
-  for (auto& [field, column] : all.vectors) work += column.Set(doc, values[field].row);
+  for (auto& [field, column] : all.vectors) work += column.Set(doc, values[field].rows);
   return work + kTermWork * all.terms.Set(doc, values);
 }
 
@@ -97,7 +97,7 @@ std::optional<std::string> KeyTable::NextExpired(int64_t now_ms) const {
 }
 
 queries::TextCounts KeyTable::CountText(const queries::Query& query) {
-  return Matcher(*contents_, query.filter).own_counts();
+  return Matcher(*contents_, query.filter).CountTerms();
 }
 
 bool KeyTable::Contains(std::string_view key) const {

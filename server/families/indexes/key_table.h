@@ -33,7 +33,7 @@ struct Position {
 struct Step {
   const queries::Selection& selection;
   const queries::Query& query;
-  const queries::TextCounts* counts = nullptr;  // Null: the table's own.
+  const queries::TextCounts* counts = nullptr;  // Of all partitions. See Matcher.
   const queries::Hit* bound = nullptr;          // Hits that follow it only count.
   Position position = {};
   int64_t now_ms = 0;

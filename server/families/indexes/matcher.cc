@@ -25,6 +25,7 @@ constexpr uint64_t kPointWork = 60;
 // BM25
 constexpr double kSaturation = 1.2;
 constexpr double kLengthShare = 0.75;
+constexpr size_t kUncounted = SIZE_MAX;  // In place of a count's index, for a part of a term.
 
 bool HasAffix(std::string_view text, const queries::Term& term) {
   if (term.match == Match::kPrefix) return text.starts_with(term.text);
@@ -32,7 +33,8 @@ bool HasAffix(std::string_view text, const queries::Term& term) {
   return text.find(term.text) != std::string_view::npos;
 }
 
-void SortUnique(std::vector<uint32_t>& ids) {
+template <typename Id>
+void SortUnique(std::vector<Id>& ids) {
   std::sort(ids.begin(), ids.end());
   ids.erase(std::unique(ids.begin(), ids.end()), ids.end());
 }
@@ -65,17 +67,28 @@ bool Matcher::TermSet::Has(TermId id) const {
   return offset < bitmap.size() && bitmap[offset];
 }
 
-Matcher::Matcher(Contents& contents, const queries::Condition& filter)
+Matcher::Matcher(Contents& contents, const queries::Condition& filter,
+                 const queries::TextCounts* sums)
     : contents_(contents),
       counts_{.documents = contents.documents.size(), .words = contents.terms.total_words()},
+      sums_(sums != nullptr ? *sums : counts_),
       expansions_left_(kExpansionsMax),
       root_(Bind(filter)) {
+  has_exact_sums_ = sums_.matches.size() == counts_.matches.size() + exact_counts_.size() + 1 &&
+                    sums_.matches.back() == sums_.documents;
   for (std::vector<const Node*> pending = {&root_}; !pending.empty();) {
     const Node* node = pending.back();
     pending.pop_back();
     if (!node->condition->distance_name.empty()) spheres_.push_back(node);
     for (const Node& child : node->children) pending.push_back(&child);
   }
+}
+
+queries::TextCounts Matcher::CountTerms() const {
+  queries::TextCounts all = counts_;
+  all.matches.insert(all.matches.end(), exact_counts_.begin(), exact_counts_.end());
+  all.matches.push_back(all.documents);
+  return all;
 }
 
 Matcher::Node Matcher::Bind(const queries::Condition& condition) {
@@ -87,6 +100,7 @@ Matcher::Node Matcher::Bind(const queries::Condition& condition) {
     node.children.push_back(Bind(child));
     node.rank = std::max(node.rank, node.children.back().rank);
     node.has_text = node.has_text || node.children.back().has_text;
+    if (condition.type != Type::kNot && node.children.back().has_tags) node.has_tags = true;
   }
   std::stable_sort(node.children.begin(), node.children.end(),
                    [](const Node& a, const Node& b) { return a.rank < b.rank; });
@@ -95,7 +109,7 @@ Matcher::Node Matcher::Bind(const queries::Condition& condition) {
     const VectorColumn& column = contents_.vectors.at(node.fields[0]);
     node.row = column.space().Encode(condition.vector).value();
     work_ += 10 * column.distance_work();
-    narrow_work_ += column.distance_work();
+    narrow_work_ += column.document_work();
   } else if (condition.type == Type::kNumbers || condition.type == Type::kCircle) {
     narrow_work_ += condition.type == Type::kNumbers ? kNumberWork : kPointWork;
   } else if (!node.fields.empty()) {
@@ -108,15 +122,17 @@ void Matcher::BindTerms(Node& node) {
   const queries::Condition& condition = *node.condition;
   const std::vector<queries::Field>& fields = contents_.schema->fields;
   node.has_text = condition.type == Type::kWord || condition.type == Type::kPhrase;
+  node.has_tags = condition.type == Type::kTags;
   node.terms.resize(condition.type == Type::kPhrase ? condition.terms.size() : 1);
   TermSet& first = node.terms[0];
   if (condition.type == Type::kMissing)
     BindTerm(kMissingRealm, {.text = fields[node.fields[0]].name}, first);
   for (size_t i = 0; i < condition.terms.size(); ++i) {
     if (node.has_text) BindWord(condition.terms[i], condition.stems, node.terms[i]);
-    if (!node.has_text) BindTerm(static_cast<Realm>(node.fields[0]), condition.terms[i], first);
+    if (node.has_tags) BindTag(condition.terms[i], node);
   }
   first.Seal();
+  if (condition.type == Type::kWord && first.count_index) CountExactWord(node);
 
   node.trusts_postings = condition.type != Type::kPhrase && first.affixes.empty();
   for (uint32_t i = 0; i < fields.size() && node.has_text; ++i) {
@@ -128,6 +144,7 @@ void Matcher::BindTerms(Node& node) {
   const uint64_t record_work = kRecordWork + cells * kCellWork * (1 + 4 * first.affixes.size());
   if (!node.trusts_postings) narrow_work_ += record_work;
   if (node.has_text) score_work_ += record_work;
+  if (node.has_tags) score_work_ += first.affixes.empty() ? 2 * kRecordWork : record_work;
 }
 
 void Matcher::BindTerm(Realm realm, const queries::Term& term, TermSet& set) {
@@ -166,6 +183,29 @@ void Matcher::BindWord(const queries::Term& term, bool stems, TermSet& set) {
   }
   set.count_index = counts_.matches.size();
   counts_.matches.push_back(matches);
+}
+
+void Matcher::BindTag(const queries::Term& term, Node& node) {
+  TermSet& set = node.terms[0];
+  const size_t listed = set.ids.size();
+  BindTerm(static_cast<Realm>(node.fields[0]), term, set);
+  if (term.match != Match::kWhole) return;
+  const bool is_known = set.ids.size() > listed;
+  if (is_known) node.tag_indexes.emplace(set.ids.back(), exact_counts_.size());
+  exact_counts_.push_back(is_known ? contents_.terms.dictionary().postings(set.ids.back()).size()
+                                   : 0);
+}
+
+void Matcher::CountExactWord(Node& node) {
+  const std::string& word = node.condition->terms[0].text;
+  const std::vector<TermId>& ids = node.terms[0].ids;
+  const auto has_stems = [this](uint32_t field) {
+    return !contents_.schema->fields[field].no_stem;
+  };
+  node.stems = node.condition->stems && std::ranges::any_of(node.fields, has_stems);
+  node.is_own_stem = node.stems && contents_.terms.Stem(word) == word;
+  node.exact_index = exact_counts_.size();
+  exact_counts_.push_back(ids.empty() ? 0 : contents_.terms.dictionary().postings(ids[0]).size());
 }
 
 void Matcher::Narrow(const Node& node, Window& window) {
@@ -219,17 +259,17 @@ void Matcher::NarrowByTerms(const Node& node, Window& window) {
     work_ += lists * kSeekWork + 2 * listed.Count();
     window.Intersect(listed);
   }
-  if (!is_exact) window.Keep([&](Doc doc) { return Occurrences(node, doc).first != 0; });
+  if (!is_exact) window.Keep([&](Doc doc) { return Occurrences(node, doc).count != 0; });
 }
 
 void Matcher::NarrowByValues(const Node& node, Window& window) {
   const queries::Condition& wanted = *node.condition;
   if (wanted.type == Type::kSphere) {
     const VectorColumn& column = contents_.vectors.at(node.fields[0]);
-    work_ += window.Count() * column.distance_work();
+    work_ += window.Count() * column.document_work();
     return window.Keep([&](Doc doc) {
-      const char* row = column.RowOf(doc);
-      return row != nullptr && column.space().Distance(node.row.data(), row) <= wanted.radius;
+      const std::optional<float> distance = column.Distance(node.row.data(), doc);
+      return distance && *distance <= wanted.radius;
     });
   }
   const NumberColumn& column = contents_.numbers.at(node.fields[0]);
@@ -263,8 +303,8 @@ bool Matcher::Contains(const TermSet& set, const queries::Field& field, TermId i
       set.affixes, [&](const queries::Term* term) { return HasAffix(dictionary.text(id), *term); });
 }
 
-std::pair<size_t, double> Matcher::Occurrences(const Node& node, Doc doc) {
-  std::pair<size_t, double> found = {0, 0};
+Matcher::Frequency Matcher::Occurrences(const Node& node, Doc doc) {
+  Frequency found;
   work_ += kRecordWork;
   contents_.terms.ForEachField(doc, [&](uint32_t index, std::span<const TermId> ids) {
     if (!Lists(node.fields, index)) return;
@@ -274,43 +314,80 @@ std::pair<size_t, double> Matcher::Occurrences(const Node& node, Doc doc) {
       size_t same = 0;
       while (same < length && Contains(node.terms[same], field, ids[first + same])) ++same;
       work_ += kCellWork * (1 + same + 4 * node.terms[0].affixes.size());
-      if (same == length) found = {found.first + 1, found.second + field.weight};
+      if (same != length) continue;
+      ++found.count;
+      found.weighted += field.weight;
+      if (node.terms[0].Has(ids[first])) found.exact += field.weight;
     }
   });
   return found;
 }
 
-double Matcher::Score(Doc doc, const queries::TextCounts& counts) {
-  return contents_.schema->score * (root_.has_text ? Score(root_, doc, counts) : 1);
+double Matcher::Score(Doc doc) {
+  const bool has_terms = root_.has_text || (root_.has_tags && has_exact_sums_);
+  return contents_.schema->score * (has_terms ? Score(root_, doc) : 1);
 }
 
 // It is 0 if the node does not match.
-double Matcher::Score(const Node& node, Doc doc, const queries::TextCounts& counts) {
+double Matcher::Score(const Node& node, Doc doc) {
   const queries::Condition& condition = *node.condition;
-  if (!node.has_text || condition.type == Type::kNot) return 0;
-  if (node.terms.empty()) {
-    if (condition.type == Type::kAll && &node != &root_ && !Matches(node, doc)) return 0;
-    double sum = 0;
-    for (const Node& child : node.children) sum += Score(child, doc, counts);
-    return condition.weight * sum;
-  }
+  if (!(node.has_text || node.has_tags) || condition.type == Type::kNot) return 0;
+  if (!node.terms.empty()) return node.has_text ? ScoreText(node, doc) : ScoreTags(node, doc);
+  if (condition.type == Type::kAll && &node != &root_ && !Matches(node, doc)) return 0;
+  double sum = 0;
+  for (const Node& child : node.children) sum += Score(child, doc);
+  return condition.weight * sum;
+}
 
-  const double frequency = Occurrences(node, doc).second;
-  if (frequency == 0) return 0;
-  const auto documents = static_cast<double>(counts.documents);
+// A word and its stem are two terms, so the word that was asked for scores twice. They are one term
+// if the word is its own stem and the index has no other form of it.
+double Matcher::ScoreText(const Node& node, Doc doc) {
+  const Frequency frequency = Occurrences(node, doc);
+  if (frequency.weighted == 0) return 0;
+  const double weight = node.condition->weight;
   double rarity = 0;
-  for (const TermSet& set : node.terms) {
-    if (set.count_index.value_or(SIZE_MAX) >= counts.matches.size()) {
-      rarity += 1;  // A part of a word is not counted.
-      continue;
+  for (const TermSet& set : node.terms) rarity += Rarity(set.count_index.value_or(kUncounted));
+  const double by_stem = Bm25(weight * rarity, frequency.weighted, doc);
+  const std::optional<size_t> stem_index = node.terms[0].count_index;
+  if (!has_exact_sums_ || node.condition->type != Type::kWord || !stem_index) return by_stem;
+
+  const size_t index = counts_.matches.size() + node.exact_index;
+  const double by_word = Bm25(weight * Rarity(index), frequency.exact, doc);
+  const bool is_only_form = node.is_own_stem && sums_.matches[index] == sums_.matches[*stem_index];
+  return node.stems && !is_only_form ? by_word + by_stem : by_word;
+}
+
+// Each whole tag counts once, and so do all parts of tags together.
+double Matcher::ScoreTags(const Node& node, Doc doc) {
+  if (!has_exact_sums_) return 0;
+  matched_tags_.clear();
+  contents_.terms.ForEachField(doc, [&](uint32_t field, std::span<const TermId> ids) {
+    if (field != node.fields[0]) return;
+    work_ += kCellWork * ids.size();
+    for (const TermId id : ids) {
+      if (!Contains(node.terms[0], contents_.schema->fields[field], id)) continue;
+      const auto whole = node.tag_indexes.find(id);
+      matched_tags_.push_back(
+          whole != node.tag_indexes.end() ? counts_.matches.size() + whole->second : kUncounted);
     }
-    const double matches =
-        std::min(static_cast<double>(counts.matches[set.count_index.value_or(0)]), documents);
-    rarity += std::log1p((documents - matches + 0.5) / (matches + 0.5));
-  }
-  const double length = contents_.terms.CountWords(doc) * documents /
-                        static_cast<double>(std::max<uint64_t>(counts.words, 1));
-  return condition.weight * rarity * frequency * (kSaturation + 1) /
+  });
+  SortUnique(matched_tags_);
+  double rarity = 0;
+  for (const size_t index : matched_tags_) rarity += Rarity(index);
+  return Bm25(node.condition->weight * rarity, 1, doc);
+}
+
+double Matcher::Rarity(size_t count_index) const {
+  if (count_index >= sums_.matches.size()) return 1;
+  const auto documents = static_cast<double>(sums_.documents);
+  const double matches = std::min(static_cast<double>(sums_.matches[count_index]), documents);
+  return std::log1p((documents - matches + 0.5) / (matches + 0.5));
+}
+
+double Matcher::Bm25(double rarity, double frequency, Doc doc) const {
+  const double length = contents_.terms.CountWords(doc) * static_cast<double>(sums_.documents) /
+                        static_cast<double>(std::max<uint64_t>(sums_.words, 1));
+  return rarity * frequency * (kSaturation + 1) /
          (frequency + kSaturation * (1 - kLengthShare + kLengthShare * length));
 }
 
@@ -318,10 +395,8 @@ std::optional<float> Matcher::Distance(std::string_view name, Doc doc) const {
   for (const Node* sphere : spheres_) {
     if (sphere->condition->distance_name != name) continue;
     const VectorColumn& column = contents_.vectors.at(sphere->fields[0]);
-    const char* row = column.RowOf(doc);
-    if (row == nullptr) continue;
-    const float distance = column.space().Distance(sphere->row.data(), row);
-    if (distance <= sphere->condition->radius) return distance;
+    const std::optional<float> distance = column.Distance(sphere->row.data(), doc);
+    if (distance && *distance <= sphere->condition->radius) return distance;
   }
   return std::nullopt;
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -13,16 +14,19 @@ namespace server::indexes {
 
 class Matcher {
  public:
-  Matcher(Contents& contents, const queries::Condition& filter);
+  // `sums` adds up CountTerms of all partitions. Without it, only stems score, by this table's
+  // counts.
+  Matcher(Contents& contents, const queries::Condition& filter,
+          const queries::TextCounts* sums = nullptr);
 
-  const queries::TextCounts& own_counts() const { return counts_; }
+  queries::TextCounts CountTerms() const;
   uint64_t work() const { return work_; }                // Done so far, in the unit of Step::work.
   uint64_t narrow_work() const { return narrow_work_; }  // For one document, at worst.
   uint64_t score_work() const { return score_work_; }
 
   void Narrow(Window& window) { Narrow(root_, window); }  // Keeps the documents that match.
   bool Matches(Doc doc) { return Matches(root_, doc); }
-  double Score(Doc doc, const queries::TextCounts& counts);  // The document must match.
+  double Score(Doc doc);  // The document must match.
   // The distance that a VECTOR_RANGE yields under this name, if the document is within it.
   std::optional<float> Distance(std::string_view name, Doc doc) const;
 
@@ -46,26 +50,48 @@ class Matcher {
     std::vector<uint32_t> fields = {};  // Sorted.
     bool trusts_postings = false;       // No document needs a look at its record.
     bool has_text = false;
-    int rank = 0;  // Of its cost. It does not depend on the table.
+    bool has_tags = false;  // Outside of a negation.
+    bool stems = false;     // A word also matches by its stem, in at least one field.
+    bool is_own_stem = false;
+    size_t exact_index = 0;                     // In `exact_counts_`, for a whole word.
+    std::map<TermId, size_t> tag_indexes = {};  // The same for the whole tags that the table has.
+    int rank = 0;                               // Of its cost. It does not depend on the table.
     std::string row = {};
+  };
+
+  // How often a document has the terms of a node.
+  struct Frequency {
+    size_t count = 0;
+    double weighted = 0;  // By the weights of the fields.
+    double exact = 0;     // The part of `weighted` that needs no stemming.
   };
 
   Node Bind(const queries::Condition& condition);
   void BindTerms(Node& node);
   void BindTerm(Realm realm, const queries::Term& term, TermSet& set);
   void BindWord(const queries::Term& term, bool stems, TermSet& set);
+  void BindTag(const queries::Term& term, Node& node);
+  void CountExactWord(Node& node);
 
   void Narrow(const Node& node, Window& window);
   void NarrowByTerms(const Node& node, Window& window);
   void NarrowByValues(const Node& node, Window& window);
   bool Matches(const Node& node, Doc doc);
   bool Contains(const TermSet& set, const queries::Field& field, TermId id) const;
-  // The occurrences of the node's terms, and their sum with the weights of their fields.
-  std::pair<size_t, double> Occurrences(const Node& node, Doc doc);
-  double Score(const Node& node, Doc doc, const queries::TextCounts& counts);
+  Frequency Occurrences(const Node& node, Doc doc);
+
+  double Score(const Node& node, Doc doc);
+  double ScoreText(const Node& node, Doc doc);
+  double ScoreTags(const Node& node, Doc doc);
+  double Rarity(size_t count_index) const;
+  double Bm25(double rarity, double frequency, Doc doc) const;
 
   Contents& contents_;
-  queries::TextCounts counts_;
+  queries::TextCounts counts_;          // With the first part of its `matches`.
+  std::vector<uint64_t> exact_counts_;  // The second part.
+  const queries::TextCounts& sums_;
+  bool has_exact_sums_ = false;
+  std::vector<size_t> matched_tags_;  // A buffer of ScoreTags.
   size_t expansions_left_;
   uint64_t work_ = 0;
   uint64_t narrow_work_ = 0;

@@ -18,6 +18,8 @@ namespace {
 using queries::FieldType;
 using Outcome = queries::Result<void>;
 
+constexpr size_t kRowGrowthMax = 16;  // A row is at most four times as large as its JSON array.
+
 tl::unexpected<std::string> Unfit(const queries::Field& field, std::string_view reason) {
   return tl::unexpected("The field " + field.name + " " + std::string(reason));
 }
@@ -33,15 +35,14 @@ Outcome AddPoint(const queries::Field& field, std::string_view text, FieldValues
   return {};
 }
 
-Outcome SetVector(const queries::Field& field, std::span<const float> vector, FieldValues& values) {
+Outcome AddVector(const queries::Field& field, std::span<const float> vector, FieldValues& values) {
   if (vector.size() != field.vector.dimensions)
     return Unfit(field, "does not have " + std::to_string(field.vector.dimensions) + " components");
-  if (!values.row.empty()) return Unfit(field, "has several vectors, which is not supported");
   std::optional<std::string> row;
   if (std::ranges::all_of(vector, [](float component) { return std::isfinite(component); }))
     row = SpaceOf(field.vector).Encode(vector);
   if (!row) return Unfit(field, "has a vector that is not finite");
-  values.row = std::move(*row);
+  values.rows += *row;
   return {};
 }
 
@@ -50,7 +51,7 @@ Outcome AddBytes(const queries::Field& field, std::string bytes, FieldValues& va
   if (field.type == FieldType::kVector) {
     const auto vector = queries::DecodeVector(field.vector, bytes);
     if (!vector) return Unfit(field, "is not a vector of its type and dimension");
-    return SetVector(field, *vector, values);
+    return AddVector(field, *vector, values);
   }
   if (field.type == FieldType::kNumeric) {
     const std::optional<double> number = commands::ParseDouble(bytes);
@@ -85,7 +86,7 @@ Outcome AddNode(const queries::Field& field, json::Node node, FieldValues& value
       if (!child.value().is_number()) return Unfit(field, "is not an array of numbers");
       vector.push_back(static_cast<float>(child.value().number()));
     }
-    return SetVector(field, vector, values);
+    return AddVector(field, vector, values);
   }
   if (!is_array) return AddScalar(field, node, values);
   for (json::Cursor child(node); child.Next();) {
@@ -160,6 +161,8 @@ queries::Result<FieldValues> Source::Read(const queries::Field& field) const {
     values.is_present = true;
     if (const Outcome added = AddNode(field, match.node, values); !added)
       return tl::unexpected(added.error());
+    if (values.rows.size() > kRowGrowthMax * memory_bytes())
+      return Unfit(field, "has a path that selects the same vectors too often");
   }
   return values;
 }
@@ -194,6 +197,9 @@ queries::Result<std::optional<queries::LoadedValue>> Source::Load(std::string_vi
     value.text = first.string();
   } else if (first.kind() == json::Kind::kNull && !path.is_root()) {
     return std::nullopt;
+  } else if (first.kind() == json::Kind::kBoolean && !path.is_root()) {
+    value.text.push_back(first.boolean() ? '1' : '0');
+    value.is_number = true;
   } else {
     value.text = json::ToText(first);
     value.is_number = first.is_number();

@@ -20,7 +20,7 @@ struct FieldValues {
   bool is_present = false;
   std::vector<std::string> texts;  // Tags are not split yet.
   std::vector<double> numbers;     // A point is a longitude and a latitude.
-  std::string row;                 // See vectors::Space.
+  std::string rows;                // One for each vector. See vectors::Space.
 };
 
 vectors::Space SpaceOf(const queries::VectorOptions& options);

@@ -32,6 +32,7 @@ class Terms {
   uint64_t total_words() const { return total_words_; }
   uint64_t total_cells() const { return total_cells_; }
   uint32_t CountWords(Doc doc) const;
+  std::string_view Stem(std::string_view word);  // Valid until the next stem is computed.
   // Appends the other words that a query for `word` finds in a field with stems.
   void FindByStem(std::string_view word, std::vector<TermId>& ids);
 
@@ -57,7 +58,6 @@ class Terms {
   void AddWords(Doc doc, uint32_t field, std::string_view text, std::vector<uint32_t>& cells);
   std::vector<TermId> DistinctTerms(Doc doc) const;
   size_t Replace(Doc doc, std::span<const uint32_t> cells);
-  std::string_view Stem(std::string_view word);
 
   const queries::Schema& schema_;
   const uint64_t seed_;

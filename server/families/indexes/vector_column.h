@@ -1,10 +1,13 @@
 // The vectors of one field. A new vector joins a flat list, which queries scan. With HNSW it later
-// moves from there into the graph, so a write never waits for that.
+// moves from there into the graph, so a write never waits for that. A JSON document may have
+// several vectors, and is as near as the nearest of them.
 #pragma once
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <memory_resource>
+#include <optional>
 #include <span>
 #include <string_view>
 #include <vector>
@@ -29,29 +32,44 @@ class VectorColumn {
   size_t own_bytes() const { return flat_.memory_bytes() + graph_.memory_bytes(); }
   size_t linked() const { return graph_.size(); }
   size_t unlinked() const { return options_.has_graph ? flat_.size() : 0; }
-  const std::pmr::deque<Doc>& flat_documents() const { return flat_docs_; }
+  uint64_t vectors_per_document() const;  // The mean, rounded up. At least 1.
+  uint64_t document_work() const { return vectors_per_document() * distance_work(); }
 
-  const char* RowOf(Doc doc) const;  // Null if it has none. Valid until the next change.
+  std::optional<float> Distance(const char* row, Doc doc) const;  // Empty if it has no vector.
+  // Both return sorted documents, each once. `query` counts vectors.
+  std::vector<Doc> FlatDocuments() const;
   std::vector<Doc> SearchGraph(const vectors::Query& query,
                                base::FunctionRef<bool(Doc doc)> accepts) const;
 
   // Both return their work.
-  uint64_t Set(Doc doc, std::string_view row);  // An empty row removes the vector.
-  uint64_t LinkOne();                           // Requires unlinked() > 0.
+  uint64_t Set(Doc doc, std::string_view rows);  // Replaces all vectors of the document.
+  uint64_t LinkOne();                            // Requires unlinked() > 0.
 
  private:
   static constexpr uint32_t kNowhere = UINT32_MAX;
   static constexpr uint32_t kInGraph = 1U << 31;
 
-  uint64_t Remove(Doc doc);
+  struct Owner {
+    Doc doc;
+    uint32_t index;  // Among the document's vectors.
+  };
+
+  uint32_t CountVectors(Doc doc) const;
+  uint32_t& PlaceOf(Owner owner);
+  const char* RowAt(uint32_t place) const;
+  uint64_t Remove(Owner owner);
+  uint64_t Replace(Owner owner, std::string_view row);
 
   const queries::VectorOptions options_;
   uint64_t random_;
-  std::pmr::deque<uint32_t> places_;  // By document: a slot of `flat_`, or kInGraph and a slot.
+  // Of each document's first vector: a slot of `flat_`, or kInGraph and a slot.
+  std::pmr::deque<uint32_t> places_;
+  std::pmr::map<Doc, std::pmr::vector<uint32_t>> further_places_;
+  size_t documents_ = 0;  // Those with a vector.
   vectors::Rows flat_;
-  std::pmr::deque<Doc> flat_docs_;  // By slot, like `graph_docs_`.
+  std::pmr::deque<Owner> flat_owners_;  // By slot, like `graph_owners_`.
   vectors::Index graph_;
-  std::pmr::deque<Doc> graph_docs_;
+  std::pmr::deque<Owner> graph_owners_;
 };
 
 }  // namespace server::indexes

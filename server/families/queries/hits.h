@@ -39,7 +39,7 @@ struct Selection {
 struct LoadedValue {
   std::string name;
   std::string text;
-  bool is_number = false;  // A distance, a NUMERIC field or a JSON number.
+  bool is_number = false;  // A distance, a NUMERIC field, a JSON number or a boolean.
 
   static auto Fields(auto& self) { return std::tie(self.name, self.text, self.is_number); }
 };
@@ -90,8 +90,10 @@ inline bool Precedes(Order order, const Hit& a, const Hit& b) {
 struct TextCounts {
   uint64_t documents = 0;
   uint64_t words = 0;
-  std::vector<uint64_t> matches =
-      {};  // For each term of the query, in an order of the index's own.
+  // The documents with each word's stem | those with each exact word and tag | `documents` again.
+  // Version 0.2.0 sends and reads only the first part. So the last sum equals `documents` only if
+  // all partitions can score exact words and tags. Otherwise none does, and scores stay comparable.
+  std::vector<uint64_t> matches = {};
 
   static auto Fields(auto& self) { return std::tie(self.documents, self.words, self.matches); }
 };

@@ -325,9 +325,10 @@ class QueryParser {
   size_t depth_ = 0;
 };
 
-bool ContainsText(const Condition& condition) {
-  return condition.type == Condition::Type::kWord || condition.type == Condition::Type::kPhrase ||
-         std::any_of(condition.children.begin(), condition.children.end(), ContainsText);
+bool ContainsType(const Condition& condition, Condition::Type type) {
+  return condition.type == type ||
+         std::any_of(condition.children.begin(), condition.children.end(),
+                     [type](const Condition& child) { return ContainsType(child, type); });
 }
 
 void CollectDistanceNames(const Condition& condition, std::vector<std::string>& names) {
@@ -337,7 +338,12 @@ void CollectDistanceNames(const Condition& condition, std::vector<std::string>& 
 
 }  // namespace
 
-bool Query::HasText() const { return ContainsText(filter); }
+bool Query::HasText() const {
+  return ContainsType(filter, Condition::Type::kWord) ||
+         ContainsType(filter, Condition::Type::kPhrase);
+}
+
+bool Query::HasTags() const { return ContainsType(filter, Condition::Type::kTags); }
 
 std::vector<std::string> Query::DistanceNames() const {
   std::vector<std::string> names;

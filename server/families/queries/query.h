@@ -85,7 +85,8 @@ struct Query {
   Condition filter;
   std::optional<Nearest> nearest;
 
-  bool HasText() const;                            // Only words and phrases have scores.
+  bool HasText() const;                            // Words or phrases.
+  bool HasTags() const;                            // Only they and text have scores.
   std::vector<std::string> DistanceNames() const;  // Of `nearest` and of the spheres.
 };
 

@@ -200,7 +200,8 @@ class AggregateReceiver final : public Receiver {
 Gathering GatheringOf(IndexDefinition index, const QueryOptions& options) {
   Gathering gathering;
   gathering.request = {.index = std::move(index), .selection = options.selection};
-  gathering.needs_counts = options.selection.scores && options.query.HasText();
+  gathering.needs_counts =
+      options.selection.scores && (options.query.HasText() || options.query.HasTags());
   gathering.timeout_ms = options.timeout_ms;
   return gathering;
 }
