@@ -59,21 +59,19 @@ CaptureWalk::~CaptureWalk() {
   }
 }
 
+// The walk skips items of its own epoch, so an epoch must be unused when it begins. The epochs form
+// two halves, and a half begins only when all dirty items have the last epoch of the other. A
+// successful capture leaves them so. After a failed one, that takes a blocking scan.
 void CaptureWalk::BeginEpoch() {
-  constexpr uint8_t kEpochMax = UINT8_MAX;
-  if (state_.epoch < kEpochMax) {
-    ++state_.epoch;
-    return;
-  }
-  // After a successful capture every item is clean or has the last epoch, so 1 is free again. Older
-  // epochs remain only after consecutive failures. One blocking scan then resets them.
-  if (state_.checkpoint_lost) {
-    const auto reset = [](const Item& item) { const_cast<Item&>(item).epoch_ = 2; };
-    for (const int index : state_.databases_in_use)
-      keyspace_.database(index).Scan(0, SIZE_MAX, reset);
-    keyspace_.database(kLedgerDatabase).Scan(0, SIZE_MAX, reset);
-  }
-  state_.epoch = 1;
+  const uint8_t last = state_.epoch;
+  state_.epoch = static_cast<uint8_t>(last % UINT8_MAX + 1);
+  if (!state_.checkpoint_lost || (last != UINT8_MAX / 2 && last != UINT8_MAX)) return;
+  const auto renew = [last](const Item& item) {
+    if (item.epoch_ != 0) const_cast<Item&>(item).epoch_ = last;
+  };
+  for (const int index : state_.databases_in_use)
+    keyspace_.database(index).Scan(0, SIZE_MAX, renew);
+  keyspace_.database(kLedgerDatabase).Scan(0, SIZE_MAX, renew);
 }
 
 bool CaptureWalk::IsPassed(size_t part, uint64_t hash) const {

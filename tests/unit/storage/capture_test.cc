@@ -306,6 +306,26 @@ TEST_CASE("capture: what a failed one read out is read out again, deletions incl
   CHECK((rows == Dump(keyspace)));
 }
 
+TEST_CASE("capture: no run of failed ones hides a key, wherever the epoch wraps") {
+  for (const int successes : {0, 1, 125, 126, 127, 252, 253, 254, 255}) {
+    for (const int failures : {1, 2, 3, 126, 127, 128, 253, 254, 255, 256, 509}) {
+      CAPTURE(successes);
+      CAPTURE(failures);
+      Keyspace keyspace(1);
+      Rows rows;
+      const auto put = [&](int key) {
+        keyspace.database(0).PutString(keyspace.Hash(std::to_string(key)), "v");
+      };
+      for (int i = 0; i < successes; ++i) CaptureAll(keyspace, rows);
+      for (int i = 0; i < failures; ++i) {
+        put(i);
+        Capture::Begin(keyspace, false).reset();
+      }
+      CHECK(CaptureAll(keyspace, rows).puts == failures);
+    }
+  }
+}
+
 TEST_CASE("loader: brings back what a capture took out, clean") {
   const uint64_t seed = TestSeed(7);
   CAPTURE(seed);
