@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "server/interop/own_rows.h"
+#include "storage/checkpoint/counted_reader.h"
 
 namespace server {
 namespace {
@@ -19,7 +20,7 @@ storage::Result<std::vector<uint32_t>> OpenReaders(storage::CheckpointStore& sto
   std::vector<uint32_t> unfit;
   set.readers->clear();
   for (const uint32_t partition : set.partitions) {
-    auto reader = store.NewReader(partition);
+    auto reader = storage::NewCountedReader(store, partition);
     if (!reader && reader.error().code == storage::Code::kNotFound && set.map.last_epoch() != 0) {
       unfit.push_back(partition);  // It is new, or retired.
       continue;

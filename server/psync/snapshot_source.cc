@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "server/interop/own_rows.h"
+#include "storage/checkpoint/counted_reader.h"
 
 namespace server {
 
@@ -154,7 +155,7 @@ void SnapshotSource::Open(const SnapshotPtr& snapshot) {
                      wanted = snapshot->parts]() -> tl::expected<Parts, std::string> {
     Parts parts = wanted;
     for (auto& [partition, part] : parts) {
-      auto reader = store.NewReader(partition);
+      auto reader = storage::NewCountedReader(store, partition);
       if (!reader) return tl::unexpected(reader.error().what);
       auto rows = OwnRows::Of(std::move(*reader));
       if (!rows) return tl::unexpected(rows.error().what);

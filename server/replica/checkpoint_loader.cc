@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "storage/checkpoint/capture.h"
+#include "storage/checkpoint/counted_reader.h"
 #include "storage/disk/failpoint.h"
 
 namespace server {
@@ -24,7 +25,7 @@ void CheckpointLoader::Load(std::function<void(LoadedCheckpoint&)> done) {
 LoadedCheckpoint CheckpointLoader::Read(storage::CheckpointStore& store, storage::PartitionId id,
                                         const storage::AccessClock& now, Shared& shared) {
   if (storage::Failpoint("checkpoint.load")) return {.error = "failpoint checkpoint.load"};
-  auto reader = store.NewReader(id);
+  auto reader = storage::NewCountedReader(store, id);
   if (!reader && reader.error().code == storage::Code::kNotFound) return {};
   if (!reader) return {.error = reader.error().what};
   const storage::CheckpointInfo& info = (*reader)->info();
