@@ -48,8 +48,8 @@ bool CheckpointSaver::Start() {
   running_->info.hash_seed = state_.keyspace().hash_seed();
   running_->info.keys = state_.keyspace().size();
   running_->info.master_position = state_.keyspace().master_position();
-  running_->capture = storage::Capture::Begin(state_.keyspace(), full_next_);
-  running_->full = full_next_;
+  running_->full = full_next_ || damaged_;
+  running_->capture = storage::Capture::Begin(state_.keyspace(), running_->full);
 
   executor_.Run(
       [run = running_, &store = store_, id = state_.id()] {
@@ -116,6 +116,8 @@ void CheckpointSaver::FinishAndIngest() {
         if (run->aborted) return;  // `this` may be gone.
         Result result;
         if (!run->status) {
+          // An incremental checkpoint reads its base, so its retry would fail too.
+          if (run->status.error().code == storage::Code::kCorrupt) MarkDamaged();
           result.outcome = Outcome::kFailed;
           result.error = run->status.error().what;
         }
@@ -134,7 +136,7 @@ void CheckpointSaver::End(Result result) {
   if (result.outcome == Outcome::kDone) {
     running_->capture->Succeed();
     newest_ = result.last;
-    if (running_->full) full_next_ = false;
+    if (running_->full) full_next_ = damaged_ = false;
   }
   running_.reset();
   result_ = std::move(result);

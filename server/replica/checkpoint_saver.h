@@ -62,6 +62,9 @@ class CheckpointSaver {
   void set_newest(raft::Position newest) { newest_ = newest; }
   // A full checkpoint is needed when the one on disk is not the base of this keyspace's changes.
   void set_full_next(bool full) { full_next_ = full; }
+  // The checkpoint on disk cannot be read. The mark stays until a full one has replaced it.
+  void MarkDamaged() { damaged_ = true; }
+  bool damaged() const { return damaged_; }
 
  private:
   struct Running;
@@ -79,6 +82,7 @@ class CheckpointSaver {
   std::optional<Result> result_;
   raft::Position newest_;
   bool full_next_ = false;
+  bool damaged_ = false;
 };
 
 }  // namespace server

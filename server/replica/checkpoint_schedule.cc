@@ -78,7 +78,8 @@ bool CheckpointSchedule::Start() {
   partition_.Seal();
   const bool nothing_new = state_.executed() <= saver_->newest().index;
   // After a failure, even a checkpoint without changes shows whether the disk has recovered.
-  if (nothing_new && retention_.has_log() && !failed_) return false;
+  const bool repairs = saver_->damaged() && state_.executed() == saver_->newest().index;
+  if (nothing_new && retention_.has_log() && !failed_ && !repairs) return false;
   began_ms_ = state_.monotonic_ms();
   return saver_->Start();
 }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "server/replica/snapshot_rows.h"
+#include "storage/checkpoint/counted_reader.h"
 
 namespace server {
 namespace {
@@ -17,13 +18,13 @@ constexpr uint64_t kValueBytesPerMs = 8 << 10;
 
 struct SnapshotSender::Reading {
   // The owner's thread only.
-  SnapshotSender* sender = nullptr;  // Null once it is gone.
+  SnapshotSender* sender = nullptr;  // Null once it has ended or is gone.
   uint64_t value_ms = 0;             // The follower's time to write the largest value so far.
   // The executor owns these during a read.
   std::unique_ptr<storage::CheckpointReader> reader;
   std::optional<SnapshotRowCutter> rows;
   std::string bytes;
-  bool failed = false;
+  storage::Status status;
 };
 
 SnapshotSender::SnapshotSender(const Options& options, storage::CheckpointStore& store,
@@ -47,15 +48,15 @@ void SnapshotSender::ReadOn() {
   executor_.Run(
       [reading = reading_, &store = store_, options = options_] {
         if (!reading->reader) {
-          auto reader = store.NewReader(options.partition);
+          auto reader = storage::NewCountedReader(store, options.partition);
           if (!reader) {
-            reading->failed = true;
+            reading->status = tl::unexpected(reader.error());
             return;
           }
           reading->reader = std::move(*reader);
           reading->rows.emplace(*reading->reader);
         }
-        reading->failed = !reading->rows->Fill(reading->bytes, options.chunk_bytes);
+        reading->status = reading->rows->Fill(reading->bytes, options.chunk_bytes);
       },
       [reading = reading_] {
         if (reading->sender != nullptr) reading->sender->OnRead();
@@ -63,8 +64,9 @@ void SnapshotSender::ReadOn() {
 }
 
 void SnapshotSender::OnRead() {
-  if (reading_->failed) return End(false);
-  SendRead();
+  if (reading_->status) return SendRead();
+  read_error_ = reading_->status.error();
+  End(false);
 }
 
 // Reading pauses until this chunk is sent.
@@ -108,6 +110,8 @@ void SnapshotSender::Tick(uint64_t monotonic_ms) {
 
 void SnapshotSender::End(bool ok) {
   if (std::exchange(ended_called_, true)) return;
+  reading_->sender = nullptr;
+  paced_ = false;
   ended_(ok);
 }
 

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "raft/core/message.h"
@@ -37,6 +38,8 @@ class SnapshotSender {
 
   raft::NodeId follower() const { return options_.follower; }
   raft::Term term() const { return options_.term; }
+  bool ended() const { return ended_called_; }
+  const std::optional<storage::Error>& read_error() const { return read_error_; }
   void OnReply(const raft::SnapshotReply& reply);
   void Tick(uint64_t monotonic_ms);
   void OnLinkBroken();  // Fails the transfer, because chunks in flight are lost.
@@ -55,6 +58,7 @@ class SnapshotSender {
   Pace pace_;
   Ended ended_;
   std::shared_ptr<Reading> reading_;
+  std::optional<storage::Error> read_error_;
   bool read_under_way_ = false;
   bool paced_ = false;  // A chunk waits for the rate limit.
   uint64_t next_sequence_ = 0;
@@ -81,6 +85,8 @@ class SnapshotReceiver {
   bool Replaces(const raft::SnapshotChunk& chunk) const;
   void OnChunk(const raft::SnapshotChunk& chunk);
   bool failed() const;
+  bool awaits_chunk() const { return written_ == next_sequence_; }
+  raft::Term term() const { return term_; }
   raft::Position last() const { return info_.last; }
 
  private:

@@ -25,15 +25,29 @@ Snapshots::Snapshots(HostStatus& status, Partition& partition, CheckpointSaver* 
 void Snapshots::Tick(uint64_t monotonic_ms) {
   // The core repeats its request with each heartbeat that the follower answers.
   constexpr uint64_t kRequestTimeoutMs = 1000;
-  if (sender_) {
-    sender_->Tick(monotonic_ms);
-    if (!MayNeedSnapshot(sender_->follower())) {
-      sender_.reset();
-      ticket_.Return();
-    }
-  }
+  if (sender_) sender_->Tick(monotonic_ms);
+  DropFinishedSender();
+  RetryUnserved();
   if (!sender_ && monotonic_ms - requested_ms_ > kRequestTimeoutMs) ticket_.Return();
   DropLateReceiver();
+}
+
+// A sender cannot be destroyed inside its own callback, so it stays until the next call of this.
+void Snapshots::DropFinishedSender() {
+  if (!sender_) return;
+  const bool runs = !sender_->ended() && sender_->term() == state_.term();
+  if (runs && MayNeedSnapshot(sender_->follower())) return;
+  sender_.reset();
+  ticket_.Return();
+}
+
+// The core waits for a transfer's result without a deadline, because only the sender sees progress.
+// So no follower may wait without a sender.
+void Snapshots::RetryUnserved() {
+  for (const raft::Progress& follower : state_.core().followers()) {
+    if (follower.state == raft::Progress::State::kSnapshot && follower.id != sending_to())
+      state_.replica().SnapshotSent(follower.id, false);
+  }
 }
 
 // A follower ignores a snapshot that it is loading already, and then continues from the log.
@@ -64,7 +78,7 @@ bool Snapshots::IsMove(raft::NodeId follower) const {
 void Snapshots::SendTo(raft::NodeId follower) {
   constexpr uint64_t kLoadWaitMs = 500;
   // Only one transfer runs at a time. The core asks again for other followers.
-  if (sender_ && sender_->term() != state_.term()) sender_.reset();
+  DropFinishedSender();
   // A follower that has just received a snapshot rejects appends until it has loaded it.
   const bool loads =
       follower == delivered_to_ && state_.monotonic_ms() < delivered_ms_ + kLoadWaitMs;
@@ -76,7 +90,7 @@ void Snapshots::SendTo(raft::NodeId follower) {
   if (!IsMove(follower) && !ticket_.Admit()) {
     return state_.replica().SnapshotSent(follower, false);
   }
-  checkpoint_wanted_ = !logged_ && !LogReachesCheckpoint();
+  checkpoint_wanted_ = saver_->damaged() || (!logged_ && !LogReachesCheckpoint());
   if (checkpoint_wanted_) {
     retention_.HoldLogFor(follower, state_.executed());
     return state_.replica().SnapshotSent(follower, false);
@@ -102,21 +116,22 @@ void Snapshots::SendTo(raft::NodeId follower) {
         transport_.Send(to, std::move(chunk));
         status_.RequestFlush();
       },
-      std::move(pace),
-      [this, follower](bool ok) {
-        ticket_.Return();
-        delivered_to_ = ok ? follower : raft::kNobody;
-        delivered_ms_ = state_.monotonic_ms();
-        status_.owner().OnBulkEnded(follower, ok);
-        state_.replica().SnapshotSent(follower, ok);
-        status_.RequestFlush();
-        // The sender cannot be destroyed inside its own callback. Another one may have replaced it
-        // by the time this runs.
-        executor_.Run([] {},
-                      [this, ended = sender_.get(), alive = lifetime_.token()] {
-                        if (alive && sender_.get() == ended) sender_.reset();
-                      });
-      });
+      std::move(pace), [this, follower](bool ok) { OnSent(follower, ok); });
+}
+
+void Snapshots::OnSent(raft::NodeId follower, bool ok) {
+  delivered_to_ = ok ? follower : raft::kNobody;
+  delivered_ms_ = state_.monotonic_ms();
+  if (const auto& error = sender_->read_error()) {
+    // Each retry would fail in the same way. The keyspace is intact.
+    status_.owner().Report(status_.host(), /*error=*/true,
+                           "cannot read its checkpoint, and writes a new one: " + error->what);
+    saver_->MarkDamaged();
+  } else {
+    status_.owner().OnBulkEnded(follower, ok);
+  }
+  state_.replica().SnapshotSent(follower, ok);
+  status_.RequestFlush();
 }
 
 void Snapshots::OnReply(raft::NodeId from, const raft::SnapshotReply& reply) {
@@ -129,6 +144,7 @@ void Snapshots::OnLinkBroken(raft::NodeId node) {
 
 void Snapshots::OnChunk(raft::NodeId from, const raft::SnapshotChunk& chunk) {
   if (store_ == nullptr) return;
+  chunk_ms_ = state_.monotonic_ms();
   const auto reply = [this, from, term = chunk.term, transfer = chunk.transfer](uint64_t sequence,
                                                                                 bool accepted) {
     transport_.Send(
@@ -191,11 +207,17 @@ void Snapshots::InstallReceived(const raft::SnapshotInfo& info) {
   });
 }
 
-// Drops a transfer that has failed or that the log has overtaken. It would otherwise block
-// checkpoints forever.
+// Drops a transfer that has failed, that the log has overtaken, or whose leader is gone. It would
+// otherwise block checkpoints forever. Silence alone proves nothing, because moves are paced.
 void Snapshots::DropLateReceiver() {
+  constexpr uint64_t kOrphanTimeoutMs = 10'000;
   if (!receiver_ || loading_index_ != 0) return;
-  if (receiver_->failed() || receiver_->last().index <= partition_.commit()) receiver_.reset();
+  const bool has_sender =
+      receiver_->term() == state_.term() && partition_.leader() != raft::kNobody;
+  const bool is_orphan = !has_sender && receiver_->awaits_chunk() &&
+                         state_.monotonic_ms() > chunk_ms_ + kOrphanTimeoutMs;
+  if (is_orphan || receiver_->failed() || receiver_->last().index <= partition_.commit())
+    receiver_.reset();
 }
 
 void Snapshots::Install(std::unique_ptr<storage::Keyspace> keyspace,

@@ -6,7 +6,6 @@
 #include <memory>
 #include <utility>
 
-#include "base/lifetime.h"
 #include "server/partition/partition.h"
 #include "server/replica/checkpoint_loader.h"
 #include "server/replica/checkpoint_saver.h"
@@ -51,6 +50,9 @@ class Snapshots {
   bool LogReachesCheckpoint() const;
   bool MayNeedSnapshot(raft::NodeId follower) const;
   bool IsMove(raft::NodeId follower) const;
+  void OnSent(raft::NodeId follower, bool ok);
+  void DropFinishedSender();
+  void RetryUnserved();
   void InstallReceived(const raft::SnapshotInfo& info);
   void DropLateReceiver();
 
@@ -74,8 +76,8 @@ class Snapshots {
   uint64_t last_transfer_ = 0;
   bool checkpoint_wanted_ = false;
   std::unique_ptr<SnapshotReceiver> receiver_;
+  uint64_t chunk_ms_ = 0;  // When the last chunk arrived.
   raft::Index loading_index_ = 0;
-  base::Lifetime lifetime_;
 };
 
 }  // namespace server

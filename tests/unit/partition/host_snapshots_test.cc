@@ -23,6 +23,46 @@ raft::SnapshotChunk Piece(uint64_t transfer, uint64_t sequence) {
   return chunk;
 }
 
+// A sole voter with one key, whose learner 2 needs a snapshot. Learner 3 stays silent.
+struct SnapshotLeader {
+  SnapshotLeader() {
+    fixture.At(10);
+    fixture.Submit({"set", "key", "value"});
+    fixture.host->Flush();
+    REQUIRE(fixture.host->partition().ProposeConfiguration({{1}, {}, {2, 3}}));
+  }
+  void Reject() {
+    fixture.From(2, raft::HeartbeatReply{.term = fixture.term()});
+    const raft::Index prev = fixture.host->core().followers()[0].next - 1;
+    fixture.From(2, raft::AppendReply{.term = fixture.term(), .rejected = true, .prev = prev});
+    fixture.At(fixture.now_ms + 10);
+  }
+  raft::SnapshotChunk AwaitSnapshot() {
+    fixture.transport.sent.clear();
+    for (int i = 0; i < 50 && fixture.transport.Of<raft::SnapshotChunk>().empty(); ++i) {
+      Reject();
+      fixture.host->checkpoints().Advance(1 << 20);
+      fixture.executor.RunAll();
+    }
+    const auto chunks = fixture.transport.Of<raft::SnapshotChunk>();
+    REQUIRE(chunks.size() == 1);
+    return chunks[0];
+  }
+  void Refuse(const raft::SnapshotChunk& chunk) {
+    fixture.From(
+        2, raft::SnapshotReply{.term = chunk.term, .transfer = chunk.transfer, .accepted = false});
+  }
+
+  sim::MemoryStore store;
+  HostFixture fixture{{1}, false, &store};
+};
+
+void LoseAllRows(sim::MemoryStore& store) {
+  const auto writer = *store.NewWriter(0, storage::CheckpointStore::Kind::kFull);
+  REQUIRE(writer->Finish(store.Find(0)->info));
+  REQUIRE(writer->Ingest());
+}
+
 }  // namespace
 
 TEST_CASE("host: a snapshot that is sent anew is taken from its beginning") {
@@ -118,6 +158,52 @@ TEST_CASE("host: a snapshot of which the rest never comes stops no checkpoint fo
   fixture.At(40);
   CHECK(fixture.host->partition().commit() == 3);
   CHECK(fixture.host->checkpoints().Start());
+}
+
+TEST_CASE("host: a snapshot whose leader is gone stops no checkpoint for ever") {
+  sim::MemoryStore store;
+  HostFixture fixture({1, 2, 3}, false, &store);
+  fixture.From(2, Piece(1, 0));
+  fixture.executor.RunAll();
+  while (fixture.now_ms < 20'000) {
+    fixture.At(fixture.now_ms + 50);
+    fixture.From(2, raft::Heartbeat{.term = 1});
+  }
+  CHECK_FALSE(fixture.host->checkpoints().CanStart());  // The transfer may only be slow.
+  while (fixture.now_ms < 40'000) fixture.At(fixture.now_ms + 50);
+  CHECK(fixture.host->checkpoints().CanStart());
+}
+
+TEST_CASE("host: the end of one snapshot does not end the next, however slow the disk is") {
+  SnapshotLeader leader;
+  HostFixture& fixture = leader.fixture;
+  leader.Refuse(leader.AwaitSnapshot());
+  // The executor runs nothing until the next transfer has begun.
+  for (const raft::Configuration& members :
+       {raft::Configuration{{1}, {}, {3}}, {{1}, {}, {2, 3}}}) {
+    REQUIRE(fixture.host->partition().ProposeConfiguration(members));
+    fixture.At(fixture.now_ms + 10);
+  }
+  leader.Reject();
+  REQUIRE(fixture.host->core().followers()[0].state == raft::Progress::State::kSnapshot);
+  CHECK(leader.AwaitSnapshot().transfer == 2);
+}
+
+TEST_CASE("host: a checkpoint that lacks rows is not sent, but written again") {
+  SnapshotLeader leader;
+  const raft::SnapshotChunk first = leader.AwaitSnapshot();
+  leader.Refuse(first);
+  LoseAllRows(leader.store);
+  CHECK(*leader.AwaitSnapshot().bytes == *first.bytes);
+}
+
+TEST_CASE("host: a checkpoint that lacks rows is not loaded") {
+  SnapshotLeader leader;
+  leader.AwaitSnapshot();
+  LoseAllRows(leader.store);
+  const HostFixture restarted({1}, false, &leader.store);
+  REQUIRE(restarted.owner.lost.size() == 1);
+  CHECK(restarted.owner.lost[0].ends_with("has 0 keys, not 1"));
 }
 
 }  // namespace server
