@@ -208,6 +208,7 @@ void ReplicaKeeper::Replace(uint32_t partition, const GroupPlacement& placement)
   const bool recreated = placement.recreated == wanted;
   if (recreated && replica.record.state == State::kLive) return Conclude(replica);
   if (!recreated || replica.last == raft::Position()) return Wipe(partition);
+  if (replica.unrecorded) return OnRecreated(partition);
   if (replica.recreated != raft::kNobody || replica.last == kUnknownPosition || !events_.recreate)
     return;
   logging::Warn("partition {} goes on from {}/{}, which replica {:016x} left", partition,
@@ -252,8 +253,9 @@ void ReplicaKeeper::OnRecreated(uint32_t partition) {
                     .generation = GenerationOf(replica.recreated),
                     .state = State::kLive,
                     .founders = {replica.recreated}};
-  if (!Save()) {
-    // The next start repeats the re-creation.
+  replica.unrecorded = !Save();
+  if (replica.unrecorded) {
+    // Tick retries. A restart before that repeats the re-creation.
     replica.record = before;
     return;
   }

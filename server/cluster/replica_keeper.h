@@ -116,6 +116,7 @@ class ReplicaKeeper {
     uint64_t retry_ms = 0;
     raft::Position last = kUnknownPosition;  // While it is lost.
     raft::NodeId recreated = raft::kNobody;  // The replica being re-created from this data.
+    bool unrecorded = false;                 // It is re-created, but saving its record has failed.
   };
 
   void Reconcile();

@@ -416,6 +416,30 @@ TEST_CASE("membership: a founder that learns late is one still where nobody came
   CHECK(keeper.lost()[0].partition == 1);
 }
 
+TEST_CASE("membership: a replica that was re-created on a full disk is recorded later") {
+  World world(3, 3);
+  Form(world);
+  Registry registry = world.Newest();
+  registry.placements[0].recreated = ReplicaIdOf(world.IdOf(1), 1);
+  registry.placements[0].replicas = {registry.placements[0].recreated};
+  bool has_space = true;
+  ReplicaKeeper::Events events;
+  events.save = [&](const auto&) { return has_space; };
+  events.open = [](auto&&...) {};
+  events.want = [](auto&&...) {};
+  events.recreate = [](auto&&...) {};
+  ReplicaKeeper keeper(world.IdOf(1), {{.partition = 0}}, events);
+  keeper.LoseAtStart({{0, ""}}, [](uint32_t) { return raft::Position{1, 5}; });
+  keeper.SetRegistry(registry);
+  keeper.Start();
+  has_space = false;
+  keeper.OnRecreated(0);
+  CHECK(keeper.lost().size() == 1);
+  has_space = true;
+  keeper.Tick(10'000);
+  CHECK(keeper.lost().empty());
+}
+
 TEST_CASE("membership: what keeps a cluster from serving is said by name") {
   World world(3, 3);
   world.Stop(3);
