@@ -1,5 +1,6 @@
 #include "storage/checkpoint/checkpoint_store_database.h"
 
+#include <fcntl.h>
 #include <rocksdb/cache.h>
 #include <rocksdb/rate_limiter.h>
 #include <rocksdb/table.h>
@@ -14,6 +15,7 @@
 #include <system_error>
 
 #include "storage/checkpoint/checkpoint_store_codec.h"
+#include "storage/disk/small_file.h"
 
 namespace storage {
 namespace {
@@ -24,13 +26,19 @@ constexpr size_t kBlockBytes = 64 << 10;
 constexpr int kOpenFilesMax = 256;
 constexpr int64_t kCompactionBytesPerSecond = 64 << 20;
 
+// RocksDB's own logger fails an assertion when it writes again after a full disk. Errors also reach
+// us as results.
+class NullLogger : public rocksdb::Logger {
+ public:
+  using rocksdb::Logger::Logv;
+  void Logv(const char*, va_list) override {}
+};
+
 rocksdb::Options MakeOptions() {
   rocksdb::Options options;
   options.create_if_missing = true;
   options.max_open_files = kOpenFilesMax;
-  options.keep_log_file_num = 2;
-  options.max_log_file_size = 1 << 20;
-  options.info_log_level = rocksdb::WARN_LEVEL;
+  options.info_log = std::make_shared<NullLogger>();
   options.stats_dump_period_sec = 0;
   options.stats_persist_period_sec = 0;
 
@@ -64,13 +72,6 @@ rocksdb::Options MakeOptions() {
   options.compression = rocksdb::kLZ4Compression;
   return options;
 }
-
-// Keeps RocksDB from creating its LOG file in a directory that is opened read-only.
-class NullLogger : public rocksdb::Logger {
- public:
-  using rocksdb::Logger::Logv;
-  void Logv(const char*, va_list) override {}
-};
 
 // partition-0007, and partition-0007.2 for its generation 2.
 std::string FamilyName(PartitionId partition, uint64_t generation) {
@@ -115,6 +116,21 @@ bool HasHardLinks(const std::string& file) {
   const int error = errno;
   if (linked) unlink(second.c_str());
   return linked || error == ENOSPC || error == EDQUOT || error == EIO;
+}
+
+// Allocates blocks for the manifest's next records, including those of compactions. Returns false
+// if there is no space for them.
+bool ReserveManifest(const std::string& directory) {
+  constexpr off_t kAheadBytes = 64 << 10;
+  const std::string current = ReadSmallFile(directory + "/CURRENT");
+  const std::string path = directory + "/" + current.substr(0, current.find('\n'));
+  const int file = open(path.c_str(), O_WRONLY | O_CLOEXEC);
+  if (file < 0) return true;  // RocksDB reports the cause.
+  const bool failed =
+      fallocate(file, FALLOC_FL_KEEP_SIZE, lseek(file, 0, SEEK_END), kAheadBytes) != 0;
+  const bool is_full = failed && (errno == ENOSPC || errno == EDQUOT);
+  close(file);
+  return !is_full;
 }
 
 }  // namespace
@@ -167,6 +183,7 @@ Result<std::unique_ptr<CheckpointDatabase>> CheckpointDatabase::Open(const std::
     status = opened->OpenFamilies(Mode::kLenient);
   }
   if (!status) return tl::unexpected(status.error());
+  ReserveManifest(directory);  // Reads need no space.
   return opened;
 }
 
@@ -191,15 +208,15 @@ Status CheckpointDatabase::CheckCurrentFile() const {
   return {};
 }
 
-// Debian's build of RocksDB aborts if the disk is too full for its manifest. Check for space before
-// any operation that writes one.
+// RocksDB 7.8 aborts in the first ingestion after it has recovered from a failed write of its
+// manifest. Another writer may fill the disk after the check, so the space is also reserved.
 Status CheckpointDatabase::CheckSpace() {
   constexpr uint64_t kBytes = 256 << 10;
   constexpr uint64_t kBytesAFamily = 16 << 10;  // Mostly its options, which are written as text.
   std::error_code error;
   const uint64_t available = std::filesystem::space(directory_, error).available;
-  const std::lock_guard lock(mutex_);
-  if (error || available >= kBytes + families_.size() * kBytesAFamily) return {};
+  const bool has_space = error || available >= kBytes + Partitions().size() * kBytesAFamily;
+  if (has_space && (!database_ || ReserveManifest(directory_))) return {};
   return tl::unexpected(
       Error{Code::kNoSpace, directory_ + ": " + std::to_string(available) + " bytes are left"});
 }
@@ -255,7 +272,6 @@ Status CheckpointDatabase::OpenFamilies(Mode mode) {
   options_.create_if_missing = mode != Mode::kReadOnly;
   options_.allow_fallocate = false;  // On a full disk, preallocation would use up the reserve.
   options_.paranoid_checks = mode == Mode::kStrict;
-  if (mode == Mode::kReadOnly) options_.info_log = std::make_shared<NullLogger>();
   std::vector<std::string> names;
   const rocksdb::Status listed = rocksdb::DB::ListColumnFamilies(options_, directory_, &names);
   if (!listed.ok() && !listed.IsPathNotFound() && !listed.IsNotFound()) {
@@ -307,6 +323,13 @@ std::shared_ptr<CheckpointFamily> CheckpointDatabase::Find(PartitionId partition
 
 Result<std::shared_ptr<CheckpointFamily>> CheckpointDatabase::Create(PartitionId partition,
                                                                      uint64_t generation) {
+  {
+    // A failed attempt may have left its family behind, whose name is taken until the next start.
+    const std::lock_guard lock(mutex_);
+    uint64_t& unused = unused_generations_[partition];
+    generation = std::max(generation, unused);
+    unused = generation + 1;
+  }
   const std::string name = FamilyName(partition, generation);
   rocksdb::ColumnFamilyHandle* handle = nullptr;
   const rocksdb::Status status = database_->CreateColumnFamily(options_, name, &handle);
@@ -330,7 +353,7 @@ Status CheckpointDatabase::Replace(PartitionId partition, const std::vector<std:
       Create(partition, old ? old->generation() + 1 : 0);
   if (!fresh) return tl::unexpected(fresh.error());
   if (Status status = (*fresh)->Ingest(files); !status) {
-    // If this fails too, the name stays taken until the next start. The family holds no checkpoint.
+    // If this fails too, the next start drops the family, which holds no checkpoint.
     if (Status dropped = (*fresh)->Drop(); !dropped) return dropped;
     return status;
   }

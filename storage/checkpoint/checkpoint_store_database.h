@@ -85,6 +85,7 @@ class CheckpointDatabase {
   std::mutex mutex_;
   std::map<PartitionId, std::shared_ptr<CheckpointFamily>> families_;
   std::map<PartitionId, Error> damage_;
+  std::map<PartitionId, uint64_t> unused_generations_;
 };
 
 }  // namespace storage
