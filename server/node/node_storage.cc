@@ -11,9 +11,12 @@
 #include "server/config/growth_mode.h"
 #include "server/logging/logging.h"
 #include "server/node/instance_directory.h"
+#include "server/node/log_conversion.h"
 #include "server/node/start_check.h"
+#include "server/psync/rdb_worker.h"
 #include "server/shard/shard.h"
 #include "storage/checkpoint/unwritable_store.h"
+#include "storage/disk/small_file.h"
 #include "storage/disk/volatile_disk.h"
 #include "storage/wal/open_log.h"
 
@@ -24,6 +27,13 @@ storage::Keeps KeepsOf(const Settings& settings) {
   if (!settings.appendonly) return storage::Keeps::kNothing;
   return settings.appendfsync == AppendFsync::kAlways ? storage::Keeps::kAlways
                                                       : storage::Keeps::kLater;
+}
+
+// With `appendonly no`, the last process's value stays until ConvertLogs is done with its logs.
+storage::Keeps KeepsAtStart(const Settings& settings, const std::string& dir) {
+  if (settings.appendonly || MayOnlyRead(settings)) return KeepsOf(settings);
+  const auto before = storage::DecodeNodeMeta(storage::ReadSmallFile(dir + "/node.meta"));
+  return before ? before->keeps : KeepsOf(settings);
 }
 
 bool CheckAndLog(const storage::Status& status) {
@@ -43,7 +53,7 @@ bool NodeStorage::Open() {
   auto opened = storage::DataDirectory::Open(*disk_, {.path = dir,
                                                       .logs = logs,
                                                       .boot_id = storage::CurrentBootId(),
-                                                      .keeps = KeepsOf(settings_)});
+                                                      .keeps = KeepsAtStart(settings_, dir)});
   if (!opened) {
     logging::Error("{}", opened.error().what);
     return false;
@@ -211,7 +221,31 @@ void NodeStorage::ReleaseEntriesOfSingleServer(storage::SharedLog& log) {
   log.Release(0, std::min(checkpoint->snapshot.last.index, recovered->last.index));
 }
 
+// Ignoring the logs would lose every write since the last checkpoint, and a return to
+// `appendonly yes` would apply their entries to newer data.
+bool NodeStorage::ConvertLogs() {
+  storage::NodeMeta changed = meta();
+  changed.may_have_lost = !changed.replicas.empty();
+  if (!SaveMeta(changed)) return false;
+  for (const uint32_t index : changed.made_logs) {
+    const auto log =
+        storage::OpenLog(*directory_, *disk_, index, LogOptions(index), [](uint64_t, uint64_t) {});
+    const storage::Status status = log ? ConvertLog(settings_, self_, *disk_, **log, *store_)
+                                       : storage::Status(tl::unexpected(log.error()));
+    if (!status) {
+      logging::Error("cannot change to 'appendonly no' without losing log {}: {}", index,
+                     status.error().what);
+      return false;
+    }
+    for (const storage::Error& damage : (*log)->damage())
+      logging::Error("log {}: {}", index, damage.what);
+  }
+  return CheckAndLog(RdbWorker::MarkLeftByStore(settings_, path())) && SaveDurability();
+}
+
 bool NodeStorage::OpenLogs(const Growth& growth) {
+  const bool had_log = meta().keeps != storage::Keeps::kNothing;
+  if (!settings_.appendonly && had_log && !ConvertLogs()) return false;
   if (may_found() && !DropIgnoredData()) return false;
   recovered_.resize(logs());
   std::set<uint32_t> made;
@@ -227,16 +261,18 @@ bool NodeStorage::OpenLogs(const Growth& growth) {
   return CheckAndLog(directory_->MarkLogsMade(made));
 }
 
+storage::SharedLog::Options NodeStorage::LogOptions(uint32_t index) const {
+  return {.directory = directory_->WalDirectory(index),
+          .segment_bytes = static_cast<uint64_t>(settings_.wal_segment_size),
+          .cluster_id = meta().cluster_id,
+          .node_id = meta().node_id,
+          .shard = index,
+          .epoch = meta().starts};
+}
+
 bool NodeStorage::OpenLog(uint32_t index) {
   const storage::NodeMeta& meta = directory_->meta();
-  const ShardLog::Options options{
-      .disk = disk_.get(),
-      .log = {.directory = directory_->WalDirectory(index),
-              .segment_bytes = static_cast<uint64_t>(settings_.wal_segment_size),
-              .cluster_id = meta.cluster_id,
-              .node_id = meta.node_id,
-              .shard = index,
-              .epoch = meta.starts}};
+  const ShardLog::Options options{.disk = disk_.get(), .log = LogOptions(index)};
   uint64_t shown = 0;
   const auto show = [&](uint64_t done, uint64_t total) {
     const uint64_t percent = total == 0 ? 100 : done * 100 / total;
@@ -294,6 +330,8 @@ void NodeStorage::MarkLog(uint32_t log, bool failed) {
 void NodeStorage::MarkCleanShutdown() { CheckAndLog(directory_->MarkCleanShutdown()); }
 
 const NodeStorage::Recovered* NodeStorage::FindRecovered(uint32_t partition) const {
+  // Before 0.3.0, a change to `appendonly no` left entries behind, which no replica can read.
+  if (!settings_.appendonly && partition != kControlGroup) return nullptr;
   const auto& log = recovered_[shards_.IndexOf(partition)];
   const auto found = log.find(partition);
   return found == log.end() ? nullptr : &found->second;

@@ -60,7 +60,9 @@ class NodeStorage {
  private:
   void LogOtherData(const std::string& dir) const;
   bool OpenStore();
+  storage::SharedLog::Options LogOptions(uint32_t index) const;
   bool OpenLog(uint32_t index);
+  bool ConvertLogs();
   bool may_found() const;
   bool DropIgnoredData();
   bool FoundCluster(const Growth& growth);

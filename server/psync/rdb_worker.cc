@@ -17,6 +17,20 @@ Maintenance::OnCheckpointed WithFirstError(const std::function<void(const std::s
   };
 }
 
+// The marker's text during a cache's first start on a store's data, and afterwards.
+constexpr const char* kStoreToLoad = "store, to load";
+constexpr const char* kStoreLoaded = "store, loaded";
+
+bool IsVolatileCache(const Settings& settings) {
+  return settings.profile == Profile::kCache && !settings.appendonly && settings.save.empty();
+}
+
+// 0.1.0 would drop the control group's checkpoint if it found a single server's marker. A cluster
+// node's marker has the name of a temporary file, so that 0.1.0 removes it before it can save.
+std::string DisposableMarker(const Settings& settings, const std::string& directory) {
+  return directory + (settings.cluster_enabled ? "/unfinished-rdb-unsaved" : "/disposable");
+}
+
 }  // namespace
 
 RdbWorker::RdbWorker(Shard& home, storage::CheckpointStore& store, std::string directory)
@@ -37,7 +51,16 @@ bool RdbWorker::RemoveLeftovers() {
   // A cluster's control group has a log that depends on its checkpoint.
   if (loop_.settings().cluster_enabled) std::erase(partitions, kControlGroup);
   storage::Status status;
-  if (disk->Open(disposable_marker())) {
+  const std::string mark = storage::ReadSmallFile(disposable_marker());
+  if (!mark.empty() && !IsVolatileCache(loop_.settings())) {
+    saved_ = true;
+    status = disk->Remove(disposable_marker());
+  } else if (mark == kStoreToLoad) {
+    logging::Warn(
+        "this store is now a cache: its next start as a cache will drop the data on disk");
+    disposable_ = true;
+    status = storage::WriteSmallFile(disposable_marker(), kStoreLoaded);
+  } else if (disk->Open(disposable_marker())) {
     for (const storage::PartitionId partition : partitions) {
       if (status) status = store_.DropPartition(partition);
     }
@@ -57,11 +80,13 @@ void RdbWorker::MarkDisposable() {
   (void)storage::WriteSmallFile(disposable_marker(), "");  // Else checkpoints fail too.
 }
 
-// 0.1.0 would drop the control group's checkpoint if it found a single server's marker. A cluster
-// node's marker has the name of a temporary file, so that 0.1.0 removes it before it can save.
+storage::Status RdbWorker::MarkLeftByStore(const Settings& settings, const std::string& directory) {
+  if (!IsVolatileCache(settings)) return {};
+  return storage::WriteSmallFile(DisposableMarker(settings, directory), kStoreToLoad);
+}
+
 std::string RdbWorker::disposable_marker() const {
-  return directory_ +
-         (loop_.settings().cluster_enabled ? "/unfinished-rdb-unsaved" : "/disposable");
+  return DisposableMarker(loop_.settings(), directory_);
 }
 
 void RdbWorker::Save(const Maintenance::OnCheckpointed& done) {
