@@ -92,6 +92,9 @@ loom_test(integration.crash_transactions 300 ${crash_test} --transactions --pipe
           --faults crash-at-step,halves)
 loom_test(nightly.crash_moves 3600 ${crash_test} --moves --transactions --pipeline-order --rounds 100)
 loom_test(nightly.grow 3600 tests/drivers/grow --preset ${preset})
+loom_test(nightly.grow_caches 7200 tests/drivers/grow-caches --binary ${server})
+loom_test(replicated.persistence 600 ${python} tests/replicated/test_persistence.py ${server} Changes FullDisk)
+loom_test(nightly.persistence 3600 ${python} tests/replicated/test_persistence.py ${server} EveryChange)
 loom_test(nightly.crash_transactions 3600 ${crash_test} --transactions --pipeline-order --rounds 100)
 
 foreach(kind single threads cluster standalone)
