@@ -209,7 +209,12 @@ PeerLink::Verdict OutgoingLinks::OnLinkUp(PeerLink& link, const Announcement& an
   by_node_[id] = &link;
   link.created_ms = env_.state.time.wall_ms;
   link.messages_sent = 0;
-  if (other != nullptr) other->Close();
+  // Closing a working link would leave the outcome of its calls unknown.
+  if (other != nullptr && other->host() == link.host()) {
+    Retire(*other, MakeLink(other->endpoint()));
+  } else if (other != nullptr) {
+    other->Close();
+  }
   health_.OnLinkUp(id);
   TellStandIn(id, &link);
   return Verdict::kAccept;
@@ -312,13 +317,18 @@ void OutgoingLinks::ReplaceSilent(uint64_t monotonic_ms) {
     if (spare == nullptr) continue;
     PeerLink* const silent = std::exchange(link, spare.get());
     link->created_ms = env_.state.time.wall_ms;
-    if (const auto fallback = fallback_links_.extract(silent))
-      fallback_links_[link] = fallback.mapped();
-    last_node_.erase(silent);
-    const auto owned =
-        std::ranges::find_if(links_, [&](const auto& each) { return each.get() == silent; });
-    spares_.Retire(std::exchange(*owned, std::move(spare)));
+    Retire(*silent, std::move(spare));
   }
+}
+
+// `replacement` has the same endpoint.
+void OutgoingLinks::Retire(PeerLink& link, std::unique_ptr<PeerLink> replacement) {
+  if (const auto fallback = fallback_links_.extract(&link))
+    fallback_links_[replacement.get()] = fallback.mapped();
+  last_node_.erase(&link);
+  const auto owned =
+      std::ranges::find_if(links_, [&](const auto& each) { return each.get() == &link; });
+  spares_.Retire(std::exchange(*owned, std::move(replacement)));
 }
 
 // Adds a fallback link for each node that has been unreached for a while. A node that has moved

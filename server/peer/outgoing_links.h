@@ -102,6 +102,7 @@ class OutgoingLinks final : private PeerLink::Owner {
   std::unique_ptr<PeerLink> MakeLink(const discovery::Endpoint& endpoint);
   bool ReachesExpectedNode(PeerLink& link, raft::NodeId id);
   bool TakesOver(PeerLink& link, PeerLink& other, const Announcement& announcement) const;
+  void Retire(PeerLink& link, std::unique_ptr<PeerLink> replacement);
   void FlushAndCount(PeerLink& link);
   void DropUnneeded();
   void WatchAcks(uint64_t monotonic_ms);

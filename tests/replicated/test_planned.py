@@ -7,6 +7,8 @@ import concurrent.futures
 import contextlib
 import itertools
 import os
+import select
+import socket
 import sys
 import tempfile
 import threading
@@ -158,6 +160,29 @@ class Planned(ThreeNodes):
                 node.stop()
             list(results)
         self.assertEqual(int(node.start().wait_ready().call("GET", "popped")), len(taken))
+
+    def test_calls_survive_when_discovery_finds_a_connected_node(self) -> None:
+        cluster = forwarding.Cluster(sys.argv[1], [*forwarding.STEADY, "--threads", "1"])
+        first, second, _ = cluster.servers
+        late = self.enterContext(socket.socket())  # The only seed that leads from the first node to the second.
+        late.bind(("127.0.0.1", 0))
+        late.settimeout(WAIT_SECONDS)
+        seeds = first.command.index("--seeds") + 1
+        first.command[seeds] = first.command[seeds].replace(str(second.port + 10000), str(late.getsockname()[1]))
+        self.enterContext(cluster)
+        key = next(key for key in KEYS if cluster.leader_of(key) is second)
+        with repeating([partial(self.connect(first).call, "INCR", key) for _ in range(8)]):
+            late.listen()
+            ends = [self.enterContext(late.accept()[0]),
+                    self.enterContext(socket.create_connection(("127.0.0.1", second.port + 10000)))]
+
+            def relay() -> None:
+                for end in select.select(ends, [], [], 0.1)[0]:
+                    ends[end is ends[0]].sendall(end.recv(1 << 16))
+
+            self.enterContext(repeating([relay]))
+            goal = first.call("INCR", key) + 200
+            self.eventually(lambda: first.call("INCR", key) > goal, True)
 
     def watch_all(self, node: server.Server) -> list[resp.Connection]:
         clients = [self.connect(node) for _ in KEYS]
