@@ -13,7 +13,7 @@ spec:
     - Ingress
     - Egress
   ingress:
-    # The nodes' own links, which are neither encrypted nor authenticated unless TLS is set up.
+    # The nodes' own links, which are not encrypted unless TLS is set up.
     - from:
         - podSelector:
             matchLabels:

@@ -135,8 +135,12 @@ def main():
         program, *arguments = words[words.index("--") + 1:]
         # These processes have no host names, so their addresses stand for the pods' names.
         arguments = [address(word) if word.startswith("loomcache-") else word for word in arguments]
-        os.execve(content["programs"][program], [program, *arguments],
-                  {"LOOMCACHE_REQUIREPASS": content["password"], "LOOMADMIN_ADDRESS": address(words[1])})
+        environment = {"LOOMCACHE_REQUIREPASS": content["password"], "LOOMADMIN_ADDRESS": address(words[1])}
+        result = subprocess.run([content["programs"][program], *arguments], env=environment, text=True,
+                                stdout=subprocess.PIPE, check=False)
+        print(re.sub(r"127\.0\.0\.1:(\d+)", lambda port: f"loomcache-{int(port[1]) - content['port']}.headless",
+                     result.stdout), end="")
+        sys.exit(result.returncode)
     elif command == ["scale", "statefulset"]:
         wanted = int(re.search(r"--replicas=(\d+)", line).group(1))
         before = content["replicas"]

@@ -82,12 +82,18 @@ def password(things: list[Thing]) -> bytes:
     return base64.b64decode(helm.one(things, "Secret", "loomcache-password")["data"]["password"])
 
 
-def upgraded_from(replicas: int) -> list[Thing]:
+def claims(generation: str) -> list[Thing]:
+    return [{"apiVersion": "v1", "kind": "PersistentVolumeClaim",
+             "metadata": {"name": f"data-loomcache-{number}", "uid": f"{generation}-{number}"}} for number in range(5)]
+
+
+def upgraded_from(replicas: int, earlier: list[Thing] | None = None) -> list[Thing]:
     """What is in Kubernetes, with the marks by which Helm knows its objects."""
-    things = [thing for thing in helm.template({"replicas": replicas}) if thing["kind"] in ("Secret", "StatefulSet")]
+    things = [thing for thing in helm.template({"replicas": replicas}, earlier)
+              if thing["kind"] in ("Secret", "StatefulSet")]
     for thing in things:
-        thing["metadata"]["annotations"] = {"meta.helm.sh/release-name": "loomcache",
-                                            "meta.helm.sh/release-namespace": helm.NAMESPACE}
+        thing["metadata"].setdefault("annotations", {}).update(
+            {"meta.helm.sh/release-name": "loomcache", "meta.helm.sh/release-namespace": helm.NAMESPACE})
     return things
 
 
@@ -127,6 +133,13 @@ class Chart(unittest.TestCase):
         (expected,) = [each["value"] for each in container["env"] if each["name"] == "LOOMADMIN_SNI"]
         self.assertIn(expected, helm.one(things, "Certificate", "loomcache")["spec"]["dnsNames"])
 
+    def test_the_admin_tool_finds_an_open_port_and_a_folder_for_files_in_a_pod(self) -> None:
+        manifests = rules.Manifests(helm.template({"tls": TLS | {"only": True}}))
+        environment = image.Dockerfile().environment | manifests.environment()
+        self.assertEqual(environment.get("LOOMADMIN_ADDRESS"), "127.0.0.1:" + manifests.settings()["tls-port"])
+        self.assertEqual(manifests.secret_at(environment["LOOMADMIN_CACERT"]), ("loomcache-tls", "ca.crt"))
+        self.assertIn({"name": "data", "mountPath": environment["TMPDIR"]}, manifests.container["volumeMounts"])
+
     def test_settings_keep_their_text(self) -> None:
         given = {"maxmemory": 1500000000, "activedefrag": False, "save": "", "report-prefixes": 'a: "b" {{c}}'}
         settings = rules.Manifests(helm.template({"settings": given})).settings()
@@ -141,7 +154,7 @@ class Chart(unittest.TestCase):
         with self.assertRaisesRegex(helm.Refused, "cannot read the password"):
             helm.template({}, [])
 
-    def test_only_scaling_in_has_hooks_and_an_old_volume_stops_scaling_out(self) -> None:
+    def test_only_scaling_in_has_hooks(self) -> None:
         before = upgraded_from(5)
         things = helm.template({"replicas": 3}, before)
         self.check(things)
@@ -149,9 +162,16 @@ class Chart(unittest.TestCase):
                           for job in things if job["kind"] == "Job"},
                          dict.fromkeys(("pre-upgrade", "post-upgrade"), ["3600", "loomcache-3", "loomcache-4"]))
         self.assertNotIn("Job", {thing["kind"] for thing in helm.template({"replicas": 6}, before)})
-        claim = {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "data-loomcache-5"}}
-        with self.assertRaisesRegex(helm.Refused, "data-loomcache-5 is left"):
-            helm.template({"replicas": 6}, [*before, claim])
+
+    def test_only_the_claim_of_a_removed_node_stops_scaling_out(self) -> None:
+        # A rollback leaves claims that no upgrade has drained.
+        helm.template({"replicas": 5}, upgraded_from(1) + claims("old"))
+        things = upgraded_from(5)
+        for replicas in (4, 3, 3):
+            things = upgraded_from(replicas, things + claims("old"))
+        with self.assertRaisesRegex(helm.Refused, r"check &&\s+kubectl .* pvc data-loomcache-3 data-loomcache-4\n"):
+            helm.template({"replicas": 6}, things + claims("old"))
+        helm.template({"replicas": 6}, things + claims("new"))
 
     def test_wrong_values_are_refused_by_name(self) -> None:
         cases: list[tuple[Thing, str]] = [

@@ -39,6 +39,15 @@ class Scale(unittest.TestCase):
         own = [line for line in pods.calls() if "--namespace" in line]
         self.assertEqual(own, pods.calls()[2:], "a command forgot the namespace")
 
+    def test_only_a_volume_that_was_drained_is_deleted(self) -> None:
+        pods = self.pods
+        pods.kubectl("scale", "statefulset", "loomcache", "--replicas=2")
+        pods.await_that(lambda: pods.leaders() == {0, 1}, "the others lead")
+        pods.kubectl("exec", "loomcache-0", "--", "loomcache-admin", "recover", "--yes", "loomcache-2")
+        pods.kubectl("scale", "statefulset", "loomcache", "--replicas=3")
+        self.assertIn("data-loomcache-2 is kept", pods.scale("2").stderr)
+        self.assertTrue(os.path.exists(pods.volume(2)))
+
     def test_nobody_is_taken_away_whom_the_others_cannot_do_without(self):
         pods = self.pods
         os.kill(pods.process(1), signal.SIGKILL)

@@ -58,3 +58,28 @@ sentinel: 26379
 {{- end -}}
 {{- join " " $pods -}}
 {{- end -}}
+
+{{/*
+The UIDs of the claims whose pods this upgrade or an earlier one has removed, separated by spaces. A rollback brings
+back an old list, which is harmless: a new claim of the same name has another UID.
+*/}}
+{{- define "loomcache.removedClaims" -}}
+{{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "loomcache.name" .) -}}
+{{- $uids := dig "metadata" "annotations" "loomcache/removed-claims" "" $set | splitList " " -}}
+{{- range include "loomcache.leaving" . | splitList " " | compact -}}
+{{- $claim := lookup "v1" "PersistentVolumeClaim" $.Release.Namespace (print "data-" .) -}}
+{{- $uids = prepend $uids (dig "metadata" "uid" "" $claim) -}}
+{{- end -}}
+{{- with $uids | compact | uniq }}{{ chunk 1000 . | first | join " " }}{{ end -}}
+{{- end -}}
+
+{{/*
+The command that deletes the claims of `pods`. Helm also prints it after --no-hooks and --dry-run, and keeps it in old
+notes. So the command itself asks whether the pods are gone, and whether the cluster misses a member.
+*/}}
+{{- define "loomcache.deleteClaims" -}}
+{{- $kubectl := printf "kubectl --namespace %s" .root.Release.Namespace -}}
+{{ $kubectl }} wait --for=delete --timeout=2m{{ range .pods }} pod/{{ . }}{{ end }} &&
+  {{ $kubectl }} exec {{ include "loomcache.name" .root }}-0 -- loomcache-admin check &&
+  {{ $kubectl }} delete pvc{{ range .pods }} data-{{ . }}{{ end }}
+{{- end -}}

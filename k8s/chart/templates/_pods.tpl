@@ -37,6 +37,14 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 loomcache-client: "true"
 {{- end -}}
 
+{{/* The variables by which loomcache-admin checks the servers' certificate. */}}
+{{- define "loomcache.adminTls" -}}
+- name: LOOMADMIN_CACERT
+  value: /etc/loomcache/tls/ca.crt
+- name: LOOMADMIN_SNI
+  value: {{ include "loomcache.name" . }}.{{ .Release.Namespace }}.svc
+{{- end -}}
+
 {{/*
 The spec of a pod that runs loomcache-admin. Takes `root` and `args`, and optionally `host` (instead of the
 Service), `env`, `mounts` and `volumes`.
@@ -68,12 +76,7 @@ containers:
           secretKeyRef:
             name: {{ include "loomcache.passwordSecret" $root | quote }}
             key: password
-      {{- if $tls }}
-      - name: LOOMADMIN_CACERT
-        value: /etc/loomcache/tls/ca.crt
-      - name: LOOMADMIN_SNI
-        value: {{ $name }}.{{ $root.Release.Namespace }}.svc
-      {{- end }}
+      {{- if $tls }}{{ include "loomcache.adminTls" $root | nindent 6 }}{{ end }}
       {{- with .env }}{{ toYaml . | nindent 6 }}{{ end }}
     resources: {{- toYaml $root.Values.jobResources | nindent 6 }}
     terminationMessagePolicy: FallbackToLogsOnError

@@ -56,12 +56,22 @@
 {{- if and (include "loomcache.leaving" .) (not .Values.cluster.enabled) -}}
   {{- fail "a cluster cannot become a single server: keep cluster.enabled" -}}
 {{- end -}}
-{{- /* A node that was removed can never return, so its volume must not be used again. */ -}}
-{{- with include "loomcache.replicasBefore" . -}}
-{{- range untilStep (int .) (int $.Values.replicas) 1 -}}
-  {{- $claim := printf "data-%s-%d" $name . -}}
-  {{- if lookup "v1" "PersistentVolumeClaim" $.Release.Namespace $claim -}}
-    {{- fail (printf "the claim %s is left from an earlier pod. If Helm removed that pod, delete the claim. If kubectl scale did, scale back with kubectl first" $claim) -}}
-  {{- end -}}
+{{- /*
+A node that was removed can never return, so its claim must not be used again. Any other claim without a pod may hold
+the only copy of some keys, as after a rollback, and its pod is welcome back.
+*/ -}}
+{{- with include "loomcache.removedClaims" . | splitList " " | compact -}}
+{{- $removed := . -}}
+{{- $pods := list -}}
+{{- range untilStep (int (include "loomcache.replicasBefore" $)) (int $.Values.replicas) 1 -}}
+  {{- $pod := printf "%s-%d" $name . -}}
+  {{- $claim := lookup "v1" "PersistentVolumeClaim" $.Release.Namespace (print "data-" $pod) -}}
+  {{- if has (dig "metadata" "uid" "" $claim) $removed }}{{ $pods = append $pods $pod }}{{ end -}}
+{{- end -}}
+{{- if $pods -}}
+  {{- fail (print "an earlier upgrade has removed " (join ", " $pods) ", and a removed node cannot return with its claim. "
+      "This command deletes the claims, if the cluster is well without them:"
+      (include "loomcache.deleteClaims" (dict "root" $ "pods" $pods) | nindent 2)
+      "\nIf the check says that these pods are down, keep their claims, and undo that upgrade with helm rollback.") -}}
 {{- end -}}
 {{- end -}}

@@ -7,6 +7,10 @@ metadata:
   name: {{ $name }}
   namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "loomcache.labels" . | nindent 4 }}
+  {{- with include "loomcache.removedClaims" . }}
+  annotations:
+    loomcache/removed-claims: {{ quote . }}
+  {{- end }}
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ $name }}-headless
@@ -81,6 +85,12 @@ spec:
                 secretKeyRef:
                   name: {{ include "loomcache.passwordSecret" . | quote }}
                   key: password
+            {{- if .Values.tls.only }}
+            # For loomcache-admin under `kubectl exec`.
+            - name: LOOMADMIN_ADDRESS
+              value: 127.0.0.1:6380
+            {{- include "loomcache.adminTls" . | nindent 12 }}
+            {{- end }}
           livenessProbe:
             httpGet: {path: /livez, port: http}
             periodSeconds: 10
