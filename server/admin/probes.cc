@@ -22,7 +22,7 @@ PartitionReport ReportOf(const PartitionHost& host, bool control) {
   report.has_leader = report.serving || (core.leader() != raft::kNobody && !state.IsLeader());
   report.voter = std::ranges::count(members.voters, core.id()) != 0 &&
                  (!members.joint() || std::ranges::count(members.outgoing, core.id()) != 0);
-  report.indexing = host.indexing_mark;
+  report.indexing = host.indexing.pending;
   report.term = core.term();
   report.last = core.last().index;
   report.commit = core.commit();

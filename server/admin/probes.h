@@ -30,7 +30,7 @@ struct PartitionReport {
   bool serving = false;  // This replica leads and serves.
   bool has_leader = false;
   bool voter = false;     // It counts in every majority that the group needs.
-  bool indexing = false;  // See PartitionHost::indexing_mark.
+  bool indexing = false;  // See IndexingMark.
   // The known entries that this replica has yet to receive or apply.
   uint64_t entries_behind = 0;
   raft::Term term = 0;

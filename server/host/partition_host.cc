@@ -85,7 +85,7 @@ std::vector<Deferred> PartitionHost::Close() {
 
 uint64_t PartitionHost::entries_to_apply() const {
   if (lost()) return 0;
-  if (!partition_.started() || indexing_mark) return UINT64_MAX;
+  if (!partition_.started() || indexing.pending) return UINT64_MAX;
   const raft::Index last = core().last().index;
   return last - std::min(state().executed(), last);
 }

@@ -29,6 +29,11 @@
 
 namespace server {
 
+struct IndexingMark {
+  uint64_t filled_ms = 0;  // When the replica was last seen loading, or copying its leader's keys.
+  bool pending = false;    // It has yet to index those keys.
+};
+
 class PartitionHost final : private PartitionOwner {
  public:
   using Owner = HostOwner;
@@ -52,9 +57,8 @@ class PartitionHost final : private PartitionOwner {
   bool busy_mark = false;    // HostTicks checks it in every tick.
   bool ready_mark = false;   // The node's startup no longer waits for it.
   uint64_t load_began_ms = 0;
-  uint64_t filled_ms = 0;      // When it was last seen loading, or copying its leader's keys.
-  bool indexing_mark = false;  // It has yet to index those keys.
-  bool served_mark = false;    // The shard has announced it as leader.
+  IndexingMark indexing;
+  bool served_mark = false;             // The shard has announced it as leader.
   std::optional<uint64_t> verified_ms;  // Approximate monotonic time of the last automatic pass.
 
   RaftDriver& driver() { return driver_; }

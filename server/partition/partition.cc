@@ -66,15 +66,6 @@ bool Partition::ProposeConfiguration(const raft::Configuration& target) {
   return proposed;
 }
 
-void Partition::TransferLeadership(raft::NodeId to) {
-  Seal();
-  if (CanPropose() && !admission_.disk_full()) {
-    watches_.LogHandover(to, entry_);
-    Seal();
-  }
-  state_.replica().TransferLeadership(to);
-}
-
 void Partition::Try(storage::ChangeObserver& observer, base::FunctionRef<void()> work) {
   keyspace().set_observer(&observer);
   storage::UndoLog changed(keyspace());
@@ -127,6 +118,15 @@ void Partition::OnClear(int database) {
   if (notifier_.tracking()) notifier_.InvalidateAll(index, database);
   if (!watches_.list().empty()) watches_.list().DatabaseCleared(database, exists);
   execution_.OnClear(database);
+}
+
+void BeginTransfer(Partition& partition, raft::NodeId to) {
+  partition.Seal();
+  if (partition.CanPropose() && !partition.admission().disk_full()) {
+    partition.watches().LogHandover(to, partition.entry());
+    partition.Seal();
+  }
+  partition.state().replica().TransferLeadership(to);
 }
 
 }  // namespace server

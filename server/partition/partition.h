@@ -54,8 +54,6 @@ class Partition final : private storage::ChangeObserver {
   void Seal() { entry_.Seal(); }
   // See raft::Core::ProposeConfiguration.
   bool ProposeConfiguration(const raft::Configuration& target);
-  // Starts a planned change of leader, which watches survive. The core must not be transferring.
-  void TransferLeadership(raft::NodeId to);
   bool idle() const { return entry_.empty() && !gates_.has_waiters(); }
 
   // Once the replica has started, the caller must tell it if the log position changes. Returns the
@@ -123,5 +121,8 @@ class Partition final : private storage::ChangeObserver {
   ReceiptFences fences_;
   EntryFeed feed_;
 };
+
+// Starts a planned change of leader, which watches survive. The core must not be transferring.
+void BeginTransfer(Partition& partition, raft::NodeId to);
 
 }  // namespace server

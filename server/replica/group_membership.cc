@@ -210,7 +210,7 @@ void GroupMembership::Reconfigure(uint64_t monotonic_ms) {
       status_.Report("hands over before it is removed to=" + std::to_string(next.to));
       // A handover blocks writes, so do not retry a failed one at once.
       reconfigure_at_ms_ = monotonic_ms + kTransferEveryMs;
-      return partition_.TransferLeadership(next.to);
+      return BeginTransfer(partition_, next.to);
     case Reconfiguration::Step::kConfigure:
       if (!partition_.ProposeConfiguration(next.target)) return;
       status_.Report("changes its members voters=" + std::to_string(next.target.voters.size()) +

@@ -42,7 +42,7 @@ bool TransferLeadership(HostTable& hosts, uint32_t partition, raft::NodeId to) {
   // Writes wait during a transfer, so it must not include a long catch-up.
   for (const raft::Progress& follower : core.followers()) {
     if (NodeOf(follower.id) != NodeOf(to) || !HasCaughtUp(core, follower)) continue;
-    host->partition().TransferLeadership(follower.id);
+    BeginTransfer(host->partition(), follower.id);
     hosts.Activate(*host);
     return true;
   }

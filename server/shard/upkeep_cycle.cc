@@ -23,8 +23,8 @@ bool IsBeingFilled(PartitionHost& host) {
 bool IsWorkOfLoading(const PartitionHost& host, uint64_t now_ms) {
   constexpr uint64_t kBeginsWithinMs = 10'000;  // The log and the definitions may come later.
   constexpr uint64_t kEndsWithinMs = 300'000;   // Writers may never let the work end.
-  return now_ms < std::max(host.filled_ms, host.load_began_ms) +
-                      (host.indexing_mark ? kEndsWithinMs : kBeginsWithinMs);
+  return now_ms < std::max(host.indexing.filled_ms, host.load_began_ms) +
+                      (host.indexing.pending ? kEndsWithinMs : kBeginsWithinMs);
 }
 
 }  // namespace
@@ -51,7 +51,7 @@ void UpkeepCycle::RunSlice() {
 }
 
 bool UpkeepCycle::Work(PartitionHost& host, const DefinitionSet& definitions) {
-  if (IsBeingFilled(host)) host.filled_ms = loop_.monotonic_ms();
+  if (IsBeingFilled(host)) host.indexing.filled_ms = loop_.monotonic_ms();
   if (!HasSlots(host) || !host.partition().started()) return false;
   const Upkeep upkeep{.services = *services_,
                       .partition = host.partition(),
@@ -61,10 +61,10 @@ bool UpkeepCycle::Work(PartitionHost& host, const DefinitionSet& definitions) {
   for (const Family* family : AllFamilies()) {
     if (family->upkeep != nullptr && family->upkeep(upkeep)) has_more = true;
   }
-  host.indexing_mark =
+  host.indexing.pending =
       has_more && !host.state().IsLeader() && IsWorkOfLoading(host, loop_.monotonic_ms());
   // A leadership could arrive before the statistics are published again.
-  if (host.indexing_mark) loop_.stats().entries_to_apply.Set(host.entries_to_apply());
+  if (host.indexing.pending) loop_.stats().entries_to_apply.Set(host.entries_to_apply());
   if (auto garbage = host.keyspace().TakeGarbage())
     loop_.shared().lazy_free.Free(std::move(garbage));
   return has_more;

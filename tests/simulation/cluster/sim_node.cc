@@ -445,7 +445,7 @@ bool SimNode::TransferLeadership(uint32_t partition, raft::NodeId to) {
                follower.match + kTransferEntriesMax >= core.last().index;
       });
   if (ready == core.followers().end()) return false;
-  own->host->partition().TransferLeadership(ready->id);
+  server::BeginTransfer(own->host->partition(), ready->id);
   OnActive(*own->host);
   ScheduleIterationEnd();
   return true;
