@@ -153,6 +153,7 @@ class Servers(unittest.TestCase):
             until(lambda: all(first.answers("SET", key, 1) for key in keys), "the writes")
             third.kill()
             shutil.rmtree(third.directory)
+            pathlib.Path(third.directory).mkdir()
             third.start().wait_ready()
             until(lambda: all("data-lost" in codes(node) for node in nodes), "the finding")
             until(lambda: None in (first.answers("MGET", *keys) or []), "the misses")
