@@ -60,7 +60,7 @@ if(NOT LOOM_SANITIZE)  # A sanitizer's own memory would count.
   loom_test(nightly.memory 7200 ${memory_check})
 endif()
 
-foreach(area busy databases eviction failover families growing leases one_server order partitions peer_access
+foreach(area answers busy databases eviction failover families growing leases one_server order partitions peer_access
         resizing search search_commands sentinel settings spanning spanning_scripts statistics streams views)
   loom_test(replicated.${area} 300 ${python} tests/replicated/test_${area}.py ${server})
 endforeach()
